@@ -26,6 +26,9 @@ func (s *Server) cachedClock(now time.Time) time.Duration {
 // command was read; the client must not get the lock then. An NTP client can slow this clock
 // down by up to a twelfth for a while, which counts as passed.
 func (s *Server) leaseMayHaveEnded(grant int64, readAt time.Duration) bool {
+	if grant <= 0 {
+		return false // without the system call that reads the clock
+	}
 	passed := (s.elapsed() - readAt).Microseconds()
-	return grant > 0 && passed+passed/11 >= grant
+	return passed+passed/11 >= grant
 }

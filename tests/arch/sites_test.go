@@ -53,7 +53,7 @@ func isRaft(x ast.Expr) bool {
 
 // clockSources are the two functions in which the machine's clocks are read for entries, by what reads them: the steady
 // one, which leases live by, and the wall clock for those who ask for it. Simulation replaces both.
-var clockSources = map[string]string{"Steady": "ClockGettime", "Wall": "Now"}
+var clockSources = map[string]string{"Steady": "SYS_CLOCK_GETTIME", "Wall": "Now"}
 
 // TestOneLeaseClock: the time for leases is read in one line. Other uses of the
 // time in replica (how long a write took) stand in other packages and reach no entry.
@@ -65,7 +65,7 @@ func TestOneLeaseClock(t *testing.T) {
 			continue
 		}
 		for _, sel := range s.selectors() {
-			if sel.name != "Now" && sel.name != "ClockGettime" {
+			if sel.name != "Now" && sel.name != "SYS_CLOCK_GETTIME" {
 				continue
 			}
 			f := enclosing(s.ast, sel.node)

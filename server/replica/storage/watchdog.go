@@ -52,7 +52,11 @@ func (w *Watchdog) run(op string, f func() error) error {
 	if w == nil {
 		return f()
 	}
-	write := &diskWrite{op, w.conf.Clock()}
+	return w.watch(&diskWrite{op, w.conf.Clock()}, f)
+}
+
+// watch runs f as a write that has begun.
+func (w *Watchdog) watch(write *diskWrite, f func() error) error {
 	w.mu.Lock()
 	w.writes[write] = struct{}{}
 	w.mu.Unlock()
@@ -60,7 +64,7 @@ func (w *Watchdog) run(op string, f func() error) error {
 	w.mu.Lock()
 	delete(w.writes, write)
 	w.mu.Unlock()
-	return w.report(op, err)
+	return w.report(write.op, err)
 }
 
 // runAppend runs one append to the log, as run does.
@@ -74,7 +78,7 @@ func (w *Watchdog) runAppend(op string, f func() error) error {
 		w.appends.Add(1)
 		w.conf.Appended(since, w.conf.Clock())
 	}()
-	return w.run(op, f)
+	return w.watch(&diskWrite{op, since}, f)
 }
 
 // injectedFault returns the error that a test injects into an operation, or nil.
