@@ -2,6 +2,7 @@ package transport
 
 import (
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -273,6 +274,20 @@ func (ps *pipelines) remove(p *pipeline) {
 	delete(ps.open, p)
 }
 
+// sendEarly passes entries to the pipelines without waiting. It returns true if one has taken them.
+func (ps *pipelines) sendEarly(logs []*raft.Log) (taken bool) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	for p := range ps.open {
+		select {
+		case p.early <- logs:
+			taken = true
+		default: // it is still sending
+		}
+	}
+	return taken
+}
+
 // BeforeAppend sends entries to the members that this node, if it leads, is about to write to its disk. Changes of the
 // membership are not sent early: they count for a member as soon as it has them. The log calls it.
 func (t *Transport) BeforeAppend(logs []*raft.Log) {
@@ -280,12 +295,9 @@ func (t *Transport) BeforeAppend(logs []*raft.Log) {
 	if !t.Raft.IsLeader() || slices.ContainsFunc(logs, notCommand) {
 		return
 	}
-	t.pipelines.mu.Lock()
-	defer t.pipelines.mu.Unlock()
-	for p := range t.pipelines.open {
-		select {
-		case p.early <- logs:
-		default: // it is still sending
-		}
+	if t.pipelines.sendEarly(logs) {
+		// The senders are next on this processor, which the write is about to block. They would wait until the runtime notices that
+		// and wakes another thread. Raft's main loop can't send by itself: it must never wait for a member.
+		runtime.Gosched()
 	}
 }

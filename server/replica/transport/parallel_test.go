@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -37,6 +38,7 @@ type fakeRaft struct {
 }
 
 func (r *fakeRaft) LastIndex() uint64   { return 9 }
+func (r *fakeRaft) IsLeader() bool      { return true }
 func (r *fakeRaft) Term() uint64        { return r.term.Load() }
 func (r *fakeRaft) CommitIndex() uint64 { return r.committed.Load() }
 
@@ -123,6 +125,33 @@ func TestFormerLeaderSendsNoNewerEntries(t *testing.T) {
 		args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 9, PrevLogTerm: 1, Entries: []*raft.Log{{Index: 10, Term: 1}, {Index: 11, Term: 2}}}
 		if _, err := p.AppendEntries(args, new(raft.AppendEntriesResponse)); err == nil || len(m.got) > 0 {
 			t.Fatalf("sent %+v, %v", m.got, err)
+		}
+	})
+}
+
+// TestEntriesLeaveBeforeTheWrite checks that a leader with one processor sends an entry before its write blocks that processor. The
+// scheduler sometimes chooses another order.
+func TestEntriesLeaveBeforeTheWrite(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	bubble.Test(t, func(t *testing.T) {
+		p, _ := pipelineTo(&member{accepts: true})
+		defer p.Close()
+		p.t.pipelines.add(p)
+		sendEmpty(t, p, 9)
+		const entries = 100
+		inTime := 0
+		for i := range uint64(entries) {
+			synctest.Wait()
+			p.t.BeforeAppend([]*raft.Log{{Index: 10 + i, Term: 1}})
+			p.mu.Lock()
+			if p.count == 2+i {
+				inTime++
+			}
+			p.mu.Unlock()
+		}
+		synctest.Wait()
+		if inTime < entries*3/4 {
+			t.Errorf("%d of %d entries were sent before the write", inTime, entries)
 		}
 	})
 }
