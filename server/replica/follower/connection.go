@@ -157,6 +157,7 @@ func (c *connection) sendBatches() {
 			return
 		case <-c.due:
 			runtime.Gosched() // callers that were just answered may have more for the same batch
+			p.SkipSingleCaller()
 			p.DelayBatch(c.due, c.broken, time.Since(sent), &delay)
 			for b := p.Take(c, fsm.BatchBytes); b != nil; b = p.Take(c, fsm.BatchBytes) {
 				c.Send(wire.Submit{Batch: b})

@@ -13,6 +13,23 @@ var processStart = time.Now()
 
 func sinceStart() time.Duration { return time.Since(processStart) }
 
+// delayEntry waits after an applied entry, for some milliseconds at most, so that the next one carries more batches. It doesn't wait
+// for a single client: a command that arrives from a follower meanwhile would wait for the timer.
+func (t *Term) delayEntry(f *flight) {
+	t.delayForFollowers(f)
+	if len(f.submitted) == 0 && !t.hasSubmitted() {
+		t.l.Producer.SkipSingleCaller()
+	}
+	t.l.Producer.DelayBatch(t.due, t.end, time.Since(f.began), &t.delay)
+}
+
+// hasSubmitted returns true if a batch of a follower waits.
+func (t *Term) hasSubmitted() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.submitted) > 0
+}
+
 // delayForFollowers waits until the followers whose batches have just been answered have sent more, if they lately did so at
 // once. It waits for a small part of the time that the commit took. Without it their clients and those of this node would take
 // turns: see producer.DelayBatch.

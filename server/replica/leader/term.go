@@ -134,8 +134,7 @@ func (t *Term) Run() {
 			t.propose(&flight{entry: p}, &p.Entry)
 		case f := <-applied:
 			t.inflight--
-			t.delayForFollowers(f) // at most some milliseconds, so that the next entry carries more batches
-			l.Producer.DelayBatch(t.due, t.end, time.Since(f.began), &t.delay)
+			t.delayEntry(f)
 		case <-timer.C:
 		}
 		for !t.isFull() && (t.proposeOwnEntry() || t.proposeBatches()) {

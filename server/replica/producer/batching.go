@@ -55,6 +55,16 @@ func (p *Producer) beginWait() (missing, waiting int) {
 	return missing, waiting
 }
 
+// SkipSingleCaller makes the next DelayBatch return at once if only one caller is expected. A route calls it if no other commands
+// would share the entry.
+func (p *Producer) SkipSingleCaller() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.batching.expected == 1 {
+		p.batching.expected = 0
+	}
+}
+
 // isComplete returns true if the expected callers wait.
 func (p *Producer) isComplete() bool {
 	p.mu.Lock()

@@ -140,3 +140,17 @@ func TestDelayIsSkipped(t *testing.T) {
 type countingRoute struct{ n *int }
 
 func (r countingRoute) Notify() { *r.n++ }
+
+// TestSingleCallerIsNotAwaited checks that SkipSingleCaller drops the wait for one caller, and keeps the wait for two.
+func TestSingleCallerIsNotAwaited(t *testing.T) {
+	for want, keys := range map[int][]string{0: {"a"}, 2: {"a", "b"}} {
+		p := newTestProducer(t)
+		p.submitKeys(keys...)
+		batch := p.Take(toLeader, fsm.BatchBytes)
+		p.Resolve(&fsm.BatchResult{Producer: 9, Sequence: batch.Sequence, Status: fsm.Done, Answers: make([]fsm.Answer, len(keys))})
+		p.SkipSingleCaller()
+		if missing, _ := p.beginWait(); missing != want {
+			t.Errorf("after %d callers the next batch waits for %d, want %d", len(keys), missing, want)
+		}
+	}
+}

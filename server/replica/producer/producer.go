@@ -48,6 +48,7 @@ type Route interface{ Notify() }
 type Producer struct {
 	Config
 	costs *costs
+	spare requestPool
 
 	mu        sync.Mutex
 	id        uint64 // given by the state machine; 0 while there is none
@@ -280,8 +281,9 @@ func (p *Producer) finish(b *batch, res *fsm.BatchResult) {
 			}
 		}
 		p.noteWaits(r, answers, res.Producer, res.Sequence)
-		r.finish(answers[:len(r.cmds):len(r.cmds)], nil)
-		answers = answers[len(r.cmds):]
+		n := len(r.cmds)
+		r.finish(answers[:n:n], nil)
+		answers = answers[n:]
 	}
 }
 
