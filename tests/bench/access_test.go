@@ -36,22 +36,22 @@ func measureAccess(t *testing.T, r *report, size scale) {
 			s := system{name: name, open: func(workers int) (fleet, error) {
 				return plainFleet{redis.NewClient(options[name](workers))}, nil
 			}}
-			measureProcessor(t, r, node, s, round, load{workers: accessWorkers, length: accessLength})
+			measureProcessor(t, r, node.PID(), s, round, load{workers: accessWorkers, length: accessLength})
 		}
 		slices.Reverse(names)
 	}
 }
 
-// measureProcessor runs a load on a system, with the processor time that a node takes for it; node may be nil.
-func measureProcessor(t *testing.T, r *report, node *process.Node, s system, round int, l load) {
+// measureProcessor runs a load on a system, with the processor time that a process takes for it, unless pid is 0.
+func measureProcessor(t *testing.T, r *report, pid int, s system, round int, l load) {
 	runs, used := len(r.Runs), 0.0
-	if node != nil {
-		used = processorSeconds(t, node)
+	if pid != 0 {
+		used = processorSeconds(t, pid)
 	}
 	measureAll(t, r, []system{s}, round, l)
-	if node != nil && len(r.Runs) > runs {
+	if pid != 0 && len(r.Runs) > runs {
 		x := &r.Runs[runs]
-		x.Processor = (processorSeconds(t, node) - used) * 1e6 / float64(max(1, x.Cycles))
+		x.Processor = (processorSeconds(t, pid) - used) * 1e6 / float64(max(1, x.Cycles))
 	}
 }
 

@@ -154,12 +154,13 @@ func serveBare(c redcon.Conn, args [][]byte, r *raft.Raft, queue chan *bareComma
 	}
 }
 
-// bareLocks are the addresses for clients of three nodes.
-type bareLocks []string
+// bareLocks are the process ids of three nodes, by their addresses for clients.
+type bareLocks map[string]int
 
 func startBareLocks(t *testing.T) bareLocks {
 	t.Helper()
 	addrs, clients := freeport.Addrs(t, 3), freeport.Addrs(t, 3)
+	b := bareLocks{}
 	for i := range addrs {
 		dir := filepath.Join(t.TempDir(), "wal")
 		if err := os.Mkdir(dir, 0o755); err != nil {
@@ -173,8 +174,8 @@ func startBareLocks(t *testing.T) bareLocks {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
+		b[clients[i]] = cmd.Process.Pid
 	}
-	b := bareLocks(clients)
 	process.Until(t, "the barest locks have a leader", func() bool { return b.leader() != "" })
 	return b
 }
@@ -183,7 +184,7 @@ func startBareLocks(t *testing.T) bareLocks {
 func (b bareLocks) leader() string {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	for _, addr := range b {
+	for addr := range b {
 		c := redisClient(addr, 1)
 		err := c.Ping(ctx).Err()
 		c.Close()

@@ -10,11 +10,12 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// This build beside the one of an earlier commit, each with three nodes, and beside Redlock.
+// This build beside the one of an earlier commit, each with three nodes, and beside Redlock and the barest locks on raft.
 const (
-	newBuildName = "redfence-this-build"
-	oldBuildName = "redfence-old-build"
-	besideName   = "redlock3-fsync-beside"
+	newBuildName   = "redfence-this-build"
+	oldBuildName   = "redfence-old-build"
+	besideName     = "redlock3-fsync-beside"
+	bareBesideName = "bare-locks-beside"
 )
 
 // measureBuilds compares this build with the one that -old names, if it names one. Short runs take turns, each round in the reverse
@@ -24,13 +25,16 @@ func measureBuilds(t *testing.T, r *report, size scale) {
 		return
 	}
 	r.Old = *oldFlag
-	leaders := map[string]*process.Node{
-		newBuildName: startBuild(t, "").Leader(), oldBuildName: startBuild(t, process.Released(t, r.Old)).Leader(),
-	}
 	var all []system
-	for _, name := range []string{newBuildName, oldBuildName} {
-		all = append(all, system{name: name, open: func(workers int) (fleet, error) { return openPlain([]string{leaders[name].Client}, workers), nil }})
+	leaders := map[string]int{} // process ids
+	add := func(name, addr string, pid int) {
+		leaders[name] = pid
+		all = append(all, system{name: name, open: func(workers int) (fleet, error) { return openPlain([]string{addr}, workers), nil }})
 	}
+	old, current, bare := startBuild(t, process.Released(t, r.Old)).Leader(), startBuild(t, "").Leader(), startBareLocks(t)
+	add(bareBesideName, bare.leader(), bare[bare.leader()])
+	add(oldBuildName, old.Client, old.PID())
+	add(newBuildName, current.Client, current.PID())
 	if path, err := exec.LookPath(*redisFlag); err != nil {
 		r.NotRun[besideName] = err.Error()
 	} else {
@@ -62,11 +66,11 @@ func (r *report) builds(b *strings.Builder) {
 	if r.Old == "" {
 		return
 	}
-	fmt.Fprintf(b, "\n## This build and that of %s\n\nThree nodes, through the leader, beside redsync on 3 Redis with `appendfsync always`. Medians of %d rounds; ratios are taken within a round.\n\n", r.Old, r.Scale.BuildRounds)
+	fmt.Fprintf(b, "\n## This build and that of %s\n\nThree nodes, through the leader, beside redsync on 3 Redis with `appendfsync always` and `bare-locks`. Medians of %d rounds; ratios are taken within a round.\n\n", r.Old, r.Scale.BuildRounds)
 	b.WriteString("| workers | | cycles/s | p50 of an acquire, ms | processor time of the leader, µs a cycle | cycles against Redlock | p50 against Redlock |\n| --- | --- | --- | --- | --- | --- | --- |\n")
 	p50, processor := func(x *run) float64 { return x.P50 }, func(x *run) float64 { return x.Processor }
 	for _, workers := range workerCounts {
-		for _, name := range []string{newBuildName, oldBuildName, besideName} {
+		for _, name := range []string{newBuildName, oldBuildName, bareBesideName, besideName} {
 			fmt.Fprintf(b, "| %d | `%s` | %s | %s | %s | %s | %s |\n", workers, name, r.figure(name, workers, 0, (*run).perSecond).show("%.0f"),
 				r.figure(name, workers, 0, p50).show("%.2f"), r.figure(name, workers, 0, processor).show("%.1f"),
 				r.ratio(name, besideName, workers).show("%.2f"), r.times(name, besideName, workers, p50).show("%.2f"))

@@ -137,7 +137,7 @@ func TestReportIsWritten(t *testing.T) {
 	}
 	for _, want := range []string{
 		"not run: etcd-mutex: no etcd here", "2 failed of 302 (acquire: refused)", "the leader changed",
-		"| 16 | redfence-leader / redlock3-fsync | 0.70 | 1.20 | 1.00 (1.00 to 1.00) | met | not met |",
+		"| 16 | redfence-leader / redlock3-fsync | 0.70 | 1.40 | 1.00 (1.00 to 1.00) | met | not met |",
 		"200 (100 to 300)", "| leader | serve | network | 6 | 9 | 0 | - |",
 		"This build and that of cf53a89", "| 16 | this over old | 1.50 (1.50 to 1.50) |",
 	} {

@@ -29,11 +29,11 @@ func measureIdle(t *testing.T, r *report) {
 	<-time.After(idleSettle)
 	entries, used := applied(t, leader), make([]float64, len(nodes))
 	for i, n := range nodes {
-		used[i] = processorSeconds(t, n)
+		used[i] = processorSeconds(t, n.PID())
 	}
 	<-time.After(idleLength)
 	for i, n := range nodes {
-		r.Idle.Processor = append(r.Idle.Processor, 100*(processorSeconds(t, n)-used[i])/idleLength.Seconds())
+		r.Idle.Processor = append(r.Idle.Processor, 100*(processorSeconds(t, n.PID())-used[i])/idleLength.Seconds())
 	}
 	r.Idle.Entries = applied(t, leader) - entries
 	r.Idle.Before = leader.Resident()
@@ -68,9 +68,9 @@ func applied(t *testing.T, n *process.Node) float64 {
 }
 
 // processorSeconds is what a process has used of all cores, in user and in system mode.
-func processorSeconds(t *testing.T, n *process.Node) float64 {
+func processorSeconds(t *testing.T, pid int) float64 {
 	t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.PID()))
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,6 +42,8 @@ const (
 	handOverMost = 2.5
 	floorMost    = 1.25
 	floorBlock   = 50
+	// acquireAim is the aim for the p50 of an acquire with one worker, as a multiple of durable Redlock's.
+	acquireAim = 1.15
 	// grantPause is how long the nodes have nothing to do before each command of which the
 	// steps are traced.
 	grantPause = time.Millisecond

@@ -128,6 +128,8 @@ func (r *report) judged(b *strings.Builder) {
 		fmt.Fprintf(b, "| %d | %s / %s | %.2f | %s | %s | %s | %s |\n",
 			t.workers, t.system, t.peer, t.least, aim, seen.show("%.2f"), verdict(seen, t.least), verdict(seen, t.aim))
 	}
+	fmt.Fprintf(b, "\nWith one worker the p50 of an acquire of %s is %s times that of %s. The aim is at most %.2f.\n", leaderName,
+		r.times(leaderName, redlock3FsyncName, 1, func(x *run) float64 { return x.P50 }).show("%.2f"), redlock3FsyncName, acquireAim)
 }
 
 func (r *report) troubles(b *strings.Builder) {

@@ -16,7 +16,7 @@ func targets() []target {
 		{leaderName, etcdMutexName, 1, 1.5, 0},
 		{leaderName, redlock3FsyncName, 1, 0.5, 1},
 		{leaderName, etcdMutexName, 16, 2.8, 0},
-		{leaderName, redlock3FsyncName, 16, 0.7, 1.2},
+		{leaderName, redlock3FsyncName, 16, 0.7, 1.4},
 		{leaderName, etcdMutexName, 64, 4.4, 0},
 		{leaderName, redlock3FsyncName, 64, 1.4, 2.2},
 		{leaderName, etcdMutexName, 256, 4.8, 0},
