@@ -17,6 +17,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server"
+	"github.com/redfence/redfence/server/procs"
 	"github.com/redfence/redfence/server/secure"
 )
 
@@ -114,6 +115,9 @@ func serve(ctx context.Context, c *config, faults *faultInjector, log *slog.Logg
 		return err
 	}
 	n.serve(ports)
+	if os.Getenv("GOMAXPROCS") == "" {
+		go procs.Adapt(ctx)
+	}
 	go func() {
 		if err := n.server.SeedUsers(ctx); err != nil {
 			n.fail(fmt.Errorf("--acl-file: %w", err))

@@ -20,6 +20,7 @@ var mayImport = map[string][]string{
 	"server/lobby":                {},
 	"server/memory":               {"fsm", "fsm/reply"},
 	"server/printable":            {},
+	"server/procs":                {},
 	"server/pubsub":               {"fsm", "fsm/acl", "fsm/reply", "server/resp"},
 	"server/resp":                 {"fsm", "fsm/reply", "server/direct", "server/secure"},
 	"server/secure":               {},
@@ -49,7 +50,7 @@ var mayImport = map[string][]string{
 	"redlockcompat/compare":       {"redlockcompat"},
 	"client":                      {},
 	"client/fence":                {},
-	"cmd/redfence":                {"client", "fsm", "redlockcompat", "redlockcompat/compare", "server", "server/printable", "server/replica", "server/replica/raftmetrics", "server/secure"},
+	"cmd/redfence":                {"client", "fsm", "redlockcompat", "redlockcompat/compare", "server", "server/printable", "server/procs", "server/replica", "server/replica/raftmetrics", "server/secure"},
 	"cmd/redfence/internal/":      {},
 }
 
