@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -115,7 +116,7 @@ func serve(ctx context.Context, c *config, faults *faultInjector, log *slog.Logg
 		return err
 	}
 	n.serve(ports)
-	if os.Getenv("GOMAXPROCS") == "" {
+	if fixed, err := strconv.ParseInt(os.Getenv("GOMAXPROCS"), 10, 32); err != nil || fixed < 1 { // the runtime ignores such values
 		go procs.Adapt(ctx)
 	}
 	go func() {

@@ -18,7 +18,10 @@ func TestProcessorsFollowTheLoad(t *testing.T) {
 	fixed.Env = append(fixed.Env, "GOMAXPROCS=3")
 	fixed.Start()
 	fixed.Ready()
-	n := process.Start(t, 1).Nodes[0]
+	n := process.New(t, 1).Nodes[0]
+	n.Env = append(n.Env, "GOMAXPROCS=0") // as if it were not set
+	n.Start()
+	n.Ready()
 	uses := func(n *process.Node, processors int) func() bool {
 		return func() bool {
 			return strings.Contains(metrics(n), fmt.Sprintf("\ngo_sched_gomaxprocs_threads %d\n", processors))
