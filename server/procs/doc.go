@@ -4,6 +4,6 @@
 // wakes a thread, which finds nothing to do or moves the work to a cold cache. With one processor a hand-over is a switch between
 // two goroutines in the same thread. A system call that blocks, such as an fsync, still gets a thread of its own.
 //
-// It guarantees that a node gets all processors at the end of the first period in which one was too few. The setting belongs
-// to the process, so only package main calls Adapt. Read procs.go first.
+// It guarantees that a node gets all processors at the end of the first period whose load is over a limit of limits.go. The
+// setting belongs to the process, so only package main calls Adapt. Read procs.go first.
 package procs

@@ -18,16 +18,17 @@ type meter struct {
 
 func newMeter() *meter {
 	m := &meter{samples: [...]metrics.Sample{{Name: "/sched/latencies:seconds"}, {Name: "/gc/heap/live:bytes"}}}
-	m.next()
+	m.next(time.Now())
 	return m
 }
 
-// next returns the load since the last call.
-func (m *meter) next() load {
+// next returns the load since the last call. due is when this call should have begun.
+func (m *meter) next(due time.Time) load {
+	late := time.Since(due)
 	metrics.Read(m.samples[:])
 	now, used, waited := time.Now(), processorTime().Seconds(), waitsPerSample*sum(m.samples[0].Value.Float64Histogram())
 	passed := max(now.Sub(m.at), period).Seconds() // a tick may follow a late one at once
-	l := load{used: (used - m.used) / passed, waiting: (waited - m.waited) / passed, heap: m.samples[1].Value.Uint64()}
+	l := load{used: (used - m.used) / passed, waiting: (waited - m.waited) / passed, late: late, heap: m.samples[1].Value.Uint64()}
 	m.at, m.used, m.waited = now, used, waited
 	return l
 }

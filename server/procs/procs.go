@@ -13,8 +13,8 @@ func Adapt(ctx context.Context) {
 	adapt(ctx, newMeter().next, func() { runtime.GOMAXPROCS(1) }, runtime.SetDefaultGOMAXPROCS)
 }
 
-// adapt calls measure once a period, and useOne and useAll in turns.
-func adapt(ctx context.Context, measure func() load, useOne, useAll func()) {
+// adapt calls measure once a period, with the time at which the call was due. It calls useOne and useAll in turns.
+func adapt(ctx context.Context, measure func(due time.Time) load, useOne, useAll func()) {
 	ticker := time.NewTicker(period)
 	defer ticker.Stop()
 	quiet := 0 // periods in a row
@@ -26,12 +26,13 @@ func adapt(ctx context.Context, measure func() load, useOne, useAll func()) {
 	}
 	defer endQuiet()
 	for {
+		var due time.Time
 		select {
-		case <-ticker.C:
+		case due = <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
-		if !measure().isQuiet() {
+		if !measure(due).isQuiet() {
 			endQuiet()
 		} else if quiet++; quiet == quietPeriods {
 			useOne()
@@ -41,12 +42,14 @@ func adapt(ctx context.Context, measure func() load, useOne, useAll func()) {
 
 // load is what the process has done in one period.
 type load struct {
-	used    float64 // processors, on average
-	waiting float64 // goroutines that waited for a processor, on average
-	heap    uint64  // bytes that the last garbage collection left
+	used    float64       // processors, on average
+	waiting float64       // goroutines that waited for a processor, on average
+	late    time.Duration // how long the measurement itself waited for a processor
+	heap    uint64        // bytes that the last garbage collection left
 }
 
 // isQuiet returns true if one processor is enough for the load.
 func (l load) isQuiet() bool {
-	return l.used <= usedMax && l.waiting <= waitingMax && l.heap <= heapMax
+	starved := l.late > lateMax && l.used > idleMax
+	return !starved && l.used <= usedMax && l.waiting <= waitingMax && l.heap <= heapMax
 }

@@ -21,16 +21,19 @@ func changesFor(t *testing.T, loads []load) (changes []string) {
 		note := func(what string) func() {
 			return func() { changes = append(changes, fmt.Sprint(what, " at ", time.Since(began))) }
 		}
-		adapt(ctx, func() load { return loads[time.Since(began)/period-1] }, note("one"), note("all"))
+		adapt(ctx, func(due time.Time) load { return loads[due.Sub(began)/period-1] }, note("one"), note("all"))
 	})
 	return changes
 }
 
 func TestProcessorsFollowTheLoad(t *testing.T) {
 	quiet := func(periods int) []load {
-		return slices.Repeat([]load{{used: 0.5, waiting: 1, heap: 8 << 20}}, periods)
+		return slices.Repeat([]load{{used: 0.5, waiting: 1, late: time.Millisecond, heap: 8 << 20}}, periods)
 	}
-	for name, busy := range map[string][]load{"used": {{used: 0.9}}, "waiting": {{waiting: 10}}, "heap": {{heap: 100 << 20}}} {
+	for name, busy := range map[string][]load{
+		"used": {{used: 0.9}}, "waiting": {{waiting: 10}}, "heap": {{heap: 100 << 20}},
+		"beside busy processes": {{used: 0.3, late: 4 * time.Millisecond}},
+	} {
 		got := changesFor(t, slices.Concat(quiet(30), busy, busy, quiet(19), busy, quiet(25)))
 		if want := []string{"one at 2s", "all at 3.1s", "one at 7.2s", "all at 7.75s"}; !slices.Equal(got, want) {
 			t.Errorf("%s: %q, want %q", name, got, want)
@@ -38,6 +41,12 @@ func TestProcessorsFollowTheLoad(t *testing.T) {
 	}
 	if got := changesFor(t, quiet(19)); len(got) > 0 {
 		t.Errorf("a node that ends soon after its start: %q", got)
+	}
+}
+
+func TestIdleNodeIsQuietOnABusyMachine(t *testing.T) {
+	if l := (load{used: 0.01, late: period}); !l.isQuiet() {
+		t.Errorf("%+v is not quiet", l)
 	}
 }
 
@@ -58,11 +67,11 @@ func TestMeter(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if l := m.next(); l.waiting < goroutines/3 || l.waiting > goroutines*3 || l.used <= 0 || l.used > 2 || l.heap < 2*heapMax {
+	if l := m.next(time.Now()); l.waiting < goroutines/3 || l.waiting > goroutines*3 || l.used <= 0 || l.used > 2 || l.heap < 2*heapMax {
 		t.Errorf("%+v with %d goroutines on one processor and %d bytes", l, goroutines, len(held))
 	}
 	runtime.KeepAlive(held)
-	if l := m.next(); l.waiting > waitingMax || l.used > usedMax {
-		t.Errorf("%+v after the goroutines have ended", l)
+	if l := m.next(time.Now().Add(-period)); l.late < period || l.waiting > waitingMax || l.used > usedMax {
+		t.Errorf("%+v in a late call after the goroutines have ended", l)
 	}
 }
