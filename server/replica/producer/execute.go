@@ -98,7 +98,7 @@ func (p *Producer) executeBatch(ctx context.Context, client fsm.Client, cmds []f
 	if err := p.Closed(); err != nil {
 		return nil, err
 	}
-	r := p.spare.get(ctx, cmds)
+	r := newRequest(ctx, cmds)
 	r.client, r.deferred = client, deferred
 	if err := p.submit(r); err != nil {
 		return nil, p.count(err, len(cmds))
@@ -106,9 +106,7 @@ func (p *Producer) executeBatch(ctx context.Context, client fsm.Client, cmds []f
 	for {
 		if done := <-r.done; done {
 			p.received()
-			answers, err := r.answers, r.err
-			p.spare.put(r)
-			return answers, p.count(err, len(cmds))
+			return r.answers, p.count(r.err, len(cmds))
 		}
 		if answers, err, over := p.checkWait(r); over {
 			return answers, err

@@ -48,7 +48,6 @@ type Route interface{ Notify() }
 type Producer struct {
 	Config
 	costs *costs
-	spare requestPool
 
 	mu        sync.Mutex
 	id        uint64 // given by the state machine; 0 while there is none
@@ -281,9 +280,8 @@ func (p *Producer) finish(b *batch, res *fsm.BatchResult) {
 			}
 		}
 		p.noteWaits(r, answers, res.Producer, res.Sequence)
-		n := len(r.cmds)
-		r.finish(answers[:n:n], nil)
-		answers = answers[n:]
+		r.finish(answers[:len(r.cmds):len(r.cmds)], nil)
+		answers = answers[len(r.cmds):]
 	}
 }
 

@@ -2,7 +2,6 @@ package producer
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,29 +34,10 @@ func newRequest(ctx context.Context, cmds []fsm.Command) *request {
 	return &request{ctx: ctx, cmds: cmds, began: time.Now(), done: make(chan bool, 2)}
 }
 
-// requestPool keeps requests for later commands. It is safe for concurrent use.
-type requestPool struct{ pool sync.Pool }
-
-// get returns a request as newRequest does.
-func (p *requestPool) get(ctx context.Context, cmds []fsm.Command) *request {
-	r, ok := p.pool.Get().(*request)
-	if !ok {
-		return newRequest(ctx, cmds)
-	}
-	r.ctx, r.cmds, r.began = ctx, cmds, time.Now()
-	return r
-}
-
-// put takes a request whose result was received. Any other request may still be in a batch.
-func (p *requestPool) put(r *request) {
-	*r = request{done: r.done}
-	p.pool.Put(r)
-}
-
 // isExpensive returns true for a request of which a batch carries only one.
 func (r *request) isExpensive() bool { return r.deferred || r.cost >= expensiveScript }
 
-// finish passes the result to the caller, which may use the request for other commands at once.
+// finish passes the result to the caller.
 func (r *request) finish(answers []fsm.Answer, err error) {
 	r.answers, r.err = answers, err
 	r.done <- true

@@ -11,8 +11,8 @@ import (
 	"github.com/redfence/redfence/tests/bubble"
 )
 
-// TestLateResultReachesNoOtherCaller checks that requests are used again only after their results: the late grant for a caller that
-// has given up must not become the answer of the next caller (promise 1).
+// TestLateResultReachesNoOtherCaller checks that the late grant for a caller that has given up doesn't become the
+// answer of the next caller (promise 1).
 func TestLateResultReachesNoOtherCaller(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		p := newTestProducer(t)
