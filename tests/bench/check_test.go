@@ -63,6 +63,15 @@ func TestMissingPartIsSaid(t *testing.T) {
 	}
 }
 
+// TestReportOfOnePart checks that such a report has no empty tables of other parts, and doesn't miss them.
+func TestReportOfOnePart(t *testing.T) {
+	r := &report{Part: "one-grant", Scale: fullScale, OneGrant: complete().OneGrant}
+	page := r.markdown()
+	if !strings.Contains(page, "## The steps of one grant") || strings.Count(page, "\n## ") != 2 || strings.Contains(page, "missing") {
+		t.Errorf("want the steps and what went wrong, and nothing else:\n%s", page)
+	}
+}
+
 // TestMissingTopologyIsSaid: a report that leaves out one way to use Redfence, or one
 // of its runs, or has only failures of it, is not a report.
 func TestMissingTopologyIsSaid(t *testing.T) {

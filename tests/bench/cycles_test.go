@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"strings"
 	"testing"
 	"time"
 )
@@ -13,11 +14,18 @@ import (
 var parts = []struct {
 	name    string
 	measure func(*testing.T, *report, scale)
+	write   func(*report, *strings.Builder)
 }{
-	{"cycles", measureCycles}, {"handover", measureHandOvers}, {"floor", measureFloor}, {"tool", measureTool},
-	{"idle", func(t *testing.T, r *report, _ scale) { measureIdle(t, r) }}, {"lag", measureLag}, {"held", measureHeld}, {"access", measureAccess},
-	{"builds", measureBuilds},
-	{"one-grant", measureOneGrant},
+	{"cycles", measureCycles, (*report).cycles},
+	{"handover", measureHandOvers, (*report).handedOver},
+	{"floor", measureFloor, (*report).floors},
+	{"tool", measureTool, (*report).tooled},
+	{"idle", func(t *testing.T, r *report, _ scale) { measureIdle(t, r) }, (*report).idled},
+	{"lag", measureLag, (*report).lag},
+	{"held", measureHeld, (*report).held},
+	{"access", measureAccess, (*report).access},
+	{"builds", measureBuilds, (*report).builds},
+	{"one-grant", measureOneGrant, (*report).granted},
 }
 
 // TestLockCycles measures all parts, or those that -part names.
@@ -36,9 +44,12 @@ func TestLockCycles(t *testing.T) {
 	if !known {
 		t.Fatalf("-part %s: there is none of that name", *partFlag)
 	}
-	r := &report{Began: time.Now(), Scale: size, Machine: thisMachine(), NotRun: map[string]string{}}
+	if *partFlag == "builds" && *oldFlag == "" {
+		t.Fatal("the part builds needs an earlier build: add OLD=commit")
+	}
+	r := &report{Began: time.Now(), Part: *partFlag, Scale: size, Machine: thisMachine(), NotRun: map[string]string{}}
 	for _, p := range parts {
-		if *partFlag == "" || p.name == *partFlag {
+		if r.has(p.name) {
 			p.measure(t, r, size)
 		}
 	}
@@ -47,9 +58,6 @@ func TestLockCycles(t *testing.T) {
 		t.Fatal(err)
 	}
 	fmt.Fprintf(os.Stdout, "\n%s\nwritten to %s\n", r.markdown(), *outFlag)
-	if *partFlag != "" {
-		return
-	}
 	for _, m := range r.missing() {
 		t.Error(m)
 	}

@@ -12,20 +12,11 @@ func (r *report) markdown() string {
 	b.WriteString("# Lock cycles\n\nA cycle is an acquire (with a lease of 10 s, each worker on a name of its own) and a release. Servers and clients share\n" +
 		"this machine and its disk, so compare within this report, not across machines.\n\n")
 	r.setting(&b)
-	r.speeds(&b)
-	r.ratios(&b)
-	r.offered(&b)
-	r.contention(&b)
-	r.handedOver(&b)
-	r.floors(&b)
-	r.tooled(&b)
-	r.idled(&b)
-	r.lag(&b)
-	r.held(&b)
-	r.access(&b)
-	r.builds(&b)
-	r.granted(&b)
-	r.judged(&b)
+	for _, p := range parts {
+		if r.has(p.name) {
+			p.write(r, &b)
+		}
+	}
 	r.troubles(&b)
 	return b.String()
 }
@@ -38,11 +29,19 @@ func (r *report) setting(b *strings.Builder) {
 	for _, v := range m.Versions {
 		fmt.Fprintf(b, "- %s\n", v)
 	}
-	fmt.Fprintf(b, "- %d rounds of %v a run, in turn: every system, at each number of workers, then the next round. All servers run all the time, and those that aren't measured are idle.\n",
-		r.Scale.Rounds, r.Scale.Length)
 	for _, name := range sortedKeys(r.NotRun) {
 		fmt.Fprintf(b, "- not run: %s: %s\n", name, r.NotRun[name])
 	}
+}
+
+func (r *report) cycles(b *strings.Builder) {
+	fmt.Fprintf(b, "\n%d rounds of %v a run, in turn: every system, at each number of workers, then the next round. All servers run all the time, and those that aren't measured are idle.\n",
+		r.Scale.Rounds, r.Scale.Length)
+	r.speeds(b)
+	r.ratios(b)
+	r.judged(b)
+	r.offered(b)
+	r.contention(b)
 }
 
 func (r *report) speeds(b *strings.Builder) {

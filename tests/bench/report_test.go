@@ -14,6 +14,7 @@ import (
 type report struct {
 	Began     time.Time         `json:"began"`
 	Ended     time.Time         `json:"ended"`
+	Part      string            `json:"part,omitempty"` // the only one that was measured
 	Scale     scale             `json:"scale"`
 	Machine   machine           `json:"machine"`
 	LoadAfter string            `json:"load_average_after"`
@@ -37,6 +38,9 @@ type about struct {
 	Durable string `json:"durable"` // what has fsynced a lock when it is granted
 }
 
+// has returns true if a part belongs to the report.
+func (r *report) has(part string) bool { return r.Part == "" || r.Part == part }
+
 // of is a system's runs under one load, by round.
 func (r *report) of(system string, workers int, rate float64) []run {
 	var out []run
@@ -48,9 +52,12 @@ func (r *report) of(system string, workers int, rate float64) []run {
 	return out
 }
 
-// missing says what a report must have and this one hasn't: every topology of
+// missing says what a report of all parts must have and this one hasn't: every topology of
 // Redfence, under every load, in every round.
 func (r *report) missing() []string {
+	if r.Part != "" {
+		return nil
+	}
 	var out []string
 	want := func(name string, workers int, rate float64, rounds int) {
 		seen := 0
