@@ -38,6 +38,9 @@ func TestReadmeQuickStart(t *testing.T) {
 			t.Errorf("redis-cli %s: got %s, the README says %s", command, got, want)
 		}
 	}
+	if held := shownByCLI(client, []string{"DBSIZE"}); held != "(integer) 0" {
+		t.Errorf("the commands leave locks for which the README's programs would wait: %s", held)
+	}
 	if lines < 3 {
 		t.Errorf("the README shows %d commands", lines)
 	}
