@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -22,8 +23,11 @@ func TestProcessorsFollowTheLoad(t *testing.T) {
 	n.Env = append(n.Env, "GOMAXPROCS=0") // as if it were not set
 	n.Start()
 	n.Ready()
+	poll := time.NewTicker(500 * time.Millisecond) // a node that serves its metrics all the time is not quiet
+	defer poll.Stop()
 	uses := func(n *process.Node, processors int) func() bool {
 		return func() bool {
+			<-poll.C
 			return strings.Contains(metrics(n), fmt.Sprintf("\ngo_sched_gomaxprocs_threads %d\n", processors))
 		}
 	}
