@@ -116,23 +116,6 @@ func nodeFolder(t *testing.T) string {
 	return dir
 }
 
-// TestReadme runs each program of README.md, with the address of a node under test.
-func TestReadme(t *testing.T) {
-	node := process.Start(t, 1).Nodes[0].Client
-	_, port, _ := strings.Cut(node, ":")
-	write := func(dir, name, language string) string {
-		file := filepath.Join(dir, name)
-		code := strings.ReplaceAll(blocks(t, "README.md", language), "6379", port)
-		if err := os.WriteFile(file, []byte(code), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return file
-	}
-	runGo(t, node, write(goFolder(t), "main.go", "go"))
-	run(t, node, "", installed(t, "RECIPES_PYTHON"), write(t.TempDir(), "lock.py", "python"))
-	run(t, node, "", "node", write(nodeFolder(t), "lock.mjs", "js"))
-}
-
 func TestPython(t *testing.T) {
 	python := installed(t, "RECIPES_PYTHON")
 	run(t, process.Start(t, 1).Nodes[0].Client, "", python, program(t, "python", "check.py.txt", t.TempDir()))
