@@ -27,7 +27,7 @@ var mayImport = map[string][]string{
 	"server/secure/securetest":    {"server/secure"},
 	"server/topology":             {"fsm/reply", "server/replica", "server/secure"},
 	"server/tracking":             {"fsm", "fsm/reply", "server/resp"},
-	"server/replica":              {"fsm", "fsm/acl", "server/memory", "server/replica/", "server/secure"},
+	"server/replica":              {"fsm", "fsm/acl", "fsm/reply", "server/memory", "server/replica/", "server/secure"},
 	"server/replica/connect":      {"server/direct", "server/lobby", "server/replica/counters", "server/replica/logging", "server/replica/peers", "server/replica/wire", "server/secure"},
 	"server/replica/consensus":    {},
 	"server/replica/counters":     {},
@@ -82,7 +82,7 @@ var onlyIn = map[string][]string{
 }
 
 // tested allows tests of a package to reach for what drives it from outside.
-func isTests(pkg string) bool { return pkg == "tests" || strings.HasPrefix(pkg, "tests/") }
+func isTests(pkg string) bool { return under(pkg, "tests") || pkg == "internal/testenv" }
 
 // TestImportMatrix: one direction, bytes to command to entry to reply and back.
 func TestImportMatrix(t *testing.T) {

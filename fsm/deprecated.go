@@ -1,0 +1,85 @@
+package fsm
+
+// Names of release cf53a89. docs/go-api.md lists those that could not be kept.
+
+// BirthRecord is what a cluster is bootstrapped with.
+//
+// Deprecated: Use [BootstrapRecord].
+type BirthRecord = BootstrapRecord
+
+// WaitingOrigin is a producer for which commands wait.
+//
+// Deprecated: Use [WaitingProducer].
+type WaitingOrigin = WaitingProducer
+
+const (
+	// Deprecated: Use [Bootstrap].
+	Birth = Bootstrap
+	// Deprecated: Use [OpenProducer].
+	OpenOrigin = OpenProducer
+	// Deprecated: Use [CachedBatches].
+	KeptNumbers = CachedBatches
+	// Deprecated: Use [CachedBytes].
+	KeptBytes = CachedBytes
+	// Deprecated: Use [CachedReplyMax].
+	KeptReplyMax = CachedReplyMax
+	// Deprecated: Use [CachedWoken].
+	KeptWoken = CachedWoken
+	// Deprecated: Use [ReservationKept].
+	OfferKept = ReservationKept
+)
+
+var (
+	// Deprecated: Use [ErrDeferred].
+	ErrPutOff = ErrDeferred
+	// Deprecated: Use [Reserved].
+	Offered = Reserved
+)
+
+// PutOff reports whether a command was deferred.
+//
+// Deprecated: Use [Deferred].
+func PutOff(a *Answer) bool { return Deferred(a) }
+
+// IsOffered reports whether an answer is a reservation.
+//
+// Deprecated: Use [IsReserved].
+func IsOffered(a *Answer) bool { return IsReserved(a) }
+
+// KeptReplies returns the number of cached replies to commands that waited.
+//
+// Deprecated: Use [State.CachedReplies].
+func (s *State) KeptReplies() int { return s.CachedReplies() }
+
+// WaitingOrigins returns the producers for which commands wait, by id.
+//
+// Deprecated: Use [State.WaitingProducers].
+func (s *State) WaitingOrigins() []WaitingProducer { return s.WaitingProducers() }
+
+// ParseCursor parses a cursor of SCAN.
+//
+// Deprecated: The state machine parses cursors itself.
+func ParseCursor(s string) (uint64, bool) { return parseCursor(s) }
+
+// AppendCommand appends the encoding of a command to b.
+//
+// Deprecated: Use [AppendBatch].
+func AppendCommand(b []byte, c *Command) []byte { return appendCommand(b, c) }
+
+// DecodeCommand decodes what AppendCommand wrote. It returns [ErrCorrupt] for anything else.
+//
+// Deprecated: Use [DecodeBatch].
+func DecodeCommand(data []byte) (*Command, error) {
+	d := decoder{s: string(data), version: EntryVersion, rooms: new(rooms)}
+	c := new(Command)
+	d.command(c, 1)
+	if d.bad || d.s != "" {
+		return nil, ErrCorrupt
+	}
+	return c, nil
+}
+
+// DecodeEntry decodes an entry of any version that this binary reads. The error is [ErrCorrupt] or a [*VersionError].
+//
+// Deprecated: [State.Apply] decodes entries itself.
+func DecodeEntry(data []byte) (*Entry, error) { return decodeEntry(data, new(rooms)) }
