@@ -1,0 +1,64 @@
+package api_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// source is a module: the declarations of each file.
+type source map[string]string
+
+func (s source) load(t *testing.T) api {
+	t.Helper()
+	dir := t.TempDir()
+	put := func(name, text string) {
+		file := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	put("go.mod", "module "+module+"\ngo 1.26\n")
+	for name, text := range s {
+		put(name, "package "+filepath.Base(filepath.Dir(name))+"\n"+text)
+	}
+	return load(t, dir)
+}
+
+// TestRules checks each rule of breaks on a small module, through the stored form of a release.
+func TestRules(t *testing.T) {
+	old := source{
+		"a/a.go": `func Kept() {}; func Removed() {}; func Retyped(int) {}; const EntryVersion, NodeVersion, Code = 3, 3, 1
+			type Moved struct{ Kept, Removed int }; func (*Moved) Next() *Moved { return nil }; func (*Moved) Gone() {}
+			func Use(*Moved) {}; func Swap(*Moved) {}; type Kind int`,
+		"a/limits.go":       `const RaisedMax, LoweredMax, RaisedMin = 2, 2, 2; const First Kind = 1`,
+		"gone/gone.go":      `func F() {}`,
+		"a/internal/b/b.go": `func Private() {}`,
+		"tests/c/c.go":      `func Helper() {}`,
+	}
+	current := source{
+		"a/a.go": `import "` + module + `/a/internal/b"
+			func Kept() {}; func Added() {}; func Retyped(string) {}; const EntryVersion, NodeVersion, Code = 4, 2, 2
+			type Moved = b.Renamed; func Use(*b.Renamed) {}; func Swap(*b.Other) {}; type Kind int`,
+		"a/limits.go":       `const RaisedMax, LoweredMax, RaisedMin = 3, 1, 3; const First Kind = 2`,
+		"a/internal/b/b.go": `type Renamed struct{ Kept int }; func (*Renamed) Next() *Renamed { return nil }; type Other struct{}`,
+	}
+	file := filepath.Join(t.TempDir(), "release.zip")
+	write(t, file, old.load(t))
+	var got []string
+	for _, c := range breaks(read(t, file), current.load(t)) {
+		got = append(got, c.name)
+	}
+	slices.Sort(got)
+	want := []string{
+		"a.(*Moved).Gone", "a.Code", "a.First", "a.LoweredMax", "a.Moved.Removed", "a.NodeVersion", "a.RaisedMin", "a.Removed", "a.Retyped",
+		"a.Swap", "gone",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("breaks:\n got %q\nwant %q", got, want)
+	}
+}
