@@ -2,15 +2,18 @@ package recipes_test
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -35,10 +38,56 @@ var scripts = map[string]func(t *testing.T, addr string) (interpreter, file stri
 	},
 }
 
-// TestReadme runs each program of README.md, with the address of a node under test.
-func TestReadme(t *testing.T) {
+// readmeCommands returns the README's commands that begin with prefix, one a line.
+func readmeCommands(t *testing.T, prefix string) string {
+	t.Helper()
+	page, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands := regexp.MustCompile(`(?m)^    `+prefix+` .*$`).FindAllString(string(page), -1)
+	if len(commands) == 0 {
+		t.Fatalf("README.md has no command %q", prefix)
+	}
+	return strings.Join(commands, "\n")
+}
+
+// TestReadmeGo builds the README's Go program in a new module, by the README's commands. The program must take the lock, and must
+// exit with the reason when there is no server.
+func TestReadmeGo(t *testing.T) {
+	t.Parallel()
+	node, dir := process.Start(t, 1).Nodes[0], t.TempDir()
+	readmeProgram(t, "go", filepath.Join(dir, "main.go"), node.Client)
+	commands := strings.ReplaceAll(readmeCommands(t, "go mod"), "/path/to/clone", quoted(testenv.Root(t)))
+	build := exec.Command("sh", "-ec", commands+"\ngo build -o app")
+	build.Dir = dir
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", commands, err, out)
+	}
+	run(t, node.Client, dir, "./app")
+
+	node.Kill()
+	ctx, cancel := context.WithTimeout(t.Context(), process.Wait)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, filepath.Join(dir, "app")).CombinedOutput()
+	if err == nil || ctx.Err() != nil || !bytes.Contains(out, []byte("no node could serve")) {
+		t.Errorf("without a server the program must exit with the reason: %v\n%s", err, out)
+	}
+}
+
+// TestReadmeInstall runs the README's go install in the repository.
+func TestReadmeInstall(t *testing.T) {
+	bin := t.TempDir()
+	install := exec.Command("sh", "-ec", readmeCommands(t, "go install")+"\n\"$GOBIN/redfence\" version")
+	install.Dir, install.Env = testenv.Root(t), append(os.Environ(), "GOBIN="+bin)
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// TestReadmeScripts runs the README's other programs, with the address of a node under test.
+func TestReadmeScripts(t *testing.T) {
 	node := process.Start(t, 1).Nodes[0].Client
-	runGo(t, node, readmeProgram(t, "go", filepath.Join(goFolder(t), "main.go"), node))
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) {
 			interpreter, file := script(t, node)
