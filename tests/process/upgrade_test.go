@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -43,10 +44,10 @@ func (p *pulse) gap() time.Duration {
 	return gap
 }
 
-// startReleased starts three nodes of the first release and waits until they serve.
-func startReleased(t *testing.T) *process.Cluster {
+// startReleased starts three nodes of a release and waits until they serve.
+func startReleased(t *testing.T, commit string) *process.Cluster {
 	t.Helper()
-	released := process.Released(t, process.FirstRelease)
+	released := process.Released(t, commit)
 	c := process.New(t, 3)
 	for _, n := range c.Nodes {
 		n.Bin = released
@@ -60,7 +61,7 @@ func startReleased(t *testing.T) *process.Cluster {
 // which can't tell them how far its log goes.
 func TestOldLeaderServesNewFollowers(t *testing.T) {
 	t.Parallel()
-	c := startReleased(t)
+	c := startReleased(t, process.FirstRelease)
 	leader := c.Leader()
 	for _, n := range c.Others(leader) {
 		if err := n.Terminate(); err != nil {
@@ -96,12 +97,45 @@ func TestOldLeaderServesNewFollowers(t *testing.T) {
 	}
 }
 
-// TestUpgradeOneNodeAfterTheOther: promises 1, 3, 4, 6 and 7, while the nodes of the first release are replaced. Whoever goes back
-// afterwards is refused, and told why.
+// TestUpgradeOneNodeAfterTheOther checks promises 1, 3, 4, 6 and 7 during a rolling upgrade from each release. Then one node is
+// rolled back: it serves if the entry format is the same, and else is refused with the reason.
 func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 	t.Parallel()
-	c := startReleased(t)
-	held := hold(t, c)
+	for commit, entryVersion := range map[string]int{process.FirstRelease: 3, process.SecondRelease: 8} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			c := startReleased(t, commit)
+			held := hold(t, c)
+			upgrade(t, c, func(n *process.Node) { held.check(t, n) })
+			if entryVersion == fsm.EntryVersion {
+				back := rollBack(t, c, commit)
+				back.Ready()
+				held.check(t, back)
+				return
+			}
+			process.Until(t, "entries get the newer format", func() bool {
+				return strings.Contains(c.Leader().Log(), "an older version can't come back")
+			})
+			back := rollBack(t, c, commit)
+			process.Until(t, "the older version says why it can't go on", func() bool {
+				return strings.Contains(back.Log(), "another version") || strings.Contains(back.Log(), "upgrade the binary")
+			})
+			held.check(t, c.Leader())
+		})
+	}
+}
+
+// rollBack restarts a follower with the binary of a release, and returns it.
+func rollBack(t *testing.T, c *process.Cluster, commit string) *process.Node {
+	back := c.Others(c.Leader())[0]
+	back.Kill()
+	back.Bin = process.Released(t, commit)
+	back.Start()
+	return back
+}
+
+// upgrade restarts each node with the binary under test, under traffic. After each restart it calls check for all nodes.
+func upgrade(t *testing.T, c *process.Cluster, check func(*process.Node)) {
 	tr := startTraffic(t, c, 32)
 	ctx, cancel := context.WithCancel(t.Context())
 	var p pulse
@@ -119,7 +153,7 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 		before := tr.grants.Load()
 		process.Until(t, "locks are granted on all nodes", func() bool { return tr.grants.Load() > before+200 })
 		for _, any := range c.Nodes {
-			held.check(t, any)
+			check(any)
 		}
 		if gap := p.gap(); gap > 2*time.Second {
 			t.Errorf("nobody served for %v while %s was replaced, want under 2s", gap, n.ID)
@@ -130,15 +164,4 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 	cancel()
 	beats.Wait()
 	tr.finish()
-	process.Until(t, "entries get the newer format", func() bool {
-		return strings.Contains(c.Leader().Log(), "an older version can't come back")
-	})
-	back := c.Others(c.Leader())[0]
-	back.Kill()
-	back.Bin = process.Released(t, process.FirstRelease)
-	back.Start()
-	process.Until(t, "the older version says why it can't go on", func() bool {
-		return strings.Contains(back.Log(), "another version") || strings.Contains(back.Log(), "upgrade the binary")
-	})
-	held.check(t, c.Leader())
 }
