@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"archive/zip"
 	"bytes"
 	"encoding/gob"
 	"errors"
@@ -12,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // version is a release that users have, with the newest version of the entries that its nodes apply.
@@ -20,8 +21,12 @@ type version struct {
 	entries byte
 }
 
-// firstReleased and lastReleased are the oldest release from which a cluster can be upgraded, and the newest one.
-var firstReleased, lastReleased = version{"cf53a89", EntryVersionMin}, version{"3f1e7a5", 7}
+// firstReleased is the oldest release from which a cluster can be upgraded. earlier has it, the last version with entry format 7, and
+// the newest release.
+var (
+	firstReleased = version{"cf53a89", EntryVersionMin}
+	earlier       = []version{firstReleased, {"3f1e7a5", 7}, {"3b3ef40", 8}}
+)
 
 // player is the state machine of a release. It runs in a process of its own.
 type player struct {
@@ -33,16 +38,13 @@ type player struct {
 // startPlayer builds testdata/player with the package fsm of a release and starts it.
 func startPlayer(t *testing.T, commit string) *player {
 	t.Helper()
-	source, err := releasedSource(commit)
-	if err != nil {
-		t.Skipf("package fsm is not compared with that of commit %s, which needs git and the whole history: %v", commit, err) // make ci says so, too
-	}
+	source := testenv.Source(t, commit)
 	program, err := filepath.Abs("testdata/player/main.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(t.TempDir(), "player")
-	build := exec.Command("go", "build", "-C", source, "-o", binary, program)
+	build := exec.Command("go", "build", "-C", source, "-trimpath", "-o", binary, program)
 	build.Env = append(os.Environ(), "GOWORK=off")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -61,47 +63,6 @@ func startPlayer(t *testing.T, commit string) *player {
 		}
 	})
 	return &player{gob.NewEncoder(in), gob.NewDecoder(out), 25}
-}
-
-// releasedSource returns the folder of the released source. It is kept in the user's cache, since the compiler's cache goes by
-// the name of the folder.
-func releasedSource(commit string) (string, error) {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(cache, "redfence-tests", "fsm-"+commit)
-	if _, err := os.Stat(dir); err == nil {
-		return dir, nil
-	}
-	archive := exec.Command("git", "archive", "--format=zip", commit, "go.mod", "go.sum", "fsm")
-	archive.Dir = ".."
-	data, err := archive.Output()
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return "", fmt.Errorf("%w: %s", err, bytes.TrimSpace(exit.Stderr))
-	}
-	if err != nil {
-		return "", err
-	}
-	files, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
-	if err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
-		return "", err
-	}
-	unpacked, err := os.MkdirTemp(filepath.Dir(dir), "fsm-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(unpacked)
-	if err := os.CopyFS(unpacked, files); err != nil {
-		return "", err
-	}
-	if err := os.Rename(unpacked, dir); err != nil && !errors.Is(err, os.ErrExist) { // another run may have been first
-		return "", err
-	}
-	return dir, nil
 }
 
 // play returns the snapshot that the release has after the entries.

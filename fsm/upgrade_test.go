@@ -57,7 +57,7 @@ func TestReleaseAgrees(t *testing.T) {
 		t.Skip("builds releases")
 	}
 	drawn := seed.New(t, 0)
-	for _, r := range []version{firstReleased, lastReleased} {
+	for _, r := range earlier {
 		t.Run(r.commit, func(t *testing.T) { r.agrees(t, drawn) })
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	osexec "os/exec"
 	"regexp"
 	"strconv"
@@ -20,6 +19,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
@@ -237,12 +237,7 @@ func TestConsoleHostileNames(t *testing.T) {
 
 // What the console tells to type frees just that lock, whatever its name is.
 func TestConsoleBreakCommand(t *testing.T) {
-	if _, err := osexec.LookPath("redis-cli"); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip("no redis-cli here")
-	}
+	testenv.Program(t, "redis-cli")
 	ts := serveFake(t, Config{})
 	ts.fake.status = replica.Status{Node: "n1", Members: []replica.MemberStatus{{Node: "n1", Client: ts.inTheClear(t, fsm.SharedSpace)}}}
 	p := dial(t, ts.addr)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/topology"
@@ -66,10 +67,7 @@ func TestTranscripts(t *testing.T) {
 func TestTranscriptsOfRedis(t *testing.T) {
 	out, err := osexec.Command(redisServer, "--version").Output()
 	if err != nil || !strings.Contains(string(out), " v=7.0.") {
-		if os.Getenv("CI") != "" {
-			t.Fatalf("no redis-server 7.0: %s %v", out, err)
-		}
-		t.Skipf("no redis-server 7.0: %s %v", out, err)
+		testenv.Missing(t, "redis-server 7.0")
 	}
 	eachTranscript(t, "testdata/redis/*.txt", func(t *testing.T, tr *transcript) {
 		tr.addr = startRedisIn(t, tr.mode, tr.password)
@@ -77,13 +75,13 @@ func TestTranscriptsOfRedis(t *testing.T) {
 	})
 }
 
-// TestTranscriptsOfNewer plays those of newer servers to them, where make has installed them.
+// TestTranscriptsOfNewer plays those of newer servers to them, where make deps has installed them.
 func TestTranscriptsOfNewer(t *testing.T) {
 	for name, variable := range map[string]string{"redis8": "REDIS8_SERVER", "valkey9": "VALKEY9_SERVER"} {
 		t.Run(name, func(t *testing.T) {
 			path := os.Getenv(variable)
 			if _, err := os.Stat(path); err != nil {
-				t.Skipf("NOT RUN: no server is at the path in %s; `make newer-redis` installs it by micromamba", variable)
+				testenv.Missing(t, name+" at the path in "+variable)
 			}
 			eachTranscript(t, "testdata/"+name+"/*.txt", func(t *testing.T, tr *transcript) {
 				tr.addr = startRedis(t, path, "--requirepass", tr.password)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // realRedis is a redis-server of the test's own.
@@ -25,13 +25,7 @@ type realRedis struct {
 // is skipped, but not in CI.
 func startRedis(t *testing.T) *realRedis {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("CI needs redis-server on PATH")
-		}
-		t.Skip("no redis-server on PATH")
-	}
+	path := testenv.Program(t, "redis-server")
 	sock := t.TempDir() + "/redis.sock"
 	cmd := exec.Command(path, "--port", "0", "--unixsocket", sock, "--save", "", "--dir", t.TempDir())
 	if err := cmd.Start(); err != nil {

@@ -12,7 +12,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -169,7 +168,7 @@ func startBareLocks(t *testing.T) bareLocks {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d %s %s %s", bareLocksEnv, i, strings.Join(addrs, ","), dir, clients[i]))
 		cmd.Stderr = os.Stderr
-		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		cmd.SysProcAttr = process.ChildAttr()
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

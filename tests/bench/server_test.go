@@ -6,12 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
-	"github.com/redis/go-redis/v9"
 )
 
 // startPeer starts a server that isn't ours; it ends with the test. What it printed
@@ -25,7 +25,7 @@ func startPeer(t *testing.T, name, path string, args ...string) {
 	cmd := exec.Command(path, args...)
 	cmd.Stdout, cmd.Stderr = log, log
 	// An interrupted test runs no cleanup.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = process.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/redlockcompat/compare"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -26,6 +27,7 @@ func TestMain(m *testing.M) {
 // TestQuick: what the faults do to plain Redlock was counted, and so was that they
 // do nothing to Redfence; with the fault taken out nothing is counted.
 func TestQuick(t *testing.T) {
+	testenv.Program(t, "redis-server")
 	out := filepath.Join(t.TempDir(), "report")
 	cmd := exec.Command(process.Binary(t), "compare", "--quick", "--out", out)
 	cmd.Env = append(os.Environ(), "REDFENCE_PASSWORD=of the caller's own nodes", "REDFENCE_SEATS=none")
@@ -48,6 +50,9 @@ func TestQuick(t *testing.T) {
 	}
 	seen := map[string]int{}
 	for _, run := range r.Runs {
+		if strings.Contains(run.NotRun, "libfaketime") {
+			testenv.Missing(t, "libfaketime")
+		}
 		if run.NotRun != "" {
 			t.Errorf("%s on %s was not run: %s", run.Fault, run.System, run.NotRun)
 		}

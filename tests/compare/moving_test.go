@@ -12,6 +12,7 @@ import (
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -22,7 +23,7 @@ func redisMaster(t *testing.T, addr string) (kill func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("redis-server", "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
+	cmd := exec.Command(testenv.Program(t, "redis-server"), "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -15,11 +15,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
 var (
 	only   = flag.String("only", "", "run the libraries whose name or folder has this in it")
+	where  = flag.String("topology", "follower of three", "run the topologies whose name has this in it; empty for all")
 	record = flag.Bool("record", false, "write results.json from what ran")
 )
 
@@ -36,7 +38,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// TestLibraries runs every library in every topology that fits it.
+// TestLibraries runs every library in those of the topologies of -topology that fit it.
 func TestLibraries(t *testing.T) {
 	ran := newResults()
 	t.Run("run", func(t *testing.T) { runAll(t, ran) })
@@ -67,7 +69,13 @@ func runAll(t *testing.T, ran *results) {
 		t.Run("snippets of "+chain.name, func(t *testing.T) { runSnippets(t, chain, run) })
 		chains = append(chains, preparedChain{chain, run})
 	}
+	if !slices.ContainsFunc(topologies, topology.wanted) {
+		t.Fatalf("no topology has %q in its name", *where)
+	}
 	for _, top := range topologies {
+		if !top.wanted() {
+			continue
+		}
 		t.Run(top.name, func(t *testing.T) {
 			if top.finds != "" {
 				runFinders(t, top, chains, ran)
@@ -112,20 +120,14 @@ func wanted(chain *toolchain) bool {
 	})
 }
 
-// notRun says why a language's libraries don't run on this machine. Where
-// everything must be had, that is a failure.
+// notRun reports that a language's libraries can't run on this machine. A record must be complete, so that fails.
 func notRun(t *testing.T, chain *toolchain, err error) {
-	for _, l := range chain.libraries {
-		fmt.Printf("%-34s not run: %s\n", l.Name, firstLine(err.Error()))
-	}
-	if os.Getenv("CI") != "" || *record {
-		t.Errorf("%s: not run: %v", chain.name, err)
-	}
-}
-
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
-	return line
+	t.Run(chain.name, func(t *testing.T) {
+		if *record {
+			t.Fatal(err)
+		}
+		testenv.Missing(t, err.Error())
+	})
 }
 
 // runProgram runs a library's program and holds it to every case.

@@ -4,11 +4,11 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -25,10 +25,7 @@ func TestRedissonFairLockThroughAFailover(t *testing.T) {
 	}
 	program, err := builtJava()
 	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip(err)
+		testenv.Missing(t, err.Error())
 	}
 	c := process.Start(t, 3)
 	leader := c.Leader()

@@ -1,6 +1,7 @@
 package compat_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 )
@@ -8,7 +9,7 @@ import (
 // installedList is the file that says, in an installed folder, what was asked for.
 const installedList = "installed.txt"
 
-// installOnce fills tmp/compat/name by install, unless that was done before from the
+// installOnce fills compatDir(name) by install, unless that was done before from the
 // same list, and returns where it is. The folder appears whole, so that a run cut
 // short leaves nothing to mend.
 func installOnce(name, list string, install func(fresh string) error) (string, error) {
@@ -43,9 +44,9 @@ func installOnce(name, list string, install func(fresh string) error) (string, e
 	return dir, nil
 }
 
-// compatDir is an absolute path under tmp/compat.
+// compatDir is an absolute path in the cache that make names in TEST_CACHE, or else under tmp.
 func compatDir(name string) (string, error) {
-	return filepath.Abs(filepath.Join("../../tmp/compat", name))
+	return filepath.Abs(filepath.Join(cmp.Or(os.Getenv("TEST_CACHE"), "../../tmp"), "compat", name))
 }
 
 func installedFrom(dir, list string) bool {

@@ -85,7 +85,7 @@ func prepareJava(*testing.T) (runner, error) {
 // builtJava copies the libraries by Maven, builds the program against them, and
 // returns how to run a class of it: once for all tests.
 var builtJava = sync.OnceValues(func() (func(class string, args ...string) *exec.Cmd, error) {
-	if err := haveJava(); err != nil {
+	if err := havePrograms("java", "javac", "mvn"); err != nil {
 		return nil, err
 	}
 	libraries, err := javaLibraries()
@@ -109,15 +109,6 @@ var builtJava = sync.OnceValues(func() (func(class string, args ...string) *exec
 
 // javaOldest is the oldest version of Java that today's libraries run on.
 const javaOldest = "17"
-
-func haveJava() error {
-	for _, tool := range []string{"java", "javac", "mvn"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			return installDebian("default-jdk-headless", "maven")
-		}
-	}
-	return nil
-}
 
 // javaLibraries are the jars that pom.xml names, with what they need.
 func javaLibraries() (string, error) {

@@ -48,7 +48,7 @@ type library struct {
 
 // toolchain is a language's program and the libraries in it.
 type toolchain struct {
-	// name is its folder here, and under tmp/compat, where it installs.
+	// name is its folder here, and in compatDir, where it installs.
 	name      string
 	libraries []library
 	// prepare installs and builds what the program needs, and returns how to run

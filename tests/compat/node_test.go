@@ -125,12 +125,8 @@ func nodeRun(r runner, file string) *exec.Cmd {
 }
 
 func haveNode() error {
-	for _, tool := range []string{"node", "npm"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			if err := installDebian("nodejs", "npm"); err != nil {
-				return err
-			}
-		}
+	if err := havePrograms("node", "npm"); err != nil {
+		return err
 	}
 	out, err := exec.Command("node", "--version").Output()
 	if err != nil {
@@ -139,7 +135,7 @@ func haveNode() error {
 	version := strings.TrimSpace(string(out))
 	major, _, _ := strings.Cut(strings.TrimPrefix(version, "v"), ".")
 	if n, err := strconv.Atoi(major); err != nil || n < nodeOldest {
-		return fmt.Errorf("this needs Node %d or newer, and here is %s", nodeOldest, version)
+		return fmt.Errorf("version %d of Node or a newer one, not %s", nodeOldest, version)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package compat_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -122,7 +123,7 @@ func pythonRun(_ runner, file string) *exec.Cmd { return pythonCommand(pythonPac
 
 // pythonCommand runs the interpreter of a list's environment.
 func pythonCommand(list string, args ...string) *exec.Cmd {
-	interpreter, err := filepath.Abs(filepath.Join("../../tmp/compat/python", list, "bin/python"))
+	interpreter, err := compatDir(filepath.Join("python", list, "bin/python"))
 	cmd := exec.Command(interpreter, args...)
 	cmd.Err = err
 	cmd.Dir = "python"
@@ -134,9 +135,7 @@ func pythonCommand(list string, args ...string) *exec.Cmd {
 // havePython sees that Python and its venv are there, and tells the version.
 func havePython() (string, error) {
 	if exec.Command("python3", "-c", "import venv, ensurepip").Run() != nil {
-		if err := installDebian("python3-venv"); err != nil {
-			return "", err
-		}
+		return "", errors.New("python3 with venv")
 	}
 	out, err := exec.Command("python3", "--version").Output()
 	if err != nil {
@@ -144,7 +143,7 @@ func havePython() (string, error) {
 	}
 	var minor int
 	if _, err := fmt.Sscanf(string(out), "Python 3.%d", &minor); err != nil || minor < pythonOldest {
-		return "", fmt.Errorf("this needs Python 3.%d or newer, and here is %s", pythonOldest, out)
+		return "", fmt.Errorf("version 3.%d of Python or a newer one, not %s", pythonOldest, out)
 	}
 	return string(out), nil
 }

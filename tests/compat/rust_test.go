@@ -23,11 +23,15 @@ var rust = &toolchain{
 }
 
 func prepareRust(*testing.T) (runner, error) {
-	if err := haveCargo(); err != nil {
+	if err := havePrograms("cargo"); err != nil {
 		return nil, err
 	}
 	target, err := compatDir("rust/target")
 	if err != nil {
+		return nil, err
+	}
+	// Clones share the target directory, and cargo goes by modification times: keep only the libraries.
+	if err := runTwice("rust", "cargo", "clean", "--quiet", "--locked", "--target-dir", target, "--package", "rust"); err != nil {
 		return nil, err
 	}
 	if err := runTwice("rust", "cargo", "build", "--quiet", "--locked", "--target-dir", target, "--bin", "rust"); err != nil {
@@ -35,18 +39,6 @@ func prepareRust(*testing.T) (runner, error) {
 	}
 	program := filepath.Join(target, "debug", "rust")
 	return func(args ...string) *exec.Cmd { return exec.Command(program, args...) }, nil
-}
-
-// haveCargo installs what Debian keeps new for its browsers: the package cargo of
-// Debian 12 is older than what the libraries need.
-func haveCargo() error {
-	if _, err := exec.LookPath("cargo"); err == nil {
-		return nil
-	}
-	if err := installDebian("cargo-web", "gcc", "libc6-dev"); err != nil {
-		return installDebian("cargo", "gcc", "libc6-dev")
-	}
-	return nil
 }
 
 // rustSnippet runs the file in its place in a copy of the whole package, which

@@ -50,6 +50,8 @@ var topologies = []topology{
 	{name: "several endpoints", finds: ofEndpoints},
 }
 
+func (top topology) wanted() bool { return strings.Contains(top.name, *where) }
+
 func urls(addresses string) string {
 	return "redis://" + strings.ReplaceAll(addresses, ",", ",redis://")
 }

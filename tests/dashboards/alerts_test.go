@@ -10,19 +10,11 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 const rulesFile = "../../deploy/alerts.yaml"
-
-// tool returns the path of a program of Prometheus, and skips the test without it.
-func tool(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("NOT RUN: there is no %s here; `make dashboards` gets it where apt-get is", name)
-	}
-	return path
-}
 
 // series has the values of series for a minute each, in promtool's notation: "2x3" is 2 2 2 2, and "0+5x3" is 0 5 10 15.
 type series map[string]string
@@ -180,7 +172,7 @@ func ruleTests() []ruleTest {
 
 // TestAlertsFire checks with promtool that each rule is valid, fires when it should, and doesn't otherwise.
 func TestAlertsFire(t *testing.T) {
-	promtool := tool(t, "promtool")
+	promtool := testenv.Program(t, "promtool")
 	rules, err := filepath.Abs(rulesFile)
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/redfence/redfence/tests/freeport"
@@ -49,7 +48,7 @@ scrape_configs:
 	}
 	p := &prometheusServer{freeport.Addrs(t, 1)[0]}
 	cmd := exec.Command(program, "--config.file="+dir+"/prometheus.yaml", "--storage.tsdb.path="+dir+"/data", "--web.listen-address="+p.address)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, process.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

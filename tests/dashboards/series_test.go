@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/secure/securetest"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -31,7 +32,7 @@ var none = map[string]string{
 // scrapes the nodes. Then each query of the dashboard and each metric of the alerts must have series, and the times must be those of the
 // clients.
 func TestSeriesOfACluster(t *testing.T) {
-	program := tool(t, "prometheus")
+	program := testenv.Program(t, "prometheus")
 	ca, err := securetest.New(t.TempDir(), "ca")
 	if err != nil {
 		t.Fatal(err)

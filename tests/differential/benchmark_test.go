@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -15,11 +16,12 @@ const benchmarkTests = "set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,m
 // TestRedisBenchmarkRunsToTheEnd: it asks for CONFIG first, and stops at the first
 // error that it gets.
 func TestRedisBenchmarkRunsToTheEnd(t *testing.T) {
+	benchmark := testenv.Program(t, "redis-benchmark")
 	host, port, err := net.SplitHostPort(process.Start(t, 1).Nodes[0].Client)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.CommandContext(t.Context(), "redis-benchmark", "-h", host, "-p", port,
+	out, err := exec.CommandContext(t.Context(), benchmark, "-h", host, "-p", port,
 		"-t", benchmarkTests, "-n", "10000", "--csv").CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/seed"
 )
 
@@ -38,12 +39,12 @@ func comparedWithNewer(name string) string {
 	return ""
 }
 
-// startNewer starts a newer server. The test is skipped if there is none.
+// startNewer starts a newer server. See testenv.Missing for a machine without it.
 func startNewer(t *testing.T, variable string) address {
 	t.Helper()
 	path := os.Getenv(variable)
 	if _, err := os.Stat(path); path == "" || err != nil {
-		t.Skipf("NOT RUN: no server is at the path in %s; `make newer-redis` installs it by micromamba", variable)
+		testenv.Missing(t, nameOf(variable)+" at the path in "+variable)
 	}
 	return serve(t, path)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -28,26 +29,13 @@ func (a address) dial(t *testing.T) *conn {
 // redisVersion is the Redis whose answers Redfence gives.
 const redisVersion = "7.0"
 
-// without ends a test that can't be run here; where it must be, it fails.
-func without(t *testing.T, why string) {
-	t.Helper()
-	why += ": install the system's package to run this test"
-	if os.Getenv("CI") == "true" {
-		t.Fatal(why)
-	}
-	t.Skip(why)
-}
-
 // startRedis starts a redis-server that keeps nothing and listens on a unix
 // socket in a directory of its own.
 func startRedis(t *testing.T) address {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		without(t, "no redis-server")
-	}
+	path := testenv.Program(t, "redis-server")
 	if out, err := exec.Command(path, "--version").Output(); err != nil || !strings.Contains(string(out), " v="+redisVersion+".") {
-		without(t, "redis-server is not "+redisVersion+", whose answers are the measure")
+		testenv.Missing(t, "redis-server "+redisVersion)
 	}
 	return serve(t, path)
 }

@@ -1,6 +1,7 @@
 package process_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -114,10 +116,7 @@ func smallDisk(t *testing.T) string {
 	dir := t.TempDir()
 	out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=200m", "redfence-test", dir).CombinedOutput()
 	if err != nil {
-		if os.Getenv("CI") == "" {
-			t.Skipf("NOT RUN: a file system of its own takes root: %v: %s", err, out)
-		}
-		t.Fatalf("mount: %v: %s", err, out)
+		testenv.Missing(t, fmt.Sprintf("root, to mount a file system (%v: %s)", err, bytes.TrimSpace(out)))
 	}
 	t.Cleanup(func() {
 		if out, err := exec.Command("umount", "-l", dir).CombinedOutput(); err != nil {

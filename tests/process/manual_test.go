@@ -109,7 +109,7 @@ func (m *manual) serve(machine int, command string) {
 	cmd := m.prepare(machine, command)
 	log := new(strings.Builder)
 	cmd.Stderr = log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = process.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)
 	}

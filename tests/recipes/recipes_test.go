@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -80,7 +81,7 @@ func installed(t *testing.T, variable string) string {
 	t.Helper()
 	path := os.Getenv(variable)
 	if path == "" {
-		t.Skipf("%s is not set: make recipes installs the drivers", variable)
+		testenv.Missing(t, "the drivers that make recipes installs and names in "+variable)
 	}
 	return path
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -63,13 +63,7 @@ func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\
 // shell runs a script in dir, in which redfence is the binary under test and redis-cli shows what it does on a terminal.
 func shell(t *testing.T, dir, addr, script string) {
 	t.Helper()
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("redis-cli is not installed")
-		}
-		t.Skip("redis-cli is not installed")
-	}
+	cli := testenv.Program(t, "redis-cli")
 	bin := t.TempDir()
 	if err := os.Symlink(process.Binary(t), filepath.Join(bin, "redfence")); err != nil {
 		t.Fatal(err)
@@ -91,6 +85,7 @@ var examplePort = regexp.MustCompile(`\b[678][3-7]79\b`)
 
 // TestSecureCluster runs the three nodes of docs/security.md on free ports.
 func TestSecureCluster(t *testing.T) {
+	testenv.Program(t, "openssl")
 	text := section(t, "A cluster with TLS and users")
 	check, err := os.ReadFile("testdata/security.sh.txt")
 	if err != nil {

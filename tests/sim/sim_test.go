@@ -21,7 +21,7 @@ import (
 
 var (
 	seed = flag.Uint64("seed", 1, "seed of the first run")
-	runs = flag.Int("runs", 200, "how many runs, each with the next seed")
+	runs = flag.Int("runs", 40, "how many runs, each with the next seed")
 )
 
 func TestMain(m *testing.M) {

@@ -178,7 +178,7 @@ func (n *Node) Start() {
 	if n.Stderr != nil {
 		n.cmd.Stderr = n.Stderr
 	}
-	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	n.cmd.SysProcAttr = ChildAttr()
 	if err := n.cmd.Start(); err != nil {
 		n.tb.Fatal(err)
 	}
