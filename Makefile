@@ -1,5 +1,5 @@
 # Everything that a person or a machine does with this repository. `make` lists it.
-# Packages are installed by the targets that need them, under ./tmp.
+# Only `make deps` installs system packages. Other targets name the tools that they lack.
 
 SHELL      := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -11,11 +11,22 @@ LDFLAGS := -X main.version=$(VERSION)
 GO      := go
 GOTEST  := $(GO) test -tags $(TAGS)
 
+# What `make deps` unpacks, and the libraries of `make compat`. All clones share it.
+export TEST_CACHE ?= $(HOME)/.cache/redfence-tests
+# The servers with the commands that Redis 7.0 lacks.
+export REDIS8_SERVER ?= $(TEST_CACHE)/redis-server=8.8.0/bin/redis-server
+export VALKEY9_SERVER ?= $(TEST_CACHE)/valkey-server=9.1.0/bin/valkey-server
+WITH_CACHE := export PATH="$$PATH:$(TEST_CACHE)/debian/usr/bin";
+NEEDS := $(WITH_CACHE) tools/deps check
+
+# gotestsum lists skipped tests with their reasons.
+GOTESTSUM := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' gotestsum
+
 # Tests of real clocks, disks and processes mostly wait: four of a package run at a time. One that fails runs again by
 # itself, up to twice. If it passes then, it doesn't fail the run, and `make ci` names it at its end. Repair it.
 # $(call timed,packages,flags of go test,gotestsum's format)
 RERUNS := $(CURDIR)/tmp/reruns
-timed = mkdir -p '$(RERUNS)' && $(GO) tool -modfile='$(CURDIR)/tools/go.mod' gotestsum --format $(or $(3),standard-quiet) \
+timed = mkdir -p '$(RERUNS)' && $(GOTESTSUM) --format $(or $(3),standard-quiet) \
 	--rerun-fails=2 --rerun-fails-max-failures=3 --rerun-fails-report="$$(mktemp '$(RERUNS)/$@-XXXXXX')" \
 	--packages='$(1)' -- -tags $(TAGS) -count=1 -parallel 4 $(2)
 
@@ -52,25 +63,31 @@ run: build ## one node on 127.0.0.1:6379, data in ./redfence-data
 cluster: build ## three local nodes, data in ./tmp/cluster; Ctrl-C stops all
 	exec ./deploy/local-cluster ./bin/redfence ./tmp/cluster
 
-.PHONY: test
-test: unit sim differential compat ## the tests, about 10 minutes on two cores
+.PHONY: deps
+deps: ## install the system packages of make ci, on Debian, as root or by sudo: FULL=1 for those of make ci-full and make bench
+	$(WITH_CACHE) tools/deps install $(if $(FULL),full)
 
-# The packages and tests/arch. What drives the whole stack has targets of its own.
-UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/compa -e /tests/differential -e /tests/sim -e /tests/recipes)
-# Those whose tests wait for real clocks, disks and processes.
-TIMED = $(filter %/server/replica %/cmd/redfence %/server %/client,$(UNIT))
+# The tests of each package, a short simulation and tests/smoke. The other tests of the whole stack have targets of their own.
+UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/compa -e /tests/differential -e /tests/recipes)
+# Those whose tests depend on real clocks, disks, processes or the scheduler.
+TIMED = $(filter %/server/replica %/cmd/redfence %/server %/client %/tests/sim %/tests/smoke,$(UNIT))
+
+.PHONY: test
+test: unit ## the tests that need only Go and make, about four minutes on two cores
+	@echo; echo "make test passed. The other tests, whose tools make deps installs:"
+	@awk -F ':.*## |; needs ' 'NF == 3 && /^[a-z-]+:/ { printf "  make %-13s needs %s\n", $$1, $$3 }' $(MAKEFILE_LIST)
 
 .PHONY: unit
-unit: redis newer-redis ## the tests of each package, and the rules of tests/arch
-	$(GOTEST) -timeout 15m $(filter-out $(TIMED),$(UNIT))
+unit: build
+	@$(GOTESTSUM) --format standard-quiet -- -tags $(TAGS) -timeout 15m $(filter-out $(TIMED),$(UNIT))
 	$(GO) test ./server/replica/raftmetrics # as go install builds it, without the tag
-	$(call timed,$(TIMED),-timeout 15m)
-	$(call timed,./server,-timeout 5m -args -over-tls)
+	@$(call timed,$(TIMED),-timeout 15m)
+	@$(call timed,./server,-timeout 5m -args -over-tls)
 
 export REDFENCE_BIN := $(CURDIR)/bin/redfence
 
 .PHONY: process
-process: build ## real nodes under kill, stop and full disk: KILLS=20
+process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=20; needs git, and root for the disk faults
 	$(call timed,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
 
 .PHONY: nemesis
@@ -90,30 +107,22 @@ flaky: build ## the tests that depend on timing, RUNS=20 times on busy processor
 	$(GO) run ./tests/flaky $(if $(RUNS),-runs $(RUNS))
 
 .PHONY: fence
-fence: build ## the fences of client/fence on PostgreSQL and SQLite, and a holder that is stopped (needs a C compiler)
-	@ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || command -v initdb >/dev/null || { \
-	if [ "$$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then \
-		echo "this needs PostgreSQL (Debian: postgresql): install it, or run as root where apt-get is" >&2; exit 1; fi; \
-	apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends postgresql </dev/null; }
+fence: build ## the fences of client/fence in databases, and a holder that is stopped; needs PostgreSQL and a C compiler
+	@$(NEEDS) postgresql cc
 	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call timed,.,-timeout 10m)
 
-.PHONY: console
-console: build ## the web console in Chromium; pictures of its pages in tmp/console
-	@if $(MAKE) -s browser; then cd tests/console && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose); \
-	else echo "NOT RUN: the tests of the console, which need Chromium and axe-core"; fi
-
-# Chromium, from the system's packages if there is none on PATH or in CHROMIUM, and axe-core, which looks for barriers in pages.
-BROWSERS := chromium chromium-browser google-chrome google-chrome-stable chrome
+# axe-core looks for accessibility barriers in pages.
 AXE := 4.14.1
-.PHONY: browser
-browser:
-	@command -v $${CHROMIUM:-$(BROWSERS)} >/dev/null || { [ "$$(id -u)" = 0 ] && apt-get update -q && \
-		DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends chromium </dev/null; } >&2
+.PHONY: console
+console: build ## the web console in a browser, with pictures of its pages in tmp/console; needs Chromium and npm
+	@$(NEEDS) chromium node
 	@grep -qs '"version": "$(AXE)"' tmp/axe/node_modules/axe-core/package.json || npm install --silent --no-save --prefix tmp/axe axe-core@$(AXE)
+	cd tests/console && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
 
 RECIPES := $(CURDIR)/tmp/recipes
 .PHONY: recipes
-recipes: build redis ## the code of docs/recipes.md, docs/security.md and README.md (needs python3 with venv, node, npm, java, mvn and openssl)
+recipes: build ## the code of README.md, docs/recipes.md and docs/security.md; needs redis-cli, openssl, Python, Node, Java and Maven
+	@$(NEEDS) redis openssl python node java
 	@mkdir -p $(RECIPES)/node
 	@[ -x $(RECIPES)/python/bin/pip ] || python3 -m venv $(RECIPES)/python
 	$(RECIPES)/python/bin/pip install -q redis==8.1.0
@@ -123,36 +132,21 @@ recipes: build redis ## the code of docs/recipes.md, docs/security.md and README
 		&& $(call timed,./tests/recipes,-timeout 10m -v,standard-verbose)
 
 .PHONY: packages
-packages: build ## archive, Debian package, image, compose file and Kubernetes manifest: build, install and start them (root on Debian for all)
+packages: build ## archive, Debian package, image, compose file and Kubernetes manifest: build, install and start them; needs root on Debian, micromamba, and make deps FULL=1
 	tests/packages/run
 
 .PHONY: compat
-compat: build ## real lock libraries: ONLY=redsync for some, RECORD=1 to write down what ran
-	$(call timed,./tests/compat,-timeout 30m -v -args $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record),standard-verbose)
+compat: build ## real lock libraries in every topology: ONLY=redsync, TOPOLOGY=seats, RECORD=1; needs each library's language
+	$(call timed,./tests/compat,-timeout 30m -v -args -topology='$(TOPOLOGY)' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record),standard-verbose)
+
+.PHONY: compat-one
+compat-one: ## every lock library in one topology
+	@$(MAKE) compat TOPOLOGY='follower of three'
 
 .PHONY: differential
-differential: build redis newer-redis ## the same commands to redis-server and to Redfence: SEED=
+differential: build ## the same commands to Redis and to Redfence: SEED=; needs Redis 7.0, and for newer commands Redis 8 and Valkey 9
+	@$(NEEDS) redis
 	$(call timed,./tests/differential,-timeout 20m -v -args $(if $(SEED),-seed $(SEED)),standard-verbose)
-
-# redis-server and redis-cli, from the system's packages.
-.PHONY: redis
-redis:
-	@command -v redis-server redis-cli redis-benchmark >/dev/null && exit; \
-	if [ "$$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then \
-		echo "this needs redis-server, redis-cli and redis-benchmark: install them, or run as root where apt-get is" >&2; exit 1; fi; \
-	apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends redis-server redis-tools </dev/null
-
-# The servers with the commands that Redis 7.0 lacks, from conda-forge.
-conda = $(HOME)/.cache/redfence-tests/$(1)
-export REDIS8_SERVER ?= $(call conda,redis-server=8.8.0)/bin/redis-server
-export VALKEY9_SERVER ?= $(call conda,valkey-server=9.1.0)/bin/valkey-server
-
-.PHONY: newer-redis
-newer-redis:
-	@for server in '$(REDIS8_SERVER)' '$(VALKEY9_SERVER)'; do \
-		prefix="$${server%/bin/*}"; package="$${prefix##*/}"; \
-		test -x "$$server" || { command -v micromamba && micromamba create -qy -p "$$prefix" -c conda-forge "$$package"; } >/dev/null || \
-			echo "NOT RUN: the comparison with $$package, which needs micromamba and conda-forge"; done
 
 .PHONY: redis-tests
 redis-tests: build ## Redis's own tests, where their source is: SOURCE=folder of Redis 7.0.15, ONLY=zset, RECORD=1
@@ -160,58 +154,37 @@ redis-tests: build ## Redis's own tests, where their source is: SOURCE=folder of
 	$(GOTEST) -timeout 60m -count=1 -parallel 2 -v ./tests/redistests -source '$(abspath $(SOURCE))' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record)
 
 .PHONY: compare
-compare: build redis faketime ## redfence compare --quick, and what its report must say
+compare: build ## redfence compare --quick, and what its report must say; needs redis-server and libfaketime
+	@$(NEEDS) redis faketime
 	$(call timed,./tests/compare,-timeout 20m -v,standard-verbose)
 
-# libfaketime sets a redis-server's wall clock.
-.PHONY: faketime
-faketime:
-	@ls /usr/lib/*/faketime/libfaketime.so.1 >/dev/null 2>&1 && exit; \
-	if [ "$$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then \
-		echo "this needs libfaketime (Debian: faketime): install it, or run as root where apt-get is" >&2; exit 1; fi; \
-	apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends faketime </dev/null
-
 .PHONY: dashboards
-dashboards: build prometheus ## deploy/alerts.yaml and deploy/grafana.json on a real cluster and a real Prometheus
-	export PATH="$$PATH:$(CURDIR)/tmp/prometheus/usr/bin"; cd tests/dashboards && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
-
-# Debian's Prometheus, unpacked and not installed: its package would start a service.
-.PHONY: prometheus
-prometheus:
-	@command -v prometheus >/dev/null && command -v promtool >/dev/null && exit; [ -x tmp/prometheus/usr/bin/promtool ] && exit; \
-	mkdir -p tmp/prometheus && cd tmp/prometheus && { [ "$$(id -u)" != 0 ] || apt-get update -q >/dev/null; } && \
-	apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb . || \
-	echo "no prometheus here, and none to be had by apt: the tests that need it will say NOT RUN" >&2
+dashboards: build ## deploy/alerts.yaml and deploy/grafana.json on a real cluster; needs Prometheus
+	@$(NEEDS) prometheus
+	$(WITH_CACHE) cd tests/dashboards && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
 
 .PHONY: sim
-sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many
-	$(call timed,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(RUNS),-runs $(RUNS),$(if $(SEED),-runs 1)))
+sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many; needs only Go
+	$(call timed,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
 
 .PHONY: race
-race: ## what runs in parallel, and some simulation, under the race detector (needs a C compiler)
-	@command -v $${CC:-gcc} >/dev/null || { echo "the race detector needs a C compiler" >&2; exit 1; }
+race: ## what runs in parallel, and some simulation, under the race detector; needs a C compiler
+	@$(NEEDS) cc
 	export CGO_ENABLED=1; $(call timed,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/... ./client/...),-race -short -timeout 30m)
 	export CGO_ENABLED=1; $(call timed,./tests/sim,-race -timeout 20m -args -runs 10)
 
 .PHONY: mutants
-mutants: ## break one promise at a time and see that a test notices
+mutants: ## break one promise at a time and see that a test notices; needs only Go
 	$(GO) run -tags $(TAGS) ./tests/mutants
 
 .PHONY: bench
-bench: build redis etcd ## lock cycles of Redfence, Redis, Redlock and etcd, about twenty-five minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=commit
+bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about twenty-five minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=commit
+	@$(NEEDS) redis
+	@$(NEEDS) etcd || echo "NOT RUN: the rows of etcd"
 	mkdir -p '$(or $(OUT),tmp/bench)'
-	cd tests/bench && $(GO) vet -tags $(TAGS) . && PATH="$$PATH:$(CURDIR)/tmp/etcd/usr/bin" $(GOTEST) -timeout 90m -count=1 -v . \
+	$(WITH_CACHE) cd tests/bench && $(GO) vet -tags $(TAGS) . && $(GOTEST) -timeout 90m -count=1 -v . \
 		-out '$(abspath $(or $(OUT),tmp/bench))' $(if $(QUICK),-quick) $(if $(PART),-part $(PART)) \
 		$(if $(OLD),-old "$$(git rev-parse --short '$(OLD)')")
-
-# Debian's etcd, unpacked and not installed: its package would start a service.
-# Without it the rest is measured, and the report says so.
-.PHONY: etcd
-etcd:
-	@command -v etcd >/dev/null && exit; [ -x tmp/etcd/usr/bin/etcd ] && exit; \
-	mkdir -p tmp/etcd && cd tmp/etcd && { [ "$$(id -u)" != 0 ] || apt-get update -q >/dev/null; } && \
-	apt-get download -qq etcd-server && dpkg-deb -x etcd-server_*.deb . || \
-	echo "no etcd here, and none to be had by apt: it will not be run" >&2
 
 .PHONY: bench-micro
 bench-micro: ## what a script, a batch and a read cost
@@ -234,18 +207,35 @@ fuzz: ## every fuzz target for FUZZTIME=5000x inputs, or a time such as 5m
 		done; \
 	done
 
+STATICCHECK := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' staticcheck -checks 'inherit,-ST*'
 .PHONY: lint
-lint: ## gofmt, go mod tidy, go vet, staticcheck and the rules of tests/arch
+lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and apidiff against the releases; needs git
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); [ -z "$$unformatted" ] || { echo "gofmt: $$unformatted" >&2; exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) vet -tags $(TAGS),slew ./...
-	$(GO) tool -modfile=tools/go.mod staticcheck -checks 'inherit,-ST*' -tags $(TAGS),slew ./...
+	$(STATICCHECK) -tags $(TAGS),slew ./...
 	$(GOTEST) ./tests/arch
+	cd tests/api && $(GO) vet . && $(STATICCHECK) . && $(GO) test -count=1 .
+
+.PHONY: lint-shell
+lint-shell:
+	@$(NEEDS) shellcheck
+	shellcheck .ci/run tools/deps tools/gate
 
 VULNDB := https://vuln.go.dev
 .PHONY: vuln
 vuln: ## govulncheck: known vulnerabilities in what redfence and the Go client call (asks vuln.go.dev)
 	$(GO) tool -modfile=tools/go.mod govulncheck -db $(VULNDB) -tags $(TAGS) ./client/... ./cmd/...
+
+.PHONY: vuln-online
+vuln-online:
+	@$(NEEDS) curl
+	@if why=$$(curl -fsS -m 20 -o /dev/null $(VULNDB)/index/db.json 2>&1); then $(MAKE) vuln; \
+	else echo "NOT RUN: make vuln, since its database is unreachable: $$why"; fi
+
+.PHONY: vet-darwin
+vet-darwin:
+	GOOS=darwin GOARCH=arm64 $(GO) vet -tags $(TAGS) ./...
 
 .PHONY: generate
 generate: ## the pages of docs and the dashboard that come from the code
@@ -256,23 +246,18 @@ generate: ## the pages of docs and the dashboard that come from the code
 
 .PHONY: check
 check: lint ## what to run before a commit
-	$(GOTEST) -short $(UNIT)
+	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
-# Cheapest first. The seed of the random tests comes from the tree: what has passed once passes again.
-STAGES := lint unit dashboards console packages process sim differential recipes fence compare race mutants compat
+# The README's `make test` comes first. Stages joined by + overlap: one of them mostly waits.
+GATE := test lint lint-shell differential+sim process recipes race compat-one dashboards console fence compare vet-darwin vuln-online
 
 .PHONY: ci
-ci: ## all of it, within an hour; .ci/run calls this
-	@rm -rf '$(RERUNS)'; seed=$$((16#$$(git rev-parse -q --verify 'HEAD^{tree}' 2>/dev/null | cut -c1-8 || echo 1))); \
-	vuln=; unreachable=$$(curl -fsS -m 20 -o /dev/null $(VULNDB)/index/db.json 2>&1) && vuln=vuln; \
-	status=0; TEST_SEED=$$seed RAPID_SEED=$$seed $(MAKE) $(STAGES) $$vuln || status=$$?; \
-	echo; echo "tests that failed and ran again, flaky if there are more runs than failures:"; \
-	cat '$(RERUNS)'/* 2>/dev/null | grep . || echo "none"; \
-	git cat-file -e 'cf53a89^{commit}' 2>/dev/null || echo "NOT RUN: the tests of an upgrade from the first release, which need the whole history (git fetch --unshallow)"; \
-	$(MAKE) -s newer-redis; cat tmp/packages/not-run 2>/dev/null || true; \
-	$(MAKE) -s browser >/dev/null 2>&1 || echo "NOT RUN: make console, which needs Chromium and axe-core"; \
-	[ "$$vuln" ] || echo "NOT RUN: make vuln, the search for known vulnerabilities, since its database does not answer: $$unreachable"; \
-	exit $$status
+ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
+	@MAKE='$(MAKE)' tools/gate $(GATE)
+
+.PHONY: ci-full
+ci-full: ## the gate with every topology, the packages and the mutants; needs make deps FULL=1
+	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
