@@ -69,8 +69,8 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 
 # The tests of each package, a short simulation and tests/smoke. The other tests of the whole stack have targets of their own.
 UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/compa -e /tests/differential -e /tests/recipes)
-# Those whose tests depend on real clocks, disks, processes or the scheduler.
-TIMED = $(filter %/server/replica %/cmd/redfence %/server %/client %/tests/sim %/tests/smoke,$(UNIT))
+# Those whose tests depend on real clocks, disks, processes or the scheduler, the longest first.
+TIMED := $(addprefix github.com/redfence/redfence/,server/replica cmd/redfence tests/sim tests/smoke server client)
 
 .PHONY: test
 test: unit ## the tests that need only Go and make, about four minutes on two cores
@@ -81,7 +81,7 @@ test: unit ## the tests that need only Go and make, about four minutes on two co
 unit: build
 	@$(GOTESTSUM) --format standard-quiet -- -tags $(TAGS) -timeout 15m $(filter-out $(TIMED),$(UNIT))
 	$(GO) test ./server/replica/raftmetrics # as go install builds it, without the tag
-	@$(call timed,$(TIMED),-timeout 15m)
+	@$(call timed,$(TIMED),-p 3 -timeout 15m)
 	@$(call timed,./server,-timeout 5m -args -over-tls)
 
 export REDFENCE_BIN := $(CURDIR)/bin/redfence
