@@ -91,6 +91,7 @@ func TestQuick(t *testing.T) {
 // TestInterrupt: Ctrl-C in the middle, or a terminal that is closed, leaves nothing
 // running and no data.
 func TestInterrupt(t *testing.T) {
+	testenv.Program(t, "redis-server")
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGHUP} {
 		t.Run(sig.String(), func(t *testing.T) { interrupted(t, sig) })
 	}

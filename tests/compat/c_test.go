@@ -26,7 +26,7 @@ var languageC = &toolchain{
 }
 
 func prepareC(t *testing.T) (runner, error) {
-	if err := havePackages("c"); err != nil {
+	if err := havePackages("c", "gcc"); err != nil {
 		return nil, err
 	}
 	program := filepath.Join(t.TempDir(), "compat")

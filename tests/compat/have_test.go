@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// havePackages returns an error that names the missing ones of the Debian packages in the folder's packages.txt.
-func havePackages(folder string) error {
+// havePackages returns an error that names the missing ones of the Debian packages in the folder's packages.txt, or the program if
+// it is not on PATH.
+func havePackages(folder, program string) error {
 	text, err := os.ReadFile(filepath.Join(folder, "packages.txt"))
 	if err != nil {
 		return err
@@ -23,7 +24,7 @@ func havePackages(folder string) error {
 	if len(missing) > 0 {
 		return fmt.Errorf("the Debian packages %s", strings.Join(missing, " "))
 	}
-	return nil
+	return havePrograms(program)
 }
 
 // havePrograms returns an error that names the first of the programs that is not on PATH.

@@ -22,7 +22,7 @@ var perl = &toolchain{
 }
 
 func preparePerl(*testing.T) (runner, error) {
-	if err := havePackages("perl"); err != nil {
+	if err := havePackages("perl", "perl"); err != nil {
 		return nil, err
 	}
 	return func(args ...string) *exec.Cmd {

@@ -55,7 +55,7 @@ var php = &toolchain{
 }
 
 func preparePHP(*testing.T) (runner, error) {
-	if err := havePackages("php"); err != nil {
+	if err := havePackages("php", "php"); err != nil {
 		return nil, err
 	}
 	return func(args ...string) *exec.Cmd { return phpCommand(append([]string{"main.php"}, args...)...) }, nil

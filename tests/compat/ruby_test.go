@@ -22,7 +22,7 @@ var ruby = &toolchain{
 }
 
 func prepareRuby(*testing.T) (runner, error) {
-	if err := havePackages("ruby"); err != nil {
+	if err := havePackages("ruby", "ruby"); err != nil {
 		return nil, err
 	}
 	return func(args ...string) *exec.Cmd {
