@@ -36,10 +36,10 @@ var (
 	Offered = Reserved
 )
 
-// PutOff reports whether a command was deferred.
+// PutOff reports whether an answer is [ErrDeferred].
 //
-// Deprecated: Use [Deferred].
-func PutOff(a *Answer) bool { return Deferred(a) }
+// Deprecated: Use [Deferred], which a script that returns the same error can't mislead.
+func PutOff(a *Answer) bool { return a.Value.IsError() && a.Value.Str == ErrDeferred.Str }
 
 // IsOffered reports whether an answer is a reservation.
 //

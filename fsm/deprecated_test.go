@@ -23,3 +23,11 @@ func TestDeprecatedCodec(t *testing.T) {
 		}
 	}
 }
+
+// TestDeprecatedPutOff checks that PutOff goes by the reply, as in release cf53a89.
+func TestDeprecatedPutOff(t *testing.T) {
+	deferred := DeferredAnswer(0)
+	if !PutOff(&Answer{Value: ErrPutOff}) || !PutOff(&deferred) || PutOff(&Answer{Value: Offered}) {
+		t.Error("PutOff must be true for ErrPutOff, and for no other reply")
+	}
+}
