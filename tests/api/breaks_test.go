@@ -35,7 +35,7 @@ func breaks(old, current api) (found []change) {
 }
 
 // raised reports whether a change only raises a format version or a limit. Limits are the constants of a limits.go, and their former
-// names in a deprecated.go. To raise a minimum is a break.
+// names in a deprecated.go. To raise a minimum or a default is a break.
 func (a api) raised(was, is *types.Package, name, what string) bool {
 	before, _ := was.Scope().Lookup(name).(*types.Const)
 	after, _ := is.Scope().Lookup(name).(*types.Const)
@@ -43,7 +43,7 @@ func (a api) raised(was, is *types.Package, name, what string) bool {
 		return false
 	}
 	file := filepath.Base(a.fset.Position(after.Pos()).Filename)
-	limit := (file == "limits.go" || file == "deprecated.go") && !strings.HasSuffix(name, "Min") && isPlainNumber(after.Type())
+	limit := (file == "limits.go" || file == "deprecated.go") && !notALimit.MatchString(name) && isPlainNumber(after.Type())
 	return (limit || strings.HasSuffix(name, "Version")) && constant.Compare(after.Val(), token.GTR, before.Val())
 }
 
@@ -54,6 +54,7 @@ func isPlainNumber(t types.Type) bool {
 }
 
 var (
+	notALimit  = regexp.MustCompile(`(Min|Default)([A-Z]|$)`)
 	typeChange = regexp.MustCompile(`^changed from (.*) to (.*)$`)
 	typeName   = regexp.MustCompile(`(?:(\w[\w./-]*)\.)?\b([A-Z]\w*)`)
 )
@@ -78,12 +79,23 @@ func (a api) sameType(pkg *types.Package, what string) bool {
 	return sides != nil && typeName.ReplaceAllStringFunc(sides[1], resolve) == typeName.ReplaceAllStringFunc(sides[2], resolve)
 }
 
-// changesOfMoved compares the fields and methods of each type that is defined in another package now. apidiff doesn't look into those.
+// changesOfMoved compares what apidiff doesn't look into once a type is defined in another package: the type's fields and methods, and
+// the values of its constants.
 func changesOfMoved(was, is *types.Package) (changes []apidiff.Change) {
+	moved := func(named *types.Named, home *types.Package) bool { return named.Obj().Pkg() != home }
 	for _, name := range was.Scope().Names() {
 		before, after := definition(was, name), definition(is, name)
-		if before != nil && after != nil && (before.Obj().Pkg() != was || after.Obj().Pkg() != is) {
+		switch {
+		case before != nil && after != nil && (moved(before, was) || moved(after, is)):
 			changes = append(changes, apidiff.Changes(alone(was, name, before), alone(is, name, after)).Changes...)
+		case before != nil && after == nil && is.Scope().Lookup(name) != nil:
+			changes = append(changes, apidiff.Change{Message: name + ": no longer a defined type"})
+		}
+		old, _ := was.Scope().Lookup(name).(*types.Const)
+		now, _ := is.Scope().Lookup(name).(*types.Const)
+		if old != nil && now != nil && old.Exported() && types.Unalias(old.Type()).String() != types.Unalias(now.Type()).String() &&
+			old.Val().ExactString() != now.Val().ExactString() {
+			changes = append(changes, apidiff.Change{Message: name + ": value changed with its type"})
 		}
 	}
 	return changes

@@ -34,8 +34,9 @@ func TestRules(t *testing.T) {
 	old := source{
 		"a/a.go": `func Kept() {}; func Removed() {}; func Retyped(int) {}; const EntryVersion, NodeVersion, Code = 3, 3, 1
 			type Moved struct{ Kept, Removed int }; func (*Moved) Next() *Moved { return nil }; func (*Moved) Gone() {}
-			func Use(*Moved) {}; func Swap(*Moved) {}; type Kind int`,
-		"a/limits.go":       `const RaisedMax, LoweredMax, RaisedMin = 2, 2, 2; const First Kind = 1`,
+			func Use(*Moved) {}; func Swap(*Moved) {}; type Kind int
+			type State int; const Same, Shifted State = 1, 2; type Bare struct{}; func (Bare) M() {}`,
+		"a/limits.go":       `const RaisedMax, LoweredMax, RaisedMin, MinTTL, DefaultTTL = 2, 2, 2, 2, 2; const First Kind = 1`,
 		"gone/gone.go":      `func F() {}`,
 		"a/internal/b/b.go": `func Private() {}`,
 		"tests/c/c.go":      `func Helper() {}`,
@@ -43,9 +44,11 @@ func TestRules(t *testing.T) {
 	current := source{
 		"a/a.go": `import "` + module + `/a/internal/b"
 			func Kept() {}; func Added() {}; func Retyped(string) {}; const EntryVersion, NodeVersion, Code = 4, 2, 2
-			type Moved = b.Renamed; func Use(*b.Renamed) {}; func Swap(*b.Other) {}; type Kind int`,
-		"a/limits.go":       `const RaisedMax, LoweredMax, RaisedMin = 3, 1, 3; const First Kind = 2`,
-		"a/internal/b/b.go": `type Renamed struct{ Kept int }; func (*Renamed) Next() *Renamed { return nil }; type Other struct{}`,
+			type Moved = b.Renamed; func Use(*b.Renamed) {}; func Swap(*b.Other) {}; type Kind int
+			type State = b.Standing; const Same, Shifted State = 1, 3; type Bare = struct{}`,
+		"a/limits.go": `const RaisedMax, LoweredMax, RaisedMin, MinTTL, DefaultTTL = 3, 1, 3, 3, 3; const First Kind = 2`,
+		"a/internal/b/b.go": `type Renamed struct{ Kept int }; func (*Renamed) Next() *Renamed { return nil }; type Other struct{}
+			type Standing int`,
 	}
 	file := filepath.Join(t.TempDir(), "release.zip")
 	write(t, file, old.load(t))
@@ -55,8 +58,8 @@ func TestRules(t *testing.T) {
 	}
 	slices.Sort(got)
 	want := []string{
-		"a.(*Moved).Gone", "a.Code", "a.First", "a.LoweredMax", "a.Moved.Removed", "a.NodeVersion", "a.RaisedMin", "a.Removed", "a.Retyped",
-		"a.Swap", "gone",
+		"a.(*Moved).Gone", "a.Bare", "a.Code", "a.DefaultTTL", "a.First", "a.LoweredMax", "a.MinTTL", "a.Moved.Removed", "a.NodeVersion",
+		"a.RaisedMin", "a.Removed", "a.Retyped", "a.Shifted", "a.Swap", "gone",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("breaks:\n got %q\nwant %q", got, want)
