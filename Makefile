@@ -123,12 +123,12 @@ RECIPES := $(CURDIR)/tmp/recipes
 .PHONY: recipes
 recipes: build ## the code of README.md, docs/recipes.md and docs/security.md; needs redis-cli, openssl, Python, Node, Java and Maven
 	@$(NEEDS) redis openssl python node java
-	@mkdir -p $(RECIPES)/node
-	@[ -x $(RECIPES)/python/bin/pip ] || python3 -m venv $(RECIPES)/python
-	$(RECIPES)/python/bin/pip install -q redis==8.1.0
-	npm install --silent --no-save --prefix $(RECIPES)/node ioredis@5.11.1 redlock@5.0.0-beta.2
-	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(RECIPES)/java
-	export RECIPES_PYTHON=$(RECIPES)/python/bin/python3 RECIPES_NODE=$(RECIPES)/node/node_modules RECIPES_JARS='$(RECIPES)/java/*' \
+	@mkdir -p '$(RECIPES)/node'
+	@[ -x '$(RECIPES)/python/bin/pip' ] || python3 -m venv '$(RECIPES)/python'
+	'$(RECIPES)/python/bin/pip' install -q redis==8.1.0
+	npm install --silent --no-save --prefix '$(RECIPES)/node' ioredis@5.11.1 redlock@5.0.0-beta.2
+	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(RECIPES)/java'
+	export RECIPES_PYTHON='$(RECIPES)/python/bin/python3' RECIPES_NODE='$(RECIPES)/node/node_modules' RECIPES_JARS='$(RECIPES)/java/*' \
 		&& $(call timed,./tests/recipes,-timeout 10m -v,standard-verbose)
 
 .PHONY: packages
@@ -210,7 +210,7 @@ fuzz: ## every fuzz target for FUZZTIME=5000x inputs, or a time such as 5m
 STATICCHECK := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' staticcheck -checks 'inherit,-ST*'
 .PHONY: lint
 lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and apidiff against the releases; needs git
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); [ -z "$$unformatted" ] || { echo "gofmt: $$unformatted" >&2; exit 1; }
+	@files=$$(git ls-files '*.go'); unformatted=$$(gofmt -l $$files); [ -z "$$unformatted" ] || { echo "gofmt: $$unformatted" >&2; exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) vet -tags $(TAGS),slew ./...
 	$(STATICCHECK) -tags $(TAGS),slew ./...
