@@ -33,6 +33,7 @@ type tally struct {
 }
 
 func TestSameReplies(t *testing.T) {
+	t.Parallel()
 	redis := startRedis(t)
 	redfence, seat := startRedfence(t)
 	seed := seed.New(t, *seedFlag)

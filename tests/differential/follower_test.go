@@ -14,6 +14,7 @@ const followerShare = 10
 // TestSameRepliesThroughFollower: promise 7. A node that doesn't lead answers
 // every command as Redis does, too.
 func TestSameRepliesThroughFollower(t *testing.T) {
+	t.Parallel() // it mostly waits
 	redis := startRedis(t)
 	seed := seed.New(t, *seedFlag)
 	var shared, seat *conn

@@ -1,11 +1,13 @@
 package differential
 
 import (
+	"bufio"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/redfence/redfence/fsm"
 )
@@ -64,9 +66,27 @@ func sameForm(a, b *answer) bool {
 
 // scripted is the rule for what scripts return.
 var scripted = rule{"errors raised inside Lua: first word and class; a map in a Lua table has no order", func(args []string, redis, redfence *answer) bool {
-	return sameClass(args, redis, redfence) || returnsMap(args) && redis.kind == '*' && redfence.kind == '*' &&
+	return sameClass(args, redis, redfence) || returnsMap(args) && redis.kind == redfence.kind && (redis.kind == '*' || redis.kind == '%') &&
 		slices.Equal(mapFields(redis), mapFields(redfence))
 }}
+
+// TestMapOfAScriptHasNoOrder checks that rule in RESP2 and RESP3: the order may differ, the values may not.
+func TestMapOfAScriptHasNoOrder(t *testing.T) {
+	args := []string{"eval", mapScript, "1", "k", "hgetall", "k"}
+	for _, head := range []string{"*4", "%2"} {
+		parse := func(elems string) *answer {
+			a, err := readAnswer(bufio.NewReader(strings.NewReader(strings.ReplaceAll(head+" "+elems+" ", " ", "\r\n"))))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return &a
+		}
+		want := parse("+a +1 +b +2")
+		if !scripted.same(args, want, parse("+b +2 +a +1")) || scripted.same(args, want, parse("+b +1 +a +2")) {
+			t.Errorf("%s: the rule must ignore the order of fields, and nothing else", head)
+		}
+	}
+}
 
 // returnsMap returns true if a command runs mapScript with HGETALL.
 func returnsMap(args []string) bool {
