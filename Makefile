@@ -210,6 +210,7 @@ fuzz: ## every fuzz target for FUZZTIME=5000x inputs, or a time such as 5m
 STATICCHECK := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' staticcheck -checks 'inherit,-ST*'
 .PHONY: lint
 lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and apidiff against the releases; needs git
+	@$(NEEDS) git
 	@files=$$(git ls-files '*.go'); unformatted=$$(gofmt -l $$files); [ -z "$$unformatted" ] || { echo "gofmt: $$unformatted" >&2; exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) vet -tags $(TAGS),slew ./...
