@@ -250,15 +250,15 @@ check: lint ## what to run before a commit
 	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
 # The README's `make test` comes first. Stages joined by + overlap: one of them mostly waits.
-GATE := test lint lint-shell differential+sim process recipes race compat-one dashboards console fence compare vet-darwin vuln-online
+GATE := test lint lint-shell differential+sim process recipes race compat-one fence vet-darwin vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
 	@MAKE='$(MAKE)' tools/gate $(GATE)
 
 .PHONY: ci-full
-ci-full: ## the gate with every topology, the packages and the mutants; needs make deps FULL=1
-	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) packages mutants
+ci-full: ## the gate with every topology, and dashboards, console, compare, packages and mutants; needs make deps FULL=1
+	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) dashboards console compare packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
