@@ -49,6 +49,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		fmt.Sprintf("v%d.bin", SnapshotVersion): EntryVersionMin, // an older binary reads it
 		"v4-level2.bin":                         6,
 		"v4-level3.bin":                         7,
+		"v4-level4.bin":                         8,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

@@ -51,6 +51,9 @@ const (
 	fieldsLeased rule = 8
 	// holdsNamed: LOCK commands have the options HOLD (see holdIDs) and EPHEMERAL (see ephemeral).
 	holdsNamed rule = 8
+
+	// sessionLocksListed: SESSION.KEEPALIVE can report the locks of its session.
+	sessionLocksListed rule = 9
 )
 
 // has reports whether the entry at hand has a rule. Between entries the last one counts.

@@ -10,7 +10,7 @@ const (
 	// Oldest is the version of the first release. Some of its messages have fewer fields.
 	Oldest Version = 5
 	// Latest is the newest version.
-	Latest Version = 10
+	Latest Version = 11
 )
 
 // EntryVersion returns the newest version of entries that a node with this protocol reads. So far each version of entries
