@@ -8,7 +8,7 @@ import (
 )
 
 // cases are what every library must pass, in the order in which the programs run them.
-var cases = []string{"acquire", "contended", "extend", "release", "foreign", "expiry", "wait"}
+var cases = []string{"acquire", "contended", "extend", "release", "foreign", "expiry", tokenCase, "wait"}
 
 // library is one row of docs/clients.md: a lock library on a driver, and what its
 // users need to know.
@@ -33,8 +33,14 @@ type library struct {
 	Address string
 	// Settings has, by the mode in which it finds a node by itself, what its driver should be told besides the addresses.
 	Settings map[string]string
-	// Token is how its user reads the fencing token.
+	// TokenCode is the id of the marked code in its program that reads the holder's fencing token.
+	TokenCode string
+	// Token is a note on that code, or "".
 	Token string
+	// NoToken says why no code can safely read the holder's token. It excludes TokenCode.
+	NoToken string
+	// NoTokenOnSeats says why TokenCode gives no token on seats, or is "".
+	NoTokenOnSeats string
 	// Access has the patterns of keys and channels that a user needs to lock names that begin with "team:", and the commands beside those
 	// of @lock, as rules of ACL SETUSER; "" for ~team:*.
 	Access string
@@ -92,8 +98,14 @@ func (l *library) slug() string {
 	return strings.NewReplacer("/", ".", " ", ".", "@", "", ",", "", ":", "").Replace(l.Name)
 }
 
-func (l *library) expects(c string) string {
-	if l.None[c] != "" {
+// cases returns the cases that the library's program prints.
+func (l *library) cases() []string {
+	return slices.DeleteFunc(slices.Clone(cases), func(c string) bool { return c == tokenCase && !l.converted() })
+}
+
+// expects returns the result that a case must have in a topology.
+func (l *library) expects(c string, top topology) string {
+	if l.None[c] != "" || c == tokenCase && (l.NoToken != "" || top.masters && l.NoTokenOnSeats != "") {
 		return none
 	}
 	return "ok"
@@ -109,11 +121,11 @@ func TestLibraryList(t *testing.T) {
 			}
 			seen[l.Name] = true
 			for c := range l.None {
-				if !slices.Contains(cases, c) {
-					t.Errorf("%s: there is no case %q", l.Name, c)
+				if !slices.Contains(cases, c) || c == tokenCase {
+					t.Errorf("%s: None can't have the case %q", l.Name, c)
 				}
 			}
-			if l.Language == "" || l.Token == "" {
+			if l.Language == "" || l.tokenCell() == "" {
 				t.Errorf("%s: language or token isn't told", l.Name)
 			}
 		}

@@ -58,6 +58,8 @@ func TestPageTellsWhatIsMissing(t *testing.T) {
 type languageTable struct {
 	Name string
 	Rows []string
+	// Codes is the code that is too long for the rows.
+	Codes []tokenCode
 }
 
 func clientsPage(t *testing.T, r *results) string {
@@ -74,6 +76,9 @@ func clientsPage(t *testing.T, r *results) string {
 			page.Languages = append(page.Languages, languageTable{Name: l.Language})
 		}
 		page.Languages[i].Rows = append(page.Languages[i].Rows, row(l, r))
+		if c := l.code(); !c.inline() && !slices.Contains(page.Languages[i].Codes, c) {
+			page.Languages[i].Codes = append(page.Languages[i].Codes, c)
+		}
 	}
 	for _, chain := range toolchains {
 		for _, s := range chain.snippets {
@@ -145,7 +150,7 @@ func row(l *library, r *results) string {
 	if l.Spoken {
 		name += " (*replayed*)"
 	}
-	return tableRow(name, works, ran.Version, strings.Join(l.modes(), ", "), l.Token, l.restricted(), toKnow(l))
+	return tableRow(name, works, ran.Version, strings.Join(l.modes(), ", "), l.tokenCell(), l.restricted(), toKnow(l))
 }
 
 // modes returns the modes in which a library is run, as the page calls them.
@@ -176,7 +181,7 @@ func failedIn(l *library, top topology, ran map[string]string) (failed []string)
 		return nil
 	}
 	for _, c := range cases {
-		if l.expects(c) != none && ran[c] != "ok" {
+		if c != tokenCase && l.expects(c, top) != none && ran[c] != "ok" {
 			failed = append(failed, c)
 		}
 	}

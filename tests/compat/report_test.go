@@ -26,8 +26,11 @@ func (r *report) add(line string) {
 	}
 	r.seen = append(r.seen, name)
 	fmt.Printf("%-34s %-22s %-10s %s\n", r.library.Name, r.top.name, name, result)
-	if want := r.library.expects(name); result != want {
+	if want := r.library.expects(name, r.top); result != want {
 		r.fail("%s: %s; want %s", name, result, want)
+	}
+	if name == tokenCase && !*record {
+		return // not recorded yet
 	}
 	r.ran.note(r.library.Name, r.top.name, name, result)
 }
@@ -38,12 +41,12 @@ func (r *report) fail(format string, args ...any) {
 }
 
 // complete reports whether the last case has ended.
-func (r *report) complete() bool { return len(r.seen) >= len(cases) }
+func (r *report) complete() bool { return len(r.seen) >= len(r.library.cases()) }
 
 // end takes how the program ended. A case that is missing from its output is a failure too.
 func (r *report) end(err error, stderr string) {
-	if err != nil || !slices.Equal(r.seen, cases) {
-		r.fail("ran %v of %v: %v\n%s", r.seen, cases, err, stderr)
+	if err != nil || !slices.Equal(r.seen, r.library.cases()) {
+		r.fail("ran %v of %v: %v\n%s", r.seen, r.library.cases(), err, stderr)
 	}
 	if r.ran.versionOf(r.library.Name) == "" {
 		r.fail("it didn't tell its version")
