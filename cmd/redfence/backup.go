@@ -179,6 +179,7 @@ resource has seen.`,
 			if err != nil {
 				return err
 			}
+			printIfRounded(cmd.ErrOrStderr(), r.Tokens)
 			if asJSON {
 				return writeJSON(cmd.OutOrStdout(), map[string]any{
 					"data_dir": c.DataDir, "node": c.NodeID, "cluster": r.Cluster, "keys": r.Keys, "former_cluster": r.Former, "entry": r.Index, "tokens_above": r.Tokens,
@@ -194,7 +195,7 @@ resource has seen.`,
 	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "name of the node")
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "folder for its data, new or empty")
 	fs.Var(choice{&c.LogStore, logStores}, "log-store", "how its log will be stored: wal or bolt")
-	fs.Uint64Var(&floor, "token-floor", 0, "a number above which fencing tokens continue, if the clock was ever wrong")
+	fs.Uint64Var(&floor, "token-floor", 0, "a number above which fencing tokens continue, if the clock was ever wrong"+roundedHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
 }

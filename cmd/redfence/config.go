@@ -120,7 +120,7 @@ func (c *config) bind(fs *pflag.FlagSet) {
 	fs.Var(&c.HTTPListen, "http-listen", "addresses for the console, /metrics, /healthz and /readyz, or none")
 	fs.Var(&c.Cluster, "cluster", "all nodes with their raft addresses, the same on each node at every start; empty for a cluster of one")
 	fs.StringVar(&c.Join, "join", c.Join, "raft address of a member, for a new node of a running cluster; ignored once the node has data")
-	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "a number above which the fencing tokens of a new cluster begin, on top of 32768 for each second since 2026. Without it they begin above 32768 for each second since 1970")
+	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "a number above which the fencing tokens of a new cluster begin, on top of 32768 for each second since 2026. Without it they begin above 32768 for each second since 1970"+roundedHelp)
 	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, fmt.Sprintf("time without a leader after which a follower starts an election; %s to %s, the same on each node", replica.HeartbeatMin, replica.HeartbeatMax))
 	fs.IntVar(&c.InFlight, "entries-in-flight", c.InFlight, fmt.Sprintf("uncommitted log entries that a leader has at a time, 1 to %d; more than 1 may help if each node has its own disk", replica.EntriesInFlightMax))
 	fs.Var(choice{&c.LogStore, logStores}, "log-store", "format of the log: wal or bolt; fixed when the node's data is created")

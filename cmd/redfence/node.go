@@ -256,8 +256,8 @@ func (n *node) serveClients(ln port, shown *secure.Identity) error {
 	return n.server.Serve(ln.Listener, ln.space)
 }
 
-// announce waits until the node can serve, and then logs its addresses in one line. It also compares the password with that
-// of the other nodes.
+// announce waits until the node can serve, and then logs its addresses in one line. It also checks the size of the tokens, and
+// compares the password with that of the other nodes.
 func (n *node) announce(ctx context.Context, p *ports) {
 	const look = 10 * time.Millisecond
 	tick := time.NewTicker(look)
@@ -277,6 +277,7 @@ func (n *node) announce(ctx context.Context, p *ports) {
 	s := n.replica.Status()
 	n.log.Info("ready", "node", s.Node, "cluster", s.Cluster, "role", s.Role, "shared", orNone(p.of(fsm.SharedSpace)),
 		"seats", orNone(p.seats()), "raft", n.replica.RaftAddr(), "sentinel", orNone(addrsOf(p.sentinel)), "http", orNone(addrsOf(p.http)))
+	n.warnIfRounded(ctx)
 	n.server.ComparePasswords(ctx)
 }
 

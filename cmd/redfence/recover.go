@@ -40,6 +40,7 @@ come back; with empty directories they join.`,
 			if err != nil {
 				return err
 			}
+			printIfRounded(cmd.ErrOrStderr(), r.Tokens)
 			if asJSON {
 				return writeJSON(cmd.OutOrStdout(), map[string]any{
 					"data_dir": c.DataDir, "node": r.Node, "keys": r.Keys, "former_cluster": r.Former, "entry": r.Index, "last": r.Last.UTC().Format(time.RFC3339),
@@ -53,7 +54,7 @@ come back; with empty directories they join.`,
 	fs := cmd.Flags()
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "folder of the node's data")
 	fs.BoolVar(&look, "look", false, "only show what the node has")
-	fs.Uint64Var(&floor, "token-floor", 0, "a number above which fencing tokens continue, if the clock was ever wrong")
+	fs.Uint64Var(&floor, "token-floor", 0, "a number above which fencing tokens continue, if the clock was ever wrong"+roundedHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
 }

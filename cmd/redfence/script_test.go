@@ -40,9 +40,23 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"redis": redisCmd, "get": getCmd, "higher": higherCmd, "sigterm": sigtermCmd, "askfor": askForCmd,
+			"redis": redisCmd, "get": getCmd, "higher": higherCmd, "sigterm": sigtermCmd, "askfor": askForCmd, "logged": loggedCmd,
 		},
 	})
+}
+
+// loggedCmd waits until a file contains a text: logged FILE TEXT.
+func loggedCmd(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: logged file text")
+	}
+	log := retry(func() (string, bool) {
+		text, _ := os.ReadFile(ts.MkAbs(args[0]))
+		return string(text), bytes.Contains(text, []byte(args[1]))
+	})
+	if !strings.Contains(log, args[1]) {
+		ts.Fatalf("no %q in %s", args[1], log)
+	}
 }
 
 // redisCmd runs one command on a node and compares what redis-cli would show:

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/membership"
@@ -38,6 +39,14 @@ func (n *Node) TransferLeadership(ctx context.Context, node string) (newLeader s
 
 // RaftAddr returns the address on which this node's raft port listens.
 func (n *Node) RaftAddr() string { return n.port.Address() }
+
+// TokenFloor returns the number above which this node would issue fencing tokens as a new leader: the last token that it has
+// applied, or the floor by its clock and Config.TokenFloor.
+func (n *Node) TokenFloor() uint64 {
+	floor, _ := membership.TokenFloor(n.cfg.Wall(), n.cfg.TokenFloor) // 0 if the clock is not set
+	n.state.View(func(s *fsm.State) { floor = max(floor, s.Tokens()) })
+	return floor
+}
 
 // Snapshot takes a snapshot now.
 func (n *Node) Snapshot() error { return n.snapshots.take() }
