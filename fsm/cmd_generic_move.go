@@ -38,6 +38,7 @@ func (c *call) grantAs(src *record, key string) {
 	fresh.key = strings.Clone(key)
 	// What a lock had agreed with its owner is not the new name's.
 	fresh.deadline, fresh.options = c.endOf(src), nil
+	fresh.moved = hasMembers(src) && c.s.has(membersFenced)
 	c.put(&fresh)
 	c.event('n', "new", key) // also where one was replaced, as Redis has it
 }

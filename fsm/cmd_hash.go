@@ -26,9 +26,9 @@ func (c *call) hashSet(counted bool) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	h := changed(old, hashKind)
+	h, in := changed(old, hashKind), c.issuerFor(e)
 	for i := 2; i < len(c.args); i += 2 {
-		if bad := c.setField(h, c.args[i], c.args[i+1], never); bad.IsError() {
+		if bad := c.setField(h, c.args[i], c.args[i+1], never, &in); bad.IsError() {
 			return bad
 		}
 	}
@@ -41,14 +41,14 @@ func (c *call) hashSet(counted bool) reply.Value {
 	return reply.Integer(int64(h.len() - lenOf(old)))
 }
 
-// setField sets a field of a clone and charges for it. deadline is as for hash.set.
-func (c *call) setField(h *hash, name, value string, deadline int64) reply.Value {
+// setField sets a field of a clone and charges for it. deadline and in are as for hash.set.
+func (c *call) setField(h *hash, name, value string, deadline int64, in *issuer) reply.Value {
 	if len(name) > ValueMax || len(value) > ValueMax {
 		return errValueTooLong
 	}
 	c.visit(2)
 	c.grow(2*elementCost + len(name) + len(value))
-	h.set(name, value, deadline)
+	h.set(name, value, deadline, in)
 	return reply.Value{}
 }
 
@@ -65,8 +65,8 @@ func runHSETNX(c *call) reply.Value {
 
 // hashPut sets one field, which keeps its lease, and answers answer.
 func (c *call) hashPut(e edit, old *hash, name, value, event string, answer reply.Value) reply.Value {
-	h := changed(old, hashKind)
-	if bad := c.setField(h, name, value, keptEnd); bad.IsError() {
+	h, in := changed(old, hashKind), c.issuerFor(e)
+	if bad := c.setField(h, name, value, keptEnd, &in); bad.IsError() {
 		return bad
 	}
 	if bad := c.keep(e, hashKind, h, 'h', event); bad.IsError() {

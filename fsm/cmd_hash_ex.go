@@ -168,9 +168,9 @@ func runHSetEx(c *call) reply.Value {
 	case o.timed:
 		deadline = o.deadline
 	}
-	h := changed(old, hashKind)
+	h, in := changed(old, hashKind), c.issuerFor(e)
 	for i := 0; i < len(o.fields); i += 2 {
-		if bad := c.setField(h, o.fields[i], o.fields[i+1], deadline); bad.IsError() {
+		if bad := c.setField(h, o.fields[i], o.fields[i+1], deadline, &in); bad.IsError() {
 			return bad
 		}
 		if past {

@@ -8,7 +8,7 @@ var lockRows = []Spec{
 	{
 		Name: "lock.token", Arity: -2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "key [owner]",
-		Summary: "Returns the fencing token of the grant that holds key, or of the owner's grant; null if there is none", run: runLockToken,
+		Summary: "Returns the fencing token of the owner: the value of a string, a field of a hash or a member of a sorted set; null if it doesn't hold key. Without an owner, for operators: the token of the key", run: runLockToken,
 	},
 	{
 		Name: "lock.check", Arity: 3, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
@@ -85,7 +85,10 @@ func runLockToken(c *call) reply.Value {
 	if len(c.args) == 3 {
 		owner = &c.args[2]
 	}
-	_, _, token, ok := c.grantOf(c.args[1], owner)
+	r, _, token, ok := c.grantOf(c.args[1], owner)
+	if !ok && r != nil && owner != nil && c.s.has(membersFenced) {
+		token, ok = c.memberToken(c.ballotOf(c.args[1]), *owner)
+	}
 	if !ok {
 		return reply.Null
 	}
@@ -102,6 +105,12 @@ func runLockCheck(c *call) reply.Value {
 	if l := lockOf(r); l.holders != nil {
 		x, ok := l.holders.byToken.Get(uint64(n))
 		return reply.Truth(ok && c.s.endOfHolder(x) > c.s.clock.now)
+	}
+	if r != nil && !(held && isString(r)) && c.s.has(membersFenced) {
+		// The key's own token is that of its first members, and ends with them.
+		if b := c.ballotOf(c.args[1]); len(b.records) > 0 {
+			return reply.Truth(c.hasMemberWith(b, uint64(n)))
+		}
 	}
 	return reply.Truth(held && token == uint64(n))
 }

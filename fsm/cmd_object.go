@@ -145,6 +145,9 @@ func (c *call) replace(key string, kind valueKind, v object, class byte, event s
 	if bad := tooLong(key, 0); bad.IsError() {
 		return c.refuse(bad)
 	}
+	if z, ok := v.(*zset); ok {
+		c.inheritTokens(z, key, own)
+	}
 	c.put(&record{key: strings.Clone(key), kind: kind, obj: v, deadline: never})
 	if own == nil {
 		c.event('n', "new", key)

@@ -52,6 +52,7 @@ var errScoreNaN = reply.Err("ERR resulting score is not a number (NaN)")
 
 // zchange counts what a ZADD did.
 type zchange struct {
+	tokens         issuer // of the members that it adds
 	added, updated int64
 	score          float64
 	done           bool // of INCR: a condition did not forbid it
@@ -74,7 +75,7 @@ func (o *zaddOptions) add(z *zset, member string, score float64, n *zchange) rep
 	n.done, n.score = true, score
 	switch {
 	case !there:
-		z.set(member, score)
+		z.put(member, score, n.tokens.token(member))
 		n.added++
 	case score != old:
 		z.set(member, score)
@@ -102,7 +103,7 @@ func (c *call) zadd(o *zaddOptions) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	z, n := changed(old, zsetKind), zchange{}
+	z, n := changed(old, zsetKind), zchange{tokens: c.issuerFor(e)}
 	for i, score := range scores {
 		if bad := c.zaddOne(o, z, pairs[2*i+1], score, &n); bad.IsError() {
 			return bad

@@ -32,6 +32,11 @@ func goldenStory(t *testing.T, version byte) *machine {
 		m.do("hset fields a 1 b 2 c 3")
 		m.do("hpexpire fields 9000 fields 2 a c")
 	}
+	if version >= byte(membersFenced) {
+		for _, command := range []string{"hset hash later 1", "zadd zset 2 later", "copy zset copied", "zadd copied 3 last", "zinterstore zset 1 zset"} {
+			m.do(command)
+		}
+	}
 	votes := m.batch("set vote v nx px 4000", "set vote v nx px 4000")
 	votes.Commands[0].Space, votes.Commands[1].Space, votes.Commands[1].DB = 1, 2, 0
 	m.apply(&Entry{Kind: Batches, Seed: 7, Batches: []Batch{votes}})

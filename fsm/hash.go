@@ -21,7 +21,8 @@ type hash struct {
 type hashField struct {
 	name, value string
 	place       uint64
-	deadline    int64 // on the lease clock; never if the field has no lease
+	deadline    int64  // on the lease clock; never if the field has no lease
+	token       uint64 // see record.resolve
 }
 
 func newHash() *hash {
@@ -56,14 +57,15 @@ func (h *hash) get(name string) (string, bool) {
 	return f.value, true
 }
 
-// set gives a field a value, and a lease until deadline. A field that is there keeps its place, and its lease if the deadline is keptEnd.
-func (h *hash) set(name, value string, deadline int64) {
+// set gives a field a value, and a lease until deadline. A field that is there keeps its place and its token, and its lease if the deadline
+// is keptEnd. A new field gets its token from in.
+func (h *hash) set(name, value string, deadline int64, in *issuer) {
 	old, ok := h.fields.Get(name)
 	f := &hashField{value: strings.Clone(value), place: h.next, deadline: deadline}
 	if ok {
-		f.name, f.place = old.name, old.place
+		f.name, f.place, f.token = old.name, old.place, old.token
 	} else {
-		f.name = strings.Clone(name)
+		f.name, f.token = strings.Clone(name), in.token(name)
 		h.next++
 	}
 	if deadline == keptEnd {
@@ -108,6 +110,25 @@ func (h *hash) each(visit func(name, value string) bool) {
 func (h *hash) at(i int) (name, value string) {
 	_, f, _ := h.order.GetAt(i)
 	return f.name, f.value
+}
+
+func (h *hash) storedToken(name string, now int64) (uint64, bool) {
+	f := h.field(name)
+	if f == nil || f.deadline <= now {
+		return 0, false
+	}
+	return f.token, true
+}
+
+func (h *hash) eachToken(visit func(name string, stored uint64) bool) {
+	h.order.Scan(func(_ uint64, f *hashField) bool { return visit(f.name, f.token) })
+}
+
+func (h *hash) setTokenAt(rank int, token uint64) {
+	_, old, _ := h.order.GetAt(rank)
+	fresh := *old
+	fresh.token = token
+	h.replace(old, &fresh)
 }
 
 func (h *hash) write(sw *snapshotWriter) {

@@ -157,9 +157,9 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 // TestWatchNoticesOverdueFields: a field may end before an entry has removed it.
 func TestWatchNoticesOverdueFields(t *testing.T) {
 	h := newHash()
-	h.set("a", "1", 100)
-	h.set("b", "1", 200)
-	h.set("c", "1", never)
+	h.set("a", "1", 100, &issuer{})
+	h.set("b", "1", 200, &issuer{})
+	h.set("c", "1", never, &issuer{})
 	s := New()
 	d := s.db(SharedSpace, 0)
 	s.put(d, &record{key: "k", kind: hashKind, obj: h, deadline: never, client: s.clientInfo(&Client{})})

@@ -44,7 +44,7 @@ func readObject(kind valueKind, sr *snapshotReader) object {
 	for ; n > 0 && sr.err == nil; n-- {
 		switch o := o.(type) {
 		case *hash:
-			o.set(sr.text(), sr.text(), never)
+			o.set(sr.text(), sr.text(), never, &issuer{})
 		case *list:
 			o.pushOwn(sr.text(), false)
 		case *set:

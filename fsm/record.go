@@ -36,6 +36,7 @@ type record struct {
 	client   *clientInfo  // who made it; never nil
 	options  *lockOptions // of a lock of one owner made by LOCK.ACQUIRE, else nil
 	kind     valueKind
+	moved    bool   // a hash or sorted set that RENAME, COPY or MOVE made: see resolve
 	db       uint16 // the order of the database that has it
 }
 

@@ -135,6 +135,7 @@ func (s *State) readRecords(sr *snapshotReader) {
 				r.obj = s.readHolders(sr)
 			case r.kind != stringKind:
 				r.obj = readObject(r.kind, sr)
+				s.readTokens(sr, r)
 			}
 			if sr.err != nil {
 				return

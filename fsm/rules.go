@@ -52,6 +52,8 @@ const (
 	// holdsNamed: LOCK commands have the options HOLD (see holdIDs) and EPHEMERAL (see ephemeral).
 	holdsNamed rule = 8
 
+	// membersFenced: the fields of a hash and the members of a sorted set have fencing tokens. See member_token.go.
+	membersFenced rule = 9
 	// sessionLocksListed: SESSION.KEEPALIVE can report the locks of its session.
 	sessionLocksListed rule = 9
 )

@@ -232,6 +232,7 @@ func (sn *Snapshot) writeRecords(sw *snapshotWriter) {
 			r.options.write(sw)
 			if r.obj != nil {
 				r.obj.write(sw)
+				r.writeTokens(sw)
 			}
 			return sw.err == nil
 		})

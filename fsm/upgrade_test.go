@@ -47,6 +47,8 @@ del K; rpush K V L; rpushx K V; memory usage K; object freq K; object idletime K
 del K; zadd K 1 L 2 V 3 x; zinter 2 K K withscores; zintercard 2 K K; zrangebyscore K 1 2; zrevrange K 0 1; zrevrangebylex K + -
 _acl setuser K on ~* +cluster|nodes +cluster|nosuch; _acl setuser K -cluster|nodes; _acl setuser J on +delifeq; _acl setuser J on +@hash -get
 eval "return {redis.pcall('_disconnect', 5), redis.pcall('cluster', 'nodes'), redis.pcall('sentinel', 'masters'), redis.pcall('digest', 'x')}" 0
+del K J; hset K x 1; hset K V 1; lock.token K V; hdel K x; lock.check K 1; rename K J; set K V; lock.token K
+del K; zadd K 1 x; zadd K 2 V; eval "return redis.call('lock.token',KEYS[1],ARGV[1])" 1 K V; zinterstore K 1 K; copy K J replace; lock.token J
 object help; script help; spublish K V; evalsha_ro x 0
 `
 

@@ -9,12 +9,18 @@ import (
 
 // zset is members with scores, found by member and in the order of (score, member).
 type zset struct {
-	scores *btree.Map[string, float64]
+	scores *btree.Map[string, zentry]
 	order  *btree.BTreeG[zmember]
 	size   int64
 	// passing is set in a result that no key will hold: that may show -0, which
 	// Redis's small sorted sets keep as 0.
 	passing bool
+}
+
+// zentry is what a sorted set stores for a member.
+type zentry struct {
+	score float64
+	token uint64 // see record.resolve
 }
 
 type zmember struct {
@@ -32,7 +38,7 @@ func zless(a, b zmember) bool {
 
 func newZSet() *zset {
 	return &zset{
-		scores: new(btree.Map[string, float64]),
+		scores: new(btree.Map[string, zentry]),
 		order:  btree.NewBTreeGOptions(zless, btree.Options{NoLocks: true}),
 	}
 }
@@ -51,14 +57,19 @@ func (z *zset) score(member string) (float64, bool) {
 	if z == nil {
 		return 0, false
 	}
-	return z.scores.Get(member)
+	e, ok := z.scores.Get(member)
+	return e.score, ok
 }
 
-// set gives a member a score, which is not NaN.
-func (z *zset) set(member string, score float64) {
+// set gives a member a score, which is not NaN. A new member has the token of the key.
+func (z *zset) set(member string, score float64) { z.put(member, score, keyToken) }
+
+// put is set with the token for a new member. One that is there keeps its own.
+func (z *zset) put(member string, score float64, token uint64) {
 	old, ok := z.scores.Get(member)
 	if ok {
-		z.order.Delete(zmember{old, member})
+		z.order.Delete(zmember{old.score, member})
+		token = old.token
 	} else {
 		z.size += zmemberCost(member)
 	}
@@ -66,14 +77,14 @@ func (z *zset) set(member string, score float64) {
 		score += 0 // makes 0 of -0
 	}
 	member = strings.Clone(member)
-	z.scores.Set(member, score)
+	z.scores.Set(member, zentry{score, token})
 	z.order.Set(zmember{score, member})
 }
 
 func (z *zset) remove(member string) bool {
-	score, ok := z.scores.Delete(member)
+	e, ok := z.scores.Delete(member)
 	if ok {
-		z.order.Delete(zmember{score, member})
+		z.order.Delete(zmember{e.score, member})
 		z.size -= zmemberCost(member)
 	}
 	return ok
@@ -109,11 +120,25 @@ func (z *zset) list(from, to int) []zmember {
 	return out
 }
 
+func (z *zset) storedToken(member string, _ int64) (uint64, bool) {
+	e, ok := z.scores.Get(member)
+	return e.token, ok
+}
+
+func (z *zset) eachToken(visit func(member string, stored uint64) bool) {
+	z.scores.Scan(func(member string, e zentry) bool { return visit(member, e.token) })
+}
+
+func (z *zset) setTokenAt(rank int, token uint64) {
+	member, e, _ := z.scores.GetAt(rank)
+	z.scores.Set(member, zentry{e.score, token})
+}
+
 func (z *zset) write(sw *snapshotWriter) {
 	sw.uint(uint64(z.len()))
-	z.scores.Scan(func(member string, score float64) bool {
+	z.scores.Scan(func(member string, e zentry) bool {
 		sw.text(member)
-		sw.float(score)
+		sw.float(e.score)
 		return sw.err == nil
 	})
 }
