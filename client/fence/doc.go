@@ -1,17 +1,32 @@
-// Package fence keeps late writes out of a resource. A holder of a lock that stood
-// still past its lease doesn't know it, and writes on. Its fencing token is lower
-// than that of the next holder, so a resource that remembers the highest token it
-// has seen can refuse it.
+// Package fence protects a resource from a client that has lost its lock.
 //
-//   - Gate and Gates remember it in memory: for a resource that is this process.
-//   - Table and Exec leave it to the database, in the transaction that writes.
-//   - Handler refuses HTTP requests with an old token; SetToken puts it into one.
+// A client that pauses for longer than its lease may resume while another client holds
+// the lock. Each grant has a fencing token that is higher than those of earlier
+// grants. A fence records the highest token that has accessed the resource, and rejects
+// lower ones with [ErrOldToken]. It accepts an equal token, so a holder can access the
+// resource many times.
 //
-// In all of them the check and the write are one step: a check that is done before
-// the write lets a newer holder in between. An equal token passes, since a holder
-// writes more than once. The tokens of one name must be compared with one another
-// only, though they rise over all names.
+// # Choosing a fence
 //
-// What is in this package may be used by any number of goroutines. It doesn't talk
-// to Redfence: the token is all that a resource has to know. Read gate.go first.
+//   - [Row] protects one row of an SQL table, and needs no transaction.
+//   - [Table] protects a transaction of any statements.
+//   - [Handler] protects an HTTP resource. Use it with [NewDurableGates].
+//   - [Gate] and [Gates] protect a resource of the current process.
+//
+// Each of them checks the token and accesses the resource in one atomic step.
+//
+// # Fence the first read
+//
+// A holder must pass the fence with its first access, even if that access is a read.
+// Otherwise the previous holder can still write between the new holder's read and its
+// write, and that update is lost.
+//
+// # Exclusive locks only
+//
+// These fences suit neither a semaphore nor a read lock. Their holders are valid at the
+// same time and have different tokens, so the newest would shut out the others. Protect
+// each resource with one exclusive lock, and use only that lock's tokens.
+//
+// The package sends no requests to Redfence. Its types are safe for concurrent use by
+// multiple goroutines.
 package fence

@@ -1,31 +1,40 @@
 package fence
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
 )
 
-// ErrOldToken is returned when a token is lower than one that was seen before: its
-// holder has lost the lock and must stop.
+// ErrOldToken is returned when a fence has already seen a higher token. The caller has
+// lost the lock and must stop. Test for it with [errors.Is].
 var ErrOldToken = errors.New("fence: the token is older than one that was seen before")
 
-// ErrNoToken is returned for a token below 1, which no grant has.
+// ErrNoToken is returned when a token is missing or less than 1. No grant has such a token.
 var ErrNoToken = errors.New("fence: there is no token")
 
-// ErrFull is returned by Gates for a new name when it has as many as it may have.
+// ErrFull is returned by [Gates.Do] for a new name when the limit of names is reached.
 var ErrFull = errors.New("fence: there are too many names")
 
-// Gate guards one resource in memory. The zero Gate has seen no token.
+// A Gate is an in-memory fence for one resource. It forgets its token when the process
+// exits, so it suits only a resource that is lost then, too.
+//
+// The zero value is ready to use. A Gate must not be copied after first use.
 type Gate struct {
 	mu      sync.Mutex
 	highest int64
 }
 
-// Do runs f if the token is not older than the highest that was seen. Others wait
-// meanwhile, so that nothing newer can come between the check and what f does.
-// The token counts as seen whatever f returns.
-func (g *Gate) Do(token int64, f func() error) error {
+// Do raises the fence to token, calls f and returns its error. The fence stays raised
+// if f fails. Do returns [ErrOldToken] or [ErrNoToken] without calling f if it rejects
+// the token.
+//
+// Calls run one at a time, so f must not wait for the lock's holder or call a method of g.
+func (g *Gate) Do(token int64, f func() error) error { return g.do(token, nil, f) }
+
+// do is Do. It calls save, if not nil, before it accepts a new highest token.
+func (g *Gate) do(token int64, save, f func() error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
@@ -33,36 +42,61 @@ func (g *Gate) Do(token int64, f func() error) error {
 		return ErrNoToken
 	case token < g.highest:
 		return fmt.Errorf("%w: %d after %d", ErrOldToken, token, g.highest)
+	case token > g.highest && save != nil:
+		if err := save(); err != nil {
+			return err
+		}
 	}
 	g.highest = token
 	return f()
 }
 
-// Highest is the highest token that was seen, 0 if none was.
+// Highest returns the highest token that g has accepted, or 0 if there is none.
 func (g *Gate) Highest() int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.highest
 }
 
-// Gates is a Gate a name, for names that come and go.
+// Gates is a set of fences, one [Gate] for each resource name. Create it with
+// [NewGates] or [NewDurableGates].
 type Gates struct {
-	most int
+	limit int
+	store Store // nil if tokens are kept in memory only
 
 	mu    sync.Mutex
 	gates map[string]*Gate
 }
 
-// NewGates keeps gates of at most so many names. A name keeps its place until Forget.
-func NewGates(most int) *Gates { return &Gates{most: most, gates: map[string]*Gate{}} }
+// NewGates returns in-memory fences for at most limit names. A name counts until
+// [Gates.Forget] removes it. After a restart the fences accept old tokens again: use
+// [NewDurableGates] for a resource that outlives the process.
+func NewGates(limit int) *Gates { return NewDurableGates(limit, nil) }
 
-// Do is Gate.Do for one name; ErrFull if there is no place for a new one.
+// NewDurableGates is like [NewGates], but saves each new highest token in store before
+// it accepts the token. The fences therefore reject old tokens after a restart.
+//
+// Only one process at a time may serve a name, because Gates serializes calls within
+// its process only. Replicas that share a database use [Row] or [Table].
+func NewDurableGates(limit int, store Store) *Gates {
+	return &Gates{limit: limit, store: store, gates: map[string]*Gate{}}
+}
+
+// Do is like [Gate.Do] for the fence of the named resource. Without calling f, it also
+// returns [ErrFull] if name would exceed the limit, and any error of the [Store].
 func (g *Gates) Do(name string, token int64, f func() error) error {
+	return g.do(context.Background(), name, token, f)
+}
+
+func (g *Gates) do(ctx context.Context, name string, token int64, f func() error) error {
 	gate, err := g.gate(name)
 	if err != nil {
 		return err
 	}
-	return gate.Do(token, f)
+	if g.store == nil {
+		return gate.Do(token, f)
+	}
+	return gate.do(token, func() error { return g.store.Raise(ctx, name, token) }, f)
 }
 
 func (g *Gates) gate(name string) (*Gate, error) {
@@ -70,7 +104,7 @@ func (g *Gates) gate(name string) (*Gate, error) {
 	defer g.mu.Unlock()
 	gate := g.gates[name]
 	if gate == nil {
-		if len(g.gates) >= g.most {
+		if len(g.gates) >= g.limit {
 			return nil, ErrFull
 		}
 		gate = new(Gate)
@@ -79,8 +113,8 @@ func (g *Gates) gate(name string) (*Gate, error) {
 	return gate, nil
 }
 
-// Forget gives a name's place free: of a resource that is no more. A later write
-// with any token would pass.
+// Forget removes name from memory. It must not be called while the resource is in use.
+// A [Store] keeps the name's token; without one, the next call accepts any token.
 func (g *Gates) Forget(name string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -2,17 +2,19 @@ package fence
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"strconv"
 )
 
-// Header carries the fencing token of a request.
+// Header is the name of the HTTP request header that carries the fencing token.
 const Header = "Redfence-Token"
 
-// SetToken puts the token of a grant into a request.
+// SetToken sets the [Header] of r to token.
 func SetToken(r *http.Request, token int64) { r.Header.Set(Header, strconv.FormatInt(token, 10)) }
 
-// Token reads the token of a request; ErrNoToken if it has none that makes sense.
+// Token returns the token in the [Header] of r. It returns [ErrNoToken] if the header
+// is missing or is not a positive decimal integer.
 func Token(r *http.Request) (int64, error) {
 	n, err := strconv.ParseInt(r.Header.Get(Header), 10, 64)
 	if err != nil || n < 1 {
@@ -21,34 +23,86 @@ func Token(r *http.Request) (int64, error) {
 	return n, nil
 }
 
-// Handler passes on requests whose token is not older than the highest that was seen
-// for the name of their resource. Requests for one name run one after the other, so
-// that none is overtaken between the check and what it does. What is refused gets
-// 428 without a token, 412 with an old one, 503 when gates are full.
+// Handler returns a handler that calls next for requests whose token passes the fence of
+// their resource. The function name returns the resource of a request. Every request
+// raises the fence, including GET, and next serves one request at a time for each name.
 //
-// name says which resource a request is for; all tokens of one name must be of the
-// same lock.
+// A paused client can't block the next holder: Handler receives the whole request body
+// before it checks the token, and sends the response after next has returned. Bodies
+// above 1 MiB are buffered in [os.TempDir]. Thus next can't stream, set deadlines or
+// hijack the connection. To bound the buffers, wrap Handler in [http.MaxBytesHandler]
+// and set the server's ReadTimeout and WriteTimeout.
+//
+// Handler rejects a request without calling next, with these status codes:
+//
+//   - 428 if the request has no token
+//   - 412 if the token is old
+//   - 400 if the body is incomplete
+//   - 413 if the body exceeds [MaxBodyBytes]
+//   - 503 if gates is full, its [Store] fails, or the body can't be buffered
+//
+// It replies with 500 if next has run but its response can't be buffered.
 func Handler(gates *Gates, name func(*http.Request) string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, err := Token(r)
-		if err == nil {
-			err = gates.Do(name(r), token, func() error {
-				next.ServeHTTP(w, r)
-				return nil
-			})
-		}
 		if err != nil {
-			http.Error(w, err.Error(), statusOf(err))
+			reject(w, err)
+			return
 		}
+		resource := name(r)
+		var body buffer
+		defer body.discard()
+		if err := receive(&body, r); err != nil {
+			reject(w, err)
+			return
+		}
+		res := response{header: w.Header().Clone()}
+		defer res.body.discard()
+		err = gates.do(r.Context(), resource, token, func() error {
+			// Not a copy of r: the server removes the multipart files of the original only.
+			if original := r.Body; original != nil && original != http.NoBody {
+				r.Body = io.NopCloser(body.reader())
+				defer func() { r.Body = original }()
+			}
+			next.ServeHTTP(&res, r)
+			return nil
+		})
+		if err != nil {
+			reject(w, err)
+			return
+		}
+		res.send(w)
 	})
 }
 
-func statusOf(err error) int {
-	switch {
-	case errors.Is(err, ErrNoToken):
-		return http.StatusPreconditionRequired
-	case errors.Is(err, ErrOldToken):
-		return http.StatusPreconditionFailed
+var errIncomplete = errors.New("fence: the request body is incomplete")
+
+// receive reads the body of r into b.
+func receive(b *buffer, r *http.Request) error {
+	if r.Body == nil {
+		return nil
 	}
-	return http.StatusServiceUnavailable
+	if r.ContentLength > MaxBodyBytes {
+		return &http.MaxBytesError{Limit: MaxBodyBytes}
+	}
+	_, err := io.Copy(b, r.Body)
+	if _, large := errors.AsType[*http.MaxBytesError](err); err == nil || large || b.err != nil {
+		return err
+	}
+	return errIncomplete
+}
+
+func reject(w http.ResponseWriter, err error) {
+	status := http.StatusServiceUnavailable
+	switch _, large := errors.AsType[*http.MaxBytesError](err); {
+	case errors.Is(err, ErrNoToken):
+		status = http.StatusPreconditionRequired
+	case errors.Is(err, ErrOldToken):
+		status = http.StatusPreconditionFailed
+	case errors.Is(err, errIncomplete):
+		status = http.StatusBadRequest
+	case large:
+		status = http.StatusRequestEntityTooLarge
+	}
+	http.Error(w, err.Error(), status)
 }
