@@ -198,6 +198,7 @@ func (c *session) endWaitCutOff(w replica.Waiting, args []string) fsm.Answer {
 		w.Leave()
 		return fsm.Answer{Value: errCutOff}
 	}
+	c.dropped.Store(true)
 	return c.abandonWait(w)
 }
 

@@ -71,7 +71,16 @@ func (c *session) changeSubscriptions(size int, change func(inPlace bool) ([]rep
 // would deliver none. Events of the last CatchUpFresh may come. On an error the connection ends,
 // so that the client tries another node.
 func (c *session) catchUp() reply.Value {
-	s := c.server
+	if err := c.server.catchUp(); err != nil {
+		c.dropped.Store(true)
+		c.closing = true
+		return errorReply(err)
+	}
+	return reply.Value{}
+}
+
+// catchUp waits until this node has applied all that was acknowledged CatchUpFresh before the call.
+func (s *Server) catchUp() error {
 	for asked := s.elapsed(); s.caughtUp.Load() < int64(asked-CatchUpFresh); {
 		_, err, _ := s.catchingUp.Do("", func() (any, error) {
 			began := s.elapsed()
@@ -82,11 +91,10 @@ func (c *session) catchUp() reply.Value {
 			return nil, err
 		})
 		if err != nil {
-			c.closing = true
-			return errorReply(err)
+			return err
 		}
 	}
-	return reply.Value{}
+	return nil
 }
 
 // countReceivers returns what makes the reply to PUBLISH or SPUBLISH from the state machine's

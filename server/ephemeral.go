@@ -27,10 +27,26 @@ func (c *session) bindLock(args []string) []string {
 	return args
 }
 
-// endEphemeral ends the ephemeral locks of the connection, soon. When the node ends it does nothing: the client is still there, and may take
-// the locks over to a connection with another node before their leases end.
+// ephemeralBackend is a Backend that knows which connections hold ephemeral locks.
+type ephemeralBackend interface {
+	// HoldsEphemeral reports whether a connection holds an ephemeral lock or session, as far as the node has applied the log.
+	HoldsEphemeral(connection uint64) bool
+}
+
+// mayHoldEphemeral returns false only if it is certain that the connection holds no ephemeral lock or session. A follower answers
+// a grant before it applies it, so it catches up first.
+func (c *session) mayHoldEphemeral() bool {
+	if !c.bound {
+		return false
+	}
+	b, ok := c.server.backend.(ephemeralBackend)
+	return !ok || b.HoldsEphemeral(c.binding) || c.server.catchUp() != nil || b.HoldsEphemeral(c.binding)
+}
+
+// endEphemeral ends the ephemeral locks of the connection, soon. It does nothing if the node shuts down or has dropped the connection:
+// the client is still there, and may take the locks over to another connection before their leases end.
 func (c *session) endEphemeral() {
-	if c.bound && !c.server.closing.Load() {
+	if c.bound && !c.server.closing.Load() && !c.dropped.Load() {
 		c.server.disconnected(c.binding)
 	}
 	c.binding, c.bound = 0, false

@@ -17,25 +17,33 @@ func (ts *testServer) free(t *testing.T, name string) {
 	eventually(t, func() bool { return p.do("EXISTS "+name) == ":0\r\n" })
 }
 
+// ephemeralTakes are the ways to bind the lock door to a connection: commands, and how their replies begin.
+var ephemeralTakes = map[string][][2]string{
+	"alone":     {{"LOCK.ACQUIRE door alice 60000 EPHEMERAL", granted}},
+	"options":   {{"LOCK.ACQUIRE door alice 60000 SHARED NOTE ephemeral WAIT 9 ephemeral DELAY 1", granted}},
+	"several":   {{"LOCK.ACQUIREALL alice 60000 1 door EPHEMERAL", "*2\r\n*1\r\n:1\r\n:60000\r\n"}},
+	"a session": {{"SESSION.OPEN 60000 EPHEMERAL NAME x", ":1\r\n"}, {"LOCK.ACQUIRE door alice 0 SESSION 1", "*2\r\n:2\r\n:"}}, // and what is left of the session's lease
+	"in MULTI":  {{"MULTI", "+OK\r\n"}, {"LOCK.ACQUIRE door alice 60000 EPHEMERAL", "+QUEUED\r\n"}, {"EXEC", "*1\r\n" + granted}},
+	"reentrant": {{"LOCK.ACQUIRE door alice 60000 REENTRANT NOTE ephemeral", granted}, {"LOCK.ACQUIRE door alice 60000 EPHEMERAL", granted}, {"LOCK.RELEASE door alice", ":1\r\n"}},
+	"then more": {{"LOCK.ACQUIRE door alice 60000 EPHEMERAL", granted}, {"LOCK.ACQUIRE door alice 60000", granted}, {"LOCK.EXTEND door alice 60000", ":1\r\n"}},
+}
+
+func (p *peer) take(steps [][2]string) {
+	p.t.Helper()
+	for _, x := range steps {
+		if got := p.do(x[0]); !strings.HasPrefix(got, x[1]) {
+			p.t.Fatalf("%s: got %q, want %q", x[0], got, x[1])
+		}
+	}
+}
+
 // TestEphemeralLock: P10. A lock ends with the connection that took it, in whichever way.
 func TestEphemeralLock(t *testing.T) {
-	for name, take := range map[string][][2]string{
-		"alone":     {{"LOCK.ACQUIRE door alice 60000 EPHEMERAL", granted}},
-		"options":   {{"LOCK.ACQUIRE door alice 60000 SHARED NOTE ephemeral WAIT 9 ephemeral DELAY 1", granted}},
-		"several":   {{"LOCK.ACQUIREALL alice 60000 1 door EPHEMERAL", "*2\r\n*1\r\n:1\r\n:60000\r\n"}},
-		"a session": {{"SESSION.OPEN 60000 EPHEMERAL NAME x", ":1\r\n"}, {"LOCK.ACQUIRE door alice 0 SESSION 1", "*2\r\n:2\r\n:"}}, // and what is left of the session's lease
-		"in MULTI":  {{"MULTI", "+OK\r\n"}, {"LOCK.ACQUIRE door alice 60000 EPHEMERAL", "+QUEUED\r\n"}, {"EXEC", "*1\r\n" + granted}},
-		"reentrant": {{"LOCK.ACQUIRE door alice 60000 REENTRANT NOTE ephemeral", granted}, {"LOCK.ACQUIRE door alice 60000 EPHEMERAL", granted}, {"LOCK.RELEASE door alice", ":1\r\n"}},
-		"then more": {{"LOCK.ACQUIRE door alice 60000 EPHEMERAL", granted}, {"LOCK.ACQUIRE door alice 60000", granted}, {"LOCK.EXTEND door alice 60000", ":1\r\n"}},
-	} {
+	for name, take := range ephemeralTakes {
 		t.Run(name, func(t *testing.T) {
 			ts := serveFake(t, Config{})
 			p := dial(t, ts.addr)
-			for _, x := range take {
-				if got := p.do(x[0]); !strings.HasPrefix(got, x[1]) {
-					t.Fatalf("%s: got %q, want %q", x[0], got, x[1])
-				}
-			}
+			p.take(take)
 			dial(t, ts.addr).want("EXISTS door", ":1\r\n")
 			p.c.Close()
 			ts.free(t, "door")

@@ -94,9 +94,10 @@ func (s *Server) subscribers() []*session {
 	return slices.DeleteFunc(s.allSessions(), func(c *session) bool { return !c.subs.Active() })
 }
 
-// disconnect closes connections and logs the reason.
+// disconnect closes connections and logs the reason. Their ephemeral locks keep their leases.
 func (s *Server) disconnect(sessions []*session, reason string) {
 	for _, c := range sessions {
+		c.dropped.Store(true)
 		c.kill()
 	}
 	if len(sessions) > 0 {

@@ -69,11 +69,17 @@ func (l *pipeListener) dialBare() net.Conn {
 func servePipes(t *testing.T, cfg Config) (*testServer, *pipeListener) {
 	t.Helper()
 	f := newFake(t)
+	return serveBackend(t, f, f, cfg)
+}
+
+// serveBackend is servePipes for a backend that wraps the fake f.
+func serveBackend(t *testing.T, b Backend, f *fake, cfg Config) (*testServer, *pipeListener) {
+	t.Helper()
 	cfg.NodeID = "n1"
 	if cfg.Elapsed == nil {
 		cfg.Elapsed = func() time.Duration { return time.Since(f.start) }
 	}
-	s, err := New(f, cfg)
+	s, err := New(b, cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ type Config struct {
 	// process may open.
 	MaxClients int
 	// IdleTimeout closes connections that send nothing for so long; 0 never does. It doesn't
-	// concern connections that subscribe to channels.
+	// concern connections that subscribe to channels, or hold an ephemeral lock or session.
 	IdleTimeout time.Duration
 	// NotifyKeyspaceEvents is Redis's setting of that name; empty is off.
 	NotifyKeyspaceEvents string

@@ -36,6 +36,7 @@ type session struct {
 	conn          *resp.Conn
 	activeAt      atomic.Int64 // unix nanoseconds of the last command
 	handshakeDone atomic.Bool  // the TLS handshake is over, if there is one
+	dropped       atomic.Bool  // the node closes the connection through no fault of the client
 	lastCommand   atomic.Pointer[fsm.Spec]
 
 	authenticated bool
@@ -72,7 +73,8 @@ func newSession(s *Server, conn net.Conn, from endpoint) *session {
 		replyMemory: s.backend.Replies().Share(),
 	}
 	c.conn = resp.NewConn(conn, resp.Config{
-		Totals: &s.totals, TLS: from.tls, IdleTimeout: c.idleTimeout, Closing: s.closing.Load, RepliesFull: s.backend.Replies().Full,
+		Totals: &s.totals, TLS: from.tls, IdleTimeout: c.idleTimeout, KeepIdle: c.mayHoldEphemeral,
+		Closing: s.closing.Load, RepliesFull: s.backend.Replies().Full,
 		Warn: func(text string, args ...any) { s.warnRateLimited(text, append([]any{"client", c.addr}, args...)...) },
 	})
 	channels := c.space

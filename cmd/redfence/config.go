@@ -60,7 +60,7 @@ type config struct {
 	ACLReplace   bool          // ACLFile replaces the users that the cluster has
 	AuditLog     string        // a file, "stderr", or "" for none
 	MaxClients   int           // connections of clients
-	Timeout      time.Duration // after which an idle connection is closed; 0 for never
+	Timeout      time.Duration // after which an idle connection is closed, unless it subscribes or holds an EPHEMERAL lock or session; 0 for never
 	MaxMemory    byteSize      // of the records, 0 is no limit
 	ReplyMemory  byteSize      // of replies that are not written yet
 	KeyEvents    string        // as Redis's notify-keyspace-events

@@ -37,6 +37,8 @@ type Config struct {
 
 	// IdleTimeout returns how long ReadRequests may wait for the client, 0 for ever.
 	IdleTimeout func() time.Duration
+	// KeepIdle is called when IdleTimeout has passed. If it returns true, the time begins again. It may be nil.
+	KeepIdle func() bool
 	// Closing reports whether the server closes and reads no further requests.
 	Closing func() bool
 	// RepliesFull reports whether replies of other clients wait for memory.
@@ -68,7 +70,7 @@ func NewConn(nc net.Conn, cfg Config) *Conn {
 	if cfg.TLS != nil {
 		c.conn = secure.Server(nc, c.conn, cfg.TLS)
 	}
-	c.requests = requestReader{conn: c.conn, totals: cfg.Totals, idleTimeout: cfg.IdleTimeout, closing: cfg.Closing}
+	c.requests = requestReader{conn: c.conn, totals: cfg.Totals, idleTimeout: cfg.IdleTimeout, keepIdle: cfg.KeepIdle, closing: cfg.Closing}
 	c.replies.init(c.conn, cfg.Totals)
 	c.encoder.out = &c.replies
 	c.SetProtocol(2)

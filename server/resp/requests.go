@@ -33,6 +33,7 @@ type requestReader struct {
 	heldRequests int64 // in the requests that were returned last
 
 	idleTimeout func() time.Duration
+	keepIdle    func() bool
 	closing     func() bool
 	deadlineSet bool // a read deadline may be set
 	frames      []span
@@ -184,8 +185,14 @@ func (r *requestReader) read() error {
 		if n > 0 {
 			return nil
 		}
-		if !errors.Is(err, os.ErrDeadlineExceeded) || timeout > 0 && time.Since(began) >= timeout {
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return err
+		}
+		if timeout > 0 && time.Since(began) >= timeout {
+			if r.keepIdle == nil || !r.keepIdle() {
+				return err
+			}
+			began = time.Time{}
 		}
 		r.deadlineSet = true // by Interrupt
 	}
