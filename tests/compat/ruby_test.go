@@ -5,15 +5,13 @@ import (
 	"testing"
 )
 
-const byCallOfRuby = "`redis.call(\"LOCK.TOKEN\", key)`"
-
 var ruby = &toolchain{
 	name:    "ruby",
 	prepare: prepareRuby,
 	libraries: []library{
-		{Name: "ruby-redis", Language: "Ruby", Token: byCallOfRuby,
+		{Name: "ruby-redis", Language: "Ruby", TokenCode: "ruby-redis",
 			Quirks: "it never falls back from EVALSHA: rescue `Redis::CommandError` that begins with NOSCRIPT and send EVAL"},
-		{Name: "redlock-rb", Language: "Ruby", Spoken: true, Masters: true, Token: byCallOfRuby,
+		{Name: "redlock-rb", Language: "Ruby", Spoken: true, Masters: true, TokenCode: "redlock-rb", Token: "`lock` returns `lock_info`",
 			Quirks: "gives a server 0.1 s to answer: set `redis_timeout` higher; its release looks at no answer"},
 	},
 	snippets: []snippet{

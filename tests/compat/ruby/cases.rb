@@ -5,7 +5,7 @@ require_relative "connect"
 
 # The cases of one library; ../README.md says what each asks.
 class Cases
-  ALL = %w[acquire contended extend release foreign expiry wait].freeze
+  ALL = %w[acquire contended extend release foreign expiry token wait].freeze
 
   LEASE = 10.0
   SHORT_LEASE = 0.5
@@ -105,6 +105,28 @@ class Cases
     must(took >= SHORT_LEASE * 0.99, "taken from its holder after #{took} of #{SHORT_LEASE} s")
     must(took < FREE_WITHIN, "free only after #{took} s")
     must(!former.extend_lease, "extended after it had ended")
+  end
+
+  def case_token(name)
+    former = take(name)
+    first = former.token
+    must(current?(name, first), "the first holder's token is #{first.inspect}")
+    end_lease(name)
+    second = take(name).token
+    must(second && second > first, "the token after #{first} is #{second.inspect}")
+    late = former.token
+    must(late.nil? || late == first, "the former holder of #{first} read #{late}; its successor has #{second}")
+    must(current?(name, second), "the successor lost the lock")
+  end
+
+  def current?(name, token)
+    token&.positive? && @probes.first.call("LOCK.CHECK", name, token) == 1
+  end
+
+  def end_lease(name)
+    began = now
+    everywhere("PEXPIRE", name, 1)
+    must(now - began < FREE_WITHIN, "not free in time") until everywhere("EXISTS", name).all?(&:zero?)
   end
 
   # Threads take turns; what the lock protects counts who is in.

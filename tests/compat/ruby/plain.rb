@@ -57,6 +57,12 @@ class Plain
     EXPIRE_IF_EQUAL.run(@redis, @name, @value, @millis) == 1
   end
 
+  def token(redis = @redis, key = @name, owner = @value)
+    # token-begin ruby-redis
+    redis.call("LOCK.TOKEN", key, owner)
+    # token-end
+  end
+
   def unlock
     DELETE_IF_EQUAL.run(@redis, @name, @value) == 1
   end

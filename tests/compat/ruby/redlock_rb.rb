@@ -48,6 +48,13 @@ class RedlockRb
     agreed?("no") && @masters.count { |master| holds?(master) } >= quorum
   end
 
+  # lock_info is what the library's lock returns.
+  def token(redis = @masters.first, lock_info = { resource: @name, value: @value })
+    # token-begin redlock-rb
+    redis.call("LOCK.TOKEN", lock_info[:resource], lock_info[:value])
+    # token-end
+  end
+
   # It looks at no answer, and tells none.
   def unlock
     @masters.each do |master|

@@ -11,7 +11,9 @@ redis = Redis.new(host: "127.0.0.1", port: 6379)
 owner = SecureRandom.uuid
 abort "held by another" unless redis.set("report", owner, nx: true, px: 8000)
 begin
-  puts "locked #{redis.call("LOCK.TOKEN", "report")}"
+  token = redis.call("LOCK.TOKEN", "report", owner)
+  abort "the lock is lost" if token.nil?
+  puts "locked #{token}"
 ensure
   redis.eval(RELEASE, keys: ["report"], argv: [owner])
 end
