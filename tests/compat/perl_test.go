@@ -5,15 +5,14 @@ import (
 	"testing"
 )
 
-const byMethodOfPerl = "`$redis->${\\'LOCK.TOKEN'}($key)`"
-
 var perl = &toolchain{
 	name:    "perl",
 	prepare: preparePerl,
 	libraries: []library{
-		{Name: "Redis.pm", Language: "Perl", Token: byMethodOfPerl,
+		{Name: "Redis.pm", Language: "Perl", TokenCode: "redis-pm",
 			Quirks: "it never falls back from EVALSHA: it dies with NOSCRIPT in the message"},
-		{Name: "Redis::DistLock", Language: "Perl", Spoken: true, Masters: true, Token: byMethodOfPerl,
+		{Name: "Redis::DistLock", Language: "Perl", Spoken: true, Masters: true, TokenCode: "redis-distlock",
+			Token:  "read it before any extension",
 			Quirks: "its extension takes the lock from whoever has it, so that the expiry case doesn't ask the former holder; votes of a failed try stay until they run out"},
 	},
 	snippets: []snippet{

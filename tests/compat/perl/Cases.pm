@@ -10,7 +10,7 @@ use POSIX ();
 use Time::HiRes qw(sleep time);
 use Turns;
 
-our @ALL = qw(acquire contended extend release foreign expiry wait);
+our @ALL = qw(acquire contended extend release foreign expiry token wait);
 
 use constant {
     LEASE       => 10,
@@ -122,6 +122,32 @@ sub case_expiry {
     must($took >= SHORT_LEASE * 0.99, "taken from its holder after $took of ${\SHORT_LEASE} s");
     must($took < FREE_WITHIN, "free only after $took s");
     must(!$self->{library}->EXTENSION_CHECKS || !$former->extend, 'extended after it had ended');
+}
+
+sub case_token {
+    my ($self, $name) = @_;
+    my $former = $self->take($name);
+    my $first = $former->token // 0;
+    must($self->is_current($name, $first), "the first holder's token is $first");
+    $self->end_lease($name);
+    my $holder = $self->take($name);
+    my $second = $holder->token // 0;
+    must($second > $first, "the token after $first is $second");
+    my $late = $former->token // $first;
+    must($late == $first, "the former holder of $first read $late; its successor has $second");
+    must($self->is_current($name, $second), 'the successor lost the lock');
+}
+
+sub is_current {
+    my ($self, $name, $token) = @_;
+    return $token > 0 && $self->{probes}[0]->${\'LOCK.CHECK'}($name, $token) == 1;
+}
+
+sub end_lease {
+    my ($self, $name) = @_;
+    my $began = time;
+    $self->everywhere('pexpire', $name, 1);
+    must(time - $began < FREE_WITHIN, 'not free in time') while grep { $_ } $self->everywhere('exists', $name);
 }
 
 # Processes take turns; what the lock protects counts who is in.

@@ -72,6 +72,16 @@ sub extend {
     return $self->agreed(sub { $_[0]->evalsha($sha, 1, $self->{name}, $self->{value}, $self->{millis}) });
 }
 
+# $lock is what the library's lock returns.
+sub token {
+    my ($self) = @_;
+    my ($redis, $lock) = ($self->{servers}[0], { resource => $self->{name}, value => $self->{value} });
+    # token-begin redis-distlock
+    my $token = $redis->${\'LOCK.TOKEN'}($lock->{resource}, $lock->{value});
+    # token-end
+    return $token;
+}
+
 # It counts no votes here, and dies where a server doesn't answer.
 sub unlock {
     my ($self) = @_;

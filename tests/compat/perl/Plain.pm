@@ -47,6 +47,15 @@ sub extend {
     return $self->script($EXPIRE_IF_EQUAL, $self->{value}, $self->{millis}) == 1;
 }
 
+sub token {
+    my ($self) = @_;
+    my ($redis, $key, $owner) = @$self{qw(redis name value)};
+    # token-begin redis-pm
+    my $token = $redis->${\'LOCK.TOKEN'}($key, $owner);
+    # token-end
+    return $token;
+}
+
 sub unlock {
     my ($self) = @_;
     return $self->script($DELETE_IF_EQUAL, $self->{value}) == 1;

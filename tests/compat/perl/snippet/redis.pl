@@ -12,6 +12,6 @@ open my $random, '<:raw', '/dev/urandom' or die $!;
 read $random, my $bytes, 16;
 my $owner = unpack 'H*', $bytes;
 $redis->set('report', $owner, 'NX', 'PX', 8000) or die "held by another\n";
-my $token = $redis->${\'LOCK.TOKEN'}('report');
+my $token = $redis->${\'LOCK.TOKEN'}('report', $owner) // die "the lock is lost\n";
 print "locked $token\n";
 $redis->eval($RELEASE, 1, 'report', $owner);
