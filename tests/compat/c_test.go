@@ -7,17 +7,14 @@ import (
 	"testing"
 )
 
-const (
-	byCommandOfHiredis = "`redisCommand(c, \"LOCK.TOKEN %s\", key)`"
-	noTLSinHiredis     = "hiredis has TLS from 1.0 on, and Debian 12 has 0.14"
-)
+const noTLSinHiredis = "hiredis has TLS from 1.0 on, and Debian 12 has 0.14"
 
 var languageC = &toolchain{
 	name:    "c",
 	prepare: prepareC,
 	libraries: []library{
-		{Name: "hiredis", Language: "C", NoTLS: noTLSinHiredis, Token: byCommandOfHiredis},
-		{Name: "redlock-cpp", Language: "C++", Spoken: true, Masters: true, NoTLS: noTLSinHiredis, Token: byCommandOfHiredis,
+		{Name: "hiredis", Language: "C", NoTLS: noTLSinHiredis, TokenCode: "hiredis"},
+		{Name: "redlock-cpp", Language: "C++", Spoken: true, Masters: true, NoTLS: noTLSinHiredis, TokenCode: "redlock-cpp",
 			Quirks: "an extension is a lock with another value, so that it has another token"},
 	},
 	snippets: []snippet{

@@ -117,6 +117,41 @@ static bool expiry(struct run *r, struct locker *a, struct locker *b)
 	return !a->library->extend(a) || fail(r, "extended after it had ended");
 }
 
+/* Frees a reply and returns its integer: 0 for null, -1 for an error. */
+static long long integer_of(redisReply *reply)
+{
+	long long n = -1;
+	if (reply && reply->type == REDIS_REPLY_INTEGER)
+		n = reply->integer;
+	else if (reply && reply->type == REDIS_REPLY_NIL)
+		n = 0;
+	freeReplyObject(reply);
+	return n;
+}
+
+static bool is_current(struct run *r, long long token)
+{
+	return token > 0 && integer_of(redisCommand(r->probe.masters[0], "LOCK.CHECK %s %lld", r->name, token)) == 1;
+}
+
+static bool token(struct run *r, struct locker *a, struct locker *b)
+{
+	if (!a->library->try_lock(a))
+		return fail(r, "not taken");
+	long long first = integer_of(a->library->token(a));
+	if (!is_current(r, first))
+		return fail(r, "the first holder has no current token");
+	if (!everywhere(r, "PEXPIRE %s 1", 0) || !locker_wait(b, now_ms() + FREE_WITHIN_MS))
+		return fail(r, "not free in time");
+	long long second = integer_of(b->library->token(b));
+	if (second <= first)
+		return fail(r, "the successor's token isn't higher");
+	long long late = integer_of(a->library->token(a));
+	if (late != 0 && late != first)
+		return fail(r, "the former holder read a token that isn't its own");
+	return is_current(r, second) || fail(r, "the successor lost the lock");
+}
+
 static bool wait_turns(struct run *r, struct locker *a, struct locker *b)
 {
 	(void)a, (void)b;
@@ -132,7 +167,7 @@ static const struct {
 	bool (*run)(struct run *, struct locker *, struct locker *);
 } all[] = {
 	{"acquire", acquire}, {"contended", contended}, {"extend", extend}, {"release", release},
-	{"foreign", foreign}, {"expiry", expiry}, {"wait", wait_turns},
+	{"foreign", foreign}, {"expiry", expiry}, {"token", token}, {"wait", wait_turns},
 };
 
 bool run_cases(const struct library *library, const char *addresses, const char *prefix)

@@ -7,6 +7,7 @@
 enum { MAX_MASTERS = 8, VALUE_SIZE = 41 };
 
 struct redisContext;
+struct redisReply;
 
 /* A holder-to-be of a lock, with connections of its own. Not for two threads at once. */
 struct locker {
@@ -19,7 +20,7 @@ struct locker {
 };
 
 /* A lock library on hiredis. Each function says whether it is so; tells_release is
- * false where unlock tells nothing. */
+ * false where unlock tells nothing. token returns the reply to LOCK.TOKEN, which the caller frees. */
 struct library {
 	const char *name;
 	const char *version;
@@ -27,6 +28,7 @@ struct library {
 	bool (*try_lock)(struct locker *);
 	bool (*extend)(struct locker *);
 	bool (*unlock)(struct locker *);
+	struct redisReply *(*token)(struct locker *);
 };
 
 extern const struct library plain, redlock_cpp;

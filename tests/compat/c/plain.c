@@ -46,6 +46,16 @@ static bool extend(struct locker *l) { return run(l, expire_if_equal); }
 
 static bool release(struct locker *l) { return run(l, delete_if_equal); }
 
+static redisReply *token(struct locker *l)
+{
+	redisContext *redis = l->masters[0];
+	const char *key = l->name, *owner = l->value;
+	// token-begin hiredis
+	redisReply *token = redisCommand(redis, "LOCK.TOKEN %s %s", key, owner);
+	// token-end
+	return token;
+}
+
 const struct library plain = {
 	.name = "hiredis",
 	.version = TEXT(HIREDIS_MAJOR) "." TEXT(HIREDIS_MINOR) "." TEXT(HIREDIS_PATCH),
@@ -53,4 +63,5 @@ const struct library plain = {
 	.try_lock = take,
 	.extend = extend,
 	.unlock = release,
+	.token = token,
 };

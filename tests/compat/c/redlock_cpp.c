@@ -63,10 +63,24 @@ static bool extend(struct locker *l)
 	return false;
 }
 
+/* lock has the public fields of the library's CLock. */
+static redisReply *token(struct locker *l)
+{
+	redisContext *redis = l->masters[0];
+	struct {
+		const char *m_resource, *m_val;
+	} lock = {l->name, l->value};
+	// token-begin redlock-cpp
+	void *token = redisCommand(redis, "LOCK.TOKEN %s %s", lock.m_resource, lock.m_val);
+	// token-end
+	return token;
+}
+
 const struct library redlock_cpp = {
 	.name = "redlock-cpp",
 	.version = "calls as of f9f56187ba",
 	.try_lock = take,
 	.extend = extend,
 	.unlock = give,
+	.token = token,
 };

@@ -18,7 +18,9 @@ int main(void)
 	redisReply *set = redisCommand(redis, "SET report %llu NX PX 8000", owner);
 	if (!set || set->type != REDIS_REPLY_STATUS)
 		return EXIT_FAILURE; /* held by another */
-	redisReply *token = redisCommand(redis, "LOCK.TOKEN report");
+	redisReply *token = redisCommand(redis, "LOCK.TOKEN report %llu", owner);
+	if (!token || token->type != REDIS_REPLY_INTEGER)
+		return EXIT_FAILURE; /* the lock is lost */
 	printf("locked %lld\n", token->integer);
 	freeReplyObject(redisCommand(redis, "EVAL %s 1 report %llu", release, owner));
 
