@@ -12,9 +12,9 @@ var rust = &toolchain{
 	name:    "rust",
 	prepare: prepareRust,
 	libraries: []library{
-		{Name: "rslock", Language: "Rust", Masters: true, Token: "`redis::cmd(\"LOCK.TOKEN\")`; with seats its argument `lock.val` too",
+		{Name: "rslock", Language: "Rust", Masters: true, TokenCode: "rslock",
 			Quirks: "with the feature `tokio-comp` a guard that is dropped releases nothing: call `unlock`, which doesn't tell whether the lock was held"},
-		{Name: "redis-rs", Language: "Rust", Token: "`redis::cmd(\"LOCK.TOKEN\")`", Quirks: "a driver: SET NX PX and two scripts are the user's own"},
+		{Name: "redis-rs", Language: "Rust", TokenCode: "redis-rs", Quirks: "a driver: SET NX PX and two scripts are the user's own"},
 	},
 	snippets: []snippet{
 		{Title: "rslock", File: "snippet/rslock.rs", run: rustSnippet},

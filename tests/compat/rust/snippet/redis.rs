@@ -23,10 +23,12 @@ async fn main() -> RedisResult<()> {
     if !taken {
         panic!("held by another");
     }
-    let token: i64 = redis::cmd("LOCK.TOKEN")
+    let token: Option<i64> = redis::cmd("LOCK.TOKEN")
         .arg("report")
+        .arg(&owner)
         .query_async(&mut redis)
         .await?;
+    let token = token.expect("the lock is lost");
     println!("locked {token}");
 
     let _: i64 = Script::new(RELEASE)

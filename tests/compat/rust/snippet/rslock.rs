@@ -15,10 +15,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut redis = redis::Client::open(url)?
         .get_multiplexed_async_connection()
         .await?;
-    let token: i64 = redis::cmd("LOCK.TOKEN")
-        .arg("report")
+    let token: Option<i64> = redis::cmd("LOCK.TOKEN")
+        .arg(&lock.resource)
+        .arg(&lock.val)
         .query_async(&mut redis)
         .await?;
+    let token = token.ok_or("the lock is lost")?;
     println!("locked {token}");
 
     locks.unlock(&lock).await;

@@ -7,13 +7,14 @@ use std::time::{Duration, Instant};
 use crate::holder::{Failure, Holder, Library};
 use crate::probe::Probe;
 
-pub const ALL: [&str; 7] = [
+pub const ALL: [&str; 8] = [
     "acquire",
     "contended",
     "extend",
     "release",
     "foreign",
     "expiry",
+    "token",
     "wait",
 ];
 
@@ -50,6 +51,7 @@ impl Cases {
             "release" => self.release(key).await,
             "foreign" => self.foreign(key).await,
             "expiry" => self.expiry(key).await,
+            "token" => self.token(key).await,
             "wait" => self.wait(key).await,
             _ => Err(format!("there is no case {name}").into()),
         }
@@ -125,6 +127,36 @@ impl Cases {
             format!("taken from its holder after {took:?}"),
         )?;
         check(!former.extend().await?, "extended after it had ended")
+    }
+
+    /// A holder reads its own token or none, never its successor's.
+    async fn token(&self, key: &str) -> Outcome {
+        let former = self.take(key, LEASE).await?;
+        let first = former.token().await?.ok_or("there is no token")?;
+        check(
+            first > 0 && self.probe.is_current(key, first).await?,
+            format!("the first holder's token is {first}"),
+        )?;
+        self.probe.everywhere(&["PEXPIRE", key, "1"]).await?;
+        let cut = Instant::now();
+        let mut next = self.holder(key, LEASE);
+        while !next.try_lock().await? {
+            check(cut.elapsed() < FREE_WITHIN, "not free in time")?;
+        }
+        let second = next.token().await?.ok_or("the successor has no token")?;
+        check(
+            second > first,
+            format!("the token after {first} is {second}"),
+        )?;
+        let late = former.token().await?.unwrap_or(first);
+        check(
+            late == first,
+            format!("the former holder of {first} read {late}; its successor has {second}"),
+        )?;
+        check(
+            self.probe.is_current(key, second).await?,
+            "the successor lost the lock",
+        )
     }
 
     /// Tasks take turns; the resource counts who is in.

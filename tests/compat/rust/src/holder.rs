@@ -38,6 +38,14 @@ impl Holder {
         }
     }
 
+    /// Returns the holder's fencing token, or None if it has lost the lock.
+    pub async fn token(&self) -> Result<Option<i64>, Failure> {
+        match self {
+            Holder::Rslock(holder) => holder.token().await,
+            Holder::Redis(holder) => Ok(holder.token().await?),
+        }
+    }
+
     /// Releases the lock, and says whether it was held, where the library tells.
     pub async fn unlock(&mut self) -> Result<Option<bool>, Failure> {
         match self {

@@ -24,6 +24,10 @@ impl Probe {
         ask(&self.servers[0], &["LOCK.TOKEN", key]).await
     }
 
+    pub async fn is_current(&self, key: &str, token: i64) -> RedisResult<bool> {
+        Ok(ask(&self.servers[0], &["LOCK.CHECK", key, &token.to_string()]).await? == 1)
+    }
+
     /// Sends a command to every address, and fails only if none answers: a master may be dead.
     pub async fn everywhere(&self, command: &[&str]) -> RedisResult<()> {
         let mut result = Ok(());

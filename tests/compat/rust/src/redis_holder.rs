@@ -61,6 +61,18 @@ impl RedisHolder {
             .await
     }
 
+    pub async fn token(&self) -> RedisResult<Option<i64>> {
+        let (mut redis, key, owner) = (self.connect().await?, &self.name, &self.value);
+        // token-begin redis-rs
+        let token: Option<i64> = redis::cmd("LOCK.TOKEN")
+            .arg(key)
+            .arg(owner)
+            .query_async(&mut redis)
+            .await?;
+        // token-end
+        Ok(token)
+    }
+
     pub async fn unlock(&self) -> RedisResult<bool> {
         let script = Script::new(RELEASE);
         script

@@ -11,6 +11,8 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 pub struct RslockHolder {
     manager: LockManager,
+    /// The first address. rslock doesn't expose its connections.
+    address: String,
     name: String,
     lease: Duration,
     lock: Option<Lock>,
@@ -21,6 +23,7 @@ impl RslockHolder {
         let manager = LockManager::new(addresses.to_vec());
         RslockHolder {
             manager,
+            address: addresses[0].clone(),
             name: name.into(),
             lease,
             lock: None,
@@ -50,6 +53,20 @@ impl RslockHolder {
             Some(lock) => self.manager.extend(lock, self.lease).await.is_ok(),
             None => false,
         }
+    }
+
+    pub async fn token(&self) -> Result<Option<i64>, Failure> {
+        let lock = self.lock.as_ref().ok_or("not taken")?;
+        let client = redis::Client::open(self.address.as_str())?;
+        let mut redis = client.get_multiplexed_async_connection().await?;
+        // token-begin rslock
+        let token: Option<i64> = redis::cmd("LOCK.TOKEN")
+            .arg(&lock.resource)
+            .arg(&lock.val)
+            .query_async(&mut redis)
+            .await?;
+        // token-end
+        Ok(token)
     }
 
     pub async fn unlock(&mut self) {
