@@ -16,9 +16,9 @@ var sessionRows = []Spec{
 		Summary: "Opens a session, which is one lease for many locks, and returns its id", run: runSessionOpen,
 	},
 	{
-		Name: "session.keepalive", Arity: 2, Flags: Write | Fast, Where: Machine,
-		Group: "lock", Since: "redfence", Args: "id",
-		Summary: "Renews a session's lease for its ttl-ms from now. Returns 1, or 0 if the session has ended", run: runSessionKeepAlive,
+		Name: "session.keepalive", Arity: -2, widened: sessionLocksListed, Flags: Write | Fast, Where: Machine,
+		Group: "lock", Since: "redfence", Args: "id [TOKENS]",
+		Summary: "Renews a session's lease for its ttl-ms from now. Returns 1, or 0 if the session has ended; with TOKENS the fencing tokens of its locks, or null", run: runSessionKeepAlive,
 	},
 	{
 		Name: "session.close", Arity: 2, Flags: Write, Where: Machine,
@@ -96,18 +96,33 @@ func runSessionOpen(c *call) reply.Value {
 	return reply.Integer(int64(c.s.tokens))
 }
 
+// runSessionKeepAlive renews a session. With TOKENS the reply lets the client find the locks that it has lost, and those that it didn't
+// know it had. Tokens are unique among all names, so they identify a grant in a reply of bounded size.
 func runSessionKeepAlive(c *call) reply.Value {
 	x, bad := c.session(c.args[1])
+	list := len(c.args) > 2
 	switch {
 	case c.db.space != SharedSpace:
 		return ErrLockOnSeat
+	case len(c.args) > 3, list && !is(c.args[2], "tokens"):
+		return errSyntax
+	case list && bad.Str == errNoSession.Str:
+		return reply.NullArray
 	case bad.IsError():
 		return noSession(bad)
 	}
 	fresh := *x
 	fresh.deadline = c.s.clock.deadlineAfter(x.ttl / 1000)
 	c.s.putSession(x, &fresh)
-	return reply.Integer(1)
+	if !list {
+		return reply.Integer(1)
+	}
+	c.visit(x.locks)
+	tokens := make([]reply.Value, 0, x.locks)
+	for _, token := range c.s.sessions.tokensOf(x.id) {
+		tokens = append(tokens, reply.Integer(int64(token)))
+	}
+	return reply.List(tokens...)
 }
 
 func runSessionClose(c *call) reply.Value {

@@ -130,21 +130,21 @@ func (s *State) reindexLock(d *database, old, new *record, diff *holderDiff) {
 	}
 	for _, x := range diff.left {
 		s.releaseClient(x.client)
-		s.sessions.leave(sessionLock{x.options.sessionID(), d.order, old.key, x.owner})
-		s.ephemeral.leave(sessionLock{x.options.connectionID(), d.order, old.key, x.owner})
+		s.sessions.leave(sessionLock{x.options.sessionID(), d.order, old.key, x.owner, x.token})
+		s.ephemeral.leave(sessionLock{x.options.connectionID(), d.order, old.key, x.owner, x.token})
 	}
 	for _, x := range diff.joined {
-		s.sessions.join(sessionLock{x.options.sessionID(), d.order, new.key, x.owner})
-		s.ephemeral.join(sessionLock{x.options.connectionID(), d.order, new.key, x.owner})
+		s.sessions.join(sessionLock{x.options.sessionID(), d.order, new.key, x.owner, x.token})
+		s.ephemeral.join(sessionLock{x.options.connectionID(), d.order, new.key, x.owner, x.token})
 	}
 	// The only owner of a string is not among the holders.
 	if old != nil {
-		s.sessions.leave(sessionLock{old.options.sessionID(), d.order, old.key, ""})
-		s.ephemeral.leave(sessionLock{old.options.connectionID(), d.order, old.key, ""})
+		s.sessions.leave(sessionLock{old.options.sessionID(), d.order, old.key, "", old.token})
+		s.ephemeral.leave(sessionLock{old.options.connectionID(), d.order, old.key, "", old.token})
 	}
 	if new != nil {
-		s.sessions.join(sessionLock{new.options.sessionID(), d.order, new.key, ""})
-		s.ephemeral.join(sessionLock{new.options.connectionID(), d.order, new.key, ""})
+		s.sessions.join(sessionLock{new.options.sessionID(), d.order, new.key, "", new.token})
+		s.ephemeral.join(sessionLock{new.options.connectionID(), d.order, new.key, "", new.token})
 	}
 }
 

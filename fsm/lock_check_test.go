@@ -9,10 +9,10 @@ import (
 // checkLock checks a native record, adds its locks to those of sessions and to the ephemeral ones, and returns how many clients its holders refer to.
 func checkLock(t *rapid.T, d *database, r *record, in, ephemeral map[sessionLock]bool) int {
 	if id := r.options.sessionID(); id != 0 {
-		in[sessionLock{id, d.order, r.key, ""}] = true
+		in[sessionLock{id, d.order, r.key, "", r.token}] = true
 	}
 	if id := r.options.connectionID(); id != 0 {
-		ephemeral[sessionLock{id, d.order, r.key, ""}] = true
+		ephemeral[sessionLock{id, d.order, r.key, "", r.token}] = true
 	}
 	h := lockOf(r).holders
 	if h == nil {
@@ -28,10 +28,10 @@ func checkLock(t *rapid.T, d *database, r *record, in, ephemeral map[sessionLock
 			t.Fatalf("%q: token %d of %q leads to %v", r.key, x.token, owner, y)
 		}
 		if id := x.options.sessionID(); id != 0 {
-			in[sessionLock{id, d.order, r.key, owner}] = true
+			in[sessionLock{id, d.order, r.key, owner, x.token}] = true
 		}
 		if id := x.options.connectionID(); id != 0 {
-			ephemeral[sessionLock{id, d.order, r.key, owner}] = true
+			ephemeral[sessionLock{id, d.order, r.key, owner, x.token}] = true
 		}
 		return true
 	})
@@ -74,7 +74,7 @@ func checkSessions(t *rapid.T, s *State, in map[sessionLock]bool) int64 {
 	locks := map[uint64]int{}
 	for l := range in {
 		locks[l.session]++
-		if _, ok := s.sessions.locks.Get(l); !ok {
+		if got, _ := s.sessions.locks.Get(l); got != l {
 			t.Fatalf("%+v is not in its session", l)
 		}
 	}

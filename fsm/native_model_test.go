@@ -220,6 +220,23 @@ func (m *nativeModel) keepAlive(id int64) string {
 	return spelled(reply.Truth(s != nil))
 }
 
+// keepAliveTokens is keepAlive with the option TOKENS.
+func (m *nativeModel) keepAliveTokens(id int64) string {
+	if m.keepAlive(id) == "0" {
+		return spelled(reply.NullArray)
+	}
+	tokens := []reply.Value{}
+	for _, l := range m.locks {
+		for _, h := range l.holders {
+			if h.session == id {
+				tokens = append(tokens, reply.Integer(h.token))
+			}
+		}
+	}
+	slices.SortFunc(tokens, func(a, b reply.Value) int { return int(a.Int - b.Int) })
+	return spelled(reply.List(tokens...))
+}
+
 func (m *nativeModel) closeSession(id int64) string {
 	for _, l := range m.locks {
 		for owner, h := range l.holders {
@@ -263,6 +280,9 @@ func (m *nativeModel) drawn(t *rapid.T) (args []string, want string) {
 		}
 		return []string{"session.open", number(ttl)}, number(m.tokens)
 	case "keepalive":
+		if hold != "" {
+			return []string{"session.keepalive", number(id), "tokens"}, m.keepAliveTokens(id)
+		}
 		return []string{"session.keepalive", number(id)}, m.keepAlive(id)
 	case "disconnect":
 		return []string{"_disconnect", "7"}, m.disconnect(7)

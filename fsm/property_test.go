@@ -36,7 +36,7 @@ var propertyWords = [][]string{
 	{"lock.acquire", "K", "V", "90", "wait", "9", "ephemeral", "1"}, {"_disconnect", "1"}, {"session.open", "200", "ephemeral", "2"}, {"_disconnect", "2"},
 	{"lock.extend", "K", "V", "80", "hold", "V"}, {"lock.release", "K", "V", "hold", "V"}, {"lock.release", "K", "V", "hold", "V"},
 	{"lock.extend", "K", "V", "300"}, {"lock.release", "K", "V"}, {"lock.release", "K", "V"}, {"lock.break", "K"}, {"lock.ask", "K"}, {"lock.list"},
-	{"lock.acquireall", "V", "200", "3", "K", "K", "K"}, {"session.open", "200"}, {"session.open", "60", "name", "x"}, {"session.keepalive", "S"}, {"session.close", "S"}, {"session.list"},
+	{"lock.acquireall", "V", "200", "3", "K", "K", "K"}, {"session.open", "200"}, {"session.open", "60", "name", "x"}, {"session.keepalive", "S"}, {"session.keepalive", "S", "tokens"}, {"session.close", "S"}, {"session.list"},
 	{"eval", "redis.call('lock.acquire',KEYS[1],ARGV[1],'100') redis.call('del',KEYS[2]) return redis.call('lock.acquire',KEYS[2],ARGV[1],'90','shared')", "2", "K", "K", "V"},
 	{"blpop", "K", "K", "0"}, {"brpop", "K", "0"}, {"blmove", "K", "K", "left", "right", "0"}, {"brpoplpush", "K", "K", "0"}, {"blmpop", "0", "2", "K", "K", "left", "count", "2"},
 	{"bzpopmin", "K", "K", "0"}, {"bzpopmax", "K", "0"}, {"bzmpop", "0", "1", "K", "max", "count", "2"}, {"_unwait", "V"},

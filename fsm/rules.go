@@ -54,7 +54,7 @@ const (
 
 	// membersFenced: the fields of a hash and the members of a sorted set have fencing tokens. See member_token.go.
 	membersFenced rule = 9
-	// sessionLocksListed: SESSION.KEEPALIVE can report the locks of its session.
+	// sessionLocksListed: SESSION.KEEPALIVE has the option TOKENS.
 	sessionLocksListed rule = 9
 )
 

@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/tidwall/btree"
+import (
+	"slices"
+
+	"github.com/tidwall/btree"
+)
 
 // session is one lease over many locks: when it ends, the same entry releases all of them. A session never changes: a new one takes its
 // place.
@@ -26,6 +30,7 @@ type sessionLock struct {
 	session    uint64
 	db         uint16
 	key, owner string
+	token      uint64 // of the grant, 0 for a reservation; not part of the order
 }
 
 func sessionLockBefore(a, b sessionLock) bool {
@@ -135,6 +140,20 @@ func (t *sessions) locksOf(id uint64) []sessionLock {
 		return l.session == id
 	})
 	return out
+}
+
+// tokensOf returns the fencing tokens of a session's locks in ascending order. It reads no record, so its cost doesn't depend on the
+// length of names.
+func (t *sessions) tokensOf(id uint64) []uint64 {
+	var tokens []uint64
+	t.locks.Ascend(sessionLock{session: id}, func(l sessionLock) bool {
+		if l.session == id && l.token != 0 {
+			tokens = append(tokens, l.token)
+		}
+		return l.session == id
+	})
+	slices.Sort(tokens)
+	return tokens
 }
 
 // putSession puts fresh in the place of old. Either may be nil. A rollback takes it back.

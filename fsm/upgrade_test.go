@@ -23,6 +23,7 @@ eval "local t = redis.call('time') redis.call('set',KEYS[1],t[1]..t[2]) return t
 session.open 150; lock.acquire K V 0 session S; set K V keepttl; pttl K; persist K
 lock.acquire K V 0 session S delay 30; append K ""; pexpire K 40; session.close S; lock.info K
 lock.acquire K V 0 session S; persist K; session.close S; pttl K
+session.keepalive S tokens; session.keepalive S x; session.keepalive S tokens x; eval "return {pcall(redis.call, 'session.keepalive', ARGV[1], 'tokens')}" 0 S
 lock.acquire K V 30; lock.acquire K x 0 wait 9 session S shared; lock.acquire K y 90 wait 9 shared; lock.release K V; session.close S; lock.acquire K z 50
 lock.acquire K V 90 hold x; lock.acquire K V 90 wait x hold x; lock.acquire K V 90 hold x wait x; lock.acquire K V 90; lock.release K V hold x; lock.extend K V 80 hold x
 eval "return {pcall(redis.call, 'lock.release', KEYS[1], ARGV[1], 'hold', 'x')}" 1 K V; eval "return redis.pcall('lock.extend', KEYS[1], ARGV[1], 9, 'hold', 'x')" 1 K V

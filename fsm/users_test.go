@@ -79,7 +79,7 @@ func TestSessionsBelongToUsers(t *testing.T) {
 	m.do("_acl setuser b on ~* +@lock")
 	m.do("_acl setuser ops on ~* +@lock +@lockadmin")
 	id := m.as("a", "session.open 5000").Int
-	for _, command := range []string{"session.keepalive %d", "session.close %d", "lock.acquire door o 0 session %d"} {
+	for _, command := range []string{"session.keepalive %d", "session.keepalive %d tokens", "session.close %d", "lock.acquire door o 0 session %d"} {
 		wantText(t, m.as("b", fmt.Sprintf(command, id)), "NOPERM this session was opened by another user")
 	}
 	if v := m.as("a", fmt.Sprintf("session.keepalive %d", id)); v.Int != 1 {
