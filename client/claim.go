@@ -78,12 +78,12 @@ func (k *claim) args(wait time.Duration) []any {
 	if k.terms.note != "" {
 		args = append(args, "NOTE", k.terms.note)
 	}
-	return k.withHold(args...)
+	return withHold(k.hold, args...)
 }
 
-func (k *claim) withHold(args ...any) []any {
-	if k.hold != "" {
-		args = append(args, "HOLD", k.hold)
+func withHold(hold string, args ...any) []any {
+	if hold != "" {
+		args = append(args, "HOLD", hold)
 	}
 	return args
 }
@@ -126,10 +126,14 @@ func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
 		case tokens == nil:
 			continue
 		}
-		if sent, held := k.settled(ctx, a.sent); held {
-			l := k.c.newLease(values, k.terms, sent, k.renewal())
-			if k.terms.session != nil && k.terms.atMost > 0 {
-				context.AfterFunc(l.inner, func() { k.tooLong(l) })
+		renew := k.renewal(tokens)
+		if sent, held := k.settled(ctx, a.sent, renew); held {
+			l := k.c.newLease(values, k.terms, sent, renew)
+			if s := k.terms.session; s != nil {
+				s.join(k, l, tokens[0])
+				if k.terms.atMost > 0 {
+					context.AfterFunc(l.inner, func() { k.tooLong(l) })
+				}
 			}
 			if k.terms.onAsk != nil {
 				k.hearAsks(l)
@@ -151,11 +155,11 @@ func (k *claim) why(err error) error {
 // settled makes sure, after a wait, that there is a lease to count from: it began
 // some time after the request was sent, and is counted from there. It says false
 // if the lock was lost meanwhile.
-func (k *claim) settled(ctx context.Context, sent time.Duration) (time.Duration, bool) {
+func (k *claim) settled(ctx context.Context, sent time.Duration, renew call) (time.Duration, bool) {
 	if k.terms.session != nil || k.c.now()-sent < k.terms.ttl/renewPart {
 		return sent, true
 	}
-	a := k.c.ask(ctx, k.terms.try(), k.renewal())
+	a := k.c.ask(ctx, k.terms.try(), renew)
 	return a.sent, a.err == nil && a.value == int64(1)
 }
 
@@ -202,49 +206,78 @@ func (k *claim) granted(a answer) ([]int64, error) {
 	return tokens, nil
 }
 
-// renewal renews all names or none: 1 if all are held.
-func (k *claim) renewal() call { return k.extension(k.terms.ttl) }
-
-// extension makes the lease end after ttl from now.
-func (k *claim) extension(ttl time.Duration) call {
-	if len(k.names) == 1 {
-		return command(k.withHold("LOCK.EXTEND", k.names[0], k.owner, millis(ttl))...)
+// renewal returns the call that renews all names and verifies their tokens. It returns 1 if all are held under these tokens. LOCK.EXTEND
+// alone would also succeed if a late copy of the request had acquired a name again after it was lost. A lock in a session is only verified.
+func (k *claim) renewal(tokens []int64) call {
+	var commands [][]any
+	if k.terms.session == nil {
+		commands = k.each("LOCK.EXTEND", millis(k.terms.ttl))
 	}
-	return k.each(func(name string) []any { return []any{"LOCK.EXTEND", name, k.owner, millis(ttl)} })
+	extensions := len(commands)
+	for i, name := range k.names {
+		commands = append(commands, []any{"LOCK.CHECK", name, tokens[i]})
+	}
+	return func(ctx context.Context, r *redis.Client) (any, error) {
+		replies := pipeline(ctx, r, commands)
+		if extensions > 0 {
+			if v, err := k.lowest(replies[:extensions]); v != int64(1) {
+				return v, err
+			}
+		}
+		checks := replies[extensions:]
+		if slices.ContainsFunc(checks, isZero) {
+			return int64(0), nil
+		}
+		if err := unanswered(checks); err != nil {
+			return nil, err
+		}
+		return int64(1), nil // also if the user may not run LOCK.CHECK
+	}
 }
 
-// release lets all names go: 1 if all were held.
-func (k *claim) release() call {
-	if len(k.names) == 1 {
-		return command(k.withHold("LOCK.RELEASE", k.names[0], k.owner)...)
-	}
-	return k.each(func(name string) []any { return []any{"LOCK.RELEASE", name, k.owner} })
-}
+// extension returns the call that makes the lease end ttl from now. It returns 1 if all names are held.
+func (k *claim) extension(ttl time.Duration) call { return k.send(k.each("LOCK.EXTEND", millis(ttl))) }
 
-// each runs a command for every name in one MULTI, and returns the lowest reply.
+// release returns the call that releases all names. It returns 1 if all were held.
+func (k *claim) release() call { return k.send(k.each("LOCK.RELEASE")) }
+
+// each returns one command for each name, in a MULTI if there are several.
 //
 // It doesn't use TxPipelined: after a refused MULTI that returns without the other replies, and the next transaction on the
 // connection would read them.
-func (k *claim) each(args func(name string) []any) call {
-	return func(ctx context.Context, r *redis.Client) (any, error) {
-		var exec *redis.Cmd
-		_, err := r.Pipelined(ctx, func(p redis.Pipeliner) error {
-			p.Do(ctx, "MULTI")
-			for _, n := range k.names {
-				p.Do(ctx, args(n)...)
-			}
-			exec = p.Do(ctx, "EXEC")
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-		replies, err := exec.Int64Slice()
-		if err != nil || len(replies) != len(k.names) {
-			return nil, cmp.Or(err, errReply)
-		}
-		return min(slices.Min(replies), 1), nil
+func (k *claim) each(verb string, more ...any) [][]any {
+	var commands [][]any
+	for _, name := range k.names {
+		commands = append(commands, withHold(k.hold, append([]any{verb, name, k.owner}, more...)...))
 	}
+	if len(commands) == 1 {
+		return commands
+	}
+	return slices.Concat([][]any{{"MULTI"}}, commands, [][]any{{"EXEC"}})
+}
+
+// send returns the call that sends the commands of each.
+func (k *claim) send(commands [][]any) call {
+	if len(commands) == 1 {
+		return command(commands[0]...)
+	}
+	return func(ctx context.Context, r *redis.Client) (any, error) { return k.lowest(pipeline(ctx, r, commands)) }
+}
+
+// lowest returns the lowest reply to the commands of each.
+func (k *claim) lowest(replies []*redis.Cmd) (any, error) {
+	if err := firstError(replies); err != nil {
+		return nil, err
+	}
+	last := replies[len(replies)-1]
+	if len(k.names) == 1 {
+		return last.Result()
+	}
+	values, err := last.Int64Slice()
+	if err != nil || len(values) != len(k.names) {
+		return nil, cmp.Or(err, errReply)
+	}
+	return min(slices.Min(values), 1), nil
 }
 
 // unlock ends the lease and releases what it was for.
@@ -262,7 +295,7 @@ func (k *claim) unlock(ctx context.Context, l *lease) error {
 	switch {
 	case released.err != nil:
 		return released.err
-	case released.value != int64(1):
+	case released.value != int64(1), l.lost():
 		return ErrLost
 	}
 	return nil
@@ -301,7 +334,9 @@ func (k *claim) cleanUp(waited bool) {
 					k.c.ask(ctx, k.terms.try(), command("LOCK.CANCEL", name, k.owner))
 				}
 			}
-			k.c.ask(ctx, k.terms.try(), k.release())
+			if released := k.c.ask(ctx, k.terms.try(), k.release()); released.err != nil || len(k.strays) > 0 {
+				k.orphan()
+			}
 			for k.silent(ctx) {
 				rest(k.c.life, strayEvery)
 				began = k.c.now()
@@ -315,6 +350,14 @@ func (k *claim) cleanUp(waited bool) {
 			}
 		}
 	})
+}
+
+// orphan leaves the request to its session, if it has one. The session would otherwise keep the lock alive for good, whereas a lease
+// of its own expires.
+func (k *claim) orphan() {
+	if s := k.terms.session; s != nil {
+		s.adopt(orphan{k.c, k.names[0], k.owner, k.hold})
+	}
 }
 
 // open says whether anything may be held, or come to be. The answer that the caller

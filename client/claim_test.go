@@ -79,7 +79,12 @@ func TestFarCluster(t *testing.T) {
 		cl := c.client("a", "b")
 		defer time.Sleep(time.Second) // the nodes see it late
 		defer cl.Close()
-		c.refuse = func(string, []string) string { time.Sleep(150 * time.Millisecond); return "" }
+		c.refuse = func(_ string, args []string) string {
+			if args[0] != "LOCK.CHECK" { // it travels with LOCK.EXTEND
+				time.Sleep(150 * time.Millisecond)
+			}
+			return ""
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		g, err := cl.Mutex("door", WithTTL(time.Second)).TryLock(ctx)

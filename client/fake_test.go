@@ -139,8 +139,12 @@ func (n *fakeNode) pass() {
 }
 
 func (c *cluster) serve(n *fakeNode, conn net.Conn) {
-	defer conn.Close()
 	in := make(chan []string)
+	defer func() {
+		conn.Close()
+		for range in { // the rest of a pipeline
+		}
+	}()
 	go func() {
 		defer close(in)
 		r := bufio.NewReader(conn)
@@ -168,10 +172,8 @@ func (c *cluster) serve(n *fakeNode, conn net.Conn) {
 			return
 		}
 		if _, err := io.WriteString(conn, reply); err != nil {
-			break
+			return
 		}
-	}
-	for range in {
 	}
 }
 

@@ -70,8 +70,7 @@ func (g *Grant) Grace() time.Duration {
 	if g.lease.check() {
 		return margin
 	}
-	cause := context.Cause(g.lease.inner)
-	if g.lease.over != nil || errors.Is(cause, ErrReleased) || errors.Is(cause, ErrLost) && !errors.Is(cause, ErrExpired) {
+	if g.lease.over != nil || errors.Is(context.Cause(g.lease.inner), ErrReleased) || g.lease.lost() {
 		return 0
 	}
 	return min(max(0, g.lease.grace()), margin)

@@ -136,6 +136,12 @@ func (l *lease) end(cause error) {
 	l.become(Lost)
 }
 
+// lost reports whether the lease has ended because the cluster no longer had the lock.
+func (l *lease) lost() bool {
+	cause := context.Cause(l.inner)
+	return errors.Is(cause, ErrLost) && !errors.Is(cause, ErrExpired)
+}
+
 // finish ends the lease of a holder who lets go. What it returns is to tell the cluster by: ctx, but
 // no longer than there is a lease to give back, since a program that ends waits for it. When ctx was
 // the lease's own Context, which has just ended, it goes on without that.
@@ -275,11 +281,16 @@ func (l *lease) took(a answer) error {
 
 // extend renews the lease now.
 func (l *lease) extend(ctx context.Context) error {
-	if l.over != nil {
-		return l.over.extend(ctx)
-	}
 	if !l.check() {
 		return context.Cause(l.inner)
+	}
+	if l.over != nil {
+		if err := l.over.extend(ctx); err != nil {
+			return err
+		}
+		if !l.check() {
+			return context.Cause(l.inner)
+		}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -51,6 +51,11 @@ const (
 	lateFirst  = 100 * time.Millisecond
 	strayEvery = time.Second
 	strayMax   = 5 * time.Second
+	// orphansMax is how many orphaned requests a session remembers, about 100 bytes each beside their names. It ends at the next one.
+	orphansMax = 100_000
+	// batchMax and batchBytes bound the commands, and their names and owners, that a session sends in one pipeline.
+	batchMax   = 256
+	batchBytes = 1 << 20
 	// closeMax is how long Close waits for what is being released.
 	closeMax = 3 * time.Second
 

@@ -39,6 +39,8 @@ func (c *Client) connections(addr string, size int) *redis.Client {
 		DialTimeout: dialMax, ReadTimeout: -1, WriteTimeout: tryMax, PoolTimeout: tryMax,
 		ContextTimeoutEnabled: true, PoolSize: size, ConnMaxIdleTime: idleMax, DisableIdentity: true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+		// Renewals are pipelines. With a pool of their own the first one would have to open a connection.
+		PipelinePoolSize: -1,
 	}
 	dial := c.opt.Dial
 	if dial == nil {

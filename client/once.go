@@ -70,7 +70,7 @@ func (k *claim) unlockAfter(ctx context.Context, l *lease, d time.Duration) erro
 	switch {
 	case a.err != nil:
 		return a.err
-	case a.value != int64(1):
+	case a.value != int64(1), l.lost():
 		return ErrLost
 	}
 	return nil

@@ -1,6 +1,8 @@
 package client
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -22,10 +24,16 @@ type served struct {
 	t     *testing.T
 	conns chan net.Conn
 	over  chan struct{}
+	// old makes the node refuse SESSION.KEEPALIVE TOKENS, as a cluster with a node of an earlier release does.
+	old bool
 
 	mu sync.Mutex
 	// lose, if set, says that a command is executed and its reply lost.
 	lose func(command string) bool
+	// keep, if set, may take a command, which then doesn't arrive. Its connection breaks.
+	keep func(command string) bool
+	// onHeldBack, if set, is called when keep has taken a command.
+	onHeldBack func()
 }
 
 // serve starts the node. The test must run in a bubble of virtual time.
@@ -117,7 +125,14 @@ type lossy struct {
 func (c *lossy) Write(b []byte) (int, error) {
 	c.s.mu.Lock()
 	c.lost = c.s.lose != nil && c.s.lose(string(b))
+	kept := c.s.keep != nil && c.s.keep(string(b))
 	c.s.mu.Unlock()
+	if kept {
+		return len(b), c.Close()
+	}
+	if c.s.old { // the node's error for an unknown option stands for any refusal
+		b = bytes.Replace(b, []byte("\nTOKENS\r"), []byte("\nUNUSED\r"), 1)
+	}
 	return c.Conn.Write(b)
 }
 
@@ -140,4 +155,40 @@ func (s *served) loseOnce(text string) {
 		lost[command] = true
 		return first
 	}
+}
+
+// holdBack keeps the next command that contains a text from the node, and breaks its connection. deliver sends the command and waits
+// for its reply.
+func (s *served) holdBack(text string) (deliver func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var kept string
+	s.keep = func(command string) bool {
+		if kept != "" || !strings.Contains(command, text) {
+			return false
+		}
+		if kept = command; s.onHeldBack != nil {
+			s.onHeldBack()
+		}
+		return true
+	}
+	return func() {
+		near, far := net.Pipe()
+		defer near.Close()
+		s.conns <- far
+		io.WriteString(near, kept)
+		bufio.NewReader(near).ReadString('\n')
+	}
+}
+
+// count returns a function that tells how often a text has been sent since.
+func (s *served) count(text string) func() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var n atomic.Int64
+	s.lose = func(command string) bool {
+		n.Add(int64(strings.Count(command, text)))
+		return false
+	}
+	return n.Load
 }

@@ -14,6 +14,13 @@ type Session struct {
 	lease *lease
 	ctx   *leaseContext
 	once  sync.Once
+	// checkDue and releaseDue start checkMembers and releaseOrphans.
+	checkDue, releaseDue chan struct{}
+
+	mu        sync.Mutex
+	members   map[*lease]member
+	orphans   map[orphan]bool
+	unclaimed map[int64]bool // tokens in the last keep-alive's reply that belonged to no member
 }
 
 // OpenSession opens one. WithTTL, WithMargin, WithState, WithAtMost, WithNote (its
@@ -39,9 +46,14 @@ func (c *Client) OpenSession(ctx context.Context, options ...Option) (*Session, 
 	if !ok {
 		return nil, errReply
 	}
-	s := &Session{c: c, id: id}
-	s.lease = c.newLease(context.WithoutCancel(ctx), t, a.sent, command("SESSION.KEEPALIVE", id))
+	s := &Session{
+		c: c, id: id, members: map[*lease]member{}, orphans: map[orphan]bool{},
+		checkDue: make(chan struct{}, 1), releaseDue: make(chan struct{}, 1),
+	}
+	s.lease = c.newLease(context.WithoutCancel(ctx), t, a.sent, s.keepAlive)
 	s.ctx = &leaseContext{Context: s.lease.inner, lease: s.lease}
+	go s.whenDue(s.checkDue, s.checkMembers)
+	go s.whenDue(s.releaseDue, s.releaseOrphans)
 	return s, nil
 }
 

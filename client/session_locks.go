@@ -1,0 +1,194 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// A keep-alive renews whatever locks the cluster has in a session, and these can differ from the Grants of the client in two ways:
+//
+//   - A Grant has no lock, because the lock was broken, deleted or flushed. The Grant must end.
+//   - A lock has no Grant, because a request was executed after its release, or the release failed. The lock must be released.
+//
+// SESSION.KEEPALIVE TOKENS shows both. If the cluster refuses the option, the client checks each Grant and releases each orphan after
+// every keep-alive.
+
+// member is a Grant of a session, as LOCK.CHECK names it.
+type member struct {
+	c     *Client
+	name  string
+	token int64
+}
+
+// orphan is a lock request that its caller is done with, but that may hold the lock now or at any later time. Its owner or its hold is
+// unique, so releasing it is always safe. Releasing a lock by its unknown token would not be: another process may use the session.
+type orphan struct {
+	c                 *Client
+	name, owner, hold string
+}
+
+var errOrphans = fmt.Errorf("%w: the session has more than %d requests with an unknown outcome", ErrLost, orphansMax)
+
+// join makes the keep-alives verify a Grant until its lease ends.
+func (s *Session) join(k *claim, l *lease, token int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.members[l] = member{k.c, k.names[0], token}
+	context.AfterFunc(l.inner, func() {
+		if l.lost() && len(k.strays) > 0 { // the caller need not unlock a lost Grant
+			k.orphan()
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.members, l)
+	})
+}
+
+// adopt remembers an orphan for as long as the session lasts, since nothing bounds the delay of a request. At orphansMax it ends the
+// session, which ends the locks of all orphans.
+func (s *Session) adopt(o orphan) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.orphans) < orphansMax {
+		s.orphans[o] = true
+	} else if !s.orphans[o] {
+		s.lease.end(errOrphans)
+	}
+}
+
+func (s *Session) copyMembers() map[*lease]member {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.members)
+}
+
+// keepAlive is the call that renews the session. It returns 1, or 0 if the session has ended. It asks for the tokens each time, because
+// a cluster can be upgraded while the session lasts.
+func (s *Session) keepAlive(ctx context.Context, r *redis.Client) (any, error) {
+	members := s.copyMembers() // before the command is sent: the reply need not have a later Grant
+	tokens, err := r.Do(ctx, "SESSION.KEEPALIVE", s.id, "TOKENS").Int64Slice()
+	switch {
+	case err == nil:
+		s.compare(members, tokens)
+		return int64(1), nil
+	case errors.Is(err, redis.Nil):
+		return int64(0), nil
+	case fateOf(err) != answered:
+		return nil, err
+	}
+	v, err := r.Do(ctx, "SESSION.KEEPALIVE", s.id).Result()
+	if v == int64(1) {
+		notify(s.checkDue)
+		notify(s.releaseDue)
+	}
+	return v, err
+}
+
+// compare ends the members that are not among tokens. It has the orphans released if a token belongs to no member for the second time in
+// a row: once is usual for a lock that is being acquired or released.
+func (s *Session) compare(members map[*lease]member, tokens []int64) {
+	unclaimed := make(map[int64]bool, len(tokens))
+	for _, token := range tokens {
+		unclaimed[token] = true
+	}
+	for l, m := range members {
+		if !unclaimed[m.token] {
+			l.end(ErrLost)
+		}
+	}
+	for _, m := range members { // in a loop of its own, because re-entrant Grants share a token
+		delete(unclaimed, m.token)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for token := range unclaimed {
+		if s.unclaimed[token] {
+			notify(s.releaseDue)
+		}
+	}
+	s.unclaimed = unclaimed
+}
+
+// notify wakes the receiver of a channel of capacity 1. Notifications that it has not yet received count as one.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// whenDue calls f after each notification until the session ends. Keep-alives don't wait for f, which may send thousands of commands.
+func (s *Session) whenDue(due <-chan struct{}, f func()) {
+	for {
+		select {
+		case <-due:
+			f()
+		case <-s.lease.inner.Done():
+			return
+		}
+	}
+}
+
+// checkMembers ends each Grant that LOCK.CHECK doesn't find.
+func (s *Session) checkMembers() {
+	b := batch{ctx: s.lease.inner}
+	for l, m := range s.copyMembers() {
+		b.add(m.c, len(m.name), []any{"LOCK.CHECK", m.name, m.token}, func() { l.end(ErrLost) })
+	}
+	b.flush()
+}
+
+// releaseOrphans releases the locks that orphans hold.
+func (s *Session) releaseOrphans() {
+	s.mu.Lock()
+	orphans := slices.Collect(maps.Keys(s.orphans))
+	s.mu.Unlock()
+	b := batch{ctx: s.lease.inner}
+	for _, o := range orphans {
+		b.add(o.c, len(o.name)+len(o.owner), withHold(o.hold, "LOCK.RELEASE", o.name, o.owner), func() {})
+	}
+	b.flush()
+}
+
+// batch sends commands in pipelines of bounded size. A command that the server refuses is left to the next keep-alive.
+type batch struct {
+	ctx      context.Context
+	c        *Client // a lock may have another Client than its session, and so another database
+	commands [][]any
+	onZero   []func()
+	bytes    int
+}
+
+// add queues a command of about size bytes. onZero is called if its reply is 0.
+func (b *batch) add(c *Client, size int, command []any, onZero func()) {
+	if c != b.c || len(b.commands) == batchMax || b.bytes+size > batchBytes {
+		b.flush()
+	}
+	b.c, b.commands, b.onZero, b.bytes = c, append(b.commands, command), append(b.onZero, onZero), b.bytes+size
+}
+
+// flush sends the queued commands and waits for their replies.
+func (b *batch) flush() {
+	commands, onZero := b.commands, b.onZero
+	b.commands, b.onZero, b.bytes = nil, nil, 0
+	if len(commands) == 0 || b.ctx.Err() != nil {
+		return
+	}
+	ctx, cancel := b.c.untilClosed(b.ctx)
+	defer cancel()
+	a := b.c.ask(ctx, tryMax, func(ctx context.Context, r *redis.Client) (any, error) {
+		replies := pipeline(ctx, r, commands)
+		return replies, unanswered(replies)
+	})
+	replies, _ := a.value.([]*redis.Cmd)
+	for i, reply := range replies {
+		if isZero(reply) {
+			onZero[i]()
+		}
+	}
+}
