@@ -13,27 +13,28 @@ const byCommand = "`LOCK.TOKEN key`, sent as any command"
 const (
 	redsyncPools      = "one pool; for seats several"
 	rueidislockAccess = "~rueidislock:?:team:*"
+	rueidislockHides  = "it hides the owner, and its context learns of a loss only afterwards"
 )
 
 var golang = &toolchain{
 	name:    "golang",
 	prepare: prepareGo,
 	libraries: append([]library{
-		{Name: "redsync/go-redis", Language: "Go", Masters: true, Finds: sentinelOrCluster, Address: redsyncPools, Token: byCommand,
+		{Name: "redsync/go-redis", Language: "Go", Masters: true, Finds: sentinelOrCluster, Address: redsyncPools, TokenCode: "redsync-go-redis",
 			Settings: map[string]string{
 				bySentinels: "`DialerRetries: 1`: by itself it dials a dead node for 3 s before it asks the next",
 				inCluster:   "`ClusterStateReloadInterval: time.Second`: by itself it looks for another node after a minute",
 			},
 			Quirks: "gives each try 5 % of the lease (`WithTimeoutFactor`); set go-redis to `DialerRetries: 1` where a master may be down"},
-		{Name: "redsync/redigo", Language: "Go", Masters: true, Address: redsyncPools, Token: byCommand},
-		{Name: "redsync/rueidis", Language: "Go", Masters: true, Finds: []string{bySentinels}, Address: redsyncPools, Token: byCommand,
+		{Name: "redsync/redigo", Language: "Go", Masters: true, Address: redsyncPools, TokenCode: "redsync-redigo"},
+		{Name: "redsync/rueidis", Language: "Go", Masters: true, Finds: []string{bySentinels}, Address: redsyncPools, TokenCode: "redsync-rueidis",
 			Quirks: "`DisableCache: true` saves a tracked connection; of several addresses without a Sentinel rueidis makes no client: Redfence tells it that there is no cluster, since it asks with one address too"},
-		{Name: "bsm/redislock", Language: "Go", Token: byCommand},
+		{Name: "bsm/redislock", Language: "Go", TokenCode: "bsm-redislock"},
 		{Name: "rueidislock", Language: "Go", Access: rueidislockAccess,
-			Token:  "`LOCK.TOKEN rueidislock:0:name`, and the same for 1 and 2: the second lowest counts",
-			Quirks: "`FallbackSETPX: true`, else the lease ends by the client's wall clock (PXAT), as an extended one does anyhow (PEXPIREAT); `TryNextAfter` of 20 ms is short"},
+			NoToken: rueidislockHides,
+			Quirks:  "`FallbackSETPX: true`, else the lease ends by the client's wall clock (PXAT), as an extended one does anyhow (PEXPIREAT); `TryNextAfter` of 20 ms is short"},
 		{Name: "rueidislock/PXAT", Language: "Go", Access: rueidislockAccess,
-			Token: "as above", Quirks: "as it is by default: the lease ends by the client's wall clock"},
+			NoToken: rueidislockHides, Quirks: "as it is by default: the lease ends by the client's wall clock"},
 	}, spokenLibraries...),
 	snippets: []snippet{
 		{Title: "redsync on go-redis", File: "snippet/redsync/main.go", run: goRun},

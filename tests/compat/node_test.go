@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	ioredisToken   = "`client.call(\"LOCK.TOKEN\", key)`"
-	nodeRedisToken = "`client.sendCommand([\"LOCK.TOKEN\", key])`"
+	usingHides     = "call `acquire`: `using` hides the lock"
+	universalToken = usingHides + "; put an adapter's `keyPrefix` before `handle.key`"
+	semaphoreToken = "each holder has its own, which suits a fence only if the limit is 1"
 	ioredis4User   = "a user name is an option (`username`), and ignored in the URL"
 	// By themselves the drivers keep a dead master's commands until it is back, which
 	// costs the same with Redis.
@@ -27,38 +28,38 @@ var node = &toolchain{
 	name:    "node",
 	prepare: prepareNode,
 	libraries: []library{
-		{Name: "redlock 3/ioredis 4", Language: "Node", Masters: true, Token: ioredisToken,
+		{Name: "redlock 3/ioredis 4", Language: "Node", Masters: true, TokenCode: "node-redlock",
 			Quirks: "a release doesn't tell whether there was a lock; " + ioredis4User + "; " + ioredisQueue + waitsForDead},
-		{Name: "redlock 4/ioredis 5", Language: "Node", Masters: true, Token: ioredisToken,
+		{Name: "redlock 4/ioredis 5", Language: "Node", Masters: true, TokenCode: "node-redlock",
 			Quirks: ioredisQueue + waitsForDead},
-		{Name: "redlock 5/ioredis 5", Language: "Node", Finds: sentinelOrCluster, Masters: true, Token: ioredisToken, Quirks: redlock5Quirks},
-		{Name: "redlock 5/ioredis 6", Language: "Node", Masters: true, Token: ioredisToken, Quirks: redlock5Quirks},
-		{Name: "redlock 5/iovalkey", Language: "Node", Masters: true, Token: ioredisToken, Quirks: redlock5Quirks},
-		{Name: "@sesamecare-oss/redlock", Language: "Node", Masters: true, Token: ioredisToken,
+		{Name: "redlock 5/ioredis 5", Language: "Node", Finds: sentinelOrCluster, Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
+		{Name: "redlock 5/ioredis 6", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
+		{Name: "redlock 5/iovalkey", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
+		{Name: "@sesamecare-oss/redlock", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: "in `using`, `lock` is `context.lock`",
 			Quirks: "its scripts SELECT a database (`db`), which holds for the script alone"},
-		{Name: "redis-semaphore, Mutex", Language: "Node", Access: "~mutex:team:*", Token: "`client.call(\"LOCK.TOKEN\", \"mutex:\" + name)`", Quirks: semaphoreQuirks},
+		{Name: "redis-semaphore, Mutex", Language: "Node", Access: "~mutex:team:*", TokenCode: "redis-semaphore-mutex", Quirks: semaphoreQuirks},
 		{Name: "redis-semaphore, RedlockMutex", Language: "Node", Access: "~mutex:team:*", Masters: true,
-			Token:  "`client.call(\"LOCK.TOKEN\", \"mutex:\" + name)`",
-			Quirks: semaphoreQuirks + "; " + ioredisQueue + waitsForDead + " and may have run out by then"},
+			TokenCode: "redis-semaphore-mutex",
+			Quirks:    semaphoreQuirks + "; " + ioredisQueue + waitsForDead + " and may have run out by then"},
 		{Name: "redis-semaphore, Semaphore", Language: "Node", Access: "~semaphore:team:*",
-			Token:  "the set's, not a holder's: `client.call(\"LOCK.TOKEN\", \"semaphore:\" + name)`",
+			TokenCode: "redis-semaphore", Token: semaphoreToken,
 			Quirks: semaphoreQuirks + "; it counts a holder's lease by the clients' wall clocks; tested with room for one"},
 		{Name: "redis-semaphore, RedlockSemaphore", Language: "Node", Access: "~semaphore:team:*", Masters: true,
-			Token:  "with one address as for Semaphore; on the seats none, since a sorted set has no one value",
+			TokenCode: "redis-semaphore", Token: semaphoreToken,
 			Quirks: semaphoreQuirks + "; it counts a holder's lease by the clients' wall clocks; tested with room for one"},
-		{Name: "redlock-universal/ioredis", Language: "Node", Masters: true, Address: universalCalls, Token: ioredisToken, Quirks: universalQueue},
-		{Name: "redlock-universal/node-redis 4", Language: "Node", Masters: true, Address: universalCalls, Token: nodeRedisToken, Quirks: universalQueue},
-		{Name: "redlock-universal/node-redis 5", Language: "Node", Masters: true, Address: universalCalls, Token: nodeRedisToken, Quirks: universalQueue},
-		{Name: "redlock-universal/node-redis 6", Language: "Node", Masters: true, Address: universalCalls, Token: nodeRedisToken, Quirks: universalQueue},
-		{Name: "redlock-universal/GLIDE", Language: "Node", Address: "by `createLock`", Token: "`client.customCommand([\"LOCK.TOKEN\", key])`",
+		{Name: "redlock-universal/ioredis", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-ioredis", Token: universalToken, Quirks: universalQueue},
+		{Name: "redlock-universal/node-redis 4", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
+		{Name: "redlock-universal/node-redis 5", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
+		{Name: "redlock-universal/node-redis 6", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
+		{Name: "redlock-universal/GLIDE", Language: "Node", Address: "by `createLock`", TokenCode: "universal-glide", Token: universalToken,
 			Quirks: "its driver gives a command 250 ms unless `requestTimeout` says more"},
 		{Name: "simple-redis-mutex", Language: "Node", Access: "~@simple-redis-mutex:lock-team:* ~@simple-redis-mutex:fencing-tokens ~@simple-redis-mutex:locks-releases &@simple-redis-mutex:locks-releases",
-			Token:  "`client.sendCommand([\"LOCK.TOKEN\", \"@simple-redis-mutex:lock-\" + name])`",
-			Quirks: "its `fencingToken` is a counter of its own, drawn after the grant; release and refresh don't tell what came of them"},
-		{Name: "@microfleet/ioredis-lock", Language: "Node", Token: ioredisToken},
-		{Name: "ioredis-lock", Language: "Node", Token: ioredisToken, Quirks: "on ioredis 4; " + ioredis4User},
-		{Name: "redislock", Language: "Node", Token: ioredisToken, Quirks: "made for the node-redis of before promises; runs on ioredis"},
-		{Name: "redis-lock", Language: "Node", Access: "~lock.team:*", Token: "`client.sendCommand([\"LOCK.TOKEN\", \"lock.\" + name])`",
+			NoToken: "it hides the owner, and no call reports whether the lock is held",
+			Quirks:  "its `fencingToken` is a counter of its own, drawn after the grant, so a paused client can draw a higher one than its successor; release and refresh don't tell what came of them"},
+		{Name: "@microfleet/ioredis-lock", Language: "Node", TokenCode: "ioredis-lock"},
+		{Name: "ioredis-lock", Language: "Node", TokenCode: "ioredis-lock", Quirks: "on ioredis 4; " + ioredis4User},
+		{Name: "redislock", Language: "Node", TokenCode: "ioredis-lock", Quirks: "made for the node-redis of before promises; runs on ioredis"},
+		{Name: "redis-lock", Language: "Node", Access: "~lock.team:*", NoToken: "its value is a time, which it hides, and no call confirms ownership",
 			Quirks: "node-redis 4 only",
 			None: map[string]string{
 				"contended": "it can only wait",

@@ -14,46 +14,45 @@ import (
 )
 
 const (
-	byExecuteCommand = "`client.execute_command(\"LOCK.TOKEN\", key)`"
-	redisPyQuirks    = "without `timeout` the lock has no lease: give one; it asks each 0.1 s (`sleep`)"
+	redisPyQuirks = "without `timeout` the lock has no lease: give one; it asks each 0.1 s (`sleep`)"
 )
 
 var python = &toolchain{
 	name:    "python",
 	prepare: preparePython,
 	libraries: []library{
-		{Name: "redis-py 4 Lock", Language: "Python", Finds: []string{bySentinels}, Token: byExecuteCommand,
+		{Name: "redis-py 4 Lock", Language: "Python", Finds: []string{bySentinels}, TokenCode: "redis-py", Token: "in the thread that acquired",
 			Quirks: redisPyQuirks + "; `RedisCluster` of 4.3 finds no other node when its own dies, with Redis either: use Sentinel mode or 4.4"},
-		{Name: "redis-py 4 Lock/asyncio", Language: "Python", Token: byExecuteCommand, Quirks: redisPyQuirks},
-		{Name: "redis-py 6 Lock", Language: "Python", Token: byExecuteCommand, Quirks: redisPyQuirks},
-		{Name: "redis-py 6 Lock/asyncio", Language: "Python", Token: byExecuteCommand, Quirks: redisPyQuirks},
-		{Name: "redis-py 8 Lock", Language: "Python", Finds: sentinelOrCluster, Token: byExecuteCommand, Quirks: redisPyQuirks,
+		{Name: "redis-py 4 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
+		{Name: "redis-py 6 Lock", Language: "Python", TokenCode: "redis-py", Token: "in the thread that acquired", Quirks: redisPyQuirks},
+		{Name: "redis-py 6 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
+		{Name: "redis-py 8 Lock", Language: "Python", Finds: sentinelOrCluster, TokenCode: "redis-py", Token: "in the thread that acquired", Quirks: redisPyQuirks,
 			Settings: map[string]string{bySentinels: "`Retry(NoBackoff(), 0)` in `sentinel_kwargs`: by itself it asks a dead Sentinel for seconds before it asks the next"}},
-		{Name: "redis-py 8 Lock/asyncio", Language: "Python", Token: byExecuteCommand, Quirks: redisPyQuirks},
-		{Name: "redlock-py", Language: "Python", Masters: true, AllMasters: true, None: noExtend, Token: byExecuteCommand,
+		{Name: "redis-py 8 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
+		{Name: "redlock-py", Language: "Python", Masters: true, AllMasters: true, None: noExtend, TokenCode: "redlock-py",
 			Quirks: "while a master is dead its `lock` throws though a majority granted, on Redis too; its release looks at no answer"},
-		{Name: "redlock (glasslion)", Language: "Python", Masters: true, AllMasters: true, None: noExtend, Token: byExecuteCommand,
+		{Name: "redlock (glasslion)", Language: "Python", Masters: true, AllMasters: true, None: noExtend, TokenCode: "glasslion",
 			Quirks: "while a master is dead it throws though a majority granted, on Redis too; its release looks at no answer"},
-		{Name: "redlock-ng", Language: "Python", Masters: true, Token: byExecuteCommand,
+		{Name: "redlock-ng", Language: "Python", Masters: true, TokenCode: "redlock-ng",
 			Quirks: "gives a server 0.1 s to answer: set `socket_timeout` higher; its release looks at no answer"},
-		{Name: "redlock-ng/asyncio", Language: "Python", Masters: true, None: noExtend, Token: byExecuteCommand,
+		{Name: "redlock-ng/asyncio", Language: "Python", Masters: true, None: noExtend, TokenCode: "redlock-ng-asyncio",
 			Quirks: "gives a server 0.1 s to answer: set `socket_timeout` higher; its release looks at no answer"},
-		{Name: "aioredlock", Language: "Python", NoUser: true, Masters: true, Token: "`await redis.execute(\"LOCK.TOKEN\", key)`",
+		{Name: "aioredlock", Language: "Python", NoUser: true, Masters: true, TokenCode: "aioredlock",
 			Quirks: "aioredis 1 only; from Python 3.12 on it needs setuptools beside it"},
-		{Name: "pottery Redlock", Language: "Python", Access: "~redlock:team:*", Masters: true, Token: potteryToken, Quirks: potteryQuirks},
-		{Name: "pottery AIORedlock", Language: "Python", Access: "~redlock:team:*", Masters: true, Token: potteryToken, Quirks: potteryQuirks},
-		{Name: "python-redis-lock", Language: "Python", Access: "~lock:team:* ~lock-signal:team:*", Token: "`client.execute_command(\"LOCK.TOKEN\", \"lock:\" + name)`",
+		{Name: "pottery Redlock", Language: "Python", Access: "~redlock:team:*", Masters: true, TokenCode: "pottery", Quirks: potteryQuirks},
+		{Name: "pottery AIORedlock", Language: "Python", Access: "~redlock:team:*", Masters: true, TokenCode: "pottery-asyncio", Quirks: potteryQuirks},
+		{Name: "python-redis-lock", Language: "Python", Access: "~lock:team:* ~lock-signal:team:*", TokenCode: "python-redis-lock", Token: "an `id` that you pass must be unique",
 			Quirks: "whole seconds"},
-		{Name: "django-redis cache.lock", Language: "Python", Access: "~:1:team:*", Token: "`cache.client.get_client().execute_command(\"LOCK.TOKEN\", lock.name)`",
+		{Name: "django-redis cache.lock", Language: "Python", Access: "~:1:team:*", TokenCode: "redis-py", Token: "in the thread that acquired",
 			Quirks: "the key is `:1:name` with the prefix and version of a fresh cache"},
-		{Name: "django-redis cache.add", Language: "Python", Access: "~:1:team:*", Token: "`cache.client.get_client().execute_command(\"LOCK.TOKEN\", cache.make_key(name))`",
+		{Name: "django-redis cache.add", Language: "Python", Access: "~:1:team:*", TokenCode: "django-add", Token: "with a constant value none is safe",
 			Quirks: "no lock of the library's, but used as one; the value is the program's own",
 			None: map[string]string{
 				"extend":  "the library has none",
 				"foreign": "whoever calls `delete` deletes",
 				"wait":    "the library has none",
 			}},
-		{Name: "Celery RedBeat", Language: "Python", Token: "`LOCK.TOKEN redbeat::lock`",
+		{Name: "Celery RedBeat", Language: "Python", TokenCode: "redis-py", Token: "`lock` is `scheduler.lock`, in the scheduler's thread",
 			Quirks: "one scheduler of many runs; its lock is taken, renewed and released by the scheduler itself; its keys begin with `redbeat_key_prefix`",
 			None:   map[string]string{"contended": "it can only wait"}},
 	},
@@ -66,7 +65,6 @@ var python = &toolchain{
 }
 
 const (
-	potteryToken  = "`client.execute_command(\"LOCK.TOKEN\", lock.key)`"
 	potteryQuirks = "the key is `redlock:name`; where a master may be down: redis-py with `retry=Retry(NoBackoff(), 0)`, else each lock waits for it"
 )
 

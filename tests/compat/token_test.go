@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/redfence/redfence/tests/internal/process"
 )
 
 // tokenCase is the case that runs the code which docs/clients.md prints for a library's fencing token.
@@ -28,7 +30,7 @@ var (
 	beginMarker = regexp.MustCompile(`^\s*(?://|#) token-begin ([a-z0-9-]+)\s*$`)
 	endMarker   = regexp.MustCompile(`^\s*(?://|#) token-end\s*$`)
 	// bareCommand is a string that holds a command alone. The page prints it without the quotes.
-	bareCommand = regexp.MustCompile(`^["'](LOCK\.TOKEN [a-z ]+)["'][,;]?$`)
+	bareCommand = regexp.MustCompile("^[\"'`]((?:LOCK\\.TOKEN|EVAL) .*)[\"'`][,;]?$")
 )
 
 // syntaxes has the language of a source file by its extension.
@@ -68,7 +70,11 @@ func cutCodes(source, syntax string, codes map[string]tokenCode) error {
 			if _, ok := codes[id]; ok {
 				return fmt.Errorf("the id %s is used twice", id)
 			}
-			codes[id] = tokenCode{id, syntax, bareCommand.ReplaceAllString(strings.TrimSpace(text), "$1")}
+			code := tokenCode{id, syntax, strings.TrimSpace(text)}
+			if command := bareCommand.FindStringSubmatch(code.Text); command != nil {
+				code.Syntax, code.Text = "text", command[1]
+			}
+			codes[id] = code
 			id, text = "", ""
 		case begin != nil || endMarker.MatchString(line):
 			return fmt.Errorf("unexpected marker %q", strings.TrimSpace(line))
@@ -151,5 +157,19 @@ func TestCutCodes(t *testing.T) {
 		if cutCodes(source, "python", map[string]tokenCode{}) == nil {
 			t.Errorf("no error for %q", source)
 		}
+	}
+}
+
+// TestBareTokenFails is the control of the case: with LOCK.TOKEN key, a former holder reads its successor's token.
+func TestBareTokenFails(t *testing.T) {
+	run, err := golang.prepare(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := run("bare-token", urls(process.Start(t, 1).Nodes[0].Client), "bare").CombinedOutput()
+	var own, read, successor int64
+	_, scanErr := fmt.Sscanf(string(out), "the former holder of token %d read %d; its successor has %d", &own, &read, &successor)
+	if err != nil || scanErr != nil || read != successor {
+		t.Errorf("%v: %s", err, out)
 	}
 }

@@ -8,13 +8,9 @@ import (
 	"io"
 	"time"
 
-	redsyncredis "github.com/go-redsync/redsync/v4/redis"
-	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
-	redsyncrueidis "github.com/go-redsync/redsync/v4/redis/rueidis"
 	"github.com/gomodule/redigo/redis"
 	goredislib "github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
-	"github.com/redis/rueidis/rueidiscompat"
 )
 
 // The ways in which a client finds a node by itself.
@@ -37,7 +33,7 @@ var errMode = errors.New("the library is not run in this mode")
 var finders = map[string]finder{
 	"redsync/go-redis": redsyncFindsByGoRedis,
 	"redsync/rueidis":  redsyncFindsByRueidis,
-	"RedLock.net":      redLockNet().openAny,
+	"RedLock.net":      redLockNet().withToken(byOwner).openAny,
 }
 
 func redsyncFindsByGoRedis(mode string, addrs []string) (factory, error) {
@@ -66,7 +62,7 @@ func redsyncFindsByGoRedis(mode string, addrs []string) (factory, error) {
 	default:
 		return nil, errMode
 	}
-	return redsyncLockers([]redsyncredis.Pool{goredis.NewPool(client)}), nil
+	return redsyncLockers([]redsyncPool{goRedisPool(client)}), nil
 }
 
 func redsyncFindsByRueidis(mode string, addrs []string) (factory, error) {
@@ -86,7 +82,7 @@ func redsyncFindsByRueidis(mode string, addrs []string) (factory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return redsyncLockers([]redsyncredis.Pool{redsyncrueidis.NewPool(rueidiscompat.NewAdapter(client))}), nil
+	return redsyncLockers([]redsyncPool{rueidisPool(client)}), nil
 }
 
 // openAny makes lockers of a driver that takes several addresses for one server, and uses the first

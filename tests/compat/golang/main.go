@@ -74,17 +74,17 @@ var libraries = map[string]entry{
 	"redsync/rueidis":                  {open: redsyncOnRueidis, modules: [2]string{"github.com/go-redsync/redsync/v4", "github.com/redis/rueidis"}},
 	"bsm/redislock":                    {open: bsmRedislock, modules: [2]string{"github.com/bsm/redislock", "github.com/redis/go-redis/v9"}},
 	"rueidislock":                      {open: rueidisLock(true), modules: [2]string{"github.com/redis/rueidis", "github.com/redis/rueidis"}},
-	"redlock-cs":                       spoken(dotnetLock(guidBytes), "9765a542f8"),
-	"RedLock.net":                      spoken(redLockNet(), "2.3.2"),
-	"ScarletLock":                      spoken(dotnetLock(guidText), "copies"),
+	"redlock-cs":                       spoken(dotnetLock(guidBytes).withToken(byOwner), "9765a542f8"),
+	"RedLock.net":                      spoken(redLockNet().withToken(byOwner), "2.3.2"),
+	"ScarletLock":                      spoken(dotnetLock(guidText).withToken(byOwner), "copies"),
 	"Redlock4Net":                      spoken(dotnetLock(guidBytes), "8adaa9fea5"),
 	"DistributedLock.Redis":            spoken(distributedLock(), "1.1.1"),
 	"DistributedLock.Redis, semaphore": spoken(distributedSemaphore(), "1.1.1"),
-	"Deno DLM":                         spoken(denoLock(), "its scripts"),
-	"redis-plus-plus":                  spoken(plusPlusVessel(), "2c47000b9d"),
-	"redis-plus-plus, transactions":    spoken(plusPlusTx(), "2c47000b9d"),
-	"redis_queued_locks":               spoken(queuedLock(), "4b35e2cebd"),
-	"sidekiq-unique-jobs":              spoken(sidekiqUnique(), "76aa8c947b"),
+	"Deno DLM":                         spoken(denoLock().withToken(byOwner), "its scripts"),
+	"redis-plus-plus":                  spoken(plusPlusVessel().withToken(byOwner), "2c47000b9d"),
+	"redis-plus-plus, transactions":    spoken(plusPlusTx().withToken(byOwner), "2c47000b9d"),
+	"redis_queued_locks":               spoken(queuedLock().withToken(byAcquirer), "4b35e2cebd"),
+	"sidekiq-unique-jobs":              spoken(sidekiqUnique().withToken(byOwner), "76aa8c947b"),
 
 	"rueidislock/PXAT": {open: rueidisLock(false), modules: [2]string{"github.com/redis/rueidis", "github.com/redis/rueidis"}},
 }
@@ -95,6 +95,10 @@ const caseLimit = time.Minute
 func main() {
 	if len(os.Args) == 4 && os.Args[1] == "late-release" {
 		runLateRelease(strings.Split(os.Args[2], ","), os.Args[3])
+		return
+	}
+	if len(os.Args) == 4 && os.Args[1] == "bare-token" {
+		runBareToken(os.Args[2], os.Args[3])
 		return
 	}
 	if len(os.Args) != 4 && len(os.Args) != 6 || libraries[os.Args[1]].open == nil {
@@ -195,6 +199,7 @@ func (r *runner) runAll() bool {
 		{"release", (*runner).release},
 		{"foreign", (*runner).foreign},
 		{"expiry", (*runner).expiry},
+		{"token", (*runner).token},
 		{"wait", (*runner).wait},
 	} {
 		ctx, cancel := context.WithTimeout(context.Background(), caseLimit)

@@ -12,13 +12,15 @@ import (
 func bsmRedislock(addrs []string) (factory, error) {
 	opt := goRedisOptions(addrs[0])
 	opt.PoolSize = 64
-	client := redislock.New(redis.NewClient(opt))
+	driver := redis.NewClient(opt)
+	client := redislock.New(driver)
 	return func(name string, lease time.Duration) locker {
-		return &redislockLocker{client: client, name: name, lease: lease}
+		return &redislockLocker{driver: driver, client: client, name: name, lease: lease}
 	}, nil
 }
 
 type redislockLocker struct {
+	driver *redis.Client
 	client *redislock.Client
 	name   string
 	lease  time.Duration
@@ -34,7 +36,10 @@ func (l *redislockLocker) obtain(ctx context.Context, opt *redislock.Options) (b
 	return err == nil, err
 }
 
-func (l *redislockLocker) tryLock(ctx context.Context) (bool, error) { return l.obtain(ctx, nil) }
+func (l *redislockLocker) tryLock(ctx context.Context) (bool, error) {
+	// The metadata is a part of the owner.
+	return l.obtain(ctx, &redislock.Options{Metadata: "metadata"})
+}
 
 func (l *redislockLocker) lock(ctx context.Context) error {
 	ok, err := l.obtain(ctx, &redislock.Options{RetryStrategy: redislock.LinearBackoff(20 * time.Millisecond)})
@@ -58,4 +63,12 @@ func (l *redislockLocker) unlock(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+func (l *redislockLocker) token(ctx context.Context) (int64, error) {
+	client, lock := l.driver, l.held
+	// token-begin bsm-redislock
+	token, err := client.Do(ctx, "LOCK.TOKEN", lock.Key(), lock.Token()+lock.Metadata()).Int64()
+	// token-end
+	return token, err
 }

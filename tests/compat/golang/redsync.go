@@ -18,28 +18,28 @@ import (
 )
 
 func redsyncOnGoRedis(addrs []string) (factory, error) {
-	var pools []redsyncredis.Pool
+	var pools []redsyncPool
 	for _, addr := range addrs {
 		opt := goRedisOptions(addr)
 		opt.PoolSize = 64
 		// By itself it dials a dead master five times, which outlasts a short lease.
 		opt.DialerRetries = 1
-		pools = append(pools, goredis.NewPool(goredislib.NewClient(opt)))
+		pools = append(pools, goRedisPool(goredislib.NewClient(opt)))
 	}
 	return redsyncLockers(pools), nil
 }
 
 func redsyncOnRedigo(addrs []string) (factory, error) {
-	var pools []redsyncredis.Pool
+	var pools []redsyncPool
 	for _, addr := range addrs {
 		pool := &redis.Pool{MaxIdle: 64, Dial: func() (redis.Conn, error) { return redis.DialURL(addr) }}
-		pools = append(pools, redsyncredigo.NewPool(pool))
+		pools = append(pools, redigoPool(pool))
 	}
 	return redsyncLockers(pools), nil
 }
 
 func redsyncOnRueidis(addrs []string) (factory, error) {
-	var pools []redsyncredis.Pool
+	var pools []redsyncPool
 	for _, addr := range addrs {
 		// Client-side caching needs CLIENT TRACKING; a lock needs no cache.
 		opt := rueidis.MustParseURL(addr)
@@ -50,10 +50,10 @@ func redsyncOnRueidis(addrs []string) (factory, error) {
 		}
 		if err != nil {
 			// It doesn't make a client of a dead master, so its vote is lost by another way.
-			pools = append(pools, deadPool{err})
+			pools = append(pools, redsyncPool{Pool: deadPool{err}})
 			continue
 		}
-		pools = append(pools, redsyncrueidis.NewPool(rueidiscompat.NewAdapter(client)))
+		pools = append(pools, rueidisPool(client))
 	}
 	return redsyncLockers(pools), nil
 }
@@ -63,18 +63,23 @@ type deadPool struct{ err error }
 
 func (p deadPool) Get(context.Context) (redsyncredis.Conn, error) { return nil, p.err }
 
-func redsyncLockers(pools []redsyncredis.Pool) factory {
-	rs := redsync.New(pools...)
+func redsyncLockers(pools []redsyncPool) factory {
+	var masters []redsyncredis.Pool
+	for _, pool := range pools {
+		masters = append(masters, pool.Pool)
+	}
+	rs := redsync.New(masters...)
 	return func(name string, lease time.Duration) locker {
 		mutex := rs.NewMutex(name, redsync.WithExpiry(lease), redsync.WithTries(400), redsync.WithTimeoutFactor(0.8),
 			redsync.WithRetryDelayFunc(func(int) time.Duration { return 10*time.Millisecond + rand.N(30*time.Millisecond) }))
-		return redsyncLocker{m: mutex, several: len(pools) > 1}
+		return redsyncLocker{m: mutex, several: len(pools) > 1, read: pools[0].read}
 	}
 }
 
 type redsyncLocker struct {
 	m       *redsync.Mutex
 	several bool // masters
+	read    func(context.Context, *redsync.Mutex) (int64, error)
 }
 
 func (l redsyncLocker) tryLock(ctx context.Context) (bool, error) {
@@ -96,3 +101,41 @@ func (l redsyncLocker) lock(ctx context.Context) error { return l.m.LockContext(
 func (l redsyncLocker) extend(ctx context.Context) (bool, error) { return l.m.ExtendContext(ctx) }
 
 func (l redsyncLocker) unlock(ctx context.Context) (bool, error) { return l.m.UnlockContext(ctx) }
+
+func (l redsyncLocker) token(ctx context.Context) (int64, error) { return l.read(ctx, l.m) }
+
+// redsyncPool is a master, and the token code for its driver.
+type redsyncPool struct {
+	redsyncredis.Pool
+	read func(ctx context.Context, mutex *redsync.Mutex) (int64, error)
+}
+
+func goRedisPool(client goredislib.UniversalClient) redsyncPool {
+	return redsyncPool{goredis.NewPool(client), func(ctx context.Context, mutex *redsync.Mutex) (int64, error) {
+		// token-begin redsync-go-redis
+		token, err := client.Do(ctx, "LOCK.TOKEN", mutex.Name(), mutex.Value()).Int64()
+		// token-end
+		return token, err
+	}}
+}
+
+func redigoPool(pool *redis.Pool) redsyncPool {
+	return redsyncPool{redsyncredigo.NewPool(pool), func(_ context.Context, mutex *redsync.Mutex) (int64, error) {
+		conn := pool.Get()
+		defer conn.Close()
+		// token-begin redsync-redigo
+		token, err := redis.Int64(conn.Do("LOCK.TOKEN", mutex.Name(), mutex.Value()))
+		// token-end
+		return token, err
+	}}
+}
+
+func rueidisPool(client rueidis.Client) redsyncPool {
+	return redsyncPool{redsyncrueidis.NewPool(rueidiscompat.NewAdapter(client)), func(ctx context.Context, mutex *redsync.Mutex) (int64, error) {
+		// token-begin redsync-rueidis
+		cmd := client.B().Arbitrary("LOCK.TOKEN").Keys(mutex.Name()).Args(mutex.Value()).Build()
+		token, err := client.Do(ctx, cmd).AsInt64()
+		// token-end
+		return token, err
+	}}
+}

@@ -29,6 +29,8 @@ type dialect struct {
 	keys func(name string) []string
 	// releaseNeeds is how many of n masters must agree; nil for a majority, as extending needs.
 	releaseNeeds func(n int) int
+	// tokenCommand reads the token; nil if the library hides its owner.
+	tokenCommand []string
 }
 
 func majority(n int) int { return n/2 + 1 }

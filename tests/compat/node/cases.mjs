@@ -1,4 +1,4 @@
-// The seven cases. ../README.md has them as a table; each throws what it finds wrong.
+// The cases. ../README.md has them as a table; each throws what it finds wrong.
 
 import { patience, until } from "./probe.mjs";
 
@@ -91,6 +91,35 @@ async function expiry(run, name) {
   check(await run.probe.holds(next.key, lease / 2), "the former holder changed its successor's lease");
 }
 
+// takeWithToken locks a free name, and returns the token, which LOCK.CHECK has accepted.
+async function takeWithToken(run, name, keyPrefix) {
+  const locker = await take(run, name);
+  const key = keyPrefix + locker.key;
+  const token = await locker.token();
+  check(token > 0 && (await run.probe.accepts(key, token)), `the holder's token is ${token}`);
+  return { locker, key, token };
+}
+
+async function ownToken(run, name, keyPrefix) {
+  const former = await takeWithToken(run, name, keyPrefix);
+  check(await run.probe.expire(former.key), `the lease is ${await run.probe.left(former.key)}`);
+  const next = await takeWithToken(run, name, keyPrefix);
+  check(next.token > former.token, `the token ${next.token} follows ${former.token}`);
+  const late = await former.locker.token();
+  check(late === null || late === former.token, `the former holder of token ${former.token} read ${late}; its successor has ${next.token}`);
+  check(await run.probe.accepts(next.key, next.token), "the successor lost the lock");
+  return next.key;
+}
+
+// token runs a second time with a prefix, if the driver can prefix keys.
+async function token(run, name) {
+  const key = await ownToken(run, name, "");
+  if (!run.prefixed) return;
+  // Keys that begin with the first one are open to a restricted user.
+  const keyPrefix = `${key}:`;
+  await ownToken({ ...run, locker: await run.prefixed(keyPrefix) }, name, keyPrefix);
+}
+
 async function wait(run, name) {
   let inside = 0;
   let turns = 0;
@@ -109,4 +138,4 @@ async function wait(run, name) {
   check(turns === count && clashes === 0, `${turns} turns, ${clashes} times two were in`);
 }
 
-export const cases = { acquire, contended, extend, release, foreign, expiry, wait };
+export const cases = { acquire, contended, extend, release, foreign, expiry, token, wait };

@@ -6,11 +6,13 @@ import { ioredis } from "./drivers.mjs";
 const patient = { retries: 2_000, delay: 20 };
 
 class Locker {
+  #client;
   #make;
   #lease;
   #held;
 
-  constructor(make, name, lease) {
+  constructor(client, make, name, lease) {
+    this.#client = client;
     this.#make = make;
     this.#lease = lease;
     this.key = name;
@@ -30,9 +32,26 @@ class Locker {
     return accepted(this.#held.extend(this.#lease), /had expired$/);
   }
 
+  async token() {
+    try {
+      return await confirmedToken(this.#client, this.key, this.#held, this.#lease);
+    } catch (err) {
+      if (!/had expired$/.test(err.message)) throw err;
+      return null;
+    }
+  }
+
   unlock() {
     return accepted(this.#held.release(), /had expired$/);
   }
+}
+
+async function confirmedToken(client, name, lock, lease) {
+  // token-begin ioredis-lock
+  const token = await client.eval("return redis.call('LOCK.TOKEN', KEYS[1])", 1, name);
+  await lock.extend(lease); // after the read: it throws if the token may be a successor's
+  // token-end
+  return token;
 }
 
 // accepted says whether the library did it. An error that isn't a plain no is thrown.
@@ -46,8 +65,8 @@ async function accepted(act, refusal) {
   }
 }
 
-export async function createdLock(library, driver, addresses) {
-  const [client] = await ioredis(driver, addresses);
+export async function createdLock(library, driver, addresses, connect = ioredis) {
+  const [client] = await connect(driver, addresses);
   const { createLock } = library.createLock ? library : library.default;
-  return (name, lease) => new Locker((options) => createLock(client, options), name, lease);
+  return (name, lease) => new Locker(client, (options) => createLock(client, options), name, lease);
 }

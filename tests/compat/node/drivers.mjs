@@ -14,13 +14,13 @@ function settled(client) {
 }
 
 // ioredis makes a client of each address, of any version of ioredis or of iovalkey.
-export async function ioredis(driver, addresses) {
+export async function ioredis(driver, addresses, keyPrefix = "") {
   const Redis = driver.default;
   const clients = addresses.map((address) => {
     const options = addresses.length > 1 ? ioredisMaster : {};
     // ioredis 4 takes no user name out of a URL.
     const username = new URL(address).username || undefined;
-    const client = new Redis(address, { username, ...options });
+    const client = new Redis(address, { username, keyPrefix, ...options });
     client.on("error", () => {});
     return client;
   });
@@ -29,10 +29,10 @@ export async function ioredis(driver, addresses) {
 }
 
 // nodeRedis makes a client of each address, of any version of node-redis since 4.
-export async function nodeRedis(driver, addresses) {
+export async function nodeRedis(driver, addresses, keyPrefix) {
   const clients = addresses.map((address) => {
     const options = addresses.length > 1 ? nodeRedisMaster : {};
-    const client = driver.createClient({ url: address, ...options });
+    const client = driver.createClient({ url: address, keyPrefix, ...options });
     client.on("error", () => {});
     return client;
   });
@@ -41,6 +41,12 @@ export async function nodeRedis(driver, addresses) {
   clients.forEach((client) => client.connect().catch(() => {}));
   await Promise.all(connected);
   return clients;
+}
+
+// prefixing returns the function that makes clients of a driver which has the option keyPrefix, or undefined.
+export function prefixing(driver) {
+  if (/^io(redis|valkey)/.test(driver)) return ioredis;
+  return driver === "redis" ? nodeRedis : undefined;
 }
 
 // glide makes a client of each address. Its own limit of 250 ms for a command is short

@@ -25,9 +25,9 @@ export const libraries = {
   "redlock-universal/node-redis 5": on("redlock-universal", "redis-5", universal.onNodeRedis),
   "redlock-universal/node-redis 6": on("redlock-universal", "redis", universal.onNodeRedis),
   "redlock-universal/GLIDE": on("redlock-universal", "@valkey/valkey-glide", universal.onGlide),
-  "simple-redis-mutex": on("simple-redis-mutex", "redis", simpleRedisMutex),
+  "simple-redis-mutex": on("simple-redis-mutex", "redis", simpleRedisMutex, ["token"]),
   "@microfleet/ioredis-lock": on("@microfleet/ioredis-lock", "ioredis", createdLock),
   "ioredis-lock": on("ioredis-lock", "ioredis-4", createdLock),
   redislock: on("redislock", "ioredis", createdLock),
-  "redis-lock": on("redis-lock", "redis-4", redisLock, ["contended", "extend", "foreign"]),
+  "redis-lock": on("redis-lock", "redis-4", redisLock, ["contended", "extend", "foreign", "token"]),
 };

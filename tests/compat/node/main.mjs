@@ -3,6 +3,7 @@
 
 import { readFile } from "node:fs/promises";
 import { cases } from "./cases.mjs";
+import { prefixing } from "./drivers.mjs";
 import { find, lockOnRequest } from "./finding.mjs";
 import { libraries } from "./libraries.mjs";
 import { Probe } from "./probe.mjs";
@@ -52,6 +53,10 @@ async function main([name, addressList, prefix, mode, nodes]) {
   const connect = mode && (() => find(driver, mode, nodes.split(",")));
   const locker = await entry.open(library, driver, addresses, connect);
   const run = { locker, probe: await Probe.connect(addresses), prefix, several: addresses.length > 1 };
+  const prefixed = prefixing(entry.driver);
+  if (prefixed && !mode) {
+    run.prefixed = (keyPrefix) => entry.open(library, driver, addresses, () => prefixed(driver, addresses, keyPrefix));
+  }
   let failed = 0;
   for (const name of Object.keys(cases)) {
     const result = await outcome(run, entry, name);

@@ -39,6 +39,18 @@ export class Probe {
     return this.everywhere("PTTL", key);
   }
 
+  // accepts says whether LOCK.CHECK accepts a token.
+  async accepts(key, token) {
+    return (await this.#clients[0].call("LOCK.CHECK", key, token)) === 1;
+  }
+
+  // expire waits for the last vote, cuts the lease to 1 ms, and says whether the key then expires everywhere.
+  async expire(key) {
+    await until(async () => !(await this.everywhere("EXISTS", key)).includes(0));
+    await this.everywhere("PEXPIRE", key, 1);
+    return until(async () => !(await this.everywhere("EXISTS", key)).includes(1));
+  }
+
   // holds says whether a majority comes to have the key with at least that much left. A
   // library may go on before its last vote has arrived.
   holds(key, atLeast = 1) {

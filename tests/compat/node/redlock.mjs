@@ -35,6 +35,15 @@ class Locker {
     });
   }
 
+  async token() {
+    const [client, name, lock] = [this.#dialect.client, this.key, this.#held];
+    // token-begin node-redlock
+    const script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+    const token = await client.eval(script, 1, name, lock.value);
+    // token-end
+    return token;
+  }
+
   async unlock() {
     const released = await this.#dialect.accepted(() => this.#dialect.once.release(this.#held));
     return released && !this.#dialect.tellsRelease ? undefined : released;
@@ -46,6 +55,7 @@ class Dialect {
   #faults = []; // what the servers answered instead of a yes or no
 
   constructor(Redlock, clients, { resource, refusal, faults, tellsRelease = true }) {
+    this.client = clients[0];
     this.once = new Redlock(clients, once);
     this.patient = new Redlock(clients, patient);
     this.resource = resource;

@@ -10,9 +10,11 @@ class Locker {
   #make;
   #lease;
   #held;
+  #read;
 
-  constructor(make, key, lease, hasToken) {
+  constructor(make, read, key, lease, hasToken) {
     this.#make = make;
+    this.#read = read;
     this.#lease = lease;
     this.key = key;
     this.hasToken = hasToken;
@@ -40,18 +42,40 @@ class Locker {
     return this.#make(this.#options({ identifier, acquiredExternally: true })).tryAcquire();
   }
 
+  token() {
+    return this.#read(this.#held);
+  }
+
   // The library doesn't tell whether there was something to release.
   async unlock() {
     await this.#held.release();
   }
 }
 
+async function mutexToken(client, name, mutex) {
+  // token-begin redis-semaphore-mutex
+  const script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+  const token = await client.eval(script, 1, "mutex:" + name, mutex.identifier);
+  // token-end
+  return token;
+}
+
+async function semaphoreToken(client, name, semaphore) {
+  // token-begin redis-semaphore
+  const script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+  const token = await client.eval(script, 1, "semaphore:" + name, semaphore.identifier);
+  // token-end
+  return token;
+}
+
 function opener(kind, make) {
-  return async (library, driver, addresses) => {
-    const clients = await ioredis(driver, addresses);
-    // Seats have a token for the value that a majority holds; a sorted set has none.
+  return async (library, driver, addresses, connect = ioredis) => {
+    const clients = await connect(driver, addresses);
+    // Seats have a token for the value that a majority holds; a sorted set has one only for each member.
     const hasToken = kind === "mutex" || clients.length === 1;
-    return (name, lease) => new Locker((options) => make(library, clients, name, options), `${kind}:${name}`, lease, hasToken);
+    const read = kind === "mutex" ? mutexToken : semaphoreToken;
+    return (name, lease) =>
+      new Locker((options) => make(library, clients, name, options), (held) => read(clients[0], name, held), `${kind}:${name}`, lease, hasToken);
   };
 }
 

@@ -10,9 +10,11 @@ class Locker {
   #lease;
   #lock;
   #handle;
+  #read;
 
-  constructor(make, name, lease) {
+  constructor(make, read, name, lease) {
     this.#make = make;
+    this.#read = read;
     this.#lease = lease;
     this.key = name;
   }
@@ -40,22 +42,49 @@ class Locker {
     return this.#lock.extend(this.#handle, this.#lease);
   }
 
+  token() {
+    return this.#read(this.#handle);
+  }
+
   unlock() {
     return this.#lock.release(this.#handle);
   }
 }
 
-function opener(connect, adapterOf) {
-  return async (library, driver, addresses) => {
+async function ioredisToken(client, handle) {
+  // token-begin universal-ioredis
+  const script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+  const token = await client.eval(script, 1, handle.key, handle.value);
+  // token-end
+  return token;
+}
+
+async function nodeRedisToken(client, handle) {
+  // token-begin universal-node-redis
+  const script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+  const token = await client.eval(script, { keys: [handle.key], arguments: [handle.value] });
+  // token-end
+  return token;
+}
+
+async function glideToken(client, handle) {
+  // token-begin universal-glide
+  const token = await client.customCommand(["LOCK.TOKEN", handle.key, handle.value]);
+  // token-end
+  return token;
+}
+
+function opener(usual, read, adapterOf) {
+  return async (library, driver, addresses, connect = usual) => {
     const clients = await connect(driver, addresses);
     const adapters = clients.map((client) => adapterOf(library, client));
     const make = adapters.length === 1
       ? (options) => library.createLock({ adapter: adapters[0], ...options })
       : (options) => library.createRedlock({ adapters, ...options });
-    return (name, lease) => new Locker(make, name, lease);
+    return (name, lease) => new Locker(make, (handle) => read(clients[0], handle), name, lease);
   };
 }
 
-export const onIoredis = opener(ioredis, ({ IoredisAdapter }, client) => new IoredisAdapter(client));
-export const onNodeRedis = opener(nodeRedis, ({ NodeRedisAdapter }, client) => new NodeRedisAdapter(client));
-export const onGlide = opener(glide, ({ GlideAdapter }, client) => new GlideAdapter(client));
+export const onIoredis = opener(ioredis, ioredisToken, ({ IoredisAdapter }, client) => new IoredisAdapter(client));
+export const onNodeRedis = opener(nodeRedis, nodeRedisToken, ({ NodeRedisAdapter }, client) => new NodeRedisAdapter(client));
+export const onGlide = opener(glide, glideToken, ({ GlideAdapter }, client) => new GlideAdapter(client));

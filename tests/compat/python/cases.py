@@ -1,4 +1,4 @@
-"""The seven cases. ../README.md has them as a table; each raises what it finds wrong."""
+"""The cases. ../README.md has them as a table; each raises what it finds wrong."""
 
 import itertools
 import threading
@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from probe import PATIENCE, until
 
-CASES = ("acquire", "contended", "extend", "release", "foreign", "expiry", "wait")
+CASES = ("acquire", "contended", "extend", "release", "foreign", "expiry", "token", "wait")
 
 # Seconds, as most libraries count.
 LEASE = 10
@@ -108,6 +108,25 @@ class Cases:
             return
         check(not former.extend(), "extended after it had ended")
         check(self._probe.holds(successor.key, LEASE * 500), "the former holder changed its successor's lease")
+
+    def _holds(self, key, token):
+        return self._probe.everywhere("LOCK.CHECK", key, token)[0] == 1
+
+    def _take_with_token(self, name):
+        locker = self._take(name)
+        token = locker.token()
+        check(token and self._holds(locker.key, token), f"the holder's token is {token}")
+        return locker, token
+
+    def token(self):
+        name = self._name("token")
+        former, first = self._take_with_token(name)
+        check(self._probe.expire(former.key), f"the lease is {self._probe.left(former.key)}")
+        successor, second = self._take_with_token(name)
+        check(second > first, f"the token {second} follows {first}")
+        late = former.token()
+        check(late in (None, first), f"the former holder of token {first} read {late}; its successor has {second}")
+        check(self._holds(successor.key, second), "the successor lost the lock")
 
     def wait(self):
         name = self._name("wait")

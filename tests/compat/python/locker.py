@@ -21,6 +21,10 @@ class Locker:
         """Says whether the lease is whole again."""
         raise NotImplementedError
 
+    def token(self):
+        """Evaluates the library's token code, and returns the token or None."""
+        raise NotImplementedError
+
     def unlock(self):
         """Says whether it was released, or None where the library doesn't tell."""
         raise NotImplementedError

@@ -38,6 +38,12 @@ class Probe:
         """
         return until(lambda: sum(left >= at_least for left in self.left(key)) >= self._majority)
 
+    def expire(self, key):
+        """Waits for the last vote, cuts the lease to 1 ms, and says whether the key then expires everywhere."""
+        until(lambda: all(self.everywhere("EXISTS", key)))
+        self.everywhere("PEXPIRE", key, 1)
+        return until(lambda: not any(self.everywhere("EXISTS", key)))
+
 
 def _answers(client):
     try:

@@ -9,7 +9,10 @@ const redlock = new Redlock([client]);
 
 const lock = await redlock.acquire(["report"], 8_000);
 try {
-  const token = await client.call("LOCK.TOKEN", "report");
+  // Unlike client.call, EVAL applies the client's keyPrefix.
+  const script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+  const token = await client.eval(script, 1, "report", lock.value);
+  if (token === null) throw new Error("the lock is already lost");
   console.log("locked", token);
 } finally {
   await lock.release();

@@ -34,6 +34,17 @@ class Managed(Locker):
     def extend(self):
         return accepted(LockError, lambda: self._run(self._held.extend()))
 
+    def token(self):
+        async def read():
+            lock = self._held
+            with await self._once.redis.instances[0].connect() as client:
+                # token-begin aioredlock
+                token = await client.execute("LOCK.TOKEN", lock.resource, lock.id)
+                # token-end
+            return token
+
+        return self._run(read())
+
     def unlock(self):
         return accepted(LockError, lambda: self._run(self._held.release()))
 

@@ -1,5 +1,7 @@
 """django-redis: the lock of its cache, and what a cache.add makes."""
 
+import uuid
+
 from django.conf import settings
 from django.core.cache import cache
 from libraries.redis_py import POLL, RedisLock
@@ -12,10 +14,20 @@ class Added(Locker):
     def __init__(self, name, lease):
         self._name = name
         self._lease = lease
+        self._owner = uuid.uuid4().hex
         self.key = str(cache.make_key(name))
 
     def try_lock(self):
-        return cache.add(self._name, "1", timeout=self._lease)
+        return cache.add(self._name, self._owner, timeout=self._lease)
+
+    def token(self):
+        name, owner = self._name, self._owner
+        # token-begin django-add
+        # After cache.add(name, owner, timeout), with owner = uuid.uuid4().hex:
+        client = cache.client.get_client()
+        token = client.execute_command("LOCK.TOKEN", cache.make_key(name), cache.client.encode(owner))
+        # token-end
+        return token
 
     def unlock(self):
         return bool(cache.delete(self._name))

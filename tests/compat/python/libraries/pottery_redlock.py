@@ -10,7 +10,8 @@ from redis.retry import Retry
 
 
 class PotteryLock(Locker):
-    def __init__(self, lock):
+    def __init__(self, client, lock):
+        self._client = client
         self._lock = lock
         self.key = lock.key
 
@@ -23,13 +24,23 @@ class PotteryLock(Locker):
     def extend(self):
         return accepted(ExtendUnlockedLock, self._lock.extend)
 
+    def token(self):
+        client, lock = self._client, self._lock
+        # token-begin pottery
+        token = client.execute_command("LOCK.TOKEN", lock.key)
+        if not lock.locked():  # after the read: the token may be a successor's
+            token = None
+        # token-end
+        return token
+
     def unlock(self):
         return accepted(ReleaseUnlockedLock, self._lock.release)
 
 
 class AsyncPotteryLock(Locker):
-    def __init__(self, run, lock):
+    def __init__(self, run, client, lock):
         self._run = run
+        self._client = client
         self._lock = lock
         self.key = lock.key
 
@@ -42,22 +53,34 @@ class AsyncPotteryLock(Locker):
     def extend(self):
         return accepted(ExtendUnlockedLock, lambda: self._run(self._lock.extend()))
 
+    def token(self):
+        async def read():
+            client, lock = self._client, self._lock
+            # token-begin pottery-asyncio
+            token = await client.execute_command("LOCK.TOKEN", lock.key)
+            if not await lock.locked():  # after the read: the token may be a successor's
+                token = None
+            # token-end
+            return token
+
+        return self._run(read())
+
     def unlock(self):
         return accepted(ReleaseUnlockedLock, lambda: self._run(self._lock.release()))
 
 
 # By itself redis-py asks a dead master again and again, for seconds.
 def redlock(addresses):
-    masters = {redis.Redis.from_url(address, retry=Retry(NoBackoff(), 0)) for address in addresses}
+    masters = [redis.Redis.from_url(address, retry=Retry(NoBackoff(), 0)) for address in addresses]
     return lambda name, lease: PotteryLock(
-        Redlock(key=name, masters=masters, auto_release_time=lease, raise_on_redis_errors=True))
+        masters[0], Redlock(key=name, masters=set(masters), auto_release_time=lease, raise_on_redis_errors=True))
 
 
 def async_redlock(addresses):
     run = Background()
-    masters = {
+    masters = [
         redis.asyncio.Redis.from_url(address, retry=redis.asyncio.retry.Retry(NoBackoff(), 0))
         for address in addresses
-    }
+    ]
     return lambda name, lease: AsyncPotteryLock(
-        run, AIORedlock(key=name, masters=masters, auto_release_time=lease, raise_on_redis_errors=True))
+        run, masters[0], AIORedlock(key=name, masters=set(masters), auto_release_time=lease, raise_on_redis_errors=True))

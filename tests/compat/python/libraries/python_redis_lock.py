@@ -7,6 +7,8 @@ from locker import Locker, accepted
 
 class SignalledLock(Locker):
     def __init__(self, client, name, lease):
+        self._client = client
+        self._name = name
         self._lock = redis_lock.Lock(client, name, expire=lease)
         self.key = f"lock:{name}"
 
@@ -18,6 +20,13 @@ class SignalledLock(Locker):
 
     def extend(self):
         return accepted(redis_lock.NotAcquired, self._lock.extend)
+
+    def token(self):
+        client, name, lock = self._client, self._name, self._lock
+        # token-begin python-redis-lock
+        token = client.execute_command("LOCK.TOKEN", "lock:" + name, lock.id)
+        # token-end
+        return token
 
     def unlock(self):
         return accepted(redis_lock.NotAcquired, self._lock.release)

@@ -5,6 +5,7 @@ released by the scheduler itself.
 from types import SimpleNamespace
 
 from celery import Celery
+from libraries.redis_py import token_of
 from locker import Locker, accepted
 from redbeat import RedBeatScheduler
 from redbeat.schedulers import acquire_distributed_beat_lock
@@ -29,6 +30,9 @@ class Scheduler(Locker):
 
     def extend(self):
         return accepted(LockError, self._scheduler.tick)
+
+    def token(self):
+        return token_of(self._scheduler.lock)
 
     def unlock(self):
         return self._scheduler.close()

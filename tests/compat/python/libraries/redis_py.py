@@ -8,6 +8,13 @@ from redis.exceptions import LockError
 POLL = 0.02  # seconds; it asks each 0.1 by itself
 
 
+def token_of(lock):
+    # token-begin redis-py
+    token = lock.redis.execute_command("LOCK.TOKEN", lock.name, lock.local.token)
+    # token-end
+    return token
+
+
 class RedisLock(Locker):
     """A lock of redis-py, whoever made it."""
 
@@ -23,6 +30,9 @@ class RedisLock(Locker):
 
     def extend(self):
         return accepted(LockError, self._lock.extend, self._lock.timeout, replace_ttl=True)
+
+    def token(self):
+        return token_of(self._lock)
 
     def unlock(self):
         return accepted(LockError, self._lock.release)
@@ -42,6 +52,16 @@ class AsyncRedisLock(Locker):
 
     def extend(self):
         return accepted(LockError, lambda: self._run(self._lock.extend(self._lock.timeout, replace_ttl=True)))
+
+    def token(self):
+        async def read():
+            lock = self._lock
+            # token-begin redis-py-asyncio
+            token = await lock.redis.execute_command("LOCK.TOKEN", lock.name, lock.local.token)
+            # token-end
+            return token
+
+        return self._run(read())
 
     def unlock(self):
         return accepted(LockError, lambda: self._run(self._lock.release()))

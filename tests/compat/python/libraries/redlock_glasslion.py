@@ -24,6 +24,13 @@ class RedLock(Locker):
     def lock(self):
         self._ask(1_000)
 
+    def token(self):
+        client, lock = self._factory.redis_nodes[0], self._held
+        # token-begin glasslion
+        token = client.execute_command("LOCK.TOKEN", lock.resource, lock.lock_key)
+        # token-end
+        return token
+
     def unlock(self):
         return self._held.release()
 

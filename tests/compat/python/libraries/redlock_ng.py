@@ -29,6 +29,13 @@ class RedlockNg(Locker):
     def extend(self):
         return self._manager.extend(self._held, self._lease_ms)
 
+    def token(self):
+        client, lock = self._manager.client.instances[0], self._held
+        # token-begin redlock-ng
+        token = client.execute_command("LOCK.TOKEN", lock.resource, lock.value)
+        # token-end
+        return token
+
     def unlock(self):
         return self._manager.release(self._held)
 
@@ -50,6 +57,16 @@ class AsyncRedlockNg(Locker):
 
     def lock(self):
         self._ask(blocking=True)
+
+    def token(self):
+        async def read():
+            client, lock = self._manager.client.instances[0], self._held
+            # token-begin redlock-ng-asyncio
+            token = await client.execute_command("LOCK.TOKEN", lock.resource, lock.value)
+            # token-end
+            return token
+
+        return self._run(read())
 
     def unlock(self):
         return self._run(self._manager.release(self._held))

@@ -21,6 +21,13 @@ class RedlockPy(Locker):
     def lock(self):
         self._held = self._patient.lock(self.key, self._lease_ms)
 
+    def token(self):
+        client, lock = self._once.servers[0], self._held
+        # token-begin redlock-py
+        token = client.execute_command("LOCK.TOKEN", lock.resource, lock.key)
+        # token-end
+        return token
+
     def unlock(self):
         return self._once.unlock(self._held)
 

@@ -4,5 +4,7 @@ nodes = [ClusterNode("node1", 6379), ClusterNode("node2", 6379), ClusterNode("no
 client = RedisCluster(startup_nodes=nodes, socket_timeout=8)
 
 with client.lock("report", timeout=8) as lock:
-    token = client.execute_command("LOCK.TOKEN", lock.name)
+    token = lock.redis.execute_command("LOCK.TOKEN", lock.name, lock.local.token)
+    if token is None:
+        raise RuntimeError("the lock is already lost")
     print("locked", token)

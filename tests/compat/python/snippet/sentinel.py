@@ -8,5 +8,7 @@ ask = {"socket_timeout": 1, "retry": Retry(NoBackoff(), 0)}
 client = Sentinel(nodes, sentinel_kwargs=ask, socket_timeout=8).master_for("mymaster")
 
 with client.lock("report", timeout=8) as lock:
-    token = client.execute_command("LOCK.TOKEN", lock.name)
+    token = lock.redis.execute_command("LOCK.TOKEN", lock.name, lock.local.token)
+    if token is None:
+        raise RuntimeError("the lock is already lost")
     print("locked", token)

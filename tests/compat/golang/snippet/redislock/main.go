@@ -21,9 +21,9 @@ func main() {
 		log.Fatal(err)
 	}
 	defer lock.Release(ctx)
-	token, err := client.Do(ctx, "LOCK.TOKEN", "report").Int64()
+	token, err := client.Do(ctx, "LOCK.TOKEN", lock.Key(), lock.Token()+lock.Metadata()).Int64()
 	if err != nil {
-		log.Fatal(err)
+		log.Fatal("no token: ", err) // redis.Nil: the lock is already lost
 	}
 	fmt.Println("locked", token)
 }

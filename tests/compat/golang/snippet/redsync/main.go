@@ -19,9 +19,9 @@ func main() {
 	if err := mutex.LockContext(ctx); err != nil {
 		log.Fatal(err)
 	}
-	token, err := client.Do(ctx, "LOCK.TOKEN", "report").Int64()
+	token, err := client.Do(ctx, "LOCK.TOKEN", mutex.Name(), mutex.Value()).Int64()
 	if err != nil {
-		log.Fatal(err)
+		log.Fatal("no token: ", err) // redis.Nil: the lock is already lost
 	}
 	fmt.Println("locked", token)
 	if ok, err := mutex.UnlockContext(ctx); !ok || err != nil {
