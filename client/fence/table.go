@@ -13,7 +13,7 @@ import (
 
 // A Table fences SQL transactions. It keeps the highest token of each resource name in
 // a separate table, so the protected rows need no token column. It works with
-// PostgreSQL 12 or later and with SQLite 3.24 or later.
+// PostgreSQL 9.6 or later and with SQLite 3.24 or later.
 //
 // The zero value uses the table redfence_fence.
 type Table struct {
@@ -27,6 +27,9 @@ type Table struct {
 	//
 	// If zero, the connection's idle_in_transaction_session_timeout applies, or
 	// DefaultIdleTimeout if that is disabled. If negative, no timeout is set.
+	//
+	// For a client that pauses in the middle of a large result, the timeout needs a TCP
+	// connection to PostgreSQL 12 or later on Linux 5.11 or later.
 	//
 	// SQLite has no such timeout: a paused transaction blocks all writers. Use Row there.
 	IdleTimeout time.Duration
@@ -85,10 +88,11 @@ func (t Table) Pass(ctx context.Context, tx *sql.Tx, name string, token int64) e
 }
 
 // setTimeouts ends a transaction whose client sends nothing, or stops reading a result.
-// A setting that is already enabled is replaced only if $2 is true.
+// A setting that is already enabled is replaced only if $2 is true. One that an older
+// server lacks is skipped.
 const setTimeouts = `SELECT set_config(column1, $1, true)
 FROM (VALUES ('idle_in_transaction_session_timeout'), ('tcp_user_timeout')) AS settings
-WHERE $2 OR current_setting(column1) = '0'`
+WHERE current_setting(column1, true) = '0' OR $2 AND current_setting(column1, true) IS NOT NULL`
 
 func (t Table) setTimeout(ctx context.Context, tx *sql.Tx) error {
 	if t.IdleTimeout < 0 {
