@@ -106,10 +106,16 @@ slew: build ## leases while this machine's clock is slewed as NTP clients do it 
 flaky: build ## the tests that depend on timing, RUNS=20 times on busy processors: how often each failed
 	$(GO) run ./tests/flaky $(if $(RUNS),-runs $(RUNS))
 
+FENCE := $(CURDIR)/tmp/fence
 .PHONY: fence
-fence: build ## the fences of client/fence in databases, and a holder that is stopped; needs PostgreSQL and a C compiler
-	@$(NEEDS) postgresql cc
-	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call timed,.,-timeout 10m)
+fence: build ## client/fence and the code of docs/fencing.md, with holders that are paused; needs PostgreSQL, a C compiler, Python and Node
+	@$(NEEDS) postgresql cc python node
+	@mkdir -p '$(FENCE)/node'
+	@[ -x '$(FENCE)/python/bin/pip' ] || python3 -m venv '$(FENCE)/python'
+	'$(FENCE)/python/bin/pip' install -q redis==8.1.0 'psycopg[binary]==3.3.11'
+	npm install --silent --no-save --prefix '$(FENCE)/node' ioredis@5.11.1 redlock@5.0.0-beta.2 pg@8.23.1
+	export CGO_ENABLED=1 FENCE_PYTHON='$(FENCE)/python/bin/python3' FENCE_NODE='$(FENCE)/node/node_modules'; \
+		cd tests/fence && $(GO) vet . && $(call timed,.,-parallel 8 -timeout 10m -v,standard-verbose)
 
 # axe-core looks for accessibility barriers in pages.
 AXE := 4.14.1
@@ -250,7 +256,7 @@ check: lint ## what to run before a commit
 	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
 # The README's `make test` comes first. Stages joined by + overlap: one of them mostly waits.
-GATE := test lint lint-shell differential+sim process recipes race compat-one fence vet-darwin vuln-online
+GATE := test lint lint-shell differential+sim process recipes race compat-one fence+vet-darwin vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps

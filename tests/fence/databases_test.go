@@ -9,6 +9,8 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -41,15 +43,46 @@ func databases(t *testing.T) map[string]database {
 	}
 }
 
-// postgres starts a server on a free port. It refuses to run as root, so it runs as
-// its own user then.
+// postgresServer is shared by all tests, since initdb takes seconds.
+var postgresServer struct {
+	once    sync.Once
+	source  string // without a database; empty if the server didn't start
+	created atomic.Int64
+	dir     string
+	cmd     *exec.Cmd
+}
+
+// postgres returns a new, empty database.
 func postgres(t *testing.T) database {
+	t.Helper()
+	s := &postgresServer
+	s.once.Do(func() { startPostgres(t) })
+	if s.source == "" {
+		t.Fatal("PostgreSQL didn't start")
+	}
+	name := fmt.Sprint("test", s.created.Add(1))
+	execute(t, database{"postgres", s.source + " dbname=postgres"}.open(t), "CREATE DATABASE "+name)
+	return database{"postgres", s.source + " dbname=" + name}
+}
+
+func stopPostgres() {
+	if server := postgresServer.cmd; server != nil {
+		// SIGINT is its fast shutdown. The exit status doesn't matter.
+		_ = server.Process.Signal(syscall.SIGINT)
+		_ = server.Wait()
+	}
+	os.RemoveAll(postgresServer.dir)
+}
+
+// startPostgres starts the server on a free port. It refuses to run as root, so it runs as
+// its own user then.
+func startPostgres(t *testing.T) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "redfence-postgres")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	postgresServer.dir = dir
 	attr := process.ChildAttr()
 	if os.Geteuid() == 0 {
 		u, err := user.Lookup("postgres")
@@ -69,7 +102,7 @@ func postgres(t *testing.T) database {
 		return cmd
 	}
 	data := filepath.Join(dir, "data")
-	if out, err := run("initdb", "-D", data, "-U", "test", "-A", "trust", "--no-sync").CombinedOutput(); err != nil {
+	if out, err := run("initdb", "-D", data, "-U", "test", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync").CombinedOutput(); err != nil {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
 	host, port, _ := net.SplitHostPort(freeport.Addrs(t, 1)[0])
@@ -77,15 +110,11 @@ func postgres(t *testing.T) database {
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		// SIGINT is its fast shutdown; how it ended tells nothing.
-		_ = server.Process.Signal(syscall.SIGINT)
-		_ = server.Wait()
-	})
-	d := database{"postgres", fmt.Sprintf("host=%s port=%s user=test dbname=postgres sslmode=disable", host, port)}
-	db := d.open(t)
+	postgresServer.cmd = server
+	source := fmt.Sprintf("host=%s port=%s user=test sslmode=disable", host, port)
+	db := database{"postgres", source + " dbname=postgres"}.open(t)
 	process.Until(t, "PostgreSQL answers", func() bool { return db.Ping() == nil })
-	return d
+	postgresServer.source = source
 }
 
 // program finds one of PostgreSQL's, which Debian keeps out of the path.

@@ -140,6 +140,7 @@ func (j *task) writers() map[string]func(token int64) string {
 // lease. Another takes the lock and writes. When the first goes on, its first look
 // at its Context says that it has ended, and every fence refuses its late write.
 func TestStoppedHolder(t *testing.T) {
+	t.Parallel()
 	cl := process.Start(t, 3)
 	j := task{Databases: map[string][2]string{}}
 	for _, n := range cl.Nodes {
@@ -200,8 +201,7 @@ func TestStoppedHolder(t *testing.T) {
 		t.Errorf("the HTTP server wrote %v, want %v", written, want)
 	}
 	for name, d := range j.Databases {
-		db := (database{d[0], d[1]}).open(t)
-		if got := balance(t, db); int64(got) != g.Token() {
+		if got := balance(t, database{d[0], d[1]}.open(t)); int64(got) != g.Token() {
 			t.Errorf("%s: the last write has token %d, want %d", name, got, g.Token())
 		}
 	}

@@ -1,6 +1,6 @@
-// Package fence_test runs the fences of client/fence against real databases and a
-// real holder that is stopped beyond its lease. It is a module of its own, so that
-// the drivers stay out of the product's graph.
+// Package fence_test runs client/fence and the code of docs/fencing.md against real
+// databases, with holders that are stopped past their lease. It is a module of its own,
+// so that the drivers stay out of the product's graph.
 package fence_test
 
 import (
@@ -19,6 +19,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	code := m.Run()
+	stopPostgres()
 	process.Cleanup()
 	os.Exit(code)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"runtime"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 // TestRow: a read raises the fence, so the previous holder can't write between the new
 // holder's read and write. The token column begins as NULL.
 func TestRow(t *testing.T) {
+	t.Parallel()
 	for name, d := range databases(t) {
 		t.Run(name, func(t *testing.T) {
 			db, ctx := d.open(t), t.Context()
@@ -52,6 +54,7 @@ func TestRow(t *testing.T) {
 
 // TestTableStore: new gates on the same table reject old tokens. NULL means no token.
 func TestTableStore(t *testing.T) {
+	t.Parallel()
 	for name, d := range databases(t) {
 		t.Run(name, func(t *testing.T) {
 			db := d.open(t)
@@ -73,11 +76,15 @@ func TestTableStore(t *testing.T) {
 // TestPausedTransaction: PostgreSQL ends the transaction of a client that sends nothing
 // or reads nothing. The next holder proceeds, and the paused one commits nothing.
 func TestPausedTransaction(t *testing.T) {
+	t.Parallel()
 	for name, query := range map[string]string{
 		"between statements": "SELECT 1",
 		"in a large result":  "SELECT repeat('x', 65536) FROM generate_series(1, 10000)",
 	} {
 		t.Run(name, func(t *testing.T) {
+			if query != "SELECT 1" && runtime.GOOS != "linux" {
+				t.Skip("tcp_user_timeout needs Linux")
+			}
 			db := postgres(t).open(t)
 			prepare(t, db)
 			ctx, cancel := context.WithTimeout(t.Context(), process.Wait)
@@ -86,7 +93,8 @@ func TestPausedTransaction(t *testing.T) {
 				_, err := tx.Exec("UPDATE account SET balance = balance + 10")
 				return err
 			}
-			err := fence.Table{IdleTimeout: time.Second}.Do(t.Context(), db, "lock", 1, func(tx *sql.Tx) error {
+			paused := false
+			pause := func(tx *sql.Tx) error {
 				if err := add(tx); err != nil {
 					return err
 				}
@@ -95,10 +103,17 @@ func TestPausedTransaction(t *testing.T) {
 					return err
 				}
 				defer rows.Close()
+				paused = true
 				if err := (fence.Table{}).Do(ctx, db, "lock", 2, add); err != nil {
 					t.Errorf("the next holder: %v", err)
 				}
 				return nil
+			}
+			var err error
+			// On a busy machine the timeout can end the transaction before its pause.
+			process.Until(t, "the holder pauses", func() bool {
+				err = fence.Table{IdleTimeout: time.Second}.Do(t.Context(), db, "lock", 1, pause)
+				return paused
 			})
 			if got := balance(t, db); err == nil || got != 10 {
 				t.Errorf("the paused holder got %v, and the balance is %d", err, got)
@@ -109,6 +124,7 @@ func TestPausedTransaction(t *testing.T) {
 
 // TestIdleTimeout: which timeout applies, and that it ends with the transaction.
 func TestIdleTimeout(t *testing.T) {
+	t.Parallel()
 	db := postgres(t).open(t)
 	db.SetMaxOpenConns(1)
 	prepare(t, db)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/client/fence"
+	"github.com/redfence/redfence/tests/seed"
 )
 
 const guardedUpdate = "UPDATE account SET balance = $1, token = $2 WHERE id = $3 AND token <= $2"
@@ -36,6 +37,7 @@ func balance(t *testing.T, db *sql.DB) (n int) {
 
 // TestGuardedUpdate: an old token changes no row, and Exec says so.
 func TestGuardedUpdate(t *testing.T) {
+	t.Parallel()
 	for name, d := range databases(t) {
 		t.Run(name, func(t *testing.T) {
 			db, ctx := d.open(t), context.Background()
@@ -60,6 +62,7 @@ func TestGuardedUpdate(t *testing.T) {
 
 // TestTable: the token is noted in the transaction that writes, or nothing is.
 func TestTable(t *testing.T) {
+	t.Parallel()
 	for name, d := range databases(t) {
 		for _, table := range []fence.Table{{}, {Name: `"other fences"`}} {
 			t.Run(name+table.Name, func(t *testing.T) {
@@ -108,6 +111,7 @@ func TestTable(t *testing.T) {
 // TestTwoWriters: of many writers at once, in any order, what is written last has
 // the newest token, and the database alone made it so.
 func TestTwoWriters(t *testing.T) {
+	t.Parallel()
 	for name, d := range databases(t) {
 		t.Run(name, func(t *testing.T) {
 			db, ctx := d.open(t), context.Background()
@@ -117,7 +121,7 @@ func TestTwoWriters(t *testing.T) {
 			}
 			execute(t, db, "CREATE TABLE history (n integer PRIMARY KEY, token bigint)")
 			var writers sync.WaitGroup
-			for _, token := range rand.Perm(40) {
+			for _, token := range rand.New(rand.NewPCG(seed.New(t, 0), 0)).Perm(40) {
 				writers.Go(func() {
 					err := fence.Table{}.Do(ctx, db, "lock", int64(token+1), func(tx *sql.Tx) error {
 						if _, err := tx.Exec("INSERT INTO history SELECT coalesce(max(n), 0) + 1, $1 FROM history", token+1); err != nil {

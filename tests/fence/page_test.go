@@ -1,0 +1,172 @@
+package fence_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	// The page's Go code imports it, so go.mod must keep it.
+	_ "github.com/go-redsync/redsync/v4/redis/goredis/v9"
+
+	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/tests/internal/process"
+)
+
+// The steps after which a deposit can pause.
+const (
+	afterAcquire = "acquire"
+	afterToken   = "token"
+	afterRead    = "read"
+)
+
+// edits are replacements in the page's code, by language: a regular expression and its replacement.
+type edits map[string][][2]string
+
+// instrumented calls step before the comment of each step, and lets the worker set the lease.
+var instrumented = edits{
+	"python": stepCalls("#", `step("%s")`),
+	"js":     append(stepCalls("//", `await step("%s");`), [2]string{`const lease`, `let lease`}),
+	"go": append(stepCalls("//", `step("%s")`), [2]string{`const lease`, `var lease`},
+		[2]string{`"(node\d:\d+)"`, `os.Getenv("$1")`}, [2]string{`import \(`, `import ("os"`}),
+}
+
+func stepCalls(comment, call string) (out [][2]string) {
+	for step, next := range map[string]string{afterAcquire: "Get your own token", afterToken: "Read, and raise", afterRead: "Write, unless"} {
+		out = append(out, [2]string{`(?m)^([ \t]*)` + comment + " " + next, "${1}" + fmt.Sprintf(call, step) + "\n$0"})
+	}
+	return out
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func writeFile(t *testing.T, dir, name, text string) string {
+	t.Helper()
+	path := filepath.Join(dir, name)
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// pageCode returns the block of docs/fencing.md in a language. Each edit must match.
+func pageCode(t *testing.T, language string, changes ...edits) string {
+	t.Helper()
+	found := regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(readFile(t, "../../docs/fencing.md"), -1)
+	if len(found) != 1 {
+		t.Fatalf("docs/fencing.md has %d blocks of %s, want 1", len(found), language)
+	}
+	code := found[0][1]
+	for _, change := range changes {
+		for _, edit := range change[language] {
+			pattern := regexp.MustCompile(edit[0])
+			if !pattern.MatchString(code) {
+				t.Fatalf("the %s code of docs/fencing.md doesn't match %s", language, pattern)
+			}
+			code = pattern.ReplaceAllString(code, edit[1])
+		}
+	}
+	return code
+}
+
+// buildGoWorker builds one program with a package for each recipe, since linking is slow.
+// Its arguments are the recipe's name and the library.
+func buildGoWorker(t *testing.T, recipes []recipe) string {
+	t.Helper()
+	dir, files := t.TempDir(), map[string]string{}
+	var imports, calls string
+	for _, r := range recipes {
+		code := pageCode(t, "go", r.edits, instrumented) + readFile(t, "testdata/worker.go.txt")
+		files["testdata/worker/"+r.name+"/bank.go"] = writeFile(t, dir, r.name+".go", code)
+		imports += fmt.Sprintf("import %s \"github.com/redfence/redfence/tests/fence/testdata/worker/%[1]s\"\n", r.name)
+		calls += fmt.Sprintf("case %q: %[1]s.Work(os.Args[2])\n", r.name)
+	}
+	files["testdata/worker/main.go"] = writeFile(t, dir, "main.go",
+		"package main\nimport \"os\"\n"+imports+"func main() { switch os.Args[1] {\n"+calls+"} }\n")
+	overlay, err := json.Marshal(map[string]any{"Replace": files})
+	if err != nil {
+		t.Fatal(err)
+	}
+	bin := filepath.Join(dir, "worker")
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", bin,
+		"-overlay", writeFile(t, dir, "overlay.json", string(overlay)), "./testdata/worker")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("the Go code of docs/fencing.md: %v\n%s", err, out)
+	}
+	return bin
+}
+
+// installed returns the path of something that make fence installs.
+func installed(t *testing.T, variable string) string {
+	t.Helper()
+	path := os.Getenv(variable)
+	if path == "" {
+		testenv.Missing(t, "the drivers that make fence installs and names in "+variable)
+	}
+	return path
+}
+
+// startWorkers starts the recipe's code for each library, with the addresses of cl and d.
+func startWorkers(t *testing.T, r recipe, goWorker string, cl *process.Cluster, d database) []*worker {
+	t.Helper()
+	env := os.Environ()
+	for _, setting := range strings.Fields(d.source) {
+		key, value, _ := strings.Cut(setting, "=")
+		env = append(env, "PG"+strings.ToUpper(strings.Replace(key, "dbname", "database", 1))+"="+value)
+	}
+	for i, n := range cl.Nodes {
+		env = append(env, fmt.Sprintf("node%d:6379=%s", i+1, n.Client), fmt.Sprintf("node%d:%d=%s", i+1, 6381+i, n.Seats[i]))
+	}
+	host, port, _ := net.SplitHostPort(cl.Nodes[0].Client)
+	addresses := edits{
+		"python": {{`host="node1", port=6379`, fmt.Sprintf("host=%q, port=%s", host, port)}},
+		"js":     {{`node2:6379`, cl.Nodes[1].Client}},
+	}
+	dir := t.TempDir()
+	if err := os.Symlink(installed(t, "FENCE_NODE"), filepath.Join(dir, "node_modules")); err != nil {
+		t.Fatal(err)
+	}
+	script := func(language, name string) string {
+		return writeFile(t, dir, name, pageCode(t, language, r.edits, instrumented, addresses)+readFile(t, "testdata/"+name))
+	}
+	return []*worker{
+		startWorker(t, "redsync", env, goWorker, r.name, "redsync"),
+		startWorker(t, "redis-py", env, installed(t, "FENCE_PYTHON"), script("python", "worker.py")),
+		startWorker(t, "node-redlock", env, "node", script("js", "worker.mjs")),
+		startWorker(t, goClient, env, goWorker, r.name, "client"),
+	}
+}
+
+// TestCheckAndWrite: the page's script writes for the holder only, and MULTI for anyone.
+func TestCheckAndWrite(t *testing.T) {
+	t.Parallel()
+	r, ctx := process.Start(t, 1).Nodes[0].Redis(), t.Context()
+	grant, err := r.Do(ctx, "LOCK.ACQUIRE", "lock", "owner", 600_000).Int64Slice()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, token := range []int64{grant[0], grant[0] - 1} {
+		r.Eval(ctx, pageCode(t, "lua"), []string{"lock", "key"}, token, token)
+		if got, err := r.Get(ctx, "key").Int64(); got != grant[0] {
+			t.Errorf("after the script with token %d the key is %d, want %d: %v", token, got, grant[0], err)
+		}
+	}
+	multi := r.TxPipeline()
+	check := multi.Do(ctx, "LOCK.CHECK", "lock", grant[0]-1)
+	multi.Set(ctx, "key", "late", 0)
+	if _, err := multi.Exec(ctx); err != nil || check.Val() != int64(0) || r.Get(ctx, "key").Val() != "late" {
+		t.Errorf("in MULTI: %v, %v: %v", check, r.Get(ctx, "key"), err)
+	}
+}
