@@ -10,7 +10,7 @@ final class Failed extends Exception
 /** The cases of one library; ../README.md says what each asks. */
 final class Cases
 {
-    public const ALL = ['acquire', 'contended', 'extend', 'release', 'foreign', 'expiry', 'wait'];
+    public const ALL = ['acquire', 'contended', 'extend', 'release', 'foreign', 'expiry', 'token', 'wait'];
 
     private const LEASE = 10.0;
     private const FREE_WITHIN = 5.0;
@@ -34,7 +34,7 @@ final class Cases
     /** Runs a case on a connection of its own, and says how it went. */
     public function run(string $case, string $name): string
     {
-        if ($case === 'extend' && !$this->class::EXTENDS) {
+        if ($case === 'extend' && !$this->class::EXTENDS || $case === 'token' && !$this->class::READS_TOKEN) {
             return 'none';
         }
         try {
@@ -135,10 +135,12 @@ final class Cases
     private function extend(string $name): void
     {
         $held = $this->take($name);
+        $token = $held->token();
         $this->everywhere('PEXPIRE', $this->library->key($name), '1000');
         $this->must($held->extend(), 'not extended');
         $left = $this->left($name);
         $this->must($left > self::LEASE / 2, "the lease is $left s after extending");
+        $this->must($held->token() === $token, 'the extension changed the token');
     }
 
     private function release(string $name): void
@@ -169,6 +171,54 @@ final class Cases
         $this->must($took >= $lease * 0.99, "taken from its holder after $took of $lease s");
         $this->must($took < self::FREE_WITHIN, "free only after $took s");
         $this->must(!$this->library::EXTENDS || !$former->extend(), 'extended after it had ended');
+    }
+
+    private function token(string $name): void
+    {
+        $former = $this->take($name);
+        $first = $former->token();
+        $this->must($this->isCurrent($name, $first), "the first holder's token is " . json_encode($first));
+        $this->endLease($name);
+        $holder = $this->take($name);
+        $second = $this->succeeds($name, $holder, $former, $first);
+        if ($holder instanceof SharedLocker) {
+            $this->promotion($name, $holder, $second);
+        }
+    }
+
+    /** A writer steps down, a reader joins it and is then promoted: the key exists throughout. */
+    private function promotion(string $name, SharedLocker $writer, int $token): void
+    {
+        $reader = $this->library->locker($name, self::LEASE);
+        $this->must($writer->tryLockRead() && $reader->tryLockRead(), 'not shared');
+        $writer->unlock();
+        $this->must($reader->tryLock(), 'not promoted');
+        $this->succeeds($name, $reader, $writer, $token);
+    }
+
+    /** Returns the holder's token. It must be above the former holder's, who must not be able to read it. */
+    private function succeeds(string $name, Locker $holder, Locker $former, int $first): int
+    {
+        $second = $holder->token();
+        $this->must(is_int($second) && $second > $first, "the token after $first is " . json_encode($second));
+        $late = $former->token();
+        $this->must(in_array($late, [$first, null, false], true), "the former holder of $first read $late; its successor has $second");
+        $this->must($this->isCurrent($name, $second), 'the successor lost the lock');
+        return $second;
+    }
+
+    private function isCurrent(string $name, int|false|null $token): bool
+    {
+        return $token > 0 && $this->probes[0]->rawCommand('LOCK.CHECK', $this->library->key($name), $token) === 1;
+    }
+
+    private function endLease(string $name): void
+    {
+        $began = hrtime(true);
+        $this->everywhere('PEXPIRE', $this->library->key($name), '1');
+        while (array_sum($this->everywhere('EXISTS', $this->library->key($name))) > 0) {
+            $this->must(hrtime(true) - $began < self::FREE_WITHIN * 1e9, 'not free in time');
+        }
     }
 
     /** Processes take turns; what the lock protects counts who is in. */

@@ -3,7 +3,8 @@
 declare(strict_types=1);
 
 // The plain drivers, as those use them who lock without a library: SET NX PX, and
-// scripts that compare the value first.
+// scripts that compare the value first. Both drivers prefix keys here, and php-redis
+// serializes values: the token's code must work with these options.
 
 const DELETE_IF_EQUAL = <<<'LUA'
     if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
@@ -20,6 +21,16 @@ function millis(float $lease): int
     return (int) round($lease * 1000);
 }
 
+/**
+ * Splits a name after its first colon.
+ *
+ * @return string[] the driver's prefix and the key
+ */
+function prefixAndKey(string $name): array
+{
+    return preg_split('/(?<=:)/', $name, 2);
+}
+
 final class PhpRedisLibrary extends Library
 {
     private Redis $redis;
@@ -27,11 +38,14 @@ final class PhpRedisLibrary extends Library
     public function __construct(array $addresses)
     {
         $this->redis = phpRedis($addresses[0]);
+        $this->redis->setOption(Redis::OPT_SERIALIZER, Redis::SERIALIZER_PHP);
     }
 
     public function locker(string $name, float $lease): Locker
     {
-        return new PhpRedisLocker($this->redis, $name, millis($lease));
+        [$prefix, $key] = prefixAndKey($name);
+        $this->redis->setOption(Redis::OPT_PREFIX, $prefix);
+        return new PhpRedisLocker($this->redis, $key, millis($lease));
     }
 }
 
@@ -53,12 +67,22 @@ final class PhpRedisLocker implements Locker
 
     public function extend(): bool
     {
-        return $this->script(EXPIRE_IF_EQUAL, $this->value, $this->millis) === 1;
+        return $this->script(EXPIRE_IF_EQUAL, $this->redis->_pack($this->value), $this->millis) === 1;
+    }
+
+    public function token(): int|false
+    {
+        [$redis, $key, $owner] = [$this->redis, $this->name, $this->value];
+        // token-begin php-redis
+        $script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+        $token = $redis->eval($script, [$key, $redis->_pack($owner)], 1); // false: stop
+        // token-end
+        return $token;
     }
 
     public function unlock(): ?bool
     {
-        return $this->script(DELETE_IF_EQUAL, $this->value) === 1;
+        return $this->script(DELETE_IF_EQUAL, $this->redis->_pack($this->value)) === 1;
     }
 
     /** Asks by the script's hash first: php-redis never falls back by itself. */
@@ -113,7 +137,9 @@ class PredisLibrary extends Library
 
     public function locker(string $name, float $lease): Locker
     {
-        return new PredisLocker($this->redis, $name, millis($lease));
+        [$prefix, $key] = prefixAndKey($name);
+        $this->redis->getProfile()->setProcessor(new Predis\Command\Processor\KeyPrefixProcessor($prefix));
+        return new PredisLocker($this->redis, $key, millis($lease));
     }
 }
 
@@ -136,6 +162,15 @@ class PredisLocker implements Locker
     public function extend(): bool
     {
         return $this->redis->expireifequal($this->name, $this->value, $this->millis) === 1;
+    }
+
+    public function token(): ?int
+    {
+        [$redis, $key, $owner] = [$this->redis, $this->name, $this->value];
+        // token-begin predis
+        $token = $redis->eval("return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])", 1, $key, $owner);
+        // token-end
+        return $token;
     }
 
     public function unlock(): ?bool

@@ -14,8 +14,18 @@ interface Locker
     /** Gives the holder its whole lease again, or says that it isn't the holder. */
     public function extend(): bool;
 
+    /** Returns the holder's fencing token; null or false if it has lost the lock. */
+    public function token(): int|false|null;
+
     /** Releases the lock; null where the library doesn't tell whether it did. */
     public function unlock(): ?bool;
+}
+
+/** A locker that can also share the lock with other readers. */
+interface SharedLocker extends Locker
+{
+    /** Takes the lock for reading, or demotes its own write lock. tryLock promotes it. */
+    public function tryLockRead(): bool;
 }
 
 /** A lock library on a driver, connected to its servers. */
@@ -30,7 +40,10 @@ abstract class Library
     /** Whether a holder can have its lease again. */
     public const EXTENDS = true;
 
-    /** Whether its lock has a fencing token on several masters, too: it has if they all have the same string. */
+    /** Whether a holder can safely read its own fencing token. */
+    public const READS_TOKEN = true;
+
+    /** Whether LOCK.TOKEN without an owner answers on several masters, too: it does if they all have the same string. */
     public const TOKEN_OF_SEVERAL = true;
 
     /** @param string[] $addresses of its servers, each host:port */
@@ -63,5 +76,14 @@ trait NeverExtends
     public function extend(): bool
     {
         throw new LogicException('the library has no way to extend');
+    }
+}
+
+/** For libraries that neither show the owner nor confirm ownership. */
+trait HidesOwner
+{
+    public function token(): never
+    {
+        throw new LogicException('the library has no safe way to read a token');
     }
 }

@@ -16,6 +16,7 @@ abstract class MalkuschLibrary extends Library
 {
     public const SHORTEST = 2.0; // a second, which is also how long it waits, and one more
     public const EXTENDS = false;
+    public const READS_TOKEN = false;
 
     /** @var array<Redis|Predis\Client> */
     protected array $clients;
@@ -61,6 +62,7 @@ final class MalkuschOnPredis extends MalkuschLibrary
 
 final class MalkuschLocker implements Locker
 {
+    use HidesOwner;
     use NeverExtends;
 
     private ?Fiber $holder = null;

@@ -56,6 +56,16 @@ final class RedlockPhpLocker implements Locker
         return false;
     }
 
+    /** $lock is what the library's lock returns. */
+    public function token(): int|false|null
+    {
+        [$redis, $lock] = [$this->masters[0], ['resource' => $this->name, 'token' => $this->token]];
+        // token-begin redlock-php
+        $token = $redis->rawCommand('LOCK.TOKEN', $lock['resource'], $lock['token']);
+        // token-end
+        return $token;
+    }
+
     public function unlock(): ?bool
     {
         foreach ($this->masters as $master) {
@@ -72,6 +82,7 @@ final class RedlockPhpLocker implements Locker
 final class PhpLock3Library extends SpokenLibrary
 {
     public const ADDS = 0.001;
+    public const READS_TOKEN = false;
     public const TOKEN_OF_SEVERAL = false;
 
     public function locker(string $name, float $lease): Locker
@@ -87,6 +98,7 @@ final class PhpLock3Library extends SpokenLibrary
 
 final class PhpLock3Locker implements Locker
 {
+    use HidesOwner;
     use NeverExtends;
     use Polls;
 

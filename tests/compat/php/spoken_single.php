@@ -27,6 +27,24 @@ final class CheprasovLocker extends PredisLocker
         // It multiplies seconds, so that the time is a float, which PHP writes without a point.
         return $this->redis->set($this->name, $this->value, 'PX', (float) $this->millis, 'NX') !== null;
     }
+
+    /** Asks the server whether the key has this lock's value. */
+    public function isLocked(): bool
+    {
+        return $this->redis->get($this->name) === $this->value;
+    }
+
+    public function token(): ?int
+    {
+        [$redis, $key, $lock] = [$this->redis, $this->name, $this];
+        // token-begin cheprasov
+        $token = $redis->executeRaw(['LOCK.TOKEN', $key]);
+        if (!$lock->isLocked()) { // or throws LostLockException
+            $token = null;
+        }
+        // token-end
+        return $token;
+    }
 }
 
 /** rtckit/reactphp-redlock: NX before the time, the script always as text, no extension. */

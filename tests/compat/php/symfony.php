@@ -27,7 +27,8 @@ abstract class SymfonyLibrary extends Library
 
     public function locker(string $name, float $lease): Locker
     {
-        return new SymfonyLocker(new Lock(new Key($name), $this->store($lease), $lease));
+        $key = new Key($name);
+        return new SymfonyLocker(new Lock($key, $this->store($lease), $lease), $key, $this->clients[0]);
     }
 
     private function store(float $lease): PersistingStoreInterface
@@ -53,15 +54,20 @@ final class SymfonyOnPredis extends SymfonyLibrary
     }
 }
 
-final class SymfonyLocker implements Locker
+final class SymfonyLocker implements SharedLocker
 {
-    public function __construct(private Lock $lock)
+    public function __construct(private Lock $lock, private Key $key, private Redis|Predis\Client $redis)
     {
     }
 
     public function tryLock(): bool
     {
         return $this->lock->acquire();
+    }
+
+    public function tryLockRead(): bool
+    {
+        return $this->lock->acquireRead();
     }
 
     public function lock(): void
@@ -77,6 +83,23 @@ final class SymfonyLocker implements Locker
         } catch (LockConflictedException) {
             return false;
         }
+    }
+
+    public function token(): int|false|null
+    {
+        [$redis, $key] = [$this->redis, $this->key];
+        if ($redis instanceof Redis) {
+            // token-begin symfony-php-redis
+            $script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+            $token = $redis->eval($script, [(string) $key, $key->getState(RedisStore::class)], 1); // false: stop
+            // token-end
+            return $token;
+        }
+        // token-begin symfony-predis
+        $script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+        $token = $redis->eval($script, 1, (string) $key, $key->getState(RedisStore::class));
+        // token-end
+        return $token;
     }
 
     public function unlock(): ?bool
