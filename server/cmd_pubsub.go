@@ -4,6 +4,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/resp"
 )
 
@@ -59,6 +60,9 @@ func (c *session) changeSubscriptions(size int, change func(inPlace bool) ([]rep
 	}
 	before := c.subs.Size()
 	replies, ok := change(inPlace)
+	if size > 0 && !c.sentinel {
+		c.server.useLease()
+	}
 	c.unreserve(size - (c.subs.Size() - before))
 	if !ok {
 		c.closing = true
@@ -79,12 +83,16 @@ func (c *session) catchUp() reply.Value {
 	return reply.Value{}
 }
 
-// catchUp waits until this node has applied all that was acknowledged CatchUpFresh before the call.
+// catchUp waits until this node has applied all that was acknowledged CatchUpFresh before the call, and has a lease
+// for subscribers.
 func (s *Server) catchUp() error {
 	for asked := s.elapsed(); s.caughtUp.Load() < int64(asked-CatchUpFresh); {
 		_, err, _ := s.catchingUp.Do("", func() (any, error) {
 			began := s.elapsed()
 			err := s.backend.CatchUp(s.ctx)
+			if err == nil && s.leaseLeft() < replica.SubscriberLease-leaseRenewal {
+				err = s.renewLease(s.ctx)
+			}
 			if err == nil {
 				s.caughtUp.Store(int64(began))
 			}

@@ -12,7 +12,8 @@ import (
 )
 
 // PUBSUB counts the subscribers of all nodes, though each knows only its own: some programs
-// hold a lock by subscribing, and others wait for as many answers as PUBSUB counts.
+// hold a lock by subscribing, and others wait for as many answers as PUBSUB counts. So a count
+// is complete or an error: see subscriberLease.
 
 func pubsubChannels(c *session, args []string) reply.Value { return c.topics(pubsub.Channel, args) }
 
@@ -87,10 +88,12 @@ func (c *session) askAllNodes(q *topicQuery) ([]reply.Value, reply.Value) {
 	for _, answer := range others {
 		v, _, err := reply.Decode([]byte(answer))
 		switch {
-		case err != nil: // the node has only begun to serve
+		case answer == "": // the node does not serve clients yet
+		case err != nil, q.count && len(v.Elems) != len(all):
+			return nil, errUncounted
 		case !q.count:
 			all = append(all, v.Elems...)
-		case len(v.Elems) == len(all):
+		default:
 			for i := range all {
 				all[i].Int += v.Elems[i].Int
 			}
@@ -122,6 +125,12 @@ func decodeTopicQuery(text string) (topicQuery, bool) {
 		q.names = append(q.names, v.Elems[3].Elems[i].Str)
 	}
 	return q, true
+}
+
+// CountsSubscribers reports whether a broadcast query is about subscribers: Config.CountsSubscribers of the replica.
+func CountsSubscribers(question string) bool {
+	_, ok := decodeTopicQuery(question)
+	return ok
 }
 
 // Surveyed answers a broadcast query of another node: Config.OnSurvey of the replica.

@@ -47,10 +47,11 @@ var (
 	errInternal          = reply.Err("ERR internal error: the backend answered less than it was asked")
 
 	// These errors guarantee that nothing was executed: drivers may send the command again.
-	errNoLeader = reply.Err("CLUSTERDOWN no leader: not executed")
-	errTooBusy  = reply.Err("TRYAGAIN too many commands wait: not executed")
-	errTooLarge = reply.Err("ERR the command is too large for the log: not executed")
-	errClosed   = reply.Err("CLUSTERDOWN this node is closing: not executed")
+	errNoLeader  = reply.Err("CLUSTERDOWN no leader: not executed")
+	errUncounted = reply.Err("CLUSTERDOWN a node does not answer: its subscribers can't be counted")
+	errTooBusy   = reply.Err("TRYAGAIN too many commands wait: not executed")
+	errTooLarge  = reply.Err("ERR the command is too large for the log: not executed")
+	errClosed    = reply.Err("CLUSTERDOWN this node is closing: not executed")
 )
 
 // shown returns a client's word for an error: up to its first NUL, as Redis prints it.
@@ -72,6 +73,8 @@ func errorReply(err error) reply.Value {
 		return reply.Err("CLUSTERDOWN " + halted.Error())
 	case errors.Is(err, replica.ErrNoLeader):
 		return errNoLeader
+	case errors.Is(err, replica.ErrSilentNode):
+		return errUncounted
 	case errors.Is(err, replica.ErrTooBusy):
 		return errTooBusy
 	case errors.Is(err, memory.ErrFull):

@@ -10,6 +10,7 @@ import (
 // Events takes events of the state machine in the order of the log and delivers them to the
 // clients of this node. It returns soon. The node's backend calls it, from one goroutine at a time.
 func (s *Server) Events(events []fsm.Event) {
+	s.checkLease()
 	s.invalidations.Changed(events)
 	s.broker.StartEvents()
 	for i := range events {

@@ -36,6 +36,9 @@ const (
 	// CatchUpFresh is for how long one query to the leader serves the subscriptions of all clients
 	// of a node.
 	CatchUpFresh = 100 * time.Millisecond
+	// leaseRenewal is how often a node with subscribers renews its subscriberLease, and leaseRetry the pause after a failure.
+	leaseRenewal = 500 * time.Millisecond
+	leaseRetry   = 50 * time.Millisecond
 )
 
 // Memory. The memory of replies, from when they are made until they are written, is bounded by the

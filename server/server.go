@@ -113,6 +113,7 @@ type Server struct {
 	listening      listening
 	misdirected    misdirected
 	caughtUp       atomic.Int64 // when the last successful CatchUp began, by elapsed
+	lease          subscriberLease
 	catchingUp     singleflight.Group
 	walkSlots      chan struct{} // places of commands that visit the whole keyspace: see WalksMax
 	longReplySlots chan struct{} // places of long replies of the front end: see LongRepliesMax
@@ -148,6 +149,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	// A CLIENT KILL that arrives at another node, or after a restart, must find no other client.
 	s.lastID.Store(int64(rand.Uint32N(1<<20)) << 32) // exact in JavaScript, too
 	s.caughtUp.Store(math.MinInt64)
+	s.lease.backend, _ = backend.(clusterBackend)
 	s.settings.init(&cfg, s.log)
 	s.directory = topology.New(topology.Announcement{Node: cfg.NodeID, Clients: cfg.Advertised, Sentinels: cfg.Sentinels}, backend, s.elapsed)
 	s.masters.fixed = cfg.SentinelNames

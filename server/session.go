@@ -161,6 +161,10 @@ func (c *session) processRequests(reqs []resp.Request) {
 	now := time.Now()
 	c.activeAt.Store(now.UnixNano())
 	c.batch.readAt = c.server.cachedClock(now)
+	if c.subs.Active() {
+		c.server.checkLease()
+		c.closing = c.closing || c.dropped.Load()
+	}
 	for i := range reqs {
 		if c.closing || c.conn.Err() != nil { // the client gets no further replies
 			break

@@ -71,6 +71,7 @@ func startNode(ctx context.Context, c *config, p *ports, faults *faultInjector, 
 	settings.OnCutOff = tell((*server.Server).CutOff)
 	settings.OnLeader = tell((*server.Server).LeaderChanged)
 	settings.OnUsersChanged = tell((*server.Server).UsersChanged)
+	settings.CountsSubscribers = server.CountsSubscribers
 	settings.OnSurvey = func(question string) string {
 		if s := front.Load(); s != nil {
 			return s.Surveyed(question)

@@ -108,6 +108,8 @@ type Config struct {
 	ScriptLog      func(level int, text string)
 	// OnSurvey returns this node's answer to another node's Survey. It must return soon and not call the Node.
 	OnSurvey func(question string) string
+	// CountsSubscribers returns true for a question whose answers must cover every node that may serve subscribers: see Survey.
+	CountsSubscribers func(question string) bool
 	// Fatal is called once, from any goroutine, if the node can't go on. The process should log the error and end. If Fatal
 	// returns, raft gets the error of a store, and panics after some of them.
 	Fatal func(error)
@@ -164,6 +166,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.OnUsersChanged == nil {
 		c.OnUsersChanged = func() {}
+	}
+	if c.CountsSubscribers == nil {
+		c.CountsSubscribers = func(string) bool { return false }
 	}
 	if c.OnSurvey == nil {
 		c.OnSurvey = func(string) string { return "" }

@@ -27,6 +27,8 @@ const (
 	RepliesMax = 256 << 20
 	// TokenFloorMax limits Config.TokenFloor.
 	TokenFloorMax = membership.TokenFloorMax
+	// SubscriberLease is how long a node may serve subscribers after the beginning of a successful ConfirmContact.
+	SubscriberLease = leader.SubscriberLease
 	// CaughtUpWithin is how many entries a member may lack to get its vote.
 	CaughtUpWithin = membership.CaughtUpWithin
 )

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -116,33 +115,5 @@ func (n *Node) SetKeyEvents(on bool) {
 func (n *Node) SetListens(on bool) {
 	if n.listening.Swap(on) != on {
 		n.follower.SendInfo()
-	}
-}
-
-// Survey asks all other nodes a question and returns what Config.OnSurvey has answered on each. A node that was out of touch for two
-// seconds is left out, since its clients are out of touch, too. The error is ErrNoLeader, ErrClosed or that of ctx.
-func (n *Node) Survey(ctx context.Context, question string) ([]string, error) {
-	limit, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait)
-	defer cancel()
-	for {
-		ask := func() ([]string, error) { return n.follower.Query(limit, question) }
-		if n.leader.Term() != nil {
-			ask = func() ([]string, error) { return n.leader.Query(limit, n.cfg.NodeID, question) }
-		}
-		answers, err := ask()
-		switch {
-		case err == nil:
-			return answers, nil
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case n.isClosed():
-			return nil, n.closedError()
-		case limit.Err() != nil:
-			return nil, ErrNoLeader
-		}
-		select {
-		case <-limit.Done():
-		case <-time.After(retryWait):
-		}
 	}
 }

@@ -26,6 +26,7 @@ type connection struct {
 	*wire.Writer
 	f       *Follower
 	leader  string
+	version wire.Version
 	due     wake.Signal // the producer may have a batch
 	broken  chan struct{}
 	serving atomic.Bool
@@ -52,7 +53,7 @@ func (f *Follower) connect(leader string) (connected bool, err error) {
 	}
 	f.Counters.LinksMade.Add(1)
 	c := &connection{
-		Writer: wire.NewWriter(conn, version), f: f, leader: leader, due: wake.New(), broken: make(chan struct{}),
+		Writer: wire.NewWriter(conn, version), f: f, leader: leader, version: version, due: wake.New(), broken: make(chan struct{}),
 		opened: make(chan wire.ProducerOpened, 1), reads: map[uint64]chan *wire.ReadResult{},
 	}
 	f.setConnection(c)

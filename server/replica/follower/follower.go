@@ -2,6 +2,7 @@ package follower
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"sync"
@@ -26,6 +27,8 @@ const (
 	retryMin = 20 * time.Millisecond
 	retryMax = 250 * time.Millisecond
 )
+
+var errPartial = errors.New("replica: the leader has left out a node")
 
 // Config is what a Follower needs of its node.
 type Config struct {
@@ -209,6 +212,12 @@ func (f *Follower) OpenProducer(disk string, epoch uint64) uint64 {
 
 // Query has the leader ask all other nodes a question.
 func (f *Follower) Query(ctx context.Context, question string) ([]string, error) {
+	return f.Count(ctx, question, 0)
+}
+
+// Count is Query for a question about subscribers. A leader before wire.SubscriberLeases leaves out nodes that still serve theirs, so
+// Count returns an error if such a leader has fewer answers than there are other members.
+func (f *Follower) Count(ctx context.Context, question string, others int) ([]string, error) {
 	c := f.connected()
 	if c == nil {
 		return nil, readindex.ErrNotLeader
@@ -216,6 +225,9 @@ func (f *Follower) Query(ctx context.Context, question string) ([]string, error)
 	answers, err := f.queries.Ask(ctx, c.Writer, c.broken, question, func(q wire.Query) wire.Message { return wire.QueryAll{Query: q} })
 	if err == nil && answers == nil {
 		err = readindex.ErrNotLeader
+	}
+	if err == nil && c.version < wire.SubscriberLeases && len(answers) < others {
+		return nil, errPartial
 	}
 	return answers, err
 }

@@ -48,12 +48,16 @@ type Config struct {
 	Hooks
 }
 
-// Hooks are functions of the node. Only AnswerQuery may be nil.
+// Hooks are functions of the node. Only AnswerQuery, CountsSubscribers and Confirm may be nil.
 type Hooks struct {
 	// Read answers reads on this node.
 	Read func(ctx context.Context, client *fsm.Client, cmds []fsm.Command, share *memory.Share) ([]fsm.Answer, error)
 	// AnswerQuery answers a question for this node.
 	AnswerQuery func(question string) string
+	// CountsSubscribers returns true for a question about subscribers. It requires Confirm, which returns nil once a majority has
+	// confirmed that this node leads.
+	CountsSubscribers func(question string) bool
+	Confirm           func(ctx context.Context) error
 	// Cluster returns the record of a new cluster, or of its next fencing tokens, and false if none is due.
 	Cluster func() (record fsm.BootstrapRecord, due bool)
 	// MemberVersion returns the version of the protocol that a member has, and false while that isn't known.

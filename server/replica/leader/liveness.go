@@ -12,6 +12,15 @@ import (
 // caches may be stale.
 const SilenceMax = 2 * time.Second
 
+const (
+	// SubscriberLease is how long a node serves subscribers after it has sent a read that the leader has answered. It outlasts an
+	// election. Nodes of other versions rely on it.
+	SubscriberLease = 3500 * time.Millisecond
+	// UncountedAfter is how long a node may send nothing before a count of subscribers leaves it out. The difference from
+	// SubscriberLease covers a clock that an NTP client slows down by a twelfth, and a tick of the node.
+	UncountedAfter = 4 * time.Second
+)
+
 // liveness records when the leader last received anything from each other node. It uses time in which this process ran: a
 // leader that was stopped has received nothing meanwhile either.
 type liveness struct {

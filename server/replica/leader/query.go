@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/redfence/redfence/server/replica/readindex"
@@ -12,12 +13,16 @@ import (
 var errSilentNode = errors.New("replica: a node did not answer")
 
 // Query asks all nodes but asker a question and returns their answers, if this node leads. Such questions are about what each
-// node alone knows, for example who listens there. A node that has sent nothing for SilenceMax is left out, since its clients
-// are out of touch, too.
+// node alone knows, for example who listens there. A node that has sent nothing for SilenceMax is left out; for a count of
+// subscribers see countSilence.
 func (l *Leader) Query(ctx context.Context, asker, question string) ([]string, error) {
 	t := l.serving.Load()
 	if t == nil {
 		return nil, readindex.ErrNotLeader
+	}
+	counts, silenceMax := l.CountsSubscribers != nil && l.CountsSubscribers(question), SilenceMax
+	if counts {
+		silenceMax = t.countSilence()
 	}
 	answers := []string{}
 	if asker != l.Node {
@@ -32,7 +37,7 @@ func (l *Leader) Query(ctx context.Context, asker, question string) ([]string, e
 		if m.ID != asker && m.ID != l.Node {
 			asked++
 			go func() {
-				answers, err := l.queryNode(ctx, t, m.ID, question)
+				answers, err := l.queryNode(ctx, t, m.ID, question, silenceMax)
 				results <- result{answers, err}
 			}()
 		}
@@ -42,15 +47,27 @@ func (l *Leader) Query(ctx context.Context, asker, question string) ([]string, e
 		r := <-results
 		answers, err = append(answers, r.answers...), errors.Join(err, r.err)
 	}
+	if err == nil && counts {
+		err = l.Confirm(ctx) // a newer leader may have renewed the lease of a node that is silent here, or have added a node
+	}
 	if err == nil && t.HasEnded() {
 		err = readindex.ErrNotLeader // the nodes may know of another leader by now
 	}
 	return answers, err
 }
 
-// queryNode asks one node until it answers or has sent nothing for SilenceMax.
-func (l *Leader) queryNode(ctx context.Context, t *Term, node, question string) ([]string, error) {
-	for l.liveness.silence(node, l.Clock.Elapsed()) <= SilenceMax {
+// countSilence returns how long a node must have sent nothing to be left out of a count of subscribers. None is left out while a
+// member may have a version that keeps its subscribers without a lease.
+func (t *Term) countSilence() time.Duration {
+	if t.version.Load() < uint32(wire.SubscriberLeases.EntryVersion()) {
+		return math.MaxInt64
+	}
+	return UncountedAfter
+}
+
+// queryNode asks one node until it answers or has sent nothing for silenceMax.
+func (l *Leader) queryNode(ctx context.Context, t *Term, node, question string, silenceMax time.Duration) ([]string, error) {
+	for l.liveness.silence(node, l.Clock.Elapsed()) <= silenceMax {
 		for _, f := range l.followers.ofNode(node) {
 			short, cancel := context.WithTimeout(ctx, wire.AliveInterval)
 			answers, err := l.queries.Ask(short, f.Writer, t.end, question, func(q wire.Query) wire.Message { return wire.QueryNode{Query: q} })

@@ -9,6 +9,8 @@ type Version byte
 const (
 	// Oldest is the version of the first release. Some of its messages have fewer fields.
 	Oldest Version = 5
+	// SubscriberLeases is the first version whose nodes close their subscribers before a count leaves them out.
+	SubscriberLeases Version = 11
 	// Latest is the newest version.
 	Latest Version = 11
 )

@@ -1,0 +1,86 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/leader"
+)
+
+// ErrSilentNode is the error of a count of subscribers for which a node has not answered, and may still serve its own.
+var ErrSilentNode = errors.New("replica: a node does not answer")
+
+// Survey asks all other nodes a question and returns what Config.OnSurvey has answered on each. A node that was out of touch for two
+// seconds is left out. For a question of Config.CountsSubscribers, a node is left out only after its SubscriberLease has ended, and
+// only if all members have such leases. The error is ErrNoLeader, ErrSilentNode, ErrClosed or that of ctx.
+func (n *Node) Survey(ctx context.Context, question string) ([]string, error) {
+	counts, timeout := n.cfg.CountsSubscribers(question), n.cfg.NoLeaderWait
+	if counts {
+		timeout += leader.UncountedAfter
+	}
+	limit, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for began := time.Now(); ; {
+		answers, err := n.surveyOnce(limit, question, counts)
+		served, _ := n.Leader()
+		switch {
+		case err == nil:
+			return answers, nil
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case n.isClosed():
+			return nil, n.closedError()
+		case limit.Err() != nil && counts && served != "":
+			return nil, ErrSilentNode
+		case limit.Err() != nil, served == "" && time.Since(began) > n.cfg.NoLeaderWait:
+			return nil, ErrNoLeader
+		}
+		select {
+		case <-limit.Done():
+		case <-time.After(retryWait):
+		}
+	}
+}
+
+// surveyOnce sends a question to the present leader.
+func (n *Node) surveyOnce(ctx context.Context, question string, counts bool) ([]string, error) {
+	switch {
+	case n.leader.Term() != nil:
+		return n.leader.Query(ctx, n.cfg.NodeID, question)
+	case counts:
+		return n.follower.Count(ctx, question, len(n.raft.Members())-1)
+	}
+	return n.follower.Query(ctx, question)
+}
+
+// ConfirmContact returns nil if counts of subscribers include this node for SubscriberLease from the beginning of the call. It is a
+// read: the leader has heard from this node, and a majority has confirmed the leader afterwards. So this leader and all later ones
+// measure the node's silence from a later time. The error is ErrNoLeader or ErrClosed.
+func (n *Node) ConfirmContact(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait)
+	defer cancel()
+	share := n.replies.Share()
+	defer share.Release()
+	client := fsm.Client{Node: n.cfg.NodeID, User: fsm.System}
+	for {
+		if err := n.closedError(); err != nil {
+			return err
+		}
+		if _, err := n.readOnce(ctx, time.Now(), &client, []fsm.Command{{Args: []string{"exists", ""}}}, share); err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ErrNoLeader
+		case <-time.After(retryWait):
+		}
+	}
+}
+
+// IsAlone returns true if this node is the only member of its cluster. Config.OnEvents may call it.
+func (n *Node) IsAlone() bool {
+	members := n.raft.Members()
+	return len(members) == 1 && members[0].ID == n.cfg.NodeID
+}
