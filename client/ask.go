@@ -1,6 +1,7 @@
 package client
 
-// hearAsks calls the function of WithAsk until the lease ends. While the function runs, later requests are kept as one.
+// hearAsks calls the function of WithAsk until the lease ends. Requests that arrive while
+// it runs are merged into one.
 func (k *claim) hearAsks(l *lease) {
 	asked := make(chan string, 1)
 	for _, name := range k.names {

@@ -6,12 +6,14 @@ import (
 	"strconv"
 )
 
-// Barrier is a name at which a number of participants wait for one another, before they work together and after it: none begins before
-// all have entered, and none goes on before all have left. It may be used again and again.
+// A Barrier synchronizes a fixed number of participants at the start and the end of their
+// work. No participant starts before all have entered, and none continues before all have
+// left. A Barrier can be reused for any number of rounds.
 type Barrier struct{ lock }
 
-// Barrier is the one of that name, for 1 to BarrierMax participants, the same number wherever it is used. WithSession, WithOwner, WithDelay
-// and WithNote are not for it.
+// Barrier returns the barrier with the given name. participants must be from 1 to
+// [BarrierMax], and the same for all clients that use the name. [WithSession],
+// [WithOwner], [WithDelay] and [WithNote] are not supported.
 func (c *Client) Barrier(name string, participants int, options ...Option) *Barrier {
 	return &Barrier{lock{c: c, names: []string{name}, terms: newTerms(options), barrier: true, together: participants}}
 }
@@ -32,14 +34,16 @@ for _, h in ipairs(holders) do redis.call('lock.acquire', KEYS[1], field(h, 'own
 redis.call('lock.acquire', KEYS[1], owner, 1, 'shared', 'note', round)
 return got`
 
-// Passage is a participant's part in one round of a Barrier. Its Context ends when the participant's lease can't be kept: then
-// the other participants go on without it.
+// A Passage is one participant's place in one round of a [Barrier]. Its context is
+// canceled if its lease is lost, and the other participants then continue without it.
 type Passage struct {
 	*Grant
 	round string
 }
 
-// Enter waits until all participants have entered, or ctx ends. One that dies before counts until its lease ends.
+// Enter blocks until all participants have entered or ctx is done. A participant that
+// crashes while it waits is counted until its lease expires. Enter returns [ErrLost] if
+// the caller's own lease is lost during the wait.
 func (b *Barrier) Enter(ctx context.Context) (*Passage, error) {
 	var g *Grant
 	err := b.c.until(ctx, b.names[0], func(ctx context.Context) (_ bool, err error) {
@@ -84,8 +88,9 @@ func (p *Passage) giveUp() error {
 	return nil
 }
 
-// Leave ends the participant's part, and waits until all others have ended theirs or ctx ends. ErrLost says that the lease had ended
-// before. Leave may be called again to go on waiting.
+// Leave gives up the participant's place, and blocks until all other participants have
+// left or ctx is done. It returns [ErrLost] if the lease had already ended. Leave may be
+// called again to resume waiting.
 func (p *Passage) Leave(ctx context.Context) error {
 	if err := p.Unlock(ctx); err != nil && !errors.Is(err, ErrReleased) {
 		return err
@@ -119,7 +124,7 @@ func (b *Barrier) rounds(ctx context.Context) (map[string]string, error) {
 	return rounds, nil
 }
 
-// checkBarrier refuses what a barrier can't have.
+// checkBarrier validates the number of participants and the options of a barrier.
 func (l *lock) checkBarrier() error {
 	t := &l.terms
 	switch {

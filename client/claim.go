@@ -14,9 +14,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// claim is one owner's asking for one name, or for several at once, until it has
-// been granted and released, or given up. Whatever is asked again has the same
-// owner, so the cluster takes it for the same.
+// claim is a lock request of one owner for one or more names, from the first attempt
+// until the release. Retries use the same owner, which makes them idempotent.
 type claim struct {
 	c       *Client
 	terms   terms
@@ -28,8 +27,8 @@ type claim struct {
 	permits int
 	// together is the number of participants of a Barrier, 0 for other locks.
 	together int
-	// strays are nodes that a request for the lock went to and that gave no answer: it
-	// may be executed late, after a release.
+	// strays are the nodes that were sent the request and didn't reply. They may execute it
+	// at any time, even after a release.
 	strays []*node
 	last   answer // of the last request, whose caller may not have waited for it
 }
@@ -42,10 +41,10 @@ func (c *Client) newClaim(t terms, names ...string) *claim {
 	return k
 }
 
-// millis is a time as the commands want it.
+// millis converts d to the milliseconds that commands take.
 func millis(d time.Duration) int64 { return int64(d / time.Millisecond) }
 
-// args is the command that asks for the lock.
+// args returns the command that acquires the lock.
 func (k *claim) args(wait time.Duration) []any {
 	var args []any
 	if k.all {
@@ -95,8 +94,8 @@ func withWait(args []any, wait time.Duration) []any {
 	return args
 }
 
-// acquire asks until the lock is granted. Without wait it returns ErrHeld when
-// others hold it.
+// acquire retries until the lock is granted. If wait is false, it returns ErrHeld when
+// another owner holds the lock.
 func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
 	if err := k.terms.settle(); err != nil {
 		return nil, err
@@ -144,7 +143,7 @@ func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
 	}
 }
 
-// why prefers the end of the session as the reason.
+// why returns the end of the session, if it has ended, in place of err.
 func (k *claim) why(err error) error {
 	if s := k.terms.session; s != nil && !s.lease.check() {
 		return fmt.Errorf("client: the session has ended: %w", sessionError(context.Cause(s.lease.inner)))
@@ -152,9 +151,9 @@ func (k *claim) why(err error) error {
 	return err
 }
 
-// settled makes sure, after a wait, that there is a lease to count from: it began
-// some time after the request was sent, and is counted from there. It says false
-// if the lock was lost meanwhile.
+// settled returns the time from which the lease is counted. After a long wait the time of
+// the request is too early, so it renews the lease first. It returns false if the lock
+// was lost meanwhile.
 func (k *claim) settled(ctx context.Context, sent time.Duration, renew call) (time.Duration, bool) {
 	if k.terms.session != nil || k.c.now()-sent < k.terms.ttl/renewPart {
 		return sent, true
@@ -163,7 +162,7 @@ func (k *claim) settled(ctx context.Context, sent time.Duration, renew call) (ti
 	return a.sent, a.err == nil && a.value == int64(1)
 }
 
-// ask sends the request once, through as many nodes as it takes.
+// ask sends the request, to one node after another until one replies.
 func (k *claim) ask(ctx context.Context, wait bool) answer {
 	if !wait {
 		return k.c.askInTurn(ctx, k.c.turns, k.terms.try(), command(k.args(0)...))
@@ -179,7 +178,7 @@ func (k *claim) ask(ctx context.Context, wait bool) answer {
 
 var errReply = errors.New("client: the server's answer has an unknown form")
 
-// granted reads the tokens of a grant: nil without one.
+// granted returns the tokens in a reply, or nil if the lock was not granted.
 func (k *claim) granted(a answer) ([]int64, error) {
 	if a.err != nil || a.value == nil {
 		return nil, a.err
@@ -280,7 +279,7 @@ func (k *claim) lowest(replies []*redis.Cmd) (any, error) {
 	return min(slices.Min(values), 1), nil
 }
 
-// unlock ends the lease and releases what it was for.
+// unlock ends the lease and releases the lock.
 func (k *claim) unlock(ctx context.Context, l *lease) error {
 	ctx, cancel := l.finish(ctx)
 	defer cancel()
@@ -301,8 +300,8 @@ func (k *claim) unlock(ctx context.Context, l *lease) error {
 	return nil
 }
 
-// tooLong releases a lock of a session that WithAtMost has ended, after the margin that
-// work has to stop: its session would keep it.
+// tooLong releases a lock in a session once WithAtMost has ended its Grant and the margin
+// has passed. The session would otherwise keep it.
 func (k *claim) tooLong(l *lease) {
 	if !errors.Is(context.Cause(l.inner), ErrTooLong) || !k.c.enter() {
 		return
@@ -312,16 +311,17 @@ func (k *claim) tooLong(l *lease) {
 	k.cleanUp(false)
 }
 
-// abandon makes sure that what is not wanted any more is not held: the caller has
-// stopped asking, but the last request may have been granted, or wait in line.
+// abandon cleans up after a caller that has given up. Its last request may have been
+// granted, or may still wait in the queue.
 func (k *claim) abandon(waited bool) {
 	if len(k.strays) > 0 || k.last.late != nil {
 		k.cleanUp(waited)
 	}
 }
 
-// cleanUp releases in the background: now, and again while a request of which the
-// answer was lost may still come to be executed.
+// cleanUp releases the lock in the background, and repeats that while a request without a
+// reply is likely to be executed. This only frees the lock sooner: a request that is
+// later still gets a lease that expires, or is released by its session.
 func (k *claim) cleanUp(waited bool) {
 	k.c.background(func(ctx context.Context) {
 		began, pause := k.c.now(), lateFirst
@@ -360,8 +360,8 @@ func (k *claim) orphan() {
 	}
 }
 
-// open says whether anything may be held, or come to be. The answer that the caller
-// didn't wait for tells, and mostly comes at once.
+// open reports whether the request may hold the lock now or later. It waits up to pause
+// for the reply that the caller didn't wait for, which usually comes at once.
 func (k *claim) open(pause time.Duration) bool {
 	if k.last.late == nil {
 		return true
@@ -381,8 +381,8 @@ func (k *claim) open(pause time.Duration) bool {
 	return true
 }
 
-// silent says whether a node with a stray request doesn't answer. When it goes on, or is in
-// touch with the cluster again, it executes what it has read, however old that is.
+// silent reports whether a node with a stray request is unresponsive. When that node
+// resumes or rejoins the cluster, it executes the requests that it has read, however old.
 func (k *claim) silent(ctx context.Context) bool {
 	for _, n := range k.strays {
 		err := n.ask(k.c.life, tryMax)
@@ -393,7 +393,7 @@ func (k *claim) silent(ctx context.Context) bool {
 	return false
 }
 
-// astray notes nodes that a request went to which nobody knows the fate of.
+// astray records nodes on which the outcome of the request is unknown.
 func (k *claim) astray(nodes ...*node) {
 	for _, n := range nodes {
 		if !slices.Contains(k.strays, n) {
@@ -402,7 +402,7 @@ func (k *claim) astray(nodes ...*node) {
 	}
 }
 
-// checkNames refuses names that no lock can have.
+// checkNames rejects an empty list and duplicate names.
 func checkNames(names ...string) error {
 	if len(names) == 0 {
 		return errors.New("client: no name was given")

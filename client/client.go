@@ -11,25 +11,30 @@ import (
 	"time"
 )
 
-// Options say how to reach a cluster. Only Addresses must be given.
+// Options configures a [Client]. Only Addresses is required.
 type Options struct {
-	// Addresses are shared ports of any nodes, host:port or unix:/path. The first is
-	// asked until it fails. They are alternatives: never list the seat ports.
+	// Addresses lists the shared ports of one or more nodes, as "host:port" or "unix:/path".
+	// The client uses the first address until it fails, then the next. Seat ports must not
+	// be listed.
 	Addresses []string
-	// Name is shown by LOCK.INFO and CLIENT LIST; empty for none.
+	// Name identifies the client in LOCK.INFO and CLIENT LIST. It may be empty.
 	Name string
-	// Username is used with a Password only: without one the client is the user of its certificate, or the default one.
+	// Username and Password authenticate each connection. If Password is empty, Username is
+	// ignored, and the client acts as the user of its TLS certificate or as the default
+	// user.
 	Username, Password string
-	// TLS is used for every connection, nil for none.
+	// TLS configures TLS for all connections. If nil, TLS is not used.
 	TLS *tls.Config
-	// DB is the database whose names are meant.
+	// DB is the number of the database that contains the locks.
 	DB int
-	// Dial makes the connections, TLS included, and knows what an address is; nil for the
-	// usual way.
+	// Dial, if not nil, opens each connection in place of the default dialer. It is
+	// responsible for TLS, and Addresses may then have any form that it accepts.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Client speaks to one cluster. It may be used by any number of goroutines.
+// A Client is a handle to a Redfence cluster. It maintains a pool of connections to each
+// node, and is safe for concurrent use by multiple goroutines. Create one with [New] or
+// [Open] and share it.
 type Client struct {
 	opt   Options
 	nodes []*node
@@ -46,11 +51,12 @@ type Client struct {
 	idle    chan struct{} // closed when busy comes to 0 after Close
 }
 
-// New makes a client of the cluster that the addresses are of: shared ports of
-// any of its nodes. Nothing is dialled yet.
+// New returns a Client for the cluster whose nodes have the given addresses. It is
+// shorthand for [Open] with only [Options.Addresses] set.
 func New(addresses ...string) (*Client, error) { return Open(Options{Addresses: addresses}) }
 
-// Open is New with more to say.
+// Open returns a Client configured by o. It returns an error if o has no address or a
+// malformed one. Open doesn't connect: connections are opened on first use.
 func Open(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
 		return nil, errors.New("client: no address of a node was given")
@@ -66,7 +72,8 @@ func Open(o Options) (*Client, error) {
 	return c, nil
 }
 
-// checkAddress refuses what could never be dialled, and would be asked for ever.
+// checkAddress rejects an address that can never be dialed. The client would retry it
+// forever.
 func checkAddress(addr string) error {
 	if path, unix := strings.CutPrefix(addr, "unix:"); unix {
 		if path == "" {
@@ -81,9 +88,12 @@ func checkAddress(addr string) error {
 	return err
 }
 
-// Close ends every wait, renewal and Context of this client, waits up to 3 seconds for
-// what is being released, and closes the connections. Locks that are still held
-// are not released: they run out. It may be called again.
+// Close closes the client. Pending calls return [ErrClosed], renewal stops, and the
+// contexts of all Grants and Sessions are canceled. Close waits up to 3 seconds for
+// releases in progress, then closes the connections.
+//
+// Close doesn't release locks that are still held; they expire with their leases. Calls
+// after the first return nil.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	if c.closed {
@@ -109,7 +119,7 @@ func (c *Client) Close() error {
 	return errors.Join(errs...)
 }
 
-// enter begins something that Close waits for; false after Close.
+// enter registers an operation that Close waits for. It returns false after Close.
 func (c *Client) enter() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -120,7 +130,7 @@ func (c *Client) enter() bool {
 	return true
 }
 
-// exit ends what enter began.
+// exit ends an operation that enter registered.
 func (c *Client) exit() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,8 +139,8 @@ func (c *Client) exit() {
 	}
 }
 
-// background runs what cleans up after somebody who no longer waits for it, and may
-// go on for closeMax after Close. The caller has entered.
+// background runs a clean-up that the caller doesn't wait for. It may continue for
+// closeMax after Close. It requires that the caller has called enter.
 func (c *Client) background(f func(ctx context.Context)) {
 	c.mu.Lock()
 	c.busy++
@@ -148,18 +158,19 @@ func (c *Client) background(f func(ctx context.Context)) {
 	}()
 }
 
-// untilClosed is ctx that ends with the client, too.
+// untilClosed returns a copy of ctx that is also canceled when the client is closed.
 func (c *Client) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(c.life, func() { cancel(ErrClosed) })
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// Do sends one command of any kind, of which the answer doesn't matter when it is
-// lost and asked for again: on an error that leaves its fate open it goes to
-// another node, until ctx ends. What the server refuses for good is returned as it is.
-// The value is what go-redis makes of the answer: a string, int64, float64, bool, []any
-// or map[any]any; nil for a null.
+// Do sends an arbitrary command and returns its reply as go-redis decodes it: a string,
+// int64, float64, bool, []any or map[any]any, or nil for a null reply.
+//
+// The command must be safe to repeat. If its outcome is unknown, or a node can't execute
+// it for the moment, Do retries on another node until ctx is done. Other errors from the
+// server are returned unchanged.
 func (c *Client) Do(ctx context.Context, args ...any) (any, error) {
 	if len(args) == 0 {
 		return nil, errors.New("client: no command was given") // a node answers nothing to it

@@ -1,35 +1,65 @@
-// Package client takes locks from a Redfence cluster over its Redis port.
+// Package client provides distributed locks, leader election, barriers and latches on a
+// Redfence cluster. It connects to the cluster's Redis port.
 //
 //	c, err := client.New("10.0.0.1:6379", "10.0.0.2:6379", "10.0.0.3:6379")
-//	grant, err := c.Mutex("door").Lock(ctx)
-//	defer grant.Unlock(ctx)
-//	write(grant.Context(), grant.Token())
+//	if err != nil {
+//		return err
+//	}
+//	defer c.Close()
+//	return c.Mutex("account:7").Do(ctx, func(ctx context.Context, g *client.Grant) error {
+//		account := fence.Row{Table: "account", Key: 7, Token: g.Token()}
+//		var balance int64
+//		if err := account.Read(ctx, db, "balance", &balance); err != nil {
+//			return err
+//		}
+//		return account.Write(ctx, db, "balance", balance+10)
+//	})
 //
-// What is had is a Grant: a name, a fencing token, and a lease that is renewed in
-// the background until Unlock. Mutex, RWMutex, Semaphore, MultiLock, Election and
-// Once are ways to come by one; a Session is one lease for many of them. With a Latch or
-// a Barrier programs wait for one another.
+// # Grants
 //
-// Promises:
+// Acquiring a lock returns a [Grant], which has a fencing token and a lease. The client
+// renews the lease in the background until the Grant is unlocked. [Mutex], [RWMutex],
+// [Semaphore], [MultiLock], [Election] and [Once] all provide Grants. A [Session] keeps
+// many locks under one lease. [Latch] and [Barrier] let processes wait for one another.
 //
-//   - Two grants of one name never overlap, as long as every holder stops when its
-//     Context is done. That is before the cluster can give the lease away: it is
-//     counted from before the request was sent, on a monotonic clock, less what
-//     clocks may differ, less a margin.
-//   - Whatever reply is lost, the same owner asks again, of another node if need be:
-//     never two grants for one call, and no lock is left behind that nobody holds.
-//   - Renewal goes on until the grant is released, and ends with it.
+// # Guarantees
 //
-// A process that stands still can't look at its Context. Send Token with every
-// write and let the resource refuse an old one: package client/fence.
+//   - Conflicting Grants never overlap, provided that each holder stops when its
+//     [Grant.Context] is done and that no client breaks or deletes the lock. The context
+//     is canceled before the lease can expire in the cluster: the client counts the lease
+//     on a monotonic clock from before it sent the request, and subtracts an allowance
+//     for clock drift and a margin.
+//   - If a lock is broken, deleted or flushed, or expires early, the next renewal cancels
+//     the context. Renewals are a third of the TTL apart.
+//   - After a lost reply the client retries with the same owner, on another node if
+//     necessary. One call never yields two Grants, and no lock is kept alive without a
+//     holder. If a delayed request acquires a lock after its release, the lock expires
+//     with its lease, or its session releases it.
+//   - Renewal continues until the Grant is unlocked, and stops then.
 //
-// A call asks one node after the other until one has answered or its ctx has ended, the
-// Try methods and Once too: give it a deadline where nobody else does. ErrUnreachable
-// tells then that there was nobody to ask.
+// # Fencing
 //
-// A Client and everything made from it may be used from any number of goroutines.
-// The package never reads the environment or panics on what a server says. What
-// fails is told by errors and states; go-redis beneath also writes a line for each
-// failed connection, which redis.SetLogger redirects. Read client.go, then claim.go and
-// lease.go.
+// A paused process can't observe its context, and may resume after another client has
+// acquired the lock. To be safe from that, pass [Grant.Token] with every access to the
+// protected resource, beginning with the first read, and have the resource reject older
+// tokens. Package [github.com/redfence/redfence/client/fence] does this for SQL databases
+// and HTTP servers.
+//
+// # Retries and errors
+//
+// Every call tries the nodes in turn until one answers or ctx is done. This includes the
+// Try methods and [Once.Do], so ctx should have a deadline. A call whose ctx is done
+// returns an error that wraps ctx.Err(), and also [ErrUnreachable] if no node was
+// available. Use [errors.Is] to test for errors.
+//
+// The package reads no environment variables and doesn't panic on any reply. It reports
+// failures through errors and [State]. The underlying driver, go-redis, also logs a line
+// for each failed connection; [github.com/redis/go-redis/v9.SetLogger] redirects these.
+//
+// # Concurrency
+//
+// A [Client] and all values created from it are safe for concurrent use by multiple
+// goroutines.
 package client
+
+// To read the code, begin with client.go, then claim.go and lease.go.

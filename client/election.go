@@ -6,23 +6,27 @@ import (
 	"iter"
 )
 
-// Election is a name whose holder leads.
+// An Election chooses one leader among its candidates. The leader is the holder of the
+// exclusive lock with the election's name.
 type Election struct{ lock }
 
-// Election is the one of that name.
+// Election returns the election with the given name. It doesn't contact the cluster.
 func (c *Client) Election(name string, options ...Option) *Election {
 	return &Election{lock{c: c, names: []string{name}, terms: newTerms(options)}}
 }
 
-// Leadership is held by who was elected. Its Context ends before another can lead;
-// its Token is higher than that of every leader before.
+// A Leadership is the [Grant] of an elected candidate. Its context is canceled before its
+// lease can expire and another candidate be elected. Its token is higher than that of
+// every earlier leader.
 type Leadership struct{ *Grant }
 
-// Resign lets the next candidate lead; as Unlock.
+// Resign gives up the leadership, so that the next candidate is elected. It is equivalent
+// to [Grant.Unlock].
 func (l *Leadership) Resign(ctx context.Context) error { return l.Unlock(ctx) }
 
-// Campaign waits until this candidate leads or ctx ends. Others see its value, at
-// most NoteMax bytes: an address, a host's name.
+// Campaign blocks until the caller is elected or ctx is done. Other clients see value as
+// [Leader.Value]. It is typically an address or a host name, and must not be longer than
+// [NoteMax] bytes.
 func (e *Election) Campaign(ctx context.Context, value string) (*Leadership, error) {
 	candidate := e.lock
 	candidate.terms.note = value
@@ -33,13 +37,14 @@ func (e *Election) Campaign(ctx context.Context, value string) (*Leadership, err
 	return &Leadership{g}, nil
 }
 
-// Leader is who leads, as others see it. The zero Leader stands for nobody.
+// Leader describes the leader of an [Election]. The zero value means that there is no
+// leader.
 type Leader struct {
-	Value string // that it campaigned with
-	Token int64
+	Value string // the value passed to Campaign
+	Token int64  // the leader's fencing token
 }
 
-// Leader asks the cluster who leads now.
+// Leader returns the current leader, or the zero Leader if there is none.
 func (e *Election) Leader(ctx context.Context) (Leader, error) {
 	v, err := e.c.Do(ctx, "LOCK.INFO", e.names[0])
 	if err != nil || v == nil {
@@ -58,11 +63,14 @@ func (e *Election) Leader(ctx context.Context) (Leader, error) {
 	return Leader{Value: value, Token: token}, nil
 }
 
-// Observe yields the leader now and after each change, the zero Leader when nobody
-// leads, until ctx, the Client or the loop ends. It hears of changes from the node that
-// tells them (LOCK.WATCH's channel), then asks who leads: a leadership that has passed
-// by then is not yielded. A cluster that can't be reached changes nothing. The error
-// is the server's refusal: the loop may go on, and it asks again within a second.
+// Observe returns an iterator that yields the current leader, and then the leader after
+// each change. It yields the zero Leader when there is none. The iteration ends when ctx
+// is done or the client is closed.
+//
+// Observe subscribes to the lock's events (see LOCK.WATCH) and reads the leader after
+// each, so it may skip a leadership that has already ended. It yields nothing while the
+// cluster is unreachable. A non-nil error is an error reply from the server; if the loop
+// continues, Observe retries within a second.
 func (e *Election) Observe(ctx context.Context) iter.Seq2[Leader, error] {
 	return func(yield func(Leader, error) bool) {
 		ctx, cancel := e.c.untilClosed(ctx)

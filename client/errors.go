@@ -12,27 +12,29 @@ import (
 )
 
 var (
-	// ErrHeld is returned by the Try methods when others hold the lock.
+	// ErrHeld is returned by the Try methods when another owner holds the lock.
 	ErrHeld = errors.New("client: the lock is held")
-	// ErrClosed is returned by everything once the Client or Session was closed.
+	// ErrClosed is returned by operations on a closed [Client] or [Session].
 	ErrClosed = errors.New("client: closed")
-	// ErrReleased is the cause of the Context's end after Unlock, and is returned by
-	// what is asked of a Grant afterwards.
+	// ErrReleased is the cause of a Grant's context after [Grant.Unlock] or [Session.Close].
+	// After Unlock, the Grant's Extend, Confirm and Unlock return it.
 	ErrReleased = errors.New("client: the lock was released")
-	// ErrLost is the cause of the Context's end when the cluster says that the lease
-	// has ended or was broken, and is returned by Unlock then.
+	// ErrLost is the cause of a Grant's context when the cluster reports that the Grant no
+	// longer holds the lock: it expired, or was broken, deleted or flushed. [Grant.Unlock]
+	// returns it in that case.
 	ErrLost = errors.New("client: the lock was lost")
-	// ErrExpired is the cause of the Context's end when the lease could not be
-	// renewed in time. It is an ErrLost.
+	// ErrExpired is the cause of a Grant's context when the lease could not be renewed in
+	// time. It wraps [ErrLost].
 	ErrExpired = fmt.Errorf("%w: the lease was not renewed in time", ErrLost)
-	// ErrTooLong is the cause of the Context's end when WithAtMost has passed.
+	// ErrTooLong is the cause of a Grant's context when the limit set by [WithAtMost] has
+	// passed.
 	ErrTooLong = errors.New("client: the lock was held for as long as it may be")
-	// ErrUnreachable is returned, with the Context's own error, when a Context ended while
-	// no node could serve: nobody knows then whether the lock is held.
+	// ErrUnreachable is returned, wrapped together with the context's error, when a context
+	// is done while no node is available. The state of the lock is then unknown.
 	ErrUnreachable = errors.New("client: no node could serve")
 )
 
-// fate is what is known about a command after an error.
+// fate is the outcome of a command, as far as its error shows.
 type fate int
 
 const (
@@ -50,7 +52,8 @@ var (
 // unsendable is how the driver's error begins about an argument that it can't send to any node.
 const unsendable = "redis: can't marshal "
 
-// fateOf tells the errors that mean "ask again" from answers. A null is an answer.
+// fateOf distinguishes errors that call for a retry from final replies. A null reply is
+// final.
 func fateOf(err error) fate {
 	var said redis.Error
 	var op *net.OpError
@@ -83,15 +86,16 @@ func fateOfReply(text string) fate {
 	return answered
 }
 
-// ended is why a Context ended, and its own error, too: of one that was cancelled with a
-// cause a caller still asks whether it was context.Canceled.
+// ended wraps both the cause and the error of a context, so that errors.Is finds
+// context.Canceled even if the context was canceled with a cause.
 type ended struct{ cause, err error }
 
 func (e ended) Error() string   { return e.cause.Error() }
 func (e ended) Unwrap() []error { return []error{e.cause, e.err} }
 
-// gaveUp is the error of who stopped asking: why, and what the last node said. Where that one had no time
-// to answer, it is what came of the try before, unless the caller was waiting in line.
+// gaveUp returns the error for a caller whose ctx is done: the cause, and the error of
+// the last attempt. If that attempt was cut short, the error of the one before is
+// reported, unless the caller was waiting in a lock's queue.
 func gaveUp(ctx context.Context, last, before error) error {
 	why := ended{context.Cause(ctx), ctx.Err()}
 	if cutShort(last, why) {
@@ -111,7 +115,7 @@ func gaveUp(ctx context.Context, last, before error) error {
 	return fmt.Errorf("%w: %w (last: %w)", ErrUnreachable, why, last)
 }
 
-// cutShort says whether a try failed because nobody waited for its answer any more.
+// cutShort reports whether an attempt failed because its caller stopped waiting.
 func cutShort(err error, why ended) bool {
 	timedOut := errors.Is(err, os.ErrDeadlineExceeded) && fateOf(err) == unknown
 	return timedOut || errors.Is(err, why.cause) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/client"
+	"github.com/redfence/redfence/client/fence"
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/replica"
@@ -40,7 +41,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// connect is a client of that node; with several, list them all.
+// connect returns a client of that node. For a cluster, list all nodes.
 func connect() *client.Client {
 	c, err := client.New(node)
 	if err != nil {
@@ -52,13 +53,14 @@ func connect() *client.Client {
 func ExampleMutex_Lock() {
 	c := connect()
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) // for the wait alone
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) // limits only the wait
 	defer cancel()
 	grant, err := c.Mutex("door").Lock(ctx)
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Work under grant.Context(), and send grant.Token() with each write.
+	// Work under grant.Context(). Pass grant.Token() with every access to the resource,
+	// beginning with the first read.
 	fmt.Println(grant.State(), grant.Token() > 0)
 	fmt.Println(grant.Unlock(ctx), context.Cause(grant.Context()))
 	// Output:
@@ -86,7 +88,7 @@ func ExampleMutex_Do() {
 	c := connect()
 	defer c.Close()
 	err := c.Mutex("report").Do(context.Background(), func(ctx context.Context, g *client.Grant) error {
-		// ctx ends before the lock can be given to another.
+		// ctx is canceled before the lease can expire.
 		fmt.Println("alone:", ctx.Err() == nil)
 		return nil
 	})
@@ -94,6 +96,25 @@ func ExampleMutex_Do() {
 	// Output:
 	// alone: true
 	// <nil>
+}
+
+// A holder passes the fence with its first access, even if that is a read. From then on
+// the resource rejects every earlier holder.
+func Example_fencing() {
+	c := connect()
+	defer c.Close()
+	var gate fence.Gate // for a row of an SQL table, use fence.Row
+	balance := 100
+	err := c.Mutex("account:7").Do(context.Background(), func(_ context.Context, g *client.Grant) error {
+		var read int
+		if err := gate.Do(g.Token(), func() error { read = balance; return nil }); err != nil {
+			return err
+		}
+		// If the process pauses here and a later holder reads, the write is rejected.
+		return gate.Do(g.Token(), func() error { balance = read + 10; return nil })
+	})
+	fmt.Println(balance, err)
+	// Output: 110 <nil>
 }
 
 func ExampleWithOwner() {

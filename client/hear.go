@@ -9,14 +9,15 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// lockEvent is an event of a lock, as LOCK.WATCH tells it. The zero value stands for events that may have been missed.
+// lockEvent is an event of LOCK.WATCH. The zero value means that events may have been
+// missed.
 type lockEvent struct {
 	what string // "grant", "release", ...
 	who  string
 }
 
-// hear calls told for each event of a name until ctx ends. Each time that a node begins to tell the events or fails to, it calls told with
-// the zero event, since what happened meanwhile is not known.
+// hear calls told for each event of a name until ctx is done. It calls told with the zero
+// event whenever a subscription begins or fails, because events may have been missed.
 func (c *Client) hear(ctx context.Context, name string, told func(lockEvent)) {
 	for pause := pauseFirst; ctx.Err() == nil; pause = min(2*pause, pauseLast) {
 		n := c.node()
@@ -56,7 +57,8 @@ func (n *node) hear(ctx context.Context, name string, told func(lockEvent)) {
 	}
 }
 
-// eventOf reads what a subscription received: a message of four words, or that the subscription has begun.
+// eventOf parses what a subscription received: a message of four words, or the
+// confirmation of the subscription.
 func eventOf(received any) lockEvent {
 	m, ok := received.(*redis.Message)
 	if !ok {
@@ -69,7 +71,7 @@ func eventOf(received any) lockEvent {
 	return lockEvent{what: words[1], who: words[3]}
 }
 
-// literally is the pattern that name alone matches.
+// literally returns the pattern that matches only name.
 func literally(name string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(name)
 }

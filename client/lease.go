@@ -7,23 +7,23 @@ import (
 	"time"
 )
 
-// State is how well a lease stands, as a holder knows it.
+// State describes the health of a lease, as far as its holder knows.
 type State int
 
 const (
-	// Safe: the cluster has renewed the lease lately.
+	// Safe means that the lease was renewed recently.
 	Safe State = iota
-	// Jeopardy: half of the lease has passed and the cluster could not be reached. The
-	// lock is still held; long work should not be begun.
+	// Jeopardy means that half of the TTL has passed without a renewal. The lock is still
+	// held, but long operations should not be started.
 	Jeopardy
-	// Lost: the lease has ended, or may end any moment. Work must stop.
+	// Lost means that the lease has ended or may end at any moment. Work must stop.
 	Lost
 )
 
+// String returns "safe", "in jeopardy" or "lost".
 func (s State) String() string { return [...]string{"safe", "in jeopardy", "lost"}[s] }
 
-// lease is what its holder knows of one lease: until when it can't be given away.
-// It only ever believes less than the cluster.
+// lease is the holder's view of a lease. It never ends later than the cluster's.
 type lease struct {
 	c     *Client
 	terms terms
@@ -61,19 +61,20 @@ func (c *Client) newLease(parent context.Context, t terms, sent time.Duration, r
 	return l
 }
 
-// follow ends the lease with another context, and lets go of that when the lease
-// has ended by itself.
+// follow ends the lease when ctx is done. The registration is removed when the lease
+// ends.
 func (l *lease) follow(ctx context.Context) {
 	stop := context.AfterFunc(ctx, func() { l.end(context.Cause(ctx)) })
 	context.AfterFunc(l.inner, func() { stop() })
 }
 
-// runsOut is when the cluster may give the lease away. The caller holds mu.
+// runsOut returns the earliest time at which the cluster may expire the lease. The caller
+// holds mu.
 func (l *lease) runsOut() time.Duration {
 	return l.sent + l.terms.ttl - l.terms.ttl*clockRate/1000
 }
 
-// until is when the holder must have stopped. The caller holds mu.
+// until returns the time by which the holder must have stopped. The caller holds mu.
 func (l *lease) until() time.Duration {
 	end := l.runsOut() - l.terms.margin
 	if l.most >= 0 {
@@ -82,14 +83,14 @@ func (l *lease) until() time.Duration {
 	return end
 }
 
-// grace is how much of the lease remains, the holder's margin included.
+// grace returns the remaining time of the lease, including the margin.
 func (l *lease) grace() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.runsOut() - l.c.now()
 }
 
-// left is for how long the lease surely runs on; 0 or less when it has ended.
+// left returns how long the lease is certain to last, or at most 0 if it has ended.
 func (l *lease) left() time.Duration {
 	if l.inner.Err() != nil {
 		return 0
@@ -102,7 +103,7 @@ func (l *lease) left() time.Duration {
 	return l.until() - l.c.now()
 }
 
-// atMost is d, or what is left until the holder's own bound.
+// atMost limits d to the time that WithAtMost leaves.
 func (l *lease) atMost(d time.Duration) time.Duration {
 	if l.most >= 0 {
 		d = min(d, l.most-l.c.now())
@@ -110,8 +111,8 @@ func (l *lease) atMost(d time.Duration) time.Duration {
 	return d
 }
 
-// check ends the lease if its time has passed. Whoever looks at the Context comes
-// by here, so a process that stood still sees the end before anything else.
+// check ends the lease if its time has passed, and reports whether it still lasts. Every
+// use of the context calls it, so a process that was paused sees the end first.
 func (l *lease) check() bool {
 	if l.over != nil {
 		l.over.check()
@@ -142,9 +143,9 @@ func (l *lease) lost() bool {
 	return errors.Is(cause, ErrLost) && !errors.Is(cause, ErrExpired)
 }
 
-// finish ends the lease of a holder who lets go. What it returns is to tell the cluster by: ctx, but
-// no longer than there is a lease to give back, since a program that ends waits for it. When ctx was
-// the lease's own Context, which has just ended, it goes on without that.
+// finish ends the lease for a release, and returns the context for that release: ctx,
+// limited to the rest of the lease, because an exiting program waits for it. If ctx is
+// the lease's own context, which finish has just canceled, the cancellation is ignored.
 func (l *lease) finish(ctx context.Context) (context.Context, context.CancelFunc) {
 	l.check()
 	l.end(ErrReleased)
@@ -176,7 +177,7 @@ func (l *lease) become(s State) {
 	}
 }
 
-// tell calls onState for what it has not been told of.
+// tell calls onState for each pending change.
 func (l *lease) tell() {
 	for {
 		l.mu.Lock()
@@ -233,7 +234,7 @@ func (l *lease) keep() {
 	}
 }
 
-// due says whether one of so many parts of the lease has passed.
+// due reports whether 1/parts of the TTL has passed since the last renewal.
 func (l *lease) due(parts time.Duration) bool { return l.dueIn(parts) <= 0 }
 
 func (l *lease) dueIn(parts time.Duration) time.Duration {
@@ -242,7 +243,7 @@ func (l *lease) dueIn(parts time.Duration) time.Duration {
 	return l.sent + l.terms.ttl/parts - l.c.now()
 }
 
-// nextLook is for how long there is nothing to do.
+// nextLook returns how long keep can sleep.
 func (l *lease) nextLook(renewing bool, retry time.Duration) time.Duration {
 	d := l.left()
 	if l.over != nil {
@@ -257,7 +258,7 @@ func (l *lease) nextLook(renewing bool, retry time.Duration) time.Duration {
 	return max(d, 0)
 }
 
-// took takes over what a renewal came to.
+// took applies the result of a renewal.
 func (l *lease) took(a answer) error {
 	switch {
 	case a.err != nil:
@@ -298,8 +299,8 @@ func (l *lease) extend(ctx context.Context) error {
 	return l.took(l.c.ask(ctx, l.terms.try(), l.renew))
 }
 
-// leaseContext looks at the clock whenever it is asked, and not only when a timer
-// has fired: a process that stood still would run on for a moment.
+// leaseContext reads the clock on every call. With only a timer, a process that was
+// paused would continue for a moment before the timer fires.
 type leaseContext struct {
 	context.Context
 	lease *lease

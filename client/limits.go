@@ -2,17 +2,29 @@ package client
 
 import "time"
 
+// Defaults and limits.
 const (
-	// DefaultTTL is the lease that is asked for without WithTTL, MinTTL the shortest.
+	// DefaultTTL is the length of a lease without [WithTTL].
 	DefaultTTL = 30 * time.Second
-	MinTTL     = 100 * time.Millisecond
+	// MinTTL is the shortest lease that [WithTTL] accepts.
+	MinTTL = 100 * time.Millisecond
+	// NoteMax is the maximum length in bytes of a note and of a candidate's value. The
+	// server has the same limit.
+	NoteMax = 256
+	// LatchMax is the maximum initial count of a [Latch].
+	LatchMax = 1_000_000
+	// BarrierMax is the maximum number of participants of a [Barrier]. It is the number
+	// of holders that LOCK.INFO shows.
+	BarrierMax = 1000
+)
 
+const (
 	// clockRate is by how much clocks may differ from true time, in thousandths: one
 	// for the cluster's and one for ours.
 	clockRate = 2
 
-	// A Context ends this long before the lease may be given away, so that who looks
-	// at it has time to stop: a part of the ttl, within bounds.
+	// The default margin, which gives a holder time to stop before its lease expires, is
+	// a fraction of the TTL, within bounds.
 	marginPart = 20
 	marginMin  = 5 * time.Millisecond
 	marginMax  = time.Second
@@ -21,8 +33,8 @@ const (
 	renewPart    = 3
 	jeopardyPart = 2
 
-	// A try to reach one node takes a part of the ttl, within bounds, before another
-	// node is asked. The upper one leaves a cluster time to elect a leader.
+	// The timeout of an attempt on one node is a fraction of the TTL, within bounds. The
+	// upper bound leaves a cluster time to elect a leader.
 	tryPart = 4
 	tryMin  = 200 * time.Millisecond
 	tryMax  = 3 * time.Second
@@ -31,14 +43,14 @@ const (
 	pauseFirst = 10 * time.Millisecond
 	pauseLast  = 500 * time.Millisecond
 
-	// waitMax is how long one command waits in the queue of a lock; who may wait
-	// longer asks again.
+	// waitMax is how long one command waits in the queue of a lock. A longer wait
+	// repeats the command.
 	waitMax = time.Hour
 	// waitSlack is what a node may take to answer after a wait has run out.
 	waitSlack = 10 * time.Second
-	// While somebody waits on a node, the node is asked for its health this often,
-	// and given up after it has failed for so long. Who gives up before that is told that there was
-	// nobody to ask if the last good answer is older than wellWithin.
+	// While a command waits on a node, the node's health is checked every probeEvery, and
+	// the wait moves on after probeGrace of failures. A caller that gives up earlier gets
+	// ErrUnreachable if the last successful check is older than wellWithin.
 	probeEvery = time.Second
 	probeGrace = 5 * time.Second
 	wellWithin = 2 * probeEvery
@@ -64,17 +76,10 @@ const (
 	poolSize = 32
 
 	dialMax = time.Second
-	// idleMax is after how long without use a connection is not trusted any more: what is between
-	// here and the node may have forgotten it, and who waits on it would never know.
+	// idleMax is how long an idle connection is reused. A NAT or a load balancer may have
+	// dropped an older one, and a wait on it would never return.
 	idleMax = 30 * time.Second
 
-	// NoteMax bounds a note and the value of a candidate, in bytes, as the server does.
-	NoteMax = 256
-
-	// LatchMax is the highest number that a Latch counts down from. latchKept is for how long the cluster knows one that
-	// has come to 0.
-	LatchMax  = 1_000_000
+	// latchKept is how long the cluster keeps a latch that has reached 0.
 	latchKept = time.Minute
-	// BarrierMax is the highest number of participants of a Barrier: as many holders LOCK.INFO shows.
-	BarrierMax = 1000
 )

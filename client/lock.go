@@ -5,8 +5,8 @@ import (
 	"errors"
 )
 
-// lock is what all kinds of lock have in common: what is asked for, and how. It
-// never changes; each acquisition is a claim of its own.
+// lock holds the names and options that all kinds of lock share. It is immutable: each
+// acquisition is a separate claim.
 type lock struct {
 	c       *Client
 	names   []string
@@ -40,7 +40,7 @@ func (l *lock) claim() (*claim, error) {
 	return k, nil
 }
 
-// acquire takes the lock for a grant that outlives ctx, of which it keeps the values.
+// acquire acquires the lock. The Grant outlives ctx and keeps its values.
 func (l *lock) acquire(ctx context.Context, wait bool) (*Grant, error) {
 	k, err := l.claim()
 	if err != nil {

@@ -2,32 +2,40 @@ package client
 
 import "context"
 
-// Mutex is a name that one holds at a time.
+// A Mutex is an exclusive lock. It keeps no state of its own: each acquisition has a new
+// owner, so goroutines that share a Mutex exclude one another as processes do.
+// [WithOwner] makes it re-entrant.
 type Mutex struct{ lock }
 
-// Mutex is the lock of that name. Nothing is asked yet.
+// Mutex returns the exclusive lock with the given name. It doesn't contact the cluster;
+// invalid options are reported when the lock is acquired.
 func (c *Client) Mutex(name string, options ...Option) *Mutex {
 	return &Mutex{lock{c: c, names: []string{name}, terms: newTerms(options)}}
 }
 
-// Lock waits in the lock's queue, first come first served, until it is granted or
-// ctx ends. ctx bounds the wait alone: the grant outlives it.
+// Lock blocks until the lock is acquired or ctx is done. Waiters are served in order of
+// arrival. ctx limits only the wait: the Grant outlives it.
 func (m *Mutex) Lock(ctx context.Context) (*Grant, error) { return m.acquire(ctx, true) }
 
-// TryLock takes the lock if nobody has it, and returns ErrHeld if somebody does.
+// TryLock acquires the lock if it is free, and returns [ErrHeld] otherwise.
 func (m *Mutex) TryLock(ctx context.Context) (*Grant, error) { return m.acquire(ctx, false) }
 
-// Do waits for the lock, runs f with a context that ends with the lock or with ctx,
-// and unlocks.
+// Do acquires the lock as [Mutex.Lock] does, calls f, and unlocks when f returns or
+// panics. The context passed to f is canceled when the lock is lost or ctx is done.
+// Errors are joined as by [Grant.Do].
 func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, g *Grant) error) error {
 	return m.do(ctx, f)
 }
 
-// RWMutex is a name that one holds to write or any number to read. Who waits to
-// write is not passed by later readers.
+// An RWMutex is a reader/writer lock. It can be held by one writer or by any number of
+// readers. Readers that arrive after a waiting writer don't overtake it.
+//
+// Each reader has its own token, so a fence that rejects older tokens doesn't suit read
+// locks.
 type RWMutex struct{ write, read lock }
 
-// RWMutex is the lock of that name. A name that is a Mutex elsewhere can be this, too.
+// RWMutex returns the reader/writer lock with the given name. A [Mutex] of the same name
+// is its write lock.
 func (c *Client) RWMutex(name string, options ...Option) *RWMutex {
 	l := lock{c: c, names: []string{name}, terms: newTerms(options)}
 	r := l
@@ -35,57 +43,67 @@ func (c *Client) RWMutex(name string, options ...Option) *RWMutex {
 	return &RWMutex{write: l, read: r}
 }
 
-// Lock waits to be the only holder.
+// Lock blocks until the lock is acquired for writing or ctx is done.
 func (m *RWMutex) Lock(ctx context.Context) (*Grant, error) { return m.write.acquire(ctx, true) }
 
-// TryLock is Lock without a wait: ErrHeld while anybody reads or writes.
+// TryLock acquires the lock for writing without waiting. It returns [ErrHeld] if a reader
+// or a writer holds the lock.
 func (m *RWMutex) TryLock(ctx context.Context) (*Grant, error) { return m.write.acquire(ctx, false) }
 
-// RLock waits to be one of the readers.
+// RLock blocks until the lock is acquired for reading or ctx is done.
 func (m *RWMutex) RLock(ctx context.Context) (*Grant, error) { return m.read.acquire(ctx, true) }
 
-// TryRLock is RLock without a wait: ErrHeld while somebody writes.
+// TryRLock acquires the lock for reading without waiting. It returns [ErrHeld] if a
+// writer holds the lock or waits for it.
 func (m *RWMutex) TryRLock(ctx context.Context) (*Grant, error) { return m.read.acquire(ctx, false) }
 
-// Semaphore is a name that a number may hold at once.
+// A Semaphore is a lock with a limited number of concurrent holders.
+//
+// Each holder has its own token, so a fence that rejects older tokens doesn't suit a
+// Semaphore.
 type Semaphore struct{ lock }
 
-// Semaphore is the one of that name with so many permits: at least one, and the
-// same number wherever it is used.
+// Semaphore returns the semaphore with the given name. permits must be at least 1, and
+// the same for all clients that use the name.
 func (c *Client) Semaphore(name string, permits int, options ...Option) *Semaphore {
 	return &Semaphore{lock{c: c, names: []string{name}, terms: newTerms(options), permits: permits, counted: true}}
 }
 
-// Acquire waits for a permit. Unlock of the Grant gives it back.
+// Acquire blocks until a permit is acquired or ctx is done. [Grant.Unlock] returns the
+// permit.
 func (s *Semaphore) Acquire(ctx context.Context) (*Grant, error) { return s.acquire(ctx, true) }
 
-// TryAcquire is Acquire without a wait: ErrHeld while all permits are taken.
+// TryAcquire acquires a permit without waiting. It returns [ErrHeld] if none is free.
 func (s *Semaphore) TryAcquire(ctx context.Context) (*Grant, error) { return s.acquire(ctx, false) }
 
-// Do waits for a permit, runs f with a context that ends with the permit or with
-// ctx, and gives it back.
+// Do acquires a permit, calls f, and returns the permit when f returns or panics. The
+// context passed to f is canceled when the permit is lost or ctx is done. Errors are
+// joined as by [Grant.Do].
 func (s *Semaphore) Do(ctx context.Context, f func(ctx context.Context, g *Grant) error) error {
 	return s.do(ctx, f)
 }
 
-// MultiLock is several names that are held together: all or none.
+// A MultiLock is a set of exclusive locks that are acquired atomically: all or none. Its
+// Grant is lost if any of them is.
 type MultiLock struct{ lock }
 
-// MultiLock is the lock of all these names, each given once. Two that name them in
-// a different order can't block one another. WithSession, WithDelay, WithNote and
-// WithOwner are not for it.
+// MultiLock returns the lock over the given names, which must be distinct. MultiLocks
+// that list the same names in different orders can't deadlock. [WithSession],
+// [WithDelay], [WithNote] and [WithOwner] are not supported.
 func (c *Client) MultiLock(names []string, options ...Option) *MultiLock {
 	return &MultiLock{lock{c: c, names: append([]string(nil), names...), terms: newTerms(options), all: true}}
 }
 
-// Lock waits until all names can be had at once.
+// Lock blocks until all locks are acquired or ctx is done.
 func (m *MultiLock) Lock(ctx context.Context) (*Grant, error) { return m.acquire(ctx, true) }
 
-// TryLock is Lock without a wait: ErrHeld while others hold one of the names.
+// TryLock acquires all locks without waiting. It returns [ErrHeld], and acquires none, if
+// any of them is held.
 func (m *MultiLock) TryLock(ctx context.Context) (*Grant, error) { return m.acquire(ctx, false) }
 
-// Do waits for all names, runs f with a context that ends with the locks or with
-// ctx, and unlocks.
+// Do acquires all locks, calls f, and unlocks when f returns or panics. The context
+// passed to f is canceled when a lock is lost or ctx is done. Errors are joined as by
+// [Grant.Do].
 func (m *MultiLock) Do(ctx context.Context, f func(ctx context.Context, g *Grant) error) error {
 	return m.do(ctx, f)
 }

@@ -26,8 +26,8 @@ type node struct {
 	idle    []*redis.Client // of one connection each, for the next who waits
 }
 
-// connections makes a pool of connections to one node. It never tries again by
-// itself: who asks again is decided here.
+// connections returns a pool of connections to one node. Its own retries are disabled,
+// because the client must know of every attempt.
 func (c *Client) connections(addr string, size int) *redis.Client {
 	network := "tcp"
 	if path, unix := strings.CutPrefix(addr, "unix:"); unix {
@@ -63,7 +63,8 @@ func command(args ...any) call {
 	return func(ctx context.Context, r *redis.Client) (any, error) { return r.Do(ctx, args...).Result() }
 }
 
-// answer is what asking came to. A null is a nil value without an error.
+// answer is the result of a command after all attempts. A null reply is a nil value
+// without an error.
 type answer struct {
 	value any
 	err   error
@@ -75,21 +76,21 @@ type answer struct {
 	late <-chan result
 }
 
-// result is what the driver says of a command.
+// result is the driver's result of one attempt.
 type result struct {
 	value any
 	err   error
 }
 
-// ask sends a command to one node after the other until one answers or ctx ends.
-// A try takes at most as long as given, and longer once all nodes were too slow for
-// it: far ones need several round trips for a connection.
+// ask sends a command to the nodes in turn until one replies or ctx is done. try is the
+// timeout of an attempt. It doubles after each round, because a distant node needs
+// several round trips for a new connection.
 func (c *Client) ask(ctx context.Context, try time.Duration, f call) answer {
 	return c.askInTurn(ctx, nil, try, f)
 }
 
-// askInTurn is ask that puts something into turns while a node is asked, if there is a channel.
-// Who waits for room there has asked nothing yet: neither its try nor its lease has begun.
+// askInTurn is like ask, but each attempt first takes a slot of the semaphore turns, if
+// that isn't nil. The wait for a slot counts toward neither the timeout nor the lease.
 func (c *Client) askInTurn(ctx context.Context, turns chan struct{}, try time.Duration, f call) answer {
 	tries, sent := 0, time.Duration(0)
 	a := c.askThrough(ctx, func(n *node) (any, error) {
@@ -120,7 +121,7 @@ func (c *Client) askInTurn(ctx context.Context, turns chan struct{}, try time.Du
 	return a
 }
 
-// askThrough is ask with a way of its own to ask one node.
+// askThrough is like ask, but calls through for each attempt.
 func (c *Client) askThrough(ctx context.Context, through func(n *node) (any, error)) answer {
 	a := answer{}
 	var before error // of the last try that had its time
@@ -157,7 +158,7 @@ func (c *Client) askThrough(ctx context.Context, through func(n *node) (any, err
 	}
 }
 
-// unheard is the error of a command that nobody waits for any more.
+// unheard is the error of a command whose reply the caller no longer waits for.
 type unheard struct {
 	error
 	late   <-chan result
@@ -166,9 +167,10 @@ type unheard struct {
 
 func (u unheard) Unwrap() error { return u.error }
 
-// await runs f for at most so long, but returns when ctx ends. f's context ends then,
-// too, and has a deadline of its own: the driver breaks off what it has sent at the
-// deadline alone, and who was in a hurry would cost a connection and never know.
+// await runs f with a timeout of most, and returns early when ctx is done. The context of
+// f is then canceled, but keeps its own deadline: the driver aborts a sent command only
+// at the deadline, so a caller's short one would close the connection and leave the
+// outcome unknown.
 func await(ctx context.Context, most time.Duration, f func(ctx context.Context) (any, error)) (any, error) {
 	bound, cancel := context.WithTimeout(context.WithoutCancel(ctx), most)
 	stop := context.AfterFunc(ctx, cancel)
@@ -200,14 +202,14 @@ func rest(ctx context.Context, d time.Duration) {
 	}
 }
 
-// node is the one to ask now.
+// node returns the node for the next attempt.
 func (c *Client) node() *node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nodes[c.current]
 }
 
-// leave moves on from a node that failed, unless somebody has already.
+// leave switches to the next node after n has failed, unless another call already has.
 func (c *Client) leave(n *node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -216,15 +218,15 @@ func (c *Client) leave(n *node) {
 	}
 }
 
-// errSilent is what a try came to that a node had all its time for.
+// errSilent is the error of an attempt that used up its timeout.
 var errSilent = errors.New("client: the node did not answer")
 
-// errNodeDown is what a wait ends with on a node that is given up.
+// errNodeDown ends the waits on a node that has failed its health checks.
 var errNodeDown = errors.New("client: the node is out of touch with the cluster")
 
-// wait sends a command that blocks, on a connection of its own. When ctx ends the
-// cluster is to be told to end the wait, which answers it; without an answer the
-// connection is closed, and so the node learns that nobody waits any more.
+// wait sends a blocking command on a dedicated connection. When ctx is done, the caller
+// must cancel the wait in the cluster, which makes the command return. If it doesn't
+// return, the connection is closed, which ends the wait on the node.
 func (n *node) wait(ctx context.Context, most time.Duration, f call) (any, error) {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -268,8 +270,8 @@ func (n *node) wait(ctx context.Context, most time.Duration, f call) (any, error
 	return v, err
 }
 
-// connection is one to wait on: a new one for each lock would cost more than the lock, and leave
-// a port behind that the system keeps for a minute.
+// connection returns an idle or new connection for a wait. A new one for each lock would
+// cost more than the lock, and leave a port in TIME_WAIT for a minute.
 func (n *node) connection() *redis.Client {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -281,7 +283,7 @@ func (n *node) connection() *redis.Client {
 	return n.c.connections(n.addr, 1)
 }
 
-// release keeps a connection for the next who waits.
+// release keeps a connection for the next wait.
 func (n *node) release(r *redis.Client) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -292,7 +294,7 @@ func (n *node) release(r *redis.Client) {
 	r.Close()
 }
 
-// close closes the connections that nobody uses. The client's life is over.
+// close closes the pool and the idle connections. It requires that the client is closed.
 func (n *node) close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -304,15 +306,15 @@ func (n *node) close() error {
 	return err
 }
 
-// silence is for how long the node has not answered for the cluster.
+// silence returns the time since the node's last successful health check.
 func (n *node) silence() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.c.now() - n.well
 }
 
-// watch tells when the node can't serve any more: while anybody waits on it, it is
-// asked for something that needs the cluster.
+// watch returns a channel that is closed when the node can no longer serve. The node's
+// health is checked until every watcher has called stop.
 func (n *node) watch() (down <-chan struct{}, stop func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -328,7 +330,7 @@ func (n *node) watch() (down <-chan struct{}, stop func()) {
 	}
 }
 
-// probe asks until nobody waits or the node has failed for probeGrace.
+// probe checks the node's health until it has no watchers or has failed for probeGrace.
 func (n *node) probe(down chan struct{}) {
 	tick := time.NewTicker(probeEvery)
 	defer tick.Stop()
@@ -354,13 +356,13 @@ func (n *node) probe(down chan struct{}) {
 	}
 }
 
-// ask asks the node for something that needs the cluster.
+// ask sends the node a command that needs a quorum.
 func (n *node) ask(ctx context.Context, most time.Duration) error {
 	_, err := await(ctx, most, func(ctx context.Context) (any, error) { return n.redis.Exists(ctx, "").Result() })
 	return err
 }
 
-// unwatched says whether the probe can end.
+// unwatched reports whether the probe can end.
 func (n *node) unwatched(down chan struct{}) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

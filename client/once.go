@@ -6,13 +6,15 @@ import (
 	"time"
 )
 
-// Once is a job that many machines start at the same time and one of them runs:
-// for cron.
+// A Once runs a scheduled job on only one of several machines that start it at about the
+// same time, as with cron.
 type Once struct{ lock }
 
-// Once is the job of that name. WithAtLeast should be longer than the clocks of the
-// machines differ and the job's starts are late, and shorter than the time from
-// one start to the next. WithAtMost bounds a job that hangs.
+// Once returns the job with the given name.
+//
+// Set [WithAtLeast] to more than the clock skew between the machines plus the delay with
+// which they may start the job, and to less than the interval between runs. Set
+// [WithAtMost] to limit a job that hangs.
 func (c *Client) Once(name string, options ...Option) *Once {
 	o := &Once{lock{c: c, names: []string{name}, terms: newTerms(options)}}
 	// The lease itself reaches as far, so that it also holds when the process dies.
@@ -25,9 +27,12 @@ func (c *Client) Once(name string, options ...Option) *Once {
 	return o
 }
 
-// Do runs f if nobody runs the job or has run it within WithAtLeast, and says whether
-// it did. f's context ends with the lock, ctx or WithAtMost. The error is f's, or
-// what went wrong with the lock: with ErrLost f may not have been alone.
+// Do calls f unless the job is running, or was started within the time set by
+// [WithAtLeast], and reports whether it did. The context passed to f is canceled when the
+// lock is lost, ctx is done, or the limit set by [WithAtMost] passes.
+//
+// The error joins that of f with any error from the lock. [ErrLost] means that f may have
+// overlapped with another run.
 func (o *Once) Do(ctx context.Context, f func(ctx context.Context, g *Grant) error) (ran bool, err error) {
 	g, err := o.acquire(ctx, false)
 	if errors.Is(err, ErrHeld) {
@@ -46,9 +51,12 @@ func (o *Once) Do(ctx context.Context, f func(ctx context.Context, g *Grant) err
 	return true, f(g.Context(), g)
 }
 
-// UnlockAfter ends the Context now and lets the cluster release the lock when d
-// has passed: it stays held, by nobody. With d under a millisecond, or for a lock with
-// WithSession or WithOwner, it is Unlock. If the cluster can't be told, the lock runs out by itself.
+// UnlockAfter cancels the Grant's context now and has the cluster release the lock after
+// d. No client can acquire the lock until then. If the cluster is unreachable, the lock
+// expires with its current lease.
+//
+// UnlockAfter returns the same errors as [Grant.Unlock]. It is equivalent to Unlock if d
+// is less than a millisecond, or if the lock uses [WithSession] or [WithOwner].
 func (g *Grant) UnlockAfter(ctx context.Context, d time.Duration) error {
 	if d < time.Millisecond || g.claim.terms.session != nil || g.claim.hold != "" {
 		return g.Unlock(ctx)

@@ -5,10 +5,11 @@ import (
 	"time"
 )
 
-// Option says more about a lock, session, election or job.
+// An Option configures a lock, a session, an election or a job. Invalid values are
+// reported by the call that acquires the lock or opens the session.
 type Option func(*terms)
 
-// terms are how something is asked for and kept.
+// terms holds the options of a lock or a session.
 type terms struct {
 	ttl     time.Duration
 	margin  time.Duration // 0 for the usual part of ttl
@@ -23,56 +24,66 @@ type terms struct {
 	still   bool // not renewed in the background
 }
 
-// WithTTL sets the lease: for how long the cluster keeps the lock for a holder
-// that it doesn't hear from. In whole milliseconds and at least MinTTL; DefaultTTL
-// without it.
+// WithTTL sets the length of the lease: how long the cluster keeps the lock after the
+// last renewal. d must be a whole number of milliseconds and at least [MinTTL]. The
+// default is [DefaultTTL]. The lease is renewed when a third of it has passed.
 func WithTTL(d time.Duration) Option { return func(t *terms) { t.ttl = d } }
 
-// WithMargin sets how long before the lease's end the Context ends: what the work
-// needs to stop, at most half of the lease. A twentieth of the lease, at most a second,
-// without it.
+// WithMargin sets how long before the end of the lease the Grant's context is canceled.
+// It should cover the time that the work needs to stop, and must not exceed half of the
+// TTL. The default is a twentieth of the TTL, at most one second.
 func WithMargin(d time.Duration) Option { return func(t *terms) { t.margin = d } }
 
-// WithAtMost bounds how long a grant is held and renewed: its Context ends then,
-// with ErrTooLong. It is for work that could hang.
+// WithAtMost limits how long a Grant is held and renewed, for work that might hang. After
+// d its context is canceled with [ErrTooLong]. By default there is no limit.
 func WithAtMost(d time.Duration) Option { return func(t *terms) { t.atMost = d } }
 
-// WithAtLeast keeps a job's name held for so long after its start, also when it is
-// done sooner or its process dies: machines whose clocks differ run it once. It
-// is for Once.
+// WithAtLeast keeps the lock of a [Once] for at least d after the job starts, even if the
+// job finishes earlier or its process crashes. Machines whose clocks differ by less than
+// d then run the job only once. It applies only to Once.
 func WithAtLeast(d time.Duration) Option { return func(t *terms) { t.atLeast = d } }
 
-// WithDelay keeps everybody out for so long after a lease that ended without
-// Unlock: time for writes of its holder that are still on their way.
+// WithDelay keeps the lock from all clients for d after its lease expires, so that the
+// former holder's writes in flight can complete. No delay follows an Unlock.
 func WithDelay(d time.Duration) Option { return func(t *terms) { t.delay = d } }
 
-// WithNote leaves a word for people, shown by LOCK.INFO and LOCK.LIST: at most
-// NoteMax bytes.
+// WithNote attaches a note for operators, which LOCK.INFO and LOCK.LIST show. text must
+// not be longer than [NoteMax] bytes.
 func WithNote(text string) Option { return func(t *terms) { t.note = text } }
 
-// WithOwner makes the lock re-entrant: every request with the same owner is granted, with the same Token, and the lock
-// is released when each of these Grants has been unlocked. Go has no identity of a goroutine, so the owner is what the work
-// is for, such as the id of a request, and must not be used by others: 1 to 65,536 bytes. All its Grants must be of the same
-// kind and Session. It isn't for a MultiLock or WithAtLeast.
+// WithOwner makes the lock re-entrant. Every request with the same owner is granted and
+// gets the same token, and the lock is released when all of these Grants are unlocked.
+//
+// Goroutines have no identity, so owner should identify the unit of work, such as a
+// request id. It must be 1 to 65,536 bytes long, and unrelated work must not use it. All
+// Grants of one owner must have the same mode and the same [Session]. WithOwner can't be
+// used with a [MultiLock], a [Barrier] or [WithAtLeast].
 func WithOwner(owner string) Option { return func(t *terms) { t.owner = owner } }
 
-// WithSession makes the lock live as long as the session, and be renewed with it.
-// It excludes WithTTL, WithMargin and WithoutRenewal, which the session has, and
-// WithAtLeast, which would outlive it. WithState of such a lock is told of its end alone,
-// that of the session of jeopardy, too.
+// WithSession puts the lock in s, so that it is renewed with the session and ends with it
+// at the latest.
+//
+// It can't be combined with [WithTTL], [WithMargin] or [WithoutRenewal], which are set on
+// the session, or with [WithAtLeast], which could outlast it. The lock's [WithState]
+// function is called only with [Lost]; the session's is also called with [Jeopardy].
 func WithSession(s *Session) Option { return func(t *terms) { t.session = s } }
 
-// WithState has f called with each change of state, one call at a time, in order.
-// A slow f delays later calls and nothing else.
+// WithState registers f to be called on each change of [State], other than by an Unlock.
+// Calls are made one at a time and in order. A slow f delays only the later calls.
 func WithState(f func(State)) Option { return func(t *terms) { t.onState = f } }
 
-// WithAsk has f called when another client would like the lock and says so by LOCK.ASK, with what the node knows
-// of that client: a holder that can do without the lock may unlock it then. f runs once at a time; what is
-// asked meanwhile counts as one. It takes a connection as long as the lock is held, and a request is lost while
-// no node can be reached. It isn't for a Session.
+// WithAsk registers f to be called when another client requests the lock with LOCK.ASK.
+// who is the node's description of that client. A holder that can do without the lock may
+// unlock it in response.
+//
+// Calls are made one at a time, and requests that arrive during a call are merged into
+// one. The option uses one connection for as long as the lock is held, and requests are
+// lost while no node is reachable. It doesn't apply to [Client.OpenSession].
 func WithAsk(f func(who string)) Option { return func(t *terms) { t.onAsk = f } }
 
-// WithoutRenewal leaves renewal to Grant.Extend.
+// WithoutRenewal disables background renewal. The caller renews the lease with
+// [Grant.Extend] or [Session.Extend], and these calls or [Grant.Confirm] detect a lost
+// lock.
 func WithoutRenewal() Option { return func(t *terms) { t.still = true } }
 
 func newTerms(options []Option) terms {
@@ -83,7 +94,7 @@ func newTerms(options []Option) terms {
 	return t
 }
 
-// settle fills in what wasn't said and refuses what makes no sense.
+// settle applies the defaults and validates the options.
 func (t *terms) settle() error {
 	switch {
 	case t.delay < 0 || t.atMost < 0 || t.atLeast < 0:
@@ -120,5 +131,5 @@ func (t *terms) settleLease() error {
 	return nil
 }
 
-// try is how long one node may take to answer.
+// try returns the timeout of one attempt on one node.
 func (t *terms) try() time.Duration { return min(max(t.ttl/tryPart, tryMin), tryMax) }

@@ -6,8 +6,18 @@ import (
 	"sync"
 )
 
-// Session is one lease over many locks, renewed by one command. When it ends, all
-// its locks end at once.
+// A Session is one lease for up to 10,000 locks, renewed by a single command. Locks join
+// it through [WithSession]. When the session ends, all of its locks end at once.
+//
+// Each renewal also verifies the session's locks. If one was lost, its Grant's context is
+// canceled with [ErrLost], and the session and its other locks continue. While the
+// cluster has a node of an earlier release, this takes one more command per lock.
+//
+// If the reply to a lock request is lost, the request may still be executed after the
+// lock was released. The session remembers such requests, and releases their locks within
+// two renewals. It ends with ErrLost if there are more than 100,000 of them.
+//
+// A Session is safe for concurrent use by multiple goroutines.
 type Session struct {
 	c     *Client
 	id    int64
@@ -23,9 +33,12 @@ type Session struct {
 	unclaimed map[int64]bool // tokens in the last keep-alive's reply that belonged to no member
 }
 
-// OpenSession opens one. WithTTL, WithMargin, WithState, WithAtMost, WithNote (its
-// name) and WithoutRenewal are for it. A session of which the first reply was lost
-// has no locks, and runs out.
+// OpenSession opens a session, which outlives ctx. The options [WithTTL], [WithMargin],
+// [WithState], [WithAtMost] and [WithoutRenewal] apply to its lease, and [WithNote] sets
+// its name.
+//
+// If a reply is lost, OpenSession retries and may leave an empty session behind, which
+// expires.
 func (c *Client) OpenSession(ctx context.Context, options ...Option) (*Session, error) {
 	t := newTerms(options)
 	t.session = nil
@@ -57,19 +70,23 @@ func (c *Client) OpenSession(ctx context.Context, options ...Option) (*Session, 
 	return s, nil
 }
 
-// ID is how SESSION.LIST shows it.
+// ID returns the session's id, as shown by SESSION.LIST.
 func (s *Session) ID() int64 { return s.id }
 
-// Context ends before the cluster can give away a lock of the session.
+// Context returns a context that is canceled when the session ends, and before its lease
+// can expire in the cluster. The loss of a single lock doesn't cancel it, so work under a
+// lock should use [Grant.Context].
 func (s *Session) Context() context.Context { return s.ctx }
 
-// State is how its lease stands.
+// State returns the current state of the session's lease. It doesn't contact the cluster.
 func (s *Session) State() State { return s.lease.now() }
 
-// Extend renews the session now; its errors are those of Grant.Extend.
+// Extend renews the session now. It returns the same errors as [Grant.Extend], and
+// [ErrClosed] after Close.
 func (s *Session) Extend(ctx context.Context) error { return sessionError(s.lease.extend(ctx)) }
 
-// sessionError is err, or ErrClosed for what a lease says that Close has ended.
+// sessionError returns ErrClosed for the cause of a lease that Close has ended, and
+// otherwise err.
 func sessionError(err error) error {
 	if errors.Is(err, ErrReleased) {
 		return ErrClosed
@@ -77,9 +94,12 @@ func sessionError(err error) error {
 	return err
 }
 
-// Close ends the session: its locks are released all at once, and their Contexts
-// end first. ErrLost says that it had ended before. When ctx ends before the
-// cluster has answered, closing goes on in the background.
+// Close cancels the contexts of the session and its Grants, then releases all of its
+// locks at once. If ctx is done before the cluster replies, Close returns an error and
+// continues in the background.
+//
+// Close returns [ErrLost] if the session had already ended in the cluster. Calls after
+// the first return [ErrClosed].
 func (s *Session) Close(ctx context.Context) error {
 	err := ErrClosed
 	s.once.Do(func() {
