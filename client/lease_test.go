@@ -138,6 +138,7 @@ func TestContextEndsFirst(t *testing.T) {
 			var s states
 			g := taken(t, cl.Mutex("door", WithTTL(ttl), WithState(s.told)))
 			time.Sleep(2 * ttl)
+			synctest.Wait() // a renewal may be due at this instant
 			end := c.until("door")
 			for _, n := range c.nodes {
 				n.stop()
