@@ -32,6 +32,15 @@ func TestReleasedDataOpens(t *testing.T) {
 			// These are in the log behind the snapshot.
 			"get later": reply.String("carol"), "lock.token later": reply.Integer(17), "get count": reply.String("2"),
 		},
+		"3b3ef40-snapshot": {
+			"lock.token door alice": reply.Integer(58923402451712), "lock.token native": reply.Integer(58923402451717),
+			"lock.token insession": reply.Integer(58923402451718), "session.keepalive 58923402451711": reply.Integer(1),
+			"lock.token seatlock": reply.Integer(58923402451725),
+			"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+			// Stored members have the token of their key.
+			"lock.token h f2": reply.Integer(58923402451713), "lock.token z b": reply.Integer(58923402451716),
+			"lock.token leased a": reply.Integer(58923402451722),
+		},
 	} {
 		t.Run(archive, func(t *testing.T) {
 			n := start(t, testConfig(t, "n1", unpack(t, filepath.Join("testdata", "released", archive+".tar.gz"))))

@@ -123,6 +123,16 @@ var mutants = []mutant{
 		pkg: "./fsm", run: "Test", flags: []string{"-short"},
 	},
 	{
+		name: "members-inherit-the-key's-token", promise: "P3", file: "fsm/member_token.go",
+		find: "if in.exists && in.issued == keyToken {", replace: "if false {",
+		pkg: "./fsm", run: "MemberTokens",
+	},
+	{
+		name: "one-seat-gives-a-member-a-token", promise: "P3", file: "fsm/member_token.go",
+		find: "ballot{quorum: c.s.majority()}", replace: "ballot{quorum: 1}",
+		pkg: "./fsm", run: "MemberTokens",
+	},
+	{
 		name: "tokens-stand-still", promise: "P3", file: "fsm/call.go",
 		find: "c.s.tokens++", replace: "c.s.tokens = max(c.s.tokens, 1)",
 		pkg: "./fsm", run: "Test", flags: []string{"-short"},

@@ -106,7 +106,12 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 			t.Parallel()
 			c := startReleased(t, commit)
 			held := hold(t, c)
-			upgrade(t, c, func(n *process.Node) { held.check(t, n) })
+			upgrade(t, c, func(n *process.Node) {
+				held.check(t, n)
+				if err := n.Redis().HSet(t.Context(), "members", n.ID, 1).Err(); err != nil {
+					t.Fatal(err)
+				}
+			})
 			if entryVersion == fsm.EntryVersion {
 				back := rollBack(t, c, commit)
 				back.Ready()
@@ -116,12 +121,28 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 			process.Until(t, "entries get the newer format", func() bool {
 				return strings.Contains(c.Leader().Log(), "an older version can't come back")
 			})
+			checkMemberTokens(t, c)
 			back := rollBack(t, c, commit)
 			process.Until(t, "the older version says why it can't go on", func() bool {
 				return strings.Contains(back.Log(), "another version") || strings.Contains(back.Log(), "upgrade the binary")
 			})
 			held.check(t, c.Leader())
 		})
+	}
+}
+
+// checkMemberTokens checks on each node that the field which it added to the hash "members" in a mixed cluster has the token of the key,
+// and that a new field has a higher one.
+func checkMemberTokens(t *testing.T, c *process.Cluster) {
+	for _, n := range c.Nodes {
+		r := n.Redis()
+		err := r.HSet(t.Context(), "members", "new", 1).Err()
+		key, _ := r.Do(t.Context(), "LOCK.TOKEN", "members").Int64()
+		stored, _ := r.Do(t.Context(), "LOCK.TOKEN", "members", n.ID).Int64()
+		added, _ := r.Do(t.Context(), "LOCK.TOKEN", "members", "new").Int64()
+		if err != nil || key == 0 || stored != key || added <= key {
+			t.Errorf("%s: the key has the token %d, a stored field %d, a new one %d (%v)", n.ID, key, stored, added, err)
+		}
 	}
 }
 
