@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// byScript is how a token is read where the client has no way to send any command.
-	byScript        = "a script: `return redis.call('LOCK.TOKEN', KEYS[1])`"
-	redissonScript  = "`getScript().eval(...)` of `return redis.call('LOCK.TOKEN', KEYS[1])`"
+	redissonIDs     = "each client has an owner of its own, so that no owner has a majority"
+	springOwner     = "the owner is hidden: run it once, before the first access"
+	shedOwner       = springOwner + ". In a `@SchedulerLock` method confirm by `LockExtender.extendActiveLock`, which throws"
+	shedNoToken     = "the owner is hidden, and `extend` takes the lock from its holder. Set `safeUpdate`"
 	redissonKey     = "the lock is a hash, its fields are client and thread; give `timeout` more than its 3 s, which a node takes to wait for a leader"
 	redissonTimeout = "`setTimeout(4_000)`: a lock that it asks for while the node dies waits that long"
 	redissonDrops   = "a waiter that is not asleep yet when a release is told misses it and sleeps for the rest of the lease (on Redis too): keep leases short"
@@ -31,43 +32,48 @@ var java = &toolchain{
 	name:    "java",
 	prepare: prepareJava,
 	libraries: []library{
-		{Name: "Redisson RLock", Language: "Java", Finds: sentinelOrCluster, Access: redissonAccess, Token: redissonScript, Quirks: redissonKey,
+		{Name: "Redisson RLock", Language: "Java", Finds: sentinelOrCluster, Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey,
 			Settings: map[string]string{
 				bySentinels: redissonTimeout,
 				inCluster:   redissonTimeout + "; `setScanInterval(1_000)`: by itself it asks each 5 s for the nodes",
 			}},
-		{Name: "Redisson RLock, watchdog", Language: "Java", Access: redissonAccess, Token: redissonScript,
+		{Name: "Redisson RLock, watchdog", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
 			Quirks: "without a lease of its own it has `lockWatchdogTimeout`, renewed after each third of it for as long as the client lives"},
 		{Name: "Redisson RFencedLock", Language: "Java", Access: redissonAccess,
-			Token: "`getToken()`, Redisson's own counter for the lock; or as RLock", Quirks: redissonKey},
-		{Name: "Redisson RFairLock", Language: "Java", Access: redissonAccess, Token: redissonScript,
+			TokenCode: "redisson-fenced",
+			Token:     "it acquires, and returns Redisson's own counter, which `LOCK.CHECK` doesn't know. Never use `getToken()`: it returns the latest holder's", Quirks: redissonKey},
+		{Name: "Redisson RFairLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
 			Quirks: "its queue drops a waiter by the clients' wall clocks, after 5 minutes"},
-		{Name: "Redisson RSpinLock", Language: "Java", Access: redissonAccess, Token: redissonScript, Quirks: redissonKey},
-		{Name: "Redisson RReadWriteLock, write", Language: "Java", Access: redissonAccess, Token: redissonScript, Quirks: redissonDrops},
+		{Name: "Redisson RSpinLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey},
+		{Name: "Redisson RReadWriteLock, write", Language: "Java", Access: redissonAccess, TokenCode: "redisson-write", Quirks: redissonDrops},
 		{Name: "Redisson RReadWriteLock, read", Language: "Java", Access: redissonAccess,
-			Token: "the hash's, not a reader's: as RLock", Quirks: "readers share one hash and one token; " + redissonDrops},
+			TokenCode: "redisson", Token: "each reader has its own",
+			Quirks: "a reader whose lease has expired stays in the hash, with its token, while others read; " + redissonDrops},
 		{Name: "Redisson RSemaphore", Language: "Java", Access: redissonAccess, None: map[string]string{
 			"extend":  "a permit has no lease",
 			"foreign": "a permit has no owner",
 			"expiry":  "a permit has no lease",
-		}, Token: "none a permit: the token is the counter's", Quirks: "permits of a client that died are lost, as on Redis"},
-		{Name: "Redisson RPermitExpirableSemaphore", Language: "Java", Access: redissonAccess, Token: "none a permit: the token is the counter's",
-			Quirks: "leases are scores of a sorted set that the clients' wall clocks decide; no key has a TTL"},
+		}, NoToken: "the semaphore is a counter, and a permit has no owner", Quirks: "permits of a client that died are lost, as on Redis"},
+		{Name: "Redisson RPermitExpirableSemaphore", Language: "Java", Access: redissonAccess, TokenCode: "redisson-permit", Token: "each permit has its own",
+			Quirks: "leases are scores of a sorted set that the clients' wall clocks decide; no key has a TTL. An expired permit keeps its token until a client removes it"},
 		{Name: "Redisson RMultiLock", Language: "Java", Access: redissonAccess, Masters: true, AllMasters: true, Address: "several names; for seats one name with each of several clients",
-			Token: "one a name, as RLock; none on the seats", Quirks: "needs every one of its locks"},
-		{Name: "Redisson RedLock", Language: "Java", Access: redissonAccess, Masters: true, Address: "one lock; for seats one for each of several clients", Token: "as RLock; none on the seats, where each client has a value of its own",
+			TokenCode: "redisson", Token: "`lock` is one of its locks: each has its own token", NoTokenOnSeats: redissonIDs, Quirks: "needs every one of its locks"},
+		{Name: "Redisson RedLock", Language: "Java", Access: redissonAccess, Masters: true, Address: "one lock; for seats one for each of several clients",
+			TokenCode: "redisson", Token: "`lock` is its one `RLock`", NoTokenOnSeats: redissonIDs,
 			Quirks: "deprecated by Redisson; unlock doesn't tell; where a master may be down set `lazyInitialization` and few retries"},
-		{Name: "Spring RedisLockRegistry, spin", Language: "Java", Token: byScript, Quirks: springKey},
-		{Name: "Spring RedisLockRegistry, pub/sub", Language: "Java", Access: springChannels, Token: byScript, Quirks: springKey},
-		{Name: "Jedis", Language: "Java", Finds: sentinelOrCluster, Token: "`executeCommand` of LOCK.TOKEN", Quirks: "a driver: SET NX PX and two scripts by EVALSHA are the user's own"},
+		{Name: "Spring RedisLockRegistry, spin", Language: "Java", TokenCode: "spring-registry", Token: springOwner, Quirks: springKey},
+		{Name: "Spring RedisLockRegistry, pub/sub", Language: "Java", Access: springChannels, TokenCode: "spring-registry", Token: springOwner, Quirks: springKey},
+		{Name: "Jedis", Language: "Java", Finds: sentinelOrCluster, TokenCode: "jedis", Quirks: "a driver: SET NX PX and two scripts by EVALSHA are the user's own"},
 		{Name: "Lettuce", Language: "Java", Finds: sentinelOrCluster,
-			Settings: map[string]string{inCluster: "it asks for the nodes at most each 5 s (`adaptiveRefreshTriggersTimeout`)"},
-			Token:    "`dispatch` of LOCK.TOKEN", Quirks: "a driver: SET NX PX and two scripts by EVALSHA are the user's own"},
-		{Name: "ShedLock/Spring", Language: "Java", Access: shedAccess, None: shedNone, Token: byScript, Quirks: shedUnsafe},
-		{Name: "ShedLock/Spring, safeUpdate", Language: "Java", Access: shedAccess, None: shedSafeNone, Token: byScript, Quirks: shedKey},
-		{Name: "ShedLock/Jedis", Language: "Java", Access: shedAccess, Spoken: true, None: shedNone, Token: byCommand, Quirks: shedUnsafe},
-		{Name: "ShedLock/Lettuce", Language: "Java", Access: shedAccess, Spoken: true, None: shedNone, Token: byCommand, Quirks: shedUnsafe},
-		{Name: "ShedLock/Lettuce, safeUpdate", Language: "Java", Access: shedAccess, Spoken: true, None: shedSafeNone, Token: byCommand, Quirks: shedKey},
+			Settings:  map[string]string{inCluster: "it asks for the nodes at most each 5 s (`adaptiveRefreshTriggersTimeout`)"},
+			TokenCode: "lettuce", Quirks: "a driver: SET NX PX and two scripts by EVALSHA are the user's own"},
+		{Name: "ShedLock/Spring", Language: "Java", Access: shedAccess, None: shedNone, NoToken: shedNoToken, Quirks: shedUnsafe},
+		{Name: "ShedLock/Spring, safeUpdate", Language: "Java", Access: shedAccess, None: shedSafeNone,
+			TokenCode: "shedlock-spring", Token: shedOwner, Quirks: shedKey},
+		{Name: "ShedLock/Jedis", Language: "Java", Access: shedAccess, Spoken: true, None: shedNone, NoToken: shedNoToken, Quirks: shedUnsafe},
+		{Name: "ShedLock/Lettuce", Language: "Java", Access: shedAccess, Spoken: true, None: shedNone, NoToken: shedNoToken, Quirks: shedUnsafe},
+		{Name: "ShedLock/Lettuce, safeUpdate", Language: "Java", Access: shedAccess, Spoken: true, None: shedSafeNone,
+			TokenCode: "shedlock-lettuce", Token: shedOwner, Quirks: shedKey},
 	},
 	snippets: []snippet{
 		{Title: "Redisson", File: "snippet/RedissonReport.java", run: javaSnippet},

@@ -4,6 +4,7 @@ import org.redisson.Redisson;
 import org.redisson.api.RLock;
 import org.redisson.api.RScript;
 import org.redisson.api.RedissonClient;
+import org.redisson.client.codec.StringCodec;
 import org.redisson.config.Config;
 
 /** Takes the lock "report" with Redisson, which finds a node by Redis Cluster. */
@@ -13,16 +14,27 @@ public class RedissonCluster {
         config.useClusterServers().setTimeout(4_000).setScanInterval(1_000)
                 .addNodeAddress("redis://node1:6379", "redis://node2:6379", "redis://node3:6379");
         RedissonClient redisson = Redisson.create(config);
+        try {
+            report(redisson);
+        } finally {
+            redisson.shutdown();
+        }
+    }
 
+    private static void report(RedissonClient redisson) {
         RLock lock = redisson.getLock("report");
         lock.lock(8, TimeUnit.SECONDS);
         try {
-            Long token = redisson.getScript().eval(RScript.Mode.READ_ONLY,
-                    "return redis.call('LOCK.TOKEN', KEYS[1])", RScript.ReturnType.LONG, List.of("report"));
+            String owner = redisson.getId() + ":" + Thread.currentThread().getId();
+            Long token = redisson.getScript(StringCodec.INSTANCE).eval(RScript.Mode.READ_ONLY,
+                    "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])", RScript.ReturnType.LONG,
+                    List.of(lock.getName()), owner);
+            if (token == null) {
+                throw new IllegalStateException("the lock is lost");
+            }
             System.out.println("locked " + token);
         } finally {
             lock.unlock();
         }
-        redisson.shutdown();
     }
 }

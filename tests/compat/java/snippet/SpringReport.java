@@ -21,6 +21,11 @@ public class SpringReport {
         lock.lock();
         try {
             Long token = new StringRedisTemplate(connections).execute(TOKEN, List.of("locks:report"));
+            // The owner is hidden. This throws if the lock is lost, when the token may be another holder's.
+            registry.renewLock("report");
+            if (token == null) {
+                throw new IllegalStateException("the lock is lost");
+            }
             System.out.println("locked " + token);
         } finally {
             lock.unlock();

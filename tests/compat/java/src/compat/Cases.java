@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -39,6 +40,7 @@ final class Cases {
         all.put("release", this::release);
         all.put("foreign", this::foreign);
         all.put("expiry", this::expiry);
+        all.put("token", this::token);
         all.put("wait", this::waits);
         return all;
     }
@@ -64,12 +66,15 @@ final class Cases {
     /** A holder gets its whole lease again. */
     private void extend(String name) throws Exception {
         Locker holder = take(library.locker(name, LEASE));
+        boolean keepsToken = !library.none().contains("token") && !library.countsTokens();
+        Long token = keepsToken ? holder.token() : null;
         if (library.leases()) {
             probe.expireIn(library.keys(name), library.cut().toMillis());
         }
         check(holder.extend(), "not extended");
         long left = probe.left(library.keys(name).get(0));
         check(!library.leases() || left >= LEASE.toMillis() / 2, "the lease is " + left + " after extending");
+        check(!keepsToken || Objects.equals(token, holder.token()), "the extension changed the token");
     }
 
     /** A released lock is free. */
@@ -111,6 +116,58 @@ final class Cases {
             return holder.extend();
         } catch (Exception e) {
             return false;
+        }
+    }
+
+    /** A holder reads its own token or none, never its successor's. */
+    private void token(String name) throws Exception {
+        Locker former = take(library.locker(name, LEASE));
+        Long first = former.token();
+        check(first != null && first > 0 && isCurrent(name, first), "the first holder's token is " + first);
+        endLease(name, former);
+        Locker holder = library.locker(name, LEASE);
+        await(holder::tryLock);
+        Long second = holder.token();
+        check(second != null && second > first, "the token after " + first + " is " + second);
+        Long late = former.token();
+        check(late == null || late.equals(first), "the former holder of " + first + " read " + late + "; its successor has " + second);
+        check(isCurrent(name, second), "the successor lost the lock");
+        if (library.shared()) {
+            Long third = take(library.locker(name, LEASE)).token();
+            check(third != null && third > second && second.equals(holder.token()), "a reader beside " + second + " has " + third);
+        } else if (!library.countsTokens()) {
+            endLease(name, holder);
+            late = holder.token();
+            check(late == null || late.equals(second), "the holder of " + second + " read " + late + " after its lease");
+            check(probe.left(library.tokenKey(name)) <= 0, "reading the token acquired the lock again");
+        }
+    }
+
+    /** Asks the server whether the token is current; for a library's own counter, whether the lock is held. */
+    private boolean isCurrent(String name, long token) throws Exception {
+        return library.countsTokens() ? !library.rival(name, LEASE).tryLock() : probe.isCurrent(library.tokenKey(name), token);
+    }
+
+    /** Cuts the lease again if a watchdog renews it before it has expired. */
+    private void endLease(String name, Locker holder) throws Exception {
+        if (holder.endLease()) {
+            return;
+        }
+        for (String key : library.keys(name)) {
+            await(() -> {
+                long left = probe.left(key);
+                if (left > 1) {
+                    probe.expireIn(List.of(key), 1);
+                }
+                return left < 0;
+            });
+        }
+    }
+
+    private static void await(Callable<Boolean> free) throws Exception {
+        long began = System.nanoTime();
+        while (!free.call()) {
+            check(System.nanoTime() - began < FREE_WITHIN.toNanos(), "not free in time");
         }
     }
 

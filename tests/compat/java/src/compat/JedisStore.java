@@ -54,6 +54,16 @@ final class JedisStore implements Store {
     }
 
     @Override
+    public Long token(String key, String owner) {
+        UnifiedJedis jedis = client;
+        // token-begin jedis
+        String script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+        Long token = (Long) jedis.eval(script, List.of(key), List.of(owner));
+        // token-end
+        return token;
+    }
+
+    @Override
     public long script(Script script, String key, List<String> args) {
         List<String> keys = List.of(key);
         try {

@@ -56,6 +56,19 @@ final class LettuceStore implements Store {
     }
 
     @Override
+    public Long token(String key, String owner) {
+        // token-begin lettuce
+        String script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";
+        Long token = commands.eval(script, ScriptOutputType.INTEGER, new String[] {key}, owner);
+        // token-end
+        return token;
+    }
+
+    RedisClusterCommands<String, String> commands() {
+        return commands;
+    }
+
+    @Override
     public long script(Script script, String key, List<String> args) {
         String[] keys = {key};
         String[] values = args.toArray(String[]::new);

@@ -27,6 +27,16 @@ interface Library {
         return List.of(name);
     }
 
+    /** The key that holds the owner, and so the token. */
+    default String tokenKey(String name) {
+        return keys(name).get(0);
+    }
+
+    /** Whether the token is the library's own counter, which each acquisition returns and LOCK.CHECK doesn't know. */
+    default boolean countsTokens() {
+        return false;
+    }
+
     /** The cases that the library has nothing for. */
     default Set<String> none() {
         return Set.of();

@@ -13,6 +13,16 @@ interface Locker {
         throw new UnsupportedOperationException("extend");
     }
 
+    /** Returns the holder's fencing token, or null if it has lost the lock. */
+    default Long token() throws Exception {
+        throw new UnsupportedOperationException("token");
+    }
+
+    /** Ends the lease early, and returns whether it did. Only for a lease that isn't a key's TTL. */
+    default boolean endLease() throws Exception {
+        return false;
+    }
+
     /** Releases the lock. What a library throws for a lock that isn't held means NO. */
     Answer unlock() throws Exception;
 

@@ -37,6 +37,11 @@ final class OwnThread implements Locker {
     }
 
     @Override
+    public Long token() throws Exception {
+        return call(locker::token);
+    }
+
+    @Override
     public Answer unlock() throws Exception {
         return call(locker::unlock);
     }

@@ -43,6 +43,11 @@ final class PlainLock implements Library {
         }
 
         @Override
+        public Long token() {
+            return store.token(key, value);
+        }
+
+        @Override
         public Answer unlock() {
             return Answer.of(store.script(Script.RELEASE, key, List.of(value)) == 1);
         }

@@ -25,6 +25,10 @@ final class Probe {
         return token instanceof Long n ? n : 0;
     }
 
+    boolean isCurrent(String key, long token) {
+        return servers.get(0).executeCommand(new CommandArguments(() -> "LOCK.CHECK".getBytes()).add(key).add(token)).equals(1L);
+    }
+
     void expireIn(List<String> keys, long milliseconds) {
         everywhere(keys, (server, key) -> server.pexpire(key, milliseconds));
     }

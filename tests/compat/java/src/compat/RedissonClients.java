@@ -4,12 +4,28 @@ import java.time.Duration;
 import org.redisson.Redisson;
 import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
+import org.redisson.config.NameMapper;
 
 /** Clients of Redisson, each with few threads and connections: a program has several. */
 final class RedissonClients {
     /** How often it asks a cluster for its nodes; 5 s by itself. It asks the Sentinels as often. */
     private static final int SCAN_MILLIS = 1_000;
     private static final int FOUND_TIMEOUT_MILLIS = 4_000;
+
+    /** Stores a lock under another key than its name: the token's code must work with a name mapper. */
+    static final NameMapper MAPPER = new NameMapper() {
+        private static final String SUFFIX = ":mapped";
+
+        @Override
+        public String map(String name) {
+            return name + SUFFIX;
+        }
+
+        @Override
+        public String unmap(String key) {
+            return key.substring(0, key.length() - SUFFIX.length());
+        }
+    };
 
     private RedissonClients() {
     }
@@ -18,10 +34,10 @@ final class RedissonClients {
         return Redisson.create(config(address));
     }
 
-    /** A client whose locks without a lease have this one, renewed after each third of it. */
+    /** A client whose locks without a lease have this one, renewed after each third of it. It maps names by MAPPER. */
     static RedissonClient watching(String address, Duration lease) {
         Config config = config(address);
-        config.setLockWatchdogTimeout(lease.toMillis());
+        config.setLockWatchdogTimeout(lease.toMillis()).setNameMapper(MAPPER);
         return Redisson.create(config);
     }
 

@@ -2,6 +2,7 @@ package compat;
 
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.redisson.api.RLock;
 
 /** A thread's use of one of Redisson's locks, with a lease. */
@@ -9,12 +10,14 @@ final class RedissonLocker implements Locker {
     private final RLock lock;
     private final long lease;
     private final boolean tells;
+    private final Supplier<Long> token;
 
     /** @param tells whether unlock throws for a lock that isn't held */
-    RedissonLocker(RLock lock, Duration lease, boolean tells) {
+    RedissonLocker(RLock lock, Duration lease, boolean tells, Supplier<Long> token) {
         this.lock = lock;
         this.lease = lease.toMillis();
         this.tells = tells;
+        this.token = token;
     }
 
     @Override
@@ -31,6 +34,11 @@ final class RedissonLocker implements Locker {
     @Override
     public boolean extend() throws InterruptedException {
         return tryLock();
+    }
+
+    @Override
+    public Long token() {
+        return token.get();
     }
 
     @Override

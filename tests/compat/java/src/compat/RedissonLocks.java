@@ -1,6 +1,8 @@
 package compat;
 
 import java.time.Duration;
+import org.redisson.api.RFencedLock;
+import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
 
 /** One of Redisson's locks, of one name on one server. */
@@ -33,6 +35,11 @@ final class RedissonLocks implements Library {
         return object == RedissonObject.READ;
     }
 
+    @Override
+    public boolean countsTokens() {
+        return object == RedissonObject.FENCED;
+    }
+
     /**
      * A read-write lock that is told of a release before its next waiter sleeps drops the
      * wake-up, with any server; that one then sleeps for the rest of the lease.
@@ -44,6 +51,11 @@ final class RedissonLocks implements Library {
     }
 
     private Locker locker(RedissonObject of, String name, Duration lease) {
-        return new OwnThread(new RedissonLocker(of.get.apply(client, name), lease, true));
+        RLock lock = of.get.apply(client, name);
+        return new OwnThread(new RedissonLocker(lock, lease, true, () -> switch (of) {
+            case FENCED -> RedissonTokens.ofFencedLock((RFencedLock) lock, lease.toMillis());
+            case WRITE -> RedissonTokens.ofWriteLock(client, lock);
+            default -> RedissonTokens.ofLock(client, lock);
+        }));
     }
 }

@@ -31,13 +31,18 @@ final class RedissonPermits implements Library {
     }
 
     @Override
+    public String tokenKey(String name) {
+        return keys(name).get(1);
+    }
+
+    @Override
     public Locker locker(String name, Duration lease) {
         RPermitExpirableSemaphore semaphore = client.getPermitExpirableSemaphore(name);
         semaphore.trySetPermits(1);
         return new Permit(semaphore, lease.toMillis());
     }
 
-    private static final class Permit implements Locker {
+    private final class Permit implements Locker {
         private final RPermitExpirableSemaphore semaphore;
         private final long lease;
         private String id;
@@ -65,6 +70,16 @@ final class RedissonPermits implements Library {
                     && semaphore.getLeaseTime(id) < lease / 2
                     && semaphore.updateLeaseTime(id, lease, TimeUnit.MILLISECONDS)
                     && semaphore.getLeaseTime(id) > lease / 2;
+        }
+
+        @Override
+        public Long token() {
+            return RedissonTokens.ofPermit(client, semaphore, id);
+        }
+
+        @Override
+        public boolean endLease() {
+            return semaphore.updateLeaseTime(id, 1, TimeUnit.MILLISECONDS);
         }
 
         @Override

@@ -25,7 +25,7 @@ final class RedissonSemaphore implements Library {
 
     @Override
     public Set<String> none() {
-        return Set.of("extend", "foreign", "expiry");
+        return Set.of("extend", "foreign", "expiry", "token");
     }
 
     @Override

@@ -2,6 +2,7 @@ package compat;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
@@ -37,6 +38,11 @@ final class RedissonSeveral implements Library {
     }
 
     @Override
+    public Set<String> none() {
+        return hasToken() ? Set.of() : Set.of("token");
+    }
+
+    @Override
     @SuppressWarnings("deprecation") // of RedLock: it is what is run here
     public Locker locker(String name, Duration lease) {
         RLock[] locks = clients.stream()
@@ -44,6 +50,6 @@ final class RedissonSeveral implements Library {
                 .toArray(RLock[]::new);
         RedissonClient first = clients.get(0);
         RLock together = most ? first.getRedLock(locks) : first.getMultiLock(locks);
-        return new OwnThread(new RedissonLocker(together, lease, !most));
+        return new OwnThread(new RedissonLocker(together, lease, !most, () -> RedissonTokens.ofLock(first, locks[0])));
     }
 }

@@ -1,6 +1,7 @@
 package compat;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.redisson.api.RLock;
@@ -18,6 +19,11 @@ final class RedissonWatchdog implements Library {
     @Override
     public String version() {
         return RedissonClients.version();
+    }
+
+    @Override
+    public List<String> keys(String name) {
+        return List.of(RedissonClients.MAPPER.map(name));
     }
 
     /** Below half a lease, and longer than the third of it after which it is renewed. */
@@ -54,6 +60,11 @@ final class RedissonWatchdog implements Library {
                 before = now;
             }
             return false;
+        }
+
+        @Override
+        public Long token() {
+            return RedissonTokens.ofLock(client, held);
         }
 
         @Override

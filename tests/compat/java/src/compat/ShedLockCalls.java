@@ -1,10 +1,13 @@
 package compat;
 
+import io.lettuce.core.ScriptOutputType;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import net.javacrumbs.shedlock.core.SimpleLock;
 
 /**
  * What ShedLock's providers for Jedis and Lettuce send, in our own words. It never waits.
@@ -42,7 +45,7 @@ final class ShedLockCalls implements Library {
     @Override
     public Locker locker(String name, Duration lease) {
         String value = "ADDED:" + Instant.now() + "@host:" + UUID.randomUUID();
-        return new Task(store, safe, keys(name).get(0), value, lease);
+        return new Task(store, safe, name, keys(name).get(0), value, lease);
     }
 
     static List<String> keysOf(String name) {
@@ -51,10 +54,23 @@ final class ShedLockCalls implements Library {
 
     /** It skips a task instead of waiting, and only a safe one looks at who holds the lock. */
     static Set<String> noneOf(boolean safe) {
-        return safe ? Set.of("wait") : Set.of("wait", "foreign");
+        return safe ? Set.of("wait") : Set.of("wait", "foreign", "token");
     }
 
-    private record Task(Store store, boolean safe, String key, String value, Duration lease) implements Locker {
+    /** A task's lock as ShedLock's users see it. It extends by the task's lease. */
+    private record Held(Task task) implements SimpleLock {
+        @Override
+        public Optional<SimpleLock> extend(Duration atMost, Duration atLeast) {
+            return task.extend() ? Optional.of(this) : Optional.empty();
+        }
+
+        @Override
+        public void unlock() {
+            task.unlock();
+        }
+    }
+
+    private record Task(Store store, boolean safe, String name, String key, String value, Duration lease) implements Locker {
         @Override
         public boolean tryLock() {
             return store.add(key, value, lease);
@@ -70,6 +86,22 @@ final class ShedLockCalls implements Library {
             return safe
                     ? store.script(Script.EXTEND, key, List.of(value, Long.toString(lease.toMillis()))) == 1
                     : store.replace(key, value, lease);
+        }
+
+        /** Only the provider for Lettuce is replayed with safeUpdate. */
+        @Override
+        public Long token() {
+            var commands = ((LettuceStore) store).commands();
+            SimpleLock lock = new Held(this);
+            // token-begin shedlock-lettuce
+            String script = "return redis.call('LOCK.TOKEN', KEYS[1])";
+            Long token = commands.eval(script, ScriptOutputType.INTEGER, "job-lock:default:" + name);
+            lock = lock.extend(lease, Duration.ZERO).orElse(null); // confirms that the token is this holder's
+            if (lock == null) {
+                token = null;
+            }
+            // token-end
+            return token;
         }
 
         @Override

@@ -8,14 +8,19 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.provider.redis.spring.RedisLockProvider;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
+import org.springframework.data.redis.core.script.RedisScript;
 
 /** ShedLock's provider for Spring Data Redis. */
 final class ShedLockSpring implements Library {
+    private final LettuceConnectionFactory connections;
     private final LockProvider provider;
     private final boolean safe;
 
     ShedLockSpring(String address, boolean safe) {
-        provider = new RedisLockProvider.Builder(SpringConnections.open(address)).safeUpdate(safe).build();
+        connections = SpringConnections.open(address);
+        provider = new RedisLockProvider.Builder(connections).safeUpdate(safe).build();
         this.safe = safe;
     }
 
@@ -41,17 +46,15 @@ final class ShedLockSpring implements Library {
 
     @Override
     public Locker locker(String name, Duration lease) {
-        return new Task(provider, name, lease);
+        return new Task(name, lease);
     }
 
-    private static final class Task implements Locker {
-        private final LockProvider provider;
+    private final class Task implements Locker {
         private final String name;
         private final Duration lease;
         private SimpleLock held;
 
-        Task(LockProvider provider, String name, Duration lease) {
-            this.provider = provider;
+        Task(String name, Duration lease) {
             this.name = name;
             this.lease = lease;
         }
@@ -73,6 +76,21 @@ final class ShedLockSpring implements Library {
             var extended = held.extend(lease, Duration.ZERO);
             extended.ifPresent(lock -> held = lock);
             return extended.isPresent();
+        }
+
+        @Override
+        public Long token() {
+            SimpleLock lock = held;
+            // token-begin shedlock-spring
+            var script = RedisScript.of("return redis.call('LOCK.TOKEN', KEYS[1])", Long.class);
+            Long token = new StringRedisTemplate(connections).execute(script, List.of("job-lock:default:" + name));
+            lock = lock.extend(lease, Duration.ZERO).orElse(null); // confirms that the token is this holder's
+            if (lock == null) {
+                token = null;
+            }
+            // token-end
+            held = lock;
+            return token;
         }
 
         @Override

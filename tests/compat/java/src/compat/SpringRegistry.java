@@ -1,7 +1,10 @@
 package compat;
 
 import java.time.Duration;
+import java.util.List;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
+import org.springframework.data.redis.core.script.RedisScript;
 import org.springframework.integration.redis.util.RedisLockRegistry;
 import org.springframework.integration.redis.util.RedisLockRegistry.RedisLockType;
 import org.springframework.integration.support.locks.DistributedLock;
@@ -31,10 +34,11 @@ final class SpringRegistry implements Library {
         String key = name.substring(colon + 1);
         RedisLockRegistry registry = new RedisLockRegistry(connections, name.substring(0, colon), lease);
         registry.setRedisLockType(type);
-        return new OwnThread(new Registered(registry, key, registry.obtain(key), lease));
+        return new OwnThread(new Registered(registry, key, registry.obtain(key), lease, connections, name.substring(0, colon)));
     }
 
-    private record Registered(RedisLockRegistry registry, String key, DistributedLock held, Duration lease) implements Locker {
+    private record Registered(RedisLockRegistry registry, String key, DistributedLock held, Duration lease,
+            LettuceConnectionFactory connections, String registryKey) implements Locker {
         @Override
         public boolean tryLock() {
             return held.tryLock();
@@ -50,6 +54,21 @@ final class SpringRegistry implements Library {
         public boolean extend() {
             registry.renewLock(key, lease);
             return true;
+        }
+
+        @Override
+        public Long token() {
+            String name = key;
+            // token-begin spring-registry
+            var script = RedisScript.of("return redis.call('LOCK.TOKEN', KEYS[1])", Long.class);
+            Long token = new StringRedisTemplate(connections).execute(script, List.of(registryKey + ":" + name));
+            try {
+                registry.renewLock(name); // confirms that the token is this holder's
+            } catch (IllegalStateException lost) {
+                token = null;
+            }
+            // token-end
+            return token;
         }
 
         @Override

@@ -13,6 +13,9 @@ interface Store {
 
     void delete(String key);
 
+    /** The owner's fencing token, or null. */
+    Long token(String key, String owner);
+
     /** EVALSHA of a script that answers a number, and after NOSCRIPT EVAL of its text. */
     long script(Script script, String key, List<String> args);
 
