@@ -70,6 +70,9 @@ func (l *pipeListener) Close() error {
 
 func (l *pipeListener) Addr() net.Addr { return connect.NodeID(l.addr) }
 
+// connect puts a node on the network.
+func (p *pipes) connect(cfg *Config) { cfg.Listen, cfg.Dial = p.Listen, p.Dial }
+
 // inBubble runs f with a cluster in virtual time, with disks in memory.
 func inBubble(t *testing.T, size int, change func(*Config), f func(t *testing.T, nodes []*Node)) {
 	bubble.Test(t, func(t *testing.T) {
@@ -83,7 +86,7 @@ func inBubble(t *testing.T, size int, change func(*Config), f func(t *testing.T,
 			cfg := testConfig(t, p.ID, "")
 			cfg.Held, cfg.Cluster, cfg.RaftListen = storage.NewMemory(), line, p.Addr
 			cfg.Heartbeat = 200 * time.Millisecond
-			cfg.Listen, cfg.Dial = network.Listen, network.Dial
+			network.connect(&cfg)
 			if change != nil {
 				change(&cfg)
 			}

@@ -1,10 +1,8 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"strings"
 	"testing"
@@ -12,7 +10,6 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/tests/freeport"
 )
 
 // cluster has nodes in one process, connected by TCP over the loopback.
@@ -38,16 +35,16 @@ func planCluster(t *testing.T, size int, change ...func(*Config)) *cluster {
 	c := &cluster{t: t, nodes: make([]*Node, size)}
 	var line []Peer
 	for i := range size {
-		line = append(line, Peer{ID: fmt.Sprintf("n%d", i+1), Addr: freeport.Addrs(t, 1)[0]})
+		cfg := testConfig(t, fmt.Sprintf("n%d", i+1), t.TempDir())
+		c.cfgs, line = append(c.cfgs, cfg), append(line, Peer{ID: cfg.NodeID, Addr: cfg.RaftListen})
 	}
-	for i := range size {
-		cfg := testConfig(t, line[i].ID, t.TempDir())
-		cfg.RaftListen, cfg.Cluster = line[i].Addr, line
+	for i := range c.cfgs {
+		cfg := &c.cfgs[i]
+		cfg.Cluster = line
 		cfg.Heartbeat = 200 * time.Millisecond // a busy machine holds a node up for 100 ms
 		for _, f := range change {
-			f(&cfg)
+			f(cfg)
 		}
-		c.cfgs = append(c.cfgs, cfg)
 	}
 	return c
 }
@@ -180,7 +177,7 @@ func (c *cluster) wipe(i int) {
 func (c *cluster) join(id string) {
 	c.t.Helper()
 	cfg := testConfig(c.t, id, c.t.TempDir())
-	cfg.RaftListen, cfg.Join = freeport.Addrs(c.t, 1)[0], c.cfgs[0].RaftListen
+	cfg.Join = c.cfgs[0].RaftListen
 	cfg.Heartbeat = 200 * time.Millisecond
 	c.cfgs = append(c.cfgs, cfg)
 	c.nodes = append(c.nodes, nil)
@@ -192,16 +189,6 @@ func (c *cluster) kill(i int) {
 	c.t.Helper()
 	c.nodes[i].port.Shutdown()
 	c.stop(i)
-}
-
-// dialBut returns a dialer that reaches all addresses but one.
-func dialBut(gone string) func(context.Context, string) (net.Conn, error) {
-	return func(ctx context.Context, addr string) (net.Conn, error) {
-		if addr == gone {
-			return nil, fmt.Errorf("no route to %s", addr)
-		}
-		return new(net.Dialer).DialContext(ctx, "tcp", addr)
-	}
 }
 
 // wantHalted waits until a node is halted, and checks that Ready and commands return the reason.

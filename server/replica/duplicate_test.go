@@ -1,11 +1,15 @@
 package replica
 
 import (
+	"context"
+	"errors"
+	"net"
 	"os"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/tests/bubble"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -23,11 +27,13 @@ func newGrowingCluster(t *testing.T) *cluster {
 func (c *cluster) copyData(i int) (dir string) {
 	c.t.Helper()
 	eventually(c.t, 10*time.Second, "a whole copy", func() bool {
-		dir = c.t.TempDir() + "/image"
 		before := c.nodes[i].raft.LastIndex()
+		if c.nodes[i].state.Applied() != before {
+			return false
+		}
+		dir = c.t.TempDir() + "/image"
 		err := os.CopyFS(dir, os.DirFS(c.cfgs[i].Dir))
-		after := c.nodes[i].raft.LastIndex()
-		return err == nil && before == after && c.nodes[i].state.Applied() == after
+		return err == nil && c.nodes[i].raft.LastIndex() == before
 	})
 	return dir
 }
@@ -108,18 +114,28 @@ func TestOldDiskOfAMember(t *testing.T) {
 	}
 }
 
-// TestCopiedDirectory checks that a copy of a running node's directory halts, wherever it runs.
+// TestCopiedDirectory checks that a copy of a running node's directory halts, wherever it runs. It needs virtual time: a node
+// starts if no other answers its check within a second, as on a machine that stalls.
 func TestCopiedDirectory(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
+	bubble.Test(t, testCopiedDirectory)
+}
+
+func testCopiedDirectory(t *testing.T) {
 	for _, named := range []bool{true, false} {
-		c := newCluster(t, 3)
+		network := newPipes()
+		c := newCluster(t, 3, network.connect)
 		i := c.another(c.leader())
 		cfg := c.cfgs[i]
 		cfg.Dir, cfg.RaftListen = c.copyData(i), freeport.Addrs(t, 1)[0]
 		if !named { // the copy can't reach the original node
 			cfg.Cluster = nil
-			inner := c.cfgs[i].RaftListen
-			cfg.Dial = dialBut(inner)
+			cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				if addr == c.cfgs[i].RaftListen {
+					return nil, errors.New("no route")
+				}
+				return network.Dial(ctx, addr)
+			}
 		}
 		copied := start(t, cfg)
 		wantHalted(t, copied, "a copied directory can't take part")

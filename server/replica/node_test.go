@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/tests/freeport"
 )
 
 // testLog writes a node's log to the test, until the test ends.
@@ -46,10 +47,11 @@ func logTo(t *testing.T) *slog.Logger {
 // testStart is the start of the monotonic clock of all nodes.
 var testStart = time.Now()
 
-// testConfig returns the settings of a node that soon elects itself.
+// testConfig returns the settings of a node that soon elects itself. Its port is not an ephemeral one: at its next start a node
+// dials its former address, and halts if another test's node with the same id answers there.
 func testConfig(t *testing.T, id, dir string) Config {
 	return Config{
-		NodeID: id, Dir: dir, Log: logTo(t), Heartbeat: 100 * time.Millisecond,
+		NodeID: id, Dir: dir, RaftListen: freeport.Addrs(t, 1)[0], Log: logTo(t), Heartbeat: 100 * time.Millisecond,
 		Fatal: func(err error) { t.Errorf("node %s: fatal: %v", id, err) },
 		Mono:  func() time.Duration { return time.Since(testStart) }, // virtual in a bubble
 		Wall:  testWall,

@@ -12,6 +12,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // pushList appends a number of texts to the list l.
@@ -86,9 +87,14 @@ func TestPipelineWithLargeReplies(t *testing.T) {
 
 // TestWithoutMemoryForReplies checks that large replies are refused while clients don't read theirs, both for reads and for
 // commands in the log, and that a refused command changes nothing. Small replies and writes are served (promises 8 and 9).
+// It needs virtual time: after an election on a machine that stalls, the error would be ErrNoLeader.
 func TestWithoutMemoryForReplies(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, func(cfg *Config) { cfg.NoLeaderWait, cfg.AnswerWait = time.Second, time.Second })
+	bubble.Parallel(t)
+	bubble.Test(t, testWithoutMemoryForReplies)
+}
+
+func testWithoutMemoryForReplies(t *testing.T) {
+	c := newCluster(t, 3, newPipes().connect, func(cfg *Config) { cfg.NoLeaderWait, cfg.AnswerWait = time.Second, time.Second })
 	leader := c.leader()
 	pushLargeList(t, c.nodes[leader])
 	for _, n := range []*Node{c.nodes[leader], c.nodes[c.another(leader)]} {

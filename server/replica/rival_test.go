@@ -111,12 +111,11 @@ func TestTwoClustersOfOne(t *testing.T) {
 		c.setClusterLine()
 		var cut atomic.Bool
 		for i := range c.cfgs {
-			dial := dialBut("")
 			c.cfgs[i].Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 				if cut.Load() {
 					return nil, errors.New("the network is cut")
 				}
-				return dial(ctx, addr)
+				return new(net.Dialer).DialContext(ctx, "tcp", addr)
 			}
 		}
 		cut.Store(true)
