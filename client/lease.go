@@ -296,7 +296,11 @@ func (l *lease) extend(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(l.inner, func() { cancel(context.Cause(l.inner)) })()
-	return l.took(l.c.ask(ctx, l.terms.try(), l.renew))
+	err := l.took(l.c.ask(ctx, l.terms.try(), l.renew))
+	if err != nil && l.inner.Err() != nil { // the lease has ended meanwhile
+		return context.Cause(l.inner)
+	}
+	return err
 }
 
 // leaseContext reads the clock on every call. With only a timer, a process that was
