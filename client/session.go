@@ -26,11 +26,7 @@ type Session struct {
 	once  sync.Once
 	// checkDue and releaseDue start checkMembers and releaseOrphans.
 	checkDue, releaseDue chan struct{}
-
-	mu        sync.Mutex
-	members   map[*lease]member
-	orphans   map[orphan]bool
-	unclaimed map[int64]bool // tokens in the last keep-alive's reply that belonged to no member
+	locks                *sessionLocks // a pointer keeps Session comparable
 }
 
 // OpenSession opens a session, which outlives ctx. The options [WithTTL], [WithMargin],
@@ -60,7 +56,7 @@ func (c *Client) OpenSession(ctx context.Context, options ...Option) (*Session, 
 		return nil, errReply
 	}
 	s := &Session{
-		c: c, id: id, members: map[*lease]member{}, orphans: map[orphan]bool{},
+		c: c, id: id, locks: &sessionLocks{members: map[*lease]member{}, orphans: map[orphan]bool{}},
 		checkDue: make(chan struct{}, 1), releaseDue: make(chan struct{}, 1),
 	}
 	s.lease = c.newLease(context.WithoutCancel(ctx), t, a.sent, s.keepAlive)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -17,6 +18,14 @@ import (
 //
 // SESSION.KEEPALIVE TOKENS shows both. If the cluster refuses the option, the client checks each Grant and releases each orphan after
 // every keep-alive.
+
+// sessionLocks is the client's record of the locks in a session.
+type sessionLocks struct {
+	mu        sync.Mutex
+	members   map[*lease]member
+	orphans   map[orphan]bool
+	unclaimed map[int64]bool // tokens in the last keep-alive's reply that belonged to no member
+}
 
 // member is a Grant of a session, as LOCK.CHECK names it.
 type member struct {
@@ -36,35 +45,35 @@ var errOrphans = fmt.Errorf("%w: the session has more than %d requests with an u
 
 // join makes the keep-alives verify a Grant until its lease ends.
 func (s *Session) join(k *claim, l *lease, token int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.members[l] = member{k.c, k.names[0], token}
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	s.locks.members[l] = member{k.c, k.names[0], token}
 	context.AfterFunc(l.inner, func() {
 		if l.lost() && len(k.strays) > 0 { // the caller need not unlock a lost Grant
 			k.orphan()
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.members, l)
+		s.locks.mu.Lock()
+		defer s.locks.mu.Unlock()
+		delete(s.locks.members, l)
 	})
 }
 
 // adopt remembers an orphan for as long as the session lasts, since nothing bounds the delay of a request. At orphansMax it ends the
 // session, which ends the locks of all orphans.
 func (s *Session) adopt(o orphan) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.orphans) < orphansMax {
-		s.orphans[o] = true
-	} else if !s.orphans[o] {
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	if len(s.locks.orphans) < orphansMax {
+		s.locks.orphans[o] = true
+	} else if !s.locks.orphans[o] {
 		s.lease.end(errOrphans)
 	}
 }
 
 func (s *Session) copyMembers() map[*lease]member {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.members)
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	return maps.Clone(s.locks.members)
 }
 
 // keepAlive is the call that renews the session. It returns 1, or 0 if the session has ended. It asks for the tokens each time, because
@@ -104,14 +113,14 @@ func (s *Session) compare(members map[*lease]member, tokens []int64) {
 	for _, m := range members { // in a loop of its own, because re-entrant Grants share a token
 		delete(unclaimed, m.token)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
 	for token := range unclaimed {
-		if s.unclaimed[token] {
+		if s.locks.unclaimed[token] {
 			notify(s.releaseDue)
 		}
 	}
-	s.unclaimed = unclaimed
+	s.locks.unclaimed = unclaimed
 }
 
 // notify wakes the receiver of a channel of capacity 1. Notifications that it has not yet received count as one.
@@ -145,9 +154,9 @@ func (s *Session) checkMembers() {
 
 // releaseOrphans releases the locks that orphans hold.
 func (s *Session) releaseOrphans() {
-	s.mu.Lock()
-	orphans := slices.Collect(maps.Keys(s.orphans))
-	s.mu.Unlock()
+	s.locks.mu.Lock()
+	orphans := slices.Collect(maps.Keys(s.locks.orphans))
+	s.locks.mu.Unlock()
 	b := batch{ctx: s.lease.inner}
 	for _, o := range orphans {
 		b.add(o.c, len(o.name)+len(o.owner), withHold(o.hold, "LOCK.RELEASE", o.name, o.owner), func() {})
