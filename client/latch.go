@@ -4,82 +4,184 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"strconv"
+	"strings"
 )
 
-// Latch is a number that counts down to zero, once. Others wait for that: until so many parts of a job are done.
-// Its name must not be that of a lock or of anything else that is stored.
+var (
+	// ErrLatchBusy is returned by [Latch.Start] if the previous run has not reached zero.
+	ErrLatchBusy = errors.New("client: the previous run of the latch has not reached zero")
+	// ErrRunLost is returned by [LatchRun.Wait] if the cluster has no record of the run. The run may not have reached zero.
+	ErrRunLost = errors.New("client: the run of the latch was deleted or is no longer recorded")
+)
+
+// Latch is a counter on which programs wait until it reaches zero, for example until all parts of a job are done.
+// It can then be set again. Each countdown is called a run.
+//
+// The methods of a Latch act on the run that is current when they are called. If a part or a waiter can outlive its run,
+// use [Latch.Start] and the methods of [LatchRun].
+//
+// A Latch is safe for concurrent use by multiple goroutines.
 type Latch struct {
 	c    *Client
 	name string
 }
 
-// Latch is the latch of that name.
+// Latch returns a handle for the named latch. It sends no request. The name must not be used for a lock or any other key.
 func (c *Client) Latch(name string) *Latch { return &Latch{c, name} }
 
-// A latch is a hash: "left" has the number, "set" the id of the Set that made it, and each CountDown leaves its id, so that it counts
-// once however often it is sent. At zero a new hash takes its place, of which watchers of the name hear. It is kept for latchKept, in case
-// the reply to Set was lost.
+// A latch is a hash. "left" is the count, "set" the ID of the run, and "done" lists the IDs of the latest runs that reached zero
+// before it. Each CountDown adds a field with an ID of its own, so that a retry does not count twice. At zero the hash is replaced,
+// which notifies the watchers of the name, and expires after latchKept.
+//
+// Older clients share this layout, but drop "done". Its absence therefore proves nothing.
 const (
 	setLatch = `
-local left, set = redis.call('hget', KEYS[1], 'left'), redis.call('hget', KEYS[1], 'set')
-if set == ARGV[2] then return 1 end
+local left, set, done = unpack(redis.call('hmget', KEYS[1], 'left', 'set', 'done'))
+done = done or ''
+if set == ARGV[2] or string.find(done, ARGV[2], 1, true) then return 1 end
 if left and tonumber(left) > 0 then return 0 end
 if not left and redis.call('exists', KEYS[1]) == 1 then return redis.error_reply('WRONGTYPE the name is not that of a latch') end
+if set then done = string.sub(done .. ' ' .. set, -ARGV[3] * (#set + 1)) end
 redis.call('del', KEYS[1])
-redis.call('hset', KEYS[1], 'left', ARGV[1], 'set', ARGV[2])
+redis.call('hset', KEYS[1], 'left', ARGV[1], 'set', ARGV[2], 'done', done)
 return 1`
 
 	countLatch = `
-if redis.call('lock.token', KEYS[1]) ~= tonumber(ARGV[1]) or redis.call('hget', KEYS[1], 'left') == '0' then return 0 end
+local left, set, done = unpack(redis.call('hmget', KEYS[1], 'left', 'set', 'done'))
+if set ~= ARGV[1] or not left or left == '0' then return 0 end
 if redis.call('hsetnx', KEYS[1], ARGV[2], '') == 0 or redis.call('hincrby', KEYS[1], 'left', -1) > 0 then return 1 end
-local set = redis.call('hget', KEYS[1], 'set')
 redis.call('del', KEYS[1])
-redis.call('hset', KEYS[1], 'left', 0, 'set', set)
+redis.call('hset', KEYS[1], 'left', 0, 'set', set, 'done', done or '')
 redis.call('pexpire', KEYS[1], ARGV[3])
 return 1`
+
+	// latchHistory is the number of completed runs that "done" lists.
+	latchHistory = 100
 )
 
-// Set begins to count down from n, 1 to LatchMax. It returns false, and changes nothing, while the latch counts down already: of several
-// programs that set it one does.
-func (l *Latch) Set(ctx context.Context, n int) (bool, error) {
+// Start begins a run that counts down from n, which must be between 1 and [LatchMax].
+// It returns [ErrLatchBusy] and changes nothing if the previous run has not reached zero.
+func (l *Latch) Start(ctx context.Context, n int) (*LatchRun, error) {
 	if n < 1 || n > LatchMax {
-		return false, errors.New("client: a latch counts down from 1 to " + strconv.Itoa(LatchMax))
+		return nil, errors.New("client: a latch counts down from 1 to " + strconv.Itoa(LatchMax))
 	}
-	v, err := l.c.Do(ctx, "EVAL", setLatch, 1, l.name, n, rand.Text())
-	return v == int64(1), err
+	run := l.Run(rand.Text())
+	v, err := l.c.Do(ctx, "EVAL", setLatch, 1, l.name, n, run.id, latchHistory)
+	if err != nil {
+		return nil, err
+	}
+	if v != int64(1) {
+		return nil, ErrLatchBusy
+	}
+	return run, nil
 }
 
-// CountDown takes one from the number. One call counts once, also if it had to ask again. At zero it does nothing.
+// Set is like [Latch.Start], but only reports whether it began a run. It returns false and a nil error if the previous run has not
+// reached zero.
+func (l *Latch) Set(ctx context.Context, n int) (bool, error) {
+	_, err := l.Start(ctx, n)
+	if errors.Is(err, ErrLatchBusy) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// Run returns a handle for the run with the given [LatchRun.ID], which another program may have started. It sends no request.
+func (l *Latch) Run(id string) *LatchRun { return &LatchRun{l, id} }
+
+// CountDown decrements the count of the current run, as [LatchRun.CountDown] does. It does nothing if the count is zero.
 func (l *Latch) CountDown(ctx context.Context) error {
-	// A latch that was set anew must not be counted down by a call for the one before. The token tells them apart.
-	token, err := l.c.Do(ctx, "LOCK.TOKEN", l.name)
-	if err != nil || token == nil {
+	s, err := l.state(ctx)
+	if err != nil || s.left == 0 {
 		return err
 	}
-	_, err = l.c.Do(ctx, "EVAL", countLatch, 1, l.name, token, rand.Text(), millis(latchKept))
+	return l.Run(s.run).CountDown(ctx)
+}
+
+// Count returns the count of the current run, or 0 if the latch is not set.
+func (l *Latch) Count(ctx context.Context) (int, error) {
+	s, err := l.state(ctx)
+	return s.left, err
+}
+
+// Wait blocks until the current run reaches zero, even if the latch is set again immediately afterwards.
+// It returns an error if ctx is done first.
+//
+// Wait also returns nil if the latch is not set, or is deleted. [LatchRun.Wait] returns nil only for a run that reached zero.
+func (l *Latch) Wait(ctx context.Context) error {
+	var run string
+	return l.c.until(ctx, l.name, func(ctx context.Context) (bool, error) {
+		s, err := l.state(ctx)
+		if run == "" {
+			run = s.run
+		}
+		return s.left == 0 || s.run != run, err
+	})
+}
+
+// latchState is the content of a latch's hash. It is zero if the latch is not set.
+type latchState struct {
+	left int
+	run  string
+	done []string
+}
+
+func (l *Latch) state(ctx context.Context) (latchState, error) {
+	v, err := l.c.Do(ctx, "HMGET", l.name, "left", "set", "done")
+	if err != nil {
+		return latchState{}, err
+	}
+	fields, _ := v.([]any)
+	if len(fields) != 3 {
+		return latchState{}, errReply
+	}
+	if fields[0] == nil {
+		return latchState{}, nil
+	}
+	count, _ := fields[0].(string)
+	run, _ := fields[1].(string)
+	done, _ := fields[2].(string)
+	left, err := strconv.Atoi(count)
+	if err != nil {
+		return latchState{}, errReply
+	}
+	return latchState{left, run, strings.Fields(done)}, nil
+}
+
+// LatchRun is one countdown of a [Latch]. Its methods never act on another run.
+// It is safe for concurrent use by multiple goroutines.
+type LatchRun struct {
+	latch *Latch
+	id    string
+}
+
+// ID returns the unique ID of the run. Other programs pass it to [Latch.Run].
+func (r *LatchRun) ID() string { return r.id }
+
+// CountDown decrements the count of the run. A call counts once, even if the client retries it after a lost reply.
+// It does nothing if the run has reached zero or was deleted.
+func (r *LatchRun) CountDown(ctx context.Context) error {
+	_, err := r.latch.c.Do(ctx, "EVAL", countLatch, 1, r.latch.name, r.id, rand.Text(), millis(latchKept))
 	return err
 }
 
-// Count returns the number: 0 also for a latch that was never set.
-func (l *Latch) Count(ctx context.Context) (int, error) {
-	v, err := l.c.Do(ctx, "HGET", l.name, "left")
-	if err != nil || v == nil {
-		return 0, err
-	}
-	text, _ := v.(string)
-	n, err := strconv.Atoi(text)
-	if err != nil {
-		return 0, errReply
-	}
-	return n, nil
-}
-
-// Wait returns nil once the number is 0: at once if it is, so Set must have returned before. A part that is never done keeps it waiting
-// until ctx ends.
-func (l *Latch) Wait(ctx context.Context) error {
-	return l.c.until(ctx, l.name, func(ctx context.Context) (bool, error) {
-		n, err := l.Count(ctx)
-		return n == 0, err
+// Wait blocks until the run reaches zero. It returns an error if ctx is done first, and [ErrRunLost] if the latch is deleted.
+//
+// The cluster records a completed run for at least a minute, or until 100 later runs have completed. After that Wait returns ErrRunLost.
+// A client of a release without LatchRun erases the record when it begins or completes a later run.
+func (r *LatchRun) Wait(ctx context.Context) error {
+	return r.latch.c.until(ctx, r.latch.name, func(ctx context.Context) (bool, error) {
+		s, err := r.latch.state(ctx)
+		switch {
+		case err != nil:
+			return false, err
+		case s.run == r.id && r.id != "":
+			return s.left == 0, nil
+		case slices.Contains(s.done, r.id):
+			return true, nil
+		}
+		return false, ErrRunLost
 	})
 }
