@@ -107,6 +107,16 @@ func TestGo(t *testing.T) {
 	runGo(t, process.Start(t, 1).Nodes[0].Client, program(t, "go", "main.go.txt", goFolder(t)))
 }
 
+// TestGoFence runs the page's fence on SQLite, in the module that has its driver.
+func TestGoFence(t *testing.T) {
+	if _, err := exec.LookPath("cc"); err != nil {
+		testenv.Missing(t, "a C compiler for the SQLite driver")
+	}
+	t.Setenv("CGO_ENABLED", "1")
+	dir := t.TempDir()
+	run(t, "", "../fence", "go", "run", "-tags", "hashicorpmetrics", program(t, "go", "deposit.go.txt", dir), filepath.Join(dir, "bank.db"))
+}
+
 // nodeFolder returns a folder in which a program can import the drivers.
 func nodeFolder(t *testing.T) string {
 	modules := installed(t, "RECIPES_NODE")
