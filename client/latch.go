@@ -56,9 +56,6 @@ redis.call('del', KEYS[1])
 redis.call('hset', KEYS[1], 'left', 0, 'set', set, 'done', done or '')
 redis.call('pexpire', KEYS[1], ARGV[3])
 return 1`
-
-	// latchHistory is the number of completed runs that "done" lists.
-	latchHistory = 100
 )
 
 // Start begins a run that counts down from n, which must be between 1 and [LatchMax].

@@ -82,4 +82,6 @@ const (
 
 	// latchKept is how long the cluster keeps a latch that has reached 0.
 	latchKept = time.Minute
+	// latchHistory is the number of completed runs that a Latch records.
+	latchHistory = 100
 )
