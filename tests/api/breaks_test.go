@@ -44,7 +44,8 @@ func (a api) raised(was, is *types.Package, name, what string) bool {
 	}
 	file := filepath.Base(a.fset.Position(after.Pos()).Filename)
 	limit := (file == "limits.go" || file == "deprecated.go") && !notALimit.MatchString(name) && isPlainNumber(after.Type())
-	return (limit || strings.HasSuffix(name, "Version")) && constant.Compare(after.Val(), token.GTR, before.Val())
+	version := strings.HasSuffix(name, "Version") || name == "Latest" && strings.HasSuffix(after.Type().String(), ".Version")
+	return (limit || version) && constant.Compare(after.Val(), token.GTR, before.Val())
 }
 
 // isPlainNumber tells the type of a limit from that of an enumeration.

@@ -33,6 +33,7 @@ func (s source) load(t *testing.T) api {
 func TestRules(t *testing.T) {
 	old := source{
 		"a/a.go": `func Kept() {}; func Removed() {}; func Retyped(int) {}; const EntryVersion, NodeVersion, Code = 3, 3, 1
+			type Version byte; const Oldest, Latest Version = 1, 2
 			type Moved struct{ Kept, Removed int }; func (*Moved) Next() *Moved { return nil }; func (*Moved) Gone() {}
 			func Use(*Moved) {}; func Swap(*Moved) {}; type Kind int
 			type State int; const Same, Shifted State = 1, 2; type Bare struct{}; func (Bare) M() {}`,
@@ -44,6 +45,7 @@ func TestRules(t *testing.T) {
 	current := source{
 		"a/a.go": `import "` + module + `/a/internal/b"
 			func Kept() {}; func Added() {}; func Retyped(string) {}; const EntryVersion, NodeVersion, Code = 4, 2, 2
+			type Version byte; const Oldest, Latest Version = 2, 3
 			type Moved = b.Renamed; func Use(*b.Renamed) {}; func Swap(*b.Other) {}; type Kind int
 			type State = b.Standing; const Same, Shifted State = 1, 3; type Bare = struct{}`,
 		"a/limits.go": `const RaisedMax, LoweredMax, RaisedMin, MinTTL, DefaultTTL = 3, 1, 3, 3, 3; const First Kind = 2`,
@@ -59,7 +61,7 @@ func TestRules(t *testing.T) {
 	slices.Sort(got)
 	want := []string{
 		"a.(*Moved).Gone", "a.Bare", "a.Code", "a.DefaultTTL", "a.First", "a.LoweredMax", "a.MinTTL", "a.Moved.Removed", "a.NodeVersion",
-		"a.RaisedMin", "a.Removed", "a.Retyped", "a.Shifted", "a.Swap", "gone",
+		"a.Oldest", "a.RaisedMin", "a.Removed", "a.Retyped", "a.Shifted", "a.Swap", "gone",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("breaks:\n got %q\nwant %q", got, want)
