@@ -53,6 +53,9 @@ func (t *ephemeral) leave(l sessionLock) {
 	}
 }
 
+// HoldsEphemeral reports whether a connection holds an ephemeral lock or session. connection is the id that BindLock was given.
+func (s *State) HoldsEphemeral(connection uint64) bool { return s.ephemeral.count[connection] > 0 }
+
 // BindLock returns the arguments of a LOCK command as the log has them: behind EPHEMERAL stands the id of the client's connection. It
 // returns false if the command has no such option. It requires that Resolve has accepted the command.
 func BindLock(args []string, connection uint64) ([]string, bool) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica"
 )
 
 // disconnects ends the ephemeral locks of connections that have closed. While there is no leader it tries again: meanwhile the leases
@@ -32,6 +33,8 @@ type ephemeralBackend interface {
 	// HoldsEphemeral reports whether a connection holds an ephemeral lock or session, as far as the node has applied the log.
 	HoldsEphemeral(connection uint64) bool
 }
+
+var _ ephemeralBackend = (*replica.Node)(nil)
 
 // mayHoldEphemeral returns false only if it is certain that the connection holds no ephemeral lock or session. A follower answers
 // a grant before it applies it, so it catches up first.

@@ -85,6 +85,28 @@ func TestFormerEphemeralHolderIsIdle(t *testing.T) {
 	})
 }
 
+// TestIdleTimeoutOnAFollower checks that a holder stays connected, and times out once its lock has ended in any way.
+func TestIdleTimeoutOnAFollower(t *testing.T) {
+	withMembers(t, 3, func(t *testing.T, leader *member, followers []*member) {
+		other := pipePeer(t, leader.clients)
+		pipePeer(t, followers[0].clients).want("CONFIG SET timeout 1", "+OK\r\n")
+		for _, c := range [][2]string{
+			{"LOCK.ACQUIRE a alice 60000 EPHEMERAL", "LOCK.RELEASE a alice"},
+			{"LOCK.ACQUIRE b alice 60000 EPHEMERAL", "LOCK.ACQUIRE b alice 60000 EPHEMERAL"}, // another connection takes it over
+			{"LOCK.ACQUIREALL alice 60000 1 c EPHEMERAL", "LOCK.BREAK c"},
+			{"SESSION.OPEN 4000 EPHEMERAL", "PING"}, // it expires
+		} {
+			holder := pipePeer(t, followers[0].clients)
+			holder.do(c[0])
+			<-time.After(3 * time.Second)
+			holder.want("PING", "+PONG\r\n")
+			other.do(c[1])
+			holder.c.SetDeadline(time.Now().Add(4 * time.Second))
+			holder.closed()
+		}
+	})
+}
+
 // TestDroppedConnectionKeepsItsLocks: P2. A node that closes a connection for its own reasons ends no lock.
 func TestDroppedConnectionKeepsItsLocks(t *testing.T) {
 	none := error(replica.ErrNoLeader)

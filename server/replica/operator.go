@@ -54,6 +54,12 @@ func (n *Node) Snapshot() error { return n.snapshots.take() }
 // Users returns the users of the cluster, as far as the node has applied the log.
 func (n *Node) Users() *acl.Users { return n.state.Users() }
 
+// HoldsEphemeral reports whether a connection holds an ephemeral lock or session, as far as the node has applied the log.
+func (n *Node) HoldsEphemeral(connection uint64) (holds bool) {
+	n.state.View(func(s *fsm.State) { holds = s.HoldsEphemeral(connection) })
+	return holds
+}
+
 // StateHash returns a digest of the whole state, and the index of the last entry in it. Nodes with the same state have the same
 // digest. It reads all records, while later entries are applied.
 func (n *Node) StateHash() (index uint64, digest [32]byte) {
