@@ -127,8 +127,8 @@ console: build ## the web console in a browser, with pictures of its pages in tm
 
 RECIPES := $(CURDIR)/tmp/recipes
 .PHONY: recipes
-recipes: build ## the code of README.md, docs/recipes.md and docs/security.md; needs redis-cli, openssl, Python, Node, Java and Maven
-	@$(NEEDS) redis openssl python node java
+recipes: build ## the code of README.md, docs/recipes.md and docs/security.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+	@$(NEEDS) redis openssl python node java cc
 	@mkdir -p '$(RECIPES)/node'
 	@[ -x '$(RECIPES)/python/bin/pip' ] || python3 -m venv '$(RECIPES)/python'
 	'$(RECIPES)/python/bin/pip' install -q redis==8.1.0
