@@ -7,9 +7,6 @@ import (
 	"testing"
 )
 
-// byCommand is how the fencing token of a lock that is a key of its own name is read.
-const byCommand = "`LOCK.TOKEN key`, sent as any command"
-
 const (
 	redsyncPools      = "one pool; for seats several"
 	rueidislockAccess = "~rueidislock:?:team:*"

@@ -98,11 +98,6 @@ func (l *library) slug() string {
 	return strings.NewReplacer("/", ".", " ", ".", "@", "", ",", "", ":", "").Replace(l.Name)
 }
 
-// cases returns the cases that the library's program prints.
-func (l *library) cases() []string {
-	return slices.DeleteFunc(slices.Clone(cases), func(c string) bool { return c == tokenCase && !l.converted() })
-}
-
 // expects returns the result that a case must have in a topology.
 func (l *library) expects(c string, top topology) string {
 	if l.None[c] != "" || c == tokenCase && (l.NoToken != "" || top.masters && l.NoTokenOnSeats != "") {
@@ -125,8 +120,8 @@ func TestLibraryList(t *testing.T) {
 					t.Errorf("%s: None can't have the case %q", l.Name, c)
 				}
 			}
-			if l.Language == "" || l.tokenCell() == "" {
-				t.Errorf("%s: language or token isn't told", l.Name)
+			if l.Language == "" {
+				t.Errorf("%s: it has no language", l.Name)
 			}
 		}
 	}

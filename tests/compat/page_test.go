@@ -181,7 +181,7 @@ func failedIn(l *library, top topology, ran map[string]string) (failed []string)
 		return nil
 	}
 	for _, c := range cases {
-		if c != tokenCase && l.expects(c, top) != none && ran[c] != "ok" {
+		if l.expects(c, top) != none && ran[c] != "ok" {
 			failed = append(failed, c)
 		}
 	}

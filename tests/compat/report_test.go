@@ -29,9 +29,6 @@ func (r *report) add(line string) {
 	if want := r.library.expects(name, r.top); result != want {
 		r.fail("%s: %s; want %s", name, result, want)
 	}
-	if name == tokenCase && !*record {
-		return // not recorded yet
-	}
 	r.ran.note(r.library.Name, r.top.name, name, result)
 }
 
@@ -41,12 +38,12 @@ func (r *report) fail(format string, args ...any) {
 }
 
 // complete reports whether the last case has ended.
-func (r *report) complete() bool { return len(r.seen) >= len(r.library.cases()) }
+func (r *report) complete() bool { return len(r.seen) >= len(cases) }
 
 // end takes how the program ended. A case that is missing from its output is a failure too.
 func (r *report) end(err error, stderr string) {
-	if err != nil || !slices.Equal(r.seen, r.library.cases()) {
-		r.fail("ran %v of %v: %v\n%s", r.seen, r.library.cases(), err, stderr)
+	if err != nil || !slices.Equal(r.seen, cases) {
+		r.fail("ran %v of %v: %v\n%s", r.seen, cases, err, stderr)
 	}
 	if r.ran.versionOf(r.library.Name) == "" {
 		r.fail("it didn't tell its version")

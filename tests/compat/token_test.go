@@ -105,7 +105,6 @@ func (l *library) tokenCell() string {
 	switch c := l.code(); {
 	case l.NoToken != "":
 		parts = append(parts, "**none is safe**: "+l.NoToken)
-	case c.ID == "":
 	case c.inline():
 		parts = append(parts, quoted(c.Text))
 	default:
@@ -120,9 +119,6 @@ func (l *library) tokenCell() string {
 	return strings.Join(parts, "; ")
 }
 
-// converted reports whether the library's program has the case "token".
-func (l *library) converted() bool { return l.TokenCode != "" || l.NoToken != "" }
-
 // TestTokenCodes: each library names code that exists or says why it has none, and all marked code is printed.
 func TestTokenCodes(t *testing.T) {
 	codes, err := tokenCodes()
@@ -132,7 +128,7 @@ func TestTokenCodes(t *testing.T) {
 	used := map[string]bool{}
 	for _, l := range allLibraries() {
 		used[l.TokenCode] = true
-		if l.converted() && (l.TokenCode == "") == (l.NoToken == "") {
+		if (l.TokenCode == "") == (l.NoToken == "") {
 			t.Errorf("%s needs either TokenCode or NoToken", l.Name)
 		}
 		if _, ok := codes[l.TokenCode]; l.TokenCode != "" && !ok {
