@@ -94,9 +94,12 @@ func TestBank(t *testing.T) {
 					}
 				}
 			}
+			if r.loses == nil {
+				b.withoutFirstNode(workers[0], workers[3])
+			}
 			got, want := balance(t, b.db), opening+10*b.accepted
 			t.Logf("%s: %d pauses, %d leaders killed, %d deposits rejected; %d and %d accepted deposits of 10 make %d: %d lost",
-				r.name, b.rounds, b.kills, 2*b.rounds-b.accepted, opening, b.accepted, got, (want-got)/10)
+				r.name, b.rounds, b.kills, b.rejected, opening, b.accepted, got, (want-got)/10)
 			if (got == want) != (r.loses == nil) {
 				t.Errorf("the balance is %d, and the accepted deposits make %d", got, want)
 			}
@@ -111,7 +114,7 @@ type bank struct {
 	cluster *process.Cluster
 	db      *sql.DB
 
-	rounds, kills, accepted int
+	rounds, kills, accepted, rejected int
 }
 
 // round stops one client after a step until its lease has expired and its rival has the
@@ -146,6 +149,7 @@ func (b *bank) round(paused, rival *worker, step string, resume moment, kill boo
 	}
 	b.rounds++
 	b.accepted += deposits
+	b.rejected += len(order) - deposits
 
 	// A late deposit is harmless before the rival's read, and the fence accepts it.
 	wantDeposits, wantLost := 1, 0
@@ -157,6 +161,19 @@ func (b *bank) round(paused, rival *worker, step string, resume moment, kill boo
 	if lost := deposits - (balance(t, b.db)-before)/10; deposits != wantDeposits || lost != wantLost {
 		t.Errorf("%s paused after %s and resumed %s (%s): %d deposits accepted and %d lost, want %d and %d",
 			paused.library, step, resume, rival.library, deposits, lost, wantDeposits, wantLost)
+	}
+}
+
+// withoutFirstNode checks that clients which know all nodes deposit while the first one is down.
+func (b *bank) withoutFirstNode(workers ...*worker) {
+	b.cluster.Nodes[0].Kill()
+	b.cluster.Leader()
+	for _, w := range workers {
+		w.begin(longLease, afterAcquire)
+		if !w.finish() {
+			b.t.Fatalf("%s holds the lock, and its deposit was rejected", w.library)
+		}
+		b.accepted++
 	}
 }
 
