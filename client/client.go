@@ -13,9 +13,9 @@ import (
 
 // Options configures a [Client]. Only Addresses is required.
 type Options struct {
-	// Addresses lists the shared ports of one or more nodes, as "host:port" or "unix:/path".
-	// The client uses the first address until it fails, then the next. Seat ports must not
-	// be listed.
+	// Addresses lists the shared ports (6379 by default) of one or more nodes, as "host:port"
+	// or "unix:/path". The client uses the first address until it fails, then the next. Seat
+	// ports (6381 to 6383 by default) must not be listed.
 	Addresses []string
 	// Name identifies the client in LOCK.INFO and CLIENT LIST. It may be empty.
 	Name string

@@ -167,7 +167,7 @@ func (r *LatchRun) CountDown(ctx context.Context) error {
 // Wait blocks until the run reaches zero. It returns an error if ctx is done first, and [ErrRunLost] if the latch is deleted.
 //
 // The cluster records a completed run for at least a minute, or until 100 later runs have completed. After that Wait returns ErrRunLost.
-// A client of a release without LatchRun erases the record when it begins or completes a later run.
+// An older version of this package, without LatchRun, erases the record when it begins or completes a later run.
 func (r *LatchRun) Wait(ctx context.Context) error {
 	return r.latch.c.until(ctx, r.latch.name, func(ctx context.Context) (bool, error) {
 		s, err := r.latch.state(ctx)
