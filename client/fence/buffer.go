@@ -12,6 +12,7 @@ import (
 type buffer struct {
 	memory []byte
 	file   *os.File
+	named  bool // file is still in its directory
 	size   int64
 	err    error // the first error of Write
 }
@@ -38,6 +39,8 @@ func (b *buffer) append(p []byte) (err error) {
 		if b.file, err = os.CreateTemp("", "redfence-body"); err != nil {
 			return err
 		}
+		// A file without a name can't outlive the process. Windows refuses this.
+		b.named = os.Remove(b.file.Name()) != nil
 	}
 	_, err = b.file.Write(p)
 	return err
@@ -55,6 +58,8 @@ func (b *buffer) discard() {
 	if b.file != nil {
 		// The content is no longer needed, so errors don't matter.
 		_ = b.file.Close()
+	}
+	if b.named {
 		_ = os.Remove(b.file.Name())
 	}
 }

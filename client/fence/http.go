@@ -3,6 +3,7 @@ package fence
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"net/http"
 	"strconv"
 )
@@ -39,7 +40,8 @@ func Token(r *http.Request) (int64, error) {
 //   - 412 if the token is old
 //   - 400 if the body is incomplete
 //   - 413 if the body exceeds [MaxBodyBytes]
-//   - 503 if gates is full, its [Store] fails, or the body can't be buffered
+//   - 503 if gates is full, its [Store] fails, or the body can't be buffered; the
+//     cause of the last two is logged with [slog.Default]
 //
 // It replies with 500 if next has run but its response can't be buffered.
 func Handler(gates *Gates, name func(*http.Request) string, next http.Handler) http.Handler {
@@ -93,7 +95,7 @@ func receive(b *buffer, r *http.Request) error {
 }
 
 func reject(w http.ResponseWriter, err error) {
-	status := http.StatusServiceUnavailable
+	status, text := http.StatusServiceUnavailable, err.Error()
 	switch _, large := errors.AsType[*http.MaxBytesError](err); {
 	case errors.Is(err, ErrNoToken):
 		status = http.StatusPreconditionRequired
@@ -103,6 +105,10 @@ func reject(w http.ResponseWriter, err error) {
 		status = http.StatusBadRequest
 	case large:
 		status = http.StatusRequestEntityTooLarge
+	case !errors.Is(err, ErrFull):
+		// The error may name files or the database, which are not the client's business.
+		slog.Error("fence: request rejected", "error", err)
+		text = "fence: the token could not be saved, or the body could not be buffered"
 	}
-	http.Error(w, err.Error(), status)
+	http.Error(w, text, status)
 }

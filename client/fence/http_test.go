@@ -130,6 +130,9 @@ func TestBuffersKeepMessages(t *testing.T) {
 			w.Header().Set("Late", "1")
 			io.Copy(w, r.Body)
 			w.Header().Set("Sum", "2")
+			if left, _ := os.ReadDir(dir); len(left) > 0 {
+				t.Errorf("a crash now would leave temporary files: %v", left)
+			}
 		})))
 		for _, size := range []int{0, 1, 1 << 20, 1<<20 + 1, 3 << 20} {
 			sent := bytes.Repeat([]byte("0123456"), size/7+1)[:size]
@@ -185,6 +188,10 @@ func TestBodyErrors(t *testing.T) {
 	}
 	if served != 1 {
 		t.Errorf("served %d requests, want 1", served)
+	}
+	w := httptest.NewRecorder()
+	if h.ServeHTTP(w, put(1, bytes.NewReader(make([]byte, 2<<20)))); strings.Contains(w.Body.String(), os.TempDir()) {
+		t.Errorf("the response names a file of the server: %s", w.Body)
 	}
 }
 

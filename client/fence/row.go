@@ -68,7 +68,8 @@ func (r Row) Read(ctx context.Context, db Querier, columns string, dest ...any) 
 
 // Write raises the row's fence to r.Token and sets the comma-separated columns to
 // values. A value that depends on the row must come from [Row.Read], not from a SELECT.
-// Write returns the same errors as Read.
+// Write returns the same errors as Read. After any other error the outcome is unknown,
+// as with [Exec].
 func (r Row) Write(ctx context.Context, db Execer, columns string, values ...any) error {
 	if r.Token < 1 {
 		return ErrNoToken
@@ -97,9 +98,22 @@ func (r Row) condition(n int) string {
 //
 //	UPDATE account SET token = $1 WHERE id = $2 AND (token IS NULL OR token <= $1)
 //
+// Exec sends the statement once. If the connection breaks, it returns the driver's error,
+// and the statement may or may not have taken effect.
+//
 // With MySQL, set clientFoundRows=true. Otherwise a statement that changes no value
 // affects no row, and Exec returns ErrNoRow for a valid token.
 func Exec(ctx context.Context, db Execer, query string, args ...any) error {
+	if pool, ok := db.(*sql.DB); ok {
+		// A pool repeats the statement after driver.ErrBadConn, which lib/pq also returns
+		// for a statement that has committed. A Conn doesn't.
+		conn, err := pool.Conn(ctx)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		db = conn
+	}
 	res, err := db.ExecContext(ctx, query, args...)
 	if err != nil {
 		return err
