@@ -95,7 +95,14 @@ func TestBank(t *testing.T) {
 				}
 			}
 			if r.loses == nil {
-				b.withoutFirstNode(workers[0], workers[3])
+				// An idle connection that PostgreSQL closes must not end the Node process.
+				execute(t, b.db, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()")
+				b.deposit(workers[2])
+				// The Go programs know all nodes.
+				b.cluster.Nodes[0].Kill()
+				b.cluster.Leader()
+				b.deposit(workers[0])
+				b.deposit(workers[3])
 			}
 			got, want := balance(t, b.db), opening+10*b.accepted
 			t.Logf("%s: %d pauses, %d leaders killed, %d deposits rejected; %d and %d accepted deposits of 10 make %d: %d lost",
@@ -164,17 +171,13 @@ func (b *bank) round(paused, rival *worker, step string, resume moment, kill boo
 	}
 }
 
-// withoutFirstNode checks that clients which know all nodes deposit while the first one is down.
-func (b *bank) withoutFirstNode(workers ...*worker) {
-	b.cluster.Nodes[0].Kill()
-	b.cluster.Leader()
-	for _, w := range workers {
-		w.begin(longLease, afterAcquire)
-		if !w.finish() {
-			b.t.Fatalf("%s holds the lock, and its deposit was rejected", w.library)
-		}
-		b.accepted++
+// deposit makes one deposit without a pause.
+func (b *bank) deposit(w *worker) {
+	w.begin(longLease, afterRead)
+	if !w.finish() {
+		b.t.Fatalf("%s holds the lock, and its deposit was rejected", w.library)
 	}
+	b.accepted++
 }
 
 // killLeader restarts the leader after another node has taken over. The Python and Node
