@@ -187,6 +187,11 @@ func sortedBytes(s string) string {
 	return string(b)
 }
 
+// isBadKey reports whether cjson.encode has refused a key of a table.
+func isBadKey(reply string) bool {
+	return strings.Contains(reply, "table key must be a number or string")
+}
+
 // TestRandomLibraries calls library functions with random arguments here and in a
 // real Redis.
 func TestRandomLibraries(t *testing.T) {
@@ -206,6 +211,9 @@ func TestRandomLibraries(t *testing.T) {
 		got := answer(e, newHost(), script, nil, nil, false)
 		if strings.Contains(want, "nan") {
 			continue // the sign of a NaN is the processor's
+		}
+		if isBadKey(got) && isBadKey(want) {
+			continue // the error names the type of the first bad key, in the order of a hash
 		}
 		if got != want && !(strings.Contains(got, "{") && sortedBytes(got) == sortedBytes(want)) {
 			bad++
