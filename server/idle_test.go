@@ -25,6 +25,7 @@ func TestEphemeralHolderIsNotIdle(t *testing.T) {
 				ts, ln := servePipes(t, Config{IdleTimeout: time.Second})
 				defer stop(t, ts)
 				holder, idle := pipePeer(t, ln), pipePeer(t, ln)
+				idle.want("PING", "+PONG\r\n") // completes a TLS handshake
 				holder.take(take)
 				<-time.After(30 * time.Second)
 				idle.closed()
