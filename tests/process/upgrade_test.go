@@ -124,7 +124,9 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 			checkMemberTokens(t, c)
 			back := rollBack(t, c, commit)
 			process.Until(t, "the older version says why it can't go on", func() bool {
-				return strings.Contains(back.Log(), "another version") || strings.Contains(back.Log(), "upgrade the binary")
+				log := back.Log()
+				return strings.Contains(log, "another version") || strings.Contains(log, "upgrade the binary") ||
+					strings.Contains(log, "upgrade the older one")
 			})
 			held.check(t, c.Leader())
 		})
