@@ -93,6 +93,7 @@ var counters = []plainMetric{
 	{"redfence_unknown_outcomes_total", "Commands answered with an unknown outcome.", asFloat(func(r *reading) uint64 { return r.stats.UnknownOutcomes.Load() })},
 	{"redfence_too_busy_total", "Commands refused because too many waited.", asFloat(func(r *reading) uint64 { return r.stats.TooBusy.Load() })},
 	{"redfence_terms_led_total", "How often this node became the leader.", asFloat(func(r *reading) uint64 { return r.stats.TermsLed.Load() })},
+	{"redfence_early_elections_total", "Elections that this node began because a majority found the leader's process down.", asFloat(func(r *reading) uint64 { return r.stats.EarlyElections.Load() })},
 	{"redfence_snapshots_total", "Snapshots taken.", asFloat(func(r *reading) uint64 { return r.stats.Snapshots.Load() })},
 	{"redfence_snapshots_loaded_total", "Snapshots restored from disk or from the leader.", asFloat(func(r *reading) uint64 { return r.stats.SnapshotsLoaded.Load() })},
 	{"redfence_links_made_total", "Connections made to the leader.", asFloat(func(r *reading) uint64 { return r.stats.LinksMade.Load() })},

@@ -78,7 +78,7 @@ func inBubble(t *testing.T, size int, change func(*Config), f func(t *testing.T,
 	bubble.Test(t, func(t *testing.T) {
 		network := newPipes()
 		var line []Peer
-		for _, id := range []string{"n1", "n2", "n3"}[:size] {
+		for _, id := range []string{"n1", "n2", "n3", "n4", "n5"}[:size] {
 			line = append(line, Peer{id, id})
 		}
 		var nodes []*Node

@@ -59,6 +59,12 @@ func (n *Node) setRaftRole(leads bool) {
 	}
 }
 
+// noteEarlyElection tells the operator why this node has begun an election.
+func (n *Node) noteEarlyElection(leader string, term uint64) {
+	n.counters.EarlyElections.Add(1)
+	n.log.Warn("a majority finds the leader's process down: this node begins an election", "leader", leader, "term", term)
+}
+
 // beginTerm is called when a term begins to serve.
 func (n *Node) beginTerm(t *leader.Term) {
 	n.reads.Open(t.Number)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -31,6 +32,11 @@ func (r *Refusal) Error() string {
 		return fmt.Sprintf("%s is refused: %s", NodeAt(r.Node, r.Addr), wire.VerdictText(r.Verdict))
 	}
 	return fmt.Sprintf("%s refused this node: %s", NodeAt(r.Node, r.Addr), wire.VerdictText(r.Verdict))
+}
+
+// Is makes the refusal of a node whose raft doesn't run match syscall.ECONNREFUSED: for the other nodes it is as good as down.
+func (r *Refusal) Is(target error) bool {
+	return target == syscall.ECONNREFUSED && r.Verdict == wire.NotReady
 }
 
 // NodeAt describes a node in a message. A node that joins knows only the address of the other.

@@ -1,0 +1,235 @@
+package transport
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// When the leader's process ends, its host closes the connections and refuses new ones. Raft would still wait until a majority has
+// missed the heartbeats. Instead, a voter that has lost its connection probes the leader. If the leader is down, the voter polls the
+// other voters, and each of them probes the leader itself. If a majority finds it down and no voter objects, an early election begins.
+//
+// A voter objects if the leader answers it, if it knows a newer term, or if it is the better candidate; then it polls in its turn. A
+// poll changes no state, so a voter that alone is refused, as by a firewall, disturbs nobody. Safety doesn't depend on when an election
+// begins, and whatever fails here is left to raft's timers.
+//
+// Probes and polls are pre-votes whose ID is pollPrefix and the id of the leader, and whose Term is that leader's. The answer repeats
+// the ID. Any other answer is an abstention, such as that of a version without early elections.
+
+const (
+	// pollPrefix is part of the protocol. No node id has a space.
+	pollPrefix = "is down: "
+	// probePause is the pause after a probe that broke off, as when the listener of a dying process took the connection. It doubles.
+	probePause = 500 * time.Microsecond
+	// probesMax is how often such a probe is tried.
+	probesMax = 6
+	// objectionWait is how long a candidate with a majority waits for the other voters, of which one may be the better candidate.
+	objectionWait = 20 * time.Millisecond
+)
+
+// leadership is a term and the node that was elected in it.
+type leadership struct {
+	leader string
+	term   uint64
+}
+
+// opinion is the result of a probe, or the answer to a poll.
+type opinion int
+
+const (
+	abstains opinion = iota // it is not known whether the leader is down
+	agrees                  // the leader is down
+	objects
+)
+
+// CheckLeader has a node probed if it is the leader, and begins an early election if a majority finds it down. It returns at once.
+func (t *Transport) CheckLeader(node string) {
+	// Raft forgets its leader before it takes a newer term.
+	if term := t.Raft.Term(); t.Raft.Leader() == node && t.Raft.Term() == term {
+		t.suspect(leadership{node, term})
+	}
+}
+
+func (t *Transport) suspect(l leadership) {
+	t.suspected.Store(&l)
+	t.checkDue.Notify()
+}
+
+// RunElections does the work of CheckLeader until the node stops. timeout limits a probe and a poll. began is called for each early
+// election that this node begins, with the leader that is down and its term.
+func (t *Transport) RunElections(timeout time.Duration, began func(leader string, term uint64)) {
+	for {
+		select {
+		case <-t.checkDue:
+		case <-t.Stop:
+			return
+		}
+		l := *t.suspected.Load()
+		if voter, _ := t.Raft.Voters(); !voter || t.Raft.Term() != l.term || !t.poll(l, timeout) {
+			continue
+		}
+		c := candidacy{l.term, make(chan bool, 1)}
+		select {
+		case t.candidacies <- c:
+			if <-c.began {
+				began(l.leader, l.term)
+			}
+		case <-t.Stop:
+			return
+		}
+	}
+}
+
+// poll returns true if this node and enough other voters for a majority find the leader down, and no voter objects in time.
+func (t *Transport) poll(l leadership, timeout time.Duration) bool {
+	opinions, over := make(chan opinion, 1), time.After(timeout)
+	go func() { opinions <- t.probe(l) }()
+	if !t.tally(opinions, 1, 1, over) {
+		return false
+	}
+	var last raft.Log
+	if t.Log.GetLog(t.Raft.LastIndex(), &last) != nil {
+		return false
+	}
+	_, others := t.Raft.Voters()
+	opinions = make(chan opinion, len(others))
+	for _, id := range others {
+		go func() {
+			o := abstains
+			if id != l.leader {
+				o, _ = t.ask(id, l, &last) // a voter that doesn't answer abstains
+			}
+			opinions <- o
+		}()
+	}
+	return t.tally(opinions, len(others), (len(others)+1)/2, over)
+}
+
+// tally returns true if needed of the asked opinions agree, and none objects in time.
+func (t *Transport) tally(opinions <-chan opinion, asked, needed int, over <-chan time.Time) bool {
+	for range asked {
+		select {
+		case o := <-opinions:
+			if o == objects {
+				return false
+			}
+			if o == agrees {
+				if needed--; needed == 0 {
+					over = time.After(objectionWait)
+				}
+			}
+		case <-over:
+			return needed <= 0
+		case <-t.Stop:
+			return false
+		}
+	}
+	return needed <= 0
+}
+
+// probe finds out whether a leader is down: its port refuses connections, or it answers that it no longer leads, as after a restart.
+func (t *Transport) probe(l leadership) opinion {
+	for try := range probesMax {
+		o, err := t.ask(l.leader, l, new(raft.Log))
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			return agrees
+		}
+		if !brokeOff(err) {
+			return o
+		}
+		select {
+		case <-time.After(probePause << try):
+		case <-t.Stop:
+			return abstains
+		}
+	}
+	return abstains
+}
+
+// brokeOff returns true if the other end has closed or reset the connection. That proves nothing: a proxy or a busy port does it, too.
+func brokeOff(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
+
+// ask sends a probe or a poll to a node. last is the last entry of this node's log.
+func (t *Transport) ask(node string, l leadership, last *raft.Log) (opinion, error) {
+	args := raft.RequestPreVoteRequest{RPCHeader: t.header(), Term: l.term, LastLogIndex: last.Index, LastLogTerm: last.Term}
+	args.ID = []byte(pollPrefix + l.leader)
+	var resp raft.RequestPreVoteResponse
+	err := t.RequestPreVote(raft.ServerID(node), raft.ServerAddress(node), &args, &resp)
+	switch {
+	case err != nil || string(resp.ID) != string(args.ID):
+		return abstains, err
+	case resp.Granted:
+		return agrees, nil
+	}
+	return objects, nil
+}
+
+// answerPoll answers a pre-vote in the background and returns true, if it is a probe or a poll.
+func (t *Transport) answerPoll(rpc raft.RPC, call *raft.RequestPreVoteRequest) bool {
+	leader, ok := strings.CutPrefix(string(call.ID), pollPrefix)
+	if !ok {
+		return false
+	}
+	go func() {
+		o := t.opinionOn(leadership{leader, call.Term}, call)
+		resp := &raft.RequestPreVoteResponse{RPCHeader: t.header(), Term: t.Raft.Term(), Granted: o == agrees}
+		if o != abstains {
+			resp.ID = call.ID
+		}
+		rpc.Respond(resp, nil)
+	}()
+	return true
+}
+
+// opinionOn returns this node's answer to a probe or a poll.
+func (t *Transport) opinionOn(l leadership, call *raft.RequestPreVoteRequest) opinion {
+	if t.Raft.IsLeader() || t.Raft.Term() > l.term {
+		return objects
+	}
+	if l.leader == t.Node {
+		return agrees
+	}
+	if o := t.probe(l); o != agrees {
+		return o
+	}
+	var last raft.Log
+	if t.Log.GetLog(t.Raft.LastIndex(), &last) != nil {
+		return abstains
+	}
+	// Of two equal logs, the higher id wins: raft asks the voters before a candidate in its list while it writes its own vote.
+	ahead := cmp.Or(cmp.Compare(last.Term, call.LastLogTerm), cmp.Compare(last.Index, call.LastLogIndex))
+	voter, _ := t.Raft.Voters()
+	switch {
+	case voter && t.Raft.Term() == l.term && cmp.Or(ahead, cmp.Compare(t.Node, string(call.Addr))) > 0:
+		t.suspect(l)
+		return objects
+	case ahead > 0:
+		return abstains // it can't be the candidate, and would refuse its vote
+	}
+	return agrees
+}
+
+// candidacy is a poll that this node has won.
+type candidacy struct {
+	term  uint64    // of the leader that is down
+	began chan bool // of capacity 1
+}
+
+// campaign begins an election and returns true, unless raft has left the term. Run calls it, so that no other call comes in between.
+func (t *Transport) campaign(term uint64) bool {
+	// Raft may be writing a newer term. It refuses this message once it has done so, and names its term.
+	r, ok := t.call(&raft.AppendEntriesRequest{RPCHeader: t.header()}, nil).Response.(*raft.AppendEntriesResponse)
+	return ok && r.Term == term && t.call(&raft.TimeoutNowRequest{RPCHeader: t.header()}, nil).Error == nil
+}
+
+func (t *Transport) header() raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.Node), Addr: []byte(t.Node)}
+}
