@@ -197,4 +197,34 @@ var mutants = []mutant{
 		find: "if !ok {\n\t\treturn wire.OtherSecret, prove, nil", replace: "if !ok && secret != \"\" {\n\t\treturn wire.OtherSecret, prove, nil",
 		pkg: "./server/replica/connect", run: "TestClusterSecret",
 	},
+	{
+		name: "minority-elects-early", promise: "P7", file: "server/replica/transport/election.go",
+		find: "(len(others)+1)/2, over)", replace: "(len(others)-1)/2, over)",
+		pkg: "./server/replica", run: "TestHealthyLeaderStays",
+	},
+	{
+		name: "voter-takes-the-candidates-word", promise: "P7", file: "server/replica/transport/election.go",
+		find: "if o := t.probe(l); o != agrees {", replace: "if o := agrees; o != agrees {",
+		pkg: "./server/replica", run: "TestHealthyLeaderStays",
+	},
+	{
+		name: "objection-is-ignored", promise: "P7", file: "server/replica/transport/election.go",
+		find: "if o == objects {", replace: "if o > objects {",
+		pkg: "./server/replica", run: "TestHealthyLeaderStays",
+	},
+	{
+		name: "pre-vote-counts-in-a-poll", promise: "P7", file: "server/replica/transport/election.go",
+		find: "err != nil || string(resp.ID) != string(args.ID):", replace: "err != nil:",
+		pkg: "./server/replica", run: "TestOlderVersionAbstains",
+	},
+	{
+		name: "restarted-leader-objects", promise: "P7", file: "server/replica/transport/election.go",
+		find: "if l.leader == t.Node {\n\t\treturn agrees", replace: "if l.leader == t.Node {\n\t\treturn objects",
+		pkg: "./server/replica", run: "TestEarlyElectionAfterARestart",
+	},
+	{
+		name: "campaign-in-a-newer-term", promise: "P7", file: "server/replica/transport/election.go",
+		find: "r.Term == term &&", replace: "r.Term >= term &&",
+		pkg: "./server/replica/transport", run: "TestCampaignAfterAVote",
+	},
 }

@@ -17,7 +17,7 @@ type faults struct {
 
 func (f *faults) run(d time.Duration) {
 	end := time.Now().Add(d)
-	kinds := []func(*node){f.partition, f.oneWay, f.crash, f.wallJump, f.handover, f.slow, f.reset}
+	kinds := []func(*node){f.partition, f.oneWay, f.crash, f.wallJump, f.handover, f.slow, f.reset, f.reject, f.restart}
 	for time.Now().Before(end) {
 		f.rest(500, 2500)
 		victim := f.c.nodes[f.rng.IntN(3)]
@@ -75,6 +75,30 @@ func (f *faults) crash(n *node) {
 	f.rest(50, 2000)
 	n.start()
 	f.note("restart", n)
+}
+
+// restart starts a crashed node again while the others still find out what became of it.
+func (f *faults) restart(n *node) {
+	f.note("crash and restart", n)
+	n.crash()
+	f.rest(0, 5)
+	n.start()
+}
+
+// reject makes the port of a living node refuse one of the other nodes, or both. If it leads, both may elect another leader while it
+// still serves its clients.
+func (f *faults) reject(n *node) {
+	spared := f.c.nodes[f.rng.IntN(3)]
+	f.note("spares "+spared.id+" and rejects the others:", n)
+	f.others(n, func(host string) {
+		if host != spared.host {
+			f.c.net.Reject(host, n.host, true)
+			f.c.net.Reset(host, n.host)
+		}
+	})
+	f.rest(200, 3000)
+	f.others(n, func(host string) { f.c.net.Reject(host, n.host, false) })
+	f.note("accepts", n)
 }
 
 // wallJump sets a node's wall clock off by up to an hour.

@@ -1,0 +1,45 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/tests/bubble"
+)
+
+// TestRefusedPort checks which faults of the simulation lead to an early election: a crash and a living leader that refuses both
+// followers do, one that refuses a single follower doesn't.
+func TestRefusedPort(t *testing.T) {
+	for name, c := range map[string]struct {
+		refused int // followers
+		crash   bool
+		terms   uint64
+	}{"crash": {0, true, 1}, "one is refused": {1, false, 0}, "both are refused": {2, false, 1}} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				cl := newCluster(t, rand.New(rand.NewPCG(1, 0)))
+				cl.start()
+				defer cl.stop()
+				leader := cl.leader()
+				term, left := leader.replica.Status().Term, c.refused
+				for _, n := range cl.nodes {
+					if n != leader && left > 0 {
+						left--
+						cl.net.Reject(n.host, leader.host, true)
+						cl.net.Reset(n.host, leader.host)
+					}
+				}
+				if c.crash {
+					leader.crash()
+				}
+				for _, wait := range []time.Duration{50 * time.Millisecond, 3 * time.Second} {
+					time.Sleep(wait)
+					if now := cl.leader(); now == nil || now.replica.Status().Term != term+c.terms {
+						t.Fatalf("after %v no node leads in term %d", wait, term+c.terms)
+					}
+				}
+			})
+		})
+	}
+}
