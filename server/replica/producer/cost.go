@@ -36,6 +36,15 @@ func newCosts() *costs { return &costs{seed: maphash.MakeSeed(), seen: map[uint6
 // unknown is the expected cost of a script that has never run.
 var unknown = cost{expensiveScript, memory.Free + 1}
 
+// estimate sets the expected cost of a request, and whether its replies may be large.
+func (c *costs) estimate(r *request) {
+	r.cost, r.large = 0, false
+	for i := range r.cmds {
+		cost, large := c.of(&r.cmds[i])
+		r.cost, r.large = r.cost+cost, r.large || large
+	}
+}
+
 // of returns the expected instructions of a command's scripts, and whether its reply may be large. Commands with large
 // replies are not sent while the budget of replies is full: the answers of an entry can't be made a second time, so there must
 // be room for them.

@@ -19,23 +19,37 @@ const CommandMax = 40 << 20
 // answers. The answers are charged to share.
 //
 // Commands of other clients don't run between those of one call, unless several of them run expensive scripts or they are
-// more than a batch carries. The texts of cmds must not change any more, even after Execute has returned. The error is one
+// more than a batch carries. Calls that name the same key run in their order: see order.go.
+//
+// The texts of cmds must not change any more, even after Execute has returned. The error is one
 // of this package's, or that of ctx if nothing was executed.
 func (p *Producer) Execute(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share) ([]fsm.Answer, error) {
 	if slices.ContainsFunc(cmds, func(c fsm.Command) bool { return c.Size() > CommandMax }) {
 		return nil, ErrTooLarge
 	}
+	r := newRequest(ctx, cmds)
+	r.client = client
+	answers, err := p.executeParts(r, share)
+	if err != nil || len(answers) < len(cmds) || r.deferred || len(r.cmds) < len(cmds) { // else its result has ended its claims
+		p.leave(r)
+	}
+	return answers, err
+}
+
+// executeParts submits a request again and again, until its commands are executed or Execute has to return.
+func (p *Producer) executeParts(r *request, share *memory.Share) ([]fsm.Answer, error) {
+	cmds := r.rest
 	var all []fsm.Answer
 	var since time.Time // since when every answer was "deferred"
 	for {
-		rest := cmds[len(all):]
-		rest = rest[:p.together(rest)]
+		r.rest = cmds[len(all):]
+		r.cmds = r.rest[:p.together(r.rest)]
 		if len(all) > 0 {
 			// If their result stays unknown, they may be sent again after Execute has returned without an error, and the caller
 			// uses its slice for other commands.
-			rest = slices.Clone(rest)
+			r.cmds = slices.Clone(r.cmds)
 		}
-		answers, err := p.executeBatch(ctx, client, rest, !since.IsZero())
+		answers, err := p.executeBatch(r)
 		if err != nil {
 			if len(all) == 0 {
 				return nil, err
@@ -46,10 +60,10 @@ func (p *Producer) Execute(ctx context.Context, client fsm.Client, cmds []fsm.Co
 			}
 			return all, nil // the caller sends the rest again, and gets the error for it
 		}
-		done := slices.IndexFunc(answers, func(a fsm.Answer) bool { return fsm.Deferred(&a) })
+		done := executed(answers)
 		switch {
-		case done < 0:
-			done, since = len(answers), time.Time{}
+		case done == len(answers):
+			since = time.Time{}
 		case done > 0 || since.IsZero():
 			since = time.Now()
 		case time.Since(since) > p.AnswerWait:
@@ -63,6 +77,7 @@ func (p *Producer) Execute(ctx context.Context, client fsm.Client, cmds []fsm.Co
 		if len(all) == len(cmds) || len(all) > 0 && (share.Full() || p.Replies.Exhausted()) {
 			return all, nil
 		}
+		r.began, r.deferred = time.Now(), !since.IsZero()
 	}
 }
 
@@ -93,20 +108,18 @@ func (p *Producer) together(cmds []fsm.Command) int {
 	return len(cmds)
 }
 
-// executeBatch executes commands that travel together. deferred says that the state machine deferred them before.
-func (p *Producer) executeBatch(ctx context.Context, client fsm.Client, cmds []fsm.Command, deferred bool) ([]fsm.Answer, error) {
+// executeBatch executes the commands of a request that travel together.
+func (p *Producer) executeBatch(r *request) ([]fsm.Answer, error) {
 	if err := p.Closed(); err != nil {
 		return nil, err
 	}
-	r := newRequest(ctx, cmds)
-	r.client, r.deferred = client, deferred
 	if err := p.submit(r); err != nil {
-		return nil, p.count(err, len(cmds))
+		return nil, p.count(err, len(r.cmds))
 	}
 	for {
 		if done := <-r.done; done {
 			p.received()
-			return r.answers, p.count(r.err, len(cmds))
+			return r.answers, p.count(r.err, len(r.cmds))
 		}
 		if answers, err, over := p.checkWait(r); over {
 			return answers, err
@@ -145,6 +158,7 @@ func (p *Producer) abandon(r *request, reason error) ([]fsm.Answer, error) {
 		select {
 		case done := <-r.done: // the result came in this instant
 			if !done {
+				r.woken.Store(false) // the request may be submitted again
 				continue
 			}
 			return r.answers, p.count(r.err, len(r.cmds))
@@ -186,17 +200,19 @@ func (p *Producer) Close() {
 
 // wakeCallers wakes the callers of the open requests for which due returns true. The lock is held.
 func (p *Producer) wakeCallers(due func(*request) bool) {
-	wake := func(requests []*request) {
-		for _, r := range requests {
-			if !r.abandoned && due(r) {
-				r.wake()
-			}
+	wake := func(r *request) {
+		if !r.abandoned && due(r) {
+			r.wake()
 		}
 	}
-	wake(p.queue)
-	wake(p.expensive)
-	wake(p.large)
+	for _, l := range p.queue.lists() {
+		for r := l.first; r != nil; r = r.next {
+			wake(r)
+		}
+	}
 	for _, b := range p.inflight {
-		wake(b.requests)
+		for _, r := range b.requests {
+			wake(r)
+		}
 	}
 }

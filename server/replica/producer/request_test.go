@@ -18,7 +18,7 @@ func TestLateResultReachesNoOtherCaller(t *testing.T) {
 		p := newTestProducer(t)
 		send := func(ctx context.Context, key string, want error) *fsm.Batch {
 			go func() {
-				answers, err := p.executeBatch(ctx, fsm.Client{}, cmds("set", key, "v"), false)
+				answers, err := p.Execute(ctx, fsm.Client{}, cmds("set", key, "v"), p.Replies.Share())
 				if !errors.Is(err, want) || err == nil && answers[0].Value.Str != key {
 					t.Errorf("%s: %+v, %v", key, answers, err)
 				}
