@@ -68,3 +68,7 @@ const (
 	// refused.
 	plainErrorTime = 100 * time.Millisecond
 )
+
+// discardedMax is how many bytes of replies are made for a client that has closed. The rest of its pipeline isn't executed: the
+// replies would take memory from others.
+const discardedMax = 1 << 20

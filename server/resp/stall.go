@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -12,8 +13,9 @@ import (
 // beneath TLS, which can't go on after a write that was cut short.
 type stallConn struct {
 	net.Conn
-	deadline time.Time // of writes; only the writing goroutine uses it
-	client   *Conn
+	deadline  time.Time // of writes; only the writing goroutine uses it
+	client    *Conn
+	discarded int // bytes of replies that were discarded, since the client has closed
 }
 
 // Write writes all of b. It fails if the client neither reads nor sends anything for
@@ -36,7 +38,7 @@ func (s *stallConn) Write(b []byte) (written int, err error) {
 			return written, nil
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
-			return written, err
+			return s.discard(written, len(b)-n, err)
 		}
 		now = time.Now()
 		if n > 0 {
@@ -54,6 +56,17 @@ func (s *stallConn) Write(b []byte) (written int, err error) {
 		}
 		b = b[n:]
 	}
+}
+
+// discard returns the result of a write that has failed with some bytes left. If the client has closed, the write counts as
+// done, up to discardedMax: commands that the client sent before are still executed, and one of them may release a lock. The
+// connection then ends with its input.
+func (s *stallConn) discard(written, left int, err error) (int, error) {
+	s.discarded += left
+	if s.discarded <= discardedMax && (errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)) {
+		return written + left, nil
+	}
+	return written, err
 }
 
 // stalledReader reads further requests of a client while a write to it is stalled: many
