@@ -46,16 +46,19 @@ func openStable(d *Directory) (*fileStableStore, error) {
 	return s, nil
 }
 
-// Set sets the value of a key. It is durable when Set returns.
+// Set sets the value of a key. It is durable when Set returns, except for the term of a vote, which is written with its candidate:
+// raft gives no vote before that, and an election waits for each write.
 func (s *fileStableStore) Set(key, val []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	values := maps.Clone(s.values)
 	values[string(key)] = append([]byte(nil), val...)
 	if string(key) == voteTermKey {
-		// After a crash between the two steps the candidate of an older vote would have this term's vote, too.
+		// If the second step fails, the candidate of an older vote would have this term's vote, too.
 		// Raft grants the same vote again without a look at the log.
 		delete(values, voteCandidateKey)
+		s.values = values
+		return nil
 	}
 	data, err := json.Marshal(values)
 	if err == nil {
