@@ -30,7 +30,8 @@ const (
 	// probesMax is how often such a probe is tried.
 	probesMax = 6
 	// objectionWait is how long a candidate with a majority waits for the other voters, of which one may be the better candidate.
-	objectionWait = 20 * time.Millisecond
+	// Two candidates may split the votes, which costs an election timeout.
+	objectionWait = 40 * time.Millisecond
 )
 
 // leadership is a term and the node that was elected in it.
