@@ -136,9 +136,9 @@ func (n *nemesis) strike() {
 	say := func(what string) {
 		n.log = append(n.log, fmt.Sprintf("%s %s %s for %v", belief.Stamp(time.Now()), what, victim.ID, lasts))
 	}
-	switch n.rng.IntN(4) {
+	switch n.rng.IntN(6) {
 	case 0:
-		say("kill")
+		say("kill behind a proxy")
 		victim.Kill()
 		pause(n.t, lasts/2)
 		victim.Start()
@@ -157,6 +157,18 @@ func (n *nemesis) strike() {
 		n.nw.Cut(victim.ID, others[0].ID)
 		pause(n.t, lasts)
 		n.nw.Heal()
+	case 4:
+		say("kill")
+		victim.Kill()
+		accept := n.nw.Refuse(n.t, victim)
+		pause(n.t, lasts/2)
+		accept()
+		victim.Start()
+	case 5:
+		say("close the raft port of")
+		accept := n.nw.Refuse(n.t, victim)
+		pause(n.t, lasts)
+		accept()
 	}
 	n.c.Ready()
 }

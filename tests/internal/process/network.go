@@ -15,16 +15,17 @@ import (
 // Network carries what the nodes of a cluster say to one another, through a relay in
 // front of each, and can cut nodes off from each other. Clients don't go through it.
 type Network struct {
-	mu    sync.Mutex
-	cuts  map[[2]string]bool     // unordered pairs, the lesser id first
-	conns map[net.Conn][2]string // both sides of what is relayed
+	mu     sync.Mutex
+	cuts   map[[2]string]bool     // unordered pairs, the lesser id first
+	conns  map[net.Conn][2]string // both sides of what is relayed
+	relays map[*Node]net.Listener
 }
 
 // StartApart is Start for nodes that a Network connects.
 func StartApart(tb testing.TB, n int, flags ...string) (*Cluster, *Network) {
 	tb.Helper()
-	nw := &Network{cuts: map[[2]string]bool{}, conns: map[net.Conn][2]string{}}
-	c := plan(tb, n, func(node *Node) string { return nw.relay(tb, node) }, flags...)
+	nw := &Network{cuts: map[[2]string]bool{}, conns: map[net.Conn][2]string{}, relays: map[*Node]net.Listener{}}
+	c := plan(tb, n, func(node *Node) string { return nw.relay(tb, node, freeport.Addrs(tb, 1)[0]) }, flags...)
 	for _, node := range c.Nodes {
 		node.Start()
 	}
@@ -58,6 +59,21 @@ func (nw *Network) Isolate(n *Node, others []*Node) {
 	}
 }
 
+// Refuse closes the relay in front of a node and the connections through it, until the returned function is called. The other nodes
+// are refused as by the port of a dead process; an open relay accepts their connections and closes them, as a proxy does.
+func (nw *Network) Refuse(tb testing.TB, n *Node) (accept func()) {
+	nw.mu.Lock()
+	defer nw.mu.Unlock()
+	l := nw.relays[n]
+	l.Close()
+	for conn := range nw.conns {
+		if conn.LocalAddr().String() == l.Addr().String() {
+			conn.Close()
+		}
+	}
+	return func() { nw.relay(tb, n, l.Addr().String()) }
+}
+
 // Heal ends all cuts.
 func (nw *Network) Heal() {
 	nw.mu.Lock()
@@ -88,13 +104,16 @@ func (nw *Network) leave(conns ...net.Conn) {
 }
 
 // relay listens in front of a node and answers the address.
-func (nw *Network) relay(tb testing.TB, node *Node) string {
+func (nw *Network) relay(tb testing.TB, node *Node, addr string) string {
 	tb.Helper()
-	l, err := net.Listen("tcp", freeport.Addrs(tb, 1)[0])
+	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { l.Close() })
+	nw.mu.Lock()
+	defer nw.mu.Unlock()
+	nw.relays[node] = l
 	go func() {
 		for {
 			conn, err := l.Accept()

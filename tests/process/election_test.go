@@ -1,0 +1,48 @@
+package process_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/redfence/redfence/tests/internal/process"
+)
+
+const earlyElection = "a majority finds the leader's process down"
+
+// TestEarlyElectionOverTLS checks that the refusal of a real port is recognized with TLS and a cluster secret. It kills again
+// if a busy machine lets the heartbeat timeout come first.
+func TestEarlyElectionOverTLS(t *testing.T) {
+	t.Parallel()
+	_, files := certified(t)
+	c := process.New(t, 3, "--raft-tls-cert-file", files.Cert, "--raft-tls-key-file", files.Key, "--raft-tls-ca-file", files.CA)
+	for _, n := range c.Nodes {
+		n.Env = append(n.Env, "REDFENCE_CLUSTER_SECRET="+strings.Repeat("0123456789abcdef", 4))
+		n.Start()
+	}
+	process.Until(t, "a kill leads to an early election", func() bool {
+		c.Ready()
+		leader := c.Leader()
+		leader.Kill()
+		defer leader.Start()
+		return strings.Contains(c.Leader().Log(), earlyElection)
+	})
+}
+
+// TestKillBesideAnOlderNode checks that a leader is elected after a kill if the majority needs a node without early elections.
+func TestKillBesideAnOlderNode(t *testing.T) {
+	t.Parallel()
+	c := startReleased(t, process.SecondRelease)
+	leader := c.Leader()
+	upgraded := c.Others(leader)[0]
+	upgraded.Kill()
+	upgraded.Bin = ""
+	upgraded.Start()
+	c.Ready()
+	leader.Kill()
+	for _, n := range c.Others(leader) {
+		firstSuccess(t, n)
+	}
+	if strings.Contains(upgraded.Log(), earlyElection) {
+		t.Error("the answer of the older node has counted in a poll")
+	}
+}
