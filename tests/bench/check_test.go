@@ -34,6 +34,10 @@ func complete() *report {
 	r.OneGrant = oneGrant{Common: []float64{1.5}, Steps: []step{{Node: "leader", Goroutine: "serve", Waited: onNetwork, Woke: 6, Ran: 9}}}
 	r.Scale.AccessRounds, r.Scale.FloorBlocks, r.Scale.ToolRounds, r.Scale.HeldLocks, r.Scale.Lines = 2, 2, 1, []int{1_000, 100_000}, []int{1, 10, 1_000}
 	r.Old = "cf53a89"
+	for _, f := range failovers {
+		f.This, f.Old = []float64{10, 20, 150}, []float64{400, 500, 600}
+		r.Failovers = append(r.Failovers, f)
+	}
 	add(newBuildName, 1, 16, 0, 300)
 	add(oldBuildName, 1, 16, 0, 200)
 	for _, name := range slices.Concat(lagNames, accessNames) {
@@ -47,8 +51,9 @@ func complete() *report {
 func TestMissingPartIsSaid(t *testing.T) {
 	for name, empty := range map[string]func(*report){
 		"held": func(r *report) { r.Held = nil }, "lines": func(r *report) { r.HandOvers = r.HandOvers[1:] }, "acquires": func(r *report) { r.Floor.Acquire = nil },
-		"runs": func(r *report) { r.Runs = r.Runs[:len(r.Runs)-1] },
-		"idle": func(r *report) { r.Idle.Processor = nil }, "traced": func(r *report) { r.OneGrant.Common = nil }, "commands": func(r *report) { r.Tool = r.Tool[1:] },
+		"kinds": func(r *report) { r.Failovers = r.Failovers[1:] },
+		"runs":  func(r *report) { r.Runs = r.Runs[:len(r.Runs)-1] },
+		"idle":  func(r *report) { r.Idle.Processor = nil }, "traced": func(r *report) { r.OneGrant.Common = nil }, "commands": func(r *report) { r.Tool = r.Tool[1:] },
 	} {
 		r := complete()
 		empty(r)
@@ -149,6 +154,7 @@ func TestReportIsWritten(t *testing.T) {
 		"| 16 | redfence-leader / redlock3-fsync | 0.70 | 1.40 | 1.00 (1.00 to 1.00) | met | not met |",
 		"200 (100 to 300)", "| leader | serve | network | 6 | 9 | 0 | - |",
 		"This build and that of cf53a89", "| 16 | this over old | 1.50 (1.50 to 1.50) |",
+		"| kill -9, 5 nodes, TLS | 3 | 20, 150, 150 | 500, 600, 600 | 0.040 | met | not met |",
 	} {
 		if !strings.Contains(string(page), want) {
 			t.Errorf("the page doesn't say %q:\n%s", want, page)

@@ -25,6 +25,7 @@ var parts = []struct {
 	{"held", measureHeld, (*report).held},
 	{"access", measureAccess, (*report).access},
 	{"builds", measureBuilds, (*report).builds},
+	{"failover", measureFailovers, (*report).failovers},
 	{"one-grant", measureOneGrant, (*report).granted},
 }
 
