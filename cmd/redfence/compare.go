@@ -25,7 +25,8 @@ func newCompare() *cobra.Command {
 		Short: "Run plain Redlock and Redfence side by side and write a report",
 		Long: `Starts three and five independent redis-servers and three nodes of Redfence on
 free loopback ports, drives both with the same Redlock library, makes the same
-faults on both, and writes report.html, report.md and report.json.
+faults on both, and writes report.html, report.md and report.json. The report
+also counts races without a winner, and calls that fail when a master is killed.
 
 It needs redis-server, and libfaketime (Debian: faketime) for the faults of clocks.
 Nothing that it starts is left when it ends, or at Ctrl-C.`,
@@ -36,7 +37,7 @@ Nothing that it starts is left when it ends, or at Ctrl-C.`,
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.Out, "out", "redfence-compare", "folder for the report")
-	fs.BoolVar(&o.Quick, "quick", false, "one short round of everything, under two minutes")
+	fs.BoolVar(&o.Quick, "quick", false, "one short round of everything, about two minutes")
 	fs.Uint64Var(&o.Seed, "seed", 0, "repeats the choices of an earlier run; 0 draws one")
 	fs.StringVar(&o.RedisServer, "redis-server", "", "path of redis-server; empty looks for it")
 	fs.BoolVar(&asJSON, "json", false, "print the names of the files as JSON; report.json has the results")

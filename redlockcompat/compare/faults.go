@@ -93,7 +93,7 @@ func (f *fault) run(ctx context.Context, s *system, p pace, seed uint64) (*Fault
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx) // the fault was cut short, and clients that stop see no trouble
 	}
-	out.TwoHolders, out.Overlap = sc.resource.both, float64(sc.resource.overlap.Microseconds())/1000
+	out.TwoHolders, out.Overlap = sc.resource.both, milliseconds(sc.resource.overlap)
 	out.LateAccepted, out.LateRefused = sc.resource.late, sc.resource.refused
 	switch {
 	case errors.Is(err, errCannot):
@@ -105,8 +105,8 @@ func (f *fault) run(ctx context.Context, s *system, p pace, seed uint64) (*Fault
 }
 
 // settle waits until every master serves again.
-func (sc *scene) settle(ctx context.Context) error {
-	for _, m := range sc.masters {
+func (s *system) settle(ctx context.Context) error {
+	for _, m := range s.masters {
 		if err := m.waitReady(ctx); err != nil {
 			return err
 		}
@@ -168,10 +168,10 @@ func (sc *scene) rival(ctx context.Context, c *client, first *redsync.Mutex) err
 
 // struck are the n masters that a fault hits where it hurts most: some that gave
 // their votes, and where there is a leader it first.
-func (sc *scene) struck(ctx context.Context, n int) []*master {
-	all := slices.Clone(sc.masters)
+func (s *system) struck(ctx context.Context, n int) []*master {
+	all := slices.Clone(s.masters)
 	for i, m := range all {
-		if sc.redfence && leads(ctx, m.addrs[0]) {
+		if s.redfence && leads(ctx, m.addrs[0]) {
 			all[0], all[i] = all[i], all[0]
 			break
 		}

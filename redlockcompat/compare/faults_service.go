@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
@@ -80,7 +81,7 @@ func (s *service) end() {
 
 // through runs the clients before, during and after an outage.
 func (sc *scene) through(ctx context.Context, begin func(*service, *master) error, end func(*service, *master) error) error {
-	victim := sc.victim(ctx)
+	victim := sc.victim(ctx, sc.rng)
 	s := sc.startService(ctx)
 	defer s.end()
 	rest(ctx, sc.calm)
@@ -96,11 +97,11 @@ func (sc *scene) through(ctx context.Context, begin func(*service, *master) erro
 }
 
 // victim is the master whose loss hurts most: the leader where there is one.
-func (sc *scene) victim(ctx context.Context) *master {
-	if sc.redfence {
-		return sc.struck(ctx, 1)[0]
+func (s *system) victim(ctx context.Context, rng *rand.Rand) *master {
+	if s.redfence {
+		return s.struck(ctx, 1)[0]
 	}
-	return sc.masters[sc.rng.IntN(len(sc.masters))]
+	return s.masters[rng.IntN(len(s.masters))]
 }
 
 func leads(ctx context.Context, addr string) bool {

@@ -21,6 +21,7 @@ type page struct {
 	Headline []headline
 	Columns  []string
 	Rows     []faultRow
+	Tables   []table
 	Rounds   string // what a figure of speed is made of
 	Charts   []chart
 }
@@ -59,7 +60,7 @@ type bar struct {
 
 func (r *Report) html() ([]byte, error) {
 	p := &page{Report: r, Mode: r.mode(), Date: r.Began.Format("2006-01-02 15:04 MST"), Columns: r.faultSystems()}
-	p.Headline = r.headlines()
+	p.Headline, p.Tables = r.headlines(), r.tables()
 	for _, k := range r.Faults {
 		row := faultRow{FaultKind: k}
 		for _, s := range p.Columns {
@@ -72,7 +73,7 @@ func (r *Report) html() ([]byte, error) {
 		p.Rounds = "each figure is of one round, shorter than a second: another run may say half or double. Without --quick there are more and longer ones"
 	}
 	p.Charts = []chart{
-		r.chart("Lock cycles a second", "Longer is better; a cycle is one lock and one release. A worker locks and releases a name of its own, again and again", "%.0f", (*SpeedRun).PerSecond),
+		r.chart("Lock cycles a second", "Longer is better; a cycle is one lock and one release. A worker locks and releases a name of its own, again and again, through redsync; on the shared port the connections are spread over all nodes", "%.0f", (*SpeedRun).PerSecond),
 		r.chart("Acquire latency, median", "Milliseconds, shorter is better", "%.2f ms", p50),
 		r.chart("Acquire latency, slowest 1 %", "Milliseconds, shorter is better", "%.2f ms", p99),
 	}

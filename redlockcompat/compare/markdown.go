@@ -68,10 +68,21 @@ func (r *Report) markdown() string {
 	}
 	b.WriteString("\nA holder is in the resource from when its library said yes until the end of its lease as the library counts it.\n" +
 		"A gap is the longest time in which no client got a lock of its own.\n")
+	for _, t := range r.tables() {
+		t.markdown(&b)
+	}
 	r.markdownSpeed(&b, "Lock cycles a second", "%.0f", (*SpeedRun).PerSecond)
 	r.markdownSpeed(&b, "Acquire latency, p50 in ms", "%.2f", p50)
 	r.markdownSpeed(&b, "Acquire latency, p99 in ms", "%.2f", p99)
 	return b.String()
+}
+
+func (t table) markdown(b *strings.Builder) {
+	fmt.Fprintf(b, "\n## %s\n\n%s\n\n| system | %s |\n", t.Title, t.Note, strings.Join(t.Columns, " | "))
+	b.WriteString("|" + strings.Repeat(" --- |", len(t.Columns)+1) + "\n")
+	for _, row := range t.Rows {
+		fmt.Fprintf(b, "| %s |\n", strings.Join(row, " | "))
+	}
 }
 
 func (r *Report) markdownSpeed(b *strings.Builder, title, format string, figure func(*SpeedRun) float64) {

@@ -22,6 +22,8 @@ type Report struct {
 	Speed   []*SpeedRun `json:"speed"`
 	Faults  []FaultKind `json:"faults"`
 	Runs    []*FaultRun `json:"fault_runs"`
+	Races   []*RaceRun  `json:"races"`
+	Kills   []*KillRun  `json:"kills"`
 }
 
 // FaultKind is what a fault is, for the report.

@@ -18,6 +18,14 @@ func sample() *Report {
 			{System: "Redfence", Workers: 1, Seconds: 1, Cycles: 100, P50: 4, P99: 5},
 		},
 		Faults: []FaultKind{{ID: "restart", Title: "A <crash>", What: "It crashes."}, {ID: "dead", Title: "Dead", Service: true}, {ID: "jump", Title: "Jump"}},
+		Races: []*RaceRun{
+			{System: "Redlock", Command: "SET NX", Clients: 16, Races: 50, NoWinner: 1}, {System: "Redlock", Command: "SET NX", Clients: 16, Races: 150, NoWinner: 2},
+			{System: "Redlock", Command: "script", Clients: 16, Races: 50, Errors: 3}, {System: "Redfence", Command: "script", Clients: 16, Races: 50, NoWinner: 10},
+		},
+		Kills: []*KillRun{
+			{System: "Redfence", Timeout: 100, Acquires: 30, FailedAcquires: 2, Extends: 28, FailedExtends: 1, Longest: 101},
+			{System: "Redfence", Timeout: 100, Acquires: 40, Extends: 40, Longest: 20},
+		},
 		Runs: []*FaultRun{
 			{Fault: "restart", System: "Redlock", TwoHolders: 1, Overlap: 1234},
 			{Fault: "restart", System: "Redlock", TwoHolders: 1, Overlap: 900},
@@ -38,10 +46,13 @@ func TestReportSaysWhatWasSeen(t *testing.T) {
 		"report.md": {
 			"**two holders at once** (2 times, up to 1234 ms)", "late write refused by its token (1 of 1)", "the other client was refused 67 times", "longest gap 0.25 s",
 			"not run: libfaketime isn't installed", "| 200 (100 to 300) |", "| 2.00 (1.00 to 3.00) |", "| 100 |", "| system | 1 worker |", "seed 7", "Redfence 1.2.3",
+			"| Redlock | 1.5 % (3 of 200) | 0.0 % (0 of 50), failed requests: 3 |", "| Redfence | not run | 20.0 % (10 of 50) |",
+			"Each master has 100 ms", "| Redfence | 1 of 2 | 2 of 70 | 1 of 68 | 101 ms |",
 		},
 		"report.html": {
 			"two holders at once, up to 1234 ms", "2 times in 2 runs", "A &lt;crash&gt;", "libfaketime isn&#39;t installed",
 			"<b>two holders at once</b>", "in 1 of 2 experiments, for up to 1234 ms", "refused 67 times", "never two holders", "100 to 300", "longest gap 0.50 s", "one round, shorter than a second",
+			"<h2>Races without a winner</h2>", "<th>Redlock</th><td>1.5 % (3 of 200)</td>", "<td>1 of 2</td><td>2 of 70</td><td>1 of 68</td><td>101 ms</td>",
 		},
 	} {
 		b, err := os.ReadFile(filepath.Join(dir, file))
@@ -59,7 +70,7 @@ func TestReportSaysWhatWasSeen(t *testing.T) {
 		t.Fatal(err)
 	}
 	var back Report
-	if err := json.Unmarshal(b, &back); err != nil || len(back.Speed) != 4 || len(back.Runs) != 7 {
+	if err := json.Unmarshal(b, &back); err != nil || len(back.Speed) != 4 || len(back.Runs) != 7 || len(back.Races) != 4 || len(back.Kills) != 2 {
 		t.Errorf("report.json has not every run: %v", err)
 	}
 }

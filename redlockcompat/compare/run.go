@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +26,7 @@ type Options struct {
 	Version string
 	// Out is the folder that the report goes to; it is made if it isn't there.
 	Out string
-	// Quick runs fewer and shorter rounds: under two minutes in all.
+	// Quick runs fewer and shorter rounds: about two minutes in all.
 	Quick bool
 	// Seed repeats a run's choices; 0 draws one.
 	Seed uint64
@@ -49,17 +51,19 @@ type plan struct {
 	length  time.Duration
 	pace    pace
 	repeats int // of each fault on each system
+	races   int // of each command on each system, in each of raceRounds
+	kills   int
 }
 
 func (o *Options) plan() plan {
 	if o.Quick {
 		return plan{
-			workers: []int{1, 16, 64, 256}, rounds: 1, length: 700 * time.Millisecond, repeats: 1,
+			workers: []int{1, 16, 64, 256}, rounds: 1, length: 700 * time.Millisecond, repeats: 1, races: 50, kills: 5,
 			pace: pace{lease: lease / 2, outage: outage / 2, calm: calm / 2},
 		}
 	}
 	return plan{
-		workers: []int{1, 16, 64, 256}, rounds: 5, length: 3 * time.Second, repeats: 3,
+		workers: []int{1, 16, 64, 256}, rounds: 5, length: 3 * time.Second, repeats: 3, races: 500, kills: 20,
 		pace: pace{lease: lease, outage: outage, calm: calm},
 	}
 }
@@ -88,14 +92,10 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		Redis:   redisVersion(ctx, o.RedisServer),
 	}
 	b := &bench{Options: o, plan: o.plan(), children: c, report: r}
-	if err := b.start(ctx); err != nil {
-		return nil, err
-	}
-	if err := b.speeds(ctx); err != nil {
-		return nil, err
-	}
-	if err := b.faults(ctx); err != nil {
-		return nil, err
+	for _, step := range []func(context.Context) error{b.start, b.speeds, b.runRaces, b.runKills, b.faults} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
 	}
 	r.Took = time.Since(began).Seconds()
 	return r, r.write(o.Out)
@@ -190,6 +190,41 @@ func (b *bench) speeds(ctx context.Context) error {
 				b.report.Speed = append(b.report.Speed, run)
 			}
 		}
+	}
+	return nil
+}
+
+// ofThree returns the systems with three masters or nodes, which libfaketime doesn't slow down.
+func (b *bench) ofThree() []*system {
+	return slices.DeleteFunc(slices.Clone(b.fast), func(s *system) bool { return len(s.masters) != 3 })
+}
+
+// runRaces runs the races, the systems by turns.
+func (b *bench) runRaces(ctx context.Context) error {
+	for round := range raceRounds {
+		b.say("races %d of %d", round+1, raceRounds)
+		for _, command := range ballots {
+			for _, s := range b.ofThree() {
+				run, err := s.races(ctx, command, fmt.Sprintf("race:%x:%d", b.Seed, len(b.report.Races)), b.races)
+				if err != nil {
+					return err
+				}
+				b.report.Races = append(b.report.Races, run)
+			}
+		}
+	}
+	return nil
+}
+
+func (b *bench) runKills(ctx context.Context) error {
+	rng := rand.New(rand.NewPCG(b.Seed, 0))
+	for kill := range b.kills {
+		b.say("kill %d of %d", kill+1, b.kills)
+		runs, err := killOnce(ctx, b.ofThree(), b.pace, fmt.Sprintf("kill:%x:%d", b.Seed, kill), rng)
+		if err != nil {
+			return err
+		}
+		b.report.Kills = append(b.report.Kills, runs...)
 	}
 	return nil
 }

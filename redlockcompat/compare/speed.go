@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -26,65 +25,85 @@ type SpeedRun struct {
 // PerSecond is the run's lock cycles a second.
 func (r *SpeedRun) PerSecond() float64 { return float64(r.Cycles) / r.Seconds }
 
-// speed runs the workload once.
+// speed runs the workload once. The clock starts when every worker has connected and all have worked for warmUp: hundreds of
+// connections take longer than a quick round, and a node that was idle needs a moment to use all CPUs.
 func (s *system) speed(ctx context.Context, prefix string, workers int, length time.Duration) (*SpeedRun, error) {
 	c := s.client(newReach(), workers)
 	defer c.close()
-	run := &SpeedRun{System: s.name, Workers: workers}
-	var cycles, failed atomic.Int64
-	var mu sync.Mutex
-	took := hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3)
-	var all sync.WaitGroup
+	var connected, all sync.WaitGroup
+	var counted window
 	start := make(chan struct{})
-	limit, cancel := context.WithCancel(ctx)
-	defer cancel()
+	tallies := make([]speedTally, workers)
+	connected.Add(workers)
 	for w := range workers {
 		all.Go(func() {
-			own := hdrhistogram.New(1, int64(time.Minute/time.Microsecond), 3)
-			name := fmt.Sprintf("%s:%d", prefix, w)
-			// Connections are made before the clock runs.
-			if !cycle(ctx, c, name, nil) {
-				failed.Add(1)
-			}
+			own := &tallies[w]
+			own.took = newLatencies()
+			// The name is another one, since a vote whose reply was late may stay for its lease.
+			cycle(ctx, c, fmt.Sprintf("%s:%d:connect", prefix, w))
+			connected.Done()
 			<-start
-			for limit.Err() == nil {
-				if cycle(ctx, c, name, own) {
-					cycles.Add(1)
-				} else {
-					failed.Add(1)
-				}
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			took.Merge(own)
+			own.work(ctx, c, fmt.Sprintf("%s:%d", prefix, w), counted)
 		})
 	}
-	began := time.Now()
+	connected.Wait()
+	counted.from = time.Now().Add(warmUp)
+	counted.to = counted.from.Add(length)
 	close(start)
-	rest(ctx, length)
-	run.Seconds = time.Since(began).Seconds()
-	run.Cycles, run.Failed = cycles.Load(), failed.Load()
-	cancel()
 	all.Wait()
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
+	}
+	run, took := &SpeedRun{System: s.name, Workers: workers, Seconds: length.Seconds()}, newLatencies()
+	for _, own := range tallies {
+		run.Cycles += own.cycles
+		run.Failed += own.failed
+		took.Merge(own.took)
 	}
 	run.P50 = float64(took.ValueAtQuantile(50)) / 1000
 	run.P99 = float64(took.ValueAtQuantile(99)) / 1000
 	return run, nil
 }
 
-// cycle locks and unlocks once, and says whether both went well.
-func cycle(ctx context.Context, c *client, name string, took *hdrhistogram.Histogram) bool {
+// window is the time in which a cycle must end to be counted.
+type window struct{ from, to time.Time }
+
+// speedTally is what one worker has counted.
+type speedTally struct {
+	cycles, failed int64
+	took           *hdrhistogram.Histogram // of acquires, in microseconds
+}
+
+func newLatencies() *hdrhistogram.Histogram {
+	return hdrhistogram.New(1, time.Minute.Microseconds(), 3)
+}
+
+// work repeats cycles until the window ends.
+func (t *speedTally) work(ctx context.Context, c *client, name string, counted window) {
+	for ctx.Err() == nil {
+		took, ok := cycle(ctx, c, name)
+		switch now := time.Now(); {
+		case now.After(counted.to):
+			return
+		case now.Before(counted.from):
+		case ok:
+			t.cycles++
+			// An acquire times out long before the histogram's minute.
+			_ = t.took.RecordValue(max(1, took.Microseconds()))
+		default:
+			t.failed++
+		}
+	}
+}
+
+// cycle locks and unlocks once. It returns how long the acquire took, and whether both succeeded.
+func cycle(ctx context.Context, c *client, name string) (took time.Duration, ok bool) {
 	m := c.mutex(name, workLease)
 	began := time.Now()
 	if err := m.LockContext(ctx); err != nil {
-		return false
+		return 0, false
 	}
-	if took != nil {
-		// A value over the histogram's minute is impossible: the workload ends before.
-		_ = took.RecordValue(max(1, time.Since(began).Microseconds()))
-	}
+	took = time.Since(began)
 	ok, err := m.UnlockContext(ctx)
-	return ok && err == nil
+	return took, ok && err == nil
 }

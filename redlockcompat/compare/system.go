@@ -106,21 +106,22 @@ func (r *reach) dial(ctx context.Context, to route) (net.Conn, error) {
 		r.conns[to.to] = map[net.Conn]bool{}
 	}
 	r.conns[to.to][conn] = true
-	return &tracked{conn, r, to.to}, nil
+	return &tracked{conn.(*net.TCPConn), r, to.to}, nil
 }
 
-// tracked is a connection that its reach forgets when it is closed.
+// tracked is a connection that its reach forgets when it is closed. It keeps SyscallConn, by which the driver sees that an idle
+// connection is broken before it sends a command on it.
 type tracked struct {
-	net.Conn
+	*net.TCPConn
 	of *reach
 	to *master
 }
 
 func (t *tracked) Close() error {
 	t.of.mu.Lock()
-	delete(t.of.conns[t.to], t.Conn)
+	delete(t.of.conns[t.to], t.TCPConn)
 	t.of.mu.Unlock()
-	return t.Conn.Close()
+	return t.TCPConn.Close()
 }
 
 // client is one program with a Redlock library.

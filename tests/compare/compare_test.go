@@ -6,9 +6,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -45,7 +47,7 @@ func TestQuick(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("took %.0f s, seed %d", r.Took, r.Seed)
-	if r.Took > 120 {
+	if r.Took > 150 {
 		t.Errorf("a quick run took %.0f s", r.Took)
 	}
 	seen := map[string]int{}
@@ -77,6 +79,8 @@ func TestQuick(t *testing.T) {
 			t.Errorf("%s gave plain Redlock no second holder", fault)
 		}
 	}
+	checkRaces(t, r.Races)
+	checkKills(t, r.Kills)
 	for _, run := range r.Speed {
 		switch {
 		case run.Cycles > 0:
@@ -85,6 +89,36 @@ func TestQuick(t *testing.T) {
 		default: // on a busy machine many workers may get none of the majorities that they ask for in time
 			t.Logf("%s with %d workers locked nothing", run.System, run.Workers)
 		}
+	}
+}
+
+// checkRaces: both commands raced on four systems. The shared port is one master, so only an error leaves a race there without a winner.
+func checkRaces(t *testing.T, runs []*compare.RaceRun) {
+	won := map[string]int{}
+	for _, run := range runs {
+		won[run.System+", "+run.Command] += run.Races - run.NoWinner
+		if strings.Contains(run.System, "shared port") && int64(run.NoWinner) > run.Errors {
+			t.Errorf("races without a winner: %+v", run)
+		}
+	}
+	t.Logf("races with a winner: %v", won)
+	if len(won) != 8 || slices.Contains(slices.Collect(maps.Values(won)), 0) {
+		t.Errorf("want races with a winner for two commands on four systems, got %v", won)
+	}
+}
+
+// checkKills: acquires and extends succeeded on four systems.
+func checkKills(t *testing.T, runs []*compare.KillRun) {
+	extended := map[string]int{}
+	for _, run := range runs {
+		t.Logf("kill: %+v", *run)
+		extended[run.System] += run.Extends - run.FailedExtends
+		if run.Extends != run.Acquires-run.FailedAcquires {
+			t.Errorf("not every lock was extended once: %+v", run)
+		}
+	}
+	if len(extended) != 4 || slices.Contains(slices.Collect(maps.Values(extended)), 0) {
+		t.Errorf("want extended locks on four systems, got %v", extended)
 	}
 }
 
