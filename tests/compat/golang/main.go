@@ -101,6 +101,10 @@ func main() {
 		runBareToken(os.Args[2], os.Args[3])
 		return
 	}
+	if len(os.Args) == 5 && os.Args[1] == "redsync/go-redis" && os.Args[4] == "loop" {
+		runLoop(strings.Split(os.Args[2], ","), strings.Split(os.Args[3], ","))
+		return
+	}
 	if len(os.Args) != 4 && len(os.Args) != 6 || libraries[os.Args[1]].open == nil {
 		fmt.Fprintln(os.Stderr, "usage: golang LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]")
 		os.Exit(2)

@@ -6,6 +6,7 @@ import { cases } from "./cases.mjs";
 import { prefixing } from "./drivers.mjs";
 import { find, lockOnRequest } from "./finding.mjs";
 import { libraries } from "./libraries.mjs";
+import { loop } from "./loop.mjs";
 import { Probe } from "./probe.mjs";
 
 const caseLimit = 60_000; // ms
@@ -47,9 +48,13 @@ async function main([name, addressList, prefix, mode, nodes]) {
     console.error("usage: main.mjs LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]");
     return 2;
   }
-  console.log("version", await version(entry));
   const addresses = addressList.split(",");
   const [library, driver] = await Promise.all([import(entry.library), import(entry.driver)]);
+  if (mode === "loop") {
+    await loop(library, driver, addresses, prefix.split(","));
+    return 0;
+  }
+  console.log("version", await version(entry));
   const connect = mode && (() => find(driver, mode, nodes.split(",")));
   const locker = await entry.open(library, driver, addresses, connect);
   const run = { locker, probe: await Probe.connect(addresses), prefix, several: addresses.length > 1 };

@@ -9,6 +9,7 @@ from importlib.metadata import version
 
 from cases import CASES, Cases
 from libraries import LIBRARIES
+from loop import loop
 from probe import Probe
 
 PROGRAM_LIMIT = 150  # seconds; then it ends and tells where each thread was
@@ -31,12 +32,15 @@ def outcome(cases, case, none):
 
 
 def main(args):
+    # What a library logs about a refusal or a dead master is no news.
+    logging.disable(logging.CRITICAL)
+    if args[3:] == ["loop"]:
+        loop(args[0], args[1].split(","), args[2].split(","))
+        return 0
     if len(args) not in (3, 5) or args[0] not in LIBRARIES:
         print("usage: main.py LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]", file=sys.stderr)
         return 2
     faulthandler.dump_traceback_later(PROGRAM_LIMIT, exit=True)
-    # What a library logs about a refusal or a dead master is no news.
-    logging.disable(logging.CRITICAL)
     library, addresses, prefix, *finding = LIBRARIES[args[0]], args[1].split(","), *args[2:]
     print("version", versions(library.packages))
     if finding:
