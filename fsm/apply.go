@@ -34,8 +34,9 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	case Batches:
 		late := e.Stamp.Term != term && s.has(lateRefused)
 		res.Batches = make([]BatchResult, len(e.Batches))
+		c, pr := new(call), s.newPromoter(e) // c is reused, since nothing keeps it
 		for i := range e.Batches {
-			res.Batches[i] = s.runBatch(&e.Batches[i], late)
+			res.Batches[i] = s.runBatch(&e.Batches[i], i, c, &pr, late)
 		}
 	case OpenProducer:
 		res.Producer = s.openProducer(&e.Open, index)

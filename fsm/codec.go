@@ -4,17 +4,20 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 )
 
 // EntryVersion is the newest version of the entry format, which a cluster writes when all of its members
 // read it. This binary reads and writes all versions from EntryVersionMin on. docs/format.md has the bytes.
 const (
-	EntryVersion    = 9
+	EntryVersion    = 10
 	EntryVersionMin = 3
 	// floorVersion is the first version whose Birth says where fencing tokens begin.
 	floorVersion = 6
 	// userVersion is the first version whose batches name the users of the clients.
 	userVersion = 7
+	// promotionVersion is the first version whose entries have promotions.
+	promotionVersion = 10
 )
 
 // ErrCorrupt is returned for bytes that no encoder of ours made.
@@ -52,6 +55,9 @@ func AppendEntryAs(b []byte, version byte, e *Entry) []byte {
 		b = binary.AppendUvarint(b, uint64(len(e.Batches)))
 		for i := range e.Batches {
 			b = AppendBatch(b, version, &e.Batches[i])
+		}
+		if version >= promotionVersion {
+			b = appendPromotions(b, e.Promotions)
 		}
 	case OpenProducer:
 		b = appendText(b, e.Open.Node)
@@ -121,6 +127,16 @@ func appendCommand(b []byte, c *Command) []byte {
 	return b
 }
 
+func appendPromotions(b []byte, promotions []Promotion) []byte {
+	b = binary.AppendUvarint(b, uint64(len(promotions)))
+	for _, p := range promotions {
+		for _, n := range [...]uint32{p.From.Batch, p.From.Command, p.Before.Batch, p.Before.Command} {
+			b = binary.AppendUvarint(b, uint64(n))
+		}
+	}
+	return b
+}
+
 func appendMember(b []byte, m *Member) []byte {
 	for _, s := range []string{m.Node, m.Disk, m.Raft, m.Client, m.HTTP, m.Version} {
 		b = appendText(b, s)
@@ -166,6 +182,9 @@ func decodeEntry(data []byte, in *rooms) (*Entry, error) {
 		e.Batches = make([]Batch, n)
 		for i := range e.Batches {
 			d.batch(&e.Batches[i])
+		}
+		if data[0] >= promotionVersion {
+			d.promotions(e)
 		}
 	case TermStart:
 	case OpenProducer:
@@ -346,6 +365,23 @@ func (d *decoder) exec() *Exec {
 		}
 	}
 	return x
+}
+
+func (d *decoder) promotions(e *Entry) {
+	for range d.count(4) {
+		e.Promotions = append(e.Promotions, Promotion{From: d.position(), Before: d.position()})
+	}
+	if !arePromotionsValid(e) {
+		d.fail()
+	}
+}
+
+func (d *decoder) position() Position {
+	batch, command := d.uint(), d.uint()
+	if max(batch, command) > math.MaxUint32 {
+		d.fail()
+	}
+	return Position{uint32(batch), uint32(command)}
 }
 
 func (d *decoder) member() Member {

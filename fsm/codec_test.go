@@ -47,6 +47,7 @@ var goldenEntries = map[string]*Entry{
 			}},
 			{Producer: 6, Sequence: 1, Cancel: true, Clients: []Client{}, Commands: []Command{}},
 		},
+		Promotions: []Promotion{{From: Position{0, 1}}},
 	},
 	"wait": {
 		Kind: Batches, Stamp: Stamp{Term: 2, Now: 9}, Batches: []Batch{
@@ -74,6 +75,9 @@ func TestGoldenEntryBytes(t *testing.T) {
 			want := *e
 			if version < floorVersion {
 				want.Bootstrap.Tokens = 0
+			}
+			if version < promotionVersion {
+				want.Promotions = nil
 			}
 			if version < userVersion {
 				want.Batches = withoutUsers(want.Batches)

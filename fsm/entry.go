@@ -39,10 +39,12 @@ type Entry struct {
 	// them; 0 is none.
 	MemoryMax uint64
 	Batches   []Batch
-	Open      Open
-	Member    Member
-	Bootstrap BootstrapRecord
-	Lost      uint64 // of LoseWaits: the origin
+	// Promotions change the order of the batches' commands. They are in the order of Before. Entries before version 10 have none.
+	Promotions []Promotion
+	Open       Open
+	Member     Member
+	Bootstrap  BootstrapRecord
+	Lost       uint64 // of LoseWaits: the origin
 }
 
 // Open makes one boot of a node an origin.

@@ -60,11 +60,11 @@ func (s *State) openProducer(o *Open, index uint64) uint64 {
 	return index
 }
 
-// runBatch executes a batch if it is its producer's next, and otherwise returns what is known of its number.
+// runBatch executes b, the n-th batch of its entry, if it is its producer's next, and otherwise returns what is known of its number.
 //
 // A late batch is refused. The leader that stamped its entry had lost its term when the entry was appended, so the stamp
 // doesn't move the lease clock: a lease would begin at the time of the entry before, and end early.
-func (s *State) runBatch(b *Batch, late bool) BatchResult {
+func (s *State) runBatch(b *Batch, n int, c *call, pr *promoter, late bool) BatchResult {
 	res := BatchResult{Producer: b.Producer, Sequence: b.Sequence}
 	if late {
 		res.Status = Refused
@@ -88,7 +88,7 @@ func (s *State) runBatch(b *Batch, late bool) BatchResult {
 		res.Status = Cancelled
 		p.cache(cachedReplies{status: Cancelled})
 	default:
-		res.Answers = s.runCommands(b)
+		res.Answers = s.runCommands(b, n, c, pr)
 		p.cache(newCachedReplies(res.Answers))
 	}
 	p.acknowledge(b.Acked)

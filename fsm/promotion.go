@@ -1,0 +1,89 @@
+package fsm
+
+import "cmp"
+
+// Position is the place of a command in an entry: the index of its batch, and its index in that batch.
+type Position struct{ Batch, Command uint32 }
+
+// Compare returns -1 if p is before q, 0 if they are equal, and 1 if p is behind q.
+func (p Position) Compare(q Position) int {
+	return cmp.Or(cmp.Compare(p.Batch, q.Batch), cmp.Compare(p.Command, q.Command))
+}
+
+// Promotion runs a command right before an earlier one of its entry. Neither has a reply when the entry is proposed, so both orders
+// are linearizable. The leader uses it to give one of several Redlock clients precedence on all seats.
+//
+// A promotion has no effect unless the entry executes the batches of both commands, or if the command would pass one that its client
+// has in the same batch. The command's answer stays in its place.
+type Promotion struct {
+	From   Position
+	Before Position
+}
+
+// promoter runs the promoted commands of one entry. Its zero value is that of an entry without any.
+type promoter struct {
+	batches []Batch
+	left    []Promotion         // in the order of Before
+	runs    []bool              // by batch: the entry executes it
+	answers map[Position]Answer // of the commands that have run, promoted or not
+}
+
+// newPromoter must be called before the first batch of e runs.
+func (s *State) newPromoter(e *Entry) promoter {
+	if len(e.Promotions) == 0 {
+		return promoter{}
+	}
+	pr := promoter{batches: e.Batches, left: e.Promotions, runs: make([]bool, len(e.Batches)), answers: map[Position]Answer{}}
+	taken := map[*producer]uint64{} // sequence numbers, by the batches before
+	for i := range e.Batches {
+		b := &e.Batches[i]
+		if p := s.producersByID[b.Producer]; p != nil && b.Sequence == p.lastNumber+taken[p]+1 {
+			taken[p]++
+			pr.runs[i] = !b.Cancel
+		}
+	}
+	return pr
+}
+
+// runAt runs the commands that are promoted before a position, and then the command there, unless it has run. It returns the answer
+// of that command.
+func (pr *promoter) runAt(s *State, c *call, at Position) Answer {
+	for len(pr.left) > 0 && pr.left[0].Before.Compare(at) <= 0 {
+		if p := pr.left[0]; p.Before == at && pr.runs[p.From.Batch] {
+			pr.runOnce(s, c, p.From)
+		}
+		pr.left = pr.left[1:]
+	}
+	pr.runOnce(s, c, at)
+	return pr.answers[at]
+}
+
+// runOnce runs a command unless it has run, or the command that its client sent before it has not.
+func (pr *promoter) runOnce(s *State, c *call, at Position) {
+	if _, done := pr.answers[at]; done {
+		return
+	}
+	b := &pr.batches[at.Batch]
+	var previous *Answer
+	if b.followsOwn(int(at.Command)) {
+		a, done := pr.answers[Position{at.Batch, at.Command - 1}]
+		if !done {
+			return
+		}
+		previous = &a
+	}
+	pr.answers[at] = s.runBehind(c, b, int(at.Command), previous)
+}
+
+// arePromotionsValid returns true if each promotion of e moves one of its commands forward, and they are in the order of Before.
+func arePromotionsValid(e *Entry) bool {
+	exists := func(p Position) bool {
+		return uint64(p.Batch) < uint64(len(e.Batches)) && uint64(p.Command) < uint64(len(e.Batches[p.Batch].Commands))
+	}
+	for i, p := range e.Promotions {
+		if !exists(p.From) || !exists(p.Before) || p.Before.Compare(p.From) >= 0 || i > 0 && e.Promotions[i-1].Before.Compare(p.Before) > 0 {
+			return false
+		}
+	}
+	return true
+}
