@@ -8,6 +8,8 @@ import (
 // Clients that send the next command as soon as they have their answer tend to split into two groups. While the commands of
 // one group are in an entry, those of the other wait for the next one, and each waits for two commits. To keep the clients in
 // one group, the next batch waits until as many callers are back as the last one answered (group commit).
+//
+// Only callers of the shared port count. Those of seats wait for other nodes, too, so the leader waits for them.
 
 const (
 	// returnMax is how long the next batch waits for callers that have taken their answers: as long as the last commit took,
