@@ -227,4 +227,39 @@ var mutants = []mutant{
 		find: "r.Term == term &&", replace: "r.Term >= term &&",
 		pkg: "./server/replica/transport", run: "TestCampaignAfterAVote",
 	},
+	{
+		name: "release-overtakes-acquire", promise: "P6", file: "server/replica/producer/order.go",
+		find: "return r.behind > 0", replace: "return false",
+		pkg: "./server/replica/producer", run: "TestReleaseWaitsForItsAcquire",
+	},
+	{
+		name: "deferred-loses-its-place", promise: "P6", file: "server/replica/producer/order.go",
+		find: "done == len(r.rest) {", replace: "done <= len(r.rest) {",
+		pkg: "./server/replica/producer", run: "TestDeferredCommandKeepsItsPlace",
+	},
+	{
+		name: "promotion-runs-a-repeated-batch", promise: "P6", file: "fsm/promotion.go",
+		find: "b.Sequence == p.lastNumber+taken[p]+1", replace: "b.Sequence <= p.lastNumber+taken[p]+1",
+		pkg: "./fsm", run: "TestSmallWorldsOfPromotions",
+	},
+	{
+		name: "promotion-runs-twice", promise: "P6", file: "fsm/promotion.go",
+		find: "pr.answers[at]; done {", replace: "pr.answers[at]; !done && done {",
+		pkg: "./fsm", run: "TestSmallWorldsOfPromotions",
+	},
+	{
+		name: "promotion-passes-its-client", promise: "P6", file: "fsm/promotion.go",
+		find: "if !done {", replace: "if !done && at.Command == 0 {",
+		pkg: "./fsm", run: "TestSmallWorldsOfPromotions",
+	},
+	{
+		name: "vote-passes-any-command", promise: "P6", file: "server/replica/leader/internal/rounds/promote.go",
+		find: "if r.race != c.race {", replace: "if r.race == nil {",
+		pkg: "./server/replica/leader/internal/rounds", run: "TestPromotionsKeepOrder",
+	},
+	{
+		name: "favorite-is-not-awaited", promise: "P7", file: "server/replica/leader/seats.go",
+		find: "t.rounds.LacksFavorite, roundDelayMax)", replace: "t.rounds.LacksFavorite, 0)",
+		pkg: "./server/replica", run: "TestRaceOnSeats",
+	},
 }

@@ -31,6 +31,8 @@ type node struct {
 	id       string
 	host     string // its address on the network; a name would be looked up outside the bubble
 	addr     string // of the shared port
+	seat     uint8
+	seatAddr string
 	raft     string
 	disk     *storage.Memory
 	born     time.Time
@@ -50,6 +52,7 @@ func newCluster(t *testing.T, rng *rand.Rand) *cluster {
 		id, host := fmt.Sprintf("n%d", i+1), fmt.Sprintf("10.0.0.%d", i+1)
 		c.nodes = append(c.nodes, &node{
 			c: c, id: id, host: host, addr: host + ":6379", raft: host + ":7379", disk: storage.NewMemory(),
+			seat: uint8(i + 1), seatAddr: host + ":6381",
 			born: time.Now(), rate: 1 + (rng.Float64()*2-1)/1000, rng: rand.New(rand.NewPCG(rng.Uint64(), 0)),
 			snapshotBytes: int64(i) * 20_000, // 0 is more than a run writes
 		})
@@ -136,11 +139,13 @@ func (n *node) start() {
 	if err != nil {
 		n.c.t.Fatal(err)
 	}
-	ln, err := n.c.net.Listen(n.addr)
-	if err != nil {
-		n.c.t.Fatal(err)
+	for space, addr := range map[uint8]string{fsm.SharedSpace: n.addr, n.seat: n.seatAddr} {
+		ln, err := n.c.net.Listen(addr)
+		if err != nil {
+			n.c.t.Fatal(err)
+		}
+		go s.Serve(ln, space)
 	}
-	go s.Serve(ln, fsm.SharedSpace)
 	n.replica, n.server = r, s
 }
 
@@ -170,11 +175,13 @@ func (c *cluster) stop() {
 }
 
 // redis is an unmodified go-redis that talks to one node from a host of its own.
-func (c *cluster) redis(host string, n *node) *redis.Client {
+func (c *cluster) redis(host string, n *node) *redis.Client { return c.redisAt(host, n.addr) }
+
+func (c *cluster) redisAt(host, addr string) *redis.Client {
 	return redis.NewClient(&redis.Options{
-		Addr: n.addr, MaxRetries: -1, PoolSize: 2, ReadTimeout: 20 * time.Second, ContextTimeoutEnabled: true,
+		Addr: addr, MaxRetries: -1, PoolSize: 2, ReadTimeout: 20 * time.Second, ContextTimeoutEnabled: true,
 		Dialer: func(context.Context, string, string) (net.Conn, error) {
-			return c.net.Dial(host, n.addr, 2*time.Second)
+			return c.net.Dial(host, addr, 2*time.Second)
 		},
 	})
 }

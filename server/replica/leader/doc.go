@@ -6,5 +6,6 @@
 // of a client that is there (promise 10). Each leadership is a Term, whose one goroutine stamps and proposes.
 //
 // Package replica begins and ends the terms, and passes the connections of followers and the results of entries. All methods
-// may be called from any goroutine. Read leader.go first, then term.go and follower.go.
+// may be called from any goroutine. Read leader.go first, then term.go and follower.go; seats.go is about
+// the commands of Redlock clients.
 package leader
