@@ -38,6 +38,8 @@ func complete() *report {
 		f.This, f.Old = []float64{10, 20, 150}, []float64{400, 500, 600}
 		r.Failovers = append(r.Failovers, f)
 	}
+	add(onSeatsName, 1, 16, 0, 130)
+	add(mastersName, 1, 16, 0, 200)
 	add(newBuildName, 1, 16, 0, 300)
 	add(oldBuildName, 1, 16, 0, 200)
 	for _, name := range slices.Concat(lagNames, accessNames) {
@@ -154,6 +156,7 @@ func TestReportIsWritten(t *testing.T) {
 		"| 16 | redfence-leader / redlock3-fsync | 0.70 | 1.40 | 1.00 (1.00 to 1.00) | met | not met |",
 		"200 (100 to 300)", "| leader | serve | network | 6 | 9 | 0 | - |",
 		"This build and that of cf53a89", "| 16 | this over old | 1.50 (1.50 to 1.50) |",
+		"| 16 | `on-seats` | 130 (130 to 130) | 0.65 (0.65 to 0.65) | 0.60: met |",
 		"| kill -9, 5 nodes, TLS | 3 | 20, 150, 150 | 500, 600, 600 | 0.040 | met | not met |",
 	} {
 		if !strings.Contains(string(page), want) {

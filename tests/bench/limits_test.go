@@ -37,6 +37,10 @@ const (
 	accessWorkers = 16
 	accessLength  = time.Second
 	buildsLength  = 2 * time.Second
+	seatsLength   = time.Second
+	// The shared port is also measured while besideWorkers do besideRate cycles a second on seats.
+	besideWorkers = 4
+	besideRate    = 100
 	// handOverMost is what a hand-over may take, in commits; floorMost what an acquire
 	// may take, in its floor; floorBlock how many are measured before it is the other's turn.
 	handOverMost = 2.5

@@ -8,6 +8,9 @@ type target struct {
 	least, aim   float64
 }
 
+// seatsLeast is the least part of durable Redlock's cycles that redsync does on seats, by the number of workers.
+var seatsLeast = map[int]float64{1: 0.5, 16: 0.6, 64: 0.7, 256: 0.75}
+
 // targets are three durable nodes against etcd, Redlock that is as
 // durable and Redis that isn't, and against the barest locks on raft; one node against
 // durable Redis, and a follower against the leader.
