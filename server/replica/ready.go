@@ -44,6 +44,19 @@ func (n *Node) Ready() error {
 	if !n.members.HasVote() {
 		return errors.New("has no vote until it has caught up")
 	}
+	return n.checkCaughtUp()
+}
+
+// checkCaughtUp returns an error until this node's log has all entries from before its start. The leader serves a node earlier, but
+// can't commit with its acknowledgement. The producer id is the index of an entry that was committed after the start.
+func (n *Node) checkCaughtUp() error {
+	opened, _ := n.producer.LastBatch()
+	if opened == 0 {
+		return errors.New("waits for the leader to commit its first entry")
+	}
+	if last := n.raft.LastIndex(); last < opened {
+		return fmt.Errorf("catches up: its log ends at entry %d of %d", last, opened)
+	}
 	return nil
 }
 
