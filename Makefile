@@ -145,6 +145,11 @@ packages: build ## archive, Debian package, image, compose file and Kubernetes m
 compat: build ## real lock libraries in every topology: ONLY=redsync, TOPOLOGY=seats, RECORD=1; needs each library's language
 	$(call timed,./tests/compat,-timeout 30m -v -args -topology='$(TOPOLOGY)' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record),standard-verbose)
 
+.PHONY: compat-restarts
+compat-restarts: build ## four lock libraries through kills and rolling restarts, on seats and on Redis: RESTARTS=8; needs redis-server, Python and Node
+	@$(NEEDS) redis python node
+	$(GOTEST) -timeout 30m -count=1 -v ./tests/compat -run TestRestarts -restarts $(or $(RESTARTS),8)
+
 .PHONY: compat-one
 compat-one: ## every lock library in one topology
 	@$(MAKE) compat TOPOLOGY='follower of three'
