@@ -47,8 +47,9 @@ func (n *Node) Ready() error {
 	return n.checkCaughtUp()
 }
 
-// checkCaughtUp returns an error until this node's log has all entries from before its start. The leader serves a node earlier, but
-// can't commit with its acknowledgement. The producer id is the index of an entry that was committed after the start.
+// checkCaughtUp returns an error until this node has all entries from before its start, and has replayed its own log. The leader serves a
+// node earlier, but can't commit with its acknowledgement, nor hand leadership over to it without a stall. The producer id is the index of
+// an entry that was committed after the start.
 func (n *Node) checkCaughtUp() error {
 	opened, _ := n.producer.LastBatch()
 	if opened == 0 {
@@ -56,6 +57,9 @@ func (n *Node) checkCaughtUp() error {
 	}
 	if last := n.raft.LastIndex(); last < opened {
 		return fmt.Errorf("catches up: its log ends at entry %d of %d", last, opened)
+	}
+	if applied, until := n.state.Applied(), min(n.counters.StartIndex.Load(), opened); applied < until {
+		return fmt.Errorf("replays its log: it has applied entry %d of %d", applied, until)
 	}
 	return nil
 }

@@ -70,3 +70,38 @@ func TestNotReadyUntilCaughtUp(t *testing.T) {
 		t.Errorf("the node is ready at entry %d of %d", last, missed)
 	}
 }
+
+// TestNotReadyWhileReplaying checks that a restarted node isn't ready before it has applied its log. A rolling restart would stop the
+// leader, and the next one could serve no command until it has finished its replay.
+func TestNotReadyWhileReplaying(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	late := c.another(c.leader())
+	if err := c.nodes[late].raft.Snapshot(1000); err != nil {
+		t.Fatal(err)
+	}
+	do(t, c.nodes[late], "_acl", "setuser", "u", "on")
+	do(t, c.nodes[late], "incr", "n")
+	written := c.nodes[c.leader()].raft.CommitIndex()
+	eventually(t, 10*time.Second, "the node has the commands in its log", func() bool { return c.nodes[late].raft.LastIndex() >= written })
+	c.stop(late)
+	held := make(chan struct{})
+	release := sync.OnceFunc(func() { close(held) })
+	defer release()
+	var changes atomic.Int32
+	c.cfgs[late].OnUsersChanged = func() {
+		if changes.Add(1) > 1 { // the first is the snapshot
+			<-held
+		}
+	}
+	n := c.start(late)
+	eventually(t, 10*time.Second, "the node has the entry of its start", func() bool {
+		opened, _ := n.producer.LastBatch()
+		return opened > 0 && n.raft.LastIndex() >= opened
+	})
+	if n.Ready() == nil {
+		t.Errorf("the node is ready at entry %d of %d", n.state.Applied(), written)
+	}
+	release()
+	ready(t, n)
+}

@@ -19,7 +19,8 @@ const CommandMax = 40 << 20
 // answers. The answers are charged to share.
 //
 // Commands of other clients don't run between those of one call, unless several of them run expensive scripts or they are
-// more than a batch carries, or the leader gives another client's vote on a seat precedence. Calls that name the same key run in their order: see order.go.
+// more than a batch carries, or the leader gives another client's vote on a seat precedence. Calls that name the same key run in
+// their order: see order.go.
 //
 // The texts of cmds must not change any more, even after Execute has returned. The error is one
 // of this package's, or that of ctx if nothing was executed.
