@@ -189,7 +189,7 @@ mutants: ## break one promise at a time and see that a test notices; needs only 
 	$(GO) run -tags $(TAGS) ./tests/mutants
 
 .PHONY: bench
-bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about twenty-five minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=commit
+bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 35 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=commit
 	@$(NEEDS) redis
 	@$(NEEDS) etcd || echo "NOT RUN: the rows of etcd"
 	mkdir -p '$(or $(OUT),tmp/bench)'

@@ -61,7 +61,7 @@ var rows = []row{
 		},
 		{
 			title: "Longest time without a leader",
-			about: "Of the selected time, on the node that was without a leader for longest. An election takes about half a second.",
+			about: "Of the selected time, on the node that was without a leader for longest. A failover takes less than a second.",
 			page:  "operations.md#redfencenodewithoutleader", stat: true, unit: "s", width: statWidth, warn: 5, alarm: 30,
 			queries: []query{{`max(increase(redfence_leaderless_seconds_total{$nodes}[$__range]))`, ""}},
 		},
