@@ -78,8 +78,8 @@ func TestSeatsInTurnDoNotWait(t *testing.T) {
 	})
 }
 
-// TestRaceOnSeats: each of three clients is the first on one seat, and many more follow. One of them wins. While a member can't
-// read promotions nobody may win, but the seats are granted.
+// TestRaceOnSeats: each of three clients is the first on one seat, and its other votes come after a commit. One of them wins. While a member
+// can't read promotions nobody may win, but the seats are granted.
 func TestRaceOnSeats(t *testing.T) {
 	for _, version := range []wire.Version{wire.Latest, 11} {
 		inBubble(t, 3, func(cfg *Config) { withSeats(cfg); cfg.testVersion = version }, func(t *testing.T, nodes []*Node) {
@@ -87,9 +87,9 @@ func TestRaceOnSeats(t *testing.T) {
 			var mu sync.Mutex
 			var all sync.WaitGroup
 			most, sum := 0, 0
-			for c := range 12 {
+			for c := range 3 {
 				all.Go(func() {
-					delay := func(seat int) time.Duration { return time.Duration((c+11*seat)%12) * 300 * time.Microsecond }
+					delay := func(seat int) time.Duration { return time.Duration((c+2*seat)%3) * 3 * time.Millisecond }
 					won := askSeats(t, nodes, fmt.Sprint(c), delay, "set", "k", fmt.Sprint(c), "nx", "px", "9000")
 					mu.Lock()
 					defer mu.Unlock()
@@ -102,4 +102,33 @@ func TestRaceOnSeats(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestMissingFavoritesSpareTheSharedPort: a client begins race after race whose favorite never sends its other votes. Commands of the
+// shared port wait for a small part of the time.
+func TestMissingFavoritesSpareTheSharedPort(t *testing.T) {
+	inBubble(t, 3, func(cfg *Config) { cfg.Seats = 3 }, func(t *testing.T, nodes []*Node) {
+		leader, _ := roles(t, nodes)
+		var votes sync.WaitGroup
+		defer votes.Wait()
+		var waited time.Duration
+		began := time.Now()
+		for i := range 1000 {
+			for seat := range uint8(2) {
+				cmd := fsm.Command{Space: seat + 1, Args: []string{"set", fmt.Sprint("k", i), fmt.Sprint(seat), "nx"}}
+				votes.Go(func() {
+					if _, err := nodes[seat].Do(t.Context(), client(fmt.Sprint(i)), []fsm.Command{cmd}); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			<-time.After(time.Millisecond)
+			sent := time.Now()
+			do(t, leader, "incr", "n")
+			waited += time.Since(sent)
+		}
+		if took := time.Since(began); waited > took/10 {
+			t.Errorf("the shared port has waited for %v of %v", waited, took)
+		}
+	})
 }

@@ -259,7 +259,12 @@ var mutants = []mutant{
 	},
 	{
 		name: "favorite-is-not-awaited", promise: "P7", file: "server/replica/leader/seats.go",
-		find: "t.rounds.LacksFavorite, roundDelayMax)", replace: "t.rounds.LacksFavorite, 0)",
+		find: "HasShared()) }, roundDelayMax)", replace: "HasShared()) }, 0)",
 		pkg: "./server/replica", run: "TestRaceOnSeats",
+	},
+	{
+		name: "favorites-stall-the-shared-port", promise: "P7", file: "server/replica/leader/seats.go",
+		find: "if mayDelayShared && t.rounds.HasShared() {", replace: "if !mayDelayShared {",
+		pkg: "./server/replica", run: "TestMissingFavoritesSpareTheSharedPort",
 	},
 }

@@ -13,6 +13,9 @@ const (
 	roundDelayCommits = 3
 	roundDelayMin     = time.Millisecond
 	roundDelayMax     = 8 * time.Millisecond
+	// Favorites delay the shared port for one part in sharedDelayPart of the time at most, after a first sharedDelayBurst.
+	sharedDelayPart  = 20
+	sharedDelayBurst = 20 * time.Millisecond
 )
 
 // awaitRounds adds batches to an entry until it has the clients that the last entry answered, the rest of their rounds, and the votes that
@@ -24,7 +27,21 @@ func (t *Term) awaitRounds(d *draft) {
 	}
 	t.rounds.BeginWait()
 	t.gatherWhile(d, t.rounds.LacksCommands, limit)
-	t.gatherWhile(d, t.rounds.LacksFavorite, roundDelayMax)
+	t.awaitFavorites(d)
+}
+
+// awaitFavorites adds batches to an entry until it has the votes that decide its races. Commands of the shared port wait with it only
+// within a budget: a client whose votes never come would delay every entry.
+func (t *Term) awaitFavorites(d *draft) {
+	if !t.rounds.LacksFavorite() {
+		return
+	}
+	began := time.Now()
+	mayDelayShared := t.sharedRepaid.Sub(began) < sharedDelayBurst*sharedDelayPart
+	t.gatherWhile(d, func() bool { return t.rounds.LacksFavorite() && (mayDelayShared || !t.rounds.HasShared()) }, roundDelayMax)
+	if mayDelayShared && t.rounds.HasShared() {
+		t.sharedRepaid = began.Add(max(t.sharedRepaid.Sub(began), 0) + time.Since(began)*sharedDelayPart)
+	}
 }
 
 // gatherWhile adds the batches that arrive to an entry while lacks returns true, for a limited time.

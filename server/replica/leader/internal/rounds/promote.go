@@ -6,14 +6,15 @@ import (
 	"github.com/redfence/redfence/fsm"
 )
 
-// promote returns the promotions that put the votes of each favorite before those of its rivals.
+// promote returns the promotions that put the votes of each favorite before those of its rivals. Rivals with the same arguments
+// keep their order: it is not known which of their votes belong together.
 //
 // A vote passes no command of its own connection, and no command for one of its keys other than the votes of its race. So a release
 // stays behind the acquire that it undoes, and an acquire behind the release before it.
 func (t *Tracker) promote(batches []fsm.Batch) []fsm.Promotion {
 	favorites := map[*round]bool{}
 	for _, r := range t.contests {
-		if f := r.favorite(); f.pending != 0 && slices.ContainsFunc(r.rounds, func(x *round) bool { return x != f && x.pending&f.pending != 0 }) {
+		if f := r.favorite(); f.pending != 0 && slices.ContainsFunc(r.rounds, func(x *round) bool { return x.id != f.id && x.pending&f.pending != 0 }) {
 			favorites[f] = true
 		}
 	}

@@ -193,6 +193,21 @@ func TestPipelinedRaces(t *testing.T) {
 	}
 }
 
+// TestEqualVotesKeepTheirOrder: clients with the same value can't be told apart, and the first on each seat gets it.
+func TestEqualVotesKeepTheirOrder(t *testing.T) {
+	l := newLeader(t, 3)
+	for seat := 1; seat <= 3; seat++ {
+		for _, client := range []string{"a", "b", "c"} {
+			l.send(client, seat, "setnx", "k", "1")
+		}
+	}
+	for i, v := range l.commit() {
+		if isGranted(v) != (i%3 == 0) {
+			t.Errorf("vote %d is granted: %v", i, isGranted(v))
+		}
+	}
+}
+
 // TestFavoriteIsAwaitedOnce: a client that never asks the other seats delays one entry, and none while the name is held.
 func TestFavoriteIsAwaitedOnce(t *testing.T) {
 	l := newLeader(t, 3)

@@ -147,6 +147,9 @@ func (t *Tracker) BeginWait() {
 // command of the shared port, which shouldn't wait for that.
 func (t *Tracker) LacksCommands() bool { return t.awaited > 0 && !t.shared }
 
+// HasShared returns true if the next entry has a command of the shared port.
+func (t *Tracker) HasShared() bool { return t.shared }
+
 // LacksFavorite returns true if the next entry would give a seat to a rival of a favorite whose vote may be on its way.
 func (t *Tracker) LacksFavorite() bool {
 	return slices.ContainsFunc(t.contests, func(r *race) bool { return r.missingFavorite() != nil })
