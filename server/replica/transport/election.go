@@ -208,8 +208,10 @@ func (t *Transport) opinionOn(l leadership, call *raft.RequestPreVoteRequest) op
 	// Of two equal logs, the higher id wins: raft asks the voters before a candidate in its list while it writes its own vote.
 	ahead := cmp.Or(cmp.Compare(last.Term, call.LastLogTerm), cmp.Compare(last.Index, call.LastLogIndex))
 	voter, _ := t.Raft.Voters()
-	switch {
-	case voter && t.Raft.Term() == l.term && cmp.Or(ahead, cmp.Compare(t.Node, string(call.Addr))) > 0:
+	switch term := t.Raft.Term(); {
+	case term > l.term: // an election has begun during the probe, perhaps this node's own
+		return objects
+	case voter && term == l.term && cmp.Or(ahead, cmp.Compare(t.Node, string(call.Addr))) > 0:
 		t.suspect(l)
 		return objects
 	case ahead > 0:
