@@ -2,9 +2,11 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -35,11 +37,20 @@ func TestRefusedPort(t *testing.T) {
 				}
 				for _, wait := range []time.Duration{50 * time.Millisecond, 3 * time.Second} {
 					time.Sleep(wait)
-					if now := cl.leader(); now == nil || now.replica.Status().Term != term+c.terms {
+					// A living leader may not know yet that it was deposed.
+					if !slices.ContainsFunc(cl.nodes, func(n *node) bool { return n.leadsIn(term + c.terms) }) {
 						t.Fatalf("after %v no node leads in term %d", wait, term+c.terms)
 					}
 				}
 			})
 		})
 	}
+}
+
+func (n *node) leadsIn(term uint64) bool {
+	if n.replica == nil {
+		return false
+	}
+	s := n.replica.Status()
+	return s.Role == replica.RoleLeader && s.Term == term
 }
