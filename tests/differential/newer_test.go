@@ -96,6 +96,8 @@ func TestNewerAfterExpiry(t *testing.T) {
 				all[i] = append(all[i], one(t, c, strings.Fields(command)))
 			}
 			within(t, "the field has ended", func() bool { return strings.HasPrefix(one(t, c, []string{"hget", "h", "a"}), "hget: $-1") })
+			// HLEN of Redis counts an expired field until a command reads it or the next cycle of expiry has run.
+			all[i] = append(all[i], one(t, c, []string{"hget", "h", "b"}))
 			all[i] = append(all[i], one(t, c, []string{"multi"}), one(t, c, []string{"hlen", "h"}))
 			for _, command := range after {
 				all[i] = append(all[i], one(t, c, strings.Fields(command)))
