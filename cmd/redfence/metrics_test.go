@@ -33,6 +33,7 @@ func metricsPage(t *testing.T, text string) string {
 	}
 	server.Labelled(func(name, ofKind, what string) { help[name], kind[name] = what, ofKind })
 	help[certificateMetric], kind[certificateMetric] = certificateHelp, "gauge"
+	help[refusedMetric], kind[refusedMetric] = refusedHelp, "gauge"
 	var names []string
 	raft := false
 	for name := range help {

@@ -124,6 +124,7 @@ func serve(ctx context.Context, c *config, faults *faultInjector, log *slog.Logg
 			n.fail(fmt.Errorf("--acl-file: %w", err))
 		}
 	}()
+	go c.identities.watch(ctx)
 	go n.announce(ctx, ports)
 	err = n.untilToldToEnd(ctx, hangups, c.reload)
 	// From here on a second signal has its usual effect: it ends the process.

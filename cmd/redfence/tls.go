@@ -1,10 +1,12 @@
 package main
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"time"
 
@@ -50,13 +52,16 @@ func (c *config) identify(log *slog.Logger) error {
 	for _, i := range []struct {
 		files  secure.Files
 		id     **secure.Identity
-		usages []x509.ExtKeyUsage
-	}{{c.TLS, &c.identities.clients, []x509.ExtKeyUsage{server}}, {c.RaftTLS, &c.identities.raft, []x509.ExtKeyUsage{server, client}}} {
+		policy secure.Policy
+	}{
+		{c.TLS, &c.identities.clients, secure.Policy{Usages: []x509.ExtKeyUsage{server}, NodeCA: c.RaftTLS.CA}},
+		{c.RaftTLS, &c.identities.raft, secure.Policy{Usages: []x509.ExtKeyUsage{server, client}, Hosts: c.raftHosts()}},
+	} {
 		if i.files.Cert == "" {
 			continue
 		}
 		var err error
-		if *i.id, err = secure.Open(i.files, log, i.usages...); err != nil {
+		if *i.id, err = i.policy.Open(i.files, log); err != nil {
 			return usageError{err}
 		}
 	}
@@ -69,16 +74,39 @@ func (c *config) identify(log *slog.Logger) error {
 	return nil
 }
 
-// reload reads all certificates again. It logs those that can't be used, and keeps the old ones.
+// raftHosts returns the hosts by which other nodes dial this one.
+func (c *config) raftHosts() (hosts []string) {
+	addrs := []string{c.raftAddress()}
+	for _, p := range c.Cluster {
+		if p.id == c.NodeID {
+			addrs = append(addrs, p.addr)
+		}
+	}
+	for _, addr := range addrs {
+		if host, _, err := net.SplitHostPort(addr); err == nil && !isWildcard(addr) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
+// watch renews the certificate for clients until ctx ends. The raft port watches its own.
+func (i *identities) watch(ctx context.Context) {
+	if i.clients != nil {
+		i.clients.Watch(ctx, nil)
+	}
+}
+
+// reload has all certificates read again, and doesn't wait for the other nodes that are asked about them.
 func (i *identities) reload() {
 	for _, id := range []*secure.Identity{i.clients, i.raft} {
 		if id != nil {
-			_ = id.Reload()
+			go id.Reload() // a refusal is logged
 		}
 	}
 }
 
-// register adds a metric with the expiry of the certificates.
+// register adds the metrics of the certificates.
 func (i *identities) register(r prometheus.Registerer) {
 	for port, id := range map[string]*secure.Identity{"clients": i.clients, "raft": i.raft} {
 		if id == nil {
@@ -87,12 +115,22 @@ func (i *identities) register(r prometheus.Registerer) {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: certificateMetric, Help: certificateHelp, ConstLabels: prometheus.Labels{"port": port},
 		}, func() float64 { return float64(id.NotAfter().UnixMilli()) / float64(time.Second/time.Millisecond) }))
+		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: refusedMetric, Help: refusedHelp, ConstLabels: prometheus.Labels{"port": port},
+		}, func() float64 {
+			if id.Refused() {
+				return 1
+			}
+			return 0
+		}))
 	}
 }
 
 const (
 	certificateMetric = "redfence_certificate_expiry_timestamp_seconds"
-	certificateHelp   = "When the certificate in force runs out, in seconds since 1970; only with TLS."
+	certificateHelp   = "The earliest expiry of the certificate in use and of the CAs that it or clients need, in seconds since 1970; only with TLS."
+	refusedMetric     = "redfence_certificate_renewal_refused"
+	refusedHelp       = "1 while the node refuses the files of a certificate or its CAs and uses the previous ones; only with TLS."
 )
 
 // hasTerminal reports whether the process has a controlling terminal.

@@ -1,9 +1,7 @@
-// Package secure is TLS for a node's ports: certificates that are read anew when their
-// files change, and connections that close at once.
+// Package secure is TLS for a node's ports: certificates that are renewed when their files change, and connections that close at once.
 //
-// It promises that a new certificate or authority serves the next connection without a
-// restart and without an end of those that are open, that a file which can't be used
-// leaves the last good one in place and is told of in the log, and that the end of a
-// connection never waits for its client. It knows nothing of what the connections
-// carry. Read files.go, then conn.go.
+// It guarantees that a new certificate or CA serves the next connection without a restart and without closing open ones, that files
+// which other ends would refuse leave the last good ones in use until they are usable, that no block of a PEM file is skipped
+// without a message, and that closing a connection never waits for its client. It knows nothing of what the connections carry.
+// Read identity.go, then verify.go, peers.go and conn.go.
 package secure

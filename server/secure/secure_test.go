@@ -127,7 +127,7 @@ func TestExpiredCertificateIsNotTaken(t *testing.T) {
 	if _, err := ca.Issue("node", -time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	if err := id.Reload(); err == nil || !strings.Contains(err.Error(), "run out") {
+	if err := id.Reload(); err == nil || !strings.Contains(err.Error(), "expired at") {
 		t.Errorf("the expired one: %v", err)
 	}
 	if now := id.NotAfter(); !now.Equal(good) {
@@ -199,7 +199,7 @@ func TestUselessFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for file, want := range map[secure.Files]string{good: "", old: "has run out", narrow: "not made for clients"} {
+	for file, want := range map[secure.Files]string{good: "", old: "expired at", narrow: "not made for clients"} {
 		var log bytes.Buffer
 		if _, err := secure.Open(file, slog.New(slog.NewTextHandler(&log, nil)), x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth); err != nil {
 			t.Error(err)

@@ -104,6 +104,9 @@ func (p *Port) Address() string { return p.listener.Addr().String() }
 
 // Serve accepts connections until Shutdown.
 func (p *Port) Serve() {
+	if p.TLS != nil {
+		go p.watchCertificate()
+	}
 	for {
 		conn, err := p.listener.Accept()
 		if err != nil {

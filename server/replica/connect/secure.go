@@ -62,3 +62,16 @@ func mayBeTLS(err error) bool {
 	var failed *net.OpError
 	return err != nil && !errors.As(err, &refused) && !errors.Is(err, errClosed) && !(errors.As(err, &failed) && failed.Op == "dial")
 }
+
+// watchCertificate renews the certificate and the CAs until the node closes. New ones are tried with the other members first.
+func (p *Port) watchCertificate() {
+	p.TLS.Watch(p.Context, &secure.Peers{Dial: p.DialAddr, Addresses: func() map[string][]string {
+		addrs := map[string][]string{}
+		for node := range p.Peers.All() {
+			if node != p.Self.Get().Node {
+				addrs[node] = p.Peers.Addresses(node)
+			}
+		}
+		return addrs
+	}})
+}

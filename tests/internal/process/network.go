@@ -24,13 +24,30 @@ type Network struct {
 // StartApart is Start for nodes that a Network connects.
 func StartApart(tb testing.TB, n int, flags ...string) (*Cluster, *Network) {
 	tb.Helper()
-	nw := &Network{cuts: map[[2]string]bool{}, conns: map[net.Conn][2]string{}, relays: map[*Node]net.Listener{}}
-	c := plan(tb, n, func(node *Node) string { return nw.relay(tb, node, freeport.Addrs(tb, 1)[0]) }, flags...)
+	c, nw := NewApart(tb, n, flags...)
 	for _, node := range c.Nodes {
 		node.Start()
 	}
 	c.Ready()
 	return c, nw
+}
+
+// NewApart is StartApart without starting. Cut doesn't work for nodes with TLS, which hides the sender.
+func NewApart(tb testing.TB, n int, flags ...string) (*Cluster, *Network) {
+	tb.Helper()
+	nw := &Network{cuts: map[[2]string]bool{}, conns: map[net.Conn][2]string{}, relays: map[*Node]net.Listener{}}
+	c := plan(tb, n, func(node *Node) string { return nw.relay(tb, node, freeport.Addrs(tb, 1)[0]) }, flags...)
+	return c, nw
+}
+
+// Reset closes all connections between the nodes, and returns their number.
+func (nw *Network) Reset() int {
+	nw.mu.Lock()
+	defer nw.mu.Unlock()
+	for conn := range nw.conns {
+		conn.Close()
+	}
+	return len(nw.conns) / 2
 }
 
 func pair(a, b string) [2]string {
@@ -156,7 +173,11 @@ func (nw *Network) carry(from net.Conn, node *Node) {
 // greeting reads what a node says first, and who it is (docs/format.md).
 func greeting(r io.Reader) (said []byte, node string) {
 	head := make([]byte, 8)
-	if _, err := io.ReadFull(r, head); err != nil || !bytes.HasPrefix(head, []byte("RFNC")) {
+	_, err := io.ReadFull(r, head)
+	if err == nil && head[0] == 0x16 { // a TLS handshake
+		return head, "unknown"
+	}
+	if err != nil || !bytes.HasPrefix(head, []byte("RFNC")) {
 		return nil, ""
 	}
 	body := make([]byte, binary.BigEndian.Uint16(head[6:]))
