@@ -155,8 +155,8 @@ func newRestore() *cobra.Command {
 		Long: `Make the data directory of one node from a backup. The node is then a cluster of its
 own. Do this on one node only: start the others with empty directories, and they join it.
 
-In the place of FILE can stand the data directory of a node that has ended. It has all
-that the node knew: that is for the day on which the majority has lost its disks.
+FILE may be a pipe, or - for standard input. It may also be the data directory of a
+stopped node, which is only read: that is for the loss of a majority of the disks.
 
 Locks that were taken since the backup are not in it. Stop every client first, and
 wait until the longest lease is over that one of them may still count on. Leases in
@@ -174,7 +174,8 @@ resource has seen.`,
 				return usageError{err}
 			}
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "restoring " + shown(args[0]) })
-			r, err := replica.RestoreBackup(args[0], replica.Config{NodeID: c.NodeID, Dir: c.DataDir, LogStore: c.LogStore}, floor)
+			into := replica.Config{NodeID: c.NodeID, Dir: c.DataDir, LogStore: c.LogStore, Log: warnings(cmd.ErrOrStderr(), progress)}
+			r, err := restore(args[0], cmd.InOrStdin(), into, floor)
 			progress.End()
 			if err != nil {
 				return err
@@ -198,4 +199,12 @@ resource has seen.`,
 	fs.Uint64Var(&floor, "token-floor", 0, "a number above which fencing tokens continue, if the clock was ever wrong"+roundedHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
+}
+
+// restore restores the backup in a file, or on standard input if file is "-".
+func restore(file string, stdin io.Reader, cfg replica.Config, floor uint64) (replica.Restored, error) {
+	if file == "-" {
+		return replica.RestoreBackupFrom(stdin, "on standard input", cfg, floor)
+	}
+	return replica.RestoreBackup(file, cfg, floor)
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"log/slog"
 	"os"
 	"time"
 
@@ -23,7 +25,7 @@ day on which a majority has lost its disks for good: nothing else goes on from t
 
 Stop every node and every client first, and wait until the longest lease is over that
 one of them may still count on. Of several nodes that are left take the one that comes
-to the highest entry: --look shows it and changes nothing.
+to the highest entry: --look shows it and writes nothing.
 
 All that the node had is there afterwards, with leases as they were and higher fencing
 tokens. Not there is what the others had acknowledged without it. The former data stays
@@ -35,7 +37,7 @@ come back; with empty directories they join.`,
 				return err
 			}
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + shown(c.DataDir) })
-			r, err := replica.Recover(replica.Config{Dir: c.DataDir}, floor, look)
+			r, err := replica.Recover(replica.Config{Dir: c.DataDir, Log: warnings(cmd.ErrOrStderr(), progress)}, floor, look)
 			progress.End()
 			if err != nil {
 				return err
@@ -71,4 +73,23 @@ func recoveryText(dir string, r *replica.Recovered) string {
 	}
 	return has + fmt.Sprintf("it is the new cluster %s now; fencing tokens go on above %d; the former data is in %s\n"+
 		"start this node with its usual flags, then the others with empty directories\n", r.Cluster, r.Tokens, r.Kept)
+}
+
+// warnings returns a logger for the warnings of a command that reads a data directory, such as that about a corrupt snapshot.
+func warnings(to io.Writer, progress *terminal.Progress) *slog.Logger {
+	return slog.New(slog.NewTextHandler(aboveProgress{to, progress}, &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+// aboveProgress writes lines above a progress indicator.
+type aboveProgress struct {
+	to       io.Writer
+	progress *terminal.Progress
+}
+
+func (w aboveProgress) Write(b []byte) (n int, err error) {
+	err = w.progress.Above(func() error {
+		n, err = w.to.Write(b)
+		return err
+	})
+	return n, err
 }

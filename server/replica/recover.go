@@ -28,7 +28,7 @@ const (
 )
 
 // Recover makes a surviving node's directory the data of a new cluster with this one member, after a majority was lost for
-// good. Lost nodes that come back are refused with the reason. With look, Recover changes nothing. No node starts while it
+// good. Lost nodes that come back are refused with the reason. With look, Recover writes nothing. No node starts while it
 // replaces the data; if it is interrupted then, the next call goes on. It uses Dir, Wall and Log of cfg; floor is the one of
 // RestoreBackup.
 func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
@@ -36,7 +36,7 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 	newData := filepath.Join(cfg.Dir, peers.RecoveryDir)
 	_, err = os.Stat(newData)
 	interrupted := err == nil
-	d, err := openStopped(cfg.Dir, interrupted)
+	d, err := openStopped(cfg.Dir, interrupted, look)
 	if err != nil {
 		return out, err
 	}
@@ -60,7 +60,7 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 	}
 	state, err := stateIn(d, &id, cfg.Log)
 	if err != nil {
-		return out, fmt.Errorf("%s: %w", cfg.Dir, err)
+		return out, err
 	}
 	out.Node, out.Former, out.Last = id.Node, id.Cluster, time.UnixMicro(state.Wall())
 	if out.Restored = summary(state); look {
@@ -79,19 +79,21 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 }
 
 // openStopped opens the data directory of a stopped node. It creates none.
-func openStopped(dir string, interrupted bool) (*storage.Directory, error) {
+func openStopped(dir string, interrupted, readOnly bool) (*storage.Directory, error) {
 	switch _, err := os.Stat(filepath.Join(dir, peers.IdentityFile)); {
 	case os.IsNotExist(err) && !interrupted:
 		return nil, fmt.Errorf("%s is no data directory: it has no %s", dir, peers.IdentityFile)
 	case err != nil && !os.IsNotExist(err):
 		return nil, err
+	case readOnly:
+		return storage.OpenDirectoryReadOnly(dir)
 	}
 	return storage.OpenDirectory(dir)
 }
 
 // readIdentity returns the identity of a stopped node.
 func readIdentity(dir string) (id peers.Identity, err error) {
-	d, err := openStopped(dir, false)
+	d, err := openStopped(dir, false, true)
 	if err != nil {
 		return id, err
 	}

@@ -6,15 +6,12 @@ import (
 	"io"
 	"log/slog"
 	"os"
-
-	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
+	"path/filepath"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/server/replica/membership"
 	"github.com/redfence/redfence/server/replica/peers"
-	"github.com/redfence/redfence/server/replica/statemachine"
 	"github.com/redfence/redfence/server/replica/storage"
 )
 
@@ -28,16 +25,34 @@ type Restored struct {
 }
 
 // RestoreBackup creates the data of a new cluster from a backup. The node of cfg is the only member; other nodes can join it.
-// from is a file, or the data directory of a stopped node. Of cfg, RestoreBackup uses NodeID, LogStore, Wall, Log and Dir,
+// from is a file, a pipe, or the data directory of a stopped node. Of cfg, RestoreBackup uses NodeID, LogStore, Wall, Log and Dir,
 // which must be new or empty. New fencing tokens are above floor and above 2^15 times the seconds since 1970 (see
-// membership.TokenFloor). If the backup is damaged, the error is returned before anything is written.
+// membership.TokenFloor). After an error Dir is as it was before.
 func RestoreBackup(from string, cfg Config, floor uint64) (Restored, error) {
 	cfg.setDefaults()
-	state, err := readBackup(from, cfg.Log)
+	if info, err := os.Stat(from); err == nil && info.IsDir() {
+		state, err := readStopped(from, cfg.Log)
+		if err != nil {
+			return Restored{}, err
+		}
+		return restoreState(state, from, cfg, floor)
+	}
+	f, err := os.Open(from)
+	if err != nil {
+		return Restored{}, fmt.Errorf("backup: %w", err)
+	}
+	defer f.Close()
+	return RestoreBackupFrom(f, from, cfg, floor)
+}
+
+// RestoreBackupFrom is RestoreBackup for a stream, which it reads to its end. Errors call the backup name.
+func RestoreBackupFrom(from io.Reader, name string, cfg Config, floor uint64) (Restored, error) {
+	cfg.setDefaults()
+	state, err := readBackup(from, name)
 	if err != nil {
 		return Restored{}, err
 	}
-	return restoreState(state, from, cfg, floor)
+	return restoreState(state, name, cfg, floor)
 }
 
 // restoreState creates the data of a new cluster from a state. See RestoreBackup.
@@ -68,7 +83,7 @@ func restoreState(state *fsm.State, from string, cfg Config, floor uint64) (Rest
 		return Restored{}, fmt.Errorf("%s is there already: a backup is restored into a new or an empty directory", there)
 	}
 	if err := writeCluster(d, state, &cfg); err != nil {
-		return Restored{}, errors.Join(err, d.RemoveData(peers.IdentityFile, peers.File))
+		return Restored{}, errors.Join(fmt.Errorf("%s can't be written: %w", cfg.Dir, err), d.Discard(peers.IdentityFile, peers.File))
 	}
 	return out, nil
 }
@@ -91,26 +106,24 @@ func CheckBackup(file string) error {
 	return body.Close()
 }
 
-// readBackup returns the state in a backup, or in the data directory of a stopped node.
-func readBackup(from string, log *slog.Logger) (*fsm.State, error) {
-	if info, err := os.Stat(from); err == nil && info.IsDir() {
-		return readStopped(from, log)
-	}
-	_, body, err := storage.OpenSnapshot(from)
+// readBackup returns the state in a backup.
+func readBackup(from io.Reader, name string) (state *fsm.State, err error) {
+	err = storage.ReadBackup(from, func(body io.Reader) error {
+		state, err = fsm.Restore(body)
+		return err
+	})
 	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	state, err := fsm.Restore(body)
-	if err != nil {
-		return nil, fmt.Errorf("backup %s: %w", from, err)
+		return nil, fmt.Errorf("backup %s: %w", name, err)
 	}
 	return state, nil
 }
 
-// readStopped returns the state of a stopped node.
+// readStopped returns the state of a stopped node. It writes nothing.
 func readStopped(dir string, log *slog.Logger) (*fsm.State, error) {
-	d, err := openStopped(dir, false)
+	if _, err := os.Stat(filepath.Join(dir, peers.IdentityFile)); os.IsNotExist(err) {
+		return nil, fmt.Errorf("%s is a directory without %s: name a backup file, or the data directory of a node", dir, peers.IdentityFile)
+	}
+	d, err := storage.OpenDirectoryReadOnly(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -119,53 +132,7 @@ func readStopped(dir string, log *slog.Logger) (*fsm.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, err := stateIn(d, &id, log)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
-	}
-	return state, nil
-}
-
-// stateIn returns the state of a node after all entries of its log. The last entries may not be committed: that can no longer
-// be known, and their clients have not received an error.
-func stateIn(d *storage.Directory, id *peers.Identity, log *slog.Logger) (*fsm.State, error) {
-	s, err := d.Open(id.LogStore, log, hclog.NewNullLogger())
-	if err != nil {
-		return nil, err
-	}
-	state, err := replay(s)
-	return state, errors.Join(err, s.Close())
-}
-
-// replay returns the state of the newest snapshot, with the entries of the log applied.
-func replay(s *storage.Stores) (*fsm.State, error) {
-	state, next := fsm.New(), uint64(1)
-	metas, err := s.Snapshots.List()
-	if err == nil && len(metas) > 0 {
-		next = metas[0].Index + 1
-		var body io.ReadCloser
-		if _, body, err = s.Snapshots.Open(metas[0].ID); err == nil {
-			state, err = fsm.Restore(body)
-			err = errors.Join(err, body.Close())
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	last, err := s.Log.LastIndex()
-	for ; err == nil && next <= last; next++ {
-		var l raft.Log
-		if err := s.Log.GetLog(next, &l); err != nil {
-			return nil, fmt.Errorf("entry %d: %w", next, err)
-		}
-		switch l.Type {
-		case raft.LogCommand:
-			_, err = state.Apply(l.Index, l.Term, l.Data)
-		case raft.LogConfiguration:
-			state.SetMembership(statemachine.Membership(raft.DecodeConfiguration(l.Data), l.Index))
-		}
-	}
-	return state, err
+	return stateIn(d, &id, log)
 }
 
 // writeCluster writes the data that a node finds at its start, as if the cluster had been bootstrapped with the state. It

@@ -26,7 +26,7 @@ import (
 // /dev/null, which accepts every write and refuses fdatasync: the append must fail.
 func TestBoltSyncsEachCommit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), boltLogFile)
-	store, err := openBolt(path)
+	store, err := openBolt(path, false)
 	if err != nil {
 		t.Fatal(err)
 	}

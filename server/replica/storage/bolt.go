@@ -31,16 +31,18 @@ func (b *boltFile) begunFile(written uint64) bool {
 }
 
 // openBoltLog opens or creates a log in bolt. It returns an error if the file is missing though the log has had entries.
-func openBoltLog(path string, mark *highWaterMark) (logStore, entryFiles, error) {
+func openBoltLog(path string, mark *highWaterMark, readOnly bool) (logStore, entryFiles, error) {
 	switch _, _, begun := mark.get(); {
 	case begun && !exists(path):
 		return nil, nil, fmt.Errorf("%s is gone, and with it this node's log; %s", path, RejoinAdvice)
+	case !begun && readOnly:
+		return newEmptyLog(), &boltFile{path: path}, nil
 	case !begun: // a crash may have left an incomplete file
 		if err := os.RemoveAll(path); err != nil {
 			return nil, nil, err
 		}
 	}
-	store, err := openBolt(path)
+	store, err := openBolt(path, readOnly)
 	if err != nil {
 		return nil, nil, fmt.Errorf("log %s: %w; %s", path, err, RejoinAdvice)
 	}
@@ -49,12 +51,12 @@ func openBoltLog(path string, mark *highWaterMark) (logStore, entryFiles, error)
 
 // openBolt opens or creates a bolt file. It checks the pages first: bolt trusts them, and panics over damaged ones in
 // goroutines of its own.
-func openBolt(path string) (store *raftboltdb.BoltStore, err error) {
+func openBolt(path string, readOnly bool) (store *raftboltdb.BoltStore, err error) {
 	if info, err := os.Stat(path); err == nil {
-		if err := checkBolt(path); err != nil {
-			return nil, err
+		if err = checkBolt(path); err == nil && !readOnly {
+			err = rewriteAndSync(path, info.Size())
 		}
-		if err := rewriteAndSync(path, info.Size()); err != nil {
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -70,7 +72,7 @@ func openBolt(path string) (store *raftboltdb.BoltStore, err error) {
 		// The freelist is rebuilt at the start instead of written with each commit.
 		// The map finds free pages fast in a file that was once large.
 		BoltOptions: &bbolt.Options{
-			Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType,
+			Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, ReadOnly: readOnly,
 			OpenFile: func(name string, flag int, mode os.FileMode) (*os.File, error) {
 				file, err = os.OpenFile(name, flag, mode)
 				return file, err

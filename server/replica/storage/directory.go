@@ -17,49 +17,73 @@ const lockFile = "LOCK"
 type Directory struct {
 	dir         string
 	lock        *os.File
-	segmentSize int // of the log, in bytes; 0 means segmentBytes
+	segmentSize int      // of the log, in bytes; 0 means segmentBytes
+	readOnly    bool     // see OpenDirectoryReadOnly
+	created     []string // the directories that OpenDirectory has created, innermost first
 }
 
 var _ Disk = (*Directory)(nil)
 
 // OpenDirectory locks a directory and creates it if it doesn't exist. It returns an error at once if another process uses it.
 func OpenDirectory(dir string) (*Directory, error) {
-	if err := createDir(dir); err != nil {
-		return nil, fmt.Errorf("data directory: %w", err)
+	created, err := createDir(dir)
+	d := &Directory{dir: dir, created: created}
+	if err == nil {
+		d.lock, err = os.OpenFile(d.Path(lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("data directory: %w", err)
+		return nil, errors.Join(fmt.Errorf("data directory: %w", err), d.removeCreated())
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("data directory %s is in use by another process", dir)
-		}
-		return nil, fmt.Errorf("data directory %s: lock: %w", dir, err)
+	if err := d.flock(syscall.LOCK_EX); err != nil {
+		return nil, err
 	}
-	return &Directory{dir: dir, lock: f}, nil
+	return d, nil
+}
+
+// flock locks the open lock file, or closes it and returns an error.
+func (d *Directory) flock(how int) error {
+	err := syscall.Flock(int(d.lock.Fd()), how|syscall.LOCK_NB)
+	if err == nil {
+		return nil
+	}
+	d.lock.Close()
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return fmt.Errorf("data directory %s is in use by another process", d.dir)
+	}
+	return fmt.Errorf("data directory %s: lock: %w", d.dir, err)
 }
 
 // createDir creates a directory and makes its path durable. If a power failure removed the directory, the node would start as a
 // new one and vote a second time in the same term.
-func createDir(dir string) error {
-	var created []string
-	for at := dir; !exists(at) && at != filepath.Dir(at); at = filepath.Dir(at) {
+func createDir(dir string) (created []string, err error) {
+	for at := filepath.Clean(dir); !exists(at) && at != filepath.Dir(at); at = filepath.Dir(at) {
 		created = append(created, at)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
+		return created, err
 	}
 	for _, at := range created {
 		if err := SyncDir(filepath.Dir(at)); err != nil {
-			return err
+			return created, err
 		}
 	}
 	if len(created) == 0 {
 		// The process that created it may have ended before its fsync. The error is ignored: this process may lack the permission
 		// to open the parent.
 		_ = SyncDir(filepath.Dir(dir))
+	}
+	return created, nil
+}
+
+// removeCreated removes the directories that OpenDirectory has created, if they are empty.
+func (d *Directory) removeCreated() error {
+	for _, dir := range d.created {
+		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
+			continue
+		}
+		if err := os.Remove(dir); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -91,6 +115,9 @@ func (d *Directory) Read(name string) ([]byte, error) {
 
 // Write replaces the content of a small file atomically. It is durable when Write returns.
 func (d *Directory) Write(name string, data []byte) error {
+	if d.readOnly {
+		return fmt.Errorf("%s: %w", d.Path(name), errReadOnly)
+	}
 	tmp := d.Path(name + tempSuffix)
 	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -134,7 +161,16 @@ func (d *Directory) FindData(names ...string) (path string, found bool) {
 func (d *Directory) RemoveData(names ...string) error {
 	var errs []error
 	for _, name := range append(names, storeFiles...) {
-		errs = append(errs, os.RemoveAll(d.Path(name)))
+		errs = append(errs, os.RemoveAll(d.Path(name)), os.RemoveAll(d.Path(name+tempSuffix)))
 	}
 	return errors.Join(errs...)
+}
+
+// Discard removes the files names, raft's stores, the lock file, and the directories that OpenDirectory has created. Only Close may
+// follow it.
+func (d *Directory) Discard(names ...string) error {
+	if err := d.RemoveData(append(names, lockFile)...); err != nil {
+		return err
+	}
+	return d.removeCreated()
 }

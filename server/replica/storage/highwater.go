@@ -19,10 +19,10 @@ import (
 type highWaterMark struct {
 	mu        sync.Mutex
 	path      string
-	file      *os.File
-	writes    uint64 // the newer slot has the higher number
-	index     uint64 // of the last entry in the log or in a snapshot
-	lastIndex uint64 // of the log, 0 after a snapshot replaced all of it
+	file      *os.File // nil in a read-only directory
+	writes    uint64   // the newer slot has the higher number
+	index     uint64   // of the last entry in the log or in a snapshot
+	lastIndex uint64   // of the log, 0 after a snapshot replaced all of it
 }
 
 const (
@@ -49,8 +49,12 @@ func createHighWaterMark(path string) (*highWaterMark, error) {
 }
 
 // loadHighWaterMark opens the file and reads the newer of its whole slots.
-func loadHighWaterMark(path string) (*highWaterMark, error) {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
+func loadHighWaterMark(path string, readOnly bool) (*highWaterMark, error) {
+	flag := os.O_RDWR
+	if readOnly {
+		flag = os.O_RDONLY
+	}
+	f, err := os.OpenFile(path, flag, 0)
 	if err != nil {
 		return nil, fmt.Errorf("log end: %w", err)
 	}
@@ -69,6 +73,10 @@ func loadHighWaterMark(path string) (*highWaterMark, error) {
 	}
 	if !whole {
 		return nil, errors.Join(fmt.Errorf("%s is damaged, and with it how far the log had come; %s", path, RejoinAdvice), f.Close())
+	}
+	if readOnly {
+		m.file = nil
+		return m, f.Close()
 	}
 	if m.writes > 1 {
 		err = errors.Join(m.write(), m.fsync()) // for the reason that rewriteAndSync gives
@@ -129,4 +137,9 @@ func (m *highWaterMark) sync() error {
 	return m.fsync()
 }
 
-func (m *highWaterMark) close() error { return errors.Join(m.sync(), m.file.Close()) }
+func (m *highWaterMark) close() error {
+	if m.file == nil {
+		return nil
+	}
+	return errors.Join(m.sync(), m.file.Close())
+}

@@ -46,12 +46,21 @@ func (s *Stores) Check(hasBegun bool) (History, error) {
 		return h, fmt.Errorf("%s is gone or empty, and with it whom this node voted for; %s", s.disk.Path(StableFile), RejoinAdvice)
 	case h.LastIndex > 0 && (h.LastIndex < h.SnapshotIndex || h.stale):
 		// Raft would append behind the old log with a gap, or go on with entries that were never committed.
-		return h, s.Log.DeleteRange(h.FirstIndex, h.LastIndex)
+		return h, s.dropLog(&h)
 	}
 	if err := s.Log.verify(h.FirstIndex, h.LastIndex, h.SnapshotIndex); err != nil {
 		return h, fmt.Errorf("%w%s; %s", err, lost, RejoinAdvice)
 	}
 	return h, nil
+}
+
+// dropLog empties the log.
+func (s *Stores) dropLog(h *History) error {
+	if s.readOnly {
+		s.Log.store = newEmptyLog()
+		return nil
+	}
+	return s.Log.DeleteRange(h.FirstIndex, h.LastIndex)
 }
 
 func (s *Stores) history() (h History, err error) {

@@ -16,7 +16,11 @@ import (
 // entries.
 type logFS struct{ *walfs.FS }
 
-var _ types.VFS = logFS{}
+var _ segmentFS = logFS{}
+
+func (logFS) cutTail(path string, end int64) error {
+	return errors.Join(zeroTornTail(path, end), rewriteAndSync(path, end))
+}
 
 // Create creates the file of a segment and allocates size bytes for it.
 func (v logFS) Create(dir, name string, size uint64) (types.WritableFile, error) {

@@ -17,13 +17,13 @@ type logStore interface {
 	io.Closer
 }
 
-// Open opens raft's stores and creates those that a new directory lacks.
+// Open opens raft's stores and creates those that a new directory lacks. In a read-only directory they are empty instead.
 func (d *Directory) Open(kind string, log *slog.Logger, raftLog hclog.Logger) (*Stores, error) {
 	mark, err := d.openHighWaterMark()
 	if err != nil {
 		return nil, err
 	}
-	snapshots, err := openSnapshots(d.Path(SnapshotDir), log)
+	snapshots, err := d.openSnapshots(log)
 	if err != nil {
 		return nil, errors.Join(err, mark.close())
 	}
@@ -39,13 +39,13 @@ func (d *Directory) Open(kind string, log *slog.Logger, raftLog hclog.Logger) (*
 		Log:    &Log{store: store, files: files, mark: mark, path: d.Path(LogName(kind)), snapshots: snapshots},
 		Stable: stable, Snapshots: snapshots,
 		Close: func() error { return errors.Join(store.Close(), mark.close()) },
-		disk:  d,
+		disk:  d, readOnly: d.readOnly,
 	}, nil
 }
 
 // openHighWaterMark opens the high-water mark. It creates one only in a directory without any of raft's stores.
 func (d *Directory) openHighWaterMark() (*highWaterMark, error) {
-	mark, err := loadHighWaterMark(d.Path(highWaterFile))
+	mark, err := loadHighWaterMark(d.Path(highWaterFile), d.readOnly)
 	if !IsNotExist(err) {
 		return mark, err
 	}
@@ -53,22 +53,33 @@ func (d *Directory) openHighWaterMark() (*highWaterMark, error) {
 		return nil, fmt.Errorf("%s is missing though %s is there: nobody knows how far the log had come; %s",
 			d.Path(highWaterFile), file, RejoinAdvice)
 	}
+	if d.readOnly {
+		return &highWaterMark{path: d.Path(highWaterFile)}, nil
+	}
 	if mark, err = createHighWaterMark(d.Path(highWaterFile)); err != nil {
 		return nil, err
 	}
 	return mark, SyncDir(d.dir)
 }
 
+// openSnapshots opens the snapshot store.
+func (d *Directory) openSnapshots(log *slog.Logger) (*fileSnapshotStore, error) {
+	if d.readOnly {
+		return &fileSnapshotStore{dir: d.Path(SnapshotDir), log: log, readOnly: true}, nil
+	}
+	return openSnapshots(d.Path(SnapshotDir), log)
+}
+
 // openLog opens the log and makes its name durable. Both kinds of logs fsync each append.
 func (d *Directory) openLog(kind string, mark *highWaterMark, log hclog.Logger) (store logStore, files entryFiles, err error) {
 	path := d.Path(LogName(kind))
 	if kind == Bolt {
-		store, files, err = openBoltLog(path, mark)
+		store, files, err = openBoltLog(path, mark, d.readOnly)
 	} else {
-		store, files, err = openWAL(path, cmp.Or(d.segmentSize, segmentBytes), mark, log)
+		store, files, err = openWAL(path, cmp.Or(d.segmentSize, segmentBytes), mark, d.readOnly, log)
 	}
-	if err != nil {
-		return nil, nil, err
+	if err != nil || d.readOnly {
+		return store, files, err
 	}
 	if err := SyncDir(d.dir); err != nil {
 		return nil, nil, errors.Join(err, store.Close())
@@ -86,7 +97,7 @@ func (d *Directory) Bootstrap(state io.WriterTo, index uint64, members raft.Conf
 	if err := mark.close(); err != nil {
 		return err
 	}
-	snapshots, err := openSnapshots(d.Path(SnapshotDir), log)
+	snapshots, err := d.openSnapshots(log)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -88,25 +89,35 @@ func readSnapshotHeader(f *os.File) (meta *raft.SnapshotMeta, start int64, err e
 	if err != nil {
 		return nil, 0, err
 	}
-	head := make([]byte, len(snapshotMagic)+4)
-	if _, err := f.ReadAt(head, 0); err != nil || string(head[:len(snapshotMagic)]) != snapshotMagic {
+	meta, start, err = decodeSnapshotHeader(io.NewSectionReader(f, 0, info.Size()))
+	if err != nil {
+		return nil, 0, err
+	}
+	if meta.Size = info.Size() - start - snapshotTrailerBytes; meta.Size < 0 {
 		return nil, 0, errSnapshotDamaged
 	}
-	length := int64(binary.BigEndian.Uint32(head[len(snapshotMagic):]))
-	start = int64(len(head)) + length
-	if length > snapshotMetaBytesMax || start+snapshotTrailerBytes > info.Size() {
+	return meta, start, nil
+}
+
+// decodeSnapshotHeader reads the header of a snapshot file, and returns its metadata and its length.
+func decodeSnapshotHeader(r io.Reader) (meta *raft.SnapshotMeta, size int64, err error) {
+	head := make([]byte, len(snapshotMagic)+4)
+	if _, err := io.ReadFull(r, head); err != nil {
+		return nil, 0, cmp.Or(ignoreEOF(err), errSnapshotDamaged)
+	}
+	length := binary.BigEndian.Uint32(head[len(snapshotMagic):])
+	if string(head[:len(snapshotMagic)]) != snapshotMagic || length > snapshotMetaBytesMax {
 		return nil, 0, errSnapshotDamaged
 	}
 	text := make([]byte, length)
-	if _, err := f.ReadAt(text, int64(len(head))); err != nil {
-		return nil, 0, errSnapshotDamaged
+	if _, err := io.ReadFull(r, text); err != nil {
+		return nil, 0, cmp.Or(ignoreEOF(err), errSnapshotDamaged)
 	}
 	meta = new(raft.SnapshotMeta)
 	if err := json.Unmarshal(text, meta); err != nil {
 		return nil, 0, errSnapshotDamaged
 	}
-	meta.Size = info.Size() - start - snapshotTrailerBytes
-	return meta, start, nil
+	return meta, int64(len(head) + len(text)), nil
 }
 
 // OpenSnapshot verifies a whole snapshot file, and then returns its metadata and a reader of the state machine's bytes. The

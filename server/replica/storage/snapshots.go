@@ -29,6 +29,9 @@ type fileSnapshotStore struct {
 	dir string
 	log *slog.Logger
 	mu  sync.Mutex // held while files are listed, renamed or removed
+
+	readOnly bool
+	skipped  []string // names of the corrupt snapshots of a read-only store, which can't rename them
 }
 
 // openSnapshots opens or creates the store, and removes incomplete snapshots, which a crash may leave.
@@ -52,12 +55,12 @@ func openSnapshots(dir string, log *slog.Logger) (*fileSnapshotStore, error) {
 // filesWith returns the names of the files with a suffix, newest first.
 func (s *fileSnapshotStore) filesWith(suffix string) ([]string, error) {
 	entries, err := os.ReadDir(s.dir)
-	if err != nil {
+	if err != nil && !(s.readOnly && IsNotExist(err)) {
 		return nil, fmt.Errorf("snapshots: %w", err)
 	}
 	var names []string
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), suffix) {
+		if strings.HasSuffix(e.Name(), suffix) && !slices.Contains(s.skipped, e.Name()) {
 			names = append(names, e.Name())
 		}
 	}
@@ -85,6 +88,11 @@ func (s *fileSnapshotStore) Check() (corrupt []string, err error) {
 		_, body, err := OpenSnapshot(path)
 		if err == nil {
 			body.Close()
+			continue
+		}
+		if s.readOnly {
+			s.log.Warn("corrupt snapshot, skipped", "file", path, "error", err)
+			corrupt, s.skipped = append(corrupt, path), append(s.skipped, name)
 			continue
 		}
 		s.log.Error("corrupt snapshot, set aside", "file", path, "error", err)

@@ -58,7 +58,8 @@ type Stores struct {
 	Snapshots SnapshotStore
 	Close     func() error // closes the log
 
-	disk Disk
+	disk     Disk
+	readOnly bool
 }
 
 // SnapshotStore is raft's snapshot store with a check for the start of a node.

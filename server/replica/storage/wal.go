@@ -22,10 +22,18 @@ import (
 // pages have no checksums.
 const segmentListFile = "segments.json"
 
+// segmentFS is the file system of raft-wal's segments.
+type segmentFS interface {
+	types.VFS
+	// cutTail drops the bytes of the newest segment that follow its last whole batch, which ends at end.
+	cutTail(path string, end int64) error
+}
+
 // walBackend is the metadata store and the segment filer of raft-wal. It keeps the metadata in a file with a checksum, and its
 // errors name the damaged file.
 type walBackend struct {
 	*segment.Filer
+	fs          segmentFS
 	dir         *Directory // of the log
 	segmentSize int        // in bytes
 	mark        *highWaterMark
@@ -42,11 +50,14 @@ var (
 
 // openWAL opens or creates a log in raft-wal, with segments of size bytes. It returns an error if entries are missing at the
 // end.
-func openWAL(path string, size int, mark *highWaterMark, log hclog.Logger) (logStore, entryFiles, error) {
-	if err := os.MkdirAll(path, 0o700); err != nil {
+func openWAL(path string, size int, mark *highWaterMark, readOnly bool, log hclog.Logger) (logStore, entryFiles, error) {
+	var files segmentFS = logFS{walfs.New()}
+	if readOnly {
+		files = &readOnlyFS{FS: walfs.New()}
+	} else if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, nil, fmt.Errorf("log %s: %w", path, err)
 	}
-	b := &walBackend{Filer: segment.NewFiler(path, logFS{walfs.New()}), dir: &Directory{dir: path}, segmentSize: size, mark: mark}
+	b := &walBackend{Filer: segment.NewFiler(path, files), fs: files, dir: &Directory{dir: path, readOnly: readOnly}, segmentSize: size, mark: mark}
 	if err := b.repairTail(); err != nil {
 		return nil, nil, fmt.Errorf("log %s: %w", path, err)
 	}
@@ -59,6 +70,9 @@ func openWAL(path string, size int, mark *highWaterMark, log hclog.Logger) (logS
 
 // Load returns the list of segments. It returns an error if there is none though the log has had entries.
 func (b *walBackend) Load(string) (state types.PersistentState, err error) {
+	if known := b.state.Load(); known != nil {
+		return *known, nil
+	}
 	data, err := b.dir.Read(segmentListFile)
 	if IsNotExist(err) {
 		if _, _, begun := b.mark.get(); begun {
@@ -76,10 +90,10 @@ func (b *walBackend) Load(string) (state types.PersistentState, err error) {
 	return state, nil
 }
 
-// CommitState replaces the list of segments.
+// CommitState replaces the list of segments, in a read-only directory only in memory.
 func (b *walBackend) CommitState(state types.PersistentState) error {
 	data, err := json.Marshal(state)
-	if err == nil {
+	if err == nil && !b.dir.readOnly {
 		err = b.dir.Write(segmentListFile, append(data, '\n'))
 	}
 	if err != nil {
@@ -194,7 +208,7 @@ func (b *walBackend) repairTail() error {
 	case found.committedEnd > 0 && (found.base != tail.BaseIndex || found.id != tail.ID):
 		return b.damaged(tail, errors.New("it is the file of another segment"))
 	}
-	if err := errors.Join(zeroTornTail(path, found.committedEnd), rewriteAndSync(path, found.committedEnd)); err != nil {
+	if err := b.fs.cutTail(path, found.committedEnd); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	if found.indexStart == 0 {

@@ -1,0 +1,94 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/peers"
+	"github.com/redfence/redfence/server/replica/statemachine"
+	"github.com/redfence/redfence/server/replica/storage"
+)
+
+// nodeData is the verified content of a data directory.
+type nodeData struct {
+	self    *peers.Self
+	peers   *peers.Store
+	stores  *storage.Stores
+	history storage.History
+}
+
+// openData opens and verifies the data of a node. Start, Recover and RestoreBackup all use it, so they accept the same directories.
+// The caller closes the stores.
+func openData(disk storage.Disk, set peers.Settings, configured map[string]string, log *slog.Logger, raftLog hclog.Logger) (d nodeData, err error) {
+	if d.self, err = peers.OpenSelf(disk, set); err != nil {
+		return d, err
+	}
+	id := d.self.Get()
+	if d.peers, err = peers.OpenStore(disk, configured, id); err != nil {
+		return d, err
+	}
+	if d.stores, err = disk.Open(set.LogStore, log, raftLog); err != nil {
+		return d, err
+	}
+	if d.history, err = d.stores.Check(id.Phase == peers.PhaseStarted || id.Phase == peers.PhaseRestored); err == nil {
+		err = d.peers.Check(d.stores, id)
+	}
+	if err != nil {
+		return d, errors.Join(err, d.stores.Close())
+	}
+	return d, nil
+}
+
+// stateIn returns the state of a stopped node after all entries of its log. The last entries may not be committed: that can no
+// longer be known, and their clients have not received an error.
+func stateIn(disk storage.Disk, id *peers.Identity, log *slog.Logger) (*fsm.State, error) {
+	d, err := openData(disk, peers.Settings{Node: id.Node, LogStore: id.LogStore}, nil, log, hclog.NewNullLogger())
+	if err != nil {
+		return nil, err
+	}
+	state, err := replay(d.stores)
+	if err = errors.Join(err, d.stores.Close()); err != nil {
+		return nil, fmt.Errorf("%s: %w", disk.Path(""), err)
+	}
+	if state.Cluster().Cluster == "" {
+		return nil, fmt.Errorf("%s has no data: node %s stopped before it received any from a cluster", disk.Path(""), id.Node)
+	}
+	return state, nil
+}
+
+// replay returns the state of the newest snapshot, with the entries of the log applied.
+func replay(s *storage.Stores) (*fsm.State, error) {
+	state, next := fsm.New(), uint64(1)
+	metas, err := s.Snapshots.List()
+	if err == nil && len(metas) > 0 {
+		next = metas[0].Index + 1
+		var body io.ReadCloser
+		if _, body, err = s.Snapshots.Open(metas[0].ID); err == nil {
+			state, err = fsm.Restore(body)
+			err = errors.Join(err, body.Close())
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	last, err := s.Log.LastIndex()
+	for ; err == nil && next <= last; next++ {
+		var l raft.Log
+		if err := s.Log.GetLog(next, &l); err != nil {
+			return nil, fmt.Errorf("entry %d: %w", next, err)
+		}
+		switch l.Type {
+		case raft.LogCommand:
+			_, err = state.Apply(l.Index, l.Term, l.Data)
+		case raft.LogConfiguration:
+			state.SetMembership(statemachine.Membership(raft.DecodeConfiguration(l.Data), l.Index))
+		}
+	}
+	return state, err
+}
