@@ -45,8 +45,9 @@ Each flag but --config and --print-config can also be given as an environment
 variable (--node-id is REDFENCE_NODE_ID) or as a key of the file that --config names.
 
 Exit status: 0 after a signal, 1 when the node can't go on, 2 for settings that
-make no sense. A second signal ends the process at once. SIGHUP has it read its
-certificates and open its audit log anew, and ends it when its terminal was closed.`,
+make no sense. A crash ends it by SIGABRT. A second signal ends the process at once.
+SIGHUP has it read its certificates and open its audit log anew, and ends it when its
+terminal was closed.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := settle(cmd.Flags(), file, os.LookupEnv); err != nil {
@@ -94,6 +95,7 @@ certificates and open its audit log anew, and ends it when its terminal was clos
 
 // serve runs a node until ctx ends, a signal comes, or the node can't go on.
 func serve(ctx context.Context, c *config, faults *faultInjector, log *slog.Logger) error {
+	abortOnCrash(log)
 	collectRarely()
 	// A reader of the log that has gone away must not take the node with it.
 	signal.Ignore(syscall.SIGPIPE)
