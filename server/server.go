@@ -62,6 +62,9 @@ type Config struct {
 	// DataDir is the directory of the node's data. The console shows how much room its disk has; empty is unknown.
 	DataDir string
 
+	// JoinSettings is the value of CONFIG GET join-settings: the settings that a new member needs, without secrets.
+	JoinSettings string
+
 	// Profiles adds /debug/pprof to Handler. It shows what the process does, and a client of it
 	// can keep the process busy.
 	Profiles bool

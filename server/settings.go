@@ -161,6 +161,7 @@ var parameters = []parameter{
 	fixed("tracking-table-max-keys", strconv.Itoa(tracking.KeysMax)),
 	{name: "port", get: func(s *Server) string { return s.portText(false) }},
 	{name: "tls-port", get: func(s *Server) string { return s.portText(true) }},
+	{name: "join-settings", get: func(s *Server) string { return s.cfg.JoinSettings }},
 }
 
 var outputLimits = fmt.Sprintf("normal 0 0 0 slave 0 0 0 pubsub %d %d %d", resp.UnreadMax, resp.UnreadSoftMax, int(resp.UnreadSoftTime.Seconds()))

@@ -36,9 +36,9 @@ down and an election don't count. In a container:
 			}
 			list := o.diagnose(cmd.Context(), st)
 			if asJSON {
-				return writeJSON(cmd.OutOrStdout(), explained(st, list))
+				return writeJSON(cmd.OutOrStdout(), o.explained(st, list))
 			}
-			return writeCluster(cmd.OutOrStdout(), st, list)
+			return o.writeCluster(cmd.OutOrStdout(), st, list)
 		},
 	}
 	o.bind(cmd)
@@ -48,16 +48,16 @@ down and an election don't count. In a container:
 }
 
 // explained returns the object that redfence status --json prints, with the state of each member and the remedy added.
-func explained(st map[any]any, list []member) any {
+func (o *operator) explained(st map[any]any, list []member) any {
 	for i, m := range members(st) {
-		m["state"], m["todo"] = list[i].state, list[i].todo(st)
+		m["state"], m["todo"] = list[i].state, list[i].todo(st, o)
 	}
 	all, there, needed := votes(list)
 	st["votes"] = map[any]any{"all": all, "there": there, "needed": needed}
 	return plain(st)
 }
 
-func writeCluster(w io.Writer, st map[any]any, list []member) error {
+func (o *operator) writeCluster(w io.Writer, st map[any]any, list []member) error {
 	all, there, needed := votes(list)
 	if all == 0 {
 		fmt.Fprintf(w, "no cluster yet\n")
@@ -87,7 +87,7 @@ func writeCluster(w io.Writer, st map[any]any, list []member) error {
 		fmt.Fprintf(w, "\n%s is not a member of a cluster. It says: %s\n", shown(st["node"]), shown(st["not_ready"]))
 	}
 	for i := range list {
-		if todo := list[i].todo(st); todo != "" {
+		if todo := list[i].todo(st, o); todo != "" {
 			fmt.Fprintf(w, "\n%s\n", todo)
 		}
 	}
@@ -95,7 +95,7 @@ func writeCluster(w io.Writer, st map[any]any, list []member) error {
 }
 
 // todo describes the fault of a member and its remedy, "" if the member is well.
-func (m *member) todo(st map[any]any) string {
+func (m *member) todo(st map[any]any, o *operator) string {
 	node, what := shown(m.node), ""
 	switch {
 	case m.state == stateHalted:
@@ -111,8 +111,8 @@ func (m *member) todo(st map[any]any) string {
 		if long := m.downFor(); long != "" {
 			what = " " + long
 		}
-		return fmt.Sprintf("%s is down%s: start it again.\n  If its data is lost: redfence cluster replace %s\n  If it is gone for good: redfence cluster remove %s",
-			node, what, shellLine([]string{m.node}), shellLine([]string{m.node}))
+		return fmt.Sprintf("%s is down%s: start it again.\n  If its data is lost: %s\n  If it is gone for good: %s",
+			node, what, o.commandLine("cluster replace", m.node), o.commandLine("cluster remove", m.node))
 	case m.state == stateCatching:
 		return fmt.Sprintf("%s gets its vote when it has caught up.", node)
 	case m.why != "":

@@ -1,8 +1,15 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redfence/redfence/server/secure"
 )
 
 // A node that joins gets the leader's ports on its own host, and other ports where it has none of its own.
@@ -32,5 +39,45 @@ func TestNamesAreData(t *testing.T) {
 	}
 	if got, want := shellLine([]string{"redfence", "--node-id", "n1;it's", "[::1]:1", ""}), `redfence --node-id 'n1;it'\''s' '[::1]:1' ''`; got != want {
 		t.Errorf("as a command: %s, want %s", got, want)
+	}
+}
+
+// The command of a new node has the settings that the nodes share, and is valid.
+func TestServeLineHasSharedSettings(t *testing.T) {
+	old := defaultConfig()
+	old.TLS = secure.Files{Cert: "/pki/n1.crt", Key: "/pki/n1/tls.key"}
+	old.RaftTLS = secure.Files{Cert: "/n1/pki/n10.crt", Key: "/pki/raft-n1.key", CA: "/pki/n1-ca.crt"}
+	old.ACLFile, old.ACLReplace, old.Insecure, old.MaxMemory, old.password = "/etc/users", true, true, 3<<20, "hidden"
+	var s joinSettings
+	if err := json.Unmarshal([]byte(old.joinSettings()), &s); err != nil || strings.Contains(old.joinSettings(), "hidden") {
+		t.Fatalf("%s: %v", old.joinSettings(), err)
+	}
+	if !slices.Equal(s.Environment, []string{passwordVariable}) {
+		t.Errorf("variables %v", s.Environment)
+	}
+	for client, wantTLS := range map[string]secure.Files{"tls://10.0.0.3:6380": {Cert: "/pki/n3.crt", Key: "/pki/n3/tls.key"}, "10.0.0.3:6379": {}, "": {}} {
+		c, fs := defaultConfig(), pflag.NewFlagSet("", pflag.ContinueOnError)
+		c.bind(fs)
+		c.nodeIDGiven = true
+		line := serveLine(&member{node: "n3", client: client, raft: "10.0.0.3:7379"}, "10.0.0.1:7379", &s)
+		if err := errors.Join(fs.Parse(line[2:]), c.validate()); err != nil {
+			t.Errorf("%v: %v", line, err)
+		}
+		wantRaft := secure.Files{Cert: "/n1/pki/n10.crt", Key: "/pki/raft-n3.key", CA: "/pki/n1-ca.crt"}
+		if c.TLS != wantTLS || c.RaftTLS != wantRaft || c.ACLFile != old.ACLFile || c.ACLReplace || !c.Insecure || c.MaxMemory != old.MaxMemory {
+			t.Errorf("got %v", line)
+		}
+	}
+}
+
+// A hint reaches the same node as the command that prints it.
+func TestCommandLine(t *testing.T) {
+	t.Setenv(variableOf("cacert"), "ca.crt")
+	o := operator{addr: "tls://[::1]:6380", user: "ops", passwordFile: "my password", db: 2, shown: secure.Files{CA: "ca.crt"}}
+	const flags = "--addr 'tls://[::1]:6380' --user ops --password-file 'my password' --db 2"
+	for arg, want := range map[string]string{"a*": "redfence locks 'a*' " + flags, "-a": "redfence locks " + flags + " -- -a"} {
+		if got := o.commandLine("locks", arg); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,29 +31,45 @@ const (
 
 // start prints the command line of the node and waits until the node has its vote.
 func (g *guide) start(ctx context.Context, list []member, m member) error {
-	command := serveLine(&m, leaderOf(list).raft)
-	err := g.progress.Above(func() error { return g.tellCommand(command, m.state != "", m.state == stateHalted) })
+	settings, unread := g.askJoinSettings(ctx)
+	command := serveLine(&m, leaderOf(list).raft, &settings)
+	err := g.progress.Above(func() error { return g.tellCommand(&m, command, &settings, unread) })
 	if err != nil || g.wait == 0 {
 		return err
 	}
 	return g.await(ctx)
 }
 
-// tellCommand prints the command line of a node. replaces is true if the node was a member before, runs if its old process still runs.
-func (g *guide) tellCommand(command []string, replaces, runs bool) error {
+// tellCommand prints the command line of a node. unread is the reason why the command lacks the settings of the other nodes, or nil.
+func (g *guide) tellCommand(m *member, command []string, settings *joinSettings, unread error) error {
+	note := settingsNote(settings, unread)
 	if g.asJSON {
-		return json.NewEncoder(g.out).Encode(map[string]any{"node": g.node, "state": stepAbsent, "command": command})
+		return json.NewEncoder(g.out).Encode(map[string]any{"node": g.node, "note": note, "state": stepAbsent, "command": command})
 	}
 	how := "Start it with an empty data directory"
 	switch {
-	case runs:
+	case m.state == stateHalted:
 		how = "Stop its process. Then start it with its usual flags and an empty data directory, or with"
-	case replaces:
+	case m.state != "":
 		how = "Start it with its usual flags and an empty data directory, or with"
 	}
-	_, err := fmt.Fprintf(g.out, "%s can join now. %s:\n\n  %s\n\n"+
-		"Secrets, certificates and other settings are those that the other nodes have.\n", g.node, how, shellLine(command))
+	_, err := fmt.Fprintf(g.out, "%s can join now. %s:\n\n  %s\n\n%s\n", g.node, how, shellLine(command), note)
 	return err
+}
+
+// settingsNote says what a command needs beside its flags.
+func settingsNote(s *joinSettings, unread error) string {
+	if unread != nil {
+		return "Add the flags for certificates, users and secrets that the other nodes have. Their settings can't be read: " + shown(unread.Error())
+	}
+	note := fmt.Sprintf("The settings are those of %s.", shown(s.Node))
+	if slices.ContainsFunc(slices.Collect(maps.Keys(s.Flags)), func(name string) bool { return strings.HasSuffix(name, "-file") }) {
+		note += " The files must exist on the node's machine, and a certificate must name its host."
+	}
+	if len(s.Environment) > 0 {
+		note += fmt.Sprintf("\nFirst set %s as on %s.", shown(strings.Join(s.Environment, " and ")), shown(s.Node))
+	}
+	return note
 }
 
 // await prints the progress of the node until it has its vote. If g.wait is 0, it prints the progress once.
@@ -117,11 +135,15 @@ func (g *guide) tell(s *step) error {
 }
 
 // serveLine returns the command that starts a node without data.
-func serveLine(m *member, join string) []string {
-	return []string{
+func serveLine(m *member, join string, settings *joinSettings) []string {
+	line := []string{
 		"redfence", "serve", "--node-id", m.node, "--data-dir", "redfence-" + m.node, "--listen", orNone(strings.Fields(m.client)),
 		"--seats", orNone(m.seats), "--raft-listen", m.raft, "--http-listen", orNone(strings.Fields(m.http)), "--join", join,
 	}
+	if m.client == "" { // it served only a unix socket
+		line = append(line, "--unix-socket", "redfence-"+m.node+".sock")
+	}
+	return append(line, settings.flagsFor(m)...)
 }
 
 // newcomer returns a new node with the leader's ports on the host of raft.

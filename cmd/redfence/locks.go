@@ -194,9 +194,9 @@ func (l *lister) nothing(ctx context.Context) string {
 	case !isPattern(l.pattern):
 		name := printable.Name(l.pattern)
 		if name != l.pattern {
-			return fmt.Sprintf("nobody holds %s. To see all names: redfence locks", name)
+			return fmt.Sprintf("nobody holds %s. To see all names: %s", name, l.commandLine("locks"))
 		}
-		return fmt.Sprintf("nobody holds %s. For a part of a name: redfence locks %s", name, shellLine([]string{"*" + name + "*"}))
+		return fmt.Sprintf("nobody holds %s. For a part of a name: %s", name, l.commandLine("locks", "*"+name+"*"))
 	}
 	if others := l.otherDatabases(ctx); others != "" {
 		return fmt.Sprintf("%s in database %d. Names are in: %s", l.none(), l.db, others)

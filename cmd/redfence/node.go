@@ -85,7 +85,8 @@ func startNode(ctx context.Context, c *config, p *ports, faults *faultInjector, 
 		NodeID: c.NodeID, Version: version, Password: c.password, MaxClients: c.MaxClients, IdleTimeout: c.Timeout,
 		NotifyKeyspaceEvents: c.KeyEvents, MemoryMax: uint64(c.MaxMemory), Profiles: c.Profiles, DataDir: c.DataDir, Log: log,
 		Advertised: c.clientAddresses(p), Sentinels: c.sentinelAddresses(p), SentinelNames: c.SentinelNames, Heartbeat: c.Heartbeat,
-		ACLFile: c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSUsers, Audit: c.audit.writer(),
+		JoinSettings: c.joinSettings(),
+		ACLFile:      c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSUsers, Audit: c.audit.writer(),
 	})
 	if err != nil {
 		n.replica.Close()

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redfence/redfence/server/secure"
+)
+
+// joinSettings are the settings of a node that a new member needs, too. A node reports them by CONFIG GET, and cluster add and
+// replace print them. They name files and variables, and contain no secret.
+type joinSettings struct {
+	Node        string            `json:"node"`
+	Flags       map[string]string `json:"flags"`       // values by name, without defaults
+	Environment []string          `json:"environment"` // names of the variables with secrets
+}
+
+var (
+	// ownFlags describe one node or one start, so no other node gets them.
+	ownFlags = []string{
+		"node-id", "data-dir", "listen", "unix-socket", "seats", "raft-listen", "raft-advertise", "advertise", "sentinel-listen", "http-listen",
+		"cluster", "join", "token-floor", "acl-replace",
+	}
+	// ownFileFlags name files that may differ between nodes.
+	ownFileFlags = []string{"tls-cert-file", "tls-key-file", "raft-tls-cert-file", "raft-tls-key-file", "audit-log"}
+)
+
+// joinSettings returns the node's joinSettings as JSON.
+func (c *config) joinSettings() string {
+	bound, fs := defaultConfig(), pflag.NewFlagSet("", pflag.ContinueOnError)
+	bound.bind(fs)
+	bound = *c
+	s := joinSettings{Node: c.NodeID, Flags: map[string]string{}}
+	fs.VisitAll(func(f *pflag.Flag) {
+		value := f.Value.String()
+		if value == f.DefValue || slices.Contains(ownFlags, f.Name) {
+			return
+		}
+		if strings.HasSuffix(f.Name, "-file") || slices.Contains(ownFileFlags, f.Name) {
+			value = absolute(value)
+		}
+		s.Flags[f.Name] = value
+	})
+	if c.password != "" && c.PasswordFile == "" {
+		s.Environment = append(s.Environment, passwordVariable)
+	}
+	if len(c.clusterSecrets) > 0 && c.ClusterSecretFile == "" {
+		s.Environment = append(s.Environment, clusterSecretVariable)
+	}
+	text, _ := json.Marshal(s) // it can't fail: the fields are strings
+	return string(text)
+}
+
+// absolute returns the absolute path of an existing file, and any other value, such as stderr, unchanged.
+func absolute(file string) string {
+	path, err := filepath.Abs(file)
+	if _, statErr := os.Stat(file); err != nil || statErr != nil {
+		return file
+	}
+	return path
+}
+
+// askJoinSettings returns the joinSettings of the node at --addr.
+func (o operator) askJoinSettings(ctx context.Context) (s joinSettings, err error) {
+	const parameter = "join-settings"
+	v, err := o.ask(ctx, "config", "get", parameter)
+	if err != nil {
+		return s, err
+	}
+	value := text(asMap(v)[parameter])
+	if value == "" {
+		return s, errors.New(o.addr + " runs a version that doesn't report them")
+	}
+	return s, json.Unmarshal([]byte(value), &s)
+}
+
+// flagsFor returns the settings as arguments of serve for a member.
+func (s *joinSettings) flagsFor(m *member) (args []string) {
+	hasTLS := slices.ContainsFunc(append([]string{m.client, m.http}, m.seats...), func(addr string) bool {
+		_, secured := secure.Address(addr)
+		return secured
+	})
+	for _, name := range slices.Sorted(maps.Keys(s.Flags)) {
+		value := s.Flags[name]
+		if strings.HasPrefix(name, "tls-") && !hasTLS { // only the first address of a member is known
+			continue
+		}
+		if slices.Contains(ownFileFlags, name) {
+			value = renamed(value, s.Node, m.node)
+		}
+		args = append(args, "--"+name+"="+value)
+	}
+	return args
+}
+
+// renamed returns the path of a node's file for another node: n1.crt becomes n3.crt, and n1/tls.crt becomes n3/tls.crt.
+func renamed(path, from, to string) string {
+	word := regexp.MustCompile(`(^|[^A-Za-z0-9])` + regexp.QuoteMeta(from) + `($|[^A-Za-z0-9])`)
+	parts := strings.Split(path, "/")
+	for i := len(parts) - 1; i >= max(len(parts)-2, 0); i-- {
+		if at := word.FindStringSubmatchIndex(parts[i]); at != nil {
+			parts[i] = parts[i][:at[3]] + to + parts[i][at[4]:]
+			break
+		}
+	}
+	return strings.Join(parts, "/")
+}
