@@ -77,11 +77,15 @@ func fillKeys(t *testing.T, kind string) (killed, closed string, cfg Config) {
 }
 
 // startDamaged starts a node on damaged data. The node must have every key, or refuse to start with an error that names the
-// directory in one line. startDamaged returns that error.
+// directory in one line, and Recover must agree. startDamaged returns that error.
 func startDamaged(t *testing.T, cfg Config, damage string) (refusal error) {
 	t.Helper()
 	cfg.Fatal = func(err error) { t.Errorf("%s: fatal: %v", damage, err) }
+	_, lookErr := Recover(Config{Dir: cfg.Dir}, 0, true)
 	n, err := Start(t.Context(), cfg)
+	if (err == nil) != (lookErr == nil) {
+		t.Errorf("%s: Start returned %v, but Recover %v", damage, err, lookErr)
+	}
 	if err != nil {
 		if text := err.Error(); !strings.Contains(text, cfg.Dir) || strings.Contains(text, "\n") {
 			t.Errorf("%s: the error doesn't name the directory in one line: %v", damage, err)

@@ -89,6 +89,10 @@ func TestLogWithAFullSegmentGoesOn(t *testing.T) {
 			t.Fatal(err)
 		}
 		sealTail(t, d)
+		s = openStores(t, &Directory{dir: d.dir, readOnly: true}, WAL)
+		if err := errors.Join(s.Log.verify(1, i, 0), s.Close()); err != nil {
+			t.Fatalf("read-only: %v", err)
+		}
 	}
 }
 

@@ -184,9 +184,15 @@ func cutPower(t *testing.T, seed uint64) {
 	}
 	_ = work.stores.Close()
 	afterFileOp = func(fileOp, string, int64, []byte) error { return nil }
-	for range 2 { // the second start finds what the first one wrote
-		checkImage(t, d)
+	seen := openStores(t, &Directory{dir: d.image, readOnly: true}, WAL)
+	seenFirst, seenLast := checkEntries(t, d, seen)
+	if err := seen.Close(); err != nil {
+		t.Fatal(err)
 	}
+	if first, last := checkImage(t, d); first != seenFirst || last != seenLast {
+		t.Errorf("the log has the entries %d to %d, but %d to %d if it is opened read-only", first, last, seenFirst, seenLast)
+	}
+	checkImage(t, d) // the second start finds what the first one wrote
 	if err := os.RemoveAll(root); err != nil {
 		t.Fatal(err)
 	}
@@ -272,13 +278,11 @@ func (l *logWorkload) restart() {
 	}
 }
 
-// checkImage opens the image, checks that it has the acknowledged entries, and appends another one.
-func checkImage(t *testing.T, d *powerCutDisk) {
+// checkEntries checks that a log has the acknowledged entries, and returns its range.
+func checkEntries(t *testing.T, d *powerCutDisk, s *Stores) (first, last uint64) {
 	t.Helper()
-	s := openSmallSegments(t, d.image)
-	defer s.Close()
-	first, _ := s.Log.FirstIndex()
-	last, _ := s.Log.LastIndex()
+	first, _ = s.Log.FirstIndex()
+	last, _ = s.Log.LastIndex()
 	for _, i := range slices.Sorted(maps.Keys(d.acknowledgedAtCut)) {
 		var entry raft.Log
 		if err := s.Log.GetLog(i, &entry); err != nil || !bytes.Equal(entry.Data, d.acknowledgedAtCut[i]) {
@@ -288,9 +292,19 @@ func checkImage(t *testing.T, d *powerCutDisk) {
 	if err := s.Log.verify(first, last, max(first, 1)-1); err != nil {
 		t.Fatal(err)
 	}
+	return first, last
+}
+
+// checkImage opens the image, checks that it has the acknowledged entries, and appends another one. It returns the range that it found.
+func checkImage(t *testing.T, d *powerCutDisk) (first, last uint64) {
+	t.Helper()
+	s := openSmallSegments(t, d.image)
+	defer s.Close()
+	first, last = checkEntries(t, d, s)
 	entry := &raft.Log{Index: last + 1, Term: 99, Data: []byte("after the cut")}
 	if err := s.Log.StoreLog(entry); err != nil {
 		t.Fatal(err)
 	}
 	d.acknowledgedAtCut[entry.Index] = entry.Data
+	return first, last
 }
