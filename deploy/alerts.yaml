@@ -3,12 +3,19 @@
 groups:
   - name: redfence
     rules:
+      # Dead nodes have no metrics. So a cluster counts if it has targets in the job "redfence", or had metrics in the last day: its
+      # targets may have left service discovery. The last line is for a Prometheus that knows no cluster at all.
       - alert: RedfenceWithoutLeader
-        expr: max by (cluster) (redfence_has_leader) == 0 or absent(redfence_has_leader)
+        expr: |
+          (
+            count by (cluster) (up{job="redfence"} or max_over_time(redfence_has_leader[1d]))
+            unless on (cluster) redfence_has_leader == 1
+          )
+          or on () absent(redfence_has_leader)
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: No node knows a leader; no lock is granted, extended or released.
+          summary: No node answers and knows a leader; no lock is granted, extended or released.
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencewithoutleader
       - alert: RedfenceNodeWithoutLeader
         expr: increase(redfence_leaderless_seconds_total[10m]) > 30

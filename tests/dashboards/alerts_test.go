@@ -170,14 +170,61 @@ func ruleTests() []ruleTest {
 	return []ruleTest{all, gone}
 }
 
+// outages has the ways in which all three nodes of a cluster go away, as the values of up and of their own metrics, and a time at which
+// the alert must fire or not.
+var outages = []struct {
+	job, up, metrics, at string
+	fires                bool
+}{
+	{"redfence", "1x5 0x25", "1x5 stale", "8m", true},           // the nodes die
+	{"redfence", "1x5 0x1600", "1x5 stale", "26h", true},        // and stay dead
+	{"redfence", "0x30", "", "8m", true},                        // they never ran
+	{"redfence", "1x5 stale", "1x5 stale", "8m", true},          // they leave service discovery
+	{"redfence", "1x5 stale", "1x5 stale", "23h", true},         // and stay away
+	{"redfence", "1x5 stale", "1x5 stale", "26h", false},        // until the cluster counts as removed
+	{"pods", "1x5 0x25", "1x5 stale", "8m", true},               // the job has another name
+	{"postgres", "1x5 0x25", "", "8m", false},                   // the targets are no nodes
+	{"redfence", "1x5 0 0 1x9", "1x5 stale _ 1x9", "9m", false}, // they come back
+}
+
+// TestDeadCluster checks each outage beside a healthy cluster whose nodes have the same names, an outage of the only cluster, and a
+// Prometheus without targets.
+func TestDeadCluster(t *testing.T) {
+	tests := map[string][]ruleTest{} // by the interval of evaluations: a day of minutes would take seconds
+	cluster := func(name, job, up, metrics string) (all []ruleTestSeries) {
+		for _, node := range []string{"n1", "n2", "n3"} {
+			labels := fmt.Sprintf("{job=%q,cluster=%q,instance=%q}", job, name, node)
+			all = append(all, ruleTestSeries{"up" + labels, up})
+			if metrics != "" {
+				all = append(all, ruleTestSeries{"redfence_has_leader" + labels, metrics})
+			}
+		}
+		return all
+	}
+	add := func(given []ruleTestSeries, at string, fires bool, labels string) {
+		var alerts []map[string]any
+		if fires {
+			alerts = append(alerts, map[string]any{"labels": `{alertname="RedfenceWithoutLeader"` + labels + "}", "value": 1})
+		}
+		checks := firing(alerts)
+		checks[0].Time = at
+		every := "1" + at[len(at)-1:]
+		tests[every] = append(tests[every], ruleTest{Interval: "1m", Series: given, Checks: checks})
+	}
+	for _, o := range outages {
+		add(append(cluster("well", "redfence", "1x1600", "1x1600"), cluster("dead", o.job, o.up, o.metrics)...), o.at, o.fires, `,cluster="dead"`)
+	}
+	add(cluster("dead", "redfence", "1x5 0x25", "1x5 stale"), "8m", true, `,cluster="dead"`)
+	add(nil, "8m", true, "")
+	for every, some := range tests {
+		testRules(t, every, some)
+	}
+}
+
 // TestAlertsFire checks with promtool that each rule is valid, fires when it should, and doesn't otherwise.
 func TestAlertsFire(t *testing.T) {
 	promtool := testenv.Program(t, "promtool")
-	rules, err := filepath.Abs(rulesFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command(promtool, "check", "rules", rules).CombinedOutput(); err != nil {
+	if out, err := exec.Command(promtool, "check", "rules", rulesFile).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	fires, quiet := map[string]bool{}, map[string]bool{}
@@ -194,8 +241,19 @@ func TestAlertsFire(t *testing.T) {
 	if len(fires) > 0 {
 		t.Errorf("there are no rules for %v", fires)
 	}
+	testRules(t, "1m", ruleTests())
+}
+
+// testRules runs tests with promtool, which evaluates the rules at an interval.
+func testRules(t *testing.T, every string, tests []ruleTest) {
+	t.Helper()
+	promtool := testenv.Program(t, "promtool")
+	rules, err := filepath.Abs(rulesFile)
+	if err != nil {
+		t.Fatal(err)
+	}
 	file := filepath.Join(t.TempDir(), "test.yaml")
-	text, err := yaml.Marshal(map[string]any{"rule_files": []string{rules}, "evaluation_interval": "1m", "tests": ruleTests()})
+	text, err := yaml.Marshal(map[string]any{"rule_files": []string{rules}, "evaluation_interval": every, "tests": tests})
 	if err != nil {
 		t.Fatal(err)
 	}
