@@ -8,14 +8,17 @@ import (
 	"sync"
 )
 
-// auditStderr is the value of --audit-log for standard error.
-const auditStderr = "stderr"
+// The values of --audit-log for the standard streams.
+const (
+	auditStdout = "stdout"
+	auditStderr = "stderr"
+)
 
-// auditLog writes the lines of the audit log to a file or to standard error, in the background. Its methods may be called from any
+// auditLog writes the lines of the audit log to a file or a standard stream, in the background. Its methods may be called from any
 // goroutine.
 type auditLog struct {
 	*logQueue
-	path string
+	path string // "" for a stream
 	log  *slog.Logger
 
 	mu   sync.Mutex
@@ -23,13 +26,16 @@ type auditLog struct {
 }
 
 // openAuditLog returns the log that --audit-log names, nil for none.
-func openAuditLog(path string, stderr io.Writer, log *slog.Logger) (*auditLog, error) {
+func openAuditLog(path string, stdout, stderr io.Writer, log *slog.Logger) (*auditLog, error) {
 	if path == "" {
 		return nil, nil
 	}
-	a := &auditLog{path: path, log: log}
+	a := &auditLog{log: log}
 	to := stderr
-	if path != auditStderr {
+	if path == auditStdout {
+		to = stdout
+	} else if path != auditStderr {
+		a.path = path
 		if err := a.reopen(); err != nil {
 			return nil, usageError{fmt.Errorf("--audit-log: %w", err)}
 		}
@@ -43,7 +49,7 @@ func openAuditLog(path string, stderr io.Writer, log *slog.Logger) (*auditLog, e
 
 // reopen opens the file anew, after a tool like logrotate has renamed it.
 func (a *auditLog) reopen() error {
-	if a == nil || a.path == auditStderr {
+	if a == nil || a.path == "" {
 		return nil
 	}
 	file, err := os.OpenFile(a.path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)

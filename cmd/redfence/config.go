@@ -58,7 +58,7 @@ type config struct {
 	PasswordFile string        // "" for none
 	ACLFile      string        // "" for none
 	ACLReplace   bool          // ACLFile replaces the users that the cluster has
-	AuditLog     string        // a file, "stderr", or "" for none
+	AuditLog     string        // a file, "stdout", "stderr", or "" for none
 	MaxClients   int           // connections of clients
 	Timeout      time.Duration // after which an idle connection is closed, unless it subscribes or holds an EPHEMERAL lock or session; 0 for never
 	MaxMemory    byteSize      // of the records, 0 is no limit
@@ -139,7 +139,7 @@ func (c *config) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.PasswordFile, "password-file", c.PasswordFile, "file whose first line is the clients' password, or set REDFENCE_PASSWORD; empty for no password")
 	fs.StringVar(&c.ACLFile, "acl-file", "", "users of a new cluster, as lines of Redis's ACL file; a cluster that has users keeps them, until ACL LOAD")
 	fs.BoolVar(&c.ACLReplace, "acl-replace", false, "at this start replace the users of the cluster by those of --acl-file: for a cluster whose operators can't log in any more")
-	fs.StringVar(&c.AuditLog, "audit-log", "", "file for the audit log, lines of JSON, or stderr; empty for none. ACL LOG shows the last entries in any case")
+	fs.StringVar(&c.AuditLog, "audit-log", "", "file for the audit log, lines of JSON, or stdout or stderr; empty for none. ACL LOG shows the last entries in any case")
 	fs.IntVar(&c.MaxClients, "maxclients", c.MaxClients, "maximum number of client connections; 1 to 1000000")
 	fs.DurationVar(&c.Timeout, "timeout", c.Timeout, "time after which an idle connection is closed; 0 for never, else at least 1s")
 	fs.Var(&c.MaxMemory, "maxmemory", "bytes of records above which writes are refused with OOM; 0 for no limit, else at least 1mb")
@@ -149,6 +149,7 @@ func (c *config) bind(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.Insecure, "insecure", c.Insecure, "start though other machines can use a port without a password, a cluster secret or TLS: only where a network keeps everyone else out")
 	fs.Var(choice{&c.LogFormat, []string{"text", "json"}}, "log-format", "text or json, on standard error")
 	fs.Var(choice{&c.LogLevel, []string{"debug", "info", "warn", "error"}}, "log-level", "debug, info, warn or error")
+	addReaders(fs)
 }
 
 var logStores = []string{replica.LogStoreWAL, replica.LogStoreBolt}

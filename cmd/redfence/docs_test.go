@@ -113,7 +113,7 @@ environment, which overrides the file. An unknown key in the file is an error. `
 such a file and ends.
 
 Sizes are bytes or have a unit: kb, mb, gb. Times have a unit: ms, s, m, h. Separate several addresses by commas, or use a list in
-the file; ` + "`none`" + ` stands for no address.
+the file; ` + "`none`" + ` stands for no address, and for no file.
 
 | flag | variable | default | |
 | --- | --- | --- | --- |
@@ -128,5 +128,30 @@ the file; ` + "`none`" + ` stands for no address.
 	b.WriteString("\nThe clients' password has no flag, since every user of the machine can read arguments. Set `" + passwordVariable +
 		"`, or put it into the first line of the file that `--password-file` names. The cluster secret has `" + clusterSecretVariable +
 		"` and `--cluster-secret-file`.\n")
+	b.WriteString(strings.ReplaceAll(howValuesAreRead, "'", "`"))
 	page(t, "config.md", b.String())
 }
+
+// howValuesAreRead ends docs/config.md. It has apostrophes for backquotes.
+const howValuesAreRead = `
+## How values are read
+
+Warnings go to the log, and for '--print-config' and the other commands to standard error.
+
+| written | result |
+| --- | --- |
+| an unknown 'REDFENCE_*' variable | a warning that names the nearest one. Commands other than 'serve' warn only if it resembles one of theirs. Those that Kubernetes sets for services get none |
+| an empty variable | it overrides the file and the default, with a warning if that turns something off |
+| blanks, a line end or quotes around a value | they are removed |
+| blanks, a line end, a byte-order mark or quotes around a password | a warning; they stay part of the password, since clients may send them. A file loses its byte-order mark and line end |
+| blanks or a line end around a cluster secret | they are removed. Quotes, and a byte-order mark in the variable, stay with a warning |
+| 'off', 'no', 'false', 'null' | as 'none' for addresses, '--unix-socket' and '--audit-log'; an error for other paths |
+| 'stdout', '-', 'stderr' | that stream for '--audit-log'; an error for other paths. './stdout' is a file |
+| '~/' in a path | the home directory. '$HOME' and other variables are an error |
+| such a path that exists literally, as a directory named '~' | it is used as written, with a warning |
+| 'yes', 'on', 'no', 'off' for a switch | true and false. On the command line write '--pprof=false': '--pprof false' is an error |
+| '010' | ten |
+| 'k', 'm', 'g' after a size | powers of 1000, as in Redis; 'kb', 'mb' and 'gb' are powers of 1024 |
+| a flag where a value belongs, as in '--data-dir --insecure' | an error |
+| a flag twice | the last one counts, with a warning for a list. A key twice in the file is an error |
+`

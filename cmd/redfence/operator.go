@@ -41,13 +41,9 @@ const (
 	nodeTimeout = time.Second
 )
 
-// bind adds the flags for address, password and certificates to a command.
+// bind adds the flags for address, password and certificates to a command. beforeRun sets them from their variables.
 func (o *operator) bind(cmd *cobra.Command) {
-	addr := addrDefault
-	if v := os.Getenv(addrVariable); v != "" {
-		addr = v
-	}
-	cmd.Flags().StringVar(&o.addr, "addr", addr, "shared port of a node, or of several with commas between them: host:port, tls://host:port or unix:/path (environment: "+addrVariable+")")
+	cmd.Flags().StringVar(&o.addr, "addr", addrDefault, "shared port of a node, or of several with commas between them: host:port, tls://host:port or unix:/path (environment: "+addrVariable+")")
 	for _, f := range []struct {
 		field       *string
 		name, usage string
@@ -58,9 +54,12 @@ func (o *operator) bind(cmd *cobra.Command) {
 		{&o.user, "user", "user to log in as; empty for the default one"},
 		{&o.passwordFile, "password-file", "file with the password, or set " + passwordVariable},
 	} {
-		cmd.Flags().StringVar(f.field, f.name, os.Getenv(variableOf(f.name)), f.usage+" (environment: "+variableOf(f.name)+")")
+		cmd.Flags().StringVar(f.field, f.name, "", f.usage+" (environment: "+variableOf(f.name)+")")
 	}
 }
+
+// operatorFlags are the flags of bind, which also have variables.
+var operatorFlags = []string{"addr", "cacert", "cert", "key", "user", "password-file"}
 
 // bindLocks adds the flags of a command about locks.
 func (o *operator) bindLocks(cmd *cobra.Command) {

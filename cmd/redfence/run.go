@@ -31,7 +31,14 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	// An error before a command's own code runs is an error in its arguments.
 	started := false
 	root := newRoot()
-	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		started = true
+		return beforeRun(cmd)
+	}
+	if err := checkArguments(root, args); err != nil {
+		sayLast(stderr, err)
+		return exitUsage
+	}
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
@@ -80,6 +87,7 @@ func newRoot() *cobra.Command {
 	remove.Hidden = true // it is the same as cluster remove
 	root.AddCommand(newServe(), newRun(), newStatus(), newLocks(), newWatch(), newExplain(), newTop(), newDemo(), remove, newCluster(), newBackup(), newRestore(), newRecover(), newCompare(), newVersion())
 	addCompletion(root)
+	eachCommand(root, func(cmd *cobra.Command) { addReaders(cmd.Flags()) })
 	return root
 }
 

@@ -53,6 +53,12 @@ terminal was closed.`,
 			if err := settle(cmd.Flags(), file, os.LookupEnv); err != nil {
 				return err
 			}
+			log, endLog := newLogger(&c, cmd.ErrOrStderr())
+			defer endLog()
+			// They come first, since they may be the cause of an error below.
+			for _, warning := range c.warnings(cmd) {
+				log.Warn(warning)
+			}
 			c.nodeIDGiven = cmd.Flags().Changed("node-id")
 			if err := c.validate(); err != nil {
 				return err
@@ -67,8 +73,6 @@ terminal was closed.`,
 			if c.clusterSecrets, err = readClusterSecrets(&c, os.LookupEnv); err != nil {
 				return err
 			}
-			log, endLog := newLogger(&c, cmd.ErrOrStderr())
-			defer endLog()
 			if err := c.identify(log); err != nil {
 				return err
 			}
@@ -80,7 +84,7 @@ terminal was closed.`,
 			if err := c.guard(log); err != nil {
 				return err
 			}
-			if c.audit, err = openAuditLog(c.AuditLog, cmd.ErrOrStderr(), log); err != nil {
+			if c.audit, err = openAuditLog(c.AuditLog, cmd.OutOrStdout(), cmd.ErrOrStderr(), log); err != nil {
 				return err
 			}
 			defer c.audit.close()

@@ -6,13 +6,10 @@ import (
 	"io"
 	"os"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/redfence/redfence/server/secure"
 )
 
 // Names of flags that are not settings themselves.
@@ -20,9 +17,6 @@ const (
 	configFlag      = "config"
 	printConfigFlag = "print-config"
 )
-
-// passwordVariable holds the password of clients, and that of an operator's command.
-const passwordVariable = "REDFENCE_PASSWORD"
 
 // layer is one source of settings by flag name, for koanf.
 type layer map[string]any
@@ -53,9 +47,6 @@ func settle(fs *pflag.FlagSet, file string, lookup func(string) (string, bool)) 
 		if flag.Changed {
 			continue
 		}
-		if flag.Value.Type() == "bool" {
-			value = boolean(value)
-		}
 		if err := fs.Set(name, value); err != nil {
 			source := variableOf(name)
 			if _, ok := fromEnv[name]; !ok {
@@ -63,19 +54,11 @@ func settle(fs *pflag.FlagSet, file string, lookup func(string) (string, bool)) 
 			}
 			return usagef("%s: %v", source, err)
 		}
+		if v, ok := flag.Value.(*readValue); ok && bare(value) == "" && fromFile[name] != nil && fromFile[name] != value {
+			v.warnings = append(v.warnings, fmt.Sprintf("%s is set but empty, and overrides the value in %s: unset it", variableOf(name), file))
+		}
 	}
 	return nil
-}
-
-// boolean returns the flag's form of a yes or no as YAML 1.1 and Redis write it.
-func boolean(text string) string {
-	switch strings.ToLower(text) {
-	case "yes", "on":
-		return "true"
-	case "no", "off":
-		return "false"
-	}
-	return text
 }
 
 // isSetting reports whether a flag may also be in the file and the environment.
@@ -85,7 +68,7 @@ func isSetting(f *pflag.Flag) bool {
 
 // variableOf returns the name of a flag's environment variable.
 func variableOf(flag string) string {
-	return "REDFENCE_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
 func envLayer(fs *pflag.FlagSet, lookup func(string) (string, bool)) layer {
@@ -123,7 +106,7 @@ func fileLayer(fs *pflag.FlagSet, file string) (layer, error) {
 		name := strings.ToLower(written)
 		flag := fs.Lookup(name)
 		if flag == nil || !isSetting(flag) {
-			return nil, usagef("%s:%d: there is no setting %q", file, node.Line, written)
+			return nil, usagef("%s:%d: there is no setting %q; the nearest is %s", file, node.Line, written, nearestSetting(fs, name))
 		}
 		if _, ok := l[name]; ok {
 			return nil, usagef("%s:%d: %s is there twice", file, node.Line, name)
@@ -133,6 +116,18 @@ func fileLayer(fs *pflag.FlagSet, file string) (layer, error) {
 		}
 	}
 	return l, nil
+}
+
+// nearestSetting returns the name of the setting that is most like a key.
+func nearestSetting(fs *pflag.FlagSet, key string) string {
+	var names []string
+	fs.VisitAll(func(f *pflag.Flag) {
+		if isSetting(f) {
+			names = append(names, f.Name)
+		}
+	})
+	name, _ := nearest(key, names)
+	return name
 }
 
 // plainly returns an error of the YAML decoder in one line, without the types of this program.
@@ -155,11 +150,12 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 		if node.Tag == "!!null" {
 			return "", nil
 		}
+		if !strings.HasPrefix(node.Tag, "!!") || node.Tag == "!!binary" {
+			return "", fmt.Errorf("want a plain value, without the tag %s", node.Tag)
+		}
 		return node.Value, nil
 	case yaml.SequenceNode:
-		switch flag.Value.(type) {
-		case *addrList, *peerList, *nameList:
-		default:
+		if !isList(flag.Value) {
 			return "", errors.New("want a plain value, not a list")
 		}
 		items := make([]string, len(node.Content))
@@ -167,7 +163,13 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 			if item.Kind != yaml.ScalarNode {
 				return "", errors.New("want a list of plain values")
 			}
-			items[i] = item.Value
+			var err error
+			if items[i], err = valueOf(flag, item); err != nil {
+				return "", err
+			}
+		}
+		if len(items) == 0 {
+			return "none", nil
 		}
 		return strings.Join(items, ","), nil
 	}
@@ -192,82 +194,4 @@ func printSettings(fs *pflag.FlagSet, w io.Writer) error {
 		return err
 	}
 	return enc.Close()
-}
-
-// readPassword returns the password from the environment, else the first line of the file.
-func readPassword(file string, lookup func(string) (string, bool)) (string, error) {
-	text, err := readSecret("password-file", file, passwordVariable, lookup)
-	if err != nil || file == "" {
-		return text, err
-	}
-	password, _, _ := strings.Cut(text, "\n")
-	if password = strings.TrimSuffix(password, "\r"); password == "" {
-		return "", usagef("--password-file %s: the first line is empty", file)
-	}
-	return password, nil
-}
-
-const (
-	// clusterSecretVariable holds the cluster secret.
-	clusterSecretVariable = "REDFENCE_CLUSTER_SECRET"
-	// clusterSecretMin is how many characters it has at least: nodes can be asked again and again.
-	clusterSecretMin = 16
-)
-
-// readClusterSecrets returns the cluster secrets from the environment or the file, none if neither is set. The first one is this
-// node's own, and a second one is accepted, too.
-func readClusterSecrets(c *config, lookup func(string) (string, bool)) ([]string, error) {
-	const flag = "cluster-secret-file"
-	file := c.ClusterSecretFile
-	text, err := readSecret(flag, file, clusterSecretVariable, lookup)
-	switch {
-	case err != nil:
-		return nil, err
-	case text == "" && file == "" && c.ClusterSecretOpen:
-		return nil, usagef("--cluster-secret-optional needs --%s or %s", flag, clusterSecretVariable)
-	case text == "" && file == "":
-		return nil, nil
-	}
-	source := clusterSecretVariable
-	if file != "" {
-		source = "--" + flag + " " + file
-	}
-	var secrets []string
-	for _, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line != "" {
-			secrets = append(secrets, line)
-		}
-	}
-	const remedy = "openssl rand -hex 32 makes one, the same for all nodes"
-	switch {
-	case len(secrets) == 0:
-		return nil, usagef("%s has no secret: %s", source, remedy)
-	case len(secrets) > 2:
-		return nil, usagef("%s has %d lines: want the secret, and at most one more that other nodes may still have", source, len(secrets))
-	}
-	for _, secret := range secrets {
-		if n := utf8.RuneCountInString(secret); n < clusterSecretMin {
-			return nil, usagef("%s has a secret of %d characters, want at least %d: %s", source, n, clusterSecretMin, remedy)
-		}
-	}
-	return secrets, nil
-}
-
-// readSecret returns the text of a file, or without one the value of a variable, "" if neither is set. Arguments can be read by
-// everyone on the machine, so that a secret is none.
-func readSecret(flag, file, variable string, lookup func(string) (string, bool)) (string, error) {
-	fromEnv, inEnv := lookup(variable)
-	switch {
-	case file == "" && inEnv && fromEnv == "":
-		return "", usagef("%s is set but empty: unset it where there is none", variable)
-	case file == "":
-		return fromEnv, nil
-	case fromEnv != "":
-		return "", usagef("both --%s and %s are set: take one of them away", flag, variable)
-	}
-	data, err := secure.ReadText(file)
-	if err != nil {
-		return "", usageError{fmt.Errorf("--%s: %w", flag, err)}
-	}
-	return string(data), nil
 }

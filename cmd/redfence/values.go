@@ -11,18 +11,21 @@ import (
 	"github.com/redfence/redfence/server/secure"
 )
 
-// addrList is a flag for addresses with commas between them. Each may begin with tls://; "none" is an
-// empty list.
+// addrList is a flag for addresses with commas between them. Each may begin with tls://; an empty list
+// is shown as "none".
 type addrList []string
 
 func (a *addrList) Set(text string) error {
 	list := addrList{}
-	if !strings.EqualFold(text, "none") && text != "" {
+	if text != "" {
 		for _, addr := range strings.Split(text, ",") {
 			addr = strings.TrimSpace(addr)
 			plain, _ := secure.Address(addr)
 			if err := checkAddr(plain); err != nil {
 				return err
+			}
+			if strings.HasPrefix(plain, "unix:") {
+				return fmt.Errorf("%q is not host:port: a socket is given by --unix-socket", addr)
 			}
 			list = append(list, addr)
 		}
@@ -71,7 +74,7 @@ type choice struct {
 
 func (c choice) Set(text string) error {
 	for _, word := range c.words {
-		if strings.EqualFold(word, strings.TrimSpace(text)) {
+		if strings.EqualFold(word, bare(text)) {
 			*c.value = word
 			return nil
 		}
@@ -87,9 +90,12 @@ func (c choice) Type() string { return "string" }
 // checkAddr returns an error unless text is host:port. The host may be empty or an IPv6 address in
 // brackets, the port is a number.
 func checkAddr(text string) error {
-	_, port, err := net.SplitHostPort(text)
+	host, port, err := net.SplitHostPort(text)
 	if err != nil {
 		return fmt.Errorf("%q is not host:port", text)
+	}
+	if i := strings.IndexAny(host, " \t\r\n\"'$(){}<>*,;=@/"); i >= 0 {
+		return fmt.Errorf("%q: a host has no %q in its name", text, host[i])
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		return fmt.Errorf("%q: the port is not a number from 0 to 65535", text)
@@ -110,7 +116,7 @@ func (p *peerList) Set(text string) error {
 			continue
 		}
 		id, addr, ok := strings.Cut(item, "=")
-		if !ok || id == "" {
+		if id, addr = strings.TrimSpace(id), strings.TrimSpace(addr); !ok || id == "" {
 			return fmt.Errorf("%q is not id=host:port", item)
 		}
 		if err := checkAddr(addr); err != nil {
