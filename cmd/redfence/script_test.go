@@ -141,10 +141,12 @@ func askForCmd(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// sigtermCmd tells all background processes to end.
-func sigtermCmd(ts *testscript.TestScript, _ bool, _ []string) {
+// sigtermCmd tells all background processes to end, with "sigterm clients" all but the nodes.
+func sigtermCmd(ts *testscript.TestScript, _ bool, args []string) {
 	for _, cmd := range ts.BackgroundCmds() {
-		ts.Check(cmd.Process.Signal(syscall.SIGTERM))
+		if len(args) == 0 || cmd.Args[1] != "serve" {
+			ts.Check(cmd.Process.Signal(syscall.SIGTERM))
+		}
 	}
 }
 
