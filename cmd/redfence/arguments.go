@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -53,23 +54,20 @@ func beforeRun(cmd *cobra.Command) error {
 		value, set := os.LookupEnv(name)
 		return value, set && slices.Contains(read, name) && (value != "" || !isOperator)
 	})
-	warnings := slices.Concat(variableWarnings(cmd, os.Environ()), valueWarnings(fs))
-	if isOperator {
-		warnings = append(warnings, passwordWarnings(fs.Lookup("password-file").Value.String(), os.LookupEnv)...)
-		if user := fs.Lookup("user").Value.String(); user != bare(user) {
-			warnings = append(warnings, fmt.Sprintf("--user: %q is taken literally, with the blanks or quotes around it", user))
-		}
-	}
-	for _, warning := range warnings {
-		fmt.Fprintf(cmd.ErrOrStderr(), "redfence: warning: %s\n", printable.Lines(warning))
-	}
+	printWarnings(cmd, variableWarnings(cmd, os.Environ()), valueWarnings(fs))
 	return err
 }
 
-// warnings returns the warnings about the settings of serve.
-func (c *config) warnings(cmd *cobra.Command) []string {
-	return slices.Concat(variableWarnings(cmd, os.Environ()), valueWarnings(cmd.Flags()),
-		passwordWarnings(c.PasswordFile, os.LookupEnv), clusterSecretWarnings(c, os.LookupEnv))
+func printWarnings(cmd *cobra.Command, warnings ...[]string) {
+	for _, warning := range slices.Concat(warnings...) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "redfence: warning: %s\n", printable.Lines(warning))
+	}
+}
+
+func logWarnings(log *slog.Logger, warnings ...[]string) {
+	for _, warning := range slices.Concat(warnings...) {
+		log.Warn(warning)
+	}
 }
 
 // eachCommand calls visit for a command and all below it.

@@ -167,9 +167,6 @@ machine is right. Otherwise --token-floor must name a number above all that any
 resource has seen.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := settle(cmd.Flags(), "", os.LookupEnv); err != nil {
-				return err
-			}
 			if err := c.checkIdentity(); err != nil {
 				return usageError{err}
 			}

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -34,9 +33,6 @@ the check. The image has it as its HEALTHCHECK.
 redfence cluster status --check tells whether the node can serve clients.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := settle(cmd.Flags(), "", os.LookupEnv); err != nil {
-				return err
-			}
 			if len(listen) == 0 {
 				return usagef("--http-listen is none, so the node has no /healthz: use redfence cluster status --check, or no health check")
 			}

@@ -30,6 +30,8 @@ type operator struct {
 	shown        secure.Files // for nodes with tls://: own certificate and trusted authorities
 	tls          *tls.Config  // nil without TLS
 	db           int          // database of the locks
+	// warn prints the warnings about the password at its first call; nil for an operator without a command.
+	warn func(warnings []string)
 }
 
 const (
@@ -43,6 +45,8 @@ const (
 
 // bind adds the flags for address, password and certificates to a command. beforeRun sets them from their variables.
 func (o *operator) bind(cmd *cobra.Command) {
+	var once sync.Once
+	o.warn = func(warnings []string) { once.Do(func() { printWarnings(cmd, warnings) }) }
 	cmd.Flags().StringVar(&o.addr, "addr", addrDefault, "shared port of a node, or of several with commas between them: host:port, tls://host:port or unix:/path (environment: "+addrVariable+")")
 	for _, f := range []struct {
 		field       *string
@@ -102,6 +106,9 @@ func (o *operator) readFiles() error {
 	var err error
 	if o.password, err = readPassword(o.passwordFile, os.LookupEnv); err != nil {
 		return err
+	}
+	if o.warn != nil {
+		o.warn(passwordWarnings(o.passwordFile, o.password))
 	}
 	if o.user != "" && o.password == "" {
 		o.password = anyPassword

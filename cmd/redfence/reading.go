@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
@@ -23,9 +24,9 @@ var readersByType = map[string]reader{
 	"addresses": readOptional, "id=address,...": readOptional, "names": readNames,
 }
 
-// readersByName has the readers of flags of type string. Flags with free text, such as --note and --user, have none.
+// readersByName has the readers of flags of type string. Flags with free text, such as --note, have none.
 var readersByName = map[string]reader{
-	"node-id": readPlain, "raft-listen": readPlain, "addr": readPlain,
+	"node-id": readPlain, "raft-listen": readPlain, "addr": readPlain, "user": readUser,
 	"raft-advertise": readOptional, "join": readOptional, "notify-keyspace-events": readKeyEvents,
 	"data-dir": readPath, "out": readPath, "unix-socket": readSocket, "audit-log": readAuditLog,
 	configFlag: readInput, "acl-file": readInput, "password-file": readInput, "cluster-secret-file": readInput,
@@ -52,6 +53,13 @@ func addReaders(fs *pflag.FlagSet) {
 		if _, has := f.Value.(*readValue); read != nil && !has {
 			f.Value = &readValue{Value: f.Value, read: read}
 		}
+	})
+}
+
+// addCommandReaders adds the readers to the flags of a command.
+func addCommandReaders(cmd *cobra.Command) {
+	addReaders(cmd.Flags())
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if f.DefValue == "0s" {
 			f.DefValue = "0" // help leaves a default of zero out, and knows 0s only for pflag's own type
 		}
@@ -157,6 +165,14 @@ func readNames(written string) (text, warning string, err error) {
 		return text, fmt.Sprintf("%q is taken literally: want plain names with commas between them", text), nil
 	}
 	return text, "", nil
+}
+
+// readUser leaves the name of a user as it is: an ACL allows quotes in it.
+func readUser(written string) (text, warning string, err error) {
+	if written != bare(written) {
+		warning = fmt.Sprintf("%q is taken literally, with the blanks or quotes around it", written)
+	}
+	return written, warning, nil
 }
 
 // readKeyEvents reads the letters of notify-keyspace-events.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,9 +32,6 @@ in a folder of the directory until you remove it. The lost nodes are refused if 
 come back; with empty directories they join.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := settle(cmd.Flags(), "", os.LookupEnv); err != nil {
-				return err
-			}
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + shown(c.DataDir) })
 			r, err := replica.Recover(replica.Config{Dir: c.DataDir, Log: warnings(cmd.ErrOrStderr(), progress)}, floor, look)
 			progress.End()

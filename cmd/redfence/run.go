@@ -87,7 +87,7 @@ func newRoot() *cobra.Command {
 	remove.Hidden = true // it is the same as cluster remove
 	root.AddCommand(newServe(), newRun(), newStatus(), newLocks(), newWatch(), newExplain(), newTop(), newDemo(), remove, newCluster(), newBackup(), newRestore(), newRecover(), newCompare(), newVersion())
 	addCompletion(root)
-	eachCommand(root, func(cmd *cobra.Command) { addReaders(cmd.Flags()) })
+	eachCommand(root, addCommandReaders)
 	return root
 }
 

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"unicode"
@@ -12,6 +14,15 @@ import (
 
 // passwordVariable holds the password of clients, and that of an operator's command.
 const passwordVariable = "REDFENCE_PASSWORD"
+
+// readSecrets reads the password and the cluster secrets, and logs the warnings about them. It reads each file once: it may be a pipe.
+func (c *config) readSecrets(log *slog.Logger) error {
+	var noPassword, noSecrets error
+	c.password, noPassword = readPassword(c.PasswordFile, os.LookupEnv)
+	c.clusterSecrets, noSecrets = readClusterSecrets(c, os.LookupEnv)
+	logWarnings(log, passwordWarnings(c.PasswordFile, c.password), clusterSecretWarnings(c.ClusterSecretFile, c.clusterSecrets))
+	return cmp.Or(noPassword, noSecrets)
+}
 
 // readPassword returns the password from the environment, else the first line of the file.
 func readPassword(file string, lookup func(string) (string, bool)) (string, error) {
@@ -91,10 +102,8 @@ func readSecret(flag, file, variable string, lookup func(string) (string, bool))
 // A secret is never corrected. Nodes of an earlier version, and clients that read the same value, use it as it is written: a node
 // that removed a newline would refuse them in the middle of a rolling upgrade.
 
-// passwordWarnings returns a warning if the password is probably not the one that was meant. The caller reports a password that
-// can't be read.
-func passwordWarnings(file string, lookup func(string) (string, bool)) []string {
-	password, _ := readPassword(file, lookup)
+// passwordWarnings returns a warning if the password is probably not the one that was meant.
+func passwordWarnings(file, password string) []string {
 	if flaw := flawOf(password); flaw != "" {
 		return []string{fmt.Sprintf("the password in %s %s; it is used as it is, so nodes and clients must all have it in that form",
 			sourceOf("password-file", file, passwordVariable), flaw)}
@@ -103,12 +112,11 @@ func passwordWarnings(file string, lookup func(string) (string, bool)) []string 
 }
 
 // clusterSecretWarnings returns a warning for each cluster secret that is probably not the one that was meant.
-func clusterSecretWarnings(c *config, lookup func(string) (string, bool)) (warnings []string) {
-	secrets, _ := readClusterSecrets(c, lookup)
+func clusterSecretWarnings(file string, secrets []string) (warnings []string) {
 	for _, secret := range secrets {
 		if flaw := flawOf(secret); flaw != "" {
 			warnings = append(warnings, fmt.Sprintf("a cluster secret in %s %s; it is used as it is, so all nodes must have it in that form",
-				sourceOf("cluster-secret-file", c.ClusterSecretFile, clusterSecretVariable), flaw))
+				sourceOf("cluster-secret-file", file, clusterSecretVariable), flaw))
 		}
 	}
 	return warnings

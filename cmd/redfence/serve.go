@@ -56,21 +56,19 @@ terminal was closed.`,
 			log, endLog := newLogger(&c, cmd.ErrOrStderr())
 			defer endLog()
 			// They come first, since they may be the cause of an error below.
-			for _, warning := range c.warnings(cmd) {
-				log.Warn(warning)
-			}
+			logWarnings(log, variableWarnings(cmd, os.Environ()), valueWarnings(cmd.Flags()))
 			c.nodeIDGiven = cmd.Flags().Changed("node-id")
 			if err := c.validate(); err != nil {
 				return err
 			}
-			if printOnly {
+			err := c.readSecrets(log)
+			if printOnly { // also for a user who can't read the secrets
+				if err != nil {
+					log.Warn(err.Error())
+				}
 				return printSettings(cmd.Flags(), cmd.OutOrStdout())
 			}
-			var err error
-			if c.password, err = readPassword(c.PasswordFile, os.LookupEnv); err != nil {
-				return err
-			}
-			if c.clusterSecrets, err = readClusterSecrets(&c, os.LookupEnv); err != nil {
+			if err != nil {
 				return err
 			}
 			if err := c.identify(log); err != nil {

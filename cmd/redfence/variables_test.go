@@ -117,7 +117,11 @@ func TestOddSecrets(t *testing.T) {
 				t.Errorf("%q: got %q, want %q", c.text, got, flaw)
 			}
 		}
-		check(passwordWarnings(file, lookup), c.flaw)
-		check(clusterSecretWarnings(&config{ClusterSecretFile: file}, lookup), c.cluster)
+		check(passwordWarnings(file, c.password), c.flaw)
+		secrets, err := readClusterSecrets(&config{ClusterSecretFile: file}, lookup)
+		if err != nil {
+			t.Errorf("%q: %v", c.text, err)
+		}
+		check(clusterSecretWarnings(file, secrets), c.cluster)
 	}
 }
