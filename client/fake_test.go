@@ -215,7 +215,7 @@ func (c *cluster) run(args []string, in chan []string) string {
 		return "%1\r\n+proto\r\n:3\r\n"
 	case "CLIENT", "SELECT":
 		return "+OK\r\n"
-	case "EXISTS":
+	case "EXISTS", "TIME":
 		return ":0\r\n"
 	case "LOCK.ACQUIRE":
 		return c.acquire(args, in)

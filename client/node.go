@@ -356,9 +356,9 @@ func (n *node) probe(down chan struct{}) {
 	}
 }
 
-// ask sends the node a command that needs a quorum.
+// ask sends the node a command that needs a quorum. It names no key, so the user's key patterns don't matter.
 func (n *node) ask(ctx context.Context, most time.Duration) error {
-	_, err := await(ctx, most, func(ctx context.Context) (any, error) { return n.redis.Exists(ctx, "").Result() })
+	_, err := await(ctx, most, func(ctx context.Context) (any, error) { return n.redis.Do(ctx, "TIME").Result() })
 	return err
 }
 

@@ -91,7 +91,7 @@ func leaveUnanswered(conn net.Conn) {
 		switch strings.ToLower(words[0]) {
 		case "hello":
 			answer = "%1\r\n+proto\r\n:3\r\n"
-		case "lock.acquire", "exists":
+		case "lock.acquire", "exists", "time":
 			continue
 		}
 		if _, err := io.WriteString(conn, answer); err != nil {
