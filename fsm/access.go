@@ -127,7 +127,8 @@ func initAccess() {
 			all = append(all, acl.Command{Name: name, Categories: s.Categories()})
 		}
 	}
-	ACLCommands = acl.NewCommands(all, categoryNames)
+	own := acl.NewCommands(all, categoryNames)
+	ACLCommands = own.WithForeign(strings.Fields(foreignCommands), strings.Fields(foreignCategories))
 	for version := range aclCommandsOf {
 		var later []string
 		for name, s := range byName {
@@ -135,7 +136,11 @@ func initAccess() {
 				later = append(later, name)
 			}
 		}
-		aclCommandsOf[version] = ACLCommands.Before(later)
+		named := ACLCommands
+		if rule(version) < foreignNamed {
+			named = own
+		}
+		aclCommandsOf[version] = named.Before(later)
 	}
 	storedACLCommands = ACLCommands.OrBefore(aclCommandsOf[usersDefined])
 }
@@ -196,6 +201,11 @@ func (s *Spec) Keys(args []string) ([]string, bool) {
 
 // Permits returns whether a user may run a command, or why not. object is the key or the channel that is refused.
 func (s *Spec) Permits(u *acl.User, args []string) (reason acl.Reason, object string) {
+	return s.permits(u, args, true)
+}
+
+// permits is Permits, with or without the rule lockChannelsGuarded.
+func (s *Spec) permits(u *acl.User, args []string, guarded bool) (reason acl.Reason, object string) {
 	if u.Unrestricted() || s.Has(NoAuth) {
 		return acl.Permitted, ""
 	}
@@ -204,6 +214,9 @@ func (s *Spec) Permits(u *acl.User, args []string) (reason acl.Reason, object st
 	r := acl.Request{Command: s.id, Keys: s.appendKeys(keys[:0], args), Channels: s.appendChannels(channels[:0], args)}
 	if len(args) > 1 {
 		r.FirstArg = args[1]
+	}
+	if guarded {
+		r = s.guardLocks(r)
 	}
 	return u.Check(&r, Match)
 }

@@ -62,58 +62,42 @@ func parsePage(args []string, matches bool) (p page, bad reply.Value) {
 	return p, bad
 }
 
-// runLockList looks at the records of both kinds of port in the order of their hashes, and lists those of a page by name. A cursor is the last
-// name that it has looked at, with a letter before it. So a cursor is valid on each node and after each change.
+// runLockList looks at the records of both kinds of port in the order of their hashes, and lists those of a page by name. A cursor is a
+// place in that order, so it is valid on each node and after each change.
 func runLockList(c *call) reply.Value {
 	p, bad := parsePage(c.args[1:], true)
 	if bad.IsError() {
 		return bad
 	}
-	if p.cursor != "" && p.cursor[0] != 'k' {
+	from, valid := c.parseListCursor(p.cursor)
+	if !valid {
 		return errCursor
 	}
 	m := c.matcher(p.pattern)
 	list := []reply.Value{}
-	name, ok := c.nextName(p.cursor)
-	last := ""
-	for ; ok && p.count > 0 && c.shown < PageMax && c.shownBytes < TextsShown && !m.spent(); p.count-- {
+	name, ok := c.nextName(from)
+	cursor, full := "", c.shown >= PageMax || c.shownBytes >= TextsShown
+	for ok && !full && !m.spent() {
 		if m.match(name) && c.mayRead(name) {
 			c.visit(c.s.cost(1, infoVisits))
 			if v := c.lockInfo(name); !v.IsNull() {
 				list = append(list, v)
 			}
 		}
-		last = "k" + name
-		name, ok = c.nextName(last)
+		last := name
+		name, ok = c.nextName(listPlace{name: last, named: true})
+		if p.count--; ok && (p.count <= 0 || c.shown >= PageMax || c.shownBytes >= TextsShown || m.spent()) {
+			cursor, full = c.listCursor(last, name)
+		}
 	}
 	switch {
 	case m.tooFar():
 		return errPatternCost
 	case !ok:
-		last = "0"
+		cursor = "0"
 	}
 	slices.SortFunc(list, func(a, b reply.Value) int { return strings.Compare(a.Elems[1].Str, b.Elems[1].Str) })
-	return reply.List(reply.String(last), reply.List(list...))
-}
-
-// nextName returns the first name behind a cursor, of all ports.
-func (c *call) nextName(cursor string) (name string, ok bool) {
-	least := uint64(0)
-	for space := range c.s.cluster.Seats + 1 {
-		c.pass(1)
-		keys := c.s.db(space, c.db.num).keys
-		r := keys.least()
-		if cursor != "" {
-			r = keys.next(cursor[1:])
-		}
-		if r == nil {
-			continue
-		}
-		if h := hashOf(r.key); !ok || h < least || h == least && r.key < name {
-			name, least, ok = r.key, h, true
-		}
-	}
-	return name, ok
+	return reply.List(reply.String(cursor), reply.List(list...))
 }
 
 func runLockInfo(c *call) reply.Value {

@@ -136,7 +136,7 @@ func (c *call) allowed(spec *Spec, args []string) (reason acl.Reason, object str
 	if c.pass(len(args) * u.Patterns() / matchesPerVisit); c.steps >= KeysStepsMax {
 		return acl.DeniedKey, ""
 	}
-	return spec.Permits(u, args)
+	return spec.permits(u, args, c.s.has(lockChannelsGuarded))
 }
 
 // refused returns the error for a command that the user may not run. To take an offered lock needs the right to wait for it.

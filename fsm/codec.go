@@ -10,7 +10,7 @@ import (
 // EntryVersion is the newest version of the entry format, which a cluster writes when all of its members
 // read it. This binary reads and writes all versions from EntryVersionMin on. docs/format.md has the bytes.
 const (
-	EntryVersion    = 10
+	EntryVersion    = 11
 	EntryVersionMin = 3
 	// floorVersion is the first version whose Birth says where fencing tokens begin.
 	floorVersion = 6

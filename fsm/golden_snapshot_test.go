@@ -56,6 +56,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level3.bin":                         7,
 		"v4-level4.bin":                         8,
 		"v4-level5.bin":                         9,
+		"v4-level6.bin":                         10,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

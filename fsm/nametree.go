@@ -122,12 +122,6 @@ func (n nameTree) each(from uint64, visit func(hash uint64, r *record) bool) {
 	})
 }
 
-// least is the first record in order, nil if there is none.
-func (n nameTree) least() *record {
-	_, r, _ := n.first.Min()
-	return r
-}
-
 // next is the first record behind a name, whether that is there or not; nil at the end.
 func (n nameTree) next(name string) *record { return n.behind(hashOf(name), name) }
 

@@ -51,7 +51,7 @@ func checkOrder(t *rapid.T, tree nameTree, hash func(string) uint64, want []stri
 		all = append(all, r.key)
 		return true
 	})
-	for r := tree.least(); r != nil; r = tree.behind(hash(r.key), r.key) {
+	for r := new(listPlace).next(tree); r != nil; r = tree.behind(hash(r.key), r.key) {
 		walked = append(walked, r.key)
 	}
 	places := map[*record]bool{}
@@ -92,7 +92,7 @@ func TestNamesThatCostMuch(t *testing.T) {
 		tree.insert(1, &record{key: fmt.Sprintf("%06d", i)})
 	}
 	began, walked := time.Now(), 0
-	for r := tree.least(); r != nil; r = tree.behind(1, r.key) {
+	for r := new(listPlace).next(tree); r != nil; r = tree.behind(1, r.key) {
 		walked++
 	}
 	// Each step from the first name on would take a minute.

@@ -56,6 +56,13 @@ const (
 	membersFenced rule = 9
 	// sessionLocksListed: SESSION.KEEPALIVE has the option TOKENS.
 	sessionLocksListed rule = 9
+
+	// foreignNamed: the rules of a user may name commands and categories that Redfence lacks. See foreignCommands.
+	foreignNamed rule = 11
+	// lockChannelsGuarded: the channel of a lock's events needs the right to its key. See Spec.guardLocks.
+	lockChannelsGuarded rule = 11
+	// cursorsHidden: a cursor of LOCK.LIST has no name that the user may not read.
+	cursorsHidden rule = 11
 )
 
 // has reports whether the entry at hand has a rule. Between entries the last one counts.

@@ -20,6 +20,8 @@ type Commands struct {
 	unnamed     map[string]bool
 	// undivided has the commands that had no subcommands when a rule was made: it may name any first argument of them.
 	undivided map[int]bool
+	// foreign has the names of WithForeign, and whether each has subcommands.
+	foreign map[string]bool
 }
 
 // NewCommands returns Commands in which all[i] has the id i. names lists the categories, also those without commands.

@@ -69,10 +69,11 @@ func (s *selector) apply(rule string, commands *Commands) error {
 		return s.addKeys(rule)
 	case strings.HasPrefix(rule, "&"):
 		return s.addChannels(rule[1:])
-	case strings.HasPrefix(rule, "+@"), strings.HasPrefix(rule, "-@"):
-		return s.changeCategory(lower, commands)
 	case strings.HasPrefix(rule, "+"), strings.HasPrefix(rule, "-"):
-		return s.changeCommand(lower, commands)
+		return s.changeCommands(lower, commands)
+	case lower == "alldbs" && commands.acceptsForeign(): // every user has all databases
+	case (lower == "resetdbs" || strings.HasPrefix(lower, "db=")) && commands.acceptsForeign():
+		return errDatabases
 	default:
 		return errSyntax
 	}
@@ -130,6 +131,19 @@ func (s *selector) addChannels(pattern string) error {
 	return nil
 }
 
+// changeCommands adds a rule that begins with a plus or a minus.
+func (s *selector) changeCommands(rule string, commands *Commands) error {
+	change := s.changeCommand
+	if strings.HasPrefix(rule[1:], "@") {
+		change = s.changeCategory
+	}
+	if err := change(rule, commands); err != nil && !commands.isForeign(rule) {
+		return err
+	}
+	s.note(rule)
+	return nil
+}
+
 // changeCategory permits or forbids all commands of a category.
 func (s *selector) changeCategory(rule string, commands *Commands) error {
 	ids, known := commands.category(rule[2:])
@@ -139,7 +153,6 @@ func (s *selector) changeCategory(rule string, commands *Commands) error {
 	for _, id := range ids {
 		s.permit(id, rule[0] == '+', commands)
 	}
-	s.note(rule)
 	return nil
 }
 
@@ -152,11 +165,8 @@ func (s *selector) changeCommand(rule string, commands *Commands) error {
 		s.permit(id, yes, commands)
 	}
 	if !known || yes && commands.isFirstArg(name) {
-		if err := s.changeFirstArg(yes, name, commands); err != nil {
-			return err
-		}
+		return s.changeFirstArg(yes, name, commands)
 	}
-	s.note(rule)
 	return nil
 }
 

@@ -20,7 +20,7 @@ type User struct {
 	// counts there.
 	NodePassword bool
 
-	skipSanitize bool // a flag that Redis has for RESTORE; it is only shown
+	sanitize     string // a flag that Redis has for RESTORE, or ""; it is only shown
 	passwords    []string
 	selectors    []selector
 	unrestricted bool   // see Unrestricted
@@ -37,6 +37,9 @@ var (
 	errAllKeys        = errors.New("Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns")
 	errAllChannels    = errors.New("Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels")
 )
+
+// errDatabases refuses Valkey's rules for databases: to ignore them would give a user more than its rules say.
+var errDatabases = errors.New("A user can't be limited to some databases; use key patterns")
 
 // NewUser returns a user as ACL SETUSER begins with: it can't log in, and may do nothing.
 func NewUser(name string) *User {
@@ -120,8 +123,10 @@ func (u *User) apply(rule string, commands *Commands) error {
 	case rule == "":
 	case lower == "on", lower == "off":
 		u.Enabled = lower == "on"
+	case lower == "sanitize-payload" && !commands.acceptsForeign():
+		u.sanitize = ""
 	case lower == "sanitize-payload", lower == "skip-sanitize-payload":
-		u.skipSanitize = lower != "sanitize-payload"
+		u.sanitize = lower
 	case lower == "nopass", lower == "resetpass":
 		u.NoPass, u.NodePassword, u.passwords = lower == "nopass", false, nil
 	case strings.ContainsRune(">#<!", rune(rule[0])):
@@ -222,8 +227,8 @@ func (u *User) Flags(node string) []string {
 	if u.NoPass && !(u.NodePassword && node != "") {
 		flags = append(flags, "nopass")
 	}
-	if u.skipSanitize {
-		flags = append(flags, "skip-sanitize-payload")
+	if u.sanitize != "" {
+		flags = append(flags, u.sanitize)
 	}
 	return flags
 }

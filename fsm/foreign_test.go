@@ -1,0 +1,55 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redfence/redfence/fsm/acl"
+)
+
+// TestForeignRules checks that rules for commands that Redfence lacks change no right, survive a snapshot and a replay, and are refused by
+// older entries as by the nodes that wrote those.
+func TestForeignRules(t *testing.T) {
+	rules := []string{"+debug|sleep", "+stralgo|lcs"}
+	for _, name := range strings.Fields(foreignCommands) {
+		rules = append(rules, "+"+name, "-"+name)
+	}
+	for _, name := range strings.Fields(foreignCategories) {
+		rules = append(rules, "+@"+name, "-@"+name)
+	}
+	m, older := newMachine(t, 0), newMachineOf(t, 0, byte(foreignNamed)-1)
+	for _, rule := range rules {
+		base := map[byte]string{'+': "-@all", '-': "+@all"}[rule[0]]
+		wantText(t, older.do("_acl setuser u "+rule), "ERR Error in ACL SETUSER modifier")
+		wantText(t, m.do("_acl setuser u ~* &* "+base+" "+strings.ToUpper(rule)), "OK")
+		u := m.state.Users().Find("u")
+		if want := "off ~* &* " + base + " " + rule; u.String() != want {
+			t.Fatalf("got %s, want %s", u, want)
+		}
+		for name, s := range byName {
+			if reason, _ := u.Check(&acl.Request{Command: s.id}, Match); (reason == acl.Permitted) != (rule[0] == '-') {
+				t.Fatalf("%s changes the right to %s", rule, name)
+			}
+		}
+	}
+	wantText(t, m.do("_acl setuser all sanitize-payload "+strings.Join(rules, " ")+" (+xinfo|stream alldbs)"), "OK")
+	if restored(t, m.state).Hash() != m.state.Hash() || m.replay().Hash() != m.state.Hash() {
+		t.Error("the copies differ")
+	}
+	wantText(t, older.do("_acl setuser all sanitize-payload"), "OK")
+	for machine, want := range map[*machine]bool{m: true, older: false} {
+		if flags := restored(t, machine.state).Users().Find("all").Flags(""); slices.Contains(flags, "sanitize-payload") != want {
+			t.Errorf("entries of version %d give the flags %v", machine.version, flags)
+		}
+	}
+}
+
+// TestMisspeltRules checks that rules which Redis refuses stay errors, and so do Valkey's limits on databases.
+func TestMisspeltRules(t *testing.T) {
+	m := newMachine(t, 0)
+	for _, rule := range strings.Fields("-shutdwn +psnyc +@jsn +xinfo|straem -xinfo|straem +config|gte -debug|sleep +debug| +debug|a|b " +
+		"+xinfo|stream|a +@json|a +json + - +| +@ db=0 resetdbs") {
+		wantText(t, m.do("_acl setuser u "+rule), "ERR Error in ACL SETUSER modifier '"+rule+"'")
+	}
+}
