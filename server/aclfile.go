@@ -95,7 +95,7 @@ func (s *Server) SeedUsers(ctx context.Context) error {
 		}
 		if err == nil && !said && len(answers) == 1 {
 			said = true
-			if reason := answers[0].Value.Str; strings.HasPrefix(reason, "ERR unknown command") {
+			if reason := answers[0].Value.Str; awaitsUpgrade(reason) {
 				// An upgrade goes from node to node, and each must be ready before the next.
 				s.seeding.Store(false)
 				s.log.Warn("the cluster gets the users of --acl-file when all its nodes are upgraded to this version")

@@ -36,11 +36,20 @@ func (c *session) changeUsers(args ...string) reply.Value {
 	switch {
 	case strings.HasPrefix(v.Str, "ERR unknown command"):
 		return errNoUsers
+	case awaitsUpgrade(v.Str):
+		return reply.Err(v.Str + "; the rule is accepted once all nodes of the cluster are upgraded to this version")
 	case !v.IsError():
 		_ = c.do(c.db, "_acl", "sync")             // so that all nodes apply the change at once
 		_ = c.server.backend.CatchUp(c.server.ctx) // the change is made; if this node is late, AUTH waits for it
 	}
 	return v
+}
+
+// awaitsUpgrade reports whether the state machine has refused users, whose rules this node has checked, because a member of the cluster
+// has an older version: it has no users at all, or doesn't know one of the rules.
+func awaitsUpgrade(refusal string) bool {
+	return strings.HasPrefix(refusal, "ERR unknown command") ||
+		strings.HasSuffix(refusal, "': Unknown command or category name in ACL") || strings.HasSuffix(refusal, "': Syntax error")
 }
 
 // latestUsers returns the users that the cluster has now.

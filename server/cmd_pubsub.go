@@ -2,6 +2,7 @@ package server
 
 import (
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/pubsub"
 	"github.com/redfence/redfence/server/replica"
@@ -40,6 +41,9 @@ func (c *session) subscribe(kind pubsub.Kind, names []string) reply.Value {
 func (c *session) unsubscribe(kind pubsub.Kind, names []string) reply.Value {
 	return c.changeSubscriptions(0, func(inPlace bool) ([]reply.Value, bool) { return c.subs.Unsubscribe(kind, names, inPlace) })
 }
+
+// listeningUser returns the user of the connection with the rules in force, nil if it was deleted. It may be called from any goroutine.
+func (c *session) listeningUser() *acl.User { return c.server.backend.Users().Find(c.userName()) }
 
 // changeSubscriptions calls change for subscriptions that take up to size more bytes. change
 // pushes its replies behind all earlier ones or, with inPlace, returns them.

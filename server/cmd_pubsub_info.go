@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/pubsub"
@@ -44,7 +46,16 @@ func (c *session) topics(kind pubsub.Kind, args []string) reply.Value {
 	if refusal.IsError() {
 		return refusal
 	}
-	return reply.List(names...)
+	return reply.List(slices.DeleteFunc(names, func(v reply.Value) bool { return c.hidesChannel(v.Str) })...)
+}
+
+// hidesChannel reports whether a channel is that of a lock that the user may not read. PUBSUB shows no subscribers of it.
+func (c *session) hidesChannel(name string) bool {
+	if _, ok := fsm.LockOfChannel(name); !ok {
+		return false
+	}
+	u := c.currentUser()
+	return u == nil || !fsm.MayListen(u, acl.Channel{Name: name})
 }
 
 // subscriberCounts lists channels with the number of their subscribers.
@@ -63,6 +74,9 @@ func (c *session) subscriberCounts(kind pubsub.Kind, args []string) reply.Value 
 	}
 	out := make([]reply.Value, 0, 2*len(counts))
 	for i, name := range args[2:] {
+		if c.hidesChannel(name) {
+			counts[i] = reply.Integer(0)
+		}
 		out = append(out, reply.String(name), counts[i])
 	}
 	return reply.List(out...)

@@ -27,6 +27,7 @@ type fake struct {
 	server  *Server // receives the events
 	batches []int   // commands of each Do
 
+	users    atomic.Pointer[acl.Users] // of state; read without mu while events are delivered
 	loading  atomic.Bool
 	listens  atomic.Bool // as SetListens last said
 	unready  atomic.Pointer[error]
@@ -52,6 +53,7 @@ var _ Backend = (*fake)(nil)
 func newFake(t testing.TB) *fake {
 	t.Helper()
 	f := &fake{state: fsm.New(), start: time.Now(), replies: memory.NewBudget(replica.RepliesMax)}
+	f.users.Store(f.state.Users())
 	f.state.SetMembership(fsm.Membership{Index: 1, Voters: []string{"n1"}})
 	f.apply(t, &fsm.Entry{Kind: fsm.Bootstrap, Bootstrap: fsm.BootstrapRecord{Cluster: "c", Seats: 3}})
 	f.apply(t, &fsm.Entry{Kind: fsm.TermStart})
@@ -86,11 +88,7 @@ func (f *fake) BackupPart(id string) ([]byte, error) {
 	return []byte("part"), nil
 }
 
-func (f *fake) Users() *acl.Users {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.state.Users()
-}
+func (f *fake) Users() *acl.Users { return f.users.Load() }
 
 func (f *fake) StateHash() (uint64, [32]byte) {
 	f.mu.Lock()
@@ -142,6 +140,7 @@ func (f *fake) run(client fsm.Client, cmds []fsm.Command, settled []uint64) ([]f
 	if err != nil {
 		return nil, err
 	}
+	f.users.Store(f.state.Users())
 	if f.server != nil {
 		f.server.Events(res.Events)
 		if f.state.Users() != before {

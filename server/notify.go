@@ -52,7 +52,7 @@ func eventFlagsText(flags uint32) string {
 }
 
 // notify publishes a change to __keyspace@... and __keyevent@..., if this node's setting has
-// its class.
+// its class. The events of native locks go only to subscribers that may read the lock.
 func (s *Server) notify(e *fsm.Event) {
 	flags := s.settings.eventFlags.Load()
 	class := strings.IndexByte(eventLetters, e.Class)
@@ -60,10 +60,17 @@ func (s *Server) notify(e *fsm.Event) {
 		return
 	}
 	db := strconv.Itoa(int(e.DB))
+	publish := func(channel, payload string) {
+		if strings.HasPrefix(e.Name, "lock.") {
+			s.broker.PublishAbout(e.Key, e.Space, channel, payload)
+		} else {
+			s.broker.Publish(e.Space, channel, payload)
+		}
+	}
 	if flags&keyspaceBit != 0 {
-		s.broker.Publish(e.Space, "__keyspace@"+db+"__:"+e.Key, e.Name)
+		publish("__keyspace@"+db+"__:"+e.Key, e.Name)
 	}
 	if flags&keyeventBit != 0 {
-		s.broker.Publish(e.Space, "__keyevent@"+db+"__:"+e.Name, e.Key)
+		publish("__keyevent@"+db+"__:"+e.Name, e.Key)
 	}
 }

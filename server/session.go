@@ -82,6 +82,7 @@ func newSession(s *Server, conn net.Conn, from endpoint) *session {
 		channels = pubsub.SentinelSpace
 	}
 	c.subs = s.broker.NewSubscriber(c.conn, channels)
+	c.subs.SetUser(c.listeningUser)
 	c.tracked = tracking.Client{ID: c.id, Conn: c.conn, Subscribed: c.subs.Active, Node: s.cfg.NodeID, Space: c.space, Addr: c.addr}
 	c.activeAt.Store(now.UnixNano())
 	c.resetState()

@@ -82,16 +82,25 @@ func matchSteps(n int) int { return max(matchStepsMin, matchStepsMax/max(1, n)) 
 
 // Publish pushes a message of PUBLISH to the subscribers of its channel.
 func (b *Broker) Publish(space uint8, channel, payload string) {
+	b.publish(space, audienceOf(channel), channel, payload)
+}
+
+// PublishAbout is Publish for a message about a lock: only subscribers that may read the lock get it.
+func (b *Broker) PublishAbout(lock string, space uint8, channel, payload string) {
+	b.publish(space, audience{lock: lock, limited: true}, channel, payload)
+}
+
+func (b *Broker) publish(space uint8, to audience, channel, payload string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.spend(len(b.topics[Pattern])) {
 		return
 	}
-	b.push(b.topics[Channel][topic{space, channel}], "message", channel, payload)
+	b.push(to, b.topics[Channel][topic{space, channel}], "message", channel, payload)
 	steps := matchSteps(len(b.topics[Pattern]))
 	for t, subs := range b.topics[Pattern] {
 		if t.space == space && fsm.MatchWithin(t.name, channel, steps) {
-			b.push(subs, "pmessage", t.name, channel, payload)
+			b.push(to, subs, "pmessage", t.name, channel, payload)
 		}
 	}
 }
@@ -127,17 +136,17 @@ func (b *Broker) PublishShard(space uint8, channel, payload string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.spend(0) {
-		b.push(b.topics[Shard][topic{space, channel}], "smessage", channel, payload)
+		b.push(audienceOf(channel), b.topics[Shard][topic{space, channel}], "smessage", channel, payload)
 	}
 }
 
-// push encodes a message once for each protocol and queues it for its subscribers. The lock is held.
-func (b *Broker) push(subs map[*Subscriber]bool, words ...string) {
+// push encodes a message once for each protocol and queues it for those of its subscribers that are in the audience. The lock is held.
+func (b *Broker) push(to audience, subs map[*Subscriber]bool, words ...string) {
 	b.steps += PushSteps * len(subs)
-	b.deliver(subs, words...)
+	b.deliver(b.narrow(subs, to), words...)
 }
 
-// deliver is push without its cost. The lock is held.
+// deliver is push to all of subs, without its cost. The lock is held.
 func (b *Broker) deliver(subs map[*Subscriber]bool, words ...string) {
 	if len(subs) == 0 {
 		return
@@ -217,7 +226,7 @@ func (b *Broker) add(kind Kind, name string, s *Subscriber) {
 	t := topic{s.space, name}
 	if b.topics[kind][t] == nil {
 		b.topics[kind][t] = map[*Subscriber]bool{}
-		if strings.HasPrefix(name, lockPrefix) {
+		if strings.HasPrefix(name, fsm.LockChannelPrefix) {
 			b.lockTopics[kind][t] = b.topics[kind][t]
 		}
 	}

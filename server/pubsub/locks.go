@@ -1,11 +1,13 @@
 package pubsub
 
 import (
+	"maps"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -15,13 +17,46 @@ var (
 	errWatchAhead  = reply.Err("TRYAGAIN this node has not come to that place yet")
 )
 
-// lockPrefix begins the channels of locks. A pattern that doesn't begin with it gets none of
-// their events: a client that subscribes to all channels didn't ask for all locks.
-const lockPrefix = "__lock@"
+// audience says which subscribers may get a message: all, or if it is limited those that may read a lock.
+type audience struct {
+	lock    string
+	limited bool
+}
 
-// lockChannel returns the channel of a lock's events.
+// audienceOf returns the audience of a message that a client has published.
+func audienceOf(channel string) audience {
+	lock, ok := fsm.LockOfChannel(channel)
+	return audience{lock: lock, limited: ok}
+}
+
+// eventAudience returns the audience of an event. A flush names no lock, and concerns every subscriber.
+func eventAudience(e *fsm.Event) audience { return audience{lock: e.Key, limited: e.Name != "flush"} }
+
+// narrow returns the subscribers that are in an audience. It doesn't change subs. The lock is held.
+func (b *Broker) narrow(subs map[*Subscriber]bool, to audience) map[*Subscriber]bool {
+	if !to.limited {
+		return subs
+	}
+	left := subs
+	for s := range subs {
+		ok, patterns := s.mayRead(to.lock)
+		if !b.spend(patterns) {
+			return nil // an overrun: see Overrun
+		}
+		if !ok {
+			if len(left) == len(subs) {
+				left = maps.Clone(subs)
+			}
+			delete(left, s)
+		}
+	}
+	return left
+}
+
+// lockChannel returns the channel of a lock's events. A pattern that doesn't begin with its prefix gets none of them: a client that
+// subscribes to all channels didn't ask for all locks.
 func lockChannel(db uint8, name string) string {
-	return lockPrefix + strconv.Itoa(int(db)) + "__:" + name
+	return fsm.LockChannelPrefix + strconv.Itoa(int(db)) + "__:" + name
 }
 
 // lockMessage returns the message of an event: its place in the log, its name, the fencing token
@@ -68,20 +103,20 @@ func (b *Broker) PublishLock(e *fsm.Event, now time.Duration) {
 	if len(channels)+len(patterns) == 0 || !b.spend(len(patterns)) {
 		return
 	}
-	channel, text := lockChannel(e.DB, e.Key), lockMessage(e)
+	channel, text, to := lockChannel(e.DB, e.Key), lockMessage(e), eventAudience(e)
 	steps := matchSteps(len(patterns))
 	for t, subs := range patterns {
 		if t.space == e.Space && matchesLock(t.name, e, channel, steps) {
-			b.push(subs, "pmessage", t.name, channel, text)
+			b.push(to, subs, "pmessage", t.name, channel, text)
 		}
 	}
 	if e.Name != "flush" {
-		b.push(channels[topic{e.Space, channel}], "message", channel, text)
+		b.push(to, channels[topic{e.Space, channel}], "message", channel, text)
 		return
 	}
 	for t, subs := range channels {
 		if t.space == e.Space && strings.HasPrefix(t.name, channel) {
-			b.push(subs, "message", t.name, text)
+			b.push(to, subs, "message", t.name, text)
 		}
 	}
 }
@@ -127,9 +162,21 @@ func (s *Subscriber) WatchLocks(db uint8, name string, seen *fsm.Place, inPlace 
 		if refusal.IsError() {
 			return []reply.Value{refusal}
 		}
+		if !s.mayWatch(pattern) { // the rights have changed since the command was checked
+			return []reply.Value{fsm.NoPermission(nil, acl.DeniedKey)}
+		}
 		s.add(Pattern, pattern)
 		return append([]reply.Value{s.confirmation(Pattern, "subscribe", reply.String(pattern))}, first...)
 	})
+}
+
+// mayWatch reports whether the subscriber may read all locks that a pattern of channels matches.
+func (s *Subscriber) mayWatch(pattern string) bool {
+	if s.user == nil {
+		return true
+	}
+	u := s.user()
+	return u != nil && fsm.MayListen(u, acl.Channel{Name: pattern, Pattern: true})
 }
 
 // locksSince returns the first messages for WatchLocks. The lock is held.

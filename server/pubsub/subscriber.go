@@ -18,6 +18,7 @@ type Subscriber struct {
 	broker *Broker
 	conn   *resp.Conn
 	space  uint8
+	user   func() *acl.User // see SetUser
 	names  [kinds]map[string]bool
 	counts [kinds]atomic.Int32 // the lengths of names
 	size   int
@@ -26,6 +27,22 @@ type Subscriber struct {
 // NewSubscriber returns a Subscriber without subscriptions for a connection to a keyspace.
 func (b *Broker) NewSubscriber(conn *resp.Conn, space uint8) *Subscriber {
 	return &Subscriber{broker: b, conn: conn, space: space}
+}
+
+// SetUser limits the events of locks to those whose keys a user may read. user returns the connection's user with the rules in force, nil
+// if it was deleted. It is called from any goroutine, under the broker's lock. SetUser must be called before the first subscription.
+func (s *Subscriber) SetUser(user func() *acl.User) { s.user = user }
+
+// mayRead reports whether the subscriber may get the events of a lock, and how many patterns that was matched against at most.
+func (s *Subscriber) mayRead(lock string) (ok bool, patterns int) {
+	if s.user == nil {
+		return true, 0
+	}
+	u := s.user()
+	if u == nil {
+		return false, 0
+	}
+	return u.PermitsKey(acl.Key{Name: lock, Access: acl.Read}, fsm.Match), u.Patterns()
 }
 
 // Counts returns the numbers of subscriptions. They include each subscription from before its
@@ -85,18 +102,12 @@ func (s *Subscriber) Permitted(u *acl.User) bool {
 	defer s.broker.mu.Unlock()
 	for kind, names := range s.names {
 		for name := range names {
-			if !fsm.IsSentinelChannel(name) && !u.PermitsChannel(acl.Channel{Name: name, Pattern: Kind(kind) == Pattern}, fsm.Match) && !permitsLocks(u, name) {
+			if !fsm.MayListen(u, acl.Channel{Name: name, Pattern: Kind(kind) == Pattern}) {
 				return false
 			}
 		}
 	}
 	return true
-}
-
-// permitsLocks reports whether name is the pattern of a LOCK.WATCH for locks that the user may read.
-func permitsLocks(u *acl.User, name string) bool {
-	_, locks, ok := strings.Cut(name, "__:")
-	return ok && strings.HasPrefix(name, lockPrefix) && u.PermitsKey(acl.Key{Name: locks, Access: acl.Read, Pattern: true}, fsm.Match)
 }
 
 // Leave removes all subscriptions without a confirmation.
