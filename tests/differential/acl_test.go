@@ -1,0 +1,62 @@
+package differential
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestRulesOfOtherServers checks that a rule can name each command and category of the real servers, and that their users load.
+func TestRulesOfOtherServers(t *testing.T) {
+	t.Run("Redis "+redisVersion, func(t *testing.T) { checkRulesOf(t, startRedis(t).dial(t)) })
+	for variable := range references {
+		t.Run(nameOf(variable), func(t *testing.T) { checkRulesOf(t, startNewer(t, variable).dial(t)) })
+	}
+}
+
+// commonUsers are those of redis_exporter, of Sentinel and of a replica, as their manuals have them.
+var commonUsers = []string{
+	"-@all +@connection +memory -readonly +strlen +config|get +xinfo +pfcount -quit +zcard +type +xlen -readwrite -command +client -wait " +
+		"+scard +llen +hlen +get +eval +slowlog +cluster|info +cluster|slots +cluster|nodes -hello -echo +info +latency +scan -reset -auth -asking",
+	"on allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info +client|setname +client|kill +script|kill",
+	"on sanitize-payload +psync +replconf +ping",
+}
+
+func checkRulesOf(t *testing.T, theirs *conn) {
+	at, _ := startRedfence(t)
+	ours := at.dial(t)
+	ask := func(c *conn, command string) answer {
+		got, err := c.pipeline([][]string{strings.Fields(command)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return got[0]
+	}
+	var permit, forbid strings.Builder
+	for prefix, list := range map[string]string{"": "command list", "@": "acl cat"} {
+		names := ask(theirs, list).elems
+		if len(names) < 20 {
+			t.Fatalf("%s has %d names", list, len(names))
+		}
+		for _, name := range names {
+			permit.WriteString(" +" + prefix + name.text)
+			forbid.WriteString(" -" + prefix + name.text)
+		}
+	}
+	for _, rules := range append([]string{permit.String(), "+@all" + forbid.String(), "+select|0 +debug|sleep +xadd|a"}, commonUsers...) {
+		for _, c := range []*conn{theirs, ours} {
+			if got := ask(c, "acl setuser u reset "+rules); got.isError() {
+				t.Errorf("%.40s: %s", rules, got.text)
+			}
+		}
+		for _, line := range ask(theirs, "acl list").elems { // as ACL SAVE writes them
+			if got := ask(ours, "acl setuser saved reset "+strings.SplitN(line.text, " ", 3)[2]); got.isError() {
+				t.Errorf("%.40s: %s", line.text, got.text)
+			}
+		}
+	}
+	for _, rule := range strings.Fields("-shutdwn +xinfo|straem -debug|sleep +@jsn") {
+		if want, got := ask(theirs, "acl setuser u "+rule), ask(ours, "acl setuser u "+rule); !want.isError() || got.raw != want.raw {
+			t.Errorf("%s: %q, want %q", rule, got.raw, want.raw)
+		}
+	}
+}
