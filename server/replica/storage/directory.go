@@ -17,9 +17,9 @@ const lockFile = "LOCK"
 type Directory struct {
 	dir         string
 	lock        *os.File
-	segmentSize int      // of the log, in bytes; 0 means segmentBytes
-	readOnly    bool     // see OpenDirectoryReadOnly
-	created     []string // the directories that OpenDirectory has created, innermost first
+	segmentSize int  // of the log, in bytes; 0 means segmentBytes
+	readOnly    bool // see OpenDirectoryReadOnly
+	created     int  // how many directories OpenDirectory has created, from dir upwards
 }
 
 var _ Disk = (*Directory)(nil)
@@ -27,7 +27,7 @@ var _ Disk = (*Directory)(nil)
 // OpenDirectory locks a directory and creates it if it doesn't exist. It returns an error at once if another process uses it.
 func OpenDirectory(dir string) (*Directory, error) {
 	created, err := createDir(dir)
-	d := &Directory{dir: dir, created: created}
+	d := &Directory{dir: dir, created: len(created)}
 	if err == nil {
 		d.lock, err = os.OpenFile(d.Path(lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	}
@@ -77,7 +77,7 @@ func createDir(dir string) (created []string, err error) {
 
 // removeCreated removes the directories that OpenDirectory has created, if they are empty.
 func (d *Directory) removeCreated() error {
-	for _, dir := range d.created {
+	for i, dir := 0, filepath.Clean(d.dir); i < d.created; i, dir = i+1, filepath.Dir(dir) {
 		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
 			continue
 		}
