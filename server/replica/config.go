@@ -128,6 +128,7 @@ type Config struct {
 
 	snapshotsBySize bool                  // SnapshotBytes is not set: it grows with the state
 	testFault       func(op string) error // a fault of the log store, in this package's tests
+	unguarded       bool                  // see peers.Identity.Guarded
 	replaced        []string              // see peers.Identity.Replaced
 	testVersion     wire.Version          // of the protocol between nodes, in this package's tests
 }

@@ -70,7 +70,10 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 	if err := os.RemoveAll(newData); err != nil {
 		return out, err
 	}
-	into := Config{NodeID: id.Node, Dir: newData, LogStore: id.LogStore, Wall: cfg.Wall, Log: cfg.Log, replaced: append(slices.Clone(id.ReplacedClusters), id.Cluster)}
+	into := Config{
+		NodeID: id.Node, Dir: newData, LogStore: id.LogStore, Wall: cfg.Wall, Log: cfg.Log,
+		replaced: append(slices.Clone(id.ReplacedClusters), id.Cluster), unguarded: !id.Guarded,
+	}
 	if out.Restored, err = restoreState(state, cfg.Dir, into, floor); err != nil {
 		return out, err
 	}

@@ -139,7 +139,7 @@ func readStopped(dir string, log *slog.Logger) (*fsm.State, error) {
 // writes the identity last: a directory without one is refused, so that no incomplete one is used after a crash.
 func writeCluster(d *storage.Directory, state *fsm.State, cfg *Config) error {
 	id := peers.Identity{
-		Format: peers.IdentityFormat, Node: cfg.NodeID, Disk: peers.RandomID(), LogStore: cfg.LogStore,
+		Format: peers.IdentityFormat, Node: cfg.NodeID, Disk: peers.RandomID(), LogStore: cfg.LogStore, Guarded: !cfg.unguarded,
 		Cluster: state.Cluster().Cluster, Phase: peers.PhaseRestored, Seats: state.Cluster().Seats, ReplacedClusters: cfg.replaced, TokenFloor: state.Tokens(),
 	}
 	id.InitialMembers = map[string]peers.Record{id.Node: {Disk: id.Disk}}

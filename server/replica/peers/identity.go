@@ -55,8 +55,8 @@ type Identity struct {
 	Rival          *Rival            `json:"rival,omitempty"`
 	// ReplacedClusters are the ids of the clusters that an operator gave up for this one.
 	ReplacedClusters []string `json:"ended,omitempty"`
-	// Guarded says that a node without data created the directory, by a version that refuses ports which are open to everyone.
-	// Directories of earlier versions don't have it, nor do those of a backup or a recovery: they start with their usual settings.
+	// Guarded says that a version which refuses ports that are open to everyone created the directory, new or from a backup. A recovery
+	// keeps it. Directories of earlier versions don't have it: they start with their usual settings.
 	Guarded bool `json:"guarded,omitempty"`
 }
 
