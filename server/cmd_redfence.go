@@ -129,7 +129,9 @@ func redfenceBackup(c *session, args []string) reply.Value {
 		c.flushBatch()
 		var id string
 		id, err = c.server.backend.Backup(c.server.ctx)
-		out = []byte(id)
+		if out = []byte(id); err == nil {
+			c.auditDone("backup", "redfence backup", "")
+		}
 	} else {
 		out, err = c.server.backend.BackupPart(args[2])
 	}

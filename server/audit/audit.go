@@ -32,8 +32,8 @@ type Entry struct {
 	Source
 	// Event is what was done ("lock.break"), or "refused".
 	Event string `json:"event"`
-	// Reason says of a refusal what was missing: auth, command, key or channel. Else it is the kind of the event: lock, users, members
-	// or settings.
+	// Reason says of a refusal what was missing: auth, command, key or channel. Else it is the kind of the event: lock, users, members,
+	// settings or backup.
 	Reason  string    `json:"reason"`
 	Object  string    `json:"object,omitempty"` // a lock, a user, a node, a setting
 	DB      uint8     `json:"db"`
