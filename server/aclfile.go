@@ -77,6 +77,13 @@ func (s *Server) SeedUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if b := s.users.backend; b != nil {
+		select {
+		case <-b.CaughtUp():
+		case <-ctx.Done():
+			return nil
+		}
+	}
 	action := "seed"
 	if s.cfg.ACLReplace {
 		action = "load"
@@ -84,51 +91,57 @@ func (s *Server) SeedUsers(ctx context.Context) error {
 	seed := []fsm.Command{{Args: append([]string{"_acl", action}, lines...)}}
 	for said := false; ; {
 		if !s.cfg.ACLReplace && !s.backend.Users().Initial() { // the node has read them in its log
-			return s.seeded(ctx, lines)
+			s.seeded(lines)
+			return nil
 		}
 		answers, err := s.backend.Do(ctx, fsm.Client{Node: s.cfg.NodeID, User: fsm.System}, seed)
 		if err == nil && len(answers) == 1 && !answers[0].Value.IsError() {
 			if s.cfg.ACLReplace {
 				s.audit.Done(audit.Source{}, "acl load", "users", s.cfg.ACLFile, 0)
 			}
-			return s.seeded(ctx, lines)
+			for s.backend.CatchUp(ctx) != nil {
+				if !pause(ctx, seedPause) {
+					return nil
+				}
+			}
+			s.seeded(lines)
+			return nil
 		}
 		if err == nil && !said && len(answers) == 1 {
 			said = true
 			if reason := answers[0].Value.Str; awaitsUpgrade(reason) {
 				// An upgrade goes from node to node, and each must be ready before the next.
-				s.seeding.Store(false)
+				s.users.endSeed()
 				s.log.Warn("the cluster gets the users of --acl-file when all its nodes are upgraded to this version")
 			} else {
 				s.log.Warn("the cluster has no users yet, so clients wait", "reason", reason)
 			}
 		}
-		select {
-		case <-time.After(seedPause):
-		case <-ctx.Done():
+		if !pause(ctx, seedPause) {
 			return nil
 		}
 	}
 }
 
-// seeded serves clients once this node has the users.
-func (s *Server) seeded(ctx context.Context, lines []string) error {
-	for s.backend.CatchUp(ctx) != nil {
-		if ctx.Err() != nil {
-			return nil
-		}
-		if !s.backend.Users().Initial() {
-			break
-		}
+// pause waits, and returns false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
 	}
-	s.seeding.Store(false)
+}
+
+// seeded serves clients: this node has the users.
+func (s *Server) seeded(lines []string) {
+	s.users.endSeed()
 	s.warnOfUsers(s.backend.Users())
 	if s.cfg.ACLReplace {
 		s.log.Warn("the users of the cluster were replaced by those of --acl-file: take --acl-replace away, or the next start does it again")
 	} else if !haveUsers(s.backend.Users(), usersOf(lines)) {
 		s.log.Info("the cluster has other users than --acl-file; ACL LOAD replaces them by those of the file", "file", s.cfg.ACLFile)
 	}
-	return nil
 }
 
 // warnOfUsers logs users that let everybody in, or nobody.
@@ -141,6 +154,11 @@ func (s *Server) warnOfUsers(all *acl.Users) {
 		s.log.Warn("clients need no password for the default user: give --acl-file the line \"user default off\", or set a password")
 	case !slices.ContainsFunc(all.All(), canLogIn) && !s.cfg.CertificateUsers:
 		s.log.Warn("nobody can log in: no user is on and has a password; --acl-file and --acl-replace give the cluster other users")
+	}
+	for _, u := range all.All() {
+		if s.cfg.CertificateUsers && u.Name != acl.Default && u.Open("") {
+			s.log.Warn("with nopass every client can log in as this user by AUTH, whatever its certificate: the user of a certificate needs no such rule", "user", u.Name)
+		}
 	}
 }
 

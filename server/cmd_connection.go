@@ -43,8 +43,7 @@ func reset(c *session, _ []string) reply.Value {
 	c.flushBatch()
 	c.endEphemeral()
 	c.resetState()
-	c.updateClient()
-	c.logInByCertificate()
+	c.logInWithoutPassword()
 	return reply.Simple("RESET")
 }
 
@@ -55,7 +54,7 @@ func auth(c *session, args []string) reply.Value {
 	user, password := "default", args[len(args)-1]
 	if len(args) == 3 {
 		user = args[1]
-	} else if c.server.openToAll() {
+	} else if c.server.openToAll() && !c.server.isStarting() {
 		return errNoPassword
 	}
 	return c.logIn(user, password)
@@ -92,7 +91,7 @@ func hello(c *session, args []string) reply.Value {
 			return reply.Err("ERR Syntax error in HELLO option '" + shown(args[i]) + "'")
 		}
 	}
-	if !c.isAuthenticated() && !c.sentinel {
+	if !c.authenticated && !c.sentinel {
 		return errHelloNoAuth
 	}
 	if proto != 0 {

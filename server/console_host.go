@@ -1,10 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"errors"
+	"net/http"
 	"time"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/console"
 )
@@ -13,18 +16,43 @@ import (
 func newConsole(s *Server) *console.Console {
 	return console.New(console.Config{
 		NodeID: s.cfg.NodeID, Version: s.cfg.Version, Backend: s.backend,
-		HasPassword: func() bool { return !s.openToAll() },
-		Login: func(from audit.Source, password string) *acl.User {
-			u, refusal := s.admits(from.User, password)
-			if refusal.Str == errWrongPass.Str {
-				s.recordRefusal(from, "auth", "AUTH", "toplevel", 0)
-			}
-			return u
-		},
-		Events: s.broker, Clock: s.elapsed, Listening: s.listening.add, Audit: consoleAudit{s}, Totals: s.chartTotals,
+		Identify: s.identifyVisitor,
+		Events:   s.broker, Clock: s.elapsed, Listening: s.listening.add, Audit: consoleAudit{s}, Totals: s.chartTotals,
 		Disk:      func() (free, total uint64, err error) { return diskSpace(s.cfg.DataDir) },
 		ErrorText: func(err error) string { return errorReply(err).Str }, Log: s.log,
 	})
+}
+
+// identifyVisitor returns who sends a request to the console.
+func (s *Server) identifyVisitor(r *http.Request) console.Identity {
+	var cr credential
+	if s.cfg.VerifyClient != nil {
+		if cr.mustProve = r.TLS == nil || !s.cfg.VerifyClient(r.TLS.PeerCertificates); !cr.mustProve {
+			cr.certificate = r.TLS.PeerCertificates[0]
+		}
+	}
+	if leader, _ := s.backend.Leader(); leader != "" && !s.hasCurrentUsers() {
+		_ = s.catchUpForLogin() // after an error the login is provisional
+	}
+	provisional := !s.hasCurrentUsers()
+	id := console.Identity{User: s.identify(s.knownUsers(), cr)}
+	id.Anonymous = id.User != nil && cr.certificate == nil
+	if name, password, given := r.BasicAuth(); given && !id.Anonymous {
+		var refusal reply.Value
+		cr = cr.withPassword(cmp.Or(name, acl.Default), password)
+		id.User, provisional, refusal = s.admit(cr, func() {
+			s.recordRefusal(audit.Source{User: cr.user, Addr: r.RemoteAddr, Client: "console"}, "auth", "AUTH", "toplevel", 0)
+		})
+		if refusal.Str != errWrongPass.Str {
+			id.Unchecked = refusal.Str
+		}
+	} else if id.User == nil && provisional && s.mayNameUser(cr) {
+		id.Unchecked = s.uncheckedReply(nil).Str
+	}
+	if provisional {
+		id.Provisional = errors.New(s.behindReply(nil).Str)
+	}
+	return id
 }
 
 // RecordCharts takes the values of the console's charts until the server is shut down.

@@ -73,12 +73,10 @@ func (c *session) checkState(spec *fsm.Spec, args []string) (reply.Value, bool) 
 
 // checkAccess returns the error for a command that the client may not run now.
 func (c *session) checkAccess(spec *fsm.Spec, args []string) (reply.Value, bool) {
-	switch {
-	case c.server.seeding.Load() && !spec.Has(fsm.NoAuth):
-		return errLoading, true
-	case !spec.Has(fsm.NoAuth) && !c.isAuthenticated():
-		return errNoAuth, true
-	case c.tx.open && spec.Has(fsm.NoMulti):
+	if v := c.checkLogin(spec, args); v.IsError() {
+		return v, true
+	}
+	if c.tx.open && spec.Has(fsm.NoMulti) {
 		return errNotAllowedInMulti, true
 	}
 	v := c.checkPermission(spec, args)

@@ -65,8 +65,8 @@ func (s *Server) ready(ctx context.Context) error {
 	go func() { answer <- s.backend.Ready() }()
 	select {
 	case err := <-answer:
-		if err == nil && s.seeding.Load() {
-			return errors.New("the cluster has no users yet")
+		if err == nil && !isClosed(s.users.seeded) {
+			return errUnseeded
 		}
 		return err
 	case <-ctx.Done():

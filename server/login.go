@@ -1,85 +1,116 @@
 package server
 
 import (
-	"context"
-	"crypto/subtle"
-
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// Who a connection is, and what it may do. The users are part of the replicated state. This node checks every command before it does
-// anything for it; the state machine checks its own commands again when it executes them.
+// Who a connection is, and what it may do. This node checks every command before it does anything for it; the state machine checks its own
+// commands again when it executes them.
 
-// admits returns the user with a name and a password, or nil and an error. A user that was just created on another node may not be here yet,
-// so the node catches up with the cluster before it refuses.
-func (s *Server) admits(name, password string) (*acl.User, reply.Value) {
-	find := func() *acl.User {
-		if u := s.backend.Users().Find(name); u != nil && s.accepts(u, password) {
-			return u
-		}
-		return nil
+// admit returns the user of a credential with a password, or nil and an error. A user that was just created on another node may not be here
+// yet, so the node catches up with the cluster before it refuses. If it can't, the password may be right: WRONGPASS would make the client
+// give up. Every failure is recorded, so that nobody can guess passwords unseen.
+func (s *Server) admit(cr credential, record func()) (u *acl.User, provisional bool, refusal reply.Value) {
+	provisional = !s.hasCurrentUsers()
+	if u = s.identify(s.knownUsers(), cr); u != nil {
+		return u, provisional, refusal
 	}
-	if u := find(); u != nil {
-		return u, reply.Value{}
+	refusal = errWrongPass
+	if err := s.catchUpForLogin(); err == nil {
+		provisional, u = !s.hasCurrentUsers(), s.identify(s.knownUsers(), cr)
+	} else if s.isStarting() || !s.backend.Users().Initial() {
+		refusal = s.uncheckedReply(err)
 	}
-	if err := s.catchUpForLogin(); err != nil && !s.backend.Users().Initial() {
-		return nil, errorReply(err) // the name or the password may be right
-	}
-	if u := find(); u != nil {
-		return u, reply.Value{}
+	if u != nil {
+		return u, provisional, reply.Value{}
 	}
 	s.stats.authFailures.Add(1)
-	return nil, errWrongPass
+	record()
+	return nil, false, refusal
 }
 
-// accepts reports whether a client can log in as a user with a password. It takes as long for a wrong password as for a right one.
-func (s *Server) accepts(u *acl.User, password string) bool {
-	given, right := acl.HashPassword(password), 0
-	for _, hash := range u.Passwords(s.cfg.Password) {
-		right |= subtle.ConstantTimeCompare([]byte(given), []byte(hash))
-	}
-	return u.Enabled && (right == 1 || u.Open(s.cfg.Password))
-}
-
-// catchUpForLogin waits until the node has the users that the cluster had when it was called, up to twice LoginCatchUpMax. One query serves
-// all who wait; who may have joined one that began before waits for the next.
-func (s *Server) catchUpForLogin() error {
-	for again := false; ; again = true {
-		_, err, joined := s.catchingUp.Do("login", func() (any, error) {
-			ctx, cancel := context.WithTimeout(s.ctx, LoginCatchUpMax)
-			defer cancel()
-			return nil, s.backend.CatchUp(ctx)
-		})
-		if err != nil || !joined || again {
-			return err
-		}
-	}
-}
-
-// logIn logs the connection in. After a failure the connection is as it was.
+// logIn logs the connection in with a password. After a failure the connection is as it was.
 func (c *session) logIn(name, password string) reply.Value {
-	u, refusal := c.server.admits(name, password)
+	cr := c.credential.withPassword(name, password)
+	u, provisional, refusal := c.server.admit(cr, func() { c.auditRefusal(name, "auth", "AUTH") })
 	if u == nil {
-		if refusal.Str == errWrongPass.Str {
-			c.auditRefusal(name, "auth", "AUTH")
-		}
 		return refusal
 	}
+	c.credential, c.provisional = cr, provisional
 	c.become(u)
 	return reply.OK
 }
 
-// logInByCertificate logs the connection in as the user whose name is the common name of the client's certificate, if there is one.
-func (c *session) logInByCertificate() {
-	name := c.conn.CertificateName()
-	if !c.server.cfg.CertificateUsers || name == "" {
+// logInWithoutPassword makes the connection that of its certificate's user, or of the default user, or of none.
+func (c *session) logInWithoutPassword() {
+	c.credential = credential{certificate: c.conn.Certificate()}
+	c.provisional = !c.server.hasCurrentUsers()
+	c.applyCredential()
+}
+
+// applyCredential gives a connection without a password the user that it has by the known users.
+func (c *session) applyCredential() {
+	if u := c.server.identify(c.server.knownUsers(), c.credential); u != nil {
+		c.become(u)
 		return
 	}
-	if u := c.server.backend.Users().Find(name); u != nil && u.Enabled {
-		c.become(u)
+	c.become(c.server.knownUsers().Find(acl.Default))
+	c.setAuthenticated(false)
+}
+
+// checkLogin returns the error for a command that the connection's login is not enough for. It checks a provisional login again once the
+// node has the users of the cluster, and waits for them unless the command is allowed before.
+func (c *session) checkLogin(spec *fsm.Spec, args []string) reply.Value {
+	if !c.authenticated && !c.provisional { // the default user may have been opened, or that of the certificate defined
+		c.logInWithoutPassword()
 	}
+	if c.provisional && !replacesLogin(spec, args) {
+		unknown := !c.authenticated && c.server.mayNameUser(c.credential)
+		if c.server.hasCurrentUsers() || unknown || !c.server.allowsProvisionally(spec) {
+			if v := c.confirmLogin(spec, unknown); v.IsError() {
+				return v
+			}
+		}
+	}
+	if !c.authenticated && !spec.Has(fsm.NoAuth) {
+		return errNoAuth
+	}
+	return reply.Value{}
+}
+
+// replacesLogin reports whether a command may end the connection's login, and so doesn't depend on it.
+func replacesLogin(spec *fsm.Spec, args []string) bool {
+	return spec.Has(fsm.NoAuth) && (spec.Name != "hello" || len(args) > 2)
+}
+
+// confirmLogin checks a provisional login by the users of the cluster. A connection whose password is not valid ends, so that its client
+// logs in again. Commands that were read together wait once.
+func (c *session) confirmLogin(spec *fsm.Spec, unknown bool) reply.Value {
+	s := c.server
+	if c.unconfirmed.IsError() {
+		return c.unconfirmed
+	}
+	if !spec.Has(fsm.Loading) && s.backend.Loading() {
+		return errLoading
+	}
+	if err := s.awaitCurrentUsers(s.ctx); err != nil {
+		if c.unconfirmed = s.behindReply(err); unknown {
+			c.unconfirmed = s.uncheckedReply(err)
+		}
+		return c.unconfirmed
+	}
+	c.provisional = false
+	if c.credential.hash == "" {
+		c.applyCredential()
+	} else if s.identify(s.backend.Users(), c.credential) == nil {
+		s.stats.authFailures.Add(1)
+		c.auditRefusal(c.user, "auth", "AUTH")
+		c.closing = true
+		return errWrongPass
+	}
+	return reply.Value{}
 }
 
 // become makes the connection that of a user. Commands before it keep the old one.
@@ -93,26 +124,16 @@ func (c *session) become(u *acl.User) {
 
 func (c *session) setAuthenticated(yes bool) {
 	c.authenticated = yes
-	c.conn.SetAuthenticated(yes)
-}
-
-// isAuthenticated reports whether the connection may send commands. One that hasn't logged in is that of the default user if nobody needs a
-// password for it.
-func (c *session) isAuthenticated() bool {
-	if !c.authenticated && c.server.openToAll() {
-		c.setAuthenticated(true)
-	}
-	return c.authenticated
+	// The first command of a certificate's user may be long, and may come before the node knows the user.
+	c.conn.SetAuthenticated(yes || c.provisional && c.server.mayNameUser(c.credential))
 }
 
 // openToAll reports whether clients can be the default user without a password.
-func (s *Server) openToAll() bool {
-	return !s.seeding.Load() && s.backend.Users().Find(acl.Default).Open(s.cfg.Password)
-}
+func (s *Server) openToAll() bool { return s.identify(s.knownUsers(), credential{}) != nil }
 
 // currentUser returns the user of the connection with the rules in force, nil if it was deleted.
 func (c *session) currentUser() *acl.User {
-	if all := c.server.backend.Users(); all != c.users {
+	if all := c.server.knownUsers(); all != c.users {
 		c.users, c.acl = all, all.Find(c.user)
 	}
 	return c.acl
@@ -164,7 +185,7 @@ func (s *Server) UsersChanged() {
 		if !s.usersChanged.Swap(false) {
 			return // another call has looked at the same users
 		}
-		all := s.backend.Users()
+		all := s.knownUsers()
 		for _, c := range s.allSessions() {
 			if !c.isStillPermitted(all) {
 				c.kill()

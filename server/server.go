@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"log/slog"
@@ -36,8 +37,11 @@ type Config struct {
 	ACLFile string
 	// ACLReplace makes SeedUsers replace the users that the cluster has.
 	ACLReplace bool
-	// CertificateUsers logs a client in as the user whose name is the common name of its TLS certificate.
+	// CertificateUsers logs a client in as the user that its TLS certificate names, by a URI SAN or by the common name.
 	CertificateUsers bool
+	// VerifyClient is set if clients need a certificate, and reports whether they would be accepted with these. The console then takes
+	// such a certificate or a password, and no user that has neither.
+	VerifyClient func([]*x509.Certificate) bool
 	// Audit receives a line of JSON for each event of package audit, nil for none. It must take lines without delay.
 	Audit io.Writer
 	// Advertised and Sentinels are the addresses of the shared port and of the ports for Sentinel clients, as clients reach them; tls://
@@ -85,7 +89,7 @@ type Server struct {
 
 	sweeping     sync.Mutex  // held while UsersChanged looks at all sessions
 	usersChanged atomic.Bool // since the last look
-	seeding      atomic.Bool // the cluster doesn't have its users yet: no client is served
+	users        usersState
 	audit        *audit.Log
 
 	cfg         Config
@@ -147,7 +151,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	if s.elapsed == nil {
 		s.elapsed = bootClock
 	}
-	s.seeding.Store(cfg.ACLFile != "")
+	s.users.init(backend, cfg.ACLFile)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	// A CLIENT KILL that arrives at another node, or after a restart, must find no other client.
 	s.lastID.Store(int64(rand.Uint32N(1<<20)) << 32) // exact in JavaScript, too

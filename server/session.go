@@ -40,6 +40,9 @@ type session struct {
 	lastCommand   atomic.Pointer[fsm.Spec]
 
 	authenticated bool
+	credential    credential         // by which the connection has its user
+	provisional   bool               // the node may have had old users then: see checkLogin
+	unconfirmed   reply.Value        // why that could not be checked for the current requests
 	users         *acl.Users         // as of the last command
 	acl           *acl.User          // the connection's user among them
 	replyOff      bool               // after CLIENT REPLY OFF
@@ -90,11 +93,9 @@ func newSession(s *Server, conn net.Conn, from endpoint) *session {
 	return c
 }
 
-// resetState sets the state in which a connection begins, and to which RESET returns.
+// resetState sets the state in which a connection begins, and to which RESET returns. The login comes after it.
 func (c *session) resetState() {
 	c.conn.SetProtocol(2)
-	c.setAuthenticated(c.server.openToAll())
-	c.users, c.acl = nil, nil
 	c.unreserve(c.tx.bytes + c.tx.watchedBytes)
 	c.tx = transaction{}
 	c.stopTracking()
@@ -151,7 +152,7 @@ func (c *session) handshake() bool {
 		c.server.warnRateLimited("a client was refused at the TLS handshake", "client", c.addr, "reason", err)
 	}
 	if err == nil {
-		c.logInByCertificate()
+		c.logInWithoutPassword()
 	}
 	return err == nil
 }
@@ -161,6 +162,7 @@ func (c *session) handshake() bool {
 func (c *session) processRequests(reqs []resp.Request) {
 	now := time.Now()
 	c.activeAt.Store(now.UnixNano())
+	c.unconfirmed = reply.Value{}
 	c.batch.readAt = c.server.cachedClock(now)
 	if c.subs.Active() {
 		c.server.checkLease()

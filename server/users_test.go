@@ -294,7 +294,7 @@ func TestACLFileDuringAnUpgrade(t *testing.T) {
 	ts.fake.setVersion(6) // the last one without users
 	done := make(chan error, 1)
 	go func() { done <- ts.SeedUsers(t.Context()) }()
-	eventually(t, func() bool { return !ts.seeding.Load() })
+	eventually(t, func() bool { return !ts.isStarting() })
 	if status, page := get(t, ts.Handler(), "/readyz"); status != http.StatusOK {
 		t.Errorf("readyz: %d %s", status, page)
 	}

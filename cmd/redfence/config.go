@@ -128,7 +128,7 @@ func (c *config) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.TLS.Cert, "tls-cert-file", "", "certificate of addresses with tls://, PEM; read again when it changes")
 	fs.StringVar(&c.TLS.Key, "tls-key-file", "", "private key of --tls-cert-file, PEM, without a passphrase")
 	fs.StringVar(&c.TLS.CA, "tls-client-ca-file", "", "authorities, PEM: clients of --listen and --seats must show a certificate of one of them; empty to ask for none")
-	fs.BoolVar(&c.TLSUsers, "tls-certificate-users", false, "log a client in as the user whose name is the common name of its certificate; needs --tls-client-ca-file")
+	fs.BoolVar(&c.TLSUsers, "tls-certificate-users", false, "log a client in as the user that its certificate names, by a URI SAN or else by the common name; needs --tls-client-ca-file")
 	fs.StringVar(&c.RaftTLS.Cert, "raft-tls-cert-file", "", "certificate that this node shows to other nodes, PEM; empty for no TLS between nodes")
 	fs.StringVar(&c.RaftTLS.Key, "raft-tls-key-file", "", "private key of --raft-tls-cert-file, PEM, without a passphrase")
 	fs.StringVar(&c.RaftTLS.CA, "raft-tls-ca-file", "", "authorities, PEM, that sign the nodes' certificates and nothing else: a holder of such a certificate can write to the log")

@@ -86,7 +86,7 @@ func startNode(ctx context.Context, c *config, p *ports, faults *faultInjector, 
 		NotifyKeyspaceEvents: c.KeyEvents, MemoryMax: uint64(c.MaxMemory), Profiles: c.Profiles, DataDir: c.DataDir, Log: log,
 		Advertised: c.clientAddresses(p), Sentinels: c.sentinelAddresses(p), SentinelNames: c.SentinelNames, Heartbeat: c.Heartbeat,
 		JoinSettings: c.joinSettings(),
-		ACLFile:      c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSUsers, Audit: c.audit.writer(),
+		ACLFile:      c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSUsers, VerifyClient: c.clientVerifier(), Audit: c.audit.writer(),
 	})
 	if err != nil {
 		n.replica.Close()
@@ -240,8 +240,8 @@ func (n *node) serve(p *ports) {
 	for _, ln := range p.http {
 		web := n.server.HTTPListener(ln)
 		if ln.tls {
-			// Probes have no certificates, so HTTP asks for none.
-			web = tls.NewListener(web, p.shown.ForServer(true))
+			// Probes have no certificates, so HTTP needs none.
+			web = tls.NewListener(web, p.shown.ForVisitors())
 		}
 		go func() {
 			if err := n.http.Serve(web); err != nil && err != http.ErrServerClosed {

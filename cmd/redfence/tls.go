@@ -142,3 +142,11 @@ func hasTerminal() bool {
 	tty.Close()
 	return true
 }
+
+// clientVerifier returns the function that verifies a client's certificates, nil if clients need none.
+func (c *config) clientVerifier() func([]*x509.Certificate) bool {
+	if c.TLS.CA == "" {
+		return nil
+	}
+	return c.identities.clients.Verifies
+}

@@ -1,38 +1,57 @@
 package console
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"net/netip"
 	"strings"
+
+	"github.com/redfence/redfence/fsm/acl"
 )
+
+// Identity is who sends a request.
+type Identity struct {
+	User *acl.User // nil if the request names none that may log in
+	// Unchecked says why the node can neither accept nor refuse the login, "" if it can.
+	Unchecked string
+	// Anonymous is set if the request has proved nothing: the default user needs no password.
+	Anonymous bool
+	// Provisional is set if the node may have old users, and says why. The visitor sees how the cluster is, and no locks.
+	Provisional error
+}
 
 // admit returns the visitor who sends a request. It refuses a request that may not see locks. If clients need a
 // password, so does the request. Without one only this computer may see them, at an address or a
 // name that belongs to it: a web page could otherwise read locks through a browser here, by a
 // domain name of its own that leads to this address.
 func (c *Console) admit(r *http.Request) (visitor, *refusedRequest) {
-	v := visitor{addr: r.RemoteAddr}
+	v := visitor{Identity: c.cfg.Identify(r), addr: r.RemoteAddr}
 	switch {
-	case c.cfg.HasPassword():
-	case isRemote(r):
+	case v.Unchecked != "":
+		return v, &refusedRequest{http.StatusServiceUnavailable, v.Unchecked}
+	case v.Anonymous && isRemote(r):
 		return v, &refusedRequest{http.StatusForbidden, "Without a password the console answers to this machine alone. Set REDFENCE_PASSWORD or --password-file."}
-	case !isLocalName(r.Host):
+	case v.Anonymous && !isLocalName(r.Host):
 		return v, &refusedRequest{http.StatusForbidden, "Without a password the console answers to addresses and to names without a dot, not to " +
 			visible(r.Host, textMax) + ". Open it at 127.0.0.1, or set a password."}
-	default:
-		return v, nil
+	case !v.Anonymous && v.User == nil:
+		return v, &refusedRequest{http.StatusUnauthorized, "log in as a user of the Redis port; without a name it is the default user. " +
+			"Where clients need a certificate, a user without a password needs it here, too."}
+	}
+	return v, nil
+}
+
+// identifyByPassword is Config.Identify by the fields that it replaces.
+func (cfg Config) identifyByPassword(r *http.Request) Identity {
+	if !cfg.HasPassword() {
+		return Identity{Anonymous: true}
 	}
 	user, password, given := r.BasicAuth()
-	if user == "" {
-		user = "default"
+	if !given {
+		return Identity{}
 	}
-	if given {
-		if v.user = c.cfg.Login(source(user, v.addr), password); v.user != nil {
-			return v, nil
-		}
-	}
-	return v, &refusedRequest{http.StatusUnauthorized, "log in as a user of the Redis port; without a name it is the default user"}
+	return Identity{User: cfg.Login(source(cmp.Or(user, acl.Default), r.RemoteAddr), password)}
 }
 
 // refusedRequest is the answer to a request that may not see anything.

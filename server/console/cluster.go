@@ -264,7 +264,7 @@ func (c *Console) cli(st *replica.Status, db uint8) string {
 	if db != 0 {
 		words = append(words, "-n", strconv.Itoa(int(db)))
 	}
-	if c.cfg.HasPassword() {
+	if !c.visitor.Anonymous {
 		words = append(words, "--askpass")
 	}
 	return strings.Join(words, " ")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -37,11 +38,14 @@ type Audit interface {
 	Refused(from audit.Source, reason acl.Reason, object string, db uint8)
 }
 
-// Config is what a Console needs of its node. All fields are required.
+// Config is what a Console needs of its node. All fields are required, but one way to identify visitors is enough.
 type Config struct {
 	NodeID, Version string
 	Backend         Backend
-	// HasPassword reports whether clients need a password. Login returns the user that a visitor names, nil if the name or the password is
+	// Identify returns who sends a request, and records a failed login.
+	Identify func(*http.Request) Identity
+	// HasPassword and Login are used without Identify. HasPassword reports whether clients need a password.
+	// Login returns the user that a visitor names, nil if the name or the password is
 	// wrong, which it records.
 	HasPassword func() bool
 	Login       func(from audit.Source, password string) *acl.User
@@ -72,12 +76,15 @@ type Console struct {
 
 // visitor is the person or program behind a request.
 type visitor struct {
-	user *acl.User // nil for the default one, without restrictions
-	addr string
+	Identity // without a User there are no restrictions
+	addr     string
 }
 
 // New returns a Console.
 func New(cfg Config) *Console {
+	if cfg.Identify == nil {
+		cfg.Identify = cfg.identifyByPassword
+	}
 	return &Console{
 		cfg: cfg, nodeQueries: make(chan struct{}, QueriesMax), clusterQueries: make(chan struct{}, QueriesMax),
 		streams: make(chan struct{}, StreamsMax), requests: make(chan struct{}, RequestsMax), history: &history{},
@@ -99,10 +106,10 @@ func (c *Console) may(args ...string) bool {
 
 // permits returns acl.Permitted if the visitor may run a command, else the reason and what the user has no right to.
 func (c *Console) permits(args []string) (reason acl.Reason, object string) {
-	if c.visitor.user == nil {
+	if c.visitor.User == nil {
 		return acl.Permitted, ""
 	}
-	return fsm.Find(args[0]).Permits(c.visitor.user, args)
+	return fsm.Find(args[0]).Permits(c.visitor.User, args)
 }
 
 // refuses reports whether the visitor may not run a command, and records that.
@@ -117,7 +124,7 @@ func (c *Console) refuses(db uint8, args ...string) bool {
 
 // mayRead reports whether the visitor may see a lock in a list.
 func (c *Console) mayRead(lock string) bool {
-	u := c.visitor.user
+	u := c.visitor.User
 	if u == nil {
 		return true
 	}
@@ -128,7 +135,7 @@ func (c *Console) mayRead(lock string) bool {
 // client returns the client that the visitor's commands come from.
 func (c *Console) client() fsm.Client {
 	client := fsm.Client{Name: "console", Addr: c.visitor.addr, Node: c.cfg.NodeID}
-	if u := c.visitor.user; u != nil && u.Name != acl.Default {
+	if u := c.visitor.User; u != nil && u.Name != acl.Default {
 		client.User = u.Name
 	}
 	return client
@@ -136,7 +143,7 @@ func (c *Console) client() fsm.Client {
 
 // source returns the visitor as the audit log names clients.
 func (c *Console) source() audit.Source {
-	if u := c.visitor.user; u != nil {
+	if u := c.visitor.User; u != nil {
 		return source(u.Name, c.visitor.addr)
 	}
 	return source(acl.Default, c.visitor.addr)

@@ -27,6 +27,9 @@ func (c *Console) readEvents(_ context.Context, p *page) {
 // recentEvents returns the last events that match, the newest first. The node has read those up to
 // the log index p.start again when it started, and doesn't know when they happened.
 func (c *Console) recentEvents(p *page, match func(*lockEvent) bool) (views []eventView) {
+	if c.visitor.Provisional != nil {
+		return nil
+	}
 	now := c.cfg.Clock()
 	for _, e := range c.cfg.Events.LockEvents(eventsMax, func(e *lockEvent) bool { return match(e) && (e.Name == "flush" || c.mayRead(e.Key)) }) {
 		v := eventView{Heard: "before the start", What: e.Name, DB: e.DB, Gap: e.Gap}

@@ -40,6 +40,9 @@ func (c *Console) do(ctx context.Context, db uint8, use func(v *reply.Value), ar
 }
 
 func (c *Console) doCommand(ctx context.Context, cmd fsm.Command, use func(v *reply.Value)) error {
+	if c.visitor.Provisional != nil {
+		return c.visitor.Provisional
+	}
 	share := c.cfg.Backend.Replies().Share()
 	defer share.Release()
 	answers, err := c.cfg.Backend.DoSome(ctx, c.client(), []fsm.Command{cmd}, share)

@@ -79,7 +79,7 @@ func (c *Console) write(ctx context.Context, w http.ResponseWriter, status int, 
 func (c *Console) read(ctx context.Context, q *query) *page {
 	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
-	p := &page{query: q, Node: c.cfg.NodeID, Version: c.cfg.Version, Limited: c.visitor.user != nil && !c.visitor.user.Unrestricted()}
+	p := &page{query: q, Node: c.cfg.NodeID, Version: c.cfg.Version, Limited: c.visitor.User != nil && !c.visitor.User.Unrestricted()}
 	c.readNode(ctx, p)
 	q.view.read(c, ctx, p)
 	return p

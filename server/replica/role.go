@@ -107,6 +107,9 @@ func (n *Node) openProducer() bool {
 		id = applied.Producer
 	}
 	n.producer.SetID(id)
+	if id != 0 && n.firstID.CompareAndSwap(0, id) {
+		n.spawn(n.finishStart)
+	}
 	return id != 0
 }
 

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"time"
@@ -43,14 +44,22 @@ func (c *Conn) TLS() bool {
 	return ok
 }
 
-// CertificateName returns the common name of the certificate that the client has shown, "" for none.
-func (c *Conn) CertificateName() string {
+// Certificate returns the verified certificate of the client, nil for none.
+func (c *Conn) Certificate() *x509.Certificate {
 	conn, ok := c.conn.(*secure.Conn)
 	if !ok {
-		return ""
+		return nil
 	}
 	if shown := conn.ConnectionState().VerifiedChains; len(shown) > 0 {
-		return shown[0][0].Subject.CommonName
+		return shown[0][0]
+	}
+	return nil
+}
+
+// CertificateName returns the common name of the certificate that the client has shown, "" for none.
+func (c *Conn) CertificateName() string {
+	if cert := c.Certificate(); cert != nil {
+		return cert.Subject.CommonName
 	}
 	return ""
 }

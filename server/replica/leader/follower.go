@@ -181,6 +181,9 @@ func (f *follower) openProducer(m wire.OpenProducer) {
 	opened := wire.ProducerOpened{Epoch: m.Epoch}
 	if applied, err := f.l.Propose(fsm.Entry{Kind: fsm.OpenProducer, Open: fsm.Open{Node: f.node, Disk: m.Disk, Epoch: m.Epoch}}); err == nil {
 		opened.ID = applied.Producer
+		if t := f.l.serving.Load(); t != nil {
+			t.announceCommit() // a node that has started serves clients once it has applied the entry
+		}
 	}
 	f.Send(opened)
 }

@@ -1,0 +1,212 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica"
+)
+
+// The users are part of the replicated state. A node has old ones until it has caught up after its start, and after it was out of touch
+// with the cluster. A login by such users is provisional: it is checked again before it reaches any data.
+
+// startingBackend is a Backend whose state is out of date when it starts.
+type startingBackend interface {
+	// CaughtUp returns a channel that is closed once the node has applied all that was committed before its start.
+	CaughtUp() <-chan struct{}
+	// AwaitCaughtUp waits for that as long as a command waits for a leader.
+	AwaitCaughtUp(ctx context.Context) error
+	// LastKnownUsers returns the users from before the start.
+	LastKnownUsers() *acl.Users
+}
+
+var _ startingBackend = (*replica.Node)(nil)
+
+// usersState says whether the users of this node are those of the cluster.
+type usersState struct {
+	backend  startingBackend // nil if it needs no time to catch up
+	fromFile *acl.Users      // of Config.ACLFile, nil without one
+	seeded   chan struct{}   // closed once SeedUsers has nothing to wait for
+	endSeed  func()          // closes it
+
+	// doubts counts how often the node was found out of touch, and settled how many of them were before the last catch-up.
+	doubts, settled atomic.Uint64
+}
+
+func (u *usersState) init(backend Backend, aclFile string) {
+	u.backend, _ = backend.(startingBackend)
+	u.seeded = make(chan struct{})
+	u.endSeed = sync.OnceFunc(func() { close(u.seeded) })
+	if aclFile == "" {
+		u.endSeed()
+		return
+	}
+	u.fromFile = usersOf([]string{acl.Default + " off"}) // if it can't be read; SeedUsers says why
+	if lines, err := ReadACLFile(aclFile); err == nil {
+		u.fromFile = usersOf(lines)
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// isStarting reports whether the node has not had the users of the cluster since its start.
+func (s *Server) isStarting() bool {
+	return !isClosed(s.users.seeded) || s.users.backend != nil && !isClosed(s.users.backend.CaughtUp())
+}
+
+// hasCurrentUsers reports whether a login by knownUsers is final. It must be asked before them.
+func (s *Server) hasCurrentUsers() bool {
+	if s.isStarting() {
+		return false
+	}
+	if leader, silent := s.backend.Leader(); leader == "" && silent > loginSilenceMax {
+		s.users.doubts.Add(1)
+	}
+	return s.users.settled.Load() == s.users.doubts.Load()
+}
+
+// doubtUsers records that the node is out of touch. Logins stay provisional when it hears from a leader again, until it has caught up.
+func (s *Server) doubtUsers() {
+	if !s.isStarting() {
+		s.users.doubts.Add(1)
+	}
+}
+
+// knownUsers returns the newest users that this node knows. A starting node has those of its last run, or those of its ACL file.
+func (s *Server) knownUsers() *acl.Users {
+	if !s.isStarting() {
+		return s.backend.Users()
+	}
+	known := s.backend.Users()
+	if s.users.backend != nil {
+		known = s.users.backend.LastKnownUsers()
+	}
+	if s.users.fromFile != nil && (known.Initial() || s.cfg.ACLReplace) {
+		return s.users.fromFile
+	}
+	return known
+}
+
+// errUnseeded says that a new cluster has yet to get the users of its ACL file.
+var errUnseeded = errors.New("the cluster has no users yet")
+
+// awaitCurrentUsers waits until the node has the users of the cluster, as long as a command waits for a leader.
+func (s *Server) awaitCurrentUsers(ctx context.Context) error {
+	if s.isStarting() {
+		return s.awaitStart(ctx)
+	}
+	for wanted := s.users.doubts.Load(); s.users.settled.Load() < wanted; {
+		select {
+		case res := <-s.catchingUp.DoChan("users", func() (any, error) { return nil, s.settleDoubts(s.ctx) }):
+			if res.Err != nil {
+				return res.Err
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func (s *Server) awaitStart(ctx context.Context) error {
+	if s.users.backend != nil {
+		if err := s.users.backend.AwaitCaughtUp(ctx); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, seedWaitMax)
+	defer cancel()
+	select {
+	case <-s.users.seeded:
+		return nil
+	case <-ctx.Done():
+		return errUnseeded
+	}
+}
+
+// settleDoubts catches up with the cluster, and records that.
+func (s *Server) settleDoubts(ctx context.Context) error {
+	doubts := s.users.doubts.Load()
+	if err := s.backend.CatchUp(ctx); err != nil {
+		return err
+	}
+	for {
+		if old := s.users.settled.Load(); old >= doubts || s.users.settled.CompareAndSwap(old, doubts) {
+			return nil
+		}
+	}
+}
+
+// catchUpForLogin waits until the node has the users that the cluster had when it was called, up to twice LoginCatchUpMax. One query serves
+// all who wait; who may have joined one that began before waits for the next.
+func (s *Server) catchUpForLogin() error {
+	for again := false; ; again = true {
+		_, err, joined := s.catchingUp.Do("login", func() (any, error) {
+			ctx, cancel := context.WithTimeout(s.ctx, LoginCatchUpMax)
+			defer cancel()
+			if s.isStarting() {
+				return nil, s.awaitStart(ctx)
+			}
+			return nil, s.settleDoubts(ctx)
+		})
+		if err != nil || !joined || again {
+			return err
+		}
+	}
+}
+
+// behindReply returns the reply to a command that was not executed because the node has not caught up. err may be nil.
+func (s *Server) behindReply(err error) reply.Value {
+	if errors.Is(err, replica.ErrClosed) || errors.Is(err, replica.ErrNoLeader) || errors.Is(err, context.Canceled) {
+		return errorReply(err)
+	}
+	if leader, _ := s.backend.Leader(); leader == "" {
+		return errNoLeader
+	}
+	return errLoading
+}
+
+// uncheckedReply returns the reply to a login that the node can neither accept nor refuse. A starting node gives the reason of /readyz:
+// on a new disk it knows no user by which an operator could ask for it.
+func (s *Server) uncheckedReply(err error) reply.Value {
+	if why := s.ready(s.ctx); why != nil && s.isStarting() {
+		return reply.Err("CLUSTERDOWN this node can't check the login before it has caught up: " + why.Error())
+	}
+	return s.behindReply(err)
+}
+
+// diagnostics are the commands that a starting node allows by its last known users: they set the connection up, or tell about the node.
+var diagnostics = map[string]bool{
+	"auth": true, "hello": true, "reset": true, "quit": true, "ping": true, "echo": true, "select": true, "readonly": true, "readwrite": true,
+	"client|setname": true, "client|getname": true, "client|setinfo": true, "client|id": true, "client|info": true, "acl|whoami": true,
+	"info": true, "role": true, "redfence|status": true,
+}
+
+func isDiagnostic(spec *fsm.Spec) bool {
+	return diagnostics[spec.Name] || baseName(spec) == "command" || spec.Where == fsm.Edge && (spec.Group == "cluster" || spec.Group == "sentinel")
+}
+
+// staysOnNode has the commands beside the diagnostics that a node which is cut off allows by its last users. None of them shows data
+// or waits for a leader.
+var staysOnNode = map[string]bool{"client": true, "config": true, "latency": true}
+
+// allowsProvisionally reports whether a provisional login is enough for a command.
+func (s *Server) allowsProvisionally(spec *fsm.Spec) bool {
+	if isDiagnostic(spec) {
+		return true
+	}
+	leader, _ := s.backend.Leader()
+	return leader == "" && !s.isStarting() && staysOnNode[baseName(spec)] && spec.Name != "client|tracking"
+}
