@@ -90,6 +90,10 @@ export REDFENCE_BIN := $(CURDIR)/bin/redfence
 process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=20; needs git, and root for the disk faults
 	$(call timed,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
 
+.PHONY: renewals
+renewals: build ## every wrong way to renew certificates, on three nodes under load
+	$(call timed,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
+
 .PHONY: nemesis
 nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped and cut off: FAULTS=40, SEED=
 	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED))
@@ -268,8 +272,8 @@ ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make 
 	@MAKE='$(MAKE)' tools/gate $(GATE)
 
 .PHONY: ci-full
-ci-full: ## the gate with every topology, and dashboards, console, compare, packages and mutants; needs make deps FULL=1
-	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) dashboards console compare packages mutants
+ci-full: ## the gate with every topology, and renewals, dashboards, console, compare, packages and mutants; needs make deps FULL=1
+	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) renewals dashboards console compare packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing

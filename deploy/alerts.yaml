@@ -99,6 +99,13 @@ groups:
         annotations:
           summary: A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencecertificateexpires
+      - alert: RedfenceCertificateRefused
+        expr: redfence_certificate_renewal_refused == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} refuses its renewed certificate files ({{ $labels.port }}); the log has the reason.'
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencecertificaterefused
       - alert: RedfenceFault
         expr: increase(redfence_faults_total[1h]) > 0
         labels: {severity: warning}
