@@ -23,8 +23,7 @@ type nodeData struct {
 	history storage.History
 }
 
-// openData opens and verifies the data of a node. Start, Recover and RestoreBackup all use it, so they accept the same directories.
-// The caller closes the stores.
+// openData opens and verifies the data of a node that starts. The caller closes the stores.
 func openData(disk storage.Disk, set peers.Settings, configured map[string]string, log *slog.Logger, raftLog hclog.Logger) (d nodeData, err error) {
 	if d.self, err = peers.OpenSelf(disk, set); err != nil {
 		return d, err
@@ -33,27 +32,42 @@ func openData(disk storage.Disk, set peers.Settings, configured map[string]strin
 	if d.peers, err = peers.OpenStore(disk, configured, id); err != nil {
 		return d, err
 	}
-	if d.stores, err = disk.Open(set.LogStore, log, raftLog); err != nil {
+	if d.stores, d.history, err = openStores(disk, &id, log, raftLog); err != nil {
 		return d, err
 	}
-	if d.history, err = d.stores.Check(id.Phase == peers.PhaseStarted || id.Phase == peers.PhaseRestored); err == nil {
-		err = d.peers.Check(d.stores, id)
-	}
-	if err != nil {
+	if err := d.peers.Check(d.stores, id); err != nil {
 		return d, errors.Join(err, d.stores.Close())
 	}
 	return d, nil
 }
 
+// openStores opens and verifies log and snapshots. Start, Recover and RestoreBackup all use it, so they read the same data.
+func openStores(disk storage.Disk, id *peers.Identity, log *slog.Logger, raftLog hclog.Logger) (*storage.Stores, storage.History, error) {
+	stores, err := disk.Open(id.LogStore, log, raftLog)
+	if err != nil {
+		return nil, storage.History{}, err
+	}
+	history, err := stores.Check(id.Phase == peers.PhaseStarted || id.Phase == peers.PhaseRestored)
+	if err != nil {
+		return nil, history, errors.Join(err, stores.Close())
+	}
+	return stores, history, nil
+}
+
 // stateIn returns the state of a stopped node after all entries of its log. The last entries may not be committed: that can no
 // longer be known, and their clients have not received an error.
-func stateIn(disk storage.Disk, id *peers.Identity, log *slog.Logger) (*fsm.State, error) {
-	d, err := openData(disk, peers.Settings{Node: id.Node, LogStore: id.LogStore}, nil, log, hclog.NewNullLogger())
+// A new cluster needs neither the node's vote nor its former members, so their files may be damaged.
+func stateIn(dir *storage.Directory, id *peers.Identity, log *slog.Logger) (*fsm.State, error) {
+	disk := dir.ReadOnly()
+	if _, err := peers.OpenSelf(disk, peers.Settings{Node: id.Node, LogStore: id.LogStore}); err != nil {
+		return nil, err
+	}
+	stores, _, err := openStores(disk, id, log, hclog.NewNullLogger())
 	if err != nil {
 		return nil, err
 	}
-	state, err := replay(d.stores)
-	if err = errors.Join(err, d.stores.Close()); err != nil {
+	state, err := replay(stores)
+	if err = errors.Join(err, stores.Close()); err != nil {
 		return nil, fmt.Errorf("%s: %w", disk.Path(""), err)
 	}
 	if state.Cluster().Cluster == "" {

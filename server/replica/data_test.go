@@ -69,6 +69,7 @@ type damage struct {
 	all           bool
 	store         string // "" for both
 	keys          int    // that a node has afterwards; 0 if it doesn't start
+	recoverOnly   bool   // a node doesn't start, but a recovery finds the keys
 }
 
 // edit returns a change of the content of a file.
@@ -108,10 +109,10 @@ func damages() []damage {
 		{name: "bolt gone", pattern: "log.db", change: os.Remove, store: LogStoreBolt},
 		{name: "bolt cut", pattern: "log.db", change: func(path string) error { return os.Truncate(path, 8192) }, store: LogStoreBolt},
 		{name: "high-water mark gone", pattern: "log.end", change: os.Remove},
-		{name: "votes gone", pattern: "stable.json", change: os.Remove},
-		{name: "votes flipped", pattern: "stable.json", change: flipped},
+		{name: "votes gone", pattern: "stable.json", change: os.Remove, keys: 3, recoverOnly: true},
+		{name: "votes flipped", pattern: "stable.json", change: flipped, keys: 3, recoverOnly: true},
 		{name: "members gone", pattern: "members.json", change: os.Remove, keys: 3, store: LogStoreWAL},
-		{name: "members flipped", pattern: "members.json", change: flipped},
+		{name: "members flipped", pattern: "members.json", change: flipped, keys: 3, recoverOnly: true},
 		{name: "identity flipped", pattern: "node.json", change: flipped},
 		{name: "identity gone", pattern: "node.json", change: os.Remove},
 	}
@@ -177,7 +178,22 @@ func wantSameData(t *testing.T, cfg Config, keys int) {
 	}
 }
 
-// TestRecoverReadsWhatStarts checks that Recover accepts a damaged directory if and only if a node starts from it.
+// wantRecoveryOnly checks that no node starts from cfg.Dir, and that a look and a recovery find the number of keys in it.
+func wantRecoveryOnly(t *testing.T, cfg Config, keys int) {
+	t.Helper()
+	if n, err := Start(t.Context(), cfg); err == nil {
+		n.Close()
+		t.Error("a node starts")
+	}
+	seen, lookErr := lookAt(t, cfg.Dir)
+	made, recoverErr := Recover(Config{Dir: cfg.Dir}, 0, false)
+	if err := errors.Join(lookErr, recoverErr); err != nil || seen.Keys != keys || made.Keys != keys {
+		t.Errorf("look found %+v and recover %+v, want %d keys: %v", seen, made, keys, err)
+	}
+}
+
+// TestRecoverReadsWhatStarts checks that Recover accepts a damaged directory if a node starts from it, and no other but one that
+// has lost what a new cluster doesn't need.
 func TestRecoverReadsWhatStarts(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{LogStoreWAL, LogStoreBolt} {
@@ -191,7 +207,11 @@ func TestRecoverReadsWhatStarts(t *testing.T) {
 				cfg := testConfig(t, "n1", copyDir(t, whole.Dir))
 				cfg.LogStore = store
 				d.apply(t, cfg.Dir)
-				wantSameData(t, cfg, d.keys)
+				if d.recoverOnly {
+					wantRecoveryOnly(t, cfg, d.keys)
+				} else {
+					wantSameData(t, cfg, d.keys)
+				}
 			})
 		}
 	}

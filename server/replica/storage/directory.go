@@ -88,6 +88,14 @@ func (d *Directory) removeCreated() error {
 	return nil
 }
 
+// ReadOnly returns a view of the directory that changes nothing. Its stores have no term and no vote, which only a running node needs.
+// The directory stays open, and only it is closed.
+func (d *Directory) ReadOnly() *Directory {
+	view := *d
+	view.readOnly = true
+	return &view
+}
+
 // Path returns the path of a file in the directory.
 func (d *Directory) Path(name string) string { return filepath.Join(d.dir, name) }
 

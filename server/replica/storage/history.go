@@ -42,7 +42,7 @@ func (s *Stores) Check(hasBegun bool) (History, error) {
 	case h.LastIndex > 0 && h.FirstIndex > h.SnapshotIndex+1:
 		return h, fmt.Errorf("%s: the log begins at entry %d and the newest whole snapshot ends at %d: what is between is gone%s; %s",
 			s.disk.Path(""), h.FirstIndex, h.SnapshotIndex, lost, RejoinAdvice)
-	case end > 0 && h.Term == 0:
+	case end > 0 && h.Term == 0 && !s.readOnly:
 		return h, fmt.Errorf("%s is gone or empty, and with it whom this node voted for; %s", s.disk.Path(StableFile), RejoinAdvice)
 	case h.LastIndex > 0 && (h.LastIndex < h.SnapshotIndex || h.stale):
 		// Raft would append behind the old log with a gap, or go on with entries that were never committed.

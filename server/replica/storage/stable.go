@@ -33,6 +33,9 @@ var errKeyNotFound = errors.New("not found")
 
 func openStable(d *Directory) (*fileStableStore, error) {
 	s := &fileStableStore{dir: d, values: map[string][]byte{}}
+	if d.readOnly {
+		return s, nil
+	}
 	data, err := d.Read(StableFile)
 	if IsNotExist(err) {
 		return s, nil
