@@ -2,10 +2,15 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -307,5 +312,71 @@ func TestACLFileDuringAnUpgrade(t *testing.T) {
 	as(t, ts.addr, "ops", "pw")
 	if ts.fake.Users().Find(acl.Default).Enabled {
 		t.Error("the default user is still on")
+	}
+}
+
+// TestBackupIsAudited: a backup has all values and password hashes, so the log says who took it.
+func TestBackupIsAudited(t *testing.T) {
+	var log lines
+	ts := serveFake(t, Config{Password: "pw", Audit: &log})
+	p := as(t, ts.addr, "default", "pw")
+	p.want("REDFENCE BACKUP", "$1\r\nb\r\n")
+	p.want("REDFENCE BACKUP b", "$4\r\npart\r\n")
+	if got := log.String(); strings.Count(got, `"event":"redfence backup"`) != 1 || !strings.Contains(got, `"user":"default"`) {
+		t.Errorf("the audit log has %q", got)
+	}
+}
+
+// TestConsoleNeedsProof: where clients need a certificate, a user without a password needs one in the console, too.
+func TestConsoleNeedsProof(t *testing.T) {
+	ts := serveFake(t, Config{CertificateUsers: true, VerifyClient: func(certs []*x509.Certificate) bool {
+		return len(certs) > 0 && certs[0].Issuer.CommonName == "trusted"
+	}})
+	admin := dial(t, ts.addr)
+	admin.want("ACL SETUSER ops on nopass ~* +@all", "+OK\r\n")
+	admin.want("ACL SETUSER team on >pw ~* +@all", "+OK\r\n")
+	for _, c := range []struct {
+		user, password, issuer string
+		want                   int
+	}{
+		{"", "", "", http.StatusUnauthorized},
+		{"default", "any", "", http.StatusUnauthorized},
+		{"ops", "any", "", http.StatusUnauthorized},
+		{"ops", "any", "foreign", http.StatusUnauthorized},
+		{"", "", "foreign", http.StatusUnauthorized},
+		{"", "", "trusted", http.StatusOK},
+		{"ops", "any", "trusted", http.StatusOK},
+		{"team", "wrong", "trusted", http.StatusUnauthorized},
+		{"team", "pw", "", http.StatusOK},
+	} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://127.0.0.1/", nil)
+		r.RemoteAddr = "127.0.0.1:1234"
+		if c.user != "" {
+			r.SetBasicAuth(c.user, c.password)
+		}
+		if c.issuer != "" {
+			r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "ops"}, Issuer: pkix.Name{CommonName: c.issuer}}}}
+		}
+		if ts.Handler().ServeHTTP(w, r); w.Code != c.want {
+			t.Errorf("%+v: got %d", c, w.Code)
+		}
+	}
+}
+
+// TestNamesInACertificate: a URI SAN comes before the common name, and a disabled user doesn't become another one.
+func TestNamesInACertificate(t *testing.T) {
+	s := &Server{cfg: Config{CertificateUsers: true}}
+	all := usersOf([]string{"default off", "ops on", "spiffe://a/on on", "spiffe://a/off off"})
+	for uris, want := range map[string]string{
+		"": "ops", "spiffe://a/unknown": "ops", "spiffe://a/on": "spiffe://a/on", "spiffe://a/off spiffe://a/on": "spiffe://a/on", "spiffe://a/off": "",
+	} {
+		cert := &x509.Certificate{Subject: pkix.Name{CommonName: "ops"}}
+		for _, text := range strings.Fields(uris) {
+			uri, _ := url.Parse(text)
+			cert.URIs = append(cert.URIs, uri)
+		}
+		if got := cmp.Or(s.identify(all, credential{certificate: cert}), &acl.User{}).Name; got != want {
+			t.Errorf("%q: got %q, want %q", uris, got, want)
+		}
 	}
 }

@@ -116,6 +116,11 @@ var trials = []struct {
 		series{`redfence_certificate_expiry_timestamp_seconds{port="raft"}`: "600000x90"},
 		series{`redfence_certificate_expiry_timestamp_seconds{port="raft"}`: "700000x90"},
 	},
+	{
+		"RedfenceCertificateRefused",
+		series{`redfence_certificate_renewal_refused{port="raft"}`: "1x90"},
+		series{`redfence_certificate_renewal_refused{port="raft"}`: "1x5 0x85"},
+	},
 	{"RedfenceFault", series{`redfence_faults_total`: "0x60 1x30"}, series{`redfence_faults_total`: "1x90"}},
 }
 

@@ -1,0 +1,68 @@
+package replica
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/redfence/redfence/server/replica/peers"
+	"github.com/redfence/redfence/server/replica/storage"
+)
+
+// TestLastKnownUsers checks that a node knows the users of its last run before it applies its log, and repairs a damaged copy of them.
+func TestLastKnownUsers(t *testing.T) {
+	t.Parallel()
+	cfg := testConfig(t, "n1", t.TempDir())
+	run := func(command ...string) (knew bool) {
+		n := start(t, cfg)
+		ready(t, n)
+		do(t, n, command...)
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		return n.formerUsers != nil && n.LastKnownUsers().Find("ops").String() == n.Users().Find("ops").String()
+	}
+	file := filepath.Join(cfg.Dir, usersFile)
+	run("set", "a", "1")
+	if _, err := os.Stat(file); !os.IsNotExist(err) {
+		t.Errorf("a cluster without users has a copy: %v", err)
+	}
+	run("_acl", "setuser", "ops", "on", "nopass", "~a*", "+@lock", "-shutdown", "(~b +get)")
+	if !run("get", "a") {
+		t.Error("the node doesn't know its users at the start")
+	}
+	if err := os.Truncate(file, 10); err != nil {
+		t.Fatal(err)
+	}
+	if run("get", "a") || !run("get", "a") {
+		t.Error("a damaged copy was used, or not written again")
+	}
+}
+
+// TestNewClusterOfOldDataIsGuarded checks that a restore refuses open ports as a new node does, and a recovery if the node did.
+func TestNewClusterOfOldDataIsGuarded(t *testing.T) {
+	t.Parallel()
+	for _, guarded := range []bool{true, false} {
+		dir := twoSnapshots(t, LogStoreWAL).Dir
+		id, err := readIdentity(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, err := storage.OpenDirectory(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		id.Guarded = guarded
+		if err := peers.CreateSelf(d, id); err != nil {
+			t.Fatal(err)
+		}
+		d.Close()
+		into := t.TempDir()
+		if _, err := RestoreBackup(dir, Config{NodeID: "n1", Dir: into}, 0); err != nil || !IsGuarded(into) {
+			t.Errorf("a restored node is not guarded: %v", err)
+		}
+		if _, err := Recover(Config{Dir: dir}, 0, false); err != nil || IsGuarded(dir) != guarded {
+			t.Errorf("a recovery changed whether the node is guarded from %v: %v", guarded, err)
+		}
+	}
+}
