@@ -183,9 +183,13 @@ sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many; ne
 	$(call timed,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
 
 .PHONY: race
-race: ## what runs in parallel, and some simulation, under the race detector; needs a C compiler
+race: ## what runs in parallel, under the race detector; needs a C compiler
 	@$(NEEDS) cc
 	export CGO_ENABLED=1; $(call timed,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/... ./client/...),-race -short -timeout 30m)
+
+.PHONY: race-sim
+race-sim: ## some seeds of the simulation under the race detector; needs a C compiler
+	@$(NEEDS) cc
 	export CGO_ENABLED=1; $(call timed,./tests/sim,-race -timeout 20m -args -runs 10)
 
 .PHONY: mutants
@@ -265,15 +269,15 @@ check: lint ## what to run before a commit
 	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
 # The README's `make test` comes first. Stages joined by + overlap: one of them mostly waits.
-GATE := test lint lint-shell differential+sim process recipes race compat-one fence+vet-darwin vuln-online
+GATE := test lint lint-shell differential+sim process recipes race compat-one fence vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
 	@MAKE='$(MAKE)' tools/gate $(GATE)
 
 .PHONY: ci-full
-ci-full: ## the gate with every topology, and renewals, dashboards, console, compare, packages and mutants; needs make deps FULL=1
-	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) renewals dashboards console compare packages mutants
+ci-full: ## the gate with every topology, and renewals, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
+	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) renewals race-sim vet-darwin dashboards console compare packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
@@ -287,7 +291,7 @@ soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages 
 	$(GOTEST) -timeout 30m -count=1 ./server/replica/storage -run TestPowerCuts -cuts 3000
 	$(GOTEST) -timeout 30m -count=1 ./server/replica -run FaultsOfEveryKind -soak=10m
 	$(GOTEST) -timeout 10m -count=1 ./fsm -run NamesLeaveNothing -names 1000000
-	$(MAKE) race ALL=1
+	$(MAKE) race race-sim ALL=1
 	$(MAKE) fuzz FUZZTIME=5m
 
 .PHONY: clean
