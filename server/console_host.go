@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"time"
@@ -32,12 +33,14 @@ func (s *Server) identifyVisitor(r *http.Request) console.Identity {
 		}
 	}
 	if leader, _ := s.backend.Leader(); leader != "" && !s.hasCurrentUsers() {
-		_ = s.catchUpForLogin() // after an error the login is provisional
+		ctx, cancel := context.WithTimeout(r.Context(), LoginCatchUpMax)
+		_ = s.awaitCurrentUsers(ctx) // after an error the login is provisional
+		cancel()
 	}
 	provisional := !s.hasCurrentUsers()
 	id := console.Identity{User: s.identify(s.knownUsers(), cr)}
-	id.Anonymous = id.User != nil && cr.certificate == nil
-	if name, password, given := r.BasicAuth(); given && !id.Anonymous {
+	open := id.User != nil && cr.certificate == nil
+	if name, password, given := r.BasicAuth(); given {
 		var refusal reply.Value
 		cr = cr.withPassword(cmp.Or(name, acl.Default), password)
 		id.User, provisional, refusal = s.admit(cr, func() {
@@ -49,6 +52,7 @@ func (s *Server) identifyVisitor(r *http.Request) console.Identity {
 	} else if id.User == nil && provisional && s.mayNameUser(cr) {
 		id.Unchecked = s.uncheckedReply(nil).Str
 	}
+	id.Anonymous = open && id.User != nil && id.User.Open(s.cfg.Password)
 	if provisional {
 		id.Provisional = errors.New(s.behindReply(nil).Str)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
@@ -12,15 +11,17 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
-// The users are part of the replicated state. A node has old ones until it has caught up after its start, and after it was out of touch
-// with the cluster. A login by such users is provisional: it is checked again before it reaches any data.
+// The users are part of the replicated state. A node has old ones until it has caught up after its start, and after it was paused or
+// out of touch with the cluster. A login by such users is provisional: it is checked again before it reaches any data.
 
 // startingBackend is a Backend whose state is out of date when it starts.
 type startingBackend interface {
 	// CaughtUp returns a channel that is closed once the node has applied all that was committed before its start.
 	CaughtUp() <-chan struct{}
-	// AwaitCaughtUp waits for that as long as a command waits for a leader.
-	AwaitCaughtUp(ctx context.Context) error
+	// IsCurrent reports whether it has caught up since its start, and since it was last paused or without a leader.
+	IsCurrent() bool
+	// AwaitCurrent waits for that as long as a command waits for a leader.
+	AwaitCurrent(ctx context.Context) error
 	// LastKnownUsers returns the users from before the start.
 	LastKnownUsers() *acl.Users
 }
@@ -33,9 +34,6 @@ type usersState struct {
 	fromFile *acl.Users      // of Config.ACLFile, nil without one
 	seeded   chan struct{}   // closed once SeedUsers has nothing to wait for
 	endSeed  func()          // closes it
-
-	// doubts counts how often the node was found out of touch, and settled how many of them were before the last catch-up.
-	doubts, settled atomic.Uint64
 }
 
 func (u *usersState) init(backend Backend, aclFile string) {
@@ -68,20 +66,7 @@ func (s *Server) isStarting() bool {
 
 // hasCurrentUsers reports whether a login by knownUsers is final. It must be asked before them.
 func (s *Server) hasCurrentUsers() bool {
-	if s.isStarting() {
-		return false
-	}
-	if leader, silent := s.backend.Leader(); leader == "" && silent > loginSilenceMax {
-		s.users.doubts.Add(1)
-	}
-	return s.users.settled.Load() == s.users.doubts.Load()
-}
-
-// doubtUsers records that the node is out of touch. Logins stay provisional when it hears from a leader again, until it has caught up.
-func (s *Server) doubtUsers() {
-	if !s.isStarting() {
-		s.users.doubts.Add(1)
-	}
+	return isClosed(s.users.seeded) && (s.users.backend == nil || s.users.backend.IsCurrent())
 }
 
 // knownUsers returns the newest users that this node knows. A starting node has those of its last run, or those of its ACL file.
@@ -104,25 +89,8 @@ var errUnseeded = errors.New("the cluster has no users yet")
 
 // awaitCurrentUsers waits until the node has the users of the cluster, as long as a command waits for a leader.
 func (s *Server) awaitCurrentUsers(ctx context.Context) error {
-	if s.isStarting() {
-		return s.awaitStart(ctx)
-	}
-	for wanted := s.users.doubts.Load(); s.users.settled.Load() < wanted; {
-		select {
-		case res := <-s.catchingUp.DoChan("users", func() (any, error) { return nil, s.settleDoubts(s.ctx) }):
-			if res.Err != nil {
-				return res.Err
-			}
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
-}
-
-func (s *Server) awaitStart(ctx context.Context) error {
 	if s.users.backend != nil {
-		if err := s.users.backend.AwaitCaughtUp(ctx); err != nil {
+		if err := s.users.backend.AwaitCurrent(ctx); err != nil {
 			return err
 		}
 	}
@@ -136,30 +104,17 @@ func (s *Server) awaitStart(ctx context.Context) error {
 	}
 }
 
-// settleDoubts catches up with the cluster, and records that.
-func (s *Server) settleDoubts(ctx context.Context) error {
-	doubts := s.users.doubts.Load()
-	if err := s.backend.CatchUp(ctx); err != nil {
-		return err
-	}
-	for {
-		if old := s.users.settled.Load(); old >= doubts || s.users.settled.CompareAndSwap(old, doubts) {
-			return nil
-		}
-	}
-}
-
 // catchUpForLogin waits until the node has the users that the cluster had when it was called, up to twice LoginCatchUpMax. One query serves
-// all who wait; who may have joined one that began before waits for the next.
+// all who wait; who may have joined one that began before waits for the next. On a starting node a login waits as a command does.
 func (s *Server) catchUpForLogin() error {
+	if s.isStarting() {
+		return s.awaitCurrentUsers(s.ctx)
+	}
 	for again := false; ; again = true {
 		_, err, joined := s.catchingUp.Do("login", func() (any, error) {
 			ctx, cancel := context.WithTimeout(s.ctx, LoginCatchUpMax)
 			defer cancel()
-			if s.isStarting() {
-				return nil, s.awaitStart(ctx)
-			}
-			return nil, s.settleDoubts(ctx)
+			return nil, s.backend.CatchUp(ctx)
 		})
 		if err != nil || !joined || again {
 			return err
@@ -182,7 +137,7 @@ func (s *Server) behindReply(err error) reply.Value {
 // on a new disk it knows no user by which an operator could ask for it.
 func (s *Server) uncheckedReply(err error) reply.Value {
 	if why := s.ready(s.ctx); why != nil && s.isStarting() {
-		return reply.Err("CLUSTERDOWN this node can't check the login before it has caught up: " + why.Error())
+		return reply.Err("LOADING this node can't check the login before it has caught up: " + why.Error())
 	}
 	return s.behindReply(err)
 }
@@ -191,11 +146,18 @@ func (s *Server) uncheckedReply(err error) reply.Value {
 var diagnostics = map[string]bool{
 	"auth": true, "hello": true, "reset": true, "quit": true, "ping": true, "echo": true, "select": true, "readonly": true, "readwrite": true,
 	"client|setname": true, "client|getname": true, "client|setinfo": true, "client|id": true, "client|info": true, "acl|whoami": true,
+	"multi": true, "discard": true,
 	"info": true, "role": true, "redfence|status": true,
 }
 
 func isDiagnostic(spec *fsm.Spec) bool {
 	return diagnostics[spec.Name] || baseName(spec) == "command" || spec.Where == fsm.Edge && (spec.Group == "cluster" || spec.Group == "sentinel")
+}
+
+// endIfRefused has the commands whose refusal ends a connection with a provisional login. After the first three, commands that are on their
+// way may be allowed a moment later, and would run outside the transaction or in another database. A subscriber tries another node.
+var endIfRefused = map[string]bool{
+	"multi": true, "watch": true, "select": true, "subscribe": true, "psubscribe": true, "ssubscribe": true, "lock.watch": true,
 }
 
 // staysOnNode has the commands beside the diagnostics that a node which is cut off allows by its last users. None of them shows data

@@ -55,6 +55,7 @@ func (c *session) processCommand(req *resp.Request) {
 func (c *session) checkState(spec *fsm.Spec, args []string) (reply.Value, bool) {
 	if !c.sentinel {
 		if v, refused := c.checkAccess(spec, args); refused {
+			c.closing = c.closing || c.provisional && endIfRefused[spec.Name]
 			return v, true
 		}
 	}

@@ -70,10 +70,7 @@ func (s *Server) lockChanged(e *fsm.Event) {
 // EmptyCaches invalidates everything that clients cache: this node is out of touch with the
 // cluster and can't tell them what changes. It returns soon, and may be called from any
 // goroutine.
-func (s *Server) EmptyCaches() {
-	s.doubtUsers()
-	s.invalidations.Empty()
-}
+func (s *Server) EmptyCaches() { s.invalidations.Empty() }
 
 // CutOff closes the connections that subscribe to channels, and ends all waits: this node has
 // been out of touch with the cluster for too long to serve them. Their clients find another node.

@@ -33,8 +33,6 @@ const (
 	PatternsCheckedMax = 1 << 16
 	// LoginCatchUpMax is how long a wrong login waits for users that were defined on another node.
 	LoginCatchUpMax = time.Second
-	// loginSilenceMax is how long a node may have heard from no leader before its logins are provisional. An election takes less.
-	loginSilenceMax = time.Second
 	// seedWaitMax is how long a command waits for the users of a new cluster's ACL file.
 	seedWaitMax = time.Second
 	// CatchUpFresh is for how long one query to the leader serves the subscriptions of all clients

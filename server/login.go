@@ -11,7 +11,7 @@ import (
 
 // admit returns the user of a credential with a password, or nil and an error. A user that was just created on another node may not be here
 // yet, so the node catches up with the cluster before it refuses. If it can't, the password may be right: WRONGPASS would make the client
-// give up. Every failure is recorded, so that nobody can guess passwords unseen.
+// give up. A failure is recorded unless it only shows that the node is behind, so that nobody can guess passwords unseen.
 func (s *Server) admit(cr credential, record func()) (u *acl.User, provisional bool, refusal reply.Value) {
 	provisional = !s.hasCurrentUsers()
 	if u = s.identify(s.knownUsers(), cr); u != nil {
@@ -26,8 +26,10 @@ func (s *Server) admit(cr credential, record func()) (u *acl.User, provisional b
 	if u != nil {
 		return u, provisional, reply.Value{}
 	}
-	s.stats.authFailures.Add(1)
-	record()
+	if refusal.Str == errWrongPass.Str || s.knownUsers().Find(cr.user) != nil {
+		s.stats.authFailures.Add(1)
+		record()
+	}
 	return nil, false, refusal
 }
 

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/redfence/redfence/fsm/acl"
@@ -378,5 +379,50 @@ func TestNamesInACertificate(t *testing.T) {
 		if got := cmp.Or(s.identify(all, credential{certificate: cert}), &acl.User{}).Name; got != want {
 			t.Errorf("%q: got %q, want %q", uris, got, want)
 		}
+	}
+}
+
+// lapsing is a backend that has not caught up until it is told.
+type lapsing struct{ current atomic.Bool }
+
+func (*lapsing) CaughtUp() <-chan struct{}  { return nil }
+func (*lapsing) LastKnownUsers() *acl.Users { return usersOf([]string{"limited on nopass +ping"}) }
+func (b *lapsing) IsCurrent() bool          { return b.current.Load() }
+
+func (b *lapsing) AwaitCurrent(context.Context) error {
+	if b.IsCurrent() {
+		return nil
+	}
+	return replica.ErrNoLeader
+}
+
+// TestTransactionOfAProvisionalLogin: commands that were meant for a transaction never run outside it when the node catches up.
+func TestTransactionOfAProvisionalLogin(t *testing.T) {
+	const noLeader = "-CLUSTERDOWN no leader: not executed\r\n"
+	ts, node := serveFake(t, Config{}), &lapsing{}
+	ts.mu.Lock() // sessions start under it
+	ts.users.backend = node
+	ts.mu.Unlock()
+	watcher, limited, p := dial(t, ts.addr), as(t, ts.addr, "limited", "any"), dial(t, ts.addr)
+	watcher.want("WATCH a", noLeader)
+	watcher.closed()
+	limited.want("MULTI", "-NOPERM this user has no permissions to run the 'multi' command\r\n")
+	limited.closed()
+	p.want("MULTI", "+OK\r\n")
+	p.want("SET a 1", noLeader)
+	node.current.Store(true)
+	p.want("SET b 1", "+QUEUED\r\n")
+	p.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n")
+}
+
+// TestConsoleLoginBesideAnOpenDefaultUser: a password decides, as on the Redis port.
+func TestConsoleLoginBesideAnOpenDefaultUser(t *testing.T) {
+	ts := serveFake(t, Config{})
+	admin := dial(t, ts.addr)
+	admin.do("SET door x")
+	admin.want("ACL SETUSER ops on >pw ~* +@all", "+OK\r\n")
+	admin.do("ACL SETUSER default -@all")
+	if page := getAs(t, ts.Handler(), "/", "ops", "pw"); !strings.Contains(page, "door") {
+		t.Errorf("the page shows %s", page)
 	}
 }

@@ -23,20 +23,35 @@ func (c *config) guard(log *slog.Logger) error {
 	return nil
 }
 
+// restoredUsersAreOpen reports whether the data is that of a restore or a recovery, with users that let everybody in. An ACL file doesn't
+// change the users that a cluster has.
+func (c *config) restoredUsersAreOpen() bool {
+	users := replica.RestoredUsers(c.DataDir)
+	if users == nil || c.ACLReplace && slices.ContainsFunc(c.aclLines, func(line string) bool { return strings.HasPrefix(line+" ", "default ") }) {
+		return false
+	}
+	return users.Find("default").Open(c.password)
+}
+
 // unguarded describes the ports that other machines can use without proving anything, and says how to close each.
 func (c *config) unguarded() (open []string) {
+	restored := c.restoredUsersAreOpen()
 	for i, shown := range slices.Concat(c.Listen, c.Seats) {
 		addr, secured := secure.Address(shown)
 		// The users of an ACL file are there before a client is served.
 		hasUsers := c.aclLines != nil && !server.LeavesOpen(c.aclLines, c.password)
-		if hasProof := c.password != "" || hasUsers || secured && c.TLS.CA != ""; !isOpen(addr) || hasProof {
+		if hasProof := (c.password != "" || hasUsers) && !restored || secured && c.TLS.CA != ""; !isOpen(addr) || hasProof {
 			continue
 		}
 		flag := "--listen "
 		if i >= len(c.Listen) {
 			flag = "--seats "
 		}
-		open = append(open, flag+shown+" is open to other machines, and clients need no password: set "+passwordVariable+", --password-file, or --acl-file with the line \"user default off\"")
+		remedy := "set " + passwordVariable + ", --password-file, or --acl-file with the line \"user default off\""
+		if restored {
+			remedy = "the restored default user has none. Replace the users by --acl-replace and an --acl-file with the line \"user default off\""
+		}
+		open = append(open, flag+shown+" is open to other machines, and clients need no password: "+remedy)
 		break // the other ports have the same remedy
 	}
 	hasTLS, hasSecret := c.RaftTLS.Cert != "", len(c.clusterSecrets) > 0

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/storage"
 )
 
@@ -36,18 +37,34 @@ func (n *Node) LastKnownUsers() *acl.Users {
 	return n.Users()
 }
 
-// readUsers returns the users in the file, nil if there is none of this cluster.
-func (n *Node) readUsers() *acl.Users {
+// RestoredUsers returns the users in a directory that was restored or recovered and has not run since. It returns nil for any other one,
+// and if no users were defined.
+func RestoredUsers(dir string) *acl.Users {
+	d, err := openStopped(dir, false, true)
+	if err != nil {
+		return nil
+	}
+	defer d.Close()
+	id, err := identityIn(d)
+	if err != nil || id.Phase != peers.PhaseRestored {
+		return nil
+	}
+	users, _ := readUsers(d, id.Cluster) // Start warns
+	return users
+}
+
+// readUsers returns the users in the file, nil if there is none of the cluster.
+func readUsers(disk storage.Disk, cluster string) (*acl.Users, error) {
 	var stored storedUsers
-	data, err := n.disk.Read(usersFile)
+	data, err := disk.Read(usersFile)
+	if storage.IsNotExist(err) {
+		return nil, nil
+	}
 	if err == nil {
 		err = json.Unmarshal(data, &stored)
 	}
-	if err != nil && !storage.IsNotExist(err) {
-		n.log.Warn("the copy of the users can't be read; it is written again once this node has caught up", "file", n.disk.Path(usersFile))
-	}
-	if err != nil || stored.Cluster != n.self.Get().Cluster {
-		return nil
+	if err != nil || stored.Cluster != cluster {
+		return nil, err
 	}
 	var users []*acl.User
 	for _, s := range stored.Users {
@@ -58,13 +75,13 @@ func (n *Node) readUsers() *acl.Users {
 		u.NodePassword = s.NodePassword
 		users = append(users, u)
 	}
-	return acl.NewUsers(fsm.ACLCommands).With(users...)
+	return acl.NewUsers(fsm.ACLCommands).With(users...), nil
 }
 
 // keepUsers writes the file whenever the users change, until the node closes. The node has caught up.
 func (n *Node) keepUsers() {
 	for closing := false; ; {
-		if err := n.writeUsers(n.Users()); err != nil {
+		if err := writeUsers(n.disk, n.self.Get().Cluster, n.Users()); err != nil {
 			n.log.Warn("the copy of the users can't be written: after a start without a quorum this node would know older users", "error", err)
 		}
 		if closing {
@@ -79,8 +96,8 @@ func (n *Node) keepUsers() {
 }
 
 // writeUsers writes the file unless it has these users. A cluster without users needs none.
-func (n *Node) writeUsers(all *acl.Users) error {
-	stored := storedUsers{Cluster: n.self.Get().Cluster}
+func writeUsers(disk storage.Disk, cluster string, all *acl.Users) error {
+	stored := storedUsers{Cluster: cluster}
 	for _, u := range all.All() {
 		stored.Users = append(stored.Users, storedUser{u.Name, u.String(), u.NodePassword})
 	}
@@ -89,8 +106,8 @@ func (n *Node) writeUsers(all *acl.Users) error {
 		return err
 	}
 	data = append(data, '\n')
-	if old, err := n.disk.Read(usersFile); bytes.Equal(old, data) || storage.IsNotExist(err) && all.Initial() {
+	if old, err := disk.Read(usersFile); bytes.Equal(old, data) || storage.IsNotExist(err) && all.Initial() {
 		return nil
 	}
-	return n.disk.Write(usersFile, data)
+	return disk.Write(usersFile, data)
 }

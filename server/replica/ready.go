@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,11 +14,9 @@ import (
 
 // condition is how far a node has come since its start.
 type condition struct {
-	restoring atomic.Bool   // until the newest snapshot is in the state machine
-	served    atomic.Bool   // a leader has served this node once, or this node has led
-	firstID   atomic.Uint64 // of the producer: the index of an entry that was committed after the start
-	caughtUp  chan struct{} // closed once that entry is applied
-	resigned  sync.Once     // see resignDuringReplay
+	restoring atomic.Bool // until the newest snapshot is in the state machine
+	served    atomic.Bool // a leader has served this node once, or this node has led
+	resigned  sync.Once   // see resignDuringReplay
 }
 
 // Ready returns nil if the node can serve within a second, else the reason why it can't. A program that replaces disks or restarts
@@ -53,10 +50,8 @@ func (n *Node) Ready() error {
 // checkCaughtUp returns an error until this node has applied all entries from before its start. The leader serves a node earlier, but
 // can't commit with its acknowledgement, nor hand leadership over to it without a stall, and the node has old users.
 func (n *Node) checkCaughtUp() error {
-	select {
-	case <-n.caughtUp:
+	if n.hasCaughtUp() {
 		return nil
-	default:
 	}
 	opened := n.firstID.Load()
 	if opened == 0 {
@@ -66,42 +61,6 @@ func (n *Node) checkCaughtUp() error {
 		return fmt.Errorf("catches up: its log ends at entry %d of %d", last, opened)
 	}
 	return fmt.Errorf("replays its log: it has applied entry %d of %d", n.state.Applied(), opened)
-}
-
-// finishStart waits until the node has caught up, and from then on keeps the copy of the users.
-func (n *Node) finishStart() {
-	if n.state.WaitApplied(n.firstID.Load(), nil) {
-		close(n.caughtUp)
-		n.keepUsers()
-	}
-}
-
-// CaughtUp returns a channel that is closed once this node has applied all entries that were committed before its start.
-func (n *Node) CaughtUp() <-chan struct{} { return n.caughtUp }
-
-// AwaitCaughtUp waits for CaughtUp as long as a command waits for a leader. The error is ctx's, ErrNoLeader, ErrClosed, or says how far
-// the node has come.
-func (n *Node) AwaitCaughtUp(ctx context.Context) error {
-	if err := n.closedError(); err != nil {
-		return err
-	}
-	limit := time.NewTimer(n.cfg.NoLeaderWait)
-	defer limit.Stop()
-	select {
-	case <-n.caughtUp:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-n.stop:
-	case <-limit.C:
-	}
-	if err := n.closedError(); err != nil {
-		return err
-	}
-	if n.servedBy() == "" {
-		return n.countError(ErrNoLeader, 1)
-	}
-	return n.checkCaughtUp()
 }
 
 // Loading returns true while the node restores a snapshot or applies the log from before its start. Without a leader there is

@@ -83,7 +83,7 @@ func restoreState(state *fsm.State, from string, cfg Config, floor uint64) (Rest
 		return Restored{}, fmt.Errorf("%s is there already: a backup is restored into a new or an empty directory", there)
 	}
 	if err := writeCluster(d, state, &cfg); err != nil {
-		return Restored{}, errors.Join(fmt.Errorf("%s can't be written: %w", cfg.Dir, err), d.Discard(peers.IdentityFile, peers.File))
+		return Restored{}, errors.Join(fmt.Errorf("%s can't be written: %w", cfg.Dir, err), d.Discard(peers.IdentityFile, peers.File, usersFile))
 	}
 	return out, nil
 }
@@ -144,6 +144,9 @@ func writeCluster(d *storage.Directory, state *fsm.State, cfg *Config) error {
 	}
 	id.InitialMembers = map[string]peers.Record{id.Node: {Disk: id.Disk}}
 	if err := d.Bootstrap(state.Snapshot(), state.Applied(), consensus.Voters(id.InitialMembers), cfg.Log); err != nil {
+		return err
+	}
+	if err := writeUsers(d, id.Cluster, state.Users()); err != nil {
 		return err
 	}
 	return peers.CreateSelf(d, id)

@@ -108,7 +108,7 @@ func (n *Node) openProducer() bool {
 	}
 	n.producer.SetID(id)
 	if id != 0 && n.firstID.CompareAndSwap(0, id) {
-		n.spawn(n.finishStart)
+		n.spawn(n.stayCurrent)
 	}
 	return id != 0
 }

@@ -59,6 +59,15 @@ var loginStates = []struct {
 		process.Until(l.t, "the node knows that it is cut off", func() bool { return strings.Count(l.node.Log(), line) > before })
 		return true
 	}},
+	{"paused leader", func(l *loginCluster) bool {
+		l.must("REDFENCE", "TRANSFER", l.node.ID)
+		l.node.Stop()
+		stopped := time.Now()
+		l.withdraw()
+		process.Until(l.t, "the pause counts as one", func() bool { return time.Since(stopped) > 1100*time.Millisecond })
+		l.node.Continue()
+		return false
+	}},
 	{"starting", func(l *loginCluster) bool { return l.restart(true, false) }},
 	{"new disk", func(l *loginCluster) bool { return l.restart(false, true) }},
 	{"new disk without quorum", func(l *loginCluster) bool { return l.restart(true, true) }},
