@@ -1,8 +1,6 @@
 package secure
 
 import (
-	"crypto/ecdsa"
-	"crypto/rsa"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -46,14 +44,19 @@ func verify(pair keyPair, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([]
 	return pair.leaf().Verify(x509.VerifyOptions{Roots: pool(roots), Intermediates: pool(pair.certs[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
 }
 
-// checks returns the tests that need only the files. Each returns why other ends would refuse them.
+// checks returns the tests that need only the files. Each returns why other ends would refuse them. Each looks for one
+// flaw, so that a flaw of the files in use excuses no other.
 func (i *Identity) checks() []func(*material) error {
 	checks := []func(*material) error{
 		func(m *material) error { return checkDates(m.chain) },
-		func(m *material) error { return checkAlgorithms(m.pair.leaf()) },
+		ofLeaf(checkKeySize), ofLeaf(checkDigest),
 	}
 	for _, usage := range i.policy.Usages {
 		checks = append(checks, func(m *material) error { return i.checkUsage(m, usage) })
+	}
+	if i.policy.forClients() { // nodes verify with Go, and clients with any library
+		checks = append(checks, ofCAs(checkKeySize), ofCAs(checkDigest), ofLeaf(checkUsableForTLS), ofLeaf(checkMaySign),
+			ofLeaf(checkAnyUsage), ofCAs(checkAnyUsage), ofLeaf(checkNetscapeType))
 	}
 	return append(checks, func(m *material) error {
 		if len(hostsOf(m.pair.leaf())) == 0 {
@@ -61,23 +64,6 @@ func (i *Identity) checks() []func(*material) error {
 		}
 		return nil
 	})
-}
-
-func checkAlgorithms(cert *x509.Certificate) error {
-	switch key := cert.PublicKey.(type) {
-	case *rsa.PublicKey:
-		if key.N.BitLen() < 2048 {
-			return fmt.Errorf("its RSA key of %d bits is too weak", key.N.BitLen())
-		}
-	case *ecdsa.PublicKey:
-		if key.Params().BitSize < 256 {
-			return fmt.Errorf("its key on the curve %s is too weak", key.Params().Name)
-		}
-	}
-	if slices.Contains([]x509.SignatureAlgorithm{x509.MD5WithRSA, x509.SHA1WithRSA, x509.ECDSAWithSHA1}, cert.SignatureAlgorithm) {
-		return fmt.Errorf("its signature with %s is too weak", cert.SignatureAlgorithm)
-	}
-	return nil
 }
 
 // checkUsage verifies the chain for one role. Clients have CAs of their own, so for them the top of the chain counts as trusted.
