@@ -202,7 +202,7 @@ func readPath(written string) (text, warning string, err error) {
 func meantPath(written string) (string, error) {
 	text := bare(written)
 	switch {
-	case isOff(text) || isWord(text, "true", "yes", "on", "enable", "enabled", "0", "1", "-", "stdin", "stdout", "stderr", ":memory:"):
+	case isOff(text) || isWord(text, "true", "yes", "on", "enable", "enabled", "-", "stdin", "stdout", "stderr", ":memory:"):
 		return "", fmt.Errorf("want a path; write ./%s for one of that name", text)
 	case unexpanded.MatchString(text):
 		return "", errors.New("want a path: variables in it are not expanded")

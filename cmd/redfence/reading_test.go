@@ -37,7 +37,7 @@ func paths(off string, meanings map[string]string) map[string]string {
 	for text, meaning := range map[string]string{
 		"~/x": "/srv/ops/x", `"~/x"`: "/srv/ops/x", "~root/x": refused, "$HOME/x": refused, "/a/${B}": refused, "/a/$(B)": refused,
 		"{{ .dir }}/x": refused, "/a # why": refused, `"/a`: refused, "file:///a": refused, "true": refused, "-": refused, "stdout": refused,
-		"./none": "./none", "./stdout": "./stdout", "/a b/c$": "/a b/c$", "0700": "0700",
+		"./none": "./none", "./stdout": "./stdout", "/a b/c$": "/a b/c$", "0700": "0700", "0": "0", "1": "1", "2": "2",
 	} {
 		if _, has := meanings[text]; !has {
 			meanings[text] = meaning
