@@ -70,6 +70,43 @@ func TestServeLineHasSharedSettings(t *testing.T) {
 	}
 }
 
+// Each setting of the asked node is in the command, or in the note with that node's value.
+func TestNoSettingIsDroppedSilently(t *testing.T) {
+	certificate := []string{"--tls-cert-file=/pki/n1.crt", "--tls-key-file=/pki/n1.key"}
+	for name, c := range map[string]struct {
+		client         string
+		printed, noted []string
+		files          bool
+	}{
+		"a second address with TLS": {client: "10.0.0.3:6379", noted: append([]string{
+			"--listen=10.0.0.1:6379,tls://10.0.0.1:6380", "--sentinel-listen=10.0.0.1:26379", "--advertise=n1.lan:6379",
+			"--raft-advertise=n1.lan:7379", "--unix-socket=/run/n1.sock", "--http-listen=10.0.0.1:8379", "--tls-certificate-users=true",
+		}, certificate...)},
+		"only TLS":       {client: "tls://10.0.0.3:6380", printed: append([]string{"--listen=tls://10.0.0.1:6380"}, certificate...), files: true},
+		"all interfaces": {client: "10.0.0.3:6379", noted: []string{"--listen=0.0.0.0:6379", "--raft-listen=0.0.0.0:7379"}},
+		"users":          {client: "10.0.0.3:6379", printed: []string{"--acl-file=/etc/users", "--seats=none"}, files: true},
+		"a first start":  {client: "10.0.0.3:6379", noted: []string{"--cluster=n1=10.0.0.1:7379", "--token-floor=7", "--acl-replace=true"}},
+	} {
+		asked, fs := defaultConfig(), pflag.NewFlagSet("", pflag.ContinueOnError)
+		asked.bind(fs)
+		var s joinSettings
+		if err := errors.Join(fs.Parse(slices.Concat(c.printed, c.noted)), json.Unmarshal([]byte(asked.joinSettings()), &s)); err != nil {
+			t.Fatal(err)
+		}
+		command := serveLine(&member{node: "n3", client: c.client, raft: "10.0.0.3:7379"}, "10.0.0.1:7379", &s)
+		note := settingsNote(command, &s, nil)
+		for _, arg := range c.printed {
+			if flag, _, _ := strings.Cut(arg, "="); !strings.Contains(shellLine(command), flag) {
+				t.Errorf("%s: %s is not in %v", name, flag, command)
+			}
+		}
+		missing := slices.DeleteFunc(slices.Clone(c.noted), func(arg string) bool { return strings.Contains(note, arg) })
+		if len(missing) > 0 || strings.Count(note, "--") != len(c.noted) || strings.Contains(note, "The files") != c.files {
+			t.Errorf("%s: want a note of %v, and of files %t:\n%s", name, c.noted, c.files, note)
+		}
+	}
+}
+
 // A hint reaches the same node as the command that prints it.
 func TestCommandLine(t *testing.T) {
 	t.Setenv(variableOf("cacert"), "ca.crt")

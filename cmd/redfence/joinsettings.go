@@ -21,15 +21,17 @@ import (
 type joinSettings struct {
 	Node        string            `json:"node"`
 	Flags       map[string]string `json:"flags"`       // values by name, without defaults
+	Own         map[string]string `json:"own"`         // the same for addressFlags and startFlags, which no other node can copy
 	Environment []string          `json:"environment"` // names of the variables with secrets
 }
 
 var (
-	// ownFlags describe one node or one start, so no other node gets them.
-	ownFlags = []string{
-		"node-id", "data-dir", "listen", "unix-socket", "seats", "raft-listen", "raft-advertise", "advertise", "sentinel-listen", "http-listen",
-		"cluster", "join", "token-floor", "acl-replace",
-	}
+	// identityFlags have a value of their own in every printed command.
+	identityFlags = []string{"node-id", "data-dir", "join"}
+	// addressFlags say where one node is. Of the other members it knows only one address for each port.
+	addressFlags = []string{"listen", "unix-socket", "seats", "raft-listen", "raft-advertise", "advertise", "sentinel-listen", "http-listen"}
+	// startFlags create a cluster or replace its users, which a node that joins must not do.
+	startFlags = []string{"cluster", "token-floor", "acl-replace"}
 	// ownFileFlags name files that may differ between nodes.
 	ownFileFlags = []string{"tls-cert-file", "tls-key-file", "raft-tls-cert-file", "raft-tls-key-file", "audit-log"}
 )
@@ -39,10 +41,14 @@ func (c *config) joinSettings() string {
 	bound, fs := defaultConfig(), pflag.NewFlagSet("", pflag.ContinueOnError)
 	bound.bind(fs)
 	bound = *c
-	s := joinSettings{Node: c.NodeID, Flags: map[string]string{}}
+	s := joinSettings{Node: c.NodeID, Flags: map[string]string{}, Own: map[string]string{}}
 	fs.VisitAll(func(f *pflag.Flag) {
 		value := f.Value.String()
-		if value == f.DefValue || slices.Contains(ownFlags, f.Name) {
+		if value == f.DefValue || slices.Contains(identityFlags, f.Name) {
+			return
+		}
+		if slices.Contains(addressFlags, f.Name) || slices.Contains(startFlags, f.Name) {
+			s.Own[f.Name] = value
 			return
 		}
 		if strings.HasSuffix(f.Name, "-file") || slices.Contains(ownFileFlags, f.Name) {
@@ -100,6 +106,46 @@ func (s *joinSettings) flagsFor(m *member) (args []string) {
 		args = append(args, "--"+name+"="+value)
 	}
 	return args
+}
+
+// lackedBy returns the settings that an operator has to add to a command, as arguments with the values of s.
+func (s *joinSettings) lackedBy(command []string) (args []string) {
+	for _, name := range addressFlags {
+		value, given := s.Own[name]
+		printed, has := valueIn(command, name)
+		if given && value != "none" && (!has || !servesAlike(value, printed)) {
+			args = append(args, "--"+name+"="+value)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Flags)) {
+		if _, has := valueIn(command, name); !has {
+			args = append(args, "--"+name+"="+s.Flags[name])
+		}
+	}
+	return args
+}
+
+// valueIn returns the value of a flag in a command of serveLine.
+func valueIn(command []string, name string) (value string, has bool) {
+	for i, arg := range command {
+		if arg == "--"+name && i+1 < len(command) {
+			return command[i+1], true
+		}
+		if value, has = strings.CutPrefix(arg, "--"+name+"="); has {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+// servesAlike reports whether two lists of addresses differ only as those of two nodes do: not in their length, in TLS, or in listening
+// on all interfaces.
+func servesAlike(a, b string) bool {
+	return slices.EqualFunc(strings.Split(a, ","), strings.Split(b, ","), func(a, b string) bool {
+		plainA, securedA := secure.Address(a)
+		plainB, securedB := secure.Address(b)
+		return (a == "none") == (b == "none") && securedA == securedB && isWildcard(plainA) == isWildcard(plainB)
+	})
 }
 
 // renamed returns the path of a node's file for another node: n1.crt becomes n3.crt, and n1/tls.crt becomes n3/tls.crt.

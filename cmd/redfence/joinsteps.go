@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -42,7 +41,7 @@ func (g *guide) start(ctx context.Context, list []member, m member) error {
 
 // tellCommand prints the command line of a node. unread is the reason why the command lacks the settings of the other nodes, or nil.
 func (g *guide) tellCommand(m *member, command []string, settings *joinSettings, unread error) error {
-	note := settingsNote(settings, unread)
+	note := settingsNote(command, settings, unread)
 	if g.asJSON {
 		return json.NewEncoder(g.out).Encode(map[string]any{"node": g.node, "note": note, "state": stepAbsent, "command": command})
 	}
@@ -58,13 +57,33 @@ func (g *guide) tellCommand(m *member, command []string, settings *joinSettings,
 }
 
 // settingsNote says what a command needs beside its flags.
-func settingsNote(s *joinSettings, unread error) string {
+func settingsNote(command []string, s *joinSettings, unread error) string {
 	if unread != nil {
-		return "Add the flags for certificates, users and secrets that the other nodes have. Their settings can't be read: " + shown(unread.Error())
+		return "Add the flags for further addresses, certificates, users and secrets that the other nodes have. Their settings can't be read: " + shown(unread.Error())
 	}
 	note := fmt.Sprintf("The settings are those of %s.", shown(s.Node))
-	if slices.ContainsFunc(slices.Collect(maps.Keys(s.Flags)), func(name string) bool { return strings.HasSuffix(name, "-file") }) {
+	hasFlag := func(suffix string) bool {
+		return slices.ContainsFunc(command, func(arg string) bool {
+			name, _, _ := strings.Cut(arg, "=")
+			return strings.HasPrefix(name, "--") && strings.HasSuffix(name, suffix)
+		})
+	}
+	switch {
+	case hasFlag("-cert-file"):
 		note += " The files must exist on the node's machine, and a certificate must name its host."
+	case hasFlag("-file"):
+		note += " The files must exist on the node's machine."
+	}
+	if lacked := s.lackedBy(command); len(lacked) > 0 {
+		note += fmt.Sprintf("\n%s also has these settings. Put them into the command, with the addresses and paths of the node that joins:", shown(s.Node))
+		for _, arg := range lacked {
+			note += "\n  " + shown(shellLine([]string{arg}))
+		}
+	}
+	for _, name := range startFlags {
+		if value, given := s.Own[name]; given {
+			note += fmt.Sprintf("\nA node that joins doesn't need %s.", shown("--"+name+"="+value))
+		}
 	}
 	if len(s.Environment) > 0 {
 		note += fmt.Sprintf("\nFirst set %s as on %s.", shown(strings.Join(s.Environment, " and ")), shown(s.Node))
