@@ -147,6 +147,7 @@ Warnings go to the log, and for '--print-config' and the other commands to stand
 | blanks or a line end around a cluster secret | they are removed. Quotes, and a byte-order mark in the variable, stay with a warning |
 | 'off', 'no', 'false', 'null' | as 'none' for addresses, '--unix-socket' and '--audit-log'; an error for other paths |
 | 'stdout', '-', 'stderr' | that stream for '--audit-log'; an error for other paths. './stdout' is a file |
+| '0', '1' or another number as a path | a file or directory of that name |
 | '~/' in a path | the home directory. '$HOME' and other variables are an error |
 | such a path that exists literally, as a directory named '~' | it is used as written, with a warning |
 | 'yes', 'on', 'no', 'off' for a switch | true and false. On the command line write '--pprof=false': '--pprof false' is an error |
