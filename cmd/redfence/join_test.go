@@ -84,6 +84,7 @@ func TestNoSettingIsDroppedSilently(t *testing.T) {
 		}, certificate...)},
 		"only TLS":       {client: "tls://10.0.0.3:6380", printed: append([]string{"--listen=tls://10.0.0.1:6380"}, certificate...), files: true},
 		"all interfaces": {client: "10.0.0.3:6379", noted: []string{"--listen=0.0.0.0:6379", "--raft-listen=0.0.0.0:7379"}},
+		"behind NAT":     {client: "n3.lan:6379", noted: []string{"--listen=10.0.0.1:6379", "--advertise=n1.lan:6379"}},
 		"users":          {client: "10.0.0.3:6379", printed: []string{"--acl-file=/etc/users", "--seats=none"}, files: true},
 		"a first start":  {client: "10.0.0.3:6379", noted: []string{"--cluster=n1=10.0.0.1:7379", "--token-floor=7", "--acl-replace=true"}},
 	} {

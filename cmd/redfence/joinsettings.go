@@ -113,7 +113,8 @@ func (s *joinSettings) lackedBy(command []string) (args []string) {
 	for _, name := range addressFlags {
 		value, given := s.Own[name]
 		printed, has := valueIn(command, name)
-		if given && value != "none" && (!has || !servesAlike(value, printed)) {
+		advertised := name == "listen" && s.Own["advertise"] != "" // the command has the advertised address instead
+		if given && value != "none" && (!has || advertised || !servesAlike(value, printed)) {
 			args = append(args, "--"+name+"="+value)
 		}
 	}
