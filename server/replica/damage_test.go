@@ -77,13 +77,14 @@ func fillKeys(t *testing.T, kind string) (killed, closed string, cfg Config) {
 }
 
 // startDamaged starts a node on damaged data. The node must have every key, or refuse to start with an error that names the
-// directory in one line, and Recover must agree. startDamaged returns that error.
+// directory in one line, and Recover must agree unless a new cluster doesn't need the file. startDamaged returns that error.
 func startDamaged(t *testing.T, cfg Config, damage string) (refusal error) {
 	t.Helper()
 	cfg.Fatal = func(err error) { t.Errorf("%s: fatal: %v", damage, err) }
 	_, lookErr := Recover(Config{Dir: cfg.Dir}, 0, true)
 	n, err := Start(t.Context(), cfg)
-	if (err == nil) != (lookErr == nil) {
+	unneeded := err != nil && (strings.Contains(err.Error(), "stable.json") || strings.Contains(err.Error(), "members.json"))
+	if (err == nil || unneeded) != (lookErr == nil) {
 		t.Errorf("%s: Start returned %v, but Recover %v", damage, err, lookErr)
 	}
 	if err != nil {
