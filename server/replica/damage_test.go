@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -83,7 +84,7 @@ func startDamaged(t *testing.T, cfg Config, damage string) (refusal error) {
 	cfg.Fatal = func(err error) { t.Errorf("%s: fatal: %v", damage, err) }
 	_, lookErr := Recover(Config{Dir: cfg.Dir}, 0, true)
 	n, err := Start(t.Context(), cfg)
-	unneeded := err != nil && (strings.Contains(err.Error(), "stable.json") || strings.Contains(err.Error(), "members.json"))
+	unneeded := err != nil && regexp.MustCompile(`(stable|members)\.json is (gone|damaged)`).MatchString(err.Error())
 	if (err == nil || unneeded) != (lookErr == nil) {
 		t.Errorf("%s: Start returned %v, but Recover %v", damage, err, lookErr)
 	}
