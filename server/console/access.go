@@ -36,8 +36,7 @@ func (c *Console) admit(r *http.Request) (visitor, *refusedRequest) {
 		return v, &refusedRequest{http.StatusForbidden, "Without a password the console answers to addresses and to names without a dot, not to " +
 			visible(r.Host, textMax) + ". Open it at 127.0.0.1, or set a password."}
 	case !v.Anonymous && v.User == nil:
-		return v, &refusedRequest{http.StatusUnauthorized, "log in as a user of the Redis port; without a name it is the default user. " +
-			"Where clients need a certificate, a user without a password needs it here, too."}
+		return v, &refusedRequest{http.StatusUnauthorized, "log in with a user's password or client certificate; without a name it is the default user"}
 	}
 	return v, nil
 }
