@@ -130,7 +130,7 @@ func sourceOf(flag, file, variable string) string {
 	return "--" + flag + " " + file
 }
 
-// flawOf says what is odd about a secret without showing it, "" if nothing is.
+// flawOf returns the probable mistake in a secret, or "". The text never contains the secret.
 func flawOf(secret string) string {
 	first, _ := utf8.DecodeRuneInString(secret)
 	last, _ := utf8.DecodeLastRuneInString(secret)

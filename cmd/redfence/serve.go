@@ -62,7 +62,7 @@ terminal was closed.`,
 				return err
 			}
 			err := c.readSecrets(log)
-			if printOnly { // also for a user who can't read the secrets
+			if printOnly { // unreadable secret files don't prevent it
 				if err != nil {
 					log.Warn(err.Error())
 				}
