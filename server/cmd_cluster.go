@@ -29,7 +29,11 @@ func (c *session) findsNodes() bool {
 
 // view returns the cluster as the client should see it.
 func (c *session) view() *topology.View {
-	return c.server.directory.View(c.server.ctx).For(c.localAddr)
+	v := c.server.directory.View(c.server.ctx)
+	if c.server.cfg.ExactAddresses {
+		return v
+	}
+	return v.For(c.localAddr)
 }
 
 func clusterSlots(c *session, _ []string) reply.Value  { return c.view().Slots(c.tls) }

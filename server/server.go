@@ -47,6 +47,9 @@ type Config struct {
 	// Advertised and Sentinels are the addresses of the shared port and of the ports for Sentinel clients, as clients reach them; tls://
 	// begins those that speak TLS.
 	Advertised, Sentinels []string
+	// ExactAddresses says that an operator has stated Advertised. Otherwise a client that connects to another interface gets that
+	// interface's address in place of a loopback address.
+	ExactAddresses bool
 	// SentinelNames are the names of the master that Sentinel clients may use; nil accepts any.
 	SentinelNames []string
 	// Heartbeat is the time without a leader after which the nodes elect another one.

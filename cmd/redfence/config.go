@@ -33,6 +33,9 @@ type config struct {
 	SentinelNames nameList // that they may call the master by; none for any
 	HTTPListen    addrList // console, metrics and health; none for no HTTP
 
+	// These are to Sentinel, Seats and HTTPListen what Advertise is to Listen.
+	SentinelAdvertise, SeatsAdvertise, HTTPAdvertise addrList
+
 	Cluster peerList // all nodes with their raft addresses; empty is a cluster of this one node
 	// Join is a member's raft address, for a node without data; "" for none. It
 	// excludes Cluster and requires an explicit NodeID.
@@ -112,12 +115,15 @@ func (c *config) bind(fs *pflag.FlagSet) {
 	fs.Var(&c.Listen, "listen", "addresses of the shared port for Redis clients; tls://host:port speaks TLS, here and for --seats and --http-listen")
 	fs.StringVar(&c.UnixSocket, "unix-socket", c.UnixSocket, "path of a unix socket that serves like the shared port; empty for none")
 	fs.Var(&c.Seats, "seats", "addresses of the seat ports for Redlock clients, seat 1 first, or none; their number is fixed when the cluster is created")
+	fs.Var(&c.SeatsAdvertise, "seats-advertise", "addresses at which clients reach --seats, in the same order, as the console, the status and hints show them; none for the addresses of --seats itself")
 	fs.StringVar(&c.RaftListen, "raft-listen", c.RaftListen, "address for the other nodes")
 	fs.StringVar(&c.RaftAdvertise, "raft-advertise", c.RaftAdvertise, "where other nodes reach --raft-listen; empty for this node's address on the --cluster line")
-	fs.Var(&c.Advertise, "advertise", "addresses at which clients reach --listen, as SENTINEL and CLUSTER report them on every node; none for the addresses of --listen itself")
+	fs.Var(&c.Advertise, "advertise", "addresses at which clients reach --listen, one plain and one with tls://, as SENTINEL and CLUSTER report them on every node; none for the addresses of --listen itself")
 	fs.Var(&c.Sentinel, "sentinel-listen", "addresses of a port that answers as a Redis Sentinel, without a login, or none; the shared port answers as one, too")
+	fs.Var(&c.SentinelAdvertise, "sentinel-advertise", "addresses at which clients reach --sentinel-listen, one plain and one with tls://; none for its own ports, on the host of --advertise if that is given")
 	fs.Var(&c.SentinelNames, "sentinel-name", "names by which clients of Sentinels may ask for the master; empty for any name")
 	fs.Var(&c.HTTPListen, "http-listen", "addresses for the console, /metrics, /healthz and /readyz, or none")
+	fs.Var(&c.HTTPAdvertise, "http-advertise", "address at which browsers reach --http-listen, for links to the console; none for the first address of --http-listen itself")
 	fs.Var(&c.Cluster, "cluster", "all nodes with their raft addresses, the same on each node at every start; empty for a cluster of one")
 	fs.StringVar(&c.Join, "join", c.Join, "raft address of a member, for a new node of a running cluster; ignored once the node has data")
 	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "a number above which the fencing tokens of a new cluster begin, on top of 32768 for each second since 2026. Without it they begin above 32768 for each second since 1970"+roundedHelp)
@@ -158,7 +164,7 @@ var nodeIDForm = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
 // validate returns an error that names the flag if a setting can't be used.
 func (c *config) validate() error {
-	for _, check := range []func() error{c.checkIdentity, c.checkAddresses, c.checkTLS, c.checkCluster, c.checkLimits, c.checkUsers, c.checkKeyEvents} {
+	for _, check := range []func() error{c.checkIdentity, c.checkAddresses, c.checkAdvertised, c.checkTLS, c.checkCluster, c.checkLimits, c.checkUsers, c.checkKeyEvents} {
 		if err := check(); err != nil {
 			return usageError{err}
 		}
@@ -189,11 +195,6 @@ func (c *config) checkAddresses() error {
 	if c.RaftAdvertise != "" {
 		if err := checkAddr(c.RaftAdvertise); err != nil {
 			return fmt.Errorf("--raft-advertise: %w", err)
-		}
-	}
-	for _, addr := range c.Advertise {
-		if plain, _ := secure.Address(addr); isWildcard(plain) || strings.HasSuffix(plain, ":0") {
-			return fmt.Errorf("--advertise %s is no address that clients can reach", addr)
 		}
 	}
 	if isWildcard(c.raftAddress()) {

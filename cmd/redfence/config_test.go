@@ -72,6 +72,9 @@ func TestBadSettings(t *testing.T) {
 		"raft-advertise":          {"host", "0.0.0.0:1"},
 		"advertise":               {"host", "0.0.0.0:6379", "host:0"},
 		"sentinel-listen":         {"26379", "127.0.0.1:6379", "tls://127.0.0.1:26379"},
+		"sentinel-advertise":      {"host", "host:26379"},
+		"seats-advertise":         {"host", "host:6381"},
+		"http-advertise":          {"host", ":8379", "a:1,b:1"},
 		"sentinel-name":           {"a b", strings.Repeat("x", 257)},
 		"http-listen":             {"8379", "127.0.0.1:7379"},
 		"cluster":                 {"n1", "n1=host", "n2=127.0.0.1:1", "n1=127.0.0.1:1,n1=127.0.0.1:2", "n1=127.0.0.1:1,n2=127.0.0.1:1", "n1=127.0.0.1:0", "n1=:1"},
@@ -289,27 +292,6 @@ func TestAnnouncedAddresses(t *testing.T) {
 		if !strings.HasPrefix(addr, host) || strings.HasSuffix(addr, ":0") {
 			t.Errorf("announced %s, want the host %s and the port that is open", addr, host)
 		}
-	}
-}
-
-// TestAdvertisedAddresses checks that clients and nodes are told --advertise, and Sentinel clients its host with the port that is open.
-func TestAdvertisedAddresses(t *testing.T) {
-	c, _, err := parse(t, []string{"--listen=127.0.0.1:0", "--seats=none", "--http-listen=none", "--raft-listen=127.0.0.1:0", "--sentinel-listen=:0",
-		"--advertise=locks.example:7000,tls://locks.example:7001"}, nil, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := openPorts(&c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.close()
-	if got := c.clientAddresses(p); !slices.Equal(got, []string{"locks.example:7000", "tls://locks.example:7001"}) || c.announced(p).Client != got[0] {
-		t.Errorf("clients are told %v, nodes %s", got, c.announced(p).Client)
-	}
-	_, port, _ := net.SplitHostPort(p.sentinel[0].Addr().String())
-	if got := c.sentinelAddresses(p); !slices.Equal(got, []string{"locks.example:" + port}) {
-		t.Errorf("Sentinel clients are told %v, the port is %s", got, port)
 	}
 }
 

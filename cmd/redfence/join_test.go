@@ -85,8 +85,12 @@ func TestNoSettingIsDroppedSilently(t *testing.T) {
 		"only TLS":       {client: "tls://10.0.0.3:6380", printed: append([]string{"--listen=tls://10.0.0.1:6380"}, certificate...), files: true},
 		"all interfaces": {client: "10.0.0.3:6379", noted: []string{"--listen=0.0.0.0:6379", "--raft-listen=0.0.0.0:7379"}},
 		"behind NAT":     {client: "n3.lan:6379", noted: []string{"--listen=10.0.0.1:6379", "--advertise=n1.lan:6379"}},
-		"users":          {client: "10.0.0.3:6379", printed: []string{"--acl-file=/etc/users", "--seats=none"}, files: true},
-		"a first start":  {client: "10.0.0.3:6379", noted: []string{"--cluster=n1=10.0.0.1:7379", "--token-floor=7", "--acl-replace=true"}},
+		"mapped ports": {client: "n3.lan:6379", noted: []string{
+			"--sentinel-listen=:26379", "--sentinel-advertise=n1.lan:36379", "--seats=10.0.0.1:6381", "--seats-advertise=n1.lan:16381",
+			"--http-listen=10.0.0.1:8379", "--http-advertise=n1.lan:18379",
+		}},
+		"users":         {client: "10.0.0.3:6379", printed: []string{"--acl-file=/etc/users", "--seats=none"}, files: true},
+		"a first start": {client: "10.0.0.3:6379", noted: []string{"--cluster=n1=10.0.0.1:7379", "--token-floor=7", "--acl-replace=true"}},
 	} {
 		asked, fs := defaultConfig(), pflag.NewFlagSet("", pflag.ContinueOnError)
 		asked.bind(fs)

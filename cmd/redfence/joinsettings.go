@@ -29,7 +29,10 @@ var (
 	// identityFlags have a value of their own in every printed command.
 	identityFlags = []string{"node-id", "data-dir", "join"}
 	// addressFlags say where one node is. Of the other members it knows only one address for each port.
-	addressFlags = []string{"listen", "unix-socket", "seats", "raft-listen", "raft-advertise", "advertise", "sentinel-listen", "http-listen"}
+	addressFlags = []string{
+		"listen", "unix-socket", "seats", "seats-advertise", "raft-listen", "raft-advertise", "advertise",
+		"sentinel-listen", "sentinel-advertise", "http-listen", "http-advertise",
+	}
 	// startFlags create a cluster or replace its users, which a node that joins must not do.
 	startFlags = []string{"cluster", "token-floor", "acl-replace"}
 	// ownFileFlags name files that may differ between nodes.
@@ -91,13 +94,10 @@ func (o operator) askJoinSettings(ctx context.Context) (s joinSettings, err erro
 
 // flagsFor returns the settings as arguments of serve for a member.
 func (s *joinSettings) flagsFor(m *member) (args []string) {
-	hasTLS := slices.ContainsFunc(append([]string{m.client, m.http}, m.seats...), func(addr string) bool {
-		_, secured := secure.Address(addr)
-		return secured
-	})
+	secured := slices.ContainsFunc(append([]string{m.client, m.http}, m.seats...), hasTLS)
 	for _, name := range slices.Sorted(maps.Keys(s.Flags)) {
 		value := s.Flags[name]
-		if strings.HasPrefix(name, "tls-") && !hasTLS { // only the first address of a member is known
+		if strings.HasPrefix(name, "tls-") && !secured { // only the first address of a member is known
 			continue
 		}
 		if slices.Contains(ownFileFlags, name) {
@@ -113,7 +113,7 @@ func (s *joinSettings) lackedBy(command []string) (args []string) {
 	for _, name := range addressFlags {
 		value, given := s.Own[name]
 		printed, has := valueIn(command, name)
-		advertised := name == "listen" && s.Own["advertise"] != "" // the command has the advertised address instead
+		advertised := s.Own[advertiseFlags[name]] != "" // the command has the advertised address instead
 		if given && value != "none" && (!has || advertised || !servesAlike(value, printed)) {
 			args = append(args, "--"+name+"="+value)
 		}

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -85,8 +84,8 @@ func startNode(ctx context.Context, c *config, p *ports, faults *faultInjector, 
 		NodeID: c.NodeID, Version: version, Password: c.password, MaxClients: c.MaxClients, IdleTimeout: c.Timeout,
 		NotifyKeyspaceEvents: c.KeyEvents, MemoryMax: uint64(c.MaxMemory), Profiles: c.Profiles, DataDir: c.DataDir, Log: log,
 		Advertised: c.clientAddresses(p), Sentinels: c.sentinelAddresses(p), SentinelNames: c.SentinelNames, Heartbeat: c.Heartbeat,
-		JoinSettings: c.joinSettings(),
-		ACLFile:      c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSUsers, VerifyClient: c.clientVerifier(), Audit: c.audit.writer(),
+		ExactAddresses: len(c.Advertise) > 0, JoinSettings: c.joinSettings(),
+		ACLFile: c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSUsers, VerifyClient: c.clientVerifier(), Audit: c.audit.writer(),
 	})
 	if err != nil {
 		n.replica.Close()
@@ -116,59 +115,6 @@ func replicaConfig(c *config, p *ports, log *slog.Logger) replica.Config {
 		r.Cluster = append(r.Cluster, replica.Peer{ID: x.id, Addr: x.addr})
 	}
 	return r
-}
-
-// reachable returns the addresses of ports as others reach them. For a port that is open on every interface it has the host that other nodes use.
-func (c *config) reachable(addrs []string) (out []string) {
-	host, _, _ := net.SplitHostPort(c.raftAddress())
-	for _, addr := range addrs {
-		if plain, secured := secure.Address(addr); isWildcard(plain) {
-			_, port, _ := net.SplitHostPort(plain)
-			if addr = net.JoinHostPort(host, port); secured {
-				addr = secure.Scheme + addr
-			}
-		}
-		out = append(out, addr)
-	}
-	return out
-}
-
-// clientAddresses returns the addresses of the shared port as clients reach them.
-func (c *config) clientAddresses(p *ports) []string {
-	if len(c.Advertise) > 0 {
-		return c.Advertise
-	}
-	return c.reachable(p.of(fsm.SharedSpace))
-}
-
-// sentinelAddresses returns the addresses of the ports for Sentinel clients as those reach them: on the host of --advertise, if that is given.
-func (c *config) sentinelAddresses(p *ports) []string {
-	addrs := c.reachable(addrsOf(p.sentinel))
-	if len(c.Advertise) == 0 {
-		return addrs
-	}
-	plain, _ := secure.Address(c.Advertise[0])
-	host, _, _ := net.SplitHostPort(plain)
-	for i := range addrs {
-		at, secured := secure.Address(addrs[i])
-		_, port, _ := net.SplitHostPort(at)
-		if addrs[i] = net.JoinHostPort(host, port); secured {
-			addrs[i] = secure.Scheme + addrs[i]
-		}
-	}
-	return addrs
-}
-
-// announced returns the addresses that other nodes and operators are told.
-func (c *config) announced(p *ports) replica.Addresses {
-	a := replica.Addresses{Seats: c.reachable(p.seats())}
-	if shared := c.clientAddresses(p); len(shared) > 0 {
-		a.Client = shared[0]
-	}
-	if web := c.reachable(addrsOf(p.http)); len(web) > 0 {
-		a.HTTP = web[0]
-	}
-	return a
 }
 
 // scriptLinesMax is the number of script lines that are logged per second, and scriptLineMax the

@@ -61,6 +61,7 @@ terminal was closed.`,
 			if err := c.validate(); err != nil {
 				return err
 			}
+			logWarnings(log, c.advertiseWarnings())
 			err := c.readSecrets(log)
 			if printOnly { // unreadable secret files don't prevent it
 				if err != nil {
