@@ -5,26 +5,19 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/topology"
 )
 
 // Clients in cluster mode see one shard with all slots, whose master is the leader. No command is ever redirected.
 
-// inCluster returns the handler of a CLUSTER command for clients that are in cluster mode by choice. Other connections get the error of a Redis
-// without cluster support: those of seat ports, each of which is a master of its own, and those of drivers that ask every server.
+// inCluster returns the handler of a CLUSTER command. Where answersCluster is false it replies as a Redis without cluster support.
 func inCluster(run func(c *session, args []string) reply.Value) func(*session, []string) reply.Value {
 	return func(c *session, args []string) reply.Value {
-		if !c.findsNodes() {
+		if !c.answersCluster() {
 			return errCluster
 		}
 		return run(c, args)
 	}
-}
-
-// findsNodes reports whether the connection may learn of other nodes by CLUSTER and SENTINEL.
-func (c *session) findsNodes() bool {
-	return c.space == fsm.SharedSpace && !c.asksSettings && !redlockcompat.AsksEveryServer(c.libName)
 }
 
 // view returns the cluster as the client should see it.

@@ -7,18 +7,18 @@ import (
 	"github.com/redfence/redfence/redlockcompat"
 )
 
-// These commands reply as a Redis does that has no replicas, modules, function libraries or
+// These commands reply as a Redis does that has no modules, function libraries or
 // further users, since drivers and tools send them.
 
 func ok(*session, []string) reply.Value        { return reply.OK }
 func emptyList(*session, []string) reply.Value { return reply.List() }
 
-// role returns master on every node, since each serves every command, and the names of the master on a port for Sentinel clients.
+// role executes ROLE. On a port for Sentinel clients it returns the names of the master.
 func role(c *session, _ []string) reply.Value {
 	if c.sentinel {
 		return reply.List(reply.String(redlockcompat.SentinelMode), reply.Strings(c.server.masters.names()))
 	}
-	return reply.List(reply.String("master"), reply.Integer(0), reply.List())
+	return c.replication().Role()
 }
 
 func scriptKill(*session, []string) reply.Value { return errNoScriptRuns }

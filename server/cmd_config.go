@@ -12,8 +12,6 @@ import (
 // nothing, which tools take for a default. A name is returned in the case in which it was
 // asked for.
 func configGet(c *session, args []string) reply.Value {
-	// Versions of StackExchange.Redis that don't tell their name ask for this setting before they ask for slots.
-	c.asksSettings = c.asksSettings || strings.EqualFold(args[2], "slave-read-only") || strings.EqualFold(args[2], "replica-read-only")
 	out := reply.Pairs()
 	for i := range parameters {
 		p := &parameters[i]
@@ -25,7 +23,7 @@ func configGet(c *session, args []string) reply.Value {
 			if strings.EqualFold(pattern, name) {
 				name = pattern
 			}
-			out.Elems = append(out.Elems, reply.String(name), reply.String(p.get(c.server)))
+			out.Elems = append(out.Elems, reply.String(name), reply.String(p.get(c)))
 			break
 		}
 	}
@@ -52,12 +50,12 @@ func configSet(c *session, args []string) reply.Value {
 				return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + shown(args[i]) + "') - duplicate parameter")
 			}
 		}
-		steps = append(steps, step{p, p.get(c.server)})
+		steps = append(steps, step{p, p.get(c)})
 	}
 	for i, s := range steps {
-		if err := s.p.change(c.server, args[2*i+3]); err != nil {
+		if err := s.p.change(c, args[2*i+3]); err != nil {
 			for _, done := range steps[:i] {
-				_ = done.p.change(c.server, done.old) // it was accepted before
+				_ = done.p.change(c, done.old) // it was accepted before
 			}
 			return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + shown(args[2*i+2]) + "') - " + err.Error())
 		}

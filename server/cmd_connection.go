@@ -117,8 +117,8 @@ func (c *session) greeting() reply.Value {
 		reply.String("version"), reply.String(redlockcompat.RedisVersion),
 		reply.String("proto"), reply.Integer(int64(c.conn.Protocol())),
 		reply.String("id"), reply.Integer(c.id),
-		reply.String("mode"), reply.String(redlockcompat.Mode),
-		reply.String("role"), reply.String(redlockcompat.Role),
+		reply.String("mode"), reply.String(c.serverMode()),
+		reply.String("role"), reply.String(c.replication().HelloRole()),
 		reply.String("modules"), reply.List(),
 		reply.String("redfence_version"), reply.String(c.server.cfg.Version),
 	)

@@ -24,7 +24,7 @@ func (c *session) knows(spec *fsm.Spec) bool {
 	if c.sentinel {
 		return sentinelCommands[spec.Name] || sentinelCommands[baseName(spec)]
 	}
-	return spec.Group != "sentinel" || c.findsNodes()
+	return spec.Group != "sentinel" || c.answersSentinel()
 }
 
 // asSentinel returns the handler of a SENTINEL command.

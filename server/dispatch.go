@@ -27,6 +27,7 @@ func (c *session) processCommand(req *resp.Request) {
 		return
 	}
 	c.lastCommand.Store(spec)
+	c.noteGreeting(spec, args)
 	if v, refused := c.checkState(spec, args); refused {
 		c.rejectCommand(spec, v)
 		return
@@ -66,6 +67,8 @@ func (c *session) checkState(spec *fsm.Spec, args []string) (reply.Value, bool) 
 	case c.debugRefused && spec.Has(fsm.Script):
 		c.debugRefused = false
 		return errNotDebugged, true
+	case spec.Where == fsm.Machine && spec.Group == "cluster" && !c.answersCluster():
+		return errCluster, true
 	case !spec.Has(fsm.Loading) && c.server.backend.Loading():
 		return errLoading, true
 	}

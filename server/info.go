@@ -101,7 +101,7 @@ func infoServer(b *infoText) {
 	b.text("redfence_version", s.cfg.Version)
 	b.text("redis_git_sha1", "00000000")
 	b.text("redis_git_dirty", "0")
-	b.text("redis_mode", redlockcompat.Mode)
+	b.text("redis_mode", b.session.serverMode())
 	b.text("os", runtime.GOOS+" "+runtime.GOARCH)
 	b.number("arch_bits", strconv.IntSize)
 	b.text("go_version", strings.TrimPrefix(runtime.Version(), "go"))
@@ -196,11 +196,10 @@ func infoStats(b *infoText) {
 	b.number("grants_answered_late", s.lateGrants.Load())
 }
 
-// infoReplication says master on every node: each serves every command, and no
-// driver should look for another.
 func infoReplication(b *infoText) {
-	b.text("role", redlockcompat.Role)
-	b.number("connected_slaves", 0)
+	for _, field := range b.session.replication().InfoFields() {
+		b.text(field[0], field[1])
+	}
 	b.text("master_failover_state", "no-failover")
 	b.text("master_replid", topology.NodeID(b.status.Cluster, "", 0))
 	b.text("master_replid2", strings.Repeat("0", 40))
@@ -244,7 +243,7 @@ func infoErrorstats(b *infoText) {
 }
 
 // infoCluster says that clients can be in cluster mode, which some ask before they ask for slots.
-func infoCluster(b *infoText) { b.yes("cluster_enabled", b.session.findsNodes()) }
+func infoCluster(b *infoText) { b.yes("cluster_enabled", b.session.answersCluster()) }
 
 func infoRedfence(b *infoText) {
 	st := &b.status

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,6 +11,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +54,8 @@ type Config struct {
 	ExactAddresses bool
 	// SentinelNames are the names of the master that Sentinel clients may use; nil accepts any.
 	SentinelNames []string
+	// RedisMode is the kind of Redis server that the shared port appears as: one of RedisModes. Empty is RedisModeAuto.
+	RedisMode string
 	// Heartbeat is the time without a leader after which the nodes elect another one.
 	Heartbeat time.Duration
 	// MaxClients bounds connections; 0 is DefaultMaxClients, lowered to what the
@@ -141,6 +145,9 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	flags, ok := parseEventFlags(cfg.NotifyKeyspaceEvents)
 	if !ok {
 		return nil, errors.New("notify-keyspace-events: unknown letter in " + cfg.NotifyKeyspaceEvents)
+	}
+	if cfg.RedisMode = cmp.Or(cfg.RedisMode, RedisModeAuto); !slices.Contains(RedisModes(), cfg.RedisMode) {
+		return nil, errors.New("redis-mode: unknown mode " + cfg.RedisMode)
 	}
 	s := &Server{
 		cfg: cfg, log: cfg.Log, backend: backend, elapsed: cfg.Elapsed, started: time.Now(),

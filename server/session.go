@@ -30,6 +30,7 @@ type session struct {
 	space         uint8
 	tls           bool // the client speaks TLS
 	sentinel      bool // of a port for Sentinel clients
+	unixSocket    bool
 	addr          string
 	localAddr     string
 	connectedAt   time.Time
@@ -50,7 +51,7 @@ type session struct {
 	replySkipped  bool               // the current command is the one after it
 	reserved      int                // bytes that the node keeps for the connection
 	debugRefused  bool               // SCRIPT DEBUG was refused: so is the next script
-	asksSettings  bool               // the driver asks every server what it is: see findsNodes
+	asksSettings  bool               // the driver asks every server what it is: see noteGreeting
 	inExec        bool               // the front end's commands of a MULTI are being executed
 	closing       bool               // the connection ends after the replies that are due
 	pushed        bool               // replies to the current requests were pushed
@@ -73,7 +74,7 @@ func newSession(s *Server, conn net.Conn, from endpoint) *session {
 	c := &session{
 		server: s, id: s.lastID.Add(1), space: from.space, tls: from.tls != nil, sentinel: from.sentinel, connectedAt: now,
 		addr: addressOf(conn.RemoteAddr(), conn.LocalAddr()), localAddr: addressOf(conn.LocalAddr(), conn.LocalAddr()),
-		replyMemory: s.backend.Replies().Share(),
+		unixSocket: conn.LocalAddr().Network() == "unix", replyMemory: s.backend.Replies().Share(),
 	}
 	c.conn = resp.NewConn(conn, resp.Config{
 		Totals: &s.totals, TLS: from.tls, IdleTimeout: c.idleTimeout, KeepIdle: c.mayHoldEphemeral,

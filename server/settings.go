@@ -57,21 +57,21 @@ func (s *Server) setEventFlags(flags uint32) {
 // parameter is one name of CONFIG. Names are Redis's, since drivers and tools ask for them.
 type parameter struct {
 	name string
-	get  func(*Server) string
+	get  func(*session) string
 	set  func(*Server, string) error // nil: it can't be changed
 }
 
 // fixed returns a parameter of Redis that has one value here. Setting it to that value is no
 // error.
 func fixed(name, value string) parameter {
-	return parameter{name: name, get: func(*Server) string { return value }}
+	return parameter{name: name, get: func(*session) string { return value }}
 }
 
 // number returns a parameter that holds a number from min to max.
 func number(name string, min, max int64, field func(*settings) *atomic.Int64) parameter {
 	return parameter{
 		name: name,
-		get:  func(s *Server) string { return strconv.FormatInt(field(&s.settings).Load(), 10) },
+		get:  func(c *session) string { return strconv.FormatInt(field(&c.server.settings).Load(), 10) },
 		set: func(s *Server, text string) error {
 			n, err := strconv.ParseInt(text, 10, 64)
 			if err != nil {
@@ -126,7 +126,7 @@ func timeoutParameter() parameter {
 
 // parameters has the parameters of CONFIG GET and SET, in the order in which they are shown.
 var parameters = []parameter{
-	{name: "maxmemory", get: func(s *Server) string { return strconv.FormatUint(s.cfg.MemoryMax, 10) }},
+	{name: "maxmemory", get: func(c *session) string { return strconv.FormatUint(c.server.cfg.MemoryMax, 10) }},
 	fixed("maxmemory-policy", "noeviction"),
 	maxClientsParameter(),
 	timeoutParameter(),
@@ -134,7 +134,7 @@ var parameters = []parameter{
 	number("slowlog-max-len", 0, SlowLogMax, func(s *settings) *atomic.Int64 { return &s.slowMax }),
 	{
 		name: "notify-keyspace-events",
-		get:  func(s *Server) string { return eventFlagsText(s.settings.eventFlags.Load()) },
+		get:  func(c *session) string { return eventFlagsText(c.server.settings.eventFlags.Load()) },
 		set: func(s *Server, text string) error {
 			flags, ok := parseEventFlags(text)
 			if !ok {
@@ -155,23 +155,34 @@ var parameters = []parameter{
 	fixed("slave-read-only", "no"),
 	fixed("min-replicas-to-write", "0"),
 	fixed("min-slaves-to-write", "0"),
-	fixed("cluster-enabled", "no"),
+	{name: "replicaof", get: replicaOf},
+	{name: "slaveof", get: replicaOf},
+	{name: "cluster-enabled", get: clusterEnabled},
 	number("latency-monitor-threshold", 0, math.MaxInt64, func(s *settings) *atomic.Int64 { return &s.latencyMillis }),
 	fixed("enable-debug-command", "no"),
 	fixed("tracking-table-max-keys", strconv.Itoa(tracking.KeysMax)),
-	{name: "port", get: func(s *Server) string { return s.portText(false) }},
-	{name: "tls-port", get: func(s *Server) string { return s.portText(true) }},
-	{name: "join-settings", get: func(s *Server) string { return s.cfg.JoinSettings }},
+	{name: "port", get: func(c *session) string { return c.server.portText(false) }},
+	{name: "tls-port", get: func(c *session) string { return c.server.portText(true) }},
+	{name: "join-settings", get: func(c *session) string { return c.server.cfg.JoinSettings }},
+}
+
+func replicaOf(c *session) string { return c.replication().ReplicaOf() }
+
+func clusterEnabled(c *session) string {
+	if c.redisMode() == RedisModeCluster {
+		return "yes"
+	}
+	return "no"
 }
 
 var outputLimits = fmt.Sprintf("normal 0 0 0 slave 0 0 0 pubsub %d %d %d", resp.UnreadMax, resp.UnreadSoftMax, int(resp.UnreadSoftTime.Seconds()))
 
 // change sets the parameter, or returns why it can't.
-func (p *parameter) change(s *Server, text string) error {
+func (p *parameter) change(c *session, text string) error {
 	if p.set != nil {
-		return p.set(s, text)
+		return p.set(c.server, text)
 	}
-	if strings.EqualFold(text, p.get(s)) {
+	if strings.EqualFold(text, p.get(c)) {
 		return nil
 	}
 	return errors.New("can't be changed while the node runs")

@@ -31,6 +31,7 @@ type config struct {
 	Advertise     addrList // of the shared port, as clients reach it; none for the addresses of Listen
 	Sentinel      addrList // ports for Sentinel clients
 	SentinelNames nameList // that they may call the master by; none for any
+	RedisMode     string   // the kind of Redis server that the shared port appears as
 	HTTPListen    addrList // console, metrics and health; none for no HTTP
 
 	// These are to Sentinel, Seats and HTTPListen what Advertise is to Listen.
@@ -97,6 +98,7 @@ func defaultConfig() config {
 		Seats:        addrList{"127.0.0.1:6381", "127.0.0.1:6382", "127.0.0.1:6383"},
 		RaftListen:   "127.0.0.1:7379",
 		HTTPListen:   addrList{"127.0.0.1:8379"},
+		RedisMode:    server.RedisModeAuto,
 		Heartbeat:    replica.DefaultHeartbeat,
 		LogStore:     replica.LogStoreWAL,
 		InFlight:     1,
@@ -119,9 +121,10 @@ func (c *config) bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.RaftListen, "raft-listen", c.RaftListen, "address for the other nodes")
 	fs.StringVar(&c.RaftAdvertise, "raft-advertise", c.RaftAdvertise, "where other nodes reach --raft-listen; empty for this node's address on the --cluster line")
 	fs.Var(&c.Advertise, "advertise", "addresses at which clients reach --listen, one plain and one with tls://, as SENTINEL and CLUSTER report them on every node; none for the addresses of --listen itself")
-	fs.Var(&c.Sentinel, "sentinel-listen", "addresses of a port that answers as a Redis Sentinel, without a login, or none; the shared port answers as one, too")
+	fs.Var(&c.Sentinel, "sentinel-listen", "addresses of a port that answers as a Redis Sentinel, without a login, or none; with --redis-mode auto or replicated the shared port answers as one, too")
 	fs.Var(&c.SentinelAdvertise, "sentinel-advertise", "addresses at which clients reach --sentinel-listen, one plain and one with tls://; none for its own ports, on the host of --advertise if that is given")
 	fs.Var(&c.SentinelNames, "sentinel-name", "names by which clients of Sentinels may ask for the master; empty for any name")
+	fs.Var(choice{&c.RedisMode, server.RedisModes()}, "redis-mode", "the kind of Redis server that the shared port appears as: auto, standalone, replicated or cluster; the same on each node")
 	fs.Var(&c.HTTPListen, "http-listen", "addresses for the console, /metrics, /healthz and /readyz, or none")
 	fs.Var(&c.HTTPAdvertise, "http-advertise", "address at which browsers reach --http-listen, for links to the console; none for the first address of --http-listen itself")
 	fs.Var(&c.Cluster, "cluster", "all nodes with their raft addresses, the same on each node at every start; empty for a cluster of one")

@@ -84,7 +84,7 @@ func startNode(ctx context.Context, c *config, p *ports, faults *faultInjector, 
 		NodeID: c.NodeID, Version: version, Password: c.password, MaxClients: c.MaxClients, IdleTimeout: c.Timeout,
 		NotifyKeyspaceEvents: c.KeyEvents, MemoryMax: uint64(c.MaxMemory), Profiles: c.Profiles, DataDir: c.DataDir, Log: log,
 		Advertised: c.clientAddresses(p), Sentinels: c.sentinelAddresses(p), SentinelNames: c.SentinelNames, Heartbeat: c.Heartbeat,
-		ExactAddresses: len(c.Advertise) > 0, JoinSettings: c.joinSettings(),
+		ExactAddresses: len(c.Advertise) > 0, JoinSettings: c.joinSettings(), RedisMode: c.RedisMode,
 		ACLFile: c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSUsers, VerifyClient: c.clientVerifier(), Audit: c.audit.writer(),
 	})
 	if err != nil {

@@ -69,6 +69,7 @@ var kinds = map[string]kind{
 	"node-id": {plain: "n7"}, "raft-listen": {plain: "a:1"}, "addr": {plain: "a:1"}, "raft-advertise": optionalAddress, "join": optionalAddress,
 	"notify-keyspace-events": {"Ex", turnedOff("", map[string]string{"x": warned + "x"})},
 	"log-store":              {"bolt", turnedOff(refused, map[string]string{"WAL": "wal"})},
+	"redis-mode":             {"cluster", turnedOff(refused, map[string]string{"Replicated": "replicated"})},
 	"log-format":             {"json", turnedOff(refused, map[string]string{"JSON": "json"})},
 	"sort":                   {"held", turnedOff(refused, map[string]string{"Name": "name"})},
 	"log-level":              {"warn", turnedOff(refused, map[string]string{"Debug": "debug"})},
