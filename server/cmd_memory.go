@@ -39,6 +39,7 @@ func memoryUsed() (heap, resident uint64) {
 }
 
 func memoryStats(c *session, _ []string) reply.Value {
+	c.awaitOwnWrites()
 	heap, resident := memoryUsed()
 	return reply.Pairs(
 		reply.String("total.allocated"), reply.Integer(int64(heap)),

@@ -13,6 +13,7 @@ import (
 // node knows, with its members as a list of maps. Numbers that only a leader knows are null on
 // other nodes.
 func redfenceStatus(c *session, _ []string) reply.Value {
+	c.awaitOwnWrites()
 	st := c.server.backend.Status()
 	out := reply.Pairs()
 	add := func(name string, v reply.Value) { out.Elems = append(out.Elems, reply.String(name), v) }

@@ -33,6 +33,7 @@ func (c *session) processCommand(req *resp.Request) {
 		return
 	}
 	args[0] = baseName(spec)
+	c.hasWritten = c.hasWritten || spec.Where == fsm.Machine && !spec.Has(fsm.Read)
 	if spec.Name == "lock.acquire" || spec.Name == "lock.acquireall" || spec.Name == "session.open" {
 		args = c.bindLock(args)
 	}

@@ -65,6 +65,9 @@ func info(c *session, args []string) reply.Value {
 			wanted[a] = true
 		}
 	}
+	if len(args) == 1 || wanted["memory"] || wanted["redfence"] || wanted["keyspace"] { // drivers poll the others between their locks
+		c.awaitOwnWrites()
+	}
 	b := &infoText{session: c, server: c.server, status: c.server.backend.Status()}
 	for _, s := range infoSections {
 		if !wanted[s.name] && (len(args) > 1 || !s.byDefault) {

@@ -33,6 +33,8 @@ const (
 	PatternsCheckedMax = 1 << 16
 	// LoginCatchUpMax is how long a wrong login waits for users that were defined on another node.
 	LoginCatchUpMax = time.Second
+	// ownWritesWaitMax is how long INFO on a follower waits for the writes of its connection.
+	ownWritesWaitMax = 500 * time.Millisecond
 	// seedWaitMax is how long a command waits for the users of a new cluster's ACL file.
 	seedWaitMax = time.Second
 	// CatchUpFresh is for how long one query to the leader serves the subscriptions of all clients

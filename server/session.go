@@ -52,6 +52,7 @@ type session struct {
 	reserved      int                // bytes that the node keeps for the connection
 	debugRefused  bool               // SCRIPT DEBUG was refused: so is the next script
 	asksSettings  bool               // the driver asks every server what it is: see noteGreeting
+	hasWritten    bool               // this node may not have applied its writes yet: see awaitOwnWrites
 	inExec        bool               // the front end's commands of a MULTI are being executed
 	closing       bool               // the connection ends after the replies that are due
 	pushed        bool               // replies to the current requests were pushed
