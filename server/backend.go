@@ -31,8 +31,7 @@ type Backend interface {
 	Users() *acl.Users
 	// Status returns what the node knows, without a query to other nodes.
 	Status() replica.Status
-	// Leader returns the node that leads and serves this one. Without one it returns "" and for how long the node has not heard from a
-	// leader.
+	// Leader returns the node that leads and serves this one. Without one it returns "" and for how long the node has had none.
 	Leader() (node string, silent time.Duration)
 	// Ready returns nil if the node can serve within a second.
 	Ready() error

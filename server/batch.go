@@ -43,7 +43,7 @@ type pendingReply struct {
 func (c *session) addReply(v reply.Value) {
 	silent := c.replyOff || c.replySkipped
 	if v.IsError() {
-		c.server.stats.words.note(v)
+		c.noteError(v)
 	}
 	if len(c.batch.replies) > 0 {
 		c.batch.replies = append(c.batch.replies, pendingReply{value: v, silent: silent})
@@ -168,7 +168,7 @@ func (c *session) writeReplies(replies []pendingReply, unanswered int, answers [
 			stat.ran(took)
 			if r.value.IsError() {
 				stat.failed.Add(1)
-				c.server.stats.words.note(r.value)
+				c.noteError(r.value)
 				c.auditReply(r.spec, r.value)
 			}
 		}
@@ -217,6 +217,9 @@ func (c *session) releaseReplies() {
 // sendBatch sends commands of the batch to the state machine. It returns the answers to the
 // first of them, as many as there is memory for.
 func (c *session) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err error) {
+	if c.dropped.Load() { // the rest of a pipeline doesn't wait for a leader again
+		return nil, replica.ErrNoLeader
+	}
 	if !c.batch.mayWait {
 		return c.server.backend.DoSome(c.server.ctx, c.client, cmds, c.replyMemory)
 	}

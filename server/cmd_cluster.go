@@ -29,16 +29,25 @@ func (c *session) view() *topology.View {
 	return v.For(c.localAddr)
 }
 
-func clusterSlots(c *session, _ []string) reply.Value  { return c.view().Slots(c.tls) }
-func clusterShards(c *session, _ []string) reply.Value { return c.view().Shards(c.tls) }
-func clusterInfo(c *session, _ []string) reply.Value   { return verbatim(c.view().Info()) }
+// slotMap returns the handler of a command by which drivers learn the master. A node that has lost its quorum can only guess it, so it
+// refuses a driver, which then asks the next node. Operators, and drivers that don't give their name, get the guess.
+func slotMap(write func(v *topology.View, tls bool) reply.Value) func(*session, []string) reply.Value {
+	return func(c *session, _ []string) reply.Value {
+		if c.libName != "" && c.mustLeave() {
+			return errNoLeader
+		}
+		return write(c.view(), c.tls)
+	}
+}
+
+func clusterInfo(c *session, _ []string) reply.Value { return verbatim(c.view().Info()) }
 
 func clusterKeyslot(_ *session, args []string) reply.Value {
 	return reply.Integer(int64(fsm.Slot(args[2])))
 }
 
-func clusterNodes(c *session, _ []string) reply.Value {
-	return verbatim(strings.Join(c.view().NodeLines(c.tls), "\n") + "\n")
+func clusterNodes(v *topology.View, tls bool) reply.Value {
+	return verbatim(strings.Join(v.NodeLines(tls), "\n") + "\n")
 }
 
 func clusterReplicas(c *session, args []string) reply.Value {

@@ -10,8 +10,12 @@ import (
 )
 
 func subscribe(c *session, args []string) reply.Value  { return c.subscribe(pubsub.Channel, args[1:]) }
-func psubscribe(c *session, args []string) reply.Value { return c.subscribe(pubsub.Pattern, args[1:]) }
 func ssubscribe(c *session, args []string) reply.Value { return c.subscribe(pubsub.Shard, args[1:]) }
+
+func psubscribe(c *session, args []string) reply.Value {
+	defer c.askToRefresh()
+	return c.subscribe(pubsub.Pattern, args[1:])
+}
 
 func unsubscribe(c *session, args []string) reply.Value {
 	return c.unsubscribe(pubsub.Channel, args[1:])

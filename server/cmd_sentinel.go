@@ -2,10 +2,10 @@ package server
 
 import (
 	"strconv"
-	"strings"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/topology"
 )
 
@@ -52,6 +52,9 @@ func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)
 
 func sentinelMasterAddress(c *session, s *topology.Sentinel, args []string) reply.Value {
 	at, ok := s.MasterAddress(c.tls)
+	if !ok && s.View.Master != s.Self && redlockcompat.AsksOneSentinel(c.libName) {
+		at, ok = s.Address(s.View.Master, c.tls) // a guess is better than this node
+	}
 	if !ok || !c.server.masters.accept(args[2]) {
 		return reply.Value{Kind: reply.NilArray}
 	}
@@ -75,26 +78,4 @@ func sentinelMyID(c *session, s *topology.Sentinel, _ []string) reply.Value {
 // always makes a handler for aboutMaster of a reply that there always is.
 func always(run func(*topology.Sentinel) reply.Value) func(*topology.Sentinel, string) (reply.Value, bool) {
 	return func(s *topology.Sentinel, _ string) (reply.Value, bool) { return run(s), true }
-}
-
-// LeaderChanged tells Sentinel clients if another node is the master now. It is to be called when a leader has begun to serve the node.
-func (s *Server) LeaderChanged() {
-	from, to, changed := s.directory.LeaderChanged()
-	if !changed {
-		return
-	}
-	v := s.directory.View(s.ctx)
-	for _, tls := range []bool{false, true} {
-		before, known := v.Address(from, tls)
-		after, ok := v.Address(to, tls)
-		if !ok {
-			continue
-		}
-		if !known {
-			before = after
-		}
-		for _, name := range s.masters.names() {
-			s.broker.Announce(topology.SwitchChannel, strings.Join([]string{name, before.Host, strconv.Itoa(before.Port), after.Host, strconv.Itoa(after.Port)}, " "), tls)
-		}
-	}
 }

@@ -37,6 +37,9 @@ func (c *session) processCommand(req *resp.Request) {
 	if spec.Name == "lock.acquire" || spec.Name == "lock.acquireall" || spec.Name == "session.open" {
 		args = c.bindLock(args)
 	}
+	if spec.Where == fsm.Machine {
+		c.noteDataCommand()
+	}
 	if c.track != nil && args[0] != "client" {
 		defer c.endCaching()
 	}
@@ -55,6 +58,9 @@ func (c *session) processCommand(req *resp.Request) {
 // checkState returns the error for a command that the connection or the node can't execute
 // in its present state. The first script after a refused SCRIPT DEBUG is such a command, once.
 func (c *session) checkState(spec *fsm.Spec, args []string) (reply.Value, bool) {
+	if v, moved := c.redirection(spec, args); moved {
+		return v, true
+	}
 	if !c.sentinel {
 		if v, refused := c.checkAccess(spec, args); refused {
 			c.closing = c.closing || c.provisional && endIfRefused[spec.Name]

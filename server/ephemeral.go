@@ -46,10 +46,11 @@ func (c *session) mayHoldEphemeral() bool {
 	return !ok || b.HoldsEphemeral(c.binding) || c.server.catchUp() != nil || b.HoldsEphemeral(c.binding)
 }
 
-// endEphemeral ends the ephemeral locks of the connection, soon. It does nothing if the node shuts down or has dropped the connection:
-// the client is still there, and may take the locks over to another connection before their leases end.
+// endEphemeral ends the ephemeral locks of the connection, soon. It does nothing if the node shuts down, has dropped the connection or
+// has lost its quorum, for which a driver or a load balancer closes it: the client is still there, and may take the locks over to another
+// connection before their leases end.
 func (c *session) endEphemeral() {
-	if c.bound && !c.server.closing.Load() && !c.dropped.Load() {
+	if c.bound && !c.server.closing.Load() && !c.dropped.Load() && !c.server.directory.HasLostQuorum() {
 		c.server.disconnected(c.binding)
 	}
 	c.binding, c.bound = 0, false

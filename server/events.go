@@ -72,7 +72,7 @@ func (s *Server) lockChanged(e *fsm.Event) {
 // goroutine.
 func (s *Server) EmptyCaches() { s.invalidations.Empty() }
 
-// CutOff closes the connections that subscribe to channels, and ends all waits: this node has
+// CutOff closes the connections of subscribers and drivers, and ends all waits: this node has
 // been out of touch with the cluster for too long to serve them. Their clients find another node.
 func (s *Server) CutOff() {
 	s.broker.ForgetLocks()
@@ -80,6 +80,7 @@ func (s *Server) CutOff() {
 	for _, c := range s.allSessions() {
 		c.cutOffWait()
 	}
+	s.sendDriversAway()
 }
 
 // DropSubscribers closes the connections that subscribe to channels or track keys: this node may

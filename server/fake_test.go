@@ -27,21 +27,22 @@ type fake struct {
 	server  *Server // receives the events
 	batches []int   // commands of each Do
 
-	users    atomic.Pointer[acl.Users] // of state; read without mu while events are delivered
-	loading  atomic.Bool
-	listens  atomic.Bool // as SetListens last said
-	unready  atomic.Pointer[error]
-	fail     atomic.Pointer[error]
-	failures atomic.Int64          // calls of Do that failed by it
-	behind   atomic.Pointer[error] // of CatchUp
-	caughtUp atomic.Int64          // how often it was called
-	status   replica.Status
-	stats    replica.Stats
-	replies  *memory.Budget
-	version  byte          // of the entries, 0 for the newest
-	single   bool          // DoSome answers one command at a time, as when replies have little room
-	hang     chan struct{} // if not nil, Ready waits for it
-	survey   chan struct{} // if not nil, Survey waits for it
+	users      atomic.Pointer[acl.Users] // of state; read without mu while events are delivered
+	leaderless atomic.Int64              // for how long Leader has had none, 0 for a leader
+	loading    atomic.Bool
+	listens    atomic.Bool // as SetListens last said
+	unready    atomic.Pointer[error]
+	fail       atomic.Pointer[error]
+	failures   atomic.Int64          // calls of Do that failed by it
+	behind     atomic.Pointer[error] // of CatchUp
+	caughtUp   atomic.Int64          // how often it was called
+	status     replica.Status
+	stats      replica.Stats
+	replies    *memory.Budget
+	version    byte          // of the entries, 0 for the newest
+	single     bool          // DoSome answers one command at a time, as when replies have little room
+	hang       chan struct{} // if not nil, Ready waits for it
+	survey     chan struct{} // if not nil, Survey waits for it
 	// before, if not nil, is called before each Do, without the lock.
 	before  func(cmds []fsm.Command)
 	tickets uint64
@@ -181,6 +182,9 @@ func (f *fake) Status() replica.Status {
 func (f *fake) Leader() (string, time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if d := f.leaderless.Load(); d > 0 {
+		return "", time.Duration(d)
+	}
 	return cmp.Or(f.status.Leader, "n1"), 0
 }
 

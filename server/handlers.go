@@ -34,8 +34,8 @@ func init() {
 
 		"cluster|help": {run: inCluster(help)}, "cluster|info": {run: inCluster(clusterInfo)}, "cluster|keyslot": {run: inCluster(clusterKeyslot)},
 		"cluster|links": {run: inCluster(emptyList)}, "cluster|myid": {run: inCluster(clusterMyID)}, "cluster|myshardid": {run: inCluster(clusterMyShardID)},
-		"cluster|nodes": {run: inCluster(clusterNodes)}, "cluster|replicas": {run: inCluster(clusterReplicas)}, "cluster|shards": {run: inCluster(clusterShards)},
-		"cluster|slaves": {run: inCluster(clusterReplicas)}, "cluster|slots": {run: inCluster(clusterSlots)},
+		"cluster|nodes": {run: inCluster(slotMap(clusterNodes))}, "cluster|replicas": {run: inCluster(clusterReplicas)}, "cluster|shards": {run: inCluster(slotMap((*topology.View).Shards))},
+		"cluster|slaves": {run: inCluster(clusterReplicas)}, "cluster|slots": {run: inCluster(slotMap((*topology.View).Slots))},
 		"readonly": {run: inCluster(ok)}, "readwrite": {run: inCluster(ok)}, "asking": {run: inCluster(ok)},
 
 		"sentinel|ckquorum":                {run: aboutMaster(always((*topology.Sentinel).CheckQuorum))},

@@ -78,6 +78,39 @@ func TestSwitchMaster(t *testing.T) {
 	}
 }
 
+// TestFirstMasterIsAnnounced checks the announcement after a start, when no former master is known.
+func TestFirstMasterIsAnnounced(t *testing.T) {
+	ts := serveFake(t, Config{})
+	ts.fake.status.Members = []replica.MemberStatus{{Node: "n2", Voter: true, Client: "10.0.0.2:6379"}}
+	p := dial(t, listenWith(t, ts.serveSentinelTest))
+	p.do("SUBSCRIBE +switch-master")
+	ts.lead("n2")
+	if got := p.read(); !strings.Contains(got, "mymaster 10.0.0.2 6379 10.0.0.2 6379") {
+		t.Errorf("got %q", got)
+	}
+}
+
+// TestListenerToAllIsAskedToRefresh checks the event for Lettuce: when it subscribes, since it may come back after the announcement, and
+// behind each announcement, which may lack the name of its master. Other subscribers get none.
+func TestListenerToAllIsAskedToRefresh(t *testing.T) {
+	ts, sentinel := serveThree(t, Config{})
+	refresh := bulk("pmessage", "*", "failover-end", "")
+	p := dial(t, sentinel)
+	p.do("PSUBSCRIBE *")
+	if got := p.read(); got != refresh {
+		t.Errorf("after the subscription: %q", got)
+	}
+	ts.lead("n2")
+	if first, second := p.read(), p.read(); !strings.Contains(first, "+switch-master") || second != refresh {
+		t.Errorf("after an election: %q, %q", first, second)
+	}
+	for addr, subscribe := range map[string]string{sentinel: "SUBSCRIBE +switch-master", ts.addr: "PSUBSCRIBE *"} {
+		other := dial(t, addr)
+		other.do(subscribe)
+		other.want("PING", bulk("pong", ""))
+	}
+}
+
 // TestSentinelNames checks that with --sentinel-name other names are refused, and that a node remembers a bounded number of names without it.
 func TestSentinelNames(t *testing.T) {
 	ts, sentinel := serveThree(t, Config{SentinelNames: []string{"a", "b"}})

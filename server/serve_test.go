@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -78,7 +79,11 @@ func dial(t testing.TB, addr string) *peer { return dialAs(t, addr, clientEnd) }
 // dialAs leaves it to the test what is spoken.
 func dialAs(t testing.TB, addr string, end func(net.Conn) net.Conn) *peer {
 	t.Helper()
-	c, err := net.Dial("tcp", addr)
+	network := "tcp"
+	if filepath.IsAbs(addr) {
+		network = "unix"
+	}
+	c, err := net.Dial(network, addr)
 	if err != nil {
 		t.Fatal(err)
 	}

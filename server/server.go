@@ -94,6 +94,8 @@ type Server struct {
 	listeners map[net.Listener]endpoint
 	warnedAt  map[string]time.Time // when a warning was last logged
 
+	announcing sync.Mutex // keeps the announcements of LeaderChanged in order
+
 	sweeping     sync.Mutex  // held while UsersChanged looks at all sessions
 	usersChanged atomic.Bool // since the last look
 	users        usersState
@@ -169,6 +171,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	s.lease.backend, _ = backend.(clusterBackend)
 	s.settings.init(&cfg, s.log)
 	s.directory = topology.New(topology.Announcement{Node: cfg.NodeID, Clients: cfg.Advertised, Sentinels: cfg.Sentinels}, backend, s.elapsed)
+	s.directory.Heartbeat = cfg.Heartbeat
 	s.masters.fixed = cfg.SentinelNames
 	s.stats.init()
 	s.broker = pubsub.NewBroker(s.listening.add)

@@ -24,6 +24,7 @@ type session struct {
 	mu          sync.Mutex // guards sessionInfo and waiting; only the own goroutine writes sessionInfo
 	sessionInfo            // embedded: c.name, c.db, ...
 	waiting     waitState
+	departure
 
 	server        *Server
 	id            int64
@@ -79,7 +80,7 @@ func newSession(s *Server, conn net.Conn, from endpoint) *session {
 	}
 	c.conn = resp.NewConn(conn, resp.Config{
 		Totals: &s.totals, TLS: from.tls, IdleTimeout: c.idleTimeout, KeepIdle: c.mayHoldEphemeral,
-		Closing: s.closing.Load, RepliesFull: s.backend.Replies().Full,
+		Closing: func() bool { return s.closing.Load() || c.dropped.Load() }, RepliesFull: s.backend.Replies().Full,
 		Warn: func(text string, args ...any) { s.warnRateLimited(text, append([]any{"client", c.addr}, args...)...) },
 	})
 	channels := c.space
@@ -128,6 +129,7 @@ func (c *session) idleTimeout() time.Duration {
 // serve runs the session until the connection ends.
 func (c *session) serve() {
 	defer c.close()
+	c.returned = c.mustLeave()
 	c.closing = !c.handshake()
 	c.handshakeDone.Store(true)
 	var reqs []resp.Request

@@ -93,6 +93,15 @@ func (s *Subscriber) Unsubscribe(kind Kind, names []string, inPlace bool) ([]rep
 	})
 }
 
+// AnnounceIfAll pushes a message of this node to the connection if it has subscribed to the pattern *. It may be called from any goroutine.
+func (s *Subscriber) AnnounceIfAll(channel, payload string) {
+	s.broker.mu.Lock()
+	defer s.broker.mu.Unlock()
+	if s.names[Pattern]["*"] {
+		s.broker.deliver(map[*Subscriber]bool{s: true}, "pmessage", "*", channel, payload)
+	}
+}
+
 // Permitted reports whether a user may listen to all that the connection is subscribed to. It may be called from any goroutine.
 func (s *Subscriber) Permitted(u *acl.User) bool {
 	if !s.Active() {

@@ -14,9 +14,10 @@ import (
 
 // condition is how far a node has come since its start.
 type condition struct {
-	restoring atomic.Bool // until the newest snapshot is in the state machine
-	served    atomic.Bool // a leader has served this node once, or this node has led
-	resigned  sync.Once   // see resignDuringReplay
+	restoring atomic.Bool  // until the newest snapshot is in the state machine
+	served    atomic.Bool  // a leader has served this node once, or this node has led
+	servedAt  atomic.Int64 // elapsed time of the clock's last tick with a leader, or of the start
+	resigned  sync.Once    // see resignDuringReplay
 }
 
 // Ready returns nil if the node can serve within a second, else the reason why it can't. A program that replaces disks or restarts
@@ -107,6 +108,8 @@ func (n *Node) countLeaderless(last time.Duration) time.Duration {
 	now := n.clock.Elapsed()
 	if leader, _ := n.Leader(); leader == "" {
 		n.counters.LeaderlessMicros.Add((now - last).Microseconds())
+	} else {
+		n.servedAt.Store(int64(now))
 	}
 	return now
 }

@@ -12,8 +12,12 @@ import (
 )
 
 const (
-	// LeaderlessMax is how long a node without a leader names itself as the master. An election takes a fraction of it.
+	// LeaderlessMax is how long a node may be without a leader before it counts as having lost its quorum. An election takes a fraction
+	// of it. With a long heartbeat timeout the limit is electionMax of these.
 	LeaderlessMax = 2 * time.Second
+	electionMax   = 5
+	// guessFor is how long a node without a quorum names the same other node as the master.
+	guessFor = 4 * time.Second
 	// freshFor is the age from which on what the other nodes have told is asked again. A client waits for their answers, up to surveyWait,
 	// only if it is older than staleAfter.
 	freshFor   = time.Second
@@ -45,6 +49,9 @@ type Backend interface {
 
 // Directory knows the addresses of the nodes, and which of them are up.
 type Directory struct {
+	// Heartbeat is the time without a leader after which the nodes elect another one. It must be set before the first call of a method.
+	Heartbeat time.Duration
+
 	self    Announcement
 	backend Backend
 	elapsed func() time.Duration
@@ -55,6 +62,7 @@ type Directory struct {
 	asked  time.Duration           // when the last survey began, by elapsed
 	survey chan struct{}           // closed at the end of the survey that runs, nil while none does
 	leader string                  // the last one
+	named  string                  // the last node that was named in the place of that leader, "" for none
 	former string                  // the one before, until it answers; a leader that lost its place is usually dead
 }
 
@@ -72,18 +80,55 @@ func (d *Directory) Answer() string {
 	return string(text)
 }
 
-// LeaderChanged returns the former and the present leader if there is another one since the last call. The node calls it when a
-// leader begins to serve it.
+// LeaderChanged returns the former and the present master, and whether clients should be told: the leader is another one since the last
+// call, or the first, or another node was named in its place. from is "" for the first. The node calls it when a leader begins to serve it.
 func (d *Directory) LeaderChanged() (from, to string, changed bool) {
+	d.learnLeader()
 	now, _ := d.backend.Leader()
-	d.refresh()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if from = d.leader; now == "" || now == from {
+	from = d.leader
+	switch {
+	case now == "":
 		return from, now, false
+	case now != from:
+		d.leader, d.former = now, from
+	case d.named != "":
+		from = d.named
 	}
-	d.leader, d.former = now, from
-	return from, now, from != ""
+	d.named = ""
+	return from, now, from != now
+}
+
+// learnLeader starts a survey, and waits for it if the addresses of the leader are unknown, as after a start. One that is under way may have
+// begun without a leader, so it waits for two at most.
+func (d *Directory) learnLeader() {
+	d.refresh()
+	for i := 0; i < 2 && !d.knowsLeader(); i++ {
+		d.mu.Lock()
+		d.startSurvey()
+		running := d.survey
+		d.mu.Unlock()
+		<-running
+	}
+}
+
+// knowsLeader reports whether the addresses of the leader are known, or there is none. Its record in the log has one address, which is all
+// where the nodes have one port for clients.
+func (d *Directory) knowsLeader() bool {
+	leader, _ := d.backend.Leader()
+	recorded := slices.ContainsFunc(d.backend.Status().Members, func(m replica.MemberStatus) bool { return m.Node == leader && m.Client != "" })
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, told := d.told[leader]
+	return leader == "" || told || recorded && len(d.self.Clients) <= 1
+}
+
+// HasLostQuorum reports whether this node has had no leader for longer than an election takes.
+func (d *Directory) HasLostQuorum() bool { return d.isLost(d.backend.Leader()) }
+
+func (d *Directory) isLost(leader string, silent time.Duration) bool {
+	return leader == "" && silent > max(LeaderlessMax, electionMax*d.Heartbeat)
 }
 
 // View returns the cluster as this node sees it now. It may wait for the other nodes, until ctx ends or for surveyWait.
@@ -95,7 +140,7 @@ func (d *Directory) View(ctx context.Context) *View {
 	st := d.backend.Status()
 	v := &View{
 		Self: d.self.Node, Cluster: st.Cluster, Term: st.Term, Index: st.CommitIndex, Master: leader,
-		Serves: len(st.Members) > 0 && (leader != "" || silent <= LeaderlessMax),
+		Serves: len(st.Members) > 0 && !d.isLost(leader, silent),
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -103,7 +148,12 @@ func (d *Directory) View(ctx context.Context) *View {
 		v.add(d.node(&st.Members[i], leader), st.Members[i].Voter)
 	}
 	if leader == "" {
-		v.Master = v.substitute(d.leader)
+		if v.Serves {
+			v.Master = v.substitute(d.leader)
+		} else {
+			v.Master = v.guess(d.leader, int(silent/guessFor))
+		}
+		d.named = v.Master
 	}
 	slices.SortStableFunc(v.Nodes, func(a, b Node) int { return cmp.Compare(v.rank(&a), v.rank(&b)) })
 	return v
@@ -146,11 +196,18 @@ func (d *Directory) refresh() (running <-chan struct{}, isStale bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	isStale = d.up == nil || d.elapsed()-d.asked > staleAfter
-	if d.survey == nil && (d.up == nil || d.elapsed()-d.asked > freshFor) {
+	if d.up == nil || d.elapsed()-d.asked > freshFor {
+		d.startSurvey()
+	}
+	return d.survey, isStale && d.survey != nil
+}
+
+// startSurvey starts a survey unless one runs. The lock is held.
+func (d *Directory) startSurvey() {
+	if d.survey == nil {
 		d.asked, d.survey = d.elapsed(), make(chan struct{})
 		go d.ask(d.survey)
 	}
-	return d.survey, isStale && d.survey != nil
 }
 
 // ask asks the other nodes for their addresses.

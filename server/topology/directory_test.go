@@ -107,7 +107,7 @@ func TestMasterFollowsTheLeader(t *testing.T) {
 		{"a leader", "n3", 0, []string{second, third}, "10.0.0.3:6379 10.0.0.1:6379 10.0.0.2:6379", "10.0.0.3:6379"},
 		{"its death", "", 10 * time.Millisecond, nil, "10.0.0.1:6379 10.0.0.2:6379 10.0.0.3:6379!", "10.0.0.1:6379"},
 		{"the next leader", "n2", 0, []string{second}, "10.0.0.2:6379 10.0.0.1:6379 10.0.0.3:6379!", "10.0.0.2:6379"},
-		{"out of touch", "", LeaderlessMax + 1, nil, "10.0.0.3:6379! 10.0.0.1:6379 10.0.0.2:6379!", ""},
+		{"out of touch", "", LeaderlessMax + 1, nil, "10.0.0.2:6379 10.0.0.1:6379 10.0.0.3:6379!", ""},
 	} {
 		c.set(step.leader, step.silent, step.answers...)
 		pass(staleAfter + 1) // so that the view waits for the survey
@@ -129,6 +129,68 @@ func TestMasterFollowsTheLeader(t *testing.T) {
 			t.Errorf("%s: the master is %q, want %q", step.name, master, step.master)
 		}
 	}
+}
+
+// TestGuessReachesEveryMajority checks that a node without a quorum names a node of the majority within two turns, however five nodes are
+// split, and always the same one among three.
+func TestGuessReachesEveryMajority(t *testing.T) {
+	guesses := func(nodes int, leader string) map[string]bool {
+		named := map[string]bool{}
+		for turn := range 2 {
+			v := &View{Self: "n1", Voters: nodes}
+			for i := 1; i <= nodes; i++ {
+				v.Nodes = append(v.Nodes, Node{Name: fmt.Sprint("n", i), Up: true})
+			}
+			named[v.guess(leader, turn)] = true
+		}
+		return named
+	}
+	for _, leader := range []string{"", "n1", "n2", "n3"} {
+		if got := guesses(5, leader); len(got) != 2 || got["n1"] {
+			t.Errorf("of five nodes, after the leader %q: %v; one other node may be cut off, too", leader, got)
+		}
+		if got := guesses(3, leader); len(got) != 1 || got["n1"] || leader > "n1" && !got[leader] {
+			t.Errorf("of three nodes, after the leader %q: %v", leader, got)
+		}
+	}
+}
+
+// TestElectionIsNoLostQuorum checks that the limit grows with the heartbeat timeout.
+func TestElectionIsNoLostQuorum(t *testing.T) {
+	c := &cluster{}
+	d, _ := directory(c)
+	for heartbeat, limit := range map[time.Duration]time.Duration{replica.DefaultHeartbeat: LeaderlessMax, 2 * time.Second: 10 * time.Second} {
+		d.Heartbeat = heartbeat
+		for silent, want := range map[time.Duration]bool{limit: false, limit + 1: true} {
+			if c.set("", silent); d.HasLostQuorum() != want {
+				t.Errorf("a heartbeat timeout of %v, no leader for %v: lost is %v", heartbeat, silent, !want)
+			}
+		}
+	}
+}
+
+// TestEveryNewMasterIsAChange checks that clients are told of the first leader, with its TLS port, and of the same leader again if they may
+// have gone to another node.
+func TestEveryNewMasterIsAChange(t *testing.T) {
+	c := &cluster{}
+	d, _ := directory(c)
+	change := func(want string) {
+		t.Helper()
+		if from, to, changed := d.LeaderChanged(); fmt.Sprintf("%s %s %v", from, to, changed) != want {
+			t.Errorf("from %q to %q: %v, want %s", from, to, changed, want)
+		}
+	}
+	c.set("n2", 0, second, third)
+	change(" n2 true")
+	if got := d.told["n2"].Clients; len(got) != 2 {
+		t.Errorf("the first leader is announced with the addresses %q", got)
+	}
+	change("n2 n2 false")
+	c.set("", time.Millisecond)
+	d.View(t.Context())
+	c.set("n2", 0, second, third)
+	change("n1 n2 true")
+	change("n2 n2 false")
 }
 
 // TestAddressesFitTheConnection checks that clients with TLS get ports that speak it, and Sentinel clients the ports for them, where a

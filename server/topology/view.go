@@ -83,19 +83,6 @@ func (v *View) add(n Node, voter bool) {
 	}
 }
 
-// substitute returns the node that stands in for the last leader until the next one is elected: the first that is up, the same on all nodes that
-// were in touch with the last leader. A node that has lost its cluster names another one, which may be on the side of the majority.
-func (v *View) substitute(leader string) string {
-	for _, up := range []bool{true, false} {
-		for i := range v.Nodes {
-			if n := &v.Nodes[i]; n.Name != leader && (n.Up || !up) && (v.Serves || n.Name != v.Self) {
-				return n.Name
-			}
-		}
-	}
-	return v.Self
-}
-
 // rank is lower for the master.
 func (v *View) rank(n *Node) int {
 	if n.Name == v.Master {

@@ -175,9 +175,17 @@ func (c *connection) sendBatches() {
 			if now-since > silenceMax || c.readsOpenFor(now) > silenceMax && now-time.Duration(c.heard.Load()) > silenceMax {
 				c.f.Log.Warn("the leader leaves commands unanswered: the link is made anew", "leader", c.leader)
 				c.Close()
+			} else if c.isAbandoned(now) {
+				c.Close()
 			}
 		}
 	}
+}
+
+// isAbandoned reports whether the leader has long been silent, to raft and on this connection. A command that is sent there would have an
+// unknown outcome; without a connection it is certain that it was not executed.
+func (c *connection) isAbandoned(now time.Duration) bool {
+	return c.f.IsOutOfTouch != nil && c.f.IsOutOfTouch() && now-time.Duration(c.heard.Load()) > silenceMax/2
 }
 
 // openRead returns an id for a read, and the channel for its answer, which is nil if the connection is closed.

@@ -1,0 +1,52 @@
+package server
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/redfence/redfence/server/topology"
+)
+
+// refreshChannel makes Lettuce's MasterReplica connection ask for the master again, which it does only after an event. It is the one event
+// that Lettuce accepts without the name of its master, which a node that has just started may not know. Other drivers ignore it.
+const refreshChannel = "failover-end"
+
+// LeaderChanged tells Sentinel clients if another node is the master now, or the first since the start. It is to be called when a leader
+// has begun to serve the node.
+func (s *Server) LeaderChanged() {
+	s.announcing.Lock()
+	defer s.announcing.Unlock()
+	if from, to, changed := s.directory.LeaderChanged(); changed {
+		s.announce(from, to)
+	}
+	for _, c := range s.subscribers() {
+		c.askToRefresh()
+	}
+}
+
+// announce publishes +switch-master by each name of the master. from is "" for the first master.
+func (s *Server) announce(from, to string) {
+	v := s.directory.View(s.ctx)
+	for _, tls := range []bool{false, true} {
+		before, known := v.Address(from, tls)
+		after, ok := v.Address(to, tls)
+		if !ok {
+			continue
+		}
+		if !known {
+			before = after
+		}
+		for _, name := range s.masters.names() {
+			s.broker.Announce(topology.SwitchChannel, strings.Join([]string{name, before.Host, strconv.Itoa(before.Port), after.Host, strconv.Itoa(after.Port)}, " "), tls)
+		}
+	}
+}
+
+// askToRefresh sends the event of refreshChannel to a client of a Sentinel port that listens to all channels. It is also called when such a
+// client subscribes, since it may have missed an announcement: a driver pauses up to 30 s between two attempts to reconnect, and an election
+// takes less than a second. +switch-master can't be repeated for that: ioredis reconnects and subscribes again after each.
+func (c *session) askToRefresh() {
+	if c.sentinel {
+		c.subs.AnnounceIfAll(refreshChannel, "")
+	}
+}

@@ -1,0 +1,92 @@
+package server
+
+import (
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/redlockcompat"
+)
+
+// A node that has lost its quorum may stand beside a majority that serves, and its clients must get there. Sentinel clients ask for the
+// master again when their connection closes, so the node closes it after the error. Some Cluster clients reconnect to the same node and
+// leave only for a redirection, so these get MOVED when they are back.
+
+// departure says how a connection ends if its node loses its quorum.
+type departure struct {
+	returned    bool        // the client connected while the node had no quorum, and it has had none since
+	closesEarly atomic.Bool // see sendDriversAway
+}
+
+// hasOtherNodes reports whether the client can go to another node. A seat is one master of several, and a unix socket has one node.
+func (c *session) hasOtherNodes() bool { return c.space == fsm.SharedSpace && !c.sentinel && !c.unixSocket }
+
+// mustLeave reports whether the client should go to another node now.
+func (c *session) mustLeave() bool { return c.hasOtherNodes() && c.server.directory.HasLostQuorum() }
+
+// noteError ends the connection after its pending replies if the node has lost its quorum, and an error says so. Its ephemeral locks keep
+// their leases.
+func (c *session) noteError(v reply.Value) {
+	c.server.stats.words.note(v)
+	if (strings.HasPrefix(v.Str, "CLUSTERDOWN ") || v.Str == fsm.ErrUnknownOutcome.Str) && c.mustLeave() {
+		c.sendAway()
+	}
+}
+
+// sendAway ends the connection once the requests that were read are answered. It may be called from any goroutine.
+func (c *session) sendAway() {
+	c.dropped.Store(true)
+	c.conn.Interrupt()
+	c.server.warnRateLimited("this node has no quorum: it closes the connections of clients, so that they find another node")
+}
+
+// sendDriversAway closes the connections of drivers that have used the state machine, even idle ones. A driver replaces a closed
+// connection before its next command, so a holder's next renewal doesn't fail here first. Other programs may not reconnect, and the
+// holder of an ephemeral lock would take the close for the end of its lock: they get the error first.
+func (s *Server) sendDriversAway() {
+	for _, c := range s.allSessions() {
+		if c.closesEarly.Load() && c.mustLeave() {
+			c.sendAway()
+		}
+	}
+}
+
+// noteDataCommand is called for each command of the state machine.
+func (c *session) noteDataCommand() {
+	if early := c.libName != "" && !c.bound; early != c.closesEarly.Load() {
+		c.closesEarly.Store(early)
+	}
+}
+
+// redirection returns MOVED for a command of a Cluster client that has come back to a node without a quorum, and false for all others.
+func (c *session) redirection(spec *fsm.Spec, args []string) (reply.Value, bool) {
+	if !c.returned || !c.authenticated || spec.Where != fsm.Machine || c.tx.open || !c.needsRedirection() {
+		return reply.Value{}, false
+	}
+	keys, _ := spec.Keys(args)
+	if c.returned = c.mustLeave(); !c.returned || len(keys) == 0 {
+		return reply.Value{}, false
+	}
+	v := c.view()
+	to, ok := v.Address(v.Master, c.tls)
+	if !ok || v.Master == v.Self {
+		return reply.Value{}, false
+	}
+	c.sendAway()
+	text := "MOVED " + strconv.Itoa(fsm.Slot(keys[0])) + " " + to.String()
+	if c.libName != "" { // these drivers ignore further words, and show them to users who have not chosen Cluster mode
+		text += " (this node has no leader: not executed)"
+	}
+	return reply.Err(text), true
+}
+
+// needsRedirection reports whether the client may be one that leaves only for MOVED. A connection doesn't show the mode of its driver, and
+// older versions don't give their name: for those the operator must have chosen RedisModeCluster.
+func (c *session) needsRedirection() bool {
+	if c.libName == "" {
+		return c.redisMode() == RedisModeCluster
+	}
+	return c.answersCluster() && redlockcompat.LeavesOnlyIfMoved(c.libName)
+}
