@@ -147,12 +147,34 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	return nil
 }
 
+// CatchUpNow waits until this node has applied every entry that any node had acknowledged before the call, or until ctx ends. A follower
+// of an idle leader learns of a commit up to a second late, which CatchUp waits for. CatchUpNow adds an entry to the log instead.
+func (n *Node) CatchUpNow(ctx context.Context) error {
+	index, err := n.members.Reached(ctx)
+	if errors.Is(err, membership.ErrFirstRelease) {
+		return n.CatchUp(ctx)
+	}
+	if err == nil && n.state.Applied() < index {
+		err = n.writeNothing(ctx)
+	}
+	if err == nil && !n.state.WaitApplied(index, ctx.Done()) {
+		return &behindError{n.state.Applied(), index}
+	}
+	return err
+}
+
+// writeNothing sends a command without an effect through the log.
+func (n *Node) writeNothing(ctx context.Context) error {
+	share := n.replies.Share()
+	defer share.Release()
+	_, err := n.producer.Execute(ctx, fsm.Client{Node: n.cfg.NodeID, User: fsm.System}, []fsm.Command{{Args: []string{"exists", ""}}}, share)
+	return err
+}
+
 // reachedByWriting is for a leader of the first release, which can't tell how far its log goes. A command that this node sends
 // through the log comes after every entry that was acknowledged before, so it waits until this node has applied the command.
 func (n *Node) reachedByWriting(ctx context.Context) (uint64, error) {
-	share := n.replies.Share()
-	defer share.Release()
-	if _, err := n.producer.Execute(ctx, fsm.Client{Node: n.cfg.NodeID, User: fsm.System}, []fsm.Command{{Args: []string{"exists", ""}}}, share); err != nil {
+	if err := n.writeNothing(ctx); err != nil {
 		return 0, err
 	}
 	for id, last := n.producer.LastBatch(); ; {
