@@ -148,6 +148,12 @@ packages: build ## archive, Debian package, image, compose file and Kubernetes m
 .PHONY: compat
 compat: build ## real lock libraries in every topology: ONLY=redsync, TOPOLOGY=seats, RECORD=1; needs each library's language
 	$(call timed,./tests/compat,-timeout 30m -v -args -topology='$(TOPOLOGY)' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record),standard-verbose)
+	@$(if $(TOPOLOGY),,$(MAKE) compat-failover)
+
+.PHONY: compat-failover
+compat-failover: build ## Sentinel, Cluster and Go clients through faults of their node: ONLY=Jedis, FAULT=partition, REDIS=1, BIN=another binary, RECORD=1; needs Linux, redis-server, Java, Python and Node
+	$(if $(BIN),REDFENCE_BIN='$(abspath $(BIN))') $(GOTEST) -timeout 60m -count=1 -v ./tests/compat -run 'TestFailover$$$(if $(RECORD),|TestPage$$)' -failover \
+		-only '$(ONLY)' -fault '$(FAULT)' $(if $(REDIS),-redis) $(if $(RECORD),-record)
 
 .PHONY: compat-restarts
 compat-restarts: build ## four lock libraries through kills and rolling restarts, on seats and on Redis: RESTARTS=8; needs redis-server, Python and Node

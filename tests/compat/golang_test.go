@@ -18,10 +18,6 @@ var golang = &toolchain{
 	prepare: prepareGo,
 	libraries: append([]library{
 		{Name: "redsync/go-redis", Language: "Go", Masters: true, Finds: sentinelOrCluster, Address: redsyncPools, TokenCode: "redsync-go-redis",
-			Settings: map[string]string{
-				bySentinels: "`DialerRetries: 1`: by itself it dials a dead node for 3 s before it asks the next",
-				inCluster:   "`ClusterStateReloadInterval: time.Second`: by itself it looks for another node after a minute",
-			},
 			Quirks: "gives each try 5 % of the lease (`WithTimeoutFactor`); set go-redis to `DialerRetries: 1` where a master may be down"},
 		{Name: "redsync/redigo", Language: "Go", Masters: true, Address: redsyncPools, TokenCode: "redsync-redigo"},
 		{Name: "redsync/rueidis", Language: "Go", Masters: true, Finds: []string{bySentinels}, Address: redsyncPools, TokenCode: "redsync-rueidis",

@@ -8,19 +8,18 @@ import (
 )
 
 const (
-	redissonIDs     = "each client has an owner of its own, so that no owner has a majority"
-	springOwner     = "the owner is hidden: run it once, before the first access"
-	shedOwner       = springOwner + ". In a `@SchedulerLock` method confirm by `LockExtender.extendActiveLock`, which throws"
-	shedNoToken     = "the owner is hidden, and `extend` takes the lock from its holder. Set `safeUpdate` if your provider has it"
-	redissonKey     = "the lock is a hash, its fields are client and thread; give `timeout` more than its 3 s, which a node takes to wait for a leader"
-	redissonTimeout = "`setTimeout(4_000)`: a lock that it asks for while the node dies waits that long"
-	redissonDrops   = "a waiter that is not asleep yet when a release is told misses it and sleeps for the rest of the lease (on Redis too): keep leases short"
-	springKey       = "the key is `registry:name`; the owner is the registry, threads are kept apart within the process"
-	shedKey         = "the key is `job-lock:env:name`"
-	shedAccess      = "~job-lock:default:team:*"
-	redissonAccess  = "~team:* ~{team:* ~redisson_*:{team:* &redisson_*:{team:*"
-	springChannels  = "~team:* &team-channel:*"
-	shedUnsafe      = shedKey + "; without safeUpdate it extends and deletes the lock whoever holds it"
+	redissonIDs    = "each client has an owner of its own, so that no owner has a majority"
+	springOwner    = "the owner is hidden: run it once, before the first access"
+	shedOwner      = springOwner + ". In a `@SchedulerLock` method confirm by `LockExtender.extendActiveLock`, which throws"
+	shedNoToken    = "the owner is hidden, and `extend` takes the lock from its holder. Set `safeUpdate` if your provider has it"
+	redissonKey    = "the lock is a hash, its fields are client and thread; give `timeout` more than its 3 s, which a node takes to wait for a leader"
+	redissonDrops  = "a waiter that is not asleep yet when a release is told misses it and sleeps for the rest of the lease (on Redis too): keep leases short"
+	springKey      = "the key is `registry:name`; the owner is the registry, threads are kept apart within the process"
+	shedKey        = "the key is `job-lock:env:name`"
+	shedAccess     = "~job-lock:default:team:*"
+	redissonAccess = "~team:* ~{team:* ~redisson_*:{team:* &redisson_*:{team:*"
+	springChannels = "~team:* &team-channel:*"
+	shedUnsafe     = shedKey + "; without safeUpdate it extends and deletes the lock whoever holds it"
 )
 
 var (
@@ -32,11 +31,7 @@ var java = &toolchain{
 	name:    "java",
 	prepare: prepareJava,
 	libraries: []library{
-		{Name: "Redisson RLock", Language: "Java", Finds: sentinelOrCluster, Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey,
-			Settings: map[string]string{
-				bySentinels: redissonTimeout,
-				inCluster:   redissonTimeout + "; `setScanInterval(1_000)`: by itself it asks each 5 s for the nodes",
-			}},
+		{Name: "Redisson RLock", Language: "Java", Finds: sentinelOrCluster, Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey},
 		{Name: "Redisson RLock, watchdog", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
 			Quirks: "without a lease of its own it has `lockWatchdogTimeout`, renewed after each third of it for as long as the client lives"},
 		{Name: "Redisson RFencedLock", Language: "Java", Access: redissonAccess,
@@ -65,7 +60,6 @@ var java = &toolchain{
 		{Name: "Spring RedisLockRegistry, pub/sub", Language: "Java", Access: springChannels, TokenCode: "spring-registry", Token: springOwner, Quirks: springKey},
 		{Name: "Jedis", Language: "Java", Finds: sentinelOrCluster, TokenCode: "jedis", Quirks: "a driver: SET NX PX and two scripts by EVALSHA are the user's own"},
 		{Name: "Lettuce", Language: "Java", Finds: sentinelOrCluster,
-			Settings:  map[string]string{inCluster: "it asks for the nodes at most each 5 s (`adaptiveRefreshTriggersTimeout`)"},
 			TokenCode: "lettuce", Quirks: "a driver: SET NX PX and two scripts by EVALSHA are the user's own"},
 		{Name: "ShedLock/Spring", Language: "Java", Access: shedAccess, None: shedNone, NoToken: shedNoToken, Quirks: shedUnsafe},
 		{Name: "ShedLock/Spring, safeUpdate", Language: "Java", Access: shedAccess, None: shedSafeNone,

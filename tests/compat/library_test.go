@@ -31,8 +31,6 @@ type library struct {
 	Spoken bool
 	// Address is how it is told one address or several, if not plainly by one or several clients.
 	Address string
-	// Settings has, by the mode in which it finds a node by itself, what its driver should be told besides the addresses.
-	Settings map[string]string
 	// TokenCode is the id of the marked code in its program that reads the holder's fencing token.
 	TokenCode string
 	// Token is a note on that code, or "".

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"text/template"
@@ -65,11 +64,12 @@ type languageTable struct {
 func clientsPage(t *testing.T, r *results) string {
 	t.Helper()
 	var page struct {
-		Deaths, Programs []string
-		Languages        []languageTable
+		Failover  string
+		Programs  []string
+		Languages []languageTable
 	}
+	page.Failover = failoverSection(t)
 	for _, l := range allLibraries() {
-		page.Deaths = append(page.Deaths, deathRows(l, r)...)
 		i := slices.IndexFunc(page.Languages, func(table languageTable) bool { return table.Name == l.Language })
 		if i < 0 {
 			i = len(page.Languages)
@@ -108,28 +108,6 @@ func allLibraries() (out []*library) {
 		}
 	}
 	return out
-}
-
-// deathRows has a row for each mode in which a library finds a node by itself.
-func deathRows(l *library, r *results) (rows []string) {
-	for _, top := range topologies {
-		if top.finds == "" || !l.runsIn(top) {
-			continue
-		}
-		took := map[string]float64{}
-		if ran := r.Libraries[l.Name]; ran != nil {
-			took = ran.Recovery[top.name]
-		}
-		rows = append(rows, tableRow(l.Name, top.mode(), seconds(took, leader), seconds(took, follower), l.Settings[top.finds]))
-	}
-	return rows
-}
-
-func seconds(took map[string]float64, role string) string {
-	if s, ok := took[role]; ok {
-		return strconv.FormatFloat(s, 'f', 1, 64)
-	}
-	return ""
 }
 
 func row(l *library, r *results) string {

@@ -14,7 +14,6 @@ type report struct {
 	top     topology
 	ran     *results
 	seen    []string // the cases that ran
-	failed  bool
 }
 
 // add takes a line of the output.
@@ -33,12 +32,8 @@ func (r *report) add(line string) {
 }
 
 func (r *report) fail(format string, args ...any) {
-	r.failed = true
 	r.t.Errorf(r.library.Name+", "+r.top.name+": "+format, args...)
 }
-
-// complete reports whether the last case has ended.
-func (r *report) complete() bool { return len(r.seen) >= len(cases) }
 
 // end takes how the program ended. A case that is missing from its output is a failure too.
 func (r *report) end(err error, stderr string) {

@@ -22,19 +22,6 @@ type results struct {
 type result struct {
 	Version    string                       `json:"version"`
 	Topologies map[string]map[string]string `json:"topologies"`
-	// Recovery has, by topology and by the role of a node that died, how many seconds later its client had the next lock.
-	Recovery map[string]map[string]float64 `json:"recovery,omitempty"`
-}
-
-// recovery returns the times of a topology, to be filled in.
-func (r *result) recovery(topology string) map[string]float64 {
-	if r.Recovery == nil {
-		r.Recovery = map[string]map[string]float64{}
-	}
-	if r.Recovery[topology] == nil {
-		r.Recovery[topology] = map[string]float64{}
-	}
-	return r.Recovery[topology]
 }
 
 func newResults() *results { return &results{Libraries: map[string]*result{}} }
@@ -97,9 +84,6 @@ func (r *results) write(t *testing.T) {
 			for _, top := range topologies {
 				if ran := was.Topologies[top.name]; ran != nil && now.Topologies[top.name] == nil {
 					now.Topologies[top.name] = ran
-				}
-				if len(was.Recovery[top.name]) > 0 && now.Recovery[top.name] == nil {
-					maps.Copy(now.recovery(top.name), was.Recovery[top.name])
 				}
 			}
 		}

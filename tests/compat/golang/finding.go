@@ -1,11 +1,7 @@
 package main
 
 import (
-	"bufio"
-	"context"
 	"errors"
-	"fmt"
-	"io"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -31,12 +27,22 @@ var errMode = errors.New("the library is not run in this mode")
 
 // finders are the libraries that are run on such a client.
 var finders = map[string]finder{
-	"redsync/go-redis": redsyncFindsByGoRedis,
-	"redsync/rueidis":  redsyncFindsByRueidis,
+	"redsync/go-redis": poolFinder(findByGoRedis).lockers,
+	"redsync/rueidis":  poolFinder(findByRueidis).lockers,
 	"RedLock.net":      redLockNet().withToken(byOwner).openAny,
 }
 
-func redsyncFindsByGoRedis(mode string, addrs []string) (factory, error) {
+// poolFinder makes such a client for redsync. docs/clients.md gives the reasons for the tuned settings.
+type poolFinder func(mode string, addrs []string, tuned bool) (redsyncPool, error)
+
+var poolFinders = map[string]poolFinder{"redsync/go-redis": findByGoRedis, "redsync/rueidis": findByRueidis}
+
+func (find poolFinder) lockers(mode string, addrs []string) (factory, error) {
+	pool, err := find(mode, addrs, true)
+	return redsyncLockers([]redsyncPool{pool}), err
+}
+
+func findByGoRedis(mode string, addrs []string, tuned bool) (redsyncPool, error) {
 	options := make([]*goredislib.Options, len(addrs))
 	hosts := make([]string, len(addrs))
 	for i, addr := range addrs {
@@ -44,45 +50,39 @@ func redsyncFindsByGoRedis(mode string, addrs []string) (factory, error) {
 		hosts[i] = options[i].Addr
 	}
 	user, password := options[0].Username, options[0].Password
-	var client goredislib.UniversalClient
 	switch mode {
 	case bySentinels:
-		client = goredislib.NewFailoverClient(&goredislib.FailoverOptions{
-			MasterName: masterName, SentinelAddrs: hosts, SentinelUsername: user, SentinelPassword: password,
-			Username: user, Password: password, PoolSize: 64,
-			// The Sentinel that it asks dies with the node. By itself it dials that one for three seconds.
-			DialerRetries: 1,
-		})
+		opt := &goredislib.FailoverOptions{
+			MasterName: masterName, SentinelAddrs: hosts, SentinelUsername: user, SentinelPassword: password, Username: user, Password: password,
+		}
+		if tuned {
+			opt.DialerRetries = 1
+		}
+		return goRedisPool(goredislib.NewFailoverClient(opt)), nil
 	case inCluster:
-		client = goredislib.NewClusterClient(&goredislib.ClusterOptions{
-			Addrs: hosts, Username: user, Password: password, PoolSize: 64,
-			// After the death of a node it asks the others only then, and by itself that is a minute.
-			ClusterStateReloadInterval: time.Second,
-		})
-	default:
-		return nil, errMode
+		opt := &goredislib.ClusterOptions{Addrs: hosts, Username: user, Password: password}
+		if tuned {
+			opt.ClusterStateReloadInterval = time.Second
+		}
+		return goRedisPool(goredislib.NewClusterClient(opt)), nil
 	}
-	return redsyncLockers([]redsyncPool{goRedisPool(client)}), nil
+	return redsyncPool{}, errMode
 }
 
-func redsyncFindsByRueidis(mode string, addrs []string) (factory, error) {
+func findByRueidis(mode string, addrs []string, _ bool) (redsyncPool, error) {
+	if mode != bySentinels {
+		return redsyncPool{}, errMode
+	}
 	opt := rueidis.MustParseURL(addrs[0])
-	opt.DisableCache = true
 	for _, addr := range addrs[1:] {
 		opt.InitAddress = append(opt.InitAddress, rueidis.MustParseURL(addr).InitAddress...)
 	}
-	switch mode {
-	case bySentinels:
-		opt.Sentinel = rueidis.SentinelOption{MasterSet: masterName, Username: opt.Username, Password: opt.Password}
-	case inCluster:
-	default:
-		return nil, errMode
-	}
+	opt.Sentinel = rueidis.SentinelOption{MasterSet: masterName, Username: opt.Username, Password: opt.Password}
 	client, err := rueidis.NewClient(opt)
 	if err != nil {
-		return nil, err
+		return redsyncPool{}, err
 	}
-	return redsyncLockers([]redsyncPool{rueidisPool(client)}), nil
+	return rueidisPool(client), nil
 }
 
 // openAny makes lockers of a driver that takes several addresses for one server, and uses the first
@@ -102,27 +102,4 @@ func (d *dialect) openAny(mode string, addrs []string) (factory, error) {
 		}
 		return nil, errors.Join(failed...)
 	}}}), nil
-}
-
-// tryEvery is the least time between two tries of a client that fails at once.
-const tryEvery = 10 * time.Millisecond
-
-// lockOnRequest reads names. For each it tries until it holds a lock, and then prints the name. Every try is for a name of its own,
-// since one whose reply is lost may hold its lock until the lease ends.
-func (r *runner) lockOnRequest(in io.Reader) {
-	tick := time.NewTicker(tryEvery)
-	defer tick.Stop()
-	for requests := bufio.NewScanner(in); requests.Scan(); {
-		name := requests.Text()
-		for try := 1; !r.taken(fmt.Sprintf("%s:%d", name, try)); try++ {
-			<-tick.C
-		}
-		fmt.Println("locked", name)
-	}
-}
-
-// taken reports whether the client got a lock. It gets none while no node answers.
-func (r *runner) taken(name string) bool {
-	ok, err := r.newLocker(name, lease).tryLock(context.Background())
-	return ok && err == nil
 }

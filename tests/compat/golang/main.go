@@ -105,6 +105,13 @@ func main() {
 		runLoop(strings.Split(os.Args[2], ","), strings.Split(os.Args[3], ","))
 		return
 	}
+	if len(os.Args) == 6 && os.Args[2] == "failover" {
+		if err := runFailover(os.Args[1], os.Args[3], strings.Split(os.Args[4], ","), os.Args[5] == "tuned"); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	if len(os.Args) != 4 && len(os.Args) != 6 || libraries[os.Args[1]].open == nil {
 		fmt.Fprintln(os.Stderr, "usage: golang LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]")
 		os.Exit(2)
@@ -126,9 +133,6 @@ func main() {
 	}
 	if !r.runAll() {
 		os.Exit(1)
-	}
-	if len(os.Args) == 6 {
-		r.lockOnRequest(os.Stdin)
 	}
 }
 

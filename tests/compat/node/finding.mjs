@@ -1,49 +1,48 @@
-// ioredis as a client that is told three addresses and finds a node by itself.
+// ioredis and node-redis as clients that are told three addresses and find a node by themselves.
+// docs/clients.md gives the reasons for the tuned settings.
 
-import { createInterface } from "node:readline";
+const name = "mymaster";
+const timeout = 4_000; // ms
 
-const masterName = "mymaster";
-const lease = 10_000; // ms
-const pause = 10; // ms after a try that failed
-
-function bySentinels(Redis, places, { username, password }) {
-  return new Redis({
-    sentinels: places, name: masterName, username, password, sentinelUsername: username, sentinelPassword: password,
-  });
+async function ready(client) {
+  client.on("error", () => {});
+  await new Promise((resolve) => client.once("ready", resolve));
+  return client;
 }
 
-function inCluster(Redis, places, { username, password }) {
-  return new Redis.Cluster(places, { redisOptions: { username, password } });
+const ioredis = {
+  sentinel({ default: Redis }, sentinels, login, tuned) {
+    const settings = tuned ? { socketTimeout: timeout } : {};
+    return ready(new Redis({ sentinels, name, ...login, sentinelUsername: login.username, sentinelPassword: login.password, ...settings }));
+  },
+  cluster({ default: Redis }, places, login, tuned) {
+    const settings = tuned ? { socketTimeout: timeout } : {};
+    return ready(new Redis.Cluster(places, { redisOptions: { ...login, ...settings } }));
+  },
+};
+
+async function connected(client) {
+  client.on("error", () => {});
+  await client.connect();
+  return client;
 }
 
-const clients = { sentinel: bySentinels, cluster: inCluster };
+const nodeRedis = {
+  sentinel({ createSentinel }, sentinelRootNodes, login, tuned) {
+    const options = () => ({ ...login, ...(tuned ? { pingInterval: 1_000, socket: { socketTimeout: timeout } } : {}) });
+    return connected(createSentinel({ name, sentinelRootNodes, nodeClientOptions: options(), sentinelClientOptions: options() }));
+  },
+  cluster({ createCluster }, places, login, tuned) {
+    const settings = tuned ? { pingInterval: 1_000, socket: { socketTimeout: timeout } } : {};
+    return connected(createCluster({ rootNodes: places.map((socket) => ({ socket })), defaults: { ...login, ...settings } }));
+  },
+};
 
 // find makes the client, in the list that the libraries take.
-export async function find(driver, mode, addresses) {
+export async function find(driver, mode, addresses, tuned) {
   const urls = addresses.map((address) => new URL(address));
   const places = urls.map(({ hostname, port }) => ({ host: hostname, port: Number(port) }));
   const login = { username: urls[0].username || undefined, password: urls[0].password || undefined };
-  const client = clients[mode](driver.default, places, login);
-  client.on("error", () => {});
-  await new Promise((resolve) => client.once("ready", resolve));
-  return [client];
-}
-
-async function taken(locker) {
-  try {
-    return await locker.tryLock();
-  } catch {
-    return false; // no node answers
-  }
-}
-
-// lockOnRequest reads names. For each it tries until it holds a lock, and then prints the name. Every try is for a name of
-// its own, since one whose reply is lost may hold its lock until the lease ends.
-export async function lockOnRequest(locker, input) {
-  for await (const name of createInterface({ input })) {
-    for (let attempt = 1; !(await taken(locker(`${name}:${attempt}`, lease))); attempt++) {
-      await new Promise((resolve) => setTimeout(resolve, pause));
-    }
-    console.log("locked", name);
-  }
+  const clients = driver.createCluster ? nodeRedis : ioredis;
+  return [await clients[mode](driver, places, login, tuned)];
 }

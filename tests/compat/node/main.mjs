@@ -4,7 +4,8 @@
 import { readFile } from "node:fs/promises";
 import { cases } from "./cases.mjs";
 import { prefixing } from "./drivers.mjs";
-import { find, lockOnRequest } from "./finding.mjs";
+import { failover } from "./failover.mjs";
+import { find } from "./finding.mjs";
 import { libraries } from "./libraries.mjs";
 import { loop } from "./loop.mjs";
 import { Probe } from "./probe.mjs";
@@ -55,7 +56,7 @@ async function main([name, addressList, prefix, mode, nodes]) {
     return 0;
   }
   console.log("version", await version(entry));
-  const connect = mode && (() => find(driver, mode, nodes.split(",")));
+  const connect = mode && (() => find(driver, mode, nodes.split(","), true));
   const locker = await entry.open(library, driver, addresses, connect);
   const run = { locker, probe: await Probe.connect(addresses), prefix, several: addresses.length > 1 };
   const prefixed = prefixing(entry.driver);
@@ -68,9 +69,16 @@ async function main([name, addressList, prefix, mode, nodes]) {
     console.log(name, result);
     if (result.startsWith("FAIL")) failed = 1;
   }
-  if (mode && !failed) await lockOnRequest(locker, process.stdin);
   return failed;
 }
 
+async function runFailover([name, , mode, nodes, settings]) {
+  const entry = libraries[name];
+  const [library, driver] = await Promise.all([import(entry.library), import(entry.driver)]);
+  await failover(() => entry.open(library, driver, [], () => find(driver, mode, nodes.split(","), settings === "tuned")));
+  return 0;
+}
+
 // Locks that are still held keep timers and connections, so the end is told.
-process.exit(await main(process.argv.slice(2)));
+const args = process.argv.slice(2);
+process.exit(await (args[1] === "failover" ? runFailover : main)(args));

@@ -1,6 +1,5 @@
 """The cases. ../README.md has them as a table; each raises what it finds wrong."""
 
-import itertools
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -14,8 +13,6 @@ LEASE = 10
 CUT_LEASE = 1
 # Some libraries leave votes of lost tries to run out.
 TURNS_LEASE = 2
-
-PAUSE = 0.01  # after a try that failed
 
 TASKS_ON_ONE, TASKS_ON_SEVERAL = 16, 8
 
@@ -148,20 +145,3 @@ class Cases:
         with ThreadPoolExecutor(self._tasks) as tasks:
             list(tasks.map(turn, range(self._tasks)))
         check(len(turns) == self._tasks and not clashes, f"{len(turns)} turns, {len(clashes)} times two were in")
-
-    def lock_on_request(self, requests):
-        """For each name in the input tries until it holds a lock, and then prints the name."""
-        for line in requests:
-            name = line.strip()
-            # Every try is for a name of its own, since one whose reply is lost may hold its lock
-            # until the lease ends.
-            attempts = itertools.count(1)
-            while not self._taken(f"{name}:{next(attempts)}"):
-                time.sleep(PAUSE)
-            print("locked", name, flush=True)
-
-    def _taken(self, name):
-        try:
-            return self._locker(name, LEASE).try_lock()
-        except Exception:  # of any kind, while no node answers
-            return False

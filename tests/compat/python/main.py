@@ -8,6 +8,7 @@ import sys
 from importlib.metadata import version
 
 from cases import CASES, Cases
+from failover import failover
 from libraries import LIBRARIES
 from loop import loop
 from probe import Probe
@@ -37,6 +38,9 @@ def main(args):
     if args[3:] == ["loop"]:
         loop(args[0], args[1].split(","), args[2].split(","))
         return 0
+    if args[1:2] == ["failover"]:
+        failover(lambda: LIBRARIES[args[0]].find(args[2], args[3].split(","), tuned=args[4] == "tuned"))
+        return 0
     if len(args) not in (3, 5) or args[0] not in LIBRARIES:
         print("usage: main.py LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]", file=sys.stderr)
         return 2
@@ -44,7 +48,7 @@ def main(args):
     library, addresses, prefix, *finding = LIBRARIES[args[0]], args[1].split(","), *args[2:]
     print("version", versions(library.packages))
     if finding:
-        locker = library.find(finding[0], finding[1].split(","))
+        locker = library.find(finding[0], finding[1].split(","), tuned=True)
     else:
         locker = library.open(addresses)
     cases = Cases(library, locker, addresses, Probe(addresses), prefix)
@@ -54,9 +58,6 @@ def main(args):
         print(case, result, flush=True)
         if result.startswith("FAIL"):
             failed = 1
-    if finding and not failed:
-        faulthandler.cancel_dump_traceback_later()  # from here on the test has limits
-        cases.lock_on_request(sys.stdin)
     return failed
 
 

@@ -19,8 +19,8 @@ class Library:
     def open(self, addresses):
         return getattr(import_module(f"{__name__}.{self.module}"), self.opener)(addresses)
 
-    def find(self, mode, addresses):
-        return getattr(import_module(f"{__name__}.{self.finder}"), self.opener)(mode, addresses)
+    def find(self, mode, addresses, tuned):
+        return getattr(import_module(f"{__name__}.{self.finder}"), self.opener)(mode, addresses, tuned)
 
 
 LOCK = Library("redis_py", "lock", ("redis",), finder="finding")

@@ -7,13 +7,15 @@ import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.SetArgs;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.masterreplica.MasterReplica;
 import java.time.Duration;
 import java.util.List;
 
 /** Lettuce. */
 final class LettuceStore implements Store {
     /** Of a command; a minute by itself. */
-    private static final Duration TIMEOUT = Duration.ofSeconds(8);
+    private static final Duration TIMEOUT = Duration.ofSeconds(4);
 
     private final RedisClusterCommands<String, String> commands;
 
@@ -28,16 +30,21 @@ final class LettuceStore implements Store {
     /** On a client that is told several nodes. */
     static LettuceStore find(Nodes nodes) {
         List<RedisURI> places = nodes.addresses().stream().map(RedisURI::create).toList();
+        Duration timeout = nodes.tuned() ? TIMEOUT : RedisURI.DEFAULT_TIMEOUT_DURATION;
+        places.forEach(place -> place.setTimeout(timeout));
         if (!nodes.bySentinels()) {
-            places.forEach(place -> place.setTimeout(TIMEOUT));
             return new LettuceStore(RedisClusterClient.create(places).connect().sync());
         }
-        RedisURI.Builder master = RedisURI.builder().withSentinelMasterId(Nodes.MASTER_NAME).withTimeout(TIMEOUT);
+        RedisURI.Builder master = RedisURI.builder().withSentinelMasterId(Nodes.MASTER_NAME).withTimeout(timeout);
         places.forEach(master::withSentinel);
         if (nodes.password() != null) {
             master.withAuthentication(nodes.user(), nodes.password());
         }
-        return new LettuceStore(RedisClient.create(master.build()).connect().sync());
+        RedisClient client = RedisClient.create();
+        if (nodes.mode().equals("masterreplica")) {
+            return new LettuceStore(MasterReplica.connect(client, StringCodec.UTF8, master.build()).sync());
+        }
+        return new LettuceStore(client.connect(master.build()).sync());
     }
 
     @Override

@@ -12,6 +12,11 @@ interface Library {
     /** A new holder-to-be of the lock, unlike every other. */
     Locker locker(String name, Duration lease);
 
+    /** Takes a lock and keeps it renewed until the program ends. Returns whether it was free. */
+    default boolean hold(String name, Duration lease) throws Exception {
+        return Failover.hold(locker(name, lease), lease);
+    }
+
     /** One that a held lock keeps out: where holders share, of another kind. */
     default Locker rival(String name, Duration lease) {
         return locker(name, lease);

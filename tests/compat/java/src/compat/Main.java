@@ -16,17 +16,18 @@ public final class Main {
     }
 
     public static void main(String[] args) throws Exception {
+        if (args.length == 5 && args[1].equals("failover")) {
+            Failover.run(() -> Nodes.of(args[2], args[3], args[4].equals("tuned")).open(args[0]));
+            System.exit(0);
+        }
         boolean finds = args.length == 5;
         if (args.length != 3 && !finds || !Libraries.known(args[0])) {
             System.err.println("usage: java compat.Main LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]");
             System.exit(2);
         }
-        Library library = finds ? Nodes.of(args[3], args[4]).open(args[0]) : Libraries.open(args[0], args[1]);
+        Library library = finds ? Nodes.of(args[3], args[4], true).open(args[0]) : Libraries.open(args[0], args[1]);
         System.out.println("version " + library.version());
         boolean passed = runAll(library, new Cases(library, new Probe(args[1])), args[2]);
-        if (finds && passed) {
-            new OnRequest(library).run();
-        }
         // What the drivers keep running doesn't keep the program from its end.
         System.exit(passed ? 0 : 1);
     }

@@ -9,9 +9,10 @@ import java.util.stream.Stream;
 /**
  * The nodes that a client is told, and how it finds the right one of them by itself.
  *
- * @param mode "sentinel" or "cluster"
+ * @param mode "sentinel", "cluster", or "masterreplica" for that API of Lettuce over Sentinel
+ * @param tuned whether the driver gets the settings that docs/clients.md gives, or keeps its defaults
  */
-record Nodes(String mode, List<URI> addresses) {
+record Nodes(String mode, List<URI> addresses, boolean tuned) {
     /** What the clients ask the Sentinels for. */
     static final String MASTER_NAME = "mymaster";
 
@@ -20,11 +21,11 @@ record Nodes(String mode, List<URI> addresses) {
             "Jedis", nodes -> new PlainLock(JedisStore.find(nodes)),
             "Lettuce", nodes -> new PlainLock(LettuceStore.find(nodes)));
 
-    static Nodes of(String mode, String addresses) {
-        if (!mode.equals("sentinel") && !mode.equals("cluster")) {
+    static Nodes of(String mode, String addresses, boolean tuned) {
+        if (!List.of("sentinel", "cluster", "masterreplica").contains(mode)) {
             throw new IllegalArgumentException(mode);
         }
-        return new Nodes(mode, Stream.of(addresses.split(",")).map(URI::create).toList());
+        return new Nodes(mode, Stream.of(addresses.split(",")).map(URI::create).toList(), tuned);
     }
 
     /** Opens a library on a client that is told these nodes. */
@@ -33,7 +34,7 @@ record Nodes(String mode, List<URI> addresses) {
     }
 
     boolean bySentinels() {
-        return mode.equals("sentinel");
+        return !mode.equals("cluster");
     }
 
     /** The user of all nodes, or null. */

@@ -8,10 +8,6 @@ import org.redisson.config.NameMapper;
 
 /** Clients of Redisson, each with few threads and connections: a program has several. */
 final class RedissonClients {
-    /** How often it asks a cluster for its nodes; 5 s by itself. It asks the Sentinels as often. */
-    private static final int SCAN_MILLIS = 1_000;
-    private static final int FOUND_TIMEOUT_MILLIS = 4_000;
-
     /** Stores a lock under another key than its name: the token's code must work with a name mapper. */
     static final NameMapper MAPPER = new NameMapper() {
         private static final String SUFFIX = ":mapped";
@@ -49,10 +45,7 @@ final class RedissonClients {
         return Redisson.create(config);
     }
 
-    /**
-     * A client that is told several nodes. A lock that is asked for while its node dies waits for the time-out, so that is only
-     * a little longer than a node waits for a leader.
-     */
+    /** A client that is told several nodes. */
     static RedissonClient find(Nodes nodes) {
         Config config = small();
         config.setUsername(nodes.user()).setPassword(nodes.password());
@@ -60,10 +53,9 @@ final class RedissonClients {
                 .toArray(String[]::new);
         if (nodes.bySentinels()) {
             config.useSentinelServers().setMasterName(Nodes.MASTER_NAME).addSentinelAddress(addresses)
-                    .setSentinelUsername(nodes.user()).setSentinelPassword(nodes.password()).setTimeout(FOUND_TIMEOUT_MILLIS);
+                    .setSentinelUsername(nodes.user()).setSentinelPassword(nodes.password());
         } else {
-            config.useClusterServers().addNodeAddress(addresses).setTimeout(FOUND_TIMEOUT_MILLIS)
-                    .setScanInterval(SCAN_MILLIS);
+            config.useClusterServers().addNodeAddress(addresses);
         }
         return Redisson.create(config);
     }

@@ -25,6 +25,12 @@ final class RedissonLocks implements Library {
         return locker(object, name, lease);
     }
 
+    /** Leaves the renewal to the watchdog, whose default lease is the 30 s of the failover table. */
+    @Override
+    public boolean hold(String name, Duration lease) {
+        return client.getConfig().getLockWatchdogTimeout() == lease.toMillis() && object.get.apply(client, name).tryLock();
+    }
+
     @Override
     public Locker rival(String name, Duration lease) {
         return locker(shared() ? RedissonObject.WRITE : object, name, lease);

@@ -1,0 +1,122 @@
+package compat_test
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"text/template"
+)
+
+// failoverFile has the outcomes of the last recorded run of TestFailover.
+const failoverFile = "failover.json"
+
+// failoverText is the section of docs/clients.md about faults, with places for the tables.
+//
+//go:embed failover.tmpl
+var failoverText string
+
+// outcome is what a client did after a fault.
+type outcome struct {
+	Seconds float64  `json:"seconds,omitempty"` // to its next lock
+	Stuck   bool     `json:"stuck,omitempty"`   // it had no lock within giveUpAfter
+	Lost    bool     `json:"lost,omitempty"`    // its holder lost the lock
+	Left    bool     `json:"left,omitempty"`    // it had left the node before the fault
+	NoStart bool     `json:"noStart,omitempty"` // it had no lock even before the fault
+	Redis   *outcome `json:"redis,omitempty"`   // the same on Redis, if this one misses the bound
+}
+
+func (o outcome) String() string {
+	text := fmt.Sprintf("%.1f", o.Seconds)
+	switch {
+	case o.NoStart:
+		return "no start"
+	case o.Left:
+		return "-"
+	case o.Stuck:
+		text = "none"
+	}
+	if o.Lost {
+		text += ", lost"
+	}
+	return text
+}
+
+// failovers has the outcomes by the names of variant and fault.
+type failovers map[string]map[string]outcome
+
+func (table failovers) set(v variant, f *fault, o outcome) {
+	if table[v.name()] == nil {
+		table[v.name()] = map[string]outcome{}
+	}
+	table[v.name()][f.name] = o
+}
+
+func readFailovers(t *testing.T) (table failovers) {
+	t.Helper()
+	text, err := os.ReadFile(failoverFile)
+	if err == nil {
+		err = json.Unmarshal(text, &table)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return table
+}
+
+// write records the table, without the variants that are no longer listed.
+func (table failovers) write(t *testing.T) {
+	maps.DeleteFunc(table, func(name string, _ map[string]outcome) bool {
+		return !slices.ContainsFunc(variants(), func(v variant) bool { return v.name() == name })
+	})
+	text, err := json.MarshalIndent(table, "", "  ")
+	if err == nil {
+		err = os.WriteFile(failoverFile, append(text, '\n'), 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// cell returns an outcome as the page shows it.
+func (table failovers) cell(v variant, f *fault) string {
+	o, ran := table[v.name()][f.name]
+	switch {
+	case !ran:
+		return "**not run**"
+	case f.met(o):
+		return o.String()
+	case o.Redis == nil:
+		return fmt.Sprintf("**%s**", o)
+	}
+	return fmt.Sprintf("**%s** (Redis: %s)", o, o.Redis)
+}
+
+// failoverSection returns the section of docs/clients.md.
+func failoverSection(t *testing.T) string {
+	t.Helper()
+	table := readFailovers(t)
+	var section struct{ Faults, Rows, Settings []string }
+	for _, f := range faults {
+		section.Faults = append(section.Faults, f.name)
+	}
+	for _, v := range variants() {
+		cells := []string{v.library.Name, modeTitles[v.mode], v.settings()}
+		for _, f := range faults {
+			cells = append(cells, table.cell(v, f))
+		}
+		section.Rows = append(section.Rows, tableRow(cells...))
+		if v.tuned {
+			section.Settings = append(section.Settings, tableRow(v.library.Name, modeTitles[v.mode], v.tuning))
+		}
+	}
+	var b strings.Builder
+	if err := template.Must(template.New("failover").Parse(failoverText)).Execute(&b, section); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
+}

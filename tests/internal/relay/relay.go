@@ -1,0 +1,186 @@
+// Package relay puts the TCP ports of a simulated machine in front of its servers. A test can close the ports, drop their packets,
+// refuse some senders, and see what clients sent. It needs no privileges. Only tests may import it.
+package relay
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// Port is an address that clients connect to, and the address of the server behind it.
+type Port struct {
+	Outer, Inner string
+}
+
+// Machine relays connections to the ports of one machine. It is safe for concurrent use.
+type Machine struct {
+	ports []Port
+
+	mu        sync.Mutex
+	listeners []*net.TCPListener
+	conns     map[*net.TCPConn]bool // the outer sides
+	refused   []string              // IP addresses
+	silent    bool
+	received  []chunk
+}
+
+// chunk is the result of one read from a client.
+type chunk struct {
+	at   time.Time
+	data []byte
+}
+
+// New returns a Machine whose ports are closed.
+func New(ports ...Port) *Machine {
+	return &Machine{ports: ports, conns: map[*net.TCPConn]bool{}}
+}
+
+// Ports returns the ports of the machine.
+func (m *Machine) Ports() []Port { return m.ports }
+
+// Open listens on all ports.
+func (m *Machine) Open() error {
+	// A keep-alive probe would break the silence, and Multipath TCP sockets take no filter.
+	config := net.ListenConfig{KeepAlive: -1}
+	config.SetMultipathTCP(false)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.silent = false
+	for _, p := range m.ports {
+		l, err := config.Listen(context.Background(), "tcp", p.Outer)
+		if err != nil {
+			return err
+		}
+		m.listeners = append(m.listeners, l.(*net.TCPListener))
+		go m.accept(l.(*net.TCPListener), p.Inner)
+	}
+	return nil
+}
+
+// Close closes all ports and connections, as the death of the servers does.
+func (m *Machine) Close() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, l := range m.listeners {
+		l.Close()
+	}
+	m.listeners = nil
+	for conn := range m.conns {
+		conn.Close()
+	}
+}
+
+// Silence makes the kernel drop every packet for the ports, until Close: a client gets no ACK, no RST and no accept. It returns
+// errors.ErrUnsupported on other systems than Linux.
+func (m *Machine) Silence() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.silent = true
+	var sockets []syscall.Conn
+	for _, l := range m.listeners {
+		sockets = append(sockets, l)
+	}
+	for conn := range m.conns {
+		sockets = append(sockets, conn)
+	}
+	for _, s := range sockets {
+		if err := dropPackets(s); err != nil && !errors.Is(err, net.ErrClosed) {
+			return err
+		}
+	}
+	return nil
+}
+
+// Refuse closes the present and future connections that come from an IP address.
+func (m *Machine) Refuse(ip string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.refused = append(m.refused, ip)
+	for conn := range m.conns {
+		if sender(conn) == ip {
+			conn.Close()
+		}
+	}
+}
+
+// LastReceived returns when a client last sent text in one piece, or the zero time.
+func (m *Machine) LastReceived(text string) time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, c := range slices.Backward(m.received) {
+		if bytes.Contains(c.data, []byte(text)) {
+			return c.at
+		}
+	}
+	return time.Time{}
+}
+
+func sender(conn net.Conn) string { return conn.RemoteAddr().(*net.TCPAddr).IP.String() }
+
+func (m *Machine) accept(l *net.TCPListener, inner string) {
+	for {
+		conn, err := l.AcceptTCP()
+		if err != nil {
+			return
+		}
+		if m.admit(conn) {
+			go m.carry(conn, inner)
+		}
+	}
+}
+
+// admit registers a new connection, and reports whether it is to be relayed.
+func (m *Machine) admit(conn *net.TCPConn) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.listeners == nil || slices.Contains(m.refused, sender(conn)) {
+		conn.Close()
+		return false
+	}
+	m.conns[conn] = true
+	if m.silent {
+		_ = dropPackets(conn) // it was established just before Silence, which has reported any error
+	}
+	return !m.silent
+}
+
+// release closes a connection. A silent machine sends no FIN, so it keeps the connection until Close.
+func (m *Machine) release(conn *net.TCPConn) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.silent {
+		delete(m.conns, conn)
+		conn.Close()
+	}
+}
+
+func (m *Machine) carry(client *net.TCPConn, inner string) {
+	server, err := net.Dial("tcp", inner)
+	if err != nil {
+		m.release(client)
+		return
+	}
+	defer server.Close()
+	go func() {
+		io.Copy(client, server)
+		m.release(client)
+	}()
+	io.Copy(server, io.TeeReader(client, recorder{m}))
+}
+
+// recorder keeps what clients send.
+type recorder struct{ m *Machine }
+
+func (r recorder) Write(data []byte) (int, error) {
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+	r.m.received = append(r.m.received, chunk{time.Now(), bytes.Clone(data)})
+	return len(data), nil
+}
