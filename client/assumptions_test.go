@@ -67,7 +67,7 @@ func TestDriverSendsOnce(t *testing.T) {
 					return reply, reply != ""
 				})
 				defer cl.Close()
-				if _, err := cl.newClaim(terms{}, names...).release()(context.Background(), cl.nodes[0].redis); err == nil {
+				if _, err := cl.nodes.all[0].send(context.Background(), cl.newClaim(terms{}, names...).release()); err == nil {
 					t.Errorf("%q is no error", reply)
 				}
 				synctest.Wait()
@@ -87,7 +87,7 @@ func TestUnreadReplyIsDropped(t *testing.T) {
 			c := newCluster(t, "a")
 			cl := c.client("a")
 			defer cl.Close()
-			r := cl.connections("a", 1)
+			r := redis.NewClient(cl.nodes.all[0].options(1))
 			defer r.Close()
 			c.refuse = func(_ string, args []string) string {
 				switch {
@@ -137,7 +137,7 @@ func TestWhatEndsASentCommand(t *testing.T) {
 				t.Errorf("%s: %v, %d wait on the node", what, err, c.waitingFor("door"))
 			}
 		}
-		r := cl.connections("a", 1)
+		r := redis.NewClient(cl.nodes.all[0].options(1))
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		done := wait(ctx, r)
 		cancel()
@@ -172,10 +172,12 @@ func TestRefusedTransactionIsDropped(t *testing.T) {
 			return "+QUEUED\r\n", true
 		})
 		defer cl.Close()
+		r := redis.NewClient(cl.nodes.all[0].options(poolSize))
+		defer r.Close()
 		release := func() (any, error) {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
-			return cl.newClaim(terms{}, "door", "gate").release()(ctx, cl.nodes[0].redis)
+			return cl.newClaim(terms{}, "door", "gate").release()(ctx, r)
 		}
 		if _, err := release(); err == nil {
 			t.Error("the refusal is no error")

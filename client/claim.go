@@ -167,12 +167,14 @@ func (k *claim) ask(ctx context.Context, wait bool) answer {
 	if !wait {
 		return k.c.askInTurn(ctx, k.c.turns, k.terms.try(), command(k.args(0)...))
 	}
-	return k.c.askThrough(ctx, func(n *node) (any, error) {
-		most := waitMax
-		if end, ok := ctx.Deadline(); ok {
-			most = min(most, max(time.Until(end), time.Millisecond))
-		}
-		return n.wait(ctx, most, command(k.args(most)...))
+	return k.c.retry(ctx, waitMax, func() answer {
+		return k.c.attempt(ctx, waitMax, func(ctx context.Context, n *node) (any, error) {
+			most := waitMax
+			if end, ok := ctx.Deadline(); ok {
+				most = min(most, max(time.Until(end), time.Millisecond))
+			}
+			return n.wait(ctx, most, command(k.args(most)...))
+		})
 	})
 }
 

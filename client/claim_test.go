@@ -35,7 +35,7 @@ func TestLostReply(t *testing.T) {
 			if err := g.Unlock(context.Background()); err != nil {
 				t.Error(err)
 			}
-			cl.current = 0
+			cl.nodes.current = nil
 		}
 		if c.tokens != 2 {
 			t.Errorf("%d grants for 2 calls", c.tokens)
@@ -239,11 +239,13 @@ func TestGivenUpGrant(t *testing.T) {
 		cl := c.client("a", "b")
 		defer cl.Close()
 		c.nodes["a"].stop()
+		c.nodes["b"].stop()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		if g, err := cl.Mutex("door").TryLock(ctx); err == nil {
 			t.Fatalf("granted %v by a node that stands still", g.Token())
 		}
+		c.nodes["b"].cont()
 		time.Sleep(1500 * time.Millisecond)
 		c.nodes["a"].cont()
 		time.Sleep(10 * time.Second)

@@ -16,6 +16,10 @@ type Options struct {
 	// Addresses lists the shared ports (6379 by default) of one or more nodes, as "host:port"
 	// or "unix:/path". The client uses the first address until it fails, then the next. Seat
 	// ports (6381 to 6383 by default) must not be listed.
+	//
+	// A host name stands for all of its IP addresses, so one name can list the whole cluster. It is
+	// resolved again after a failure, and every 10 seconds while the client sends requests. While
+	// the resolver is slow or fails, the last addresses stay in use.
 	Addresses []string
 	// Name identifies the client in LOCK.INFO and CLIENT LIST. It may be empty.
 	Name string
@@ -23,12 +27,15 @@ type Options struct {
 	// ignored, and the client acts as the user of its TLS certificate or as the default
 	// user.
 	Username, Password string
-	// TLS configures TLS for all connections. If nil, TLS is not used.
+	// TLS configures TLS for all connections. If nil, TLS is not used. Without a ServerName, a
+	// node's certificate must be valid for the host in Addresses.
 	TLS *tls.Config
 	// DB is the number of the database that contains the locks.
 	DB int
 	// Dial, if not nil, opens each connection in place of the default dialer. It is
-	// responsible for TLS, and Addresses may then have any form that it accepts.
+	// responsible for TLS, and Addresses may then have any form that it accepts. The
+	// client resolves no names then, so each address counts as one node. ctx ends after 3 seconds
+	// at the latest.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
@@ -37,18 +44,21 @@ type Options struct {
 // [Open] and share it.
 type Client struct {
 	opt   Options
-	nodes []*node
+	nodes *nodeList
 	now   func() time.Duration // the clock that leases are counted by
 	turns chan struct{}        // of locks that are asked for: a crowd must not hold up renewals
+
+	// lookup and dial are the network. Tests replace them.
+	lookup func(ctx context.Context, host string) ([]string, error)
+	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	life context.Context // ends with Close
 	end  context.CancelCauseFunc
 
-	mu      sync.Mutex
-	current int // the node that is asked first
-	busy    int // acquisitions and releases under way, those in the background included
-	closed  bool
-	idle    chan struct{} // closed when busy comes to 0 after Close
+	mu     sync.Mutex
+	busy   int // acquisitions and releases under way, those in the background included
+	closed bool
+	idle   chan struct{} // closed when busy comes to 0 after Close
 }
 
 // New returns a Client for the cluster whose nodes have the given addresses. It is
@@ -61,14 +71,20 @@ func Open(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
 		return nil, errors.New("client: no address of a node was given")
 	}
-	c := &Client{opt: o, now: elapsed, turns: make(chan struct{}, poolSize), idle: make(chan struct{})}
-	c.life, c.end = context.WithCancelCause(context.Background())
 	for _, addr := range o.Addresses {
 		if err := checkAddress(addr); err != nil && o.Dial == nil {
 			return nil, fmt.Errorf("client: %q is no address of a node: %w", addr, err)
 		}
-		c.nodes = append(c.nodes, &node{c: c, addr: addr, redis: c.connections(addr, poolSize)})
 	}
+	c := &Client{
+		opt: o, now: elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,
+		turns: make(chan struct{}, poolSize), idle: make(chan struct{}),
+	}
+	if c.dial == nil {
+		c.dial = new(net.Dialer).DialContext
+	}
+	c.life, c.end = context.WithCancelCause(context.Background())
+	c.nodes = newNodeList(c)
 	return c, nil
 }
 
@@ -112,11 +128,7 @@ func (c *Client) Close() error {
 	case <-c.idle:
 	case <-bound.C:
 	}
-	var errs []error
-	for _, n := range c.nodes {
-		errs = append(errs, n.close())
-	}
-	return errors.Join(errs...)
+	return c.nodes.close()
 }
 
 // enter registers an operation that Close waits for. It returns false after Close.
@@ -171,6 +183,9 @@ func (c *Client) untilClosed(ctx context.Context) (context.Context, context.Canc
 // The command must be safe to repeat. If its outcome is unknown, or a node can't execute
 // it for the moment, Do retries on another node until ctx is done. Other errors from the
 // server are returned unchanged.
+//
+// Commands share a pool of connections, which the client closes when they are idle or their node
+// fails. An EPHEMERAL lock ends with its connection, so it needs one of its own.
 func (c *Client) Do(ctx context.Context, args ...any) (any, error) {
 	if len(args) == 0 {
 		return nil, errors.New("client: no command was given") // a node answers nothing to it

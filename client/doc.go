@@ -52,6 +52,18 @@
 // returns an error that wraps ctx.Err(), and also [ErrUnreachable] if no node was
 // available. Use [errors.Is] to test for errors.
 //
+// A request leaves a node at once if that refuses it. If the node is silent, or has lost
+// its quorum, the request moves on after
+//
+//   - 3 seconds, or a quarter of the TTL if that is less (at least 200 ms);
+//   - 6 seconds of failed health checks, if it waits for a lock or an event;
+//   - two fifths of the first limit or of the time to ctx's deadline (at least 160 ms),
+//     if another node passes a health check meanwhile. For a wait only the deadline counts.
+//
+// A waiter that moves to another node joins the end of the queue. It stays on a node that
+// passes its health checks. Behind a load balancer the client can't compare the nodes, so
+// the load balancer must close the connections to a node that hangs.
+//
 // The package reads no environment variables and doesn't panic on any reply. It reports
 // failures through errors and [State]. The underlying driver, go-redis, also logs a line
 // for each failed connection; [github.com/redis/go-redis/v9.SetLogger] redirects these.
@@ -62,4 +74,4 @@
 // goroutines.
 package client
 
-// To read the code, begin with client.go, then claim.go and lease.go.
+// To read the code, begin with client.go, then claim.go, lease.go and retry.go.

@@ -72,6 +72,12 @@ func fateOf(err error) fate {
 	return unknown
 }
 
+// nodeFailed reports whether err casts doubt on a node or on the connection to it. TRYAGAIN is about one command, and context.Canceled
+// about its caller.
+func nodeFailed(err error) bool {
+	return fateOf(err) != answered && !errors.Is(err, context.Canceled) && !strings.HasPrefix(err.Error(), "TRYAGAIN ")
+}
+
 func fateOfReply(text string) fate {
 	for _, p := range notExecuted {
 		if strings.HasPrefix(text, p) {

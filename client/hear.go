@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
@@ -20,31 +21,40 @@ type lockEvent struct {
 // event whenever a subscription begins or fails, because events may have been missed.
 func (c *Client) hear(ctx context.Context, name string, told func(lockEvent)) {
 	for pause := pauseFirst; ctx.Err() == nil; pause = min(2*pause, pauseLast) {
-		n := c.node()
-		n.hear(ctx, name, func(e lockEvent) { pause = pauseFirst; told(e) })
+		a := c.attempt(ctx, waitMax, func(ctx context.Context, n *node) (any, error) {
+			return nil, n.hear(ctx, name, func(e lockEvent) { pause = pauseFirst; told(e) })
+		})
 		if ctx.Err() == nil {
+			c.nodes.leave(a.from)
 			told(lockEvent{})
-			c.leave(n)
+			pause = min(pause, 2*step(ctx, waitMax))
 			rest(ctx, pause/2+rand.N(pause))
 		}
 	}
 }
 
-// hear listens to one node until it fails or ctx ends.
-func (n *node) hear(ctx context.Context, name string, told func(lockEvent)) {
-	down, stop := n.watch()
+// hear listens to one node until it fails or ctx ends, and returns the reason.
+func (n *node) hear(ctx context.Context, name string, told func(lockEvent)) error {
+	ctx, stop := n.whileUp(ctx)
 	defer stop()
-	sub := n.redis.Subscribe(ctx)
-	over := make(chan struct{})
-	defer close(over)
-	go func() {
-		select {
-		case <-down:
-		case <-ctx.Done():
-		case <-over:
+	// The connection is closed beneath the driver, which can't close a subscription while it waits for the reply to a handshake.
+	o := n.options(1)
+	o.Dialer = func(_ context.Context, network, addr string) (net.Conn, error) {
+		if ctx.Err() != nil { // the driver dials again after each error
+			return nil, ctx.Err()
 		}
-		sub.Close()
-	}()
+		bound, cancel := context.WithTimeout(ctx, tryMax)
+		defer cancel()
+		conn, err := n.dial(bound, network, addr)
+		if err == nil {
+			context.AfterFunc(ctx, func() { conn.Close() })
+		}
+		return conn, err
+	}
+	r := redis.NewClient(o)
+	defer r.Close()
+	sub := r.Subscribe(ctx)
+	defer sub.Close()
 	first, cancel := context.WithTimeout(ctx, tryMax)
 	// A flush of the database, which names no lock, is told to this pattern, too.
 	err := sub.PSubscribe(first, fmt.Sprintf("__lock@%d__:%s", n.c.opt.DB, literally(name)))
@@ -55,6 +65,7 @@ func (n *node) hear(ctx context.Context, name string, told func(lockEvent)) {
 			told(eventOf(got))
 		}
 	}
+	return err
 }
 
 // eventOf parses what a subscription received: a message of four words, or the

@@ -39,6 +39,11 @@ const (
 	tryMin  = 200 * time.Millisecond
 	tryMax  = 3 * time.Second
 
+	// An attempt leaves a silent node for one that serves after four steps. A step is a fraction of the attempt's timeout, or of the
+	// time to the caller's deadline if that is less, and at least stepMin.
+	stepPart = 10
+	stepMin  = 40 * time.Millisecond
+
 	// The pause after every node has been asked in vain doubles from the first to the last.
 	pauseFirst = 10 * time.Millisecond
 	pauseLast  = 500 * time.Millisecond
@@ -75,7 +80,12 @@ const (
 	// ask for locks; waits in line have connections of their own, of which as many are kept.
 	poolSize = 32
 
-	dialMax = time.Second
+	// Host names are resolved every lookupEvery while requests are sent, and after a failure, but not within lookupGap of the last time.
+	// A request waits for up to lookupWait if the known addresses are older than idleMax.
+	lookupEvery = 10 * time.Second
+	lookupGap   = 100 * time.Millisecond
+	lookupWait  = 200 * time.Millisecond
+
 	// idleMax is how long an idle connection is reused. A NAT or a load balancer may have
 	// dropped an older one, and a wait on it would never return.
 	idleMax = 30 * time.Second

@@ -22,7 +22,7 @@ func TestReentrance(t *testing.T) {
 		backToFirst := func() { // whose replies are lost
 			cl.mu.Lock()
 			defer cl.mu.Unlock()
-			cl.current = 0
+			cl.nodes.current = nil
 		}
 		m := cl.Mutex("door", WithOwner("request"))
 		outer := taken(t, m)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -153,7 +155,7 @@ func TestUsernameWithoutPassword(t *testing.T) {
 		cl := serve(t).client()
 		defer cl.Close()
 		cl.opt.Username = "app"
-		r := cl.connections("a", 1)
+		r := redis.NewClient(cl.nodes.all[0].options(1))
 		defer r.Close()
 		if got, err := r.Do(context.Background(), "acl", "whoami").Text(); got != "default" {
 			t.Errorf("the user is %q, %v", got, err)

@@ -1,0 +1,179 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// call is a command that may be sent again.
+type call func(ctx context.Context, r *redis.Client) (any, error)
+
+func command(args ...any) call {
+	return func(ctx context.Context, r *redis.Client) (any, error) { return r.Do(ctx, args...).Result() }
+}
+
+// answer is the result of a command after all attempts. A null reply is a nil value
+// without an error.
+type answer struct {
+	value any
+	err   error
+	from  *node         // the last that was asked
+	sent  time.Duration // when that try began
+	// strays are the nodes of tries before it that may have been executed, or may yet be.
+	strays []*node
+	// late has what the last try comes to, if ctx ended before its node had answered.
+	late <-chan result
+}
+
+// result is the driver's result of one attempt.
+type result struct {
+	value any
+	err   error
+}
+
+// errSilent is the error of an attempt that used up its timeout.
+var errSilent = errors.New("client: the node did not answer")
+
+// ask sends a command to the nodes in turn until one replies or ctx is done. try is the
+// timeout of an attempt. It doubles after each round, because a distant node needs
+// several round trips for a new connection.
+func (c *Client) ask(ctx context.Context, try time.Duration, f call) answer {
+	return c.askInTurn(ctx, nil, try, f)
+}
+
+// askInTurn is like ask, but each attempt first takes a slot of the semaphore turns, if
+// that isn't nil. The wait for a slot counts toward neither the timeout nor the lease.
+func (c *Client) askInTurn(ctx context.Context, turns chan struct{}, try time.Duration, f call) answer {
+	tries, next := 0, try
+	return c.retry(ctx, try, func() answer {
+		free := func() {}
+		if turns != nil {
+			select {
+			case turns <- struct{}{}:
+				free = sync.OnceFunc(func() { <-turns })
+			case <-ctx.Done():
+				return answer{err: context.Canceled} // as the driver says of what it hasn't sent
+			}
+		}
+		most := next
+		if tries++; tries%c.nodes.count() == 0 {
+			next = min(2*next, tryMax)
+		}
+		a := c.attempt(ctx, most, func(ctx context.Context, n *node) (any, error) {
+			return await(ctx, most, func(ctx context.Context) (any, error) {
+				defer free()
+				v, err := n.send(ctx, f)
+				if fateOf(err) == unknown {
+					c.nodes.leave(n) // also when the caller no longer waits for the reply
+				}
+				return v, err
+			})
+		})
+		if a.from == nil || ctx.Err() == nil { // a request at a hung node must not block those for the next node
+			free()
+		}
+		return a
+	})
+}
+
+// attempt calls send with the current node. The context of send ends early if that node is silent while another one serves. most is
+// the timeout that send applies.
+func (c *Client) attempt(ctx context.Context, most time.Duration, send func(ctx context.Context, n *node) (any, error)) answer {
+	n, err := c.nodes.pick(ctx)
+	if err != nil {
+		return answer{err: err}
+	}
+	ctx, stop := n.untilOvertaken(ctx, most)
+	defer stop()
+	a := answer{from: n, sent: c.now()}
+	a.value, a.err = send(ctx, n)
+	return a
+}
+
+// retry calls attempt until a node replies or ctx is done. It pauses after each round of the nodes, for less if try, the timeout of
+// an attempt, or the rest of ctx is short: a lease or a wait must not run out in a pause.
+func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() answer) answer {
+	var strays []*node
+	var before error // of the last try that had its time
+	pause := pauseFirst
+	for tries := 1; ; tries++ {
+		a := attempt()
+		a.strays = strays
+		switch fateOf(a.err) {
+		case answered:
+			if errors.Is(a.err, redis.Nil) {
+				a.value, a.err = nil, nil
+			}
+			return a
+		case unknown:
+			if u := (unheard{}); ctx.Err() != nil && errors.As(a.err, &u) {
+				a.late = u.late
+			} else {
+				a.strays = append(a.strays, a.from)
+			}
+		}
+		strays = a.strays
+		if ctx.Err() == nil {
+			before = a.err
+			c.nodes.leave(a.from)
+		}
+		if tries%c.nodes.count() == 0 {
+			pause = min(pause, 2*step(ctx, try))
+			rest(ctx, pause/2+rand.N(pause))
+			pause = min(2*pause, pauseLast)
+		}
+		if ctx.Err() != nil {
+			a.err = gaveUp(ctx, a.err, before)
+			return a
+		}
+	}
+}
+
+// unheard is the error of a command whose reply the caller no longer waits for.
+type unheard struct {
+	error
+	late   <-chan result
+	inLine bool // the command was a wait, for long enough to learn that the node serves
+}
+
+func (u unheard) Unwrap() error { return u.error }
+
+// await runs f with a timeout of most, and returns early when ctx is done. The context of
+// f is then canceled, but keeps its own deadline: the driver aborts a sent command only
+// at the deadline, so a caller's short one would close the connection and leave the
+// outcome unknown.
+func await(ctx context.Context, most time.Duration, f func(ctx context.Context) (any, error)) (any, error) {
+	bound, cancel := context.WithTimeout(context.WithoutCancel(ctx), most)
+	stop := context.AfterFunc(ctx, cancel)
+	done := make(chan result, 1)
+	go func() {
+		v, err := f(bound)
+		done <- result{v, err}
+		stop()
+		cancel()
+	}()
+	<-bound.Done()
+	select {
+	case r := <-done:
+		return r.value, r.err
+	default:
+	}
+	if ctx.Err() != nil {
+		return nil, unheard{error: context.Cause(ctx), late: done}
+	}
+	return nil, unheard{error: bound.Err(), late: done}
+}
+
+func rest(ctx context.Context, d time.Duration) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-ctx.Done():
+	}
+}
