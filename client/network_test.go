@@ -169,7 +169,7 @@ func (nw *network) relay(raw net.Conn, host string) {
 		case f == "" || strings.EqualFold(args[0], "HELLO"):
 			back.Write([]byte("*" + push(args...)[1:]))
 		default:
-			time.Sleep(3 * time.Second)
+			rest(context.Background(), 3*time.Second)
 			front.Write([]byte("-CLUSTERDOWN no leader: not executed\r\n"))
 			if f == cutOff {
 				return
