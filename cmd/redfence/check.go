@@ -35,6 +35,7 @@ func (o *operator) check(ctx context.Context, asJSON bool) error {
 	if strings.Contains(o.addr, ",") {
 		return usagef("--check is about one node, and --addr names several: %s", o.addr)
 	}
+	o.member = true
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	for began := time.Now(); ; {

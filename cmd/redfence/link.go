@@ -7,7 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// link asks the nodes of --addr over one connection, which it keeps. After an error it connects anew, to the first node that answers. It is
+// link asks the nodes of --addr over one connection, which it keeps. After an error it connects anew, to the first node that serves. It is
 // not safe for concurrent use.
 type link struct {
 	operator
@@ -25,7 +25,7 @@ func (l *link) ask(ctx context.Context, args ...any) (any, error) {
 }
 
 // askAll sends several commands, which must only read, at once and returns their replies, within operatorTimeout. The first error reply ends
-// it. If the node has ended since the last command, another one is asked.
+// it. If the node has ended or lost its quorum since the last command, another one is asked.
 func (l *link) askAll(ctx context.Context, commands [][]any) ([]any, error) {
 	kept := l.client != nil
 	replies, err := l.exchange(ctx, commands)
@@ -67,9 +67,9 @@ func (l *link) exchange(ctx context.Context, commands [][]any) ([]any, error) {
 	return replies, nil
 }
 
-// failed closes the connection unless the error is a reply, and returns the error with the node's address and what to do.
+// failed closes the connection unless the error is the reply of a node that serves, and returns the error with the node's address and what to do.
 func (l *link) failed(err error) error {
-	if !isReply(err) {
+	if !isReply(err) || cantServe(err) {
 		l.close()
 	}
 	return l.at.failed(err)

@@ -52,7 +52,7 @@ func (o *operator) watchLocks(ctx context.Context, pattern, place string) (*lock
 	dialer := &net.Dialer{Timeout: operatorTimeout}
 	dial := dialer.DialContext
 	if o.tls != nil {
-		dial = (&tls.Dialer{NetDialer: dialer, Config: o.tls}).DialContext
+		dial = (&tls.Dialer{NetDialer: dialer, Config: o.tlsConfig()}).DialContext
 	}
 	conn, err := dial(ctx, network, addr)
 	if err != nil {
@@ -155,7 +155,7 @@ func (f *lockFeed) event(words []string) (e lockEvent, ok bool) {
 func (f *lockFeed) close() { f.conn.Close() }
 
 // follow calls use for each event after a place, or from now on, until ctx ends or use returns an error. If the connection breaks it goes on at
-// the first node that answers, behind the last event. tell gets the reason, and errMissed if events may be missing.
+// the first node that serves, behind the last event. tell gets the reason, and errMissed if events may be missing.
 func (o operator) follow(ctx context.Context, pattern, place string, use func(lockEvent) error, tell func(error)) error {
 	for began := false; ; {
 		at := o
@@ -198,7 +198,7 @@ func (o operator) follow(ctx context.Context, pattern, place string, use func(lo
 // isRefusal reports whether an error stays the same if the command is sent again.
 func isRefusal(err error) bool {
 	var said nodeError
-	return errors.As(err, &said) && !strings.HasPrefix(string(said), "TRYAGAIN") && !strings.HasPrefix(string(said), "LOADING")
+	return errors.As(err, &said) && !cantServe(said)
 }
 
 // nodeError is an error reply.

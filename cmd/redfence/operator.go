@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,6 +26,8 @@ import (
 // operator connects an operator's command to a node, over its Redis port like every client.
 type operator struct {
 	addr         string // or several with commas between them
+	endpoint     string // IP address and port that connect has chosen among those of addr's host; "" for any
+	member       bool   // addr is one node, however many IP addresses it has
 	passwordFile string
 	user         string // "" for the default one
 	password     string
@@ -141,7 +145,8 @@ func (o *operator) nodes() ([]string, error) {
 	return list, nil
 }
 
-// connect dials the first node that answers, and keeps its address. The caller closes the client.
+// connect dials the first node that serves, or else the first that answers, and keeps its address. A host name stands for all of its IP
+// addresses. The caller closes the client.
 func (o *operator) connect(ctx context.Context) (*redis.Client, error) {
 	nodes, err := o.nodes()
 	if err != nil {
@@ -150,15 +155,63 @@ func (o *operator) connect(ctx context.Context) (*redis.Client, error) {
 	if err := o.readFiles(); err != nil {
 		return nil, err
 	}
-	for _, o.addr = range nodes[:len(nodes)-1] {
-		client := dial(*o)
-		if answers(ctx, client) {
-			return client, nil
+	var answering []operator
+	for _, o.addr = range nodes {
+		endpoints := o.endpoints(ctx)
+		if len(nodes) == 1 && len(endpoints) == 1 {
+			break
 		}
-		client.Close()
+		for _, o.endpoint = range endpoints {
+			client := dial(*o)
+			if answers(ctx, client) {
+				if serves(ctx, client) {
+					return client, nil
+				}
+				answering = append(answering, *o)
+			}
+			client.Close()
+		}
 	}
-	o.addr = nodes[len(nodes)-1]
+	if o.endpoint = ""; len(answering) > 0 {
+		*o = answering[0]
+	}
 	return dial(*o), nil
+}
+
+// endpoints returns the values for endpoint: one for each IP address of addr's host if there are several, and otherwise "" alone.
+func (o operator) endpoints(ctx context.Context) []string {
+	addr, _ := secure.Address(o.addr)
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil || o.member || strings.HasPrefix(addr, "unix:") {
+		return []string{""}
+	}
+	ctx, cancel := context.WithTimeout(ctx, operatorTimeout)
+	defer cancel()
+	ips, _ := lookupHost(ctx, host) // the dial reports an error
+	if len(ips) < 2 {
+		return []string{""}
+	}
+	for i, ip := range ips {
+		ips[i] = net.JoinHostPort(ip, port)
+	}
+	return ips
+}
+
+// lookupHost resolves a host name. Tests replace it.
+var lookupHost = net.DefaultResolver.LookupHost
+
+// serves reports whether a node answers a command that needs a quorum, be it with a refusal of the user.
+func serves(ctx context.Context, client *redis.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+	err := client.Time(ctx).Err()
+	return err == nil || isReply(err) && !cantServe(err)
+}
+
+// cantServe reports whether a node has refused a command that another node may execute.
+func cantServe(err error) bool {
+	return slices.ContainsFunc([]string{"CLUSTERDOWN", "LOADING", "TRYAGAIN", "ERR outcome unknown", "ERR max number of clients"},
+		func(prefix string) bool { return strings.HasPrefix(err.Error(), prefix) })
 }
 
 // answers reports whether a node answers, be it with an error.
@@ -176,7 +229,7 @@ func dial(o operator) *redis.Client {
 	muteRedis()
 	network, addr := o.place()
 	return redis.NewClient(&redis.Options{
-		Network: network, Addr: addr, Username: o.user, Password: o.password, DB: o.db, TLSConfig: o.tls, Protocol: 3, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true,
+		Network: network, Addr: addr, Username: o.user, Password: o.password, DB: o.db, TLSConfig: o.tlsConfig(), Protocol: 3, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true,
 		DialTimeout: operatorTimeout, ReadTimeout: operatorTimeout, WriteTimeout: operatorTimeout, PoolSize: 1,
 		DisableIdentity:          true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
@@ -189,7 +242,17 @@ func (o *operator) place() (network, addr string) {
 		return "unix", path
 	}
 	addr, _ = secure.Address(o.addr)
-	return "tcp", addr
+	return "tcp", cmp.Or(o.endpoint, addr)
+}
+
+// tlsConfig returns the TLS configuration for the node, or nil. The certificate must be valid for the host in addr, not for endpoint.
+func (o *operator) tlsConfig() *tls.Config {
+	config := o.tls.Clone()
+	if config != nil && o.endpoint != "" {
+		addr, _ := secure.Address(o.addr)
+		config.ServerName, _, _ = net.SplitHostPort(addr)
+	}
+	return config
 }
 
 // muteRedis keeps go-redis from writing to standard error. Nodes may be dialled from several goroutines.

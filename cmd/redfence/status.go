@@ -78,7 +78,7 @@ func (o operator) hear(ctx context.Context, addr string) map[any]any {
 func (o operator) hearOr(ctx context.Context, addr string) (map[any]any, error) {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	o.addr = addr
+	o.addr, o.member = addr, true
 	v, err := o.ask(ctx, "redfence", "status")
 	return asMap(v), err
 }
@@ -90,7 +90,7 @@ func (o operator) findSilent(ctx context.Context, st map[any]any) {
 		if m["node"] == st["node"] {
 			continue
 		}
-		o.addr = fmt.Sprint(m["client"])
+		o.addr, o.member = fmt.Sprint(m["client"]), true
 		client, err := o.connect(ctx)
 		if m["silent"] = err != nil || !answers(ctx, client); err == nil {
 			client.Close()
