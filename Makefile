@@ -90,6 +90,10 @@ export REDFENCE_BIN := $(CURDIR)/bin/redfence
 process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=20; needs git, and root for the disk faults
 	$(call timed,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
 
+.PHONY: balancer
+balancer: build ## three nodes behind the HAProxy configuration of docs/operations.md; needs haproxy, of make deps FULL=1
+	$(call timed,./tests/process,-timeout 10m -run BehindHAProxy -args -haproxy)
+
 .PHONY: renewals
 renewals: build ## every wrong way to renew certificates, on three nodes under load
 	$(call timed,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
@@ -282,8 +286,8 @@ ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make 
 	@MAKE='$(MAKE)' tools/gate $(GATE)
 
 .PHONY: ci-full
-ci-full: ## the gate with every topology, and renewals, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
-	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) renewals race-sim vet-darwin dashboards console compare packages mutants
+ci-full: ## the gate with every topology, and renewals, balancer, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
+	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) renewals balancer race-sim vet-darwin dashboards console compare packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -48,7 +49,7 @@ func asOne(read func(*reading) bool) func(*reading) float64 {
 var gauges = []plainMetric{
 	{"redfence_is_leader", "1 on the node that leads.", asOne(func(r *reading) bool { return r.status.Role == replica.RoleLeader })},
 	{"redfence_has_leader", "1 while this node knows a leader.", asOne(func(r *reading) bool { return r.status.Leader != "" })},
-	{"redfence_ready", "1 while this node can serve.", asOne(func(r *reading) bool { return r.server.backend.Ready() == nil })},
+	{"redfence_ready", "1 while this node can serve, and /readyz answers 200.", asOne(func(r *reading) bool { return r.server.ready(context.Background()) == nil })},
 	{"redfence_loading", "1 while this node replays or restores.", asOne(func(r *reading) bool { return r.server.backend.Loading() })},
 	{"redfence_term", "Raft's term.", asFloat(func(r *reading) uint64 { return r.status.Term })},
 	{"redfence_members", "Members of the cluster.", asFloat(func(r *reading) int { return len(r.status.Members) })},

@@ -12,7 +12,7 @@ import (
 )
 
 // Handler returns the handler for HTTP: /healthz (the process works, also without a leader and
-// while it loads), /readyz (the node can serve; 503 and the reason if not), /metrics, the
+// while it loads), /readyz (the node can serve; 503 and the reason if not; with ?maxclients also if it refuses new clients), /metrics, the
 // console at / and below, and with Config.Profiles /debug/pprof. It accepts GET and HEAD, and from the console's own pages POST.
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
@@ -20,6 +20,11 @@ func (s *Server) Handler() http.Handler {
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		if err := s.ready(r.Context()); err != nil {
 			writeText(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
+			return
+		}
+		// Only on request: some load balancers close every connection to a node that fails their check.
+		if r.URL.Query().Has("maxclients") && s.sessionCount() >= s.settings.maxClients() {
+			writeText(w, http.StatusServiceUnavailable, "full: maxclients is reached")
 			return
 		}
 		writeText(w, http.StatusOK, "ready")
@@ -55,9 +60,6 @@ func (s *Server) ready(ctx context.Context) error {
 	}
 	if s.backend.Loading() {
 		return errors.New("loading")
-	}
-	if s.sessionCount() >= s.settings.maxClients() {
-		return errors.New("maxclients is reached")
 	}
 	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
 	defer cancel()

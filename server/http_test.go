@@ -40,6 +40,27 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
+// A full node is ready, and only a check for new clients fails. The metric follows /readyz.
+func TestReadinessOfAFullNode(t *testing.T) {
+	ts := serveFake(t, Config{MaxClients: 1})
+	want := func(state string, ready, newClients int, metric string) {
+		t.Helper()
+		for path, want := range map[string]int{"/readyz": ready, "/readyz?maxclients": newClients} {
+			if code, body := get(t, ts.Handler(), path); code != want {
+				t.Errorf("%s: %s answers %d %q", state, path, code, body)
+			}
+		}
+		if _, body := get(t, ts.Handler(), "/metrics"); !strings.Contains(body, "\nredfence_ready "+metric+"\n") {
+			t.Errorf("%s: redfence_ready is not %s", state, metric)
+		}
+	}
+	want("empty", http.StatusOK, http.StatusOK, "1")
+	dial(t, ts.addr).want("PING", "+PONG\r\n")
+	want("full", http.StatusOK, http.StatusServiceUnavailable, "1")
+	ts.Leave()
+	want("leaving", http.StatusServiceUnavailable, http.StatusServiceUnavailable, "0")
+}
+
 // Liveness has nothing to do with the cluster, readiness has.
 func TestProbes(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
