@@ -3,10 +3,14 @@ package server
 import (
 	"encoding/hex"
 	"errors"
+	"net"
+	"slices"
+	"strconv"
 
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/replica"
+	"github.com/redfence/redfence/server/secure"
 )
 
 // redfenceStatus executes REDFENCE STATUS, which `redfence status` reads: a map of what this
@@ -43,8 +47,29 @@ func redfenceStatus(c *session, _ []string) reply.Value {
 		locks.Elems = append(locks.Elems, reply.String(redlockcompat.PortName(uint8(space))), reply.Integer(int64(n)))
 	}
 	add("locks", locks)
+	st.Members = slices.Clone(st.Members)
+	for i := range st.Members {
+		st.Members[i].Client = c.clientAddress(&st.Members[i])
+	}
 	add("members", memberList(&st))
 	return out
+}
+
+// clientAddress returns the address of a member's shared port, with TLS or without like this connection if the member has both. The
+// membership records only the first one.
+func (c *session) clientAddress(m *replica.MemberStatus) string {
+	if _, secured := secure.Address(m.Client); secured == c.tls {
+		return m.Client
+	}
+	at, known := c.view().Address(m.Node, c.tls)
+	if !known || at.TLS != c.tls {
+		return m.Client
+	}
+	addr := net.JoinHostPort(at.Host, strconv.Itoa(at.Port))
+	if at.TLS {
+		return secure.Scheme + addr
+	}
+	return addr
 }
 
 // memberList returns what a node knows of the members, as a list of maps.

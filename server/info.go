@@ -257,7 +257,7 @@ func infoRedfence(b *infoText) {
 	b.yes("raft_voter", slices.ContainsFunc(st.Members, func(m replica.MemberStatus) bool { return m.Node == st.Node && m.Voter }))
 	for _, m := range st.Members {
 		if m.Leader {
-			b.text("leader_address", m.Client)
+			b.text("leader_address", b.session.clientAddress(&m))
 		}
 	}
 	b.number("members", int64(len(st.Members)))
