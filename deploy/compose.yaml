@@ -6,7 +6,11 @@
 #
 # The two variables can also stand in a file .env beside this one. REDFENCE_IMAGE names an image other than that of `make image`.
 # Clients use 127.0.0.1:6379, 6479 or 6579, and Redlock clients 127.0.0.1:6381, 6382 and 6383, one seat of each node. The console is at
-# http://127.0.0.1:8379/.
+# http://127.0.0.1:8379/. Sentinel clients use 127.0.0.1:26379, 26479 and 26579.
+#
+# The nodes report these published addresses, which lead elsewhere inside a container. A client in the compose network uses n1:6379,
+# n2:6379 and n3:6379, without Sentinel or Cluster mode. If it needs one of these modes, remove the variables that end in _ADVERTISE: the
+# nodes then report their names, and the two modes work only inside the network.
 name: redfence
 
 x-node: &node
@@ -23,25 +27,42 @@ x-node: &node
 x-settings: &settings
   REDFENCE_CLUSTER: n1=n1:7379,n2=n2:7379,n3=n3:7379
   REDFENCE_RAFT_LISTEN: ":7379"
+  REDFENCE_SENTINEL_LISTEN: ":26379"
+  REDFENCE_SEATS_ADVERTISE: 127.0.0.1:6381,127.0.0.1:6382,127.0.0.1:6383 # each seat is published at one node
   REDFENCE_PASSWORD: ${REDFENCE_PASSWORD:?set the password of clients}
   REDFENCE_CLUSTER_SECRET: ${REDFENCE_CLUSTER_SECRET:?set the secret of the nodes, the same at each start}
 
 services:
   n1:
     <<: *node
-    environment: {<<: *settings, REDFENCE_NODE_ID: n1}
+    environment:
+      <<: *settings
+      REDFENCE_NODE_ID: n1
+      REDFENCE_ADVERTISE: 127.0.0.1:6379
+      REDFENCE_SENTINEL_ADVERTISE: 127.0.0.1:26379
+      REDFENCE_HTTP_ADVERTISE: 127.0.0.1:8379
     volumes: ["n1:/data"]
-    ports: ["127.0.0.1:6379:6379", "127.0.0.1:6381:6381", "127.0.0.1:8379:8379"]
+    ports: ["127.0.0.1:6379:6379", "127.0.0.1:6381:6381", "127.0.0.1:8379:8379", "127.0.0.1:26379:26379"]
   n2:
     <<: *node
-    environment: {<<: *settings, REDFENCE_NODE_ID: n2}
+    environment:
+      <<: *settings
+      REDFENCE_NODE_ID: n2
+      REDFENCE_ADVERTISE: 127.0.0.1:6479
+      REDFENCE_SENTINEL_ADVERTISE: 127.0.0.1:26479
+      REDFENCE_HTTP_ADVERTISE: 127.0.0.1:8479
     volumes: ["n2:/data"]
-    ports: ["127.0.0.1:6479:6379", "127.0.0.1:6382:6382", "127.0.0.1:8479:8379"]
+    ports: ["127.0.0.1:6479:6379", "127.0.0.1:6382:6382", "127.0.0.1:8479:8379", "127.0.0.1:26479:26379"]
   n3:
     <<: *node
-    environment: {<<: *settings, REDFENCE_NODE_ID: n3}
+    environment:
+      <<: *settings
+      REDFENCE_NODE_ID: n3
+      REDFENCE_ADVERTISE: 127.0.0.1:6579
+      REDFENCE_SENTINEL_ADVERTISE: 127.0.0.1:26579
+      REDFENCE_HTTP_ADVERTISE: 127.0.0.1:8579
     volumes: ["n3:/data"]
-    ports: ["127.0.0.1:6579:6379", "127.0.0.1:6383:6383", "127.0.0.1:8579:8379"]
+    ports: ["127.0.0.1:6579:6379", "127.0.0.1:6383:6383", "127.0.0.1:8579:8379", "127.0.0.1:26579:26379"]
 
 volumes:
   n1:

@@ -87,6 +87,14 @@ spec:
               value: redfence-0=redfence-0.redfence-nodes:7379,redfence-1=redfence-1.redfence-nodes:7379,redfence-2=redfence-2.redfence-nodes:7379
             - {name: REDFENCE_RAFT_LISTEN, value: ":7379"}
             - {name: REDFENCE_SENTINEL_LISTEN, value: ":26379"}
+            # The nodes report names that resolve in every namespace. Clients outside Kubernetes need a Service for each pod, and its
+            # addresses here and in REDFENCE_SENTINEL_ADVERTISE.
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - {name: POD_HOST, value: "$(REDFENCE_NODE_ID).redfence-nodes.$(NAMESPACE).svc"}
+            - {name: REDFENCE_ADVERTISE, value: "$(POD_HOST):6379"}
+            - {name: REDFENCE_SEATS_ADVERTISE, value: "$(POD_HOST):6381,$(POD_HOST):6382,$(POD_HOST):6383"}
+            - {name: REDFENCE_HTTP_ADVERTISE, value: "$(POD_HOST):8379"}
             - name: REDFENCE_PASSWORD
               valueFrom: {secretKeyRef: {name: redfence, key: password}}
             - name: REDFENCE_CLUSTER_SECRET
@@ -104,8 +112,9 @@ spec:
             httpGet: {path: /healthz, port: http}
             timeoutSeconds: 5
             failureThreshold: 6
+          # A pod that isn't ready gets no new connections through the Service, and keeps those that it has.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: "/readyz?maxclients", port: http}
             periodSeconds: 2
           resources:
             requests: {cpu: "1", memory: 512Mi}

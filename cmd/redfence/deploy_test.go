@@ -88,7 +88,9 @@ func TestDeployedSettings(t *testing.T) {
 func checkPod(t *testing.T, m *manifest, pod string) {
 	env, container := imageSettings(t), m.Spec.Template.Spec.Containers[0]
 	for _, e := range container.Env {
-		switch env[e.Name] = e.Value; {
+		switch env[e.Name] = os.Expand(strings.NewReplacer("$(", "${", ")", "}").Replace(e.Value), func(name string) string { return env[name] }); {
+		case strings.Contains(fmt.Sprint(e.ValueFrom), "metadata.namespace"):
+			env[e.Name] = "locks"
 		case e.ValueFrom["fieldRef"] != nil:
 			env[e.Name] = pod
 		case e.ValueFrom["secretKeyRef"] != nil:
@@ -107,6 +109,13 @@ func checkPod(t *testing.T, m *manifest, pod string) {
 	}
 	if len(c.Cluster) != m.Spec.Replicas || c.raftAddress() != pod+"."+m.Spec.ServiceName+":7379" {
 		t.Errorf("%s is %s of %v", pod, c.raftAddress(), c.Cluster)
+	}
+	open, host := portsAt(t, &c), pod+"."+m.Spec.ServiceName+".locks.svc"
+	a := c.announced(open)
+	for _, addr := range slices.Concat(c.clientAddresses(open), c.sentinelAddresses(open), a.Seats, []string{a.HTTP}) {
+		if hostIn(addr) != host {
+			t.Errorf("%s reports %s, want the name %s, which other namespaces resolve", pod, addr, host)
+		}
 	}
 	served := slices.Concat(c.Listen, c.Seats, c.Sentinel, c.HTTPListen, addrList{c.RaftListen})
 	for _, p := range container.Ports {

@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
@@ -66,8 +68,21 @@ func TestSettingsOfCompose(t *testing.T) {
 			}
 			published[port] = true
 		}
+		open := portsAt(t, &c)
+		for inner, reported := range map[string][]string{
+			"6379": c.clientAddresses(open), "26379": c.sentinelAddresses(open), "8379": {c.announced(open).HTTP},
+		} {
+			if len(reported) != 1 || !slices.Contains(service.Ports, reported[0]+":"+inner) {
+				t.Errorf("%s reports %v for port %s, but publishes %v", name, reported, inner, service.Ports)
+			}
+		}
+		for i, seat := range c.announced(open).Seats {
+			if !strings.Contains(string(text), `"`+seat+c.Seats[i]+`"`) {
+				t.Errorf("%s reports %s for seat %d, which no node publishes", name, seat, i+1)
+			}
+		}
 	}
-	if len(file.Services) != 3 || len(published) != 9 {
+	if len(file.Services) != 3 || len(published) != 12 {
 		t.Errorf("%d nodes with %d ports", len(file.Services), len(published))
 	}
 }
