@@ -34,13 +34,14 @@ type visitor interface {
 	close()
 }
 
-// portVisit is one connection to a port for clients, which lasts through the states of the node.
+// portVisit is one connection to a port for clients, which lasts through the states of the node unless that sends it away.
 type portVisit struct {
 	credential
 	dial     func() (net.Conn, error)
 	conn     net.Conn
 	replies  *bufio.Reader
 	loggedIn bool
+	noLeader bool // the last reply was CLUSTERDOWN, after which the node may close the connection
 }
 
 func (v *portVisit) diagnose() string { return v.do("REDFENCE STATUS") }
@@ -74,10 +75,20 @@ func (v *portVisit) send(command string) string {
 		}
 	}
 	_ = v.conn.SetDeadline(time.Now().Add(process.Wait))
-	if _, err := io.WriteString(v.conn, command+"\r\n"); err != nil {
+	_, err := io.WriteString(v.conn, command+"\r\n")
+	if err == nil {
+		_, err = v.replies.Peek(1)
+	}
+	if err != nil {
+		if v.noLeader {
+			v.conn.Close()
+			v.conn, v.loggedIn, v.noLeader = nil, false, false
+		}
 		return err.Error()
 	}
-	return readReply(v.replies)
+	said := readReply(v.replies)
+	v.noLeader = strings.HasPrefix(said, "-CLUSTERDOWN")
+	return said
 }
 
 // readReply returns the text in a reply of RESP2.
