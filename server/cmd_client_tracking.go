@@ -16,6 +16,9 @@ func clientTracking(c *session, args []string) reply.Value {
 	if !ok {
 		return errSyntax
 	}
+	if c.sentinel { // rueidis asks a Sentinel for it too. The port needs no login, so it must not learn the names of keys.
+		return reply.OK
+	}
 	mode, refusal := c.server.trackingMode(args[3:])
 	switch {
 	case refusal.IsError():

@@ -16,7 +16,7 @@ import (
 var sentinelCommands = map[string]bool{
 	"auth": true, "command": true, "hello": true, "info": true, "ping": true, "psubscribe": true, "punsubscribe": true, "quit": true, "reset": true,
 	"role": true, "sentinel": true, "subscribe": true, "unsubscribe": true,
-	"client|getname": true, "client|id": true, "client|info": true, "client|setinfo": true, "client|setname": true,
+	"client|getname": true, "client|id": true, "client|info": true, "client|setinfo": true, "client|setname": true, "client|tracking": true,
 }
 
 // knows reports whether there is a command on the port of the connection.

@@ -48,6 +48,22 @@ func TestSentinelPortNeedsNoLogin(t *testing.T) {
 	p.want("SUBSCRIBE "+strings.Repeat("c", SentinelHeldMax), "-"+heldTooMuch(SentinelHeldMax).Str+"\r\n")
 }
 
+// TestSentinelPortTracksNothing checks that a port without a login accepts CLIENT TRACKING, without which rueidis doesn't start, and
+// that no key's name reaches its clients.
+func TestSentinelPortTracksNothing(t *testing.T) {
+	ts, sentinel := serveThree(t, Config{})
+	shared, p := dial(t, ts.addr), dial(t, sentinel)
+	p.do("HELLO 3")
+	p.want("CLIENT TRACKING ON OPTIN", "+OK\r\n")
+	p.want("CLIENT TRACKING OFF", "+OK\r\n")
+	p.want("CLIENT TRACKING ON BCAST", "+OK\r\n")
+	shared.want("SET secret 1", "+OK\r\n")
+	p.want("PING", "+PONG\r\n")
+	if info := shared.do("INFO clients"); !strings.Contains(info, "tracking_clients:0") {
+		t.Errorf("the connection is tracked: %q", info)
+	}
+}
+
 // TestSwitchMaster checks that Sentinel clients hear of another leader by every name that they use, on both kinds of port, also users who may
 // listen to no other channel.
 func TestSwitchMaster(t *testing.T) {
