@@ -3,8 +3,11 @@ package compat_test
 import (
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
@@ -82,6 +85,20 @@ type servers interface {
 }
 
 func others(machine int) []int { return []int{(machine + 1) % 3, (machine + 2) % 3} }
+
+// ownerOf returns the value of a string or the fields of a hash, or "" if the lock is free.
+func ownerOf(t *testing.T, c *redis.Client, name string) string {
+	owner, err := c.Get(t.Context(), name).Result()
+	if redis.HasErrorPrefix(err, "WRONGTYPE") {
+		var fields []string
+		fields, err = c.HKeys(t.Context(), name).Result()
+		owner = strings.Join(fields, " ")
+	}
+	if err != nil && err != redis.Nil {
+		t.Errorf("the owner of %s: %v", name, err)
+	}
+	return owner
+}
 
 // awaitLease returns when a lease that begins now has ended by the servers' own clock.
 func awaitLease(t *testing.T, s servers, machine int) {

@@ -88,13 +88,16 @@ func (s *redfenceServers) set(machine int, name string, lease time.Duration) boo
 }
 
 func (s *redfenceServers) holder(machine int, name string) string {
-	reply, err := s.cluster.Nodes[machine].Redis().Do(s.t.Context(), "LOCK.INFO", name).Result()
-	if err == redis.Nil {
+	c := s.cluster.Nodes[machine].Redis()
+	owner := ownerOf(s.t, c, name)
+	if owner == "" {
 		return ""
 	}
-	info, _ := reply.(map[any]any)
-	if info["owner"] == nil || info["token"] == nil {
-		s.t.Errorf("LOCK.INFO %s: %v, %v", name, reply, err)
+	token, err := c.Do(s.t.Context(), "LOCK.TOKEN", name, owner).Int64()
+	if err == redis.Nil {
+		return ""
+	} else if err != nil {
+		s.t.Errorf("LOCK.TOKEN %s: %v", name, err)
 	}
-	return fmt.Sprint(info["owner"], " ", info["token"])
+	return fmt.Sprint(owner, " ", token)
 }

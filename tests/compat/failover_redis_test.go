@@ -208,7 +208,5 @@ func (s *redisServers) set(machine int, name string, lease time.Duration) bool {
 }
 
 func (s *redisServers) holder(machine int, name string) string {
-	const owner = `if redis.call('TYPE', KEYS[1]).ok == 'hash' then return redis.call('HKEYS', KEYS[1])[1] end
-return redis.call('GET', KEYS[1]) or ''`
-	return s.until(s.locking[machine], "EVAL", owner, 1, name).(string)
+	return ownerOf(s.t, s.locking[machine].client, name)
 }
