@@ -1,26 +1,13 @@
 package server
 
-import (
-	"context"
-
-	"github.com/redfence/redfence/server/replica"
-)
-
-// followerBackend is a Backend that may acknowledge a write before it has applied it.
-type followerBackend interface {
-	// CatchUpNow waits until the node has applied everything that was acknowledged before.
-	CatchUpNow(ctx context.Context) error
-}
-
-var _ followerBackend = (*replica.Node)(nil)
+import "context"
 
 // awaitOwnWrites waits until this node has applied the writes that it has acknowledged to the connection: a follower replies as soon as
 // the leader has. Commands that report the node's own copy of the state call it. Operators need those on a node without a quorum, so it
 // doesn't wait without a leader, nor longer than ownWritesWaitMax.
 func (c *session) awaitOwnWrites() {
 	s := c.server
-	follower, ok := s.backend.(followerBackend)
-	if !ok || !c.hasWritten {
+	if !c.hasWritten {
 		return
 	}
 	if leader, _ := s.backend.Leader(); leader == "" || leader == s.cfg.NodeID {
@@ -28,5 +15,5 @@ func (c *session) awaitOwnWrites() {
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, ownWritesWaitMax)
 	defer cancel()
-	c.hasWritten = follower.CatchUpNow(ctx) != nil
+	c.hasWritten = s.backend.CatchUp(ctx) != nil
 }

@@ -134,6 +134,10 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if n.leader.Term() == nil && n.state.Applied() < index {
+		// A follower learns of a commit with the next entry, or after consensus.CommitTimeout. After an error it waits for that.
+		_ = n.writeNothing(ctx)
+	}
 	if !n.state.WaitApplied(index, ctx.Done()) {
 		return &behindError{n.state.Applied(), index}
 	}
@@ -147,23 +151,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	return nil
 }
 
-// CatchUpNow waits until this node has applied every entry that any node had acknowledged before the call, or until ctx ends. A follower
-// of an idle leader learns of a commit up to a second late, which CatchUp waits for. CatchUpNow adds an entry to the log instead.
-func (n *Node) CatchUpNow(ctx context.Context) error {
-	index, err := n.members.Reached(ctx)
-	if errors.Is(err, membership.ErrFirstRelease) {
-		return n.CatchUp(ctx)
-	}
-	if err == nil && n.state.Applied() < index {
-		err = n.writeNothing(ctx)
-	}
-	if err == nil && !n.state.WaitApplied(index, ctx.Done()) {
-		return &behindError{n.state.Applied(), index}
-	}
-	return err
-}
-
-// writeNothing sends a command without an effect through the log.
+// writeNothing sends a command without effect through the log.
 func (n *Node) writeNothing(ctx context.Context) error {
 	share := n.replies.Share()
 	defer share.Release()
