@@ -14,8 +14,10 @@ var languageC = &toolchain{
 	prepare: prepareC,
 	libraries: []library{
 		{Name: "hiredis", Language: "C", NoTLS: noTLSinHiredis, TokenCode: "hiredis"},
-		{Name: "redlock-cpp", Language: "C++", Spoken: true, Masters: true, NoTLS: noTLSinHiredis, TokenCode: "redlock-cpp",
-			Quirks: "an extension is a lock with another value, so that it has another token"},
+		{Name: "redlock-cpp", Language: "C++", Spoken: true, Masters: true, NoLogin: true, NoTLS: noTLSinHiredis, TokenCode: "redlock-cpp",
+			None: map[string]string{"extend": "`ContinueLock` can't extend a lock that `Lock` took"}},
+		{Name: "redlock-cpp, ContinueLock", Language: "C++", Spoken: true, Masters: true, NoLogin: true, NoTLS: noTLSinHiredis, TokenCode: "redlock-cpp",
+			Token: "each extension is a lock with another value, and has another token", Quirks: "it acquires and extends, one lock for each `CRedLock`"},
 	},
 	snippets: []snippet{
 		{Title: "hiredis", File: "snippet/hiredis.c", run: cRun},

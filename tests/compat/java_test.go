@@ -11,7 +11,7 @@ const (
 	redissonIDs    = "each client has an owner of its own, so that no owner has a majority"
 	springOwner    = "the owner is hidden: run it once, before the first access"
 	shedOwner      = springOwner + ". In a `@SchedulerLock` method confirm by `LockExtender.extendActiveLock`, which throws"
-	shedNoToken    = "the owner is hidden, and `extend` takes the lock from its holder. Set `safeUpdate` if your provider has it"
+	shedNoToken    = "the owner is hidden, and `extend` takes the lock from its holder. Set `safeUpdate`"
 	redissonKey    = "the lock is a hash, its fields are client and thread; give `timeout` more than its 3 s, which a node takes to wait for a leader"
 	redissonDrops  = "a waiter that is not asleep yet when a release is told misses it and sleeps for the rest of the lease (on Redis too): keep leases short"
 	springKey      = "the key is `registry:name`; the owner is the registry, threads are kept apart within the process"

@@ -27,7 +27,7 @@ type library struct {
 	AllMasters bool
 	// Finds has the modes in which its driver finds a node by itself.
 	Finds []string
-	// Spoken says that no registry serves the library: a program of ours sends its calls.
+	// Spoken says that the library doesn't run: a program of ours replays its calls.
 	Spoken bool
 	// Address is how it is told one address or several, if not plainly by one or several clients.
 	Address string
@@ -44,6 +44,8 @@ type library struct {
 	Access string
 	// NoUser says that the driver sends a password alone, which makes it the default user.
 	NoUser bool
+	// NoLogin says that a replayed library makes its own connections and sends no password.
+	NoLogin bool
 	// NoTLS says why the driver can't speak TLS, or "". Then the restricted user connects without.
 	NoTLS string
 	// Quirks is what its user should know besides, or "".

@@ -65,10 +65,12 @@ func clientsPage(t *testing.T, r *results) string {
 	t.Helper()
 	var page struct {
 		Failover  string
+		Counts    counts
 		Programs  []string
 		Languages []languageTable
 	}
 	page.Failover = failoverSection(t)
+	page.Counts = countRows(r)
 	for _, l := range allLibraries() {
 		i := slices.IndexFunc(page.Languages, func(table languageTable) bool { return table.Name == l.Language })
 		if i < 0 {
@@ -116,6 +118,9 @@ func row(l *library, r *results) string {
 		ran = &result{}
 	}
 	works := "yes"
+	if l.Spoken {
+		works = replayOnly
+	}
 	for _, top := range topologies {
 		if failed := failedIn(l, top, ran.Topologies[top.name]); len(failed) > 0 {
 			works = fmt.Sprintf("**no**, %s: %s", top.name, strings.Join(failed, ", "))
@@ -124,11 +129,7 @@ func row(l *library, r *results) string {
 	if len(ran.Topologies) == 0 {
 		works = "**not run**"
 	}
-	name := l.Name
-	if l.Spoken {
-		name += " (*replayed*)"
-	}
-	return tableRow(name, works, ran.Version, strings.Join(l.modes(), ", "), l.tokenCell(), l.restricted(), toKnow(l))
+	return tableRow(l.Name, works, ran.Version, strings.Join(l.modes(), ", "), l.tokenCell(), l.restricted(), toKnow(l))
 }
 
 // modes returns the modes in which a library is run, as the page calls them.
@@ -184,6 +185,8 @@ func toKnow(l *library) string {
 // restricted is what a user needs who may use the library's locks alone, and how it connects if not over TLS.
 func (l *library) restricted() string {
 	switch {
+	case l.NoLogin:
+		return "`" + l.access() + "` for the default user with `nopass`, without TLS: the library can't log in, though its replay does"
 	case l.NoTLS != "":
 		return "`" + l.access() + "`, tested without TLS: " + l.NoTLS
 	case l.NoUser:

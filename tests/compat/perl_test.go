@@ -13,7 +13,7 @@ var perl = &toolchain{
 			Quirks: "it never falls back from EVALSHA: it dies with NOSCRIPT in the message"},
 		{Name: "Redis::DistLock", Language: "Perl", Spoken: true, Masters: true, TokenCode: "redis-distlock",
 			Token:  "read it before any extension",
-			Quirks: "its extension takes the lock from whoever has it, so that the expiry case doesn't ask the former holder; votes of a failed try stay until they run out"},
+			Quirks: "its extension takes the lock from whoever has it, so that the expiry case doesn't ask the former holder; votes of a failed try stay until they run out; its release dies at a master that has died since `new`"},
 	},
 	snippets: []snippet{
 		{Title: "The module Redis", File: "snippet/redis.pl", run: perlRun},

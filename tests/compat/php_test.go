@@ -40,9 +40,10 @@ var php = &toolchain{
 		{Name: "malkusch/lock 2/php-redis", Language: "PHP", Access: malkuschAccess, Masters: true, AllMasters: true, None: noExtend, NoToken: malkuschOwner,
 			Quirks: malkuschLease + "; while a master is dead its release throws, on Redis too"},
 		{Name: "malkusch/lock 2/predis", Language: "PHP", Access: malkuschAccess, Masters: true, None: noExtend, NoToken: malkuschOwner, Quirks: malkuschLease},
-		{Name: "php-lock/lock 3", Language: "PHP", Access: "~php-malkusch-lock:team:*", Spoken: true, Masters: true, None: noExtend, NoToken: malkuschOwner,
-			Quirks: "a `DistributedMutex` has the key `distributed` whatever it locks, and a value of its own on each master; with one server the key is `php-malkusch-lock:name`"},
-		{Name: "redlock-php", Language: "PHP", Spoken: true, Masters: true, AllMasters: true, None: noExtend,
+		{Name: "php-lock/lock 3", Language: "PHP", Access: "~php-malkusch-lock:team:* ~distributed", Spoken: true, Masters: true, None: noExtend, NoToken: malkuschOwner,
+			Quirks: "a `DistributedMutex` has the key `distributed` whatever it locks, and a value of its own on each master; with one server the key is `php-malkusch-lock:name`; " +
+				"without `$expireTimeout` the lease is 1,000 years: give one"},
+		{Name: "redlock-php", Language: "PHP", Spoken: true, NoLogin: true, Masters: true, AllMasters: true, None: noExtend,
 			TokenCode: "redlock-php", Token: "`lock` returns `$lock`; false means that it is lost",
 			Quirks: "its quorum isn't rounded: it takes all of three, or four of five; its values are the clock's microseconds, with nothing random"},
 		{Name: "cheprasov/php-redis-lock", Language: "PHP", Spoken: true,

@@ -54,6 +54,16 @@ var python = &toolchain{
 		{Name: "Celery RedBeat", Language: "Python", TokenCode: "redis-py", Token: "`lock` is `scheduler.lock`, in the scheduler's thread",
 			Quirks: "one scheduler of many runs; its lock is taken, renewed and released by the scheduler itself; its keys begin with `redbeat_key_prefix`",
 			None:   map[string]string{"contended": "it can only wait"}},
+		{Name: "portalocker", Language: "Python", Access: "~team:* &team:*", TokenCode: "portalocker",
+			Token: "set `fencing=True`. The token is portalocker's own counter, which `LOCK.CHECK` doesn't know",
+			Quirks: "the lock is a [subscription](redis.md#counts-of-subscribers), and ends with its connection; a waiter evicts a holder that doesn't answer " +
+				"within `unavailable_timeout` (1 s; the tests set 60 s), and needs `+client|list +client|kill` for that",
+			None: map[string]string{"extend": "it has no lease", "expiry": "it has no lease"}},
+		{Name: "tooz", Language: "Python", Access: "~_tooz_team:* ~_tooz_beats:*", TokenCode: "tooz", Token: hiddenOwner + ". `client` is a redis-py client of your own",
+			Quirks: "the key is `_tooz_name_lock`; the lease is `lock_timeout`, in whole seconds, and the coordinator's heartbeat renews it; " +
+				"for TLS add `?ssl=true` to `redis://`; its Sentinel mode and its groups were not run"},
+		{Name: "sherlock", Language: "Python", TokenCode: "sherlock", Token: hiddenOwner + ". With a `namespace` the key is `namespace_name`",
+			Quirks: "whole seconds; with `expire=None` its script deletes the key at once and every client gets the lock, on Redis too"},
 	},
 	snippets: []snippet{
 		{Title: "The Lock of redis-py", Install: "pip install redis", File: "snippet/lock.py", run: pythonRun},
@@ -64,6 +74,7 @@ var python = &toolchain{
 }
 
 const (
+	hiddenOwner   = "the owner is hidden: run it once, before the first access"
 	potteryQuirks = "the key is `redlock:name`; where a master may be down: redis-py with `retry=Retry(NoBackoff(), 0)`, else each lock waits for it"
 )
 
@@ -76,7 +87,7 @@ const (
 	pythonPackages = "redis-8"
 )
 
-// pythonLists names the list of a library that can't be installed with the others:
+// pythonLists names the list of a library that has an environment of its own, such as
 // another version of redis-py, or another package that is imported as redlock.
 var pythonLists = map[string]string{
 	"redis-py 4 Lock":         "redis-4",
@@ -88,6 +99,9 @@ var pythonLists = map[string]string{
 	"redlock-ng":              "redlock-ng",
 	"redlock-ng/asyncio":      "redlock-ng",
 	"aioredlock":              "aioredlock",
+	"portalocker":             "portalocker",
+	"tooz":                    "tooz",
+	"sherlock":                "sherlock",
 }
 
 func preparePython(*testing.T) (runner, error) {

@@ -11,7 +11,7 @@ var ruby = &toolchain{
 	libraries: []library{
 		{Name: "ruby-redis", Language: "Ruby", TokenCode: "ruby-redis",
 			Quirks: "it never falls back from EVALSHA: rescue `Redis::CommandError` that begins with NOSCRIPT and send EVAL"},
-		{Name: "redlock-rb", Language: "Ruby", Spoken: true, Masters: true, TokenCode: "redlock-rb", Token: "`lock` returns `lock_info`",
+		{Name: "redlock-rb", Language: "Ruby", Spoken: true, Masters: true, TokenCode: "redlock-rb", Token: "`lock` returns `lock_info`. Without `extend_only_if_locked` an extension takes an expired lock again, with a new token",
 			Quirks: "gives a server 0.1 s to answer: set `redis_timeout` higher; its release looks at no answer"},
 	},
 	snippets: []snippet{

@@ -114,7 +114,7 @@ static bool expiry(struct run *r, struct locker *a, struct locker *b)
 		return fail(r, "taken from its holder too early");
 	if (took > FREE_WITHIN_MS)
 		return fail(r, "free too late");
-	return !a->library->extend(a) || fail(r, "extended after it had ended");
+	return !a->library->extend || !a->library->extend(a) || fail(r, "extended after it had ended");
 }
 
 /* Frees a reply and returns its integer: 0 for null, -1 for an error. */
@@ -174,6 +174,10 @@ bool run_cases(const struct library *library, const char *addresses, const char 
 {
 	bool passed = true;
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
+		if (all[i].run == extend && !library->extend) {
+			puts("extend none");
+			continue;
+		}
 		struct run r = {.library = library, .addresses = addresses};
 		snprintf(r.name, sizeof r.name, "%s:%s", prefix, all[i].name);
 		struct locker a, b;

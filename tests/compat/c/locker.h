@@ -26,12 +26,12 @@ struct library {
 	const char *version;
 	bool tells_release;
 	bool (*try_lock)(struct locker *);
-	bool (*extend)(struct locker *);
+	bool (*extend)(struct locker *); /* NULL if it has none */
 	bool (*unlock)(struct locker *);
 	struct redisReply *(*token)(struct locker *);
 };
 
-extern const struct library plain, redlock_cpp;
+extern const struct library plain, redlock_cpp, redlock_cpp_continued;
 
 /* Connects a holder-to-be to servers, host:port with commas. */
 void locker_open(struct locker *, const struct library *, const char *addresses, const char *name, long long millis);

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct library *const libraries[] = {&plain, &redlock_cpp};
+static const struct library *const libraries[] = {&plain, &redlock_cpp, &redlock_cpp_continued};
 
 int main(int argc, char **argv)
 {

@@ -1,4 +1,4 @@
-/* redlock-cpp, which no registry serves here: what it sends over hiredis, in our own words. */
+/* A replay of redlock-cpp, over hiredis. */
 #include "locker.h"
 
 #include <hiredis/hiredis.h>
@@ -46,8 +46,8 @@ static bool take(struct locker *l)
 	return false;
 }
 
-/* An extension is a lock of another value in the place of the one that is held. */
-static bool extend(struct locker *l)
+/* ContinueLock takes the lock with a new value, in place of the value of its last call. It can't extend a lock of Lock. */
+static bool take_again(struct locker *l)
 {
 	char value[VALUE_SIZE];
 	random_value(value);
@@ -80,7 +80,15 @@ const struct library redlock_cpp = {
 	.name = "redlock-cpp",
 	.version = "calls as of f9f56187ba",
 	.try_lock = take,
-	.extend = extend,
+	.unlock = give,
+	.token = token,
+};
+
+const struct library redlock_cpp_continued = {
+	.name = "redlock-cpp, ContinueLock",
+	.version = "calls as of f9f56187ba",
+	.try_lock = take_again,
+	.extend = take_again,
 	.unlock = give,
 	.token = token,
 };

@@ -136,6 +136,9 @@ func (r *runner) release(ctx context.Context, name string) error {
 
 // foreign: who doesn't hold the lock can't release it.
 func (r *runner) foreign(ctx context.Context, name string) error {
+	if flawsOf(r.newLocker(name, lease)).releasesAny {
+		return errNone
+	}
 	a, err := r.take(ctx, name, lease)
 	if err != nil {
 		return err
@@ -179,7 +182,7 @@ func (r *runner) expiry(ctx context.Context, name string) error {
 	case took > freeWithin:
 		return fmt.Errorf("free only after %v", took)
 	}
-	if !canExtend(a) {
+	if !canExtend(a) || flawsOf(a).extendsAny {
 		return nil
 	}
 	if ok, _ := a.extend(ctx); ok {

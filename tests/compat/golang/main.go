@@ -42,6 +42,20 @@ func canExtend(l locker) bool {
 	return !ok || e.canExtend()
 }
 
+// flaws are the ways in which a library departs from the cases, on Redis too.
+type flaws struct {
+	releasesAny   bool // its release deletes the lock of any holder
+	extendsAny    bool // its extension reports success after the lock is lost
+	keyOutlivesBy int  // the TTL of the key is longer than the lease, by this many leases
+}
+
+func flawsOf(l locker) flaws {
+	if f, ok := l.(interface{ knownFlaws() flaws }); ok {
+		return f.knownFlaws()
+	}
+	return flaws{}
+}
+
 // keyed is a locker whose keys aren't called as its lock.
 type keyed interface{ keys() []string }
 
@@ -52,6 +66,7 @@ type absolute interface{ lag() time.Duration }
 
 // longest is the most that a lease may be.
 func longest(l locker, lease time.Duration) time.Duration {
+	lease += time.Duration(flawsOf(l).keyOutlivesBy) * lease
 	if a, ok := l.(absolute); ok {
 		lease += a.lag()
 	}
@@ -76,15 +91,15 @@ var libraries = map[string]entry{
 	"rueidislock":                      {open: rueidisLock(true), modules: [2]string{"github.com/redis/rueidis", "github.com/redis/rueidis"}},
 	"redlock-cs":                       spoken(dotnetLock(guidBytes).withToken(byOwner), "9765a542f8"),
 	"RedLock.net":                      spoken(redLockNet().withToken(byOwner), "2.3.2"),
-	"ScarletLock":                      spoken(dotnetLock(guidText).withToken(byOwner), "copies"),
+	"ScarletLock":                      spoken(dotnetLock(guidText).withToken(byOwner), "f882958b3a"),
 	"Redlock4Net":                      spoken(dotnetLock(guidBytes), "8adaa9fea5"),
 	"DistributedLock.Redis":            spoken(distributedLock(), "1.1.1"),
 	"DistributedLock.Redis, semaphore": spoken(distributedSemaphore(), "1.1.1"),
-	"Deno DLM":                         spoken(denoLock().withToken(byOwner), "its scripts"),
+	"Deno DLM":                         spoken(denoLock().withToken(byOwner), "59b97b9b87"),
 	"redis-plus-plus":                  spoken(plusPlusVessel().withToken(byOwner), "2c47000b9d"),
 	"redis-plus-plus, transactions":    spoken(plusPlusTx().withToken(byOwner), "2c47000b9d"),
 	"redis_queued_locks":               spoken(queuedLock().withToken(byAcquirer), "4b35e2cebd"),
-	"sidekiq-unique-jobs":              spoken(sidekiqUnique().withToken(byOwner), "76aa8c947b"),
+	"sidekiq-unique-jobs":              spoken(sidekiqUnique().withToken(byOwner), "9.0.0.alpha2"),
 
 	"rueidislock/PXAT": {open: rueidisLock(false), modules: [2]string{"github.com/redis/rueidis", "github.com/redis/rueidis"}},
 }

@@ -12,20 +12,26 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// Libraries that no registry serves here: what they send is spoken in our own words, on a
+// Replays of libraries that the tests don't install. Each sends its library's commands and keys, with scripts of the same effect, on a
 // driver that adds nothing of its own.
 
-// dialect is how a library that no registry serves speaks to one master.
+// dialect is what a replayed library sends to one master.
 type dialect struct {
 	// greet is what its driver says on a fresh connection; nil for nothing.
 	greet func(c redis.Conn) error
-	value func() string
+	// greetSubscriber is what its driver sends on a second connection; nil if it opens none.
+	greetSubscriber func(c redis.Conn) error
+	value           func() string
 	// acquire, extend and release say whether this master agreed. A dialect
 	// without extend has none.
 	acquire func(c redis.Conn, key, value string, lease time.Duration) (bool, error)
 	extend  func(c redis.Conn, key, value string, lease time.Duration) (bool, error)
 	release func(c redis.Conn, key, value string) (bool, error)
-	// keys are what a lock's keys are called, if not as the lock.
+	// giveUp is sent after a failed try that doesn't wait; nil for nothing.
+	giveUp func(c redis.Conn, key, value string) (bool, error)
+	// flaws are the ways in which the library departs from the cases.
+	flaws flaws
+	// keys are what a lock's keys are called, if not as the lock. The functions above get the first as key.
 	keys func(name string) []string
 	// releaseNeeds is how many of n masters must agree; nil for a majority, as extending needs.
 	releaseNeeds func(n int) int
@@ -50,11 +56,22 @@ func (d *dialect) open(addrs []string) (factory, error) {
 
 // dial connects and greets.
 func (d *dialect) dial(addr string) (redis.Conn, error) {
+	if d.greetSubscriber != nil {
+		c, err := dialAndGreet(addr, d.greetSubscriber)
+		if err != nil {
+			return nil, err
+		}
+		c.Close()
+	}
+	return dialAndGreet(addr, d.greet)
+}
+
+func dialAndGreet(addr string, greet func(redis.Conn) error) (redis.Conn, error) {
 	c, err := redis.DialURL(addr, redis.DialConnectTimeout(dialLimit), redis.DialReadTimeout(10*time.Second))
-	if err != nil || d.greet == nil {
+	if err != nil || greet == nil {
 		return c, err
 	}
-	if err := d.greet(c); err != nil {
+	if err := greet(c); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("greeting: %w", err)
 	}
@@ -113,21 +130,30 @@ func (l *spokenLocker) count(ask func(c redis.Conn) (bool, error)) (int, error) 
 }
 
 func (l *spokenLocker) tryLock(context.Context) (bool, error) {
+	ok, err := l.attempt()
+	if !ok && err == nil && l.giveUp != nil {
+		_, err = l.count(func(c redis.Conn) (bool, error) { return l.giveUp(c, l.keys()[0], l.value) })
+	}
+	return ok, err
+}
+
+// attempt asks every master once, and takes its votes back if they are no quorum.
+func (l *spokenLocker) attempt() (bool, error) {
 	sent := time.Now()
-	n, err := l.count(func(c redis.Conn) (bool, error) { return l.acquire(c, l.name, l.value, l.lease) })
+	n, err := l.count(func(c redis.Conn) (bool, error) { return l.acquire(c, l.keys()[0], l.value, l.lease) })
 	valid := l.lease - l.lease/100 - 2*time.Millisecond - time.Since(sent)
 	if err == nil && n >= majority(len(l.masters)) && valid > 0 {
 		return true, nil
 	}
 	if n > 0 {
-		_, _ = l.count(func(c redis.Conn) (bool, error) { return l.release(c, l.name, l.value) })
+		_, _ = l.count(func(c redis.Conn) (bool, error) { return l.release(c, l.keys()[0], l.value) })
 	}
 	return false, err
 }
 
 func (l *spokenLocker) lock(ctx context.Context) error {
 	for {
-		ok, err := l.tryLock(ctx)
+		ok, err := l.attempt()
 		if ok || err != nil {
 			return err
 		}
@@ -139,15 +165,17 @@ func (l *spokenLocker) lock(ctx context.Context) error {
 	}
 }
 
+func (l *spokenLocker) knownFlaws() flaws { return l.flaws }
+
 func (l *spokenLocker) canExtend() bool { return l.dialect.extend != nil }
 
 func (l *spokenLocker) extend(context.Context) (bool, error) {
-	n, err := l.count(func(c redis.Conn) (bool, error) { return l.dialect.extend(c, l.name, l.value, l.lease) })
+	n, err := l.count(func(c redis.Conn) (bool, error) { return l.dialect.extend(c, l.keys()[0], l.value, l.lease) })
 	return n >= majority(len(l.masters)), err
 }
 
 func (l *spokenLocker) unlock(context.Context) (bool, error) {
-	n, err := l.count(func(c redis.Conn) (bool, error) { return l.release(c, l.name, l.value) })
+	n, err := l.count(func(c redis.Conn) (bool, error) { return l.release(c, l.keys()[0], l.value) })
 	needs := majority
 	if l.releaseNeeds != nil {
 		needs = l.releaseNeeds
@@ -155,23 +183,42 @@ func (l *spokenLocker) unlock(context.Context) (bool, error) {
 	return n >= needs(len(l.masters)), err
 }
 
-// script runs a script by its hash, and loads it first where the server doesn't
-// know it, as those drivers do that load before they evaluate.
-func script(c redis.Conn, text string, keys []string, args ...any) (any, error) {
-	s := redis.NewScript(len(keys), text)
-	all := make([]any, 0, len(keys)+len(args))
-	for _, k := range keys {
-		all = append(all, k)
+// evaluator sends a script in the way of one driver.
+type evaluator func(c redis.Conn, text string, keys []string, args ...any) (any, error)
+
+func keysAndArgs(keys []string, args []any) redis.Args {
+	return redis.Args{len(keys)}.AddFlat(keys).Add(args...)
+}
+
+// byText always sends EVAL.
+func byText(c redis.Conn, text string, keys []string, args ...any) (any, error) {
+	return c.Do("EVAL", redis.Args{text}.Add(keysAndArgs(keys, args)...)...)
+}
+
+// onlyByHash sends EVALSHA.
+func onlyByHash(c redis.Conn, text string, keys []string, args ...any) (any, error) {
+	return c.Do("EVALSHA", redis.Args{redis.NewScript(0, text).Hash()}.Add(keysAndArgs(keys, args)...)...)
+}
+
+// byHash sends EVALSHA, and uses the fallback if the server doesn't know the script.
+func byHash(fallback evaluator) evaluator {
+	return func(c redis.Conn, text string, keys []string, args ...any) (any, error) {
+		v, err := onlyByHash(c, text, keys, args...)
+		if err == nil || !strings.HasPrefix(err.Error(), "NOSCRIPT ") {
+			return v, err
+		}
+		return fallback(c, text, keys, args...)
 	}
-	all = append(all, args...)
-	v, err := c.Do("EVALSHA", append([]any{s.Hash(), len(keys)}, all...)...)
-	if err == nil || !strings.HasPrefix(err.Error(), "NOSCRIPT ") {
-		return v, err
+}
+
+// loadAnd sends SCRIPT LOAD first.
+func loadAnd(run evaluator) evaluator {
+	return func(c redis.Conn, text string, keys []string, args ...any) (any, error) {
+		if sha, err := redis.String(c.Do("SCRIPT", "LOAD", text)); err != nil || sha != redis.NewScript(0, text).Hash() {
+			return nil, fmt.Errorf("SCRIPT LOAD answered %q, %v", sha, err)
+		}
+		return run(c, text, keys, args...)
 	}
-	if sha, err := redis.String(c.Do("SCRIPT", "LOAD", text)); err != nil || sha != s.Hash() {
-		return nil, fmt.Errorf("SCRIPT LOAD answered %q, %v", sha, err)
-	}
-	return c.Do("EVALSHA", append([]any{s.Hash(), len(keys)}, all...)...)
 }
 
 // is says whether a script answered the number.
@@ -207,10 +254,10 @@ func answeredOK(v any, err error) (bool, error) {
 	return text == "OK", err
 }
 
-func releaseByScript(c redis.Conn, key, value string) (bool, error) {
-	return is(1)(script(c, deleteIfEqual, []string{key}, value))
+func (run evaluator) release(c redis.Conn, key, value string) (bool, error) {
+	return is(1)(run(c, deleteIfEqual, []string{key}, value))
 }
 
-func extendByScript(c redis.Conn, key, value string, lease time.Duration) (bool, error) {
-	return is(1)(script(c, expireIfEqual, []string{key}, value, lease.Milliseconds()))
+func (run evaluator) extend(c redis.Conn, key, value string, lease time.Duration) (bool, error) {
+	return is(1)(run(c, expireIfEqual, []string{key}, value, lease.Milliseconds()))
 }

@@ -1,7 +1,6 @@
 package DistLock;
 
-# Redis::DistLock, which no registry serves here: what it sends is spoken in our own
-# words, over the module Redis.
+# A replay of Redis::DistLock, over the module Redis.
 
 use strict;
 use warnings;

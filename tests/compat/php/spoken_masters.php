@@ -2,8 +2,7 @@
 
 declare(strict_types=1);
 
-// Libraries that no registry serves here, for one server or several masters: what they
-// send is spoken in our own words, over php-redis.
+// Replays of libraries for one server or several masters, over php-redis.
 
 abstract class SpokenLibrary extends Library
 {
@@ -151,7 +150,7 @@ final class PhpLock3Locker implements Locker
                 // A vote that can't be taken back runs out.
             }
         }
-        return self::majority($released, count($this->tokens));
+        return self::majority($released, count($this->masters));
     }
 
     private static function majority(int $votes, int $of): bool

@@ -2,8 +2,7 @@
 
 declare(strict_types=1);
 
-// Libraries that no registry serves here, for one server: what they send is spoken in
-// our own words, over predis.
+// Replays of libraries for one server, over predis.
 
 /** cheprasov/php-redis-lock: scripts by their hash, and a value of process, time and chance. */
 final class CheprasovLibrary extends PredisLibrary
@@ -19,7 +18,7 @@ final class CheprasovLocker extends PredisLocker
     public function __construct(Predis\Client $redis, string $name, int $millis)
     {
         parent::__construct($redis, $name, $millis);
-        $this->value = implode(':', [getmypid(), microtime(true), random_int(1, 9999)]);
+        $this->value = implode(':', [getmypid(), microtime(), random_int(1, 9999)]);
     }
 
     public function tryLock(): bool

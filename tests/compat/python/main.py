@@ -12,6 +12,7 @@ from failover import failover
 from libraries import LIBRARIES
 from loop import loop
 from probe import Probe
+from subscription_cases import SubscriptionCases
 
 PROGRAM_LIMIT = 150  # seconds; then it ends and tells where each thread was
 
@@ -51,7 +52,7 @@ def main(args):
         locker = library.find(finding[0], finding[1].split(","), tuned=True)
     else:
         locker = library.open(addresses)
-    cases = Cases(library, locker, addresses, Probe(addresses), prefix)
+    cases = (SubscriptionCases if library.subscription else Cases)(library, locker, addresses, Probe(addresses), prefix)
     failed = 0
     for case in CASES:
         result = outcome(cases, case, library.none)

@@ -5,8 +5,8 @@ require "securerandom"
 require_relative "connect"
 require_relative "plain"
 
-# redlock-rb, which no registry serves here: what it sends is spoken in our own words,
-# over ruby-redis. Its script to take a lock also extends it, by the value.
+# A replay of redlock-rb, over ruby-redis.
+# Its script to take a lock also extends it, by the value.
 class RedlockRb
   include Polls
 
@@ -37,15 +37,12 @@ class RedlockRb
 
   def try_lock
     @value = SecureRandom.uuid
-    return true if agreed?("yes")
-
-    unlock
-    false
+    take
   end
 
+  # The extension is the same call with the holder's value, so it also takes a lock that has expired.
   def extend_lease
-    # By itself it takes a lock that is gone; this asks for one that is still there.
-    agreed?("no") && @masters.count { |master| holds?(master) } >= quorum
+    take && @masters.count { |master| holds?(master) } >= quorum
   end
 
   # lock_info is what the library's lock returns.
@@ -67,16 +64,23 @@ class RedlockRb
 
   private
 
+  def take
+    return true if agreed?
+
+    unlock
+    false
+  end
+
   def quorum
     @masters.size / 2 + 1
   end
 
   # Asks one master after the other. So many errors that the others are no quorum are raised.
-  def agreed?(when_free)
+  def agreed?
     began = Process.clock_gettime(Process::CLOCK_MONOTONIC)
     errors = []
     votes = @masters.count do |master|
-      script(master, :take, @value, @millis, when_free)
+      script(master, :take, @value, @millis, "yes")
     rescue Redis::BaseError => e
       errors << e
       nil

@@ -13,6 +13,7 @@ class Library:
     packages: tuple  # the library's and its driver's
     none: tuple = ()  # the cases it has nothing for
     shortest: float = 0.5  # lease that it takes, in seconds
+    subscription: bool = False  # the lock is a subscription, not a key
 
     finder: str = ""  # the module that opens it on a client that finds a node by itself
 
@@ -45,4 +46,7 @@ LIBRARIES = {
     "django-redis cache.add": Library(
         "django_cache", "add", ("django-redis", "redis"), none=("extend", "foreign", "wait")),
     "Celery RedBeat": Library("redbeat_lock", "redbeat", ("celery-redbeat", "redis"), none=("contended",), shortest=1),
+    "portalocker": Library("portalocker_lock", "lock", ("portalocker", "redis"), none=("extend", "expiry"), subscription=True),
+    "tooz": Library("tooz_lock", "lock", ("tooz", "redis"), shortest=1),
+    "sherlock": Library("sherlock_lock", "lock", ("sherlock", "redis"), shortest=1),
 }

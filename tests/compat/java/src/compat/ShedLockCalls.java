@@ -84,11 +84,16 @@ final class ShedLockCalls implements Library {
         @Override
         public boolean extend() {
             return safe
-                    ? store.script(Script.EXTEND, key, List.of(value, Long.toString(lease.toMillis()))) == 1
+                    ? eval(Script.EXTEND, value, Long.toString(lease.toMillis()))
                     : store.replace(key, value, lease);
         }
 
-        /** Only the provider for Lettuce is replayed with safeUpdate. */
+        /** Sends a script as text, and returns whether it answered 1. Only the provider for Lettuce is replayed with safeUpdate. */
+        private boolean eval(Script script, String... args) {
+            var commands = ((LettuceStore) store).commands();
+            return commands.<Long>eval(script.text(), ScriptOutputType.INTEGER, new String[] {key}, args) == 1;
+        }
+
         @Override
         public Long token() {
             var commands = ((LettuceStore) store).commands();
@@ -107,7 +112,7 @@ final class ShedLockCalls implements Library {
         @Override
         public Answer unlock() {
             if (safe) {
-                return Answer.of(store.script(Script.RELEASE, key, List.of(value)) == 1);
+                return Answer.of(eval(Script.RELEASE, value));
             }
             store.delete(key);
             return Answer.UNTOLD;

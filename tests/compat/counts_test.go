@@ -1,0 +1,51 @@
+package compat_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// replayOnly stands in the column "tested" if a replay passed every case.
+const replayOnly = "*replay only*"
+
+// counts are the rows of docs/clients.md that have results: those in which the library ran, and the replays.
+type counts struct{ Ran, Replayed int }
+
+func countRows(r *results) (c counts) {
+	for _, l := range allLibraries() {
+		switch {
+		case r.passed(l.Name) == 0:
+		case l.Spoken:
+			c.Replayed++
+		default:
+			c.Ran++
+		}
+	}
+	return c
+}
+
+// TestReadmeCounts: the README gives both counts of docs/clients.md.
+func TestReadmeCounts(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := countRows(readResults(t))
+	want := fmt.Sprintf("%d combinations of library, driver and lock type that ran against real nodes, and %d more whose calls were only replayed", c.Ran, c.Replayed)
+	if !strings.Contains(strings.Join(strings.Fields(string(readme)), " "), want) {
+		t.Errorf("README.md doesn't say %q", want)
+	}
+}
+
+// TestReplaysAreMarked: a replay doesn't read as a run of the library. Its flag agrees with the version that its program printed.
+func TestReplaysAreMarked(t *testing.T) {
+	r := readResults(t)
+	for _, l := range allLibraries() {
+		replayed := strings.HasPrefix(r.versionOf(l.Name), "calls as of ")
+		if text := row(l, r); replayed != l.Spoken || replayed && strings.Contains(text, "| yes |") {
+			t.Errorf("Spoken is %v, and the row is %s", l.Spoken, text)
+		}
+	}
+}
