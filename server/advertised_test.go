@@ -46,12 +46,19 @@ func (containerConn) LocalAddr() net.Addr {
 	return &net.TCPAddr{IP: net.IPv4(172, 18, 0, 2), Port: 6379}
 }
 
+// A loopback address is reported to a client of another interface only if an operator has advertised it.
 func TestAdvertisedLoopbackAddressIsKept(t *testing.T) {
 	for exact, want := range map[bool]string{true: "127.0.0.1:6479", false: "172.18.0.2:6479"} {
 		ts := serveAlone(t, Config{Advertised: []string{"127.0.0.1:6479"}, ExactAddresses: exact})
 		addr := listenWith(t, func(ln net.Listener) error { return ts.serveTest(containerListener{ln}, 0) })
 		if got := dial(t, addr).do("CLUSTER NODES"); !strings.Contains(got, want) {
 			t.Errorf("with exact addresses %t: got %s, want %s", exact, got, want)
+		}
+		subscriber := dial(t, addr)
+		subscriber.do("SUBSCRIBE +switch-master")
+		ts.LeaderChanged()
+		if got := subscriber.read(); !strings.HasSuffix(got, " "+strings.Replace(want, ":", " ", 1)+"\r\n") {
+			t.Errorf("with exact addresses %t: got the announcement %q, want %s", exact, got, want)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redfence/redfence/server/pubsub"
 	"github.com/redfence/redfence/server/topology"
 )
 
@@ -26,10 +27,23 @@ func (s *Server) LeaderChanged() {
 
 // announce publishes +switch-master by each name of the master. from is "" for the first master.
 func (s *Server) announce(from, to string) {
-	v := s.directory.View(s.ctx)
-	for _, tls := range []bool{false, true} {
-		before, known := v.Address(from, tls)
-		after, ok := v.Address(to, tls)
+	// A client gets the addresses that SENTINEL reports on its connection.
+	type port struct {
+		local string
+		tls   bool
+	}
+	audiences := map[port]map[*pubsub.Subscriber]bool{}
+	for _, c := range s.subscribers() {
+		at := port{c.localAddr, c.tls}
+		if audiences[at] == nil {
+			audiences[at] = map[*pubsub.Subscriber]bool{}
+		}
+		audiences[at][c.subs] = true
+	}
+	for at, audience := range audiences {
+		v := s.viewAt(at.local)
+		before, known := v.Address(from, at.tls)
+		after, ok := v.Address(to, at.tls)
 		if !ok {
 			continue
 		}
@@ -37,7 +51,8 @@ func (s *Server) announce(from, to string) {
 			before = after
 		}
 		for _, name := range s.masters.names() {
-			s.broker.Announce(topology.SwitchChannel, strings.Join([]string{name, before.Host, strconv.Itoa(before.Port), after.Host, strconv.Itoa(after.Port)}, " "), tls)
+			payload := strings.Join([]string{name, before.Host, strconv.Itoa(before.Port), after.Host, strconv.Itoa(after.Port)}, " ")
+			s.broker.AnnounceTo(topology.SwitchChannel, payload, func(sub *pubsub.Subscriber) bool { return audience[sub] })
 		}
 	}
 }

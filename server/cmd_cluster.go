@@ -22,11 +22,16 @@ func inCluster(run func(c *session, args []string) reply.Value) func(*session, [
 
 // view returns the cluster as the client should see it.
 func (c *session) view() *topology.View {
-	v := c.server.directory.View(c.server.ctx)
-	if c.server.cfg.ExactAddresses {
+	return c.server.viewAt(c.localAddr)
+}
+
+// viewAt returns the cluster as it is reported to clients that have connected to a local address.
+func (s *Server) viewAt(local string) *topology.View {
+	v := s.directory.View(s.ctx)
+	if s.cfg.ExactAddresses {
 		return v
 	}
-	return v.For(c.localAddr)
+	return v.For(local)
 }
 
 // slotMap returns the handler of a command by which drivers learn the master. A node that has lost its quorum can only guess it, so it

@@ -111,11 +111,16 @@ const SentinelSpace = fsm.SeatsMax + 1
 // Announce pushes a message of this node to the subscribers of a channel on the shared port and on ports for Sentinel clients: to those
 // that speak TLS, or to the others. It may be called from any goroutine.
 func (b *Broker) Announce(channel, payload string, tls bool) {
+	b.AnnounceTo(channel, payload, func(s *Subscriber) bool { return s.conn.TLS() == tls })
+}
+
+// AnnounceTo is Announce for the subscribers that include accepts. include is called under the broker's lock.
+func (b *Broker) AnnounceTo(channel, payload string, include func(*Subscriber) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	push := func(subs map[*Subscriber]bool, words ...string) {
 		for s := range subs {
-			if s.conn.TLS() == tls {
+			if include(s) {
 				b.deliver(map[*Subscriber]bool{s: true}, words...)
 			}
 		}
