@@ -89,16 +89,17 @@ func (c *session) awaitCopies(args []string, wanted int64, timeout time.Duration
 	return reply.Integer(int64(w.have))
 }
 
-// wakeOften makes the wait check again every WaitPoll, until ctx ends.
+// wakeOften makes the wait check again, soon at first and then every WaitPoll, until ctx ends.
 func (c *session) wakeOften(ctx context.Context) {
-	poll := time.NewTicker(WaitPoll)
+	poll := time.NewTimer(waitPollFirst)
 	defer poll.Stop()
-	for {
+	for pause := waitPollFirst; ; poll.Reset(pause) {
 		select {
 		case <-ctx.Done():
 			return
 		case <-poll.C:
 			c.wakeWait()
+			pause = min(2*pause, WaitPoll)
 		}
 	}
 }

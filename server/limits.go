@@ -28,6 +28,8 @@ const (
 	// answers. WaitPoll is how often it checks.
 	WaitMax  = time.Minute
 	WaitPoll = 10 * time.Millisecond
+	// waitPollFirst is the first pause of WAIT. Redisson waits for all replicas after each lock, and the last is rarely far behind.
+	waitPollFirst = 250 * time.Microsecond
 	// PatternsCheckedMax is how many comparisons of a command's keys with the patterns of its user a node makes before it sends the
 	// command to the state machine.
 	PatternsCheckedMax = 1 << 16

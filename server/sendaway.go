@@ -21,7 +21,9 @@ type departure struct {
 }
 
 // hasOtherNodes reports whether the client can go to another node. A seat is one master of several, and a unix socket has one node.
-func (c *session) hasOtherNodes() bool { return c.space == fsm.SharedSpace && !c.sentinel && !c.unixSocket }
+func (c *session) hasOtherNodes() bool {
+	return c.space == fsm.SharedSpace && !c.sentinel && !c.unixSocket
+}
 
 // mustLeave reports whether the client should go to another node now.
 func (c *session) mustLeave() bool { return c.hasOtherNodes() && c.server.directory.HasLostQuorum() }
