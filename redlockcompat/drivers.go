@@ -22,3 +22,7 @@ func LeavesOnlyIfMoved(name string) bool {
 // AsksOneSentinel reports whether a driver asks only the first Sentinel that accepts its connection, and keeps its last master if that one
 // names none. name is what it says by CLIENT SETINFO.
 func AsksOneSentinel(name string) bool { return driver(name) == "lettuce" }
+
+// RemembersRoles reports whether a driver asks a node for its role only when it connects and then once a minute, even if it has no master.
+// name is what it says by CLIENT SETINFO.
+func RemembersRoles(name string) bool { return strings.HasPrefix(name, "SE.Redis") }

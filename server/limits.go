@@ -37,6 +37,10 @@ const (
 	LoginCatchUpMax = time.Second
 	// ownWritesWaitMax is how long INFO on a follower waits for the writes of its connection.
 	ownWritesWaitMax = 500 * time.Millisecond
+	// rolePoll is how often a node checks whether its role has changed. promotionDelay is the time that a new master leaves to the former
+	// one to close its connections.
+	rolePoll       = 50 * time.Millisecond
+	promotionDelay = 300 * time.Millisecond
 	// seedWaitMax is how long a command waits for the users of a new cluster's ACL file.
 	seedWaitMax = time.Second
 	// CatchUpFresh is for how long one query to the leader serves the subscriptions of all clients

@@ -48,11 +48,16 @@ func (c *session) serverMode() string {
 
 // replication returns the role of the node for ROLE, INFO, HELLO and CONFIG.
 func (c *session) replication() topology.Replication {
-	if mode := c.redisMode(); mode == RedisModeReplicated || mode == RedisModeCluster {
-		return c.view().Replication(c.tls)
+	if !hasRoles(c.redisMode()) {
+		return topology.Replication{}
 	}
-	return topology.Replication{}
+	r := c.view().Replication(c.tls)
+	c.noteRole(r)
+	return r
 }
+
+// hasRoles reports whether only one node is the master in a mode.
+func hasRoles(mode string) bool { return mode == RedisModeReplicated || mode == RedisModeCluster }
 
 // answersCluster reports whether the connection has CLUSTER, READONLY, READWRITE and ASKING.
 func (c *session) answersCluster() bool {

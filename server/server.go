@@ -182,6 +182,9 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	s.metrics = newMetrics(s)
 	s.console = newConsole(s)
 	s.setEventFlags(flags)
+	if hasRoles(cfg.RedisMode) {
+		go s.watchRole()
+	}
 	return s, nil
 }
 

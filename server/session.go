@@ -40,6 +40,7 @@ type session struct {
 	handshakeDone atomic.Bool  // the TLS handshake is over, if there is one
 	dropped       atomic.Bool  // the node closes the connection through no fault of the client
 	lastCommand   atomic.Pointer[fsm.Spec]
+	knownRole     atomic.Int32 // of this node, as the driver remembers it: see watchRole
 
 	authenticated bool
 	credential    credential         // by which the connection has its user
