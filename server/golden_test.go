@@ -27,6 +27,7 @@ var rewrite = flag.Bool("rewrite", false, "write what the server answers into te
 //	# a comment
 //	password pw        the server asks for it
 //	mode cluster       of the redis-server; in mode sentinel the connections are to a port for Sentinel clients
+//	redis-mode cluster   of the node
 //	connect            another connection; the first is there from the start
 //	on 1               go on with the first connection
 //	> SET k v          a command, as one types it
@@ -44,12 +45,14 @@ var rewrite = flag.Bool("rewrite", false, "write what the server answers into te
 func TestTranscripts(t *testing.T) {
 	for _, pattern := range []string{"testdata/*.txt", "testdata/redis/*.txt", "testdata/redis8/*.txt", "testdata/valkey9/*.txt"} {
 		eachTranscript(t, pattern, func(t *testing.T, tr *transcript) {
-			ts := serveFake(t, Config{Password: tr.password, Version: "0.0.0-test"})
+			ts := serveFake(t, Config{Password: tr.password, Version: "0.0.0-test", RedisMode: tr.redisMode})
 			ts.lastID.Store(0) // ids are in what is compared
+			ts.fake.mu.Lock()
 			ts.fake.status = replica.Status{
 				Node: "n1", Role: replica.RoleLeader, Leader: "n1", Cluster: "c", Term: 1, Seats: 3,
 				Members: []replica.MemberStatus{{Node: "n1", Voter: true, Leader: true, Raft: "127.0.0.1:7379", Client: ts.addr}},
 			}
+			ts.fake.mu.Unlock()
 			tr.ts, tr.addr = ts, ts.addr
 			if tr.mode == "sentinel" {
 				tr.addr = listenWith(t, ts.serveSentinelTest)
@@ -110,6 +113,9 @@ func eachTranscript(t *testing.T, pattern string, play func(*testing.T, *transcr
 			if _, after, ok := strings.Cut(tr.text, "\nmode "); ok {
 				tr.mode, _, _ = strings.Cut(after, "\n")
 			}
+			if _, after, ok := strings.Cut(tr.text, "\nredis-mode "); ok {
+				tr.redisMode, _, _ = strings.Cut(after, "\n")
+			}
 			play(t, tr)
 		})
 	}
@@ -117,20 +123,21 @@ func eachTranscript(t *testing.T, pattern string, play func(*testing.T, *transcr
 
 // transcript is one file while it is played.
 type transcript struct {
-	t        *testing.T
-	file     string
-	text     string
-	password string
-	mode     string
-	addr     string
-	ts       *testServer // nil for a Redis
-	peers    []*peer
-	now      *peer
-	send     strings.Builder
-	held     bool     // the next command goes out with the one before
-	due      int      // replies to what was sent
-	lines    []string // what is expected, and where -rewrite puts what came
-	out      []string
+	t         *testing.T
+	file      string
+	text      string
+	password  string
+	mode      string
+	redisMode string
+	addr      string
+	ts        *testServer // nil for a Redis
+	peers     []*peer
+	now       *peer
+	send      strings.Builder
+	held      bool     // the next command goes out with the one before
+	due       int      // replies to what was sent
+	lines     []string // what is expected, and where -rewrite puts what came
+	out       []string
 }
 
 func (tr *transcript) play() {
@@ -192,7 +199,7 @@ func (tr *transcript) line(line string) {
 		}
 		tr.send.WriteString(args[1])
 		tr.due += int(args[0][0] - '0')
-	case verb == "" || verb == "#" || verb == "password" || verb == "mode":
+	case verb == "" || verb == "#" || verb == "password" || verb == "mode" || verb == "redis-mode":
 	default:
 		tr.t.Fatal("unknown line:", line)
 	}
