@@ -12,6 +12,10 @@ import (
 // that Lettuce accepts without the name of its master, which a node that has just started may not know. Other drivers ignore it.
 const refreshChannel = "failover-end"
 
+// replicaChannel is where a Sentinel says after a failover that the former master is a replica. node-redis listens there, and not to
+// +switch-master.
+const replicaChannel = "+slave"
+
 // LeaderChanged tells Sentinel clients if another node is the master now, or the first since the start. It is to be called when a leader
 // has begun to serve the node.
 func (s *Server) LeaderChanged() {
@@ -25,7 +29,7 @@ func (s *Server) LeaderChanged() {
 	}
 }
 
-// announce publishes +switch-master by each name of the master. from is "" for the first master.
+// announce publishes a new master by each name of the master. from is "" for the first master.
 func (s *Server) announce(from, to string) {
 	// A client gets the addresses that SENTINEL reports on its connection.
 	type port struct {
@@ -51,11 +55,17 @@ func (s *Server) announce(from, to string) {
 			before = after
 		}
 		for _, name := range s.masters.names() {
-			payload := strings.Join([]string{name, before.Host, strconv.Itoa(before.Port), after.Host, strconv.Itoa(after.Port)}, " ")
-			s.broker.AnnounceTo(topology.SwitchChannel, payload, func(sub *pubsub.Subscriber) bool { return audience[sub] })
+			publish := func(channel string, words ...string) {
+				s.broker.AnnounceTo(channel, strings.Join(words, " "), func(sub *pubsub.Subscriber) bool { return audience[sub] })
+			}
+			publish(topology.SwitchChannel, name, hostPort(before), hostPort(after))
+			publish(replicaChannel, "slave", before.String(), hostPort(before), "@", name, hostPort(after))
 		}
 	}
 }
+
+// hostPort returns an address as the messages of a Sentinel have it.
+func hostPort(e topology.Endpoint) string { return e.Host + " " + strconv.Itoa(e.Port) }
 
 // askToRefresh sends the event of refreshChannel to a client of a Sentinel port that listens to all channels. It is also called when such a
 // client subscribes, since it may have missed an announcement: a driver pauses up to 30 s between two attempts to reconnect, and an election

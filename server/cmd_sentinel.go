@@ -61,6 +61,15 @@ func sentinelMasterAddress(c *session, s *topology.Sentinel, args []string) repl
 	return reply.Strings([]string{at.Host, strconv.Itoa(at.Port)})
 }
 
+// sentinelMaster executes SENTINEL MASTER. Without a quorum it refuses drivers: node-redis asks the next Sentinel after an error, but not
+// after a master that is down.
+func sentinelMaster(c *session, args []string) reply.Value {
+	if c.libName != "" && !redlockcompat.AsksOneSentinel(c.libName) && c.server.directory.HasLostQuorum() {
+		return errNoLeader
+	}
+	return aboutMaster((*topology.Sentinel).Master)(c, args)
+}
+
 func sentinelMasters(c *session, s *topology.Sentinel, _ []string) reply.Value {
 	out := reply.List()
 	for _, name := range c.server.masters.names() {

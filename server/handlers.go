@@ -40,7 +40,7 @@ func init() {
 
 		"sentinel|ckquorum":                {run: aboutMaster(always((*topology.Sentinel).CheckQuorum))},
 		"sentinel|get-master-addr-by-name": {run: asSentinel(sentinelMasterAddress)}, "sentinel|help": {run: help},
-		"sentinel|master": {run: aboutMaster((*topology.Sentinel).Master)}, "sentinel|masters": {run: asSentinel(sentinelMasters)},
+		"sentinel|master": {run: sentinelMaster}, "sentinel|masters": {run: asSentinel(sentinelMasters)},
 		"sentinel|myid": {run: asSentinel(sentinelMyID)}, "sentinel|replicas": {run: aboutMaster(always((*topology.Sentinel).Replicas))},
 		"sentinel|sentinels": {run: aboutMaster(always((*topology.Sentinel).Sentinels))}, "sentinel|slaves": {run: aboutMaster(always((*topology.Sentinel).Replicas))},
 

@@ -64,11 +64,10 @@ func (c *session) noteDataCommand() {
 
 // redirection returns MOVED for a command of a Cluster client that has come back to a node without a quorum, and false for all others.
 func (c *session) redirection(spec *fsm.Spec, args []string) (reply.Value, bool) {
-	if !c.returned || !c.authenticated || spec.Where != fsm.Machine || c.tx.open || !c.needsRedirection() {
+	if !c.returned || !c.authenticated || spec.Where != fsm.Machine || c.tx.open || !redlockcompat.LeavesOnlyIfMoved(c.libName) || !c.answersCluster() {
 		return reply.Value{}, false
 	}
-	keys, _ := spec.Keys(args)
-	if c.returned = c.mustLeave(); !c.returned || len(keys) == 0 {
+	if c.returned = c.mustLeave(); !c.returned {
 		return reply.Value{}, false
 	}
 	v := c.view()
@@ -77,18 +76,10 @@ func (c *session) redirection(spec *fsm.Spec, args []string) (reply.Value, bool)
 		return reply.Value{}, false
 	}
 	c.sendAway()
-	text := "MOVED " + strconv.Itoa(fsm.Slot(keys[0])) + " " + to.String()
-	if c.libName != "" { // these drivers ignore further words, and show them to users who have not chosen Cluster mode
-		text += " (this node has no leader: not executed)"
+	slot := 0 // for a command without a key, such as the SCRIPT LOAD before a holder's first renewal
+	if keys, _ := spec.Keys(args); len(keys) > 0 {
+		slot = fsm.Slot(keys[0])
 	}
-	return reply.Err(text), true
-}
-
-// needsRedirection reports whether the client may be one that leaves only for MOVED. A connection doesn't show the mode of its driver, and
-// older versions don't give their name: for those the operator must have chosen RedisModeCluster.
-func (c *session) needsRedirection() bool {
-	if c.libName == "" {
-		return c.redisMode() == RedisModeCluster
-	}
-	return c.answersCluster() && redlockcompat.LeavesOnlyIfMoved(c.libName)
+	// A connection doesn't show the mode of its driver. These ignore the words behind the address, and show them to users of other modes.
+	return reply.Err("MOVED " + strconv.Itoa(slot) + " " + to.String() + " (this node has no leader: not executed)"), true
 }

@@ -131,7 +131,7 @@ func TestClusterDriversAreMoved(t *testing.T) {
 		ts.loseLeader(time.Minute, replica.ErrNoLeader)
 		back, keyless, late := driver(t, ts.addr, name), driver(t, ts.addr, name), driver(t, ts.addr, name)
 		before.want("SET a 1", noLeader)
-		keyless.want("DBSIZE", noLeader)
+		keyless.want("SCRIPT LOAD return", strings.Replace(want, "15495", "0", 1))
 		back.write(bulk("EVAL", "return 1", "1", "a"))
 		if got := back.closed(); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
@@ -143,17 +143,15 @@ func TestClusterDriversAreMoved(t *testing.T) {
 
 // TestRedisModeDecidesOnMoved checks the clients whose mode the operator has stated.
 func TestRedisModeDecidesOnMoved(t *testing.T) {
-	for mode, want := range map[string][2]string{
-		RedisModeAuto: {"-CLUSTERDOWN", "-MOVED"}, RedisModeStandalone: {"-CLUSTERDOWN", "-CLUSTERDOWN"},
-		RedisModeReplicated: {"-CLUSTERDOWN", "-CLUSTERDOWN"}, RedisModeCluster: {"-MOVED 15495 10.0.0.2:6379\r\n", "-MOVED"},
+	for mode, want := range map[string]string{
+		RedisModeAuto: "-MOVED", RedisModeStandalone: noLeader, RedisModeReplicated: noLeader, RedisModeCluster: "-MOVED",
 	} {
 		ts, _ := serveThree(t, Config{RedisMode: mode})
 		ts.loseLeader(time.Minute, replica.ErrNoLeader)
-		for i, p := range []*peer{dial(t, ts.addr), driver(t, ts.addr, "jedis")} {
-			if got := p.do("SET a 1"); !strings.HasPrefix(got, want[i]) {
-				t.Errorf("%s, client %d: got %q, want %q", mode, i, got, want[i])
-			}
+		if got := driver(t, ts.addr, "jedis").do("SET a 1"); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %q, want %q", mode, got, want)
 		}
+		dial(t, ts.addr).want("SET a 1", noLeader) // the Go client gives no name, and follows no redirection
 	}
 }
 
@@ -169,6 +167,10 @@ func TestDriversGetNoGuess(t *testing.T) {
 	}
 	for _, addr := range []string{ts.addr, sentinel} {
 		driver(t, addr, "jedis").want("SENTINEL GET-MASTER-ADDR-BY-NAME m", "*-1\r\n")
+		driver(t, addr, "node-redis").want("SENTINEL MASTER m", noLeader)
+		if got := driver(t, addr, "Lettuce").do("SENTINEL MASTER m"); !strings.Contains(got, "10.0.0.2") {
+			t.Errorf("SENTINEL MASTER of Lettuce: %q", got)
+		}
 		driver(t, addr, "Lettuce").want("SENTINEL GET-MASTER-ADDR-BY-NAME m", bulk("10.0.0.2", "6379"))
 	}
 }

@@ -119,8 +119,13 @@ func TestListenerToAllIsAskedToRefresh(t *testing.T) {
 		t.Errorf("after the subscription: %q", got)
 	}
 	ts.lead("n2")
-	if first, second := p.read(), p.read(); !strings.Contains(first, "+switch-master") || second != refresh {
-		t.Errorf("after an election: %q, %q", first, second)
+	for _, want := range []string{
+		bulk("pmessage", "*", "+switch-master", "mymaster 10.0.0.1 6379 10.0.0.2 6379"),
+		bulk("pmessage", "*", "+slave", "slave 10.0.0.1:6379 10.0.0.1 6379 @ mymaster 10.0.0.2 6379"), refresh,
+	} {
+		if got := p.read(); got != want {
+			t.Errorf("after an election: got %q, want %q", got, want)
+		}
 	}
 	for addr, subscribe := range map[string]string{sentinel: "SUBSCRIBE +switch-master", ts.addr: "PSUBSCRIBE *"} {
 		other := dial(t, addr)
