@@ -1,14 +1,16 @@
 """The cases for a lock that is a subscription: it has no key and no lease, and ends with its connection."""
 
-from cases import TASKS_ON_SEVERAL, Cases, check
+from cases import Cases, check
 from locker import Locker
 from probe import until
+
+TASKS = 4  # each waiter asks all others, and starts again if one comes or goes
 
 
 class SubscriptionCases(Cases):
     def __init__(self, *args: object) -> None:
         super().__init__(*args)
-        self._tasks = TASKS_ON_SEVERAL  # each waiter asks all others
+        self._tasks = TASKS
         self._holders: list[Locker] = []
 
     def _take(self, name: str) -> Locker:
