@@ -22,7 +22,7 @@ func TestReplication(t *testing.T) {
 		{"it has lost its place", "", time.Millisecond, "[[role slave] [master_host 10.0.0.2] [master_port 6379] [master_link_status up]"},
 		{"it follows", "n2", 0, "[[role slave] [master_host 10.0.0.2] [master_port 6379] [master_link_status up]"},
 		{"it stands in during an election", "", time.Millisecond, "[[role master]"},
-		{"it has no quorum", "", LeaderlessMax + 1, "[[role slave] [master_host 10.0.0.3] [master_port 6379] [master_link_status down]"},
+		{"it has no quorum", "", LeaderlessMax + 1, "[[role slave] [master_host 10.0.0.2] [master_port 6379] [master_link_status down]"},
 	} {
 		c.set(step.leader, step.silent, second)
 		d.LeaderChanged()
