@@ -217,7 +217,7 @@ func (c *session) releaseReplies() {
 // sendBatch sends commands of the batch to the state machine. It returns the answers to the
 // first of them, as many as there is memory for.
 func (c *session) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err error) {
-	if c.dropped.Load() { // the rest of a pipeline doesn't wait for a leader again
+	if c.dropped.Load() && c.mustLeave() { // the rest of a pipeline doesn't wait for a leader again
 		return nil, replica.ErrNoLeader
 	}
 	if !c.batch.mayWait {

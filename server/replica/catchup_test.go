@@ -30,3 +30,19 @@ func TestCatchUpAfterTheLastWrite(t *testing.T) {
 		t.Errorf("%d of %d catch-ups waited for the commit timeout", slow, rounds)
 	}
 }
+
+// TestCatchUpWithoutWriting checks the catch-up of logins, which clients without a password can cause as often as they like.
+func TestCatchUpWithoutWriting(t *testing.T) {
+	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
+		leader, others := roles(t, nodes)
+		do(t, leader, "incr", "n")
+		written := leader.state.Applied()
+		_, before := others[0].producer.LastBatch()
+		if err := others[0].CatchUpWithoutWriting(t.Context()); err != nil || others[0].state.Applied() < written {
+			t.Errorf("applied %d of %d: %v", others[0].state.Applied(), written, err)
+		}
+		if _, after := others[0].producer.LastBatch(); after != before {
+			t.Errorf("it has sent %d batches", after-before)
+		}
+	})
+}

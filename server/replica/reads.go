@@ -118,7 +118,13 @@ func (n *Node) hasApplied(ctx context.Context, index uint64) bool {
 
 // CatchUp waits until this node has applied every entry that any node had acknowledged before the call, and has delivered its
 // events. The error is ErrNoLeader, ErrClosed, or says how far the node has come.
-func (n *Node) CatchUp(ctx context.Context) error {
+func (n *Node) CatchUp(ctx context.Context) error { return n.catchUp(ctx, true) }
+
+// CatchUpWithoutWriting is CatchUp for callers that must not be able to add entries to the log. On a follower of an idle leader it takes up
+// to a second.
+func (n *Node) CatchUpWithoutWriting(ctx context.Context) error { return n.catchUp(ctx, false) }
+
+func (n *Node) catchUp(ctx context.Context, mayWrite bool) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+leaderLossWait)
 	defer cancel()
 	// Without a leader it ends as early as any command does.
@@ -134,7 +140,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if n.leader.Term() == nil && n.state.Applied() < index {
+	if mayWrite && n.leader.Term() == nil && n.state.Applied() < index {
 		// A follower learns of a commit with the next entry, or after consensus.CommitTimeout. After an error it waits for that.
 		_ = n.writeNothing(ctx)
 	}
