@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -105,7 +106,7 @@ func prepareClients(t *testing.T) (clients []contender) {
 
 var (
 	errEnded      = errors.New("the program has ended")
-	errNoAnswer   = errors.New("the last try has not returned")
+	errTooLate    = errors.New("no lock in time")
 	errFromVictim = errors.New("a lock of the isolated master")
 
 	lockNames = regexp.MustCompile(namePrefix + `\S+`)
@@ -115,10 +116,12 @@ var (
 type session interface {
 	// ask sends the request "try" or "hold" of README.md. The channel yields nil if the client has the lock.
 	ask(request, name string) <-chan error
+	// end stops the client, and returns what it has logged. It may be called again.
+	end() string
 }
 
-// connect starts the client, which ends with the test.
-func (c contender) connect(t *testing.T, addresses []string) session {
+// start starts the client, which ends with the test at the latest.
+func (c contender) start(t *testing.T, addresses []string) session {
 	if c.library == goClient {
 		return nativeSession{t, openGoClient(t, addresses), openGoClient(t, addresses)}
 	}
@@ -130,20 +133,23 @@ func (c contender) connect(t *testing.T, addresses []string) session {
 	if err := errors.Join(inputErr, outputErr, cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		if cmd.ProcessState.Exited() {
-			t.Logf("%s wrote:\n%.2000s", c.name(), &stderr)
-		}
-	})
-	return programSession{input, bufio.NewScanner(output)}
+	s := programSession{cmd, input, bufio.NewScanner(output), &stderr}
+	t.Cleanup(func() { s.end() })
+	return s
 }
 
 // programSession is a client in the program of its language.
 type programSession struct {
+	cmd    *exec.Cmd
 	input  io.Writer
 	output *bufio.Scanner
+	stderr *bytes.Buffer
+}
+
+func (s programSession) end() string {
+	s.cmd.Process.Kill()
+	s.cmd.Wait()
+	return s.stderr.String()
 }
 
 func (s programSession) ask(request, name string) <-chan error {
@@ -171,6 +177,12 @@ func openGoClient(t *testing.T, addresses []string) *client.Client {
 	}
 	t.Cleanup(func() { c.Close() })
 	return c
+}
+
+func (s nativeSession) end() string {
+	s.trying.Close()
+	s.holding.Close()
+	return ""
 }
 
 func (s nativeSession) ask(request, name string) <-chan error {

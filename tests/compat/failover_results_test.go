@@ -120,3 +120,17 @@ func failoverSection(t *testing.T) string {
 	}
 	return b.String()
 }
+
+// TestFailoverRecord checks that every cell of the table has run, and that its outcome passes.
+func TestFailoverRecord(t *testing.T) {
+	table := readFailovers(t)
+	for _, v := range variants() {
+		for _, f := range faults {
+			if o, ran := table[v.name()][f.name]; !ran {
+				t.Errorf("%s, %s has not run: run make compat-failover RECORD=1", v.name(), f.name)
+			} else if err := f.judge(v, o); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+}

@@ -3,6 +3,7 @@ package compat_test
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -24,6 +25,10 @@ const (
 	giveUpAfter = 30 * time.Second
 	// retryPause follows a try that failed.
 	retryPause = 50 * time.Millisecond
+	// headStart is how much sooner the victim accepts a connection than the other machines, before the fault.
+	headStart = 100 * time.Millisecond
+	// redisRuns is how often a client may run on Redis.
+	redisRuns = 3
 	// heldLease is the lease of a holder. The programs have the same, and renew it after each third.
 	heldLease = 30 * time.Second
 )
@@ -55,10 +60,9 @@ func TestFailover(t *testing.T) {
 // measure runs the fault on Redfence, and on Redis for the clients that miss its bound.
 func (f *fault) measure(t *testing.T, mode string, clients []contender, table failovers) {
 	ours := f.try(t, "Redfence", startRedfence, mode, clients)
-	compared := slices.DeleteFunc(slices.Clone(clients), func(c contender) bool {
+	theirs := f.tryOnRedis(t, mode, slices.DeleteFunc(slices.Clone(clients), func(c contender) bool {
 		return c.library == goClient || f.met(ours[c.name()]) && !*alwaysRedis
-	})
-	theirs := f.try(t, "Redis", startRedisFor, mode, compared)
+	}))
 	for _, c := range clients {
 		o, ran := ours[c.name()]
 		if !ran {
@@ -74,6 +78,17 @@ func (f *fault) measure(t *testing.T, mode string, clients []contender, table fa
 	}
 }
 
+// tryOnRedis returns the outcome of each client's first run that misses the bound, or else of its last. The time of a driver that polls
+// depends on the moment of the fault, so one run that meets the bound proves little.
+func (f *fault) tryOnRedis(t *testing.T, mode string, clients []contender) map[string]outcome {
+	outcomes := map[string]outcome{}
+	for range redisRuns {
+		maps.Copy(outcomes, f.try(t, "Redis", startRedisFor, mode, clients))
+		clients = slices.DeleteFunc(clients, func(c contender) bool { return !f.met(outcomes[c.name()]) || *alwaysRedis })
+	}
+	return outcomes
+}
+
 // try starts servers and clients, causes the fault, and returns the outcomes by the clients' names. All end before it returns.
 func (f *fault) try(t *testing.T, product string, start func(*testing.T, string, bool) servers, mode string, clients []contender) map[string]outcome {
 	outcomes := map[string]outcome{}
@@ -84,7 +99,7 @@ func (f *fault) try(t *testing.T, product string, start func(*testing.T, string,
 		tr := &trial{t: t, fault: f, servers: start(t, mode, f.mapsPorts)}
 		tr.victim = tr.servers.master()
 		for _, c := range clients {
-			tr.clients = append(tr.clients, &subject{contender: c, session: c.connect(t, tr.addresses())})
+			tr.clients = append(tr.clients, &subject{contender: c})
 		}
 		tr.run()
 		for _, c := range tr.clients {
@@ -92,6 +107,9 @@ func (f *fault) try(t *testing.T, product string, start func(*testing.T, string,
 			fmt.Printf("%-52s %-16s %-8s %s\n", c.name(), f.name, product, c.outcome)
 			if !f.met(c.outcome) || *only != "" {
 				fmt.Print(strings.Join(c.errors, ""))
+			}
+			if log := c.end(); c.outcome.Lost || c.outcome.NoStart {
+				fmt.Printf("%.1000s\n", log)
 			}
 		}
 	})
@@ -127,7 +145,8 @@ func (tr *trial) addresses() (told []string) {
 }
 
 func (tr *trial) run() {
-	tr.each(func(c *subject) { tr.connect(c) })
+	tr.delayOthers(headStart)
+	tr.connect()
 	if tr.fault.demotes {
 		tr.servers.demote(tr.victim)
 	}
@@ -147,6 +166,7 @@ func (tr *trial) run() {
 	if tr.t.Failed() {
 		tr.t.FailNow()
 	}
+	tr.delayOthers(0)
 	tr.suffer()
 	if tr.fault.holds {
 		tr.checkHolders()
@@ -162,10 +182,27 @@ func (tr *trial) each(f func(*subject)) {
 	all.Wait()
 }
 
-// connect waits for a client's first lock.
-func (tr *trial) connect(c *subject) {
-	_, ok := tr.nextLock(c, time.After(programLimit), time.Now(), -1)
-	c.outcome.NoStart = !ok
+// delayOthers makes the other machines slow to accept, so that a client that asks all Sentinels at once chooses the victim's.
+func (tr *trial) delayOthers(d time.Duration) {
+	for _, i := range others(tr.victim) {
+		tr.servers.machines()[i].Delay(d)
+	}
+}
+
+// connect starts the clients, a few at a time, and waits for the first lock of each.
+func (tr *trial) connect() {
+	var all sync.WaitGroup
+	defer all.Wait()
+	slots := make(chan struct{}, atOnce)
+	for _, c := range tr.clients {
+		slots <- struct{}{}
+		c.session = c.start(tr.t, tr.addresses())
+		all.Go(func() {
+			_, ok := tr.nextLock(c, time.After(programLimit), time.Now(), -1)
+			c.outcome.NoStart = !ok
+			<-slots
+		})
+	}
 }
 
 // suffer causes the fault, and has each client try until it holds a lock of another machine.
@@ -211,7 +248,7 @@ func (tr *trial) nextLock(c *subject, limit <-chan time.Time, began time.Time, e
 				return 0, false
 			}
 		case <-limit:
-			c.note(began, errNoAnswer)
+			c.note(began, errTooLate)
 			return 0, false
 		}
 		<-time.After(retryPause)
@@ -234,6 +271,9 @@ func (tr *trial) lastToReceive(name string) (machine int) {
 
 // hold has a client take a lock through a second connection or pool, which does nothing but renew it.
 func (tr *trial) hold(c *subject) {
+	if c.outcome.NoStart {
+		return
+	}
 	name := c.lockName("held")
 	select {
 	case err := <-c.ask("hold", name):
@@ -241,7 +281,7 @@ func (tr *trial) hold(c *subject) {
 			tr.t.Errorf("%s holds no lock through the master: %v", c.name(), err)
 		}
 	case <-time.After(programLimit):
-		tr.t.Errorf("%s: %v", c.name(), errNoAnswer)
+		tr.t.Errorf("%s: %v", c.name(), errTooLate)
 	}
 }
 

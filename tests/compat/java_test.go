@@ -126,9 +126,9 @@ func javaLibraries() (string, error) {
 }
 
 // javaCommand starts a small machine that doesn't spend long on compiling: a program
-// lives for seconds, several side by side.
+// lives for seconds, several side by side. Lettuce uses the epoll transport only where a program turns it on.
 func javaCommand(args ...string) *exec.Cmd {
-	return exec.Command("java", append([]string{"-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, args...)...)
+	return exec.Command("java", append([]string{"-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dio.lettuce.core.epoll=false"}, args...)...)
 }
 
 func javaSnippet(_ runner, file string) *exec.Cmd {

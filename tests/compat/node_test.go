@@ -50,7 +50,7 @@ var node = &toolchain{
 		{Name: "redlock-universal/ioredis", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-ioredis", Token: universalToken, Quirks: universalQueue},
 		{Name: "redlock-universal/node-redis 4", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
 		{Name: "redlock-universal/node-redis 5", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
-		{Name: "redlock-universal/node-redis 6", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
+		{Name: "redlock-universal/node-redis 6", Language: "Node", Finds: sentinelOrCluster, Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
 		{Name: "redlock-universal/GLIDE", Language: "Node", Address: "by `createLock`", TokenCode: "universal-glide", Token: universalToken,
 			Quirks: "its driver gives a command 250 ms unless `requestTimeout` says more"},
 		{Name: "simple-redis-mutex", Language: "Node", Access: "~@simple-redis-mutex:lock-team:* ~@simple-redis-mutex:fencing-tokens ~@simple-redis-mutex:locks-releases &@simple-redis-mutex:locks-releases",

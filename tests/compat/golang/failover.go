@@ -56,8 +56,10 @@ func hold(connect func() (*redsync.Redsync, error), name string) error {
 		for pause := heldLease / 3; ; {
 			<-time.After(pause)
 			pause = renewalRetry
-			if renewed, _ := mutex.Extend(); renewed {
+			if renewed, err := mutex.Extend(); renewed {
 				pause = heldLease / 3
+			} else {
+				fmt.Fprintln(os.Stderr, "not renewed:", err)
 			}
 		}
 	}()

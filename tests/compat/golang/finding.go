@@ -38,7 +38,7 @@ type poolFinder func(mode string, addrs []string, tuned bool) (redsyncPool, erro
 var poolFinders = map[string]poolFinder{"redsync/go-redis": findByGoRedis, "redsync/rueidis": findByRueidis}
 
 func (find poolFinder) lockers(mode string, addrs []string) (factory, error) {
-	pool, err := find(mode, addrs, true)
+	pool, err := find(mode, addrs, false)
 	return redsyncLockers([]redsyncPool{pool}), err
 }
 
@@ -56,20 +56,20 @@ func findByGoRedis(mode string, addrs []string, tuned bool) (redsyncPool, error)
 			MasterName: masterName, SentinelAddrs: hosts, SentinelUsername: user, SentinelPassword: password, Username: user, Password: password,
 		}
 		if tuned {
-			opt.DialerRetries = 1
+			opt.DialerRetries, opt.DialTimeout = 1, time.Second
 		}
 		return goRedisPool(goredislib.NewFailoverClient(opt)), nil
 	case inCluster:
 		opt := &goredislib.ClusterOptions{Addrs: hosts, Username: user, Password: password}
 		if tuned {
-			opt.ClusterStateReloadInterval = time.Second
+			opt.ClusterStateReloadInterval, opt.DialerRetries = time.Second, 1
 		}
 		return goRedisPool(goredislib.NewClusterClient(opt)), nil
 	}
 	return redsyncPool{}, errMode
 }
 
-func findByRueidis(mode string, addrs []string, _ bool) (redsyncPool, error) {
+func findByRueidis(mode string, addrs []string, tuned bool) (redsyncPool, error) {
 	if mode != bySentinels {
 		return redsyncPool{}, errMode
 	}
@@ -78,6 +78,9 @@ func findByRueidis(mode string, addrs []string, _ bool) (redsyncPool, error) {
 		opt.InitAddress = append(opt.InitAddress, rueidis.MustParseURL(addr).InitAddress...)
 	}
 	opt.Sentinel = rueidis.SentinelOption{MasterSet: masterName, Username: opt.Username, Password: opt.Password}
+	if tuned {
+		opt.Sentinel.Dialer.KeepAlive, opt.Sentinel.Dialer.Timeout = time.Second, time.Second
+	}
 	client, err := rueidis.NewClient(opt)
 	if err != nil {
 		return redsyncPool{}, err

@@ -32,6 +32,19 @@
       <artifactId>jedis</artifactId>
       <version>8.0.2</version>
     </dependency>
+    <!-- For Lettuce's tcpUserTimeout. -->
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-transport-native-epoll</artifactId>
+      <version>4.2.16.Final</version>
+      <classifier>linux-x86_64</classifier>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-transport-native-epoll</artifactId>
+      <version>4.2.16.Final</version>
+      <classifier>linux-aarch_64</classifier>
+    </dependency>
     <!-- Keeps the libraries' logs off the output. -->
     <dependency>
       <groupId>org.slf4j</groupId>

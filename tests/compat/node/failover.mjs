@@ -8,8 +8,13 @@ const lease = 10_000;
 const heldLease = 30_000;
 const renewalRetry = 1_000; // the pause after a renewal that failed
 
+function notRenewed(err) {
+  console.error("not renewed:", String(err.cause?.cause ?? err.cause ?? err));
+  return false;
+}
+
 async function renew(locker) {
-  for (let renewed = true; ; renewed = await locker.extend().catch(() => false)) {
+  for (let renewed = true; ; renewed = await locker.extend().catch(notRenewed)) {
     await sleep(renewed ? heldLease / 3 : renewalRetry);
   }
 }

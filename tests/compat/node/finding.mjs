@@ -2,7 +2,10 @@
 // docs/clients.md gives the reasons for the tuned settings.
 
 const name = "mymaster";
-const timeout = 4_000; // ms
+// In milliseconds.
+const timeout = 8_000;
+const idleTimeout = 4_000;
+const pingInterval = 1_000;
 
 async function ready(client) {
   client.on("error", () => {});
@@ -29,11 +32,11 @@ async function connected(client) {
 
 const nodeRedis = {
   sentinel({ createSentinel }, sentinelRootNodes, login, tuned) {
-    const options = () => ({ ...login, ...(tuned ? { pingInterval: 1_000, socket: { socketTimeout: timeout } } : {}) });
-    return connected(createSentinel({ name, sentinelRootNodes, nodeClientOptions: options(), sentinelClientOptions: options() }));
+    const settings = tuned ? { pingInterval, socket: { socketTimeout: idleTimeout } } : {};
+    return connected(createSentinel({ name, sentinelRootNodes, nodeClientOptions: login, sentinelClientOptions: { ...login, ...settings } }));
   },
   cluster({ createCluster }, places, login, tuned) {
-    const settings = tuned ? { pingInterval: 1_000, socket: { socketTimeout: timeout } } : {};
+    const settings = tuned ? { pingInterval, socket: { socketTimeout: idleTimeout, reconnectStrategy: 100 } } : {};
     return connected(createCluster({ rootNodes: places.map((socket) => ({ socket })), defaults: { ...login, ...settings } }));
   },
 };

@@ -56,7 +56,7 @@ async function main([name, addressList, prefix, mode, nodes]) {
     return 0;
   }
   console.log("version", await version(entry));
-  const connect = mode && (() => find(driver, mode, nodes.split(","), true));
+  const connect = mode && (() => find(driver, mode, nodes.split(","), false));
   const locker = await entry.open(library, driver, addresses, connect);
   const run = { locker, probe: await Probe.connect(addresses), prefix, several: addresses.length > 1 };
   const prefixed = prefixing(entry.driver);

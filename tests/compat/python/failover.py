@@ -21,7 +21,8 @@ def _renew(locker: Locker) -> None:
         time.sleep(HELD_LEASE / 3 if renewed else RENEWAL_RETRY)
         try:
             renewed = locker.extend()
-        except Exception:  # of any kind, while no node answers
+        except Exception as err:  # of any kind, while no node answers
+            print("not renewed:", repr(err), file=sys.stderr)
             renewed = False
 
 

@@ -49,7 +49,7 @@ def main(args):
     library, addresses, prefix, *finding = LIBRARIES[args[0]], args[1].split(","), *args[2:]
     print("version", versions(library.packages))
     if finding:
-        locker = library.find(finding[0], finding[1].split(","), tuned=True)
+        locker = library.find(finding[0], finding[1].split(","), tuned=False)
     else:
         locker = library.open(addresses)
     cases = (SubscriptionCases if library.subscription else Cases)(library, locker, addresses, Probe(addresses), prefix)

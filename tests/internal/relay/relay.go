@@ -28,6 +28,7 @@ type Machine struct {
 	conns     map[*net.TCPConn]bool // the outer sides
 	refused   []string              // IP addresses
 	silent    bool
+	delay     time.Duration
 	received  []chunk
 }
 
@@ -110,6 +111,13 @@ func (m *Machine) Refuse(ip string) {
 	}
 }
 
+// Delay holds back each new connection for d before it is relayed.
+func (m *Machine) Delay(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.delay = d
+}
+
 // LastReceived returns when a client last sent text in one piece, or the zero time.
 func (m *Machine) LastReceived(text string) time.Time {
 	m.mu.Lock()
@@ -130,25 +138,25 @@ func (m *Machine) accept(l *net.TCPListener, inner string) {
 		if err != nil {
 			return
 		}
-		if m.admit(conn) {
-			go m.carry(conn, inner)
+		if delay, ok := m.admit(conn); ok {
+			time.AfterFunc(delay, func() { m.carry(conn, inner) })
 		}
 	}
 }
 
-// admit registers a new connection, and reports whether it is to be relayed.
-func (m *Machine) admit(conn *net.TCPConn) bool {
+// admit registers a new connection, and reports when and whether it is to be relayed.
+func (m *Machine) admit(conn *net.TCPConn) (delay time.Duration, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.listeners == nil || slices.Contains(m.refused, sender(conn)) {
 		conn.Close()
-		return false
+		return 0, false
 	}
 	m.conns[conn] = true
 	if m.silent {
 		_ = dropPackets(conn) // it was established just before Silence, which has reported any error
 	}
-	return !m.silent
+	return m.delay, !m.silent
 }
 
 // release closes a connection. A silent machine sends no FIN, so it keeps the connection until Close.

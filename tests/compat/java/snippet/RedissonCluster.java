@@ -11,7 +11,7 @@ import org.redisson.config.Config;
 public class RedissonCluster {
     public static void main(String[] args) {
         Config config = new Config();
-        config.useClusterServers().setTimeout(4_000).setScanInterval(1_000)
+        config.useClusterServers().setScanInterval(1_000)
                 .addNodeAddress("redis://node1:6379", "redis://node2:6379", "redis://node3:6379");
         RedissonClient redisson = Redisson.create(config);
         try {

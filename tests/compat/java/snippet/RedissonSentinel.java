@@ -11,7 +11,7 @@ import org.redisson.config.Config;
 public class RedissonSentinel {
     public static void main(String[] args) {
         Config config = new Config();
-        config.useSentinelServers().setMasterName("mymaster").setTimeout(4_000)
+        config.useSentinelServers().setMasterName("mymaster")
                 .addSentinelAddress("redis://node1:26379", "redis://node2:26379", "redis://node3:26379");
         RedissonClient redisson = Redisson.create(config);
         try {

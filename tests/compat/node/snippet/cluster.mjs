@@ -1,7 +1,9 @@
 import Redis from "ioredis";
 import Redlock from "redlock";
 
-const client = new Redis.Cluster(["redis://node1:6379", "redis://node2:6379", "redis://node3:6379"]);
+const client = new Redis.Cluster(["redis://node1:6379", "redis://node2:6379", "redis://node3:6379"], {
+  redisOptions: { socketTimeout: 8_000 }, // by default it waits for a silent machine until TCP gives up
+});
 const redlock = new Redlock([client]);
 
 const lock = await redlock.acquire(["report"], 8_000);

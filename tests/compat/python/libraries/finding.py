@@ -3,6 +3,7 @@
 docs/clients.md gives the reasons for the tuned settings.
 """
 
+from redis import VERSION
 from redis.backoff import NoBackoff
 from redis.cluster import ClusterNode, RedisCluster
 from redis.connection import parse_url
@@ -12,19 +13,21 @@ from redis.sentinel import Sentinel
 from .redis_py import POLL, RedisLock
 
 MASTER_NAME = "mymaster"
-TIMEOUT = 4  # seconds
+TIMEOUT = 8  # seconds
 SENTINEL_TIMEOUT = 1
 
 
 def _by_sentinels(places, login, tuned):
-    asked = {"socket_timeout": SENTINEL_TIMEOUT, "retry": Retry(NoBackoff(), 0)} if tuned else {}
-    settings = {"socket_timeout": TIMEOUT} if tuned else {}
+    asked, settings = {}, {}
+    if tuned and VERSION[0] == 4:
+        asked, settings = {"socket_timeout": SENTINEL_TIMEOUT}, {"socket_timeout": TIMEOUT}
+    elif tuned:
+        asked = {"retry": Retry(NoBackoff(), 0)}
     return Sentinel(places, sentinel_kwargs={**asked, **login}, **settings, **login).master_for(MASTER_NAME)
 
 
-def _in_cluster(places, login, tuned):
-    settings = {"socket_timeout": TIMEOUT} if tuned else {}
-    return RedisCluster(startup_nodes=[ClusterNode(*place) for place in places], **settings, **login)
+def _in_cluster(places, login, _tuned):
+    return RedisCluster(startup_nodes=[ClusterNode(*place) for place in places], **login)
 
 
 CLIENTS = {"sentinel": _by_sentinels, "cluster": _in_cluster}

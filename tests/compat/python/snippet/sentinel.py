@@ -4,8 +4,8 @@ from redis.sentinel import Sentinel
 
 nodes = [("node1", 26379), ("node2", 26379), ("node3", 26379)]
 # By itself it asks a dead node for seconds before it asks the next.
-ask = {"socket_timeout": 1, "retry": Retry(NoBackoff(), 0)}
-client = Sentinel(nodes, sentinel_kwargs=ask, socket_timeout=8).master_for("mymaster")
+ask = {"retry": Retry(NoBackoff(), 0)}
+client = Sentinel(nodes, sentinel_kwargs=ask).master_for("mymaster")
 
 with client.lock("report", timeout=8) as lock:
     token = lock.redis.execute_command("LOCK.TOKEN", lock.name, lock.local.token)

@@ -18,6 +18,7 @@ func main() {
 		Addrs: []string{"node1:6379", "node2:6379", "node3:6379"},
 		// By itself it asks for another node only a minute after its own has died.
 		ClusterStateReloadInterval: time.Second,
+		DialerRetries:              1,
 	})
 	mutex := redsync.New(goredis.NewPool(client)).NewMutex("report")
 	if err := mutex.LockContext(ctx); err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"time"
 
 	"github.com/go-redsync/redsync/v4"
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
@@ -16,8 +17,9 @@ func main() {
 	client := redis.NewFailoverClient(&redis.FailoverOptions{
 		MasterName:    "mymaster",
 		SentinelAddrs: []string{"node1:26379", "node2:26379", "node3:26379"},
-		// By itself it dials a dead node for seconds before it asks the next.
+		// By default it dials a silent node for 25 s before it asks the next.
 		DialerRetries: 1,
+		DialTimeout:   time.Second,
 	})
 	mutex := redsync.New(goredis.NewPool(client)).NewMutex("report")
 	if err := mutex.LockContext(ctx); err != nil {

@@ -52,7 +52,8 @@ final class Failover {
         try {
             return locker.extend();
         } catch (Exception e) {
-            return false; // no node answers
+            System.err.println("not renewed: " + e);
+            return false;
         }
     }
 }

@@ -1,10 +1,14 @@
 package compat;
 
+import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisNoScriptException;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.SetArgs;
+import io.lettuce.core.SocketOptions;
+import io.lettuce.core.cluster.ClusterClientOptions;
+import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
 import io.lettuce.core.codec.StringCodec;
@@ -14,8 +18,9 @@ import java.util.List;
 
 /** Lettuce. */
 final class LettuceStore implements Store {
-    /** Of a command; a minute by itself. */
-    private static final Duration TIMEOUT = Duration.ofSeconds(4);
+    // The tuned settings. docs/clients.md gives the reasons.
+    private static final Duration TIMEOUT = Duration.ofSeconds(8);
+    private static final Duration REFRESH_PERIOD = Duration.ofSeconds(2);
 
     private final RedisClusterCommands<String, String> commands;
 
@@ -30,21 +35,36 @@ final class LettuceStore implements Store {
     /** On a client that is told several nodes. */
     static LettuceStore find(Nodes nodes) {
         List<RedisURI> places = nodes.addresses().stream().map(RedisURI::create).toList();
-        Duration timeout = nodes.tuned() ? TIMEOUT : RedisURI.DEFAULT_TIMEOUT_DURATION;
-        places.forEach(place -> place.setTimeout(timeout));
-        if (!nodes.bySentinels()) {
-            return new LettuceStore(RedisClusterClient.create(places).connect().sync());
+        return new LettuceStore(nodes.bySentinels() ? bySentinels(nodes, places) : inCluster(places, nodes.tuned()));
+    }
+
+    private static RedisClusterCommands<String, String> inCluster(List<RedisURI> places, boolean tuned) {
+        if (!tuned) {
+            return RedisClusterClient.create(places).connect().sync();
         }
-        RedisURI.Builder master = RedisURI.builder().withSentinelMasterId(Nodes.MASTER_NAME).withTimeout(timeout);
+        places.forEach(place -> place.setTimeout(TIMEOUT));
+        RedisClusterClient client = RedisClusterClient.create(places);
+        var refresh = ClusterTopologyRefreshOptions.builder().enablePeriodicRefresh(REFRESH_PERIOD).build();
+        client.setOptions(ClusterClientOptions.builder().topologyRefreshOptions(refresh).build());
+        return client.connect().sync();
+    }
+
+    private static RedisClusterCommands<String, String> bySentinels(Nodes nodes, List<RedisURI> places) {
+        RedisURI.Builder master = RedisURI.builder().withSentinelMasterId(Nodes.MASTER_NAME);
         places.forEach(master::withSentinel);
         if (nodes.password() != null) {
             master.withAuthentication(nodes.user(), nodes.password());
         }
+        System.setProperty("io.lettuce.core.epoll", Boolean.toString(nodes.tuned())); // tcpUserTimeout needs that transport
         RedisClient client = RedisClient.create();
-        if (nodes.mode().equals("masterreplica")) {
-            return new LettuceStore(MasterReplica.connect(client, StringCodec.UTF8, master.build()).sync());
+        if (nodes.tuned()) {
+            var unacknowledged = SocketOptions.TcpUserTimeoutOptions.builder().enable().tcpUserTimeout(TIMEOUT).build();
+            client.setOptions(ClientOptions.builder().socketOptions(SocketOptions.builder().tcpUserTimeout(unacknowledged).build()).build());
         }
-        return new LettuceStore(client.connect(master.build()).sync());
+        if (nodes.mode().equals("masterreplica")) {
+            return MasterReplica.connect(client, StringCodec.UTF8, master.build()).sync();
+        }
+        return client.connect(master.build()).sync();
     }
 
     @Override

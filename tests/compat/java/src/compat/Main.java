@@ -25,7 +25,7 @@ public final class Main {
             System.err.println("usage: java compat.Main LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]");
             System.exit(2);
         }
-        Library library = finds ? Nodes.of(args[3], args[4], true).open(args[0]) : Libraries.open(args[0], args[1]);
+        Library library = finds ? Nodes.of(args[3], args[4], false).open(args[0]) : Libraries.open(args[0], args[1]);
         System.out.println("version " + library.version());
         boolean passed = runAll(library, new Cases(library, new Probe(args[1])), args[2]);
         // What the drivers keep running doesn't keep the program from its end.

@@ -8,6 +8,9 @@ import org.redisson.config.NameMapper;
 
 /** Clients of Redisson, each with few threads and connections: a program has several. */
 final class RedissonClients {
+    /** The tuned setting. docs/clients.md gives the reason. */
+    private static final int SCAN_MILLIS = 1_000;
+
     /** Stores a lock under another key than its name: the token's code must work with a name mapper. */
     static final NameMapper MAPPER = new NameMapper() {
         private static final String SUFFIX = ":mapped";
@@ -56,6 +59,9 @@ final class RedissonClients {
                     .setSentinelUsername(nodes.user()).setSentinelPassword(nodes.password());
         } else {
             config.useClusterServers().addNodeAddress(addresses);
+            if (nodes.tuned()) {
+                config.useClusterServers().setScanInterval(SCAN_MILLIS);
+            }
         }
         return Redisson.create(config);
     }
