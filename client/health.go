@@ -24,13 +24,13 @@ func step(ctx context.Context, most time.Duration) time.Duration {
 	return max(most/stepPart, stepMin)
 }
 
-// untilOvertaken returns a copy of ctx that is canceled with errNodeDown if n is silent while another node serves. That node is then the
+// untilFailover returns a copy of ctx that is canceled with errNodeDown if n is silent while another node serves. That node is then the
 // current one. most is the timeout of the attempt.
-func (n *node) untilOvertaken(ctx context.Context, most time.Duration) (_ context.Context, stop func()) {
+func (n *node) untilFailover(ctx context.Context, most time.Duration) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	began := n.c.now()
 	first := time.AfterFunc(step(ctx, most), func() {
-		if other := n.overtaker(ctx, began, most); other != nil {
+		if other := n.failoverTarget(ctx, began, most); other != nil {
 			n.c.nodes.move(n, other)
 			cancel(errNodeDown)
 		}
@@ -38,9 +38,9 @@ func (n *node) untilOvertaken(ctx context.Context, most time.Duration) (_ contex
 	return ctx, func() { first.Stop(); cancel(nil) }
 }
 
-// overtaker returns a node that serves while n is silent, or nil when ctx is done. After one step of silence it checks n, and after two
+// failoverTarget returns a node that serves while n is silent, or nil when ctx is done. After one step of silence it checks n, and after two
 // the other nodes. Once one of them has answered, n has one more step, because the nodes don't learn of a new leader at the same instant.
-func (n *node) overtaker(ctx context.Context, since, most time.Duration) *node {
+func (n *node) failoverTarget(ctx context.Context, since, most time.Duration) *node {
 	var other *node
 	for silent := 0; ctx.Err() == nil; rest(ctx, step(ctx, most)) {
 		if n.answeredAfter(since) {

@@ -88,7 +88,7 @@ func (c *Client) attempt(ctx context.Context, most time.Duration, send func(ctx 
 	if err != nil {
 		return answer{err: err}
 	}
-	ctx, stop := n.untilOvertaken(ctx, most)
+	ctx, stop := n.untilFailover(ctx, most)
 	defer stop()
 	a := answer{from: n, sent: c.now()}
 	a.value, a.err = send(ctx, n)

@@ -11,6 +11,7 @@
 # The nodes report these published addresses, which lead elsewhere inside a container. A client in the compose network uses n1:6379,
 # n2:6379 and n3:6379, without Sentinel or Cluster mode. If it needs one of these modes, remove the variables that end in _ADVERTISE: the
 # nodes then report their names, and the two modes work only inside the network.
+# Run `redfence cluster status` on the host: inside a container it can't reach the other nodes at these addresses.
 name: redfence
 
 x-node: &node

@@ -36,7 +36,7 @@ var nodeRows = []Spec{
 	{Name: "readwrite", Arity: 1, Flags: Loading | Fast, Where: Edge, Group: "cluster", Since: "3.0.0",
 		Summary: "Accepted: every node serves all commands."},
 	{Name: "asking", Arity: 1, Flags: Fast, Where: Edge, Group: "cluster", Since: "3.0.0",
-		Summary: "Accepted: no command is redirected."},
+		Summary: "Accepted: no slot is ever migrated."},
 
 	sentinelRow("sentinel", -2, "", "Commands for clients that find the master by a Sentinel."),
 	sentinelRow("sentinel|ckquorum", 3, "master-name", "Tells whether enough nodes are up to elect a leader."),

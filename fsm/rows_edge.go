@@ -89,7 +89,7 @@ var edgeRows = []Spec{
 	{Name: "info", Arity: -1, Flags: Loading, Where: Edge, Group: "server", Since: "1.0.0", Args: "[section ...]",
 		Summary: "Tells about this node and its cluster."},
 	{Name: "role", Arity: 1, Flags: NoScript | Loading | Fast, Where: Edge, Group: "server", Since: "2.8.12",
-		Summary: "Answers master: every node serves every command."},
+		Summary: "Answers master, or slave on a follower with --redis-mode replicated or cluster. Every node serves every command."},
 	{Name: "multi", Arity: 1, Flags: NoScript | Loading | Fast, Where: Edge, Group: "transactions", Since: "1.2.0",
 		Summary: "Begins a transaction: later commands are queued until EXEC."},
 	{Name: "exec", Arity: 1, Flags: NoScript | Loading, Where: Edge, Group: "transactions", Since: "1.2.0",

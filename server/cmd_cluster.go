@@ -8,7 +8,7 @@ import (
 	"github.com/redfence/redfence/server/topology"
 )
 
-// Clients in cluster mode see one shard with all slots, whose master is the leader. No command is ever redirected.
+// Clients in cluster mode see one shard with all slots, whose master is the leader. Only a node without a quorum redirects commands.
 
 // inCluster returns the handler of a CLUSTER command. Where answersCluster is false it replies as a Redis without cluster support.
 func inCluster(run func(c *session, args []string) reply.Value) func(*session, []string) reply.Value {

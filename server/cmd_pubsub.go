@@ -97,7 +97,7 @@ func (s *Server) catchUp() error {
 	for asked := s.elapsed(); s.caughtUp.Load() < int64(asked-CatchUpFresh); {
 		_, err, _ := s.catchingUp.Do("", func() (any, error) {
 			began := s.elapsed()
-			err := s.backend.CatchUp(s.ctx)
+			err := s.catchUpNow(s.ctx)
 			if err == nil && s.leaseLeft() < replica.SubscriberLease-leaseRenewal {
 				err = s.renewLease(s.ctx)
 			}

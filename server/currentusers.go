@@ -28,13 +28,6 @@ type startingBackend interface {
 
 var _ startingBackend = (*replica.Node)(nil)
 
-// quietBackend is a Backend whose CatchUp may add an entry to the log.
-type quietBackend interface {
-	CatchUpWithoutWriting(ctx context.Context) error
-}
-
-var _ quietBackend = (*replica.Node)(nil)
-
 // usersState says whether the users of this node are those of the cluster.
 type usersState struct {
 	backend  startingBackend // nil if it needs no time to catch up
@@ -121,9 +114,6 @@ func (s *Server) catchUpForLogin() error {
 		_, err, joined := s.catchingUp.Do("login", func() (any, error) {
 			ctx, cancel := context.WithTimeout(s.ctx, LoginCatchUpMax)
 			defer cancel()
-			if b, ok := s.backend.(quietBackend); ok { // a wrong password must not cause a write to the log
-				return nil, b.CatchUpWithoutWriting(ctx)
-			}
 			return nil, s.backend.CatchUp(ctx)
 		})
 		if err != nil || !joined || again {

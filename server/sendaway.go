@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
@@ -48,6 +49,11 @@ func (c *session) sendAway() {
 // connection before its next command, so a holder's next renewal doesn't fail here first. Other programs may not reconnect, and the
 // holder of an ephemeral lock would take the close for the end of its lock: they get the error first.
 func (s *Server) sendDriversAway() {
+	leader, silent := s.backend.Leader()
+	if left := s.directory.QuorumTimeout() - silent; leader == "" && left >= 0 && !s.closing.Load() { // with a long heartbeat timeout
+		time.AfterFunc(left+time.Millisecond, s.sendDriversAway)
+		return
+	}
 	for _, c := range s.allSessions() {
 		if c.closesEarly.Load() && c.mustLeave() {
 			c.sendAway()

@@ -97,6 +97,20 @@ func TestIdleDriversAreSentAway(t *testing.T) {
 	}
 }
 
+// TestIdleDriversAfterALongElection checks that they are also sent away if CutOff comes before the quorum counts as lost.
+func TestIdleDriversAfterALongElection(t *testing.T) {
+	ts, _ := serveThree(t, Config{Heartbeat: time.Second})
+	idle := driver(t, ts.addr, "redis-py")
+	idle.want("SET a 1", "+OK\r\n")
+	ts.loseLeader(5*time.Second-10*time.Millisecond, replica.ErrNoLeader)
+	ts.CutOff()
+	idle.want("PING", "+PONG\r\n")
+	ts.loseLeader(time.Minute, replica.ErrNoLeader)
+	if got := idle.closed(); got != "" {
+		t.Errorf("the idle driver got %q", got)
+	}
+}
+
 // TestLostQuorumKeepsEphemeralLocks checks that the lease stays, whether the node closes the connection or the client's side does.
 func TestLostQuorumKeepsEphemeralLocks(t *testing.T) {
 	for name, end := range map[string]func(*peer){

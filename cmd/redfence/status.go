@@ -84,7 +84,7 @@ func (o operator) hearOr(ctx context.Context, addr string) (map[any]any, error) 
 }
 
 // findSilent marks the members that don't answer, for a cluster without a leader. They are what the majority lacks. A member
-// whose address is unknown counts as silent.
+// whose address is unknown, or leads to another node from here, counts as silent.
 func (o operator) findSilent(ctx context.Context, st map[any]any) {
 	for _, m := range members(st) {
 		if m["node"] == st["node"] {
@@ -94,6 +94,10 @@ func (o operator) findSilent(ctx context.Context, st map[any]any) {
 		client, err := o.connect(ctx)
 		if m["silent"] = err != nil || !answers(ctx, client); err == nil {
 			client.Close()
+		}
+		if m["silent"] == false {
+			told := o.hear(ctx, o.addr)
+			m["silent"] = told != nil && told["node"] != m["node"]
 		}
 	}
 }

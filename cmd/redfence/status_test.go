@@ -44,3 +44,16 @@ func TestFullNodeIsHealthy(t *testing.T) {
 		t.Errorf("the check failed: %v", err)
 	}
 }
+
+// TestAnotherNodeAtTheAddress checks a member whose address leads to the node that was asked, as a published port does inside a container.
+func TestAnotherNodeAtTheAddress(t *testing.T) {
+	addr := nodeFor(t).addr
+	self := (operator{}).hear(t.Context(), addr)["node"]
+	for node, want := range map[any]bool{self: false, "dead": true} {
+		m := map[any]any{"node": node, "client": addr}
+		(operator{}).findSilent(t.Context(), map[any]any{"node": "asked", "members": []any{m}})
+		if m["silent"] != want {
+			t.Errorf("%v: silent is %v", node, m["silent"])
+		}
+	}
+}

@@ -19,7 +19,7 @@ func TestCatchUpAfterTheLastWrite(t *testing.T) {
 		do(t, c.nodes[leader], "incr", "n")
 		written := c.nodes[leader].state.Applied()
 		began := time.Now()
-		if err := follower.CatchUp(t.Context()); err != nil || follower.state.Applied() < written {
+		if err := follower.CatchUpNow(t.Context()); err != nil || follower.state.Applied() < written {
 			t.Fatalf("applied %d of %d: %v", follower.state.Applied(), written, err)
 		}
 		if time.Since(began) > consensus.CommitTimeout*4/5 {
@@ -38,7 +38,7 @@ func TestCatchUpWithoutWriting(t *testing.T) {
 		do(t, leader, "incr", "n")
 		written := leader.state.Applied()
 		_, before := others[0].producer.LastBatch()
-		if err := others[0].CatchUpWithoutWriting(t.Context()); err != nil || others[0].state.Applied() < written {
+		if err := others[0].CatchUp(t.Context()); err != nil || others[0].state.Applied() < written {
 			t.Errorf("applied %d of %d: %v", others[0].state.Applied(), written, err)
 		}
 		if _, after := others[0].producer.LastBatch(); after != before {

@@ -87,7 +87,7 @@ func (n *Node) stayCurrent() {
 		case <-n.stop:
 			return
 		}
-		if lapses := n.lapses.Load(); lapses != n.settled.Load() && n.CatchUpWithoutWriting(n.context) == nil {
+		if lapses := n.lapses.Load(); lapses != n.settled.Load() && n.CatchUp(n.context) == nil {
 			n.settled.Store(lapses)
 		}
 	}

@@ -118,11 +118,11 @@ func (n *Node) hasApplied(ctx context.Context, index uint64) bool {
 
 // CatchUp waits until this node has applied every entry that any node had acknowledged before the call, and has delivered its
 // events. The error is ErrNoLeader, ErrClosed, or says how far the node has come.
-func (n *Node) CatchUp(ctx context.Context) error { return n.catchUp(ctx, true) }
+func (n *Node) CatchUp(ctx context.Context) error { return n.catchUp(ctx, false) }
 
-// CatchUpWithoutWriting is CatchUp for callers that must not be able to add entries to the log. On a follower of an idle leader it takes up
-// to a second.
-func (n *Node) CatchUpWithoutWriting(ctx context.Context) error { return n.catchUp(ctx, false) }
+// CatchUpNow is CatchUp without the second that it may take on a follower of an idle leader. For that it adds an entry to the log, after which
+// the follower is behind again: it is not for what clients can ask without a login.
+func (n *Node) CatchUpNow(ctx context.Context) error { return n.catchUp(ctx, true) }
 
 func (n *Node) catchUp(ctx context.Context, mayWrite bool) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+leaderLossWait)

@@ -100,13 +100,13 @@ func (d *Directory) LeaderChanged() (from, to string, changed bool) {
 	return from, now, from != now
 }
 
-// learnLeader starts a survey, and waits for it if the addresses of the leader are unknown, as after a start. One that is under way may have
+// learnLeader starts a broadcast query, and waits for it if the addresses of the leader are unknown, as after a start. One that is under way may have
 // begun without a leader, so it waits for two at most.
 func (d *Directory) learnLeader() {
 	d.refresh()
 	for i := 0; i < 2 && !d.knowsLeader(); i++ {
 		d.mu.Lock()
-		d.startSurvey()
+		d.startQuery()
 		running := d.survey
 		d.mu.Unlock()
 		<-running
@@ -128,8 +128,11 @@ func (d *Directory) knowsLeader() bool {
 func (d *Directory) HasLostQuorum() bool { return d.isLost(d.backend.Leader()) }
 
 func (d *Directory) isLost(leader string, silent time.Duration) bool {
-	return leader == "" && silent > max(LeaderlessMax, electionMax*d.Heartbeat)
+	return leader == "" && silent > d.QuorumTimeout()
 }
+
+// QuorumTimeout returns how long this node may be without a leader before HasLostQuorum is true.
+func (d *Directory) QuorumTimeout() time.Duration { return max(LeaderlessMax, electionMax*d.Heartbeat) }
 
 // View returns the cluster as this node sees it now. It may wait for the other nodes, until ctx ends or for surveyWait.
 func (d *Directory) View(ctx context.Context) *View {
@@ -197,13 +200,13 @@ func (d *Directory) refresh() (running <-chan struct{}, isStale bool) {
 	defer d.mu.Unlock()
 	isStale = d.up == nil || d.elapsed()-d.asked > staleAfter
 	if d.up == nil || d.elapsed()-d.asked > freshFor {
-		d.startSurvey()
+		d.startQuery()
 	}
 	return d.survey, isStale && d.survey != nil
 }
 
-// startSurvey starts a survey unless one runs. The lock is held.
-func (d *Directory) startSurvey() {
+// startQuery starts a broadcast query unless one runs. The lock is held.
+func (d *Directory) startQuery() {
 	if d.survey == nil {
 		d.asked, d.survey = d.elapsed(), make(chan struct{})
 		go d.ask(d.survey)
