@@ -39,7 +39,7 @@ func (c *session) changeUsers(args ...string) reply.Value {
 	case awaitsUpgrade(v.Str):
 		return reply.Err(v.Str + "; the rule is accepted once all nodes of the cluster are upgraded to this version")
 	case !v.IsError():
-		_ = c.do(c.db, "_acl", "sync")             // so that all nodes apply the change at once
+		_ = c.do(c.db, "_acl", "sync")        // so that all nodes apply the change at once
 		_ = c.server.catchUpNow(c.server.ctx) // the change is made; if this node is late, AUTH waits for it
 	}
 	return v

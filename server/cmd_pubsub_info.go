@@ -164,6 +164,9 @@ func (s *Server) Surveyed(question string) string {
 		s.audit.Reset()
 		return ""
 	}
+	if answer, ok := s.directory.Exchange(question); ok {
+		return answer
+	}
 	q, ok := decodeTopicQuery(question)
 	if !ok {
 		return ""

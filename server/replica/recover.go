@@ -142,7 +142,7 @@ func (c *Config) moveStores(from, to string) error {
 		return err
 	}
 	for _, e := range entries {
-		if storage.IsStore(e.Name()) || e.Name() == peers.File || e.Name() == usersFile {
+		if storage.IsStore(e.Name()) || e.Name() == peers.File || e.Name() == usersFile || e.Name() == addressesFile {
 			if err := c.move(e.Name(), from, to); err != nil {
 				return err
 			}

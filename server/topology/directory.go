@@ -58,6 +58,7 @@ type Directory struct {
 
 	mu     sync.Mutex
 	told   map[string]Announcement // by node: what each has told last
+	kept   map[string]Announcement // the same from before the start
 	up     map[string]bool         // nodes that answered the last survey; nil before the first one
 	asked  time.Duration           // when the last survey began, by elapsed
 	survey chan struct{}           // closed at the end of the survey that runs, nil while none does
@@ -68,7 +69,9 @@ type Directory struct {
 
 // New returns a Directory for a node. elapsed is a monotonic clock.
 func New(self Announcement, backend Backend, elapsed func() time.Duration) *Directory {
-	return &Directory{self: self, backend: backend, elapsed: elapsed, told: map[string]Announcement{self.Node: self}}
+	d := &Directory{self: self, backend: backend, elapsed: elapsed, told: map[string]Announcement{self.Node: self}}
+	d.load()
+	return d
 }
 
 // Answer returns the answer of this node to Query.
@@ -83,7 +86,8 @@ func (d *Directory) Answer() string {
 // LeaderChanged returns the former and the present master, and whether clients should be told: the leader is another one since the last
 // call, or the first, or another node was named in its place. from is "" for the first. The node calls it when a leader begins to serve it.
 func (d *Directory) LeaderChanged() (from, to string, changed bool) {
-	d.learnLeader()
+	d.refresh()
+	d.exchange()
 	now, _ := d.backend.Leader()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -98,30 +102,6 @@ func (d *Directory) LeaderChanged() (from, to string, changed bool) {
 	}
 	d.named = ""
 	return from, now, from != now
-}
-
-// learnLeader starts a broadcast query, and waits for it if the addresses of the leader are unknown, as after a start. One that is under way may have
-// begun without a leader, so it waits for two at most.
-func (d *Directory) learnLeader() {
-	d.refresh()
-	for i := 0; i < 2 && !d.knowsLeader(); i++ {
-		d.mu.Lock()
-		d.startQuery()
-		running := d.survey
-		d.mu.Unlock()
-		<-running
-	}
-}
-
-// knowsLeader reports whether the addresses of the leader are known, or there is none. Its record in the log has one address, which is all
-// where the nodes have one port for clients.
-func (d *Directory) knowsLeader() bool {
-	leader, _ := d.backend.Leader()
-	recorded := slices.ContainsFunc(d.backend.Status().Members, func(m replica.MemberStatus) bool { return m.Node == leader && m.Client != "" })
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	_, told := d.told[leader]
-	return leader == "" || told || recorded && len(d.self.Clients) <= 1
 }
 
 // HasLostQuorum reports whether this node has had no leader for longer than an election takes.
@@ -148,7 +128,7 @@ func (d *Directory) View(ctx context.Context) *View {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i := range st.Members {
-		v.add(d.node(&st.Members[i], leader), st.Members[i].Voter)
+		v.add(d.node(&st.Members[i], leader, v.Serves), st.Members[i].Voter)
 	}
 	if leader == "" {
 		if v.Serves {
@@ -163,9 +143,12 @@ func (d *Directory) View(ctx context.Context) *View {
 }
 
 // node returns a member with the addresses that it has told. leader is the present one, "" for none. The lock is held.
-func (d *Directory) node(m *replica.MemberStatus, leader string) Node {
+func (d *Directory) node(m *replica.MemberStatus, leader string, serves bool) Node {
 	n := Node{Name: m.Node, Raft: m.Raft, Up: m.Node == leader || m.Node == d.self.Node || d.isUp(m.Node, leader)}
-	a := d.told[m.Node]
+	a, told := d.told[m.Node]
+	if !told && !serves { // they may be out of date, which only a guess can afford
+		a = d.kept[m.Node]
+	}
 	if len(a.Clients) == 0 && m.Client != "" { // an older version, or a node that has not been up since this one started
 		a.Clients = []string{m.Client}
 	}
@@ -199,18 +182,11 @@ func (d *Directory) refresh() (running <-chan struct{}, isStale bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	isStale = d.up == nil || d.elapsed()-d.asked > staleAfter
-	if d.up == nil || d.elapsed()-d.asked > freshFor {
-		d.startQuery()
-	}
-	return d.survey, isStale && d.survey != nil
-}
-
-// startQuery starts a broadcast query unless one runs. The lock is held.
-func (d *Directory) startQuery() {
-	if d.survey == nil {
+	if d.survey == nil && (d.up == nil || d.elapsed()-d.asked > freshFor) {
 		d.asked, d.survey = d.elapsed(), make(chan struct{})
 		go d.ask(d.survey)
 	}
+	return d.survey, isStale && d.survey != nil
 }
 
 // ask asks the other nodes for their addresses.
@@ -227,13 +203,13 @@ func (d *Directory) ask(ended chan struct{}) {
 	}
 	up, isOlder := map[string]bool{}, false
 	for _, text := range answers {
-		var a Announcement
-		if json.Unmarshal([]byte(text), &a) != nil || a.Node == "" {
+		node := d.learn(text)
+		if node == "" {
 			isOlder = true // a version that doesn't know the question
 			continue
 		}
-		d.told[a.Node], up[a.Node] = a, true
-		if a.Node == d.former {
+		up[node] = true
+		if node == d.former {
 			d.former = ""
 		}
 	}

@@ -44,7 +44,7 @@ func (c *cluster) Survey(_ context.Context, question string) ([]string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.asked++
-	if question != Query || c.answers == nil {
+	if question != Query && !strings.HasPrefix(question, exchangePrefix) || c.answers == nil {
 		return nil, errors.New("no leader")
 	}
 	return c.answers, nil
