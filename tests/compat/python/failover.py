@@ -21,7 +21,7 @@ def _renew(locker: Locker) -> None:
         time.sleep(HELD_LEASE / 3 if renewed else RENEWAL_RETRY)
         try:
             renewed = locker.extend()
-        except Exception as err:  # of any kind, while no node answers
+        except Exception as err:  # noqa: BLE001 - of any kind, while no node answers
             print("not renewed:", repr(err), file=sys.stderr)
             renewed = False
 
@@ -41,5 +41,5 @@ def failover(connect: Callable[[], Lockers]) -> None:
         try:
             locked = _hold(connect()(name, HELD_LEASE)) if request == "hold" else trying(name, LEASE).try_lock()
             print("locked" if locked else "failed refused", flush=True)
-        except Exception as err:
+        except Exception as err:  # noqa: BLE001 - the test prints it
             print("failed", type(err).__name__, *str(err).split(), flush=True)
