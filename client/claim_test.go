@@ -35,7 +35,9 @@ func TestLostReply(t *testing.T) {
 			if err := g.Unlock(context.Background()); err != nil {
 				t.Error(err)
 			}
+			cl.nodes.mu.Lock()
 			cl.nodes.current = nil
+			cl.nodes.mu.Unlock()
 		}
 		if c.tokens != 2 {
 			t.Errorf("%d grants for 2 calls", c.tokens)

@@ -20,8 +20,8 @@ func TestReentrance(t *testing.T) {
 			return node == "a" && len(args[0]) > 4 && args[0][:5] == "LOCK."
 		}
 		backToFirst := func() { // whose replies are lost
-			cl.mu.Lock()
-			defer cl.mu.Unlock()
+			cl.nodes.mu.Lock()
+			defer cl.nodes.mu.Unlock()
 			cl.nodes.current = nil
 		}
 		m := cl.Mutex("door", WithOwner("request"))

@@ -12,9 +12,9 @@ import (
 func serveAlone(t *testing.T, cfg Config) *testServer {
 	cfg.NodeID = "n1"
 	ts := serveFake(t, cfg)
-	ts.fake.status = replica.Status{Node: "n1", Role: replica.RoleLeader, Leader: "n1", Cluster: "c", Members: []replica.MemberStatus{
+	ts.fake.setStatus(replica.Status{Node: "n1", Role: replica.RoleLeader, Leader: "n1", Cluster: "c", Members: []replica.MemberStatus{
 		{Node: "n1", Voter: true, Leader: true, Client: cfg.Advertised[0]},
-	}}
+	}})
 	return ts
 }
 

@@ -68,13 +68,13 @@ var nextLink = regexp.MustCompile(`href="([^"]*)" rel="next"`)
 
 func TestConsole(t *testing.T) {
 	ts := serveFake(t, Config{Version: "1.2.3"})
-	ts.fake.status = replica.Status{
+	ts.fake.setStatus(replica.Status{
 		Node: "n1", Role: replica.RoleLeader, Leader: "n1", Term: 7, Tokens: 3, Counts: []fsm.Count{{DB: 0, Keys: 3}, {DB: 2, Keys: 1}},
 		Members: []replica.MemberStatus{
 			{Node: "n1", Leader: true, Voter: true, Client: "10.0.0.1:6379"}, {Node: "n2", Voter: true, Lag: 1234, HTTP: "tls://10.0.0.2:8379"},
 			{Node: "n3", Voter: true, Lag: -1, Heard: time.Minute},
 		},
-	}
+	})
 	p, waiting := dial(t, ts.addr), dial(t, ts.addr)
 	p.do("CLIENT SETNAME billing")
 	p.do("LOCK.ACQUIRE door alice 60000 NOTE \"nightly run\"")
@@ -239,7 +239,7 @@ func TestConsoleHostileNames(t *testing.T) {
 func TestConsoleBreakCommand(t *testing.T) {
 	testenv.Program(t, "redis-cli")
 	ts := serveFake(t, Config{})
-	ts.fake.status = replica.Status{Node: "n1", Members: []replica.MemberStatus{{Node: "n1", Client: ts.inTheClear(t, fsm.SharedSpace)}}}
+	ts.fake.setStatus(replica.Status{Node: "n1", Members: []replica.MemberStatus{{Node: "n1", Client: ts.inTheClear(t, fsm.SharedSpace)}}})
 	p := dial(t, ts.addr)
 	for _, name := range []string{"door", "a b", "it's; rm $HOME `id` \"x\"", "-n", "*", "", "\x00\xff\n'\"\\", "ключ", "!x"} {
 		p.do("FLUSHALL")
@@ -323,7 +323,7 @@ func TestConsoleWithoutAnswers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ts, _ := servePipes(t, Config{})
 		ts.fake.run(fsm.Client{}, []fsm.Command{{Args: []string{"set", "door", "alice"}}}, nil)
-		ts.fake.status = replica.Status{Node: "n1", Role: replica.RoleFollower, Members: []replica.MemberStatus{{Node: "n1", Voter: true}}}
+		ts.fake.setStatus(replica.Status{Node: "n1", Role: replica.RoleFollower, Members: []replica.MemberStatus{{Node: "n1", Voter: true}}})
 		says(t, look(t, ts, "events"), "No leader is known", "grant door 1 alice")
 		says(t, look(t, ts, "cluster"), "No leader is known", "n1 follower this node")
 

@@ -171,6 +171,12 @@ func (f *fake) DoSome(ctx context.Context, client fsm.Client, cmds []fsm.Command
 
 func (f *fake) Replies() *memory.Budget { return f.replies }
 
+func (f *fake) setStatus(st replica.Status) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.status = st
+}
+
 func (f *fake) Status() replica.Status {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -108,10 +108,10 @@ func TestProbes(t *testing.T) {
 // What monitoring looks at is there, once each, with its kind.
 func TestMetrics(t *testing.T) {
 	ts := serveFake(t, Config{Version: "1.2.3"})
-	ts.fake.status = replica.Status{
+	ts.fake.setStatus(replica.Status{
 		Node: "n1", Role: replica.RoleLeader, Leader: "n1", Keys: []int{1, 0, 0, 0},
 		Members: []replica.MemberStatus{{Node: "n1", Leader: true, Voter: true}},
-	}
+	})
 	p := dial(t, ts.addr)
 	p.do("SET k v")
 	p.do("GET")

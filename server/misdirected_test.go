@@ -20,9 +20,9 @@ func TestHintOnceAMinute(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		f := newFake(t)
-		f.status = replica.Status{Node: "n2", Members: []replica.MemberStatus{
+		f.setStatus(replica.Status{Node: "n2", Members: []replica.MemberStatus{
 			{Node: "n1", Client: "a:6", Seats: []string{"a:1", "a:2"}}, {Node: "n2", Client: "b:6", Seats: []string{"b:1", "b:2"}},
-		}}
+		}})
 		s := &Server{backend: f, log: slog.New(slog.NewTextHandler(&log, nil))}
 		ask := func(node string) {
 			s.quorumAsked(&fsm.Event{Kind: fsm.QuorumAsked, Name: "worker 192.0.2.1", Key: "k", Payload: node})
@@ -56,7 +56,7 @@ func TestHintWithoutAnAddress(t *testing.T) {
 		s := &Server{backend: f, log: slog.New(slog.NewTextHandler(&log, nil))}
 		members := []replica.MemberStatus{{Node: "n1", Client: "a:6", Seats: []string{"a:1", "a:2"}}, {Node: "n2"}}
 		ask := func() {
-			f.status = replica.Status{Node: "n1", Members: members}
+			f.setStatus(replica.Status{Node: "n1", Members: members})
 			s.quorumAsked(&fsm.Event{Kind: fsm.QuorumAsked, Name: "worker", Key: "k", Payload: "n1"})
 		}
 		for range 4 {
@@ -79,7 +79,7 @@ func TestNoHintForARetry(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		f := newFake(t)
-		f.status = replica.Status{Node: "n2"}
+		f.setStatus(replica.Status{Node: "n2"})
 		s := &Server{backend: f, log: slog.New(slog.NewTextHandler(&log, nil))}
 		for i := range 3 * HintLocksMax {
 			s.quorumAsked(&fsm.Event{Kind: fsm.QuorumAsked, Name: "worker", Key: fmt.Sprint(i), Payload: "n2"})
@@ -96,7 +96,7 @@ func TestNoHintForARetry(t *testing.T) {
 func TestOldEventsAreNotTold(t *testing.T) {
 	var log bytes.Buffer
 	f := newFake(t)
-	f.status = replica.Status{Node: "n1"}
+	f.setStatus(replica.Status{Node: "n1"})
 	s, err := New(f, Config{NodeID: "n1", Log: slog.New(slog.NewTextHandler(&log, nil))})
 	if err != nil {
 		t.Fatal(err)

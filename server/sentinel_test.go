@@ -12,9 +12,9 @@ func serveThree(t *testing.T, cfg Config) (ts *testServer, sentinel string) {
 	t.Helper()
 	ts = serveFake(t, cfg)
 	ts.fake.mu.Lock()
-	ts.fake.status = replica.Status{Node: "n1", Role: replica.RoleLeader, Leader: "n1", Cluster: "c", Members: []replica.MemberStatus{
+	ts.fake.setStatus(replica.Status{Node: "n1", Role: replica.RoleLeader, Leader: "n1", Cluster: "c", Members: []replica.MemberStatus{
 		{Node: "n1", Voter: true, Client: "10.0.0.1:6379"}, {Node: "n2", Voter: true, Client: "10.0.0.2:6379"}, {Node: "n3", Voter: true, Client: "tls://third:6380"},
-	}}
+	}})
 	ts.fake.mu.Unlock()
 	ts.LeaderChanged()
 	return ts, listenWith(t, ts.serveSentinelTest)
@@ -99,7 +99,7 @@ func TestSwitchMaster(t *testing.T) {
 // TestFirstMasterIsAnnounced checks the announcement after a start, when no former master is known.
 func TestFirstMasterIsAnnounced(t *testing.T) {
 	ts := serveFake(t, Config{})
-	ts.fake.status.Members = []replica.MemberStatus{{Node: "n2", Voter: true, Client: "10.0.0.2:6379"}}
+	ts.fake.setStatus(replica.Status{Members: []replica.MemberStatus{{Node: "n2", Voter: true, Client: "10.0.0.2:6379"}}})
 	p := dial(t, listenWith(t, ts.serveSentinelTest))
 	p.do("SUBSCRIBE +switch-master")
 	ts.lead("n2")
