@@ -20,7 +20,7 @@ func setups() []setup {
 			"`Sentinel.Dialer` with `KeepAlive` and `Timeout` of 1 s: by default it sends no `PING` to its Sentinel, and doesn't notice that it is silent"},
 		{named("Redisson RLock"), bySentinels, ""},
 		{named("Redisson RLock"), inCluster,
-			"`setScanInterval(1_000)`: by default it asks for the nodes every 5 s, and a partition took from 5.2 to 10.5 s in four runs"},
+			"`setScanInterval(1_000)`: by default it asks for the nodes every 5 s, and a partition took from 5.0 to 10.5 s in five runs"},
 		{named("Jedis"), bySentinels, ""},
 		{named("Jedis"), inCluster, ""},
 		{named("Lettuce"), bySentinels,
