@@ -84,9 +84,9 @@ func TestWaitIsInterrupted(t *testing.T) {
 func TestWaitEndsByItsTimeout(t *testing.T) {
 	ts := serveFake(t, Config{})
 	ts.fake.mu.Lock()
-	ts.fake.setStatus(replica.Status{Role: replica.RoleLeader, LastIndex: 7, CommitIndex: 7, Members: []replica.MemberStatus{
+	ts.fake.status = replica.Status{Role: replica.RoleLeader, LastIndex: 7, CommitIndex: 7, Members: []replica.MemberStatus{
 		{Node: "n1", Voter: true, Leader: true}, {Node: "n2", Voter: true}, {Node: "n3", Voter: true, Lag: -1},
-	}})
+	}}
 	ts.fake.mu.Unlock()
 	p := dial(t, ts.addr)
 	for _, tt := range []struct{ command, want string }{

@@ -48,10 +48,10 @@ func TestTranscripts(t *testing.T) {
 			ts := serveFake(t, Config{Password: tr.password, Version: "0.0.0-test", RedisMode: tr.redisMode})
 			ts.lastID.Store(0) // ids are in what is compared
 			ts.fake.mu.Lock()
-			ts.fake.setStatus(replica.Status{
+			ts.fake.status = replica.Status{
 				Node: "n1", Role: replica.RoleLeader, Leader: "n1", Cluster: "c", Term: 1, Seats: 3,
 				Members: []replica.MemberStatus{{Node: "n1", Voter: true, Leader: true, Raft: "127.0.0.1:7379", Client: ts.addr}},
-			})
+			}
 			ts.fake.mu.Unlock()
 			tr.ts, tr.addr = ts, ts.addr
 			if tr.mode == "sentinel" {

@@ -11,11 +11,9 @@ import (
 func serveThree(t *testing.T, cfg Config) (ts *testServer, sentinel string) {
 	t.Helper()
 	ts = serveFake(t, cfg)
-	ts.fake.mu.Lock()
 	ts.fake.setStatus(replica.Status{Node: "n1", Role: replica.RoleLeader, Leader: "n1", Cluster: "c", Members: []replica.MemberStatus{
 		{Node: "n1", Voter: true, Client: "10.0.0.1:6379"}, {Node: "n2", Voter: true, Client: "10.0.0.2:6379"}, {Node: "n3", Voter: true, Client: "tls://third:6380"},
 	}})
-	ts.fake.mu.Unlock()
 	ts.LeaderChanged()
 	return ts, listenWith(t, ts.serveSentinelTest)
 }
