@@ -30,8 +30,8 @@ type node struct {
 	closed  bool
 	heard   time.Duration // when it last answered a command of the pool; negative if never
 	waiting int           // waits on this node
-	well    time.Duration // when it last answered for the cluster, while anybody waits
-	down    chan struct{} // closed when the node is given up; nil while nobody waits
+	well    time.Duration // when it last answered for the cluster, while there is a wait
+	down    chan struct{} // closed when the node is given up; nil while there is no wait
 }
 
 func (c *Client) newNode(addr, host string) *node {

@@ -57,7 +57,7 @@ func (c *Client) askInTurn(ctx context.Context, turns chan struct{}, try time.Du
 			case turns <- struct{}{}:
 				free = sync.OnceFunc(func() { <-turns })
 			case <-ctx.Done():
-				return answer{err: context.Canceled} // as the driver says of what it hasn't sent
+				return answer{err: context.Canceled} // the driver's error for a command that it hasn't sent
 			}
 		}
 		most := next
