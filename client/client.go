@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/redfence/redfence/internal/uptime"
 )
 
 // Options configures a [Client]. Only Addresses is required.
@@ -77,7 +79,7 @@ func Open(o Options) (*Client, error) {
 		}
 	}
 	c := &Client{
-		opt: o, now: elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,
+		opt: o, now: uptime.Elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,
 		turns: make(chan struct{}, poolSize), idle: make(chan struct{}),
 	}
 	if c.dial == nil {

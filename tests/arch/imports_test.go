@@ -49,10 +49,11 @@ var mayImport = map[string][]string{
 	"server/replica/wire":                   {"fsm", "fsm/reply", "server/replica/wake"},
 	"redlockcompat":                         {"fsm", "fsm/reply"},
 	"redlockcompat/compare":                 {"redlockcompat"},
-	"client":                                {},
+	"client":                                {"internal/uptime"},
+	"internal/uptime":                       {},
 	"client/fence":                          {},
 	"cmd/redfence":                          {"client", "fsm", "redlockcompat", "redlockcompat/compare", "server", "server/printable", "server/procs", "server/replica", "server/replica/raftmetrics", "server/secure"},
-	"cmd/redfence/internal/":                {},
+	"cmd/redfence/internal/":                {"internal/uptime"},
 }
 
 // onlyIn says in which of our packages a library may be used: the seams at

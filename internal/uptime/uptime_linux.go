@@ -1,4 +1,4 @@
-package client
+package uptime
 
 import (
 	"time"
@@ -6,10 +6,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// elapsed returns the time since the machine's start. It has a steady rate and goes on while the machine is suspended.
+// Elapsed returns the time since the machine's start. It has a steady rate and goes on while the machine is suspended.
 // Go's own clock stands still then, so that a lease which ran out would look as if it ran, and NTP clients slew it, chrony by
 // up to 8.3 %.
-func elapsed() time.Duration {
+func Elapsed() time.Duration {
 	for {
 		before, boot, after, raw := read(unix.CLOCK_MONOTONIC), read(unix.CLOCK_BOOTTIME), read(unix.CLOCK_MONOTONIC), read(unix.CLOCK_MONOTONIC_RAW)
 		// The two slewed clocks differ by the time of all suspensions, if they are read at one moment.

@@ -1,0 +1,11 @@
+//go:build !linux
+
+package uptime
+
+import "time"
+
+// Elapsed returns Go's monotonic clock. On some systems it stops while the machine is
+// suspended.
+func Elapsed() time.Duration { return time.Since(processStart) }
+
+var processStart = time.Now()
