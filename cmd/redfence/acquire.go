@@ -26,6 +26,9 @@ var (
 	errNoAnswer = errors.New("the cluster did not answer")
 )
 
+// ends are the signals that end a wait for the lock.
+var ends = map[syscall.Signal]bool{syscall.SIGHUP: true, syscall.SIGINT: true, syscall.SIGQUIT: true, syscall.SIGTERM: true}
+
 // acquire takes the lock. It returns an error if a signal ends the wait.
 func (h *hold) acquire(ctx context.Context, c *client.Client, name string, signals <-chan os.Signal) (*client.Grant, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -69,7 +72,7 @@ func (h *hold) acquire(ctx context.Context, c *client.Client, name string, signa
 	switch {
 	case errors.As(context.Cause(unbound), &stopped):
 		if err == nil {
-			err = h.release(g, time.Now().Add(-h.atLeast))
+			err = h.release(g, time.Time{})
 		}
 		if err != nil && !errors.As(err, new(exitError)) {
 			return nil, errors.Join(stopped, err)

@@ -1,20 +1,24 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"math"
 	"os"
-	"os/exec"
-	"os/signal"
-	"runtime"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 
 	"github.com/redfence/redfence/client"
+	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 	"github.com/redfence/redfence/server/secure"
 )
 
@@ -29,7 +33,8 @@ type hold struct {
 	askSignal                 string         // as given by --on-ask
 	onAsk                     syscall.Signal // 0 for none
 	asked                     chan syscall.Signal
-	addresses                 []string // of the nodes, as the client takes them
+	messages                  io.Writer // standard error, without blocking
+	addresses                 []string  // of the nodes, as the client takes them
 }
 
 const (
@@ -46,10 +51,6 @@ const (
 	releaseMax = 2 * time.Second
 	// confirmEvery is the interval at which the lock is confirmed.
 	confirmEvery = time.Second
-	// restEvery is the interval at which the processes that the command started are listed.
-	restEvery = 10 * time.Millisecond
-	// tellAfter is the time after which the user is told about processes that are still waited for.
-	tellAfter = time.Second
 )
 
 func newRun() *cobra.Command {
@@ -59,10 +60,10 @@ func newRun() *cobra.Command {
 		Short: "Run a command while holding a lock",
 		Long: `Run a command while holding a lock, and end with its status.
 
-The lock is renewed while the command runs. REDFENCE_TOKEN has the fencing token of
-the grant and REDFENCE_LOCK the name. Signals are passed on. When the lock can't be
-kept the command gets TERM in time to end by itself, and KILL before the lock can be
-given to another; the status is 1 then.`,
+The lock is renewed until the command and all processes that it started have exited.
+REDFENCE_TOKEN has the fencing token of the grant and REDFENCE_LOCK the name. Signals
+are forwarded to the command. When the lock can't be kept all these processes get TERM,
+and KILL before the lock can be given to another client; the status is 1 then.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
 				return errors.New("usage: redfence run NAME [flags] -- command [argument ...]")
@@ -140,17 +141,14 @@ func (h *hold) run(cmd *cobra.Command, name string, argv []string) error {
 	if err := h.settle(); err != nil {
 		return err
 	}
-	path, err := exec.LookPath(argv[0])
+	path, err := supervisor.Find(argv[0])
 	if err != nil {
 		return notStarted(err)
 	}
-	// The kernel ends the child when the thread that started it ends.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	h.asked = make(chan syscall.Signal, 1)
-	signals := make(chan os.Signal, 16)
-	signal.Notify(signals, heeded()...)
-	defer signal.Stop(signals)
+	signals := supervisor.Notify()
+	messages := newLogQueue(cmd.ErrOrStderr(), func(int) {})
+	defer messages.end()
+	h.messages, h.asked = messages, make(chan syscall.Signal, 1)
 
 	muteRedis()
 	c, err := client.Open(client.Options{Addresses: h.addresses, TLS: h.tls, Username: h.user, Password: h.password, Name: "redfence-run"})
@@ -162,14 +160,65 @@ func (h *hold) run(cmd *cobra.Command, name string, argv []string) error {
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	run := exec.Command(path, argv[1:]...)
-	run.Args[0] = argv[0]
-	run.Stdin, run.Stdout, run.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
-	run.Env = append(os.Environ(), fmt.Sprintf("%s=%d", tokenVariable, g.Token()), lockVariable+"="+name)
+	keepUntil := time.Now().Add(h.atLeast)
 	go confirm(g)
-	err = h.supervise(run, g, signals)
-	return outcome(err, h.release(g, began))
+	job := supervisor.Job{Path: path, Argv: argv, Env: jobEnvironment(name, g), Grace: h.grace}
+	result, err := supervisor.Run(job, g, signals, h.asked)
+	ended := jobError(result, err, context.Cause(g.Context()))
+	if result.Survivors {
+		return ended // a release would only let the next holder start sooner
+	}
+	if !result.Started {
+		keepUntil = time.Time{}
+	}
+	released := h.release(g, keepUntil)
+	if ended == nil && interrupted(signals) {
+		ended = exitError{code: exitInterrupted}
+	}
+	return outcome(ended, released)
+}
+
+// jobEnvironment returns the environment of the command. Its variables replace those of an outer `redfence run`.
+func jobEnvironment(name string, g *client.Grant) []string {
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, tokenVariable+"=") || strings.HasPrefix(v, lockVariable+"=")
+	})
+	return append(env, fmt.Sprintf("%s=%d", tokenVariable, g.Token()), lockVariable+"="+name)
+}
+
+// jobError returns the error of this program for the results of supervisor.Run. lost is the cause of a lost lock, if the client has one.
+func jobError(result supervisor.Result, err, lost error) error {
+	lost = cmp.Or(lost, client.ErrExpired) // the watchdog may have missed a renewal that came at the last moment
+	switch {
+	case errors.As(err, new(*fs.PathError)):
+		return notStarted(err)
+	case err != nil:
+		return err
+	case result.Survivors:
+		return fmt.Errorf("the command could not be ended, and may run beside the next holder: %w", lost)
+	case result.Lost:
+		return fmt.Errorf("the command was ended: %w", lost)
+	case result.Interrupted:
+		return exitError{code: exitInterrupted}
+	case result.Status != exitOK:
+		return exitError{code: result.Status}
+	}
+	return nil
+}
+
+// interrupted reports whether INT is among the pending signals.
+func interrupted(signals <-chan os.Signal) bool {
+	for len(signals) > 0 {
+		if <-signals == syscall.SIGINT {
+			return true
+		}
+	}
+	return false
+}
+
+// signalOf returns the signal with a name such as TERM or SIGTERM, 0 if there is none.
+func signalOf(name string) syscall.Signal {
+	return unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(name), "SIG"))
 }
 
 // confirm asks the cluster regularly whether the lock is still held. After LOCK.BREAK another client may
@@ -202,18 +251,18 @@ func outcome(ended, released error) error {
 
 // ask has the command signalled, once it runs.
 func (h *hold) ask(who string) {
-	fmt.Fprintf(os.Stderr, "redfence: another client asks for the lock: %s\n", shown(who))
+	fmt.Fprintf(h.messages, "redfence: another client asks for the lock: %s\n", shown(who))
 	select {
 	case h.asked <- h.onAsk:
 	default: // the command has yet to get the signal for an earlier request
 	}
 }
 
-// release releases the lock, or leaves it held until --at-least has passed.
-func (h *hold) release(g *client.Grant, began time.Time) error {
+// release releases the lock, or leaves it held until keepUntil.
+func (h *hold) release(g *client.Grant, keepUntil time.Time) error {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseMax)
 	defer cancel()
-	if err := g.UnlockAfter(ctx, h.atLeast-time.Since(began)); err != nil {
+	if err := g.UnlockAfter(ctx, max(0, time.Until(keepUntil))); err != nil {
 		return fmt.Errorf("the release of the lock: %w", err)
 	}
 	return nil

@@ -64,7 +64,9 @@ func (q *logQueue) run() {
 		lines, missing, ended := q.pending, q.missing, q.ended
 		q.pending, q.missing = nil, 0
 		q.mu.Unlock()
-		_, _ = q.to.Write(lines) // there is no other place to report an error
+		if len(lines) > 0 { // with `stty tostop` even an empty write stops a background process
+			_, _ = q.to.Write(lines) // there is no other place to report an error
+		}
 		if missing > 0 {
 			q.tell(missing)
 		}

@@ -7,6 +7,9 @@ import (
 	"context"
 	"os"
 	"runtime/debug"
+	"syscall"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 )
 
 // version is the version of this binary: what the linker sets (see the Makefile), else what Go recorded in the build.
@@ -41,5 +44,11 @@ func recordedVersion(info *debug.BuildInfo) string {
 }
 
 func main() {
-	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	supervisor.Main()
+	code := run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	if code == exitInterrupted {
+		supervisor.Interrupt()
+		code = supervisor.SignalStatus(syscall.SIGINT)
+	}
+	os.Exit(code)
 }

@@ -16,10 +16,12 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
 func TestMain(m *testing.M) {
+	supervisor.Main() // testscript finds main by the name of the process, which a helper lacks
 	testscript.Main(m, map[string]func(){"redfence": main})
 }
 
