@@ -94,8 +94,8 @@ func withWait(args []any, wait time.Duration) []any {
 	return args
 }
 
-// acquire retries until the lock is granted. If wait is false, it returns ErrHeld when
-// another owner holds the lock.
+// acquire retries until the lock is granted. If wait is false, or the time of WithMaxWait
+// has passed, it returns ErrHeld when another owner holds the lock.
 func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
 	if err := k.terms.settle(); err != nil {
 		return nil, err
@@ -110,13 +110,31 @@ func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
 	if s := k.terms.session; s != nil {
 		defer context.AfterFunc(s.lease.inner, cancel)()
 	}
+	waiting := ctx
+	if d := k.terms.maxWait; d != nil {
+		var stop context.CancelFunc
+		waiting, stop = context.WithTimeoutCause(ctx, *d, errWaitOver)
+		defer stop()
+	}
 	for {
-		a := k.ask(ctx, wait)
+		var a answer
+		final := !wait || errors.Is(context.Cause(waiting), errWaitOver)
+		if final {
+			a = k.ask(ctx)
+		} else {
+			a = k.askAndWait(waiting)
+		}
 		k.last = a
 		k.astray(a.strays...)
 		tokens, err := k.granted(a)
 		switch {
-		case err != nil, tokens == nil && !wait:
+		case errors.Is(err, errWaitOver) && ctx.Err() == nil:
+			// The final request has the same owner, so a grant or a reservation for this one can't refuse it.
+			if a.late != nil && k.open(lateFirst) {
+				k.astray(a.from)
+			}
+			continue
+		case err != nil, tokens == nil && final:
 			k.abandon(wait)
 			if err == nil {
 				err = ErrHeld
@@ -163,10 +181,15 @@ func (k *claim) settled(ctx context.Context, sent time.Duration, renew call) (ti
 }
 
 // ask sends the request, to one node after another until one replies.
-func (k *claim) ask(ctx context.Context, wait bool) answer {
-	if !wait {
-		return k.c.askInTurn(ctx, k.c.turns, k.terms.try(), command(k.args(0)...))
-	}
+func (k *claim) ask(ctx context.Context) answer {
+	return k.c.askInTurn(ctx, k.c.turns, k.terms.try(), command(k.args(0)...))
+}
+
+// errWaitOver is the cause with which WithMaxWait ends a wait.
+var errWaitOver = errors.New("the time to wait is over")
+
+// askAndWait is like ask, but the request waits in the lock's queue until ctx is done, for at most waitMax.
+func (k *claim) askAndWait(ctx context.Context) answer {
 	return k.c.retry(ctx, waitMax, func() answer {
 		return k.c.attempt(ctx, waitMax, func(ctx context.Context, n *node) (any, error) {
 			most := waitMax

@@ -12,7 +12,8 @@ import (
 )
 
 var (
-	// ErrHeld is returned by the Try methods when another owner holds the lock.
+	// ErrHeld is returned by the Try methods, and at the end of a wait that [WithMaxWait] limits,
+	// when another owner holds the lock.
 	ErrHeld = errors.New("client: the lock is held")
 	// ErrClosed is returned by operations on a closed [Client] or [Session].
 	ErrClosed = errors.New("client: closed")

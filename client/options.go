@@ -22,6 +22,8 @@ type terms struct {
 	onState func(State)
 	onAsk   func(who string)
 	still   bool // not renewed in the background
+
+	maxWait *time.Duration // nil for no limit
 }
 
 // WithTTL sets the length of the lease: how long the cluster keeps the lock after the
@@ -37,6 +39,15 @@ func WithMargin(d time.Duration) Option { return func(t *terms) { t.margin = d }
 // WithAtMost limits how long a Grant is held and renewed, for work that might hang. After
 // d its context is canceled with [ErrTooLong]. By default there is no limit.
 func WithAtMost(d time.Duration) Option { return func(t *terms) { t.atMost = d } }
+
+// WithMaxWait limits the wait of Lock, RLock, Acquire, Campaign and the Do of a lock to d. The
+// call then sends its request once more without waiting, as a Try method does. So it returns
+// [ErrHeld] only if the cluster replies that the lock is taken, which a deadline of ctx
+// doesn't show. With a d of 0 or less the call doesn't wait. By default there is no limit.
+//
+// ctx still limits the whole call. Its deadline should leave time for the last request, and for
+// an election: a few seconds more than d.
+func WithMaxWait(d time.Duration) Option { return func(t *terms) { t.maxWait = &d } }
 
 // WithAtLeast keeps the lock of a [Once] for at least d after the job starts, even if the
 // job finishes earlier or its process crashes. Machines whose clocks differ by less than
