@@ -16,15 +16,12 @@ const (
 	// silenceMax is how long a cluster may give no answer: with --wait that is an error then, and
 	// without it the user is told.
 	silenceMax = 10 * time.Second
-	// reasonMax is how much longer than --wait it may take to find out why there is no lock.
+	// reasonMax is how long the cluster has after --wait to reply whether the lock is held.
 	reasonMax = 2 * time.Second
 )
 
-// Errors that end the request for a lock.
-var (
-	errWaited   = errors.New("the time to wait is over")
-	errNoAnswer = errors.New("the cluster did not answer")
-)
+// errNoAnswer is the cause with which a request ends if the cluster has not replied in time.
+var errNoAnswer = errors.New("the cluster did not answer")
 
 // ends are the signals that end a wait for the lock.
 var ends = map[syscall.Signal]bool{syscall.SIGHUP: true, syscall.SIGINT: true, syscall.SIGQUIT: true, syscall.SIGTERM: true}
@@ -34,13 +31,13 @@ func (h *hold) acquire(ctx context.Context, c *client.Client, name string, signa
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	unbound := ctx
-	most, late := h.wait, errWaited
-	if !h.waits {
-		most, late = silenceMax, errNoAnswer
-	}
-	if most < math.MaxInt64 {
+	if h.wait < math.MaxInt64-reasonMax {
+		most := h.wait + reasonMax
+		if !h.waits {
+			most = silenceMax
+		}
 		var stop context.CancelFunc
-		ctx, stop = context.WithTimeoutCause(ctx, most, late)
+		ctx, stop = context.WithTimeoutCause(ctx, most, errNoAnswer)
 		defer stop()
 	} else {
 		go tellSilence(ctx, c, name)
@@ -60,11 +57,9 @@ func (h *hold) acquire(ctx context.Context, c *client.Client, name string, signa
 		}
 	}()
 	g, err := h.lock(ctx, c, name)
-	if errors.Is(err, errWaited) && !errors.Is(err, client.ErrUnreachable) {
-		// The reason may be a cluster that doesn't answer, not another holder.
-		if err = silence(unbound, c, name, reasonMax); err == nil {
-			err = client.ErrHeld
-		}
+	if errors.Is(err, errNoAnswer) && !errors.Is(err, client.ErrUnreachable) {
+		// The client doesn't blame a node whose attempt the deadline has cut short.
+		err = fmt.Errorf("%w: %w", client.ErrUnreachable, errNoAnswer)
 	}
 	close(over)
 	<-heard // a signal that came with the grant counts, too
@@ -110,23 +105,17 @@ func silence(ctx context.Context, c *client.Client, name string, most time.Durat
 	return err
 }
 
+// lock requests the lock. It returns client.ErrHeld only if the cluster refuses it at the end of --wait.
 func (h *hold) lock(ctx context.Context, c *client.Client, name string) (*client.Grant, error) {
-	options := []client.Option{client.WithTTL(h.ttl), client.WithMargin(h.margin()), client.WithNote(h.note)}
+	options := []client.Option{client.WithTTL(h.ttl), client.WithMargin(h.margin()), client.WithNote(h.note), client.WithMaxWait(h.wait)}
 	if h.onAsk != 0 {
 		options = append(options, client.WithAsk(h.ask))
 	}
-	type ask = func(context.Context) (*client.Grant, error)
-	try, wait := ask(c.Mutex(name, options...).TryLock), ask(c.Mutex(name, options...).Lock)
 	switch {
 	case h.shared:
-		m := c.RWMutex(name, options...)
-		try, wait = m.TryRLock, m.RLock
+		return c.RWMutex(name, options...).RLock(ctx)
 	case h.permits > 0:
-		s := c.Semaphore(name, h.permits, options...)
-		try, wait = s.TryAcquire, s.Acquire
+		return c.Semaphore(name, h.permits, options...).Acquire(ctx)
 	}
-	if h.waits {
-		return wait(ctx)
-	}
-	return try(ctx)
+	return c.Mutex(name, options...).Lock(ctx)
 }
