@@ -33,7 +33,7 @@ func (h *hold) acquire(ctx context.Context, c *client.Client, name string, signa
 	unbound := ctx
 	if h.wait < math.MaxInt64-reasonMax {
 		most := h.wait + reasonMax
-		if !h.waits {
+		if h.wait == 0 {
 			most = silenceMax
 		}
 		var stop context.CancelFunc

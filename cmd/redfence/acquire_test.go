@@ -26,7 +26,7 @@ type lockReplies struct{ waiting, final string }
 // TestWaitIsKept checks that a node that leaves requests unanswered makes a wait hardly longer than --wait.
 func TestWaitIsKept(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		h := hold{ttl: holdTTLDefault, grace: graceMax, waits: true, wait: time.Second}
+		h := hold{ttl: holdTTLDefault, grace: graceMax, wait: time.Second}
 		c := scriptedClient(t, lockReplies{replyNone, replyNone})
 		began := time.Now()
 		_, err := h.acquire(t.Context(), c, "door", nil)
@@ -60,7 +60,7 @@ func TestConflictStatusRequiresARefusal(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, h := range []hold{{}, {wait: time.Second}, {wait: time.Second, shared: true}, {wait: time.Minute, permits: 2}} {
-				h.ttl, h.grace, h.waits, h.conflict = holdTTLDefault, graceMax, h.wait > 0, conflict
+				h.ttl, h.grace, h.conflict = holdTTLDefault, graceMax, conflict
 				bubble.Test(t, func(t *testing.T) {
 					_, err := h.acquire(t.Context(), scriptedClient(t, tt.replies), "door", nil)
 					code, text := exitOK, ""

@@ -26,7 +26,7 @@ import (
 type hold struct {
 	operator
 	ttl, wait, atLeast, grace time.Duration
-	waits, shared             bool
+	shared                    bool
 	permits                   int
 	note                      string
 	conflict                  int
@@ -71,7 +71,6 @@ and KILL before the lock can be given to another client; the status is 1 then.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			h.waits = !cmd.Flags().Changed("wait") || h.wait > 0
 			if !cmd.Flags().Changed("wait") {
 				h.wait = math.MaxInt64
 			}
