@@ -68,7 +68,7 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 	$(WITH_CACHE) tools/deps install $(if $(FULL),full)
 
 # The tests of each package, a short simulation and tests/smoke. The other tests of the whole stack have targets of their own.
-UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/compa -e /tests/differential -e /tests/recipes)
+UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/run -e /tests/compa -e /tests/differential -e /tests/recipes)
 # Those whose tests depend on real clocks, disks, processes or the scheduler, the longest first.
 TIMED := $(addprefix github.com/redfence/redfence/,server/replica cmd/redfence tests/sim tests/smoke server client)
 
@@ -89,6 +89,11 @@ export REDFENCE_BIN := $(CURDIR)/bin/redfence
 .PHONY: process
 process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=20; needs git, and root for the disk faults
 	$(call timed,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
+
+# Its tests start dozens of processes at once, so no other stage of the gate runs beside it.
+.PHONY: run-jobs
+run-jobs: build ## redfence run against flock, every kind of job through every end of its lock, and docs/run.md; needs Linux, util-linux, and root for jobs of other users
+	$(call timed,./tests/run,-timeout 10m)
 
 .PHONY: balancer
 balancer: build ## three nodes behind the HAProxy configuration of docs/operations.md; needs haproxy, of make deps FULL=1
@@ -279,7 +284,7 @@ check: lint ## what to run before a commit
 	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
 # The README's `make test` comes first. Stages joined by + overlap: one of them mostly waits.
-GATE := test lint lint-shell differential+sim process recipes race compat-one fence vuln-online
+GATE := test lint lint-shell differential+sim process run-jobs recipes race compat-one fence vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps

@@ -20,7 +20,7 @@ import (
 )
 
 // suites are the packages whose tests wait for real clocks, disks and processes.
-var suites = []string{"server/replica", "tests/process"}
+var suites = []string{"server/replica", "tests/process", "tests/run"}
 
 const outputs = "tmp/flaky"
 
