@@ -91,8 +91,8 @@ process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS
 	$(call timed,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
 
 # Its tests start dozens of processes at once, so no other stage of the gate runs beside it.
-.PHONY: run-jobs
-run-jobs: build ## redfence run against flock, every kind of job through every end of its lock, and docs/run.md; needs Linux, util-linux, and root for jobs of other users
+.PHONY: test-run
+test-run: build ## redfence run against flock, every kind of job through every end of its lock, and docs/run.md; needs Linux, util-linux, and root for jobs of other users
 	$(call timed,./tests/run,-timeout 10m)
 
 .PHONY: balancer
@@ -284,7 +284,7 @@ check: lint ## what to run before a commit
 	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
 # The README's `make test` comes first. Stages joined by + overlap: one of them mostly waits.
-GATE := test lint lint-shell differential+sim process run-jobs recipes race compat-one fence vuln-online
+GATE := test lint lint-shell differential+sim process test-run recipes race compat-one fence vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps

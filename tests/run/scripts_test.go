@@ -12,8 +12,16 @@ var statusScenarios = []scenario{
 		want:   "129; 130; 131; 137; 139; 141; 143",
 	},
 	{name: "the wrapper outlives an INT of the command", script: `exec $W sh -c 'kill -INT $$'`, steps: []step{noteStatus}, want: "exit 130"},
-	{name: "missing command", script: `$W no-such-command; echo $?; $W ./none; echo $?`, flock: "69; 69", run: "127; 127", phrase: "127"},
-	{name: "command that is not executable", script: `: >job; $W ./job; echo $?; $W /; echo $?`, flock: "69; 69", run: "126; 126", phrase: "126"},
+	{
+		name:   "missing command",
+		script: `$W no-such-command; echo $?; $W ./none; echo $?`,
+		flock:  "69; 69", run: "127; 127", phrase: "the command can't be executed",
+	},
+	{
+		name:   "command that is not executable",
+		script: `: >job; $W ./job; echo $?; $W /; echo $?`,
+		flock:  "69; 69", run: "126; 126", phrase: "the command can't be executed",
+	},
 	{name: "script without an interpreter line", script: `echo 'echo "$1"; exit 7' >job; chmod +x job; $W ./job 'a b'; echo $?`, want: "a b; 7"},
 	{
 		name:   "working directory in PATH",
@@ -37,17 +45,18 @@ var inheritanceScenarios = []scenario{
 	{
 		name:   "no other descriptor",
 		script: `$W sh -c 'ls /proc/$$/fd; :' 3</dev/null 9</dev/null | xargs`,
-		flock:  "0 1 2 3 4 9", run: "0 1 2 3 9", phrase: "descriptor of the lock",
+		flock:  "0 1 2 3 4 9", run: "0 1 2 3 9", phrase: "descriptors",
 	},
 	{
 		name:   "closed stdin",
 		script: `$W sh -c 'basename $(readlink /proc/$$/fd/0)' <&-`,
-		flock:  "lock", run: "null", phrase: "/dev/null",
+		flock:  "lock", run: "null", phrase: "descriptors",
 	},
 	{
-		name:   "environment",
-		script: `export ODD=$'a=b\n\xff' EMPTY= GOMAXPROCS=3; diff -a <(env | sort) <($W env | sort) | grep -av ' _=' | grep -ao '^[<>] [^=]*'; echo end`,
-		flock:  "end", run: "> REDFENCE_LOCK; > REDFENCE_TOKEN; end", phrase: "REDFENCE_TOKEN",
+		name: "environment, but for the lock and the token",
+		script: `export ODD=$'a=b\n\xff' EMPTY= GOMAXPROCS=3; list() { "$@" env | grep -aEv '^(_|REDFENCE_LOCK|REDFENCE_TOKEN)=' | sort; }
+			diff -a <(list) <(list $W) && echo same`,
+		want: "same",
 	},
 	{name: "arguments", script: `$W printf '[%s]' '' 'a  b' -- --ttl '*' $'\xff\x01'; echo`, want: "[][a  b][--][--ttl][*][\xff\x01]"},
 	{name: "argument 0", script: `$W cat /proc/self/cmdline | tr '\0' '\n'`, want: "cat; /proc/self/cmdline"},
@@ -59,7 +68,7 @@ var inheritanceScenarios = []scenario{
 	{
 		name:   "parent",
 		script: `exec $W sh -c "[ \$PPID = $$ ] && echo wrapper || echo other"`,
-		flock:  "wrapper", run: "other", phrase: "watchdog",
+		flock:  "wrapper", run: "other", phrase: "the command's parent",
 	},
 	{name: "no signal is blocked or ignored", script: `$W grep -cE '^Sig(Blk|Ign):\s0+$' /proc/self/status`, want: "2"},
 	{
@@ -70,7 +79,7 @@ var inheritanceScenarios = []scenario{
 	{
 		name:   "ignored TERM",
 		script: `trap '' TERM; $W sh -c 'kill $$'; echo $?`,
-		flock:  "0", run: "143", phrase: "stay ignored",
+		flock:  "0", run: "143", phrase: "ignored signals",
 	},
 }
 
@@ -79,19 +88,19 @@ var leftoverScenarios = []scenario{
 		name:   "background process",
 		script: `$W sh -c 'probe rest TERM HUP & exit 3'; echo returned $?`,
 		steps:  []step{started("rest"), settle, noteLock, finish("rest"), settle, noteLock},
-		flock:  "returned 3; |; held; |; free", run: "|; held; returned 3; |; free", phrase: "left behind",
+		flock:  "returned 3; |; held; |; free", run: "|; held; returned 3; |; free", phrase: "a background process is left behind",
 	},
 	{
 		name:   "background process after TERM",
 		script: `exec $W sh -c 'probe rest TERM & exec probe job TERM once'`,
 		steps:  []step{started("rest"), started("job"), toWrapper(syscall.SIGTERM), settle, noteLock, finish("rest"), noteStatus},
-		flock:  "|; held; killed by TERM", run: "job got TERM; rest got TERM; |; held; exit 0", phrase: "left behind",
+		flock:  "|; held; killed by TERM", run: "job got TERM; rest got TERM; |; held; exit 0", phrase: "a background process is left behind",
 	},
 	{
 		name:   "daemon",
 		script: `$W setsid -f probe daemon TERM HUP; echo returned $?`,
 		steps:  []step{started("daemon"), settle, noteAlive("daemon"), noteLock},
-		flock:  "returned 0; |; daemon runs; held", run: "returned 0; |; daemon runs; free", phrase: "daemon",
+		flock:  "returned 0; |; daemon runs; held", run: "returned 0; |; daemon runs; free", phrase: "a daemon",
 	},
 	{
 		name:   "daemon in the background of a shell",
@@ -113,7 +122,7 @@ func signalScenarios() []scenario {
 			name:   "TERM to the group ends the command",
 			script: `exec $W probe job`,
 			steps:  []step{started("job"), toGroup(syscall.SIGTERM), noteStatus, settle, noteLock},
-			flock:  "killed by TERM; |; free", run: "exit 143; |; free", phrase: "waits for the command",
+			flock:  "killed by TERM; |; free", run: "exit 143; |; free", phrase: "a signal to the process group",
 		},
 		{
 			name:   "INT to the group ends the command",
@@ -125,19 +134,31 @@ func signalScenarios() []scenario {
 			name:   "TERM to the group and later to the wrapper",
 			script: `trap : TERM; $W probe job TERM & echo $! >wrapper.pid; wait; wait`,
 			steps:  []step{started("job"), toGroup(syscall.SIGTERM), settle, toPIDFile("wrapper", syscall.SIGTERM), settle, finish("job")},
-			flock:  "job got TERM; |; |", run: "job got TERM; |; job got TERM; |", phrase: "forwards",
+			flock:  "job got TERM; |; |", run: "job got TERM; |; job got TERM; |", phrase: "a signal to the wrapper's PID",
 		},
 		{
 			name:   "KILL to the wrapper",
 			script: `exec $W probe job TERM`,
 			steps:  []step{started("job"), toWrapper(syscall.SIGKILL), noteStatus, killedUnderRun("job"), settle, noteAlive("job")},
-			flock:  "killed by KILL; |; job runs", run: "killed by KILL; |", phrase: "KILL",
+			flock:  "killed by KILL; |; job runs", run: "killed by KILL; |", phrase: "KILL for the wrapper",
 		},
 		{
 			name:   "STOP and CONT to the group",
 			script: `exec $W probe job CONT`,
 			steps:  []step{started("job"), toGroup(syscall.SIGSTOP), stopped("job"), toGroup(syscall.SIGCONT), settle, finish("job"), noteStatus},
 			want:   "job got CONT; |; exit 0",
+		},
+		{
+			name:   "STOP for longer than the lease",
+			script: `exec ${W/%--/--ttl 3s --} probe job`,
+			steps:  []step{started("job"), toGroup(syscall.SIGSTOP), killedUnderRun("job"), settle, noteAlive("job"), toGroup(syscall.SIGCONT), finish("job"), noteStatus},
+			flock:  "|; job runs; exit 0", run: "|; exit 1", phrase: "Ctrl-Z or STOP",
+		},
+		{
+			name:   "TERM to the command's parent",
+			script: `exec $W sh -c 'echo $PPID >parent.pid; exec probe job TERM'`,
+			steps:  []step{started("job"), toPIDFile("parent", syscall.SIGTERM), settle, finish("job"), noteStatus},
+			flock:  "|; killed by TERM", run: "job got TERM; |; exit 0", phrase: "a signal to the wrapper's PID",
 		},
 		{
 			// ALRM is how timeout learns that the time is over. It then signals its child and its group.
@@ -166,7 +187,7 @@ func signalScenarios() []scenario {
 			name:   name + " to the wrapper",
 			script: `exec $W sh -c 'probe worker ` + name + ` & exec probe job ` + name + `'`,
 			steps:  []step{started("job"), started("worker"), toWrapper(sig), settle, finish("worker"), finish("job"), noteStatus},
-			flock:  "|; " + flockStatus, run: "job got " + name + "; |; exit 0", phrase: "forwards",
+			flock:  "|; " + flockStatus, run: "job got " + name + "; |; exit 0", phrase: "a signal to the wrapper's PID",
 		}, scenario{
 			name:   name + " to the group",
 			script: `exec $W probe job ` + name,

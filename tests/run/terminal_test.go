@@ -35,13 +35,13 @@ var terminalScenarios = []scenario{
 		name: "Ctrl-C that the command handles", terminal: true,
 		script: `$W probe job INT; echo continued $? >>seen`,
 		steps:  []step{started("job"), press(ctrlC), settle, finish("job"), noteStatus},
-		flock:  "job got INT; |; killed by INT", run: "job got INT; |; continued 0; exit 0", phrase: "waits for the command",
+		flock:  "job got INT; |; killed by INT", run: "job got INT; |; continued 0; exit 0", phrase: "a signal to the process group",
 	},
 	{
 		name: "Ctrl-C twice with a background process", terminal: true,
 		script: `trap : INT; $W sh -c 'probe rest TERM &'; until [ -e rest.end ]; do sleep 0.1; done`,
 		steps:  []step{started("rest"), settle, press(ctrlC), settle, press(ctrlC), killedUnderRun("rest"), noteAlive("rest"), finish("rest")},
-		flock:  "|; |; rest runs", run: "|; rest got TERM; |", phrase: "left behind",
+		flock:  "|; |; rest runs", run: "|; rest got TERM; |", phrase: "a background process is left behind",
 	},
 	{
 		// The kernel discards a stop signal from the terminal, since no shell could continue the group.
