@@ -32,6 +32,7 @@ type scenario struct {
 
 // TestSameAsFlock runs each scenario under flock and under redfence run.
 func TestSameAsFlock(t *testing.T) {
+	t.Parallel()
 	testenv.Program(t, "flock")
 	r := newRig(t)
 	c := newCases(t, 12)

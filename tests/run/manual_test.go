@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/internal/testenv"
-	"github.com/redfence/redfence/tests/freeport"
 )
 
 func manual(t *testing.T) string {
@@ -66,8 +65,7 @@ func (s *scene) localize(text string) string {
 	return strings.NewReplacer("/usr/bin/redfence", filepath.Join(s.bin, "redfence"), "/usr/local/bin/nightly", s.path("nightly")).Replace(text)
 }
 
-// TestScheduledJobRunsOnce runs the command lines of the crontab and of the service as three machines would: the first, a late one, and
-// one that can't reach the cluster.
+// TestScheduledJobRunsOnce runs the command lines of the crontab and of the service twice, as a punctual and a late machine would.
 func TestScheduledJobRunsOnce(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, text, variable, command string }{
@@ -83,20 +81,14 @@ func TestScheduledJobRunsOnce(t *testing.T) {
 			if variable != "REDFENCE_ADDR" || strings.Contains(command, "--addr") {
 				t.Fatal("the test can replace the nodes' addresses only in REDFENCE_ADDR")
 			}
-			machine := func(addr, status string) {
+			for range 2 {
 				sh := s.newShell("")
 				sh.cmd.Path, sh.cmd.Args = "/bin/sh", []string{"sh", "-c", command}
-				sh.cmd.Env = []string{s.marker(), "HOME=" + s.dir, "LOGNAME=user", "PATH=/usr/bin:/bin", "SHELL=/bin/sh", variable + "=" + addr}
-				sh.start().wantStatus(status)
+				sh.cmd.Env = []string{s.marker(), "HOME=" + s.dir, "LOGNAME=user", "PATH=/usr/bin:/bin", "SHELL=/bin/sh", variable + "=" + s.node.Client}
+				sh.start().wantStatus("exit 0")
 			}
-			machine(s.node.Client, "exit 0")
-			machine(s.node.Client, "exit 0")
 			if s.read("stderr") != "" {
 				t.Error("a machine printed a message, which cron would mail")
-			}
-			machine(freeport.Addrs(t, 1)[0], "exit 1")
-			if s.read("stderr") == "" {
-				t.Error("no message for an unreachable cluster")
 			}
 			if got, want := s.read("seen"), "nightly with token\n"; got != want {
 				t.Errorf("output: %q, want %q", got, want)

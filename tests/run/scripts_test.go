@@ -151,8 +151,11 @@ func signalScenarios() []scenario {
 		{
 			name:   "STOP for longer than the lease",
 			script: `exec ${W/%--/--ttl 3s --} probe job`,
-			steps:  []step{started("job"), toGroup(syscall.SIGSTOP), killedUnderRun("job"), settle, noteAlive("job"), toGroup(syscall.SIGCONT), finish("job"), noteStatus},
-			flock:  "|; job runs; exit 0", run: "|; exit 1", phrase: "Ctrl-Z or STOP",
+			steps: []step{
+				started("job"), toGroup(syscall.SIGSTOP), killedUnderRun("job"), settle, noteAlive("job"),
+				toGroup(syscall.SIGCONT), finish("job"), noteStatus,
+			},
+			flock: "|; job runs; exit 0", run: "|; exit 1", phrase: "Ctrl-Z or STOP",
 		},
 		{
 			name:   "TERM to the command's parent",

@@ -32,8 +32,9 @@ var terminalScenarios = []scenario{
 		want:   "killed by INT",
 	},
 	{
+		// The kernel sends HUP when the script, a session leader, has died.
 		name: "Ctrl-C that the command handles", terminal: true,
-		script: `$W probe job INT; echo continued $? >>seen`,
+		script: `trap "" HUP; $W probe job INT; echo continued $? >>seen`,
 		steps:  []step{started("job"), press(ctrlC), settle, finish("job"), noteStatus},
 		flock:  "job got INT; |; killed by INT", run: "job got INT; |; continued 0; exit 0", phrase: "a signal to the process group",
 	},
