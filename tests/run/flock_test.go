@@ -44,7 +44,9 @@ func TestSameAsFlock(t *testing.T) {
 }
 
 func scenarios() []scenario {
-	return slices.Concat(statusScenarios, inheritanceScenarios, leftoverScenarios, signalScenarios(), terminalScenarios, jobControlScenarios)
+	return slices.Concat(
+		statusScenarios, inheritanceScenarios, leftoverScenarios, signalScenarios, deliveryScenarios(), terminalScenarios, jobControlScenarios,
+	)
 }
 
 func (sc scenario) play(s *scene, flock bool, want string) {

@@ -116,67 +116,70 @@ var leftoverScenarios = []scenario{
 	},
 }
 
-func signalScenarios() []scenario {
-	all := []scenario{
-		{
-			name:   "TERM to the group ends the command",
-			script: `exec $W probe job`,
-			steps:  []step{started("job"), toGroup(syscall.SIGTERM), noteStatus, settle, noteLock},
-			flock:  "killed by TERM; |; free", run: "exit 143; |; free", phrase: "a signal to the process group",
+var signalScenarios = []scenario{
+	{
+		name:   "TERM to the group ends the command",
+		script: `exec $W probe job`,
+		steps:  []step{started("job"), toGroup(syscall.SIGTERM), noteStatus, settle, noteLock},
+		flock:  "killed by TERM; |; free", run: "exit 143; |; free", phrase: "a signal to the process group",
+	},
+	{
+		name:   "INT to the group ends the command",
+		script: `exec $W probe job`,
+		steps:  []step{started("job"), toGroup(syscall.SIGINT), noteStatus, settle, noteLock},
+		want:   "killed by INT; |; free",
+	},
+	{
+		name:   "TERM to the group and later to the wrapper",
+		script: `trap : TERM; $W probe job TERM & echo $! >wrapper.pid; wait; wait`,
+		steps:  []step{started("job"), toGroup(syscall.SIGTERM), settle, toPIDFile("wrapper", syscall.SIGTERM), settle, finish("job")},
+		flock:  "job got TERM; |; |", run: "job got TERM; |; job got TERM; |", phrase: "a signal to the wrapper's PID",
+	},
+	{
+		name:   "KILL to the wrapper",
+		script: `exec $W probe job TERM`,
+		steps:  []step{started("job"), toWrapper(syscall.SIGKILL), noteStatus, killedUnderRun("job"), settle, noteAlive("job")},
+		flock:  "killed by KILL; |; job runs", run: "killed by KILL; |", phrase: "KILL for the wrapper",
+	},
+	{
+		name:   "STOP and CONT to the group",
+		script: `exec $W probe job CONT`,
+		steps:  []step{started("job"), toGroup(syscall.SIGSTOP), stopped("job"), toGroup(syscall.SIGCONT), settle, finish("job"), noteStatus},
+		want:   "job got CONT; |; exit 0",
+	},
+	{
+		name:   "STOP for longer than the lease",
+		script: `exec ${W/%--/--ttl 3s --} probe job`,
+		steps: []step{
+			started("job"), toGroup(syscall.SIGSTOP), killedUnderRun("job"), settle, noteAlive("job"),
+			toGroup(syscall.SIGCONT), finish("job"), noteStatus,
 		},
-		{
-			name:   "INT to the group ends the command",
-			script: `exec $W probe job`,
-			steps:  []step{started("job"), toGroup(syscall.SIGINT), noteStatus, settle, noteLock},
-			want:   "killed by INT; |; free",
-		},
-		{
-			name:   "TERM to the group and later to the wrapper",
-			script: `trap : TERM; $W probe job TERM & echo $! >wrapper.pid; wait; wait`,
-			steps:  []step{started("job"), toGroup(syscall.SIGTERM), settle, toPIDFile("wrapper", syscall.SIGTERM), settle, finish("job")},
-			flock:  "job got TERM; |; |", run: "job got TERM; |; job got TERM; |", phrase: "a signal to the wrapper's PID",
-		},
-		{
-			name:   "KILL to the wrapper",
-			script: `exec $W probe job TERM`,
-			steps:  []step{started("job"), toWrapper(syscall.SIGKILL), noteStatus, killedUnderRun("job"), settle, noteAlive("job")},
-			flock:  "killed by KILL; |; job runs", run: "killed by KILL; |", phrase: "KILL for the wrapper",
-		},
-		{
-			name:   "STOP and CONT to the group",
-			script: `exec $W probe job CONT`,
-			steps:  []step{started("job"), toGroup(syscall.SIGSTOP), stopped("job"), toGroup(syscall.SIGCONT), settle, finish("job"), noteStatus},
-			want:   "job got CONT; |; exit 0",
-		},
-		{
-			name:   "STOP for longer than the lease",
-			script: `exec ${W/%--/--ttl 3s --} probe job`,
-			steps: []step{
-				started("job"), toGroup(syscall.SIGSTOP), killedUnderRun("job"), settle, noteAlive("job"),
-				toGroup(syscall.SIGCONT), finish("job"), noteStatus,
-			},
-			flock: "|; job runs; exit 0", run: "|; exit 1", phrase: "Ctrl-Z or STOP",
-		},
-		{
-			name:   "TERM to the command's parent",
-			script: `exec $W sh -c 'echo $PPID >parent.pid; exec probe job TERM'`,
-			steps:  []step{started("job"), toPIDFile("parent", syscall.SIGTERM), settle, finish("job"), noteStatus},
-			flock:  "|; killed by TERM", run: "job got TERM; |; exit 0", phrase: "a signal to the wrapper's PID",
-		},
-		{
-			// ALRM is how timeout learns that the time is over. It then signals its child and its group.
-			name:   "timeout",
-			script: `exec timeout 1h $W probe job TERM`,
-			steps:  []step{started("job"), toWrapper(syscall.SIGALRM), settle, finish("job"), noteStatus},
-			want:   "job got TERM; |; exit 124",
-		},
-		{
-			name:   "nohup",
-			script: `exec nohup $W probe job`,
-			steps:  []step{started("job"), toGroup(syscall.SIGHUP), toWrapper(syscall.SIGHUP), settle, finish("job"), noteStatus},
-			want:   "|; exit 0",
-		},
-	}
+		flock: "|; job runs; exit 0", run: "|; exit 1", phrase: "Ctrl-Z or STOP",
+	},
+	{
+		name:   "TERM to the command's parent",
+		script: `exec $W sh -c 'echo $PPID >parent.pid; exec probe job TERM'`,
+		steps:  []step{started("job"), toPIDFile("parent", syscall.SIGTERM), settle, finish("job"), noteStatus},
+		flock:  "|; killed by TERM", run: "job got TERM; |; exit 0", phrase: "a signal to the wrapper's PID",
+	},
+	{
+		// ALRM is how timeout learns that the time is over. It then signals its child and its group.
+		name:   "timeout",
+		script: `exec timeout 1h $W probe job TERM`,
+		steps:  []step{started("job"), toWrapper(syscall.SIGALRM), settle, finish("job"), noteStatus},
+		want:   "job got TERM; |; exit 124",
+	},
+	{
+		name:   "nohup",
+		script: `exec nohup $W probe job`,
+		steps:  []step{started("job"), toGroup(syscall.SIGHUP), toWrapper(syscall.SIGHUP), settle, finish("job"), noteStatus},
+		want:   "|; exit 0",
+	},
+}
+
+// deliveryScenarios count the deliveries of each signal that run forwards.
+func deliveryScenarios() []scenario {
+	var all []scenario
 	for _, sig := range []syscall.Signal{
 		syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM,
 		syscall.SIGWINCH, syscall.SIGCONT,
