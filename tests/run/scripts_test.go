@@ -35,6 +35,9 @@ var statusScenarios = []scenario{
 // printIDs prints the process group and the session of the shell that runs it.
 const printIDs = `read -r _ _ _ _ group session _ </proc/$$/stat; echo $group $session`
 
+// printMasks prints which of the signals 1 to 28 are blocked and ignored. Under make, the C library leaves signal 32 ignored.
+const printMasks = `grep -oP '^Sig(Blk|Ign):.*\K.{7}$' /proc/self/status`
+
 var inheritanceScenarios = []scenario{
 	{
 		name:   "standard descriptors",
@@ -70,12 +73,8 @@ var inheritanceScenarios = []scenario{
 		script: `exec $W sh -c "[ \$PPID = $$ ] && echo wrapper || echo other"`,
 		flock:  "wrapper", run: "other", phrase: "the command's parent",
 	},
-	{name: "no signal is blocked or ignored", script: `$W grep -cE '^Sig(Blk|Ign):\s0+$' /proc/self/status`, want: "2"},
-	{
-		name:   "ignored HUP, INT and stop signals",
-		script: `trap '' HUP INT TSTP TTIN TTOU; $W grep -oP '^SigIgn:\s0*\K.*' /proc/self/status`,
-		want:   "380003",
-	},
+	{name: "no signal is blocked or ignored", script: `$W ` + printMasks, want: "0000000; 0000000"},
+	{name: "ignored HUP, INT and stop signals", script: `trap '' HUP INT TSTP TTIN TTOU; $W ` + printMasks, want: "0000000; 0380003"},
 	{
 		name:   "ignored TERM",
 		script: `trap '' TERM; $W sh -c 'kill $$'; echo $?`,
