@@ -127,14 +127,23 @@ func noteAlive(name string) step {
 }
 
 func noteLock(p *play) {
-	if p.flock && p.fileLocked() || !p.flock && p.held() {
+	if p.locked() {
 		p.note("held")
 	} else {
 		p.note("free")
 	}
 }
 
-func (p *play) fileLocked() bool {
+// released waits until the lock is free, and notes that.
+func released(p *play) {
+	p.until("the lock is free", func() bool { return !p.locked() })
+	p.note("free")
+}
+
+func (p *play) locked() bool {
+	if !p.flock {
+		return p.held()
+	}
 	f, err := os.Open(p.path("lock"))
 	check(p.t, err)
 	defer f.Close()

@@ -86,7 +86,7 @@ var leftoverScenarios = []scenario{
 	{
 		name:   "background process",
 		script: `$W sh -c 'probe rest TERM HUP & exit 3'; echo returned $?`,
-		steps:  []step{started("rest"), settle, noteLock, finish("rest"), settle, noteLock},
+		steps:  []step{started("rest"), settle, noteLock, finish("rest"), settle, released},
 		flock:  "returned 3; |; held; |; free", run: "|; held; returned 3; |; free", phrase: "a background process is left behind",
 	},
 	{
@@ -119,13 +119,13 @@ var signalScenarios = []scenario{
 	{
 		name:   "TERM to the group ends the command",
 		script: `exec $W probe job`,
-		steps:  []step{started("job"), toGroup(syscall.SIGTERM), noteStatus, settle, noteLock},
+		steps:  []step{started("job"), toGroup(syscall.SIGTERM), noteStatus, settle, released},
 		flock:  "killed by TERM; |; free", run: "exit 143; |; free", phrase: "a signal to the process group",
 	},
 	{
 		name:   "INT to the group ends the command",
 		script: `exec $W probe job`,
-		steps:  []step{started("job"), toGroup(syscall.SIGINT), noteStatus, settle, noteLock},
+		steps:  []step{started("job"), toGroup(syscall.SIGINT), noteStatus, settle, released},
 		want:   "killed by INT; |; free",
 	},
 	{

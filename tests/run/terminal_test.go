@@ -60,7 +60,7 @@ var terminalScenarios = []scenario{
 	{
 		name: "hangup for a session leader", terminal: true,
 		script: `exec $W probe job HUP`,
-		steps:  []step{started("job"), hangUp, settle, finish("job"), settle, noteLock},
+		steps:  []step{started("job"), hangUp, settle, finish("job"), settle, released},
 		want:   "job got HUP; |; |; free",
 	},
 }
@@ -79,7 +79,7 @@ var jobControlScenarios = []scenario{
 	},
 	{
 		name: "Ctrl-C stops a loop that holds", terminal: true, script: interactive,
-		steps: []step{enter(`for i in 1; do $W ` + idle + `; echo continued >>seen; done`), started("job"), press(ctrlC), exit, settle, noteLock},
+		steps: []step{enter(`for i in 1; do $W ` + idle + `; echo continued >>seen; done`), started("job"), press(ctrlC), exit, settle, released},
 		want:  "status 130; |; free",
 	},
 	{
@@ -89,7 +89,7 @@ var jobControlScenarios = []scenario{
 	},
 	{
 		name: "Ctrl-backslash", terminal: true, script: interactive,
-		steps: []step{enter(`$W ` + idle), started("job"), press(ctrlBackslash), exit, settle, noteLock},
+		steps: []step{enter(`$W ` + idle), started("job"), press(ctrlBackslash), exit, settle, released},
 		want:  "status 131; |; free",
 	},
 	{
@@ -134,7 +134,7 @@ var jobControlScenarios = []scenario{
 	},
 	{
 		name: "hangup", terminal: true, script: interactive,
-		steps: []step{enter(`$W probe job HUP once`), started("job"), hangUp, settle, noteLock},
+		steps: []step{enter(`$W probe job HUP once`), started("job"), hangUp, settle, released},
 		want:  "job got HUP; |; free",
 	},
 	{
