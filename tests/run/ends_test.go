@@ -130,7 +130,7 @@ func (s *scene) hold(e end, prefix, command string) *holder {
 }
 
 func (h *holder) do(command string) {
-	check(h.t, h.node.Redis().Do(h.t.Context(), command, h.lock).Err())
+	check(h.t, h.redis.Do(h.t.Context(), command, h.lock).Err())
 }
 
 func (h *holder) disconnect() { h.relay.Close() }

@@ -168,7 +168,7 @@ func queued(p *play) {
 		if p.flock {
 			return slices.Contains(p.commands(), "flock "+p.path("lock")+" true")
 		}
-		info, err := p.node.Redis().Do(p.t.Context(), "LOCK.INFO", p.lock).Result()
+		info, err := p.redis.Do(p.t.Context(), "LOCK.INFO", p.lock).Result()
 		check(p.t, err)
 		return strings.Contains(strings.ReplaceAll(fmt.Sprint(info), ":", " "), "waiting 1")
 	})

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -42,8 +44,9 @@ func hideDescriptors() {
 
 // rig is what the cases of a test share.
 type rig struct {
-	node *process.Node
-	bin  string // directory with redfence and the programs, which every user can execute
+	node  *process.Node
+	redis *redis.Client
+	bin   string // directory with redfence and the programs, which every user can execute
 }
 
 func newRig(t *testing.T) *rig {
@@ -51,6 +54,7 @@ func newRig(t *testing.T) *rig {
 	self, err := os.Executable()
 	check(t, err)
 	r := &rig{node: process.Start(t, 1).Nodes[0], bin: publicDir(t, 0o755)}
+	r.redis = r.node.Redis() // its first call is not safe for concurrent use
 	install(t, process.Binary(t), filepath.Join(r.bin, "redfence"))
 	install(t, self, filepath.Join(r.bin, "tests"))
 	for name := range programs {

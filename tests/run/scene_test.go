@@ -160,7 +160,7 @@ func (s *scene) onlyRemain(pids ...int) {
 // held reports whether the node has the scene's lock.
 func (s *scene) held() bool {
 	s.t.Helper()
-	n, err := s.node.Redis().Exists(s.t.Context(), s.lock).Result()
+	n, err := s.redis.Exists(s.t.Context(), s.lock).Result()
 	check(s.t, err)
 	return n == 1
 }
