@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/client"
+	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 )
 
 const (
@@ -22,9 +23,6 @@ const (
 
 // errNoAnswer is the cause with which a request ends if the cluster has not replied in time.
 var errNoAnswer = errors.New("the cluster did not answer")
-
-// ends are the signals that end a wait for the lock.
-var ends = map[syscall.Signal]bool{syscall.SIGHUP: true, syscall.SIGINT: true, syscall.SIGQUIT: true, syscall.SIGTERM: true}
 
 // acquire takes the lock. It returns an error if a signal ends the wait.
 func (h *hold) acquire(ctx context.Context, c *client.Client, name string, signals <-chan os.Signal) (*client.Grant, error) {
@@ -50,7 +48,7 @@ func (h *hold) acquire(ctx context.Context, c *client.Client, name string, signa
 			case <-over:
 				return
 			case sig := <-signals:
-				if s := sig.(syscall.Signal); ends[s] {
+				if s := sig.(syscall.Signal); supervisor.Aborts(s) {
 					cancel(exitError{code: signalled(s)})
 				}
 			}

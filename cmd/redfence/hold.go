@@ -171,7 +171,7 @@ func (h *hold) run(cmd *cobra.Command, name string, argv []string) error {
 		keepUntil = time.Time{}
 	}
 	released := h.release(g, keepUntil)
-	if ended == nil && interrupted(signals) {
+	if ended == nil && supervisor.PendingAbort(signals) == syscall.SIGINT { // Ctrl-C during the release
 		ended = exitError{code: exitInterrupted}
 	}
 	return outcome(ended, released)
@@ -203,16 +203,6 @@ func jobError(result supervisor.Result, err, lost error) error {
 		return exitError{code: result.Status}
 	}
 	return nil
-}
-
-// interrupted reports whether INT is among the pending signals.
-func interrupted(signals <-chan os.Signal) bool {
-	for len(signals) > 0 {
-		if <-signals == syscall.SIGINT {
-			return true
-		}
-	}
-	return false
 }
 
 // signalOf returns the signal with a name such as TERM or SIGTERM, 0 if there is none.

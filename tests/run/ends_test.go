@@ -44,8 +44,9 @@ type end struct {
 	name        string
 	flags       string
 	cause       func(*holder)
-	status      string        // of run
-	obeysTerm   bool          // otherwise the writers ignore TERM
+	status      string // of run
+	obeysTerm   bool   // otherwise the writers ignore TERM
+	killsDaemon bool
 	closeStderr bool          // stderr is a pipe without a reader
 	overlap     time.Duration // how long the job may write beside the next holder
 }
@@ -63,6 +64,7 @@ var ends = []end{
 	{name: "STOP", flags: expiring, cause: func(h *holder) { h.signal(syscall.SIGSTOP) }, status: "exit 1"},
 	{name: "KILL", flags: expiring, cause: func(h *holder) { h.signal(syscall.SIGKILL) }, status: "killed by KILL"},
 	{name: "KILL of the group", flags: expiring, cause: func(h *holder) { h.signalGroup(syscall.SIGKILL) }, status: "killed by KILL"},
+	{name: "KILL of the watchdog", flags: lasting, cause: (*holder).killWatchdog, status: "exit 1", killsDaemon: true},
 	// The manual allows a second. The second one is for a loaded machine.
 	{name: "break", flags: lasting, cause: func(h *holder) { h.do("LOCK.BREAK") }, status: "exit 1", overlap: 2 * time.Second},
 	// The status is the command's, and differs between the jobs.
@@ -87,6 +89,9 @@ func TestNoJobOutlivesItsLock(t *testing.T) {
 				started()
 				h.endAndCheck(e)
 			})
+		}
+		if e.killsDaemon {
+			continue
 		}
 		c.run(e.name+"/daemon survives", func(t *testing.T, started func()) {
 			h := r.newScene(t).hold(e, "", `sh -c 'setsid -f probe daemon HUP INT TERM; exec writer a'`)
@@ -134,6 +139,15 @@ func (h *holder) do(command string) {
 }
 
 func (h *holder) disconnect() { h.relay.Close() }
+
+func (h *holder) killWatchdog() {
+	pids := h.processes()
+	i := slices.IndexFunc(pids, func(pid int) bool { return string(procFile(pid, "comm")) == "lock-watchdog\n" })
+	if i < 0 {
+		h.t.Fatal("no process is named lock-watchdog")
+	}
+	check(h.t, syscall.Kill(pids[i], syscall.SIGKILL))
+}
 
 // askAndDisconnect makes run print a message while it holds the lock, and another when it has lost it.
 func (h *holder) askAndDisconnect() {

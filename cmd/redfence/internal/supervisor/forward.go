@@ -73,8 +73,20 @@ func (w *watchdog) abortLeftovers() {
 	if w.interrupts++; w.interrupts == 1 {
 		w.broadcast(syscall.SIGTERM)
 	} else {
-		w.broadcast(syscall.SIGKILL)
+		w.killAll()
 	}
+}
+
+// killAll sends KILL to all processes of the job. One that forks and exits in a loop could outrun a walk of the tree, so the newest
+// roots come first, and with their process groups: the kernel lets no fork escape a signal to a group.
+func (w *watchdog) killAll() {
+	for _, pid := range slices.Backward(w.job.roots()) {
+		w.sender.kill(pid, syscall.SIGKILL)
+		if group, err := syscall.Getpgid(pid); err == nil && group > 1 && group != w.group {
+			_ = syscall.Kill(-group, syscall.SIGKILL)
+		}
+	}
+	w.broadcast(syscall.SIGKILL)
 }
 
 // broadcast sends s to all processes of the job.

@@ -4,6 +4,7 @@ import (
 	"encoding/gob"
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"sync"
 	"syscall"
@@ -36,6 +37,23 @@ func Main() {
 	os.Exit(0)
 }
 
+// reserveThreads creates all threads that this process will need. The job may use up the limit on processes that it shares with this
+// one (ulimit -u, a cgroup's pids.max), and the Go runtime crashes if it can't create a thread. It keeps idle ones.
+func reserveThreads() {
+	runtime.GOMAXPROCS(1)
+	var locked sync.WaitGroup
+	locked.Add(spareThreads)
+	for range spareThreads {
+		go func() {
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			locked.Done()
+			locked.Wait()
+		}()
+	}
+	locked.Wait()
+}
+
 // link is one end of the connection between the caller and a helper. It is safe for concurrent use.
 type link struct {
 	mu      sync.Mutex // guards encoder
@@ -45,6 +63,7 @@ type link struct {
 }
 
 func newLink(fd int) *link {
+	_ = syscall.SetNonblock(fd, true) // a blocking read would work too, but occupy a thread
 	socket := os.NewFile(uintptr(fd), "link")
 	return &link{encoder: gob.NewEncoder(socket), socket: socket}
 }

@@ -23,6 +23,9 @@ const (
 	// KILL is sent at least a killReservePart-th of the grace before the lease ends, for the time that it takes to act.
 	killReservePart = 20
 
+	// spareThreads is the number of idle threads that each of the three processes creates in advance.
+	spareThreads = 5
+
 	// noticeAfter is the time after the command's exit at which the user is told about processes that still run.
 	noticeAfter = time.Second
 	// flushMax bounds the wait for the reader of standard error when the watchdog exits.

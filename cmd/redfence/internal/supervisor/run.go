@@ -42,6 +42,7 @@ type Result struct {
 // Run reaps all children of this process, so a program must not start others meanwhile.
 func Run(job Job, lease Lease, signals <-chan os.Signal, requests <-chan syscall.Signal) (Result, error) {
 	adoptOrphans()
+	reserveThreads()
 	unrelated := new(processes).children()(os.Getpid()) // such as the logger of `2> >(logger)`
 	dog, err := spawn(watchdogRole)
 	if err != nil {
@@ -53,6 +54,9 @@ func Run(job Job, lease Lease, signals <-chan os.Signal, requests <-chan syscall
 		return Result{}, err
 	}
 	defer w.stop()
+	if s := PendingAbort(signals); s != 0 {
+		return Result{Status: SignalStatus(s), Interrupted: s == syscall.SIGINT}, nil
+	}
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var relays sync.WaitGroup
@@ -61,7 +65,9 @@ func Run(job Job, lease Lease, signals <-chan os.Signal, requests <-chan syscall
 	interrupted := make(chan struct{})
 	dog.send(order{Job: &job, Deadlines: deadlinesOf(lease, job.Grace)})
 	relays.Go(func() { relayLease(ctx, dog.link, lease, job.Grace) })
-	relays.Go(func() { relaySignals(ctx, dog.link, w, signals, requests, interrupted) })
+	arrivals := make(chan query, signalsBuffered)
+	relays.Go(func() { timeSignals(ctx, signals, arrivals, interrupted) })
+	relays.Go(func() { relaySignals(ctx, dog.link, w, arrivals, requests) })
 
 	result, err := collect(dog, job, append(unrelated, w.pid))
 	if result.Status == SignalStatus(syscall.SIGINT) {
@@ -87,11 +93,11 @@ func collect(dog *helper, job Job, unrelated []int) (Result, error) {
 		return last.Result, nil
 	}
 	heir := newWatchdog(unrelated)
-	heir.job.follow(last.Command)
+	heir.job.processes.follow(last.Command) // not as its command: wait may have reaped it
 	heir.lost = true
 	result := heir.watch(nil, nil)
 	result.Started, result.Lost = last.Command != 0, false
-	if !result.Started && died.Signaled() && endsByDefault(died.Signal()) { // such as a Ctrl-C while the watchdog started
+	if !result.Started && died.Signaled() && Aborts(died.Signal()) { // such as a Ctrl-C while the watchdog started
 		return Result{Status: statusOf(died)}, nil
 	}
 	return result, fmt.Errorf("the command was ended: its watchdog process exited with status %d", statusOf(died))
@@ -118,21 +124,35 @@ func relayLease(ctx context.Context, dog *link, lease Lease, grace time.Duration
 	}
 }
 
-// relaySignals passes signals and requests to the watchdog. It closes interrupted at the first INT among signals.
-func relaySignals(ctx context.Context, dog *link, w *witness, signals <-chan os.Signal, requests <-chan syscall.Signal, interrupted chan<- struct{}) {
+// timeSignals passes signals to arrivals with the time of their arrival. It closes interrupted at the first INT.
+func timeSignals(ctx context.Context, signals <-chan os.Signal, arrivals chan<- query, interrupted chan<- struct{}) {
 	interrupt := sync.OnceFunc(func() { close(interrupted) })
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case s := <-signals:
+			if s == syscall.SIGINT {
+				interrupt()
+			}
+			select {
+			case arrivals <- query{Signal: s.(syscall.Signal), At: now()}:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// relaySignals passes the signals of this process, and requests, to the watchdog.
+func relaySignals(ctx context.Context, dog *link, w *witness, arrivals <-chan query, requests <-chan syscall.Signal) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case s := <-requests:
 			dog.send(order{Signal: s})
-		case received := <-signals:
-			s := received.(syscall.Signal)
-			if s == syscall.SIGINT {
-				interrupt()
-			}
-			dog.send(order{Signal: s, ToGroup: w.saw(ctx, s)})
+		case q := <-arrivals:
+			dog.send(order{Signal: q.Signal, ToGroup: w.saw(ctx, q)})
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// signalsBuffered is the capacity of a channel of signals.
-	signalsBuffered = 16
+	// signalsBuffered is the capacity of a channel of signals. More that wait at one time are dropped.
+	signalsBuffered = 1024
 	// signalBase plus the number of a signal is the status that shells report for a process that the signal has terminated.
 	signalBase = 128
 )
@@ -55,9 +55,19 @@ func statusOf(status syscall.WaitStatus) int {
 	return status.ExitStatus()
 }
 
-// endsByDefault reports whether s is a forwarded signal that terminates a process without a handler.
-func endsByDefault(s syscall.Signal) bool {
-	return slices.Contains(forwarded, os.Signal(s)) && s != syscall.SIGWINCH && s != syscall.SIGCONT
+// Aborts reports whether s cancels a job that hasn't started yet. Other signals are dropped until then.
+func Aborts(s syscall.Signal) bool {
+	return s == syscall.SIGHUP || s == syscall.SIGTERM || fromKeyboard(s)
+}
+
+// PendingAbort returns the first signal waiting in the channel that [Aborts], or 0. It drops the others before it.
+func PendingAbort(signals <-chan os.Signal) syscall.Signal {
+	for len(signals) > 0 {
+		if s := (<-signals).(syscall.Signal); Aborts(s) {
+			return s
+		}
+	}
+	return 0
 }
 
 // fromKeyboard reports whether s is one of the signals that a shell makes its background processes ignore.

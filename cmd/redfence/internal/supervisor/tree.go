@@ -4,7 +4,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -51,7 +50,7 @@ func (t *tree) follow(command int) {
 // children returns the command and the adopted orphans, daemons included.
 func (t *tree) children() []int {
 	all := t.processes.children()(os.Getpid())
-	if t.command != 0 && !slices.Contains(all, t.command) && syscall.Kill(t.command, 0) != syscall.ESRCH {
+	if t.command != 0 && !slices.Contains(all, t.command) { // /proc may be missing
 		all = append(all, t.command)
 	}
 	return slices.DeleteFunc(all, func(pid int) bool { return slices.Contains(t.unrelated, pid) })
@@ -84,7 +83,10 @@ func (t *tree) empty() bool { return t.command == 0 && len(t.provisional) == 0 &
 
 // detectDaemons records new daemons, and confirms those that were detected at least age ago.
 func (t *tree) detectDaemons(age time.Duration) {
-	inUse := t.childSessions()
+	inUse := map[int]bool{}
+	for _, pid := range t.children() {
+		inUse[sessionOf(pid)] = true
+	}
 	maps.DeleteFunc(t.daemons, func(session int, _ bool) bool { return !inUse[session] }) // session IDs are reused
 	detached := t.detached()
 	if len(detached)+len(t.provisional) == 0 || slices.ContainsFunc(t.roots(), isKilled) {
@@ -141,20 +143,4 @@ func (t *tree) keep(processes []int) {
 		t.kept[session] = true
 		delete(t.daemons, session) // /proc can omit a process from a list while its siblings exit
 	}
-}
-
-// forgetKept reverts keepAll for the sessions in which no process was orphaned: a signal such as HUP for a reload has terminated nothing.
-func (t *tree) forgetKept() {
-	if len(t.kept) > 0 {
-		inUse := t.childSessions()
-		maps.DeleteFunc(t.kept, func(session int, _ bool) bool { return !inUse[session] })
-	}
-}
-
-func (t *tree) childSessions() map[int]bool {
-	sessions := map[int]bool{}
-	for _, pid := range t.children() {
-		sessions[sessionOf(pid)] = true
-	}
-	return sessions
 }

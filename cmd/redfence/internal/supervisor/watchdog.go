@@ -68,6 +68,7 @@ func serveWatchdog(caller *link) {
 		}
 	}
 	adoptOrphans()
+	reserveThreads()
 	orders := receive[order](caller)
 	first, open := <-orders
 	if !open {
@@ -154,10 +155,7 @@ func (w *watchdog) reap() {
 	for {
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, syscall.WNOHANG, nil)
-		if err == syscall.ECHILD {
-			w.job.command = 0 // after a takeover it may have been reaped already
-		}
-		if pid <= 0 {
+		if pid == 0 || err != nil {
 			return
 		}
 		if pid == w.job.command {
@@ -185,17 +183,14 @@ func (w *watchdog) step() (survivors bool) {
 		}
 	}
 	if w.lost && now() >= w.deadlines.Kill {
-		w.broadcast(syscall.SIGKILL)
+		w.killAll()
 		roots := w.job.roots()
 		return len(roots) > 0 && !slices.ContainsFunc(roots, w.sender.permitted)
 	}
 	if !w.lost {
 		w.job.detectDaemons(signalSpread)
 	}
-	switch {
-	case now() >= w.lastUntil:
-		w.job.forgetKept()
-	case w.lost || w.job.command == 0:
+	if now() < w.lastUntil && (w.lost || w.job.command == 0) {
 		w.signalRoots()
 	}
 	if now() >= w.notice && !w.lost && len(w.job.roots()) > 0 {

@@ -17,10 +17,11 @@ type witness struct {
 	queries int
 }
 
-// query asks whether the witness has received a signal just now. The reply is the same message with Seen set.
+// query asks whether the witness has received a signal at about the same time as the caller. The reply is the same message with Seen set.
 type query struct {
 	Number int
 	Signal syscall.Signal
+	At     time.Duration // by the clock of now
 	Seen   bool
 }
 
@@ -31,20 +32,22 @@ func startWitness() (*witness, error) {
 		return nil, err
 	}
 	w := &witness{helper: h, replies: receive[query](h.link)}
-	w.awaitReply(context.Background())
+	w.awaitReply(context.Background(), now())
 	return w, nil
 }
 
-// saw reports whether the witness has received s. If it doesn't reply the result is false: a duplicate is better than a lost signal.
-func (w *witness) saw(ctx context.Context, s syscall.Signal) bool {
+// saw reports whether the witness has received the signal of q. If it doesn't reply the result is false: a duplicate is better than a lost
+// signal. All waits count from q.At, so they don't add up in a burst of signals.
+func (w *witness) saw(ctx context.Context, q query) bool {
 	w.queries++
-	w.send(query{Number: w.queries, Signal: s})
-	return w.awaitReply(ctx).Seen
+	q.Number = w.queries
+	w.send(q)
+	return w.awaitReply(ctx, q.At).Seen
 }
 
-// awaitReply returns the reply to the last query, or the zero value if none comes.
-func (w *witness) awaitReply(ctx context.Context) query {
-	ctx, cancel := context.WithTimeout(ctx, witnessMax)
+// awaitReply returns the reply to the last query, or the zero value if none comes within witnessMax after since.
+func (w *witness) awaitReply(ctx context.Context, since time.Duration) query {
+	ctx, cancel := context.WithTimeout(ctx, since+witnessMax-now())
 	defer cancel()
 	for {
 		select {
@@ -62,26 +65,27 @@ func (w *witness) awaitReply(ctx context.Context) query {
 func serveWitness(caller *link) {
 	signals := make(chan os.Signal, signalsBuffered)
 	signal.Notify(signals, forwarded...)
+	reserveThreads()
 	caller.send(query{}) // ready
-	received := map[os.Signal]time.Time{}
+	received := map[os.Signal]time.Duration{}
 	for queries := receive[query](caller); ; {
 		select {
 		case s := <-signals:
-			received[s] = time.Now()
+			received[s] = now()
 		case q, open := <-queries:
 			if !open {
 				return
 			}
-			since, timeout := time.Now().Add(-signalSpread), time.After(witnessWait)
-			for waiting := true; (waiting || len(signals) > 0) && !received[q.Signal].After(since); {
+			since, timeout := q.At-signalSpread, time.After(q.At+witnessWait-now())
+			for waiting := true; (waiting || len(signals) > 0) && received[q.Signal] <= since; {
 				select {
 				case s := <-signals:
-					received[s] = time.Now()
+					received[s] = now()
 				case <-timeout:
 					waiting = false
 				}
 			}
-			q.Seen = received[q.Signal].After(since)
+			q.Seen = received[q.Signal] > since
 			caller.send(q)
 		}
 	}
