@@ -58,7 +58,7 @@ func newRun() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run NAME [flags] -- command [argument ...]",
 		Short: "Run a command while holding a lock",
-		Long: `Run a command while holding a lock, and end with its status.
+		Long: `Run a command while holding a lock, and exit with its status.
 
 The lock is renewed until the command and all processes that it started have exited.
 REDFENCE_TOKEN has the fencing token of the grant and REDFENCE_LOCK the name. Signals
@@ -109,7 +109,7 @@ func (h *hold) settle() error {
 		h.grace = min(h.ttl/gracePart, graceMax)
 	}
 	if h.ttl < client.MinTTL || h.margin() > h.ttl/2 {
-		return usagef("--ttl %v is too short: at least %v, and twice the --grace of %v", h.ttl, client.MinTTL, h.grace)
+		return usagef("--ttl %v is too short: at least %v, and 2.2 times the --grace of %v", h.ttl, client.MinTTL, h.grace)
 	}
 	if h.ttl%time.Millisecond != 0 {
 		return usagef("--ttl and --at-least: %v is no whole number of milliseconds", h.ttl)

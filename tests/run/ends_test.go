@@ -127,7 +127,7 @@ func (s *scene) hold(e end, prefix, command string) *holder {
 		reader, writer, err := os.Pipe()
 		check(s.t, err)
 		check(s.t, reader.Close())
-		defer writer.Close()
+		defer func() { _ = writer.Close() }()
 		h.cmd.Stderr = writer
 	}
 	h.start()
@@ -188,7 +188,7 @@ func (h *holder) endAndCheck(e end, survivors ...int) {
 func (h *holder) takeOver() time.Time {
 	h.t.Helper()
 	next := redis.NewClient(&redis.Options{Addr: h.node.Client, ReadTimeout: 2 * process.Wait, MaxRetries: -1})
-	defer next.Close()
+	defer func() { _ = next.Close() }()
 	if err := next.Do(h.t.Context(), "LOCK.ACQUIRE", h.lock, "next", 60000, "WAIT", process.Wait.Milliseconds()).Err(); err != nil {
 		h.t.Fatalf("the next holder got no lock: %v", err)
 	}

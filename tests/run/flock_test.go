@@ -146,7 +146,7 @@ func (p *play) locked() bool {
 	}
 	f, err := os.Open(p.path("lock"))
 	check(p.t, err)
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return true

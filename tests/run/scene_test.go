@@ -188,7 +188,7 @@ func (s *scene) open(name string) *os.File {
 	s.t.Helper()
 	f, err := os.OpenFile(s.path(name), os.O_WRONLY|os.O_APPEND, 0)
 	check(s.t, err)
-	s.t.Cleanup(func() { f.Close() })
+	s.t.Cleanup(func() { _ = f.Close() })
 	return f
 }
 
@@ -207,9 +207,9 @@ func (sh *shell) startAtTerminal() {
 	sh.t.Helper()
 	master, tty, err := pty.Open()
 	check(sh.t, err)
-	defer tty.Close()
+	defer func() { _ = tty.Close() }()
 	sh.t.Cleanup(func() {
-		defer master.Close()
+		defer func() { _ = master.Close() }()
 		if fd := int(master.Fd()); sh.t.Failed() && unix.SetNonblock(fd, true) == nil {
 			screen := make([]byte, 4096)
 			n, _ := unix.Read(fd, screen)

@@ -47,7 +47,7 @@ func isScript(path string) bool {
 	if err != nil {
 		return false
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	head := make([]byte, 256)
 	n, _ := file.Read(head) // an empty file is a script, too
 	line, _, _ := bytes.Cut(head[:n], []byte("\n"))

@@ -104,7 +104,7 @@ func spawn(role string) (*helper, error) {
 		return nil, fmt.Errorf("start %s: %w", role, err)
 	}
 	// The helper inherits its end under the same number. A fixed number could replace a descriptor that is meant for the command.
-	defer syscall.Close(ends[1])
+	defer func() { _ = syscall.Close(ends[1]) }()
 	syscall.CloseOnExec(ends[0])
 	h := &helper{link: newLink(ends[0])}
 	argv := []string{role, helperFlag, role, strconv.Itoa(ends[1])}

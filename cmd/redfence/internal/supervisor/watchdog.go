@@ -32,7 +32,7 @@ type report struct {
 	Result  Result
 }
 
-// forever is a time that doesn't come.
+// forever is later than any reading of the clock.
 const forever = time.Duration(math.MaxInt64)
 
 // watchdog supervises a job. Only one goroutine uses it.
@@ -45,6 +45,7 @@ type watchdog struct {
 
 	status     int
 	exited     time.Duration // when the command was reaped
+	killed     time.Duration // when a child was last reaped after KILL
 	notice     time.Duration // when the user is told that processes are left
 	interrupts int           // INT or QUIT after the command's exit
 
@@ -158,24 +159,32 @@ func (w *watchdog) reap() {
 		if pid == 0 || err != nil {
 			return
 		}
+		if status.Signaled() && status.Signal() == syscall.SIGKILL {
+			w.killed = now()
+		}
 		if pid == w.job.command {
-			w.job.command, w.status, w.exited = 0, statusOf(status), now()
-			w.notice = w.exited + noticeAfter
-			if w.lastSignal != 0 && w.status == SignalStatus(w.lastSignal) {
-				w.lastUntil = forever
-			}
+			w.commandExited(status)
 		}
-		// The job's sessions were recorded before a signal that passed through this process.
-		if w.job.command == 0 && status.Signaled() && (now() >= w.lastUntil || status.Signal() == syscall.SIGKILL) && !w.lost {
-			w.job.keepOrphans()
-		}
+	}
+}
+
+func (w *watchdog) commandExited(status syscall.WaitStatus) {
+	w.job.command, w.status, w.exited = 0, statusOf(status), now()
+	w.notice = w.exited + noticeAfter
+	switch {
+	case w.lastSignal != 0 && w.status == SignalStatus(w.lastSignal):
+		w.lastUntil = forever // the job's sessions were recorded with that signal
+	case status.Signaled():
+		w.job.keepOrphans()
 	}
 }
 
 // step does what is due. It reports whether the lease is over and all that is left are processes that can't be killed.
 func (w *watchdog) step() (survivors bool) {
 	if !w.lost && now() >= w.deadlines.Term {
-		w.job.detectDaemons(0)
+		if now()-w.killed > signalSpread { // otherwise KILL for the process group may have made the new orphans
+			w.job.detectDaemons(0)
+		}
 		w.job.keepOrphans()
 		w.lost = true
 		if now() < w.deadlines.Kill {
