@@ -2,7 +2,11 @@
 package bubble
 
 import (
+	"regexp"
 	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 )
@@ -11,26 +15,36 @@ import (
 // detector crashes when two processors run timers of one bubble at once (golang/go#78156). A test that
 // calls it runs in parallel with others only by Parallel.
 //
-// A test that fails often leaves goroutines behind, for which synctest panics. That would end the other tests of the package
-// too, so it counts as a failure of this one. After a test that didn't fail the panic stays.
+// synctest panics if goroutines of the bubble remain blocked. A panic would end the other tests of the package too, so Test
+// fails only this one, with the stacks of those goroutines.
 func Test(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	if raceDetector {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	}
-	failed := false
+	var label string
 	defer func() {
-		if !failed {
-			return
-		}
-		if left := recover(); left != nil {
-			t.Errorf("the test failed before it had ended its goroutines: %v", left)
+		if deadlock := recover(); deadlock != nil {
+			t.Errorf("the test has not ended its goroutines: %v\n\n%s", deadlock, stacksWith(label))
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
-		defer func() { failed = t.Failed() }()
+		label = bubbleLabel.FindString(string(debug.Stack()))
 		f(t)
 	})
+}
+
+// bubbleLabel matches the part of a stack trace that names the goroutine's bubble.
+var bubbleLabel = regexp.MustCompile(`synctest bubble \d+\W`)
+
+// stackBytesMax limits the stack traces of all goroutines together.
+const stackBytesMax = 16 << 20
+
+// stacksWith returns the stack traces of the goroutines that have a label.
+func stacksWith(label string) string {
+	buf := make([]byte, stackBytesMax)
+	stacks := strings.Split(string(buf[:runtime.Stack(buf, true)]), "\n\n")
+	return strings.Join(slices.DeleteFunc(stacks, func(s string) bool { return !strings.Contains(s, label) }), "\n\n")
 }
 
 // Parallel lets a test that calls Test run in parallel with others, except under the race detector.

@@ -5,9 +5,10 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 )
 
-// TestFailureEndsOneTest checks that a test that fails with goroutines left doesn't end the tests after it.
+// TestFailureEndsOneTest checks that a test with blocked goroutines fails, shows their stacks, and doesn't end the tests after it.
 func TestFailureEndsOneTest(t *testing.T) {
 	const fails = "BUBBLE_FAILS"
 	if os.Getenv(fails) != "" {
@@ -17,6 +18,8 @@ func TestFailureEndsOneTest(t *testing.T) {
 				t.Fatal("the failure")
 			})
 		})
+		t.Run("leak", func(t *testing.T) { Test(t, func(*testing.T) { go sleepPastTheEnd() }) })
+		t.Run("deadlock", func(t *testing.T) { Test(t, func(*testing.T) { select {} }) })
 		t.Run("next", func(t *testing.T) {
 			Test(t, func(t *testing.T) { t.Log("the next one ran") })
 		})
@@ -28,9 +31,17 @@ func TestFailureEndsOneTest(t *testing.T) {
 	if err == nil {
 		t.Error("the test that fails passed")
 	}
-	for _, want := range []string{"the failure", "goroutines: deadlock", "the next one ran", "--- PASS: TestFailureEndsOneTest/next"} {
+	for _, want := range []string{
+		"the failure", "goroutines: deadlock", "--- FAIL: TestFailureEndsOneTest/leak", "--- FAIL: TestFailureEndsOneTest/deadlock",
+		"the next one ran", "--- PASS: TestFailureEndsOneTest/next",
+	} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the output lacks %q:\n%s", want, out)
 		}
 	}
+	if n := strings.Count(string(out), "bubble.sleepPastTheEnd("); n != 1 {
+		t.Errorf("the output has the stack of the leaked goroutine %d times, want once:\n%s", n, out)
+	}
 }
+
+func sleepPastTheEnd() { <-time.After(time.Millisecond) }
