@@ -109,7 +109,9 @@ func (f *failover) killLast() (n *Node) {
 	return n
 }
 
+// earlyElections returns how many the nodes have begun. A node counts one after raft has begun it, and may serve before that.
 func earlyElections(nodes []*Node) (sum uint64) {
+	synctest.Wait()
 	for _, n := range nodes {
 		sum += n.counters.EarlyElections.Load()
 	}
