@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -61,6 +62,25 @@ func TestHandover(t *testing.T) {
 	if c.leader() == first {
 		t.Fatal("the former leader leads again at once")
 	}
+}
+
+// TestResignationEndsWithItsTerm checks that a node that has resigned stays the leader if its successor hands leadership back at once.
+func TestResignationEndsWithItsTerm(t *testing.T) {
+	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
+		<-time.After(time.Second) // any handover of the start is over
+		first, others := roles(t, nodes)
+		term := first.raft.Term()
+		first.resignStarved()
+		second, _ := roles(t, others)
+		synctest.Wait() // until its followers have answered
+		if _, err := second.TransferLeadership(t.Context(), first.cfg.NodeID); err != nil {
+			t.Error(err)
+		}
+		<-time.After(time.Second)
+		if !first.raft.IsLeaderIn(term + 2) {
+			t.Errorf("%s leads in term %d, want %s in term %d", first.raft.Leader(), first.raft.Term(), first.cfg.NodeID, term+2)
+		}
+	})
 }
 
 // TestHandoverWhileAllNodesEnd checks that it is no failure if leadership ends before it is handed over, as when all nodes are told

@@ -121,12 +121,13 @@ func (n *Node) Handover(ctx context.Context) error {
 	return n.leader.HandOver(ctx, "")
 }
 
-// resign transfers leadership in the background.
+// resign transfers the leadership of the present term in the background.
 func (n *Node) resign(timeout time.Duration) {
+	term := n.raft.Term()
 	n.spawn(func() {
 		ctx, cancel := context.WithTimeout(n.context, timeout)
 		defer cancel()
-		if err := n.leader.HandOver(ctx, ""); err != nil {
+		if err := n.leader.Resign(ctx, term); err != nil {
 			n.log.Warn("handover failed", "error", err)
 		}
 	})

@@ -15,7 +15,18 @@ const HandOverTimeout = 2 * time.Second
 // HandOver transfers leadership to a member, or to the one that has most of the log if to is empty. It returns when this node
 // no longer leads, or with the error of ctx. It does nothing if this node doesn't lead or is the only voter.
 func (l *Leader) HandOver(ctx context.Context, to string) error {
-	if !l.Raft.IsLeader() {
+	return l.handOver(ctx, to, l.Raft.IsLeader)
+}
+
+// Resign is HandOver to any member for one term: if this node is elected again meanwhile, it stays the leader. Otherwise it and a
+// successor that hands over too would pass leadership back and forth.
+func (l *Leader) Resign(ctx context.Context, term uint64) error {
+	return l.handOver(ctx, "", func() bool { return l.Raft.IsLeaderIn(term) })
+}
+
+// handOver tries to transfer leadership while leads returns true.
+func (l *Leader) handOver(ctx context.Context, to string, leads func() bool) error {
+	if !leads() {
 		return nil
 	}
 	if _, others := l.Raft.Voters(); len(others) == 0 {
@@ -24,17 +35,17 @@ func (l *Leader) HandOver(ctx context.Context, to string) error {
 	if _, leases := l.State.Deadline(); leases {
 		// One last checkpoint, so that the next leader's clock begins where this one's ends.
 		if t := l.serving.Load(); t != nil {
-			if _, err := t.Propose(fsm.Entry{Kind: fsm.Batches}); err != nil && !IsEnded(err) && l.Raft.IsLeader() {
+			if _, err := t.Propose(fsm.Entry{Kind: fsm.Batches}); err != nil && !IsEnded(err) && leads() {
 				return err
 			}
 		}
 	}
-	for l.Raft.IsLeader() {
+	for leads() {
 		done := make(chan error, 1)
 		go func() { done <- l.transfer(to) }()
 		select {
 		case err := <-done:
-			if err != nil && l.Raft.IsLeader() && l.Limiter.Allow("handover failed", HandOverTimeout) {
+			if err != nil && leads() && l.Limiter.Allow("handover failed", HandOverTimeout) {
 				l.Log.Info("handover failed, trying again", "error", err)
 			}
 		case <-ctx.Done():
@@ -44,7 +55,7 @@ func (l *Leader) HandOver(ctx context.Context, to string) error {
 		case <-time.After(retryWait):
 		case <-ctx.Done():
 		}
-		if ctx.Err() != nil && l.Raft.IsLeader() {
+		if ctx.Err() != nil && leads() {
 			return fmt.Errorf("handover: %w", ctx.Err())
 		}
 	}
