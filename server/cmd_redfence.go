@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/secure"
@@ -51,7 +52,7 @@ func redfenceStatus(c *session, _ []string) reply.Value {
 	for i := range st.Members {
 		st.Members[i].Client = c.clientAddress(&st.Members[i])
 	}
-	add("members", memberList(&st))
+	add("members", model.MemberList(st.Members))
 	return out
 }
 
@@ -72,37 +73,10 @@ func (c *session) clientAddress(m *replica.MemberStatus) string {
 	return addr
 }
 
-// memberList returns what a node knows of the members, as a list of maps.
-func memberList(st *replica.Status) reply.Value {
-	var members []reply.Value
-	for _, m := range st.Members {
-		lag, heard := reply.Null, reply.Null
-		if m.Lag >= 0 {
-			lag = reply.Integer(m.Lag)
-		}
-		if m.Heard >= 0 {
-			heard = reply.Integer(m.Heard.Milliseconds())
-		}
-		members = append(members, reply.Pairs(
-			reply.String("node"), reply.String(m.Node),
-			reply.String("leader"), reply.Truth(m.Leader),
-			reply.String("voter"), reply.Truth(m.Voter),
-			reply.String("lag"), lag,
-			reply.String("heard_ms"), heard,
-			reply.String("raft"), reply.String(m.Raft),
-			reply.String("client"), reply.String(m.Client),
-			reply.String("seats"), reply.Strings(m.Seats),
-			reply.String("http"), reply.String(m.HTTP),
-			reply.String("version"), reply.String(m.Version),
-		))
-	}
-	return reply.List(members...)
-}
-
 // tellMembers answers console.MembersQuery.
 func (s *Server) tellMembers() string {
 	if st := s.backend.Status(); st.Role == replica.RoleLeader {
-		return string(reply.Append(nil, memberList(&st)))
+		return string(reply.Append(nil, model.MemberList(st.Members)))
 	}
 	return ""
 }

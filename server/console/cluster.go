@@ -9,6 +9,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/secure"
 )
@@ -60,7 +61,7 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 	if s.status.Role != replica.RoleLeader && s.status.Leader != "" {
 		short, cancel := context.WithTimeout(ctx, membersTimeout)
 		defer cancel()
-		if members, ok := within(short, c.clusterQueries, func() []replica.MemberStatus { return c.askLeader(short) }); ok {
+		if members, ok := within(short, c.clusterQueries, func() []model.Member { return c.askLeader(short) }); ok {
 			mergeMembers(s.status.Members, members)
 		}
 	}
@@ -118,17 +119,12 @@ func viewNode(st *replica.Status) nodeView {
 
 func viewMembers(st *replica.Status) (views []memberView) {
 	for i := range st.Members {
-		m := &st.Members[i]
+		m := (*model.Member)(&st.Members[i])
 		v := memberView{
-			Node: m.Node, Role: "follower", Health: "only the leader knows", Console: consoleURL(m.HTTP), Client: m.Client,
+			Node: m.Node, Role: m.Role(), Health: "only the leader knows", Console: m.ConsoleURL(), Client: m.Client,
 			Seats: strings.Join(m.Seats, " "), Version: m.Version, Here: m.Node == st.Node,
 		}
-		switch {
-		case m.Leader:
-			v.Role = "leader"
-		case !m.Voter:
-			v.Role = "no vote"
-		case v.Here:
+		if v.Here && v.Role == replica.RoleFollower {
 			v.Role = st.Role // also candidate
 		}
 		if m.Lag >= 0 {
@@ -137,7 +133,7 @@ func viewMembers(st *replica.Status) (views []memberView) {
 		switch {
 		case v.Here:
 			v.Health = "this node"
-		case m.Heard > MemberSilence:
+		case m.IsSilent():
 			v.Health, v.Bad = "silent for "+duration(m.Heard), true
 		case m.Heard >= 0:
 			v.Health = "answers"
@@ -145,18 +141,6 @@ func viewMembers(st *replica.Status) (views []memberView) {
 		views = append(views, v)
 	}
 	return views
-}
-
-// consoleURL returns the link to the console at an HTTP address, "" for no address.
-func consoleURL(http string) string {
-	switch addr, tls := secure.Address(http); {
-	case addr == "":
-		return ""
-	case tls:
-		return "https://" + addr + "/"
-	default:
-		return "http://" + addr + "/"
-	}
 }
 
 // viewDatabases counts the names of each database: those of seats once, as most seats have the same.
@@ -209,33 +193,21 @@ func (c *Console) askDisks(ctx context.Context) map[string]string {
 }
 
 // askLeader returns what the leader knows of the members, nothing if it can't be asked.
-func (c *Console) askLeader(ctx context.Context) (members []replica.MemberStatus) {
+func (c *Console) askLeader(ctx context.Context) (members []model.Member) {
 	answers, _ := c.cfg.Backend.Survey(ctx, MembersQuery)
 	for _, a := range answers {
-		v, _, err := reply.Decode([]byte(a))
-		if err != nil {
-			continue
-		}
-		for i := range v.Elems {
-			m := fields(v.Elems[i])
-			if m.get("heard_ms").IsNull() {
-				continue
-			}
-			lag := int64(-1)
-			if !m.get("lag").IsNull() {
-				lag = m.int("lag")
-			}
-			members = append(members, replica.MemberStatus{Node: m.get("node").Str, Lag: lag, Heard: m.duration("heard_ms")})
+		if v, _, err := reply.Decode([]byte(a)); err == nil {
+			members = append(members, model.ParseMembers(v)...)
 		}
 	}
 	return members
 }
 
 // mergeMembers copies what only the leader knows to the members that this node knows.
-func mergeMembers(members, fromLeader []replica.MemberStatus) {
+func mergeMembers(members []replica.MemberStatus, fromLeader []model.Member) {
 	for _, l := range fromLeader {
 		for i := range members {
-			if members[i].Node == l.Node {
+			if members[i].Node == l.Node && l.Heard >= 0 {
 				members[i].Lag, members[i].Heard = l.Lag, l.Heard
 			}
 		}

@@ -1,6 +1,10 @@
 package console
 
-import "time"
+import (
+	"time"
+
+	"github.com/redfence/redfence/internal/model"
+)
 
 const (
 	// PageTimeout is how long a page waits for what it shows.
@@ -18,7 +22,7 @@ const (
 	LocksMax = 50
 	// MemberSilence is after how long without a word from it a member is called silent, here and
 	// by `redfence status`.
-	MemberSilence = 2 * time.Second
+	MemberSilence = model.MemberSilence
 
 	// namesMax is how many names one search for locks looks at, some 2 ms of the leader's time.
 	// searchTime is how long searches go on if few names match.

@@ -1,11 +1,12 @@
 package console
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 )
 
 // lockView is what the page shows of a lock.
@@ -36,63 +37,34 @@ type grantView struct {
 // clientView is a client that holds a lock or waits for it.
 type clientView struct{ Owner, Client, Library, Node string }
 
-// viewLock returns the view of a lock in a reply to LOCK.INFO or LOCK.LIST, with up to limit
-// holders, votes and waiters each.
-func viewLock(v *reply.Value, db uint8, limit int) lockView {
-	f := fields(*v)
-	name := f.get("name").Str
+// viewLock returns the view of a lock, with up to limit holders, votes and waiters each.
+func viewLock(m *model.Lock, db uint8, limit int) lockView {
 	l := lockView{
-		Name: visible(name, textMax), Link: lockLink(db, name), Kind: f.get("mode").Str, Through: f.get("through").Str,
-		Since: time.Now().Add(-f.duration("held-ms")), Held: duration(f.duration("held-ms")), Left: f.lease(), Waiting: f.int("waiting"),
-		Votes: f.grants("seats", limit),
+		Name: visible(m.Key, textMax), Link: lockLink(db, m.Key), Kind: cmp.Or(m.Mode, m.Type+" of a library"), Through: m.Through,
+		Since: time.Now().Add(-m.Held), Held: duration(m.Held), Left: viewLease(m.Left), Waiting: m.Waiting, Votes: viewGrants(m.Votes, limit),
 	}
-	if l.Kind == "" {
-		l.Kind = f.get("type").Str + " of a library"
+	if m.Delay > 0 {
+		l.Delay = duration(m.Delay)
 	}
-	if n := f.duration("delay-ms"); n > 0 {
-		l.Delay = duration(n)
+	if m.DelayLeft > 0 {
+		l.Free = duration(m.DelayLeft)
 	}
-	if n := f.duration("delay-left-ms"); n > 0 {
-		l.Free = duration(n)
+	if m.State() != model.Undecided {
+		l.Grants = viewGrants(m.Holders, limit)
+		l.More = m.Holding - int64(len(l.Grants))
 	}
-	switch {
-	case !f.get("holders").IsNull():
-		l.Grants = f.grants("holders", limit)
-		l.More = f.int("holding") - int64(len(l.Grants))
-	case len(l.Votes) == 0 || !f.get("token").IsNull(): // otherwise Redlock clients have seats, and none a majority
-		l.Grants = []grantView{f.grant()}
-	}
-	waiters := f.get("waiters").Elems
-	for _, w := range waiters[:min(len(waiters), limit)] {
-		l.Waiters = append(l.Waiters, fields(w).client())
+	for _, w := range m.Waiters[:min(len(m.Waiters), limit)] {
+		l.Waiters = append(l.Waiters, viewClient(w))
 	}
 	return l
 }
 
-// fields is a map in a reply.
-type fields reply.Value
-
-func (f fields) get(name string) reply.Value {
-	for n := 0; n+1 < len(f.Elems); n += 2 {
-		if f.Elems[n].Str == name {
-			return f.Elems[n+1]
-		}
+// optional returns a user's text for a page, "" if it is empty.
+func optional(text string) string {
+	if text == "" {
+		return ""
 	}
-	return reply.Null
-}
-
-func (f fields) text(name string) string {
-	if v := f.get(name); v.Str != "" {
-		return visible(v.Str, textMax)
-	}
-	return ""
-}
-
-func (f fields) int(name string) int64 { return f.get(name).Int }
-
-// duration returns a field in milliseconds, of which there may be more than a Duration has.
-func (f fields) duration(name string) time.Duration {
-	return time.Duration(min(f.int(name), 1<<43)) * time.Millisecond
+	return visible(text, textMax)
 }
 
 // leaseView is what a lease has left. An open page counts it down.
@@ -108,43 +80,33 @@ func (leaseView) BarMost() int64 { return barMost.Milliseconds() }
 // Bar returns the time left as the bar shows it.
 func (l leaseView) Bar() int64 { return min(l.Milli, l.BarMost()) }
 
-// lease returns what a lease has left.
-func (f fields) lease() leaseView {
-	switch left := f.get("pttl"); {
-	case left.IsNull():
-		return leaseView{}
-	case left.Int >= 0:
-		return leaseView{duration(f.duration("pttl")), true, f.duration("pttl").Milliseconds()}
+func viewLease(left time.Duration) leaseView {
+	if left < 0 {
+		return leaseView{Text: "no lease"}
 	}
-	return leaseView{Text: "no lease"}
+	return leaseView{duration(left), true, left.Milliseconds()}
 }
 
-func (f fields) client() clientView {
-	addr := f.text("client-addr")
+func viewClient(c model.Client) clientView {
 	return clientView{
-		Owner: f.text("owner"), Client: strings.TrimSpace(f.text("client-name") + " " + addr), Library: f.text("client-library"), Node: f.text("node"),
+		Owner: optional(c.Owner), Client: strings.TrimSpace(optional(c.Name) + " " + optional(c.Addr)), Library: optional(c.Library), Node: optional(c.Node),
 	}
 }
 
-func (f fields) grant() grantView {
-	g := grantView{clientView: f.client(), Left: f.lease(), Note: f.text("note"), Seat: f.int("seat"), Offered: f.int("offered") == 1}
-	if n := f.int("token"); n != 0 {
-		g.Token = strconv.FormatInt(n, 10) // without commas, since tokens are compared
+// viewGrants returns the views of the first holders or votes.
+func viewGrants(grants []model.Grant, limit int) (views []grantView) {
+	for _, g := range grants[:min(len(grants), limit)] {
+		v := grantView{clientView: viewClient(g.Client), Left: viewLease(g.Left), Note: optional(g.Note), Seat: g.Seat, Offered: g.Reserved}
+		if g.Token != 0 {
+			v.Token = strconv.FormatInt(g.Token, 10) // without commas, since tokens are compared
+		}
+		if g.Seat == 0 { // the age of a vote is unknown
+			v.Held = duration(g.Held)
+		}
+		if g.Session != 0 {
+			v.Session = strconv.FormatInt(g.Session, 10)
+		}
+		views = append(views, v)
 	}
-	if !f.get("held-ms").IsNull() {
-		g.Held = duration(f.duration("held-ms"))
-	}
-	if n := f.int("session"); n != 0 {
-		g.Session = strconv.FormatInt(n, 10)
-	}
-	return g
-}
-
-// grants returns the first holders or votes of a list.
-func (f fields) grants(name string, limit int) (grants []grantView) {
-	list := f.get(name).Elems
-	for _, v := range list[:min(len(list), limit)] {
-		grants = append(grants, fields(v).grant())
-	}
-	return grants
+	return views
 }

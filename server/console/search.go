@@ -10,6 +10,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 )
 
 // lockList is a page of the locks of one database.
@@ -64,7 +65,7 @@ func (c *Console) doCommand(ctx context.Context, cmd fsm.Command, use func(v *re
 func (c *Console) findLock(ctx context.Context, db uint8, name string, limit int) (l *lockView, err error) {
 	err = c.do(ctx, db, func(v *reply.Value) {
 		if !v.IsNull() {
-			found := viewLock(v, db, limit)
+			found := viewLock(model.ParseLock(*v), db, limit)
 			l = &found
 		}
 	}, "lock.info", name)
@@ -163,8 +164,8 @@ func (s *search) step(ctx context.Context) error {
 			return
 		}
 		for i := range list {
-			if fields(list[i]).get("name").Str != s.exact || s.exact == "" {
-				s.Locks = append(s.Locks, viewLock(&list[i], s.db, 1))
+			if l := model.ParseLock(list[i]); l.Key != s.exact || s.exact == "" {
+				s.Locks = append(s.Locks, viewLock(l, s.db, 1))
 			}
 		}
 		s.cursor = strings.Clone(v.Elems[0].Str)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 )
 
 // sessionList is a page of the open sessions.
@@ -32,7 +33,7 @@ func (c *Console) readSessions(ctx context.Context, p *page) {
 		}
 		err := c.do(ctx, p.DB, func(v *reply.Value) {
 			for _, s := range v.Elems[1].Elems {
-				out.Sessions = append(out.Sessions, viewSession(fields(s)))
+				out.Sessions = append(out.Sessions, viewSession(model.ParseSession(s)))
 			}
 			if next := v.Elems[0].Str; next != "0" {
 				out.Next = "./sessions?" + url.Values{"from": {next}}.Encode()
@@ -49,9 +50,8 @@ func (c *Console) readSessions(ctx context.Context, p *page) {
 	p.Sessions = list
 }
 
-func viewSession(f fields) sessionView {
+func viewSession(s model.Session) sessionView {
 	return sessionView{
-		clientView: f.client(), ID: strconv.FormatInt(f.int("id"), 10), Name: f.text("name"), Open: duration(f.duration("open-ms")), Left: f.lease(),
-		Locks: f.int("locks"),
+		clientView: viewClient(s.Client), ID: strconv.FormatInt(s.ID, 10), Name: optional(s.Title), Open: duration(s.Open), Left: viewLease(s.Left), Locks: s.Locks,
 	}
 }

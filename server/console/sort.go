@@ -11,25 +11,26 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 )
 
 // order is an order of the list of locks.
 type order struct {
 	Key, Name string
-	rank      func(f fields) int64 // the least comes first; equal ones are in the order of their names
+	rank      func(l *model.Lock) int64 // the least comes first; equal ones are in the order of their names
 }
 
 // orders has the orders by the value of "sort".
 var orders = map[string]order{
-	"name": {"name", "by name", func(fields) int64 { return 0 }},
-	"held": {"held", "held longest", func(f fields) int64 { return -f.int("held-ms") }},
-	"left": {"left", "least time left", func(f fields) int64 {
-		if left := f.int("pttl"); left >= 0 {
-			return left
+	"name": {"name", "by name", func(*model.Lock) int64 { return 0 }},
+	"held": {"held", "held longest", func(l *model.Lock) int64 { return -int64(l.Held) }},
+	"left": {"left", "least time left", func(l *model.Lock) int64 {
+		if l.Left >= 0 {
+			return int64(l.Left)
 		}
 		return math.MaxInt64
 	}},
-	"waiting": {"waiting", "most waiting", func(f fields) int64 { return -f.int("waiting") }},
+	"waiting": {"waiting", "most waiting", func(l *model.Lock) int64 { return -l.Waiting }},
 }
 
 // Orders returns the orders to choose from.
@@ -61,12 +62,12 @@ type ranking struct {
 // add takes the locks of a reply to LOCK.LIST.
 func (r *ranking) add(list []reply.Value) {
 	for i := range list {
-		f := fields(list[i])
-		l := rankedLock{rank: r.order.rank(f), name: f.get("name").Str}
+		m := model.ParseLock(list[i])
+		l := rankedLock{rank: r.order.rank(m), name: m.Key}
 		if r.last != nil && l.compare(r.last) > 0 {
 			continue
 		}
-		l.name, l.lockView = strings.Clone(l.name), viewLock(&list[i], r.db, 1)
+		l.name, l.lockView = strings.Clone(l.name), viewLock(m, r.db, 1)
 		if r.locks = append(r.locks, l); len(r.locks) >= 4*r.most {
 			r.cut()
 		}

@@ -1,0 +1,154 @@
+package model
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/redfence/redfence/fsm/reply"
+)
+
+// Values of Lock.Mode. It is empty if the scripts of a library decide how the lock is held.
+const (
+	ModeShared  = "shared"
+	ModePermits = "permits"
+	ModeDelay   = "delay"
+)
+
+// State is the result of Lock.State. The values are those of `redfence explain --json`.
+type State string
+
+// States of a name.
+const (
+	Free      State = "free"
+	Held      State = "held"
+	Reserved  State = "offered"   // for the first waiter
+	Delayed   State = "delayed"   // a lease has expired, and its delay has not
+	Undecided State = "undecided" // Redlock clients have seats, and none has a majority
+	Value     State = "value"     // the key is not a lock
+)
+
+// Client describes the client that holds a lock or waits for it.
+type Client struct{ Owner, Name, Addr, Library, Node, User string }
+
+// Grant is one holder of a lock, or the vote of one seat.
+type Grant struct {
+	Client
+	HasOwner  bool          // false for a collection, and for a string that is longer than any owner
+	Token     int64         // 0 for none
+	Held      time.Duration // since the grant
+	Left      time.Duration // of the lease; negative without one
+	Delay     time.Duration // after an expiry
+	Session   int64         // 0 for none
+	Note      string
+	Holds     int // of a re-entrant lock, else 0
+	Seat      int64
+	Ephemeral bool
+	Reserved  bool
+}
+
+// Lock is a name that exists. Its own Grant describes the key as a whole.
+type Lock struct {
+	Grant
+	Key, Type, Mode, Through string
+	Listed                   bool    // the lock can have any number of holders; otherwise Holders has only its own Grant
+	Holders                  []Grant // the first ones, by owner
+	Holding, Permits         int64
+	DelayLeft                time.Duration
+	Votes                    []Grant
+	Waiting                  int64
+	Waiters                  []Client // the first ones, in the order of the queue
+}
+
+// Session is a lease over many locks. Of its Grant, only Client and Left are set.
+type Session struct {
+	Grant
+	ID, Locks int64
+	Title     string
+	Open      time.Duration
+}
+
+// ParseLock decodes a lock of LOCK.INFO or LOCK.LIST. It returns nil if the name is free.
+func ParseLock(v reply.Value) *Lock {
+	if len(v.Elems) == 0 {
+		return nil
+	}
+	l := &Lock{
+		Grant: parseGrant(v), Key: field(v, "name").Str, Type: field(v, "type").Str, Mode: field(v, "mode").Str, Through: field(v, "through").Str,
+		Permits: field(v, "permits").Int, DelayLeft: millis(field(v, "delay-left-ms")), Votes: parseList(field(v, "seats"), parseGrant),
+		Waiting: field(v, "waiting").Int, Waiters: parseList(field(v, "waiters"), parseClient),
+	}
+	l.Holders, l.Holding = []Grant{l.Grant}, 1
+	if holders := field(v, "holders"); !holders.IsNull() {
+		l.Listed, l.Holders, l.Holding = true, parseList(holders, parseGrant), field(v, "holding").Int
+	}
+	return l
+}
+
+// ParseSession decodes a session of SESSION.LIST.
+func ParseSession(v reply.Value) Session {
+	return Session{Grant: parseGrant(v), ID: field(v, "id").Int, Locks: field(v, "locks").Int, Title: field(v, "name").Str, Open: millis(field(v, "open-ms"))}
+}
+
+func parseGrant(v reply.Value) Grant {
+	return Grant{
+		Client: parseClient(v), HasOwner: !field(v, "owner").IsNull(), Token: field(v, "token").Int, Held: millis(field(v, "held-ms")),
+		Left: millis(field(v, "pttl")), Delay: millis(field(v, "delay-ms")), Session: field(v, "session").Int, Note: field(v, "note").Str,
+		Holds: len(field(v, "holds").Elems), Seat: field(v, "seat").Int, Ephemeral: field(v, "ephemeral").Int == 1, Reserved: field(v, "offered").Int == 1,
+	}
+}
+
+func parseClient(v reply.Value) Client {
+	return Client{
+		Owner: field(v, "owner").Str, Name: field(v, "client-name").Str, Addr: field(v, "client-addr").Str,
+		Library: field(v, "client-library").Str, Node: field(v, "node").Str, User: field(v, "user").Str,
+	}
+}
+
+// OnSeats reports whether the lock is that of Redlock clients.
+func (l *Lock) OnSeats() bool { return l.Through == "seat ports" }
+
+// IsValue reports whether the key is not a lock: a collection, or a string that is longer than any owner. A hash with a lease is a lock,
+// as some libraries store them.
+func (l *Lock) IsValue() bool {
+	return l.Type != "lock" && (l.Type != "string" || !l.HasOwner) && (l.Type != "hash" || l.Left < 0)
+}
+
+// State returns the state of the name. l may be nil.
+func (l *Lock) State() State {
+	switch {
+	case l == nil:
+		return Free
+	case l.Mode == ModeDelay:
+		return Delayed
+	case l.Type == "lock" && l.Holding > 0 && !slices.ContainsFunc(l.Holders, func(g Grant) bool { return !g.Reserved }):
+		return Reserved
+	case l.OnSeats() && l.Token == 0:
+		return Undecided
+	case l.IsValue():
+		return Value
+	}
+	return Held
+}
+
+// field returns a field of a map, or null.
+func field(v reply.Value, name string) reply.Value {
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		if v.Elems[i].Str == name {
+			return v.Elems[i+1]
+		}
+	}
+	return reply.Null
+}
+
+// millis converts milliseconds, of which there may be more than a Duration has.
+func millis(v reply.Value) time.Duration {
+	return time.Duration(min(v.Int, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+}
+
+func parseList[T any](list reply.Value, parse func(reply.Value) T) (items []T) {
+	for _, v := range list.Elems {
+		items = append(items, parse(v))
+	}
+	return items
+}
