@@ -70,7 +70,8 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 # The tests of each package, a short simulation and tests/smoke. The other tests of the whole stack have targets of their own.
 UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/run -e /tests/compa -e /tests/differential -e /tests/recipes)
 # Those whose tests depend on real clocks, disks, processes or the scheduler, the longest first.
-TIMED := $(addprefix github.com/redfence/redfence/,server/replica cmd/redfence tests/sim tests/smoke server client)
+TIMED := $(addprefix github.com/redfence/redfence/,server/replica cmd/redfence tests/sim tests/smoke server client server/node server/redfencetest \
+	$(addprefix cmd/redfence/internal/,cluster operator locks))
 
 .PHONY: test
 test: unit ## the tests that need only Go and make, about four minutes on two cores

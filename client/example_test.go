@@ -5,15 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"net"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/redfence/redfence/client"
 	"github.com/redfence/redfence/client/fence"
-	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server"
+	servernode "github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/replica/storage"
 )
@@ -22,22 +20,15 @@ import (
 var node string
 
 func TestMain(m *testing.M) {
-	r, err := replica.Start(context.Background(), replica.Config{
-		NodeID: "n1", RaftListen: "127.0.0.1:0", Held: storage.NewMemory(), Fatal: func(err error) { log.Fatal(err) },
-	})
+	const free = "127.0.0.1:0"
+	cfg := servernode.DefaultConfig()
+	cfg.Listen, cfg.RaftListen, cfg.Seats, cfg.HTTPListen = []string{free}, free, nil, nil
+	cfg.ConfigureReplica = func(r *replica.Config) { r.Held = storage.NewMemory() }
+	n, err := servernode.Start(context.Background(), cfg)
 	if err != nil {
 		log.Fatal(err)
 	}
-	s, err := server.New(r, server.Config{NodeID: "n1"})
-	if err != nil {
-		log.Fatal(err)
-	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		log.Fatal(err)
-	}
-	go s.Serve(ln, fsm.SharedSpace)
-	node = ln.Addr().String()
+	node = n.Addrs().Shared[0]
 	os.Exit(m.Run())
 }
 

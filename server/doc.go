@@ -7,7 +7,7 @@
 // changed, and that a grant is not answered once its lease may have ended (promises 2, 6, 8
 // and 9 of package fsm).
 //
-// cmd/redfence makes a Server in front of a Backend (a *replica.Node), passes listeners to
+// Package node makes a Server in front of a Backend (a *replica.Node), passes listeners to
 // Serve and the events of the state machine to Events, and ends it with Shutdown. The
 // package has no lock logic, doesn't know Raft, and keeps nothing that must survive a
 // restart.

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -29,7 +30,7 @@ func startDemo(t *testing.T) *demoRun {
 	t.Helper()
 	_, port, _ := net.SplitHostPort(freeport.Addrs(t, 1)[0])
 	d := &demoRun{cmd: exec.Command("redfence", "demo", "--json", "--port", port)}
-	d.cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir(), passwordVariable+"=not-for-the-demo")
+	d.cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir(), settings.PasswordVariable+"=not-for-the-demo")
 	d.cmd.Stderr = os.Stderr
 	out, err := d.cmd.StdoutPipe()
 	if err != nil {
@@ -43,7 +44,7 @@ func startDemo(t *testing.T) *demoRun {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := json.Unmarshal(line, d); err != nil || len(d.Nodes) != demoNodes {
+	if err := json.Unmarshal(line, d); err != nil || len(d.Nodes) != 3 {
 		t.Fatalf("%s: %v", line, err)
 	}
 	return d
@@ -79,7 +80,7 @@ func TestDemo(t *testing.T) {
 			follower = n
 		}
 	}
-	t.Setenv(addrVariable, follower.Client)
+	t.Setenv(settings.AddrVariable, follower.Client)
 	if got := retryOutput(t, "in this order", "explain", "door"); !strings.Contains(got, "door is held by") {
 		t.Errorf("nobody waits for the door:\n%s", got)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/fsm"
 )
 
@@ -102,9 +103,8 @@ func where(s *fsm.Spec) string {
 
 // TestConfigPage: docs/config.md says what --help says.
 func TestConfigPage(t *testing.T) {
-	c := defaultConfig()
 	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
-	c.bind(fs)
+	settings.NewServe(fs)
 	var b strings.Builder
 	b.WriteString(`# Settings of redfence serve
 
@@ -123,10 +123,10 @@ the file; ` + "`none`" + ` stands for no address, and for no file.
 		if f.DefValue != "" {
 			value = "`" + f.DefValue + "`"
 		}
-		fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s |\n", f.Name, variableOf(f.Name), value, cell(f.Usage))
+		fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s |\n", f.Name, settings.VariableOf(f.Name), value, cell(f.Usage))
 	})
-	b.WriteString("\nThe clients' password has no flag, since every user of the machine can read arguments. Set `" + passwordVariable +
-		"`, or put it into the first line of the file that `--password-file` names. The cluster secret has `" + clusterSecretVariable +
+	b.WriteString("\nThe clients' password has no flag, since every user of the machine can read arguments. Set `" + settings.PasswordVariable +
+		"`, or put it into the first line of the file that `--password-file` names. The cluster secret has `" + settings.ClusterSecretVariable +
 		"` and `--cluster-secret-file`.\n")
 	b.WriteString(strings.ReplaceAll(howValuesAreRead, "'", "`"))
 	page(t, "config.md", b.String())

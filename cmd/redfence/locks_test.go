@@ -7,29 +7,40 @@ import (
 	"testing"
 	"unicode"
 
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/cli"
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/server/redfencetest"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
-// nodeFor starts a node, and has the commands of a test ask it.
-func nodeFor(t *testing.T) *link {
+// testNode is a connection to the node of a test.
+type testNode struct {
+	operator.Conn
+	cluster *redfencetest.Cluster
+}
+
+// nodeFor starts a node, and makes the commands of a test connect to it.
+func nodeFor(t *testing.T) *testNode {
 	t.Helper()
-	n, p := startTestNode(t)
-	t.Cleanup(func() { n.end(false) })
-	addr := p.of(0)[0]
-	t.Setenv(addrVariable, addr)
-	l := &link{operator: operator{addr: addr}}
-	t.Cleanup(l.close)
+	l := &testNode{cluster: redfencetest.Start(t, 1)}
+	l.Addr = l.cluster.Addr()
+	t.Setenv(settings.AddrVariable, l.Addr)
+	t.Cleanup(l.Close)
 	return l
 }
 
 // do sends a command as it is typed, with _ for a blank within a word.
-func (l *link) do(t *testing.T, line string) any {
+func (l *testNode) do(t *testing.T, line string) any {
 	t.Helper()
 	var args []any
 	for word := range strings.FieldsSeq(line) {
 		args = append(args, strings.ReplaceAll(word, "_", " "))
 	}
-	v, err := l.ask(t.Context(), args...)
+	v, err := l.Do(t.Context(), args...)
 	if err != nil {
 		t.Fatalf("%s: %v", line, err)
 	}
@@ -40,7 +51,7 @@ func (l *link) do(t *testing.T, line string) any {
 func output(t *testing.T, args ...string) string {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	if status := run(context.Background(), args, strings.NewReader(""), &stdout, &stderr); status != exitOK {
+	if status := cli.Run(context.Background(), version, args, strings.NewReader(""), &stdout, &stderr); status != exit.OK {
 		t.Fatalf("%v: status %d: %s", args, status, stderr.String())
 	}
 	return stdout.String()
@@ -55,7 +66,7 @@ func TestLocksRefresh(t *testing.T) {
 	r.waitFor("and 292 more")
 	l.do(t, "set a-first-one alice px 600000")
 	r.waitFor("a-first-one")
-	if status := r.end(); status != exitOK {
+	if status := r.end(); status != exit.OK {
 		t.Errorf("status %d after Ctrl-C", status)
 	}
 	r.waitFor("\x1b[?1049l")
@@ -64,20 +75,6 @@ func TestLocksRefresh(t *testing.T) {
 		if text := strings.ReplaceAll(strings.ReplaceAll(line, "\x1b[K", ""), "\x1b[J", ""); len([]rune(text)) > 60 {
 			t.Errorf("%d characters in a line: %q", len([]rune(text)), text)
 		}
-	}
-}
-
-// TestLinkGoesOn checks that a command that repeats goes on at another node of --addr when the one that it has asked ends.
-func TestLinkGoesOn(t *testing.T) {
-	first, p := startTestNode(t)
-	second, q := startTestNode(t)
-	t.Cleanup(func() { second.end(false) })
-	l := &link{operator: operator{addr: p.of(0)[0] + "," + q.of(0)[0]}}
-	t.Cleanup(l.close)
-	l.do(t, "set door alice px 60000")
-	first.end(false)
-	if v := l.do(t, "get door"); v != nil {
-		t.Errorf("the second node has %v", v)
 	}
 }
 
@@ -91,9 +88,6 @@ func TestNamesLikePatterns(t *testing.T) {
 		if got := output(t, "locks", pattern, "--json"); strings.Count(got, `"name"`) != want {
 			t.Errorf("%s: want %d locks, got %s", pattern, want, got)
 		}
-	}
-	if got := (&lister{pattern: "a\x1b"}).nothing(t.Context()); strings.Contains(got, "*") {
-		t.Errorf("the quotes of a name became a part of a pattern: %s", got)
 	}
 }
 
@@ -111,7 +105,7 @@ func TestUserWithoutPassword(t *testing.T) {
 	output(t, "locks", "--user", "open", "--db", "1")
 	for _, args := range [][]string{{"locks", "--user", "closed"}, {"run", "order:2", "--user", "closed", "--", "echo", "ran"}} {
 		var stdout, stderr bytes.Buffer
-		if status := run(t.Context(), args, strings.NewReader(""), &stdout, &stderr); status != exitFailed || !strings.Contains(stderr.String(), "WRONGPASS") {
+		if status := cli.Run(t.Context(), version, args, strings.NewReader(""), &stdout, &stderr); status != exit.Failed || !strings.Contains(stderr.String(), "WRONGPASS") {
 			t.Errorf("%s without the password: status %d, %s%s", args[0], status, stdout.String(), stderr.String())
 		}
 	}
@@ -146,42 +140,12 @@ func TestLocksDuringDelay(t *testing.T) {
 	}
 }
 
-// TestWatchGoesOn checks that a feed whose connection breaks misses no event, and that one can begin at an event of the past.
-func TestWatchGoesOn(t *testing.T) {
-	l := nodeFor(t)
-	l.do(t, "set before alice px 60000") // a node without any event knows no place to go on from
-	events, lost := make(chan lockEvent, 100), make(chan error, 100)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	follow := func(place string) {
-		_ = l.follow(ctx, "*", place, func(e lockEvent) error { events <- e; return nil }, func(err error) { lost <- err })
-	}
-	go follow("")
-	first := <-events
-	if first.Event != "watch" || first.Place == "" {
-		t.Fatalf("the feed begins with %+v", first)
-	}
-	l.do(t, "client kill type pubsub")
-	<-lost // the next connection is not there yet
-	l.do(t, "set door alice px 60000")
-	want := lockEvent{Event: "grant", Name: "door", Who: "alice"}
-	check := func(e lockEvent) {
-		t.Helper()
-		if e.Place, e.Token = "", 0; e != want {
-			t.Errorf("got %+v", e)
-		}
-	}
-	check(<-events)
-	go follow(first.Place)
-	check(<-events)
-}
-
 // TestNamesInATerminal checks that names which would move the cursor don't reach a terminal, in no command and no format.
 func TestNamesInATerminal(t *testing.T) {
 	l := nodeFor(t)
 	evil := "\x1b]0;title\x07\x1b[2J\u009b1m\r\n"
 	for _, name := range []string{evil, "\xff"} {
-		if _, err := l.ask(t.Context(), "lock.acquire", name, evil, 60000, "note", evil); err != nil {
+		if _, err := l.Do(t.Context(), "lock.acquire", name, evil, 60000, "note", evil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -242,12 +206,12 @@ func retryOutput(t *testing.T, want string, args ...string) string {
 	return retry(func() (string, bool) { got := output(t, args...); return got, strings.Contains(got, want) })
 }
 
-// TestExplainedQueue checks that waiters are named in the order in which they get the lock, and one who is offered it.
+// TestExplainedQueue checks that waiters are named in the order in which they get the lock.
 func TestExplainedQueue(t *testing.T) {
 	l := nodeFor(t)
 	l.do(t, "set door alice px 60000")
 	for _, who := range []string{"zoe", "bob"} {
-		client := dial(l.operator)
+		client := redis.NewClient(&redis.Options{Addr: l.Addr, ReadTimeout: -1, MaxRetries: -1})
 		defer client.Close()
 		go client.Do(t.Context(), "lock.acquire", "door", who, 60000, "wait", 60000)
 		retryOutput(t, who, "explain", "door")
@@ -255,28 +219,18 @@ func TestExplainedQueue(t *testing.T) {
 	if got := output(t, "explain", "door"); !strings.Contains(got, "2 clients wait, in this order:\n  1. zoe, from 127") || !strings.Contains(got, "\n  2. bob, from 127") {
 		t.Errorf("got:\n%s", got)
 	}
-	x := &explanation{name: "door", lock: lockOf(map[any]any{"type": "lock", "mode": "exclusive", "holding": int64(1), "holders": []any{
-		map[any]any{"owner": "zoe", "offered": int64(1)},
-	}})}
-	if got := x.text(); !strings.HasPrefix(got, "door is free and reserved for zoe") {
-		t.Errorf("got:\n%s", got)
-	}
 }
 
 // TestTopRefreshes checks that top shows new locks in the same place, and that a cluster which is gone is no end.
 func TestTopRefreshes(t *testing.T) {
-	n, p := startTestNode(t)
-	addr := p.of(0)[0]
-	t.Setenv(addrVariable, addr)
+	l := nodeFor(t)
 	r := runInTerminal(t, 80, 10, "top", "--interval", "100ms")
 	r.waitFor("leader n1, 1 of 1 nodes up")
-	l := &link{operator: operator{addr: addr}}
 	l.do(t, "set door alice px 60000")
 	r.waitFor("door ")
-	l.close()
-	n.end(false)
+	l.cluster.StopLeader()
 	r.waitFor("Asking again; Ctrl-C ends it.")
-	if status := r.end(); status != exitOK {
+	if status := r.end(); status != exit.OK {
 		t.Errorf("status %d after Ctrl-C", status)
 	}
 }

@@ -1,6 +1,5 @@
-// Command redfence is a lock server that speaks the Redis protocol, with the commands
-// of its operators. It holds no logic: it turns flags, environment and signals into
-// calls of server and server/replica. Read run.go, then serve.go.
+// Command redfence is a lock server that speaks the Redis protocol, with the commands of its operators. The commands are in the packages
+// under internal, by task: read internal/cli, then internal/serve.
 package main
 
 import (
@@ -9,6 +8,8 @@ import (
 	"runtime/debug"
 	"syscall"
 
+	"github.com/redfence/redfence/cmd/redfence/internal/cli"
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 )
 
@@ -45,8 +46,8 @@ func recordedVersion(info *debug.BuildInfo) string {
 
 func main() {
 	supervisor.Main()
-	code := run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
-	if code == exitInterrupted {
+	code := cli.Run(context.Background(), version, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	if code == exit.Interrupted {
 		supervisor.Interrupt()
 		code = supervisor.SignalStatus(syscall.SIGINT)
 	}

@@ -1,22 +1,44 @@
 package main
 
 import (
+	"errors"
 	"fmt"
-	"net/http/httptest"
+	"io"
+	"net/http"
 	"sort"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redfence/redfence/server"
+	"github.com/redfence/redfence/server/node"
+	"github.com/redfence/redfence/server/redfencetest"
+	"github.com/redfence/redfence/server/secure"
+	"github.com/redfence/redfence/server/secure/securetest"
 )
 
 // TestMetricsPage: docs/metrics.md says what /metrics of a node that serves has.
 func TestMetricsPage(t *testing.T) {
-	n, _ := startTestNode(t)
-	defer n.end(false)
-	answer := httptest.NewRecorder()
-	n.server.Handler().ServeHTTP(answer, httptest.NewRequest("GET", "/metrics", nil))
-	page(t, "metrics.md", metricsPage(t, answer.Body.String()))
+	ca, err := securetest.New(t.TempDir(), "ca")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := ca.Issue("n1", time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := redfencetest.Start(t, 1, func(cfg *node.Config) { // only a node with TLS has the metrics of certificates
+		cfg.RaftMetrics, cfg.TLS, cfg.HTTPListen = true, secure.Files{Cert: files.Cert, Key: files.Key}, append(cfg.HTTPListen, "tls://127.0.0.1:0")
+	})
+	resp, err := http.Get("http://" + c.Nodes[0].HTTP + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := io.ReadAll(resp.Body)
+	if err := errors.Join(err, resp.Body.Close()); err != nil {
+		t.Fatal(err)
+	}
+	page(t, "metrics.md", metricsPage(t, string(text)))
 }
 
 func metricsPage(t *testing.T, text string) string {
@@ -32,8 +54,6 @@ func metricsPage(t *testing.T, text string) string {
 		}
 	}
 	server.Labelled(func(name, ofKind, what string) { help[name], kind[name] = what, ofKind })
-	help[certificateMetric], kind[certificateMetric] = certificateHelp, "gauge"
-	help[refusedMetric], kind[refusedMetric] = refusedHelp, "gauge"
 	var names []string
 	raft := false
 	for name := range help {

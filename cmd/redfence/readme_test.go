@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/server/redfencetest"
 )
 
 // TestReadmeQuickStart: what the README shows is what a new node answers.
@@ -18,9 +19,7 @@ func TestReadmeQuickStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, p := startTestNode(t)
-	defer n.end(false)
-	client := dial(operator{addr: p.of(0)[0]})
+	client := redis.NewClient(&redis.Options{Addr: redfencetest.Start(t, 1).Addr()})
 	defer client.Close()
 	lines := 0
 	for line := range strings.Lines(string(data)) {
@@ -63,24 +62,4 @@ func shownByCLI(client *redis.Client, words []string) string {
 		return fmt.Sprintf("(integer) %d", n)
 	}
 	return fmt.Sprint(v)
-}
-
-// startTestNode starts a node of its own cluster on free ports, ready to serve.
-func startTestNode(t *testing.T) (*node, *ports) {
-	t.Helper()
-	c := defaultConfig()
-	c.DataDir = t.TempDir()
-	c.Listen, c.Seats, c.HTTPListen = addrList{"127.0.0.1:0"}, addrList{"127.0.0.1:0"}, nil
-	c.RaftListen = "127.0.0.1:0"
-	p, err := openPorts(&c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n, err := startNode(context.Background(), &c, p, nil, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.serve(p)
-	retry(func() (string, bool) { return "", n.replica.Ready() == nil })
-	return n, p
 }

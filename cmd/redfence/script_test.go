@@ -16,6 +16,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/redfence/redfence/cmd/redfence/internal/cli"
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 	"github.com/redfence/redfence/tests/freeport"
 )
@@ -79,7 +82,10 @@ func redisCmd(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func ask(ts *testscript.TestScript, addr string, args []string) string {
-	client := dial(operator{addr: addr, password: ts.Getenv("CLIENT_PASSWORD")})
+	operator.MuteRedis()
+	client := redis.NewClient(&redis.Options{
+		Addr: addr, Password: ts.Getenv("CLIENT_PASSWORD"), MaxRetries: -1, DialerRetries: 1, ReadTimeout: operator.Timeout, DisableIdentity: true,
+	})
 	defer client.Close()
 	words := make([]any, len(args))
 	for i, a := range args {
@@ -175,8 +181,8 @@ func TestUsage(t *testing.T) {
 		{"run", "x", "--ttl", "1s1us", "--", "true"}, {"run", "x", "--note", strings.Repeat("n", 257), "--", "true"},
 	} {
 		var stdout, stderr bytes.Buffer
-		if code := run(context.Background(), args, strings.NewReader(""), &stdout, &stderr); code != exitUsage {
-			t.Errorf("%v: exit status %d, want %d", args, code, exitUsage)
+		if code := cli.Run(context.Background(), version, args, strings.NewReader(""), &stdout, &stderr); code != exit.Usage {
+			t.Errorf("%v: exit status %d, want %d", args, code, exit.Usage)
 		}
 		if stdout.Len() > 0 || !strings.HasPrefix(stderr.String(), "redfence: ") {
 			t.Errorf("%v: stdout %q, stderr %q", args, stdout.String(), stderr.String())

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/creack/pty"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/cli"
 )
 
 // terminalRun is a command that runs in a terminal of its own.
@@ -35,9 +37,9 @@ func runInTerminal(t *testing.T, columns, lines uint16, args ...string) *termina
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &terminalRun{t: t, cancel: cancel, ended: make(chan int, 1)}
-	go func() { _, _ = io.Copy(writerFunc(r.write), screen) }()
+	go func() { _, _ = io.Copy(r, screen) }()
 	go func() {
-		r.ended <- run(ctx, args, strings.NewReader(""), tty, tty)
+		r.ended <- cli.Run(ctx, version, args, strings.NewReader(""), tty, tty)
 	}()
 	t.Cleanup(func() {
 		cancel()
@@ -47,7 +49,7 @@ func runInTerminal(t *testing.T, columns, lines uint16, args ...string) *termina
 	return r
 }
 
-func (r *terminalRun) write(b []byte) (int, error) {
+func (r *terminalRun) Write(b []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.text.Write(b)

@@ -5,5 +5,5 @@
 // two goroutines in the same thread. A system call that blocks, such as an fsync, still gets a thread of its own.
 //
 // It guarantees that a node gets all processors at the end of the first period whose load is over a limit of limits.go. The
-// setting belongs to the process, so only package main calls Adapt. Read procs.go first.
+// setting belongs to the process, so only `redfence serve` calls Adapt. Read procs.go first.
 package procs

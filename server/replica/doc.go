@@ -5,7 +5,7 @@
 // leader, that a read sees every write that was acknowledged before it, and that the lease clock never runs faster than the
 // leader's monotonic clock (promises 2, 4, 5, 6 and 7 of package fsm; docs/safety.md has the arguments).
 //
-// Package server calls it, from any number of goroutines, and cmd/redfence starts and closes it. It knows neither the Redis protocol
+// Package server calls it, from any number of goroutines, and package node starts and closes it. It knows neither the Redis protocol
 // nor locks. Only in this folder are raft, files, and connections between nodes.
 //
 // A Node creates its parts and connects them (build.go). A command passes them in this order:

@@ -70,7 +70,8 @@ func listedAsLost(t *testing.T) (names []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range lostRow.FindAllStringSubmatch(string(page), -1) {
+	_, exceptions, _ := strings.Cut(string(page), "# Exceptions")
+	for _, row := range lostRow.FindAllStringSubmatch(exceptions, -1) {
 		names = append(names, row[1])
 	}
 	if len(names) != lostNames {

@@ -6,6 +6,9 @@ import (
 	"testing"
 )
 
+// cmd is the directory of the binary's packages.
+const cmd = "cmd/redfence/internal/"
+
 // mayImport is the import matrix: which of our packages a package may import.
 // A package that is not in it fails the test, so that a new one gets its place.
 var mayImport = map[string][]string{
@@ -13,9 +16,9 @@ var mayImport = map[string][]string{
 	"fsm/acl":                               {},
 	"fsm/reply":                             {},
 	"fsm/script":                            {"fsm/reply"},
-	"server":                                {"fsm", "fsm/acl", "fsm/reply", "redlockcompat", "server/audit", "server/console", "server/lobby", "server/memory", "server/pubsub", "server/replica", "server/resp", "server/secure", "server/topology", "server/tracking"},
+	"server":                                {"fsm", "fsm/acl", "fsm/reply", "internal/model", "redlockcompat", "server/audit", "server/console", "server/lobby", "server/memory", "server/pubsub", "server/replica", "server/resp", "server/secure", "server/topology", "server/tracking"},
 	"server/audit":                          {},
-	"server/console":                        {"fsm", "fsm/acl", "fsm/reply", "server/audit", "server/memory", "server/printable", "server/pubsub", "server/replica", "server/secure"},
+	"server/console":                        {"fsm", "fsm/acl", "fsm/reply", "internal/model", "server/audit", "server/memory", "server/printable", "server/pubsub", "server/replica", "server/secure"},
 	"server/direct":                         {},
 	"server/lobby":                          {},
 	"server/memory":                         {"fsm", "fsm/reply"},
@@ -52,8 +55,27 @@ var mayImport = map[string][]string{
 	"client":                                {"internal/uptime"},
 	"internal/uptime":                       {},
 	"client/fence":                          {},
-	"cmd/redfence":                          {"client", "fsm", "redlockcompat", "redlockcompat/compare", "server", "server/printable", "server/procs", "server/replica", "server/replica/raftmetrics", "server/secure"},
-	"cmd/redfence/internal/":                {"internal/uptime"},
+	"internal/address":                      {"server/secure"},
+	"internal/bytesize":                     {},
+	"internal/model":                        {"fsm/reply", "internal/address", "server/replica"},
+	"server/node":                           {"fsm", "internal/address", "internal/bytesize", "internal/model", "server", "server/replica", "server/replica/raftmetrics", "server/secure"},
+	"server/redfencetest":                   {"fsm", "fsm/reply", "internal/model", "server/node", "server/replica"},
+
+	"cmd/redfence":     {cmd + "cli", cmd + "exit", cmd + "supervisor"},
+	cmd + "cli":        {cmd, "server/printable"},
+	cmd + "demo":       {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "serve", cmd + "settings", cmd + "terminal", "client", "server/node"},
+	cmd + "compare":    {cmd + "exit", cmd + "serve", cmd + "settings", cmd + "terminal", "redlockcompat/compare", "server/node", "server/replica"},
+	cmd + "serve":      {cmd + "exit", cmd + "logqueue", cmd + "settings", cmd + "terminal", "internal/address", "internal/model", "server/node", "server/procs"},
+	cmd + "run":        {cmd + "exit", cmd + "logqueue", cmd + "operator", cmd + "settings", cmd + "supervisor", cmd + "terminal", "client", "internal/address"},
+	cmd + "locks":      {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "fsm/acl", "internal/model", "server/printable"},
+	cmd + "cluster":    {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "internal/address", "internal/model", "server/node", "server/replica"},
+	cmd + "backup":     {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "internal/model", "server/node", "server/replica"},
+	cmd + "operator":   {cmd + "exit", cmd + "settings", cmd + "terminal", "fsm", "fsm/reply", "internal/address", "server/secure"},
+	cmd + "settings":   {cmd + "exit", cmd + "terminal", "internal/address", "internal/bytesize", "server", "server/node", "server/printable", "server/replica", "server/secure"},
+	cmd + "supervisor": {"internal/uptime"},
+	cmd + "exit":       {},
+	cmd + "logqueue":   {},
+	cmd + "terminal":   {},
 }
 
 // onlyIn says in which of our packages a library may be used: the seams at
@@ -71,8 +93,7 @@ var onlyIn = map[string][]string{
 	"github.com/zeebo/xxh3":                   {"fsm"},
 	"github.com/spf13/cobra":                  {"cmd/redfence"},
 	"github.com/spf13/pflag":                  {"cmd/redfence"},
-	"github.com/knadh/koanf/v2":               {"cmd/redfence"},
-	"github.com/prometheus/client_golang":     {"server", "server/replica/raftmetrics", "cmd/redfence"},
+	"github.com/prometheus/client_golang":     {"server", "server/replica/raftmetrics"},
 	"github.com/mattn/go-runewidth":           {"cmd/redfence/internal/terminal"},
 	"github.com/redis/go-redis/v9":            {"client", "cmd/redfence", "redlockcompat/compare"},
 	"github.com/go-redsync/redsync/v4":        {"redlockcompat/compare"},
@@ -160,7 +181,7 @@ func TestNothingImportsTests(t *testing.T) {
 			if own && isTests(p) && !s.test && !isTests(s.pkg) {
 				t.Errorf("%s imports %s", s.path, p)
 			}
-			if i == "testing" && !s.test && !isTests(s.pkg) {
+			if i == "testing" && !s.test && !isTests(s.pkg) && s.pkg != "server/redfencetest" {
 				t.Errorf("%s: package testing in what is shipped", s.path)
 			}
 		}

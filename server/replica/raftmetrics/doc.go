@@ -3,6 +3,6 @@
 // It guarantees the same metrics under the same names whether raft counts with hashicorp/go-metrics
 // (build tag hashicorpmetrics) or with armon/go-metrics (without it, as after go install).
 //
-// cmd/redfence makes the sink with NewSink, and server/replica passes it to SetGlobal before it starts
+// server/node makes the sink with NewSink, and server/replica passes it to SetGlobal before it starts
 // raft. Every function may be called from any goroutine.
 package raftmetrics

@@ -1,0 +1,143 @@
+// Package backup has the commands backup, restore and recover. The last two work on a data directory, without a running node.
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/server/replica"
+)
+
+// NewBackup returns `redfence backup`.
+func NewBackup() *cobra.Command {
+	var o operator.Target
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "backup FILE",
+		Short: "Write everything that a cluster holds to a file",
+		Long: `Write all that a running cluster holds to a file: keys, locks and their leases,
+sessions, scripts and the last fencing token. Any node can be asked; everything
+that was acknowledged before is in it. The file gets its name when it is whole; with -
+in its place the backup goes to standard output, and only status 0 says that it is whole.
+
+redfence restore makes a new cluster of it.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, stop := exit.OnSignal(cmd.Context())
+			defer stop()
+			if args[0] == "-" && asJSON {
+				return exit.Usagef("--json and - exclude one another: both go to standard output")
+			}
+			var got progressWriter
+			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "backup: " + terminal.Bytes(got.size.Load()) })
+			defer progress.End()
+			if args[0] == "-" {
+				return stream(ctx, &o, cmd.OutOrStdout(), &got)
+			}
+			size, err := save(ctx, &o, args[0], &got)
+			progress.End()
+			if err != nil {
+				return err
+			}
+			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{"file": args[0], "bytes": size}, fmt.Sprintf("%s: %d bytes\n", args[0], size))
+		},
+	}
+	o.Bind(cmd)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
+	return cmd
+}
+
+// progressWriter counts the bytes of a backup.
+type progressWriter struct{ size atomic.Int64 }
+
+func (w *progressWriter) Write(b []byte) (int, error) {
+	w.size.Add(int64(len(b)))
+	return len(b), nil
+}
+
+// save writes a backup beside the file, and gives it the file's name when it is whole.
+func save(ctx context.Context, o *operator.Target, file string, got io.Writer) (size int64, err error) {
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		return 0, fmt.Errorf("%s is there and is no regular file", file)
+	}
+	if real, err := filepath.EvalSymlinks(file); err == nil {
+		file = real
+	}
+	client, err := o.Connect(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer client.Close()
+	f, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".*")
+	if errors.Is(err, os.ErrNotExist) {
+		return 0, fmt.Errorf("there is no folder %s: create it first", filepath.Dir(file))
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer func() {
+		f.Close()
+		if err != nil {
+			_ = os.Remove(f.Name())
+		}
+	}()
+	if size, err = fetch(ctx, o, client, io.MultiWriter(f, got)); err != nil {
+		return 0, err
+	}
+	if err := f.Sync(); err != nil {
+		return 0, err
+	}
+	if err := replica.CheckBackup(f.Name()); err != nil {
+		return 0, err
+	}
+	return size, os.Rename(f.Name(), file)
+}
+
+// stream writes a backup to a writer that can't be read again.
+func stream(ctx context.Context, o *operator.Target, to, got io.Writer) error {
+	client, err := o.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	sum := new(replica.BackupSum)
+	if _, err := fetch(ctx, o, client, io.MultiWriter(to, sum, got)); err != nil {
+		return err
+	}
+	if !sum.IsValid() {
+		return errors.New("the backup is damaged: it was changed on its way")
+	}
+	return nil
+}
+
+// fetch writes the parts of a new backup and returns their total size in bytes.
+func fetch(ctx context.Context, o *operator.Target, client *redis.Client, to io.Writer) (size int64, err error) {
+	id, err := client.Do(ctx, "redfence", "backup").Text()
+	for err == nil {
+		var part string
+		part, err = client.Do(ctx, "redfence", "backup", id).Text()
+		if err != nil || part == "" {
+			break
+		}
+		size += int64(len(part))
+		_, err = io.WriteString(to, part)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return 0, fmt.Errorf("no backup: %w", context.Cause(ctx))
+	case err != nil:
+		return 0, o.Explain(err)
+	}
+	return size, nil
+}

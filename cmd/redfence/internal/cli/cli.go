@@ -1,0 +1,97 @@
+// Package cli assembles the commands of redfence, runs one, and turns its error into a message and an exit status. It also has the commands
+// about the binary itself: version, completion and man.
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"runtime"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/backup"
+	"github.com/redfence/redfence/cmd/redfence/internal/cluster"
+	"github.com/redfence/redfence/cmd/redfence/internal/compare"
+	"github.com/redfence/redfence/cmd/redfence/internal/demo"
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/locks"
+	"github.com/redfence/redfence/cmd/redfence/internal/logqueue"
+	"github.com/redfence/redfence/cmd/redfence/internal/run"
+	"github.com/redfence/redfence/cmd/redfence/internal/serve"
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/server/printable"
+)
+
+// Run runs the command that args name, and returns the exit status. It never exits the process itself.
+func Run(ctx context.Context, version string, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	// An error before a command's own code runs is an error in its arguments.
+	started := false
+	root := NewRoot(version)
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		started = true
+		return settings.BeforeRun(cmd)
+	}
+	if err := settings.CheckArguments(root, args); err != nil {
+		printError(stderr, err)
+		return exit.Usage
+	}
+	root.SetArgs(args)
+	root.SetIn(stdin)
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	cmd, err := root.ExecuteContextC(ctx)
+	if err == nil {
+		return exit.OK
+	}
+	if !started && !strings.HasPrefix(err.Error(), "usage:") {
+		err = fmt.Errorf("%w; see %s --help", oneLine(err), cmd.CommandPath())
+	}
+	status := exit.StatusOf(err)
+	if !started {
+		status = exit.Usage
+	}
+	if err != error(exit.Error{Status: status}) {
+		printError(stderr, err)
+	}
+	return status
+}
+
+// printError writes the last line of the process, and gives up if it isn't read in time.
+func printError(w io.Writer, err error) {
+	q := logqueue.New(w, func(int) {})
+	defer q.Close()
+	fmt.Fprintf(q, "redfence: %s\n", printable.Lines(err.Error()))
+}
+
+// oneLine returns an error about an unknown command with the similar ones, which cobra lists below it, in the same line.
+func oneLine(err error) error {
+	text, similar, _ := strings.Cut(err.Error(), "\n\nDid you mean this?\n")
+	if names := strings.Fields(similar); len(names) > 0 {
+		return fmt.Errorf("%s (did you mean %s?)", text, strings.Join(names, " or "))
+	}
+	return err
+}
+
+// NewRoot returns the command `redfence` with all commands below it.
+func NewRoot(version string) *cobra.Command {
+	root := &cobra.Command{
+		Use:           "redfence",
+		Short:         "A lock server that speaks the Redis protocol and replicates through Raft",
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Version:       fmt.Sprintf("redfence %s %s %s/%s", version, runtime.Version(), runtime.GOOS, runtime.GOARCH),
+	}
+	root.SetVersionTemplate("{{.Version}}\n")
+	remove := cluster.NewRemove()
+	remove.Hidden = true // it is the same as cluster remove
+	root.AddCommand(
+		serve.New(version), serve.NewHealth(), run.New(), locks.NewLocks(), locks.NewWatch(), locks.NewExplain(), locks.NewTop(),
+		cluster.NewStatus(), cluster.New(), remove, backup.NewBackup(), backup.NewRestore(), backup.NewRecover(),
+		demo.New(version), compare.New(version), newVersion(version), newManual(version),
+	)
+	addCompletion(root)
+	settings.EachCommand(root, settings.AddReaders)
+	return root
+}

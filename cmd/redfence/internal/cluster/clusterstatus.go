@@ -1,0 +1,133 @@
+package cluster
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+)
+
+func newClusterStatus() *cobra.Command {
+	var o operator.Target
+	var asJSON, check bool
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the nodes of a cluster, what is wrong with one, and what to do",
+		Long: `Show the nodes of a cluster: who leads, who has a vote, how many entries each node
+lacks, and its version. Of a node that is away it says since when, and what to do.
+Any node can be asked.
+
+With --check it prints nothing: the exit status is 0 if the node that is asked can
+serve, and 1 if it can't, with the reason on standard error. Other nodes that are
+down and an election don't count. In a container:
+
+  HEALTHCHECK CMD ["/redfence","cluster","status","--check"]`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if check {
+				return checkNode(cmd.Context(), o, asJSON)
+			}
+			st, err := Diagnose(cmd.Context(), &o)
+			if err != nil {
+				return err
+			}
+			if asJSON {
+				return terminal.WriteJSON(cmd.OutOrStdout(), withRemedies(st, &o))
+			}
+			return writeCluster(cmd.OutOrStdout(), st, &o)
+		},
+	}
+	o.Bind(cmd)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print everything as JSON")
+	bindCheck(cmd, &check)
+	return cmd
+}
+
+// withRemedies returns the object that redfence status --json prints, with the state of each member and the remedy added.
+func withRemedies(st *Status, o *operator.Target) any {
+	for i, m := range st.Members {
+		if fields, ok := st.fields["members"].([]any)[i].(map[any]any); ok {
+			fields["state"], fields["todo"] = m.State, m.remedy(st, o)
+		}
+	}
+	all, up, quorum := st.Votes()
+	st.fields["votes"] = map[any]any{"all": all, "there": up, "needed": quorum}
+	return st.fields
+}
+
+func writeCluster(w io.Writer, st *Status, o *operator.Target) error {
+	all, up, quorum := st.Votes()
+	if all == 0 {
+		fmt.Fprintf(w, "no cluster yet\n")
+	} else {
+		fmt.Fprintf(w, "cluster %s, leader %s, term %v: %d of %d voting nodes are up, %d are needed\n", terminal.Safe(st.Cluster), terminal.Safe(st.Leader), st.fields["term"], up, all, quorum)
+	}
+	fmt.Fprintf(w, "asked %s, which is %s\n\n", terminal.Safe(st.Node), readiness(st))
+	t := terminal.Table{Columns: []terminal.Column{
+		{Title: "NODE", Min: 8}, {Title: "STATE"}, {Title: "VOTE"}, {Title: "LAG"}, {Title: "VERSION", Drop: 1}, {Title: "CLIENTS"}, {Title: "RAFT", Drop: 2},
+	}}
+	for _, m := range st.Members {
+		vote := "no"
+		if m.Voter {
+			vote = "yes"
+		}
+		t.Add(terminal.Safe(m.Node), m.State, vote, lagText(&m), terminal.Safe(m.Version), terminal.Safe(m.Client), terminal.Safe(m.Raft))
+	}
+	columns, _ := terminal.Size(w)
+	if err := t.Write(w, columns); err != nil {
+		return err
+	}
+	if st.Member(st.Node) == nil {
+		fmt.Fprintf(w, "\n%s is not a member of a cluster. It says: %s\n", terminal.Safe(st.Node), terminal.Safe(st.NotReady))
+	}
+	for _, m := range st.Members {
+		if remedy := m.remedy(st, o); remedy != "" {
+			fmt.Fprintf(w, "\n%s\n", remedy)
+		}
+	}
+	return nil
+}
+
+// remedy describes the fault of a member and how to fix it, "" if the member is healthy.
+func (m *Member) remedy(st *Status, o *operator.Target) string {
+	node, what := terminal.Safe(m.Node), ""
+	switch {
+	case m.State == stateHalted:
+		return fmt.Sprintf("%s runs and serves nobody: %s", node, terminal.Safe(m.reason))
+	case m.certRefused:
+		return fmt.Sprintf("%s runs, but %s. Renew the files that it was started with.", node, terminal.Safe(m.reason))
+	case m.State == stateCutOff:
+		return fmt.Sprintf("%s runs, and the leader has not heard it %s. It says: %s. See that they reach each other's raft ports.", node, m.downFor(), terminal.Safe(m.reason))
+	case m.State == stateDown && st.Leader == "":
+		return fmt.Sprintf("%s does not answer at %s with the data of this cluster: start it if it is down. Nothing is granted until a majority runs.\n"+
+			"  If a majority has lost its data for good: redfence recover --help", node, terminal.Safe(m.Client))
+	case m.State == stateDown:
+		if long := m.downFor(); long != "" {
+			what = " " + long
+		}
+		return fmt.Sprintf("%s is down%s: start it again.\n  If its data is lost: %s\n  If it is gone for good: %s",
+			node, what, o.CommandLine("cluster replace", m.Node), o.CommandLine("cluster remove", m.Node))
+	case m.State == stateCatching:
+		return fmt.Sprintf("%s gets its vote when it has caught up.", node)
+	case m.reason != "":
+		return fmt.Sprintf("%s can't serve: %s", node, terminal.Safe(m.reason))
+	}
+	return ""
+}
+
+// downFor returns how long the member has been silent towards the leader, "" if that is unknown. It is a minimum if the member has not
+// answered since the leader's election.
+func (m *Member) downFor() string {
+	if m.Heard < 0 {
+		return ""
+	}
+	long := m.Heard.Round(time.Second).String()
+	if m.Lag < 0 {
+		long = "at least " + long
+	}
+	return fmt.Sprintf("for %s, since %s", long, time.Now().Add(-m.Heard).Format(time.DateTime))
+}

@@ -1,0 +1,218 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/node"
+	"github.com/redfence/redfence/server/replica"
+)
+
+// A node joins a cluster by itself. The commands add and replace tell an operator whether a node can join now, how to start it, and when
+// it has its vote. The next node must wait until then.
+
+const (
+	joinWaitDefault = 10 * time.Minute
+	// detectionTime is how long a leader takes to notice that a member has gone, or that it is there after an election.
+	detectionTime = model.MemberSilence + time.Second
+)
+
+// guide runs the steps of an operator who starts a node without data.
+type guide struct {
+	operator.Target
+	node   string
+	wait   time.Duration
+	asJSON bool
+	out    io.Writer
+	// progress shows that the command waits.
+	progress *terminal.Progress
+}
+
+func (g *guide) bind(cmd *cobra.Command) {
+	g.Bind(cmd)
+	cmd.Flags().DurationVar(&g.wait, "wait", joinWaitDefault, "how long to wait for its vote; 0 prints the command line and ends")
+	cmd.Flags().BoolVar(&g.asJSON, "json", false, "print each step as JSON, an object a line")
+}
+
+// run checks the node id and calls do, with a context that ends at a signal.
+func (g *guide) run(cmd *cobra.Command, id string, do func(context.Context) error) error {
+	if !node.IsValidID(id) {
+		return exit.Usagef("%q is no node id: want 1 to 64 of A-Z a-z 0-9 . _ -", id)
+	}
+	if g.wait < 0 {
+		return exit.Usagef("--wait is negative")
+	}
+	g.node, g.out = id, cmd.OutOrStdout()
+	ctx, stop := exit.OnSignal(cmd.Context())
+	defer stop()
+	g.progress = terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "waiting for " + id })
+	defer g.progress.End()
+	return do(ctx)
+}
+
+// temporary marks an error that can end within the time that the leader needs to judge all members.
+type temporary struct{ error }
+
+// whenSafe returns the status if a node can join now, and check finds nothing against it.
+func (g *guide) whenSafe(ctx context.Context, check func(*Status) error) (*Status, error) {
+	for began := time.Now(); ; {
+		st, err := g.status(ctx)
+		if err == nil {
+			err = g.checkOthers(st)
+		}
+		if err == nil {
+			err = check(st)
+		}
+		if _, retry := err.(temporary); !retry || time.Since(began) > detectionTime {
+			return st, err
+		}
+		if err := operator.Pause(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// status returns the status as the leader reports it. Its members include the leader.
+func (g *guide) status(ctx context.Context) (*Status, error) {
+	t := g.Target // of several addresses each call takes the first that answers
+	st, err := Diagnose(ctx, &t)
+	switch {
+	case err != nil:
+		return nil, err
+	case st.Leader == "":
+		return nil, temporary{fmt.Errorf("not now: nobody leads; %s says: %s", terminal.Safe(st.Node), terminal.Safe(st.NotReady))}
+	case st.leader() == nil:
+		return nil, temporary{errors.New("not now: the leader has changed")}
+	}
+	return st, nil
+}
+
+// checkOthers returns an error unless every other member has its vote and the log. A node that catches up can't vote, so a second
+// one without the log could cost the majority.
+func (g *guide) checkOthers(st *Status) error {
+	for _, m := range st.Members {
+		switch name := terminal.Safe(m.Node); {
+		case m.Node == g.node:
+		case m.IsAway():
+			return fmt.Errorf("not now: %s is %s, and two nodes would be missing: redfence cluster status says what to do", name, m.State)
+		case !m.Voter:
+			return fmt.Errorf("not now: %s has no vote yet, and two nodes would be missing: wait until it has caught up", name)
+		case m.Lag < 0:
+			return temporary{fmt.Errorf("not now: only the leader knows how far %s is, and can't be reached from here: give the leader's address as --addr", name)}
+		case m.Lag > replica.CaughtUpWithin:
+			return temporary{fmt.Errorf("not now: %s is %d entries behind: wait until it has caught up", name, m.Lag)}
+		}
+	}
+	return nil
+}
+
+// step is the progress of a node that joins.
+type step struct {
+	Node  string `json:"node"`
+	State string `json:"state"`
+	Lag   int64  `json:"lag"`      // entries that it lacks
+	Votes int    `json:"votes"`    // of the whole cluster
+	Spare int    `json:"may_fail"` // how many nodes may fail
+}
+
+const (
+	stepAbsent  = "absent" // it has not joined
+	stepCatches = "catching up"
+	stepVotes   = "voter"
+)
+
+// start prints the command line of the node and waits until the node has its vote.
+func (g *guide) start(ctx context.Context, st *Status, m *Member) error {
+	s, unread := readJoinSettings(ctx, g.Target)
+	command := serveCommand(m, st.leader().Raft, &s)
+	err := g.progress.Above(func() error { return g.printCommand(m, command, settingsNote(command, &s, unread)) })
+	if err != nil || g.wait == 0 {
+		return err
+	}
+	return g.await(ctx)
+}
+
+// printCommand prints the command line of a node, and a note about it.
+func (g *guide) printCommand(m *Member, command []string, note string) error {
+	if g.asJSON {
+		return json.NewEncoder(g.out).Encode(map[string]any{"node": g.node, "note": note, "state": stepAbsent, "command": command})
+	}
+	how := "Start it with an empty data directory"
+	switch {
+	case m.State == stateHalted:
+		how = "Stop its process. Then start it with its usual flags and an empty data directory, or with"
+	case m.State != "":
+		how = "Start it with its usual flags and an empty data directory, or with"
+	}
+	_, err := fmt.Fprintf(g.out, "%s can join now. %s:\n\n  %s\n\n%s\n", g.node, how, terminal.ShellLine(command), note)
+	return err
+}
+
+// await prints the progress of the node until it has its vote. If g.wait is 0, it prints the progress once.
+func (g *guide) await(ctx context.Context) error {
+	var last step
+	for began := time.Now(); ; {
+		st, err := g.status(ctx)
+		if err == nil && g.stepOf(st) != last {
+			last = g.stepOf(st)
+			if err := g.progress.Above(func() error { return g.printStep(&last) }); err != nil {
+				return err
+			}
+		}
+		switch {
+		case last.State == stepVotes, g.wait == 0 && err == nil:
+			return nil
+		case time.Since(began) < g.wait:
+		case err != nil:
+			return err
+		case last.State == stepAbsent:
+			return fmt.Errorf("%s has not joined within %v: its log says why", g.node, g.wait)
+		default:
+			return fmt.Errorf("%s has no vote after %v: it lacks %d entries", g.node, g.wait, last.Lag)
+		}
+		if err := operator.Pause(ctx); err != nil {
+			return fmt.Errorf("%s has no vote yet: %w", g.node, err)
+		}
+	}
+}
+
+// stepOf returns the progress of the node. A member that has not answered the leader yet counts as absent: its vote can be that of the
+// node's former disk.
+func (g *guide) stepOf(st *Status) step {
+	all, _, quorum := st.Votes()
+	s := step{Node: g.node, State: stepAbsent, Votes: all, Spare: all - quorum}
+	switch m := st.Member(g.node); {
+	case m == nil || m.IsAway() || m.Lag < 0:
+	case m.Voter:
+		s.State = stepVotes
+	default:
+		s.State, s.Lag = stepCatches, m.Lag
+	}
+	return s
+}
+
+func (g *guide) printStep(s *step) error {
+	if g.asJSON {
+		return json.NewEncoder(g.out).Encode(s)
+	}
+	var err error
+	switch s.State {
+	case stepAbsent:
+		_, err = fmt.Fprintf(g.out, "waiting for %s to join\n", s.Node)
+	case stepCatches:
+		_, err = fmt.Fprintf(g.out, "%s has joined and lacks %d entries\n", s.Node, s.Lag)
+	case stepVotes:
+		_, err = fmt.Fprintf(g.out, "%s has its vote: %d nodes vote, and %d of them may fail\n", s.Node, s.Votes, s.Spare)
+	}
+	return err
+}

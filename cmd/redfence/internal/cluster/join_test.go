@@ -1,0 +1,105 @@
+package cluster
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/secure"
+)
+
+// A node that joins gets the leader's ports on its own host, and other ports where it has none of its own.
+func TestNewMemberServesLikeTheLeader(t *testing.T) {
+	for _, c := range []struct {
+		name, leader, client, http string
+		raft                       string
+		wantClient, wantHTTP       string
+	}{
+		{"another machine", "10.0.0.1:7379", "10.0.0.1:6379", "127.0.0.1:8379", "10.0.0.4:7379", "10.0.0.4:6379", "127.0.0.1:8379"},
+		{"another name, TLS", "n1.lan:7379", "tls://n1.lan:6380", "", "n4.lan:7000", "tls://n4.lan:6380", ""},
+		{"the same machine", "127.0.0.1:7379", "127.0.0.1:6379", "127.0.0.1:8379", "127.0.0.1:7679", "127.0.0.1:6679", "127.0.0.1:8679"},
+		{"no such port", "[::1]:7379", "[::1]:65000", "[::1]:8379", "[::1]:9379", "[::1]:0", "[::1]:10379"},
+	} {
+		leader := model.Member{Node: "n1", Leader: true, Raft: c.leader, Client: c.client, HTTP: c.http, Seats: []string{c.client}}
+		got := newMember(&Member{Member: leader}, "n4", c.raft)
+		if got.Client != c.wantClient || got.HTTP != c.wantHTTP || !slices.Equal(got.Seats, []string{c.wantClient}) {
+			t.Errorf("%s: serves at %q, seats %q, HTTP %q", c.name, got.Client, got.Seats, got.HTTP)
+		}
+	}
+}
+
+// The command of a new node has the settings that the nodes share, and is valid.
+func TestServeLineHasSharedSettings(t *testing.T) {
+	old := settings.NewServe(pflag.NewFlagSet("", pflag.ContinueOnError))
+	old.TLS = secure.Files{Cert: "/pki/n1.crt", Key: "/pki/n1/tls.key"}
+	old.RaftTLS = secure.Files{Cert: "/n1/pki/n10.crt", Key: "/pki/raft-n1.key", CA: "/pki/n1-ca.crt"}
+	old.ACLFile, old.ACLReplace, old.Insecure, old.MaxMemory, old.Password = "/etc/users", true, true, 3<<20, "hidden"
+	var s settings.Join
+	if err := json.Unmarshal([]byte(old.ForJoin()), &s); err != nil || strings.Contains(old.ForJoin(), "hidden") {
+		t.Fatalf("%s: %v", old.ForJoin(), err)
+	}
+	if !slices.Equal(s.Environment, []string{settings.PasswordVariable}) {
+		t.Errorf("variables %v", s.Environment)
+	}
+	for client, wantTLS := range map[string]secure.Files{"tls://10.0.0.3:6380": {Cert: "/pki/n3.crt", Key: "/pki/n3/tls.key"}, "10.0.0.3:6379": {}, "": {}} {
+		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+		c := settings.NewServe(fs)
+		line := serveCommand(&Member{Member: model.Member{Node: "n3", Client: client, Raft: "10.0.0.3:7379"}}, "10.0.0.1:7379", &s)
+		if err := errors.Join(fs.Parse(line[2:]), c.Validate()); err != nil {
+			t.Errorf("%v: %v", line, err)
+		}
+		wantRaft := secure.Files{Cert: "/n1/pki/n10.crt", Key: "/pki/raft-n3.key", CA: "/pki/n1-ca.crt"}
+		if c.TLS != wantTLS || c.RaftTLS != wantRaft || c.ACLFile != old.ACLFile || c.ACLReplace || !c.Insecure || c.MaxMemory != old.MaxMemory {
+			t.Errorf("got %v", line)
+		}
+	}
+}
+
+// Each setting of the asked node is in the command, or in the note with that node's value.
+func TestNoSettingIsDroppedSilently(t *testing.T) {
+	certificate := []string{"--tls-cert-file=/pki/n1.crt", "--tls-key-file=/pki/n1.key"}
+	for name, c := range map[string]struct {
+		client         string
+		printed, noted []string
+		files          bool
+	}{
+		"a second address with TLS": {client: "10.0.0.3:6379", noted: append([]string{
+			"--listen=10.0.0.1:6379,tls://10.0.0.1:6380", "--sentinel-listen=10.0.0.1:26379", "--advertise=n1.lan:6379",
+			"--raft-advertise=n1.lan:7379", "--unix-socket=/run/n1.sock", "--http-listen=10.0.0.1:8379", "--tls-certificate-users=true",
+		}, certificate...)},
+		"only TLS":       {client: "tls://10.0.0.3:6380", printed: append([]string{"--listen=tls://10.0.0.1:6380"}, certificate...), files: true},
+		"all interfaces": {client: "10.0.0.3:6379", noted: []string{"--listen=0.0.0.0:6379", "--raft-listen=0.0.0.0:7379"}},
+		"behind NAT":     {client: "n3.lan:6379", noted: []string{"--listen=10.0.0.1:6379", "--advertise=n1.lan:6379"}},
+		"mapped ports": {client: "n3.lan:6379", noted: []string{
+			"--sentinel-listen=:26379", "--sentinel-advertise=n1.lan:36379", "--seats=10.0.0.1:6381", "--seats-advertise=n1.lan:16381",
+			"--http-listen=10.0.0.1:8379", "--http-advertise=n1.lan:18379",
+		}},
+		"users":         {client: "10.0.0.3:6379", printed: []string{"--acl-file=/etc/users", "--seats=none"}, files: true},
+		"a first start": {client: "10.0.0.3:6379", noted: []string{"--cluster=n1=10.0.0.1:7379", "--token-floor=7", "--acl-replace=true"}},
+	} {
+		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+		asked := settings.NewServe(fs)
+		var s settings.Join
+		if err := errors.Join(fs.Parse(slices.Concat(c.printed, c.noted)), json.Unmarshal([]byte(asked.ForJoin()), &s)); err != nil {
+			t.Fatal(err)
+		}
+		command := serveCommand(&Member{Member: model.Member{Node: "n3", Client: c.client, Raft: "10.0.0.3:7379"}}, "10.0.0.1:7379", &s)
+		note := settingsNote(command, &s, nil)
+		for _, arg := range c.printed {
+			if flag, _, _ := strings.Cut(arg, "="); !strings.Contains(terminal.ShellLine(command), flag) {
+				t.Errorf("%s: %s is not in %v", name, flag, command)
+			}
+		}
+		missing := slices.DeleteFunc(slices.Clone(c.noted), func(arg string) bool { return strings.Contains(note, arg) })
+		if len(missing) > 0 || strings.Count(note, "--") != len(c.noted) || strings.Contains(note, "The files") != c.files {
+			t.Errorf("%s: want a note of %v, and of files %t:\n%s", name, c.noted, c.files, note)
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+)
+
+// NewStatus returns `redfence status`.
+func NewStatus() *cobra.Command {
+	var o operator.Target
+	var asJSON, check bool
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the nodes of a cluster, who leads, how far each is, and how many locks there are",
+		Long: `Show what a node knows of its cluster: the nodes, who leads, the term, how far
+each node is behind, and how many locks each kind of port holds.
+
+Only a leader knows the lag of others, and what was done a moment ago. When the
+node asked is a follower, status asks the leader for both, if it can be reached.
+Where nobody leads it asks the other nodes whether they are there.
+
+redfence cluster status shows what is wrong with a node, and what to do.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if check {
+				return checkNode(cmd.Context(), o, asJSON)
+			}
+			st, err := gather(cmd.Context(), &o)
+			if err != nil {
+				return err
+			}
+			if asJSON {
+				return terminal.WriteJSON(cmd.OutOrStdout(), st.fields)
+			}
+			return writeStatus(cmd.OutOrStdout(), st, func(m *Member) bool {
+				return st.Leader == "" && m.Node != st.Node && isUnreachable(cmd.Context(), o, m)
+			})
+		},
+	}
+	o.Bind(cmd)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print everything as JSON")
+	bindCheck(cmd, &check)
+	return cmd
+}
+
+// isUnreachable reports whether a member doesn't answer. Without a leader, such members are what the quorum lacks. A member whose address
+// is unknown, or leads to another node from here, is unreachable.
+func isUnreachable(ctx context.Context, t operator.Target, m *Member) bool {
+	client, err := t.Member(m.Client).Connect(ctx)
+	if err != nil {
+		return true
+	}
+	defer client.Close()
+	if !operator.Answers(ctx, client) {
+		return true
+	}
+	own, err := StatusOf(ctx, t, m.Client)
+	return err == nil && own.Node != m.Node
+}
+
+func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error {
+	t := terminal.Table{Columns: []terminal.Column{
+		{Title: "NODE", Min: 8}, {Title: "ROLE"}, {Title: "LAG"}, {Title: "HEARD", Drop: 4}, {Title: "CLIENTS"},
+		{Title: "SEATS", Drop: 1}, {Title: "RAFT", Drop: 3}, {Title: "HTTP", Drop: 5}, {Title: "VERSION", Drop: 2},
+	}}
+	for _, m := range st.Members {
+		role, heard := m.Role(), "-"
+		if unreachable(&m) || !m.Leader && m.IsSilent() {
+			role = "silent"
+		}
+		if m.Heard >= 0 {
+			heard = m.Heard.String()
+		}
+		t.Add(terminal.Safe(m.Node), role, lagText(&m), heard, terminal.Safe(m.Client), terminal.Safe(strings.Join(m.Seats, ",")), terminal.Safe(m.Raft), terminal.Safe(m.HTTP), terminal.Safe(m.Version))
+	}
+	fmt.Fprintf(w, "cluster %s, asked %s (%s), leader %s, term %v, %v entries, last token %v\n",
+		terminal.Safe(st.Cluster), terminal.Safe(st.Node), readiness(st), terminal.Safe(st.Leader), st.fields["term"], st.fields["commit_index"], st.fields["tokens"])
+	fmt.Fprintf(w, "locks: %s\n\n", lockCounts(st))
+	columns, _ := terminal.Size(w)
+	return t.Write(w, columns)
+}
+
+func readiness(st *Status) string {
+	if st.Ready {
+		return "ready"
+	}
+	return "not ready"
+}
+
+func lagText(m *Member) string {
+	if m.Lag < 0 {
+		return "-"
+	}
+	return fmt.Sprint(m.Lag)
+}
+
+// lockCounts returns the number of locks of the shared port and of each seat as text.
+func lockCounts(st *Status) string {
+	locks, _ := st.fields["locks"].(map[any]any)
+	parts := []string{fmt.Sprintf("shared %v", terminal.OrDash(locks["shared"]))}
+	for seat := 1; ; seat++ {
+		name := fmt.Sprintf("seat %d", seat)
+		n, ok := locks[name]
+		if !ok {
+			return strings.Join(parts, ", ")
+		}
+		parts = append(parts, fmt.Sprintf("%s %v", name, n))
+	}
+}

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/redfencetest"
+)
+
+// TestSilentLeader: whoever looks at a cluster whose leader has just died sees soon what the others know.
+func TestSilentLeader(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0") // nobody accepts
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	began := time.Now()
+	if st, err := StatusOf(t.Context(), operator.Target{}, ln.Addr().String()); err == nil {
+		t.Errorf("it replied %v", st)
+	}
+	if took := time.Since(began); took > operator.Timeout/2 {
+		t.Errorf("asking took %v", took)
+	}
+}
+
+// A node that has as many clients as it may is healthy: a restart would cut them off.
+func TestFullNodeIsHealthy(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	go func() {
+		for {
+			conn, err := ln.Accept()
+			if err != nil {
+				return
+			}
+			_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n"))
+			conn.Close()
+		}
+	}()
+	if err := checkNode(t.Context(), operator.Target{Addr: ln.Addr().String()}, false); err != nil {
+		t.Errorf("the check failed: %v", err)
+	}
+}
+
+// TestAnotherNodeAtTheAddress checks a member whose address leads to the node that was asked, as a published port does inside a container.
+func TestAnotherNodeAtTheAddress(t *testing.T) {
+	n := redfencetest.Start(t, 1).Nodes[0]
+	for id, want := range map[string]bool{n.ID: false, "dead": true} {
+		if got := isUnreachable(t.Context(), operator.Target{}, &Member{Member: model.Member{Node: id, Client: n.Addr}}); got != want {
+			t.Errorf("%s: unreachable is %v", id, got)
+		}
+	}
+}

@@ -1,0 +1,72 @@
+// Package compare has `redfence compare`, and the hidden command that runs its nodes with injected faults. The comparison itself is in
+// redlockcompat/compare.
+package compare
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/serve"
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/redlockcompat/compare"
+)
+
+// New returns `redfence compare`.
+func New(version string) *cobra.Command {
+	o := compare.Options{Version: version}
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "compare",
+		Short: "Run plain Redlock and Redfence side by side and write a report",
+		Long: `Starts three and five independent redis-servers and three nodes of Redfence on
+free loopback ports, drives both with the same Redlock library, makes the same
+faults on both, and writes report.html, report.md and report.json. The report
+also counts races without a winner, and calls that fail when a master is killed.
+
+It needs redis-server, and libfaketime (Debian: faketime) for the faults of clocks.
+Nothing that it starts is left when it ends, or at Ctrl-C.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return runCompare(cmd.Context(), cmd, o, asJSON)
+		},
+	}
+	fs := cmd.Flags()
+	fs.StringVar(&o.Out, "out", "redfence-compare", "folder for the report")
+	fs.BoolVar(&o.Quick, "quick", false, "one short round of everything, about two minutes")
+	fs.Uint64Var(&o.Seed, "seed", 0, "repeats the choices of an earlier run; 0 draws one")
+	fs.StringVar(&o.RedisServer, "redis-server", "", "path of redis-server; empty looks for it")
+	fs.BoolVar(&asJSON, "json", false, "print the names of the files as JSON; report.json has the results")
+	cmd.AddCommand(serve.NewChild(compare.NodeCommand[1], "Run one node of a comparison, with the faults that come on standard input", version, attachFaults))
+	return cmd
+}
+
+func runCompare(ctx context.Context, cmd *cobra.Command, o compare.Options, asJSON bool) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	o.Redfence, o.Env = self, settings.CleanEnviron()
+	if o.RedisServer == "" {
+		o.RedisServer = compare.FindRedisServer()
+	}
+	for o.Seed == 0 {
+		o.Seed = uint64(rand.Uint32()) // short enough to type
+	}
+	ctx, stop := exit.OnSignal(ctx, syscall.SIGHUP)
+	defer stop()
+	o.Progress = func(line string) { fmt.Fprintln(cmd.ErrOrStderr(), line) }
+	if _, err := compare.Run(ctx, o); err != nil {
+		return err
+	}
+	files := []string{filepath.Join(o.Out, "report.html"), filepath.Join(o.Out, "report.md"), filepath.Join(o.Out, "report.json")}
+	return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{"files": files}, strings.Join(files, "\n")+"\n")
+}

@@ -1,0 +1,211 @@
+// Package demo has `redfence demo`: three nodes on this machine, and clients that take locks. Each node is a process, so that a user can kill it.
+package demo
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/cluster"
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/serve"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/server/node"
+)
+
+const (
+	nodeCount = 3
+	// firstPort is below the ports that systems give to outgoing connections.
+	firstPort = 30000
+	// restartDelay is the delay before a node that the user has killed restarts.
+	restartDelay = 10 * time.Second
+)
+
+// demo is a cluster on this machine, to look at.
+type demo struct {
+	port     int
+	asJSON   bool
+	dir      string
+	nodes    []*process
+	line     string // of --cluster
+	out, err io.Writer
+}
+
+// New returns `redfence demo`.
+func New(version string) *cobra.Command {
+	d := demo{}
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "Start three nodes with some clients, to try things out",
+		Long: `Start three nodes on this machine, with clients that take locks and wait for them, and
+say what to try: the web console, redis-cli, a leader that is killed.
+
+The nodes listen on free ports of 127.0.0.1, and have their data in a temporary folder.
+One that you kill starts again after a while. Ctrl-C stops all and removes the data.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if d.port < 1 || d.port > 65535 {
+				return exit.Usagef("--port %d: want 1 to 65535", d.port)
+			}
+			ctx, stop := exit.OnSignal(cmd.Context(), syscall.SIGHUP)
+			defer stop()
+			d.out, d.err = cmd.OutOrStdout(), cmd.ErrOrStderr()
+			err := d.run(ctx)
+			if ctx.Err() != nil {
+				return nil
+			}
+			return err
+		},
+	}
+	cmd.Flags().IntVar(&d.port, "port", firstPort, "where the search for free ports begins")
+	cmd.Flags().BoolVar(&d.asJSON, "json", false, "print the addresses and process ids of the nodes as an object")
+	cmd.AddCommand(serve.NewChild("node", "Run one node of a demo, as long as standard input is open", version, func(stdin io.Reader, _ *node.Config) (func(), error) {
+		return func() { _, _ = io.Copy(io.Discard, stdin) }, nil
+	}))
+	return cmd
+}
+
+// run starts the cluster and its clients, and waits until ctx ends.
+func (d *demo) run(ctx context.Context) error {
+	operator.MuteRedis()
+	if err := d.plan(); err != nil {
+		return err
+	}
+	defer func() {
+		for _, n := range d.nodes {
+			n.kill()
+		}
+		_ = os.RemoveAll(d.dir)
+	}()
+	if columns, _ := terminal.Size(d.err); columns > 0 {
+		fmt.Fprintln(d.err, "starting three nodes ...")
+	}
+	for _, n := range d.nodes {
+		if err := n.start(d.line); err != nil {
+			return err
+		}
+	}
+	for _, n := range d.nodes {
+		if err := n.waitReady(ctx); err != nil {
+			return err
+		}
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	if err := startJobs(ctx, d.addrs()); err != nil {
+		return err
+	}
+	if err := d.printGuide(ctx); err != nil {
+		return err
+	}
+	return d.supervise(ctx)
+}
+
+// plan chooses a directory and the ports.
+func (d *demo) plan() error {
+	addrs, err := freePorts(d.port, 3*nodeCount)
+	if err != nil {
+		return err
+	}
+	if d.dir, err = os.MkdirTemp("", "redfence-demo-"); err != nil {
+		return err
+	}
+	var line []string
+	for i := range nodeCount {
+		id := fmt.Sprintf("n%d", i+1)
+		n := &process{id: id, client: addrs[i], http: addrs[nodeCount+i], raft: addrs[2*nodeCount+i], dir: filepath.Join(d.dir, id)}
+		d.nodes = append(d.nodes, n)
+		line = append(line, n.id+"="+n.raft)
+	}
+	d.line = strings.Join(line, ",")
+	return nil
+}
+
+func (d *demo) addrs() (addrs []string) {
+	for _, n := range d.nodes {
+		addrs = append(addrs, n.client)
+	}
+	return addrs
+}
+
+// printGuide prints the addresses of the nodes, and what to try.
+func (d *demo) printGuide(ctx context.Context) error {
+	leader := d.nodes[0]
+	st, _ := cluster.StatusOf(ctx, operator.Target{}, leader.client)
+	for _, n := range d.nodes {
+		if n.id == st.Leader {
+			leader = n
+		}
+	}
+	if d.asJSON {
+		var nodes []any
+		for _, n := range d.nodes {
+			nodes = append(nodes, map[string]any{
+				"node": n.id, "leader": n == leader, "client": n.client, "http": n.http, "pid": n.cmd.Process.Pid, "log": n.logFile(),
+			})
+		}
+		return terminal.WriteJSONLine(d.out, map[string]any{"nodes": nodes})
+	}
+	self, other := terminal.ShellLine(os.Args[:1]), d.nodes[0]
+	if other == leader {
+		other = d.nodes[1]
+	}
+	cli := terminal.ShellLine((&operator.Target{Addr: other.client}).RedisCLI())
+	t := terminal.Table{Columns: []terminal.Column{{Title: "NODE"}, {Title: "REDIS PROTOCOL"}, {Title: "CONSOLE"}, {Title: "PROCESS"}}}
+	for _, n := range d.nodes {
+		t.Add(n.id, n.client, "http://"+n.http+"/", fmt.Sprint(n.cmd.Process.Pid))
+	}
+	if err := t.Write(d.out, 0); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(d.out, `
+Clients take locks and wait for them. The web console shows it:  http://%s/
+With redis-cli:  %s
+
+Try in another terminal:
+
+  export REDFENCE_ADDR=%s
+
+1. Who has the door, who waits, and until when?
+     %s explain door
+2. Get in line for it. The first number of the answer is your fencing token:
+     %s LOCK.ACQUIRE door me 10000 WAIT 60000
+3. Kill %s, which leads, and see that the locks stay. It starts again after ten seconds:
+     kill -9 %d
+     %s top
+
+Ctrl-C stops all and removes the data.
+`, other.http, cli, strings.Join(d.addrs(), ","), self, cli, leader.id, leader.cmd.Process.Pid, self)
+	return err
+}
+
+// supervise restarts the nodes that exit, until ctx ends.
+func (d *demo) supervise(ctx context.Context) error {
+	ended, due := make(chan *process, nodeCount), make(chan *process, nodeCount)
+	for _, n := range d.nodes {
+		go n.notifyExit(ended)
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case n := <-ended:
+			fmt.Fprintf(d.err, "%s has ended (%v), and starts again in %v\n", n.id, n.cmd.ProcessState, restartDelay)
+			time.AfterFunc(restartDelay, func() { due <- n })
+		case n := <-due:
+			if err := n.start(d.line); err != nil {
+				return err
+			}
+			fmt.Fprintf(d.err, "%s runs again, as process %d\n", n.id, n.cmd.Process.Pid)
+			go n.notifyExit(ended)
+		}
+	}
+}

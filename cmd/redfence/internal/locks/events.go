@@ -1,0 +1,238 @@
+package locks
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+)
+
+// lockEvent is an event of a lock, as LOCK.WATCH sends it.
+type lockEvent struct {
+	Place  string // in the log
+	Event  string // grant, release, expire, free, break, ask, flush or watch
+	Name   string
+	Token  uint64
+	Client string // the owner, or the client that caused it
+}
+
+const (
+	// pingInterval is the time without an event after which a stream pings its node.
+	pingInterval = 5 * time.Second
+	// stringMax bounds a text that a node sends: a name has at most 1 MiB.
+	stringMax = 2 << 20
+)
+
+// errMissed means that a node doesn't know all events after a place.
+var errMissed = errors.New("events may be missing here: the node doesn't know all since the last one")
+
+// eventStream is a connection that receives the events of locks. It uses LOCK.WATCH, which resumes from a place, so that no event is
+// missed. go-redis can't send it.
+type eventStream struct {
+	conn   net.Conn
+	in     *bufio.Reader
+	prefix string // of the channels, before the name
+}
+
+// openStream opens a stream of the events after a place, or from now on if place is "". The caller closes it.
+func openStream(ctx context.Context, o *operator.Target, pattern, place string) (*eventStream, error) {
+	conn, err := o.Dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := &eventStream{conn: conn, in: bufio.NewReader(conn), prefix: fmt.Sprintf("__lock@%d__:", o.DB)}
+	if err := s.begin(o, pattern, place); err != nil {
+		conn.Close()
+		return nil, o.Explain(err)
+	}
+	return s, nil
+}
+
+// begin logs in and subscribes.
+func (s *eventStream) begin(o *operator.Target, pattern, place string) error {
+	var commands [][]string
+	switch {
+	case o.User != "":
+		commands = append(commands, []string{"auth", o.User, o.Password})
+	case o.Password != "":
+		commands = append(commands, []string{"auth", o.Password})
+	}
+	if o.DB != 0 {
+		commands = append(commands, []string{"select", strconv.Itoa(o.DB)})
+	}
+	watch := []string{"lock.watch", pattern}
+	if place != "" {
+		watch = append(watch, "after", place)
+	}
+	for _, words := range append(commands, watch) {
+		if err := s.conn.SetDeadline(time.Now().Add(operator.Timeout)); err != nil {
+			return err
+		}
+		if err := s.send(words...); err != nil {
+			return err
+		}
+		if _, err := s.read(); err != nil {
+			if strings.Contains(err.Error(), "can't resume") {
+				return errMissed
+			}
+			return err
+		}
+	}
+	return s.conn.SetDeadline(time.Time{})
+}
+
+func (s *eventStream) send(words ...string) error {
+	b := fmt.Appendf(nil, "*%d\r\n", len(words))
+	for _, word := range words {
+		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(word), word)
+	}
+	_, err := s.conn.Write(b)
+	return err
+}
+
+// next returns the next event. It returns an error if the node is gone, or if the stream was closed.
+func (s *eventStream) next() (lockEvent, error) {
+	for pinged := false; ; {
+		if err := s.conn.SetReadDeadline(time.Now().Add(pingInterval)); err != nil {
+			return lockEvent{}, err
+		}
+		// Peek takes nothing, so that the deadline can't pass within a message.
+		if _, err := s.in.Peek(1); errors.Is(err, os.ErrDeadlineExceeded) {
+			if pinged {
+				return lockEvent{}, errors.New("the node doesn't answer")
+			}
+			pinged = true
+			if err := s.send("ping"); err != nil {
+				return lockEvent{}, err
+			}
+			continue
+		}
+		pinged = false
+		if err := s.conn.SetReadDeadline(time.Now().Add(operator.Timeout)); err != nil {
+			return lockEvent{}, err
+		}
+		words, err := s.read()
+		if err != nil {
+			return lockEvent{}, err
+		}
+		if e, ok := s.event(words); ok {
+			return e, nil
+		}
+	}
+}
+
+// event returns the event of a message, false for other messages.
+func (s *eventStream) event(words []string) (e lockEvent, ok bool) {
+	if len(words) != 4 || words[0] != "pmessage" {
+		return e, false
+	}
+	parts := strings.SplitN(words[3], " ", 4)
+	if len(parts) != 4 {
+		return e, false
+	}
+	token, _ := strconv.ParseUint(parts[2], 10, 64)
+	return lockEvent{Place: parts[0], Event: parts[1], Name: strings.TrimPrefix(words[2], s.prefix), Token: token, Client: parts[3]}, true
+}
+
+func (s *eventStream) close() { s.conn.Close() }
+
+// follow calls use for each event after a place, or from now on, until ctx ends or use returns an error. If the connection breaks it resumes at
+// the first node that serves, after the last event. onLost gets the reason, and errMissed if events may be missing.
+func follow(ctx context.Context, o operator.Target, pattern, place string, use func(lockEvent) error, onLost func(error)) error {
+	for began := false; ; {
+		at := o
+		s, err := openStream(ctx, &at, pattern, place)
+		if err == nil {
+			began = true
+			stop := context.AfterFunc(ctx, s.close)
+			for err == nil {
+				var e lockEvent
+				if e, err = s.next(); err == nil {
+					place = e.Place
+					if err := use(e); err != nil {
+						s.close()
+						return err
+					}
+				}
+			}
+			stop()
+			s.close()
+			if errors.Is(err, io.EOF) {
+				err = errors.New("the node has closed the connection")
+			}
+			err = at.Explain(err)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, errMissed):
+			place = ""
+		case !began || isRefusal(err):
+			return err
+		}
+		onLost(err)
+		if operator.Pause(ctx) != nil {
+			return nil
+		}
+	}
+}
+
+// isRefusal reports whether an error stays the same if the command is sent again.
+func isRefusal(err error) bool {
+	var refusal nodeError
+	return errors.As(err, &refusal) && !operator.CantServe(refusal)
+}
+
+// nodeError is an error reply.
+type nodeError string
+
+func (e nodeError) Error() string { return string(e) }
+
+// read returns the texts and numbers of one reply of RESP2.
+func (s *eventStream) read() ([]string, error) {
+	line, err := s.in.ReadString('\n')
+	if err != nil {
+		return nil, err
+	}
+	kind, rest := line[0], strings.TrimRight(line[1:], "\r\n")
+	switch kind {
+	case '+', ':':
+		return []string{rest}, nil
+	case '-':
+		return nil, nodeError(rest)
+	case '$':
+		size, err := strconv.Atoi(rest)
+		if err != nil || size > stringMax {
+			return nil, errNoRedfence
+		}
+		b := make([]byte, max(0, size)+len("\r\n"))
+		if size < 0 {
+			return []string{""}, nil
+		}
+		_, err = io.ReadFull(s.in, b)
+		return []string{string(b[:size])}, err
+	case '*':
+		size, err := strconv.Atoi(rest)
+		if err != nil {
+			return nil, errNoRedfence
+		}
+		var words []string
+		for range size {
+			word, err := s.read()
+			if err != nil {
+				return nil, err
+			}
+			words = append(words, word...)
+		}
+		return words, nil
+	}
+	return nil, errNoRedfence
+}

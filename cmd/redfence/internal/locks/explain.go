@@ -1,0 +1,149 @@
+package locks
+
+import (
+	"context"
+	"io"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/cluster"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/printable"
+)
+
+// NewExplain returns `redfence explain`.
+func NewExplain() *cobra.Command {
+	var l operator.Conn
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "explain LOCK",
+		Short: "Say who holds a lock, who waits for it, when it is free, and what to do",
+		Long: `Say in words who holds a lock, since when and from where, who waits for it in which
+order, when it is free at the latest, and what an operator can do about it.
+
+With --json it prints the fields of LOCK.INFO, the state (free, held, offered, delayed,
+undecided, or value for a key that is no lock), the commands, and the lock's page in the
+web console.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			defer l.Close()
+			v, err := l.Do(cmd.Context(), "lock.info", args[0])
+			if err != nil {
+				return err
+			}
+			x := &explanation{name: args[0], lock: parseLock(v), cli: l.Node.RedisCLI(), page: consolePage(cmd.Context(), &l, args[0]), now: time.Now()}
+			if asJSON {
+				return terminal.WriteJSON(cmd.OutOrStdout(), x.object())
+			}
+			columns, _ := terminal.Size(cmd.OutOrStdout())
+			x.short = columns > 0
+			_, err = io.WriteString(cmd.OutOrStdout(), x.text())
+			return err
+		},
+	}
+	l.BindLocks(cmd)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print an object")
+	return cmd
+}
+
+// explanation is the output of redfence explain.
+type explanation struct {
+	name  string
+	lock  *lock // nil if the name is free
+	cli   []string
+	page  string // of the console, "" if unknown
+	now   time.Time
+	short bool // names only some of many clients
+}
+
+func (x *explanation) state() model.State {
+	if x.lock == nil {
+		return model.Free
+	}
+	return x.lock.State()
+}
+
+// command returns the line for a shell that sends a command about the lock. Bytes that can't be typed are decoded by redis-cli.
+func (x *explanation) command(name string) string {
+	if quoted := printable.Name(x.name); quoted != x.name {
+		return terminal.ShellLine(slices.Concat(x.cli, []string{"--quoted-input", name, quoted}))
+	}
+	return terminal.ShellLine(slices.Concat(x.cli, []string{name, x.name}))
+}
+
+// object returns the explanation for programs.
+func (x *explanation) object() any {
+	out := map[any]any{"name": x.name}
+	if x.lock != nil {
+		out = x.lock.fields
+	}
+	out["state"], out["console"] = x.state(), x.page
+	commands := map[any]any{}
+	for _, do := range x.remedies() {
+		commands[do.key] = do.command
+	}
+	out["commands"] = commands
+	return out
+}
+
+// remedy is a command by which an operator changes something.
+type remedy struct{ key, effect, command string }
+
+func (x *explanation) remedies() []remedy {
+	ask := remedy{"ask", "Ask the holder to release it. Its client must listen for that, as with WithAsk or redfence run --on-ask:", x.command("LOCK.ASK")}
+	take := remedy{"break", "Take it away. Make sure that the holder has stopped, unless the resource refuses old fencing tokens:", x.command("LOCK.BREAK")}
+	switch x.state() {
+	case model.Held:
+		return []remedy{ask, take}
+	case model.Reserved:
+		return []remedy{{"break", "Offer it to the next client:", take.command}}
+	case model.Undecided:
+		return []remedy{{"break", "Take the seats away at once:", take.command}}
+	case model.Delayed:
+		return []remedy{{"break", "End the delay, if the former holder has certainly stopped:", take.command}}
+	case model.Value:
+		return []remedy{{"delete", "Delete it, if nobody needs it:", x.command("DEL")}}
+	}
+	return nil
+}
+
+// text returns the explanation in words.
+func (x *explanation) text() string {
+	parts := []string{x.headline()}
+	if x.state() == model.Held {
+		parts = append(parts, x.holders())
+	}
+	if x.lock != nil {
+		parts = append(parts, x.waiters(), x.end())
+	}
+	for _, do := range x.remedies() {
+		parts = append(parts, do.effect+"\n  "+do.command+"\n")
+	}
+	if x.page != "" && x.state() != model.Free {
+		parts = append(parts, "In a browser: "+x.page+"\n")
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "\n")
+}
+
+// consolePage returns the URL of the lock's page in the web console, "" if it is unknown.
+func consolePage(ctx context.Context, c *operator.Conn, name string) string {
+	const nameMax = 1 << 10 // beyond it a browser may refuse the URL
+	v, err := c.Do(ctx, "redfence", "status")
+	st := cluster.ParseStatus(v)
+	self := st.Member(st.Node)
+	if err != nil || len(name) > nameMax || self == nil || self.HTTP == "" {
+		return ""
+	}
+	query := url.Values{"lock": {name}}
+	if c.DB != 0 {
+		query.Set("db", strconv.Itoa(c.DB))
+	}
+	return terminal.Safe(self.ConsoleURL() + "?" + query.Encode())
+}

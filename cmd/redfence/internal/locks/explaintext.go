@@ -1,0 +1,180 @@
+package locks
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/printable"
+)
+
+// clientsShort is the number of holders and of waiters that an explanation in a terminal names.
+const clientsShort = 20
+
+// headline returns one sentence about how the name is used.
+func (x *explanation) headline() string {
+	name, l := printable.Name(x.name), x.lock
+	switch x.state() {
+	case model.Free:
+		return fmt.Sprintf("%s is free: nobody holds it, and nobody waits for it.\n", name)
+	case model.Delayed:
+		return fmt.Sprintf("Nobody holds %s, and nobody gets it for another %s: a lease ended without a release, and what its holder sent last may still arrive.\n",
+			name, terminal.Span(l.DelayLeft))
+	case model.Reserved:
+		return fmt.Sprintf("%s is free and reserved for %s, the first client that waited for it.\n", name, clientName(l.Holders[0].Client))
+	case model.Undecided:
+		return fmt.Sprintf("Nobody holds %s: Redlock clients have %s of it, and none has a majority. These end within %s.\n",
+			name, plural(int64(len(l.Votes)), "seat"), leftText(l.Left))
+	case model.Value:
+		return x.value()
+	}
+	switch free := l.Permits - l.Holding; {
+	case l.Type == "hash":
+		return fmt.Sprintf("%s is a hash with a lease, as Redisson keeps its locks. Its fields are the owners.\n", name)
+	case l.Mode == model.ModePermits && free > 0:
+		return fmt.Sprintf("%s is a semaphore: %d of %d permits are taken, and %d can be had at once.\n", name, l.Holding, l.Permits, free)
+	case l.Mode == model.ModePermits:
+		return fmt.Sprintf("%s is a semaphore: %d of %d permits are taken.\n", name, l.Holding, l.Permits)
+	case l.Mode == model.ModeShared:
+		return fmt.Sprintf("%s is read-locked by %s. Others can read-lock it unless a writer waits; nobody can write-lock it.\n", name, plural(l.Holding, "client"))
+	case l.OnSeats():
+		return fmt.Sprintf("%s is held by %s, a Redlock client, on %d seats.\n", name, clientName(l.Client), len(l.Votes))
+	}
+	if l.Left < 0 && l.Session == 0 {
+		return fmt.Sprintf("%s has the value %s without a lease. It is a lock that ends only by a release, or an ordinary value.\n", name, printable.Name(l.Owner))
+	}
+	return fmt.Sprintf("%s is held by %s.\n", name, clientName(l.Client))
+}
+
+// value describes a key that is not a lock.
+func (x *explanation) value() string {
+	kind := x.lock.Type
+	if kind == "string" {
+		kind = "long value"
+	}
+	return fmt.Sprintf("%s is a %s, no lock. While it exists nobody gets a lock of this name.\n", printable.Name(x.name), kind)
+}
+
+// origin returns the address, library, node and user of a client, as far as they are known.
+func origin(c model.Client) string {
+	if c.User == acl.Default {
+		c.User = ""
+	}
+	var parts []string
+	for _, part := range [][2]string{{"", c.Addr}, {"library ", c.Library}, {"connected to ", c.Node}, {"user ", c.User}} {
+		if part[1] != "" {
+			parts = append(parts, part[0]+printable.Name(part[1]))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// holders describes each holder: since when, from where, and until when.
+func (x *explanation) holders() string {
+	var b strings.Builder
+	shown := x.lock.Holders
+	if x.short && len(shown) > clientsShort {
+		shown = shown[:clientsShort]
+	}
+	for _, h := range shown {
+		indent := "  "
+		if x.lock.Listed {
+			fmt.Fprintf(&b, "  %s\n", clientName(h.Client))
+			indent = "    "
+		}
+		x.grant(&b, indent, h)
+	}
+	if more := x.lock.Holding - int64(len(shown)); more > 0 {
+		fmt.Fprintf(&b, "  and %s more\n", terminal.Count(more))
+	}
+	return b.String()
+}
+
+// grant describes what one holder has.
+func (x *explanation) grant(b *strings.Builder, indent string, h model.Grant) {
+	line := func(title, text string) {
+		if text != "" {
+			fmt.Fprintf(b, "%s%-7s%s\n", indent, title, text)
+		}
+	}
+	line("since", fmt.Sprintf("%s, for %s", x.now.Add(-h.Held).Format(time.DateTime), terminal.Span(h.Held)))
+	line("from", origin(h.Client))
+	if h.Name != "" {
+		line("owner", printable.Name(h.Owner))
+	}
+	line("lease", x.lease(h))
+	if h.Token != 0 {
+		line("token", tokenText(h.Token))
+	}
+	if h.Note != "" {
+		line("note", printable.Name(h.Note))
+	}
+	if h.Holds > 0 {
+		line("holds", fmt.Sprintf("%d: it is re-entrant, and free when each has been released", h.Holds))
+	}
+	if h.Ephemeral {
+		line("ends", "also when the connection that took it closes: it is ephemeral")
+	}
+}
+
+func (x *explanation) lease(h model.Grant) string {
+	if h.Left < 0 {
+		return "none: it ends only by a release"
+	}
+	text := fmt.Sprintf("until %s, another %s, unless it is renewed", x.now.Add(h.Left).Format(time.DateTime), terminal.Span(h.Left))
+	if h.Session != 0 {
+		text += fmt.Sprintf(" with session %d", h.Session)
+	}
+	return text
+}
+
+// waiters lists the waiters, in the order in which they get the lock.
+func (x *explanation) waiters() string {
+	n := x.lock.Waiting
+	if n == 0 {
+		if x.state() == model.Held {
+			return "Nobody waits for it.\n"
+		}
+		return ""
+	}
+	var b strings.Builder
+	verb := "waits"
+	if n > 1 {
+		verb = "wait, in this order"
+	}
+	fmt.Fprintf(&b, "%s %s:\n", plural(n, "client"), verb)
+	list := x.lock.Waiters
+	if x.short && len(list) > clientsShort {
+		list = list[:clientsShort]
+	}
+	for i, w := range list {
+		fmt.Fprintf(&b, "  %d. %s, from %s\n", i+1, clientName(w), origin(w))
+	}
+	if more := n - int64(len(list)); more > 0 {
+		fmt.Fprintf(&b, "  and %s more\n", terminal.Count(more))
+	}
+	return b.String()
+}
+
+// end returns when the lock is free at the latest.
+func (x *explanation) end() string {
+	l := x.lock
+	if x.state() != model.Held {
+		return ""
+	}
+	if l.Left < 0 {
+		return "It has no lease, so it is free only when somebody releases or deletes it.\n"
+	}
+	left, delay := l.Left, time.Duration(0)
+	for _, h := range l.Holders {
+		delay = max(delay, h.Delay)
+	}
+	text := fmt.Sprintf("Without a renewal it is free at %s at the latest, in %s", x.now.Add(left+delay).Format(time.DateTime), terminal.Span(left+delay))
+	if delay > 0 {
+		text += fmt.Sprintf(", of which %s are the delay after a lease", terminal.Span(delay))
+	}
+	return text + ".\n"
+}

@@ -1,0 +1,85 @@
+package locks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/printable"
+)
+
+// lock is a name that exists.
+type lock struct {
+	*model.Lock
+	fields map[any]any // the whole reply, for --json
+}
+
+// parseLock decodes a lock in a reply of go-redis, with the oldest holder first. It returns nil if the name is free.
+func parseLock(v any) *lock {
+	m := model.ParseLock(operator.Value(v))
+	if m == nil {
+		return nil
+	}
+	slices.SortStableFunc(m.Holders, func(a, b model.Grant) int { return cmp.Compare(b.Held, a.Held) })
+	fields, _ := v.(map[any]any)
+	return &lock{m, fields}
+}
+
+// mode returns how the lock is held, or the type of a key that libraries or other clients fill.
+func (l *lock) mode() string { return cmp.Or(l.Mode, l.Type) }
+
+// first returns the oldest holder, or an empty one if there is none.
+func (l *lock) first() model.Grant {
+	if len(l.Holders) == 0 {
+		return model.Grant{}
+	}
+	return l.Holders[0]
+}
+
+// matches reports whether a text is a part of a holder's owner, client, user or note, in any letter case. An empty one matches each lock, also
+// one without a holder during its delay.
+func (l *lock) matches(part string) bool {
+	part = strings.ToLower(part)
+	return part == "" || slices.ContainsFunc(l.Holders, func(h model.Grant) bool {
+		return slices.ContainsFunc([]string{h.Owner, h.Name, h.Addr, h.Library, h.Node, h.User, h.Note}, func(text string) bool {
+			return strings.Contains(strings.ToLower(text), part)
+		})
+	})
+}
+
+// clientName returns the name that a client has given itself, else the owner, which is random in most libraries.
+func clientName(c model.Client) string {
+	if name := cmp.Or(c.Name, c.Owner); name != "" {
+		return printable.Name(name)
+	}
+	return "-"
+}
+
+// leftText returns what a lease has left, "none" if there is no lease.
+func leftText(left time.Duration) string {
+	if left < 0 {
+		return "none"
+	}
+	return terminal.Span(left)
+}
+
+// tokenText returns a fencing token, "-" for none.
+func tokenText[T int64 | uint64](token T) string {
+	if token == 0 {
+		return "-"
+	}
+	return fmt.Sprint(token)
+}
+
+// plural returns a number with a noun, and with the ending of its plural.
+func plural(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%s %ss", terminal.Count(n), noun)
+}

@@ -1,0 +1,171 @@
+package locks
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/server/printable"
+)
+
+// NewTop returns `redfence top`.
+func NewTop() *cobra.Command {
+	s := sampler{column: sortWaiting}
+	again := repeater{}
+	cmd := &cobra.Command{
+		Use:   "top",
+		Short: "Show the health of a cluster and its most contended locks, again and again",
+		Long: `Show which node leads, how many are up, and how many locks are granted a second. Below
+are the locks of a database for which most clients wait, or which --sort puts first: with
+grants a second, waiters and the holder.
+
+In a terminal it refreshes until Ctrl-C. Elsewhere it prints one sample, or as many as
+--count says. With --json a sample is an object in a line.
+
+Its load on the cluster is bounded. A sample takes at most 5,000 events, from which the
+rates are, and reads 100 locks. It searches for contended locks for a tenth of the time,
+so that of millions some appear late.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if again.count < 0 {
+				return exit.Usagef("--count %d: want a number of samples, or 0 for no end", again.count)
+			}
+			if err := checkInterval(again.interval); err != nil {
+				return err
+			}
+			out := cmd.OutOrStdout()
+			if columns, _ := terminal.Size(out); (columns == 0 || again.lines) && !cmd.Flags().Changed("count") {
+				again.count = 1
+			}
+			ctx, stop := exit.OnSignal(cmd.Context())
+			defer stop()
+			defer s.Close()
+			return s.show(ctx, out, &again)
+		},
+	}
+	s.BindLocks(cmd)
+	f := cmd.Flags()
+	f.Var(settings.Choice(&s.column, sortWaiting, sortGrants, sortHeld, sortName), "sort", "what the first locks have most of: waiting, grants or held; or name")
+	f.DurationVar(&again.interval, "interval", intervalDefault, "time between two samples")
+	f.IntVar(&again.count, "count", 0, "end after this number of samples; 0 for no end (default in a terminal)")
+	f.BoolVar(&again.lines, "json", false, "print a sample as an object in a line")
+	return cmd
+}
+
+func (s *sampler) show(ctx context.Context, out io.Writer, again *repeater) error {
+	s.counter = newGrantCounter()
+	go s.counter.run(ctx, s.Target)
+	first := true
+	return again.show(ctx, out, func(w io.Writer, columns, lines int) error {
+		if first {
+			select { // grants are counted for some time before there is a rate
+			case <-ctx.Done():
+			case <-time.After(min(again.interval, time.Second)):
+			}
+		}
+		now, err := s.take(ctx, again.interval)
+		if err != nil {
+			return err
+		}
+		if first = false; lines == 0 && now.failed != nil {
+			return now.failed
+		}
+		if again.lines {
+			return terminal.WriteJSONLine(w, now.object())
+		}
+		return now.write(w, columns, lines)
+	})
+}
+
+// object returns the sample for programs.
+func (s *sample) object() any {
+	all, up, _ := s.status.Votes()
+	locks := make([]any, len(s.locks))
+	for i, b := range s.locks {
+		o := map[any]any{"name": b.name, "grants_per_second": rounded(b.rate), "waiting": b.waited, "held_ms": b.held,
+			"mode": nil, "owner": nil, "client_name": nil, "client_addr": nil, "holders": 0, "token": nil}
+		if b.lock != nil {
+			o["mode"], o["holders"], o["token"] = b.lock.mode(), b.lock.Holding, b.lock.fields["token"]
+			if first := b.lock.first(); len(b.lock.Holders) > 0 {
+				if o["client_name"], o["client_addr"] = first.Name, first.Addr; first.HasOwner {
+					o["owner"] = first.Owner
+				}
+			}
+		}
+		locks[i] = o
+	}
+	return map[any]any{
+		"time": time.Now().Format(time.RFC3339Nano), "leader": s.status.Leader, "nodes": all, "nodes_up": up,
+		"grants_per_second": rounded(s.rate), "locks": locks, "searched_all": s.whole,
+	}
+}
+
+func rounded(rate float64) float64 { return math.Round(rate*10) / 10 }
+
+// rateText returns a rate with one digit behind the point where that matters.
+func rateText(rate float64) string {
+	if rate < 10 {
+		return strconv.FormatFloat(rounded(rate), 'f', -1, 64)
+	}
+	return terminal.Count(int64(math.Round(rate)))
+}
+
+// topFrame is the number of lines around the locks.
+const topFrame = 5
+
+func (s *sample) write(w io.Writer, columns, lines int) error {
+	all, up, _ := s.status.Votes()
+	leader := "no leader"
+	if s.status.Leader != "" {
+		leader = "leader " + terminal.Safe(s.status.Leader)
+	}
+	fmt.Fprintf(w, "%s  %s, %d of %d nodes up, %s grants/s\n", time.Now().Format(time.TimeOnly), leader, up, all, rateText(s.rate))
+	var away []string
+	for _, m := range s.status.Members {
+		if m.IsAway() {
+			away = append(away, terminal.Safe(m.Node)+" is "+m.State)
+		}
+	}
+	if len(away) > 0 {
+		fmt.Fprintf(w, "%s: redfence cluster status says what to do\n", strings.Join(away, ", "))
+	}
+	fmt.Fprintln(w)
+	if s.failed != nil {
+		_, err := fmt.Fprintln(w, terminal.Wrap(printable.Lines(s.failed.Error()), columns))
+		return err
+	}
+	if len(s.locks) == 0 {
+		_, err := fmt.Fprintln(w, "no lock is held")
+		return err
+	}
+	t := terminal.Table{Columns: []terminal.Column{
+		{Title: "NAME", Min: 16}, {Title: "GRANTS/S", Right: true}, {Title: "WAITING", Right: true}, {Title: "HOLDER", Min: 8},
+		{Title: "ADDRESS", Drop: 2}, {Title: "HELD", Right: true}, {Title: "LEFT", Right: true, Drop: 1},
+	}}
+	shownLocks := s.locks
+	if lines > 0 {
+		shownLocks = shownLocks[:min(len(shownLocks), max(1, lines-topFrame))]
+	}
+	for _, b := range shownLocks {
+		holder, address, held, left := "-", "-", "-", "-"
+		if b.lock != nil {
+			row := lockRow(b.lock)
+			holder, address, held, left = row[2], row[3], row[4], row[5]
+		}
+		t.Add(printable.Name(b.name), rateText(b.rate), terminal.Count(b.waited), holder, address, held, left)
+	}
+	if err := t.Write(w, columns); err != nil || s.whole {
+		return err
+	}
+	_, err := fmt.Fprintln(w, "The search for contended locks goes on.")
+	return err
+}

@@ -1,0 +1,303 @@
+// Package operator connects an operator's command to a cluster, over the shared port like every client. It chooses the first node of --addr
+// that serves, never retries a write, and turns errors into messages with a remedy.
+package operator
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/address"
+	"github.com/redfence/redfence/server/secure"
+)
+
+// Target is the nodes that a command may ask, and its credentials. Connect narrows it to one node, so a caller that connects more than once
+// uses a copy each time.
+type Target struct {
+	Addr     string      // or several, separated by commas
+	User     string      // "" for the default one
+	Password string      // set by ReadCredentials
+	TLS      *tls.Config // likewise; nil without TLS
+	DB       int         // database of the locks
+
+	endpoint     string // IP address and port that Connect has chosen among those of Addr's host; "" for any
+	member       bool   // Addr is one node, however many IP addresses it has
+	passwordFile string
+	files        secure.Files // for nodes with tls://: the client's certificate and the trusted CAs
+	// warn prints the warnings about the password at its first call; nil for a Target without a command.
+	warn func(warnings []string)
+}
+
+const (
+	addrDefault = "127.0.0.1:6379"
+	// Timeout bounds an operator's command, including the election of a leader.
+	Timeout = 10 * time.Second
+	// NodeTimeout bounds the reply of a node if others can be asked instead.
+	NodeTimeout = time.Second
+	// pollInterval is the time between two requests of a command that waits.
+	pollInterval = 250 * time.Millisecond
+)
+
+// Bind adds the flags for address, password and certificates to a command, with their variables. Call it before the command gets other flags.
+func (t *Target) Bind(cmd *cobra.Command) {
+	var once sync.Once
+	t.warn = func(warnings []string) { once.Do(func() { settings.PrintWarnings(cmd, warnings) }) }
+	cmd.Flags().StringVar(&t.Addr, "addr", addrDefault, "shared port of a node, or of several with commas between them: host:port, tls://host:port or unix:/path (environment: "+settings.AddrVariable+")")
+	for _, f := range []struct {
+		field       *string
+		name, usage string
+	}{
+		{&t.files.CA, "cacert", "authorities, PEM, for the nodes' certificates; without it those of this machine"},
+		{&t.files.Cert, "cert", "certificate for nodes that ask for one, PEM"},
+		{&t.files.Key, "key", "private key of --cert, PEM"},
+		{&t.User, "user", "user to log in as; empty for the default one"},
+		{&t.passwordFile, "password-file", "file with the password, or set " + settings.PasswordVariable},
+	} {
+		cmd.Flags().StringVar(f.field, f.name, "", f.usage+" (environment: "+settings.VariableOf(f.name)+")")
+	}
+	settings.UseVariables(cmd, settings.PasswordVariable)
+}
+
+// BindLocks is Bind for a command about locks, which also has --db.
+func (t *Target) BindLocks(cmd *cobra.Command) {
+	t.Bind(cmd)
+	cmd.Flags().IntVar(&t.DB, "db", 0, fmt.Sprintf("database of the locks, 0 to %d", fsm.Databases-1))
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if t.DB < 0 || t.DB >= fsm.Databases {
+			return exit.Usagef("--db %d: there are the databases 0 to %d", t.DB, fsm.Databases-1)
+		}
+		return nil
+	}
+}
+
+// Member returns the Target of one node, with the same credentials.
+func (t Target) Member(addr string) *Target {
+	t.Addr, t.member = addr, true
+	return &t
+}
+
+// checkAddr returns an error if addr can't be that of a node.
+func checkAddr(addr string) error {
+	if addr == "unix:" {
+		return errors.New(`"unix:" names no socket`)
+	}
+	if strings.HasPrefix(addr, "unix:") {
+		return nil
+	}
+	addr = address.Plain(addr)
+	err := address.Check(addr)
+	if err == nil && address.Port(addr) == 0 {
+		return fmt.Errorf("%q: nobody listens on port 0", addr)
+	}
+	return err
+}
+
+// anyPassword is sent for a user without a password, for which any password is valid. Without one go-redis leaves the login out, and the commands
+// would be those of the default user.
+const anyPassword = "none"
+
+// ReadCredentials reads the password and the certificates that the flags name.
+func (t *Target) ReadCredentials() error {
+	var err error
+	if t.Password, err = settings.ReadPassword(t.passwordFile, os.LookupEnv); err != nil {
+		return err
+	}
+	if t.warn != nil {
+		t.warn(settings.PasswordWarnings(t.passwordFile, t.Password))
+	}
+	if t.User != "" && t.Password == "" {
+		t.Password = anyPassword
+	}
+	if !address.HasTLS(t.Addr) {
+		return nil
+	}
+	if t.TLS, err = secure.Outgoing(t.files); err != nil {
+		return exit.Usagef("%w", err)
+	}
+	return nil
+}
+
+// Nodes returns the addresses of --addr. Either all or none have tls://.
+func (t *Target) Nodes() ([]string, error) {
+	list := strings.Split(t.Addr, ",")
+	for i := range list {
+		list[i] = strings.TrimSpace(list[i])
+		if err := checkAddr(list[i]); err != nil {
+			return nil, exit.Usagef("--addr: %w", err)
+		}
+		if address.HasTLS(list[i]) != address.HasTLS(list[0]) {
+			return nil, exit.Usagef("--addr: all nodes with tls://, or none")
+		}
+	}
+	return list, nil
+}
+
+// Connect dials the first node that serves, or else the first that answers, and keeps its address. A host name stands for all of its IP
+// addresses. The caller closes the client.
+func (t *Target) Connect(ctx context.Context) (*redis.Client, error) {
+	nodes, err := t.Nodes()
+	if err != nil {
+		return nil, err
+	}
+	if err := t.ReadCredentials(); err != nil {
+		return nil, err
+	}
+	var answering []Target
+	for _, t.Addr = range nodes {
+		endpoints := t.endpoints(ctx)
+		if len(nodes) == 1 && len(endpoints) == 1 {
+			break
+		}
+		for _, t.endpoint = range endpoints {
+			client := dial(*t)
+			if Answers(ctx, client) {
+				if serves(ctx, client) {
+					return client, nil
+				}
+				answering = append(answering, *t)
+			}
+			client.Close()
+		}
+	}
+	if t.endpoint = ""; len(answering) > 0 {
+		*t = answering[0]
+	}
+	return dial(*t), nil
+}
+
+// endpoints returns the values for endpoint: one for each IP address of Addr's host if there are several, and otherwise "" alone.
+func (t Target) endpoints(ctx context.Context) []string {
+	addr := address.Plain(t.Addr)
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil || t.member || strings.HasPrefix(addr, "unix:") {
+		return []string{""}
+	}
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	ips, _ := lookupHost(ctx, host) // the dial reports an error
+	if len(ips) < 2 {
+		return []string{""}
+	}
+	for i, ip := range ips {
+		ips[i] = net.JoinHostPort(ip, port)
+	}
+	return ips
+}
+
+// lookupHost resolves a host name. Tests replace it.
+var lookupHost = net.DefaultResolver.LookupHost
+
+// serves reports whether a node answers a command that needs a quorum, be it with a refusal of the user.
+func serves(ctx context.Context, client *redis.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
+	defer cancel()
+	err := client.Time(ctx).Err()
+	return err == nil || isReply(err) && !CantServe(err)
+}
+
+// Answers reports whether a node answers, be it with an error.
+func Answers(ctx context.Context, client *redis.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
+	defer cancel()
+	err := client.Ping(ctx).Err()
+	return err == nil || isReply(err)
+}
+
+// dial returns a client that sends no commands of its own and doesn't retry: the operator sees the error
+// and decides.
+func dial(t Target) *redis.Client {
+	MuteRedis()
+	network, addr := t.Endpoint()
+	return redis.NewClient(&redis.Options{
+		Network: network, Addr: addr, Username: t.User, Password: t.Password, DB: t.DB, TLSConfig: t.tlsConfig(), Protocol: 3, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true,
+		DialTimeout: Timeout, ReadTimeout: Timeout, WriteTimeout: Timeout, PoolSize: 1,
+		DisableIdentity:          true,
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+	})
+}
+
+// Endpoint returns the network and the address of the node.
+func (t *Target) Endpoint() (network, addr string) {
+	if path, unix := strings.CutPrefix(t.Addr, "unix:"); unix {
+		return "unix", path
+	}
+	return "tcp", cmp.Or(t.endpoint, address.Plain(t.Addr))
+}
+
+// tlsConfig returns the TLS configuration for the node, or nil. The certificate must be valid for the host in Addr, not for endpoint.
+func (t *Target) tlsConfig() *tls.Config {
+	config := t.TLS.Clone()
+	if config != nil && t.endpoint != "" {
+		config.ServerName = address.Host(t.Addr)
+	}
+	return config
+}
+
+// MuteRedis keeps go-redis from writing to standard error. Nodes may be dialled from several goroutines.
+var MuteRedis = sync.OnceFunc(func() { redis.SetLogger(silent{}) })
+
+// silent drops the log lines of go-redis, since the caller reports the error.
+type silent struct{}
+
+// Printf drops a line.
+func (silent) Printf(context.Context, string, ...any) {}
+
+// Do sends one command and returns its reply, within Timeout.
+func (t *Target) Do(ctx context.Context, args ...any) (any, error) {
+	client, err := t.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	v, err := client.Do(ctx, args...).Result()
+	if err != nil {
+		return nil, t.Explain(err)
+	}
+	return v, nil
+}
+
+// Dial opens a plain connection to the node that Connect chooses, for commands that go-redis can't send. The caller logs in and closes it.
+func (t *Target) Dial(ctx context.Context) (net.Conn, error) {
+	client, err := t.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	client.Close()
+	dialer := &net.Dialer{Timeout: Timeout}
+	dial := dialer.DialContext
+	if t.TLS != nil {
+		dial = (&tls.Dialer{NetDialer: dialer, Config: t.tlsConfig()}).DialContext
+	}
+	network, addr := t.Endpoint()
+	conn, err := dial(ctx, network, addr)
+	if err != nil {
+		return nil, t.Explain(err)
+	}
+	return conn, nil
+}
+
+// Pause waits for the time between two requests. It returns an error if ctx ends.
+func Pause(ctx context.Context) error {
+	select {
+	case <-time.After(pollInterval):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -1,0 +1,157 @@
+// Package serve has `redfence serve` and `redfence health`. It adds to package node what belongs to a process: signals, the log and the
+// audit log, the garbage collector's settings, GOMAXPROCS, and how a crash exits.
+package serve
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"strconv"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/server/node"
+	"github.com/redfence/redfence/server/procs"
+)
+
+// New returns `redfence serve`.
+func New(version string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "serve",
+		Short: "Run one node",
+		Long: `Run one node until it is told to end (SIGTERM, SIGINT).
+
+Without any flag it is a cluster of one node, with its data in ./redfence-data.
+Each flag but --config and --print-config can also be given as an environment
+variable (--node-id is REDFENCE_NODE_ID) or as a key of the file that --config names.
+
+Exit status: 0 after a signal, 1 when the node can't go on, 2 for settings that
+make no sense. A crash ends it by SIGABRT. A second signal ends the process at once.
+SIGHUP has it read its certificates and open its audit log anew, and ends it when its
+terminal was closed.`,
+		Args: cobra.NoArgs,
+	}
+	c := settings.NewServe(cmd.Flags())
+	c.Version = version
+	file := cmd.Flags().String(settings.ConfigFlag, "", "YAML file with settings")
+	printOnly := cmd.Flags().Bool(settings.PrintConfigFlag, false, "print the settings in force as such a file, and end")
+	settings.UseVariables(cmd, settings.PasswordVariable, settings.ClusterSecretVariable)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := settings.Load(cmd.Flags(), *file, os.LookupEnv); err != nil {
+			return err
+		}
+		defer openLog(c, cmd.ErrOrStderr()).Close()
+		logWarnings(c.Log, settings.Warnings(cmd)) // first, since they may be the cause of an error below
+		if err := c.Validate(); err != nil {
+			return err
+		}
+		warnings, err := c.ReadSecrets(os.LookupEnv)
+		logWarnings(c.Log, append(c.Warnings(), warnings...))
+		if *printOnly { // unreadable secret files don't prevent it
+			if err != nil {
+				c.Log.Warn(err.Error())
+			}
+			return settings.Print(cmd.Flags(), cmd.OutOrStdout())
+		}
+		if err != nil {
+			return err
+		}
+		return run(cmd.Context(), cmd, c)
+	}
+	return cmd
+}
+
+// NewChild returns a hidden command that runs a node for a parent process, with the flags of serve and without its variables. attach may
+// read standard input and change the settings. It returns a function that blocks until the input ends. The node stops then, so it never
+// outlives its parent.
+func NewChild(name, short, version string, attach func(stdin io.Reader, c *node.Config) (wait func(), err error)) *cobra.Command {
+	cmd := &cobra.Command{Use: name, Short: short, Hidden: true, Args: cobra.NoArgs}
+	c := settings.NewServe(cmd.Flags())
+	c.Version = version
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		wait, err := attach(cmd.InOrStdin(), &c.Config)
+		if err != nil {
+			return err
+		}
+		defer openLog(c, cmd.ErrOrStderr()).Close()
+		ctx, cancel := context.WithCancel(cmd.Context())
+		defer cancel()
+		go func() {
+			wait()
+			cancel()
+		}()
+		return run(ctx, cmd, c)
+	}
+	return cmd
+}
+
+// run runs a node until ctx ends, a signal arrives, or the node fails.
+func run(ctx context.Context, cmd *cobra.Command, c *settings.Serve) error {
+	audit := &auditLog{log: c.Log}
+	if c.AuditLog != "" {
+		c.Audit = audit
+	}
+	c.JoinSettings, c.RaftMetrics = c.ForJoin(), true
+	n, err := node.New(c.Config)
+	if err != nil {
+		return exit.Usagef("%w", err)
+	}
+	if err := audit.open(c.AuditLog, cmd.OutOrStdout(), cmd.ErrOrStderr()); err != nil {
+		return err
+	}
+	defer audit.close()
+	abortOnCrash(c.Log)
+	collectRarely()
+	signal.Ignore(syscall.SIGPIPE) // a reader of the log that has exited must not take the node with it
+	ctx, stop := exit.OnSignal(ctx)
+	defer stop()
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	if err := n.Start(ctx); err != nil {
+		if ctx.Err() != nil {
+			return nil
+		}
+		return err
+	}
+	if fixed, err := strconv.ParseInt(os.Getenv("GOMAXPROCS"), 10, 32); err != nil || fixed < 1 { // the runtime ignores such values
+		go procs.Adapt(ctx)
+	}
+	waitForEnd(ctx, n, hangups, audit)
+	stop() // from here on a second signal terminates the process
+	return n.Stop()
+}
+
+// waitForEnd returns when ctx ends, the node fails, or its terminal is closed. Any other SIGHUP reloads the certificates and the audit log.
+func waitForEnd(ctx context.Context, n *node.Node, hangups <-chan os.Signal, audit *auditLog) {
+	for hadTerminal := hasTerminal(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-n.Done():
+			return
+		case <-hangups:
+		}
+		if hadTerminal && !hasTerminal() {
+			return
+		}
+		n.ReloadCertificates()
+		if err := audit.reopen(); err != nil {
+			audit.log.Error("the audit log goes on in the old file: the new one can't be opened", "error", err)
+		}
+	}
+}
+
+// hasTerminal reports whether the process has a controlling terminal.
+func hasTerminal() bool {
+	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
+	if err != nil {
+		return false
+	}
+	tty.Close()
+	return true
+}

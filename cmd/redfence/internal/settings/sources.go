@@ -1,0 +1,188 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+)
+
+// Names of the flags of serve that are not settings themselves.
+const (
+	ConfigFlag      = "config"
+	PrintConfigFlag = "print-config"
+)
+
+// layer is one source of settings, by flag name.
+type layer map[string]string
+
+// Load sets the flags that are not on the command line from the environment, else from the file, which may be "".
+func Load(fs *pflag.FlagSet, file string, lookup func(string) (string, bool)) error {
+	fromFile, err := fileLayer(fs, file)
+	if err != nil {
+		return err
+	}
+	fromEnv, merged := envLayer(fs, lookup), maps.Clone(fromFile)
+	maps.Copy(merged, fromEnv)
+	for _, name := range slices.Sorted(maps.Keys(merged)) {
+		flag, value := fs.Lookup(name), merged[name]
+		if flag.Changed {
+			continue
+		}
+		if err := fs.Set(name, value); err != nil {
+			source := VariableOf(name)
+			if _, ok := fromEnv[name]; !ok {
+				source = file + ": " + name
+			}
+			return exit.Usagef("%s: %v", source, err)
+		}
+		inFile, overrides := fromFile[name]
+		if v, ok := flag.Value.(*readValue); ok && bare(value) == "" && overrides && inFile != value {
+			v.warnings = append(v.warnings, fmt.Sprintf("%s is set but empty, and overrides the value in %s: unset it", VariableOf(name), file))
+		}
+	}
+	return nil
+}
+
+// isSetting reports whether a flag may also be in the file and the environment.
+func isSetting(f *pflag.Flag) bool {
+	return f.Name != ConfigFlag && f.Name != PrintConfigFlag && f.Name != "help"
+}
+
+// VariableOf returns the name of a flag's environment variable.
+func VariableOf(flag string) string {
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+func envLayer(fs *pflag.FlagSet, lookup func(string) (string, bool)) layer {
+	l := layer{}
+	fs.VisitAll(func(f *pflag.Flag) {
+		if value, ok := lookup(VariableOf(f.Name)); ok && isSetting(f) {
+			l[f.Name] = value
+		}
+	})
+	return l
+}
+
+// fileLayer reads a YAML file of settings. An unknown key is an error, so that a misspelt setting is
+// not ignored.
+func fileLayer(fs *pflag.FlagSet, file string) (layer, error) {
+	l := layer{}
+	if file == "" {
+		return l, nil
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, exit.Usagef("%w", err)
+	}
+	defer f.Close()
+	var keys map[string]yaml.Node
+	text := yaml.NewDecoder(f)
+	if err := text.Decode(&keys); err != nil && !errors.Is(err, io.EOF) {
+		return nil, exit.Usagef("%s: %v", file, plainly(err))
+	}
+	var more any
+	if err := text.Decode(&more); !errors.Is(err, io.EOF) && (err != nil || more != nil) {
+		return nil, exit.Usagef("%s: want one document, without a line of three dashes between settings", file)
+	}
+	for written, node := range keys {
+		name := strings.ToLower(written)
+		flag := fs.Lookup(name)
+		if flag == nil || !isSetting(flag) {
+			return nil, exit.Usagef("%s:%d: there is no setting %q; the nearest is %s", file, node.Line, written, nearestSetting(fs, name))
+		}
+		if _, ok := l[name]; ok {
+			return nil, exit.Usagef("%s:%d: %s is there twice", file, node.Line, name)
+		}
+		if l[name], err = valueOf(flag, &node); err != nil {
+			return nil, exit.Usagef("%s:%d: %s: %v", file, node.Line, name, err)
+		}
+	}
+	return l, nil
+}
+
+// nearestSetting returns the name of the setting that is most like a key.
+func nearestSetting(fs *pflag.FlagSet, key string) string {
+	var names []string
+	fs.VisitAll(func(f *pflag.Flag) {
+		if isSetting(f) {
+			names = append(names, f.Name)
+		}
+	})
+	name, _ := nearest(key, names)
+	return name
+}
+
+// plainly returns an error of the YAML decoder in one line, without the types of this program.
+func plainly(err error) error {
+	var wrong *yaml.TypeError
+	switch {
+	case !errors.As(err, &wrong):
+		return err
+	case strings.Contains(wrong.Errors[0], "cannot unmarshal"):
+		return errors.New(`want lines of the form "name: value", with a space after the colon`)
+	}
+	return errors.New(wrong.Errors[0]) // a key that is there twice
+}
+
+// valueOf returns a value of the file as the text that the flag takes. A list becomes its items with commas
+// between them.
+func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
+	switch node.Kind {
+	case yaml.ScalarNode:
+		if node.Tag == "!!null" {
+			return "", nil
+		}
+		if !strings.HasPrefix(node.Tag, "!!") || node.Tag == "!!binary" {
+			return "", fmt.Errorf("want a plain value, without the tag %s", node.Tag)
+		}
+		return node.Value, nil
+	case yaml.SequenceNode:
+		if !isList(flag.Value) {
+			return "", errors.New("want a plain value, not a list")
+		}
+		items := make([]string, len(node.Content))
+		for i, item := range node.Content {
+			if item.Kind != yaml.ScalarNode {
+				return "", errors.New("want a list of plain values")
+			}
+			var err error
+			if items[i], err = valueOf(flag, item); err != nil {
+				return "", err
+			}
+		}
+		if len(items) == 0 {
+			return "none", nil
+		}
+		return strings.Join(items, ","), nil
+	}
+	return "", errors.New("want a plain value or a list")
+}
+
+// Print writes the settings in force as a file for --config.
+func Print(fs *pflag.FlagSet, w io.Writer) error {
+	doc := &yaml.Node{Kind: yaml.MappingNode}
+	fs.VisitAll(func(f *pflag.Flag) {
+		if isSetting(f) {
+			var value yaml.Node
+			value.SetString(f.Value.String())
+			if t := f.Value.Type(); t == "int" || t == "bool" {
+				value.Tag = ""
+			}
+			doc.Content = append(doc.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: f.Name}, &value)
+		}
+	})
+	enc := yaml.NewEncoder(w)
+	if err := enc.Encode(doc); err != nil {
+		return err
+	}
+	return enc.Close()
+}

@@ -1,0 +1,127 @@
+package settings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redfence/redfence/internal/address"
+	"github.com/redfence/redfence/server"
+	"github.com/redfence/redfence/server/replica"
+)
+
+// AddrList is a flag for addresses with commas between them. Each may begin with tls://; an empty list
+// is shown as "none".
+type AddrList []string
+
+// Set replaces the list.
+func (a *AddrList) Set(text string) error {
+	list := AddrList{}
+	if text != "" {
+		for _, addr := range strings.Split(text, ",") {
+			addr = strings.TrimSpace(addr)
+			plain := address.Plain(addr)
+			if err := address.Check(plain); err != nil {
+				return err
+			}
+			if strings.HasPrefix(plain, "unix:") {
+				return fmt.Errorf("%q is not host:port: a socket is given by --unix-socket", addr)
+			}
+			list = append(list, addr)
+		}
+	}
+	*a = list
+	return nil
+}
+
+// String returns the list as Set takes it.
+func (a *AddrList) String() string { return address.List(*a) }
+
+// Type names the kind of value in --help.
+func (a *AddrList) Type() string { return "addresses" }
+
+// nameList is a flag for names with commas between them.
+type nameList []string
+
+func (l *nameList) Set(text string) error {
+	var list nameList
+	for _, name := range strings.Split(text, ",") {
+		if name = strings.TrimSpace(name); strings.ContainsAny(name, " \t") || len(name) > server.SentinelNameMax {
+			return fmt.Errorf("%q: want names of up to %d bytes without blanks", name, server.SentinelNameMax)
+		}
+		if name != "" && !slices.Contains(list, name) {
+			list = append(list, name)
+		}
+	}
+	*l = list
+	return nil
+}
+
+func (l *nameList) String() string { return strings.Join(*l, ",") }
+
+// Type names the kind of value in --help.
+func (l *nameList) Type() string { return "names" }
+
+type choice struct {
+	value *string
+	words []string
+}
+
+// Choice returns a flag whose value is one of a few words, in any letter case.
+func Choice(value *string, words ...string) pflag.Value { return choice{value, words} }
+
+// ChoicesOf returns the words of a flag of Choice, and nil for other flags.
+func ChoicesOf(f *pflag.Flag) []string {
+	c, _ := f.Value.(choice)
+	return c.words
+}
+
+func (c choice) Set(text string) error {
+	for _, word := range c.words {
+		if strings.EqualFold(word, bare(text)) {
+			*c.value = word
+			return nil
+		}
+	}
+	return fmt.Errorf("%q: want %s", text, strings.Join(c.words, " or "))
+}
+
+func (c choice) String() string { return *c.value }
+
+// Type names the kind of value in --help.
+func (c choice) Type() string { return "string" }
+
+// peerList is the --cluster line: n1=host:port,n2=host:port.
+type peerList []replica.Peer
+
+func (p *peerList) Set(text string) error {
+	list := peerList{}
+	for _, item := range strings.Split(text, ",") {
+		if item = strings.TrimSpace(item); item == "" {
+			continue
+		}
+		id, addr, ok := strings.Cut(item, "=")
+		if id, addr = strings.TrimSpace(id), strings.TrimSpace(addr); !ok || id == "" {
+			return fmt.Errorf("%q is not id=host:port", item)
+		}
+		if err := address.Check(addr); err != nil {
+			return err
+		}
+		list = append(list, replica.Peer{ID: id, Addr: addr})
+	}
+	*p = list
+	return nil
+}
+
+func (p *peerList) String() string {
+	items := make([]string, len(*p))
+	for i, x := range *p {
+		items[i] = x.ID + "=" + x.Addr
+	}
+	return strings.Join(items, ",")
+}
+
+// Type names the kind of value in --help.
+func (p *peerList) Type() string { return "id=address,..." }

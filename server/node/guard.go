@@ -1,0 +1,74 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redfence/redfence/internal/address"
+	"github.com/redfence/redfence/server"
+	"github.com/redfence/redfence/server/replica"
+)
+
+// guard returns an error if other machines can use a port without credentials, unless --insecure allows it. A node whose data
+// is of an earlier version only logs it: it ran with these settings before.
+func (c *Config) guard() (err error) {
+	var users []string
+	if c.ACLFile != "" {
+		if users, err = server.ReadACLFile(c.ACLFile); err != nil {
+			return fmt.Errorf("--acl-file: %w", err)
+		}
+	}
+	open := c.unguarded(users)
+	if len(open) > 0 && !c.Insecure && replica.IsGuarded(c.DataDir) {
+		return fmt.Errorf("%s. Or listen on 127.0.0.1; or give --insecure if a network keeps everyone else out", strings.Join(open, ". "))
+	}
+	for _, why := range open {
+		c.Log.Warn(why)
+	}
+	return nil
+}
+
+// restoredUsersAreOpen reports whether the data is that of a restore or a recovery, with a default user that needs no password. An ACL file doesn't
+// change the users that a cluster has.
+func (c *Config) restoredUsersAreOpen(aclLines []string) bool {
+	users := replica.RestoredUsers(c.DataDir)
+	if users == nil || c.ACLReplace && slices.ContainsFunc(aclLines, func(line string) bool { return strings.HasPrefix(line+" ", "default ") }) {
+		return false
+	}
+	return users.Find("default").Open(c.Password)
+}
+
+// unguarded describes the ports that other machines can use without credentials, each with its remedy. aclLines are the users of ACLFile.
+func (c *Config) unguarded(aclLines []string) (open []string) {
+	restored := c.restoredUsersAreOpen(aclLines)
+	for i, addr := range slices.Concat(c.Listen, c.Seats) {
+		// The users of an ACL file are there before a client is served.
+		hasUsers := aclLines != nil && !server.LeavesOpen(aclLines, c.Password)
+		if hasCredentials := (c.Password != "" || hasUsers) && !restored || address.HasTLS(addr) && c.TLS.CA != ""; !address.IsExternal(addr) || hasCredentials {
+			continue
+		}
+		flag := "--listen "
+		if i >= len(c.Listen) {
+			flag = "--seats "
+		}
+		remedy := "set REDFENCE_PASSWORD, --password-file, or --acl-file with the line \"user default off\""
+		if restored {
+			remedy = "the restored default user has none. Replace the users by --acl-replace and an --acl-file with the line \"user default off\""
+		}
+		open = append(open, flag+addr+" is open to other machines, and clients need no password: "+remedy)
+		break // the other ports have the same remedy
+	}
+	hasTLS, hasSecret := c.RaftTLS.Cert != "", len(c.ClusterSecrets) > 0
+	if address.IsExternal(c.RaftListen) && !(hasTLS && !c.RaftTLSOptional) && !(hasSecret && !c.ClusterSecretOptional) {
+		why := ", and whoever reaches it can write to the log: give all nodes the same --cluster-secret-file (openssl rand -hex 32 makes a secret) or certificates"
+		switch optional := ", and accepts nodes that prove nothing: take away "; {
+		case hasSecret:
+			why = optional + "--cluster-secret-optional"
+		case hasTLS:
+			why = optional + "--raft-tls-optional"
+		}
+		open = append(open, "--raft-listen "+c.RaftListen+" is open to other machines"+why)
+	}
+	return open
+}

@@ -1,0 +1,152 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/address"
+	"github.com/redfence/redfence/internal/bytesize"
+	"github.com/redfence/redfence/server"
+	"github.com/redfence/redfence/server/replica"
+)
+
+// ClusterSecretMin is the minimum number of characters of a cluster secret: a peer can try one guess after another.
+const ClusterSecretMin = 16
+
+var nodeIDForm = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+
+// IsValidID reports whether id can be the NodeID of a node.
+func IsValidID(id string) bool { return nodeIDForm.MatchString(id) }
+
+// Validate returns an error if a setting can't be used. It reads no file.
+func (c *Config) Validate() error {
+	return cmp.Or(c.checkIdentity(), c.checkAddresses(), c.checkAdvertised(), c.checkTLS(), c.checkCluster(), c.checkLimits(), c.checkCredentials(), c.checkKeyEvents())
+}
+
+func (c *Config) checkIdentity() error {
+	if !IsValidID(c.NodeID) {
+		return fmt.Errorf("--node-id %q: want 1 to 64 of A-Z a-z 0-9 . _ -", c.NodeID)
+	}
+	if c.DataDir == "" {
+		return errors.New("--data-dir must not be empty")
+	}
+	return nil
+}
+
+func (c *Config) checkAddresses() error {
+	if len(c.Listen) == 0 && c.UnixSocket == "" {
+		return errors.New("--listen is none and there is no --unix-socket: nothing could reach this node")
+	}
+	if len(c.Seats) > fsm.SeatsMax {
+		return fmt.Errorf("--seats has %d addresses, at most %d", len(c.Seats), fsm.SeatsMax)
+	}
+	if err := address.Check(c.RaftListen); err != nil {
+		return fmt.Errorf("--raft-listen: %w", err)
+	}
+	if err := address.Check(c.RaftAdvertise); err != nil && c.RaftAdvertise != "" {
+		return fmt.Errorf("--raft-advertise: %w", err)
+	}
+	if address.IsWildcard(c.raftAddress()) {
+		return fmt.Errorf("--raft-listen %s is no address that other nodes can reach: give --raft-advertise or --cluster", c.RaftListen)
+	}
+	return c.checkDistinct()
+}
+
+// checkDistinct returns an error if an address is malformed, or if two ports have the same. Port 0 stands for any free port.
+func (c *Config) checkDistinct() error {
+	seen := map[string]string{}
+	for _, use := range []struct {
+		flag  string
+		addrs []string
+	}{
+		{"--listen", c.Listen}, {"--seats", c.Seats}, {"--raft-listen", []string{c.RaftListen}}, {"--http-listen", c.HTTPListen}, {"--sentinel-listen", c.SentinelListen},
+	} {
+		for _, addr := range use.addrs {
+			addr = address.Plain(addr)
+			if err := address.Check(addr); err != nil {
+				return fmt.Errorf("%s: %w", use.flag, err)
+			}
+			if other := seen[addr]; other != "" && !strings.HasSuffix(addr, ":0") {
+				return fmt.Errorf("%s and %s both want %s", other, use.flag, addr)
+			}
+			seen[addr] = use.flag
+		}
+	}
+	return nil
+}
+
+func (c *Config) checkCluster() error {
+	switch {
+	case c.Join != "" && len(c.Cluster) > 0:
+		return errors.New("--join and --cluster exclude each other: a node joins a running cluster, or creates a new one with the others")
+	case c.Join != "" && address.Check(c.Join) != nil:
+		return fmt.Errorf("--join: %w", address.Check(c.Join))
+	case len(c.Cluster) == 0:
+		return nil
+	}
+	ids, addrs := map[string]bool{}, map[string]bool{}
+	for _, p := range c.Cluster {
+		if !IsValidID(p.ID) {
+			return fmt.Errorf("--cluster: node id %q: want 1 to 64 of A-Z a-z 0-9 . _ -", p.ID)
+		}
+		if ids[p.ID] || addrs[p.Addr] {
+			return fmt.Errorf("--cluster names %s=%s twice", p.ID, p.Addr)
+		}
+		if address.Check(p.Addr) != nil || address.IsWildcard(p.Addr) || strings.HasSuffix(p.Addr, ":0") {
+			return fmt.Errorf("--cluster: %s is no address that other nodes can reach", p.Addr)
+		}
+		ids[p.ID], addrs[p.Addr] = true, true
+	}
+	if !ids[c.NodeID] {
+		return fmt.Errorf("--cluster does not name this node: --node-id is %s", c.NodeID)
+	}
+	return nil
+}
+
+func (c *Config) checkLimits() error {
+	switch {
+	case c.TokenFloor > replica.TokenFloorMax:
+		return fmt.Errorf("--token-floor %d: at most %d", c.TokenFloor, uint64(replica.TokenFloorMax))
+	case c.SnapshotBytes != 0 && c.SnapshotBytes < 1<<20:
+		return fmt.Errorf("--snapshot-bytes %s: at least 1mb, or 0", bytesize.Size(c.SnapshotBytes))
+	case c.NoLeaderWait < time.Millisecond || c.NoLeaderWait > time.Minute:
+		return fmt.Errorf("--no-leader-wait %s: want 1ms to 60s", c.NoLeaderWait)
+	case c.EntriesInFlight < 1 || c.EntriesInFlight > replica.EntriesInFlightMax:
+		return fmt.Errorf("--entries-in-flight %d: want 1 to %d", c.EntriesInFlight, replica.EntriesInFlightMax)
+	case c.Heartbeat < replica.HeartbeatMin || c.Heartbeat > replica.HeartbeatMax:
+		return fmt.Errorf("--heartbeat %s: want %s to %s", c.Heartbeat, replica.HeartbeatMin, replica.HeartbeatMax)
+	case c.MaxClients < 1 || c.MaxClients > 1_000_000:
+		return fmt.Errorf("--maxclients %d: want 1 to 1000000", c.MaxClients)
+	case c.Timeout < 0 || c.Timeout > 0 && c.Timeout < time.Second:
+		return fmt.Errorf("--timeout %s: want 0 for never, or at least 1s", c.Timeout)
+	case c.MaxMemory != 0 && c.MaxMemory < 1<<20:
+		return fmt.Errorf("--maxmemory %s: want 0 for no limit, or at least 1mb", bytesize.Size(c.MaxMemory))
+	case c.ReplyMemory < 16<<20:
+		return fmt.Errorf("--reply-memory %s: at least 16mb", bytesize.Size(c.ReplyMemory))
+	}
+	return nil
+}
+
+func (c *Config) checkCredentials() error {
+	if slices.ContainsFunc(c.ClusterSecrets, func(s string) bool { return utf8.RuneCountInString(s) < ClusterSecretMin }) {
+		return fmt.Errorf("a cluster secret has fewer than %d characters", ClusterSecretMin)
+	}
+	if c.ACLReplace && c.ACLFile == "" {
+		return errors.New("--acl-replace needs --acl-file: the users that it puts in the place of the others")
+	}
+	return nil
+}
+
+func (c *Config) checkKeyEvents() error {
+	if i := strings.IndexFunc(c.NotifyKeyspaceEvents, func(r rune) bool { return !strings.ContainsRune(server.KeyspaceEventLetters, r) }); i >= 0 {
+		return fmt.Errorf("--notify-keyspace-events %q: %q is none of the letters %s", c.NotifyKeyspaceEvents, c.NotifyKeyspaceEvents[i], server.KeyspaceEventLetters)
+	}
+	return nil
+}

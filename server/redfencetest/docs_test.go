@@ -1,0 +1,20 @@
+package redfencetest_test
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestPageHasTheExample checks that docs/go-api.md shows the test of redsync_test.go.
+func TestPageHasTheExample(t *testing.T) {
+	source, err := os.ReadFile("redsync_test.go")
+	page, err2 := os.ReadFile("../../docs/go-api.md")
+	if err := errors.Join(err, err2); err != nil {
+		t.Fatal(err)
+	}
+	if _, test, _ := strings.Cut(string(source), "\nfunc "); !strings.Contains(string(page), "```go\nfunc "+test+"```") {
+		t.Errorf("the page doesn't have:\nfunc %s", test)
+	}
+}
