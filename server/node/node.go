@@ -21,7 +21,7 @@ import (
 	"github.com/redfence/redfence/server/replica/raftmetrics"
 )
 
-// Node is one node of a cluster. Once Start has returned, its methods may be called from any goroutine.
+// Node is one node of a cluster. Its methods may be called from any goroutine, but not while Start runs.
 type Node struct {
 	cfg     Config
 	certs   certificates
@@ -174,11 +174,13 @@ func (n *Node) serve(p port) error {
 // Addrs returns the addresses that the node listens on, with the ports that were picked for port 0.
 func (n *Node) Addrs() Addrs {
 	a := n.ports.addrs()
-	a.Raft = n.replica.RaftAddr()
+	if n.server != nil {
+		a.Raft = n.replica.RaftAddr()
+	}
 	return a
 }
 
-// Replica returns the node's replica, for its status or for commands without a connection. The caller must not close it.
+// Replica returns the node's replica, for its status or for commands without a connection; nil before Start. The caller must not close it.
 func (n *Node) Replica() *replica.Node { return n.replica }
 
 // ReloadCertificates reads the certificates again, in the background, and logs a refusal. A node also notices changed files by itself.
@@ -187,6 +189,9 @@ func (n *Node) ReloadCertificates() { n.certs.reload() }
 // WaitReady returns nil when the node can serve: it has a leader and has caught up. If ctx ends or the node stops first, the error has the
 // reason why the node is not ready.
 func (n *Node) WaitReady(ctx context.Context) error {
+	if n.server == nil {
+		return errors.New("the node has not started")
+	}
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -106,6 +107,16 @@ func TestWaitReadyNamesTheReason(t *testing.T) {
 	}
 }
 
+func TestNodeThatHasNotStarted(t *testing.T) {
+	n, err := New(onFreePorts(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a := n.Addrs(); a.Raft != "" || n.WaitReady(t.Context()) == nil || n.Stop() != nil || n.Err() != nil {
+		t.Errorf("it has the addresses %v, is ready, or has failed", a)
+	}
+}
+
 // TestNewRefuses has the settings that the flags of redfence serve can't produce.
 func TestNewRefuses(t *testing.T) {
 	for want, change := range map[string]func(*Config){
@@ -114,6 +125,9 @@ func TestNewRefuses(t *testing.T) {
 		"--seats":        func(c *Config) { c.Seats = []string{"6381"} },
 		"--advertise":    func(c *Config) { c.Advertise = []string{"a b:1"} },
 		"--cluster":      func(c *Config) { c.Cluster = []replica.Peer{{ID: "n1", Addr: "host"}} },
+		"--log-store":    func(c *Config) { c.LogStore = "x" },
+		"--redis-mode":   func(c *Config) { c.RedisMode = "x" },
+		"two cluster":    func(c *Config) { c.ClusterSecrets = slices.Repeat([]string{"0123456789abcdef"}, 3) },
 		"cluster secret": func(c *Config) { c.ClusterSecrets = []string{""} },
 	} {
 		c := onFreePorts(t)

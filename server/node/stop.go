@@ -42,7 +42,8 @@ func (n *Node) requestStop(transfer bool) error {
 func (n *Node) Done() <-chan struct{} { return n.done }
 
 // Err returns the failure that has stopped the node, such as a full disk; nil if it runs or was stopped on request. After a failure of its
-// storage the node keeps the data directory locked until the process exits.
+// storage the node keeps its memory, some goroutines and the lock of the data directory until the process exits: raft can't be shut down
+// from within a write that has failed. A node that was removed from its cluster has not failed: it runs, and refuses commands with the reason.
 func (n *Node) Err() error {
 	select {
 	case <-n.done:

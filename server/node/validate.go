@@ -112,6 +112,10 @@ func (c *Config) checkCluster() error {
 
 func (c *Config) checkLimits() error {
 	switch {
+	case c.LogStore != replica.LogStoreWAL && c.LogStore != replica.LogStoreBolt:
+		return fmt.Errorf("--log-store %q: want wal or bolt", c.LogStore)
+	case !slices.Contains(server.RedisModes(), c.RedisMode):
+		return fmt.Errorf("--redis-mode %q: want %s", c.RedisMode, strings.Join(server.RedisModes(), " or "))
 	case c.TokenFloor > replica.TokenFloorMax:
 		return fmt.Errorf("--token-floor %d: at most %d", c.TokenFloor, uint64(replica.TokenFloorMax))
 	case c.SnapshotBytes != 0 && c.SnapshotBytes < 1<<20:
@@ -135,8 +139,8 @@ func (c *Config) checkLimits() error {
 }
 
 func (c *Config) checkCredentials() error {
-	if slices.ContainsFunc(c.ClusterSecrets, func(s string) bool { return utf8.RuneCountInString(s) < ClusterSecretMin }) {
-		return fmt.Errorf("a cluster secret has fewer than %d characters", ClusterSecretMin)
+	if len(c.ClusterSecrets) > 2 || slices.ContainsFunc(c.ClusterSecrets, func(s string) bool { return utf8.RuneCountInString(s) < ClusterSecretMin }) {
+		return fmt.Errorf("want at most two cluster secrets, of at least %d characters each", ClusterSecretMin)
 	}
 	if c.ACLReplace && c.ACLFile == "" {
 		return errors.New("--acl-replace needs --acl-file: the users that it puts in the place of the others")

@@ -14,7 +14,7 @@ func TestPageHasTheExample(t *testing.T) {
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatal(err)
 	}
-	if _, test, _ := strings.Cut(string(source), "\nfunc "); !strings.Contains(string(page), "```go\nfunc "+test+"```") {
-		t.Errorf("the page doesn't have:\nfunc %s", test)
+	if _, test, _ := strings.Cut(string(source), "\n\n"); !strings.Contains(string(page), "```go\n"+test+"```") {
+		t.Errorf("the page doesn't have:\n%s", test)
 	}
 }

@@ -12,10 +12,10 @@ import (
 )
 
 // ExpireLease makes the lease of a lock expire now, as if its holders had paused for too long, and waits until they have lost it. It works
-// on the shared port and on the seats, in every database. It reports whether the name was held.
+// on the shared port and on the seats, in every database. It returns false, and changes nothing, if the name is free or has no lease.
 //
-// The holders learn of the loss as after a real expiry: from the event, or when they renew, check or release the lock. A DELAY begins, and
-// otherwise the next waiter gets the lock. Other locks of the same session stay held. One lease can't be shortened: that of a read lock or
+// The holders learn of the loss as after a real expiry: from the event, or when they renew, confirm or release the lock. A DELAY begins,
+// and otherwise the next waiter gets the lock. Other locks of the same session stay held. One lease can't be shortened: that of a read lock or
 // a permit which is re-entrant or belongs to a session. Such a lock is taken away by LOCK.BREAK, without a DELAY.
 func (c *Cluster) ExpireLease(name string) (held bool) {
 	c.tb.Helper()
@@ -29,7 +29,7 @@ func (c *Cluster) ExpireLease(name string) (held bool) {
 			var commands []fsm.Command
 			for _, g := range left {
 				// The command is repeated only after a renewal. Otherwise it could hit the next holder.
-				if g.Left < 0 || g.Left > time.Millisecond {
+				if g.Left > time.Millisecond {
 					commands = append(commands, fsm.Command{Space: uint8(g.Seat), DB: db, Args: g.expiry(name)})
 				}
 			}
@@ -68,7 +68,7 @@ func (c *Cluster) grants(db uint8, name string) (grants []grant) {
 		holders = l.Votes
 	}
 	for _, g := range holders {
-		if !g.Reserved {
+		if !g.Reserved && g.Left >= 0 {
 			grants = append(grants, grant{g, l.Listed})
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -40,7 +41,7 @@ type Cluster struct {
 // Node is a node of a Cluster. Its addresses stay the same through a restart.
 type Node struct {
 	ID    string
-	Addr  string   // of the shared port
+	Addr  string   // of the shared port. Addresses are host:port, also with TLS
 	Seats []string // addresses of the seats, of which there are three by default
 	HTTP  string   // address of the web console and /metrics
 
@@ -99,14 +100,15 @@ func openLog(tb testing.TB, path string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(file, nil))
 }
 
-// Addr returns the address of the shared port of the first node that runs.
+// Addr returns the address of the shared port of a node that runs. It prefers a follower, so that the address stays valid after StopLeader.
 func (c *Cluster) Addr() string {
 	c.tb.Helper()
 	running := c.running()
 	if len(running) == 0 {
 		c.tb.Fatal("redfencetest: all nodes are stopped")
 	}
-	return running[0].Addr
+	follower := slices.IndexFunc(running, func(n *Node) bool { return n.running.Replica().Status().Role != replica.RoleLeader })
+	return running[max(0, follower)].Addr
 }
 
 // Addrs returns the address of the shared port of each node, for a client that fails over.
@@ -145,7 +147,7 @@ func (c *Cluster) Leader() (leader *Node) {
 	return leader
 }
 
-// StopLeader stops the leader as Node.Stop does, and returns it. If a quorum is left, it waits until that serves under a new leader.
+// StopLeader stops the leader without a transfer of leadership, and returns it. If a quorum is left, it waits until that serves under a new leader.
 func (c *Cluster) StopLeader() *Node {
 	c.tb.Helper()
 	leader := c.Leader()
@@ -167,7 +169,8 @@ func (n *Node) Stop() {
 	n.running = nil
 }
 
-// Restart starts the node again with its data, after a Stop if it runs. If a quorum runs then, it waits until that serves.
+// Restart starts the node again with its data, after a Stop if it runs. If a quorum runs then, it waits until that serves. A stopped
+// node doesn't hold its ports, so the restart fails if another listener has been given one of them meanwhile.
 func (n *Node) Restart() {
 	n.cluster.tb.Helper()
 	n.Stop()
@@ -190,12 +193,26 @@ func (n *Node) start(raft net.Listener) {
 	running, err := node.Start(context.Background(), cfg)
 	n.cluster.must(err)
 	a := running.Addrs()
-	n.running, n.Addr, n.Seats, n.HTTP = running, a.Shared[0], a.Seats, cmp.Or(a.HTTP...)
+	n.running, n.Addr, n.Seats, n.HTTP = running, address.Plain(a.Shared[0]), nil, address.Plain(cmp.Or(a.HTTP...))
+	if len(cfg.Listen) == 0 {
+		n.Addr = "unix:" + cfg.UnixSocket
+	}
+	for _, seat := range a.Seats {
+		n.Seats = append(n.Seats, address.Plain(seat))
+	}
 	n.cfg.Listen, n.cfg.Seats, n.cfg.SentinelListen, n.cfg.HTTPListen = a.Shared[:len(cfg.Listen)], a.Seats, a.Sentinel, a.HTTP
 }
 
-func (c *Cluster) running() []*Node {
-	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n.running == nil })
+// running returns the nodes that the test has not stopped. It fails the test if one of them has failed.
+func (c *Cluster) running() (nodes []*Node) {
+	c.tb.Helper()
+	for _, n := range c.Nodes {
+		if n.running != nil {
+			c.must(n.running.Err())
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 func (c *Cluster) hasQuorum() bool { return len(c.running()) > len(c.Nodes)/2 }

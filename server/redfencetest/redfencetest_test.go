@@ -12,6 +12,8 @@ import (
 
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
+	"github.com/redfence/redfence/server/secure"
+	"github.com/redfence/redfence/server/secure/securetest"
 )
 
 // send sends a command as it is typed, and returns its reply as text.
@@ -35,9 +37,9 @@ func TestLocksSurviveStopsAndRestarts(t *testing.T) {
 	c := redfencetest.Start(t, 3)
 	send(t, redis.Options{Addr: c.Addr()}, "set door alice px 600000")
 	for range 3 {
-		stopped := c.StopLeader()
-		if c.Leader() == stopped {
-			t.Fatalf("%s still leads", stopped.ID)
+		before, stopped := c.Addr(), c.StopLeader()
+		if c.Leader() == stopped || before == stopped.Addr {
+			t.Fatalf("%s still leads, or Addr was its address", stopped.ID)
 		}
 		addr := stopped.Addr
 		stopped.Restart()
@@ -64,7 +66,7 @@ func TestExpireLease(t *testing.T) {
 	session := send(t, shared, "session.open 600000")
 	send(t, shared, "lock.acquire other a 0 session "+session)
 	for _, lines := range []string{
-		"set door a px 600000", "set door a", "hset door a 1; pexpire door 600000", "lock.acquire door a 600000 reentrant",
+		"set door a px 600000", "hset door a 1; pexpire door 600000", "lock.acquire door a 600000 reentrant",
 		"lock.acquire door a 600000 shared; lock.acquire door b 600000 shared", "lock.acquire door a 600000 permits 2 reentrant",
 		"lock.acquire door a 0 session " + session, "lock.acquire door a 0 shared session " + session,
 	} {
@@ -85,6 +87,9 @@ func TestExpireLease(t *testing.T) {
 	if c.ExpireLease("door"); !strings.Contains(send(t, shared, "lock.info door"), "mode:delay") {
 		t.Errorf("no delay after the expiry: %s", send(t, shared, "lock.info door"))
 	}
+	if send(t, shared, "rpush list a"); c.ExpireLease("list") || send(t, shared, "exists list") != "1" {
+		t.Error("a key without a lease has expired")
+	}
 	if got := send(t, shared, "get other"); got != "a" {
 		t.Errorf("another lock of the session is %s", got)
 	}
@@ -104,5 +109,31 @@ func TestExpireLeaseLeavesTheNextHolder(t *testing.T) {
 	c.ExpireLease("door")
 	if err := <-granted; err != nil || send(t, redis.Options{Addr: c.Addr()}, "get door") != "bob" {
 		t.Errorf("the waiter doesn't hold the lock: %v", err)
+	}
+}
+
+// TestAddressesWithTLS checks that a client can dial the addresses as they are.
+func TestAddressesWithTLS(t *testing.T) {
+	t.Parallel()
+	ca, err := securetest.New(t.TempDir(), "ca")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := ca.Issue("n1", time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, err := secure.Outgoing(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := redfencetest.Start(t, 1, func(cfg *node.Config) {
+		cfg.TLS, cfg.Listen, cfg.Seats = files, []string{"tls://127.0.0.1:0"}, []string{"tls://127.0.0.1:0"}
+	})
+	c.Nodes[0].Restart()
+	for _, addr := range append(c.Seats(), c.Addr()) {
+		if got := send(t, redis.Options{Addr: addr, TLSConfig: config}, "ping"); got != "PONG" {
+			t.Errorf("%s: %s", addr, got)
+		}
 	}
 }

@@ -59,7 +59,7 @@ var mayImport = map[string][]string{
 	"internal/bytesize":                     {},
 	"internal/model":                        {"fsm/reply", "internal/address", "server/replica"},
 	"server/node":                           {"fsm", "internal/address", "internal/bytesize", "internal/model", "server", "server/replica", "server/replica/raftmetrics", "server/secure"},
-	"server/redfencetest":                   {"fsm", "fsm/reply", "internal/model", "server/node", "server/replica"},
+	"server/redfencetest":                   {"fsm", "fsm/reply", "internal/address", "internal/model", "server/node", "server/replica"},
 
 	"cmd/redfence":     {cmd + "cli", cmd + "exit", cmd + "supervisor"},
 	cmd + "cli":        {cmd, "server/printable"},

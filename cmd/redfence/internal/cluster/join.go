@@ -60,7 +60,7 @@ func (g *guide) run(cmd *cobra.Command, id string, do func(context.Context) erro
 	return do(ctx)
 }
 
-// temporary marks an error that can end within the time that the leader needs to judge all members.
+// temporary marks an error that can end within the time that the leader needs to detect the state of all members.
 type temporary struct{ error }
 
 // whenSafe returns the status if a node can join now, and check finds nothing against it.

@@ -189,15 +189,15 @@ Ctrl-C stops all and removes the data.
 
 // supervise restarts the nodes that exit, until ctx ends.
 func (d *demo) supervise(ctx context.Context) error {
-	ended, due := make(chan *process, nodeCount), make(chan *process, nodeCount)
+	exited, due := make(chan *process, nodeCount), make(chan *process, nodeCount)
 	for _, n := range d.nodes {
-		go n.notifyExit(ended)
+		go n.notifyExit(exited)
 	}
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case n := <-ended:
+		case n := <-exited:
 			fmt.Fprintf(d.err, "%s has ended (%v), and starts again in %v\n", n.id, n.cmd.ProcessState, restartDelay)
 			time.AfterFunc(restartDelay, func() { due <- n })
 		case n := <-due:
@@ -205,7 +205,7 @@ func (d *demo) supervise(ctx context.Context) error {
 				return err
 			}
 			fmt.Fprintf(d.err, "%s runs again, as process %d\n", n.id, n.cmd.Process.Pid)
-			go n.notifyExit(ended)
+			go n.notifyExit(exited)
 		}
 	}
 }

@@ -20,7 +20,7 @@ type process struct {
 	id, client, http, raft string
 	dir                    string // of its log and its data
 	cmd                    *exec.Cmd
-	ended                  chan struct{} // closed when cmd has ended
+	exited                 chan struct{} // closed when cmd has exited
 }
 
 // start starts the node's process.
@@ -50,26 +50,26 @@ func (n *process) start(line string) error {
 	if err := n.cmd.Start(); err != nil {
 		return err
 	}
-	n.ended = make(chan struct{})
-	go func(cmd *exec.Cmd, ended chan struct{}) {
-		defer close(ended)
+	n.exited = make(chan struct{})
+	go func(cmd *exec.Cmd, exited chan struct{}) {
+		defer close(exited)
 		_ = cmd.Wait() // ProcessState has the result
-	}(n.cmd, n.ended)
+	}(n.cmd, n.exited)
 	return nil
 }
 
-// kill ends the process. Its data is removed afterwards, so there is nothing to save.
+// kill kills the process. Its data is removed afterwards, so there is nothing to save.
 func (n *process) kill() {
-	if n.ended == nil {
+	if n.exited == nil {
 		return
 	}
-	_ = n.cmd.Process.Kill() // it may have ended by itself
-	<-n.ended
+	_ = n.cmd.Process.Kill() // it may have exited by itself
+	<-n.exited
 }
 
 // notifyExit sends the node when its process has exited.
 func (n *process) notifyExit(to chan<- *process) {
-	<-n.ended
+	<-n.exited
 	to <- n
 }
 
@@ -83,7 +83,7 @@ func (n *process) waitReady(ctx context.Context) error {
 			return nil
 		}
 		select {
-		case <-n.ended:
+		case <-n.exited:
 			log, _ := os.ReadFile(n.logFile())
 			return fmt.Errorf("%s has ended (%v). Its log:\n%s", n.id, n.cmd.ProcessState, log)
 		default:

@@ -17,16 +17,16 @@ const (
 	intervalMin     = 100 * time.Millisecond
 )
 
-// repeater shows a text that changes, at intervals.
+// repeater refreshes the output of a command at intervals.
 type repeater struct {
 	interval time.Duration
-	// backoff is the minimum pause after a text, as a multiple of the time that it took; 0 for no minimum.
+	// backoff is the minimum pause after a refresh, as a multiple of the time that it took; 0 for no minimum.
 	backoff int
-	count   int  // of texts, 0 for no end
-	lines   bool // the texts are for programs: one follows the other in a terminal, too
+	count   int  // of refreshes, 0 for no limit
+	lines   bool // the output is for programs: it is appended in a terminal, too
 }
 
-// pause returns the time between a text that took so long to make and the next one.
+// pause returns the time to wait after a refresh that took this long.
 func (r *repeater) pause(took time.Duration) time.Duration {
 	return max(r.interval-took, time.Duration(r.backoff)*took)
 }
@@ -38,7 +38,7 @@ func checkInterval(interval time.Duration) error {
 	return nil
 }
 
-// show shows what write writes until ctx ends. On a terminal a text replaces the one before, write gets the size of the terminal, and after
+// show shows what write writes until ctx ends. On a terminal each output replaces the previous one, write gets the size of the terminal, and after
 // an error show shows the error and tries again. Elsewhere the size is 0, and an error ends it.
 func (r *repeater) show(ctx context.Context, out io.Writer, write func(w io.Writer, columns, lines int) error) error {
 	screen := terminal.NewScreen(out)

@@ -25,7 +25,7 @@ func (c *Conn) Do(ctx context.Context, args ...any) (any, error) {
 }
 
 // DoAll sends several commands, which must only read, at once and returns their replies, within Timeout. The first error reply ends
-// it. If the node has ended or lost its quorum since the last command, another one is asked.
+// it. If the node has stopped or lost its quorum since the last command, another one is asked.
 func (c *Conn) DoAll(ctx context.Context, commands [][]any) ([]any, error) {
 	kept := c.client != nil
 	replies, err := c.exchange(ctx, commands)

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// silenceMax is how long a cluster may give no answer: with --wait that is an error then, and
+	// answerTimeout is how long a cluster may give no answer: with --wait that is an error then, and
 	// without it a warning is printed.
-	silenceMax = 10 * time.Second
+	answerTimeout = 10 * time.Second
 	// reasonMax is how long the cluster has after --wait to reply whether the lock is held.
 	reasonMax = 2 * time.Second
 )
@@ -34,13 +34,13 @@ func (o *options) acquire(ctx context.Context, c *client.Client, name string, si
 	if o.wait < math.MaxInt64-reasonMax {
 		most := o.wait + reasonMax
 		if o.wait == 0 {
-			most = silenceMax
+			most = answerTimeout
 		}
 		var stop context.CancelFunc
 		ctx, stop = context.WithTimeoutCause(ctx, most, errNoAnswer)
 		defer stop()
 	} else {
-		go reportSilence(ctx, c, name)
+		go warnIfUnreachable(ctx, c, name)
 	}
 	over, drained := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -90,15 +90,15 @@ func (o *options) held(name string) error {
 	return exit.Error{Status: o.conflict, Err: fmt.Errorf("%s is held by others", name)}
 }
 
-// reportSilence writes a line if no node can be reached during a wait without a limit.
-func reportSilence(ctx context.Context, c *client.Client, name string) {
-	if err := silence(ctx, c, name, silenceMax); errors.Is(err, errNoAnswer) && ctx.Err() == nil {
+// warnIfUnreachable writes a line if no node can be reached during a wait without a limit.
+func warnIfUnreachable(ctx context.Context, c *client.Client, name string) {
+	if err := probe(ctx, c, name, answerTimeout); errors.Is(err, errNoAnswer) && ctx.Err() == nil {
 		fmt.Fprintf(os.Stderr, "redfence: %v; still asking\n", err)
 	}
 }
 
-// silence returns an error if the cluster gives no answer within a time.
-func silence(ctx context.Context, c *client.Client, name string, most time.Duration) error {
+// probe returns an error if the cluster gives no answer within a time.
+func probe(ctx context.Context, c *client.Client, name string, most time.Duration) error {
 	bound, cancel := context.WithTimeoutCause(ctx, most, errNoAnswer)
 	defer cancel()
 	_, err := c.Do(bound, "EXISTS", name)

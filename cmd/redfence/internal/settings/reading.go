@@ -21,7 +21,7 @@ const (
 	Stderr = "stderr"
 )
 
-// reader returns the text that a flag is set to, and a warning or "".
+// reader returns the string that a flag is set to, and a warning or "".
 type reader func(written string) (text, warning string, err error)
 
 // readersByType has the readers by the Type of a flag's value. A flag of type string is in readersByName instead.
@@ -72,7 +72,7 @@ func AddReaders(cmd *cobra.Command) {
 	})
 }
 
-// Set sets the flag to the meaning of a text.
+// Set sets the flag to the meaning of a string.
 func (v *readValue) Set(written string) error {
 	text, warning, err := v.read(written)
 	if err != nil {
@@ -112,7 +112,7 @@ func valueWarnings(fs *pflag.FlagSet) (warnings []string) {
 	return warnings
 }
 
-// bare returns a text without the white space, the byte-order mark and the pair of quotes around it.
+// bare returns a string without the white space, the byte-order mark and the pair of quotes around it.
 func bare(text string) string {
 	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
 	if isQuoted(text) {
@@ -121,15 +121,15 @@ func bare(text string) string {
 	return text
 }
 
-// isQuoted reports whether a text is one string in quotes.
+// isQuoted reports whether text is one string in quotes.
 func isQuoted(text string) bool {
 	return len(text) >= 2 && (text[0] == '"' || text[0] == '\'') && strings.IndexByte(text[1:], text[0]) == len(text)-2
 }
 
-// isWord reports whether a text is one of the words, in any letter case.
+// isWord reports whether a string is one of the words, in any letter case.
 func isWord(text string, words ...string) bool { return slices.Contains(words, strings.ToLower(text)) }
 
-// isOff reports whether a text is a word by which people turn a setting off.
+// isOff reports whether a string is a word by which people turn a setting off.
 func isOff(text string) bool {
 	return isWord(text, "none", "off", "no", "false", "null", "nil", "disable", "disabled")
 }
@@ -192,7 +192,7 @@ func readKeyEvents(written string) (text, warning string, err error) {
 // unexpanded matches a variable of a shell, of Kubernetes or of a template that nothing has replaced.
 var unexpanded = regexp.MustCompile(`\$[{(]|\{\{|(^|/)\$[A-Za-z_]`)
 
-// readPath reads a path. If the literal text names something that exists, it stays: a node may have its data there.
+// readPath reads a path. If the literal string names something that exists, it stays: a node may have its data there.
 func readPath(written string) (text, warning string, err error) {
 	text, err = meantPath(written)
 	if err == nil && text == written {
@@ -204,7 +204,7 @@ func readPath(written string) (text, warning string, err error) {
 	return written, fmt.Sprintf("%q is taken literally, since a path of that name exists: rename it, and correct the setting", written), nil
 }
 
-// meantPath returns the path that a shell would make of a text, or an error if the text is hardly meant as a path.
+// meantPath returns the path that a shell would make of a string, or an error if the string is hardly meant as a path.
 func meantPath(written string) (string, error) {
 	text := bare(written)
 	switch {
