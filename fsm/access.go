@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/ascii"
 )
 
 // The categories of commands, and what commands do with their keys. Scripts are checked by them when an entry is applied, so a
@@ -227,7 +228,7 @@ func (s *Spec) appendKeys(keys []acl.Key, args []string) []acl.Key {
 	}
 	first, from, to, step, _ := s.keyRange(args)
 	access := s.access[0]
-	if s.Name == "set" && slices.ContainsFunc(args[3:], func(a string) bool { return is(a, "get") }) {
+	if s.Name == "set" && slices.ContainsFunc(args[3:], func(a string) bool { return ascii.Is(a, "get") }) {
 		access |= acl.Read
 	}
 	if first > 0 {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -99,15 +100,12 @@ func (c *call) grow(n int) {
 	}
 }
 
-// keptEnd as a deadline keeps the one before, which is never for a new key.
-const keptEnd = -1
-
 // set gives key a string value and a deadline. If the key has the same value already, it keeps its fencing token. Everything else is a new
 // grant.
 func (c *call) set(key, value string, deadline int64) {
 	old := c.find(key)
 	same := old != nil && old.kind == stringKind && old.str == value
-	if deadline == keptEnd && !(same && c.s.has(sessionsLeft)) {
+	if deadline == lease.Keep && !(same && c.s.has(sessionsLeft)) {
 		if deadline = never; old != nil {
 			deadline = c.endOf(old)
 		}
@@ -164,7 +162,7 @@ func (c *call) renew(old *record, deadline int64) {
 	fresh := *old
 	c.s.version++
 	fresh.version = c.s.version
-	if deadline != keptEnd {
+	if deadline != lease.Keep {
 		fresh.deadline = deadline
 		if c.s.has(sessionsLeft) {
 			fresh.options = old.options.withoutSession()

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/redfence/redfence/fsm/internal/lease"
+
 // clock is the state machine's time. It moves only when an entry is applied.
 type clock struct {
 	now  int64 // microseconds of leases since the cluster's birth
@@ -47,15 +49,4 @@ func (c *clock) at(now, wall int64, empty, back bool) clock {
 }
 
 // deadlineAfter is the end of a lease of ttl milliseconds that begins now.
-func (c *clock) deadlineAfter(ttlMillis int64) int64 {
-	if ttlMillis > (never-1-c.now)/1000 {
-		return never - 1
-	}
-	return c.now + ttlMillis*1000
-}
-
-// leftMillis is what a lease has left at now, at least 1 while it is not gone.
-func leftMillis(deadline, now int64) int64 {
-	left := deadline - now
-	return max(1, left/1000+min(1, left%1000))
-}
+func (c *clock) deadlineAfter(ttlMillis int64) int64 { return lease.After(c.now, ttlMillis) }

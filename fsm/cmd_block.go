@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"math/big"
-
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -63,7 +63,7 @@ func runUnwait(c *call) reply.Value {
 // Timeout is after how many milliseconds a blocking command ends that Resolve
 // found right and that began to wait; 0 is never.
 func Timeout(args []string) int64 {
-	at, name := len(args)-1, lower(args[0])
+	at, name := len(args)-1, ascii.Lower(args[0])
 	if name == "lock.acquire" || name == "lock.acquireall" {
 		return lockWait(name, args)
 	}
@@ -77,19 +77,11 @@ func Timeout(args []string) int64 {
 // parseTimeout reads seconds with a fraction; what begins a millisecond counts as
 // one. A time that Redis's number of milliseconds can't hold comes out negative there.
 func parseTimeout(text string) (millis int64, bad reply.Value) {
-	f, ok := parseLongDouble(text)
+	f, ok := number.ParseLongDouble(text)
 	if !ok {
 		return 0, errTimeoutFloat
 	}
-	if f.IsInf() {
-		return 0, errTimeoutNegative
-	}
-	f.Mul(f, new(big.Float).SetPrec(longDoublePrec).SetInt64(1000))
-	millis, accuracy := f.Int64()
-	if accuracy == big.Below && f.Cmp(big.NewFloat(1<<63)) < 0 { // it was cut, not too large
-		millis++
-	}
-	if millis < 0 || f.Cmp(big.NewFloat(1<<63)) >= 0 {
+	if millis, ok = number.CeilMillis(f); !ok {
 		return 0, errTimeoutNegative
 	}
 	return millis, bad

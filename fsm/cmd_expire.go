@@ -3,6 +3,8 @@ package fsm
 import (
 	"math"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -80,7 +82,7 @@ func (o *expireOptions) several() bool {
 
 func (o *expireOptions) parse(args []string) reply.Value {
 	for _, a := range args {
-		if !o.add(lower(a)) {
+		if !o.add(ascii.Lower(a)) {
 			return errorLine("ERR Unsupported option " + cut(a, len(a)))
 		}
 	}
@@ -126,7 +128,7 @@ func (c *call) expire(unit expiryUnit) reply.Value {
 		}
 		n *= 1000
 	}
-	var end lease
+	var end Expiry
 	if unit.relative() {
 		if n > math.MaxInt64-c.wall/1000 {
 			return c.invalidExpire()
@@ -148,7 +150,7 @@ func (c *call) expire(unit expiryUnit) reply.Value {
 
 // changeLease gives a record another end of its lease, or none; one that has
 // passed removes it.
-func (c *call) changeLease(own *record, end lease) {
+func (c *call) changeLease(own *record, end Expiry) {
 	switch {
 	case end.deadline == never:
 		if c.ends(own) {
@@ -177,7 +179,7 @@ func (c *call) timeLeft(unit expiryUnit) reply.Value {
 	if end == never {
 		return reply.Integer(-1)
 	}
-	millis := leftMillis(end, c.now)
+	millis := lease.MillisLeft(end, c.now)
 	if !unit.relative() {
 		millis = c.endsAt(end)
 	}
@@ -205,7 +207,7 @@ func runPersist(c *call) reply.Value {
 	if own == nil || !c.ends(own) {
 		return reply.Integer(0)
 	}
-	c.changeLease(own, lease{deadline: never})
+	c.changeLease(own, Expiry{deadline: never})
 	return reply.Integer(1)
 }
 

@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -116,9 +117,9 @@ func runCopy(c *call) reply.Value {
 	from, to, target, replace := c.args[1], c.args[2], c.db, false
 	for i := 3; i < len(c.args); i++ {
 		switch {
-		case is(c.args[i], "replace"):
+		case ascii.Is(c.args[i], "replace"):
 			replace = true
-		case is(c.args[i], "db") && i+1 < len(c.args):
+		case ascii.Is(c.args[i], "db") && i+1 < len(c.args):
 			i++
 			var bad reply.Value
 			if target, bad = c.database(c.args[i]); bad.IsError() {

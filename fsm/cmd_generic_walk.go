@@ -4,6 +4,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/glob"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -71,7 +74,7 @@ func (m *matcher) match(key string) bool {
 	left := m.c.stepsMax - m.c.steps
 	before := left
 	left -= visitSteps
-	ok := m.all || match(m.pattern, key, &left)
+	ok := m.all || glob.MatchCounted(m.pattern, key, &left)
 	m.c.steps += before - left
 	m.c.spend(max(1, (before-left)/8))
 	return ok
@@ -117,7 +120,7 @@ func (o *scanOptions) parse(args []string) reply.Value {
 		if i+1 == len(args) {
 			return errSyntax
 		}
-		switch value := args[i+1]; lower(args[i]) {
+		switch value := args[i+1]; ascii.Lower(args[i]) {
 		case "match":
 			o.pattern = value
 		case "count":
@@ -130,7 +133,7 @@ func (o *scanOptions) parse(args []string) reply.Value {
 			}
 			o.count = n
 		case "type":
-			o.typed, o.typeName = true, lower(value)
+			o.typed, o.typeName = true, ascii.Lower(value)
 		default:
 			return errSyntax
 		}
@@ -139,7 +142,7 @@ func (o *scanOptions) parse(args []string) reply.Value {
 }
 
 func runScan(c *call) reply.Value {
-	cursor, ok := parseCursor(c.args[1])
+	cursor, ok := number.ParseCursor(c.args[1])
 	if !ok {
 		return errCursor
 	}
@@ -152,23 +155,6 @@ func runScan(c *call) reply.Value {
 		return bad
 	}
 	return reply.List(reply.String(strconv.FormatUint(next, 10)), reply.Strings(keys))
-}
-
-// parseCursor reads a cursor of SCAN as C's strtoul does: nothing is 0, and a
-// sign is allowed.
-func parseCursor(s string) (uint64, bool) {
-	if s == "" {
-		return 0, true
-	}
-	digits := s
-	if s[0] == '+' || s[0] == '-' {
-		digits = s[1:]
-	}
-	n, err := strconv.ParseUint(digits, 10, 64)
-	if s[0] == '-' {
-		n = -n
-	}
-	return n, err == nil
 }
 
 // cursorShift leaves 53 bits of a hash: some clients keep a cursor in a double.
@@ -269,7 +255,7 @@ func (c *call) endedBySession() int {
 
 // flushArgs checks the arguments of a FLUSH: both ways to do it are one here.
 func (c *call) flushArgs() bool {
-	return len(c.args) == 1 || len(c.args) == 2 && (is(c.args[1], "async") || is(c.args[1], "sync"))
+	return len(c.args) == 1 || len(c.args) == 2 && (ascii.Is(c.args[1], "async") || ascii.Is(c.args[1], "sync"))
 }
 
 func runFlushDB(c *call) reply.Value {

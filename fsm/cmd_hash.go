@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -66,7 +68,7 @@ func runHSETNX(c *call) reply.Value {
 // hashPut sets one field, which keeps its lease, and answers answer.
 func (c *call) hashPut(e edit, old *hash, name, value, event string, answer reply.Value) reply.Value {
 	h, in := changed(old, hashKind), c.issuerFor(e)
-	if bad := c.setField(h, name, value, keptEnd, &in); bad.IsError() {
+	if bad := c.setField(h, name, value, lease.Keep, &in); bad.IsError() {
 		return bad
 	}
 	if bad := c.keep(e, hashKind, h, 'h', event); bad.IsError() {
@@ -119,7 +121,7 @@ func runHINCRBY(c *call) reply.Value {
 }
 
 func runHINCRBYFLOAT(c *call) reply.Value {
-	n, ok := parseLongDouble(c.args[3])
+	n, ok := number.ParseLongDouble(c.args[3])
 	if !ok {
 		return errNotFloat
 	}
@@ -134,15 +136,15 @@ func runHINCRBYFLOAT(c *call) reply.Value {
 	if !ok {
 		text = "0"
 	}
-	value, ok := parseLongDouble(text)
+	value, ok := number.ParseLongDouble(text)
 	if !ok {
 		return errHashNotFloat
 	}
-	sum, ok := addLongDouble(value, n)
+	sum, ok := number.AddLongDouble(value, n)
 	if !ok {
 		return errNaN
 	}
-	text = formatLongDouble(sum)
+	text = number.FormatLongDouble(sum)
 	c.visit(len(text))
 	return c.hashPut(e, old, c.args[2], text, "hincrbyfloat", reply.String(text))
 }

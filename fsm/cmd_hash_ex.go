@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -48,18 +50,18 @@ func (c *call) fieldOptions(width int, keep string) (o fieldOptions, bad reply.V
 		option := c.args[i]
 		unit := expiryUnitOf(option)
 		switch {
-		case is(option, "fields") && o.fields != nil:
+		case ascii.Is(option, "fields") && o.fields != nil:
 			return o, errFieldsTwice
-		case is(option, "fields") && i+1 == len(c.args):
+		case ascii.Is(option, "fields") && i+1 == len(c.args):
 			return o, WrongArity(c.spec.Name)
-		case is(option, "fields"):
+		case ascii.Is(option, "fields"):
 			if o.fields, i, bad = countedFields(c.args, i, width, errFieldCount); bad.IsError() {
 				return o, bad
 			}
 			i--
-		case (unit != noExpiry || is(option, lower(keep))) && (o.timed || o.kept):
+		case (unit != noExpiry || ascii.Is(option, ascii.Lower(keep))) && (o.timed || o.kept):
 			return o, reply.Err("ERR Only one of EX, PX, EXAT, PXAT or " + keep + " arguments can be specified")
-		case is(option, lower(keep)):
+		case ascii.Is(option, ascii.Lower(keep)):
 			o.kept = true
 		case unit != noExpiry && i+1 == len(c.args):
 			return o, errExpireMissing
@@ -69,11 +71,11 @@ func (c *call) fieldOptions(width int, keep string) (o fieldOptions, bad reply.V
 			if o.deadline, bad = c.fieldDeadline(unit, c.args[i]); bad.IsError() {
 				return o, bad
 			}
-		case width == 2 && (is(option, "fnx") || is(option, "fxx")):
+		case width == 2 && (ascii.Is(option, "fnx") || ascii.Is(option, "fxx")):
 			if o.fnx || o.fxx {
 				return o, errFieldCondition
 			}
-			o.fnx, o.fxx = is(option, "fnx"), is(option, "fxx")
+			o.fnx, o.fxx = ascii.Is(option, "fnx"), ascii.Is(option, "fxx")
 		default:
 			return o, errorLine(errUnknownArgument + cut(option, len(option)))
 		}
@@ -164,7 +166,7 @@ func runHSetEx(c *call) reply.Value {
 	deadline, past := int64(never), o.timed && o.deadline <= c.s.clock.now
 	switch {
 	case o.kept:
-		deadline = keptEnd
+		deadline = lease.Keep
 	case o.timed:
 		deadline = o.deadline
 	}

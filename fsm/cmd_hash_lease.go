@@ -3,6 +3,8 @@ package fsm
 import (
 	"math"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -96,7 +98,7 @@ func countedFields(args []string, i, width int, wrong reply.Value) (fields []str
 
 // onlyFields reads the arguments of a command that takes nothing but FIELDS behind its key.
 func (c *call) onlyFields() (fields []string, bad reply.Value) {
-	if !is(c.args[2], "fields") {
+	if !ascii.Is(c.args[2], "fields") {
 		return nil, errFieldsPlace
 	}
 	n, ok := ParseInt(c.args[3])
@@ -136,7 +138,7 @@ func (c *call) fieldDeadline(unit expiryUnit, text string) (deadline int64, bad 
 // hashExpireArgs reads what follows the time of HEXPIRE: the condition and the fields, in any order.
 func hashExpireArgs(args []string) (fields []string, o expireOptions, bad reply.Value) {
 	for i := 0; i < len(args); i++ {
-		switch word := lower(args[i]); word {
+		switch word := ascii.Lower(args[i]); word {
 		case "fields":
 			if fields != nil {
 				return nil, o, errFieldsTwice
@@ -260,7 +262,7 @@ func (c *call) hashTimeLeft(unit expiryUnit) reply.Value {
 
 // fieldTime returns the end of a field's lease in a unit. Unlike TTL, HTTL rounds seconds up.
 func (c *call) fieldTime(unit expiryUnit, deadline int64) int64 {
-	millis := leftMillis(deadline, c.now)
+	millis := lease.MillisLeft(deadline, c.now)
 	if !unit.relative() {
 		millis = c.endsAt(deadline)
 	}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"math"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -106,7 +108,7 @@ func (c *call) hashElems(names, values bool, m *matcher) (elems []reply.Value, b
 }
 
 func runHSCAN(c *call) reply.Value {
-	if _, ok := parseCursor(c.args[2]); !ok {
+	if _, ok := number.ParseCursor(c.args[2]); !ok {
 		return errCursor
 	}
 	h, bad := found[*hash](c, c.args[1])
@@ -133,7 +135,7 @@ func (c *call) randomCount(option string) (count int64, with bool, bad reply.Val
 	if count == math.MinInt64 {
 		return 0, false, errNotLong
 	}
-	if len(c.args) > 4 || len(c.args) == 4 && (option == "" || !is(c.args[3], option)) {
+	if len(c.args) > 4 || len(c.args) == 4 && (option == "" || !ascii.Is(c.args[3], option)) {
 		return 0, false, errSyntax
 	}
 	with = len(c.args) == 4

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -23,9 +24,9 @@ const (
 // parseEnd reads LEFT or RIGHT.
 func parseEnd(text string) (e end, bad reply.Value) {
 	switch {
-	case is(text, "left"):
+	case ascii.Is(text, "left"):
 		return head, bad
-	case is(text, "right"):
+	case ascii.Is(text, "right"):
 		return tail, bad
 	}
 	return tail, errSyntax
@@ -173,11 +174,11 @@ func parseMultiPop(args []string, at int, first, second string) (p multiPop, bad
 	if bad.IsError() {
 		return p, bad
 	}
-	if len(rest) == 0 || !is(rest[0], first) && !is(rest[0], second) {
+	if len(rest) == 0 || !ascii.Is(rest[0], first) && !ascii.Is(rest[0], second) {
 		return p, errSyntax
 	}
 	count, bad := popCount(rest[1:])
-	return multiPop{keys, is(rest[0], second), count}, bad
+	return multiPop{keys, ascii.Is(rest[0], second), count}, bad
 }
 
 // numberedKeys splits what follows a number of keys, which is the argument at,
@@ -198,7 +199,7 @@ func popCount(args []string) (int64, reply.Value) {
 	switch {
 	case len(args) == 0:
 		return 1, reply.Value{}
-	case !is(args[0], "count") || len(args) == 1:
+	case !ascii.Is(args[0], "count") || len(args) == 1:
 		return 0, errSyntax
 	}
 	n, bad := atLeastOne(args[1], "ERR count should be greater than 0")

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/reply"
+import (
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/reply"
+)
 
 // Commands that change what stands at some place of a list.
 
@@ -94,8 +97,8 @@ func runLREM(c *call) reply.Value {
 }
 
 func runLINSERT(c *call) reply.Value {
-	after := is(c.args[2], "after")
-	if !after && !is(c.args[2], "before") {
+	after := ascii.Is(c.args[2], "after")
+	if !after && !ascii.Is(c.args[2], "before") {
 		return errSyntax
 	}
 	e, old, bad := editable[*list](c, c.args[1])

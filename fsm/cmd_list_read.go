@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -62,7 +63,7 @@ func (o *posOptions) parse(args []string) reply.Value {
 			return errSyntax
 		}
 		n, ok := ParseInt(args[i+1])
-		switch lower(args[i]) {
+		switch ascii.Lower(args[i]) {
 		case "rank":
 			switch {
 			case !ok:

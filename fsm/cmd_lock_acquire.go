@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -63,11 +65,11 @@ func (a *acquisition) parse(c *call) reply.Value {
 func (a *acquisition) parseOptions(args []string) reply.Value {
 	a.name, a.owner, a.ttlIn, a.delay, a.wait = args[1], args[2], args[3], -1, -1
 	for i := 4; i < len(args); i++ {
-		if is(args[i], "shared") && !a.several() {
+		if ascii.Is(args[i], "shared") && !a.several() {
 			a.shared = true
 			continue
 		}
-		if is(args[i], "reentrant") && !a.reentrant && a.hold == plainHold && !a.noHolds {
+		if ascii.Is(args[i], "reentrant") && !a.reentrant && a.hold == plainHold && !a.noHolds {
 			a.reentrant = true
 			continue
 		}
@@ -85,35 +87,35 @@ func (a *acquisition) parseOptions(args []string) reply.Value {
 // parseOption reads an option that has a value.
 func (a *acquisition) parseOption(word, value string) reply.Value {
 	switch {
-	case is(word, "wait") && a.wait < 0:
+	case ascii.Is(word, "wait") && a.wait < 0:
 		n, ok := ParseInt(value)
 		if !ok || n < 0 || n > LeaseMillisMax {
 			return errLockWait
 		}
 		a.wait = n
-	case is(word, "permits") && !a.several():
+	case ascii.Is(word, "permits") && !a.several():
 		n, ok := ParseInt(value)
 		if !ok || n < 1 || n > PermitsMax {
 			return errPermits
 		}
 		a.permits = n
-	case is(word, "session") && !a.sessionGiven:
+	case ascii.Is(word, "session") && !a.sessionGiven:
 		a.sessionGiven, a.sessionID = true, value
-	case is(word, "delay") && a.delay < 0:
+	case ascii.Is(word, "delay") && a.delay < 0:
 		n, ok := ParseInt(value)
 		if !ok || n < 0 || n > LockDelayMax {
 			return errLockDelay
 		}
 		a.delay = n * 1000
-	case is(word, "note") && a.note == nil:
+	case ascii.Is(word, "note") && a.note == nil:
 		if len(value) > NoteMax {
 			return errNoteTooLong
 		}
 		a.note = &value
-	case is(word, "hold") && a.hold == plainHold && !a.reentrant && !a.noHolds:
+	case ascii.Is(word, "hold") && a.hold == plainHold && !a.reentrant && !a.noHolds:
 		a.hold = value
 		return checkHold(value)
-	case is(word, "ephemeral") && a.connection == 0 && !a.noHolds:
+	case ascii.Is(word, "ephemeral") && a.connection == 0 && !a.noHolds:
 		var bad reply.Value
 		a.connection, bad = parseConnection(value)
 		return bad
@@ -286,7 +288,7 @@ func (c *call) grantedUntil(end int64) int64 {
 	if end == never {
 		return -1
 	}
-	left := leftMillis(end, c.s.clock.now)
+	left := lease.MillisLeft(end, c.s.clock.now)
 	c.granted(left)
 	return left
 }

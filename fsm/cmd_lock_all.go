@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/reply"
+import (
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/reply"
+)
 
 var lockAllRows = []Spec{
 	{
@@ -53,13 +56,13 @@ func (a *acquisitions) parse(args []string) reply.Value {
 // parseOption reads an option, each once.
 func (a *acquisitions) parseOption(word, value string) (bad reply.Value) {
 	switch {
-	case is(word, "wait") && a.wait < 0:
+	case ascii.Is(word, "wait") && a.wait < 0:
 		n, ok := ParseInt(value)
 		if !ok || n < 0 || n > LeaseMillisMax {
 			return errLockWait
 		}
 		a.wait = n
-	case is(word, "ephemeral") && a.connection == 0 && !a.plain:
+	case ascii.Is(word, "ephemeral") && a.connection == 0 && !a.plain:
 		a.connection, bad = parseConnection(value)
 	default:
 		return errSyntax

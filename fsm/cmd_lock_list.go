@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -37,7 +39,7 @@ func parsePage(args []string, matches bool) (p page, bad reply.Value) {
 	p.pattern, p.count = "*", pageCountDefault
 	given := map[string]bool{}
 	for i := 0; i < len(args); i += 2 {
-		word := lower(args[i])
+		word := ascii.Lower(args[i])
 		if i+1 == len(args) || given[word] {
 			return p, errSyntax
 		}
@@ -249,7 +251,7 @@ func (c *call) pttl(end int64) int64 {
 	if end == never {
 		return -1
 	}
-	return leftMillis(end, c.now)
+	return lease.MillisLeft(end, c.now)
 }
 
 // seatVotes returns what the seats have under key: a map for each seat that has a record.

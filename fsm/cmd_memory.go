@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/reply"
+import (
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/reply"
+)
 
 var memoryRows = []Spec{{
 	Name: "memory|usage", Arity: -3, Flags: Read, Where: Machine, First: 2, Last: 2, Step: 1,
@@ -12,7 +15,7 @@ var memoryRows = []Spec{{
 // changes nothing: nothing is estimated.
 func runMemoryUsage(c *call) reply.Value {
 	for i := 3; i < len(c.args); i += 2 {
-		if !is(c.args[i], "samples") || i+1 == len(c.args) {
+		if !ascii.Is(c.args[i], "samples") || i+1 == len(c.args) {
 			return errSyntax
 		}
 		n, ok := ParseInt(c.args[i+1])

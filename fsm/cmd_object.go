@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -307,7 +308,7 @@ func (c *call) elementMatcher(args []string) (m matcher, bad reply.Value) {
 		if i+1 == len(args) {
 			return m, errSyntax
 		}
-		switch lower(args[i]) {
+		switch ascii.Lower(args[i]) {
 		case "match":
 			m = c.matcher(args[i+1])
 		case "count":

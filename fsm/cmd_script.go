@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -96,7 +97,7 @@ func runEvalSHA(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	item := c.s.scripts.use(lower(c.args[1]))
+	item := c.s.scripts.use(ascii.Lower(c.args[1]))
 	if item == nil {
 		return errNoScript
 	}
@@ -116,13 +117,13 @@ func runScriptLoad(c *call) reply.Value {
 func runScriptExists(c *call) reply.Value {
 	found := make([]reply.Value, len(c.args)-2)
 	for i, sha := range c.args[2:] {
-		found[i] = reply.Truth(c.s.scripts.has(lower(sha)))
+		found[i] = reply.Truth(c.s.scripts.has(ascii.Lower(sha)))
 	}
 	return reply.List(found...)
 }
 
 func runScriptFlush(c *call) reply.Value {
-	if len(c.args) > 3 || len(c.args) == 3 && !is(c.args[2], "async") && !is(c.args[2], "sync") {
+	if len(c.args) > 3 || len(c.args) == 3 && !ascii.Is(c.args[2], "async") && !ascii.Is(c.args[2], "sync") {
 		return reply.Err("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
 	c.s.scripts.init()

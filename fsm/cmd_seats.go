@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -24,7 +25,7 @@ func runSeats(c *call) reply.Value {
 	if len(args) == 0 {
 		return reply.Integer(int64(c.s.cluster.Seats))
 	}
-	if len(args) != 2 || !is(args[1], "clients-stopped") {
+	if len(args) != 2 || !ascii.Is(args[1], "clients-stopped") {
 		return errSeatsSyntax
 	}
 	n, ok := ParseInt(args[0])

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -52,9 +54,9 @@ func (c *call) session(text string) (*session, reply.Value) {
 func parseSession(args []string, plain bool) (name string, connection uint64, bad reply.Value) {
 	for named := false; len(args) > 1; args = args[2:] {
 		switch {
-		case is(args[0], "name") && !named:
+		case ascii.Is(args[0], "name") && !named:
 			name, named = args[1], true
-		case is(args[0], "ephemeral") && connection == 0 && !plain:
+		case ascii.Is(args[0], "ephemeral") && connection == 0 && !plain:
 			if connection, bad = parseConnection(args[1]); bad.IsError() {
 				return "", 0, bad
 			}
@@ -104,7 +106,7 @@ func runSessionKeepAlive(c *call) reply.Value {
 	switch {
 	case c.db.space != SharedSpace:
 		return ErrLockOnSeat
-	case len(c.args) > 3, list && !is(c.args[2], "tokens"):
+	case len(c.args) > 3, list && !ascii.Is(c.args[2], "tokens"):
 		return errSyntax
 	case list && bad.Str == errNoSession.Str:
 		return reply.NullArray
@@ -179,7 +181,7 @@ func (c *call) sessionInfo(x *session) reply.Value {
 		reply.String("id"), reply.Integer(int64(x.id)),
 		reply.String("name"), reply.String(x.name),
 		reply.String("ttl-ms"), reply.Integer(x.ttl / 1000),
-		reply.String("pttl"), reply.Integer(leftMillis(x.deadline, c.now)),
+		reply.String("pttl"), reply.Integer(lease.MillisLeft(x.deadline, c.now)),
 		reply.String("open-ms"), reply.Integer((c.now - x.since) / 1000),
 		reply.String("locks"), reply.Integer(int64(x.locks)),
 	}

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/reply"
+import (
+	"github.com/redfence/redfence/fsm/internal/number"
+	"github.com/redfence/redfence/fsm/reply"
+)
 
 // Commands for the members of one set. cmd_set_algebra.go has those that combine sets.
 
@@ -94,7 +97,7 @@ func (c *call) members(s *set, m *matcher) []reply.Value {
 }
 
 func runSSCAN(c *call) reply.Value {
-	if _, ok := parseCursor(c.args[2]); !ok {
+	if _, ok := number.ParseCursor(c.args[2]); !ok {
 		return errCursor
 	}
 	s, bad := found[*set](c, c.args[1])

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -114,7 +115,7 @@ func runSINTERCARD(c *call) reply.Value {
 	}
 	limit, rest := int64(0), c.args[2+int(n):]
 	for len(rest) > 0 {
-		if len(rest) == 1 || !is(rest[0], "limit") {
+		if len(rest) == 1 || !ascii.Is(rest[0], "limit") {
 			return errSyntax
 		}
 		if limit, bad = limitOf(rest[1]); bad.IsError() {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -46,7 +47,7 @@ type comparison struct {
 // comparing returns the word of a comparison that an option is, "" if it is none.
 func (c *call) comparing(option string) string {
 	for i, word := range comparisonWords {
-		if is(option, word) && (i == 0 || c.s.has(valuesCompared)) {
+		if ascii.Is(option, word) && (i == 0 || c.s.has(valuesCompared)) {
 			return word
 		}
 	}
@@ -63,7 +64,7 @@ func (c *call) holds(o comparison, text string) (bool, reply.Value) {
 		if len(o.value) != digestLength {
 			return false, errDigest
 		}
-		same = is(o.value, c.digest(text))
+		same = ascii.Is(o.value, c.digest(text))
 	}
 	return same != o.negated(), reply.Value{}
 }
@@ -140,7 +141,7 @@ func (c *call) delIfEqual() reply.Value {
 	if conditional && len(c.args) != 4 {
 		return WrongArity(c.spec.Name)
 	}
-	if conditional && !is(c.args[2], "ifeq") {
+	if conditional && !ascii.Is(c.args[2], "ifeq") {
 		return errSyntax
 	}
 	own := c.find(c.args[1])

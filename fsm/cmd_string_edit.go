@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -59,7 +61,7 @@ func runAppend(c *call) reply.Value {
 	if bad := tooLong(key, len(head)+len(c.args[2])); bad.IsError() {
 		return bad
 	}
-	c.store(key, head+c.args[2], keptEnd, "append")
+	c.store(key, head+c.args[2], lease.Keep, "append")
 	return reply.Integer(int64(len(head) + len(c.args[2])))
 }
 
@@ -89,7 +91,7 @@ func runSetRange(c *call) reply.Value {
 	b := make([]byte, max(len(text), int(offset)+len(part)))
 	copy(b, text)
 	copy(b[offset:], part)
-	c.store(key, string(b), keptEnd, "setrange")
+	c.store(key, string(b), lease.Keep, "setrange")
 	return reply.Integer(int64(len(b)))
 }
 
@@ -133,7 +135,7 @@ func (c *call) add(n int64) reply.Value {
 		return bad
 	}
 	value += n
-	c.store(key, strconv.FormatInt(value, 10), keptEnd, "incrby")
+	c.store(key, strconv.FormatInt(value, 10), lease.Keep, "incrby")
 	return reply.Integer(value)
 }
 
@@ -143,21 +145,21 @@ func runIncrByFloat(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	value, ok1 := parseLongDouble(strOf(old, "0"))
-	n, ok2 := parseLongDouble(c.args[2])
+	value, ok1 := number.ParseLongDouble(strOf(old, "0"))
+	n, ok2 := number.ParseLongDouble(c.args[2])
 	if !ok1 || !ok2 {
 		return errNotFloat
 	}
-	sum, ok := addLongDouble(value, n)
+	sum, ok := number.AddLongDouble(value, n)
 	if !ok {
 		return errNaN
 	}
 	if bad := tooLong(key, 0); bad.IsError() {
 		return bad
 	}
-	text := formatLongDouble(sum)
+	text := number.FormatLongDouble(sum)
 	c.spend(len(text)) // numbers of thousands of digits take their time
 	c.steps += c.s.cost(0, len(text)*elementSteps)
-	c.store(key, text, keptEnd, "incrbyfloat")
+	c.store(key, text, lease.Keep, "incrbyfloat")
 	return reply.String(text)
 }

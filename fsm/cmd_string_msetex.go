@@ -3,6 +3,8 @@ package fsm
 import (
 	"math"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -31,11 +33,11 @@ func (c *call) msetexPairs() (pairs []string, o setOptions, bad reply.Value) {
 	pairs, options := c.args[2:2+2*n], c.args[2+2*n:]
 	for i := 0; i < len(options); i++ {
 		switch option := options[i]; {
-		case is(option, "nx") && !o.xx:
+		case ascii.Is(option, "nx") && !o.xx:
 			o.nx = true
-		case is(option, "xx") && !o.nx:
+		case ascii.Is(option, "xx") && !o.nx:
 			o.xx = true
-		case is(option, "keepttl") && o.unit == noExpiry:
+		case ascii.Is(option, "keepttl") && o.unit == noExpiry:
 			o.keepTTL = true
 		case o.keepTTL || !o.parseExpiry(options, &i):
 			return nil, o, errSyntax
@@ -49,9 +51,9 @@ func runMSetEx(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	end := lease{deadline: never}
+	end := Expiry{deadline: never}
 	if o.unit != noExpiry {
-		if end, bad = c.lease(o.unit, o.expiry); bad.IsError() {
+		if end, bad = c.parseExpiry(o.unit, o.expiry); bad.IsError() {
 			return bad
 		}
 	}
@@ -67,7 +69,7 @@ func runMSetEx(c *call) reply.Value {
 		return errLeasePast // as for SET
 	}
 	if o.keepTTL {
-		end.deadline = keptEnd
+		end.deadline = lease.Keep
 	}
 	store := func() {
 		for i := 0; i < len(pairs); i += 2 {

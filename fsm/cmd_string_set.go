@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -58,16 +60,16 @@ func (c *call) parseSet(o *setOptions, args []string) bool {
 	for i := 0; i < len(args); i++ {
 		opt := args[i]
 		switch word := c.comparing(opt); {
-		case is(opt, "nx") && !o.xx && o.cond.word == "":
+		case ascii.Is(opt, "nx") && !o.xx && o.cond.word == "":
 			o.nx = true
-		case is(opt, "xx") && !o.nx && o.cond.word == "":
+		case ascii.Is(opt, "xx") && !o.nx && o.cond.word == "":
 			o.xx = true
 		case word != "" && !o.nx && !o.xx && o.cond.word == "" && i+1 < len(args):
 			i++
 			o.cond = comparison{word, args[i]}
-		case is(opt, "get"):
+		case ascii.Is(opt, "get"):
 			o.get = true
-		case is(opt, "keepttl") && o.unit == noExpiry:
+		case ascii.Is(opt, "keepttl") && o.unit == noExpiry:
 			o.keepTTL = true
 		default:
 			if o.keepTTL || !o.parseExpiry(args, &i) {
@@ -81,7 +83,7 @@ func (c *call) parseSet(o *setOptions, args []string) bool {
 // parseGetEx reads the options of GETEX: false for a syntax error.
 func (o *setOptions) parseGetEx(args []string) bool {
 	for i := 0; i < len(args); i++ {
-		if is(args[i], "persist") && o.unit == noExpiry {
+		if ascii.Is(args[i], "persist") && o.unit == noExpiry {
 			o.persist = true
 		} else if o.persist || !o.parseExpiry(args, &i) {
 			return false
@@ -108,10 +110,10 @@ func runSet(c *call) reply.Value {
 	if !c.parseSet(&o, c.args[3:]) {
 		return errSyntax
 	}
-	end := lease{deadline: never}
+	end := Expiry{deadline: never}
 	if o.unit != noExpiry {
 		var bad reply.Value
-		if end, bad = c.lease(o.unit, o.expiry); bad.IsError() {
+		if end, bad = c.parseExpiry(o.unit, o.expiry); bad.IsError() {
 			return bad
 		}
 	}
@@ -143,7 +145,7 @@ func runSet(c *call) reply.Value {
 		return done
 	}
 	if o.keepTTL {
-		end.deadline = keptEnd
+		end.deadline = lease.Keep
 	}
 	store := func() { c.store(key, value, end.deadline, "set") }
 	if o.nx {
@@ -218,7 +220,7 @@ func runPSetEx(c *call) reply.Value { return c.setFor(inMillis) }
 
 func (c *call) setFor(unit expiryUnit) reply.Value {
 	key, value := c.args[1], c.args[3]
-	end, bad := c.lease(unit, c.args[2])
+	end, bad := c.parseExpiry(unit, c.args[2])
 	if bad.IsError() {
 		return bad
 	}
@@ -270,9 +272,9 @@ func runGetEx(c *call) reply.Value {
 	if bad.IsError() || found == nil {
 		return bad // the zero Value is null
 	}
-	end := lease{deadline: never}
+	end := Expiry{deadline: never}
 	if o.unit != noExpiry {
-		if end, bad = c.lease(o.unit, o.expiry); bad.IsError() {
+		if end, bad = c.parseExpiry(o.unit, o.expiry); bad.IsError() {
 			return bad
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -32,7 +33,7 @@ var (
 func (s *State) Users() *acl.Users { return s.users }
 
 func runACL(c *call) reply.Value {
-	switch action, args := lower(c.args[1]), c.args[2:]; {
+	switch action, args := ascii.Lower(c.args[1]), c.args[2:]; {
 	case action == "setuser" && len(args) > 0:
 		return c.setUser(args[0], args[1:])
 	case action == "deluser":

@@ -3,6 +3,8 @@ package fsm
 import (
 	"math"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -17,7 +19,7 @@ func (o *zaddOptions) parse(args []string) (pairs []string, bad reply.Value) {
 	i := 0
 options:
 	for ; i < len(args); i++ {
-		switch lower(args[i]) {
+		switch ascii.Lower(args[i]) {
 		case "nx":
 			o.nx = true
 		case "xx":
@@ -95,7 +97,7 @@ func (c *call) zadd(o *zaddOptions) reply.Value {
 	scores := make([]float64, len(pairs)/2)
 	for i := range scores {
 		var ok bool
-		if scores[i], ok = parseDouble(pairs[2*i]); !ok {
+		if scores[i], ok = number.ParseDouble(pairs[2*i]); !ok {
 			return errNotFloat
 		}
 	}

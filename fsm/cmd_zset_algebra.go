@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -92,17 +94,17 @@ func (x *zsource) find(c *call, key string) (bad reply.Value) {
 
 func (q *zcombine) options(args []string, form zform) reply.Value {
 	for len(args) > 0 {
-		switch word := lower(args[0]); {
+		switch word := ascii.Lower(args[0]); {
 		case word == "weights" && form.weights && len(args) > len(q.sources):
 			for i := range q.sources {
 				var ok bool
-				if q.sources[i].weight, ok = parseDouble(args[1+i]); !ok {
+				if q.sources[i].weight, ok = number.ParseDouble(args[1+i]); !ok {
 					return reply.Err("ERR weight value is not a float")
 				}
 			}
 			args = args[1+len(q.sources):]
 		case word == "aggregate" && form.weights && len(args) > 1:
-			q.aggregate = lower(args[1])
+			q.aggregate = ascii.Lower(args[1])
 			if q.aggregate != "sum" && q.aggregate != "min" && q.aggregate != "max" {
 				return errSyntax
 			}

@@ -1,10 +1,11 @@
 package fsm
 
 import (
-	"math"
 	"slices"
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -90,33 +91,8 @@ func parseScoreEnd(text string) (score float64, exclusive, ok bool) {
 	if text, exclusive = strings.CutPrefix(text, "("); text == "" {
 		return 0, exclusive, true
 	}
-	text = strings.TrimLeft(text, " \t\n\v\f\r")
-	if score, ok = parseDouble(text); ok {
-		return score, exclusive, true
-	}
-	body, negative := strings.CutPrefix(lower(text), "-")
-	if !negative {
-		body = strings.TrimPrefix(body, "+")
-	}
-	if body == "" || !decimalFloat(body) {
-		return 0, false, false
-	}
-	// Too large or too small for a double.
-	score = 0
-	if f, ok := parseLongDouble(body); !ok && tooLarge(body) || ok && f.MantExp(nil) > 0 {
-		score = math.Inf(1)
-	}
-	if negative {
-		score = -score
-	}
-	return score, exclusive, true
-}
-
-// tooLarge says of a decimal number that no long double holds whether it is for
-// its size.
-func tooLarge(body string) bool {
-	_, exp, _ := strings.Cut(body, "e")
-	return !strings.HasPrefix(exp, "-")
+	score, ok = number.ParseDoubleLax(text)
+	return score, exclusive, ok
 }
 
 func parseLexSpan(low, high string) (span, reply.Value) {
@@ -206,7 +182,7 @@ func (q *rangeQuery) parse(low, high string, args []string, store bool) reply.Va
 	q.limit = -1
 	kind := ""
 	for i := 0; i < len(args); i++ {
-		word := lower(args[i])
+		word := ascii.Lower(args[i])
 		switch {
 		case word == "withscores" && !store:
 			q.withScores = true

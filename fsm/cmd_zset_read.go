@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -50,7 +52,7 @@ func (c *call) rankOf(reverse bool) reply.Value {
 		return WrongArity(c.spec.Name)
 	}
 	withScore := len(c.args) == 4
-	if withScore && !is(c.args[3], "withscore") && (c.s.has(optionsInASCII) || !strings.EqualFold(c.args[3], "withscore")) {
+	if withScore && !ascii.Is(c.args[3], "withscore") && (c.s.has(optionsInASCII) || !strings.EqualFold(c.args[3], "withscore")) {
 		return errSyntax
 	}
 	z, bad := found[*zset](c, c.args[1])
@@ -76,7 +78,7 @@ func (c *call) rankOf(reverse bool) reply.Value {
 }
 
 func runZSCAN(c *call) reply.Value {
-	if _, ok := parseCursor(c.args[2]); !ok {
+	if _, ok := number.ParseCursor(c.args[2]); !ok {
 		return errCursor
 	}
 	z, bad := found[*zset](c, c.args[1])

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/redfence/redfence/fsm/internal/number"
+
 // Names of release cf53a89. docs/go-api.md lists those that could not be kept.
 
 // BirthRecord is what a cluster is bootstrapped with.
@@ -59,7 +61,7 @@ func (s *State) WaitingOrigins() []WaitingProducer { return s.WaitingProducers()
 // ParseCursor parses a cursor of SCAN.
 //
 // Deprecated: The state machine parses cursors itself.
-func ParseCursor(s string) (uint64, bool) { return parseCursor(s) }
+func ParseCursor(s string) (uint64, bool) { return number.ParseCursor(s) }
 
 // AppendCommand appends the encoding of a command to b.
 //

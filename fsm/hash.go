@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/tidwall/btree"
+
+	"github.com/redfence/redfence/fsm/internal/lease"
 )
 
 // hash is fields with values, in the order in which the fields came, which is
@@ -68,7 +70,7 @@ func (h *hash) set(name, value string, deadline int64, in *issuer) {
 		f.name, f.token = strings.Clone(name), in.token(name)
 		h.next++
 	}
-	if deadline == keptEnd {
+	if deadline == lease.Keep {
 		if f.deadline = never; ok {
 			f.deadline = old.deadline
 		}

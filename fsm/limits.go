@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/script"
+import (
+	"github.com/redfence/redfence/fsm/internal/glob"
+	"github.com/redfence/redfence/fsm/script"
+)
 
 // Limits of the state machine. Everything here decides what an entry does, so it is
 // alike on every replica: a change of a number is a change of the format
@@ -73,7 +76,7 @@ const (
 	// what the walks of one command, script or MULTI may, over keys or elements: a
 	// pattern of many parts takes time that grows with the product of the lengths,
 	// and a command may name a large value many times.
-	MatchStepsMax = 1 << 24
+	MatchStepsMax = glob.StepsMax
 	KeysStepsMax  = 1 << 27
 
 	// EntryStepsMax bounds what the commands of one entry cost together, as steps of

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -71,9 +72,9 @@ func BindLock(args []string, connection uint64) ([]string, bool) {
 		}
 	}
 	for ; at > 0 && at < len(args); at += 2 {
-		if is(args[at], "shared") || is(args[at], "reentrant") { // these have no value
+		if ascii.Is(args[at], "shared") || ascii.Is(args[at], "reentrant") { // these have no value
 			at--
-		} else if is(args[at], "ephemeral") {
+		} else if ascii.Is(args[at], "ephemeral") {
 			return slices.Insert(slices.Clone(args), at+1, strconv.FormatUint(connection, 10)), true
 		}
 	}

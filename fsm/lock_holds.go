@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -68,7 +69,7 @@ func parseHold(args []string) (id string, bad reply.Value) {
 	if len(args) == 0 {
 		return plainHold, bad
 	}
-	if len(args) != 2 || !is(args[0], "hold") {
+	if len(args) != 2 || !ascii.Is(args[0], "hold") {
 		return "", errSyntax
 	}
 	return args[1], checkHold(args[1])

@@ -130,3 +130,21 @@ func TestScanShowsOnceWhatStays(t *testing.T) {
 		}
 	})
 }
+
+// TestKeysIsBounded: P8. Without the bound this takes minutes, with it about a second.
+func TestKeysIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures time")
+	}
+	m := newMachine(t, 0)
+	for range 20 {
+		m.do("mset " + strings.Repeat("a", 500_000) + m.do("incr n").Str + "x" + string(rune('a'+m.number%26)) + " v")
+	}
+	start := time.Now()
+	if got := m.do("keys *" + strings.Repeat("a?", 5000) + "b"); got.Str != errPatternCost.Str {
+		t.Errorf("%+v", got)
+	}
+	if took := time.Since(start); took > 20*time.Second {
+		t.Errorf("took %v", took)
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/redfence/redfence/fsm/internal/ascii"
 )
 
 // propertyWords are commands on a few keys, for properties that hold whatever is done.
@@ -232,7 +234,7 @@ func FuzzCommands(f *testing.F) {
 			if spec == nil || spec.Where != Machine || i > 20 {
 				continue
 			}
-			args[0] = lower(args[0])
+			args[0] = ascii.Lower(args[0])
 			m.number++
 			m.pass(time.Millisecond)
 			res := m.apply(&Entry{Kind: Batches, Seed: 1, Batches: []Batch{{

@@ -1,10 +1,9 @@
 package fsm
 
-import "math"
+import "github.com/redfence/redfence/fsm/internal/lease"
 
-// never is the deadline of a record without a lease time. A lease so long that
-// its end can't be counted in microseconds ends never, too.
-const never = math.MaxInt64
+// never is the deadline of a record without a lease time.
+const never = lease.Never
 
 // valueKind is what a key holds. The numbers are part of the snapshot's format.
 type valueKind uint8

@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -18,13 +19,13 @@ const shownMax = 128
 // The server calls it for what it reads, before anything enters the log. A
 // Command that it makes has the name (but not the subcommand) in lower case.
 func Resolve(args []string) (*Spec, reply.Value) {
-	name := lower(args[0])
+	name := ascii.Lower(args[0])
 	spec := byName[name]
 	if strings.HasPrefix(name, "_") || strings.Contains(name, "|") || spec == nil {
 		return nil, UnknownCommand(args)
 	}
 	if spec.contains && len(args) > 1 {
-		sub := byName[name+"|"+lower(args[1])]
+		sub := byName[name+"|"+ascii.Lower(args[1])]
 		if sub == nil {
 			return nil, unknownSubcommand(args)
 		}
@@ -51,7 +52,7 @@ func rowOf(args []string) *Spec {
 // named is the row of the subcommand that args name if s contains any, else s.
 func (s *Spec) named(args []string) *Spec {
 	if s != nil && s.contains && len(args) > 1 {
-		return byName[s.Name+"|"+lower(args[1])]
+		return byName[s.Name+"|"+ascii.Lower(args[1])]
 	}
 	return s
 }
@@ -69,7 +70,7 @@ func UnknownCommand(args []string) reply.Value {
 }
 
 func unknownSubcommand(args []string) reply.Value {
-	return errorLine("ERR unknown subcommand '" + cut(args[1], shownMax) + "'. Try " + strings.ToUpper(lower(args[0])) + " HELP.")
+	return errorLine("ERR unknown subcommand '" + cut(args[1], shownMax) + "'. Try " + strings.ToUpper(ascii.Lower(args[0])) + " HELP.")
 }
 
 // errorLine is an error that repeats a client's words, made to fit on one line

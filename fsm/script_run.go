@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -89,7 +90,7 @@ func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
 	if !b.Spend(callCost+int64(r.inner.s.cost(0, textBytes(args)/script.BytesPerStep))) && r.inner.s.has(fullCosts) {
 		return reply.Null // which nobody sees: the script has ended
 	}
-	name := lower(args[0])
+	name := ascii.Lower(args[0])
 	spec := r.row(name, args)
 	if spec != nil && !r.inner.s.has(spec.added) {
 		return reply.Err(spec.Text)
@@ -137,7 +138,7 @@ func (r *scriptRun) row(name string, args []string) *Spec {
 
 // Permits tells redis.acl_check_cmd whether the user may run a command.
 func (r *scriptRun) Permits(args []string) (permitted, known bool) {
-	spec := r.row(lower(args[0]), args)
+	spec := r.row(ascii.Lower(args[0]), args)
 	if spec == nil || spec.Where == Absent || strings.HasPrefix(spec.Name, "_") || !r.inner.s.arityFits(spec, len(args)) || !r.inner.s.has(spec.added) {
 		return false, false
 	}

@@ -1,9 +1,11 @@
-package fsm
+package number
 
 import (
 	"math/big"
 	"strconv"
 	"strings"
+
+	"github.com/redfence/redfence/fsm/internal/ascii"
 )
 
 // INCRBYFLOAT counts in the C long double of the machine that Redis runs on: on
@@ -13,27 +15,26 @@ const (
 	longDoublePrec   = 64
 	longDoubleMaxExp = 16384  // values are below 2^16384
 	longDoubleMinExp = -16445 // values are at least 2^-16445, but for zero
-	// roundsToZero: what is below 2^-58 has no digit among the first 17 behind the point.
+	// roundsToZero: a value below 2^-58 has no digit among the first 17 behind the point.
 	roundsToZero = -57
-	// longDoubleTextMax is the longest text that Redis reads as one.
+	// longDoubleTextMax is the longest string that Redis reads as one.
 	longDoubleTextMax = 5*1024 - 1
 )
 
-// parseLongDouble reads what C's strtold reads whole: decimal and hexadecimal
-// numbers and infinities, but not what over- or underflows and no NaN.
-func parseLongDouble(s string) (*big.Float, bool) {
+// ParseLongDouble is ParseDouble for C's strtold.
+func ParseLongDouble(s string) (*big.Float, bool) {
 	if len(s) == 0 || len(s) > longDoubleTextMax {
 		return nil, false
 	}
 	body := strings.TrimLeft(s[:1], "+-") + s[1:]
 	negative := s[0] == '-'
 	f := new(big.Float).SetPrec(longDoublePrec)
-	switch l := lower(body); {
+	switch l := ascii.Lower(body); {
 	case l == "inf" || l == "infinity":
 		f.SetInf(negative)
 		return f, true
 	case strings.HasPrefix(l, "0x"):
-		if !hexFloat(l[2:]) {
+		if !isHex(l[2:]) {
 			return nil, false
 		}
 		if _, _, err := f.Parse(l, 0); err != nil {
@@ -51,18 +52,17 @@ func parseLongDouble(s string) (*big.Float, bool) {
 	return f, true
 }
 
-// hexFloat says whether s is hexadecimal digits with at most one point, and an
-// optional binary exponent.
-func hexFloat(s string) bool {
+// isHex reports whether s is hexadecimal digits with at most one point, and an optional binary exponent.
+func isHex(s string) bool {
 	mantissa, exp, hasExp := strings.Cut(s, "p")
-	if hasExp && !exponent(exp) {
+	if hasExp && !isExponent(exp) {
 		return false
 	}
 	whole, frac, _ := strings.Cut(mantissa, ".")
 	return len(whole)+len(frac) > 0 && strings.Trim(whole+frac, "0123456789abcdef") == ""
 }
 
-func exponent(s string) bool {
+func isExponent(s string) bool {
 	if s != "" && (s[0] == '+' || s[0] == '-') {
 		s = s[1:]
 	}
@@ -71,7 +71,7 @@ func exponent(s string) bool {
 
 // setDecimal sets f to the decimal number s, correctly rounded.
 func setDecimal(f *big.Float, s string) bool {
-	if !decimalFloat(s) {
+	if !isDecimal(s) {
 		return false
 	}
 	mantissa, exp, hasExp := strings.Cut(s, "e")
@@ -103,8 +103,8 @@ func setDecimal(f *big.Float, s string) bool {
 	return true
 }
 
-// addLongDouble is false if the sum is no finite long double.
-func addLongDouble(a, b *big.Float) (*big.Float, bool) {
+// AddLongDouble returns a + b, and false if the sum is not a finite long double.
+func AddLongDouble(a, b *big.Float) (*big.Float, bool) {
 	if a.IsInf() || b.IsInf() {
 		return nil, false
 	}
@@ -112,8 +112,8 @@ func addLongDouble(a, b *big.Float) (*big.Float, bool) {
 	return sum, sum.Sign() == 0 || sum.MantExp(nil) <= longDoubleMaxExp
 }
 
-// formatLongDouble is C's printf("%.17Lf") without the zeros at the end.
-func formatLongDouble(f *big.Float) string {
+// FormatLongDouble formats f like C's printf("%.17Lf"), without trailing zeros.
+func FormatLongDouble(f *big.Float) string {
 	if f.MantExp(nil) < roundsToZero {
 		return "0" // which Text would find out by milliseconds of arithmetic
 	}
@@ -123,4 +123,17 @@ func formatLongDouble(f *big.Float) string {
 		return "0"
 	}
 	return s
+}
+
+// CeilMillis converts seconds to milliseconds, rounded up. It returns false if the result is negative or doesn't fit an int64.
+func CeilMillis(seconds *big.Float) (int64, bool) {
+	f := new(big.Float).SetPrec(longDoublePrec).Mul(seconds, big.NewFloat(1000))
+	if f.IsInf() || f.Cmp(big.NewFloat(1<<63)) >= 0 {
+		return 0, false
+	}
+	millis, accuracy := f.Int64()
+	if accuracy == big.Below {
+		millis++
+	}
+	return millis, millis >= 0
 }

@@ -1,4 +1,4 @@
-package fsm
+package glob
 
 import (
 	"strings"
@@ -58,27 +58,9 @@ func TestMatchIsBounded(t *testing.T) {
 		t.Skip("measures time")
 	}
 	start := time.Now()
-	text := strings.Repeat("a", KeyMax)
+	text := strings.Repeat("a", 1<<20)
 	if Match(strings.Repeat("a*", 60)+"b", text) || Match("*"+strings.Repeat("a?", 5000)+"b", text) {
 		t.Error("matched")
-	}
-	if took := time.Since(start); took > 20*time.Second {
-		t.Errorf("took %v", took)
-	}
-}
-
-// TestKeysIsBounded: P8. Without the bound this takes minutes, with it about a second.
-func TestKeysIsBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("measures time")
-	}
-	m := newMachine(t, 0)
-	for range 20 {
-		m.do("mset " + strings.Repeat("a", 500_000) + m.do("incr n").Str + "x" + string(rune('a'+m.number%26)) + " v")
-	}
-	start := time.Now()
-	if got := m.do("keys *" + strings.Repeat("a?", 5000) + "b"); got.Str != errPatternCost.Str {
-		t.Errorf("%+v", got)
 	}
 	if took := time.Since(start); took > 20*time.Second {
 		t.Errorf("took %v", took)

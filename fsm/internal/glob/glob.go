@@ -1,20 +1,23 @@
-package fsm
-
-// Match says whether s matches a glob pattern exactly as Redis matches keys and
-// channels: * any text, ? one byte, [a-z] and [^a] classes, \ takes the next byte
-// as it is. It works on bytes. It is bounded by MatchStepsMax steps; a pattern
-// that needs more for one text counts as no match.
-func Match(pattern, s string) bool { return MatchWithin(pattern, s, MatchStepsMax) }
-
-// MatchWithin is Match bounded by that many steps, for those who hold others up meanwhile.
-func MatchWithin(pattern, s string, steps int) bool { return match(pattern, s, &steps) }
-
-// match is Match that takes its steps off *steps and answers false, with
-// *steps 0, when they run out.
+// Package glob matches strings against patterns exactly as Redis matches keys and channels: * is any string, ? one byte, [a-z] and
+// [^a] are classes, and \ escapes the next byte. It works on bytes, and accepts every pattern.
 //
-// One place to return to is enough: what comes after a later * can be matched
-// from every place from which it could after an earlier one.
-func match(pattern, s string, steps *int) bool {
+// The work of a match is bounded and counted in steps, which are the same on every processor. All functions are safe for concurrent use.
+package glob
+
+// StepsMax bounds the steps of Match. It decides the effect of entries: see fsm/limits.go.
+const StepsMax = 1 << 24
+
+// Match reports whether s matches pattern. A pattern that needs more than StepsMax steps doesn't match.
+func Match(pattern, s string) bool {
+	steps := StepsMax
+	return MatchCounted(pattern, s, &steps)
+}
+
+// MatchCounted is Match, but subtracts its steps from *steps. It returns false, with *steps 0, when they run out.
+//
+// One backtracking point is enough: the rest of the pattern after a later * can be matched from every position from which it could
+// after an earlier one.
+func MatchCounted(pattern, s string, steps *int) bool {
 	if len(s) == 0 {
 		return len(pattern) == 0 // even "*" doesn't match the empty text, in Redis
 	}
@@ -57,8 +60,7 @@ func match(pattern, s string, steps *int) bool {
 	}
 }
 
-// matchByte says whether the element of the pattern at p matches b, and where
-// the next element begins.
+// matchByte reports whether the element of the pattern at p matches b, and returns where the next element begins.
 func matchByte(pattern string, p int, b byte) (next int, ok bool) {
 	switch pattern[p] {
 	case '?':

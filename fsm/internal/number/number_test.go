@@ -1,4 +1,4 @@
-package fsm
+package number
 
 import (
 	"math"
@@ -35,27 +35,27 @@ func TestLongDouble(t *testing.T) {
 		{"10.5", "-10.5", "0"}, {"-0", "-0", "0"}, {"0x10", "0x.8", "16.5"}, {"5.", ".5", "5.5"}, {"+5", "0", "5"},
 		{"123456789.987654321", "0", "123456789.98765432099753525"}, {"1e17", "0.1", "100000000000000000.1015625"}, {"1e-400", "0", "0"},
 	} {
-		a, ok1 := parseLongDouble(c.a)
-		b, ok2 := parseLongDouble(c.b)
+		a, ok1 := ParseLongDouble(c.a)
+		b, ok2 := ParseLongDouble(c.b)
 		if !ok1 || !ok2 {
 			t.Errorf("%s + %s: not read", c.a, c.b)
 			continue
 		}
-		if sum, ok := addLongDouble(a, b); !ok || formatLongDouble(sum) != c.sum {
-			t.Errorf("%s + %s = %s, want %s", c.a, c.b, formatLongDouble(sum), c.sum)
+		if sum, ok := AddLongDouble(a, b); !ok || FormatLongDouble(sum) != c.sum {
+			t.Errorf("%s + %s = %s, want %s", c.a, c.b, FormatLongDouble(sum), c.sum)
 		}
 	}
 	for _, s := range []string{"", " 1", "1 ", "abc", "nan", "1e", "0x", "0xp1", "1_0", "0b1", "1e5000", "-1e5000", "1e-5000", "1e99999999999", "--1", ".", "1.2.3", strings.Repeat("1", 6000)} {
-		if f, ok := parseLongDouble(s); ok {
+		if f, ok := ParseLongDouble(s); ok {
 			t.Errorf("%.20q is %v", s, f)
 		}
 	}
 	for _, c := range [][2]string{{"inf", "1"}, {"-inf", "inf"}, {"1e4932", "1e4932"}} {
-		a, ok1 := parseLongDouble(c[0])
-		b, ok2 := parseLongDouble(c[1])
+		a, ok1 := ParseLongDouble(c[0])
+		b, ok2 := ParseLongDouble(c[1])
 		if !ok1 || !ok2 {
 			t.Errorf("%v: not read", c)
-		} else if sum, ok := addLongDouble(a, b); ok {
+		} else if sum, ok := AddLongDouble(a, b); ok {
 			t.Errorf("%v = %v", c, sum)
 		}
 	}
