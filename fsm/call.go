@@ -51,7 +51,7 @@ type lookup struct {
 func (c *call) stored(key string) *record {
 	f := &c.last
 	if f.db != c.db || f.changes != c.s.changes || f.key != key {
-		*f = lookup{c.db, key, c.s.changes, c.db.keys.get(key)}
+		*f = lookup{c.db, key, c.s.changes, c.db.keys.Get(key)}
 	}
 	return f.rec
 }
@@ -81,7 +81,7 @@ func (c *call) find(key string) *record {
 	c.spend(1)
 	r := c.stored(key)
 	if l := lockOf(r); l.holders != nil && !c.s.held(l) {
-		c.visit(c.s.cost(0, l.holders.len())) // the delay that they leave depends on all of them
+		c.visit(c.s.cost(0, l.holders.Len())) // the delay that they leave depends on all of them
 	}
 	return c.s.live(r)
 }

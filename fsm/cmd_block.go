@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -95,7 +96,7 @@ func wantPop(at end) func([]string) (want, reply.Value) {
 			return w, bad
 		}
 		return want{keys: args[1:last], kind: listKind, take: func(c *call, key string) reply.Value {
-			e, old, bad := editable[*list](c, key)
+			e, old, bad := editable[*collection.List](c, key)
 			if bad.IsError() {
 				return bad
 			}
@@ -112,7 +113,7 @@ func wantMultiPop(args []string) (w want, bad reply.Value) {
 	}
 	_, bad = parseTimeout(args[1])
 	return want{keys: p.keys, kind: listKind, take: func(c *call, key string) reply.Value {
-		e, old, bad := editable[*list](c, key)
+		e, old, bad := editable[*collection.List](c, key)
 		if bad.IsError() {
 			return bad
 		}
@@ -150,7 +151,7 @@ func wantScored(highest bool) func([]string) (want, reply.Value) {
 			return w, bad
 		}
 		return want{keys: args[1:last], kind: zsetKind, take: func(c *call, key string) reply.Value {
-			e, old, bad := editable[*zset](c, key)
+			e, old, bad := editable[*collection.SortedSet](c, key)
 			if bad.IsError() {
 				return bad
 			}
@@ -168,7 +169,7 @@ func wantMultiScored(args []string) (w want, bad reply.Value) {
 	}
 	_, bad = parseTimeout(args[1])
 	return want{keys: p.keys, kind: zsetKind, take: func(c *call, key string) reply.Value {
-		e, old, bad := editable[*zset](c, key)
+		e, old, bad := editable[*collection.SortedSet](c, key)
 		if bad.IsError() {
 			return bad
 		}

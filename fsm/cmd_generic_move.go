@@ -33,7 +33,7 @@ var moveRows = []Spec{
 func (c *call) grantAs(src *record, key string) {
 	c.grow(len(src.str))
 	if src.obj != nil {
-		c.grow(int(src.obj.bytes())) // shared until one side changes, but written twice to a snapshot
+		c.grow(int(src.obj.Bytes())) // shared until one side changes, but written twice to a snapshot
 	}
 	fresh := *src
 	fresh.key = strings.Clone(key)

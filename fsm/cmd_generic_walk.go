@@ -89,7 +89,7 @@ func (m *matcher) spent() bool { return m.tooFar() || m.c.overBudget() }
 func runKeys(c *call) reply.Value {
 	m := c.matcher(c.args[1])
 	keys := []string{}
-	c.db.keys.each(0, func(_ uint64, r *record) bool {
+	c.db.keys.Each(0, func(_ uint64, r *record) bool {
 		if c.s.gone(r) {
 			c.pass(1)
 		} else if m.match(r.key) {
@@ -167,7 +167,7 @@ func (c *call) scan(cursor uint64, o *scanOptions) (next uint64, keys []string, 
 	m, typed := c.matcher(o.pattern), o.typed && (o.typeName != "" || c.s.has(typesMatched))
 	keys = []string{}
 	seen, last := int64(0), uint64(0)
-	c.db.keys.each(cursor<<cursorShift, func(hash uint64, r *record) bool {
+	c.db.keys.Each(cursor<<cursorShift, func(hash uint64, r *record) bool {
 		place := hash >> cursorShift
 		if seen >= o.count && place != last {
 			next = place
@@ -192,7 +192,7 @@ func (c *call) scan(cursor uint64, o *scanOptions) (next uint64, keys []string, 
 const randomTries = 100
 
 func runRandomKey(c *call) reply.Value {
-	n := c.db.keys.len()
+	n := c.db.keys.Len()
 	if n == 0 {
 		return reply.Null
 	}
@@ -200,7 +200,7 @@ func runRandomKey(c *call) reply.Value {
 	for range randomTries {
 		c.pass(1)
 		at = int(c.s.draw() % uint64(n))
-		if r := c.db.keys.at(at); !c.s.gone(r) {
+		if r := c.db.keys.At(at); !c.s.gone(r) {
 			return reply.String(r.key)
 		}
 	}
@@ -208,7 +208,7 @@ func runRandomKey(c *call) reply.Value {
 		if c.pass(1); c.exhausted() {
 			break
 		}
-		if r := c.db.keys.at((at + i) % n); !c.s.gone(r) {
+		if r := c.db.keys.At((at + i) % n); !c.s.gone(r) {
 			return reply.String(r.key)
 		}
 	}
@@ -216,7 +216,7 @@ func runRandomKey(c *call) reply.Value {
 }
 
 func runDBSize(c *call) reply.Value {
-	n := c.db.keys.len()
+	n := c.db.keys.Len()
 	// What is gone but waits to be ended (see ExpirePerEntry) doesn't count.
 	c.s.deadlines.Scan(func(d due) bool {
 		if d.deadline > c.s.clock.now || c.exhausted() {
@@ -244,7 +244,7 @@ func (c *call) endedBySession() int {
 			if l.db != c.db.order {
 				continue
 			}
-			if r := c.db.keys.get(l.key); r != nil && r.dueAt() > c.s.clock.now && c.s.gone(r) {
+			if r := c.db.keys.Get(l.key); r != nil && r.dueAt() > c.s.clock.now && c.s.gone(r) {
 				ended[l.key] = true
 			}
 		}
@@ -278,8 +278,8 @@ func runFlushAll(c *call) reply.Value {
 
 // flush removes all records of c.db, without an event for each, as in Redis.
 func (c *call) flush() {
-	records := make([]*record, 0, c.db.keys.len())
-	c.db.keys.each(0, func(_ uint64, r *record) bool {
+	records := make([]*record, 0, c.db.keys.Len())
+	c.db.keys.Each(0, func(_ uint64, r *record) bool {
 		records = append(records, r)
 		return true
 	})

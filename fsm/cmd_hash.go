@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
@@ -24,11 +25,11 @@ func (c *call) hashSet(counted bool) reply.Value {
 	if len(c.args)%2 != 0 {
 		return WrongArity(c.spec.Name)
 	}
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	h, in := changed(old, hashKind), c.issuerFor(e)
+	h, in := old.Clone(), c.issuerFor(e)
 	for i := 2; i < len(c.args); i += 2 {
 		if bad := c.setField(h, c.args[i], c.args[i+1], never, &in); bad.IsError() {
 			return bad
@@ -40,34 +41,34 @@ func (c *call) hashSet(counted bool) reply.Value {
 	if !counted {
 		return reply.OK
 	}
-	return reply.Integer(int64(h.len() - lenOf(old)))
+	return reply.Integer(int64(h.Len() - old.Len()))
 }
 
 // setField sets a field of a clone and charges for it. deadline and in are as for hash.set.
-func (c *call) setField(h *hash, name, value string, deadline int64, in *issuer) reply.Value {
+func (c *call) setField(h *collection.Hash, name, value string, deadline int64, in *issuer) reply.Value {
 	if len(name) > ValueMax || len(value) > ValueMax {
 		return errValueTooLong
 	}
 	c.visit(2)
-	c.grow(2*elementCost + len(name) + len(value))
-	h.set(name, value, deadline, in)
+	c.grow(2*collection.ElementBytes + len(name) + len(value))
+	h.Set(name, value, deadline, in)
 	return reply.Value{}
 }
 
 func runHSETNX(c *call) reply.Value {
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	if _, ok := old.get(c.args[2]); ok {
+	if _, ok := old.Get(c.args[2]); ok {
 		return reply.Integer(0)
 	}
 	return c.hashPut(e, old, c.args[2], c.args[3], "hset", reply.Integer(1))
 }
 
 // hashPut sets one field, which keeps its lease, and answers answer.
-func (c *call) hashPut(e edit, old *hash, name, value, event string, answer reply.Value) reply.Value {
-	h, in := changed(old, hashKind), c.issuerFor(e)
+func (c *call) hashPut(e edit, old *collection.Hash, name, value, event string, answer reply.Value) reply.Value {
+	h, in := old.Clone(), c.issuerFor(e)
 	if bad := c.setField(h, name, value, lease.Keep, &in); bad.IsError() {
 		return bad
 	}
@@ -78,17 +79,17 @@ func (c *call) hashPut(e edit, old *hash, name, value, event string, answer repl
 }
 
 func runHDEL(c *call) reply.Value {
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	if old == nil {
 		return reply.Integer(0)
 	}
-	h, n := changed(old, hashKind), int64(0)
+	h, n := old.Clone(), int64(0)
 	for _, name := range c.args[2:] {
 		c.visit(1)
-		if h.remove(name) {
+		if h.Remove(name) {
 			n++
 		}
 	}
@@ -103,12 +104,12 @@ func runHINCRBY(c *call) reply.Value {
 	if !ok {
 		return errNotInteger
 	}
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	value := int64(0)
-	if text, ok := old.get(c.args[2]); ok {
+	if text, ok := old.Get(c.args[2]); ok {
 		if value, ok = ParseInt(text); !ok {
 			return errHashNotInteger
 		}
@@ -128,11 +129,11 @@ func runHINCRBYFLOAT(c *call) reply.Value {
 	if n.IsInf() {
 		return reply.Err("ERR value is NaN or Infinity")
 	}
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	text, ok := old.get(c.args[2])
+	text, ok := old.Get(c.args[2])
 	if !ok {
 		text = "0"
 	}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -87,7 +88,7 @@ func (c *call) fieldOptions(width int, keep string) (o fieldOptions, bad reply.V
 }
 
 func runHGetEx(c *call) reply.Value {
-	seen, bad := found[*hash](c, c.args[1])
+	seen, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -102,14 +103,14 @@ func runHGetEx(c *call) reply.Value {
 		}
 		return reply.List(values...)
 	}
-	h, extended, deleted := changed(seen, hashKind), 0, 0
+	h, extended, deleted := seen.Clone(), 0, 0
 	for i, name := range o.fields {
 		values[i] = c.field(h, name)
-		f := h.field(name)
+		end, exists := h.Deadline(name)
 		switch {
-		case f == nil || o.kept && f.deadline == never:
+		case !exists || o.kept && end == never:
 		case o.kept:
-			h.extend(f, never)
+			h.SetDeadline(name, never)
 			extended++
 		case c.expireField(h, name, o.deadline, &expireOptions{}) == fieldDeleted:
 			deleted++
@@ -128,7 +129,7 @@ func runHGetEx(c *call) reply.Value {
 }
 
 func runHGetDel(c *call) reply.Value {
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -136,11 +137,11 @@ func runHGetDel(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	h, deleted := changed(old, hashKind), 0
+	h, deleted := old.Clone(), 0
 	values := make([]reply.Value, len(fields))
 	for i, name := range fields {
 		values[i] = c.field(h, name)
-		if h.remove(name) {
+		if h.Remove(name) {
 			deleted++
 		}
 	}
@@ -153,13 +154,13 @@ func runHSetEx(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	for i := 0; i < len(o.fields) && (o.fnx || o.fxx); i += 2 {
 		c.visit(1)
-		if _, there := old.get(o.fields[i]); there == o.fnx {
+		if _, there := old.Get(o.fields[i]); there == o.fnx {
 			return reply.Integer(0)
 		}
 	}
@@ -170,13 +171,13 @@ func runHSetEx(c *call) reply.Value {
 	case o.timed:
 		deadline = o.deadline
 	}
-	h, in := changed(old, hashKind), c.issuerFor(e)
+	h, in := old.Clone(), c.issuerFor(e)
 	for i := 0; i < len(o.fields); i += 2 {
 		if bad := c.setField(h, o.fields[i], o.fields[i+1], deadline, &in); bad.IsError() {
 			return bad
 		}
 		if past {
-			h.remove(o.fields[i])
+			h.Remove(o.fields[i])
 		}
 	}
 	event := ""
@@ -186,7 +187,7 @@ func runHSetEx(c *call) reply.Value {
 	if past {
 		event = "hdel"
 	}
-	if e.old == nil && h.len() == 0 {
+	if e.old == nil && h.Len() == 0 {
 		c.hashPassed(e.key)
 		return reply.Integer(1)
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -167,7 +168,7 @@ func hashExpireArgs(args []string) (fields []string, o expireOptions, bad reply.
 
 // hashExpire is HEXPIRE in one of its units.
 func (c *call) hashExpire(unit expiryUnit) reply.Value {
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -179,7 +180,7 @@ func (c *call) hashExpire(unit expiryUnit) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	h := changed(old, hashKind)
+	h := old.Clone()
 	answers, extended, deleted := make([]reply.Value, len(fields)), 0, 0
 	for i, name := range fields {
 		answer := c.expireField(h, name, deadline, &o)
@@ -198,20 +199,20 @@ func (c *call) hashExpire(unit expiryUnit) reply.Value {
 }
 
 // expireField gives a field of a clone another deadline if o allows it, and returns what HEXPIRE answers for it.
-func (c *call) expireField(h *hash, name string, deadline int64, o *expireOptions) int64 {
+func (c *call) expireField(h *collection.Hash, name string, deadline int64, o *expireOptions) int64 {
 	c.visit(2)
 	c.grow(elementBytes)
-	f := h.field(name)
+	end, exists := h.Deadline(name)
 	switch {
-	case f == nil:
+	case !exists:
 		return fieldMissing
-	case !o.allow(f.deadline, deadline):
+	case !o.allow(end, deadline):
 		return fieldRefused
 	case deadline <= c.s.clock.now:
-		h.remove(name)
+		h.Remove(name)
 		return fieldDeleted
 	}
-	h.extend(f, deadline)
+	h.SetDeadline(name, deadline)
 	return fieldExtended
 }
 
@@ -224,7 +225,7 @@ func eventIf(name string, fields int) string {
 }
 
 // keepFields is keep for a hash, if one of the events happened.
-func (c *call) keepFields(e edit, h *hash, events ...string) reply.Value {
+func (c *call) keepFields(e edit, h *collection.Hash, events ...string) reply.Value {
 	for _, event := range events {
 		if event != "" {
 			return c.keep(e, hashKind, h, 'h', events...)
@@ -235,7 +236,7 @@ func (c *call) keepFields(e edit, h *hash, events ...string) reply.Value {
 
 // hashTimeLeft answers what the leases of fields have left, or their ends as wall time.
 func (c *call) hashTimeLeft(unit expiryUnit) reply.Value {
-	h, bad := found[*hash](c, c.args[1])
+	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -247,14 +248,14 @@ func (c *call) hashTimeLeft(unit expiryUnit) reply.Value {
 	for i, name := range fields {
 		c.visit(1)
 		c.grow(elementBytes)
-		f := h.field(name)
+		end, exists := h.Deadline(name)
 		switch {
-		case f == nil:
+		case !exists:
 			answers[i] = reply.Integer(fieldMissing)
-		case f.deadline == never:
+		case end == never:
 			answers[i] = reply.Integer(fieldPermanent)
 		default:
-			answers[i] = reply.Integer(c.fieldTime(unit, f.deadline))
+			answers[i] = reply.Integer(c.fieldTime(unit, end))
 		}
 	}
 	return reply.List(answers...)
@@ -273,7 +274,7 @@ func (c *call) fieldTime(unit expiryUnit, deadline int64) int64 {
 }
 
 func runHPersist(c *call) reply.Value {
-	e, old, bad := editable[*hash](c, c.args[1])
+	e, old, bad := editable[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -281,19 +282,19 @@ func runHPersist(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	h := changed(old, hashKind)
+	h := old.Clone()
 	answers, persisted := make([]reply.Value, len(fields)), 0
 	for i, name := range fields {
 		c.visit(2)
 		c.grow(elementBytes)
 		answer := int64(fieldExtended)
-		switch f := h.field(name); {
-		case f == nil:
+		switch end, exists := h.Deadline(name); {
+		case !exists:
 			answer = fieldMissing
-		case f.deadline == never:
+		case end == never:
 			answer = fieldPermanent
 		default:
-			h.extend(f, never)
+			h.SetDeadline(name, never)
 			persisted++
 		}
 		answers[i] = reply.Integer(answer)

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -11,8 +12,8 @@ import (
 // Commands for hashes that only read. They see both kinds of port.
 
 // field is a field's value as a reply, null without one.
-func (c *call) field(h *hash, name string) reply.Value {
-	value, ok := h.get(name)
+func (c *call) field(h *collection.Hash, name string) reply.Value {
+	value, ok := h.Get(name)
 	if !ok {
 		c.visit(1)
 		return reply.Null
@@ -21,7 +22,7 @@ func (c *call) field(h *hash, name string) reply.Value {
 }
 
 func runHGET(c *call) reply.Value {
-	h, bad := found[*hash](c, c.args[1])
+	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -29,7 +30,7 @@ func runHGET(c *call) reply.Value {
 }
 
 func runHMGET(c *call) reply.Value {
-	h, bad := found[*hash](c, c.args[1])
+	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -41,22 +42,22 @@ func runHMGET(c *call) reply.Value {
 }
 
 func runHEXISTS(c *call) reply.Value {
-	h, bad := found[*hash](c, c.args[1])
+	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	_, ok := h.get(c.args[2])
+	_, ok := h.Get(c.args[2])
 	return reply.Truth(ok)
 }
 
-func runHLEN(c *call) reply.Value { return answerLen[*hash](c) }
+func runHLEN(c *call) reply.Value { return answerLen[*collection.Hash](c) }
 
 func runHSTRLEN(c *call) reply.Value {
-	h, bad := found[*hash](c, c.args[1])
+	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	value, _ := h.get(c.args[2])
+	value, _ := h.Get(c.args[2])
 	return reply.Integer(int64(len(value)))
 }
 
@@ -87,12 +88,12 @@ func runHVALS(c *call) reply.Value {
 // hashElems lists names, values, or both in turn of the key's hash, of the
 // fields whose names match.
 func (c *call) hashElems(names, values bool, m *matcher) (elems []reply.Value, bad reply.Value) {
-	h, bad := found[*hash](c, c.args[1])
+	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return nil, bad
 	}
 	elems = []reply.Value{}
-	h.each(func(name, value string) bool {
+	h.Each(func(name, value string) bool {
 		if m != nil && !m.match(name) {
 			return !m.spent()
 		}
@@ -111,7 +112,7 @@ func runHSCAN(c *call) reply.Value {
 	if _, ok := number.ParseCursor(c.args[2]); !ok {
 		return errCursor
 	}
-	h, bad := found[*hash](c, c.args[1])
+	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() || h == nil {
 		return emptyScan(bad)
 	}
@@ -147,18 +148,18 @@ func (c *call) randomCount(option string) (count int64, with bool, bad reply.Val
 
 func runHRANDFIELD(c *call) reply.Value {
 	if len(c.args) == 2 {
-		h, bad := found[*hash](c, c.args[1])
+		h, bad := found[*collection.Hash](c, c.args[1])
 		if bad.IsError() || h == nil {
 			return bad
 		}
-		name, _ := h.at(int(c.s.draw() % uint64(h.len())))
+		name, _ := h.At(int(c.s.draw() % uint64(h.Len())))
 		return c.text(name)
 	}
 	count, with, bad := c.randomCount("withvalues")
 	if bad.IsError() {
 		return bad
 	}
-	h, bad := found[*hash](c, c.args[1])
+	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -169,8 +170,8 @@ func runHRANDFIELD(c *call) reply.Value {
 		return errRange
 	}
 	var elems []reply.Value
-	for _, i := range c.pick(h.len(), count) {
-		name, value := h.at(i)
+	for _, i := range c.pick(h.Len(), count) {
+		name, value := h.At(i)
 		elems = append(elems, c.text(name))
 		if with {
 			elems = append(elems, c.text(value))

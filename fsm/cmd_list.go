@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -52,14 +53,14 @@ func runLPUSHX(c *call) reply.Value { return c.push(head, true) }
 func runRPUSHX(c *call) reply.Value { return c.push(tail, true) }
 
 func (c *call) push(at end, onlyThere bool) reply.Value {
-	e, old, bad := editable[*list](c, c.args[1])
+	e, old, bad := editable[*collection.List](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	if old == nil && onlyThere {
 		return reply.Integer(0)
 	}
-	l := changed(old, listKind)
+	l := old.Clone()
 	for _, text := range c.args[2:] {
 		if bad := c.pushText(l, text, at); bad.IsError() {
 			return bad
@@ -68,17 +69,17 @@ func (c *call) push(at end, onlyThere bool) reply.Value {
 	if bad := c.keep(e, listKind, l, 'l', at.pushed()); bad.IsError() {
 		return bad
 	}
-	return reply.Integer(int64(l.len()))
+	return reply.Integer(int64(l.Len()))
 }
 
 // pushText pushes to a clone and charges for it.
-func (c *call) pushText(l *list, text string, at end) reply.Value {
+func (c *call) pushText(l *collection.List, text string, at end) reply.Value {
 	if len(text) > ValueMax {
 		return errValueTooLong
 	}
 	c.visit(1)
-	c.grow(elementCost + len(text))
-	l.push(text, bool(at))
+	c.grow(collection.ElementBytes + len(text))
+	l.Push(text, bool(at))
 	return reply.Value{}
 }
 
@@ -96,7 +97,7 @@ func (c *call) pop(at end) reply.Value {
 			return bad
 		}
 	}
-	e, old, bad := editable[*list](c, c.args[1])
+	e, old, bad := editable[*collection.List](c, c.args[1])
 	switch {
 	case bad.IsError():
 		return bad
@@ -133,11 +134,11 @@ func atLeastOne(text string, bad string) (int64, reply.Value) {
 }
 
 // popFrom takes up to count texts out of the list that a key has.
-func (c *call) popFrom(e edit, old *list, at end, count int64) []reply.Value {
-	l := changed(old, listKind)
-	elems := make([]reply.Value, min(count, int64(l.len())))
+func (c *call) popFrom(e edit, old *collection.List, at end, count int64) []reply.Value {
+	l := old.Clone()
+	elems := make([]reply.Value, min(count, int64(l.Len())))
 	for i := range elems {
-		elems[i] = c.text(l.pop(bool(at)))
+		elems[i] = c.text(l.Pop(bool(at)))
 	}
 	c.keep(e, listKind, l, 'l', at.popped())
 	return elems
@@ -149,7 +150,7 @@ func runLMPOP(c *call) reply.Value {
 		return bad
 	}
 	for _, key := range p.keys {
-		e, old, bad := editable[*list](c, key)
+		e, old, bad := editable[*collection.List](c, key)
 		if bad.IsError() {
 			return bad
 		}
@@ -226,27 +227,27 @@ func runLMOVE(c *call) reply.Value {
 // moveBetween pops from the first key's list and pushes to the second's, which
 // may be the same.
 func (c *call) moveBetween(from, to end) reply.Value {
-	e, old, bad := editable[*list](c, c.args[1])
+	e, old, bad := editable[*collection.List](c, c.args[1])
 	if bad.IsError() || old == nil {
 		return bad
 	}
 	if c.args[1] == c.args[2] {
-		l := changed(old, listKind)
-		text := l.pop(bool(from))
-		l.pushOwn(text, bool(to))
+		l := old.Clone()
+		text := l.Pop(bool(from))
+		l.PushOwned(text, bool(to))
 		c.keep(e, listKind, l, 'l', to.pushed())
 		c.event('l', from.popped(), e.key)
 		return c.text(text)
 	}
-	target, oldTarget, bad := editable[*list](c, c.args[2])
+	target, oldTarget, bad := editable[*collection.List](c, c.args[2])
 	if bad.IsError() {
 		return bad
 	}
-	l, t := changed(old, listKind), changed(oldTarget, listKind)
-	text := l.pop(bool(from))
+	l, t := old.Clone(), oldTarget.Clone()
+	text := l.Pop(bool(from))
 	c.visit(1)
-	c.grow(elementCost)
-	t.pushOwn(text, bool(to))
+	c.grow(collection.ElementBytes)
+	t.PushOwned(text, bool(to))
 	if bad := c.keep(target, listKind, t, 'l', to.pushed()); bad.IsError() {
 		return bad
 	}

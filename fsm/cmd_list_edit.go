@@ -2,13 +2,14 @@ package fsm
 
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
 // Commands that change what stands at some place of a list.
 
 func runLSET(c *call) reply.Value {
-	e, old, bad := editable[*list](c, c.args[1])
+	e, old, bad := editable[*collection.List](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -19,18 +20,18 @@ func runLSET(c *call) reply.Value {
 	if !ok {
 		return errNotInteger
 	}
-	if _, ok := old.at(i); !ok {
+	if _, ok := old.At(i); !ok {
 		return errIndexRange
 	}
 	if len(c.args[3]) > ValueMax {
 		return errValueTooLong
 	}
 	if i < 0 {
-		i += int64(old.len())
+		i += int64(old.Len())
 	}
-	c.grow(elementCost + len(c.args[3]))
-	l := changed(old, listKind)
-	l.setAt(int(i), c.args[3])
+	c.grow(collection.ElementBytes + len(c.args[3]))
+	l := old.Clone()
+	l.SetAt(int(i), c.args[3])
 	if bad := c.keep(e, listKind, l, 'l', "lset"); bad.IsError() {
 		return bad
 	}
@@ -42,22 +43,22 @@ func runLTRIM(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	e, old, bad := editable[*list](c, c.args[1])
+	e, old, bad := editable[*collection.List](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	if old == nil {
 		return reply.OK
 	}
-	from, to := indexRange(first, last, old.len())
+	from, to := indexRange(first, last, old.Len())
 	if from >= to {
-		c.keep(e, listKind, newList(), 'l', "ltrim")
+		c.keep(e, listKind, collection.NewList(), 'l', "ltrim")
 		return reply.OK
 	}
-	l := changed(old, listKind)
-	c.visit(old.len() - (to - from))
-	l.removeAt(to, l.len()-to)
-	l.removeAt(0, from)
+	l := old.Clone()
+	c.visit(old.Len() - (to - from))
+	l.RemoveAt(to, l.Len()-to)
+	l.RemoveAt(0, from)
 	c.keep(e, listKind, l, 'l', "ltrim")
 	return reply.OK
 }
@@ -67,7 +68,7 @@ func runLREM(c *call) reply.Value {
 	if !ok {
 		return errNotInteger
 	}
-	e, old, bad := editable[*list](c, c.args[1])
+	e, old, bad := editable[*collection.List](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -75,7 +76,7 @@ func runLREM(c *call) reply.Value {
 		return reply.Integer(0)
 	}
 	var places []int
-	old.each(count < 0, func(i int, text string) bool {
+	old.Each(count < 0, func(i int, text string) bool {
 		if c.same(text, c.args[3]) {
 			places = append(places, i)
 		}
@@ -84,13 +85,13 @@ func runLREM(c *call) reply.Value {
 	if len(places) == 0 {
 		return reply.Integer(0)
 	}
-	l := changed(old, listKind)
+	l := old.Clone()
 	for k := range places {
 		at := places[k] // from the tail on: what is taken out moves nothing
 		if count >= 0 {
 			at = places[len(places)-1-k]
 		}
-		l.removeAt(at, 1)
+		l.RemoveAt(at, 1)
 	}
 	c.keep(e, listKind, l, 'l', "lrem")
 	return reply.Integer(int64(len(places)))
@@ -101,7 +102,7 @@ func runLINSERT(c *call) reply.Value {
 	if !after && !ascii.Is(c.args[2], "before") {
 		return errSyntax
 	}
-	e, old, bad := editable[*list](c, c.args[1])
+	e, old, bad := editable[*collection.List](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -112,7 +113,7 @@ func runLINSERT(c *call) reply.Value {
 		return errValueTooLong
 	}
 	at := -1
-	old.each(false, func(i int, text string) bool {
+	old.Each(false, func(i int, text string) bool {
 		if c.same(text, c.args[3]) {
 			at = i
 		}
@@ -124,12 +125,12 @@ func runLINSERT(c *call) reply.Value {
 	if after {
 		at++
 	}
-	c.visit(2 * min(at, old.len()-at))
-	c.grow(elementCost*(1+min(at, old.len()-at)) + len(c.args[4]))
-	l := changed(old, listKind)
-	l.insertAt(at, c.args[4])
+	c.visit(2 * min(at, old.Len()-at))
+	c.grow(collection.ElementBytes*(1+min(at, old.Len()-at)) + len(c.args[4]))
+	l := old.Clone()
+	l.InsertAt(at, c.args[4])
 	if bad := c.keep(e, listKind, l, 'l', "linsert"); bad.IsError() {
 		return bad
 	}
-	return reply.Integer(int64(l.len()))
+	return reply.Integer(int64(l.Len()))
 }

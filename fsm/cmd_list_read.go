@@ -4,15 +4,16 @@ import (
 	"math"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
 // Commands for lists that only read. They see both kinds of port.
 
-func runLLEN(c *call) reply.Value { return answerLen[*list](c) }
+func runLLEN(c *call) reply.Value { return answerLen[*collection.List](c) }
 
 func runLINDEX(c *call) reply.Value {
-	l, bad := found[*list](c, c.args[1])
+	l, bad := found[*collection.List](c, c.args[1])
 	if bad.IsError() || l == nil {
 		return bad
 	}
@@ -20,7 +21,7 @@ func runLINDEX(c *call) reply.Value {
 	if !ok {
 		return errNotInteger
 	}
-	text, ok := l.at(i)
+	text, ok := l.At(i)
 	if !ok {
 		return reply.Null
 	}
@@ -32,17 +33,17 @@ func runLRANGE(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	l, bad := found[*list](c, c.args[1])
+	l, bad := found[*collection.List](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	if l == nil {
 		return reply.List()
 	}
-	from, to := indexRange(first, last, l.len())
+	from, to := indexRange(first, last, l.Len())
 	c.visit(to - from)
 	elems := make([]reply.Value, 0, to-from)
-	for _, text := range l.texts(from, to) {
+	for _, text := range l.Range(from, to) {
 		elems = append(elems, c.text(text))
 	}
 	return reply.List(elems...)
@@ -94,7 +95,7 @@ func runLPOS(c *call) reply.Value {
 	if bad := o.parse(c.args[3:]); bad.IsError() {
 		return bad
 	}
-	l, bad := found[*list](c, c.args[1])
+	l, bad := found[*collection.List](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -112,13 +113,13 @@ func runLPOS(c *call) reply.Value {
 }
 
 // positions lists the indexes at which a text stands.
-func (c *call) positions(l *list, wanted string, o *posOptions) []reply.Value {
+func (c *call) positions(l *collection.List, wanted string, o *posOptions) []reply.Value {
 	places := []reply.Value{}
 	skip, looked := max(o.rank, -o.rank)-1, int64(0)
 	if o.rank == math.MinInt64 {
 		skip = 0 // its own negative, also in Redis
 	}
-	l.each(o.rank < 0, func(i int, text string) bool {
+	l.Each(o.rank < 0, func(i int, text string) bool {
 		if o.maxLen > 0 && looked == o.maxLen {
 			c.visit(c.s.cost(1, 0))
 			return false

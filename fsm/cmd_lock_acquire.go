@@ -324,7 +324,7 @@ func (c *call) acquireFree(a *acquisition) (lock, reply.Value) {
 		return lock{}, errSessionFull
 	}
 	// A record that has passed its end but that no entry has ended yet goes first: its sessions and holders are not the new grant's.
-	if r := c.db.keys.get(a.name); r != nil {
+	if r := c.db.keys.Get(a.name); r != nil {
 		c.visit(c.s.endDue(c.db, r))
 	}
 	if !a.several() && !a.reserve {
@@ -399,11 +399,11 @@ func (c *call) acquireShared(a *acquisition, l lock) (lock, reply.Value) {
 		return c.lock(a.name), reply.Value{}
 	case !a.reserve && c.awaited(a.name):
 		return lock{}, reply.Value{}
-	case h.delayedUntil > c.s.clock.now, h.permits > 0 && int64(h.len()) >= h.permits:
+	case h.delayedUntil > c.s.clock.now, h.permits > 0 && int64(h.Len()) >= h.permits:
 		return lock{}, reply.Value{}
 	case a.sessionFull(c):
 		return lock{}, errSessionFull
-	case h.len() >= HoldersMax:
+	case h.Len() >= HoldersMax:
 		return lock{}, errHoldersMax
 	}
 	return c.join(l, a.name, a.newHolder(c)), reply.Value{}

@@ -140,7 +140,7 @@ func (s *State) reserveAll(w *waiter) bool {
 			return false
 		}
 		// What is overdue ends first, outside of the attempt below, which may be rolled back.
-		if r := w.db.keys.get(name); r != nil && s.gone(r) {
+		if r := w.db.keys.Get(name); r != nil && s.gone(r) {
 			s.endDue(w.db, r)
 		} else if l := lockOf(r); l.holders != nil {
 			s.endOverdue(w.db, l)

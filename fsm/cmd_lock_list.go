@@ -146,7 +146,7 @@ func (c *call) lockInfo(name string) reply.Value {
 		info = append(info,
 			reply.String("permits"), reply.Integer(h.permits),
 			reply.String("delay-left-ms"), reply.Integer(max(0, (h.delayedUntil-c.now+999)/1000)),
-			reply.String("holding"), reply.Integer(int64(h.len())),
+			reply.String("holding"), reply.Integer(int64(h.Len())),
 			reply.String("holders"), c.holders(h),
 		)
 	}

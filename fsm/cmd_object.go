@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -13,8 +14,8 @@ import (
 // value is what found and editable answer of a record: its value as a T, nil if
 // there is none.
 type value interface {
-	object
-	*hash | *list | *set | *zset
+	collection.Collection
+	*collection.Hash | *collection.List | *collection.Set | *collection.SortedSet
 }
 
 // found is the key's value on either side for a command that only reads: nil if
@@ -26,7 +27,7 @@ func found[T value](c *call, key string) (v T, bad reply.Value) {
 // current is the value of a record as commands see it.
 func current[T value](c *call, r *record) (v T, bad reply.Value) {
 	v, bad = valueOf[T](r)
-	if h, ok := any(v).(*hash); ok {
+	if h, ok := any(v).(*collection.Hash); ok {
 		v = any(c.current(h)).(T)
 	}
 	return v, bad
@@ -43,21 +44,13 @@ func valueOf[T value](r *record) (v T, bad reply.Value) {
 	return v, bad
 }
 
-// lenOf is the number of elements of a value that may not be there.
-func lenOf[T value](v T) int {
-	if v == nil {
-		return 0
-	}
-	return v.len()
-}
-
 // answerLen answers how many elements the key's value has: HLEN, LLEN, SCARD and ZCARD.
 func answerLen[T value](c *call) reply.Value {
 	v, bad := found[T](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	return reply.Integer(int64(lenOf(v)))
+	return reply.Integer(int64(v.Len()))
 }
 
 // edit is a key of this side whose elements a command is about to change.
@@ -78,23 +71,15 @@ func editable[T value](c *call, key string) (e edit, v T, bad reply.Value) {
 	return edit{key, r}, v, bad
 }
 
-// changed is a clone of what a command may change, or an empty value of that kind.
-func changed[T value](v T, kind valueKind) T {
-	if v == nil {
-		return newObject(kind).(T)
-	}
-	return v.clone().(T)
-}
-
 // keep stores a value whose elements changed and tells subscribers with class
 // and events, "" for none. The grant stays that of the key's creation: its token
 // and holder. A value without elements goes.
-func (c *call) keep(e edit, kind valueKind, v object, class byte, events ...string) reply.Value {
-	if v.len() > ElementsMax || v.bytes() > ObjectBytesMax {
+func (c *call) keep(e edit, kind valueKind, v collection.Collection, class byte, events ...string) reply.Value {
+	if v.Len() > ElementsMax || v.Bytes() > ObjectBytesMax {
 		return c.refuse(errObjectTooBig)
 	}
 	if e.old == nil {
-		if v.len() == 0 {
+		if v.Len() == 0 {
 			return reply.Value{}
 		}
 		if bad := tooLong(e.key, 0); bad.IsError() {
@@ -102,13 +87,13 @@ func (c *call) keep(e edit, kind valueKind, v object, class byte, events ...stri
 		}
 		c.put(&record{key: strings.Clone(e.key), kind: kind, obj: v, deadline: never})
 		c.event('n', "new", e.key)
-	} else if v.len() > 0 {
+	} else if v.Len() > 0 {
 		fresh := *e.old
 		c.s.version++
 		fresh.version, fresh.obj = c.s.version, v
 		c.s.put(c.db, &fresh)
 	}
-	if h := hashIn(e.old); h != nil && h.nextDeadline() <= c.s.clock.now {
+	if h := hashIn(e.old); h != nil && h.NextDeadline() <= c.s.clock.now {
 		c.event('h', "hexpired", e.key) // v is without those fields
 	}
 	for _, event := range events {
@@ -116,7 +101,7 @@ func (c *call) keep(e edit, kind valueKind, v object, class byte, events ...stri
 			c.event(class, event, e.key)
 		}
 	}
-	if v.len() == 0 {
+	if v.Len() == 0 {
 		c.remove(e.old)
 	}
 	return reply.Value{}
@@ -132,21 +117,21 @@ func (c *call) refuse(why reply.Value) reply.Value {
 
 // replace makes v the key's value, as *STORE commands do: another grant. An
 // empty one removes what the key has on this side.
-func (c *call) replace(key string, kind valueKind, v object, class byte, event string) reply.Value {
+func (c *call) replace(key string, kind valueKind, v collection.Collection, class byte, event string) reply.Value {
 	own := c.find(key)
-	if v.len() == 0 {
+	if v.Len() == 0 {
 		if own != nil {
 			c.remove(own)
 		}
 		return reply.Value{}
 	}
-	if v.len() > ElementsMax || v.bytes() > ObjectBytesMax {
+	if v.Len() > ElementsMax || v.Bytes() > ObjectBytesMax {
 		return c.refuse(errObjectTooBig)
 	}
 	if bad := tooLong(key, 0); bad.IsError() {
 		return c.refuse(bad)
 	}
-	if z, ok := v.(*zset); ok {
+	if z, ok := v.(*collection.SortedSet); ok {
 		c.inheritTokens(z, key, own)
 	}
 	c.put(&record{key: strings.Clone(key), kind: kind, obj: v, deadline: never})

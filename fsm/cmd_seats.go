@@ -33,7 +33,7 @@ func runSeats(c *call) reply.Value {
 		return reply.Err(fmt.Sprintf("ERR the number of seats must be between 1 and %d", SeatsMax))
 	}
 	for _, d := range c.s.databases[Databases:] {
-		if d.keys.len() > 0 {
+		if d.keys.Len() > 0 {
 			return errSeatsHeld
 		}
 	}

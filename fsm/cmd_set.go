@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -8,18 +9,18 @@ import (
 // Commands for the members of one set. cmd_set_algebra.go has those that combine sets.
 
 func runSADD(c *call) reply.Value {
-	e, old, bad := editable[*set](c, c.args[1])
+	e, old, bad := editable[*collection.Set](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	s, n := changed(old, setKind), int64(0)
+	s, n := old.Clone(), int64(0)
 	for _, member := range c.args[2:] {
 		if len(member) > ValueMax {
 			return errValueTooLong
 		}
 		c.visit(1)
-		if s.add(member) {
-			c.grow(elementCost + len(member))
+		if s.Add(member) {
+			c.grow(collection.ElementBytes + len(member))
 			n++
 		}
 	}
@@ -32,17 +33,17 @@ func runSADD(c *call) reply.Value {
 }
 
 func runSREM(c *call) reply.Value {
-	e, old, bad := editable[*set](c, c.args[1])
+	e, old, bad := editable[*collection.Set](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	if old == nil {
 		return reply.Integer(0)
 	}
-	s, n := changed(old, setKind), int64(0)
+	s, n := old.Clone(), int64(0)
 	for _, member := range c.args[2:] {
 		c.visit(1)
-		if s.remove(member) {
+		if s.Remove(member) {
 			n++
 		}
 	}
@@ -53,30 +54,30 @@ func runSREM(c *call) reply.Value {
 }
 
 func runSISMEMBER(c *call) reply.Value {
-	s, bad := found[*set](c, c.args[1])
+	s, bad := found[*collection.Set](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	return reply.Truth(s.has(c.args[2]))
+	return reply.Truth(s.Has(c.args[2]))
 }
 
 func runSMISMEMBER(c *call) reply.Value {
-	s, bad := found[*set](c, c.args[1])
+	s, bad := found[*collection.Set](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	elems := make([]reply.Value, len(c.args)-2)
 	for i, member := range c.args[2:] {
 		c.visit(1)
-		elems[i] = reply.Truth(s.has(member))
+		elems[i] = reply.Truth(s.Has(member))
 	}
 	return reply.List(elems...)
 }
 
-func runSCARD(c *call) reply.Value { return answerLen[*set](c) }
+func runSCARD(c *call) reply.Value { return answerLen[*collection.Set](c) }
 
 func runSMEMBERS(c *call) reply.Value {
-	s, bad := found[*set](c, c.args[1])
+	s, bad := found[*collection.Set](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -84,9 +85,9 @@ func runSMEMBERS(c *call) reply.Value {
 }
 
 // members lists the members that match.
-func (c *call) members(s *set, m *matcher) []reply.Value {
+func (c *call) members(s *collection.Set, m *matcher) []reply.Value {
 	elems := []reply.Value{}
-	s.each(func(member string) bool {
+	s.Each(func(member string) bool {
 		if m != nil && !m.match(member) {
 			return !m.spent()
 		}
@@ -100,7 +101,7 @@ func runSSCAN(c *call) reply.Value {
 	if _, ok := number.ParseCursor(c.args[2]); !ok {
 		return errCursor
 	}
-	s, bad := found[*set](c, c.args[1])
+	s, bad := found[*collection.Set](c, c.args[1])
 	if bad.IsError() || s == nil {
 		return emptyScan(bad)
 	}
@@ -122,7 +123,7 @@ func runSPOP(c *call) reply.Value {
 			return bad
 		}
 	}
-	e, old, bad := editable[*set](c, c.args[1])
+	e, old, bad := editable[*collection.Set](c, c.args[1])
 	switch {
 	case bad.IsError():
 		return bad
@@ -131,13 +132,13 @@ func runSPOP(c *call) reply.Value {
 	case old == nil:
 		return reply.Null
 	}
-	s := changed(old, setKind)
+	s := old.Clone()
 	var elems []reply.Value
-	for _, i := range c.pick(old.len(), count) {
-		member := old.at(i)
+	for _, i := range c.pick(old.Len(), count) {
+		member := old.At(i)
 		elems = append(elems, c.text(member))
 		c.arrange(member)
-		s.remove(member)
+		s.Remove(member)
 	}
 	c.keep(e, setKind, s, 's', "spop")
 	if counted {
@@ -148,11 +149,11 @@ func runSPOP(c *call) reply.Value {
 
 func runSRANDMEMBER(c *call) reply.Value {
 	if len(c.args) == 2 {
-		s, bad := found[*set](c, c.args[1])
+		s, bad := found[*collection.Set](c, c.args[1])
 		if bad.IsError() || s == nil {
 			return bad
 		}
-		return c.text(s.at(int(c.s.draw() % uint64(s.len()))))
+		return c.text(s.At(int(c.s.draw() % uint64(s.Len()))))
 	}
 	if len(c.args) > 3 {
 		return errSyntax
@@ -161,7 +162,7 @@ func runSRANDMEMBER(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	s, bad := found[*set](c, c.args[1])
+	s, bad := found[*collection.Set](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -172,14 +173,14 @@ func runSRANDMEMBER(c *call) reply.Value {
 		return errRange
 	}
 	var elems []reply.Value
-	for _, i := range c.pick(s.len(), count) {
-		elems = append(elems, c.text(s.at(i)))
+	for _, i := range c.pick(s.Len(), count) {
+		elems = append(elems, c.text(s.At(i)))
 	}
 	return reply.List(elems...)
 }
 
 func runSMOVE(c *call) reply.Value {
-	e, old, bad := editable[*set](c, c.args[1])
+	e, old, bad := editable[*collection.Set](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -187,20 +188,20 @@ func runSMOVE(c *call) reply.Value {
 		return reply.Integer(0)
 	}
 	if c.args[1] == c.args[2] {
-		return reply.Truth(old.has(c.args[3]))
+		return reply.Truth(old.Has(c.args[3]))
 	}
-	target, oldTarget, bad := editable[*set](c, c.args[2])
+	target, oldTarget, bad := editable[*collection.Set](c, c.args[2])
 	if bad.IsError() {
 		return bad
 	}
-	s := changed(old, setKind)
-	if !s.remove(c.args[3]) {
+	s := old.Clone()
+	if !s.Remove(c.args[3]) {
 		return reply.Integer(0)
 	}
 	c.keep(e, setKind, s, 's', "srem")
-	t := changed(oldTarget, setKind)
-	if t.add(c.args[3]) {
-		c.grow(elementCost + len(c.args[3]))
+	t := oldTarget.Clone()
+	if t.Add(c.args[3]) {
+		c.grow(collection.ElementBytes + len(c.args[3]))
 		if bad := c.keep(target, setKind, t, 's', "sadd"); bad.IsError() {
 			return bad
 		}

@@ -4,16 +4,17 @@ import (
 	"slices"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
 // Commands that combine sets. They read the keys of both kinds of port.
 
 // setsOf finds the sets of keys, nil for a key that is not there.
-func (c *call) setsOf(keys []string) (sets []*set, bad reply.Value) {
-	sets = make([]*set, len(keys))
+func (c *call) setsOf(keys []string) (sets []*collection.Set, bad reply.Value) {
+	sets = make([]*collection.Set, len(keys))
 	for i, key := range keys {
-		if sets[i], bad = found[*set](c, key); bad.IsError() {
+		if sets[i], bad = found[*collection.Set](c, key); bad.IsError() {
 			return nil, bad
 		}
 	}
@@ -22,15 +23,15 @@ func (c *call) setsOf(keys []string) (sets []*set, bad reply.Value) {
 
 // combination visits the members of what sets come to, each once and in order,
 // until visit answers false.
-type combination func(c *call, sets []*set, visit func(member string) bool)
+type combination func(c *call, sets []*collection.Set, visit func(member string) bool)
 
-func intersection(c *call, sets []*set, visit func(member string) bool) {
+func intersection(c *call, sets []*collection.Set, visit func(member string) bool) {
 	sets = slices.Clone(sets)
-	slices.SortStableFunc(sets, func(a, b *set) int { return lenOf(a) - lenOf(b) })
-	sets[0].each(func(member string) bool {
+	slices.SortStableFunc(sets, func(a, b *collection.Set) int { return a.Len() - b.Len() })
+	sets[0].Each(func(member string) bool {
 		for _, s := range sets[1:] {
 			c.search(member)
-			if !s.has(member) {
+			if !s.Has(member) {
 				return !c.exhausted()
 			}
 		}
@@ -39,26 +40,26 @@ func intersection(c *call, sets []*set, visit func(member string) bool) {
 	})
 }
 
-func union(c *call, sets []*set, visit func(member string) bool) {
-	all := newSet()
+func union(c *call, sets []*collection.Set, visit func(member string) bool) {
+	all := collection.NewSet()
 	for _, s := range sets {
-		s.each(func(member string) bool {
+		s.Each(func(member string) bool {
 			c.search(member)
-			if all.add(member) {
-				c.grow(elementCost)
+			if all.Add(member) {
+				c.grow(collection.ElementBytes)
 			}
 			return !c.exhausted()
 		})
 	}
-	all.each(visit)
+	all.Each(visit)
 }
 
-func difference(c *call, sets []*set, visit func(member string) bool) {
-	sets[0].each(func(member string) bool {
+func difference(c *call, sets []*collection.Set, visit func(member string) bool) {
+	sets[0].Each(func(member string) bool {
 		c.visit(1)
 		for _, s := range sets[1:] {
 			c.search(member)
-			if s.has(member) {
+			if s.Has(member) {
 				return !c.exhausted()
 			}
 		}
@@ -92,17 +93,17 @@ func (c *call) combinedStore(how combination, event string) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	result := newSet()
+	result := collection.NewSet()
 	how(c, sets, func(member string) bool {
 		c.arrange(member)
-		c.grow(elementCost + len(member))
-		result.add(member)
+		c.grow(collection.ElementBytes + len(member))
+		result.Add(member)
 		return true
 	})
 	if bad := c.replace(c.args[1], setKind, result, 's', event); bad.IsError() {
 		return bad
 	}
-	return reply.Integer(int64(result.len()))
+	return reply.Integer(int64(result.Len()))
 }
 
 func runSINTERCARD(c *call) reply.Value {

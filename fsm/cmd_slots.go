@@ -98,7 +98,7 @@ func Slot(key string) int {
 
 // keysInSlot calls f for the keys of the database that are in a slot, until it returns false.
 func (c *call) keysInSlot(slot int, f func(key string) bool) reply.Value {
-	c.db.keys.each(0, func(_ uint64, r *record) bool {
+	c.db.keys.Each(0, func(_ uint64, r *record) bool {
 		c.pass(1 + len(r.key)/slotBytesPerStep)
 		return (c.s.gone(r) || Slot(r.key) != slot || f(r.key)) && c.steps < c.stepsMax && !c.overBudget()
 	})

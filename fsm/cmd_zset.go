@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -61,8 +62,8 @@ type zchange struct {
 }
 
 // add gives one member a score, by the options.
-func (o *zaddOptions) add(z *zset, member string, score float64, n *zchange) reply.Value {
-	old, there := z.score(member)
+func (o *zaddOptions) add(z *collection.SortedSet, member string, score float64, n *zchange) reply.Value {
+	old, there := z.Score(member)
 	if there && o.nx || !there && o.xx {
 		return reply.Value{}
 	}
@@ -77,10 +78,10 @@ func (o *zaddOptions) add(z *zset, member string, score float64, n *zchange) rep
 	n.done, n.score = true, score
 	switch {
 	case !there:
-		z.put(member, score, n.tokens.token(member))
+		z.Set(member, score, &n.tokens)
 		n.added++
 	case score != old:
-		z.set(member, score)
+		z.Set(member, score, nil)
 		n.updated++
 	}
 	return reply.Value{}
@@ -101,11 +102,11 @@ func (c *call) zadd(o *zaddOptions) reply.Value {
 			return errNotFloat
 		}
 	}
-	e, old, bad := editable[*zset](c, c.args[1])
+	e, old, bad := editable[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	z, n := changed(old, zsetKind), zchange{tokens: c.issuerFor(e)}
+	z, n := old.Clone(), zchange{tokens: c.issuerFor(e)}
 	for i, score := range scores {
 		if bad := c.zaddOne(o, z, pairs[2*i+1], score, &n); bad.IsError() {
 			return bad
@@ -123,12 +124,12 @@ func (c *call) zadd(o *zaddOptions) reply.Value {
 	return o.answer(&n)
 }
 
-func (c *call) zaddOne(o *zaddOptions, z *zset, member string, score float64, n *zchange) reply.Value {
+func (c *call) zaddOne(o *zaddOptions, z *collection.SortedSet, member string, score float64, n *zchange) reply.Value {
 	if len(member) > ValueMax {
 		return errValueTooLong
 	}
 	c.visit(2)
-	c.grow(2*elementCost + len(member))
+	c.grow(2*collection.ElementBytes + len(member))
 	return o.add(z, member, score, n)
 }
 
@@ -145,17 +146,17 @@ func (o *zaddOptions) answer(n *zchange) reply.Value {
 }
 
 func runZREM(c *call) reply.Value {
-	e, old, bad := editable[*zset](c, c.args[1])
+	e, old, bad := editable[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
 	if old == nil {
 		return reply.Integer(0)
 	}
-	z, n := changed(old, zsetKind), int64(0)
+	z, n := old.Clone(), int64(0)
 	for _, member := range c.args[2:] {
 		c.visit(1)
-		if z.remove(member) {
+		if z.Remove(member) {
 			n++
 		}
 	}
@@ -179,7 +180,7 @@ func (c *call) zpop(highest bool) reply.Value {
 			return bad
 		}
 	}
-	e, old, bad := editable[*zset](c, c.args[1])
+	e, old, bad := editable[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -194,38 +195,38 @@ func (c *call) zpop(highest bool) reply.Value {
 }
 
 // zpopFrom takes up to count members out of the sorted set that a key has.
-func (c *call) zpopFrom(e edit, old *zset, highest bool, count int64) []zmember {
-	z, event := changed(old, zsetKind), "zpopmin"
+func (c *call) zpopFrom(e edit, old *collection.SortedSet, highest bool, count int64) []collection.Member {
+	z, event := old.Clone(), "zpopmin"
 	if highest {
 		event = "zpopmax"
 	}
-	out := make([]zmember, min(count, int64(old.len())))
+	out := make([]collection.Member, min(count, int64(old.Len())))
 	for i := range out {
-		if out[i] = z.at(0); highest {
-			out[i] = z.at(z.len() - 1)
+		if out[i] = z.At(0); highest {
+			out[i] = z.At(z.Len() - 1)
 		}
-		c.arrange(out[i].member)
-		z.remove(out[i].member)
+		c.arrange(out[i].Name)
+		z.Remove(out[i].Name)
 	}
 	c.keep(e, zsetKind, z, 'z', event)
 	return out
 }
 
 // scored lists members and scores in turn.
-func (c *call) scored(members []zmember) []reply.Value {
+func (c *call) scored(members []collection.Member) []reply.Value {
 	elems := make([]reply.Value, 0, 2*len(members))
 	for _, m := range members {
 		c.grow(elementBytes)
-		elems = append(elems, c.text(m.member), reply.Float64(m.score))
+		elems = append(elems, c.text(m.Name), reply.Float64(m.Score))
 	}
 	return elems
 }
 
 // couples lists each member with its score.
-func (c *call) couples(members []zmember) reply.Value {
+func (c *call) couples(members []collection.Member) reply.Value {
 	elems := make([]reply.Value, len(members))
 	for i, m := range members {
-		elems[i] = reply.List(c.text(m.member), reply.Float64(m.score))
+		elems[i] = reply.List(c.text(m.Name), reply.Float64(m.Score))
 	}
 	return reply.List(elems...)
 }
@@ -236,7 +237,7 @@ func runZMPOP(c *call) reply.Value {
 		return bad
 	}
 	for _, key := range p.keys {
-		e, old, bad := editable[*zset](c, key)
+		e, old, bad := editable[*collection.SortedSet](c, key)
 		if bad.IsError() {
 			return bad
 		}

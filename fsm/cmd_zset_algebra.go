@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -14,26 +15,26 @@ import (
 
 // zsource is one of the sets that are combined.
 type zsource struct {
-	z      *zset
-	s      *set
+	z      *collection.SortedSet
+	s      *collection.Set
 	weight float64
 }
 
-func (x *zsource) len() int64 { return int64(lenOf(x.z) + lenOf(x.s)) }
+func (x *zsource) len() int64 { return int64(x.z.Len() + x.s.Len()) }
 
 func (x *zsource) score(member string) (float64, bool) {
 	if x.s != nil {
-		return 1, x.s.has(member)
+		return 1, x.s.Has(member)
 	}
-	return x.z.score(member)
+	return x.z.Score(member)
 }
 
 // each visits the members with their scores until visit answers false.
 func (x *zsource) each(visit func(member string, score float64) bool) {
 	if x.s != nil {
-		x.s.each(func(member string) bool { return visit(member, 1) })
+		x.s.Each(func(member string) bool { return visit(member, 1) })
 	} else if x.z != nil {
-		x.z.order.Scan(func(m zmember) bool { return visit(m.member, m.score) })
+		x.z.Each(func(m collection.Member) bool { return visit(m.Name, m.Score) })
 	}
 }
 
@@ -85,10 +86,10 @@ func (x *zsource) find(c *call, key string) (bad reply.Value) {
 	x.weight = 1
 	r := c.findAny(key)
 	if r != nil && r.kind == setKind {
-		x.s = r.obj.(*set)
+		x.s = r.obj.(*collection.Set)
 		return bad
 	}
-	x.z, bad = valueOf[*zset](r)
+	x.z, bad = valueOf[*collection.SortedSet](r)
 	return bad
 }
 
@@ -142,11 +143,11 @@ func (q *zcombine) sortSources() {
 }
 
 // zoperation makes a new sorted set of the sources.
-type zoperation func(c *call, q *zcombine) *zset
+type zoperation func(c *call, q *zcombine) *collection.SortedSet
 
-func zunion(c *call, q *zcombine) *zset {
-	out := newZSet()
-	out.passing = q.passing
+func zunion(c *call, q *zcombine) *collection.SortedSet {
+	out := collection.NewSortedSet()
+	out.KeepNegativeZero = q.passing
 	q.sortSources()
 	for i := range q.sources {
 		x := &q.sources[i]
@@ -154,12 +155,12 @@ func zunion(c *call, q *zcombine) *zset {
 			c.visit(1)
 			c.search(member)
 			score = x.weighted(score)
-			if old, ok := out.score(member); ok {
+			if old, ok := out.Score(member); ok {
 				score = q.join(old, score)
 			} else {
-				c.grow(2*elementCost + len(member))
+				c.grow(2*collection.ElementBytes + len(member))
 			}
-			out.set(member, score)
+			out.Set(member, score, nil)
 			return !c.exhausted()
 		})
 	}
@@ -184,21 +185,21 @@ func (q *zcombine) common(c *call, visit func(member string, score float64) bool
 	})
 }
 
-func zinter(c *call, q *zcombine) *zset {
-	out := newZSet()
-	out.passing = q.passing
+func zinter(c *call, q *zcombine) *collection.SortedSet {
+	out := collection.NewSortedSet()
+	out.KeepNegativeZero = q.passing
 	q.common(c, func(member string, score float64) bool {
 		c.arrange(member)
-		c.grow(2*elementCost + len(member))
-		out.set(member, score)
+		c.grow(2*collection.ElementBytes + len(member))
+		out.Set(member, score, nil)
 		return true
 	})
 	return out
 }
 
-func zdiff(c *call, q *zcombine) *zset {
-	out := newZSet()
-	out.passing = q.passing
+func zdiff(c *call, q *zcombine) *collection.SortedSet {
+	out := collection.NewSortedSet()
+	out.KeepNegativeZero = q.passing
 	q.sources[0].each(func(member string, score float64) bool {
 		c.visit(1)
 		for i := 1; i < len(q.sources); i++ {
@@ -208,8 +209,8 @@ func zdiff(c *call, q *zcombine) *zset {
 			}
 		}
 		c.arrange(member)
-		c.grow(2*elementCost + len(member))
-		out.set(member, score)
+		c.grow(2*collection.ElementBytes + len(member))
+		out.Set(member, score, nil)
 		return !c.exhausted()
 	})
 	return out
@@ -226,7 +227,7 @@ func (c *call) zcombined(how zoperation, form zform) reply.Value {
 	}
 	q.passing = true
 	z := how(c, &q)
-	return c.listed(z.list(0, z.len()), q.withScores)
+	return c.listed(z.Range(0, z.Len()), q.withScores)
 }
 
 func runZUNIONSTORE(c *call) reply.Value { return c.zcombinedStore(zunion, zform{weights: true}) }
@@ -242,7 +243,7 @@ func (c *call) zcombinedStore(how zoperation, form zform) reply.Value {
 	if bad := c.replace(c.args[1], zsetKind, z, 'z', c.spec.Name); bad.IsError() {
 		return bad
 	}
-	return reply.Integer(int64(z.len()))
+	return reply.Integer(int64(z.Len()))
 }
 
 func runZINTERCARD(c *call) reply.Value {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -19,17 +20,19 @@ var (
 // span is a range as asked for, which a sorted set turns into ranks.
 type span interface {
 	// ranks are the ranks from up to but not at to.
-	ranks(z *zset) (from, to int)
+	ranks(z *collection.SortedSet) (from, to int)
 }
 
 type rankSpan struct{ first, last int64 }
 
-func (s rankSpan) ranks(z *zset) (from, to int) { return indexRange(s.first, s.last, z.len()) }
+func (s rankSpan) ranks(z *collection.SortedSet) (from, to int) {
+	return indexRange(s.first, s.last, z.Len())
+}
 
 // reversed are the ranks of a span that counts from the highest.
-func (s rankSpan) reversed(z *zset) (from, to int) {
+func (s rankSpan) reversed(z *collection.SortedSet) (from, to int) {
 	from, to = s.ranks(z)
-	return z.len() - to, z.len() - from
+	return z.Len() - to, z.Len() - from
 }
 
 type scoreSpan struct {
@@ -37,9 +40,9 @@ type scoreSpan struct {
 	minEx, maxEx bool
 }
 
-func (s scoreSpan) ranks(z *zset) (from, to int) {
-	from = z.firstAt(func(m zmember) bool { return m.score > s.min || m.score == s.min && !s.minEx })
-	to = z.firstAt(func(m zmember) bool { return m.score > s.max || m.score == s.max && s.maxEx })
+func (s scoreSpan) ranks(z *collection.SortedSet) (from, to int) {
+	from = z.Search(func(m collection.Member) bool { return m.Score > s.min || m.Score == s.min && !s.minEx })
+	to = z.Search(func(m collection.Member) bool { return m.Score > s.max || m.Score == s.max && s.maxEx })
 	return from, max(from, to)
 }
 
@@ -52,16 +55,16 @@ type lexEnd struct {
 
 type lexSpan struct{ min, max lexEnd }
 
-func (s lexSpan) ranks(z *zset) (from, to int) {
+func (s lexSpan) ranks(z *collection.SortedSet) (from, to int) {
 	if s.min.side > 0 || s.max.side < 0 {
 		return 0, 0
 	}
-	to = z.len()
+	to = z.Len()
 	if s.min.side == 0 {
-		from = z.firstAt(func(m zmember) bool { return m.member > s.min.member || m.member == s.min.member && !s.min.ex })
+		from = z.Search(func(m collection.Member) bool { return m.Name > s.min.member || m.Name == s.min.member && !s.min.ex })
 	}
 	if s.max.side == 0 {
-		to = z.firstAt(func(m zmember) bool { return m.member > s.max.member || m.member == s.max.member && s.max.ex })
+		to = z.Search(func(m collection.Member) bool { return m.Name > s.max.member || m.Name == s.max.member && s.max.ex })
 	}
 	return from, max(from, to)
 }
@@ -126,7 +129,7 @@ func (c *call) countSpan(parse spanParser) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	z, bad := found[*zset](c, c.args[1])
+	z, bad := found[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -146,7 +149,7 @@ func (c *call) removeSpan(parse spanParser) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	e, old, bad := editable[*zset](c, c.args[1])
+	e, old, bad := editable[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -157,10 +160,10 @@ func (c *call) removeSpan(parse spanParser) reply.Value {
 	if from >= to {
 		return reply.Integer(0)
 	}
-	z := changed(old, zsetKind)
-	for _, m := range old.list(from, to) {
-		c.search(m.member)
-		z.remove(m.member)
+	z := old.Clone()
+	for _, m := range old.Range(from, to) {
+		c.search(m.Name)
+		z.Remove(m.Name)
 	}
 	c.keep(e, zsetKind, z, 'z', c.spec.Name)
 	return reply.Integer(int64(to - from))
@@ -226,7 +229,7 @@ func (q *rangeQuery) finish(low, high string) reply.Value {
 }
 
 // members lists what the query asks for.
-func (q *rangeQuery) members(c *call, z *zset) []zmember {
+func (q *rangeQuery) members(c *call, z *collection.SortedSet) []collection.Member {
 	from, to := q.span.ranks(z)
 	if s, ok := q.span.(rankSpan); ok && q.reverse {
 		from, to = s.reversed(z)
@@ -248,7 +251,7 @@ func (q *rangeQuery) members(c *call, z *zset) []zmember {
 	}
 	c.visit(to - from)
 	c.grow((to - from) * elementBytes)
-	out := z.list(from, to)
+	out := z.Range(from, to)
 	if q.reverse {
 		slices.Reverse(out)
 	}
@@ -274,7 +277,7 @@ func (c *call) zrange(q *rangeQuery) reply.Value {
 	if bad := q.parse(c.args[2], c.args[3], c.args[4:], false); bad.IsError() {
 		return bad
 	}
-	z, bad := found[*zset](c, c.args[1])
+	z, bad := found[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -289,20 +292,20 @@ func runZRANGESTORE(c *call) reply.Value {
 	if bad := q.parse(c.args[3], c.args[4], c.args[5:], true); bad.IsError() {
 		return bad
 	}
-	z, bad := found[*zset](c, c.args[2])
+	z, bad := found[*collection.SortedSet](c, c.args[2])
 	if bad.IsError() {
 		return bad
 	}
-	result := newZSet()
+	result := collection.NewSortedSet()
 	if z != nil {
 		for _, m := range q.members(c, z) {
-			c.arrange(m.member)
-			c.grow(2*elementCost + len(m.member))
-			result.set(m.member, m.score)
+			c.arrange(m.Name)
+			c.grow(2*collection.ElementBytes + len(m.Name))
+			result.Set(m.Name, m.Score, nil)
 		}
 	}
 	if bad := c.replace(c.args[1], zsetKind, result, 'z', "zrangestore"); bad.IsError() {
 		return bad
 	}
-	return reply.Integer(int64(result.len()))
+	return reply.Integer(int64(result.Len()))
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -13,9 +14,9 @@ import (
 // Commands that read single members of a sorted set, or all. They see both kinds of port.
 
 // scoreOf is a member's score as a reply, null without one.
-func (c *call) scoreOf(z *zset, member string) reply.Value {
+func (c *call) scoreOf(z *collection.SortedSet, member string) reply.Value {
 	c.visit(1)
-	score, ok := z.score(member)
+	score, ok := z.Score(member)
 	if !ok {
 		return reply.Null
 	}
@@ -23,7 +24,7 @@ func (c *call) scoreOf(z *zset, member string) reply.Value {
 }
 
 func runZSCORE(c *call) reply.Value {
-	z, bad := found[*zset](c, c.args[1])
+	z, bad := found[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -31,7 +32,7 @@ func runZSCORE(c *call) reply.Value {
 }
 
 func runZMSCORE(c *call) reply.Value {
-	z, bad := found[*zset](c, c.args[1])
+	z, bad := found[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -42,7 +43,7 @@ func runZMSCORE(c *call) reply.Value {
 	return reply.List(elems...)
 }
 
-func runZCARD(c *call) reply.Value { return answerLen[*zset](c) }
+func runZCARD(c *call) reply.Value { return answerLen[*collection.SortedSet](c) }
 
 func runZRANK(c *call) reply.Value    { return c.rankOf(false) }
 func runZREVRANK(c *call) reply.Value { return c.rankOf(true) }
@@ -55,20 +56,20 @@ func (c *call) rankOf(reverse bool) reply.Value {
 	if withScore && !ascii.Is(c.args[3], "withscore") && (c.s.has(optionsInASCII) || !strings.EqualFold(c.args[3], "withscore")) {
 		return errSyntax
 	}
-	z, bad := found[*zset](c, c.args[1])
+	z, bad := found[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
-	score, ok := z.score(c.args[2])
+	score, ok := z.Score(c.args[2])
 	if !ok {
 		if withScore {
 			return reply.NullArray
 		}
 		return reply.Null
 	}
-	n := z.rank(zmember{score, c.args[2]})
+	n := z.Rank(collection.Member{Score: score, Name: c.args[2]})
 	if reverse {
-		n = z.len() - 1 - n
+		n = z.Len() - 1 - n
 	}
 	rank := reply.Integer(int64(n))
 	if withScore {
@@ -81,7 +82,7 @@ func runZSCAN(c *call) reply.Value {
 	if _, ok := number.ParseCursor(c.args[2]); !ok {
 		return errCursor
 	}
-	z, bad := found[*zset](c, c.args[1])
+	z, bad := found[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() || z == nil {
 		return emptyScan(bad)
 	}
@@ -90,9 +91,9 @@ func runZSCAN(c *call) reply.Value {
 		return bad
 	}
 	elems := []reply.Value{}
-	z.order.Scan(func(x zmember) bool {
-		if m.match(x.member) {
-			elems = append(elems, c.text(x.member), c.text(scannedScore(x.score)))
+	z.Each(func(x collection.Member) bool {
+		if m.match(x.Name) {
+			elems = append(elems, c.text(x.Name), c.text(scannedScore(x.Score)))
 		}
 		return !m.spent()
 	})
@@ -110,17 +111,17 @@ func scannedScore(f float64) string {
 
 func runZRANDMEMBER(c *call) reply.Value {
 	if len(c.args) == 2 {
-		z, bad := found[*zset](c, c.args[1])
+		z, bad := found[*collection.SortedSet](c, c.args[1])
 		if bad.IsError() || z == nil {
 			return bad
 		}
-		return c.text(z.at(int(c.s.draw() % uint64(z.len()))).member)
+		return c.text(z.At(int(c.s.draw() % uint64(z.Len()))).Name)
 	}
 	count, with, bad := c.randomCount("withscores")
 	if bad.IsError() {
 		return bad
 	}
-	z, bad := found[*zset](c, c.args[1])
+	z, bad := found[*collection.SortedSet](c, c.args[1])
 	if bad.IsError() {
 		return bad
 	}
@@ -130,21 +131,21 @@ func runZRANDMEMBER(c *call) reply.Value {
 	if count < -ElementsMax {
 		return errRange
 	}
-	var members []zmember
-	for _, i := range c.pick(z.len(), count) {
-		members = append(members, z.at(i))
+	var members []collection.Member
+	for _, i := range c.pick(z.Len(), count) {
+		members = append(members, z.At(i))
 	}
 	return c.listed(members, with)
 }
 
 // listed answers members, with their scores if asked.
-func (c *call) listed(members []zmember, with bool) reply.Value {
+func (c *call) listed(members []collection.Member, with bool) reply.Value {
 	if with {
 		return reply.Twos(c.scored(members)...)
 	}
 	elems := make([]reply.Value, len(members))
 	for i, m := range members {
-		elems[i] = c.text(m.member)
+		elems[i] = c.text(m.Name)
 	}
 	return reply.List(elems...)
 }

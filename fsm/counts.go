@@ -13,7 +13,7 @@ type Count struct {
 func (s *State) Counts() []Count {
 	var out []Count
 	for _, d := range s.databases {
-		if n := d.keys.len(); n > 0 {
+		if n := d.keys.Len(); n > 0 {
 			out = append(out, Count{Space: d.space, DB: d.num, Keys: n, Leased: d.leased})
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/redfence/redfence/fsm/internal/collection"
 )
 
 // fieldModel is a hash whose fields have leases, as plainly as can be said. ends has the fields with one.
@@ -121,10 +123,10 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 	db := m.state.db(SharedSpace, 0)
 	watched := m.state.watchVersion(db, "k")
 	m.apply(&Entry{Kind: Batches})
-	if db.keys.get("all") != nil {
+	if db.keys.Get("all") != nil {
 		t.Error("a hash without fields is left")
 	}
-	if got := db.keys.get("k").obj.len(); got != fields-ExpirePerEntry+1 {
+	if got := db.keys.Get("k").obj.Len(); got != fields-ExpirePerEntry+1 {
 		t.Fatalf("%d fields are left of %d after one entry", got, fields)
 	}
 	if m.state.watchVersion(db, "k") == watched {
@@ -149,17 +151,17 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 			t.Errorf("%v: %s, want %s", b.Commands[i].Args, got, want)
 		}
 	}
-	if got := db.keys.get("k").obj.len(); got != 2 {
+	if got := db.keys.Get("k").obj.Len(); got != 2 {
 		t.Errorf("%d fields are left, want 2", got)
 	}
 }
 
 // TestWatchNoticesOverdueFields: a field may end before an entry has removed it.
 func TestWatchNoticesOverdueFields(t *testing.T) {
-	h := newHash()
-	h.set("a", "1", 100, &issuer{})
-	h.set("b", "1", 200, &issuer{})
-	h.set("c", "1", never, &issuer{})
+	h := collection.NewHash()
+	h.Set("a", "1", 100, &issuer{})
+	h.Set("b", "1", 200, &issuer{})
+	h.Set("c", "1", never, &issuer{})
 	s := New()
 	d := s.db(SharedSpace, 0)
 	s.put(d, &record{key: "k", kind: hashKind, obj: h, deadline: never, client: s.clientInfo(&Client{})})

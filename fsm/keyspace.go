@@ -1,20 +1,24 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/redfence/redfence/fsm/internal/nametree"
+)
 
 // database is one database of a keyspace: the records by key.
 type database struct {
 	order  uint16 // space*Databases + num
 	space  uint8
 	num    uint8
-	keys   nameTree
+	keys   nametree.Tree[*record]
 	leased int // number of records with a lease
 }
 
 func newDatabase(order int) *database {
 	return &database{
 		order: uint16(order), space: uint8(order / Databases), num: uint8(order % Databases),
-		keys: newNameTree(),
+		keys: nametree.New[*record](),
 	}
 }
 
@@ -29,7 +33,7 @@ func (s *State) db(space, num uint8) *database {
 
 // get returns the record of key, or nil if its lease has ended by the lease clock.
 func (s *State) get(d *database, key string) *record {
-	return s.live(d.keys.get(key))
+	return s.live(d.keys.Get(key))
 }
 
 // live returns r as commands see it: nil if its lease has ended.
@@ -58,8 +62,8 @@ func (s *State) putNew(d *database, r *record) {
 func (s *State) replace(d *database, r *record, diff *holderDiff) {
 	s.changes++
 	r.db = d.order
-	hash := hashOf(r.key)
-	old := d.keys.insert(hash, r)
+	hash := nametree.Hash(r.key)
+	old := d.keys.Insert(hash, r)
 	s.reindex(d, hash, old, r, diff)
 	s.undo = append(twice(s.undo), change{db: d, key: r.key, old: old, holders: diff})
 	s.waiters.note(d, r)
@@ -68,8 +72,8 @@ func (s *State) replace(d *database, r *record, diff *holderDiff) {
 // drop removes a record. It requires that the record is there.
 func (s *State) drop(d *database, r *record) {
 	s.changes++
-	hash := hashOf(r.key)
-	d.keys.remove(hash, r.key)
+	hash := nametree.Hash(r.key)
+	d.keys.Remove(hash, r.key)
 	s.reindex(d, hash, r, nil, nil)
 	s.removedAt(d, r.key)
 	s.noteFreed(d, r.key)
@@ -183,12 +187,12 @@ func (s *State) rollback(p savepoint) {
 			c.revert()
 			continue
 		}
-		hash := hashOf(c.key)
-		current := c.db.keys.find(hash, c.key)
+		hash := nametree.Hash(c.key)
+		current := c.db.keys.Find(hash, c.key)
 		if c.old == nil {
-			c.db.keys.remove(hash, c.key)
+			c.db.keys.Remove(hash, c.key)
 		} else {
-			c.db.keys.insert(hash, c.old)
+			c.db.keys.Insert(hash, c.old)
 		}
 		s.reindex(c.db, hash, current, c.old, c.holders.reversed())
 	}
@@ -232,7 +236,7 @@ func (s *State) versionOf(d *database, key string) uint64 {
 	if r := s.get(d, key); r != nil {
 		v := r.version<<1 | 1
 		if h := hashIn(r); h != nil {
-			if last := h.lastEnded(s.clock.now); last > 0 { // no entry has removed those fields yet
+			if last := h.LastExpired(s.clock.now); last > 0 { // no entry has removed those fields yet
 				v = mix(v, uint64(last))
 			}
 		}

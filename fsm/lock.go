@@ -54,7 +54,7 @@ func lockOf(r *record) lock {
 	switch {
 	case !ok:
 		return lock{lockExclusive, r, nil}
-	case h.len() == 0:
+	case h.Len() == 0:
 		return lock{lockDelayed, r, h}
 	case h.exclusive:
 		return lock{lockReserved, r, h}

@@ -95,7 +95,7 @@ func (s *State) endDue(d *database, r *record) int {
 		if !s.has(sessionEndsReservations) {
 			return 1
 		}
-		return 1 + s.endOverdue(d, lockOf(d.keys.get(r.key)))
+		return 1 + s.endOverdue(d, lockOf(d.keys.Get(r.key)))
 	}
 	return s.endOverdue(d, l)
 }
@@ -156,7 +156,7 @@ func (s *State) endHolders(d *database, l lock, ending []*holder, expired bool) 
 		}
 		h.remove(x.owner)
 	}
-	if h.len() == 0 && h.delayedUntil <= s.clock.now {
+	if h.Len() == 0 && h.delayedUntil <= s.clock.now {
 		s.drop(d, l.record)
 	} else {
 		s.setHolders(d, *l.record, h, &holderDiff{left: ending})

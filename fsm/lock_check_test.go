@@ -35,13 +35,13 @@ func checkLock(t *rapid.T, d *database, r *record, in, ephemeral map[sessionLock
 		}
 		return true
 	})
-	if size != h.size || h.byEnd.Len() != h.len() || h.byToken.Len() != h.len()-reserved || h.exclusive && (reserved != 1 || h.len() != 1) || r.deadline != h.lastDeadline() {
-		t.Fatalf("%q: %d holders, %d ends, %d tokens, %d bytes are %d", r.key, h.len(), h.byEnd.Len(), h.byToken.Len(), h.size, size)
+	if size != h.size || h.byEnd.Len() != h.Len() || h.byToken.Len() != h.Len()-reserved || h.exclusive && (reserved != 1 || h.Len() != 1) || r.deadline != h.lastDeadline() {
+		t.Fatalf("%q: %d holders, %d ends, %d tokens, %d bytes are %d", r.key, h.Len(), h.byEnd.Len(), h.byToken.Len(), h.size, size)
 	}
-	if h.permits > 0 && int64(h.len()) > h.permits || h.len() == 0 && h.delayedUntil == 0 {
-		t.Fatalf("%q: %d holders of %d permits, delay until %d", r.key, h.len(), h.permits, h.delayedUntil)
+	if h.permits > 0 && int64(h.Len()) > h.permits || h.Len() == 0 && h.delayedUntil == 0 {
+		t.Fatalf("%q: %d holders of %d permits, delay until %d", r.key, h.Len(), h.permits, h.delayedUntil)
 	}
-	return h.len()
+	return h.Len()
 }
 
 // checkEphemeral compares the locks of connections with those that records name.

@@ -3,6 +3,8 @@ package fsm
 import (
 	"math/bits"
 	"strconv"
+
+	"github.com/redfence/redfence/fsm/internal/nametree"
 )
 
 // A cursor of LOCK.LIST is "k" and the last name that a page has looked at. If the user may not read that name, it is "h" and a hash in
@@ -36,7 +38,7 @@ func (c *call) listCursor(last, next string) (string, bool) {
 	if u := c.user(); u != nil {
 		c.pass(u.Patterns() / matchesPerVisit)
 	}
-	below, above := hashOf(last), hashOf(next)
+	below, above := nametree.Hash(last), nametree.Hash(next)
 	if below == above {
 		return "", false
 	}
@@ -54,7 +56,7 @@ func (c *call) nextName(from listPlace) (name string, ok bool) {
 		if r == nil {
 			continue
 		}
-		if h := hashOf(r.key); !ok || h < least || h == least && r.key < name {
+		if h := nametree.Hash(r.key); !ok || h < least || h == least && r.key < name {
 			name, least, ok = r.key, h, true
 		}
 	}
@@ -62,13 +64,9 @@ func (c *call) nextName(from listPlace) (name string, ok bool) {
 }
 
 // next returns the first record of a database behind the place, or nil.
-func (p listPlace) next(keys nameTree) (first *record) {
+func (p listPlace) next(keys nametree.Tree[*record]) *record {
 	if p.named {
-		return keys.next(p.name)
+		return keys.Next(p.name)
 	}
-	keys.each(p.hash, func(_ uint64, r *record) bool {
-		first = r
-		return false
-	})
-	return first
+	return keys.From(p.hash)
 }

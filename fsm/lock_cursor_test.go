@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/fsm/internal/nametree"
 )
 
 // TestCursorsHideNames pages through the locks of two teams, of which some share a hash, while the other team's come and go.
@@ -12,7 +14,7 @@ func TestCursorsHideNames(t *testing.T) {
 	for _, count := range []int{1, 2, 7, 100} {
 		m := newMachine(t, 1)
 		m.do("_acl setuser team on ~*:mine:* +@lock")
-		end := strings.Repeat("x", hashedEnd)
+		end := strings.Repeat("x", nametree.HashedEnd)
 		var want, foreign []string
 		for i := range 60 {
 			name := fmt.Sprintf("%02d:%s:", i, []string{"mine", "hide", "hide"}[i%3])

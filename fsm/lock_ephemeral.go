@@ -164,7 +164,7 @@ func (c *call) disconnectLock(at sessionLock) {
 		return
 	}
 	d := c.s.databases[at.db]
-	l := lockOf(d.keys.get(at.key))
+	l := lockOf(d.keys.Get(at.key))
 	owner := at.owner
 	if l.holders == nil {
 		owner = l.record.str

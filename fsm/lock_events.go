@@ -40,7 +40,7 @@ func (s *State) voteLost(d *database, r *record, what string) {
 	}
 	left := 0
 	for seat := uint8(1); seat <= s.cluster.Seats; seat++ {
-		if x := s.db(seat, d.num).keys.get(r.key); x != nil && x.grant == r.grant {
+		if x := s.db(seat, d.num).keys.Get(r.key); x != nil && x.grant == r.grant {
 			left++
 		}
 	}

@@ -50,9 +50,8 @@ func endsBefore(a, b *holder) bool {
 	return a.owner < b.owner
 }
 
-func (h *holders) len() int      { return h.byOwner.Len() }
-func (h *holders) bytes() int64  { return h.size }
-func (h *holders) clone() object { return h.copy() }
+func (h *holders) Len() int     { return h.byOwner.Len() }
+func (h *holders) Bytes() int64 { return h.size }
 
 func (h *holders) copy() *holders {
 	c := *h
@@ -106,7 +105,7 @@ func (h *holders) write(sw *snapshotWriter) {
 	sw.uint(uint64(h.permits))
 	sw.uint(uint64(flag(h.exclusive)))
 	sw.int(h.delayedUntil)
-	sw.uint(uint64(h.len()))
+	sw.uint(uint64(h.Len()))
 	h.byOwner.Scan(func(_ string, x *holder) bool {
 		sw.text(x.owner)
 		sw.uint(uint64(flag(x.reserved)))

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/redfence/redfence/fsm/internal/collection"
+)
 
 // Lock libraries keep their holders in the fields of a hash (Redisson) or in the members of a sorted set (Symfony, semaphores). Here both
 // are called members, and each has a fencing token of its own for as long as it is in its key.
@@ -8,28 +12,15 @@ import "slices"
 // On the seats a member is a vote, and has a token only while it is on a majority of them: the token of the vote that completed the
 // majority. A vote that joins a standing majority stores the same token. So fewer votes than a majority are ever below that token, and
 // sorting the votes finds it, whichever of them end and are won again. No seat is written for another one's vote.
-
-// keyToken, stored as the token of a member, stands for the token of its key. The members that create a key have it, and so have those of
-// entries without the rule membersFenced.
-const keyToken = 0
-
-// members is a hash or a sorted set.
-type members interface {
-	object
-	// storedToken returns the token that is stored with a member, and false if there is no such member at now.
-	storedToken(name string, now int64) (uint64, bool)
-	// eachToken visits the members in the order of a snapshot, also those whose lease has ended, until visit returns false.
-	eachToken(visit func(name string, stored uint64) bool)
-	// setTokenAt stores the token of the member at a rank of that order.
-	setTokenAt(rank int, token uint64)
-}
+//
+// The members that create a key store collection.KeyToken, and so do those of entries without the rule membersFenced.
 
 // hasMembers reports whether r, which may be nil, is a hash or a sorted set.
 func hasMembers(r *record) bool { return r != nil && (r.kind == hashKind || r.kind == zsetKind) }
 
 // resolve returns the fencing token of a member of r from the stored one. The members of a moved key begin again with the key's token.
 func (r *record) resolve(stored uint64) uint64 {
-	if stored == keyToken || r.moved && stored < r.token {
+	if stored == collection.KeyToken || r.moved && stored < r.token {
 		return r.token
 	}
 	return stored
@@ -64,7 +55,7 @@ func (c *call) memberToken(b ballot, name string) (uint64, bool) {
 	tokens := make([]uint64, 0, SeatsMax)
 	for _, r := range b.records {
 		c.search(name)
-		if stored, ok := r.obj.(members).storedToken(name, c.s.clock.now); ok {
+		if stored, ok := r.obj.(collection.Fenced).Token(name, c.s.clock.now); ok {
 			tokens = append(tokens, r.resolve(stored))
 		}
 	}
@@ -79,7 +70,7 @@ func (c *call) memberToken(b ballot, name string) (uint64, bool) {
 // memory.
 func (c *call) hasMemberWith(b ballot, token uint64) (found bool) {
 	for _, r := range b.records {
-		r.obj.(members).eachToken(func(name string, stored uint64) bool {
+		r.obj.(collection.Fenced).EachToken(func(name string, stored uint64) bool {
 			c.visit(1)
 			if r.resolve(stored) == token {
 				got, ok := c.memberToken(b, name)
@@ -115,14 +106,14 @@ func (c *call) issuerFor(e edit) issuer {
 	return in
 }
 
-// token returns the token to store with a new member.
-func (in *issuer) token(name string) uint64 {
+// Token returns the token to store with a new member.
+func (in *issuer) Token(name string) uint64 {
 	if len(in.seats.records) > 0 {
 		if standing, ok := in.c.memberToken(in.seats, name); ok {
 			return standing
 		}
 	}
-	if in.exists && in.issued == keyToken {
+	if in.exists && in.issued == collection.KeyToken {
 		in.c.s.tokens++
 		in.issued = in.c.s.tokens
 	}
@@ -131,7 +122,7 @@ func (in *issuer) token(name string) uint64 {
 
 // inheritTokens stores tokens with the members of z, which replaces old under key. A member that old has keeps its token: some semaphores
 // remove expired holders with ZINTERSTORE onto the same key.
-func (c *call) inheritTokens(z *zset, key string, old *record) {
+func (c *call) inheritTokens(z *collection.SortedSet, key string, old *record) {
 	in := c.issuerFor(edit{key: key})
 	before := ballot{quorum: 1}
 	if hasMembers(old) {
@@ -140,24 +131,24 @@ func (c *call) inheritTokens(z *zset, key string, old *record) {
 	if !c.s.has(membersFenced) || len(before.records)+len(in.seats.records) == 0 {
 		return
 	}
-	for rank := 0; rank < z.len() && !c.exhausted(); rank++ {
-		name, _, _ := z.scores.GetAt(rank)
+	for rank := 0; rank < z.Len() && !c.exhausted(); rank++ {
+		name := z.NameAt(rank)
 		token, kept := c.memberToken(before, name)
 		if !kept {
-			token = in.token(name)
+			token = in.Token(name)
 		}
-		z.setTokenAt(rank, token)
+		z.SetTokenAt(rank, token)
 	}
 }
 
 // writeTokens writes the tokens of r's members, each as its distance from the key's. Snapshots of older feature levels have none.
 func (r *record) writeTokens(sw *snapshotWriter) {
-	m, ok := r.obj.(members)
+	m, ok := r.obj.(collection.Fenced)
 	if !ok || sw.format < byte(membersFenced) {
 		return
 	}
 	sw.uint(uint64(flag(r.moved)))
-	m.eachToken(func(_ string, stored uint64) bool {
+	m.EachToken(func(_ string, stored uint64) bool {
 		sw.int(int64(r.resolve(stored) - r.token))
 		return sw.err == nil
 	})
@@ -165,17 +156,17 @@ func (r *record) writeTokens(sw *snapshotWriter) {
 
 // readTokens reads what writeTokens wrote.
 func (s *State) readTokens(sr *snapshotReader, r *record) {
-	m, ok := r.obj.(members)
+	m, ok := r.obj.(collection.Fenced)
 	if !ok || s.format < byte(membersFenced) {
 		return
 	}
 	r.moved = sr.uint() == 1
-	for rank := 0; rank < m.len() && sr.err == nil; rank++ {
+	for rank := 0; rank < m.Len() && sr.err == nil; rank++ {
 		switch token := r.token + uint64(sr.int()); {
-		case token == keyToken || token > s.tokens:
+		case token == collection.KeyToken || token > s.tokens:
 			sr.fail("a member with a token that was never issued")
 		case token != r.token:
-			m.setTokenAt(rank, token)
+			m.SetTokenAt(rank, token)
 		}
 	}
 }

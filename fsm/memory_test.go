@@ -17,7 +17,7 @@ func TestRemovedRecordsAreLetGo(t *testing.T) {
 		for i := range 100 {
 			names = append(names, fmt.Sprint("k", i))
 			m.do("set " + names[i] + " v")
-			records = append(records, weak.Make(m.state.db(SharedSpace, 0).keys.get(names[i])))
+			records = append(records, weak.Make(m.state.db(SharedSpace, 0).keys.Get(names[i])))
 		}
 		m.do(strings.Replace(remove, "%s", strings.Join(names, " "), 1))
 		m.do("set other v")

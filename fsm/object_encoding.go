@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/redfence/redfence/fsm/internal/collection"
+
 // Up to how many elements Redis 7.0 stores small values by default, and how long
 // a text of such a value may be.
 const (
@@ -12,35 +14,35 @@ const (
 // encodingOf is how Redis would store a value of these elements. It looks at no
 // more of them than a small value has. Redis does not go back to a smaller form,
 // so that it may show a larger one for a value that has shrunk.
-func encodingOf(o object) string {
+func encodingOf(o collection.Collection) string {
 	switch o := o.(type) {
-	case *list:
+	case *collection.List:
 		return "quicklist"
-	case *set:
-		if o.texts.Len() == 0 && o.ints.Len() <= intsetMax {
+	case *collection.Set:
+		if o.OnlyIntegers() && o.Len() <= intsetMax {
 			return "intset"
 		}
 		return "hashtable"
-	case *hash:
-		small := o.len() <= listpackHashMax
+	case *collection.Hash:
+		small := o.Len() <= listpackHashMax
 		if small {
-			o.each(func(name, value string) bool {
+			o.Each(func(name, value string) bool {
 				small = len(name) <= listpackTextMax && len(value) <= listpackTextMax
 				return small
 			})
 		}
-		if small && o.leased() > 0 {
+		if small && o.Leased() > 0 {
 			return "listpackex"
 		}
 		if small {
 			return "listpack"
 		}
 		return "hashtable"
-	case *zset:
-		if o.len() <= listpackZSetMax {
+	case *collection.SortedSet:
+		if o.Len() <= listpackZSetMax {
 			small := true
-			o.order.Scan(func(m zmember) bool {
-				small = len(m.member) <= listpackTextMax
+			o.Each(func(m collection.Member) bool {
+				small = len(m.Name) <= listpackTextMax
 				return small
 			})
 			if small {

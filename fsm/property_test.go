@@ -145,10 +145,10 @@ func checkState(t *rapid.T, s *State) {
 	deadlines, records := 0, 0
 	held, inSessions, ephemeral := map[string]bool{}, map[sessionLock]bool{}, map[sessionLock]bool{}
 	for _, d := range s.databases {
-		d.keys.each(0, func(_ uint64, r *record) bool {
+		d.keys.Each(0, func(_ uint64, r *record) bool {
 			key := r.key
 			memory += r.bytes()
-			if (r.obj == nil) != (r.kind == stringKind) || r.obj != nil && r.kind != lockKind && r.obj.len() == 0 {
+			if (r.obj == nil) != (r.kind == stringKind) || r.obj != nil && r.kind != lockKind && r.obj.Len() == 0 {
 				t.Fatalf("record %q of kind %d holds %v", key, r.kind, r.obj)
 			}
 			records++

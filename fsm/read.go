@@ -68,7 +68,7 @@ func (s *State) ReadCopy() *State {
 	out.waiters.queues = s.waiters.lockQueues()
 	for _, d := range s.databases {
 		c := *d
-		c.keys = d.keys.copy()
+		c.keys = d.keys.Copy()
 		out.databases = append(out.databases, &c)
 	}
 	return out

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/internal/lease"
+import (
+	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/lease"
+)
 
 // never is the deadline of a record without a lease time.
 const never = lease.Never
@@ -25,19 +28,22 @@ var kindNames = map[valueKind]string{
 // new one, so that a snapshot and a rollback can keep the old one.
 type record struct {
 	key      string
-	str      string       // the value of a string
-	obj      object       // the value of any other kind, else nil
-	deadline int64        // on the lease clock; never if there is none
-	token    uint64       // the fencing token of the grant
-	grant    uint64       // of a seat's vote: the fencing token of the majority it belongs to, else 0
-	version  uint64       // of the last change, for WATCH
-	since    int64        // lease clock when the token was given
-	client   *clientInfo  // who made it; never nil
-	options  *lockOptions // of a lock of one owner made by LOCK.ACQUIRE, else nil
+	str      string                // the value of a string
+	obj      collection.Collection // the value of any other kind, else nil
+	deadline int64                 // on the lease clock; never if there is none
+	token    uint64                // the fencing token of the grant
+	grant    uint64                // of a seat's vote: the fencing token of the majority it belongs to, else 0
+	version  uint64                // of the last change, for WATCH
+	since    int64                 // lease clock when the token was given
+	client   *clientInfo           // who made it; never nil
+	options  *lockOptions          // of a lock of one owner made by LOCK.ACQUIRE, else nil
 	kind     valueKind
 	moved    bool   // a hash or sorted set that RENAME, COPY or MOVE made: see resolve
 	db       uint16 // the order of the database that has it
 }
+
+// Name returns the key, for package nametree.
+func (r *record) Name() string { return r.key }
 
 // recordBytes is what a record is taken to cost beside its texts: the same on
 // every processor, because a limit of the replicated state is counted with it.
@@ -46,7 +52,7 @@ const recordBytes = 200
 func (r *record) bytes() int64 {
 	n := recordBytes + int64(len(r.key)) + int64(len(r.str)) + r.options.bytes()
 	if r.obj != nil {
-		n += r.obj.bytes()
+		n += r.obj.Bytes()
 	}
 	return n
 }
@@ -57,7 +63,7 @@ func (r *record) gone(now int64) bool {
 		return true
 	}
 	h := hashIn(r)
-	return h != nil && h.gone(now)
+	return h != nil && h.AllExpired(now)
 }
 
 // native reports whether more than its deadline decides when a record ends: a session, a delay, or several holders.
@@ -69,7 +75,7 @@ func (r *record) dueAt() int64 {
 		return l.holders.nextDeadline()
 	}
 	if h := hashIn(r); h != nil {
-		return min(r.deadline, h.nextDeadline())
+		return min(r.deadline, h.NextDeadline())
 	}
 	return r.deadline
 }
@@ -82,12 +88,12 @@ func (r *record) leased() bool {
 // grants returns how many grants end with a record: to remove it takes as long.
 func (r *record) grants() int {
 	if l := lockOf(r); l.holders != nil {
-		return 1 + l.holders.len()
+		return 1 + l.holders.Len()
 	}
 	return 1
 }
 
-// due orders records by the end of their lease, and then as a nameTree does.
+// due orders records by the end of their lease, and then as package nametree does.
 type due struct {
 	deadline int64
 	hash     uint64 // of the name

@@ -134,7 +134,7 @@ func (s *State) readRecords(sr *snapshotReader) {
 			case r.kind == lockKind:
 				r.obj = s.readHolders(sr)
 			case r.kind != stringKind:
-				r.obj = readObject(r.kind, sr)
+				r.obj = sr.readCollection(r.kind)
 				s.readTokens(sr, r)
 			}
 			if sr.err != nil {

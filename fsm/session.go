@@ -184,7 +184,7 @@ func (s *State) endSession(x *session, expired bool) int {
 	locks := s.sessions.locksOf(x.id)
 	for _, l := range locks {
 		d := s.databases[l.db]
-		s.endHolder(d, lockOf(d.keys.get(l.key)), l.owner, expired)
+		s.endHolder(d, lockOf(d.keys.Get(l.key)), l.owner, expired)
 	}
 	s.endSessionWaits(x.id)
 	if last, ok := s.sessions.find(x.id); ok {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/redfence/redfence/fsm/internal/nametree"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -46,7 +47,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // written while the State goes on.
 type Snapshot struct {
 	state     State // only plain fields and copies
-	databases []nameTree
+	databases []nametree.Tree[*record]
 	producers []producer
 	members   []Member
 	scripts   []*cached // the least recently used first, EVAL's before loaded ones
@@ -74,7 +75,7 @@ func (s *State) Snapshot() *Snapshot {
 		freed:    slices.Clone(s.waiters.freed),
 	}
 	for _, d := range s.databases {
-		sn.databases = append(sn.databases, d.keys.copy())
+		sn.databases = append(sn.databases, d.keys.Copy())
 	}
 	for _, o := range s.producers {
 		c := *o
@@ -218,8 +219,8 @@ func (sn *Snapshot) writeScripts(sw *snapshotWriter) {
 func (sn *Snapshot) writeRecords(sw *snapshotWriter) {
 	sw.uint(uint64(len(sn.databases)))
 	for _, keys := range sn.databases {
-		sw.uint(uint64(keys.len()))
-		keys.each(0, func(_ uint64, r *record) bool {
+		sw.uint(uint64(keys.Len()))
+		keys.Each(0, func(_ uint64, r *record) bool {
 			sw.uint(uint64(r.kind))
 			sw.text(r.key)
 			sw.text(r.str)
@@ -231,7 +232,7 @@ func (sn *Snapshot) writeRecords(sw *snapshotWriter) {
 			sw.client(r.client)
 			r.options.write(sw)
 			if r.obj != nil {
-				r.obj.write(sw)
+				sw.writeValue(r.obj)
 				r.writeTokens(sw)
 			}
 			return sw.err == nil

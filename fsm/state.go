@@ -192,7 +192,7 @@ func (s *State) Keys(space uint8) int {
 	n := 0
 	for num := range uint8(Databases) {
 		if d := s.db(space, num); d != nil {
-			n += d.keys.len()
+			n += d.keys.Len()
 		}
 	}
 	return n

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -247,7 +248,7 @@ func (tr *trace) keys() string {
 	s := tr.m.state
 	for _, db := range s.databases {
 		var records []*record
-		db.keys.each(0, func(_ uint64, r *record) bool {
+		db.keys.Each(0, func(_ uint64, r *record) bool {
 			records = append(records, r)
 			return true
 		})
@@ -286,22 +287,22 @@ func (tr *trace) keys() string {
 func held(r *record) string {
 	var parts []string
 	switch o := r.obj.(type) {
-	case *hash:
-		o.order.Scan(func(_ uint64, f *hashField) bool {
-			part := f.name + ": " + f.value
-			if f.deadline != never {
-				part += fmt.Sprintf(" until %v", time.Duration(f.deadline)*time.Microsecond)
+	case *collection.Hash:
+		o.Each(func(name, value string) bool {
+			part := name + ": " + value
+			if deadline, _ := o.Deadline(name); deadline != never {
+				part += fmt.Sprintf(" until %v", time.Duration(deadline)*time.Microsecond)
 			}
 			parts = append(parts, part)
 			return true
 		})
-	case *list:
-		parts = o.texts(0, o.len())
-	case *set:
-		o.each(func(member string) bool { parts = append(parts, member); return true })
-	case *zset:
-		for _, m := range o.list(0, o.len()) {
-			parts = append(parts, m.member+": "+reply.FormatDouble(m.score))
+	case *collection.List:
+		parts = o.Range(0, o.Len())
+	case *collection.Set:
+		o.Each(func(member string) bool { parts = append(parts, member); return true })
+	case *collection.SortedSet:
+		for _, m := range o.Range(0, o.Len()) {
+			parts = append(parts, m.Name+": "+reply.FormatDouble(m.Score))
 		}
 	case *holders:
 		o.byOwner.Scan(func(owner string, x *holder) bool {
