@@ -8,6 +8,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // The categories of commands, and what commands do with their keys. Scripts are checked by them when an entry is applied, so a
@@ -133,17 +134,17 @@ func initAccess() {
 	for version := range aclCommandsOf {
 		var later []string
 		for name, s := range byName {
-			if s.added > rule(version) {
+			if s.added > rule.Rule(version) {
 				later = append(later, name)
 			}
 		}
 		named := ACLCommands
-		if rule(version) < foreignNamed {
+		if rule.Rule(version) < rule.ForeignNamed {
 			named = own
 		}
 		aclCommandsOf[version] = named.Before(later)
 	}
-	storedACLCommands = ACLCommands.OrBefore(aclCommandsOf[usersDefined])
+	storedACLCommands = ACLCommands.OrBefore(aclCommandsOf[rule.UsersDefined])
 }
 
 // aclCommandsOf has the commands that rules of users can name, by the version of the entry with the rules: a rule that fails on a node of an
@@ -205,7 +206,7 @@ func (s *Spec) Permits(u *acl.User, args []string) (reason acl.Reason, object st
 	return s.permits(u, args, true)
 }
 
-// permits is Permits, with or without the rule lockChannelsGuarded.
+// permits is Permits, with or without rule.LockChannelsGuarded.
 func (s *Spec) permits(u *acl.User, args []string, guarded bool) (reason acl.Reason, object string) {
 	if u.Unrestricted() || s.Has(NoAuth) {
 		return acl.Permitted, ""

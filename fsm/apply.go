@@ -1,6 +1,10 @@
 package fsm
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
+)
 
 // usualEvents bounds the capacity that an entry's events get beforehand.
 const usualEvents = 1024
@@ -25,14 +29,14 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	s.events = make([]Event, 0, min(len(s.events), usualEvents))
 	s.woken, s.faults, s.spent, s.replied, s.served = nil, nil, 0, 0, serveCosts{}
 	if e.Kind != TermStart {
-		res.WallGap = s.clock.advance(e.Stamp, term, s.empty(), s.has(wallStepsBack))
+		res.WallGap = s.clock.advance(e.Stamp, term, s.empty(), s.has(rule.WallStepsBack))
 		s.expire()
 		s.serve()
 		s.serveLocks()
 	}
 	switch e.Kind {
 	case Batches:
-		late := e.Stamp.Term != term && s.has(lateRefused)
+		late := e.Stamp.Term != term && s.has(rule.LateRefused)
 		res.Batches = make([]BatchResult, len(e.Batches))
 		c, pr := new(call), s.newPromoter(e) // c is reused, since nothing keeps it
 		for i := range e.Batches {
@@ -90,4 +94,15 @@ func (s *State) keyEvent(d *database, class byte, name, key string) {
 	if s.KeyEvents {
 		s.events = append(s.events, Event{Kind: KeyChanged, Space: d.space, DB: d.num, Class: class, Name: name, Key: key})
 	}
+}
+
+// has reports whether the entry at hand has a rule. Between entries the last one counts.
+func (s *State) has(r rule.Rule) bool { return r.In(s.entry) }
+
+// arityFits reports whether n arguments, with the name, are as many as a command takes by the rules of the entry at hand.
+func (s *State) arityFits(x *Spec, n int) bool {
+	if x.widened != 0 && !s.has(x.widened) {
+		return n == -x.Arity
+	}
+	return x.ArityFits(n)
 }

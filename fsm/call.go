@@ -3,24 +3,25 @@ package fsm
 import (
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/fsm/script"
 )
 
 // call is a command while it runs. The function of each command works with it.
 type call struct {
-	s         *State
-	spec      *Spec
-	args      []string // args[0] is the name in lower case
-	db        *database
-	client    *Client
-	now       int64 // the running clock for what is shown (PTTL); s.clock.now decides what is gone
-	wall      int64
-	budget    *script.Budget // of the script that called, or nil
-	producer  *producer      // of the batch; nil where no command may wait
-	requestID uint64         // see Command.RequestID
-	waiter    *waiter        // waits once the command has succeeded, or nil
+	cost.Meter // its limit is KeysStepsMax, or SmallSteps when the entry has no time for more
+	s          *State
+	spec       *Spec
+	args       []string // args[0] is the name in lower case
+	db         *database
+	client     *Client
+	now        int64 // the running clock for what is shown (PTTL); s.clock.now decides what is gone
+	wall       int64
+	producer   *producer // of the batch; nil where no command may wait
+	requestID  uint64    // see Command.RequestID
+	waiter     *waiter   // waits once the command has succeeded, or nil
 	// admitted: the memory limit was checked for the whole MULTI.
 	admitted   bool
 	timed      bool   // a script has called TIME
@@ -28,14 +29,18 @@ type call struct {
 	cost       int64  // see Answer.Cost
 	hits       uint32 // see Answer.Hits
 	misses     uint32
-	steps      int         // steps of the walks so far; the command fails at stepsMax
 	shown      int         // holders and waiters shown so far
 	shownBytes int         // bytes of names and owners shown so far
-	stepsMax   int         // KeysStepsMax, or SmallSteps when the entry has no room for more
 	refusal    reply.Value // the error with which the command must fail and be rolled back: see refusedByOther and refuse
 	last       lookup
 	// SETNX and MSETNX made the keys whose fencing tokens are above wonAbove and up to won.
 	wonAbove, won uint64
+}
+
+// newCall returns a call at the state machine's time, with the full limit of steps.
+func (s *State) newCall(d *database, client *Client) call {
+	meter := cost.Meter{StepsMax: KeysStepsMax, Full: s.has(rule.FullCosts)}
+	return call{Meter: meter, s: s, db: d, client: client, now: s.clock.now, wall: s.clock.wall}
 }
 
 // lookup caches the record that a call looked up last, nil for none. The record may have passed its end. The cache is valid until a
@@ -62,7 +67,7 @@ func (c *call) findAny(key string) *record {
 	r := c.find(key)
 	if r == nil {
 		if r = c.s.other(c.db, key); r != nil && c.db.space == SharedSpace {
-			c.pass(c.s.cost(0, int(c.s.cluster.Seats)*int(c.s.cluster.Seats))) // each seat's value is compared with all
+			c.Pass(c.ByRule(0, int(c.s.cluster.Seats)*int(c.s.cluster.Seats))) // each seat's value is compared with all
 		}
 	}
 	switch {
@@ -78,26 +83,12 @@ func (c *call) findAny(key string) *record {
 // find returns the key's record in this keyspace: for conditions that require a record (XX, IFEQ, GT, LT), and for commands that read
 // in order to write.
 func (c *call) find(key string) *record {
-	c.spend(1)
+	c.Spend(1)
 	r := c.stored(key)
 	if l := lockOf(r); l.holders != nil && !c.s.held(l) {
-		c.visit(c.s.cost(0, l.holders.Len())) // the delay that they leave depends on all of them
+		c.Visit(c.ByRule(0, l.holders.Len())) // the delay that they leave depends on all of them
 	}
 	return c.s.live(r)
-}
-
-// spend charges the calling script for n visited elements. Outside of a script it does nothing.
-func (c *call) spend(n int) {
-	if c.budget != nil {
-		c.budget.Spend(int64(n))
-	}
-}
-
-// grow charges the calling script for bytes that a reply copies.
-func (c *call) grow(n int) {
-	if c.budget != nil {
-		c.budget.Grow(int64(n))
-	}
 }
 
 // set gives key a string value and a deadline. If the key has the same value already, it keeps its fencing token. Everything else is a new
@@ -105,7 +96,7 @@ func (c *call) grow(n int) {
 func (c *call) set(key, value string, deadline int64) {
 	old := c.find(key)
 	same := old != nil && old.kind == stringKind && old.str == value
-	if deadline == lease.Keep && !(same && c.s.has(sessionsLeft)) {
+	if deadline == lease.Keep && !(same && c.s.has(rule.SessionsLeft)) {
 		if deadline = never; old != nil {
 			deadline = c.endOf(old)
 		}
@@ -164,7 +155,7 @@ func (c *call) renew(old *record, deadline int64) {
 	fresh.version = c.s.version
 	if deadline != lease.Keep {
 		fresh.deadline = deadline
-		if c.s.has(sessionsLeft) {
+		if c.s.has(rule.SessionsLeft) {
 			fresh.options = old.options.withoutSession()
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // TestStampOfAnotherTermIsIgnored: P2. A proposal stamped in one term and appended in a later one must not move the clock,
@@ -27,9 +29,9 @@ func TestStampOfAnotherTermIsIgnored(t *testing.T) {
 		t.Errorf("not free at its deadline: %+v", got)
 	}
 
-	data := AppendEntryAs(nil, byte(lateRefused)-1, &Entry{Kind: Batches, Stamp: Stamp{Term: 1}, Batches: []Batch{m.batch("get lock")}})
+	data := AppendEntryAs(nil, byte(rule.LateRefused)-1, &Entry{Kind: Batches, Stamp: Stamp{Term: 1}, Batches: []Batch{m.batch("get lock")}})
 	if res, err := m.state.Apply(m.state.Applied()+1, 2, data); err != nil || res.Batches[0].Status != Done {
-		t.Errorf("an entry of version %d comes to %+v, %v", lateRefused-1, res, err)
+		t.Errorf("an entry of version %d comes to %+v, %v", rule.LateRefused-1, res, err)
 	}
 }
 

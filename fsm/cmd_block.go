@@ -22,7 +22,7 @@ func runBlocking(c *call) reply.Value {
 		return bad
 	}
 	for _, key := range w.keys {
-		c.visit(1)
+		c.Visit(1)
 		r := c.find(key)
 		switch {
 		case r == nil && c.refusedByOther(key):

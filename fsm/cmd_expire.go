@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -160,7 +161,7 @@ func (c *call) changeLease(own *record, end Expiry) {
 	case end.deadline <= c.s.clock.now:
 		c.remove(own)
 	default:
-		if own.token > c.wonAbove && own.token <= c.won && c.s.has(setnxGrants) {
+		if own.token > c.wonAbove && own.token <= c.won && c.s.has(rule.SetnxGrants) {
 			c.granted(end.millis)
 		}
 		c.renew(own, end.deadline)
@@ -213,7 +214,7 @@ func runPersist(c *call) reply.Value {
 
 // ends reports whether a record has a lease that PERSIST takes away.
 func (c *call) ends(own *record) bool {
-	if !c.s.has(sessionsLeft) {
+	if !c.s.has(rule.SessionsLeft) {
 		return own.deadline != never
 	}
 	return c.endOf(own) != never

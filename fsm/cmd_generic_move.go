@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -31,15 +32,15 @@ var moveRows = []Spec{
 
 // grantAs stores what src holds as another key's, in c.db.
 func (c *call) grantAs(src *record, key string) {
-	c.grow(len(src.str))
+	c.Grow(len(src.str))
 	if src.obj != nil {
-		c.grow(int(src.obj.Bytes())) // shared until one side changes, but written twice to a snapshot
+		c.Grow(int(src.obj.Bytes())) // shared until one side changes, but written twice to a snapshot
 	}
 	fresh := *src
 	fresh.key = strings.Clone(key)
 	// What a lock had agreed with its owner is not the new name's.
 	fresh.deadline, fresh.options = c.endOf(src), nil
-	fresh.moved = hasMembers(src) && c.s.has(membersFenced)
+	fresh.moved = hasMembers(src) && c.s.has(rule.MembersFenced)
 	c.put(&fresh)
 	c.event('n', "new", key) // also where one was replaced, as Redis has it
 }
@@ -186,7 +187,7 @@ func runMove(c *call) reply.Value {
 
 // inTheWay reports whether a record can't get a name by RENAMENX, COPY or MOVE.
 func (c *call) inTheWay(name string) bool {
-	if !c.s.has(namesReserved) {
+	if !c.s.has(rule.NamesReserved) {
 		return c.findAny(name) != nil
 	}
 	return c.taken(name)

@@ -5,8 +5,9 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
-	"github.com/redfence/redfence/fsm/internal/glob"
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/internal/number"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -41,64 +42,18 @@ var walkRows = []Spec{
 	},
 }
 
-// overBudget says whether the script that called has used up its budget, so
-// that a walk for it can end.
-func (c *call) overBudget() bool { return c.budget != nil && c.budget.Exceeded() }
-
-// elementBytes is about what one key of a reply takes beside its text, which is
-// the record's.
-const elementBytes = 120
-
-// visitSteps is what visiting a key costs beside matching it, in steps of the matcher.
-const visitSteps = 8
-
-// pass charges for n keys that a walk visits without matching them.
-func (c *call) pass(n int) {
-	c.spend(n)
-	c.steps += n * visitSteps
-}
-
-// matcher matches many keys against one pattern, with one bound for all walks
-// of the command, of its script or of its MULTI.
-type matcher struct {
-	c       *call
-	pattern string
-	all     bool // "*", which Match would not match with the empty key
-}
-
-func (c *call) matcher(pattern string) matcher {
-	return matcher{c: c, pattern: pattern, all: pattern == "*"}
-}
-
-func (m *matcher) match(key string) bool {
-	left := m.c.stepsMax - m.c.steps
-	before := left
-	left -= visitSteps
-	ok := m.all || glob.MatchCounted(m.pattern, key, &left)
-	m.c.steps += before - left
-	m.c.spend(max(1, (before-left)/8))
-	return ok
-}
-
-// tooFar says that the walks have used up their bound.
-func (m *matcher) tooFar() bool { return m.c.steps >= m.c.stepsMax }
-
-// spent says that the walk must end, because its bound or the calling script's is used up.
-func (m *matcher) spent() bool { return m.tooFar() || m.c.overBudget() }
-
 func runKeys(c *call) reply.Value {
-	m := c.matcher(c.args[1])
 	keys := []string{}
 	c.db.keys.Each(0, func(_ uint64, r *record) bool {
 		if c.s.gone(r) {
-			c.pass(1)
-		} else if m.match(r.key) {
-			c.grow(elementBytes)
+			c.Pass(1)
+		} else if c.Match(c.args[1], r.key) {
+			c.Grow(cost.ReplyBytes)
 			keys = append(keys, r.key)
 		}
-		return !m.spent()
+		return !c.Exhausted()
 	})
-	if m.tooFar() {
+	if c.OverLimit() {
 		return errPatternCost
 	}
 	return reply.Strings(keys)
@@ -164,7 +119,7 @@ const cursorShift = 11
 // the place of the next key among the hashes, so it holds on any node and through
 // any change: a key that is there all the time is shown once.
 func (c *call) scan(cursor uint64, o *scanOptions) (next uint64, keys []string, bad reply.Value) {
-	m, typed := c.matcher(o.pattern), o.typed && (o.typeName != "" || c.s.has(typesMatched))
+	typed := o.typed && (o.typeName != "" || c.s.has(rule.TypesMatched))
 	keys = []string{}
 	seen, last := int64(0), uint64(0)
 	c.db.keys.Each(cursor<<cursorShift, func(hash uint64, r *record) bool {
@@ -175,14 +130,14 @@ func (c *call) scan(cursor uint64, o *scanOptions) (next uint64, keys []string, 
 		}
 		seen, last = seen+1, place
 		if c.s.gone(r) || typed && o.typeName != kindNames[r.kind] {
-			c.pass(1)
-		} else if m.match(r.key) {
-			c.grow(elementBytes)
+			c.Pass(1)
+		} else if c.Match(o.pattern, r.key) {
+			c.Grow(cost.ReplyBytes)
 			keys = append(keys, r.key)
 		}
-		return !m.spent()
+		return !c.Exhausted()
 	})
-	if m.tooFar() {
+	if c.OverLimit() {
 		return 0, nil, errPatternCost
 	}
 	return next, keys, reply.Value{}
@@ -198,14 +153,14 @@ func runRandomKey(c *call) reply.Value {
 	}
 	at := 0
 	for range randomTries {
-		c.pass(1)
+		c.Pass(1)
 		at = int(c.s.draw() % uint64(n))
 		if r := c.db.keys.At(at); !c.s.gone(r) {
 			return reply.String(r.key)
 		}
 	}
 	for i := range n {
-		if c.pass(1); c.exhausted() {
+		if c.Pass(1); c.Exhausted() {
 			break
 		}
 		if r := c.db.keys.At((at + i) % n); !c.s.gone(r) {
@@ -219,10 +174,10 @@ func runDBSize(c *call) reply.Value {
 	n := c.db.keys.Len()
 	// What is gone but waits to be ended (see ExpirePerEntry) doesn't count.
 	c.s.deadlines.Scan(func(d due) bool {
-		if d.deadline > c.s.clock.now || c.exhausted() {
+		if d.deadline > c.s.clock.now || c.Exhausted() {
 			return false
 		}
-		c.pass(1)
+		c.Pass(1)
 		if d.rec.db == c.db.order && c.s.gone(d.rec) {
 			n--
 		}
@@ -236,10 +191,10 @@ func runDBSize(c *call) reply.Value {
 func (c *call) endedBySession() int {
 	ended := map[string]bool{}
 	c.s.sessions.ends.Scan(func(x *session) bool {
-		if x.deadline > c.s.clock.now || c.exhausted() {
+		if x.deadline > c.s.clock.now || c.Exhausted() {
 			return false
 		}
-		c.pass(1 + x.locks)
+		c.Pass(1 + x.locks)
 		for _, l := range c.s.sessions.locksOf(x.id) {
 			if l.db != c.db.order {
 				continue
@@ -283,9 +238,9 @@ func (c *call) flush() {
 		records = append(records, r)
 		return true
 	})
-	c.spend(c.s.cost(len(records), 0))
+	c.Spend(c.ByRule(len(records), 0))
 	for _, r := range records {
-		if c.spend(c.s.cost(0, r.grants())); c.overBudget() {
+		if c.Spend(c.ByRule(0, r.grants())); c.OverBudget() {
 			return // all of it will be undone
 		}
 		c.s.drop(c.db, r)

@@ -49,8 +49,8 @@ func (c *call) setField(h *collection.Hash, name, value string, deadline int64, 
 	if len(name) > ValueMax || len(value) > ValueMax {
 		return errValueTooLong
 	}
-	c.visit(2)
-	c.grow(2*collection.ElementBytes + len(name) + len(value))
+	c.Visit(2)
+	c.Grow(2*collection.ElementBytes + len(name) + len(value))
 	h.Set(name, value, deadline, in)
 	return reply.Value{}
 }
@@ -88,7 +88,7 @@ func runHDEL(c *call) reply.Value {
 	}
 	h, n := old.Clone(), int64(0)
 	for _, name := range c.args[2:] {
-		c.visit(1)
+		c.Visit(1)
 		if h.Remove(name) {
 			n++
 		}
@@ -146,6 +146,6 @@ func runHINCRBYFLOAT(c *call) reply.Value {
 		return errNaN
 	}
 	text = number.FormatLongDouble(sum)
-	c.visit(len(text))
+	c.Visit(len(text))
 	return c.hashPut(e, old, c.args[2], text, "hincrbyfloat", reply.String(text))
 }

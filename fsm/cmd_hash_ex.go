@@ -4,6 +4,7 @@ import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -11,20 +12,20 @@ import (
 
 var hashExRows = []Spec{
 	{
-		Name: "hgetex", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hgetex", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "8.0.0",
 		Args:    "key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST] FIELDS numfields field [field ...]",
 		Summary: "Get the values of hash fields and optionally set their expiration", run: runHGetEx,
 	},
 	{
-		Name: "hsetex", Arity: -6, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hsetex", Arity: -6, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "8.0.0",
 		Args: "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL] " +
 			"FIELDS numfields field value [field value ...]",
 		Summary: "Set hash fields to values and optionally set their expiration", run: runHSetEx,
 	},
 	{
-		Name: "hgetdel", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hgetdel", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "8.0.0", Args: "key FIELDS numfields field [field ...]",
 		Summary: "Get the values of hash fields and delete the fields", run: runHGetDel,
 	},
@@ -159,7 +160,7 @@ func runHSetEx(c *call) reply.Value {
 		return bad
 	}
 	for i := 0; i < len(o.fields) && (o.fnx || o.fxx); i += 2 {
-		c.visit(1)
+		c.Visit(1)
 		if _, there := old.Get(o.fields[i]); there == o.fnx {
 			return reply.Integer(0)
 		}

@@ -5,7 +5,9 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -13,47 +15,47 @@ import (
 
 var hashLeaseRows = []Spec{
 	{
-		Name: "hexpire", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hexpire", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Set the time to live of hash fields in seconds", run: func(c *call) reply.Value { return c.hashExpire(inSeconds) },
 	},
 	{
-		Name: "hpexpire", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hpexpire", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Set the time to live of hash fields in milliseconds", run: func(c *call) reply.Value { return c.hashExpire(inMillis) },
 	},
 	{
-		Name: "hexpireat", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hexpireat", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key unix-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Set the expiration of hash fields as a UNIX timestamp", run: func(c *call) reply.Value { return c.hashExpire(atSeconds) },
 	},
 	{
-		Name: "hpexpireat", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hpexpireat", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key unix-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
 		Summary: "Set the expiration of hash fields as a UNIX timestamp in milliseconds", run: func(c *call) reply.Value { return c.hashExpire(atMillis) },
 	},
 	{
-		Name: "httl", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "httl", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
 		Summary: "Get the time to live of hash fields in seconds", run: func(c *call) reply.Value { return c.hashTimeLeft(inSeconds) },
 	},
 	{
-		Name: "hpttl", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hpttl", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
 		Summary: "Get the time to live of hash fields in milliseconds", run: func(c *call) reply.Value { return c.hashTimeLeft(inMillis) },
 	},
 	{
-		Name: "hexpiretime", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hexpiretime", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
 		Summary: "Get the expiration of hash fields as a UNIX timestamp", run: func(c *call) reply.Value { return c.hashTimeLeft(atSeconds) },
 	},
 	{
-		Name: "hpexpiretime", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hpexpiretime", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
 		Summary: "Get the expiration of hash fields as a UNIX timestamp in milliseconds", run: func(c *call) reply.Value { return c.hashTimeLeft(atMillis) },
 	},
 	{
-		Name: "hpersist", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: fieldsLeased, Text: errUnknownScript.Str,
+		Name: "hpersist", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
 		Summary: "Remove the expiration of hash fields", run: runHPersist,
 	},
@@ -200,8 +202,8 @@ func (c *call) hashExpire(unit expiryUnit) reply.Value {
 
 // expireField gives a field of a clone another deadline if o allows it, and returns what HEXPIRE answers for it.
 func (c *call) expireField(h *collection.Hash, name string, deadline int64, o *expireOptions) int64 {
-	c.visit(2)
-	c.grow(elementBytes)
+	c.Visit(2)
+	c.Grow(cost.ReplyBytes)
 	end, exists := h.Deadline(name)
 	switch {
 	case !exists:
@@ -246,8 +248,8 @@ func (c *call) hashTimeLeft(unit expiryUnit) reply.Value {
 	}
 	answers := make([]reply.Value, len(fields))
 	for i, name := range fields {
-		c.visit(1)
-		c.grow(elementBytes)
+		c.Visit(1)
+		c.Grow(cost.ReplyBytes)
 		end, exists := h.Deadline(name)
 		switch {
 		case !exists:
@@ -285,8 +287,8 @@ func runHPersist(c *call) reply.Value {
 	h := old.Clone()
 	answers, persisted := make([]reply.Value, len(fields)), 0
 	for i, name := range fields {
-		c.visit(2)
-		c.grow(elementBytes)
+		c.Visit(2)
+		c.Grow(cost.ReplyBytes)
 		answer := int64(fieldExtended)
 		switch end, exists := h.Deadline(name); {
 		case !exists:

@@ -15,7 +15,7 @@ import (
 func (c *call) field(h *collection.Hash, name string) reply.Value {
 	value, ok := h.Get(name)
 	if !ok {
-		c.visit(1)
+		c.Visit(1)
 		return reply.Null
 	}
 	return c.text(value)
@@ -87,15 +87,15 @@ func runHVALS(c *call) reply.Value {
 
 // hashElems lists names, values, or both in turn of the key's hash, of the
 // fields whose names match.
-func (c *call) hashElems(names, values bool, m *matcher) (elems []reply.Value, bad reply.Value) {
+func (c *call) hashElems(names, values bool, m *string) (elems []reply.Value, bad reply.Value) {
 	h, bad := found[*collection.Hash](c, c.args[1])
 	if bad.IsError() {
 		return nil, bad
 	}
 	elems = []reply.Value{}
 	h.Each(func(name, value string) bool {
-		if m != nil && !m.match(name) {
-			return !m.spent()
+		if m != nil && !c.Match(*m, name) {
+			return !c.Exhausted()
 		}
 		if names {
 			elems = append(elems, c.text(name))
@@ -103,7 +103,7 @@ func (c *call) hashElems(names, values bool, m *matcher) (elems []reply.Value, b
 		if values {
 			elems = append(elems, c.text(value))
 		}
-		return !c.exhausted()
+		return !c.Exhausted()
 	})
 	return elems, bad
 }
@@ -124,7 +124,7 @@ func runHSCAN(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	return scanned(&m, elems)
+	return scanned(c, elems)
 }
 
 // randomCount reads the count and the option of HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.

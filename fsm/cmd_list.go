@@ -77,8 +77,8 @@ func (c *call) pushText(l *collection.List, text string, at end) reply.Value {
 	if len(text) > ValueMax {
 		return errValueTooLong
 	}
-	c.visit(1)
-	c.grow(collection.ElementBytes + len(text))
+	c.Visit(1)
+	c.Grow(collection.ElementBytes + len(text))
 	l.Push(text, bool(at))
 	return reply.Value{}
 }
@@ -245,8 +245,8 @@ func (c *call) moveBetween(from, to end) reply.Value {
 	}
 	l, t := old.Clone(), oldTarget.Clone()
 	text := l.Pop(bool(from))
-	c.visit(1)
-	c.grow(collection.ElementBytes)
+	c.Visit(1)
+	c.Grow(collection.ElementBytes)
 	t.PushOwned(text, bool(to))
 	if bad := c.keep(target, listKind, t, 'l', to.pushed()); bad.IsError() {
 		return bad

@@ -29,7 +29,7 @@ func runLSET(c *call) reply.Value {
 	if i < 0 {
 		i += int64(old.Len())
 	}
-	c.grow(collection.ElementBytes + len(c.args[3]))
+	c.Grow(collection.ElementBytes + len(c.args[3]))
 	l := old.Clone()
 	l.SetAt(int(i), c.args[3])
 	if bad := c.keep(e, listKind, l, 'l', "lset"); bad.IsError() {
@@ -56,7 +56,7 @@ func runLTRIM(c *call) reply.Value {
 		return reply.OK
 	}
 	l := old.Clone()
-	c.visit(old.Len() - (to - from))
+	c.Visit(old.Len() - (to - from))
 	l.RemoveAt(to, l.Len()-to)
 	l.RemoveAt(0, from)
 	c.keep(e, listKind, l, 'l', "ltrim")
@@ -77,10 +77,10 @@ func runLREM(c *call) reply.Value {
 	}
 	var places []int
 	old.Each(count < 0, func(i int, text string) bool {
-		if c.same(text, c.args[3]) {
+		if c.Equal(text, c.args[3]) {
 			places = append(places, i)
 		}
-		return !c.exhausted() && (count == 0 || int64(len(places)) != max(count, -count))
+		return !c.Exhausted() && (count == 0 || int64(len(places)) != max(count, -count))
 	})
 	if len(places) == 0 {
 		return reply.Integer(0)
@@ -114,10 +114,10 @@ func runLINSERT(c *call) reply.Value {
 	}
 	at := -1
 	old.Each(false, func(i int, text string) bool {
-		if c.same(text, c.args[3]) {
+		if c.Equal(text, c.args[3]) {
 			at = i
 		}
-		return at < 0 && !c.exhausted()
+		return at < 0 && !c.Exhausted()
 	})
 	if at < 0 {
 		return reply.Integer(-1)
@@ -125,8 +125,8 @@ func runLINSERT(c *call) reply.Value {
 	if after {
 		at++
 	}
-	c.visit(2 * min(at, old.Len()-at))
-	c.grow(collection.ElementBytes*(1+min(at, old.Len()-at)) + len(c.args[4]))
+	c.Visit(2 * min(at, old.Len()-at))
+	c.Grow(collection.ElementBytes*(1+min(at, old.Len()-at)) + len(c.args[4]))
 	l := old.Clone()
 	l.InsertAt(at, c.args[4])
 	if bad := c.keep(e, listKind, l, 'l', "linsert"); bad.IsError() {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -41,7 +42,7 @@ func runLRANGE(c *call) reply.Value {
 		return reply.List()
 	}
 	from, to := indexRange(first, last, l.Len())
-	c.visit(to - from)
+	c.Visit(to - from)
 	elems := make([]reply.Value, 0, to-from)
 	for _, text := range l.Range(from, to) {
 		elems = append(elems, c.text(text))
@@ -121,20 +122,20 @@ func (c *call) positions(l *collection.List, wanted string, o *posOptions) []rep
 	}
 	l.Each(o.rank < 0, func(i int, text string) bool {
 		if o.maxLen > 0 && looked == o.maxLen {
-			c.visit(c.s.cost(1, 0))
+			c.Visit(c.ByRule(1, 0))
 			return false
 		}
 		looked++
-		if !c.same(text, wanted) {
-			return !c.exhausted()
+		if !c.Equal(text, wanted) {
+			return !c.Exhausted()
 		}
 		if skip > 0 {
 			skip--
-			return !c.exhausted()
+			return !c.Exhausted()
 		}
-		c.grow(elementBytes)
+		c.Grow(cost.ReplyBytes)
 		places = append(places, reply.Integer(int64(i)))
-		return !c.exhausted() && o.counted && (o.count == 0 || int64(len(places)) < o.count)
+		return !c.Exhausted() && o.counted && (o.count == 0 || int64(len(places)) < o.count)
 	})
 	return places
 }

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/reply"
+import (
+	"github.com/redfence/redfence/fsm/internal/rule"
+	"github.com/redfence/redfence/fsm/reply"
+)
 
 // Commands that answer about a lock and its fencing token, whichever command made it.
 
@@ -86,7 +89,7 @@ func runLockToken(c *call) reply.Value {
 		owner = &c.args[2]
 	}
 	r, _, token, ok := c.grantOf(c.args[1], owner)
-	if !ok && r != nil && owner != nil && c.s.has(membersFenced) {
+	if !ok && r != nil && owner != nil && c.s.has(rule.MembersFenced) {
 		token, ok = c.memberToken(c.ballotOf(c.args[1]), *owner)
 	}
 	if !ok {
@@ -106,7 +109,7 @@ func runLockCheck(c *call) reply.Value {
 		x, ok := l.holders.byToken.Get(uint64(n))
 		return reply.Truth(ok && c.s.endOfHolder(x) > c.s.clock.now)
 	}
-	if r != nil && !(held && isString(r)) && c.s.has(membersFenced) {
+	if r != nil && !(held && isString(r)) && c.s.has(rule.MembersFenced) {
 		// The key's own token is that of its first members, and ends with them.
 		if b := c.ballotOf(c.args[1]); len(b.records) > 0 {
 			return reply.Truth(c.hasMemberWith(b, uint64(n)))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -18,12 +19,12 @@ var acquireRows = []Spec{
 		Summary: "Takes a lock, and waits for it if WAIT says so. Returns the fencing token and the lease, or null if another owner holds the lock. An owner that asks again gets the same token", run: runLockAcquire,
 	},
 	{
-		Name: "lock.extend", Arity: -4, widened: holdsNamed, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+		Name: "lock.extend", Arity: -4, widened: rule.HoldsNamed, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name owner ttl-ms [HOLD id]",
 		Summary: "Makes the owner's lease end ttl-ms from now. Returns 1, or 0 if the owner does not hold the lock", run: runLockExtend,
 	},
 	{
-		Name: "lock.release", Arity: -3, widened: holdsNamed, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+		Name: "lock.release", Arity: -3, widened: rule.HoldsNamed, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name owner [HOLD id]",
 		Summary: "Releases a lock. Returns 1, or 0 if the owner does not hold it. Repeated within a minute it returns the same", run: runLockRelease,
 	},
@@ -54,7 +55,7 @@ func (a *acquisition) several() bool { return a.shared || a.permits > 0 }
 
 // parse reads the arguments. Options come in any order, each once. It returns the error for the client if one is wrong.
 func (a *acquisition) parse(c *call) reply.Value {
-	a.noHolds = !c.s.has(holdsNamed)
+	a.noHolds = !c.s.has(rule.HoldsNamed)
 	if bad := a.parseOptions(c.args); bad.IsError() {
 		return bad
 	}
@@ -297,7 +298,7 @@ func (c *call) grantedUntil(end int64) int64 {
 func (c *call) acquire(a *acquisition) (lock, reply.Value) {
 	l := c.lock(a.name)
 	if l.holders != nil {
-		c.visit(c.s.endOverdue(c.db, l))
+		c.Visit(c.s.endOverdue(c.db, l))
 		if l = c.lock(a.name); l.holders == nil {
 			return c.acquire(a)
 		}
@@ -325,7 +326,7 @@ func (c *call) acquireFree(a *acquisition) (lock, reply.Value) {
 	}
 	// A record that has passed its end but that no entry has ended yet goes first: its sessions and holders are not the new grant's.
 	if r := c.db.keys.Get(a.name); r != nil {
-		c.visit(c.s.endDue(c.db, r))
+		c.Visit(c.s.endDue(c.db, r))
 	}
 	if !a.several() && !a.reserve {
 		return c.grantExclusive(a.name, a.newHolder(c)), reply.Value{}

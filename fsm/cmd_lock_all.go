@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -96,7 +97,7 @@ func (a *acquisitions) each(c *call) ([]acquisition, reply.Value) {
 }
 
 func runLockAcquireAll(c *call) reply.Value {
-	a := acquisitions{plain: !c.s.has(holdsNamed)}
+	a := acquisitions{plain: !c.s.has(rule.HoldsNamed)}
 	if bad := a.parse(c.args); bad.IsError() {
 		return bad
 	}
@@ -134,9 +135,11 @@ func (c *call) acquireAll(all []acquisition) reply.Value {
 // reserveAll reserves all locks that a waiter wants, once it is the first in the queue of each and each can be had. Until then a
 // free lock stays out of reach for others, which are behind the waiter in its queue. It reports whether the wait has ended.
 func (s *State) reserveAll(w *waiter) bool {
+	c := s.newCall(w.db, &w.client)
+	c.spec, c.args = byName["lock.acquireall"], w.args
 	for i, name := range w.want.keys {
 		if _, first, _ := s.waiters.queues[queueID{place{w.db.order, name}, lockQueue}].Min(); first != w {
-			s.countReservations(callCost*s.cost(0, i+1), 0)
+			s.countReservations(callCost*c.ByRule(0, i+1), 0)
 			return false
 		}
 		// What is overdue ends first, outside of the attempt below, which may be rolled back.
@@ -146,10 +149,6 @@ func (s *State) reserveAll(w *waiter) bool {
 			s.endOverdue(w.db, l)
 		}
 	}
-	c := call{
-		s: s, db: w.db, client: &w.client, spec: byName["lock.acquireall"], args: w.args,
-		now: s.clock.now, wall: s.clock.wall, stepsMax: KeysStepsMax,
-	}
 	start, served := s.savepoint(), false
 	v := c.runAtomic(func(c *call) (bad reply.Value) {
 		if bad = c.refused(c.spec, c.args); bad.IsError() {
@@ -158,7 +157,7 @@ func (s *State) reserveAll(w *waiter) bool {
 		served, bad = c.reserveEach()
 		return bad
 	})
-	s.countReservations(c.steps+callCost*len(w.want.keys), v.Size())
+	s.countReservations(c.Steps+callCost*len(w.want.keys), v.Size())
 	if v.IsError() || !served {
 		s.rollback(start)
 	}
@@ -172,10 +171,10 @@ func (s *State) reserveAll(w *waiter) bool {
 	return v.IsError() || served
 }
 
-// countReservations charges the entry for an attempt to reserve several locks. Without fullCosts the attempt doesn't count as a
+// countReservations charges the entry for an attempt to reserve several locks. Without rule.FullCosts the attempt doesn't count as a
 // served command.
 func (s *State) countReservations(steps, reply int) {
-	if s.has(fullCosts) {
+	if s.has(rule.FullCosts) {
 		s.countServed(int64(steps), reply)
 	} else {
 		s.spent += int64(steps)
@@ -184,7 +183,7 @@ func (s *State) countReservations(steps, reply int) {
 
 // reserveEach reserves the locks of the command at hand until one can't be had.
 func (c *call) reserveEach() (served bool, bad reply.Value) {
-	a := acquisitions{plain: !c.s.has(holdsNamed)}
+	a := acquisitions{plain: !c.s.has(rule.HoldsNamed)}
 	if bad := a.parse(c.args); bad.IsError() {
 		return false, bad
 	}
@@ -204,7 +203,7 @@ func (c *call) reserveEach() (served bool, bad reply.Value) {
 
 // runLockTakeAll grants the locks that are reserved for an owner. If one of them is lost, it hands over the others.
 func runLockTakeAll(c *call) reply.Value {
-	a := acquisitions{plain: !c.s.has(holdsNamed)}
+	a := acquisitions{plain: !c.s.has(rule.HoldsNamed)}
 	if bad := a.parse(c.args); bad.IsError() {
 		return bad
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -75,25 +76,24 @@ func runLockList(c *call) reply.Value {
 	if !valid {
 		return errCursor
 	}
-	m := c.matcher(p.pattern)
 	list := []reply.Value{}
 	name, ok := c.nextName(from)
 	cursor, full := "", c.shown >= PageMax || c.shownBytes >= TextsShown
-	for ok && !full && !m.spent() {
-		if m.match(name) && c.mayRead(name) {
-			c.visit(c.s.cost(1, infoVisits))
+	for ok && !full && !c.Exhausted() {
+		if c.Match(p.pattern, name) && c.mayRead(name) {
+			c.Visit(c.ByRule(1, infoVisits))
 			if v := c.lockInfo(name); !v.IsNull() {
 				list = append(list, v)
 			}
 		}
 		last := name
 		name, ok = c.nextName(listPlace{name: last, named: true})
-		if p.count--; ok && (p.count <= 0 || c.shown >= PageMax || c.shownBytes >= TextsShown || m.spent()) {
+		if p.count--; ok && (p.count <= 0 || c.shown >= PageMax || c.shownBytes >= TextsShown || c.Exhausted()) {
 			cursor, full = c.listCursor(last, name)
 		}
 	}
 	switch {
-	case m.tooFar():
+	case c.OverLimit():
 		return errPatternCost
 	case !ok:
 		cursor = "0"
@@ -103,7 +103,7 @@ func runLockList(c *call) reply.Value {
 }
 
 func runLockInfo(c *call) reply.Value {
-	c.visit(c.s.cost(0, infoVisits))
+	c.Visit(c.ByRule(0, infoVisits))
 	return c.lockInfo(c.args[1])
 }
 
@@ -126,7 +126,7 @@ func (c *call) lockInfo(name string) reply.Value {
 	if !ok {
 		token = 0
 	}
-	c.shownBytes += c.s.cost(0, len(r.key))
+	c.shownBytes += c.ByRule(0, len(r.key))
 	info := append(make([]reply.Value, 0, infoValues),
 		reply.String("name"), reply.String(r.key),
 		reply.String("type"), reply.String(kindNames[r.kind]),
@@ -174,7 +174,7 @@ func modeOf(r *record) reply.Value {
 func (c *call) holders(h *holders) reply.Value {
 	list := []reply.Value{}
 	h.byOwner.Scan(func(_ string, x *holder) bool {
-		c.visit(1)
+		c.Visit(1)
 		if end := c.s.endOfHolder(x); end > c.s.clock.now {
 			info := []reply.Value{
 				reply.String("owner"), c.ownerText(x.owner),
@@ -186,7 +186,7 @@ func (c *call) holders(h *holders) reply.Value {
 			info = append(append(info, optionPairs(x.options)...), c.clientPairs(x.client)...)
 			list = append(list, reply.Pairs(append(info, c.holdPairs(x.options)...)...))
 		}
-		return len(list) < HoldersShown && c.shownBytes < TextsShown && !c.exhausted()
+		return len(list) < HoldersShown && c.shownBytes < TextsShown && !c.Exhausted()
 	})
 	c.shown += len(list)
 	return reply.List(list...)
@@ -219,7 +219,7 @@ func (c *call) clientPairs(h *clientInfo) []reply.Value {
 		reply.String("client-library"), reply.String(h.Library),
 		reply.String("node"), reply.String(h.Node),
 	}
-	if c.s.has(usersDefined) {
+	if c.s.has(rule.UsersDefined) {
 		pairs = append(pairs, reply.String("user"), reply.String(userName(h.User)))
 	}
 	return pairs
@@ -243,7 +243,7 @@ func (c *call) ownerOf(r *record) reply.Value {
 }
 
 func (c *call) ownerText(owner string) reply.Value {
-	c.shownBytes += c.s.cost(0, len(owner))
+	c.shownBytes += c.ByRule(0, len(owner))
 	return reply.String(owner)
 }
 

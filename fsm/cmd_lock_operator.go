@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -31,8 +32,8 @@ func runLockBreak(c *call) reply.Value {
 		if r == nil {
 			continue
 		}
-		if c.s.has(fullCosts) {
-			if c.spend(r.grants()); c.overBudget() {
+		if c.s.has(rule.FullCosts) {
+			if c.Spend(r.grants()); c.OverBudget() {
 				break // the whole script will be rolled back
 			}
 		}

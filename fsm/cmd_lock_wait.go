@@ -123,10 +123,8 @@ func (s *State) reserveNext(p place) bool {
 	if w.args[0] == "lock.acquireall" {
 		return s.reserveAll(w)
 	}
-	c := call{
-		s: s, db: w.db, client: &w.client, spec: byName["lock.acquire"], args: w.args,
-		now: s.clock.now, wall: s.clock.wall, stepsMax: KeysStepsMax,
-	}
+	c := s.newCall(w.db, &w.client)
+	c.spec, c.args = byName["lock.acquire"], w.args
 	start, served := s.savepoint(), false
 	v := c.runAtomic(func(c *call) reply.Value {
 		if bad := c.refused(c.spec, c.args); bad.IsError() {
@@ -140,7 +138,7 @@ func (s *State) reserveNext(p place) bool {
 		served = l.state != lockFree
 		return bad
 	})
-	s.countServed(int64(c.steps+callCost), v.Size())
+	s.countServed(int64(c.Steps+callCost), v.Size())
 	switch {
 	case v.IsError():
 		s.rollback(start)
@@ -205,14 +203,14 @@ func runLockCancel(c *call) reply.Value {
 	var waits []*waiter
 	if q := c.s.waiters.queues[queueID{place{c.db.order, name}, lockQueue}]; q != nil {
 		q.Scan(func(_ uint64, w *waiter) bool {
-			c.visit(1)
+			c.Visit(1)
 			if ownerOfWait(w) == owner {
 				waits = append(waits, w)
 			}
-			return !c.exhausted()
+			return !c.Exhausted()
 		})
 	}
-	if c.exhausted() {
+	if c.Exhausted() {
 		return errTooFar
 	}
 	reserved := c.handOver(c.lock(name), owner)
@@ -261,14 +259,14 @@ func (c *call) waitersInfo(name string) []reply.Value {
 	if q := c.s.waiters.queues[queueID{place{uint16(c.db.num), name}, lockQueue}]; q != nil {
 		n = q.Len()
 		q.Scan(func(_ uint64, w *waiter) bool {
-			c.visit(1)
+			c.Visit(1)
 			list = append(list, reply.Pairs(
 				reply.String("owner"), c.ownerText(ownerOfWait(w)),
 				reply.String("client-name"), reply.String(w.client.Name),
 				reply.String("client-addr"), reply.String(w.client.Addr),
 				reply.String("node"), reply.String(w.client.Node),
 			))
-			return len(list) < WaitersShown && c.shownBytes < TextsShown && !c.exhausted()
+			return len(list) < WaitersShown && c.shownBytes < TextsShown && !c.Exhausted()
 		})
 	}
 	c.shown += len(list)

@@ -5,8 +5,8 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/fsm/script"
 )
 
 // What the commands of hashes, lists, sets and sorted sets have in common.
@@ -142,61 +142,10 @@ func (c *call) replace(key string, kind valueKind, v collection.Collection, clas
 	return reply.Value{}
 }
 
-// elementSteps is what visiting an element costs in steps of the matcher, more
-// than a key: it is looked up, copied or sorted in. All of the largest value can
-// be visited, and a command over the bound ends after a second or two.
-const elementSteps = 32
-
-// visit charges for n elements that the command visits: the calling script, and
-// the bound that every command, script or MULTI has for its walks, since a few
-// bytes may name a large value many times.
-func (c *call) visit(n int) {
-	c.spend(n)
-	c.steps += n * elementSteps
-}
-
-// searchCost is what script.BytesPerStep bytes of an element cost where its place among others is looked for:
-// it is compared with some ten of them, byte by byte as far as they begin alike.
-const searchCost = 4
-
-// search charges for a visit of an element whose place among others is looked for.
-func (c *call) search(text string) {
-	c.visit(1)
-	c.compare(searchCost * (len(text) / script.BytesPerStep))
-}
-
-// same says whether an element is the text that a command looks for in a list.
-func (c *call) same(element, text string) bool {
-	c.visit(1)
-	if len(element) != len(text) {
-		return false
-	}
-	c.compare(len(text) / script.BytesPerStep)
-	return element == text
-}
-
-// arrange charges for an element that is put into a result or taken out of a value. It does nothing without fullCosts.
-func (c *call) arrange(text string) {
-	if c.s.has(fullCosts) {
-		c.search(text)
-	}
-}
-
-// compare charges for steps of comparing.
-func (c *call) compare(steps int) {
-	steps = c.s.cost(0, steps)
-	c.spend(steps)
-	c.steps += steps
-}
-
-// exhausted says that the command has visited more than it may: it can end, since
-// it will fail and be undone.
-func (c *call) exhausted() bool { return c.overBudget() || c.steps >= c.stepsMax }
-
 // text is an element of a reply.
 func (c *call) text(s string) reply.Value {
-	c.visit(1)
-	c.grow(elementBytes)
+	c.Visit(1)
+	c.Grow(cost.ReplyBytes)
 	return reply.String(s)
 }
 
@@ -232,9 +181,9 @@ func (c *call) pick(n int, count int64) []int {
 	if count < 0 {
 		out := make([]int, 0, min(-count, ElementsMax))
 		for range -count {
-			c.visit(1)
-			c.grow(elementBytes)
-			if c.exhausted() || len(out) > ElementsMax {
+			c.Visit(1)
+			c.Grow(cost.ReplyBytes)
+			if c.Exhausted() || len(out) > ElementsMax {
 				break
 			}
 			out = append(out, int(c.s.draw()%uint64(n)))
@@ -255,7 +204,7 @@ func (c *call) pick(n int, count int64) []int {
 		return c.pickFew(n, int(count))
 	}
 	for i := 0; i < n && int64(len(out)) < count; i++ {
-		c.visit(1)
+		c.Visit(1)
 		if c.s.draw()%uint64(n-i) < uint64(int(count)-len(out)) {
 			out = append(out, i)
 		}
@@ -268,7 +217,7 @@ func (c *call) pickFew(n, count int) []int {
 	taken := make(map[int]bool, count)
 	out := make([]int, 0, count)
 	for len(out) < count {
-		c.visit(1)
+		c.Visit(1)
 		if i := int(c.s.draw() % uint64(n)); !taken[i] {
 			taken[i] = true
 			out = append(out, i)
@@ -287,15 +236,15 @@ func emptyScan(bad reply.Value) reply.Value {
 
 // elementMatcher reads the options of HSCAN, SSCAN and ZSCAN. All elements come
 // in one answer with cursor 0.
-func (c *call) elementMatcher(args []string) (m matcher, bad reply.Value) {
-	m = c.matcher("*")
+func (c *call) elementMatcher(args []string) (m string, bad reply.Value) {
+	m = "*"
 	for i := 0; i < len(args); i += 2 {
 		if i+1 == len(args) {
 			return m, errSyntax
 		}
 		switch ascii.Lower(args[i]) {
 		case "match":
-			m = c.matcher(args[i+1])
+			m = args[i+1]
 		case "count":
 			n, ok := ParseInt(args[i+1])
 			if !ok {
@@ -312,8 +261,8 @@ func (c *call) elementMatcher(args []string) (m matcher, bad reply.Value) {
 }
 
 // scanned is the answer of a scan of elements.
-func scanned(m *matcher, elems []reply.Value) reply.Value {
-	if m.tooFar() {
+func scanned(c *call, elems []reply.Value) reply.Value {
+	if c.OverLimit() {
 		return errPatternCost
 	}
 	return reply.List(reply.String("0"), reply.List(elems...))

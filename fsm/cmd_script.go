@@ -85,7 +85,7 @@ const compileSteps = 16
 
 // compile compiles a text that is not in the cache, and charges for it.
 func (c *call) compile(text string) *cached {
-	c.steps += c.s.cost(0, compileSteps*len(text))
+	c.Steps += c.ByRule(0, compileSteps*len(text))
 	return compileScript(text)
 }
 

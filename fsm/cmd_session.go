@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -18,7 +19,7 @@ var sessionRows = []Spec{
 		Summary: "Opens a session, which is one lease for many locks, and returns its id", run: runSessionOpen,
 	},
 	{
-		Name: "session.keepalive", Arity: -2, widened: sessionLocksListed, Flags: Write | Fast, Where: Machine,
+		Name: "session.keepalive", Arity: -2, widened: rule.SessionLocksListed, Flags: Write | Fast, Where: Machine,
 		Group: "lock", Since: "redfence", Args: "id [TOKENS]",
 		Summary: "Renews a session's lease for its ttl-ms from now. Returns 1, or 0 if the session has ended; with TOKENS the fencing tokens of its locks, or null", run: runSessionKeepAlive,
 	},
@@ -74,7 +75,7 @@ func runSessionOpen(c *call) reply.Value {
 	if c.db.space != SharedSpace {
 		return ErrLockOnSeat
 	}
-	name, connection, bad := parseSession(c.args[2:], !c.s.has(holdsNamed))
+	name, connection, bad := parseSession(c.args[2:], !c.s.has(rule.HoldsNamed))
 	if bad.IsError() {
 		return bad
 	}
@@ -119,7 +120,7 @@ func runSessionKeepAlive(c *call) reply.Value {
 	if !list {
 		return reply.Integer(1)
 	}
-	c.visit(x.locks)
+	c.Visit(x.locks)
 	tokens := make([]reply.Value, 0, x.locks)
 	for _, token := range c.s.sessions.tokensOf(x.id) {
 		tokens = append(tokens, reply.Integer(int64(token)))
@@ -135,7 +136,7 @@ func runSessionClose(c *call) reply.Value {
 	case bad.IsError():
 		return noSession(bad)
 	}
-	c.visit(c.s.endSession(x, false))
+	c.Visit(c.s.endSession(x, false))
 	return reply.Integer(1)
 }
 
@@ -167,11 +168,11 @@ func runSessionList(c *call) reply.Value {
 			return false
 		}
 		seen++
-		c.visit(1)
+		c.Visit(1)
 		if x.deadline > c.s.clock.now {
 			list = append(list, c.sessionInfo(x))
 		}
-		return !c.exhausted()
+		return !c.Exhausted()
 	})
 	return reply.List(reply.String(next), reply.List(list...))
 }

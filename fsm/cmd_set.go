@@ -18,9 +18,9 @@ func runSADD(c *call) reply.Value {
 		if len(member) > ValueMax {
 			return errValueTooLong
 		}
-		c.visit(1)
+		c.Visit(1)
 		if s.Add(member) {
-			c.grow(collection.ElementBytes + len(member))
+			c.Grow(collection.ElementBytes + len(member))
 			n++
 		}
 	}
@@ -42,7 +42,7 @@ func runSREM(c *call) reply.Value {
 	}
 	s, n := old.Clone(), int64(0)
 	for _, member := range c.args[2:] {
-		c.visit(1)
+		c.Visit(1)
 		if s.Remove(member) {
 			n++
 		}
@@ -68,7 +68,7 @@ func runSMISMEMBER(c *call) reply.Value {
 	}
 	elems := make([]reply.Value, len(c.args)-2)
 	for i, member := range c.args[2:] {
-		c.visit(1)
+		c.Visit(1)
 		elems[i] = reply.Truth(s.Has(member))
 	}
 	return reply.List(elems...)
@@ -85,14 +85,14 @@ func runSMEMBERS(c *call) reply.Value {
 }
 
 // members lists the members that match.
-func (c *call) members(s *collection.Set, m *matcher) []reply.Value {
+func (c *call) members(s *collection.Set, m *string) []reply.Value {
 	elems := []reply.Value{}
 	s.Each(func(member string) bool {
-		if m != nil && !m.match(member) {
-			return !m.spent()
+		if m != nil && !c.Match(*m, member) {
+			return !c.Exhausted()
 		}
 		elems = append(elems, c.text(member))
-		return !c.exhausted()
+		return !c.Exhausted()
 	})
 	return elems
 }
@@ -109,7 +109,7 @@ func runSSCAN(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	return scanned(&m, c.members(s, &m))
+	return scanned(c, c.members(s, &m))
 }
 
 func runSPOP(c *call) reply.Value {
@@ -137,7 +137,7 @@ func runSPOP(c *call) reply.Value {
 	for _, i := range c.pick(old.Len(), count) {
 		member := old.At(i)
 		elems = append(elems, c.text(member))
-		c.arrange(member)
+		c.Arrange(member)
 		s.Remove(member)
 	}
 	c.keep(e, setKind, s, 's', "spop")
@@ -201,7 +201,7 @@ func runSMOVE(c *call) reply.Value {
 	c.keep(e, setKind, s, 's', "srem")
 	t := oldTarget.Clone()
 	if t.Add(c.args[3]) {
-		c.grow(collection.ElementBytes + len(c.args[3]))
+		c.Grow(collection.ElementBytes + len(c.args[3]))
 		if bad := c.keep(target, setKind, t, 's', "sadd"); bad.IsError() {
 			return bad
 		}

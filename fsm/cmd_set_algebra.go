@@ -30,13 +30,13 @@ func intersection(c *call, sets []*collection.Set, visit func(member string) boo
 	slices.SortStableFunc(sets, func(a, b *collection.Set) int { return a.Len() - b.Len() })
 	sets[0].Each(func(member string) bool {
 		for _, s := range sets[1:] {
-			c.search(member)
+			c.Search(member)
 			if !s.Has(member) {
-				return !c.exhausted()
+				return !c.Exhausted()
 			}
 		}
-		c.visit(1)
-		return visit(member) && !c.exhausted()
+		c.Visit(1)
+		return visit(member) && !c.Exhausted()
 	})
 }
 
@@ -44,11 +44,11 @@ func union(c *call, sets []*collection.Set, visit func(member string) bool) {
 	all := collection.NewSet()
 	for _, s := range sets {
 		s.Each(func(member string) bool {
-			c.search(member)
+			c.Search(member)
 			if all.Add(member) {
-				c.grow(collection.ElementBytes)
+				c.Grow(collection.ElementBytes)
 			}
-			return !c.exhausted()
+			return !c.Exhausted()
 		})
 	}
 	all.Each(visit)
@@ -56,14 +56,14 @@ func union(c *call, sets []*collection.Set, visit func(member string) bool) {
 
 func difference(c *call, sets []*collection.Set, visit func(member string) bool) {
 	sets[0].Each(func(member string) bool {
-		c.visit(1)
+		c.Visit(1)
 		for _, s := range sets[1:] {
-			c.search(member)
+			c.Search(member)
 			if s.Has(member) {
-				return !c.exhausted()
+				return !c.Exhausted()
 			}
 		}
-		return visit(member) && !c.exhausted()
+		return visit(member) && !c.Exhausted()
 	})
 }
 
@@ -95,8 +95,8 @@ func (c *call) combinedStore(how combination, event string) reply.Value {
 	}
 	result := collection.NewSet()
 	how(c, sets, func(member string) bool {
-		c.arrange(member)
-		c.grow(collection.ElementBytes + len(member))
+		c.Arrange(member)
+		c.Grow(collection.ElementBytes + len(member))
 		result.Add(member)
 		return true
 	})

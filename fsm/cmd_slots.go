@@ -3,6 +3,8 @@ package fsm
 import (
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/cost"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -11,25 +13,25 @@ import (
 var nodeRows = []Spec{
 	{Name: "cluster", Arity: -2, Where: Edge, Group: "cluster", Since: "3.0.0",
 		Summary: "Commands for clients in cluster mode."},
-	{Name: "cluster|help", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "5.0.0", added: nodesListed,
+	{Name: "cluster|help", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "5.0.0", added: rule.NodesListed,
 		Summary: "Lists the subcommands."},
-	{Name: "cluster|info", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: nodesListed,
+	{Name: "cluster|info", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: rule.NodesListed,
 		Summary: "Tells whether this node can serve, and how many nodes there are."},
-	{Name: "cluster|links", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "7.0.0", added: nodesListed,
+	{Name: "cluster|links", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "7.0.0", added: rule.NodesListed,
 		Summary: "An empty list: the nodes are connected by Raft."},
-	{Name: "cluster|myid", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: nodesListed,
+	{Name: "cluster|myid", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: rule.NodesListed,
 		Summary: "Returns the id of this node."},
-	{Name: "cluster|myshardid", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "7.2.0", added: nodesListed,
+	{Name: "cluster|myshardid", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "7.2.0", added: rule.NodesListed,
 		Summary: "Returns the id of the only shard."},
-	{Name: "cluster|nodes", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: nodesListed,
+	{Name: "cluster|nodes", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: rule.NodesListed,
 		Summary: "Lists the nodes, one a line: the leader as the master of all slots, the others as its replicas."},
-	{Name: "cluster|replicas", Arity: 3, Flags: Admin | Loading, Where: Edge, Group: "cluster", Since: "5.0.0", added: nodesListed, Args: "node-id",
+	{Name: "cluster|replicas", Arity: 3, Flags: Admin | Loading, Where: Edge, Group: "cluster", Since: "5.0.0", added: rule.NodesListed, Args: "node-id",
 		Summary: "Lists the replicas of a node as CLUSTER NODES does."},
-	{Name: "cluster|shards", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "7.0.0", added: nodesListed,
+	{Name: "cluster|shards", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "7.0.0", added: rule.NodesListed,
 		Summary: "Describes the only shard and its nodes."},
-	{Name: "cluster|slaves", Arity: 3, Flags: Admin | Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: nodesListed, Args: "node-id",
+	{Name: "cluster|slaves", Arity: 3, Flags: Admin | Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: rule.NodesListed, Args: "node-id",
 		Summary: "Lists the replicas of a node as CLUSTER NODES does."},
-	{Name: "cluster|slots", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: nodesListed,
+	{Name: "cluster|slots", Arity: 2, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", added: rule.NodesListed,
 		Summary: "Lists the nodes that serve the slots: all slots, the leader first."},
 	{Name: "readonly", Arity: 1, Flags: Loading | Fast, Where: Edge, Group: "cluster", Since: "3.0.0",
 		Summary: "Accepted: every node serves all commands, and reads are linearizable."},
@@ -53,21 +55,21 @@ var nodeRows = []Spec{
 func sentinelRow(name string, arity int, args, summary string) Spec {
 	return Spec{
 		Name: name, Arity: arity, Flags: NoScript | Loading, Where: Edge, Group: "sentinel", Since: "2.8.4", Args: args, Summary: summary,
-		added: nodesListed, Text: errUnknownScript.Str,
+		added: rule.NodesListed, Text: errUnknownScript.Str,
 	}
 }
 
 var slotRows = []Spec{
 	{
-		Name: "cluster|keyslot", Arity: 3, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", Args: "key", added: nodesListed,
+		Name: "cluster|keyslot", Arity: 3, Flags: Loading, Where: Edge, Group: "cluster", Since: "3.0.0", Args: "key", added: rule.NodesListed,
 		Summary: "Returns the slot of a key.",
 	},
 	{
-		Name: "cluster|countkeysinslot", Arity: 3, Flags: Read | Walks, Where: Machine, Group: "cluster", Since: "3.0.0", Args: "slot", added: nodesListed,
+		Name: "cluster|countkeysinslot", Arity: 3, Flags: Read | Walks, Where: Machine, Group: "cluster", Since: "3.0.0", Args: "slot", added: rule.NodesListed,
 		Summary: "Returns the number of keys in a slot.", run: runCountKeysInSlot,
 	},
 	{
-		Name: "cluster|getkeysinslot", Arity: 4, Flags: Read | Walks, Where: Machine, Group: "cluster", Since: "3.0.0", Args: "slot count", added: nodesListed,
+		Name: "cluster|getkeysinslot", Arity: 4, Flags: Read | Walks, Where: Machine, Group: "cluster", Since: "3.0.0", Args: "slot count", added: rule.NodesListed,
 		Summary: "Returns keys in a slot.", run: runGetKeysInSlot,
 	},
 }
@@ -99,10 +101,10 @@ func Slot(key string) int {
 // keysInSlot calls f for the keys of the database that are in a slot, until it returns false.
 func (c *call) keysInSlot(slot int, f func(key string) bool) reply.Value {
 	c.db.keys.Each(0, func(_ uint64, r *record) bool {
-		c.pass(1 + len(r.key)/slotBytesPerStep)
-		return (c.s.gone(r) || Slot(r.key) != slot || f(r.key)) && c.steps < c.stepsMax && !c.overBudget()
+		c.Pass(1 + len(r.key)/slotBytesPerStep)
+		return (c.s.gone(r) || Slot(r.key) != slot || f(r.key)) && !c.Exhausted()
 	})
-	if c.steps >= c.stepsMax {
+	if c.OverLimit() {
 		return errPatternCost
 	}
 	return reply.Value{}
@@ -140,7 +142,7 @@ func runGetKeysInSlot(c *call) reply.Value {
 		return reply.Strings(keys)
 	}
 	refusal := c.keysInSlot(int(slot), func(key string) bool {
-		c.grow(elementBytes)
+		c.Grow(cost.ReplyBytes)
 		keys = append(keys, key)
 		return int64(len(keys)) < count
 	})

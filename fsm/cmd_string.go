@@ -80,7 +80,7 @@ func runGetRange(c *call) reply.Value {
 		return reply.String("")
 	}
 	part := substring(r.str, start, end)
-	c.grow(c.s.cost(0, reply.PartCost(part)))
+	c.Grow(c.ByRule(0, reply.PartCost(part)))
 	return reply.String(reply.Part(part))
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/fsm/script"
 )
 
 // Commands that compare the value of a key with one that the client knows, or with its digest. Lock libraries release and renew with
@@ -20,11 +20,11 @@ var compareRows = []Spec{
 		Summary: "Delete a key, if asked only while it has a value or another one", run: runDelEx,
 	},
 	{
-		Name: "delifeq", Arity: 3, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: valuesCompared, Text: errUnknownScript.Str,
+		Name: "delifeq", Arity: 3, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.ValuesCompared, Text: errUnknownScript.Str,
 		Group: "string", Since: "9.0.0", Args: "key value", Summary: "Delete a key, only if it has the value, as in Valkey", run: runDelIfEq,
 	},
 	{
-		Name: "digest", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: valuesCompared, Text: errUnknownScript.Str,
+		Name: "digest", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.ValuesCompared, Text: errUnknownScript.Str,
 		Group: "string", Since: "8.4.0", Args: "key", Summary: "Get the XXH3 digest of a string, for the conditions IFDEQ and IFDNE", run: runDigest,
 	},
 }
@@ -35,7 +35,7 @@ var (
 	errNotCompared = reply.Err("ERR Key should be of string type if conditions are specified")
 )
 
-// comparisonWords are the words of conditions. Entries without valuesCompared have only the first.
+// comparisonWords are the words of conditions. Entries without rule.ValuesCompared have only the first.
 var comparisonWords = []string{"ifeq", "ifne", "ifdeq", "ifdne"}
 
 // comparison is a condition of SET or DELEX on the string of a key.
@@ -47,7 +47,7 @@ type comparison struct {
 // comparing returns the word of a comparison that an option is, "" if it is none.
 func (c *call) comparing(option string) string {
 	for i, word := range comparisonWords {
-		if ascii.Is(option, word) && (i == 0 || c.s.has(valuesCompared)) {
+		if ascii.Is(option, word) && (i == 0 || c.s.has(rule.ValuesCompared)) {
 			return word
 		}
 	}
@@ -75,7 +75,7 @@ const digestLength = 16
 // digest returns the digest of a string as Redis writes it: XXH3 of 64 bits. It charges for the length of the string, since a command, script
 // or MULTI may name a large one many times.
 func (c *call) digest(text string) string {
-	c.compare(len(text) / script.BytesPerStep)
+	c.Compare(len(text))
 	return fmt.Sprintf("%0*x", digestLength, xxh3.HashString(text))
 }
 
@@ -105,7 +105,7 @@ func zeroUnless(bad reply.Value) reply.Value {
 }
 
 func runDelEx(c *call) reply.Value {
-	if !c.s.has(valuesCompared) {
+	if !c.s.has(rule.ValuesCompared) {
 		return c.delIfEqual()
 	}
 	if len(c.args) == 2 {
@@ -135,7 +135,7 @@ func runDelEx(c *call) reply.Value {
 	return reply.Integer(1)
 }
 
-// delIfEqual is DELEX without valuesCompared.
+// delIfEqual is DELEX without rule.ValuesCompared.
 func (c *call) delIfEqual() reply.Value {
 	conditional := len(c.args) > 2
 	if conditional && len(c.args) != 4 {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
@@ -158,8 +159,8 @@ func runIncrByFloat(c *call) reply.Value {
 		return bad
 	}
 	text := number.FormatLongDouble(sum)
-	c.spend(len(text)) // numbers of thousands of digits take their time
-	c.steps += c.s.cost(0, len(text)*elementSteps)
+	c.Spend(len(text)) // numbers of thousands of digits take their time
+	c.Steps += c.ByRule(0, len(text)*cost.ElementSteps)
 	c.store(key, text, lease.Keep, "incrbyfloat")
 	return reply.String(text)
 }

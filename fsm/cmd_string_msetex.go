@@ -5,12 +5,13 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
 var msetexRows = []Spec{
 	{
-		Name: "msetex", Arity: -4, Flags: Write | DenyOOM | MovableKeys, Where: Machine, added: valuesCompared, Text: errUnknownScript.Str,
+		Name: "msetex", Arity: -4, Flags: Write | DenyOOM | MovableKeys, Where: Machine, added: rule.ValuesCompared, Text: errUnknownScript.Str,
 		Group: "string", Since: "8.4.0", Summary: "Set multiple keys to multiple values, with one expiration and condition for all", run: runMSetEx,
 		Args: "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
 	},
@@ -94,7 +95,7 @@ func (c *call) storeEx(key, value string, deadline int64, expires bool) {
 	past := expires && deadline <= c.s.clock.now
 	switch {
 	case !past:
-		c.copied(len(value))
+		c.Copy(len(value))
 		c.set(key, value, deadline)
 	case c.refusedByOther(key):
 		return

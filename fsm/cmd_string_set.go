@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/lease"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -132,13 +133,13 @@ func runSet(c *call) reply.Value {
 	if ok, bad := c.permits(&o, own); bad.IsError() {
 		return bad
 	} else if !ok {
-		if own == nil && !o.nx && c.s.has(clearRefusals) {
+		if own == nil && !o.nx && c.s.has(rule.ClearRefusals) {
 			return reply.Null // GET found what the other kind of port has, which is not renewed
 		}
 		return refused
 	}
 	if end.deadline <= c.s.clock.now {
-		if o.nx && c.s.has(clearRefusals) {
+		if o.nx && c.s.has(rule.ClearRefusals) {
 			return errLeasePast // OK would say that the client holds the lock
 		}
 		c.storePast(key, own)
@@ -186,7 +187,7 @@ func (c *call) permits(o *setOptions, own *record) (bool, reply.Value) {
 		r := c.findAny(c.args[1])
 		c.noteQuorumAsked(r, c.args[2])
 		reserved := r == nil && c.awaited(c.args[1])
-		if reserved && o.get && c.s.has(clearRefusals) {
+		if reserved && o.get && c.s.has(rule.ClearRefusals) {
 			return false, errReserved // null would say that the name was had
 		}
 		return r == nil && !reserved, reply.Value{}

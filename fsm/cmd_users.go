@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -15,7 +16,7 @@ import (
 
 var userRows = []Spec{
 	{
-		Name: "_acl", Arity: -2, Flags: MayReplicate, Where: Machine, added: usersDefined,
+		Name: "_acl", Arity: -2, Flags: MayReplicate, Where: Machine, added: rule.UsersDefined,
 		Group: "server", Since: "redfence", Args: "SETUSER name [rule ...] | DELUSER name [name ...] | LOAD [line ...] | SEED [line ...] | SYNC",
 		Summary: "For the server: changes users; rules have hashes instead of passwords, and a line is a name and its rules", run: runACL,
 	},
@@ -127,17 +128,17 @@ const matchesPerVisit = 4
 
 // allowed returns whether the user may run a command, or why not. object is the key or the channel that is refused.
 func (c *call) allowed(spec *Spec, args []string) (reason acl.Reason, object string) {
-	if !c.s.has(usersDefined) || c.client.User == System || strings.HasPrefix(spec.Name, "_") {
+	if !c.s.has(rule.UsersDefined) || c.client.User == System || strings.HasPrefix(spec.Name, "_") {
 		return acl.Permitted, ""
 	}
 	u := c.user()
 	if u == nil {
 		return acl.DeniedCommand, ""
 	}
-	if c.pass(len(args) * u.Patterns() / matchesPerVisit); c.steps >= KeysStepsMax {
+	if c.Pass(len(args) * u.Patterns() / matchesPerVisit); c.Steps >= KeysStepsMax {
 		return acl.DeniedKey, ""
 	}
-	return spec.permits(u, args, c.s.has(lockChannelsGuarded))
+	return spec.permits(u, args, c.s.has(rule.LockChannelsGuarded))
 }
 
 // refused returns the error for a command that the user may not run. To take an offered lock needs the right to wait for it.
@@ -149,7 +150,7 @@ func (c *call) refused(spec *Spec, args []string) reply.Value {
 		spec = byName["lock.acquireall"]
 	}
 	reason, _ := c.allowed(spec, args)
-	if c.steps >= KeysStepsMax {
+	if c.Steps >= KeysStepsMax {
 		return errTooFar
 	}
 	return NoPermission(spec, reason)
@@ -205,7 +206,7 @@ func RefusalOf(v reply.Value) acl.Reason {
 
 // mayRead reports whether the user may read a key.
 func (c *call) mayRead(name string) bool {
-	if !c.s.has(usersDefined) || c.client.User == System {
+	if !c.s.has(rule.UsersDefined) || c.client.User == System {
 		return true
 	}
 	u := c.user()

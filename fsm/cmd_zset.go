@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -128,8 +129,8 @@ func (c *call) zaddOne(o *zaddOptions, z *collection.SortedSet, member string, s
 	if len(member) > ValueMax {
 		return errValueTooLong
 	}
-	c.visit(2)
-	c.grow(2*collection.ElementBytes + len(member))
+	c.Visit(2)
+	c.Grow(2*collection.ElementBytes + len(member))
 	return o.add(z, member, score, n)
 }
 
@@ -155,7 +156,7 @@ func runZREM(c *call) reply.Value {
 	}
 	z, n := old.Clone(), int64(0)
 	for _, member := range c.args[2:] {
-		c.visit(1)
+		c.Visit(1)
 		if z.Remove(member) {
 			n++
 		}
@@ -205,7 +206,7 @@ func (c *call) zpopFrom(e edit, old *collection.SortedSet, highest bool, count i
 		if out[i] = z.At(0); highest {
 			out[i] = z.At(z.Len() - 1)
 		}
-		c.arrange(out[i].Name)
+		c.Arrange(out[i].Name)
 		z.Remove(out[i].Name)
 	}
 	c.keep(e, zsetKind, z, 'z', event)
@@ -216,7 +217,7 @@ func (c *call) zpopFrom(e edit, old *collection.SortedSet, highest bool, count i
 func (c *call) scored(members []collection.Member) []reply.Value {
 	elems := make([]reply.Value, 0, 2*len(members))
 	for _, m := range members {
-		c.grow(elementBytes)
+		c.Grow(cost.ReplyBytes)
 		elems = append(elems, c.text(m.Name), reply.Float64(m.Score))
 	}
 	return elems

@@ -152,16 +152,16 @@ func zunion(c *call, q *zcombine) *collection.SortedSet {
 	for i := range q.sources {
 		x := &q.sources[i]
 		x.each(func(member string, score float64) bool {
-			c.visit(1)
-			c.search(member)
+			c.Visit(1)
+			c.Search(member)
 			score = x.weighted(score)
 			if old, ok := out.Score(member); ok {
 				score = q.join(old, score)
 			} else {
-				c.grow(2*collection.ElementBytes + len(member))
+				c.Grow(2*collection.ElementBytes + len(member))
 			}
 			out.Set(member, score, nil)
-			return !c.exhausted()
+			return !c.Exhausted()
 		})
 	}
 	return out
@@ -173,15 +173,15 @@ func (q *zcombine) common(c *call, visit func(member string, score float64) bool
 	q.sources[0].each(func(member string, score float64) bool {
 		score = q.sources[0].weighted(score)
 		for i := 1; i < len(q.sources); i++ {
-			c.search(member)
+			c.Search(member)
 			other, ok := q.sources[i].score(member)
 			if !ok {
-				return !c.exhausted()
+				return !c.Exhausted()
 			}
 			score = q.join(score, q.sources[i].weighted(other))
 		}
-		c.visit(1)
-		return visit(member, score) && !c.exhausted()
+		c.Visit(1)
+		return visit(member, score) && !c.Exhausted()
 	})
 }
 
@@ -189,8 +189,8 @@ func zinter(c *call, q *zcombine) *collection.SortedSet {
 	out := collection.NewSortedSet()
 	out.KeepNegativeZero = q.passing
 	q.common(c, func(member string, score float64) bool {
-		c.arrange(member)
-		c.grow(2*collection.ElementBytes + len(member))
+		c.Arrange(member)
+		c.Grow(2*collection.ElementBytes + len(member))
 		out.Set(member, score, nil)
 		return true
 	})
@@ -201,17 +201,17 @@ func zdiff(c *call, q *zcombine) *collection.SortedSet {
 	out := collection.NewSortedSet()
 	out.KeepNegativeZero = q.passing
 	q.sources[0].each(func(member string, score float64) bool {
-		c.visit(1)
+		c.Visit(1)
 		for i := 1; i < len(q.sources); i++ {
-			c.search(member)
+			c.Search(member)
 			if _, ok := q.sources[i].score(member); ok {
-				return !c.exhausted()
+				return !c.Exhausted()
 			}
 		}
-		c.arrange(member)
-		c.grow(2*collection.ElementBytes + len(member))
+		c.Arrange(member)
+		c.Grow(2*collection.ElementBytes + len(member))
 		out.Set(member, score, nil)
-		return !c.exhausted()
+		return !c.Exhausted()
 	})
 	return out
 }

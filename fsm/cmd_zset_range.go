@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -162,7 +163,7 @@ func (c *call) removeSpan(parse spanParser) reply.Value {
 	}
 	z := old.Clone()
 	for _, m := range old.Range(from, to) {
-		c.search(m.Name)
+		c.Search(m.Name)
 		z.Remove(m.Name)
 	}
 	c.keep(e, zsetKind, z, 'z', c.spec.Name)
@@ -249,8 +250,8 @@ func (q *rangeQuery) members(c *call, z *collection.SortedSet) []collection.Memb
 		from += int(q.offset)
 		to = from + int(count)
 	}
-	c.visit(to - from)
-	c.grow((to - from) * elementBytes)
+	c.Visit(to - from)
+	c.Grow((to - from) * cost.ReplyBytes)
 	out := z.Range(from, to)
 	if q.reverse {
 		slices.Reverse(out)
@@ -299,8 +300,8 @@ func runZRANGESTORE(c *call) reply.Value {
 	result := collection.NewSortedSet()
 	if z != nil {
 		for _, m := range q.members(c, z) {
-			c.arrange(m.Name)
-			c.grow(2*collection.ElementBytes + len(m.Name))
+			c.Arrange(m.Name)
+			c.Grow(2*collection.ElementBytes + len(m.Name))
 			result.Set(m.Name, m.Score, nil)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
 	"github.com/redfence/redfence/fsm/internal/number"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -15,7 +16,7 @@ import (
 
 // scoreOf is a member's score as a reply, null without one.
 func (c *call) scoreOf(z *collection.SortedSet, member string) reply.Value {
-	c.visit(1)
+	c.Visit(1)
 	score, ok := z.Score(member)
 	if !ok {
 		return reply.Null
@@ -53,7 +54,7 @@ func (c *call) rankOf(reverse bool) reply.Value {
 		return WrongArity(c.spec.Name)
 	}
 	withScore := len(c.args) == 4
-	if withScore && !ascii.Is(c.args[3], "withscore") && (c.s.has(optionsInASCII) || !strings.EqualFold(c.args[3], "withscore")) {
+	if withScore && !ascii.Is(c.args[3], "withscore") && (c.s.has(rule.OptionsInASCII) || !strings.EqualFold(c.args[3], "withscore")) {
 		return errSyntax
 	}
 	z, bad := found[*collection.SortedSet](c, c.args[1])
@@ -92,12 +93,12 @@ func runZSCAN(c *call) reply.Value {
 	}
 	elems := []reply.Value{}
 	z.Each(func(x collection.Member) bool {
-		if m.match(x.Name) {
+		if c.Match(m, x.Name) {
 			elems = append(elems, c.text(x.Name), c.text(scannedScore(x.Score)))
 		}
-		return !m.spent()
+		return !c.Exhausted()
 	})
-	return scanned(&m, elems)
+	return scanned(c, elems)
 }
 
 // scannedScore spells a score as a small sorted set of Redis does in ZSCAN:

@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // TestOlderEntriesCompareLess: while nodes of an older release are members, they and this one must do the same: with the conditions of SET and
 // DELEX, with commands that only this one has, and with rules and scripts that name those.
 func TestOlderEntriesCompareLess(t *testing.T) {
-	m := newMachineOf(t, 0, byte(valuesCompared)-1)
+	m := newMachineOf(t, 0, byte(rule.ValuesCompared)-1)
 	m.do("set k v")
 	m.do("rpush list a")
 	for _, c := range []struct{ command, begins string }{
@@ -46,7 +47,7 @@ func TestOlderEntriesCompareLess(t *testing.T) {
 // TestOlderRulesNameFirstArguments: CLUSTER had no subcommands when older entries were written, so that a rule could permit it with any first
 // argument. Without these users a restarted node would let others in than before.
 func TestOlderRulesNameFirstArguments(t *testing.T) {
-	m := newMachineOf(t, 0, byte(nodesListed)-1)
+	m := newMachineOf(t, 0, byte(rule.NodesListed)-1)
 	wantText(t, m.do("_acl setuser watcher on +cluster|nodes +cluster|nosuch"), "OK")
 	wantText(t, m.do("_acl setuser watcher -cluster|nodes"), "ERR Error in ACL SETUSER modifier")
 	old := m.state.Snapshot().Hash()

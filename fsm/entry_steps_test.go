@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/script"
 )
 
@@ -309,7 +310,7 @@ func TestLockListCosts(t *testing.T) {
 	for i := range n {
 		m.one([]string{"set", strconv.Itoa(i), "x"})
 	}
-	if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch("lock.list count 1000")}}).Steps; got < n*infoVisits*elementSteps {
+	if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch("lock.list count 1000")}}).Steps; got < n*infoVisits*cost.ElementSteps {
 		t.Errorf("it costs %d steps", got)
 	}
 }

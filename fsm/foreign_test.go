@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // TestForeignRules checks that rules for commands that Redfence lacks change no right, survive a snapshot and a replay, and are refused by
@@ -18,18 +19,18 @@ func TestForeignRules(t *testing.T) {
 	for _, name := range strings.Fields(foreignCategories) {
 		rules = append(rules, "+@"+name, "-@"+name)
 	}
-	m, older := newMachine(t, 0), newMachineOf(t, 0, byte(foreignNamed)-1)
-	for _, rule := range rules {
-		base := map[byte]string{'+': "-@all", '-': "+@all"}[rule[0]]
-		wantText(t, older.do("_acl setuser u "+rule), "ERR Error in ACL SETUSER modifier")
-		wantText(t, m.do("_acl setuser u ~* &* "+base+" "+strings.ToUpper(rule)), "OK")
+	m, older := newMachine(t, 0), newMachineOf(t, 0, byte(rule.ForeignNamed)-1)
+	for _, change := range rules {
+		base := map[byte]string{'+': "-@all", '-': "+@all"}[change[0]]
+		wantText(t, older.do("_acl setuser u "+change), "ERR Error in ACL SETUSER modifier")
+		wantText(t, m.do("_acl setuser u ~* &* "+base+" "+strings.ToUpper(change)), "OK")
 		u := m.state.Users().Find("u")
-		if want := "off ~* &* " + base + " " + rule; u.String() != want {
+		if want := "off ~* &* " + base + " " + change; u.String() != want {
 			t.Fatalf("got %s, want %s", u, want)
 		}
 		for name, s := range byName {
-			if reason, _ := u.Check(&acl.Request{Command: s.id}, Match); (reason == acl.Permitted) != (rule[0] == '-') {
-				t.Fatalf("%s changes the right to %s", rule, name)
+			if reason, _ := u.Check(&acl.Request{Command: s.id}, Match); (reason == acl.Permitted) != (change[0] == '-') {
+				t.Fatalf("%s changes the right to %s", change, name)
 			}
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // goldenStory is a machine with something of each kind that a snapshot holds.
@@ -20,7 +22,7 @@ func goldenStory(t *testing.T, version byte) *machine {
 		"lock.acquire native o1 7000 delay 500 note text", "lock.acquire read o1 7000 shared", "lock.acquire read o2 8000 shared",
 		"lock.acquire pool o1 7000 permits 2", "lock.acquire gone o1 7000", "lock.release gone o1",
 	}
-	if version >= byte(holdsNamed) {
+	if version >= byte(rule.HoldsNamed) {
 		commands = append(commands, "lock.acquire twice o1 7000 hold a", "lock.acquire twice o1 7000 hold b", "lock.acquire twice o1 7000", "lock.release twice o1 hold a",
 			"lock.acquire door o1 7000 ephemeral 9", "lock.acquire rooms o1 7000 shared ephemeral 9", "session.open 60000 ephemeral 9")
 	}
@@ -28,11 +30,11 @@ func goldenStory(t *testing.T, version byte) *machine {
 		m.pass(10 * time.Millisecond)
 		m.do(command)
 	}
-	if version >= byte(fieldsLeased) {
+	if version >= byte(rule.FieldsLeased) {
 		m.do("hset fields a 1 b 2 c 3")
 		m.do("hpexpire fields 9000 fields 2 a c")
 	}
-	if version >= byte(membersFenced) {
+	if version >= byte(rule.MembersFenced) {
 		for _, command := range []string{"hset hash later 1", "zadd zset 2 later", "copy zset copied", "zadd copied 3 last", "zinterstore zset 1 zset"} {
 			m.do(command)
 		}

@@ -44,9 +44,9 @@ func (c *call) current(h *collection.Hash) *collection.Hash {
 		return h.View(c.s.clock.now)
 	}
 	seen := h.Clone()
-	for !c.exhausted() {
+	for !c.Exhausted() {
 		n := seen.RemoveExpired(c.s.clock.now, trimStep)
-		c.visit(2 * n)
+		c.Visit(2 * n)
 		if n < trimStep {
 			break
 		}

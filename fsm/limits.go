@@ -7,7 +7,7 @@ import (
 
 // Limits of the state machine. Everything here decides what an entry does, so it is
 // alike on every replica: a change of a number is a change of the format
-// version. So is one of what things cost (visitSteps, copyBytes, recordBytes and so on),
+// version. So is one of what things cost (package cost, recordBytes and so on),
 // which stands beside the code that counts it. What only one node needs to know (connections, buffers, time-outs)
 // is in server/limits.go and server/replica/limits.go.
 const (
@@ -154,7 +154,7 @@ const (
 	joinedNameMax  = 256
 
 	// ScriptCacheEntries and ScriptCacheBytes bound the replicated script cache, compiled as it is. ScriptTextsMax
-	// bounds the texts alone, for entries without programsCounted.
+	// bounds the texts alone, for entries without rule.ProgramsCounted.
 	ScriptCacheEntries = 10_000
 	ScriptCacheBytes   = 64 << 20
 	ScriptTextsMax     = 32 << 20

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/redfence/redfence/fsm/internal/rule"
+
 // lock is a record read as a lock. The record is all that is stored: lockOf finds the state in it.
 //
 //	free       The name has no record.
@@ -104,9 +106,9 @@ func (c *call) endOf(r *record) int64 {
 	}
 	end := l.holders.delayedUntil
 	l.holders.byEnd.Reverse(func(x *holder) bool {
-		c.visit(c.s.cost(0, 1))
+		c.Visit(c.ByRule(0, 1))
 		end = max(end, c.s.endOfHolder(x))
-		return c.s.mayEndEarly(x) && !c.exhausted()
+		return c.s.mayEndEarly(x) && !c.Exhausted()
 	})
 	return end
 }
@@ -126,7 +128,7 @@ func (s *State) leaseEnd(deadline int64, o *lockOptions) int64 {
 
 // mayEndEarly reports whether a holder's lease may end before its deadline: with its session.
 func (s *State) mayEndEarly(x *holder) bool {
-	if !s.has(sessionEndsReservations) { // entries of version 3 knew such leases by a deadline of never
+	if !s.has(rule.SessionEndsReservations) { // entries of version 3 knew such leases by a deadline of never
 		return x.deadline == never
 	}
 	return x.options.sessionID() != 0

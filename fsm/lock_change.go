@@ -1,6 +1,10 @@
 package fsm
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
+)
 
 // The changes of a lock's state. The doc comment of lock lists them.
 
@@ -92,7 +96,7 @@ func (s *State) endDue(d *database, r *record) int {
 		h := l.holders.copy()
 		h.delayedUntil = 0
 		s.setHolders(d, *r, h, &holderDiff{})
-		if !s.has(sessionEndsReservations) {
+		if !s.has(rule.SessionEndsReservations) {
 			return 1
 		}
 		return 1 + s.endOverdue(d, lockOf(d.keys.Get(r.key)))

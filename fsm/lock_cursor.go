@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/redfence/redfence/fsm/internal/nametree"
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // A cursor of LOCK.LIST is "k" and the last name that a page has looked at. If the user may not read that name, it is "h" and a hash in
@@ -26,17 +27,17 @@ func (c *call) parseListCursor(cursor string) (listPlace, bool) {
 		return listPlace{named: true, name: cursor[1:]}, true
 	}
 	hash, err := strconv.ParseUint(cursor[1:], 16, 64)
-	return listPlace{hash: hash}, cursor[0] == 'h' && err == nil && c.s.has(cursorsHidden)
+	return listPlace{hash: hash}, cursor[0] == 'h' && err == nil && c.s.has(rule.CursorsHidden)
 }
 
 // listCursor returns the cursor between two neighbouring names. It returns false if only a name that the user may not read could separate
 // them, since they share a hash: as with SCAN, the page goes on then.
 func (c *call) listCursor(last, next string) (string, bool) {
-	if !c.s.has(cursorsHidden) || c.mayRead(last) {
+	if !c.s.has(rule.CursorsHidden) || c.mayRead(last) {
 		return "k" + last, true
 	}
 	if u := c.user(); u != nil {
-		c.pass(u.Patterns() / matchesPerVisit)
+		c.Pass(u.Patterns() / matchesPerVisit)
 	}
 	below, above := nametree.Hash(last), nametree.Hash(next)
 	if below == above {
@@ -51,7 +52,7 @@ func (c *call) listCursor(last, next string) (string, bool) {
 func (c *call) nextName(from listPlace) (name string, ok bool) {
 	least := uint64(0)
 	for space := range c.s.cluster.Seats + 1 {
-		c.pass(1)
+		c.Pass(1)
 		r := from.next(c.s.db(space, c.db.num).keys)
 		if r == nil {
 			continue

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm/internal/nametree"
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // TestCursorsHideNames pages through the locks of two teams, of which some share a hash, while the other team's come and go.
@@ -50,7 +51,7 @@ func TestCursorsHideNames(t *testing.T) {
 
 // TestOlderEntriesKeepTheirAccess checks that scripts get from older entries what they get on the nodes that wrote those.
 func TestOlderEntriesKeepTheirAccess(t *testing.T) {
-	for version, isNew := range map[byte]bool{byte(cursorsHidden) - 1: false, EntryVersion: true} {
+	for version, isNew := range map[byte]bool{byte(rule.CursorsHidden) - 1: false, EntryVersion: true} {
 		m := newMachineOf(t, 0, version)
 		m.do("_acl setuser team on ~team:* &* +@lock")
 		m.as("", "set a 1", "set b 1")

@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -17,7 +18,7 @@ import (
 
 var ephemeralRows = []Spec{
 	{
-		Name: "_disconnect", Arity: 2, Flags: Write, Where: Machine, added: holdsNamed, Text: errUnknownScript.Str,
+		Name: "_disconnect", Arity: 2, Flags: Write, Where: Machine, added: rule.HoldsNamed, Text: errUnknownScript.Str,
 		Group: "lock", Since: "redfence", Args: "connection",
 		Summary: "For the server: ends the ephemeral locks and sessions of a connection that has closed, and returns how many are left for a repetition", run: runDisconnect,
 	},
@@ -95,7 +96,7 @@ func (c *call) checkConnection(id uint64, owner string, names ...string) reply.V
 	switch {
 	case id == 0:
 		return reply.Value{}
-	case c.budget != nil:
+	case c.Budget != nil:
 		return errSyntax
 	case c.s.ephemeral.count[id] < SessionLocksMax || len(names) > 0 && c.hasByConnection(id, owner, names):
 		return reply.Value{}
@@ -105,7 +106,7 @@ func (c *call) checkConnection(id uint64, owner string, names ...string) reply.V
 
 // hasByConnection reports whether an owner has all of the locks by a connection.
 func (c *call) hasByConnection(id uint64, owner string, names []string) bool {
-	c.visit(len(names))
+	c.Visit(len(names))
 	return !slices.ContainsFunc(names, func(name string) bool {
 		x, _ := c.lock(name).holder(owner)
 		return x.options.connectionID() != id
@@ -144,7 +145,7 @@ func runDisconnect(c *call) reply.Value {
 		}
 		all = all[1:]
 	}
-	c.visit(ended)
+	c.Visit(ended)
 	return reply.Integer(int64(c.s.ephemeral.count[id]))
 }
 

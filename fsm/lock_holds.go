@@ -111,7 +111,7 @@ func (c *call) holdPairs(o *lockOptions) (pairs []reply.Value) {
 	}
 	ids := slices.Repeat([]reply.Value{reply.String("")}, len(o.holds))
 	for i, id := range o.holds {
-		c.visit(1)
+		c.Visit(1)
 		if id != countedHold {
 			ids[i] = c.ownerText(id)
 		}

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/redfence/redfence/fsm/internal/rule"
+
 // lockOptions are the options of LOCK.ACQUIRE that stay with its holder. They never change once a record or a
 // holder has them. Nil stands for no options.
 type lockOptions struct {
@@ -86,7 +88,7 @@ func (o *lockOptions) write(sw *snapshotWriter) {
 		sw.uint(o.session)
 		sw.int(o.delay)
 		sw.text(o.note)
-		if sw.format >= byte(holdsNamed) {
+		if sw.format >= byte(rule.HoldsNamed) {
 			sw.texts(o.holds)
 			sw.uint(o.connection)
 		}
@@ -99,7 +101,7 @@ func (s *State) readLockOptions(sr *snapshotReader) *lockOptions {
 		return nil
 	}
 	o := &lockOptions{session: sr.uint(), delay: sr.int(), note: sr.text()}
-	if s.format >= byte(holdsNamed) {
+	if s.format >= byte(rule.HoldsNamed) {
 		o.holds, o.connection = sr.texts(), sr.uint()
 	}
 	if o.session != 0 {

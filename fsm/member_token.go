@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // Lock libraries keep their holders in the fields of a hash (Redisson) or in the members of a sorted set (Symfony, semaphores). Here both
@@ -13,7 +14,7 @@ import (
 // majority. A vote that joins a standing majority stores the same token. So fewer votes than a majority are ever below that token, and
 // sorting the votes finds it, whichever of them end and are won again. No seat is written for another one's vote.
 //
-// The members that create a key store collection.KeyToken, and so do those of entries without the rule membersFenced.
+// The members that create a key store collection.KeyToken, and so do those of entries without rule.MembersFenced.
 
 // hasMembers reports whether r, which may be nil, is a hash or a sorted set.
 func hasMembers(r *record) bool { return r != nil && (r.kind == hashKind || r.kind == zsetKind) }
@@ -54,7 +55,7 @@ func (c *call) memberToken(b ballot, name string) (uint64, bool) {
 	}
 	tokens := make([]uint64, 0, SeatsMax)
 	for _, r := range b.records {
-		c.search(name)
+		c.Search(name)
 		if stored, ok := r.obj.(collection.Fenced).Token(name, c.s.clock.now); ok {
 			tokens = append(tokens, r.resolve(stored))
 		}
@@ -71,12 +72,12 @@ func (c *call) memberToken(b ballot, name string) (uint64, bool) {
 func (c *call) hasMemberWith(b ballot, token uint64) (found bool) {
 	for _, r := range b.records {
 		r.obj.(collection.Fenced).EachToken(func(name string, stored uint64) bool {
-			c.visit(1)
+			c.Visit(1)
 			if r.resolve(stored) == token {
 				got, ok := c.memberToken(b, name)
 				found = ok && got == token
 			}
-			return !found && !c.exhausted()
+			return !found && !c.Exhausted()
 		})
 		if found {
 			break
@@ -96,7 +97,7 @@ type issuer struct {
 
 // issuerFor returns the issuer for a command that adds members to a key.
 func (c *call) issuerFor(e edit) issuer {
-	if !c.s.has(membersFenced) {
+	if !c.s.has(rule.MembersFenced) {
 		return issuer{}
 	}
 	in := issuer{c: c, exists: e.old != nil}
@@ -128,10 +129,10 @@ func (c *call) inheritTokens(z *collection.SortedSet, key string, old *record) {
 	if hasMembers(old) {
 		before.records = []*record{old}
 	}
-	if !c.s.has(membersFenced) || len(before.records)+len(in.seats.records) == 0 {
+	if !c.s.has(rule.MembersFenced) || len(before.records)+len(in.seats.records) == 0 {
 		return
 	}
-	for rank := 0; rank < z.Len() && !c.exhausted(); rank++ {
+	for rank := 0; rank < z.Len() && !c.Exhausted(); rank++ {
 		name := z.NameAt(rank)
 		token, kept := c.memberToken(before, name)
 		if !kept {
@@ -144,7 +145,7 @@ func (c *call) inheritTokens(z *collection.SortedSet, key string, old *record) {
 // writeTokens writes the tokens of r's members, each as its distance from the key's. Snapshots of older feature levels have none.
 func (r *record) writeTokens(sw *snapshotWriter) {
 	m, ok := r.obj.(collection.Fenced)
-	if !ok || sw.format < byte(membersFenced) {
+	if !ok || sw.format < byte(rule.MembersFenced) {
 		return
 	}
 	sw.uint(uint64(flag(r.moved)))
@@ -157,7 +158,7 @@ func (r *record) writeTokens(sw *snapshotWriter) {
 // readTokens reads what writeTokens wrote.
 func (s *State) readTokens(sr *snapshotReader, r *record) {
 	m, ok := r.obj.(collection.Fenced)
-	if !ok || s.format < byte(membersFenced) {
+	if !ok || s.format < byte(rule.MembersFenced) {
 		return
 	}
 	r.moved = sr.uint() == 1

@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -142,7 +143,7 @@ func TestMemberTokens(t *testing.T) {
 
 // TestStoredMembersTakeTheKeysToken: members of entry version 8 have the token of their key after an upgrade, and keep it beside later ones.
 func TestStoredMembersTakeTheKeysToken(t *testing.T) {
-	m := newMachineOf(t, 3, byte(membersFenced)-1)
+	m := newMachineOf(t, 3, byte(rule.MembersFenced)-1)
 	onSeat := func(seat uint8, command string) {
 		b := m.batch(command)
 		b.Commands[0].Space = seat

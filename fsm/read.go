@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -28,9 +29,10 @@ func (s *State) ReadWithin(cmd *Command, client *Client, at At, steps int) (a An
 	if spec == nil || spec.Where != Machine || !spec.Has(Read) || spec.Has(Write) || spec.Has(Script) {
 		return Answer{Value: reply.Err("ERR internal error: not a read")}, true
 	}
-	shown := s.clock.at(at.Now, at.Wall, s.empty(), s.has(wallStepsBack))
-	c := call{s: s, client: client, now: shown.now, wall: shown.wall, spec: spec, args: cmd.Args, stepsMax: min(steps, KeysStepsMax)}
-	if c.db = s.db(cmd.Space, cmd.DB); c.db == nil {
+	shown := s.clock.at(at.Now, at.Wall, s.empty(), s.has(rule.WallStepsBack))
+	c := s.newCall(s.db(cmd.Space, cmd.DB), client)
+	c.spec, c.args, c.now, c.wall, c.StepsMax = spec, cmd.Args, shown.now, shown.wall, min(steps, KeysStepsMax)
+	if c.db == nil {
 		return Answer{Value: errNoSuchSeat}, true
 	}
 	if !s.has(spec.added) {
@@ -44,9 +46,9 @@ func (s *State) ReadWithin(cmd *Command, client *Client, at At, steps int) (a An
 	}
 	v := spec.run(&c)
 	switch {
-	case c.steps >= c.stepsMax && c.stepsMax < KeysStepsMax:
+	case c.Steps >= c.StepsMax && c.StepsMax < KeysStepsMax:
 		return Answer{}, false
-	case c.steps >= c.stepsMax && !v.IsError():
+	case c.Steps >= c.StepsMax && !v.IsError():
 		v = errTooFar
 	case v.Size() > ReplyMax:
 		v = errReplyTooLong

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/tidwall/btree"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // released has the locks that were released lately, by which owner, and which hold of it. If the reply to a LOCK.RELEASE was lost and the
@@ -125,7 +127,7 @@ func (sn *Snapshot) writeReleased(sw *snapshotWriter) {
 		sw.uint(uint64(x.db))
 		sw.text(x.key)
 		sw.text(x.owner)
-		if sw.format >= byte(holdsNamed) {
+		if sw.format >= byte(rule.HoldsNamed) {
 			sw.text(x.hold)
 		}
 		sw.int(x.until)
@@ -137,7 +139,7 @@ func (s *State) readReleased(sr *snapshotReader) {
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		db := sr.uint()
 		x := &release{db: uint16(db), key: sr.text(), owner: sr.text()}
-		if s.format >= byte(holdsNamed) {
+		if s.format >= byte(rule.HoldsNamed) {
 			x.hold = sr.text()
 		}
 		x.until = sr.int()

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -41,7 +42,7 @@ func Restore(r io.Reader) (*State, error) {
 	}
 	s := New()
 	s.format = formatOf(versions[1])
-	sr.fieldLeases = s.format >= byte(fieldsLeased)
+	sr.fieldLeases = s.format >= byte(rule.FieldsLeased)
 	s.readHead(sr)
 	s.readProducers(sr)
 	s.readScripts(sr)

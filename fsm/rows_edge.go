@@ -1,6 +1,10 @@
 package fsm
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
+)
 
 // edgeRows are the commands that the node which reads them answers by itself:
 // package server has a handler for each. A row with subcommands ("client") is
@@ -184,27 +188,27 @@ var edgeRows = []Spec{
 		Summary: "Empties the slow log."},
 	{Name: "acl", Arity: -2, Where: Edge, Group: "server", Since: "6.0.0",
 		Summary: "Commands about users and their permissions."},
-	{Name: "acl|cat", Arity: -2, Flags: NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "[category]", added: usersDefined, Text: noACL("cat"),
+	{Name: "acl|cat", Arity: -2, Flags: NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "[category]", added: rule.UsersDefined, Text: noACL("cat"),
 		Summary: "Lists the categories of commands, or the commands of one."},
-	{Name: "acl|deluser", Arity: -3, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "username [username ...]", added: usersDefined, Text: noACL("deluser"),
+	{Name: "acl|deluser", Arity: -3, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "username [username ...]", added: rule.UsersDefined, Text: noACL("deluser"),
 		Summary: "Deletes users of the cluster, closes their connections, and returns their number."},
-	{Name: "acl|dryrun", Arity: -4, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "7.0.0", Args: "username command [arg ...]", added: usersDefined, Text: noACL("dryrun"),
+	{Name: "acl|dryrun", Arity: -4, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "7.0.0", Args: "username command [arg ...]", added: rule.UsersDefined, Text: noACL("dryrun"),
 		Summary: "Tells whether a user may run a command, without running it."},
-	{Name: "acl|genpass", Arity: -2, Flags: NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "[bits]", added: usersDefined, Text: noACL("genpass"),
+	{Name: "acl|genpass", Arity: -2, Flags: NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "[bits]", added: rule.UsersDefined, Text: noACL("genpass"),
 		Summary: "Returns a random password of 256 or so many bits."},
-	{Name: "acl|getuser", Arity: 3, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "username", added: usersDefined, Text: noACL("getuser"),
+	{Name: "acl|getuser", Arity: 3, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "username", added: rule.UsersDefined, Text: noACL("getuser"),
 		Summary: "Describes a user, null if there is none."},
 	{Name: "acl|help", Arity: 2, Flags: Loading, Where: Edge, Group: "server", Since: "6.0.0",
 		Summary: "Lists the subcommands."},
-	{Name: "acl|list", Arity: 2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", added: usersDefined, Text: noACL("list"),
+	{Name: "acl|list", Arity: 2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", added: rule.UsersDefined, Text: noACL("list"),
 		Summary: "Lists the users of the cluster as lines of an ACL file."},
-	{Name: "acl|load", Arity: 2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", added: usersDefined, Text: noACL("load"),
+	{Name: "acl|load", Arity: 2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", added: rule.UsersDefined, Text: noACL("load"),
 		Summary: "Replaces the users of the cluster by those of this node's --acl-file."},
-	{Name: "acl|log", Arity: -2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "[count | RESET]", added: usersDefined, Text: noACL("log"),
+	{Name: "acl|log", Arity: -2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "[count | RESET]", added: rule.UsersDefined, Text: noACL("log"),
 		Summary: "Lists the last refused commands and failed logins of all nodes, the newest first."},
-	{Name: "acl|save", Arity: 2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", added: usersDefined, Text: noACL("save"),
+	{Name: "acl|save", Arity: 2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", added: rule.UsersDefined, Text: noACL("save"),
 		Summary: "Refused: the cluster stores its users, and never writes to a file."},
-	{Name: "acl|setuser", Arity: -3, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "username [rule [rule ...]]", added: usersDefined, Text: noACL("setuser"),
+	{Name: "acl|setuser", Arity: -3, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0", Args: "username [rule [rule ...]]", added: rule.UsersDefined, Text: noACL("setuser"),
 		Summary: "Creates a user of the cluster, or changes a user's permissions."},
 	{Name: "acl|users", Arity: 2, Flags: Admin | NoScript | Loading, Where: Edge, Group: "server", Since: "6.0.0",
 		Summary: "Lists the names of the users."},
@@ -222,7 +226,7 @@ var edgeRows = []Spec{
 		Summary: "Removes a node that is gone for good from the cluster, so that it no longer counts towards the majority."},
 	{Name: "redfence|status", Arity: 2, Flags: Loading, Where: Edge, Group: "server", Since: "redfence",
 		Summary: "Returns a map of the cluster as this node sees it."},
-	{Name: "redfence|transfer", Arity: -2, Flags: Admin | NoScript | NoMulti, Where: Edge, Group: "server", Since: "redfence", Args: "[node]", added: usersDefined, Text: errUnknownScript.Str,
+	{Name: "redfence|transfer", Arity: -2, Flags: Admin | NoScript | NoMulti, Where: Edge, Group: "server", Since: "redfence", Args: "[node]", added: rule.UsersDefined, Text: errUnknownScript.Str,
 		Summary: "Hands leadership to a node, by default the one that has most of the log, and returns the leader's name as soon as it serves."},
 }
 

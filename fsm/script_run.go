@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -36,23 +37,23 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	run := &c.s.script // one at a time, and nothing is kept of it
 	defer func() { *run = scriptRun{} }()
 	*run = scriptRun{
-		inner:    call{s: c.s, db: c.db, client: c.client, now: c.now, wall: c.s.clock.wall, stepsMax: KeysStepsMax},
+		inner:    c.s.newCall(c.db, c.client),
 		noMemory: noMemory,
 		allowOOM: p.Flags.AllowOOM,
 	}
 	start := c.s.savepoint()
 	limits := scriptLimits
-	if c.stepsMax < KeysStepsMax {
-		limits.Instructions = min(limits.Instructions, max(0, int64(c.stepsMax-c.steps)-c.cost))
+	if c.StepsMax < KeysStepsMax {
+		limits.Instructions = min(limits.Instructions, max(0, int64(c.StepsMax-c.Steps)-c.cost))
 	}
 	res := c.s.engine.Run(script.Call{
-		Program: p, Keys: keys, Args: args, Seed: c.s.draw(), ReadOnly: readOnly, Version3: !c.s.has(fullCosts), Users: c.s.has(usersDefined),
+		Program: p, Keys: keys, Args: args, Seed: c.s.draw(), ReadOnly: readOnly, Version3: !c.s.has(rule.FullCosts), Users: c.s.has(rule.UsersDefined),
 	}, run, limits)
 	c.cost += res.Instructions
-	c.steps += run.inner.steps
+	c.Steps += run.inner.Steps
 	c.hits += run.inner.hits
 	c.misses += run.inner.misses
-	if run.inner.timed && c.s.has(timePasses) {
+	if run.inner.timed && c.s.has(rule.TimePasses) {
 		// An entry has one time for all its commands, but rate limiters name each call by its own.
 		c.s.clock.wall++
 	}
@@ -84,10 +85,10 @@ const callCost = 10
 
 // Call executes one command of the script.
 func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
-	r.inner.budget = b
+	r.inner.Budget = b
 	// Looking at a text takes time, and what a write copies of it stays until the script has
 	// ended, in the undo list and in events, however often the script names the same one.
-	if !b.Spend(callCost+int64(r.inner.s.cost(0, textBytes(args)/script.BytesPerStep))) && r.inner.s.has(fullCosts) {
+	if !b.Spend(callCost+int64(r.inner.ByRule(0, textBytes(args)/script.BytesPerStep))) && r.inner.s.has(rule.FullCosts) {
 		return reply.Null // which nobody sees: the script has ended
 	}
 	name := ascii.Lower(args[0])
@@ -128,9 +129,9 @@ func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
 	return v
 }
 
-// row returns the row of a command as the entry at hand has it. CLUSTER had no subcommands before nodesListed.
+// row returns the row of a command as the entry at hand has it. CLUSTER had no subcommands before rule.NodesListed.
 func (r *scriptRun) row(name string, args []string) *Spec {
-	if name == "cluster" && !r.inner.s.has(nodesListed) {
+	if name == "cluster" && !r.inner.s.has(rule.NodesListed) {
 		return byName[name]
 	}
 	return byName[name].named(args)

@@ -4,6 +4,7 @@ import (
 	lru "container/list"
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/script"
 )
 
@@ -67,7 +68,7 @@ func (sc *scriptCache) count(c *cached, by int) {
 func (s *State) addScript(c *cached) {
 	sc := &s.scripts
 	sc.add(c)
-	for len(sc.bySHA) > ScriptCacheEntries || sc.bytes > ScriptCacheBytes && s.has(programsCounted) || sc.texts > ScriptTextsMax {
+	for len(sc.bySHA) > ScriptCacheEntries || sc.bytes > ScriptCacheBytes && s.has(rule.ProgramsCounted) || sc.texts > ScriptTextsMax {
 		sc.evict()
 	}
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -69,10 +70,8 @@ func (s *State) serveKey(p place) bool {
 
 // serveOne runs a waiter's command on a key that can serve it. If the command fails, its error is the reply, and it changes nothing.
 func (s *State) serveOne(w *waiter, key string) {
-	c := call{
-		s: s, db: w.db, client: &w.client, spec: rowOf(w.args), args: w.args,
-		now: s.clock.now, wall: s.clock.wall, stepsMax: KeysStepsMax,
-	}
+	c := s.newCall(w.db, &w.client)
+	c.spec, c.args = rowOf(w.args), w.args
 	start := s.savepoint()
 	v := c.runAtomic(func(c *call) reply.Value {
 		if bad := c.refused(c.spec, c.args); bad.IsError() { // the right may be gone since the wait began
@@ -85,7 +84,7 @@ func (s *State) serveOne(w *waiter, key string) {
 		v = errReplyTooLong
 	}
 	size := v.Size()
-	s.countServed(int64(c.steps+size/copyBytes+callCost), size)
+	s.countServed(int64(c.Steps+size/cost.CopyBytes+callCost), size)
 	s.commit()
 	s.wake(w, Answer{Value: v})
 }

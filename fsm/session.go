@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/tidwall/btree"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // session is one lease over many locks: when it ends, the same entry releases all of them. A session never changes: a new one takes its
@@ -202,7 +204,7 @@ func (sn *Snapshot) writeSessions(sw *snapshotWriter) {
 		sw.int(x.deadline)
 		sw.int(x.since)
 		sw.client(x.client)
-		if sw.format >= byte(holdsNamed) {
+		if sw.format >= byte(rule.HoldsNamed) {
 			sw.uint(x.connection)
 		}
 		return sw.err == nil
@@ -212,7 +214,7 @@ func (sn *Snapshot) writeSessions(sw *snapshotWriter) {
 func (s *State) readSessions(sr *snapshotReader) {
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		x := &session{id: sr.uint(), name: sr.text(), ttl: sr.int(), deadline: sr.int(), since: sr.int(), client: sr.client()}
-		if s.format >= byte(holdsNamed) {
+		if s.format >= byte(rule.HoldsNamed) {
 			x.connection = sr.uint()
 		}
 		if _, twice := s.sessions.find(x.id); sr.err == nil && (twice || x.id == 0) {

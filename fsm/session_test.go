@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // TestSessionTokensAreBounded: P8. The reply to SESSION.KEEPALIVE TOKENS of a full session doesn't grow with names and owners, and is
@@ -27,7 +29,7 @@ func TestSessionTokensAreBounded(t *testing.T) {
 
 // TestSessionTokensInOlderEntries: P6. An entry of the version before TOKENS refuses the option as nodes of that version do.
 func TestSessionTokensInOlderEntries(t *testing.T) {
-	m := newMachineOf(t, 0, byte(sessionLocksListed)-1)
+	m := newMachineOf(t, 0, byte(rule.SessionLocksListed)-1)
 	session := m.do("session.open 1000").Int
 	for _, option := range []string{"tokens", "other", "tokens tokens"} {
 		if v := m.do(fmt.Sprintf("session.keepalive %d %s", session, option)); v.Str != WrongArity("session.keepalive").Str {

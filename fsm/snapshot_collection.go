@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/internal/collection"
+import (
+	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/rule"
+)
 
 // writeValue writes the elements of a record that is no string. Two values that give the same replies have the same bytes.
 func (sw *snapshotWriter) writeValue(v collection.Collection) {
@@ -63,7 +66,7 @@ func (sr *snapshotReader) readCollection(kind valueKind) collection.Collection {
 
 // writeFieldLeases writes the leases of a hash's fields. Snapshots of older feature levels have none.
 func (sw *snapshotWriter) writeFieldLeases(h *collection.Hash) {
-	if sw.format < byte(fieldsLeased) {
+	if sw.format < byte(rule.FieldsLeased) {
 		return
 	}
 	if sw.uint(uint64(h.Leased())); h.Leased() > 0 {

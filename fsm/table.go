@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -59,8 +60,8 @@ type Spec struct {
 	Summary           string        // one line
 	Text              string        // of an Absent one: the error, "" for unknown command
 	contains          bool          // it is named by its first argument, too: "script" has the rows "script|load", ...
-	added             rule          // in older entries the command is unknown, as to nodes that lack it; scripts get Text
-	widened           rule          // in older entries the command takes exactly as many arguments as Arity says at least
+	added             rule.Rule     // in older entries the command is unknown, as to nodes that lack it; scripts get Text
+	widened           rule.Rule     // in older entries the command takes exactly as many arguments as Arity says at least
 	id                int           // in ACLCommands
 	access            [2]acl.Access // to its first key and to the others
 	run               func(*call) reply.Value

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/tests/seed"
 )
 
@@ -245,7 +246,7 @@ func TestOlderScriptsSeeNoNodes(t *testing.T) {
 		"sentinel','masters":            {"ERR Unknown Redis command called from script", "ERR This Redis command is not allowed from script"},
 		"sentinel','failover','x":       {"ERR Unknown Redis command called from script", "ERR Unknown Redis command called from script"},
 	} {
-		for i, version := range []byte{byte(nodesListed) - 1, byte(nodesListed)} {
+		for i, version := range []byte{byte(rule.NodesListed) - 1, byte(rule.NodesListed)} {
 			m := newMachineOf(t, 0, version)
 			if v := m.do("eval return(redis.pcall('" + command + "')) 0"); !strings.HasPrefix(v.Str, errors[i]) {
 				t.Errorf("version %d: %s: %q, want %q", version, command, v.Str, errors[i])

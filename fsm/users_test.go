@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -61,7 +62,7 @@ func TestRightsEndWithTheirEntry(t *testing.T) {
 
 // TestOlderEntriesHaveNoUsers: while nodes of an older release are members, all replicas must do the same.
 func TestOlderEntriesHaveNoUsers(t *testing.T) {
-	m := newMachineOf(t, 0, byte(usersDefined)-1)
+	m := newMachineOf(t, 0, byte(rule.UsersDefined)-1)
 	wantText(t, m.do("_acl setuser team on"), "ERR unknown command '_acl', with args beginning with: 'setuser'")
 	wantText(t, m.as("team", "set a 1"), "OK")
 	info := m.do("lock.info a")

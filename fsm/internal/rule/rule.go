@@ -1,0 +1,71 @@
+// Package rule names the changes in the effect of entries, each with the first entry version that has it.
+//
+// Entries of older versions keep their effects: while a cluster is upgraded, nodes of an older release apply the same entries, and all
+// replicas must reach the same state. A new command needs a rule, too: older nodes reply that they don't know it.
+package rule
+
+// Rule is a change in the effect of entries. Its value is the first version of an entry that has it.
+type Rule byte
+
+// In reports whether entries of a version have the rule.
+func (r Rule) In(version byte) bool { return version >= byte(r) }
+
+const (
+	// FullCosts: scripts pay for the length of strings, and commands for all that they look at. See cost.Meter and
+	// script.Call.Version3.
+	FullCosts Rule = 4
+	// WholeTransactions: a MULTI that needs memory changes nothing while the memory limit is exceeded.
+	WholeTransactions Rule = 4
+	// SessionsLeft: a lock leaves its session when it gets a lease of its own, or none by PERSIST.
+	SessionsLeft Rule = 4
+	// ClearRefusals: SET with NX or GET never answers as if the lock had been granted if it wasn't.
+	ClearRefusals Rule = 4
+	// NamesReserved: RENAMENX, COPY and MOVE take no name that is reserved for a waiting command.
+	NamesReserved Rule = 4
+	// SetnxGrants: a lease that a script or MULTI gives a key after its SETNX is noted as Answer.Grant.
+	SetnxGrants Rule = 4
+	// DeferralsMarked: a snapshot says of a cached reply whether its command was deferred. See fsm.Deferred.
+	DeferralsMarked Rule = 4
+	// SessionEndsReservations: a reservation whose session has ended no longer hides the other holders of a lock, and
+	// overdue holders end with the delay before them.
+	SessionEndsReservations Rule = 4
+	// OwnersBounded: a value longer than OwnerMax is no owner of a lock.
+	OwnersBounded Rule = 4
+	// WallStepsBack: the wall clock may step back while no key exists.
+	WallStepsBack Rule = 4
+	// TimePasses: a script that has called TIME moves the wall clock by a microsecond.
+	TimePasses Rule = 4
+	// OptionsInASCII: the letter ſ is no S in the option WITHSCORE.
+	OptionsInASCII Rule = 4
+	// ProgramsCounted: the script cache is bounded by the size of compiled scripts, not of their texts.
+	ProgramsCounted Rule = 4
+
+	// LateRefused: batches are refused if the entry's term is later than its stamp's.
+	LateRefused Rule = 5
+	// TypesMatched: no key has the type "", which SCAN took for any.
+	TypesMatched Rule = 5
+
+	// UsersDefined: a cluster has users, and checks what they may do. LOCK.INFO names them.
+	UsersDefined Rule = 7
+
+	// NodesListed: CLUSTER has subcommands, and SENTINEL exists. Scripts see it by the errors that they get.
+	NodesListed Rule = 8
+	// ValuesCompared: SET and DELEX have the conditions IFNE, IFDEQ and IFDNE, too, and there are DELIFEQ, DIGEST and MSETEX.
+	ValuesCompared Rule = 8
+	// FieldsLeased: the fields of a hash can have leases of their own.
+	FieldsLeased Rule = 8
+	// HoldsNamed: LOCK commands have the options HOLD and EPHEMERAL.
+	HoldsNamed Rule = 8
+
+	// MembersFenced: the fields of a hash and the members of a sorted set have fencing tokens. See fsm/member_token.go.
+	MembersFenced Rule = 9
+	// SessionLocksListed: SESSION.KEEPALIVE has the option TOKENS.
+	SessionLocksListed Rule = 9
+
+	// ForeignNamed: the rules of a user may name commands and categories that Redfence lacks. See command.ForeignCommands.
+	ForeignNamed Rule = 11
+	// LockChannelsGuarded: the channel of a lock's events needs the right to its key.
+	LockChannelsGuarded Rule = 11
+	// CursorsHidden: a cursor of LOCK.LIST has no name that the user may not read.
+	CursorsHidden Rule = 11
+)
