@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
@@ -17,8 +18,8 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	if index <= s.applied {
 		return Result{Index: index}, nil
 	}
-	defer s.rooms.reuse()
-	e, err := decodeEntry(data, &s.rooms)
+	defer s.arena.Reset()
+	e, err := entry.Decode(data, &s.arena)
 	if err != nil {
 		return Result{}, err
 	}
@@ -100,8 +101,8 @@ func (s *State) keyEvent(d *database, class byte, name, key string) {
 func (s *State) has(r rule.Rule) bool { return r.In(s.entry) }
 
 // arityFits reports whether n arguments, with the name, are as many as a command takes by the rules of the entry at hand.
-func (s *State) arityFits(x *Spec, n int) bool {
-	if x.widened != 0 && !s.has(x.widened) {
+func (s *State) arityFits(x *row, n int) bool {
+	if x.Widened != 0 && !s.has(x.Widened) {
 		return n == -x.Arity
 	}
 	return x.ArityFits(n)

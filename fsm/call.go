@@ -13,7 +13,7 @@ import (
 type call struct {
 	cost.Meter // its limit is KeysStepsMax, or SmallSteps when the entry has no time for more
 	s          *State
-	spec       *Spec
+	spec       *row
 	args       []string // args[0] is the name in lower case
 	db         *database
 	client     *Client
@@ -37,10 +37,14 @@ type call struct {
 	wonAbove, won uint64
 }
 
-// newCall returns a call at the state machine's time, with the full limit of steps.
+// newMeter returns a meter with the full limit of steps and the prices of the entry at hand.
+func (s *State) newMeter() cost.Meter {
+	return cost.Meter{StepsMax: KeysStepsMax, Full: s.has(rule.FullCosts)}
+}
+
+// newCall returns a call at the state machine's time.
 func (s *State) newCall(d *database, client *Client) call {
-	meter := cost.Meter{StepsMax: KeysStepsMax, Full: s.has(rule.FullCosts)}
-	return call{Meter: meter, s: s, db: d, client: client, now: s.clock.now, wall: s.clock.wall}
+	return call{Meter: s.newMeter(), s: s, db: d, client: client, now: s.clock.now, wall: s.clock.wall}
 }
 
 // lookup caches the record that a call looked up last, nil for none. The record may have passed its end. The cache is valid until a

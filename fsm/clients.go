@@ -83,8 +83,8 @@ func (cs *clients) remember(info *clientInfo) {
 	}
 }
 
-// texts returns the client as a snapshot has it, with its user only if that is not the default one.
-func (c *Client) texts() []string {
+// clientTexts returns the client as a snapshot has it, with its user only if that is not the default one.
+func clientTexts(c *Client) []string {
 	texts := []string{c.Name, c.Addr, c.Library, c.Node}
 	if c.User != "" {
 		texts = append(texts, c.User)
@@ -109,4 +109,23 @@ func cloneClient(c *Client) Client {
 		Name: strings.Clone(c.Name), Addr: strings.Clone(c.Addr),
 		Library: strings.Clone(c.Library), Node: strings.Clone(c.Node), User: strings.Clone(c.User),
 	}
+}
+
+// sourceOf returns the user and the address of a client, with a space between them: no user has one in the name.
+func sourceOf(c *Client) string { return userName(c.User) + " " + c.Addr }
+
+// describeClient returns a text about a client for people: its user, its name, its library and its host, as far as known. The port is left out: it differs
+// for each connection.
+func describeClient(c *Client) string {
+	host := c.Addr
+	if i := strings.LastIndexByte(host, ':'); i >= 0 {
+		host = host[:i]
+	}
+	parts := make([]string, 0, 4)
+	for _, p := range []string{c.User, c.Name, c.Library, host} {
+		if p != "" {
+			parts = append(parts, p)
+		}
+	}
+	return strings.Join(parts, " ")
 }

@@ -4,56 +4,49 @@ import (
 	"math"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-var expireRows = []Spec{
-	{
-		Name: "expire", Arity: -3, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+var expireRows = []row{
+	{run: func(c *call) reply.Value { return c.expire(inSeconds) }, Spec: &Spec{
+		Name: "expire", Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
 		Group: "generic", Since: "1.0.0", Args: "key seconds [NX | XX | GT | LT]", Summary: "Set a key's time to live in seconds",
-		run: func(c *call) reply.Value { return c.expire(inSeconds) },
-	},
-	{
-		Name: "pexpire", Arity: -3, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+	}},
+	{run: func(c *call) reply.Value { return c.expire(inMillis) }, Spec: &Spec{
+		Name: "pexpire", Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
 		Group: "generic", Since: "2.6.0", Args: "key milliseconds [NX | XX | GT | LT]", Summary: "Set a key's time to live in milliseconds",
-		run: func(c *call) reply.Value { return c.expire(inMillis) },
-	},
-	{
-		Name: "expireat", Arity: -3, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+	}},
+	{run: func(c *call) reply.Value { return c.expire(atSeconds) }, Spec: &Spec{
+		Name: "expireat", Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
 		Group: "generic", Since: "1.2.0", Args: "key unix-seconds [NX | XX | GT | LT]", Summary: "Set the expiration for a key as a UNIX timestamp",
-		run: func(c *call) reply.Value { return c.expire(atSeconds) },
-	},
-	{
-		Name: "pexpireat", Arity: -3, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+	}},
+	{run: func(c *call) reply.Value { return c.expire(atMillis) }, Spec: &Spec{
+		Name: "pexpireat", Arity: -3, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
 		Group: "generic", Since: "2.6.0", Args: "key unix-milliseconds [NX | XX | GT | LT]", Summary: "Set the expiration for a key as a UNIX timestamp specified in milliseconds",
-		run: func(c *call) reply.Value { return c.expire(atMillis) },
-	},
-	{
-		Name: "ttl", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+	}},
+	{run: func(c *call) reply.Value { return c.timeLeft(inSeconds) }, Spec: &Spec{
+		Name: "ttl", Arity: 2, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
 		Group: "generic", Since: "1.0.0", Args: "key", Summary: "Get the time to live for a key in seconds",
-		run: func(c *call) reply.Value { return c.timeLeft(inSeconds) },
-	},
-	{
-		Name: "pttl", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+	}},
+	{run: func(c *call) reply.Value { return c.timeLeft(inMillis) }, Spec: &Spec{
+		Name: "pttl", Arity: 2, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
 		Group: "generic", Since: "2.6.0", Args: "key", Summary: "Get the time to live for a key in milliseconds",
-		run: func(c *call) reply.Value { return c.timeLeft(inMillis) },
-	},
-	{
-		Name: "expiretime", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+	}},
+	{run: func(c *call) reply.Value { return c.timeLeft(atSeconds) }, Spec: &Spec{
+		Name: "expiretime", Arity: 2, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
 		Group: "generic", Since: "7.0.0", Args: "key", Summary: "Get the expiration Unix timestamp for a key",
-		run: func(c *call) reply.Value { return c.timeLeft(atSeconds) },
-	},
-	{
-		Name: "pexpiretime", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+	}},
+	{run: func(c *call) reply.Value { return c.timeLeft(atMillis) }, Spec: &Spec{
+		Name: "pexpiretime", Arity: 2, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
 		Group: "generic", Since: "7.0.0", Args: "key", Summary: "Get the expiration Unix timestamp for a key in milliseconds",
-		run: func(c *call) reply.Value { return c.timeLeft(atMillis) },
-	},
-	{
-		Name: "persist", Arity: 2, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "generic", Since: "2.2.0", Args: "key", Summary: "Remove the expiration from a key", run: runPersist,
-	},
+	}},
+	{run: runPersist, Spec: &Spec{
+		Name: "persist", Arity: 2, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
+		Group: "generic", Since: "2.2.0", Args: "key", Summary: "Remove the expiration from a key",
+	}},
 }
 
 // expireOptions are the conditions of EXPIRE and its relatives.
@@ -84,7 +77,7 @@ func (o *expireOptions) several() bool {
 func (o *expireOptions) parse(args []string) reply.Value {
 	for _, a := range args {
 		if !o.add(ascii.Lower(a)) {
-			return errorLine("ERR Unsupported option " + cut(a, len(a)))
+			return command.ErrorLine("ERR Unsupported option " + command.Cut(a, len(a)))
 		}
 	}
 	if o.nx && (o.xx || o.gt || o.lt) {

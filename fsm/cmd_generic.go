@@ -12,27 +12,27 @@ import (
 
 var genericRows = slices.Concat(keyRows, objectRows, moveRows, walkRows)
 
-var keyRows = []Spec{
-	{
-		Name: "del", Arity: -2, Flags: Write, Where: Machine, First: 1, Last: -1, Step: 1,
-		Group: "generic", Since: "1.0.0", Args: "key [key ...]", Summary: "Delete a key", run: runDel,
-	},
-	{
-		Name: "unlink", Arity: -2, Flags: Write | Fast, Where: Machine, First: 1, Last: -1, Step: 1,
-		Group: "generic", Since: "4.0.0", Args: "key [key ...]", Summary: "Delete a key, as DEL does", run: runDel,
-	},
-	{
-		Name: "exists", Arity: -2, Flags: Read | Fast, Where: Machine, First: 1, Last: -1, Step: 1,
-		Group: "generic", Since: "1.0.0", Args: "key [key ...]", Summary: "Determine if a key exists", run: runExists,
-	},
-	{
-		Name: "touch", Arity: -2, Flags: Read | Fast, Where: Machine, First: 1, Last: -1, Step: 1,
-		Group: "generic", Since: "3.2.1", Args: "key [key ...]", Summary: "Count the keys that exist: access times are not kept", run: runExists,
-	},
-	{
-		Name: "type", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "generic", Since: "1.0.0", Args: "key", Summary: "Determine the type stored at key", run: runType,
-	},
+var keyRows = []row{
+	{run: runDel, Spec: &Spec{
+		Name: "del", Arity: -2, Flags: Write, First: 1, Last: -1, Step: 1,
+		Group: "generic", Since: "1.0.0", Args: "key [key ...]", Summary: "Delete a key",
+	}},
+	{run: runDel, Spec: &Spec{
+		Name: "unlink", Arity: -2, Flags: Write | Fast, First: 1, Last: -1, Step: 1,
+		Group: "generic", Since: "4.0.0", Args: "key [key ...]", Summary: "Delete a key, as DEL does",
+	}},
+	{run: runExists, Spec: &Spec{
+		Name: "exists", Arity: -2, Flags: Read | Fast, First: 1, Last: -1, Step: 1,
+		Group: "generic", Since: "1.0.0", Args: "key [key ...]", Summary: "Determine if a key exists",
+	}},
+	{run: runExists, Spec: &Spec{
+		Name: "touch", Arity: -2, Flags: Read | Fast, First: 1, Last: -1, Step: 1,
+		Group: "generic", Since: "3.2.1", Args: "key [key ...]", Summary: "Count the keys that exist: access times are not kept",
+	}},
+	{run: runType, Spec: &Spec{
+		Name: "type", Arity: 2, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
+		Group: "generic", Since: "1.0.0", Args: "key", Summary: "Determine the type stored at key",
+	}},
 }
 
 func runDel(c *call) reply.Value {
@@ -68,31 +68,31 @@ func runType(c *call) reply.Value {
 	return reply.Simple(kindNames[r.kind])
 }
 
-var objectRows = []Spec{
-	{
-		Name: "object", Arity: -2, Where: Machine, Group: "generic", Since: "2.2.3", Args: "subcommand key",
-		Summary: "A container for object introspection commands", run: runContainer,
-	},
-	{
-		Name: "object|encoding", Arity: 3, Flags: Read, Where: Machine, First: 2, Last: 2, Step: 1,
-		Group: "generic", Since: "2.2.3", Args: "key", Summary: "How Redis would store the value", run: runObjectEncoding,
-	},
-	{
-		Name: "object|refcount", Arity: 3, Flags: Read, Where: Machine, First: 2, Last: 2, Step: 1,
-		Group: "generic", Since: "2.2.3", Args: "key", Summary: "1: values are not shared", run: runObjectRefCount,
-	},
-	{
-		Name: "object|freq", Arity: 3, Flags: Read, Where: Machine, First: 2, Last: 2, Step: 1,
-		Group: "generic", Since: "4.0.0", Args: "key", Summary: "Refused: access frequencies are not kept", run: runObjectFreq,
-	},
-	{
-		Name: "object|idletime", Arity: 3, Flags: Read, Where: Machine, First: 2, Last: 2, Step: 1,
-		Group: "generic", Since: "2.2.3", Args: "key", Summary: "Refused: access times are not kept", run: runObjectIdleTime,
-	},
-	{
-		Name: "object|help", Arity: 2, Flags: Read, Where: Machine,
-		Group: "generic", Since: "6.2.0", Summary: "Show helpful text about the different subcommands", run: runObjectHelp,
-	},
+var objectRows = []row{
+	{run: runContainer, Spec: &Spec{
+		Name: "object", Arity: -2, Group: "generic", Since: "2.2.3", Args: "subcommand key",
+		Summary: "A container for object introspection commands",
+	}},
+	{run: runObjectEncoding, Spec: &Spec{
+		Name: "object|encoding", Arity: 3, Flags: Read, First: 2, Last: 2, Step: 1,
+		Group: "generic", Since: "2.2.3", Args: "key", Summary: "How Redis would store the value",
+	}},
+	{run: runObjectRefCount, Spec: &Spec{
+		Name: "object|refcount", Arity: 3, Flags: Read, First: 2, Last: 2, Step: 1,
+		Group: "generic", Since: "2.2.3", Args: "key", Summary: "1: values are not shared",
+	}},
+	{run: runObjectFreq, Spec: &Spec{
+		Name: "object|freq", Arity: 3, Flags: Read, First: 2, Last: 2, Step: 1,
+		Group: "generic", Since: "4.0.0", Args: "key", Summary: "Refused: access frequencies are not kept",
+	}},
+	{run: runObjectIdleTime, Spec: &Spec{
+		Name: "object|idletime", Arity: 3, Flags: Read, First: 2, Last: 2, Step: 1,
+		Group: "generic", Since: "2.2.3", Args: "key", Summary: "Refused: access times are not kept",
+	}},
+	{run: runObjectHelp, Spec: &Spec{
+		Name: "object|help", Arity: 2, Flags: Read,
+		Group: "generic", Since: "6.2.0", Summary: "Show helpful text about the different subcommands",
+	}},
 }
 
 // runContainer answers a container command of the log that names no subcommand.

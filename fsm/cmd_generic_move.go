@@ -11,23 +11,23 @@ import (
 // Commands that give a record another name or place. What a key gets by them is
 // a new grant with a token of its own.
 
-var moveRows = []Spec{
-	{
-		Name: "rename", Arity: 3, Flags: Write, Where: Machine, First: 1, Last: 2, Step: 1,
-		Group: "generic", Since: "1.0.0", Args: "key newkey", Summary: "Rename a key", run: runRename,
-	},
-	{
-		Name: "renamenx", Arity: 3, Flags: Write | Fast, Where: Machine, First: 1, Last: 2, Step: 1,
-		Group: "generic", Since: "1.0.0", Args: "key newkey", Summary: "Rename a key, only if the new key does not exist", run: runRenameNX,
-	},
-	{
-		Name: "copy", Arity: -3, Flags: Write | DenyOOM, Where: Machine, First: 1, Last: 2, Step: 1,
-		Group: "generic", Since: "6.2.0", Args: "source destination [DB destination-db] [REPLACE]", Summary: "Copy a key", run: runCopy,
-	},
-	{
-		Name: "move", Arity: 3, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "generic", Since: "1.0.0", Args: "key db", Summary: "Move a key to another database", run: runMove,
-	},
+var moveRows = []row{
+	{run: runRename, Spec: &Spec{
+		Name: "rename", Arity: 3, Flags: Write, First: 1, Last: 2, Step: 1,
+		Group: "generic", Since: "1.0.0", Args: "key newkey", Summary: "Rename a key",
+	}},
+	{run: runRenameNX, Spec: &Spec{
+		Name: "renamenx", Arity: 3, Flags: Write | Fast, First: 1, Last: 2, Step: 1,
+		Group: "generic", Since: "1.0.0", Args: "key newkey", Summary: "Rename a key, only if the new key does not exist",
+	}},
+	{run: runCopy, Spec: &Spec{
+		Name: "copy", Arity: -3, Flags: Write | DenyOOM, First: 1, Last: 2, Step: 1,
+		Group: "generic", Since: "6.2.0", Args: "source destination [DB destination-db] [REPLACE]", Summary: "Copy a key",
+	}},
+	{run: runMove, Spec: &Spec{
+		Name: "move", Arity: 3, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
+		Group: "generic", Since: "1.0.0", Args: "key db", Summary: "Move a key to another database",
+	}},
 }
 
 // grantAs stores what src holds as another key's, in c.db.

@@ -14,32 +14,32 @@ import (
 // Commands that look at all keys of a database. They cover this side's records
 // in the order of their keys.
 
-var walkRows = []Spec{
-	{
-		Name: "keys", Arity: 2, Flags: Read | Walks, Where: Machine,
-		Group: "generic", Since: "1.0.0", Args: "pattern", Summary: "Find all keys matching the given pattern", run: runKeys,
-	},
-	{
-		Name: "scan", Arity: -2, Flags: Read | Walks, Where: Machine,
-		Group: "generic", Since: "2.8.0", Args: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Summary: "Incrementally iterate the keys space", run: runScan,
-	},
-	{
+var walkRows = []row{
+	{run: runKeys, Spec: &Spec{
+		Name: "keys", Arity: 2, Flags: Read | Walks,
+		Group: "generic", Since: "1.0.0", Args: "pattern", Summary: "Find all keys matching the given pattern",
+	}},
+	{run: runScan, Spec: &Spec{
+		Name: "scan", Arity: -2, Flags: Read | Walks,
+		Group: "generic", Since: "2.8.0", Args: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Summary: "Incrementally iterate the keys space",
+	}},
+	{run: runRandomKey, Spec: &Spec{
 		// Not Read, though it changes nothing: what it draws comes with an entry.
-		Name: "randomkey", Arity: 1, Where: Machine,
-		Group: "generic", Since: "1.0.0", Summary: "Return a random key from the keyspace", run: runRandomKey,
-	},
-	{
-		Name: "dbsize", Arity: 1, Flags: Read | Fast, Where: Machine,
-		Group: "server", Since: "1.0.0", Summary: "Return the number of keys in the selected database", run: runDBSize,
-	},
-	{
-		Name: "flushdb", Arity: -1, Flags: Write, Where: Machine,
-		Group: "server", Since: "1.0.0", Args: "[ASYNC | SYNC]", Summary: "Remove all keys from the current database", run: runFlushDB,
-	},
-	{
-		Name: "flushall", Arity: -1, Flags: Write, Where: Machine,
-		Group: "server", Since: "1.0.0", Args: "[ASYNC | SYNC]", Summary: "Remove all keys from all databases", run: runFlushAll,
-	},
+		Name: "randomkey", Arity: 1,
+		Group: "generic", Since: "1.0.0", Summary: "Return a random key from the keyspace",
+	}},
+	{run: runDBSize, Spec: &Spec{
+		Name: "dbsize", Arity: 1, Flags: Read | Fast,
+		Group: "server", Since: "1.0.0", Summary: "Return the number of keys in the selected database",
+	}},
+	{run: runFlushDB, Spec: &Spec{
+		Name: "flushdb", Arity: -1, Flags: Write,
+		Group: "server", Since: "1.0.0", Args: "[ASYNC | SYNC]", Summary: "Remove all keys from the current database",
+	}},
+	{run: runFlushAll, Spec: &Spec{
+		Name: "flushall", Arity: -1, Flags: Write,
+		Group: "server", Since: "1.0.0", Args: "[ASYNC | SYNC]", Summary: "Remove all keys from all databases",
+	}},
 }
 
 func runKeys(c *call) reply.Value {
@@ -248,7 +248,7 @@ func (c *call) flush() {
 	if len(records) > 0 {
 		c.s.events = append(c.s.events, Event{
 			Kind: LockChanged, Space: SharedSpace, DB: c.db.num, Name: "flush",
-			Owner: c.client.source(), Payload: c.client.describe(), Node: strings.Clone(c.client.Node),
+			Owner: sourceOf(c.client), Payload: describeClient(c.client), Node: strings.Clone(c.client.Node),
 		})
 	}
 	if c.s.KeyEvents && len(records) > 0 {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
@@ -10,25 +11,25 @@ import (
 
 // Commands that read or write fields of a hash together with their leases.
 
-var hashExRows = []Spec{
-	{
-		Name: "hgetex", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+var hashExRows = []row{
+	{run: runHGetEx, Spec: &Spec{
+		Name: "hgetex", Arity: -5, Flags: Write | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "8.0.0",
 		Args:    "key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST] FIELDS numfields field [field ...]",
-		Summary: "Get the values of hash fields and optionally set their expiration", run: runHGetEx,
-	},
-	{
-		Name: "hsetex", Arity: -6, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Get the values of hash fields and optionally set their expiration",
+	}},
+	{run: runHSetEx, Spec: &Spec{
+		Name: "hsetex", Arity: -6, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "8.0.0",
 		Args: "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL] " +
 			"FIELDS numfields field value [field value ...]",
-		Summary: "Set hash fields to values and optionally set their expiration", run: runHSetEx,
-	},
-	{
-		Name: "hgetdel", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Set hash fields to values and optionally set their expiration",
+	}},
+	{run: runHGetDel, Spec: &Spec{
+		Name: "hgetdel", Arity: -5, Flags: Write | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "8.0.0", Args: "key FIELDS numfields field [field ...]",
-		Summary: "Get the values of hash fields and delete the fields", run: runHGetDel,
-	},
+		Summary: "Get the values of hash fields and delete the fields",
+	}},
 }
 
 var (
@@ -79,7 +80,7 @@ func (c *call) fieldOptions(width int, keep string) (o fieldOptions, bad reply.V
 			}
 			o.fnx, o.fxx = ascii.Is(option, "fnx"), ascii.Is(option, "fxx")
 		default:
-			return o, errorLine(errUnknownArgument + cut(option, len(option)))
+			return o, command.ErrorLine(errUnknownArgument + command.Cut(option, len(option)))
 		}
 	}
 	if o.fields == nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/rule"
@@ -13,52 +14,52 @@ import (
 
 // Commands for the leases of a hash's fields. cmd_hash_ex.go has those that also read or write the fields.
 
-var hashLeaseRows = []Spec{
-	{
-		Name: "hexpire", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+var hashLeaseRows = []row{
+	{run: func(c *call) reply.Value { return c.hashExpire(inSeconds) }, Spec: &Spec{
+		Name: "hexpire", Arity: -6, Flags: Write | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
-		Summary: "Set the time to live of hash fields in seconds", run: func(c *call) reply.Value { return c.hashExpire(inSeconds) },
-	},
-	{
-		Name: "hpexpire", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Set the time to live of hash fields in seconds",
+	}},
+	{run: func(c *call) reply.Value { return c.hashExpire(inMillis) }, Spec: &Spec{
+		Name: "hpexpire", Arity: -6, Flags: Write | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
-		Summary: "Set the time to live of hash fields in milliseconds", run: func(c *call) reply.Value { return c.hashExpire(inMillis) },
-	},
-	{
-		Name: "hexpireat", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Set the time to live of hash fields in milliseconds",
+	}},
+	{run: func(c *call) reply.Value { return c.hashExpire(atSeconds) }, Spec: &Spec{
+		Name: "hexpireat", Arity: -6, Flags: Write | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key unix-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
-		Summary: "Set the expiration of hash fields as a UNIX timestamp", run: func(c *call) reply.Value { return c.hashExpire(atSeconds) },
-	},
-	{
-		Name: "hpexpireat", Arity: -6, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Set the expiration of hash fields as a UNIX timestamp",
+	}},
+	{run: func(c *call) reply.Value { return c.hashExpire(atMillis) }, Spec: &Spec{
+		Name: "hpexpireat", Arity: -6, Flags: Write | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key unix-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
-		Summary: "Set the expiration of hash fields as a UNIX timestamp in milliseconds", run: func(c *call) reply.Value { return c.hashExpire(atMillis) },
-	},
-	{
-		Name: "httl", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Set the expiration of hash fields as a UNIX timestamp in milliseconds",
+	}},
+	{run: func(c *call) reply.Value { return c.hashTimeLeft(inSeconds) }, Spec: &Spec{
+		Name: "httl", Arity: -5, Flags: Read | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
-		Summary: "Get the time to live of hash fields in seconds", run: func(c *call) reply.Value { return c.hashTimeLeft(inSeconds) },
-	},
-	{
-		Name: "hpttl", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Get the time to live of hash fields in seconds",
+	}},
+	{run: func(c *call) reply.Value { return c.hashTimeLeft(inMillis) }, Spec: &Spec{
+		Name: "hpttl", Arity: -5, Flags: Read | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
-		Summary: "Get the time to live of hash fields in milliseconds", run: func(c *call) reply.Value { return c.hashTimeLeft(inMillis) },
-	},
-	{
-		Name: "hexpiretime", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Get the time to live of hash fields in milliseconds",
+	}},
+	{run: func(c *call) reply.Value { return c.hashTimeLeft(atSeconds) }, Spec: &Spec{
+		Name: "hexpiretime", Arity: -5, Flags: Read | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
-		Summary: "Get the expiration of hash fields as a UNIX timestamp", run: func(c *call) reply.Value { return c.hashTimeLeft(atSeconds) },
-	},
-	{
-		Name: "hpexpiretime", Arity: -5, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Get the expiration of hash fields as a UNIX timestamp",
+	}},
+	{run: func(c *call) reply.Value { return c.hashTimeLeft(atMillis) }, Spec: &Spec{
+		Name: "hpexpiretime", Arity: -5, Flags: Read | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
-		Summary: "Get the expiration of hash fields as a UNIX timestamp in milliseconds", run: func(c *call) reply.Value { return c.hashTimeLeft(atMillis) },
-	},
-	{
-		Name: "hpersist", Arity: -5, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.FieldsLeased, Text: errUnknownScript.Str,
+		Summary: "Get the expiration of hash fields as a UNIX timestamp in milliseconds",
+	}},
+	{run: runHPersist, Spec: &Spec{
+		Name: "hpersist", Arity: -5, Flags: Write | Fast, First: 1, Last: 1, Step: 1, Added: rule.FieldsLeased, Text: command.UnknownInScript,
 		Group: "hash", Since: "7.4.0", Args: "key FIELDS numfields field [field ...]",
-		Summary: "Remove the expiration of hash fields", run: runHPersist,
-	},
+		Summary: "Remove the expiration of hash fields",
+	}},
 }
 
 var (
@@ -156,7 +157,7 @@ func hashExpireArgs(args []string) (fields []string, o expireOptions, bad reply.
 		case "nx", "xx", "gt", "lt":
 			o.add(word)
 		default:
-			return nil, o, errorLine(errUnknownArgument + cut(args[i], len(args[i])))
+			return nil, o, command.ErrorLine(errUnknownArgument + command.Cut(args[i], len(args[i])))
 		}
 	}
 	if fields == nil {

@@ -7,17 +7,17 @@ import (
 
 // Commands that answer about a lock and its fencing token, whichever command made it.
 
-var lockRows = []Spec{
-	{
-		Name: "lock.token", Arity: -2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+var lockRows = []row{
+	{run: runLockToken, Spec: &Spec{
+		Name: "lock.token", Arity: -2, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "key [owner]",
-		Summary: "Returns the fencing token of the owner: the value of a string, a field of a hash or a member of a sorted set; null if it doesn't hold key. Without an owner, for operators: the token of the key", run: runLockToken,
-	},
-	{
-		Name: "lock.check", Arity: 3, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+		Summary: "Returns the fencing token of the owner: the value of a string, a field of a hash or a member of a sorted set; null if it doesn't hold key. Without an owner, for operators: the token of the key",
+	}},
+	{run: runLockCheck, Spec: &Spec{
+		Name: "lock.check", Arity: 3, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "key token",
-		Summary: "Returns 1 if the grant with that fencing token still holds key, else 0", run: runLockCheck,
-	},
+		Summary: "Returns 1 if the grant with that fencing token still holds key, else 0",
+	}},
 }
 
 // tokenOf returns the fencing token of the grant that r belongs to. On the shared port a record is a grant of its own. On the

@@ -12,22 +12,22 @@ import (
 
 // Commands that acquire, extend and release locks. See lock for the states of a lock.
 
-var acquireRows = []Spec{
-	{
-		Name: "lock.acquire", Arity: -4, Flags: Write | DenyOOM | Blocking, want: wantLock, Where: Machine, First: 1, Last: 1, Step: 1,
+var acquireRows = []row{
+	{run: runLockAcquire, want: wantLock, Spec: &Spec{
+		Name: "lock.acquire", Arity: -4, Flags: Write | DenyOOM | Blocking, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [SESSION id] [DELAY ms] [NOTE text] [REENTRANT | HOLD id | EPHEMERAL]",
-		Summary: "Takes a lock, and waits for it if WAIT says so. Returns the fencing token and the lease, or null if another owner holds the lock. An owner that asks again gets the same token", run: runLockAcquire,
-	},
-	{
-		Name: "lock.extend", Arity: -4, widened: rule.HoldsNamed, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+		Summary: "Takes a lock, and waits for it if WAIT says so. Returns the fencing token and the lease, or null if another owner holds the lock. An owner that asks again gets the same token",
+	}},
+	{run: runLockExtend, Spec: &Spec{
+		Name: "lock.extend", Arity: -4, Widened: rule.HoldsNamed, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name owner ttl-ms [HOLD id]",
-		Summary: "Makes the owner's lease end ttl-ms from now. Returns 1, or 0 if the owner does not hold the lock", run: runLockExtend,
-	},
-	{
-		Name: "lock.release", Arity: -3, widened: rule.HoldsNamed, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+		Summary: "Makes the owner's lease end ttl-ms from now. Returns 1, or 0 if the owner does not hold the lock",
+	}},
+	{run: runLockRelease, Spec: &Spec{
+		Name: "lock.release", Arity: -3, Widened: rule.HoldsNamed, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name owner [HOLD id]",
-		Summary: "Releases a lock. Returns 1, or 0 if the owner does not hold it. Repeated within a minute it returns the same", run: runLockRelease,
-	},
+		Summary: "Releases a lock. Returns 1, or 0 if the owner does not hold it. Repeated within a minute it returns the same",
+	}},
 }
 
 // acquisition has the arguments of LOCK.ACQUIRE.

@@ -6,17 +6,17 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-var lockAllRows = []Spec{
-	{
-		Name: "lock.acquireall", Arity: -5, Flags: Write | DenyOOM | MovableKeys | Blocking, Where: Machine, want: wantLocks,
+var lockAllRows = []row{
+	{run: runLockAcquireAll, want: wantLocks, Spec: &Spec{
+		Name: "lock.acquireall", Arity: -5, Flags: Write | DenyOOM | MovableKeys | Blocking,
 		Group: "lock", Since: "redfence", Args: "owner ttl-ms numnames name [name ...] [WAIT ms] [EPHEMERAL]",
-		Summary: "Takes several locks in one step, all or none, and waits for them if WAIT says so. Returns the fencing tokens and the lease, or null if another owner holds one of the locks", run: runLockAcquireAll,
-	},
-	{
-		Name: "_takeall", Arity: -5, Flags: Write | MovableKeys, Where: Machine,
+		Summary: "Takes several locks in one step, all or none, and waits for them if WAIT says so. Returns the fencing tokens and the lease, or null if another owner holds one of the locks",
+	}},
+	{run: runLockTakeAll, Spec: &Spec{
+		Name: "_takeall", Arity: -5, Flags: Write | MovableKeys,
 		Group: "lock", Since: "redfence", Args: "owner ttl-ms numnames name [name ...] [WAIT ms]",
-		Summary: "For the server: takes the locks that are reserved for a client that waited for several", run: runLockTakeAll,
-	},
+		Summary: "For the server: takes the locks that are reserved for a client that waited for several",
+	}},
 }
 
 // acquisitions has the arguments of LOCK.ACQUIREALL.
@@ -135,11 +135,10 @@ func (c *call) acquireAll(all []acquisition) reply.Value {
 // reserveAll reserves all locks that a waiter wants, once it is the first in the queue of each and each can be had. Until then a
 // free lock stays out of reach for others, which are behind the waiter in its queue. It reports whether the wait has ended.
 func (s *State) reserveAll(w *waiter) bool {
-	c := s.newCall(w.db, &w.client)
-	c.spec, c.args = byName["lock.acquireall"], w.args
 	for i, name := range w.want.keys {
 		if _, first, _ := s.waiters.queues[queueID{place{w.db.order, name}, lockQueue}].Min(); first != w {
-			s.countReservations(callCost*c.ByRule(0, i+1), 0)
+			meter := s.newMeter()
+			s.countReservations(callCost*meter.ByRule(0, i+1), 0)
 			return false
 		}
 		// What is overdue ends first, outside of the attempt below, which may be rolled back.
@@ -149,6 +148,8 @@ func (s *State) reserveAll(w *waiter) bool {
 			s.endOverdue(w.db, l)
 		}
 	}
+	c := s.newCall(w.db, &w.client)
+	c.spec, c.args = byName["lock.acquireall"], w.args
 	start, served := s.savepoint(), false
 	v := c.runAtomic(func(c *call) (bad reply.Value) {
 		if bad = c.refused(c.spec, c.args); bad.IsError() {

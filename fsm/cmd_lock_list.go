@@ -13,17 +13,17 @@ import (
 
 // Commands that show locks and their holders.
 
-var lockListRows = []Spec{
-	{
-		Name: "lock.info", Arity: 2, Flags: Read, Where: Machine, First: 1, Last: 1, Step: 1,
+var lockListRows = []row{
+	{run: runLockInfo, Spec: &Spec{
+		Name: "lock.info", Arity: 2, Flags: Read, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name",
-		Summary: "Returns the holder of a lock, with token, lease, note, session and address, and the waiters; null if the lock is free", run: runLockInfo,
-	},
-	{
-		Name: "lock.list", Arity: -1, Flags: Read, Where: Machine,
+		Summary: "Returns the holder of a lock, with token, lease, note, session and address, and the waiters; null if the lock is free",
+	}},
+	{run: runLockList, Spec: &Spec{
+		Name: "lock.list", Arity: -1, Flags: Read,
 		Group: "lock", Since: "redfence", Args: "[MATCH pattern] [COUNT n] [CURSOR c]",
-		Summary: "Lists the locks that are held through the shared port or the seats: a cursor, \"0\" at the end, and for each lock a map as of LOCK.INFO", run: runLockList,
-	},
+		Summary: "Lists the locks that are held through the shared port or the seats: a cursor, \"0\" at the end, and for each lock a map as of LOCK.INFO",
+	}},
 }
 
 // page has the options of a command that lists a part at a time.

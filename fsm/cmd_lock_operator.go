@@ -9,17 +9,17 @@ import (
 
 // Commands for clients that don't own the lock.
 
-var operatorRows = []Spec{
-	{
-		Name: "lock.break", Arity: 2, Flags: Write | Admin, Where: Machine, First: 1, Last: 1, Step: 1,
+var operatorRows = []row{
+	{run: runLockBreak, Spec: &Spec{
+		Name: "lock.break", Arity: 2, Flags: Write | Admin, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name",
-		Summary: "For operators: takes a lock from its holders, on the shared port and on the seats, and ends its delay. Returns 1, or 0 if the lock was free", run: runLockBreak,
-	},
-	{
-		Name: "lock.ask", Arity: 2, Flags: MayReplicate | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+		Summary: "For operators: takes a lock from its holders, on the shared port and on the seats, and ends its delay. Returns 1, or 0 if the lock was free",
+	}},
+	{run: runLockAsk, Spec: &Spec{
+		Name: "lock.ask", Arity: 2, Flags: MayReplicate | Fast, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name",
-		Summary: "Tells the clients that watch a lock, such as its holder, that another client would like it. Returns 1, or 0 if the lock is free", run: runLockAsk,
-	},
+		Summary: "Tells the clients that watch a lock, such as its holder, that another client would like it. Returns 1, or 0 if the lock is free",
+	}},
 }
 
 // runLockBreak frees a lock on both kinds of port. As after a release, no delay follows.
@@ -42,7 +42,7 @@ func runLockBreak(c *call) reply.Value {
 	}
 	if found {
 		c.s.tellOf(c.s.db(SharedSpace, c.db.num), Event{
-			Name: "break", Key: strings.Clone(name), Owner: c.client.source(), Payload: c.client.describe(), Node: strings.Clone(c.client.Node),
+			Name: "break", Key: strings.Clone(name), Owner: sourceOf(c.client), Payload: describeClient(c.client), Node: strings.Clone(c.client.Node),
 		})
 	}
 	return reply.Truth(found)
@@ -55,7 +55,7 @@ func runLockAsk(c *call) reply.Value {
 		return reply.Integer(0)
 	}
 	c.s.tellOf(c.s.db(SharedSpace, c.db.num), Event{
-		Name: "ask", Key: strings.Clone(name), Payload: c.client.describe(), Node: strings.Clone(c.client.Node),
+		Name: "ask", Key: strings.Clone(name), Payload: describeClient(c.client), Node: strings.Clone(c.client.Node),
 	})
 	return reply.Integer(1)
 }

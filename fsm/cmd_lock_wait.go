@@ -9,17 +9,17 @@ import (
 // Clients wait for a lock in a queue, in the order in which they came. The entry that frees a lock reserves it for the first of
 // them. The node that has this client's connection takes the lock by another entry, which starts the lease.
 
-var lockWaitRows = []Spec{
-	{
-		Name: "lock.cancel", Arity: 3, Flags: Write, Where: Machine, First: 1, Last: 1, Step: 1,
+var lockWaitRows = []row{
+	{run: runLockCancel, Spec: &Spec{
+		Name: "lock.cancel", Arity: 3, Flags: Write, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name owner",
-		Summary: "Ends an owner's wait for a lock, which returns null, and hands a reservation to the next waiter. Returns 1, or 0 if the owner had neither", run: runLockCancel,
-	},
-	{
-		Name: "_take", Arity: -4, Flags: Write, Where: Machine, First: 1, Last: 1, Step: 1,
+		Summary: "Ends an owner's wait for a lock, which returns null, and hands a reservation to the next waiter. Returns 1, or 0 if the owner had neither",
+	}},
+	{run: runLockTake, Spec: &Spec{
+		Name: "_take", Arity: -4, Flags: Write, First: 1, Last: 1, Step: 1,
 		Group: "lock", Since: "redfence", Args: "name owner ttl-ms [options]",
-		Summary: "For the server: takes the lock that is reserved for a client that waited", run: runLockTake,
-	},
+		Summary: "For the server: takes the lock that is reserved for a client that waited",
+	}},
 }
 
 // lockQueue is the kind of the queues of locks. No value has it.

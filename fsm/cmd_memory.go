@@ -5,11 +5,13 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-var memoryRows = []Spec{{
-	Name: "memory|usage", Arity: -3, Flags: Read, Where: Machine, First: 2, Last: 2, Step: 1,
-	Group: "server", Since: "4.0.0", Args: "key [SAMPLES count]",
-	Summary: "Returns the bytes that a key takes, as --maxmemory counts them.", run: runMemoryUsage,
-}}
+var memoryRows = []row{
+	{run: runMemoryUsage, Spec: &Spec{
+		Name: "memory|usage", Arity: -3, Flags: Read, First: 2, Last: 2, Step: 1,
+		Group: "server", Since: "4.0.0", Args: "key [SAMPLES count]",
+		Summary: "Returns the bytes that a key takes, as --maxmemory counts them.",
+	}},
+}
 
 // runMemoryUsage answers what the record is counted with. SAMPLES is read and
 // changes nothing: nothing is estimated.

@@ -9,43 +9,43 @@ import (
 // The commands for scripts. script_run.go is a script's side of the state machine
 // while it runs, scripts.go the cache.
 
-var scriptRows = []Spec{
-	{
-		Name: "eval", Arity: -3, Flags: NoScript | MayReplicate | MovableKeys | Script, Where: Machine,
-		Group: "scripting", Since: "2.6.0", Args: "script numkeys [key ...] [arg ...]", Summary: "Execute a Lua script server side", run: runEval,
-	},
-	{
-		Name: "evalsha", Arity: -3, Flags: NoScript | MayReplicate | MovableKeys | Script, Where: Machine,
-		Group: "scripting", Since: "2.6.0", Args: "sha1 numkeys [key ...] [arg ...]", Summary: "Execute a Lua script server side", run: runEvalSHA,
-	},
-	{
-		Name: "eval_ro", Arity: -3, Flags: NoScript | Read | MovableKeys | Script, Where: Machine,
-		Group: "scripting", Since: "7.0.0", Args: "script numkeys [key ...] [arg ...]", Summary: "Execute a read-only Lua script server side", run: runEval,
-	},
-	{
-		Name: "evalsha_ro", Arity: -3, Flags: NoScript | Read | MovableKeys | Script, Where: Machine,
-		Group: "scripting", Since: "7.0.0", Args: "sha1 numkeys [key ...] [arg ...]", Summary: "Execute a read-only Lua script server side", run: runEvalSHA,
-	},
-	{
-		Name: "script", Arity: -2, Where: Machine, Group: "scripting", Since: "2.6.0", Args: "subcommand [arg ...]",
-		Summary: "A container for Lua scripts management commands", run: runContainer,
-	},
-	{
-		Name: "script|load", Arity: 3, Flags: NoScript | Script, Where: Machine,
-		Group: "scripting", Since: "2.6.0", Args: "script", Summary: "Load the specified Lua script into the script cache", run: runScriptLoad,
-	},
-	{
-		Name: "script|exists", Arity: -3, Flags: NoScript | Read, Where: Machine,
-		Group: "scripting", Since: "2.6.0", Args: "sha1 [sha1 ...]", Summary: "Check existence of scripts in the script cache", run: runScriptExists,
-	},
-	{
-		Name: "script|flush", Arity: -2, Flags: NoScript, Where: Machine,
-		Group: "scripting", Since: "2.6.0", Args: "[ASYNC | SYNC]", Summary: "Remove all the scripts from the script cache", run: runScriptFlush,
-	},
-	{
-		Name: "script|help", Arity: 2, Flags: Read, Where: Machine,
-		Group: "scripting", Since: "5.0.0", Summary: "Show helpful text about the different subcommands", run: runScriptHelp,
-	},
+var scriptRows = []row{
+	{run: runEval, Spec: &Spec{
+		Name: "eval", Arity: -3, Flags: NoScript | MayReplicate | MovableKeys | Script,
+		Group: "scripting", Since: "2.6.0", Args: "script numkeys [key ...] [arg ...]", Summary: "Execute a Lua script server side",
+	}},
+	{run: runEvalSHA, Spec: &Spec{
+		Name: "evalsha", Arity: -3, Flags: NoScript | MayReplicate | MovableKeys | Script,
+		Group: "scripting", Since: "2.6.0", Args: "sha1 numkeys [key ...] [arg ...]", Summary: "Execute a Lua script server side",
+	}},
+	{run: runEval, Spec: &Spec{
+		Name: "eval_ro", Arity: -3, Flags: NoScript | Read | MovableKeys | Script,
+		Group: "scripting", Since: "7.0.0", Args: "script numkeys [key ...] [arg ...]", Summary: "Execute a read-only Lua script server side",
+	}},
+	{run: runEvalSHA, Spec: &Spec{
+		Name: "evalsha_ro", Arity: -3, Flags: NoScript | Read | MovableKeys | Script,
+		Group: "scripting", Since: "7.0.0", Args: "sha1 numkeys [key ...] [arg ...]", Summary: "Execute a read-only Lua script server side",
+	}},
+	{run: runContainer, Spec: &Spec{
+		Name: "script", Arity: -2, Group: "scripting", Since: "2.6.0", Args: "subcommand [arg ...]",
+		Summary: "A container for Lua scripts management commands",
+	}},
+	{run: runScriptLoad, Spec: &Spec{
+		Name: "script|load", Arity: 3, Flags: NoScript | Script,
+		Group: "scripting", Since: "2.6.0", Args: "script", Summary: "Load the specified Lua script into the script cache",
+	}},
+	{run: runScriptExists, Spec: &Spec{
+		Name: "script|exists", Arity: -3, Flags: NoScript | Read,
+		Group: "scripting", Since: "2.6.0", Args: "sha1 [sha1 ...]", Summary: "Check existence of scripts in the script cache",
+	}},
+	{run: runScriptFlush, Spec: &Spec{
+		Name: "script|flush", Arity: -2, Flags: NoScript,
+		Group: "scripting", Since: "2.6.0", Args: "[ASYNC | SYNC]", Summary: "Remove all the scripts from the script cache",
+	}},
+	{run: runScriptHelp, Spec: &Spec{
+		Name: "script|help", Arity: 2, Flags: Read,
+		Group: "scripting", Since: "5.0.0", Summary: "Show helpful text about the different subcommands",
+	}},
 }
 
 // shaLen is the length of a SHA1 in hexadecimal.

@@ -9,12 +9,12 @@ import (
 
 // The number of seats is agreed at the cluster's birth and changed by one command.
 
-var seatRows = []Spec{
-	{
-		Name: "redfence|seats", Arity: -2, Flags: Admin | NoScript | NoMulti, Where: Machine,
+var seatRows = []row{
+	{run: runSeats, Spec: &Spec{
+		Name: "redfence|seats", Arity: -2, Flags: Admin | NoScript | NoMulti,
 		Group: "server", Since: "redfence", Args: "[number CLIENTS-STOPPED]",
-		Summary: "Returns the number of seats. With a number it changes it, which needs empty seats, and all their clients stopped", run: runSeats,
-	},
+		Summary: "Returns the number of seats. With a number it changes it, which needs empty seats, and all their clients stopped",
+	}},
 }
 
 // runSeats changes the number of seats only while no seat has a record: a majority

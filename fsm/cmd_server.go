@@ -7,24 +7,24 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-var serverRows = []Spec{
-	{
-		Name: "time", Arity: 1, Flags: Read | Fast, Where: Machine,
-		Group: "server", Since: "2.6.0", Summary: "Return the wall time: seconds and microseconds", run: runTime,
-	},
-	{
-		Name: "publish", Arity: 3, Flags: MayReplicate | Fast, Where: Machine,
-		Group: "pubsub", Since: "2.0.0", Args: "channel message", Summary: "Post a message to a channel", run: runPublish,
-	},
-	{
-		Name: "spublish", Arity: 3, Flags: MayReplicate | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "pubsub", Since: "7.0.0", Args: "shardchannel message", Summary: "Post a message to a shard channel", run: runPublish,
-	},
-	{
-		Name: "_watch", Arity: -2, Flags: Read, Where: Machine, First: 1, Last: -1, Step: 1,
+var serverRows = []row{
+	{run: runTime, Spec: &Spec{
+		Name: "time", Arity: 1, Flags: Read | Fast,
+		Group: "server", Since: "2.6.0", Summary: "Return the wall time: seconds and microseconds",
+	}},
+	{run: runPublish, Spec: &Spec{
+		Name: "publish", Arity: 3, Flags: MayReplicate | Fast,
+		Group: "pubsub", Since: "2.0.0", Args: "channel message", Summary: "Post a message to a channel",
+	}},
+	{run: runPublish, Spec: &Spec{
+		Name: "spublish", Arity: 3, Flags: MayReplicate | Fast, First: 1, Last: 1, Step: 1,
+		Group: "pubsub", Since: "7.0.0", Args: "shardchannel message", Summary: "Post a message to a shard channel",
+	}},
+	{run: runWatch, Spec: &Spec{
+		Name: "_watch", Arity: -2, Flags: Read, First: 1, Last: -1, Step: 1,
 		Group: "transactions", Since: "redfence", Args: "key [key ...]",
-		Summary: "For the server: the versions that an EXEC compares", run: runWatch,
-	},
+		Summary: "For the server: the versions that an EXEC compares",
+	}},
 }
 
 // runTime answers in Redis's form. Every TIME of one script is the same, and so

@@ -12,27 +12,27 @@ import (
 
 // Sessions: one lease over many locks, renewed by one command.
 
-var sessionRows = []Spec{
-	{
-		Name: "session.open", Arity: -2, Flags: Write | DenyOOM | Fast, Where: Machine,
+var sessionRows = []row{
+	{run: runSessionOpen, Spec: &Spec{
+		Name: "session.open", Arity: -2, Flags: Write | DenyOOM | Fast,
 		Group: "lock", Since: "redfence", Args: "ttl-ms [NAME name] [EPHEMERAL]",
-		Summary: "Opens a session, which is one lease for many locks, and returns its id", run: runSessionOpen,
-	},
-	{
-		Name: "session.keepalive", Arity: -2, widened: rule.SessionLocksListed, Flags: Write | Fast, Where: Machine,
+		Summary: "Opens a session, which is one lease for many locks, and returns its id",
+	}},
+	{run: runSessionKeepAlive, Spec: &Spec{
+		Name: "session.keepalive", Arity: -2, Widened: rule.SessionLocksListed, Flags: Write | Fast,
 		Group: "lock", Since: "redfence", Args: "id [TOKENS]",
-		Summary: "Renews a session's lease for its ttl-ms from now. Returns 1, or 0 if the session has ended; with TOKENS the fencing tokens of its locks, or null", run: runSessionKeepAlive,
-	},
-	{
-		Name: "session.close", Arity: 2, Flags: Write, Where: Machine,
+		Summary: "Renews a session's lease for its ttl-ms from now. Returns 1, or 0 if the session has ended; with TOKENS the fencing tokens of its locks, or null",
+	}},
+	{run: runSessionClose, Spec: &Spec{
+		Name: "session.close", Arity: 2, Flags: Write,
 		Group: "lock", Since: "redfence", Args: "id",
-		Summary: "Ends a session and releases its locks in one step. Returns 1, or 0 if the session had ended", run: runSessionClose,
-	},
-	{
-		Name: "session.list", Arity: -1, Flags: Read, Where: Machine,
+		Summary: "Ends a session and releases its locks in one step. Returns 1, or 0 if the session had ended",
+	}},
+	{run: runSessionList, Spec: &Spec{
+		Name: "session.list", Arity: -1, Flags: Read,
 		Group: "lock", Since: "redfence", Args: "[COUNT n] [CURSOR c]",
-		Summary: "Lists the open sessions: a cursor, \"0\" at the end, and a map for each", run: runSessionList,
-	},
+		Summary: "Lists the open sessions: a cursor, \"0\" at the end, and a map for each",
+	}},
 }
 
 // session finds a session that a client names, if its lease runs.

@@ -11,27 +11,27 @@ import (
 
 var stringRows = slices.Concat(stringReadRows, stringSetRows, compareRows, msetexRows, stringEditRows)
 
-var stringReadRows = []Spec{
-	{
-		Name: "get", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key", Summary: "Get the value of a key", run: runGet,
-	},
-	{
-		Name: "mget", Arity: -2, Flags: Read | Fast, Where: Machine, First: 1, Last: -1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key [key ...]", Summary: "Get the values of all the given keys", run: runMGet,
-	},
-	{
-		Name: "strlen", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "2.2.0", Args: "key", Summary: "Get the length of the value stored in a key", run: runStrLen,
-	},
-	{
-		Name: "getrange", Arity: 4, Flags: Read, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "2.4.0", Args: "key start end", Summary: "Get a substring of the string stored at a key", run: runGetRange,
-	},
-	{
-		Name: "substr", Arity: 4, Flags: Read, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key start end", Summary: "Get a substring of the string stored at a key", run: runGetRange,
-	},
+var stringReadRows = []row{
+	{run: runGet, Spec: &Spec{
+		Name: "get", Arity: 2, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key", Summary: "Get the value of a key",
+	}},
+	{run: runMGet, Spec: &Spec{
+		Name: "mget", Arity: -2, Flags: Read | Fast, First: 1, Last: -1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key [key ...]", Summary: "Get the values of all the given keys",
+	}},
+	{run: runStrLen, Spec: &Spec{
+		Name: "strlen", Arity: 2, Flags: Read | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "2.2.0", Args: "key", Summary: "Get the length of the value stored in a key",
+	}},
+	{run: runGetRange, Spec: &Spec{
+		Name: "getrange", Arity: 4, Flags: Read, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "2.4.0", Args: "key start end", Summary: "Get a substring of the string stored at a key",
+	}},
+	{run: runGetRange, Spec: &Spec{
+		Name: "substr", Arity: 4, Flags: Read, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key start end", Summary: "Get a substring of the string stored at a key",
+	}},
 }
 
 func runGet(c *call) reply.Value {

@@ -6,6 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -13,20 +14,20 @@ import (
 // Commands that compare the value of a key with one that the client knows, or with its digest. Lock libraries release and renew with
 // them where the server has them, and else by a script.
 
-var compareRows = []Spec{
-	{
-		Name: "delex", Arity: -2, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
+var compareRows = []row{
+	{run: runDelEx, Spec: &Spec{
+		Name: "delex", Arity: -2, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
 		Group: "string", Since: "8.4.0", Args: "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
-		Summary: "Delete a key, if asked only while it has a value or another one", run: runDelEx,
-	},
-	{
-		Name: "delifeq", Arity: 3, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.ValuesCompared, Text: errUnknownScript.Str,
-		Group: "string", Since: "9.0.0", Args: "key value", Summary: "Delete a key, only if it has the value, as in Valkey", run: runDelIfEq,
-	},
-	{
-		Name: "digest", Arity: 2, Flags: Read | Fast, Where: Machine, First: 1, Last: 1, Step: 1, added: rule.ValuesCompared, Text: errUnknownScript.Str,
-		Group: "string", Since: "8.4.0", Args: "key", Summary: "Get the XXH3 digest of a string, for the conditions IFDEQ and IFDNE", run: runDigest,
-	},
+		Summary: "Delete a key, if asked only while it has a value or another one",
+	}},
+	{run: runDelIfEq, Spec: &Spec{
+		Name: "delifeq", Arity: 3, Flags: Write | Fast, First: 1, Last: 1, Step: 1, Added: rule.ValuesCompared, Text: command.UnknownInScript,
+		Group: "string", Since: "9.0.0", Args: "key value", Summary: "Delete a key, only if it has the value, as in Valkey",
+	}},
+	{run: runDigest, Spec: &Spec{
+		Name: "digest", Arity: 2, Flags: Read | Fast, First: 1, Last: 1, Step: 1, Added: rule.ValuesCompared, Text: command.UnknownInScript,
+		Group: "string", Since: "8.4.0", Args: "key", Summary: "Get the XXH3 digest of a string, for the conditions IFDEQ and IFDNE",
+	}},
 }
 
 var (

@@ -13,35 +13,35 @@ import (
 // Commands that change a part of a string or count with it. They read and write
 // this side's record and keep the end of its lease.
 
-var stringEditRows = []Spec{
-	{
-		Name: "append", Arity: 3, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "2.0.0", Args: "key value", Summary: "Append a value to a key", run: runAppend,
-	},
-	{
-		Name: "setrange", Arity: 4, Flags: Write | DenyOOM, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "2.2.0", Args: "key offset value", Summary: "Overwrite part of a string at key starting at the specified offset", run: runSetRange,
-	},
-	{
-		Name: "incr", Arity: 2, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key", Summary: "Increment the integer value of a key by one", run: runIncr,
-	},
-	{
-		Name: "decr", Arity: 2, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key", Summary: "Decrement the integer value of a key by one", run: runDecr,
-	},
-	{
-		Name: "incrby", Arity: 3, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key increment", Summary: "Increment the integer value of a key by the given amount", run: runIncrBy,
-	},
-	{
-		Name: "decrby", Arity: 3, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key decrement", Summary: "Decrement the integer value of a key by the given number", run: runDecrBy,
-	},
-	{
-		Name: "incrbyfloat", Arity: 3, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "2.6.0", Args: "key increment", Summary: "Increment the float value of a key by the given amount", run: runIncrByFloat,
-	},
+var stringEditRows = []row{
+	{run: runAppend, Spec: &Spec{
+		Name: "append", Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "2.0.0", Args: "key value", Summary: "Append a value to a key",
+	}},
+	{run: runSetRange, Spec: &Spec{
+		Name: "setrange", Arity: 4, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "2.2.0", Args: "key offset value", Summary: "Overwrite part of a string at key starting at the specified offset",
+	}},
+	{run: runIncr, Spec: &Spec{
+		Name: "incr", Arity: 2, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key", Summary: "Increment the integer value of a key by one",
+	}},
+	{run: runDecr, Spec: &Spec{
+		Name: "decr", Arity: 2, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key", Summary: "Decrement the integer value of a key by one",
+	}},
+	{run: runIncrBy, Spec: &Spec{
+		Name: "incrby", Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key increment", Summary: "Increment the integer value of a key by the given amount",
+	}},
+	{run: runDecrBy, Spec: &Spec{
+		Name: "decrby", Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key decrement", Summary: "Decrement the integer value of a key by the given number",
+	}},
+	{run: runIncrByFloat, Spec: &Spec{
+		Name: "incrbyfloat", Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "2.6.0", Args: "key increment", Summary: "Increment the float value of a key by the given amount",
+	}},
 }
 
 // strOf reads a record that may not be there.

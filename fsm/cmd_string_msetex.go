@@ -4,17 +4,18 @@ import (
 	"math"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-var msetexRows = []Spec{
-	{
-		Name: "msetex", Arity: -4, Flags: Write | DenyOOM | MovableKeys, Where: Machine, added: rule.ValuesCompared, Text: errUnknownScript.Str,
-		Group: "string", Since: "8.4.0", Summary: "Set multiple keys to multiple values, with one expiration and condition for all", run: runMSetEx,
+var msetexRows = []row{
+	{run: runMSetEx, Spec: &Spec{
+		Name: "msetex", Arity: -4, Flags: Write | DenyOOM | MovableKeys, Added: rule.ValuesCompared, Text: command.UnknownInScript,
+		Group: "string", Since: "8.4.0", Summary: "Set multiple keys to multiple values, with one expiration and condition for all",
 		Args: "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
-	},
+	}},
 }
 
 var (

@@ -7,45 +7,45 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-var stringSetRows = []Spec{
-	{
-		Name: "set", Arity: -3, Flags: Write | DenyOOM, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Summary: "Set the string value of a key", run: runSet,
+var stringSetRows = []row{
+	{run: runSet, Spec: &Spec{
+		Name: "set", Arity: -3, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Summary: "Set the string value of a key",
 		Args: "key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
-	},
-	{
-		Name: "setnx", Arity: 3, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key value", Summary: "Set the value of a key, only if the key does not exist", run: runSetNX,
-	},
-	{
-		Name: "setex", Arity: 4, Flags: Write | DenyOOM, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "2.0.0", Args: "key seconds value", Summary: "Set the value and expiration of a key", run: runSetEx,
-	},
-	{
-		Name: "psetex", Arity: 4, Flags: Write | DenyOOM, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "2.6.0", Args: "key milliseconds value", Summary: "Set the value and expiration in milliseconds of a key", run: runPSetEx,
-	},
-	{
-		Name: "getset", Arity: 3, Flags: Write | DenyOOM | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "1.0.0", Args: "key value", Summary: "Set the string value of a key and return its old value", run: runGetSet,
-	},
-	{
-		Name: "getdel", Arity: 2, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "6.2.0", Args: "key", Summary: "Get the value of a key and delete the key", run: runGetDel,
-	},
-	{
-		Name: "getex", Arity: -2, Flags: Write | Fast, Where: Machine, First: 1, Last: 1, Step: 1,
-		Group: "string", Since: "6.2.0", Summary: "Get the value of a key and optionally set its expiration", run: runGetEx,
+	}},
+	{run: runSetNX, Spec: &Spec{
+		Name: "setnx", Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key value", Summary: "Set the value of a key, only if the key does not exist",
+	}},
+	{run: runSetEx, Spec: &Spec{
+		Name: "setex", Arity: 4, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "2.0.0", Args: "key seconds value", Summary: "Set the value and expiration of a key",
+	}},
+	{run: runPSetEx, Spec: &Spec{
+		Name: "psetex", Arity: 4, Flags: Write | DenyOOM, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "2.6.0", Args: "key milliseconds value", Summary: "Set the value and expiration in milliseconds of a key",
+	}},
+	{run: runGetSet, Spec: &Spec{
+		Name: "getset", Arity: 3, Flags: Write | DenyOOM | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "1.0.0", Args: "key value", Summary: "Set the string value of a key and return its old value",
+	}},
+	{run: runGetDel, Spec: &Spec{
+		Name: "getdel", Arity: 2, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "6.2.0", Args: "key", Summary: "Get the value of a key and delete the key",
+	}},
+	{run: runGetEx, Spec: &Spec{
+		Name: "getex", Arity: -2, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
+		Group: "string", Since: "6.2.0", Summary: "Get the value of a key and optionally set its expiration",
 		Args: "key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST]",
-	},
-	{
-		Name: "mset", Arity: -3, Flags: Write | DenyOOM, Where: Machine, First: 1, Last: -1, Step: 2,
-		Group: "string", Since: "1.0.1", Args: "key value [key value ...]", Summary: "Set multiple keys to multiple values", run: runMSet,
-	},
-	{
-		Name: "msetnx", Arity: -3, Flags: Write | DenyOOM, Where: Machine, First: 1, Last: -1, Step: 2,
-		Group: "string", Since: "1.0.1", Args: "key value [key value ...]", Summary: "Set multiple keys to multiple values, only if none of the keys exist", run: runMSetNX,
-	},
+	}},
+	{run: runMSet, Spec: &Spec{
+		Name: "mset", Arity: -3, Flags: Write | DenyOOM, First: 1, Last: -1, Step: 2,
+		Group: "string", Since: "1.0.1", Args: "key value [key value ...]", Summary: "Set multiple keys to multiple values",
+	}},
+	{run: runMSetNX, Spec: &Spec{
+		Name: "msetnx", Arity: -3, Flags: Write | DenyOOM, First: 1, Last: -1, Step: 2,
+		Group: "string", Since: "1.0.1", Args: "key value [key value ...]", Summary: "Set multiple keys to multiple values, only if none of the keys exist",
+	}},
 }
 
 // setOptions are the options of SET and GETEX.

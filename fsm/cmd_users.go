@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -14,12 +15,12 @@ import (
 // that errors come in Redis's order. It is checked again when it is applied: from the entry that takes a right away nobody has the right,
 // on no node.
 
-var userRows = []Spec{
-	{
-		Name: "_acl", Arity: -2, Flags: MayReplicate, Where: Machine, added: rule.UsersDefined,
+var userRows = []row{
+	{run: runACL, Spec: &Spec{
+		Name: "_acl", Arity: -2, Flags: MayReplicate, Added: rule.UsersDefined,
 		Group: "server", Since: "redfence", Args: "SETUSER name [rule ...] | DELUSER name [name ...] | LOAD [line ...] | SEED [line ...] | SYNC",
-		Summary: "For the server: changes users; rules have hashes instead of passwords, and a line is a name and its rules", run: runACL,
-	},
+		Summary: "For the server: changes users; rules have hashes instead of passwords, and a line is a name and its rules",
+	}},
 }
 
 var (
@@ -57,9 +58,9 @@ func (c *call) setUser(name string, rules []string) reply.Value {
 	if u == nil {
 		u = acl.NewUser(name)
 	}
-	fresh, err := u.With(rules, aclCommandsOf[c.s.entry])
+	fresh, err := u.With(rules, table.ACLIn[c.s.entry])
 	if err != nil {
-		return errorLine("ERR " + err.Error())
+		return command.ErrorLine("ERR " + err.Error())
 	}
 	return c.replaceUsers(c.s.users.With(fresh), fresh)
 }
@@ -83,9 +84,9 @@ func (c *call) loadUsers(lines []string) reply.Value {
 		if len(words) == 0 {
 			return errUserName
 		}
-		u, err := acl.NewUser(words[0]).With(words[1:], aclCommandsOf[c.s.entry])
+		u, err := acl.NewUser(words[0]).With(words[1:], table.ACLIn[c.s.entry])
 		if err != nil {
-			return errorLine("ERR user " + words[0] + ": " + err.Error())
+			return command.ErrorLine("ERR user " + words[0] + ": " + err.Error())
 		}
 		if len(u.String()) > UserRulesMax {
 			return errUserRules
@@ -127,7 +128,7 @@ func (c *call) user() *acl.User {
 const matchesPerVisit = 4
 
 // allowed returns whether the user may run a command, or why not. object is the key or the channel that is refused.
-func (c *call) allowed(spec *Spec, args []string) (reason acl.Reason, object string) {
+func (c *call) allowed(spec *row, args []string) (reason acl.Reason, object string) {
 	if !c.s.has(rule.UsersDefined) || c.client.User == System || strings.HasPrefix(spec.Name, "_") {
 		return acl.Permitted, ""
 	}
@@ -138,11 +139,11 @@ func (c *call) allowed(spec *Spec, args []string) (reason acl.Reason, object str
 	if c.Pass(len(args) * u.Patterns() / matchesPerVisit); c.Steps >= KeysStepsMax {
 		return acl.DeniedKey, ""
 	}
-	return spec.permits(u, args, c.s.has(rule.LockChannelsGuarded))
+	return command.PermitsIn(c.s.entry, spec.Spec, u, args)
 }
 
 // refused returns the error for a command that the user may not run. To take an offered lock needs the right to wait for it.
-func (c *call) refused(spec *Spec, args []string) reply.Value {
+func (c *call) refused(spec *row, args []string) reply.Value {
 	switch spec.Name {
 	case "_take":
 		spec = byName["lock.acquire"]
@@ -153,7 +154,7 @@ func (c *call) refused(spec *Spec, args []string) reply.Value {
 	if c.Steps >= KeysStepsMax {
 		return errTooFar
 	}
-	return NoPermission(spec, reason)
+	return NoPermission(spec.Spec, reason)
 }
 
 // NoPermission returns Redis's error for a command that is refused, and a zero Value if it is permitted.
@@ -178,14 +179,14 @@ var inScript = map[acl.Reason]reply.Value{
 
 // refusedInScript returns the error for a command that the script calls without the right of its user. The first one is an event, for the
 // audit log.
-func (r *scriptRun) refusedInScript(spec *Spec, args []string) reply.Value {
+func (r *scriptRun) refusedInScript(spec *row, args []string) reply.Value {
 	c := &r.inner
 	reason, object := c.allowed(spec, args)
 	if reason != acl.Permitted && !r.denied {
 		r.denied = true
 		c.s.events = append(c.s.events, Event{
 			Kind: AccessDenied, Space: c.db.space, DB: c.db.num, Class: byte(reason), Name: spec.Name, Key: strings.Clone(cutText(object, OwnerShown)),
-			Owner: c.client.source(), Node: strings.Clone(c.client.Node),
+			Owner: sourceOf(c.client), Node: strings.Clone(c.client.Node),
 		})
 	}
 	return inScript[reason]
@@ -227,7 +228,7 @@ func (sn *Snapshot) writeUsers(sw *snapshotWriter) {
 	sw.uint(uint64(len(all)))
 	for _, u := range all {
 		sw.text(u.Name)
-		sw.uint(uint64(flag(u.NodePassword)))
+		sw.flag(u.NodePassword)
 		sw.text(u.String())
 	}
 }
@@ -236,7 +237,7 @@ func (s *State) readUsers(sr *snapshotReader) {
 	var all []*acl.User
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		name, own, rules := sr.text(), sr.uint() == 1, sr.text()
-		u, err := acl.NewUser(name).With(acl.Fields(rules), storedACLCommands)
+		u, err := acl.NewUser(name).With(acl.Fields(rules), table.StoredACL)
 		if err != nil {
 			sr.fail("rules of a user that can't be read")
 			return

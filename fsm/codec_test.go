@@ -12,8 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"pgregory.net/rapid"
-
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/script"
 )
 
@@ -47,7 +46,7 @@ var goldenEntries = map[string]*Entry{
 			}},
 			{Producer: 6, Sequence: 1, Cancel: true, Clients: []Client{}, Commands: []Command{}},
 		},
-		Promotions: []Promotion{{From: Position{0, 1}}},
+		Promotions: []Promotion{{From: Position{Batch: 0, Command: 1}}},
 	},
 	"wait": {
 		Kind: Batches, Stamp: Stamp{Term: 2, Now: 9}, Batches: []Batch{
@@ -73,16 +72,16 @@ func TestGoldenEntryBytes(t *testing.T) {
 				t.Fatal(err)
 			}
 			want := *e
-			if version < floorVersion {
+			if version < entry.FloorVersion {
 				want.Bootstrap.Tokens = 0
 			}
-			if version < promotionVersion {
+			if version < entry.PromotionVersion {
 				want.Promotions = nil
 			}
-			if version < userVersion {
+			if version < entry.UserVersion {
 				want.Batches = withoutUsers(want.Batches)
 			}
-			back, err := decodeEntry(data, new(rooms))
+			back, err := entry.Decode(data, new(entry.Arena))
 			if err != nil || !reflect.DeepEqual(back, &want) {
 				t.Errorf("%s of version %d decodes as %+v (%v), want %+v", name, version, back, err, want)
 			}
@@ -159,45 +158,17 @@ func TestForeignEntryStopsTheNode(t *testing.T) {
 	}
 }
 
-func text() *rapid.Generator[string] {
-	return rapid.Custom(func(t *rapid.T) string { return string(rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, "bytes")) })
-}
-
-func TestEntryRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		e := &Entry{
-			Kind:  Batches,
-			Stamp: Stamp{Term: rapid.Uint64().Draw(t, "term"), Now: rapid.Int64().Draw(t, "now"), Wall: rapid.Int64().Draw(t, "wall")},
-			Seed:  rapid.Uint64().Draw(t, "seed"), MemoryMax: rapid.Uint64().Draw(t, "memory"), Batches: []Batch{},
-		}
-		for range rapid.IntRange(0, 3).Draw(t, "batches") {
-			b := Batch{AckedRequests: rapid.SliceOfN(rapid.Uint64(), 1, 3).Draw(t, "settled"), Producer: rapid.Uint64().Draw(t, "origin"), Sequence: rapid.Uint64().Draw(t, "number"), Clients: []Client{{}}, Commands: []Command{}}
-			for range rapid.IntRange(0, 3).Draw(t, "commands") {
-				args := rapid.SliceOfN(text(), 1, 5).Draw(t, "args")
-				b.Commands = append(b.Commands, Command{
-					Space: 1, DB: uint8(rapid.IntRange(0, 15).Draw(t, "db")), Args: args, RequestID: rapid.Uint64Max(300).Draw(t, "ticket"),
-				})
-			}
-			e.Batches = append(e.Batches, b)
-		}
-		back, err := decodeEntry(AppendEntry(nil, e), new(rooms))
-		if err != nil || !reflect.DeepEqual(back, e) {
-			t.Fatalf("got %+v (%v), want %+v", back, err, e)
-		}
-	})
-}
-
 func FuzzEntry(f *testing.F) {
 	for _, e := range goldenEntries {
 		f.Add(AppendEntry(nil, e))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		e, err := decodeEntry(data, new(rooms))
+		e, err := entry.Decode(data, new(entry.Arena))
 		if err != nil {
 			return
 		}
 		again := AppendEntry(nil, e)
-		back, err := decodeEntry(again, new(rooms))
+		back, err := entry.Decode(again, new(entry.Arena))
 		if err != nil || !reflect.DeepEqual(back, e) {
 			t.Fatalf("decoded %+v, and its encoding decodes as %+v (%v)", e, back, err)
 		}

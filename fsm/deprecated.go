@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/internal/number"
+import (
+	"github.com/redfence/redfence/fsm/internal/entry"
+	"github.com/redfence/redfence/fsm/internal/number"
+)
 
 // Names of release cf53a89. docs/go-api.md lists those that could not be kept.
 
@@ -66,22 +69,14 @@ func ParseCursor(s string) (uint64, bool) { return number.ParseCursor(s) }
 // AppendCommand appends the encoding of a command to b.
 //
 // Deprecated: Use [AppendBatch].
-func AppendCommand(b []byte, c *Command) []byte { return appendCommand(b, c) }
+func AppendCommand(b []byte, c *Command) []byte { return entry.AppendCommand(b, c) }
 
 // DecodeCommand decodes what AppendCommand wrote. It returns [ErrCorrupt] for anything else.
 //
 // Deprecated: Use [DecodeBatch].
-func DecodeCommand(data []byte) (*Command, error) {
-	d := decoder{s: string(data), version: EntryVersion, rooms: new(rooms)}
-	c := new(Command)
-	d.command(c, 1)
-	if d.bad || d.s != "" {
-		return nil, ErrCorrupt
-	}
-	return c, nil
-}
+func DecodeCommand(data []byte) (*Command, error) { return entry.DecodeCommand(data) }
 
 // DecodeEntry decodes an entry of any version that this binary reads. The error is [ErrCorrupt] or a [*VersionError].
 //
 // Deprecated: [State.Apply] decodes entries itself.
-func DecodeEntry(data []byte) (*Entry, error) { return decodeEntry(data, new(rooms)) }
+func DecodeEntry(data []byte) (*Entry, error) { return entry.Decode(data, new(entry.Arena)) }

@@ -1,74 +1,60 @@
 package fsm
 
-// EntryKind is the purpose of an entry. The numbers are part of the log's format.
-type EntryKind uint8
+import "github.com/redfence/redfence/fsm/internal/entry"
 
-const (
-	// Batches runs commands. Without batches the entry is a checkpoint: it moves the lease clock and ends leases.
-	Batches EntryKind = 1
-	// TermStart is the first entry of a new leader. It has no stamp: once the leader has applied it, its lease clock starts at that of the
-	// state machine.
-	TermStart EntryKind = 2
-	// OpenProducer makes a node's boot an origin: a producer of batches.
-	OpenProducer EntryKind = 3
-	// RecordMember stores what is known of a member: its disk and its addresses.
-	RecordMember EntryKind = 4
-	// Bootstrap is a cluster's first entry: its id, its number of seats, and where fencing tokens begin. A later one
-	// only lets tokens go on above a higher number.
-	Bootstrap EntryKind = 5
-	// LoseWaits ends the waits of an origin whose node is out of touch with the leader. Its clients may be gone, so they must not get a
-	// lock or an element.
-	LoseWaits EntryKind = 6
+// The contents of the log. Package entry documents their fields, and docs/format.md their bytes.
+type (
+	Entry           = entry.Entry           // one entry of the log
+	EntryKind       = entry.Kind            // the purpose of an entry
+	Stamp           = entry.Stamp           // the leader's time
+	Open            = entry.Open            // makes one start of a node a producer
+	Member          = entry.Member          // the disk and the addresses of a node
+	BootstrapRecord = entry.BootstrapRecord // the settings that are fixed when a cluster is bootstrapped
+	Batch           = entry.Batch           // the commands that one producer proposes together
+	Client          = entry.Client          // the sender of a command
+	Command         = entry.Command         // one command, or the EXEC of a MULTI
+	Exec            = entry.Exec            // the queued commands and watched keys of a MULTI
+	Queued          = entry.Queued          // one command of a MULTI
+	Watched         = entry.Watched         // a key with its version at WATCH
+	Promotion       = entry.Promotion       // runs a command before an earlier one of its entry
+	Position        = entry.Position        // the index of a command in an entry
+	VersionError    = entry.VersionError    // an entry or snapshot has a version that this binary can't read
 )
 
-// Stamp is the time of a leader. It moves the clocks only if its term is that of the entry in the log: a proposal that was stamped in one term
-// can be appended in a later one.
-type Stamp struct {
-	Term uint64
-	Now  int64 // microseconds on the lease clock
-	Wall int64 // microseconds since 1970 on the leader's wall clock, for TIME and absolute deadlines
-}
+// The kinds of entries.
+const (
+	Batches      = entry.Batches
+	TermStart    = entry.TermStart
+	OpenProducer = entry.OpenProducer
+	RecordMember = entry.RecordMember
+	Bootstrap    = entry.Bootstrap
+	LoseWaits    = entry.LoseWaits
+)
 
-// Entry is one entry of the log. The leader puts into it what is not deterministic: time, randomness, and its settings.
-type Entry struct {
-	Kind  EntryKind
-	Stamp Stamp
-	// Seed is the seed for the random numbers of scripts and of commands such as RANDOMKEY.
-	Seed uint64
-	// MemoryMax is the leader's memory limit in bytes as State.Memory counts
-	// them; 0 is none.
-	MemoryMax uint64
-	Batches   []Batch
-	// Promotions change the order of the batches' commands. They are in the order of Before. Entries before version 10 have none.
-	Promotions []Promotion
-	Open       Open
-	Member     Member
-	Bootstrap  BootstrapRecord
-	Lost       uint64 // of LoseWaits: the origin
-}
+// This binary reads and writes the versions of entries from EntryVersionMin to EntryVersion. A cluster writes a version when all of its
+// members read it.
+const (
+	EntryVersion    = entry.Version
+	EntryVersionMin = entry.VersionMin
+)
 
-// Open makes one boot of a node an origin.
-type Open struct {
-	Node  string
-	Disk  string // the disk id that the node made with its data directory
-	Epoch uint64 // the producer epoch: rises with every start, and is fsynced on that disk before its use
-}
+// SharedSpace is the keyspace of the shared port; seat i has keyspace i.
+const SharedSpace = 0
 
-// Member has what the cluster knows of a node.
-type Member struct {
-	Node    string
-	Disk    string
-	Raft    string   // address
-	Client  string   // address of the shared port
-	Seats   []string // addresses of the seat ports
-	HTTP    string
-	Version string // of its binary
-	Removed bool   // forget the node, its disk and its origin
-}
+// System is the user of commands that a node sends by itself. Such a name can't be given to a user.
+const System = " "
 
-// BootstrapRecord has what is fixed when a cluster is bootstrapped.
-type BootstrapRecord struct {
-	Cluster string // id
-	Seats   uint8
-	Tokens  uint64 // the first fencing token is above it
-}
+// ErrCorrupt is returned for bytes that no encoder of ours made.
+var ErrCorrupt = entry.ErrCorrupt
+
+// AppendEntry appends e's encoding in the newest version to b.
+func AppendEntry(b []byte, e *Entry) []byte { return entry.Append(b, EntryVersion, e) }
+
+// AppendEntryAs appends e's encoding in a version to b. It leaves out the fields that the version lacks.
+func AppendEntryAs(b []byte, version byte, e *Entry) []byte { return entry.Append(b, version, e) }
+
+// AppendBatch appends a batch's encoding in a version of entries to b. Nodes send batches to the leader in it.
+func AppendBatch(b []byte, version byte, x *Batch) []byte { return entry.AppendBatch(b, version, x) }
+
+// DecodeBatch decodes the output of AppendBatch. It returns ErrCorrupt for any other bytes.
+func DecodeBatch(data []byte, version byte) (*Batch, error) { return entry.DecodeBatch(data, version) }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -40,7 +41,7 @@ var (
 	errSeatsHeld     = reply.Err("ERR the number of seats can't change while a seat holds anything")
 	errHeldSeats     = reply.Err("ERR held through the seat ports")
 	errHeldShared    = reply.Err("ERR held through the shared port")
-	errUnknownScript = reply.Err("ERR Unknown Redis command called from script")
+	errUnknownScript = reply.Err(command.UnknownInScript)
 	errScriptArity   = reply.Err("ERR Wrong number of args calling Redis command from script")
 	errNotInScript   = reply.Err("ERR This Redis command is not allowed from script")
 	errExecCost      = limited("ERR the scripts of this MULTI exceeded their budget of %d instructions together, nothing was changed", ExecInstructionsMax)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
@@ -13,12 +14,14 @@ import (
 // older entries as by the nodes that wrote those.
 func TestForeignRules(t *testing.T) {
 	rules := []string{"+debug|sleep", "+stralgo|lcs"}
-	for _, name := range strings.Fields(foreignCommands) {
+	for _, name := range strings.Fields(command.ForeignCommands) {
 		rules = append(rules, "+"+name, "-"+name)
 	}
-	for _, name := range strings.Fields(foreignCategories) {
+	for _, name := range strings.Fields(command.ForeignCategories) {
 		rules = append(rules, "+@"+name, "-@"+name)
 	}
+	// The id of a command in package acl is its index among those that clients can send.
+	sendable := slices.DeleteFunc(Table(), func(s *Spec) bool { return s.Where == Absent || s.Name[0] == '_' })
 	m, older := newMachine(t, 0), newMachineOf(t, 0, byte(rule.ForeignNamed)-1)
 	for _, change := range rules {
 		base := map[byte]string{'+': "-@all", '-': "+@all"}[change[0]]
@@ -28,9 +31,9 @@ func TestForeignRules(t *testing.T) {
 		if want := "off ~* &* " + base + " " + change; u.String() != want {
 			t.Fatalf("got %s, want %s", u, want)
 		}
-		for name, s := range byName {
-			if reason, _ := u.Check(&acl.Request{Command: s.id}, Match); (reason == acl.Permitted) != (change[0] == '-') {
-				t.Fatalf("%s changes the right to %s", change, name)
+		for id, s := range sendable {
+			if reason, _ := u.Check(&acl.Request{Command: id}, Match); (reason == acl.Permitted) != (change[0] == '-') {
+				t.Fatalf("%s changes the right to %s", change, s.Name)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/glob"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -12,9 +13,9 @@ import (
 // is in server/limits.go and server/replica/limits.go.
 const (
 	// Databases is how many database numbers each keyspace has, as Redis by default.
-	Databases = 16
+	Databases = entry.Databases
 	// SeatsMax bounds the seats of a cluster: Redlock asks for an odd few.
-	SeatsMax = 15
+	SeatsMax = entry.SeatsMax
 
 	KeyMax   = 1 << 20 // bytes of a key
 	ValueMax = 8 << 20 // bytes of a string value

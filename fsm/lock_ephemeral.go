@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -16,12 +17,12 @@ import (
 // of its own when the connection has closed. An owner that asks again through another connection has the lock by that one from then on, so
 // that a node which notices the end of the first one late ends nothing.
 
-var ephemeralRows = []Spec{
-	{
-		Name: "_disconnect", Arity: 2, Flags: Write, Where: Machine, added: rule.HoldsNamed, Text: errUnknownScript.Str,
+var ephemeralRows = []row{
+	{run: runDisconnect, Spec: &Spec{
+		Name: "_disconnect", Arity: 2, Flags: Write, Added: rule.HoldsNamed, Text: command.UnknownInScript,
 		Group: "lock", Since: "redfence", Args: "connection",
-		Summary: "For the server: ends the ephemeral locks and sessions of a connection that has closed, and returns how many are left for a repetition", run: runDisconnect,
-	},
+		Summary: "For the server: ends the ephemeral locks and sessions of a connection that has closed, and returns how many are left for a repetition",
+	}},
 }
 
 // ephemeral has the locks and sessions of connections.

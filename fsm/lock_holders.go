@@ -103,12 +103,12 @@ func (h *holders) lastDeadline() int64 {
 
 func (h *holders) write(sw *snapshotWriter) {
 	sw.uint(uint64(h.permits))
-	sw.uint(uint64(flag(h.exclusive)))
+	sw.flag(h.exclusive)
 	sw.int(h.delayedUntil)
 	sw.uint(uint64(h.Len()))
 	h.byOwner.Scan(func(_ string, x *holder) bool {
 		sw.text(x.owner)
-		sw.uint(uint64(flag(x.reserved)))
+		sw.flag(x.reserved)
 		sw.uint(x.token)
 		sw.int(x.since)
 		sw.int(x.deadline)

@@ -83,7 +83,7 @@ func (o *lockOptions) delayAfter(end int64) int64 {
 }
 
 func (o *lockOptions) write(sw *snapshotWriter) {
-	sw.uint(uint64(flag(o != nil)))
+	sw.flag(o != nil)
 	if o != nil {
 		sw.uint(o.session)
 		sw.int(o.delay)

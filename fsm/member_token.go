@@ -148,7 +148,7 @@ func (r *record) writeTokens(sw *snapshotWriter) {
 	if !ok || sw.format < byte(rule.MembersFenced) {
 		return
 	}
-	sw.uint(uint64(flag(r.moved)))
+	sw.flag(r.moved)
 	m.EachToken(func(_ string, stored uint64) bool {
 		sw.int(int64(r.resolve(stored) - r.token))
 		return sw.err == nil

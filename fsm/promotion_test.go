@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/fsm/internal/entry"
 )
 
 // batchKind is what a batch is to its producer.
@@ -47,7 +49,7 @@ func (w *promotionWorld) batchOf(kind batchKind, n int, oneClient bool) Batch {
 		b.Producer = 1 << 40
 	}
 	for i := range uint32(2) {
-		c := Command{Space: 1, Client: i, Args: []string{"rpush", "order", fmt.Sprint(Position{uint32(n), i})}}
+		c := Command{Space: 1, Client: i, Args: []string{"rpush", "order", fmt.Sprint(Position{Batch: uint32(n), Command: i})}}
 		if oneClient {
 			c.Client = 0
 		}
@@ -86,7 +88,7 @@ func (w *promotionWorld) check(kinds [3]batchKind, oneClient bool, promotions []
 func modelOrder(kinds [3]batchKind, oneClient bool, promotions []Promotion) (order []Position) {
 	executed := func(p Position) bool { return kinds[p.Batch] <= nextOfSecond }
 	run := func(p Position) {
-		passesOwn := oneClient && p.Command == 1 && !slices.Contains(order, Position{p.Batch, 0})
+		passesOwn := oneClient && p.Command == 1 && !slices.Contains(order, Position{Batch: p.Batch, Command: 0})
 		if executed(p) && !passesOwn && !slices.Contains(order, p) {
 			order = append(order, p)
 		}
@@ -141,8 +143,8 @@ func TestPromotionKeepsDeferral(t *testing.T) {
 	m.one([]string{"set", "large", strings.Repeat("x", 1<<20)})
 	greedy := m.batch(append(slices.Repeat([]string{"get large"}, 40), "set k v")...)
 	other := m.batch("get large", "set j v")
-	last := Position{0, 40}
-	res := m.apply(&Entry{Kind: Batches, Batches: []Batch{greedy, other}, Promotions: []Promotion{{Position{1, 0}, last}, {Position{1, 1}, last}}})
+	last := Position{Batch: 0, Command: 40}
+	res := m.apply(&Entry{Kind: Batches, Batches: []Batch{greedy, other}, Promotions: []Promotion{{Position{Batch: 1, Command: 0}, last}, {Position{Batch: 1, Command: 1}, last}}})
 	if !Deferred(&res.Batches[0].Answers[40]) || !Deferred(&res.Batches[1].Answers[1]) || m.do("exists k j").Int != 0 {
 		t.Error("a command has overtaken a deferred one of its client")
 	}
@@ -152,14 +154,14 @@ func TestInvalidPromotionsAreCorrupt(t *testing.T) {
 	m := newMachine(t, 0)
 	batches := []Batch{m.batch("incr n", "incr n"), m.batch("incr n")}
 	for name, promotions := range map[string][]Promotion{
-		"no such batch":   {{Position{2, 0}, Position{0, 0}}},
-		"no such command": {{Position{1, 0}, Position{0, 2}}},
-		"backward":        {{Position{0, 0}, Position{1, 0}}},
-		"before itself":   {{Position{0, 1}, Position{0, 1}}},
-		"unsorted":        {{Position{1, 0}, Position{0, 1}}, {Position{0, 1}, Position{0, 0}}},
+		"no such batch":   {{Position{Batch: 2, Command: 0}, Position{Batch: 0, Command: 0}}},
+		"no such command": {{Position{Batch: 1, Command: 0}, Position{Batch: 0, Command: 2}}},
+		"backward":        {{Position{Batch: 0, Command: 0}, Position{Batch: 1, Command: 0}}},
+		"before itself":   {{Position{Batch: 0, Command: 1}, Position{Batch: 0, Command: 1}}},
+		"unsorted":        {{Position{Batch: 1, Command: 0}, Position{Batch: 0, Command: 1}}, {Position{Batch: 0, Command: 1}, Position{Batch: 0, Command: 0}}},
 	} {
 		data := AppendEntry(nil, &Entry{Kind: Batches, Batches: batches, Promotions: promotions})
-		if _, err := decodeEntry(data, new(rooms)); !errors.Is(err, ErrCorrupt) {
+		if _, err := entry.Decode(data, new(entry.Arena)); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

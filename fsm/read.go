@@ -35,7 +35,7 @@ func (s *State) ReadWithin(cmd *Command, client *Client, at At, steps int) (a An
 	if c.db == nil {
 		return Answer{Value: errNoSuchSeat}, true
 	}
-	if !s.has(spec.added) {
+	if !s.has(spec.Added) {
 		return Answer{Value: UnknownCommand(cmd.Args)}, true
 	}
 	if !spec.ArityFits(len(cmd.Args)) {

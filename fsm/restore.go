@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
@@ -52,7 +53,7 @@ func Restore(r io.Reader) (*State, error) {
 	s.readWaiters(sr)
 	s.waiters.ready = s.readPlaces(sr, s.waiters.isReady)
 	s.waiters.freed = s.readPlaces(sr, s.waiters.isFreed)
-	if s.format >= userVersion {
+	if s.format >= entry.UserVersion {
 		s.readUsers(sr)
 	}
 	sum := sr.sum()
@@ -158,7 +159,7 @@ func (s *State) readWaiters(sr *snapshotReader) {
 			return
 		}
 		w := &waiter{arrival: arrival, producer: origin, requestID: ticket, db: s.databases[db], args: args, client: client}
-		spec, bad := (*Spec)(nil), reply.Null
+		spec, bad := (*row)(nil), reply.Null
 		if len(args) > 0 {
 			spec = byName[args[0]]
 		}

@@ -93,7 +93,7 @@ func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
 	}
 	name := ascii.Lower(args[0])
 	spec := r.row(name, args)
-	if spec != nil && !r.inner.s.has(spec.added) {
+	if spec != nil && !r.inner.s.has(spec.Added) {
 		return reply.Err(spec.Text)
 	}
 	if spec != nil && spec.Where == Edge && scriptOnly[name] != nil {
@@ -130,7 +130,7 @@ func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
 }
 
 // row returns the row of a command as the entry at hand has it. CLUSTER had no subcommands before rule.NodesListed.
-func (r *scriptRun) row(name string, args []string) *Spec {
+func (r *scriptRun) row(name string, args []string) *row {
 	if name == "cluster" && !r.inner.s.has(rule.NodesListed) {
 		return byName[name]
 	}
@@ -140,7 +140,7 @@ func (r *scriptRun) row(name string, args []string) *Spec {
 // Permits tells redis.acl_check_cmd whether the user may run a command.
 func (r *scriptRun) Permits(args []string) (permitted, known bool) {
 	spec := r.row(ascii.Lower(args[0]), args)
-	if spec == nil || spec.Where == Absent || strings.HasPrefix(spec.Name, "_") || !r.inner.s.arityFits(spec, len(args)) || !r.inner.s.has(spec.added) {
+	if spec == nil || spec.Where == Absent || strings.HasPrefix(spec.Name, "_") || !r.inner.s.arityFits(spec, len(args)) || !r.inner.s.has(spec.Added) {
 		return false, false
 	}
 	reason, _ := r.inner.allowed(spec, args)

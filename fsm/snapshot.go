@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/nametree"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
@@ -115,7 +116,7 @@ func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	sn.writeReleased(sw)
 	sn.writeRecords(sw)
 	sn.writeWaiters(sw)
-	if sn.state.format >= userVersion {
+	if sn.state.format >= entry.UserVersion {
 		sn.writeUsers(sw)
 	}
 	sw.flush()
@@ -138,7 +139,7 @@ func (sn *Snapshot) writeHead(sw *snapshotWriter) {
 	sw.texts(s.voters.Others)
 	sw.uint(uint64(len(sn.members)))
 	for i := range sn.members {
-		sw.buf = appendMember(sw.buf, &sn.members[i])
+		sw.buf = entry.AppendMember(sw.buf, &sn.members[i])
 	}
 	for _, v := range s.removed {
 		sw.uint(v)
@@ -191,7 +192,7 @@ func (sn *Snapshot) writeWaiters(sw *snapshotWriter) {
 		sw.uint(w.producer)
 		sw.uint(w.requestID)
 		sw.uint(uint64(w.db.order))
-		sw.texts(w.client.texts())
+		sw.texts(clientTexts(&w.client))
 		sw.texts(w.args)
 		return sw.err == nil
 	})
@@ -210,7 +211,7 @@ func (sw *snapshotWriter) places(places []place) {
 func (sn *Snapshot) writeScripts(sw *snapshotWriter) {
 	sw.uint(uint64(len(sn.scripts)))
 	for _, c := range sn.scripts {
-		sw.uint(uint64(flag(c.loaded)))
+		sw.flag(c.loaded)
 		sw.text(c.text)
 	}
 }
@@ -264,7 +265,7 @@ func (sw *snapshotWriter) client(h *clientInfo) {
 	}
 	sw.uint(number)
 	if !met {
-		sw.texts(h.texts())
+		sw.texts(clientTexts(&h.Client))
 	}
 }
 
@@ -295,6 +296,8 @@ func (sw *snapshotWriter) uint(x uint64) {
 	sw.filled()
 }
 
+func (sw *snapshotWriter) flag(set bool) { sw.uint(uint64(entry.Flag(set))) }
+
 func (sw *snapshotWriter) int(x int64) {
 	sw.buf = binary.AppendVarint(sw.buf, x)
 	sw.filled()
@@ -307,11 +310,11 @@ func (sw *snapshotWriter) float(f float64) {
 }
 
 func (sw *snapshotWriter) text(s string) {
-	sw.buf = appendText(sw.buf, s)
+	sw.buf = entry.AppendString(sw.buf, s)
 	sw.filled()
 }
 
 func (sw *snapshotWriter) texts(ss []string) {
-	sw.buf = appendArgs(sw.buf, ss)
+	sw.buf = entry.AppendStrings(sw.buf, ss)
 	sw.filled()
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/script"
 )
 
@@ -38,7 +39,7 @@ type State struct {
 
 	// What one entry needs while it is applied.
 	entry     byte // see has
-	rooms     rooms
+	arena     entry.Arena
 	changes   uint64 // of keyspaces: see lookup
 	undo      []change
 	events    []Event

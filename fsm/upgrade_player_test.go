@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/internal/testenv"
 )
 
@@ -98,7 +99,7 @@ func (p *player) compare(t *testing.T, m *machine) {
 		if bytes.Equal(was, snapshotOf(t, state)) {
 			continue
 		}
-		e, err := decodeEntry(m.log[n].data, new(rooms))
+		e, err := entry.Decode(m.log[n].data, new(entry.Arena))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,7 @@ func RefusedAsNew(spec *Spec, args []string, v reply.Value) bool {
 	switch {
 	case !v.IsError():
 		return false
-	case spec.widened != 0:
+	case spec.Widened != 0:
 		return v.Str == WrongArity(spec.Name).Str
 	case spec.Name == "lock.acquire":
 		var a acquisition

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -174,14 +175,15 @@ func TestSeedOnlyOnce(t *testing.T) {
 }
 
 // TestCategories: scripts are checked by the categories and by the access to keys when an entry is applied, so both belong to the format. A
-// change needs a rule (rules.go); a new command only needs a new line.
+// change needs a rule (package rule); a new command only needs a new line.
 func TestCategories(t *testing.T) {
 	var b strings.Builder
 	for _, s := range Table() {
 		if s.Where == Absent || strings.HasPrefix(s.Name, "_") {
 			continue
 		}
-		fmt.Fprintf(&b, "%s: %s; keys %d %d\n", s.Name, strings.Join(s.Categories(), " "), s.access[0], s.access[1])
+		first, others := command.KeyAccess(s)
+		fmt.Fprintf(&b, "%s: %s; keys %d %d\n", s.Name, strings.Join(s.Categories(), " "), first, others)
 	}
 	path := filepath.Join("testdata", "categories.txt")
 	if os.Getenv("REWRITE") != "" {

@@ -1,11 +1,11 @@
-package fsm
+package command
 
-// foreignCategories are the ACL categories of Redis and its modules that Redfence lacks.
-const foreignCategories = "array bloom cms cuckoo json search tdigest timeseries topk"
+// ForeignCategories are the ACL categories of Redis and its modules that Redfence lacks.
+const ForeignCategories = "array bloom cms cuckoo json search tdigest timeseries topk"
 
-// foreignCommands are the commands that Redfence lacks, of Redis 6.2 to 8 with Sentinel and the bundled modules, and of Valkey up to 9.1.
+// ForeignCommands are the commands that Redfence lacks, of Redis 6.2 to 8 with Sentinel and the bundled modules, and of Valkey up to 9.1.
 // Rules of users can name them, to no effect. Both lists belong to the format: a further name needs a rule, and none may leave.
-const foreignCommands = `
+const ForeignCommands = `
 _ft.config _ft.config|get _ft.config|help _ft.config|set _ft.debug _ft.debug|_ft.aggregate _ft.debug|_ft.hybrid _ft.debug|_ft.profile
 _ft.debug|_ft.search _ft.debug|bg_scan_controller _ft.debug|clear_pending_topology _ft.debug|coord_threads
 _ft.debug|delete_local_coord_cursors _ft.debug|delete_local_cursors _ft.debug|disk_flush _ft.debug|disk_io_control _ft.debug|docidtoid

@@ -1,9 +1,10 @@
-package fsm
+package command
 
 import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/glob"
 )
 
 // LockChannelPrefix begins the channel of a lock's events, "__lock@<database>__:<name>". The right to the key of the lock decides who may
@@ -52,9 +53,9 @@ func watchedPattern(pattern string) acl.Key {
 // MayListen reports whether a user may be subscribed to a channel or a pattern, by whichever command.
 func MayListen(u *acl.User, ch acl.Channel) bool {
 	if key, ok := watchedKey(ch); ok {
-		return u.PermitsKey(key, Match)
+		return u.PermitsKey(key, glob.Match)
 	}
-	return IsSentinelChannel(ch.Name) || u.PermitsChannel(ch, Match)
+	return IsSentinelChannel(ch.Name) || u.PermitsChannel(ch, glob.Match)
 }
 
 // guardLocks returns a request in which the channels of locks count as their keys. A subscriber needs the right to read the key, and no

@@ -1,4 +1,4 @@
-package fsm
+package entry
 
 import (
 	"encoding/binary"
@@ -7,25 +7,24 @@ import (
 	"math"
 )
 
-// EntryVersion is the newest version of the entry format, which a cluster writes when all of its members
-// read it. This binary reads and writes all versions from EntryVersionMin on. docs/format.md has the bytes.
+// Version is the newest version of the entry format, which a cluster writes when all of its members
+// read it. This binary reads and writes all versions from VersionMin on. docs/format.md has the bytes.
 const (
-	EntryVersion    = 11
-	EntryVersionMin = 3
-	// floorVersion is the first version whose Birth says where fencing tokens begin.
-	floorVersion = 6
-	// userVersion is the first version whose batches name the users of the clients.
-	userVersion = 7
-	// promotionVersion is the first version whose entries have promotions.
-	promotionVersion = 10
+	Version    = 11
+	VersionMin = 3
+	// FloorVersion is the first version whose Bootstrap says where fencing tokens begin.
+	FloorVersion = 6
+	// UserVersion is the first version whose batches name the users of the clients.
+	UserVersion = 7
+	// PromotionVersion is the first version whose entries have promotions.
+	PromotionVersion = 10
 )
 
 // ErrCorrupt is returned for bytes that no encoder of ours made.
 var ErrCorrupt = errors.New("fsm: corrupt entry")
 
-// VersionError is returned for an entry or snapshot that another binary wrote,
-// as a rule a newer one.
-// The node must stop: skipping it would make replicas differ.
+// VersionError is returned for an entry or snapshot that another binary wrote, usually a newer one. The node must stop: skipping it would
+// make replicas differ.
 type VersionError struct {
 	What string
 	Got  int
@@ -39,11 +38,8 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("%s has version %d, this binary reads up to %d: upgrade the binary of this node", e.What, e.Got, e.Max)
 }
 
-// AppendEntry appends e's encoding in the newest version to b.
-func AppendEntry(b []byte, e *Entry) []byte { return AppendEntryAs(b, EntryVersion, e) }
-
-// AppendEntryAs appends e's encoding in a version to b. What an older version has no room for is left out.
-func AppendEntryAs(b []byte, version byte, e *Entry) []byte {
+// Append appends e's encoding in a version to b. It leaves out the fields that the version lacks.
+func Append(b []byte, version byte, e *Entry) []byte {
 	b = append(b, version, byte(e.Kind))
 	b = binary.AppendUvarint(b, e.Stamp.Term)
 	b = binary.AppendVarint(b, e.Stamp.Now)
@@ -56,19 +52,19 @@ func AppendEntryAs(b []byte, version byte, e *Entry) []byte {
 		for i := range e.Batches {
 			b = AppendBatch(b, version, &e.Batches[i])
 		}
-		if version >= promotionVersion {
+		if version >= PromotionVersion {
 			b = appendPromotions(b, e.Promotions)
 		}
 	case OpenProducer:
-		b = appendText(b, e.Open.Node)
-		b = appendText(b, e.Open.Disk)
+		b = AppendString(b, e.Open.Node)
+		b = AppendString(b, e.Open.Disk)
 		b = binary.AppendUvarint(b, e.Open.Epoch)
 	case RecordMember:
-		b = appendMember(b, &e.Member)
+		b = AppendMember(b, &e.Member)
 	case Bootstrap:
-		b = appendText(b, e.Bootstrap.Cluster)
+		b = AppendString(b, e.Bootstrap.Cluster)
 		b = append(b, e.Bootstrap.Seats)
-		if version >= floorVersion {
+		if version >= FloorVersion {
 			b = binary.AppendUvarint(b, e.Bootstrap.Tokens)
 		}
 	case LoseWaits:
@@ -82,31 +78,31 @@ func AppendBatch(b []byte, version byte, x *Batch) []byte {
 	b = binary.AppendUvarint(b, x.Producer)
 	b = binary.AppendUvarint(b, x.Sequence)
 	b = binary.AppendUvarint(b, x.Acked)
-	b = append(b, flag(x.Cancel))
+	b = append(b, Flag(x.Cancel))
 	b = binary.AppendUvarint(b, uint64(len(x.AckedRequests)))
-	for _, ticket := range x.AckedRequests {
-		b = binary.AppendUvarint(b, ticket)
+	for _, id := range x.AckedRequests {
+		b = binary.AppendUvarint(b, id)
 	}
 	b = binary.AppendUvarint(b, uint64(len(x.Clients)))
 	for i := range x.Clients {
 		c := &x.Clients[i]
-		b = appendText(appendText(appendText(appendText(b, c.Name), c.Addr), c.Library), c.Node)
-		if version >= userVersion {
-			b = appendText(b, c.User)
+		b = AppendString(AppendString(AppendString(AppendString(b, c.Name), c.Addr), c.Library), c.Node)
+		if version >= UserVersion {
+			b = AppendString(b, c.User)
 		}
 	}
 	b = binary.AppendUvarint(b, uint64(len(x.Commands)))
 	for i := range x.Commands {
-		b = appendCommand(b, &x.Commands[i])
+		b = AppendCommand(b, &x.Commands[i])
 	}
 	return b
 }
 
-// appendCommand appends one command's encoding to b.
-func appendCommand(b []byte, c *Command) []byte {
-	b = append(b, c.Space, c.DB, flag(c.Exec != nil)|flag(c.RequestID != 0)<<1)
+// AppendCommand appends one command's encoding to b.
+func AppendCommand(b []byte, c *Command) []byte {
+	b = append(b, c.Space, c.DB, Flag(c.Exec != nil)|Flag(c.RequestID != 0)<<1)
 	b = binary.AppendUvarint(b, uint64(c.Client))
-	b = appendArgs(b, c.Args)
+	b = AppendStrings(b, c.Args)
 	if c.RequestID != 0 {
 		b = binary.AppendUvarint(b, c.RequestID)
 	}
@@ -116,13 +112,13 @@ func appendCommand(b []byte, c *Command) []byte {
 	b = binary.AppendUvarint(b, uint64(len(c.Exec.Watched)))
 	for _, w := range c.Exec.Watched {
 		b = append(b, w.DB)
-		b = appendText(b, w.Key)
+		b = AppendString(b, w.Key)
 		b = binary.AppendUvarint(b, w.Version)
 	}
 	b = binary.AppendUvarint(b, uint64(len(c.Exec.Commands)))
 	for _, q := range c.Exec.Commands {
 		b = append(b, q.DB)
-		b = appendArgs(b, q.Args)
+		b = AppendStrings(b, q.Args)
 	}
 	return b
 }
@@ -137,43 +133,47 @@ func appendPromotions(b []byte, promotions []Promotion) []byte {
 	return b
 }
 
-func appendMember(b []byte, m *Member) []byte {
+// AppendMember appends a member's encoding to b.
+func AppendMember(b []byte, m *Member) []byte {
 	for _, s := range []string{m.Node, m.Disk, m.Raft, m.Client, m.HTTP, m.Version} {
-		b = appendText(b, s)
+		b = AppendString(b, s)
 	}
-	return append(appendArgs(b, m.Seats), flag(m.Removed))
+	return append(AppendStrings(b, m.Seats), Flag(m.Removed))
 }
 
-func appendArgs(b []byte, args []string) []byte {
+// AppendStrings appends the number of strings, and each as AppendString does.
+func AppendStrings(b []byte, args []string) []byte {
 	b = binary.AppendUvarint(b, uint64(len(args)))
 	for _, a := range args {
-		b = appendText(b, a)
+		b = AppendString(b, a)
 	}
 	return b
 }
 
-func appendText(b []byte, s string) []byte {
+// AppendString appends the length of s and its bytes to b.
+func AppendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-func flag(set bool) byte {
+// Flag returns the encoding of a bool.
+func Flag(set bool) byte {
 	if set {
 		return 1
 	}
 	return 0
 }
 
-// decodeEntry reads an entry that AppendEntry wrote, and nothing else. Its texts are parts of
-// one copy of data, its lists may be those of in.
-func decodeEntry(data []byte, in *rooms) (*Entry, error) {
+// Decode decodes the output of Append. The error is ErrCorrupt or a *VersionError. The entry's strings are parts of one copy of data, and
+// its slices are valid until in is reset.
+func Decode(data []byte, in *Arena) (*Entry, error) {
 	if len(data) < 2 {
 		return nil, ErrCorrupt
 	}
-	if data[0] < EntryVersionMin || data[0] > EntryVersion {
-		return nil, &VersionError{What: "log entry", Got: int(data[0]), Max: EntryVersion}
+	if data[0] < VersionMin || data[0] > Version {
+		return nil, &VersionError{What: "log entry", Got: int(data[0]), Max: Version}
 	}
-	d := decoder{s: string(data[1:]), version: data[0], rooms: in}
-	e := &Entry{Kind: EntryKind(d.byte())}
+	d := decoder{s: string(data[1:]), version: data[0], arena: in}
+	e := &Entry{Kind: Kind(d.byte())}
 	e.Stamp = Stamp{Term: d.uint(), Now: d.int(), Wall: d.int()}
 	e.Seed, e.MemoryMax = d.uint(), d.uint()
 	switch e.Kind {
@@ -183,7 +183,7 @@ func decodeEntry(data []byte, in *rooms) (*Entry, error) {
 		for i := range e.Batches {
 			d.batch(&e.Batches[i])
 		}
-		if data[0] >= promotionVersion {
+		if data[0] >= PromotionVersion {
 			d.promotions(e)
 		}
 	case TermStart:
@@ -193,7 +193,7 @@ func decodeEntry(data []byte, in *rooms) (*Entry, error) {
 		e.Member = d.member()
 	case Bootstrap:
 		e.Bootstrap = BootstrapRecord{Cluster: d.text(), Seats: d.byte()}
-		if data[0] >= floorVersion {
+		if data[0] >= FloorVersion {
 			e.Bootstrap.Tokens = d.uint()
 		}
 	case LoseWaits:
@@ -207,9 +207,9 @@ func decodeEntry(data []byte, in *rooms) (*Entry, error) {
 	return e, nil
 }
 
-// DecodeBatch reads what AppendBatch wrote in a version, and nothing else.
+// DecodeBatch decodes the output of AppendBatch. It returns ErrCorrupt for any other bytes.
 func DecodeBatch(data []byte, version byte) (*Batch, error) {
-	d := decoder{s: string(data), version: version, rooms: new(rooms)}
+	d := decoder{s: string(data), version: version, arena: new(Arena)}
 	x := new(Batch)
 	d.batch(x)
 	if d.bad || d.s != "" {
@@ -218,13 +218,23 @@ func DecodeBatch(data []byte, version byte) (*Batch, error) {
 	return x, nil
 }
 
-// decoder cuts texts out of s. After the first fault bad is set and every
-// further read gives zero values.
+// DecodeCommand decodes the output of AppendCommand. It returns ErrCorrupt for any other bytes.
+func DecodeCommand(data []byte) (*Command, error) {
+	d := decoder{s: string(data), version: Version, arena: new(Arena)}
+	c := new(Command)
+	d.command(c, 1)
+	if d.bad || d.s != "" {
+		return nil, ErrCorrupt
+	}
+	return c, nil
+}
+
+// decoder reads values from the start of s. After the first error bad is set, and every further read returns a zero value.
 type decoder struct {
 	s       string
 	version byte
 	bad     bool
-	rooms   *rooms
+	arena   *Arena
 }
 
 func (d *decoder) fail() {
@@ -272,8 +282,8 @@ func (d *decoder) int() int64 {
 	return int64(u>>1) ^ -int64(u&1)
 }
 
-// count reads how many things of at least unit bytes follow, and refuses a
-// number that the bytes at hand can't hold: nothing is reserved on a forger's word.
+// count reads the number of following items of at least unit bytes. It refuses a number that the remaining bytes can't hold, so a forged
+// one allocates nothing.
 func (d *decoder) count(unit int) int {
 	n := d.uint()
 	if n > uint64(len(d.s)/unit) {
@@ -291,7 +301,7 @@ func (d *decoder) text() string {
 }
 
 func (d *decoder) args() []string {
-	args := d.rooms.args.take(d.count(1), len(d.s)/4)
+	args := d.arena.args.take(d.count(1), len(d.s)/4)
 	for i := range args {
 		args[i] = d.text()
 	}
@@ -313,14 +323,14 @@ func (d *decoder) uints() []uint64 {
 func (d *decoder) batch(x *Batch) {
 	x.Producer, x.Sequence, x.Acked, x.Cancel = d.uint(), d.uint(), d.uint(), d.flag()
 	x.AckedRequests = d.uints()
-	x.Clients = d.rooms.clients.take(d.count(4), 0)
+	x.Clients = d.arena.clients.take(d.count(4), 0)
 	for i := range x.Clients {
 		x.Clients[i] = Client{Name: d.text(), Addr: d.text(), Library: d.text(), Node: d.text()}
-		if d.version >= userVersion {
+		if d.version >= UserVersion {
 			x.Clients[i].User = d.text()
 		}
 	}
-	x.Commands = d.rooms.commands.take(d.count(5), 0)
+	x.Commands = d.arena.commands.take(d.count(5), 0)
 	for i := range x.Commands {
 		d.command(&x.Commands[i], len(x.Clients))
 	}

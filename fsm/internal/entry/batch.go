@@ -1,0 +1,84 @@
+package entry
+
+// Client describes the client that sent a command, as far as the client has told. LOCK.INFO shows it with each lock. Each string is cut to
+// fsm.ClientTextMax before it enters the log.
+type Client struct {
+	Name    string // CLIENT SETNAME
+	Addr    string // remote address
+	Library string // CLIENT SETINFO LIB-NAME and LIB-VER, "name/version"
+	Node    string // the node that read the command
+	User    string // "" for the default user, fsm.System for the node itself
+}
+
+// Command is one command for the state machine. Args[0] is its name in lower case.
+// The strings of Args must not change while the command is in use.
+type Command struct {
+	Space  uint8  // 0 for the shared port, or a seat
+	DB     uint8  // 0 to Databases-1
+	Client uint32 // index into the batch's Clients
+	Args   []string
+	// RequestID, if not 0, lets a blocking command wait. It is unique for the command's producer. The answer is then fsm.Waits, and later
+	// an fsm.Woken with the request id.
+	RequestID uint64
+	// Exec, if not nil, makes this the EXEC of a MULTI: the queued commands run one after the other, in one step, if no watched key has
+	// changed. Args is then ["exec"].
+	Exec *Exec
+}
+
+// Exec has the commands that a MULTI queued.
+type Exec struct {
+	Watched  []Watched
+	Commands []Queued // may be empty
+}
+
+// Queued is one command of a MULTI, with the database that was selected for it.
+type Queued struct {
+	DB   uint8
+	Args []string
+}
+
+// Watched is a key with the version that it had at its WATCH.
+type Watched struct {
+	DB      uint8
+	Key     string
+	Version uint64
+}
+
+// Size returns about how many bytes of a batch c takes.
+func (c *Command) Size() int {
+	n := 16 + argsSize(c.Args)
+	if c.Exec != nil {
+		for i := range c.Exec.Watched {
+			n += 16 + len(c.Exec.Watched[i].Key)
+		}
+		for i := range c.Exec.Commands {
+			n += 4 + argsSize(c.Exec.Commands[i].Args)
+		}
+	}
+	return n
+}
+
+func argsSize(args []string) int {
+	n := 0
+	for _, a := range args {
+		n += 5 + len(a)
+	}
+	return n
+}
+
+// Batch has the commands that one producer proposes together. A producer is one start of a node. It gives its batches the sequence
+// numbers 1, 2, 3, ..., so that each is executed at most once. docs/safety.md has the argument.
+type Batch struct {
+	Producer uint64 // from fsm.Result.Producer
+	Sequence uint64
+	// Acked is the number up to which the producer has the replies. The state machine no longer caches them.
+	Acked uint64
+	// Cancel asks for the cached replies of Sequence if the batch was executed, and otherwise makes sure that it never will be. Clients and
+	// Commands are empty.
+	Cancel bool
+	// AckedRequests are the request ids that the producer has acknowledged: it has the reply, or no client waits for the reply any more.
+	// A command that still waits leaves its queues.
+	AckedRequests []uint64
+	Clients       []Client
+	Commands      []Command
+}
