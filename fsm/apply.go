@@ -89,21 +89,3 @@ func (s *State) expire() {
 	s.forgetReleases()
 	s.commit()
 }
-
-// keyEvent tells the subscribers of this node that a key has changed, if there are any.
-func (s *State) keyEvent(d *database, class byte, name, key string) {
-	if s.KeyEvents {
-		s.events = append(s.events, Event{Kind: KeyChanged, Space: d.space, DB: d.num, Class: class, Name: name, Key: key})
-	}
-}
-
-// has reports whether the entry at hand has a rule. Between entries the last one counts.
-func (s *State) has(r rule.Rule) bool { return r.In(s.entry) }
-
-// arityFits reports whether n arguments, with the name, are as many as a command takes by the rules of the entry at hand.
-func (s *State) arityFits(x *row, n int) bool {
-	if x.Widened != 0 && !s.has(x.Widened) {
-		return n == -x.Arity
-	}
-	return x.ArityFits(n)
-}

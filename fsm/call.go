@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/cost"
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
@@ -35,6 +36,8 @@ type call struct {
 	last       lookup
 	// SETNX and MSETNX made the keys whose fencing tokens are above wonAbove and up to won.
 	wonAbove, won uint64
+	data          datatype.Call // see datatypeCall; it is stored here to save an allocation
+	issuer        issuer        // for the key that the command edits
 }
 
 // newMeter returns a meter with the full limit of steps and the prices of the entry at hand.
@@ -192,16 +195,6 @@ func (c *call) event(class byte, name, key string) {
 	}
 }
 
-// winning runs f for SETNX, and notes which keys f makes. They have no lease yet. If the same script or MULTI gives them one, that
-// is a lease that was granted under a condition: see granted.
-func (c *call) winning(f func()) {
-	if c.won != c.s.tokens {
-		c.wonAbove = c.s.tokens
-	}
-	f()
-	c.won = c.s.tokens
-}
-
 // granted notes a lease of ttlMillis that was granted on the condition that the key was free: see Answer.Grant.
 func (c *call) granted(ttlMillis int64) {
 	if ttlMillis > never/1000 {
@@ -210,4 +203,26 @@ func (c *call) granted(ttlMillis int64) {
 	if micros := ttlMillis * 1000; c.grant == 0 || micros < c.grant {
 		c.grant = micros
 	}
+}
+
+// refuse makes the whole command fail with an error and be rolled back. It returns the error.
+func (c *call) refuse(why reply.Value) reply.Value {
+	if !c.refusal.IsError() {
+		c.refusal = why
+	}
+	return why
+}
+
+// remove removes a record of this side and tells subscribers.
+func (c *call) remove(r *record) {
+	c.drop(r)
+	c.event('g', "del", r.key)
+}
+
+// in lets f work in another database, as MOVE and COPY do.
+func (c *call) in(d *database, f func()) {
+	home := c.db
+	c.db = d
+	f()
+	c.db = home
 }

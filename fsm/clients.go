@@ -1,6 +1,10 @@
 package fsm
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/redfence/redfence/fsm/acl"
+)
 
 // clientInfo says which client made a record, holds a lock or has opened a session. All that a client
 // made share one.
@@ -128,4 +132,12 @@ func describeClient(c *Client) string {
 		}
 	}
 	return strings.Join(parts, " ")
+}
+
+// userName returns the name of a user, which a Client leaves out for the default one.
+func userName(user string) string {
+	if user == "" {
+		return acl.Default
+	}
+	return user
 }

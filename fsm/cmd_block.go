@@ -2,18 +2,19 @@ package fsm
 
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
-	"github.com/redfence/redfence/fsm/internal/collection"
-	"github.com/redfence/redfence/fsm/internal/number"
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// Commands that wait until a list or a sorted set has something. Each says what
-// it wants in one place (Spec.want), for when it arrives and for when it is served.
+// How commands wait until a list or a sorted set has an element. Their rows are in package datatype, and each says what it wants in one
+// place (row.want), for when it arrives and for when it is served.
 
-var (
-	errTimeoutFloat    = reply.Err("ERR timeout is not a float or out of range")
-	errTimeoutNegative = reply.Err("ERR timeout is negative")
-)
+var unwaitRows = []row{
+	{run: runUnwait, Spec: &Spec{
+		Name: "_unwait", Arity: 2, Flags: NoScript | NoMulti, Group: "server", Since: "redfence", Args: "ticket",
+		Summary: "Not for clients: ends a wait of the node that asks",
+	}},
+}
 
 // runBlocking serves a blocking command at once, or makes it wait. In a MULTI or a script, where no command may wait, it returns null.
 func runBlocking(c *call) reply.Value {
@@ -33,7 +34,7 @@ func runBlocking(c *call) reply.Value {
 		case c.mayWait() && c.s.waiters.queues[queueID{place{c.db.order, key}, w.kind}] != nil:
 			// The value is for the commands that came before, which an entry had no room to serve.
 		default:
-			return w.take(c, key)
+			return w.take(c.datatypeCall(), key)
 		}
 	}
 	switch {
@@ -71,108 +72,6 @@ func Timeout(args []string) int64 {
 	if name == "blmpop" || name == "bzmpop" {
 		at = 1
 	}
-	millis, _ := parseTimeout(args[at])
+	millis, _ := datatype.ParseTimeout(args[at])
 	return millis
-}
-
-// parseTimeout reads seconds with a fraction; what begins a millisecond counts as
-// one. A time that Redis's number of milliseconds can't hold comes out negative there.
-func parseTimeout(text string) (millis int64, bad reply.Value) {
-	f, ok := number.ParseLongDouble(text)
-	if !ok {
-		return 0, errTimeoutFloat
-	}
-	if millis, ok = number.CeilMillis(f); !ok {
-		return 0, errTimeoutNegative
-	}
-	return millis, bad
-}
-
-// wantPop wants one text from an end of the first of several lists.
-func wantPop(at end) func([]string) (want, reply.Value) {
-	return func(args []string) (w want, bad reply.Value) {
-		last := len(args) - 1
-		if _, bad = parseTimeout(args[last]); bad.IsError() {
-			return w, bad
-		}
-		return want{keys: args[1:last], kind: listKind, take: func(c *call, key string) reply.Value {
-			e, old, bad := editable[*collection.List](c, key)
-			if bad.IsError() {
-				return bad
-			}
-			return reply.List(reply.String(key), c.popFrom(e, old, at, 1)[0])
-		}}, bad
-	}
-}
-
-// wantMultiPop wants what LMPOP would take.
-func wantMultiPop(args []string) (w want, bad reply.Value) {
-	p, bad := parseMultiPop(args, 2, "right", "left")
-	if bad.IsError() {
-		return w, bad
-	}
-	_, bad = parseTimeout(args[1])
-	return want{keys: p.keys, kind: listKind, take: func(c *call, key string) reply.Value {
-		e, old, bad := editable[*collection.List](c, key)
-		if bad.IsError() {
-			return bad
-		}
-		return reply.List(reply.String(key), reply.List(c.popFrom(e, old, end(p.second), p.count)...))
-	}}, bad
-}
-
-// wantMove wants what LMOVE would take.
-func wantMove(args []string) (w want, bad reply.Value) {
-	from, bad := parseEnd(args[3])
-	if bad.IsError() {
-		return w, bad
-	}
-	to, bad := parseEnd(args[4])
-	if bad.IsError() {
-		return w, bad
-	}
-	return moveWanted(args, from, to)
-}
-
-func wantPopPush(args []string) (want, reply.Value) { return moveWanted(args, tail, head) }
-
-func moveWanted(args []string, from, to end) (want, reply.Value) {
-	_, bad := parseTimeout(args[len(args)-1])
-	return want{keys: args[1:2], kind: listKind, take: func(c *call, _ string) reply.Value {
-		return c.moveBetween(from, to)
-	}}, bad
-}
-
-// wantScored wants one member from an end of the first of several sorted sets.
-func wantScored(highest bool) func([]string) (want, reply.Value) {
-	return func(args []string) (w want, bad reply.Value) {
-		last := len(args) - 1
-		if _, bad = parseTimeout(args[last]); bad.IsError() {
-			return w, bad
-		}
-		return want{keys: args[1:last], kind: zsetKind, take: func(c *call, key string) reply.Value {
-			e, old, bad := editable[*collection.SortedSet](c, key)
-			if bad.IsError() {
-				return bad
-			}
-			popped := c.scored(c.zpopFrom(e, old, highest, 1))
-			return reply.List(append([]reply.Value{reply.String(key)}, popped...)...)
-		}}, bad
-	}
-}
-
-// wantMultiScored wants what ZMPOP would take.
-func wantMultiScored(args []string) (w want, bad reply.Value) {
-	p, bad := parseMultiPop(args, 2, "min", "max")
-	if bad.IsError() {
-		return w, bad
-	}
-	_, bad = parseTimeout(args[1])
-	return want{keys: p.keys, kind: zsetKind, take: func(c *call, key string) reply.Value {
-		e, old, bad := editable[*collection.SortedSet](c, key)
-		if bad.IsError() {
-			return bad
-		}
-		return reply.List(reply.String(key), c.couples(c.zpopFrom(e, old, p.second, p.count)))
-	}}, bad
 }

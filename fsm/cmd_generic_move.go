@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
@@ -57,7 +58,7 @@ func runRename(c *call) reply.Value {
 	if from == to {
 		return reply.OK
 	}
-	if bad := tooLong(to, 0); bad.IsError() {
+	if bad := datatype.CheckSize(to, 0); bad.IsError() {
 		return bad
 	}
 	c.rename(src, to)
@@ -73,7 +74,7 @@ func runRenameNX(c *call) reply.Value {
 	if src == nil {
 		return errNoKey
 	}
-	if bad := tooLong(to, 0); bad.IsError() {
+	if bad := datatype.CheckSize(to, 0); bad.IsError() {
 		return bad
 	}
 	if from == to || c.inTheWay(to) {
@@ -140,7 +141,7 @@ func runCopy(c *call) reply.Value {
 	if src == nil {
 		return reply.Integer(0)
 	}
-	if bad := tooLong(to, 0); bad.IsError() {
+	if bad := datatype.CheckSize(to, 0); bad.IsError() {
 		return bad
 	}
 	copied := int64(0)

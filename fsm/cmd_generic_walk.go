@@ -1,11 +1,13 @@
 package fsm
 
 import (
+	"math"
 	"strconv"
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/cost"
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/internal/number"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
@@ -43,57 +45,11 @@ var walkRows = []row{
 }
 
 func runKeys(c *call) reply.Value {
-	keys := []string{}
-	c.db.keys.Each(0, func(_ uint64, r *record) bool {
-		if c.s.gone(r) {
-			c.Pass(1)
-		} else if c.Match(c.args[1], r.key) {
-			c.Grow(cost.ReplyBytes)
-			keys = append(keys, r.key)
-		}
-		return !c.Exhausted()
-	})
-	if c.OverLimit() {
-		return errPatternCost
+	_, keys, bad := c.scan(0, &datatype.ScanOptions{Pattern: c.args[1], Count: math.MaxInt64})
+	if bad.IsError() {
+		return bad
 	}
 	return reply.Strings(keys)
-}
-
-// scanOptions are the options of SCAN.
-type scanOptions struct {
-	pattern  string
-	count    int64
-	typed    bool   // only keys of one type are wanted
-	typeName string // an unknown one is that of no key
-}
-
-const scanCountDefault = 10
-
-func (o *scanOptions) parse(args []string) reply.Value {
-	o.pattern, o.count = "*", scanCountDefault
-	for i := 0; i < len(args); i += 2 {
-		if i+1 == len(args) {
-			return errSyntax
-		}
-		switch value := args[i+1]; ascii.Lower(args[i]) {
-		case "match":
-			o.pattern = value
-		case "count":
-			n, ok := ParseInt(value)
-			if !ok {
-				return errNotInteger
-			}
-			if n < 1 {
-				return errSyntax
-			}
-			o.count = n
-		case "type":
-			o.typed, o.typeName = true, ascii.Lower(value)
-		default:
-			return errSyntax
-		}
-	}
-	return reply.Value{}
 }
 
 func runScan(c *call) reply.Value {
@@ -101,8 +57,8 @@ func runScan(c *call) reply.Value {
 	if !ok {
 		return errCursor
 	}
-	var o scanOptions
-	if bad := o.parse(c.args[2:]); bad.IsError() {
+	o, bad := datatype.ParseScan(c.args[2:], true)
+	if bad.IsError() {
 		return bad
 	}
 	next, keys, bad := c.scan(cursor, &o)
@@ -118,20 +74,20 @@ const cursorShift = 11
 // scan looks at count keys and those that share the last one's place. A cursor is
 // the place of the next key among the hashes, so it holds on any node and through
 // any change: a key that is there all the time is shown once.
-func (c *call) scan(cursor uint64, o *scanOptions) (next uint64, keys []string, bad reply.Value) {
-	typed := o.typed && (o.typeName != "" || c.s.has(rule.TypesMatched))
+func (c *call) scan(cursor uint64, o *datatype.ScanOptions) (next uint64, keys []string, bad reply.Value) {
+	typed := o.Typed && (o.TypeName != "" || c.s.has(rule.TypesMatched))
 	keys = []string{}
 	seen, last := int64(0), uint64(0)
 	c.db.keys.Each(cursor<<cursorShift, func(hash uint64, r *record) bool {
 		place := hash >> cursorShift
-		if seen >= o.count && place != last {
+		if seen >= o.Count && place != last {
 			next = place
 			return false
 		}
 		seen, last = seen+1, place
-		if c.s.gone(r) || typed && o.typeName != kindNames[r.kind] {
+		if c.s.gone(r) || typed && o.TypeName != r.kind.Name() {
 			c.Pass(1)
-		} else if c.Match(o.pattern, r.key) {
+		} else if c.Match(o.Pattern, r.key) {
 			c.Grow(cost.ReplyBytes)
 			keys = append(keys, r.key)
 		}

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/command"
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
@@ -170,7 +172,7 @@ func (c *call) lockNames(owner string, names ...string) reply.Value {
 		return errOwnerTooLong
 	}
 	for _, name := range names {
-		if bad := tooLong(name, 0); bad.IsError() {
+		if bad := datatype.CheckSize(name, 0); bad.IsError() {
 			return bad
 		}
 	}
@@ -184,7 +186,7 @@ func (c *call) lockMillis(text string) (int64, reply.Value) {
 		return 0, errNotInteger
 	}
 	if n <= 0 || n > LeaseMillisMax {
-		return 0, c.invalidExpire()
+		return 0, command.InvalidExpire(c.spec.Name)
 	}
 	return n, reply.Value{}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/rule"
@@ -129,7 +128,7 @@ func (c *call) lockInfo(name string) reply.Value {
 	c.shownBytes += c.ByRule(0, len(r.key))
 	info := append(make([]reply.Value, 0, infoValues),
 		reply.String("name"), reply.String(r.key),
-		reply.String("type"), reply.String(kindNames[r.kind]),
+		reply.String("type"), reply.String(r.kind.Name()),
 		reply.String("mode"), modeOf(r),
 		reply.String("owner"), c.ownerOf(r),
 		reply.String("token"), tokenOrNull(token),
@@ -223,14 +222,6 @@ func (c *call) clientPairs(h *clientInfo) []reply.Value {
 		pairs = append(pairs, reply.String("user"), reply.String(userName(h.User)))
 	}
 	return pairs
-}
-
-// userName returns the name of a user, which a Client leaves out for the default one.
-func userName(user string) string {
-	if user == "" {
-		return acl.Default
-	}
-	return user
 }
 
 // ownerOf returns the owner of a lock: the value of its key. It returns null for a value with elements, which may stand for several owners, and

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/command"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -47,6 +48,10 @@ var scriptRows = []row{
 		Group: "scripting", Since: "5.0.0", Summary: "Show helpful text about the different subcommands",
 	}},
 }
+
+// runContainer answers a container command of the log that names no subcommand.
+// Resolve refuses those before they get there.
+func runContainer(c *call) reply.Value { return WrongArity(c.spec.Name) }
 
 // shaLen is the length of a SHA1 in hexadecimal.
 const shaLen = 40
@@ -142,4 +147,4 @@ LOAD <script>
 HELP
     Prints this help.`
 
-func runScriptHelp(*call) reply.Value { return helpLines(scriptHelp) }
+func runScriptHelp(*call) reply.Value { return command.Help(scriptHelp) }

@@ -37,7 +37,7 @@ var goldenEntries = map[string]*Entry{
 	"batch": {
 		Kind: Batches, Stamp: Stamp{Term: 9, Now: 1 << 40, Wall: 1}, Seed: 77, MemoryMax: 1 << 30,
 		Batches: []Batch{
-			{Producer: 5, Sequence: 300, Acked: 299, Clients: []Client{{"app", "10.0.0.1:999", "go-redis/9", "n1", "billing"}}, Commands: []Command{
+			{Producer: 5, Sequence: 300, Acked: 299, Clients: []Client{{Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9", Node: "n1", User: "billing"}}, Commands: []Command{
 				{Space: 2, DB: 15, Args: []string{"set", "k\x00", "", "nx"}},
 				{Args: []string{"exec"}, Exec: &Exec{
 					Watched:  []Watched{{DB: 1, Key: "w", Version: 1 << 63}},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/redfence/redfence/fsm/internal/command"
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -13,27 +14,18 @@ func limited(text string, limits ...any) reply.Value { return reply.Err(fmt.Spri
 // Errors that the state machine answers. Their texts are Redis's own where Redis has
 // the error; clients match on them (docs/commands.md).
 var (
-	errSyntax        = reply.Err("ERR syntax error")
-	errNotInteger    = reply.Err("ERR value is not an integer or out of range")
+	errSyntax        = datatype.ErrSyntax
+	errNotInteger    = datatype.ErrNotInteger
 	errNotInt32      = reply.Err("ERR value is out of range, value must between -2147483648 and 2147483647")
-	errRange         = reply.Err("ERR value is out of range")
-	errNotLong       = reply.Err("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
-	errNotFloat      = reply.Err("ERR value is not a valid float")
-	errOverflow      = reply.Err("ERR increment or decrement would overflow")
-	errDecrOverflow  = reply.Err("ERR decrement would overflow")
-	errOffset        = reply.Err("ERR offset is out of range")
 	errSameObject    = reply.Err("ERR source and destination objects are the same")
-	errCursor        = reply.Err("ERR invalid cursor")
-	errPatternCost   = reply.Err("ERR the pattern takes too long to match against the keys there are")
-	errNaN           = reply.Err("ERR increment would produce NaN or Infinity")
-	errWrongType     = reply.Err("WRONGTYPE Operation against a key holding the wrong kind of value")
-	errNoKey         = reply.Err("ERR no such key")
+	errCursor        = datatype.ErrCursor
+	errPatternCost   = datatype.ErrPatternCost
+	errWrongType     = datatype.ErrWrongType
+	errNoKey         = datatype.ErrNoKey
 	errExecNoMemory  = reply.Err("EXECABORT Transaction discarded because of: OOM command not allowed when used memory > 'maxmemory'.")
 	errOutOfMemory   = reply.Err("OOM command not allowed when used memory > 'maxmemory'.")
 	errDatabase      = reply.Err("ERR DB index is out of range")
 	errNoScript      = reply.Err("NOSCRIPT No matching script. Please use EVAL.")
-	errKeyTooLong    = limited("ERR key exceeds the limit of %d bytes", KeyMax)
-	errValueTooLong  = limited("ERR string exceeds maximum allowed size (%d bytes)", ValueMax)
 	errObjectTooBig  = limited("ERR value exceeds the limit of %d elements or %d bytes", ElementsMax, ObjectBytesMax)
 	errReplyTooLong  = limited("ERR reply exceeds the limit of %d bytes", ReplyMax)
 	errNoSuchSeat    = reply.Err("ERR this cluster has no such seat")
@@ -72,8 +64,6 @@ var (
 	errPageCount     = limited("ERR COUNT must be between 1 and %d", PageMax)
 	errWaitTooLarge  = limited("ERR the command is too large to wait: the limit is %d bytes of arguments", WaiterBytesMax)
 	errWaitFull      = reply.Err("TRYAGAIN too many commands wait for the key, or in all: not executed")
-	errLeasePast     = reply.Err("ERR the end of the lease has passed by the cluster's clock: nothing was granted")
-	errReserved      = reply.Err("TRYAGAIN the lock is reserved for who waits for it: not executed")
 	errWaitLost      = reply.Err("WAITLOST the node was out of touch with the cluster: the wait has ended, nothing was taken")
 	errRequestTwice  = reply.Err("ERR internal error: the ticket waits already")
 	errReadOnly      = reply.Err("ERR Write commands are not allowed from read-only scripts.")

@@ -71,3 +71,10 @@ func SetPlaces(events []Event, index uint64) {
 		}
 	}
 }
+
+// keyEvent tells the subscribers of this node that a key has changed, if there are any.
+func (s *State) keyEvent(d *database, class byte, name, key string) {
+	if s.KeyEvents {
+		s.events = append(s.events, Event{Kind: KeyChanged, Space: d.space, DB: d.num, Class: class, Name: name, Key: key})
+	}
+}

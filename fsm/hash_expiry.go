@@ -30,26 +30,3 @@ func (s *State) endFields(d *database, r *record, h *collection.Hash) int {
 	s.putNew(d, &fresh)
 	return n
 }
-
-// trimStep is how many fields current removes between two looks at the limit of the command's work.
-const trimStep = 1024
-
-// current returns a hash as commands see it: without the fields whose lease has ended. Reads get a view. They may run beside one another, and
-// a clone changes the original.
-func (c *call) current(h *collection.Hash) *collection.Hash {
-	if h == nil || h.NextDeadline() > c.s.clock.now {
-		return h
-	}
-	if c.spec.Has(Read) {
-		return h.View(c.s.clock.now)
-	}
-	seen := h.Clone()
-	for !c.Exhausted() {
-		n := seen.RemoveExpired(c.s.clock.now, trimStep)
-		c.Visit(2 * n)
-		if n < trimStep {
-			break
-		}
-	}
-	return seen
-}

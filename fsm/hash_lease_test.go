@@ -159,9 +159,9 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 // TestWatchNoticesOverdueFields: a field may end before an entry has removed it.
 func TestWatchNoticesOverdueFields(t *testing.T) {
 	h := collection.NewHash()
-	h.Set("a", "1", 100, &issuer{})
-	h.Set("b", "1", 200, &issuer{})
-	h.Set("c", "1", never, &issuer{})
+	h.Set("a", "1", 100, nil)
+	h.Set("b", "1", 200, nil)
+	h.Set("c", "1", never, nil)
 	s := New()
 	d := s.db(SharedSpace, 0)
 	s.put(d, &record{key: "k", kind: hashKind, obj: h, deadline: never, client: s.clientInfo(&Client{})})

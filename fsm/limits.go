@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/glob"
 	"github.com/redfence/redfence/fsm/script"
@@ -17,11 +18,11 @@ const (
 	// SeatsMax bounds the seats of a cluster: Redlock asks for an odd few.
 	SeatsMax = entry.SeatsMax
 
-	KeyMax   = 1 << 20 // bytes of a key
-	ValueMax = 8 << 20 // bytes of a string value
+	KeyMax   = datatype.KeyMax   // bytes of a key
+	ValueMax = datatype.ValueMax // bytes of a string value
 	// ElementsMax and ObjectBytesMax bound one hash, list, set or sorted set, its
 	// bytes as the memory limit counts them: what visits all of it stays short.
-	ElementsMax    = 1 << 20
+	ElementsMax    = datatype.ElementsMax
 	ObjectBytesMax = 256 << 20
 	CommandMax     = 16 << 20 // bytes of one command's arguments together, also of a whole MULTI
 	ArgsMax        = 1 << 20  // arguments of one command
@@ -112,7 +113,7 @@ const (
 	// OwnerShown is how many bytes of an owner an event shows.
 	OwnerShown = 256
 	// FieldLeaseMax is the latest end of a field's lease, in milliseconds since 1970: that of Redis.
-	FieldLeaseMax = 1<<46 - 1
+	FieldLeaseMax = datatype.FieldLeaseMax
 	// ReservationKept is for how many microseconds a lock is offered to one who has waited.
 	ReservationKept = 2_000_000
 	// WaitersShown and HoldersShown are how many of those who wait for a lock, and of

@@ -87,30 +87,27 @@ func (c *call) hasMemberWith(b ballot, token uint64) (found bool) {
 }
 
 // issuer gives tokens to the members that one command adds to one key. They share a token: the floor of a restored cluster relies on a
-// bounded number of tokens a second. The zero value gives each the token of the key.
+// bounded number of tokens a second.
 type issuer struct {
 	c      *call
-	seats  ballot // of the key before the command; empty on the shared port
+	key    string
+	seats  ballot // see onSeats
 	exists bool   // the key keeps its token, so new members need one of their own
 	issued uint64
 }
 
-// issuerFor returns the issuer for a command that adds members to a key.
-func (c *call) issuerFor(e edit) issuer {
-	if !c.s.has(rule.MembersFenced) {
-		return issuer{}
+// onSeats returns the ballot of the key before the command, an empty one on the shared port. Most commands add no member and never need it.
+func (in *issuer) onSeats() ballot {
+	if in.seats.quorum == 0 && in.c.db.space != SharedSpace {
+		in.seats = in.c.ballotOf(in.key)
 	}
-	in := issuer{c: c, exists: e.old != nil}
-	if c.db.space != SharedSpace {
-		in.seats = c.ballotOf(e.key)
-	}
-	return in
+	return in.seats
 }
 
 // Token returns the token to store with a new member.
 func (in *issuer) Token(name string) uint64 {
-	if len(in.seats.records) > 0 {
-		if standing, ok := in.c.memberToken(in.seats, name); ok {
+	if seats := in.onSeats(); len(seats.records) > 0 {
+		if standing, ok := in.c.memberToken(seats, name); ok {
 			return standing
 		}
 	}
@@ -124,12 +121,12 @@ func (in *issuer) Token(name string) uint64 {
 // inheritTokens stores tokens with the members of z, which replaces old under key. A member that old has keeps its token: some semaphores
 // remove expired holders with ZINTERSTORE onto the same key.
 func (c *call) inheritTokens(z *collection.SortedSet, key string, old *record) {
-	in := c.issuerFor(edit{key: key})
+	in := issuer{c: c, key: key}
 	before := ballot{quorum: 1}
 	if hasMembers(old) {
 		before.records = []*record{old}
 	}
-	if !c.s.has(rule.MembersFenced) || len(before.records)+len(in.seats.records) == 0 {
+	if !c.s.has(rule.MembersFenced) || len(before.records)+len(in.onSeats().records) == 0 {
 		return
 	}
 	for rank := 0; rank < z.Len() && !c.Exhausted(); rank++ {

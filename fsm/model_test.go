@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/redfence/redfence/fsm/internal/datatype"
 )
 
 // model is what a keyspace must do, as plainly as can be said.
@@ -210,7 +212,7 @@ func TestReplyIsBounded(t *testing.T) {
 
 func TestLimitsOfKeysAndValues(t *testing.T) {
 	m := newMachine(t, 0)
-	for extra, want := range map[int]string{-1: "OK", 0: "OK", 1: "error: " + errKeyTooLong.Str} {
+	for extra, want := range map[int]string{-1: "OK", 0: "OK", 1: "error: " + datatype.ErrKeyTooLong.Str} {
 		key := strings.Repeat("k", KeyMax+extra)
 		for _, args := range [][]string{{"set", key, "v"}, {"mset", "a", "v", key, "v"}, {"eval", "return redis.call('set',KEYS[1],'v')", "1", key}} {
 			got := m.one(args)
@@ -224,12 +226,12 @@ func TestLimitsOfKeysAndValues(t *testing.T) {
 		m.one([]string{"set", "a", "v"})
 		m.one([]string{"flushall"})
 	}
-	for extra, want := range map[int]string{-1: "OK", 0: "OK", 1: "error: " + errValueTooLong.Str} {
+	for extra, want := range map[int]string{-1: "OK", 0: "OK", 1: "error: " + datatype.ErrValueTooLong.Str} {
 		if got := m.one([]string{"set", "k", strings.Repeat("v", ValueMax+extra)}); got != want {
 			t.Errorf("a value of %d bytes over the limit: %s", extra, got)
 		}
 	}
-	if got := m.one([]string{"append", "k", "vv"}); got != "error: "+errValueTooLong.Str {
+	if got := m.one([]string{"append", "k", "vv"}); got != "error: "+datatype.ErrValueTooLong.Str {
 		t.Error(got)
 	}
 	if got := m.do("strlen k").Int; got < ValueMax-1 || got > ValueMax {

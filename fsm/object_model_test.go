@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/redfence/redfence/fsm/internal/datatype"
 )
 
 // elementModel is one value with elements, as plainly as can be said: texts in
@@ -239,10 +241,10 @@ func TestLimitsOfElements(t *testing.T) {
 	if l, other := m.one([]string{"llen", "l"}), m.one([]string{"llen", "other"}); l != strconv.Itoa(ElementsMax) || other != "1" {
 		t.Errorf("%s and %s elements are left", l, other)
 	}
-	if got := m.one([]string{"hset", "h", "f", strings.Repeat("x", ValueMax+1)}); got != "error: "+errValueTooLong.Str {
+	if got := m.one([]string{"hset", "h", "f", strings.Repeat("x", ValueMax+1)}); got != "error: "+datatype.ErrValueTooLong.Str {
 		t.Errorf("%.100s", got)
 	}
-	if got := m.one([]string{"sadd", strings.Repeat("k", KeyMax+1), "x"}); got != "error: "+errKeyTooLong.Str {
+	if got := m.one([]string{"sadd", strings.Repeat("k", KeyMax+1), "x"}); got != "error: "+datatype.ErrKeyTooLong.Str {
 		t.Errorf("%.100s", got)
 	}
 }

@@ -104,7 +104,9 @@ func modelOrder(kinds [3]batchKind, oneClient bool, promotions []Promotion) (ord
 	return order
 }
 
-var sixPositions = []Position{{0, 0}, {0, 1}, {1, 0}, {1, 1}, {2, 0}, {2, 1}}
+func position(batch, command uint32) Position { return Position{Batch: batch, Command: command} }
+
+var sixPositions = []Position{position(0, 0), position(0, 1), position(1, 0), position(1, 1), position(2, 0), position(2, 1)}
 
 // TestSmallWorldsOfPromotions: P6. Whatever the leader promotes, and whichever batches are repeated, cancelled or refused, each command
 // runs exactly once or never, behind those of its client, and gets its own answer. It tries all entries with up to two promotions.
@@ -144,7 +146,7 @@ func TestPromotionKeepsDeferral(t *testing.T) {
 	greedy := m.batch(append(slices.Repeat([]string{"get large"}, 40), "set k v")...)
 	other := m.batch("get large", "set j v")
 	last := Position{Batch: 0, Command: 40}
-	res := m.apply(&Entry{Kind: Batches, Batches: []Batch{greedy, other}, Promotions: []Promotion{{Position{Batch: 1, Command: 0}, last}, {Position{Batch: 1, Command: 1}, last}}})
+	res := m.apply(&Entry{Kind: Batches, Batches: []Batch{greedy, other}, Promotions: []Promotion{{From: position(1, 0), Before: last}, {From: position(1, 1), Before: last}}})
 	if !Deferred(&res.Batches[0].Answers[40]) || !Deferred(&res.Batches[1].Answers[1]) || m.do("exists k j").Int != 0 {
 		t.Error("a command has overtaken a deferred one of its client")
 	}
@@ -154,11 +156,11 @@ func TestInvalidPromotionsAreCorrupt(t *testing.T) {
 	m := newMachine(t, 0)
 	batches := []Batch{m.batch("incr n", "incr n"), m.batch("incr n")}
 	for name, promotions := range map[string][]Promotion{
-		"no such batch":   {{Position{Batch: 2, Command: 0}, Position{Batch: 0, Command: 0}}},
-		"no such command": {{Position{Batch: 1, Command: 0}, Position{Batch: 0, Command: 2}}},
-		"backward":        {{Position{Batch: 0, Command: 0}, Position{Batch: 1, Command: 0}}},
-		"before itself":   {{Position{Batch: 0, Command: 1}, Position{Batch: 0, Command: 1}}},
-		"unsorted":        {{Position{Batch: 1, Command: 0}, Position{Batch: 0, Command: 1}}, {Position{Batch: 0, Command: 1}, Position{Batch: 0, Command: 0}}},
+		"no such batch":   {{From: position(2, 0), Before: position(0, 0)}},
+		"no such command": {{From: position(1, 0), Before: position(0, 2)}},
+		"backward":        {{From: position(0, 0), Before: position(1, 0)}},
+		"before itself":   {{From: position(0, 1), Before: position(0, 1)}},
+		"unsorted":        {{From: position(1, 0), Before: position(0, 1)}, {From: position(0, 1), Before: position(0, 0)}},
 	} {
 		data := AppendEntry(nil, &Entry{Kind: Batches, Batches: batches, Promotions: promotions})
 		if _, err := entry.Decode(data, new(entry.Arena)); !errors.Is(err, ErrCorrupt) {

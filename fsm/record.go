@@ -2,27 +2,24 @@ package fsm
 
 import (
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/internal/lease"
 )
 
 // never is the deadline of a record without a lease time.
 const never = lease.Never
 
-// valueKind is what a key holds. The numbers are part of the snapshot's format.
-type valueKind uint8
+// valueKind is the type of a key's value.
+type valueKind = datatype.Kind
 
 const (
-	stringKind valueKind = 1
-	hashKind   valueKind = 2
-	listKind   valueKind = 3
-	setKind    valueKind = 4
-	zsetKind   valueKind = 5
-	lockKind   valueKind = 6 // a lock that is shared, reserved or delayed
+	stringKind = datatype.String
+	hashKind   = datatype.Hash
+	listKind   = datatype.List
+	setKind    = datatype.Set
+	zsetKind   = datatype.SortedSet
+	lockKind   = datatype.Lock
 )
-
-var kindNames = map[valueKind]string{
-	stringKind: "string", hashKind: "hash", listKind: "list", setKind: "set", zsetKind: "zset", lockKind: "lock",
-}
 
 // record is the value and the lease of one key. Records never change once they are in a keyspace: a change puts a
 // new one, so that a snapshot and a rollback can keep the old one.
@@ -112,3 +109,6 @@ func dueBefore(a, b due) bool {
 	}
 	return a.rec.db < b.rec.db
 }
+
+// isString reports whether a record is a string.
+func isString(r *record) bool { return r.kind == stringKind }

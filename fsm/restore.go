@@ -131,7 +131,7 @@ func (s *State) readRecords(sr *snapshotReader) {
 			}
 			r.client, r.options = sr.client(), s.readLockOptions(sr)
 			switch {
-			case kindNames[r.kind] == "":
+			case r.kind.Name() == "":
 				sr.fail("a record of an unknown kind")
 			case r.kind == lockKind:
 				r.obj = s.readHolders(sr)

@@ -77,7 +77,7 @@ func (s *State) serveOne(w *waiter, key string) {
 		if bad := c.refused(c.spec, c.args); bad.IsError() { // the right may be gone since the wait began
 			return bad
 		}
-		return w.want.take(c, key)
+		return w.want.take(c.datatypeCall(), key)
 	})
 	if v.Size() > ReplyMax {
 		s.rollback(start)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/entry"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/script"
 )
 
@@ -197,4 +198,17 @@ func (s *State) Keys(space uint8) int {
 		}
 	}
 	return n
+}
+
+// has reports whether the entry at hand has a rule. Between entries the last one counts.
+func (s *State) has(r rule.Rule) bool { return r.In(s.entry) }
+
+// draw is the next number of the entry's random sequence (splitmix64). It
+// depends on the entry's seed and on what the entry drew before.
+func (s *State) draw() uint64 {
+	s.seed += 0x9E3779B97F4A7C15
+	z := s.seed
+	z = (z ^ z>>30) * 0xBF58476D1CE4E5B9
+	z = (z ^ z>>27) * 0x94D049BB133111EB
+	return z ^ z>>31
 }

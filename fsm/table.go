@@ -4,30 +4,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/command"
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/reply"
-)
-
-// row is a command of the table with the functions that execute it in the state machine. Both are nil unless Where is Machine.
-type row struct {
-	*Spec
-	run         func(*call) reply.Value
-	want        func(args []string) (want, reply.Value) // of a command that may wait
-	subcommands map[string]*row                         // by the name after the bar; nil unless the command is a container
-}
-
-// table and byName are filled once, before anything runs.
-var (
-	table  *command.Table
-	byName = map[string]*row{}
 )
 
 func init() {
 	var specs []*Spec
 	for _, r := range slices.Concat(
-		stringRows, hashRows, hashLeaseRows, hashExRows, listRows, setRows, zsetRows, blockingRows, genericRows, expireRows, scriptRows, lockRows, acquireRows, ephemeralRows, userRows,
-		operatorRows, lockAllRows, sessionRows, lockListRows, lockWaitRows, seatRows, serverRows, memoryRows, slotRows,
+		datatypeRows(), deleteRows, moveRows, walkRows, slotRows, memoryRows, unwaitRows, scriptRows, userRows, seatRows, serverRows,
+		lockRows, acquireRows, ephemeralRows, operatorRows, lockAllRows, sessionRows, lockListRows, lockWaitRows,
 	) {
 		if r.run == nil || r.Has(Blocking) && r.want == nil {
 			panic("fsm: bad row of the command table: " + r.Name)
@@ -49,15 +35,19 @@ func init() {
 	}
 }
 
-// rowOf returns the row for a command of the log, or nil. The name is in lower case, and may be one that is not for clients.
-func rowOf(args []string) *row { return byName[args[0]].named(args) }
-
-// named returns the row of the subcommand that args name if r is a container, else r.
-func (r *row) named(args []string) *row {
-	if r != nil && r.subcommands != nil && len(args) > 1 {
-		return r.subcommands[ascii.Lower(args[1])]
+// datatypeRows returns the rows of package datatype, bound to the keyspace.
+func datatypeRows() (rows []row) {
+	for _, d := range datatype.Rows() {
+		r := row{Spec: d.Spec, run: func(c *call) reply.Value { return d.Run(c.datatypeCall()) }}
+		if d.Want != nil {
+			r.run, r.want = runBlocking, func(args []string) (want, reply.Value) {
+				w, bad := d.Want(args)
+				return want{keys: w.Keys, kind: w.Kind, take: w.Take}, bad
+			}
+		}
+		rows = append(rows, r)
 	}
-	return r
+	return rows
 }
 
 // Find returns the row with a lower-case name, or nil.

@@ -315,7 +315,7 @@ func held(r *record) string {
 	default:
 		return fmt.Sprintf("%.40q", r.str)
 	}
-	return kindNames[r.kind] + " [" + strings.Join(parts, ", ") + "]"
+	return r.kind.Name() + " [" + strings.Join(parts, ", ") + "]"
 }
 
 // spelled is a value as a reader likes it.

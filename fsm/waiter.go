@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/redfence/redfence/fsm/internal/datatype"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -33,7 +34,7 @@ type want struct {
 	keys []string
 	kind valueKind // or lockQueue
 	// take serves the command from a key that has a value of the kind.
-	take func(c *call, key string) reply.Value
+	take func(c *datatype.Call, key string) reply.Value
 	// session is the session that is to have the lock, 0 for none.
 	session uint64
 }
