@@ -1,14 +1,18 @@
 package fsm
 
 import (
+	"strings"
+
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/command"
+	"github.com/redfence/redfence/fsm/internal/rule"
+	"github.com/redfence/redfence/fsm/internal/scriptcache"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
 
 // The commands for scripts. script_run.go is a script's side of the state machine
-// while it runs, scripts.go the cache.
+// while it runs, package scriptcache the cache.
 
 var scriptRows = []row{
 	{run: runEval, Spec: &Spec{
@@ -75,21 +79,41 @@ func runEval(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	item := c.s.scripts.use(script.SHA1(c.args[1]))
+	item := c.s.scripts.Use(script.SHA1(c.args[1]))
 	if item == nil {
-		if item = c.compile(c.args[1]); item.fault != "" {
-			return reply.Err(item.fault)
+		if item = c.compile(c.args[1]); item.Fault != "" {
+			return reply.Err(item.Fault)
 		}
 		c.s.addScript(item)
 	}
-	return c.runScript(item.program, keys, rest)
+	return c.runScript(item.Program, keys, rest)
+}
+
+// addScript puts a script into the cache, within the bounds of the entry at hand.
+func (s *State) addScript(c *scriptcache.Script) {
+	sc := &s.scripts
+	sc.Add(c)
+	for sc.Len() > ScriptCacheEntries || sc.Bytes() > ScriptCacheBytes && s.has(rule.ProgramsCounted) || sc.TextBytes() > ScriptTextsMax {
+		sc.Evict()
+	}
+}
+
+// compileScript compiles a text. One with a fault must not be put into the cache.
+func compileScript(text string) *scriptcache.Script {
+	c := &scriptcache.Script{SHA: script.SHA1(text), Text: strings.Clone(text)}
+	program, err := script.Compile(c.Text, scriptLimits)
+	if err != nil {
+		c.Fault = err.Error()
+	}
+	c.Program = program
+	return c
 }
 
 // compileSteps is what it costs to compile one byte.
 const compileSteps = 16
 
 // compile compiles a text that is not in the cache, and charges for it.
-func (c *call) compile(text string) *cached {
+func (c *call) compile(text string) *scriptcache.Script {
 	c.Steps += c.ByRule(0, compileSteps*len(text))
 	return compileScript(text)
 }
@@ -102,27 +126,27 @@ func runEvalSHA(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	item := c.s.scripts.use(ascii.Lower(c.args[1]))
+	item := c.s.scripts.Use(ascii.Lower(c.args[1]))
 	if item == nil {
 		return errNoScript
 	}
-	return c.runScript(item.program, keys, rest)
+	return c.runScript(item.Program, keys, rest)
 }
 
 func runScriptLoad(c *call) reply.Value {
 	item := c.compile(c.args[2])
-	if item.fault != "" {
-		return reply.Err(item.fault)
+	if item.Fault != "" {
+		return reply.Err(item.Fault)
 	}
-	item.loaded = true
+	item.Loaded = true
 	c.s.addScript(item)
-	return reply.String(item.sha)
+	return reply.String(item.SHA)
 }
 
 func runScriptExists(c *call) reply.Value {
 	found := make([]reply.Value, len(c.args)-2)
 	for i, sha := range c.args[2:] {
-		found[i] = reply.Truth(c.s.scripts.has(ascii.Lower(sha)))
+		found[i] = reply.Truth(c.s.scripts.Has(ascii.Lower(sha)))
 	}
 	return reply.List(found...)
 }
@@ -131,7 +155,7 @@ func runScriptFlush(c *call) reply.Value {
 	if len(c.args) > 3 || len(c.args) == 3 && !ascii.Is(c.args[2], "async") && !ascii.Is(c.args[2], "sync") {
 		return reply.Err("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
-	c.s.scripts.init()
+	c.s.scripts.Reset()
 	return reply.OK
 }
 

@@ -223,8 +223,8 @@ func (c *call) ownsSession(x *session) bool {
 	return reason == acl.Permitted
 }
 
-func (sn *Snapshot) writeUsers(sw *snapshotWriter) {
-	all := sn.state.users.All()
+func (s *State) writeUsers(sw *snapshotWriter) {
+	all := s.users.All()
 	sw.uint(uint64(len(all)))
 	for _, u := range all {
 		sw.text(u.Name)

@@ -5,14 +5,6 @@ import "github.com/redfence/redfence/fsm/internal/collection"
 // An entry ends a limited number of the leases of hash fields (HEXPIRE). Fields that are left over stay in the record, and no command
 // sees them.
 
-// hashIn returns the fields of a record, nil if it is no hash.
-func hashIn(r *record) *collection.Hash {
-	if r == nil || r.kind != hashKind {
-		return nil
-	}
-	return r.obj.(*collection.Hash)
-}
-
 // endFields ends the leases of a hash's fields that have passed their end. One call ends at most ExpirePerEntry fields of a hash that has
 // others, and returns their number. With its last field the hash ends.
 func (s *State) endFields(d *database, r *record, h *collection.Hash) int {

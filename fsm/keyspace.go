@@ -252,3 +252,6 @@ func bucketOf(d *database, key string) uint32 {
 	}
 	return h % WatchBuckets
 }
+
+// mix returns a number that changes when one of two versions changes.
+func mix(a, b uint64) uint64 { return (a ^ b>>32 ^ b<<32) * 0x9E3779B97F4A7C15 }

@@ -66,7 +66,7 @@ func (s *State) ReadCopy() *State {
 		deadlines: s.deadlines.Copy(), voters: s.voters, memoryMax: s.memoryMax,
 		sessions: s.sessions.copy(), released: s.released.copy(), users: s.users,
 	}
-	out.scripts.init()
+	out.scripts.Reset()
 	out.waiters.queues = s.waiters.lockQueues()
 	for _, d := range s.databases {
 		c := *d

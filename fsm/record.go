@@ -112,3 +112,11 @@ func dueBefore(a, b due) bool {
 
 // isString reports whether a record is a string.
 func isString(r *record) bool { return r.kind == stringKind }
+
+// hashIn returns the fields of a record, nil if it is no hash.
+func hashIn(r *record) *collection.Hash {
+	if r == nil || r.kind != hashKind {
+		return nil
+	}
+	return r.obj.(*collection.Hash)
+}

@@ -121,9 +121,9 @@ func (s *State) forgetReleases() {
 	}
 }
 
-func (sn *Snapshot) writeReleased(sw *snapshotWriter) {
-	sw.uint(uint64(sn.state.released.byName.Len()))
-	sn.state.released.byName.Scan(func(_ string, x *release) bool {
+func (s *State) writeReleased(sw *snapshotWriter) {
+	sw.uint(uint64(s.released.byName.Len()))
+	s.released.byName.Scan(func(_ string, x *release) bool {
 		sw.uint(uint64(x.db))
 		sw.text(x.key)
 		sw.text(x.owner)

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"math"
 
@@ -110,12 +109,12 @@ func (s *State) readScripts(sr *snapshotReader) {
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		loaded := sr.uint() == 1
 		c := compileScript(sr.text())
-		if sr.err == nil && c.fault != "" {
+		if sr.err == nil && c.Fault != "" {
 			sr.fail("a script that does not compile")
 			return
 		}
-		c.loaded = loaded
-		s.scripts.add(c)
+		c.Loaded = loaded
+		s.scripts.Add(c)
 	}
 }
 
@@ -186,145 +185,6 @@ func (s *State) readPlaces(sr *snapshotReader, known map[place]bool) (out []plac
 		}
 		known[p] = true
 		out = append(out, p)
-	}
-	return out
-}
-
-// snapshotReader reads and sums. After the first error every read gives zero
-// values.
-type snapshotReader struct {
-	r       io.Reader
-	buf     []byte // what was read last
-	at      int    // the first byte of it that is not used yet
-	summed  int    // how many of its bytes are in the sum
-	crc     uint32
-	err     error
-	clients []*clientInfo
-
-	fieldLeases bool // as for the writer
-}
-
-func newSnapshotReader(r io.Reader) *snapshotReader {
-	return &snapshotReader{r: r, buf: make([]byte, 0, snapshotBuffer)}
-}
-
-// sum is the checksum of all that was used.
-func (sr *snapshotReader) sum() uint32 {
-	sr.crc = crc32.Update(sr.crc, castagnoli, sr.buf[sr.summed:sr.at])
-	sr.summed = sr.at
-	return sr.crc
-}
-
-// left is what of the buffer is not used yet: at least a byte, unless there was an error.
-func (sr *snapshotReader) left() []byte {
-	if sr.at == len(sr.buf) && sr.err == nil {
-		sr.sum()
-		var n int
-		n, sr.err = io.ReadAtLeast(sr.r, sr.buf[:cap(sr.buf)], 1)
-		sr.buf, sr.at, sr.summed = sr.buf[:n], 0, 0
-	}
-	if sr.err != nil {
-		return nil
-	}
-	return sr.buf[sr.at:]
-}
-
-// client reads what the writer's holder wrote.
-func (sr *snapshotReader) client() *clientInfo {
-	number := sr.uint()
-	if number == uint64(len(sr.clients)) {
-		if c, ok := clientOf(sr.texts()); ok {
-			sr.clients = append(sr.clients, &clientInfo{Client: c})
-		}
-	}
-	if number >= uint64(len(sr.clients)) {
-		sr.fail("an unknown holder")
-		return nil
-	}
-	return sr.clients[number]
-}
-
-func (sr *snapshotReader) fail(what string) {
-	if sr.err == nil {
-		sr.err = errors.New(what)
-	}
-}
-
-// ReadByte makes the reader fit binary.ReadUvarint.
-func (sr *snapshotReader) ReadByte() (byte, error) {
-	left := sr.left()
-	if sr.err != nil {
-		return 0, sr.err
-	}
-	sr.at++
-	return left[0], nil
-}
-
-func (sr *snapshotReader) uint() uint64 {
-	x, n := binary.Uvarint(sr.left())
-	if n > 0 {
-		sr.at += n
-		return x
-	}
-	if sr.err == nil { // it goes on behind the buffer, or has no end
-		x, sr.err = binary.ReadUvarint(sr)
-	}
-	if sr.err != nil {
-		return 0
-	}
-	return x
-}
-
-func (sr *snapshotReader) int() int64 {
-	u := sr.uint()
-	return int64(u>>1) ^ -int64(u&1)
-}
-
-// float reads a double that is a number.
-func (sr *snapshotReader) float() float64 {
-	b := sr.raw(8)
-	if sr.err != nil {
-		return 0
-	}
-	f := math.Float64frombits(binary.BigEndian.Uint64([]byte(b)))
-	if f != f {
-		sr.fail("a score that is no number")
-	}
-	return f
-}
-
-func (sr *snapshotReader) text() string {
-	n := sr.uint()
-	if n > CommandMax {
-		sr.fail("a text over the limit")
-		return ""
-	}
-	return sr.raw(int(n))
-}
-
-// raw reads n bytes. Room is made for what is there, not for a forged length.
-func (sr *snapshotReader) raw(n int) string {
-	if left := sr.left(); n <= len(left) && sr.err == nil {
-		sr.at += n
-		return string(left[:n])
-	}
-	var b []byte
-	for len(b) < n && sr.err == nil {
-		part := sr.left()
-		part = part[:min(len(part), n-len(b))]
-		b = append(b, part...)
-		sr.at += len(part)
-	}
-	if sr.err != nil {
-		return ""
-	}
-	return string(b)
-}
-
-func (sr *snapshotReader) texts() []string {
-	var out []string
-	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
-		out = append(out, sr.text())
 	}
 	return out
 }

@@ -58,3 +58,11 @@ type Result struct {
 	// Faults describes the commands that have panicked. Each was rolled back, in the same way on every replica.
 	Faults []string
 }
+
+// Woken has the reply to a command that waited.
+type Woken struct {
+	Producer  uint64
+	Node      string // of the origin
+	RequestID uint64
+	Answer    Answer
+}

@@ -195,9 +195,9 @@ func (s *State) endSession(x *session, expired bool) int {
 	return len(locks)
 }
 
-func (sn *Snapshot) writeSessions(sw *snapshotWriter) {
-	sw.uint(uint64(sn.state.sessions.byID.Len()))
-	sn.state.sessions.byID.Scan(func(_ uint64, x *session) bool {
+func (s *State) writeSessions(sw *snapshotWriter) {
+	sw.uint(uint64(s.sessions.byID.Len()))
+	s.sessions.byID.Scan(func(_ uint64, x *session) bool {
 		sw.uint(x.id)
 		sw.text(x.name)
 		sw.int(x.ttl)

@@ -3,15 +3,14 @@ package fsm
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"hash/crc32"
 	"io"
-	"math"
 	"slices"
 
 	"github.com/tidwall/btree"
 
 	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/nametree"
+	"github.com/redfence/redfence/fsm/internal/scriptcache"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
@@ -42,8 +41,6 @@ func formatOf(level uint64) byte {
 
 const snapshotMagic = "REDFENCE"
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // Snapshot is a State as it was at one entry. It doesn't change, and may be
 // written while the State goes on.
 type Snapshot struct {
@@ -51,7 +48,7 @@ type Snapshot struct {
 	databases []nametree.Tree[*record]
 	producers []producer
 	members   []Member
-	scripts   []*cached // the least recently used first, EVAL's before loaded ones
+	scripts   []*scriptcache.Script // the least recently used first, EVAL's before loaded ones
 	arrivals  uint64
 	waiters   *btree.Map[uint64, *waiter]
 	ready     []place
@@ -69,7 +66,7 @@ func (s *State) Snapshot() *Snapshot {
 			voters: Membership{s.voters.Index, slices.Clone(s.voters.Voters), slices.Clone(s.voters.Others)},
 		},
 		members:  s.Members(),
-		scripts:  s.scripts.oldestFirst(),
+		scripts:  s.scripts.OldestFirst(),
 		arrivals: s.waiters.arrivals,
 		waiters:  s.waiters.all.Copy(),
 		ready:    slices.Clone(s.waiters.ready),
@@ -112,12 +109,12 @@ func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	sn.writeHead(sw)
 	sn.writeProducers(sw)
 	sn.writeScripts(sw)
-	sn.writeSessions(sw)
-	sn.writeReleased(sw)
+	sn.state.writeSessions(sw)
+	sn.state.writeReleased(sw)
 	sn.writeRecords(sw)
 	sn.writeWaiters(sw)
 	if sn.state.format >= entry.UserVersion {
-		sn.writeUsers(sw)
+		sn.state.writeUsers(sw)
 	}
 	sw.flush()
 	sw.buf = binary.BigEndian.AppendUint32(sw.buf, sw.crc)
@@ -211,8 +208,8 @@ func (sw *snapshotWriter) places(places []place) {
 func (sn *Snapshot) writeScripts(sw *snapshotWriter) {
 	sw.uint(uint64(len(sn.scripts)))
 	for _, c := range sn.scripts {
-		sw.flag(c.loaded)
-		sw.text(c.text)
+		sw.flag(c.Loaded)
+		sw.text(c.Text)
 	}
 }
 
@@ -239,82 +236,4 @@ func (sn *Snapshot) writeRecords(sw *snapshotWriter) {
 			return sw.err == nil
 		})
 	}
-}
-
-// snapshotBuffer is how many bytes are written and summed, or read, at once.
-const snapshotBuffer = 64 << 10
-
-// snapshotWriter writes and sums. After the first error it does nothing more.
-type snapshotWriter struct {
-	w      io.Writer
-	format byte // newest version of the entries before the snapshot: an older binary must be able to read what it knows
-	buf    []byte
-	crc    uint32
-	n      int64
-	err    error
-	// clients has the numbers of the clients that were written.
-	clients map[Client]uint64
-}
-
-// client writes a client: in full the first time, and by its number afterwards.
-func (sw *snapshotWriter) client(h *clientInfo) {
-	number, met := sw.clients[h.Client]
-	if !met {
-		number = uint64(len(sw.clients))
-		sw.clients[h.Client] = number
-	}
-	sw.uint(number)
-	if !met {
-		sw.texts(clientTexts(&h.Client))
-	}
-}
-
-// filled writes what has come together, once it is enough.
-func (sw *snapshotWriter) filled() {
-	if len(sw.buf) >= snapshotBuffer {
-		sw.flush()
-	}
-}
-
-func (sw *snapshotWriter) flush() {
-	if sw.err == nil {
-		sw.crc = crc32.Update(sw.crc, castagnoli, sw.buf)
-		var n int
-		n, sw.err = sw.w.Write(sw.buf)
-		sw.n += int64(n)
-	}
-	sw.buf = sw.buf[:0]
-}
-
-func (sw *snapshotWriter) raw(s string) {
-	sw.buf = append(sw.buf, s...)
-	sw.filled()
-}
-
-func (sw *snapshotWriter) uint(x uint64) {
-	sw.buf = binary.AppendUvarint(sw.buf, x)
-	sw.filled()
-}
-
-func (sw *snapshotWriter) flag(set bool) { sw.uint(uint64(entry.Flag(set))) }
-
-func (sw *snapshotWriter) int(x int64) {
-	sw.buf = binary.AppendVarint(sw.buf, x)
-	sw.filled()
-}
-
-// float writes the bits of a double, the high ones first.
-func (sw *snapshotWriter) float(f float64) {
-	sw.buf = binary.BigEndian.AppendUint64(sw.buf, math.Float64bits(f))
-	sw.filled()
-}
-
-func (sw *snapshotWriter) text(s string) {
-	sw.buf = entry.AppendString(sw.buf, s)
-	sw.filled()
-}
-
-func (sw *snapshotWriter) texts(ss []string) {
-	sw.buf = entry.AppendStrings(sw.buf, ss)
-	sw.filled()
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/rule"
+	"github.com/redfence/redfence/fsm/internal/scriptcache"
 	"github.com/redfence/redfence/fsm/script"
 )
 
@@ -34,7 +35,7 @@ type State struct {
 	producersByID map[uint64]*producer
 	members       map[string]*Member // by node
 	voters        Membership
-	scripts       scriptCache
+	scripts       scriptcache.Cache
 	waiters       waiters
 	users         *acl.Users
 
@@ -77,7 +78,7 @@ func New() *State {
 		users:         acl.NewUsers(ACLCommands),
 		engine:        script.New(),
 	}
-	s.scripts.init()
+	s.scripts.Reset()
 	s.waiters.init()
 	s.addSpaces(0)
 	return s
@@ -153,7 +154,7 @@ func (s *State) Tokens() uint64 { return s.tokens }
 func (s *State) Memory() int64 { return s.memory }
 
 // Scripts counts the scripts in the cache, and the bytes that they take there.
-func (s *State) Scripts() (count, bytes int) { return len(s.scripts.bySHA), s.scripts.bytes }
+func (s *State) Scripts() (count, bytes int) { return s.scripts.Len(), s.scripts.Bytes() }
 
 // Cluster is what the cluster was born with; its id is empty before birth.
 func (s *State) Cluster() BootstrapRecord { return s.cluster }

@@ -125,7 +125,7 @@ func snapshotOf(t *testing.T, s *State) []byte {
 // described returns what there is in a state, line by line.
 func described(s *State) []string {
 	lines := strings.Split((&trace{m: &machine{state: s}}).keys(), "\n")
-	lines = append(lines, fmt.Sprintf("clock %+v, token %d, version %d, %d scripts", s.clock, s.tokens, s.version, len(s.scripts.bySHA)))
+	lines = append(lines, fmt.Sprintf("clock %+v, token %d, version %d, %d scripts", s.clock, s.tokens, s.version, s.scripts.Len()))
 	for _, o := range s.producersByID {
 		for i, k := range o.cached {
 			for _, a := range k.answers {

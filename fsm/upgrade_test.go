@@ -14,7 +14,7 @@ import (
 	"github.com/redfence/redfence/tests/seed"
 )
 
-// changes are commands whose effects or costs have changed since the first release (rules.go), and at the end some that no trace
+// changes are commands whose effects or costs have changed since the first release (package rule), and at the end some that no trace
 // has. Those of a line come together. K, J and M stand for different keys, V for a value, L for a long one, S for a session.
 const changes = `
 set K V nx get px 50; set K V xx get; del K; set K V nx pxat 1

@@ -198,14 +198,6 @@ func (ws *waiters) unnote(n int) {
 	ws.ready = ws.ready[:n]
 }
 
-// Woken has the reply to a command that waited.
-type Woken struct {
-	Producer  uint64
-	Node      string // of the origin
-	RequestID uint64
-	Answer    Answer
-}
-
 // WaitingProducer is an origin for which commands wait.
 type WaitingProducer struct {
 	ID       uint64
