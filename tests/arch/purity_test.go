@@ -18,9 +18,12 @@ var pureImports = []string{
 
 // pureModules are the libraries of the state machine.
 var pureModules = map[string][]string{
-	"fsm":        {"github.com/tidwall/btree", "github.com/zeebo/xxh3"},
-	"fsm/reply":  {},
-	"fsm/script": {},
+	"fsm":                     {"github.com/tidwall/btree"},
+	"fsm/internal/collection": {"github.com/tidwall/btree"},
+	"fsm/internal/datatype":   {"github.com/zeebo/xxh3"},
+	"fsm/internal/nametree":   {"github.com/tidwall/btree"},
+	"fsm/reply":               {},
+	"fsm/script":              {},
 }
 
 func isFSM(pkg string) bool { return under(pkg, "fsm") }
@@ -69,5 +72,26 @@ func TestMachineCallsNoLocks(t *testing.T) {
 		if !s.test && isFSM(s.pkg) && slices.ContainsFunc(s.imports(), func(i string) bool { return strings.HasPrefix(i, "sync") }) {
 			t.Errorf("%s imports sync", s.path)
 		}
+	}
+}
+
+// TestDataTypesHandleNoTokens: the keyspace issues fencing tokens. The commands of data types only pass its Issuer to a collection, whose
+// methods for tokens are exported for package fsm.
+func TestDataTypesHandleNoTokens(t *testing.T) {
+	const pkg = "fsm/internal/datatype"
+	tr := repo(t)
+	if !hasPackage(tr, pkg) {
+		t.Fatalf("there is no package %s", pkg)
+	}
+	for _, s := range tr.sources {
+		if s.test || !under(s.pkg, pkg) {
+			continue
+		}
+		ast.Inspect(s.ast, func(n ast.Node) bool {
+			if id, ok := n.(*ast.Ident); ok && strings.Contains(id.Name, "Token") {
+				t.Errorf("%s: %s: only package fsm reads and issues tokens", tr.line(n), id.Name)
+			}
+			return true
+		})
 	}
 }

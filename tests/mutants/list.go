@@ -89,7 +89,7 @@ var mutants = []mutant{
 	},
 	{
 		name: "permits-uncounted", promise: "P1", file: "fsm/cmd_lock_acquire.go",
-		find: "h.permits > 0 && int64(h.len()) >= h.permits:", replace: "h.permits > 0 && int64(h.len()) > h.permits:",
+		find: "h.permits > 0 && int64(h.Len()) >= h.permits:", replace: "h.permits > 0 && int64(h.Len()) > h.permits:",
 		pkg: "./fsm", run: "TestNativeLocks", flags: []string{"-rapid.nofailfile"},
 	},
 	{
@@ -124,7 +124,7 @@ var mutants = []mutant{
 	},
 	{
 		name: "members-inherit-the-key's-token", promise: "P3", file: "fsm/member_token.go",
-		find: "if in.exists && in.issued == keyToken {", replace: "if false {",
+		find: "if in.exists && in.issued == collection.KeyToken {", replace: "if false {",
 		pkg: "./fsm", run: "MemberTokens",
 	},
 	{
