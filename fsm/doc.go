@@ -28,16 +28,35 @@
 //
 // # Reading order
 //
-//   - entry.go and command.go: what an entry contains, and what its result is
-//   - apply.go: how an entry is applied; rules.go: what depends on its version
+//   - internal/entry and result.go: the contents of an entry, and its result
+//   - state.go and apply.go: the state, and how an entry is applied; internal/rule: the effects that depend on its version
 //   - clock.go: the lease clock and its term rule
-//   - record.go and keyspace.go: what a key is, and the only place where keyspaces and their indexes change
+//   - record.go and keyspace.go: a key, and the only place where keyspaces and their indexes change
+//   - call.go and member_token.go: how a command changes keys, and how keys and members get their fencing tokens
 //   - lock.go: the states of a lock; lock_change.go: how it moves from one to another; lock_holds.go: re-entrant locks; lock_ephemeral.go:
 //     locks that end with a connection; session.go: leases over many locks
 //   - producer.go: each batch runs exactly once; run.go: how its commands run, and which are deferred
 //   - seats.go: one name on two kinds of port
-//   - table.go and the Rows beside the functions of commands: the command table; resolve.go finds a client's command in it
+//   - row.go and table.go: the command table, whose rows stand beside their functions in cmd_*.go
+//   - keyspace_view.go: the interface through which the commands of Redis's data types reach the keyspace
 //   - script_run.go: how scripts run
 //   - waiter.go and serve.go: blocking commands
-//   - codec.go and snapshot.go: the bytes, which docs/format.md describes
+//   - snapshot.go and restore.go: the bytes of the state, which docs/format.md describes
+//
+// # Internal packages
+//
+// None of them can import this package, so none can reach a State. entry.go and spec.go export the names that the server needs.
+//
+//	datatype     the commands of strings, hashes, lists, sets and sorted sets, and EXPIRE, TTL, EXISTS, TYPE and OBJECT
+//	command      the description of all commands: arity, flags, keys and ACL categories
+//	entry        entries, batches and their bytes
+//	rule         the changes between entry versions
+//	cost         the price of a command's work
+//	collection   hash, list, set and sorted set
+//	nametree     the keys of a database, in the order of their hashes
+//	scriptcache  compiled scripts
+//	number       integers, doubles and long doubles
+//	glob         patterns
+//	ascii        names without regard to case
+//	lease        arithmetic on deadlines
 package fsm
