@@ -37,7 +37,6 @@ type call struct {
 	// SETNX and MSETNX made the keys whose fencing tokens are above wonAbove and up to won.
 	wonAbove, won uint64
 	data          datatype.Call // see datatypeCall; it is stored here to save an allocation
-	issuer        issuer        // for the key that the command edits
 }
 
 // newMeter returns a meter with the full limit of steps and the prices of the entry at hand.
@@ -45,9 +44,10 @@ func (s *State) newMeter() cost.Meter {
 	return cost.Meter{StepsMax: KeysStepsMax, Full: s.has(rule.FullCosts)}
 }
 
-// newCall returns a call at the state machine's time.
-func (s *State) newCall(d *database, client *Client) call {
-	return call{Meter: s.newMeter(), s: s, db: d, client: client, now: s.clock.now, wall: s.clock.wall}
+// reset makes c a new call at the state machine's time. It works in place, since copying a call takes a measurable part of a command's time.
+func (c *call) reset(s *State, d *database, client *Client) {
+	*c = call{}
+	c.Meter, c.s, c.db, c.client, c.now, c.wall = s.newMeter(), s, d, client, s.clock.now, s.clock.wall
 }
 
 // lookup caches the record that a call looked up last, nil for none. The record may have passed its end. The cache is valid until a

@@ -148,7 +148,8 @@ func (s *State) reserveAll(w *waiter) bool {
 			s.endOverdue(w.db, l)
 		}
 	}
-	c := s.newCall(w.db, &w.client)
+	var c call
+	c.reset(s, w.db, &w.client)
 	c.spec, c.args = byName["lock.acquireall"], w.args
 	start, served := s.savepoint(), false
 	v := c.runAtomic(func(c *call) (bad reply.Value) {

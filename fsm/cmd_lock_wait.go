@@ -123,7 +123,8 @@ func (s *State) reserveNext(p place) bool {
 	if w.args[0] == "lock.acquireall" {
 		return s.reserveAll(w)
 	}
-	c := s.newCall(w.db, &w.client)
+	var c call
+	c.reset(s, w.db, &w.client)
 	c.spec, c.args = byName["lock.acquire"], w.args
 	start, served := s.savepoint(), false
 	v := c.runAtomic(func(c *call) reply.Value {

@@ -217,6 +217,7 @@ const undoKept = 1024
 // commit makes the changes final and releases the records that were replaced. Otherwise the records that one command removed would
 // stay in memory until another changes as many.
 func (s *State) commit() {
+	s.issuer = issuer{}
 	clear(s.undo)
 	if s.undo = s.undo[:0]; cap(s.undo) > undoKept {
 		s.undo = nil

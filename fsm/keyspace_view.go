@@ -15,29 +15,43 @@ type keyspaceView struct{ c *call }
 
 // datatypeCall returns the command at hand as package datatype sees it.
 func (c *call) datatypeCall() *datatype.Call {
-	c.data = datatype.Call{
-		Meter: &c.Meter, Keyspace: keyspaceView{c}, Name: c.spec.Name, Args: c.args, ReadOnly: c.spec.Has(Read), Version: c.s.entry,
-		Applied: c.s.clock.now, Now: c.now, Wall: c.wall,
-	}
-	return &c.data
+	d := &c.data
+	d.Meter, d.Keyspace = &c.Meter, keyspaceView{c}
+	d.Name, d.Args, d.ReadOnly, d.Version = c.spec.Name, c.args, c.spec.Has(Read), c.s.entry
+	d.Applied, d.Now, d.Wall = c.s.clock.now, c.now, c.wall
+	return d
 }
 
-// valueOf returns the value of a record, which may be nil. The holders of a lock are left out.
-func valueOf(r *record) datatype.Value {
-	switch {
-	case r == nil:
-		return datatype.Value{}
-	case r.kind == lockKind:
-		return datatype.Value{Kind: lockKind}
+// valueView is the datatype.Value of a record, which may be nil.
+type valueView struct{ r *record }
+
+func (v valueView) Kind() valueKind {
+	if v.r == nil {
+		return datatype.None
 	}
-	return datatype.Value{Kind: r.kind, String: r.str, Collection: r.obj}
+	return v.r.kind
+}
+
+func (v valueView) Text() string {
+	if v.r == nil {
+		return ""
+	}
+	return v.r.str
+}
+
+// Collection hides the holders of a lock.
+func (v valueView) Collection() collection.Collection {
+	if v.r == nil || v.r.kind == lockKind {
+		return nil
+	}
+	return v.r.obj
 }
 
 // record is call.find without the charge, for a key that the command has looked up already.
 func (k keyspaceView) record(key string) *record { return k.c.s.live(k.c.stored(key)) }
 
-func (k keyspaceView) Find(key string) datatype.Value    { return valueOf(k.c.find(key)) }
-func (k keyspaceView) FindAny(key string) datatype.Value { return valueOf(k.c.findAny(key)) }
+func (k keyspaceView) Find(key string) datatype.Value    { return valueView{k.c.find(key)} }
+func (k keyspaceView) FindAny(key string) datatype.Value { return valueView{k.c.findAny(key)} }
 func (k keyspaceView) Reserved(key string) bool          { return k.c.awaited(key) }
 
 func (k keyspaceView) Notify(class byte, event, key string) { k.c.event(class, event, key) }
@@ -58,13 +72,13 @@ func (k keyspaceView) Edit(key string) (datatype.Value, collection.Issuer, reply
 	c := k.c
 	r := c.find(key)
 	if r == nil && c.refusedByOther(key) {
-		return datatype.Value{}, nil, c.refusal
+		return valueView{}, nil, c.refusal
 	}
 	if !c.s.has(rule.MembersFenced) {
-		return valueOf(r), nil, reply.Value{}
+		return valueView{r}, nil, reply.Value{}
 	}
-	c.issuer = issuer{c: c, key: key, exists: r != nil}
-	return valueOf(r), &c.issuer, reply.Value{}
+	c.s.issuer = issuer{c: c, key: key, exists: r != nil}
+	return valueView{r}, &c.s.issuer, reply.Value{}
 }
 
 // SetString notes which keys it creates under the condition NX. If the same script or MULTI gives them a lease later, that lease was

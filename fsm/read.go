@@ -30,7 +30,8 @@ func (s *State) ReadWithin(cmd *Command, client *Client, at At, steps int) (a An
 		return Answer{Value: reply.Err("ERR internal error: not a read")}, true
 	}
 	shown := s.clock.at(at.Now, at.Wall, s.empty(), s.has(rule.WallStepsBack))
-	c := s.newCall(s.db(cmd.Space, cmd.DB), client)
+	var c call
+	c.reset(s, s.db(cmd.Space, cmd.DB), client)
 	c.spec, c.args, c.now, c.wall, c.StepsMax = spec, cmd.Args, shown.now, shown.wall, min(steps, KeysStepsMax)
 	if c.db == nil {
 		return Answer{Value: errNoSuchSeat}, true

@@ -36,11 +36,8 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	}
 	run := &c.s.script // one at a time, and nothing is kept of it
 	defer func() { *run = scriptRun{} }()
-	*run = scriptRun{
-		inner:    c.s.newCall(c.db, c.client),
-		noMemory: noMemory,
-		allowOOM: p.Flags.AllowOOM,
-	}
+	run.noMemory, run.allowOOM = noMemory, p.Flags.AllowOOM
+	run.inner.reset(c.s, c.db, c.client)
 	start := c.s.savepoint()
 	limits := scriptLimits
 	if c.StepsMax < KeysStepsMax {

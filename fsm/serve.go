@@ -70,7 +70,8 @@ func (s *State) serveKey(p place) bool {
 
 // serveOne runs a waiter's command on a key that can serve it. If the command fails, its error is the reply, and it changes nothing.
 func (s *State) serveOne(w *waiter, key string) {
-	c := s.newCall(w.db, &w.client)
+	var c call
+	c.reset(s, w.db, &w.client)
 	c.spec, c.args = rowOf(w.args), w.args
 	start := s.savepoint()
 	v := c.runAtomic(func(c *call) reply.Value {

@@ -54,6 +54,7 @@ type State struct {
 	memoryMax uint64
 	engine    *script.Engine
 	script    scriptRun
+	issuer    issuer // for the key that a command edits
 
 	// KeyEvents asks for KeyChanged events. It concerns this node alone and no
 	// answer depends on it.

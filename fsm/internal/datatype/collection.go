@@ -15,11 +15,11 @@ type container interface {
 
 // collectionOf returns a value as a T, or the error for another type.
 func collectionOf[T container](c *Call, value Value) (v T, bad reply.Value) {
-	v, ok := value.Collection.(T)
-	if !ok && value.exists() {
+	v, ok := value.Collection().(T)
+	if !ok && exists(value) {
 		return v, ErrWrongType
 	}
-	if h, ok := value.Collection.(*collection.Hash); ok {
+	if h, ok := value.Collection().(*collection.Hash); ok {
 		v = any(c.unexpired(h)).(T)
 	}
 	return v, bad
@@ -100,9 +100,9 @@ func (c *Call) save(e edit, v collection.Collection, events ...string) reply.Val
 			return bad
 		}
 	}
-	if !e.old.exists() {
+	if !exists(e.old) {
 		c.Keyspace.Notify('n', "new", e.key)
-	} else if h, ok := e.old.Collection.(*collection.Hash); ok && h.NextDeadline() <= c.Applied {
+	} else if h, ok := e.old.Collection().(*collection.Hash); ok && h.NextDeadline() <= c.Applied {
 		c.Keyspace.Notify('h', "hexpired", e.key) // v is without those fields
 	}
 	for _, event := range events {
@@ -119,7 +119,7 @@ func (c *Call) save(e edit, v collection.Collection, events ...string) reply.Val
 // replace stores the result of a *STORE command under its first argument, and returns the reply. An empty result deletes the key.
 func (c *Call) replace(v collection.Collection) reply.Value {
 	key := c.Args[1]
-	existed := c.Keyspace.Find(key).exists()
+	existed := exists(c.Keyspace.Find(key))
 	if v.Len() == 0 {
 		if existed {
 			c.remove(key)

@@ -130,10 +130,10 @@ func (c *Call) expire(unit expiryUnit) reply.Value {
 // findExpirable reports whether this keyspace has a key whose lease a command may change. It returns an error for a Lock.
 func (c *Call) findExpirable(key string) (ok bool, bad reply.Value) {
 	v := c.Keyspace.Find(key)
-	if v.Kind == Lock {
+	if v.Kind() == Lock {
 		return false, ErrWrongType
 	}
-	return v.exists(), bad
+	return exists(v), bad
 }
 
 // changeLease gives an existing key another deadline or none, and reports whether that is a change. A deadline that has passed deletes
@@ -154,7 +154,7 @@ func (c *Call) changeLease(key string, end Expiry) bool {
 
 // timeLeft runs TTL or EXPIRETIME in one of their units: -2 for no key, -1 for no lease.
 func (c *Call) timeLeft(unit expiryUnit) reply.Value {
-	if !c.Keyspace.FindAny(c.Args[1]).exists() {
+	if !exists(c.Keyspace.FindAny(c.Args[1])) {
 		return reply.Integer(-2)
 	}
 	end := c.Keyspace.Deadline(c.Args[1])

@@ -95,7 +95,7 @@ func runHGetEx(c *Call, seen *collection.Hash) reply.Value {
 		return bad
 	}
 	values, local := make([]reply.Value, len(o.fields)), c.Keyspace.Find(c.Args[1])
-	if !local.exists() || !o.timed && !o.kept {
+	if !exists(local) || !o.timed && !o.kept {
 		for i, name := range o.fields { // the leases of a key on the other kind of port are not this command's to change
 			values[i] = c.field(seen, name)
 		}
@@ -104,9 +104,9 @@ func runHGetEx(c *Call, seen *collection.Hash) reply.Value {
 	h, extended, deleted := seen.Clone(), 0, 0
 	for i, name := range o.fields {
 		values[i] = c.field(h, name)
-		end, exists := h.Deadline(name)
+		end, found := h.Deadline(name)
 		switch {
-		case !exists || o.kept && end == lease.Never:
+		case !found || o.kept && end == lease.Never:
 		case o.kept:
 			h.SetDeadline(name, lease.Never)
 			extended++
@@ -151,7 +151,7 @@ func runHSetEx(c *Call) reply.Value {
 	}
 	for i := 0; i < len(o.fields) && (o.fnx || o.fxx); i += 2 {
 		c.Visit(1)
-		if _, exists := old.Get(o.fields[i]); exists == o.fnx {
+		if _, found := old.Get(o.fields[i]); found == o.fnx {
 			return reply.Integer(0)
 		}
 	}

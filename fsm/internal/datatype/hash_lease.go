@@ -203,9 +203,9 @@ func (c *Call) hashExpire(unit expiryUnit) reply.Value {
 func (c *Call) expireField(h *collection.Hash, name string, deadline int64, o *expireOptions) int64 {
 	c.Visit(2)
 	c.Grow(cost.ReplyBytes)
-	end, exists := h.Deadline(name)
+	end, found := h.Deadline(name)
 	switch {
-	case !exists:
+	case !found:
 		return fieldMissing
 	case !o.allows(end, deadline):
 		return fieldRefused
@@ -249,9 +249,9 @@ func (c *Call) hashTimeLeft(unit expiryUnit) reply.Value {
 	for i, name := range fields {
 		c.Visit(1)
 		c.Grow(cost.ReplyBytes)
-		end, exists := h.Deadline(name)
+		end, found := h.Deadline(name)
 		switch {
-		case !exists:
+		case !found:
 			answers[i] = reply.Integer(fieldMissing)
 		case end == lease.Never:
 			answers[i] = reply.Integer(fieldPermanent)
@@ -282,8 +282,8 @@ func runHPersist(c *Call, e edit, old *collection.Hash) reply.Value {
 		c.Visit(2)
 		c.Grow(cost.ReplyBytes)
 		answer := int64(fieldExtended)
-		switch end, exists := h.Deadline(name); {
-		case !exists:
+		switch end, found := h.Deadline(name); {
+		case !found:
 			answer = fieldMissing
 		case end == lease.Never:
 			answer = fieldPermanent

@@ -51,7 +51,7 @@ var keyRows = []Row{
 func runExists(c *Call) reply.Value {
 	n := int64(0)
 	for _, key := range c.Args[1:] {
-		if c.Keyspace.FindAny(key).exists() {
+		if exists(c.Keyspace.FindAny(key)) {
 			n++
 		}
 	}
@@ -60,10 +60,10 @@ func runExists(c *Call) reply.Value {
 
 func runType(c *Call) reply.Value {
 	v := c.Keyspace.FindAny(c.Args[1])
-	if !v.exists() {
+	if !exists(v) {
 		return reply.Simple("none")
 	}
-	return reply.Simple(v.Kind.Name())
+	return reply.Simple(v.Kind().Name())
 }
 
 // embedMax is the longest string that Redis stores together with its object.
@@ -71,20 +71,20 @@ const embedMax = 44
 
 func runObjectEncoding(c *Call) reply.Value {
 	v := c.Keyspace.FindAny(c.Args[2])
-	if !v.exists() {
+	if !exists(v) {
 		return reply.Null
 	}
-	if v.Kind == Lock {
+	if v.Kind() == Lock {
 		return ErrWrongType
 	}
-	if v.Collection != nil {
-		return reply.String(encodingOf(v.Collection))
+	if v.Collection() != nil {
+		return reply.String(encodingOf(v.Collection()))
 	}
-	_, integer := number.ParseInt(v.String)
+	_, integer := number.ParseInt(v.Text())
 	switch {
 	case integer:
 		return reply.String("int")
-	case len(v.String) <= embedMax:
+	case len(v.Text()) <= embedMax:
 		return reply.String("embstr")
 	}
 	return reply.String("raw")
@@ -98,7 +98,7 @@ var (
 // ifExists returns a subcommand of OBJECT that has the same reply for every key, and null for a missing one.
 func ifExists(v reply.Value) func(*Call) reply.Value {
 	return func(c *Call) reply.Value {
-		if !c.Keyspace.FindAny(c.Args[2]).exists() {
+		if !exists(c.Keyspace.FindAny(c.Args[2])) {
 			return reply.Null
 		}
 		return v

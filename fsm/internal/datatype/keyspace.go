@@ -44,19 +44,23 @@ type Keyspace interface {
 	Random() uint64
 }
 
-// Value is the value of a key. The zero Value is that of a missing key.
-type Value struct {
-	Kind       Kind
-	String     string
-	Collection collection.Collection // must be cloned for a change; nil for a String and a Lock
+// Value is a read-only view of a key's value. It is never nil, and stays the same when the key changes.
+type Value interface {
+	// Kind returns None for a missing key.
+	Kind() Kind
+	// Text returns the value of a String, else "".
+	Text() string
+	// Collection returns the elements of a hash, list, set or sorted set, else nil. They must be cloned for a change.
+	Collection() collection.Collection
 }
 
-func (v Value) exists() bool { return v.Kind != 0 }
+func exists(v Value) bool { return v.Kind() != None }
 
 // Kind is the type of a value. The numbers are part of the snapshot's format.
 type Kind uint8
 
 const (
+	None      Kind = 0
 	String    Kind = 1
 	Hash      Kind = 2
 	List      Kind = 3

@@ -40,22 +40,27 @@ func (c *Call) findAnyString(key string) (Value, reply.Value) {
 
 // stringOf returns v, or the error if it exists and is no string.
 func stringOf(v Value) (Value, reply.Value) {
-	if v.exists() && v.Kind != String {
-		return Value{}, ErrWrongType
+	if exists(v) && v.Kind() != String {
+		return v, ErrWrongType
 	}
 	return v, reply.Value{}
 }
 
 func stringOrNull(v Value) reply.Value {
-	if v.Kind != String {
+	if v.Kind() != String {
 		return reply.Null
 	}
-	return reply.String(v.String)
+	return reply.String(v.Text())
 }
 
 func runGet(c *Call) reply.Value {
-	v, bad := c.findAnyString(c.Args[1])
-	return errorOr(bad, stringOrNull(v))
+	switch v := c.Keyspace.FindAny(c.Args[1]); v.Kind() {
+	case None:
+		return reply.Null
+	case String:
+		return reply.String(v.Text())
+	}
+	return ErrWrongType
 }
 
 func runMGet(c *Call) reply.Value {
@@ -68,7 +73,7 @@ func runMGet(c *Call) reply.Value {
 
 func runStrLen(c *Call) reply.Value {
 	v, bad := c.findAnyString(c.Args[1])
-	return errorOr(bad, reply.Integer(int64(len(v.String))))
+	return errorOr(bad, reply.Integer(int64(len(v.Text()))))
 }
 
 func runGetRange(c *Call) reply.Value {
@@ -80,7 +85,7 @@ func runGetRange(c *Call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	part := substring(v.String, start, end)
+	part := substring(v.Text(), start, end)
 	c.Grow(c.ByRule(0, reply.PartCost(part)))
 	return reply.String(reply.Part(part))
 }

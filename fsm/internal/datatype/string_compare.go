@@ -77,15 +77,15 @@ func (c *Call) digest(text string) string {
 
 func runDigest(c *Call) reply.Value {
 	r, bad := c.findAnyString(c.Args[1])
-	if bad.IsError() || !r.exists() {
+	if bad.IsError() || !exists(r) {
 		return bad // the zero Value is null
 	}
-	return reply.String(c.digest(r.String))
+	return reply.String(c.digest(r.Text()))
 }
 
 func runDelIfEq(c *Call) reply.Value {
 	v, bad := c.findString(c.Args[1])
-	if bad.IsError() || !v.exists() || v.String != c.Args[2] {
+	if bad.IsError() || !exists(v) || v.Text() != c.Args[2] {
 		return errorOr(bad, reply.Integer(0))
 	}
 	c.remove(c.Args[1])
@@ -102,17 +102,17 @@ func DeleteIf(c *Call) reply.Value {
 		return ErrSyntax
 	}
 	switch v := c.Keyspace.Find(c.Args[1]); {
-	case !v.exists():
+	case !exists(v):
 		return reply.Integer(0)
 	case !conditional:
-	case v.Kind == Lock || v.Kind != String && !current:
+	case v.Kind() == Lock || v.Kind() != String && !current:
 		return ErrWrongType
-	case v.Kind != String:
+	case v.Kind() != String:
 		return errNotCompared
 	case c.comparing(c.Args[2]) == "":
 		return errCondition
 	default:
-		if met, bad := c.meets(comparison{c.comparing(c.Args[2]), c.Args[3]}, v.String); !met {
+		if met, bad := c.meets(comparison{c.comparing(c.Args[2]), c.Args[3]}, v.Text()); !met {
 			return errorOr(bad, reply.Integer(0))
 		}
 	}

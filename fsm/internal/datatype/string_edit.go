@@ -45,10 +45,10 @@ var stringEditRows = []Row{
 
 // numberIn returns a string for a command that counts with it: a missing key is 0.
 func numberIn(v Value) string {
-	if !v.exists() {
+	if !exists(v) {
 		return "0"
 	}
-	return v.String
+	return v.Text()
 }
 
 func runAppend(c *Call) reply.Value {
@@ -57,7 +57,7 @@ func runAppend(c *Call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	head := old.String
+	head := old.Text()
 	if bad := CheckSize(key, len(head)+len(c.Args[2])); bad.IsError() {
 		return bad
 	}
@@ -78,7 +78,7 @@ func runSetRange(c *Call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	text := old.String
+	text := old.Text()
 	if part == "" {
 		return reply.Integer(int64(len(text)))
 	}

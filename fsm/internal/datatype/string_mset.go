@@ -104,7 +104,7 @@ func runMSetEx(c *Call) reply.Value {
 		return bad
 	}
 	for i := 0; i < len(pairs); i += 2 {
-		if o.nx && c.taken(pairs[i]) || o.xx && !c.Keyspace.Find(pairs[i]).exists() {
+		if o.nx && c.taken(pairs[i]) || o.xx && !exists(c.Keyspace.Find(pairs[i])) {
 			return reply.Integer(0)
 		}
 	}
@@ -123,7 +123,7 @@ func runMSetEx(c *Call) reply.Value {
 // storeEx stores one pair of MSETEX. A deadline that has passed already leaves no key. The events have Redis's order, which is not that of
 // SET.
 func (c *Call) storeEx(key, value string, end Expiry, o *setOptions) {
-	existed, expires := c.Keyspace.Find(key).exists(), o.unit != noExpiry
+	existed, expires := exists(c.Keyspace.Find(key)), o.unit != noExpiry
 	past := expires && end.Deadline <= c.Applied
 	if past {
 		c.Keyspace.Delete(key)

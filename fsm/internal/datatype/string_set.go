@@ -124,7 +124,7 @@ func runSet(c *Call) reply.Value {
 	if ok, bad := c.conditionHolds(&o, local); bad.IsError() {
 		return bad
 	} else if !ok {
-		if !local.exists() && !o.nx && c.has(rule.ClearRefusals) {
+		if !exists(local) && !o.nx && c.has(rule.ClearRefusals) {
 			return reply.Null // GET found the value of the other kind of port, which is not renewed
 		}
 		return refused
@@ -133,7 +133,7 @@ func runSet(c *Call) reply.Value {
 		if o.nx && c.has(rule.ClearRefusals) {
 			return errLeasePast // OK would say that the client holds the lock
 		}
-		c.storeExpired(key, local.exists())
+		c.storeExpired(key, exists(local))
 		return done
 	}
 	if o.keepTTL {
@@ -148,7 +148,7 @@ func runSet(c *Call) reply.Value {
 
 // store stores a string whose length has been checked, and sends Redis's events for it. end and nx are as for Keyspace.SetString.
 func (c *Call) store(key, value string, end Expiry, nx bool, event string) {
-	existed := c.Keyspace.Find(key).exists()
+	existed := exists(c.Keyspace.Find(key))
 	c.Copy(len(value))
 	c.Keyspace.SetString(key, value, end, nx)
 	if !existed {
@@ -172,7 +172,7 @@ func (c *Call) storeExpired(key string, existed bool) {
 // this keyspace.
 func (c *Call) conditionHolds(o *setOptions, local Value) (bool, reply.Value) {
 	switch key := c.Args[1]; {
-	case o.nx && c.Keyspace.FindAny(key).exists():
+	case o.nx && exists(c.Keyspace.FindAny(key)):
 		c.Keyspace.NoteConflict(key, c.Args[2])
 		return false, reply.Value{}
 	case o.nx:
@@ -182,20 +182,20 @@ func (c *Call) conditionHolds(o *setOptions, local Value) (bool, reply.Value) {
 		}
 		return !reserved, reply.Value{}
 	case o.xx:
-		return local.exists(), reply.Value{}
+		return exists(local), reply.Value{}
 	case o.cond.word == "":
 		return true, reply.Value{}
-	case !local.exists():
+	case !exists(local):
 		return o.cond.negated(), reply.Value{}
-	case local.Kind != String:
+	case local.Kind() != String:
 		return false, ErrWrongType
 	}
-	return c.meets(o.cond, local.String)
+	return c.meets(o.cond, local.Text())
 }
 
 // taken reports whether NX fails for a key: either kind of port has it, or it is reserved.
 func (c *Call) taken(key string) bool {
-	return c.Keyspace.FindAny(key).exists() || c.Keyspace.Reserved(key)
+	return exists(c.Keyspace.FindAny(key)) || c.Keyspace.Reserved(key)
 }
 
 func runSetNX(c *Call) reply.Value {
@@ -243,7 +243,7 @@ func runGetDel(c *Call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	if old.exists() {
+	if exists(old) {
 		c.remove(c.Args[1])
 	}
 	return stringOrNull(old)
@@ -255,7 +255,7 @@ func runGetEx(c *Call) reply.Value {
 		return ErrSyntax
 	}
 	found, bad := c.findAnyString(c.Args[1])
-	if bad.IsError() || !found.exists() {
+	if bad.IsError() || !exists(found) {
 		return bad // the zero Value is null
 	}
 	end, bad := c.parseExpiry(o.unit, o.expiry)
@@ -263,7 +263,7 @@ func runGetEx(c *Call) reply.Value {
 		return bad
 	}
 	// The lease of a key on the other kind of port is not this command's to change.
-	if c.Keyspace.Find(c.Args[1]).exists() && (o.persist || o.unit != noExpiry) {
+	if exists(c.Keyspace.Find(c.Args[1])) && (o.persist || o.unit != noExpiry) {
 		c.changeLease(c.Args[1], end)
 	}
 	return stringOrNull(found)

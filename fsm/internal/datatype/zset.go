@@ -112,21 +112,21 @@ type zaddResult struct {
 
 // add gives one member a score, by the options.
 func (o *zaddOptions) add(z *collection.SortedSet, member string, score float64, n *zaddResult) reply.Value {
-	old, exists := z.Score(member)
-	if exists && o.nx || !exists && o.xx {
+	old, found := z.Score(member)
+	if found && o.nx || !found && o.xx {
 		return reply.Value{}
 	}
-	if exists && o.incr {
+	if found && o.incr {
 		if score += old; math.IsNaN(score) {
 			return errScoreNaN
 		}
 	}
-	if exists && (o.gt && score <= old || o.lt && score >= old) {
+	if found && (o.gt && score <= old || o.lt && score >= old) {
 		return reply.Value{}
 	}
 	n.done, n.score = true, score
 	switch {
-	case !exists:
+	case !found:
 		z.Set(member, score, n.issuer)
 		n.added++
 	case score != old:

@@ -123,9 +123,9 @@ func (q *zcombine) parse(c *Call, at int, form zform) reply.Value {
 func (x *zsource) find(c *Call, key string) (bad reply.Value) {
 	x.weight = 1
 	v := c.Keyspace.FindAny(key)
-	x.s, _ = v.Collection.(*collection.Set)
-	x.z, _ = v.Collection.(*collection.SortedSet)
-	if v.exists() && x.s == nil && x.z == nil {
+	x.s, _ = v.Collection().(*collection.Set)
+	x.z, _ = v.Collection().(*collection.SortedSet)
+	if exists(v) && x.s == nil && x.z == nil {
 		return ErrWrongType
 	}
 	return bad
