@@ -104,7 +104,7 @@ var mutants = []mutant{
 	},
 	{
 		name: "snapshot-not-checked", promise: "P8", file: "fsm/restore.go",
-		find: "binary.BigEndian.Uint32([]byte(tail)) != sum", replace: "sum == 0 && tail == \"\"",
+		find: "Uint32([]byte(tail)) != sum", replace: "Uint32([]byte(tail)) != sum && tail == \"\"",
 		pkg: "./fsm", run: "TestDamagedSnapshotIsRefused",
 	},
 	{
