@@ -17,7 +17,7 @@ var moveRows = []row{
 		Name: "rename", Arity: 3, Flags: Write, First: 1, Last: 2, Step: 1,
 		Group: "generic", Since: "1.0.0", Args: "key newkey", Summary: "Rename a key",
 	}},
-	{run: runRenameNX, Spec: &Spec{
+	{run: runRename, Spec: &Spec{
 		Name: "renamenx", Arity: 3, Flags: Write | Fast, First: 1, Last: 2, Step: 1,
 		Group: "generic", Since: "1.0.0", Args: "key newkey", Summary: "Rename a key, only if the new key does not exist",
 	}},
@@ -46,27 +46,9 @@ func (c *call) grantAs(src *record, key string) {
 	c.event('n', "new", key) // also where one was replaced, as Redis has it
 }
 
+// runRename runs RENAME and RENAMENX.
 func runRename(c *call) reply.Value {
-	from, to := c.args[1], c.args[2]
-	src := c.find(from)
-	if c.refusedByLock(src) {
-		return c.refusal
-	}
-	if src == nil {
-		return errNoKey
-	}
-	if from == to {
-		return reply.OK
-	}
-	if bad := datatype.CheckSize(to, 0); bad.IsError() {
-		return bad
-	}
-	c.rename(src, to)
-	return reply.OK
-}
-
-func runRenameNX(c *call) reply.Value {
-	from, to := c.args[1], c.args[2]
+	from, to, nx := c.args[1], c.args[2], c.spec.Name == "renamenx"
 	src := c.find(from)
 	if c.refusedByLock(src) {
 		return c.refusal
@@ -77,18 +59,19 @@ func runRenameNX(c *call) reply.Value {
 	if bad := datatype.CheckSize(to, 0); bad.IsError() {
 		return bad
 	}
-	if from == to || c.inTheWay(to) {
+	if nx && (from == to || c.inTheWay(to)) {
 		return reply.Integer(0)
 	}
-	c.rename(src, to)
-	return reply.Integer(1)
-}
-
-func (c *call) rename(src *record, to string) {
-	c.grantAs(src, to)
-	c.drop(src)
-	c.event('g', "rename_from", src.key)
-	c.event('g', "rename_to", to)
+	if from != to {
+		c.grantAs(src, to)
+		c.drop(src)
+		c.event('g', "rename_from", src.key)
+		c.event('g', "rename_to", to)
+	}
+	if nx {
+		return reply.Integer(1)
+	}
+	return reply.OK
 }
 
 // ParseDatabase reads a database number as a client writes it. The Value is the

@@ -1,4 +1,4 @@
-// Package collection has the containers behind Redis's hashes, lists, sets and sorted sets.
+// Package collection has the containers of Redis's hashes, lists, sets and sorted sets.
 //
 // The containers are B-trees that are copied on write. Clone takes constant time, so a stored collection never changes: a command
 // changes a clone, and snapshots and rollbacks keep the original. Clone counts as a write to the original; all other reads may run

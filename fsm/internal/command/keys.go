@@ -80,7 +80,7 @@ func (s *Spec) keyRange(args []string) (first, from, to, step int, ok bool) {
 		return 0, 0, 0, 1, false
 	}
 	step = 1
-	if s.Name == "msetex" { // each key has its value behind it
+	if s.Name == "msetex" { // each key has its value after it
 		step = 2
 	}
 	n, err := strconv.Atoi(args[at])

@@ -7,7 +7,7 @@ import (
 	"github.com/redfence/redfence/fsm/internal/glob"
 )
 
-// LockChannelPrefix begins the channel of a lock's events, "__lock@<database>__:<name>". The right to the key of the lock decides who may
+// LockChannelPrefix begins the channel of a lock's events, "__lock@<database>__:<name>". The right to the key of the lock decides which users may
 // listen to that channel.
 const LockChannelPrefix = "__lock@"
 

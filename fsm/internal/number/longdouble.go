@@ -15,7 +15,7 @@ const (
 	longDoublePrec   = 64
 	longDoubleMaxExp = 16384  // values are below 2^16384
 	longDoubleMinExp = -16445 // values are at least 2^-16445, but for zero
-	// roundsToZero: a value below 2^-58 has no digit among the first 17 behind the point.
+	// roundsToZero: a value below 2^-58 has no digit among the first 17 after the point.
 	roundsToZero = -57
 	// longDoubleTextMax is the longest string that Redis reads as one.
 	longDoubleTextMax = 5*1024 - 1
