@@ -36,7 +36,8 @@ func copyDir(t *testing.T, from string) string {
 			return err
 		}
 		if strings.HasSuffix(path, ".wal") {
-			data = data[:written(data)]
+			const frameAlignment = 8 // the checksum of the last frame may end with a zero
+			data = data[:min(len(data), (written(data)+frameAlignment-1)/frameAlignment*frameAlignment)]
 		}
 		return os.WriteFile(filepath.Join(to, rel), data, 0o600)
 	})
