@@ -3,7 +3,7 @@ package server
 import "github.com/redfence/redfence/server/topology"
 
 // frontEnd has the commands that the node executes itself, by the names of their rows in the
-// command table (fsm/rows_edge.go). A test checks that each row has a handler.
+// command table (fsm/internal/command/frontend.go). A test checks that each row has a handler.
 var frontEnd map[string]frontEndCommand
 
 func init() {
