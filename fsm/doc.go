@@ -37,7 +37,7 @@
 //     locks that end with a connection; session.go: leases over many locks
 //   - producer.go: each batch runs exactly once; run.go: how its commands run, and which are deferred
 //   - seats.go: one name on two kinds of port
-//   - row.go and table.go: the command table, whose rows stand beside their functions in cmd_*.go
+//   - row.go and table.go: the command table, whose rows stand beside their functions, here and in internal/datatype
 //   - keyspace_view.go: the interface through which the commands of Redis's data types reach the keyspace
 //   - script_run.go: how scripts run
 //   - waiter.go and serve.go: blocking commands

@@ -2,34 +2,61 @@ package fsm
 
 import "github.com/redfence/redfence/fsm/internal/entry"
 
-// The contents of the log. Package entry documents their fields, and docs/format.md their bytes.
-type (
-	Entry           = entry.Entry           // one entry of the log
-	EntryKind       = entry.Kind            // the purpose of an entry
-	Stamp           = entry.Stamp           // the leader's time
-	Open            = entry.Open            // makes one start of a node a producer
-	Member          = entry.Member          // the disk and the addresses of a node
-	BootstrapRecord = entry.BootstrapRecord // the settings that are fixed when a cluster is bootstrapped
-	Batch           = entry.Batch           // the commands that one producer proposes together
-	Client          = entry.Client          // the sender of a command
-	Command         = entry.Command         // one command, or the EXEC of a MULTI
-	Exec            = entry.Exec            // the queued commands and watched keys of a MULTI
-	Queued          = entry.Queued          // one command of a MULTI
-	Watched         = entry.Watched         // a key with its version at WATCH
-	Promotion       = entry.Promotion       // runs a command before an earlier one of its entry
-	Position        = entry.Position        // the index of a command in an entry
-	VersionError    = entry.VersionError    // an entry or snapshot has a version that this binary can't read
-)
+// Entry is one entry of the log, with all nondeterministic inputs. [entry.Entry] has its fields, and docs/format.md its bytes.
+type Entry = entry.Entry
+
+// EntryKind is the purpose of an entry. See [entry.Kind].
+type EntryKind = entry.Kind
 
 // The kinds of entries.
 const (
-	Batches      = entry.Batches
-	TermStart    = entry.TermStart
-	OpenProducer = entry.OpenProducer
-	RecordMember = entry.RecordMember
-	Bootstrap    = entry.Bootstrap
-	LoseWaits    = entry.LoseWaits
+	Batches      = entry.Batches      // runs commands; without batches it only moves the lease clock
+	TermStart    = entry.TermStart    // the first entry of a new leader
+	OpenProducer = entry.OpenProducer // makes one start of a node a producer of batches
+	RecordMember = entry.RecordMember // stores the disk and the addresses of a member
+	Bootstrap    = entry.Bootstrap    // the first entry of a cluster
+	LoseWaits    = entry.LoseWaits    // ends the waits of a producer that has lost contact with the leader
 )
+
+// Stamp is the time of a leader. See [entry.Stamp].
+type Stamp = entry.Stamp
+
+// Open makes one start of a node a producer. See [entry.Open].
+type Open = entry.Open
+
+// Member has the disk and the addresses of a node. See [entry.Member].
+type Member = entry.Member
+
+// BootstrapRecord has the settings that are fixed when a cluster is bootstrapped. See [entry.BootstrapRecord].
+type BootstrapRecord = entry.BootstrapRecord
+
+// Batch has the commands that one producer proposes together, and is executed at most once. See [entry.Batch].
+type Batch = entry.Batch
+
+// Client describes the sender of a command. See [entry.Client].
+type Client = entry.Client
+
+// Command is one command, or the EXEC of a MULTI. Args[0] is its name in lower case. [entry.Command] has its fields and methods.
+type Command = entry.Command
+
+// Exec has the queued commands and the watched keys of a MULTI. See [entry.Exec].
+type Exec = entry.Exec
+
+// Queued is one command of a MULTI. See [entry.Queued].
+type Queued = entry.Queued
+
+// Watched is a key with the version that it had at its WATCH. See [entry.Watched].
+type Watched = entry.Watched
+
+// Promotion runs a command right before an earlier one of its entry. See [entry.Promotion].
+type Promotion = entry.Promotion
+
+// Position identifies a command in an entry. See [entry.Position].
+type Position = entry.Position
+
+// VersionError is returned for an entry or snapshot whose version this binary can't read. The node must stop: skipping it would make
+// replicas differ. See [entry.VersionError].
+type VersionError = entry.VersionError
 
 // This binary reads and writes the versions of entries from EntryVersionMin to EntryVersion. A cluster writes a version when all of its
 // members read it.

@@ -62,7 +62,7 @@ type Result struct {
 // Woken has the reply to a command that waited.
 type Woken struct {
 	Producer  uint64
-	Node      string // of the origin
+	Node      string // of the producer
 	RequestID uint64
 	Answer    Answer
 }

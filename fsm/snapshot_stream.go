@@ -202,7 +202,7 @@ func (sr *snapshotReader) text() string {
 	return sr.raw(int(n))
 }
 
-// raw reads n bytes. Room is made for what is there, not for a forged length.
+// raw reads n bytes. It allocates for the bytes that arrive, not for a corrupt length.
 func (sr *snapshotReader) raw(n int) string {
 	if left := sr.left(); n <= len(left) && sr.err == nil {
 		sr.at += n

@@ -8,37 +8,39 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// The description and the syntax of commands, for the front end. Package command documents the fields and the flags.
-type (
-	Spec  = command.Spec  // one row of the command table
-	Flags = command.Flags // the properties of a command
-	Where = command.Where // the part of a node that executes a command
-)
+// Spec is one row of the command table. [command.Spec] has its fields and methods; Added and Widened are for the state machine only.
+type Spec = command.Spec
+
+// Flags describe a command. They are Redis's where Redis has them. See [command.Flags].
+type Flags = command.Flags
 
 // The flags of commands.
 const (
-	Write        = command.Write
-	Read         = command.Read
-	DenyOOM      = command.DenyOOM
-	NoScript     = command.NoScript
-	NoMulti      = command.NoMulti
-	NoAuth       = command.NoAuth
-	Blocking     = command.Blocking
-	PubSub       = command.PubSub
-	Admin        = command.Admin
-	Fast         = command.Fast
-	Loading      = command.Loading
-	MayReplicate = command.MayReplicate
-	MovableKeys  = command.MovableKeys
-	Script       = command.Script
-	Walks        = command.Walks
+	Write        = command.Write        // changes the state machine
+	Read         = command.Read         // reads the state machine
+	DenyOOM      = command.DenyOOM      // refused while memory is over its limit
+	NoScript     = command.NoScript     // refused in scripts
+	NoMulti      = command.NoMulti      // refused in MULTI
+	NoAuth       = command.NoAuth       // allowed before AUTH
+	Blocking     = command.Blocking     // may wait
+	PubSub       = command.PubSub       // allowed while subscribed under RESP2
+	Admin        = command.Admin        // for operators
+	Fast         = command.Fast         // O(1) or O(log n)
+	Loading      = command.Loading      // answered while the node starts
+	MayReplicate = command.MayReplicate // enters the log although it may write no key
+	MovableKeys  = command.MovableKeys  // First, Last and Step don't describe its keys
+	Script       = command.Script       // runs a script
+	Walks        = command.Walks        // visits the whole keyspace
 )
+
+// Where tells which part of a node executes a command.
+type Where = command.Where
 
 // The values of Where.
 const (
-	Machine = command.StateMachine
-	Edge    = command.FrontEnd
-	Absent  = command.Absent
+	Machine = command.StateMachine // the state machine: in an entry, or as a read on the leader
+	Edge    = command.FrontEnd     // the node that read the command, without the log
+	Absent  = command.Absent       // Redis has the command and Redfence doesn't; Spec.Text is the reply
 )
 
 // LockChannelPrefix begins the channel of a lock's events, "__lock@<database>__:<name>".

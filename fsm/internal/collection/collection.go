@@ -4,7 +4,7 @@ package collection
 type Collection interface {
 	// Len returns the number of elements.
 	Len() int
-	// Bytes returns the size that the memory limit counts, which is the same on every processor.
+	// Bytes returns the size that the memory limit counts, which is the same on every CPU architecture.
 	Bytes() int64
 }
 

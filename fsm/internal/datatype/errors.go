@@ -6,8 +6,8 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// Errors of several commands. Their texts are Redis's where Redis has the error; clients match on them. Package fsm also returns the
-// exported ones.
+// Errors of several commands. Their texts are Redis's where Redis has the error; clients match on them. The exported ones are for
+// package fsm and its tests.
 var (
 	ErrSyntax       = reply.Err("ERR syntax error")
 	ErrNotInteger   = reply.Err("ERR value is not an integer or out of range")

@@ -1,6 +1,6 @@
 package entry
 
-// Client describes the client that sent a command, as far as the client has told. LOCK.INFO shows it with each lock. Each string is cut to
+// Client describes the client that sent a command, as the client has reported itself. LOCK.INFO shows it with each lock. Each string is cut to
 // fsm.ClientTextMax before it enters the log.
 type Client struct {
 	Name    string // CLIENT SETNAME
@@ -20,7 +20,7 @@ type Command struct {
 	// RequestID, if not 0, lets a blocking command wait. It is unique for the command's producer. The answer is then fsm.Waits, and later
 	// an fsm.Woken with the request id.
 	RequestID uint64
-	// Exec, if not nil, makes this the EXEC of a MULTI: the queued commands run one after the other, in one step, if no watched key has
+	// Exec, if not nil, makes this the EXEC of a MULTI: the queued commands run in order, in one step, if no watched key has
 	// changed. Args is then ["exec"].
 	Exec *Exec
 }

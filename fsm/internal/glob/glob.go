@@ -1,7 +1,8 @@
 // Package glob matches strings against patterns exactly as Redis matches keys and channels: * is any string, ? one byte, [a-z] and
 // [^a] are classes, and \ escapes the next byte. It works on bytes, and accepts every pattern.
 //
-// The work of a match is bounded and counted in steps, which are the same on every processor. All functions are safe for concurrent use.
+// The work of a match is bounded and counted in steps, which are the same on every CPU architecture. All functions are safe for
+// concurrent use.
 package glob
 
 // StepsMax bounds the steps of Match. It decides the effect of entries: see fsm/limits.go.
@@ -19,7 +20,7 @@ func Match(pattern, s string) bool {
 // after an earlier one.
 func MatchCounted(pattern, s string, steps *int) bool {
 	if len(s) == 0 {
-		return len(pattern) == 0 // even "*" doesn't match the empty text, in Redis
+		return len(pattern) == 0 // even "*" doesn't match the empty string, in Redis
 	}
 	p, i := 0, 0
 	retryP, retryS := -1, 0
@@ -32,8 +33,7 @@ func MatchCounted(pattern, s string, steps *int) bool {
 			for p < len(pattern) && pattern[p] == '*' {
 				p++
 			}
-			// With text left over another try could help, with pattern left over
-			// a shorter text can't.
+			// A retry could use up more of the string, but the rest of the pattern can't match a shorter one.
 			return p == len(pattern)
 		}
 		if p < len(pattern) && pattern[p] == '*' {

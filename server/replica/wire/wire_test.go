@@ -14,6 +14,13 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
+// TestLatestHasNewestEntries: otherwise no cluster would write the newest version of entries, and its commands would stay unknown.
+func TestLatestHasNewestEntries(t *testing.T) {
+	if got := Latest.EntryVersion(); got != fsm.EntryVersion {
+		t.Errorf("protocol %d reads entries up to version %d, want %d: increase Latest", Latest, got, fsm.EntryVersion)
+	}
+}
+
 // TestGoldenHandshake checks the bytes of a handshake in each form. Nodes of other versions read them.
 func TestGoldenHandshake(t *testing.T) {
 	const ids = "026331" + "026e31" + "026431" + "05616d643634" + "026e32"
