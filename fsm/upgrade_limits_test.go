@@ -19,6 +19,9 @@ func TestReleaseAgreesAtLimits(t *testing.T) {
 		t.Skip("builds the first release")
 	}
 	p := startPlayer(t, firstReleased.commit)
+	// The release differs from itself: if a new shared lock replaces one whose session is overdue, its index of sessions keeps the old holder,
+	// and the session ends a later lease of that name. A snapshot repairs the index, so that state is the one to agree with.
+	p.restore = 1
 	drawn := seed.New(t, 0)
 	for name, story := range map[string]func(*machine, *rand.Rand){
 		"full entries": fullEntries, "script cache": manyScripts, "long owners": longOwners, "overdue leases": overdueLeases, "many offers": manyOffers,
@@ -103,10 +106,7 @@ func overdueLeases(m *machine, rng *rand.Rand) {
 		m.pass(time.Duration(600+rng.IntN(1000)) * time.Millisecond)
 		commands := []string{"eval return(redis.call('exists',KEYS[1])) 1 a", "eval return(redis.call('pttl',KEYS[1])) 1 b"}
 		for range 10 {
-			// By the rules of version 3 an overdue session can end a later lease of its former holder, unless the state was restored from a
-			// snapshot in between: the release differs from itself. So those who held the lock by the session don't come back to it.
-			which := rng.IntN(2)
-			name, owner := string("ab"[which]), string([]string{"wxz", "wxy"}[which][rng.IntN(3)])
+			name, owner := string("ab"[rng.IntN(2)]), string("wxyz"[rng.IntN(4)])
 			commands = append(commands, []string{
 				"lock.acquire " + name + " " + owner + " 60000 shared", "lock.acquire " + name + " " + owner + " 100",
 				"lock.release " + name + " " + owner, "eval return(redis.call('exists',KEYS[1])) 1 " + name, "eval return(redis.call('pttl',KEYS[1])) 1 " + name,
