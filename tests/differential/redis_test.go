@@ -49,9 +49,10 @@ func serve(t *testing.T, path string) address {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "redis.sock")
-	// It looks for waits that are over hz times a second, 10 by itself.
+	// It looks for waits that are over hz times a second, 10 by itself. A hash keeps the order of its fields only as a listpack,
+	// and HINCRBYFLOAT can write a number of 5,000 digits.
 	cmd := exec.Command(path, "--hz", "500", "--port", "0", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--dir", dir,
-		"--proto-max-bulk-len", "8388608", "--notify-keyspace-events", "")
+		"--proto-max-bulk-len", "8388608", "--notify-keyspace-events", "", "--hash-max-listpack-value", "8192")
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
