@@ -10,7 +10,7 @@ import (
 // Version is the newest version of the entry format, which a cluster writes when all of its members
 // read it. This binary reads and writes all versions from VersionMin on. docs/format.md has the bytes.
 const (
-	Version    = 11
+	Version    = 12
 	VersionMin = 3
 	// FloorVersion is the first version whose Bootstrap says where fencing tokens begin.
 	FloorVersion = 6

@@ -12,7 +12,7 @@ const (
 	// SubscriberLeases is the first version whose nodes close their subscribers before a count leaves them out.
 	SubscriberLeases Version = 11
 	// Latest is the newest version.
-	Latest Version = 13
+	Latest Version = 14
 )
 
 // EntryVersion returns the newest version of entries that a node with this protocol reads. So far each version of entries
