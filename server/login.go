@@ -126,6 +126,7 @@ func (c *session) become(u *acl.User) {
 
 func (c *session) setAuthenticated(yes bool) {
 	c.authenticated = yes
+	c.recount()
 	// The first command of a certificate's user may be long, and may come before the node knows the user.
 	c.conn.SetAuthenticated(yes || c.provisional && c.server.mayNameUser(c.credential))
 }

@@ -90,7 +90,8 @@ type Config struct {
 type Server struct {
 	mu        sync.Mutex // guards the maps and sentinels
 	sessions  map[int64]*session
-	sentinels int // sessions of ports for Sentinel clients
+	byUser    map[string]int // see connectionsByUser
+	sentinels int            // sessions of ports for Sentinel clients
 	listeners map[net.Listener]endpoint
 	warnedAt  map[string]time.Time // when a warning was last logged
 
@@ -153,7 +154,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, log: cfg.Log, backend: backend, elapsed: cfg.Elapsed, started: time.Now(),
-		sessions: map[int64]*session{}, listeners: map[net.Listener]endpoint{}, warnedAt: map[string]time.Time{},
+		sessions: map[int64]*session{}, byUser: map[string]int{}, listeners: map[net.Listener]endpoint{}, warnedAt: map[string]time.Time{},
 		walkSlots: make(chan struct{}, WalksMax), longReplySlots: make(chan struct{}, LongRepliesMax), surveySlots: make(chan struct{}, LongRepliesMax),
 		httpLobby: lobby.New(HTTPConnectionsMax), audit: audit.New(cfg.NodeID, cfg.Audit),
 	}
@@ -255,6 +256,7 @@ func (s *Server) removeSession(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.sessions, c.id)
+	s.countAs(c, "")
 	if c.sentinel {
 		s.sentinels--
 	}

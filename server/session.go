@@ -42,6 +42,8 @@ type session struct {
 	lastCommand   atomic.Pointer[fsm.Spec]
 	knownRole     atomic.Int32 // of this node, as the driver remembers it: see watchRole
 
+	counted string // the user whose connections include this one, "" for none; server.mu guards it
+
 	authenticated bool
 	credential    credential         // by which the connection has its user
 	provisional   bool               // the node may have had old users then: see checkLogin
