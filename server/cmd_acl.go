@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -155,6 +156,13 @@ func aclGetuser(c *session, args []string) reply.Value {
 	}
 	out := reply.Pairs(reply.String("flags"), reply.SetOf(flags...), reply.String("passwords"), reply.Strings(u.Passwords(c.server.cfg.Password)))
 	out.Elems = append(append(out.Elems, selectors[0].Elems...), reply.String("selectors"), reply.List(selectors[1:]...))
+	// The reply for a user without quotas is that of Redis. Quotas are strings, as some drivers decode every value as one.
+	if n := u.MaxMemory(); n > 0 {
+		out.Elems = append(out.Elems, reply.String("maxmemory"), reply.String(strconv.FormatInt(n, 10)))
+	}
+	if n := u.MaxClients(); n > 0 {
+		out.Elems = append(out.Elems, reply.String("maxclients"), reply.String(strconv.Itoa(n)))
+	}
 	return out
 }
 

@@ -11,13 +11,13 @@ import (
 var testCommands = NewCommands([]Command{
 	{"get", []string{"read", "fast"}}, {"set", []string{"write", "slow"}}, {"del", []string{"write"}}, {"select", []string{"fast"}},
 	{"config", []string{"slow"}}, {"config|get", []string{"admin"}}, {"config|set", []string{"admin", "write"}},
-}, []string{"read", "write", "fast", "slow", "admin", "empty"})
+}, []string{"read", "write", "fast", "slow", "admin", "empty"}).WithQuotas()
 
 var testRules = []string{
 	"on", "off", "nopass", "resetpass", ">a", ">b", "<a", "#" + strings.Repeat("0", 64), "allkeys", "resetkeys", "~a*", "%R~b*", "%w~b*", "~*",
 	"allchannels", "resetchannels", "&c*", "&*", "+@all", "-@all", "+@read", "-@read", "+@write", "-@write", "+@fast", "-@slow", "+@admin", "-@admin",
 	"+get", "-get", "+config", "-config", "+config|get", "-config|set", "+select|0", "-select", "+select", "(+get ~z*)", "(+@all &* ~*)",
-	"clearselectors", "reset", "skip-sanitize-payload",
+	"clearselectors", "reset", "skip-sanitize-payload", "maxmemory=64MB", "maxmemory=5k", "maxmemory=0", "maxclients=7", "maxclients=0",
 }
 
 // TestDescriptionMakesTheUser: what ACL LIST shows and a snapshot stores gives a user with the same rights.

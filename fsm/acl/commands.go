@@ -22,6 +22,7 @@ type Commands struct {
 	undivided map[int]bool
 	// foreign has the names of WithForeign, and whether each has subcommands.
 	foreign map[string]bool
+	quotas  bool // see WithQuotas
 }
 
 // NewCommands returns Commands in which all[i] has the id i. names lists the categories, also those without commands.

@@ -23,6 +23,8 @@ type User struct {
 	sanitize     string // a flag that Redis has for RESTORE, or ""; it is only shown
 	passwords    []string
 	selectors    []selector
+	maxMemory    int64
+	maxClients   int
 	unrestricted bool   // see Unrestricted
 	rules        string // see String
 }
@@ -137,11 +139,16 @@ func (u *User) apply(rule string, commands *Commands) error {
 			if strings.HasSuffix(inner, ")") {
 				return errSyntax // String would end the selector here
 			}
+			if commands.isQuota(inner) {
+				return errQuotaPlace
+			}
 			if err := s.apply(inner, commands); err != nil {
 				return err
 			}
 		}
 		u.selectors = append(u.selectors, s)
+	case commands.isQuota(rule):
+		return u.setQuota(lower)
 	case lower == "clearselectors":
 		u.selectors = u.selectors[:1]
 	case lower == "reset":
@@ -271,7 +278,7 @@ func (u *User) Describe(node string) string {
 			parts = append(parts, "("+text+")")
 		}
 	}
-	return strings.Join(parts, " ")
+	return strings.Join(append(parts, u.quotaRules()...), " ")
 }
 
 // ValidName reports whether a user can have a name. Redis allows neither spaces nor zero bytes.

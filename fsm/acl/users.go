@@ -72,5 +72,6 @@ func (us *Users) Without(names []string) *Users {
 // Initial reports whether the users are those of a cluster in which nobody has changed any.
 func (us *Users) Initial() bool {
 	u := us.deflt
-	return len(us.byName) == 1 && u.Enabled && u.NoPass && u.NodePassword && u.unrestricted && len(u.selectors) == 1
+	return len(us.byName) == 1 && u.Enabled && u.NoPass && u.NodePassword && u.unrestricted && len(u.selectors) == 1 &&
+		u.maxMemory == 0 && u.maxClients == 0
 }

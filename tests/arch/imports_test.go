@@ -13,7 +13,7 @@ const cmd = "cmd/redfence/internal/"
 // A package that is not in it fails the test, so that a new one gets its place.
 var mayImport = map[string][]string{
 	"fsm":                                   {"fsm/acl", "fsm/reply", "fsm/script"},
-	"fsm/acl":                               {},
+	"fsm/acl":                               {"internal/bytesize"},
 	"fsm/internal/ascii":                    {},
 	"fsm/internal/collection":               {"fsm/internal/lease", "fsm/internal/number"},
 	"fsm/internal/command":                  {"fsm/acl", "fsm/internal/ascii", "fsm/internal/glob", "fsm/internal/rule", "fsm/reply"},

@@ -62,7 +62,8 @@ func (t *Table) initACL(latest byte) {
 		}
 	}
 	own := acl.NewCommands(all, categoryNames)
-	t.ACL = own.WithForeign(strings.Fields(ForeignCommands), strings.Fields(ForeignCategories))
+	foreign := own.WithForeign(strings.Fields(ForeignCommands), strings.Fields(ForeignCategories))
+	t.ACL = foreign.WithQuotas()
 	for version := range latest + 1 {
 		var later []string
 		for name, s := range t.byName {
@@ -73,6 +74,8 @@ func (t *Table) initACL(latest byte) {
 		named := t.ACL
 		if !rule.ForeignNamed.In(version) {
 			named = own
+		} else if !rule.QuotasDefined.In(version) {
+			named = foreign
 		}
 		t.ACLIn = append(t.ACLIn, named.Before(later))
 	}

@@ -68,4 +68,7 @@ const (
 	LockChannelsGuarded Rule = 11
 	// CursorsHidden: a cursor of LOCK.LIST has no name that the user may not read.
 	CursorsHidden Rule = 11
+
+	// QuotasDefined: the rules of a user may set quotas for memory and connections.
+	QuotasDefined Rule = 12
 )
