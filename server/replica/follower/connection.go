@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/wake"
 	"github.com/redfence/redfence/server/replica/wire"
@@ -160,7 +159,7 @@ func (c *connection) sendBatches() {
 			runtime.Gosched() // callers that were just answered may have more for the same batch
 			p.SkipSingleCaller()
 			p.DelayBatch(c.due, c.broken, time.Since(sent), &delay)
-			for b := p.Take(c, fsm.BatchBytes); b != nil; b = p.Take(c, fsm.BatchBytes) {
+			for b := p.Take(c); b != nil; b = p.Take(c) {
 				c.Send(wire.Submit{Batch: b})
 				sent = time.Now()
 			}

@@ -11,18 +11,21 @@ import (
 )
 
 const (
-	// expensiveScript is from how many instructions on a script counts as expensive: a batch carries one of those.
+	// expensiveScript is from how many instructions on a script counts as likely to be deferred.
 	expensiveScript = 50_000
-	// generationMax is how many scripts a generation of the cost table has.
+	// firstScript is how many instructions are expected of a user's first script: some dozens of those share a window.
+	firstScript = 20_000
+	// generationMax is how many scripts and users a generation of the cost table has.
 	generationMax = 10_000
 )
 
-// costs records the cost of each script's last runs. A batch carries at most one script that is expensive or unknown, so that
-// a hundred clients with endless loops share the node with all others.
+// costs records the cost of each script's last runs, so that a hundred clients with endless loops share the node with all others. A
+// script that has not run yet is expected to cost what the last new scripts of its user did: some clients write values into the text.
 type costs struct {
 	mu       sync.Mutex
-	seed     maphash.Seed
-	seen     map[uint64]cost // by the hash of the script's text or SHA1
+	scripts  maphash.Seed
+	users    maphash.Seed
+	seen     map[uint64]cost // by the hash of the script's text or SHA1, or of the user's name
 	previous map[uint64]cost // the generation before: together they limit the size of the table
 }
 
@@ -31,32 +34,44 @@ type cost struct {
 	reply        int64 // bytes: see memory.OfValue
 }
 
-func newCosts() *costs { return &costs{seed: maphash.MakeSeed(), seen: map[uint64]cost{}} }
+// expectation is what is known of commands before they run. Commands with large replies are not sent while the budget of replies is
+// full: the answers of an entry can't be made a second time, so there must be room for them.
+type expectation struct {
+	instructions int64
+	large        bool // a reply may be large
+	guessed      bool // a script has not run yet
+}
 
-// unknown is the expected cost of a script that has never run.
-var unknown = cost{expensiveScript, memory.Free + 1}
+func (e *expectation) add(other expectation) {
+	*e = expectation{e.instructions + other.instructions, e.large || other.large, e.guessed || other.guessed}
+}
 
-// estimate sets the expected cost of a request, and whether its replies may be large.
+func newCosts() *costs {
+	return &costs{scripts: maphash.MakeSeed(), users: maphash.MakeSeed(), seen: map[uint64]cost{}}
+}
+
+// estimate sets the expected cost and the weight of a request.
 func (c *costs) estimate(r *request) {
-	r.cost, r.large = 0, false
+	var e expectation
 	for i := range r.cmds {
-		cost, large := c.of(&r.cmds[i])
-		r.cost, r.large = r.cost+cost, r.large || large
+		e.add(c.of(r.client.User, &r.cmds[i]))
+	}
+	r.cost, r.large, r.guessed = e.instructions, e.large, e.guessed
+	r.weight = r.size + int(r.cost)*instructionWeight
+	if r.deferred {
+		r.weight = max(r.weight, window)
 	}
 }
 
-// of returns the expected instructions of a command's scripts, and whether its reply may be large. Commands with large
-// replies are not sent while the budget of replies is full: the answers of an entry can't be made a second time, so there must
-// be room for them.
-func (c *costs) of(cmd *fsm.Command) (instructions int64, large bool) {
+// of returns what is expected of a user's command.
+func (c *costs) of(user string, cmd *fsm.Command) (e expectation) {
 	if cmd.Exec == nil {
-		return c.ofArgs(cmd.Args)
+		return c.ofArgs(user, cmd.Args)
 	}
 	for i := range cmd.Exec.Commands {
-		n, l := c.ofArgs(cmd.Exec.Commands[i].Args)
-		instructions, large = instructions+n, large || l
+		e.add(c.ofArgs(user, cmd.Exec.Commands[i].Args))
 	}
-	return instructions, large
+	return e
 }
 
 // returnsValue are the writing commands that return values. All others return a number or a status.
@@ -66,60 +81,72 @@ var returnsValue = map[string]bool{
 	"blpop": true, "brpop": true, "blmpop": true, "blmove": true, "brpoplpush": true, "bzpopmin": true, "bzpopmax": true, "bzmpop": true,
 }
 
-func (c *costs) ofArgs(args []string) (instructions int64, large bool) {
+func (c *costs) ofArgs(user string, args []string) expectation {
 	if len(args) == 0 {
-		return 0, false
+		return expectation{}
 	}
 	spec := fsm.Find(args[0])
 	switch {
 	case spec == nil:
-		return 0, false
+		return expectation{}
 	case spec.Has(fsm.Script) && len(args) > 1 && args[1] != "":
-		r := c.ofScript(args[1])
-		return r.instructions, r.reply > memory.Free
+		return c.ofScript(user, args[1])
 	case spec.Name == "set":
-		return 0, slices.ContainsFunc(args[min(3, len(args)):], func(a string) bool { return strings.EqualFold(a, "get") })
+		return expectation{large: slices.ContainsFunc(args[min(3, len(args)):], func(a string) bool { return strings.EqualFold(a, "get") })}
 	}
-	return 0, spec.Has(fsm.Read) || returnsValue[spec.Name]
+	return expectation{large: spec.Has(fsm.Read) || returnsValue[spec.Name]}
 }
 
-func (c *costs) ofScript(script string) cost {
-	key := maphash.String(c.seed, script)
+func (c *costs) ofScript(user, script string) expectation {
+	key := maphash.String(c.scripts, script)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r, ok := c.seen[key]; ok {
-		return r
+	r, known := c.find(key)
+	if !known {
+		var ok bool
+		if r, ok = c.find(maphash.String(c.users, user)); !ok {
+			r = cost{firstScript, memory.Free + 1}
+		}
 	}
-	if r, ok := c.previous[key]; ok {
-		return r
-	}
-	return unknown
+	return expectation{r.instructions, r.reply > memory.Free, !known}
 }
 
-// note records the cost of a command that has run. The expected cost of a script falls slowly, since its next arguments may
-// be the expensive ones again.
-func (c *costs) note(cmd *fsm.Command, a *fsm.Answer) {
+// find returns a row of the table. The lock is held.
+func (c *costs) find(key uint64) (r cost, ok bool) {
+	if r, ok = c.seen[key]; !ok {
+		r, ok = c.previous[key]
+	}
+	return r, ok
+}
+
+// note records the cost of a user's command that has run.
+func (c *costs) note(user string, cmd *fsm.Command, a *fsm.Answer) {
 	now := cost{a.Cost, memory.OfValue(&a.Value)}
 	if cmd.Exec == nil {
-		c.noteScript(scriptOf(cmd.Args), now)
+		c.noteScript(user, scriptOf(cmd.Args), now)
 		return
 	}
 	for i := range cmd.Exec.Commands {
-		c.noteScript(scriptOf(cmd.Exec.Commands[i].Args), now)
+		c.noteScript(user, scriptOf(cmd.Exec.Commands[i].Args), now)
 	}
 }
 
-func (c *costs) noteScript(script string, now cost) {
+func (c *costs) noteScript(user, script string, now cost) {
 	if script == "" {
 		return
 	}
-	key := maphash.String(c.seed, script)
+	key := maphash.String(c.scripts, script)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before, ok := c.seen[key]
-	if !ok {
-		before = c.previous[key]
+	if known := c.update(key, now); !known {
+		c.update(maphash.String(c.users, user), now)
 	}
+}
+
+// update puts a cost into a row, and returns false if the row is new. An expected cost falls slowly, since the next arguments may be the
+// expensive ones again. The lock is held.
+func (c *costs) update(key uint64, now cost) (known bool) {
+	before, known := c.find(key)
 	if len(c.seen) >= generationMax {
 		c.previous, c.seen = c.seen, map[uint64]cost{}
 	}
@@ -127,6 +154,7 @@ func (c *costs) noteScript(script string, now cost) {
 		max(now.instructions, before.instructions-before.instructions/8),
 		max(now.reply, before.reply-before.reply/8),
 	}
+	return known
 }
 
 // scriptOf returns the script that a command names by its text or SHA1, "" if it runs none.

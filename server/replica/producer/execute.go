@@ -18,7 +18,7 @@ const CommandMax = 40 << 20
 // as the budget of replies has room for. The others were not executed; the caller sends them again once it has written the
 // answers. The answers are charged to share.
 //
-// Commands of other clients don't run between those of one call, unless several of them run expensive scripts or they are
+// Commands of other clients don't run between those of one call, unless their size and the expected cost of their scripts are
 // more than a batch carries, or the leader gives another client's vote on a seat precedence. Calls that name the same key run in
 // their order: see order.go.
 //
@@ -44,7 +44,7 @@ func (p *Producer) executeParts(r *request, share *memory.Share) ([]fsm.Answer, 
 	var since time.Time // since when every answer was "deferred"
 	for {
 		r.rest = cmds[len(all):]
-		r.cmds = r.rest[:p.together(r.rest)]
+		r.cmds = r.rest[:p.together(r.client.User, r.rest)]
 		if len(all) > 0 {
 			// If their result stays unknown, they may be sent again after Execute has returned without an error, and the caller
 			// uses its slice for other commands.
@@ -90,21 +90,17 @@ func Fill(answers []fsm.Answer, n int, v reply.Value) []fsm.Answer {
 	return answers
 }
 
-// together returns how many of the commands may travel in one batch: as many as it has room for, with one expensive script
-// at most.
-func (p *Producer) together(cmds []fsm.Command) int {
+// together returns how many of a user's commands may travel in one batch, at least one.
+func (p *Producer) together(user string, cmds []fsm.Command) int {
 	if len(cmds) == 1 {
 		return 1
 	}
-	size, hasExpensive := 0, false
+	weight := 0
 	for i := range cmds {
-		size += cmds[i].Size()
-		cost, _ := p.costs.of(&cmds[i])
-		isExpensive := cost >= expensiveScript
-		if i > 0 && (size > fsm.BatchBytes || hasExpensive && isExpensive) {
+		weight += cmds[i].Size() + int(p.costs.of(user, &cmds[i]).instructions)*instructionWeight
+		if i > 0 && weight > fsm.BatchBytes {
 			return i
 		}
-		hasExpensive = hasExpensive || isExpensive
 	}
 	return len(cmds)
 }
@@ -206,10 +202,8 @@ func (p *Producer) wakeCallers(due func(*request) bool) {
 			r.wake()
 		}
 	}
-	for _, l := range p.queue.lists() {
-		for r := l.first; r != nil; r = r.next {
-			wake(r)
-		}
+	for r := range p.queue.all() {
+		wake(r)
 	}
 	for _, b := range p.inflight {
 		for _, r := range b.requests {

@@ -16,8 +16,9 @@ import (
 // all never waits for a key, so there is no deadlock.
 //
 // The claims end when the request enters a batch, since batches run in their order. They last until its result if it is likely to
-// return: the state machine may defer an expensive script, and a pipeline may have further commands. Any other request that is
-// deferred claims its keys when its result arrives, so only requests that were sent by then overtake it.
+// return: the state machine may defer a new or expensive script, and a pipeline may have further commands. Any other request that is
+// deferred claims its keys when its result arrives, so only requests that were sent by then overtake it. Those of its own batch
+// can overtake a new script, too.
 
 const (
 	// claimsMax bounds the memory of all claims, at about 50 MB. Beyond it a request claims only claimsEach keys, and the order of
@@ -155,7 +156,7 @@ func (q *queue) addClaim(c *claim) {
 }
 
 // release ends the claims of a request, except those of its last keep commands. Requests that waited only for them go to the front
-// of ready: they are older than those that have not been looked at.
+// of their flow: they are older than those that have not been looked at.
 func (q *queue) release(r *request, keep int) {
 	for n := len(r.claims); n > 0 && r.claims[n-1].left > keep; n-- {
 		q.removeClaim(r.claims[n-1])
@@ -177,7 +178,8 @@ func (q *queue) removeClaim(c *claim) {
 	default:
 		next := (*h)[0].request
 		if next.behind--; next.behind == 0 && next.list == &q.blocked {
-			q.ready.pushFront(next)
+			next.flow.waiting.pushFront(next)
+			q.schedule(next.flow)
 		}
 	}
 }

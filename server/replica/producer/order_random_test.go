@@ -41,7 +41,7 @@ func TestOrderPerKeyAtRandom(t *testing.T) {
 				synctest.Wait()
 			}
 			w.replies.Release()
-			for w.send(fsm.BatchBytes); len(w.sent) > 0; w.send(fsm.BatchBytes) {
+			for w.send(); len(w.sent) > 0; w.send() {
 				w.apply()
 				synctest.Wait()
 			}
@@ -57,7 +57,7 @@ func (w *orderWorld) step() {
 	case n < 35:
 		w.newCall()
 	case n < 65:
-		w.send([]int{200, 500, fsm.BatchBytes}[w.rand.IntN(3)])
+		w.send()
 	case n < 88:
 		w.apply()
 	case n < 90:
@@ -80,6 +80,8 @@ func (w *orderWorld) step() {
 	}
 }
 
+var padding = strings.Repeat("v", window)
+
 func (w *orderWorld) newCall() {
 	var texts []string
 	for range 1 + w.rand.IntN(4)*w.rand.IntN(2) {
@@ -93,11 +95,15 @@ func (w *orderWorld) newCall() {
 	commands := parse(strings.Join(texts, ";"))
 	w.firsts = append(w.firsts, label(&commands[0]))
 	w.due[label(&commands[0])] = true
-	w.cancels = append(w.cancels, w.call(commands))
+	if w.rand.IntN(3) == 0 {
+		first := &commands[0]
+		first.Args = slices.Insert(first.Args, len(first.Args)-1, padding[:w.rand.IntN(len(padding))+1])
+	}
+	w.cancels = append(w.cancels, w.callAs(strconv.Itoa(w.rand.IntN(3)), commands))
 }
 
-func (w *orderWorld) send(room int) {
-	if x := w.Take(toLeader, room); x != nil {
+func (w *orderWorld) send() {
+	if x := w.Take(toLeader); x != nil {
 		w.sent = append(w.sent, x)
 	}
 }

@@ -14,7 +14,10 @@ import (
 )
 
 // endless is the script that the tests of the order answer with a high cost. All others are cheap.
-const endless = "loop"
+const (
+	endless     = "loop"
+	endlessCost = 1_000_000
+)
 
 // parse returns the commands of a text such as "set a x; eval loop 1 a y". The last word of each is its label.
 func parse(text string) (commands []fsm.Command) {
@@ -27,12 +30,15 @@ func parse(text string) (commands []fsm.Command) {
 func label(c *fsm.Command) string { return c.Args[len(c.Args)-1] }
 
 // call calls Execute in a bubble, and returns when the caller waits.
-func (b *testProducer) call(commands []fsm.Command) context.CancelFunc {
+func (b *testProducer) call(commands []fsm.Command) context.CancelFunc { return b.callAs("", commands) }
+
+// callAs is call for a user.
+func (b *testProducer) callAs(user string, commands []fsm.Command) context.CancelFunc {
 	ctx, cancel := context.WithCancel(b.t.Context())
 	go func() {
 		share := b.Replies.Share()
 		defer share.Release()
-		b.Execute(ctx, fsm.Client{}, commands, share)
+		b.Execute(ctx, fsm.Client{User: user}, commands, share)
 	}()
 	synctest.Wait()
 	return cancel
@@ -45,7 +51,7 @@ func (b *testProducer) answer(x *fsm.Batch, deferred func(*fsm.Command) bool) (r
 	for i, c := range x.Commands {
 		answers[i].Cost = 10
 		if slices.Contains(c.Args, endless) {
-			answers[i].Cost = 2 * scriptBudget
+			answers[i].Cost = endlessCost
 		}
 		if i > 0 && fsm.Deferred(&answers[i-1]) && x.Commands[i-1].Client == c.Client || deferred != nil && deferred(&c) {
 			answers[i] = fsm.DeferredAnswer(answers[i].Cost)
@@ -61,7 +67,7 @@ func (b *testProducer) answer(x *fsm.Batch, deferred func(*fsm.Command) bool) (r
 func (b *testProducer) take(want string) *fsm.Batch {
 	b.t.Helper()
 	synctest.Wait()
-	x := b.Take(toLeader, fsm.BatchBytes)
+	x := b.Take(toLeader)
 	var got []string
 	for i := 0; x != nil && i < len(x.Commands); i++ {
 		got = append(got, label(&x.Commands[i]))
@@ -83,15 +89,25 @@ func (b *testProducer) run(batches ...string) {
 // wantEmpty checks that nothing is left of the requests.
 func (b *testProducer) wantEmpty() {
 	b.t.Helper()
-	if q := &b.queue; q.len() != 0 || q.claimed != 0 || q.keys != nil || b.queued != 0 || b.bytes != 0 {
-		b.t.Fatalf("%d requests, %d claims, %d keys, %d commands and %d bytes are left", q.len(), q.claimed, len(q.keys), b.queued, b.bytes)
+	q := &b.queue
+	if q.len != 0 || q.claimed != 0 || q.keys != nil || b.queued != 0 || b.bytes != 0 {
+		b.t.Fatalf("%d requests, %d claims, %d keys, %d commands and %d bytes are left", q.len, q.claimed, len(q.keys), b.queued, b.bytes)
 	}
+	if len(b.inflight) == 0 && (q.owed != 0 || len(q.byKey) > 1 || q.last != nil && (!q.last.isIdle() || q.last.weight != 0)) {
+		b.t.Fatalf("%d flows are left, %d of them owed, the last one %+v", len(q.byKey), q.owed, q.last)
+	}
+}
+
+// knowEndless records the cost of the endless script.
+func (b *testProducer) knowEndless() {
+	b.costs.note("first", &parse("eval loop 0")[0], &fsm.Answer{Cost: endlessCost})
 }
 
 // inBubble runs f with a producer in a bubble. f must end all calls.
 func inBubble(t *testing.T, f func(b *testProducer)) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newTestProducer(t)
+		b.knowEndless()
 		f(b)
 		synctest.Wait()
 		b.wantEmpty()
@@ -122,10 +138,11 @@ func TestReleaseWaitsForItsAcquire(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(b *testProducer) {
 				b.call(c.acquire)
+				first := b.take(label(&c.acquire[0]))
 				b.call(c.release)
 				b.call(parse("set other o"))
 				b.call([]fsm.Command{{DB: 1, Args: strings.Fields("set k db")}})
-				first := b.take("o db " + label(&c.acquire[0]))
+				b.run("o db")
 				b.take("") // the script may be deferred
 				b.answer(first, nil)
 				b.run(strings.TrimSpace(strings.Repeat(label(&c.release[0])+" ", len(c.release))))
@@ -134,14 +151,16 @@ func TestReleaseWaitsForItsAcquire(t *testing.T) {
 	}
 }
 
-// TestNewScriptWaitsForAnOlderCommand checks that a new script doesn't overtake a command for which a batch had no room.
-func TestNewScriptWaitsForAnOlderCommand(t *testing.T) {
+// TestLightCommandWaitsForAnOlderOne checks that a light command overtakes a heavy one for which a batch had no room, unless they name
+// the same key, also if they are of different users.
+func TestLightCommandWaitsForAnOlderOne(t *testing.T) {
 	inBubble(t, func(b *testProducer) {
-		value := strings.Repeat("v", fsm.BatchBytes*2/3)
+		value := strings.Repeat("v", window)
 		b.call(parse("set j " + value + " o"))
 		b.call(parse("set k " + value + " a"))
-		b.call(parse("eval new 1 k r"))
-		b.run("o", "a r")
+		b.callAs("other", parse("del k r"))
+		b.call(parse("del i s"))
+		b.run("o s", "a r")
 	})
 }
 
@@ -176,28 +195,23 @@ func TestDeferredCommandKeepsItsPlace(t *testing.T) {
 // and only those.
 func TestSplitPipelineKeepsItsPlace(t *testing.T) {
 	inBubble(t, func(b *testProducer) {
-		b.call(parse("set j a; eval loop 0 b; eval loop 0 c; eval loop 1 k d"))
+		b.call(parse("set j a; set i b; eval loop 0 c; eval loop 1 k d"))
 		b.call(parse("del k r"))
 		b.call(parse("del j s"))
 		b.run("a b", "s c", "d", "r")
 	})
 }
 
-// TestRequestOfAClosedIDKeepsItsPlace checks that a script that was held back doesn't overtake a request that returns to the queue,
-// even if the next batch has room for the script alone.
+// TestRequestOfAClosedIDKeepsItsPlace checks that a command that was held back doesn't overtake a request that returns to the queue.
 func TestRequestOfAClosedIDKeepsItsPlace(t *testing.T) {
 	inBubble(t, func(b *testProducer) {
-		b.call(parse("set j " + strings.Repeat("v", 1000) + " o"))
-		b.call(parse("set k a"))
 		b.call(parse("eval loop 0 l"))
-		b.call(parse("eval new 1 k r"))
-		b.Lost(toLeader, 9, b.take("o a l").Sequence, true)
+		b.call(parse("set k a"))
+		b.call(parse("eval loop 1 k r"))
+		b.Lost(toLeader, 9, b.take("l a").Sequence, true)
 		b.result(1, fsm.Closed, 0)
 		b.SetID(12)
-		if x := b.Take(toLeader, 500); x != nil {
-			b.t.Fatalf("got a batch with %v", x.Commands)
-		}
-		b.run("o a l", "r")
+		b.run("a r", "l")
 	})
 }
 
@@ -206,7 +220,7 @@ func TestCallerThatLeavesFreesItsKeys(t *testing.T) {
 	inBubble(t, func(b *testProducer) {
 		b.call(parse("eval loop 0 l"))
 		first := b.take("l")
-		cancel := b.call(parse("eval new 1 k a"))
+		cancel := b.call(parse("eval loop 1 k a"))
 		b.call(parse("del k r"))
 		b.take("")
 		cancel()
@@ -216,25 +230,15 @@ func TestCallerThatLeavesFreesItsKeys(t *testing.T) {
 	})
 }
 
-// TestNewScriptIsAloneOnce checks that all other calls of a new script share the batch after its first one, on one key or on many.
-func TestNewScriptIsAloneOnce(t *testing.T) {
-	inBubble(t, func(b *testProducer) {
-		for _, c := range []string{"k a", "k b", "k c", "j d", "j e", "i f"} {
-			b.call(parse("eval new 1 " + c))
-		}
-		b.run("a", "b c d e f")
-	})
-}
-
 // TestScriptIsExpensiveAfterNoScript checks that the cost of a script is recorded even if its first call cost nothing.
 func TestScriptIsExpensiveAfterNoScript(t *testing.T) {
 	inBubble(t, func(b *testProducer) {
-		b.call(parse("evalsha loop 0 a"))
+		b.call(parse("evalsha sha 0 loop a"))
 		b.result(b.take("a").Sequence, fsm.Done, 1)
-		b.call(parse("evalsha loop 0 b"))
+		b.call(parse("evalsha sha 0 loop b"))
 		b.run("b")
-		b.call(parse("evalsha loop 0 c"))
-		b.call(parse("evalsha loop 0 d"))
+		b.call(parse("evalsha sha 0 loop c"))
+		b.call(parse("evalsha sha 0 loop d"))
 		b.run("c", "d")
 	})
 }
@@ -244,6 +248,7 @@ func TestScriptIsExpensiveAfterNoScript(t *testing.T) {
 func TestLongQueue(t *testing.T) {
 	const n = 100_000
 	b := newTestProducer(t)
+	b.knowEndless()
 	submit := func(text string) {
 		if err := b.submit(newRequest(t.Context(), parse(text))); err != nil {
 			t.Fatal(err)
@@ -254,8 +259,8 @@ func TestLongQueue(t *testing.T) {
 	}
 	for i := range n {
 		submit("set other o")
-		ran := b.answer(b.Take(toLeader, fsm.BatchBytes), nil)
-		if len(ran) != 2 || label(&ran[1]) != strconv.Itoa(i) {
+		ran := b.answer(b.Take(toLeader), nil)
+		if len(ran) != 2 || !slices.ContainsFunc(ran, func(c fsm.Command) bool { return label(&c) == strconv.Itoa(i) }) {
 			t.Fatalf("batch %d has %v", i, ran)
 		}
 	}
@@ -267,12 +272,12 @@ func TestClaimsAreBounded(t *testing.T) {
 	inBubble(t, func(b *testProducer) {
 		b.call(parse("eval loop 0 l"))
 		first := b.take("l")
-		args := []string{"eval", "many", strconv.Itoa(claimsMax + 100)}
+		args := []string{"eval", endless, strconv.Itoa(claimsMax + 100)}
 		for i := range claimsMax + 100 {
 			args = append(args, strconv.Itoa(i))
 		}
 		b.call(cmds(append(args, "m")...))
-		b.call(parse("eval new 1 k a"))
+		b.call(parse("eval loop 1 k a"))
 		b.call(parse("del k r"))
 		b.take("")
 		if b.queue.claimed > claimsMax+2*claimsEach {

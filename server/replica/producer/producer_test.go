@@ -63,7 +63,7 @@ func (b *testProducer) submitKeys(names ...string) []*request {
 func (b *testProducer) wantBatch(want string) {
 	b.t.Helper()
 	got := ""
-	if x := b.Take(toLeader, fsm.BatchBytes); x != nil {
+	if x := b.Take(toLeader); x != nil {
 		got = fmt.Sprint(x.Sequence, ":")
 		if x.Cancel {
 			got += "!"
@@ -227,25 +227,6 @@ func TestClosedProducerIsReplaced(t *testing.T) {
 	}
 }
 
-// TestClosedProducerKeepsExpensiveScriptsApart checks that an expensive script of a closed id returns to the queue of its
-// kind. At the head of the other queue it would hold up all quick commands, since no batch has room for it there.
-func TestClosedProducerKeepsExpensiveScriptsApart(t *testing.T) {
-	b := newTestProducer(t)
-	b.submitKeys("a")
-	b.wantBatch("1:a")
-	expensive := newRequest(context.Background(), cmds("eval", "loop", "0"))
-	b.costs.note(&expensive.cmds[0], &fsm.Answer{Cost: 2 * scriptBudget})
-	if err := b.submit(expensive); err != nil {
-		t.Fatal(err)
-	}
-	b.wantBatch("2:loop")
-	b.Lost(toLeader, 9, 2, true)
-	b.result(1, fsm.Closed, 0)
-	b.SetID(12)
-	b.submitKeys("b")
-	b.wantBatch("1:bloop")
-}
-
 // TestForgottenReplyIsUnknown checks that the outcome is unknown if the state machine no longer has the cached reply.
 func TestForgottenReplyIsUnknown(t *testing.T) {
 	b := newTestProducer(t)
@@ -277,94 +258,30 @@ func TestCloseEndsWaiting(t *testing.T) {
 	}
 }
 
-// TestQueueIsBounded checks that submit returns ErrTooBusy above the limits of the queue.
+// TestQueueIsBounded checks that submit returns ErrTooBusy above the limits of the queue, but not to a user with little in it.
 func TestQueueIsBounded(t *testing.T) {
-	b := newTestProducer(t)
-	b.QueueCommands = 3
-	b.submitKeys("a", "b", "c")
-	if err := b.submit(newRequest(context.Background(), cmds("get", "k"))); err != ErrTooBusy {
-		t.Fatalf("got %v", err)
-	}
-	b.wantBatch("1:abc")
-	b.submitKeys("d")
-	b.QueueBytes = 1
-	if err := b.submit(newRequest(context.Background(), cmds("get", "k"))); err != ErrTooBusy {
-		t.Fatalf("got %v", err)
-	}
-}
-
-// TestBatchSize checks that a batch has at most fsm.BatchBytes, and that a larger request gets a batch and an entry of its
-// own.
-func TestBatchSize(t *testing.T) {
-	b := newTestProducer(t)
-	big := string(make([]byte, fsm.BatchBytes*2/3))
-	for _, name := range []string{"a", "b"} {
-		if err := b.submit(newRequest(context.Background(), cmds("set", name, big))); err != nil {
-			t.Fatal(err)
+	for name, limit := range map[string]func(*Producer){
+		"commands": func(p *Producer) { p.QueueCommands = 3 },
+		"bytes":    func(p *Producer) { p.QueueBytes = lightMax },
+	} {
+		b := newTestProducer(t)
+		limit(b.Producer)
+		submit := func(user string, size int) error {
+			r := newRequest(context.Background(), cmds("set", "k", string(make([]byte, size))))
+			r.client.User = user
+			return b.submit(r)
 		}
-	}
-	huge := string(make([]byte, 3*fsm.BatchBytes))
-	if err := b.submit(newRequest(context.Background(), cmds("set", "h", huge))); err != nil {
-		t.Fatal(err)
-	}
-	if x := b.Take(toLeader, fsm.BatchBytes/2); x != nil {
-		t.Fatal("Take returned a batch that is larger than the room")
-	}
-	b.wantBatch("1:a")
-	b.wantBatch("2:b")
-	if x := b.Take(toLeader, fsm.BatchBytes/2); x != nil {
-		t.Fatal("Take returned a huge request for an entry with other batches")
-	}
-	b.wantBatch("3:h")
-}
-
-// TestOneExpensiveScriptPerBatch checks that a batch has at most one expensive script, and that quick commands overtake the
-// scripts that wait.
-func TestOneExpensiveScriptPerBatch(t *testing.T) {
-	b := newTestProducer(t)
-	script := func(text string) *request {
-		p := newRequest(context.Background(), cmds("eval", text, "0"))
-		if err := b.submit(p); err != nil {
-			t.Fatal(err)
-		}
-		return p
-	}
-	loop := "while true do end"
-	requests := []*request{script(loop), script(loop), script("return 1"), script("return 1")}
-	b.submitKeys("q")
-	next := func(want ...string) {
-		t.Helper()
-		x := b.Take(toLeader, fsm.BatchBytes)
-		var got []string
-		for i := range x.Commands {
-			got = append(got, x.Commands[i].Args[1])
-		}
-		if !slices.Equal(got, want) {
-			t.Fatalf("the batch has %q, want %q", got, want)
-		}
-		answers := make([]fsm.Answer, len(x.Commands))
-		for i := range answers {
-			switch x.Commands[i].Args[1] {
-			case loop:
-				answers[i].Cost = 1_000_000
-			case "return 1":
-				answers[i].Cost = 3
+		for range 3 {
+			if err := submit("busy", lightMax/3); err != nil {
+				t.Fatalf("%s: %v", name, err)
 			}
 		}
-		b.Resolve(&fsm.BatchResult{Producer: 9, Sequence: x.Sequence, Answers: answers})
+		if busy, large, small := submit("busy", 1), submit("other", lightMax), submit("other", 1); busy != ErrTooBusy || large != ErrTooBusy || small != nil {
+			t.Errorf("%s: the busy user got %v, another one %v for a heavy request and %v for a light one", name, busy, large, small)
+		}
+		b.wantBatch("1:kkkk")
+		if err := submit("busy", 1); err != nil {
+			t.Errorf("%s: with an empty queue: %v", name, err)
+		}
 	}
-	next("q", loop)
-	b.submitKeys("r")
-	next("r", loop)
-	next("return 1") // the cost is unknown
-	next("return 1") // known to be quick by now
-	for _, p := range requests {
-		b.wantResult(p, "ok")
-	}
-	script("return 1")
-	script("return 1")
-	script(loop)
-	script(loop)
-	next("return 1", "return 1", loop)
-	next(loop)
 }

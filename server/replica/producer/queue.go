@@ -1,24 +1,37 @@
 package producer
 
-// queue has the requests that are in no batch yet. Each is in one list, by what it waits for. A request enters at the back of
-// ready. Before it leaves that list for another one it claims its keys (see order.go), so the order per key doesn't depend on
+import "iter"
+
+// queue has the requests that are in no batch yet. Each is in one list: it enters at the back of ready, and may go on to blocked or to
+// the list of its flow. Before it leaves ready for another list it claims its keys (see order.go), so the order per key doesn't depend on
 // which list a batch takes from first. The producer's lock guards it.
 type queue struct {
-	ready     list // wait for room in a batch
-	expensive list // wait until no other expensive script is in flight
-	large     list // wait for room in the budget of replies
-	blocked   list // wait for an older request with one of their keys
+	flows
+	ready   list // no batch has passed over them yet
+	blocked list // wait for an older request with one of their keys
+	len     int  // number of requests
 
 	arrivals uint64          // number of the newest request
 	keys     map[key]*claims // empty while no request is held back
 	claimed  int             // number of the claims in keys
 }
 
-// lists returns all lists of the queue.
-func (q *queue) lists() [4]*list { return [...]*list{&q.ready, &q.expensive, &q.large, &q.blocked} }
-
-// len returns the number of requests.
-func (q *queue) len() int { return q.ready.len + q.expensive.len + q.large.len + q.blocked.len }
+// all yields the requests. It doesn't allow changes of the queue.
+func (q *queue) all() iter.Seq[*request] {
+	return func(yield func(*request) bool) {
+		lists := []*list{&q.ready, &q.blocked}
+		for _, f := range q.turns {
+			lists = append(lists, &f.waiting)
+		}
+		for _, l := range lists {
+			for r := l.first; r != nil; r = r.next {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // push adds a request. One that returns with the rest of its commands keeps its number and its claims.
 func (q *queue) push(r *request) {
@@ -29,16 +42,16 @@ func (q *queue) push(r *request) {
 	q.ready.pushBack(r)
 }
 
-// hold moves a request to the back of a list, where only requests with other keys overtake it.
-func (q *queue) hold(r *request, l *list) {
+// awaitTurn moves a request to the back of its flow, where only requests with other keys overtake it.
+func (q *queue) awaitTurn(r *request) {
 	q.claim(r)
-	l.pushBack(r)
+	r.flow.waiting.pushBack(r)
+	q.schedule(r.flow)
 }
 
 // list is a doubly linked list of requests. Unlike container/list it allocates nothing.
 type list struct {
 	first, last *request
-	len         int
 }
 
 // links is the place of a request in a list.
@@ -63,7 +76,6 @@ func (l *list) insert(r, prev, next *request) {
 	r.links = links{l, prev, next}
 	l.join(prev, r)
 	l.join(r, next)
-	l.len++
 }
 
 // join makes b follow a. nil stands for an end of the list.
@@ -84,7 +96,6 @@ func (l *list) join(a, b *request) {
 func (r *request) unlink() {
 	if l := r.list; l != nil {
 		l.join(r.prev, r.next)
-		l.len--
 		r.links = links{}
 	}
 }
