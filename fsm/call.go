@@ -23,7 +23,7 @@ type call struct {
 	producer   *producer // of the batch; nil where no command may wait
 	requestID  uint64    // see Command.RequestID
 	waiter     *waiter   // waits once the command has succeeded, or nil
-	// admitted: the memory limit was checked for the whole MULTI.
+	// admitted: the memory limit was checked for the whole MULTI: see State.isFull.
 	admitted   bool
 	timed      bool   // a script has called TIME
 	grant      int64  // see Answer.Grant
@@ -144,7 +144,7 @@ func (c *call) put(rec *record) {
 	c.s.tokens++
 	c.s.version++
 	rec.token, rec.version, rec.since = c.s.tokens, c.s.version, c.s.clock.now
-	rec.client = c.s.clientInfo(c.client)
+	rec.client = c.grantee(old, rec)
 	rec.grant = c.s.grantFor(c.db, rec)
 	c.s.put(c.db, rec)
 	c.s.voteLost(c.db, known, ended(old == nil))

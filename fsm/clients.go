@@ -9,17 +9,25 @@ import (
 // clientInfo says which client made a record, holds a lock or has opened a session. All that a client
 // made share one.
 type clientInfo struct {
+	clientKey
+	account *account // of payer, while known is true
+	records int      // number of records, holders and sessions that refer to it
+	known   bool     // it is in clients.byClient
+	listed  bool     // it is in clients.idle, also if the client has come back since
+}
+
+// clientKey identifies a clientInfo.
+type clientKey struct {
 	Client
-	records int  // number of records, holders and sessions that refer to it
-	known   bool // it is in clients.byClient
-	listed  bool // it is in clients.idle, also if the client has come back since
+	payer string // the user that the memory is charged to; Client.User unless several users have written the key
 }
 
 // clients has the clients that records refer to, and some that records referred to lately. Most clients come back, and to make
 // a clientInfo takes as long as all else that a lock does.
 type clients struct {
-	byClient map[Client]*clientInfo
-	busy     int // number of clients that records refer to
+	byClient map[clientKey]*clientInfo
+	accounts map[string]*account // by user: those that byClient refers to
+	busy     int                 // number of clients that records refer to
 	idle     [idleClients]*clientInfo
 	next     int // index in idle of the client that has been there longest
 }
@@ -29,10 +37,11 @@ func (s *State) empty() bool { return s.clients.busy == 0 }
 
 // clientInfo returns the shared clientInfo of a client. It counts no reference.
 func (s *State) clientInfo(c *Client) *clientInfo {
-	if info := s.clients.byClient[*c]; info != nil {
+	if info := s.clients.byClient[clientKey{*c, c.User}]; info != nil {
 		return info
 	}
-	return &clientInfo{Client: cloneClient(c)}
+	own := cloneClient(c)
+	return &clientInfo{clientKey: clientKey{own, own.User}}
 }
 
 // retainClient counts a reference to a client. It goes by the client, not by the pointer: a rollback can bring
@@ -60,11 +69,22 @@ func (cs *clients) shared(info *clientInfo) *clientInfo {
 	if info.known {
 		return info
 	}
-	if known := cs.byClient[info.Client]; known != nil {
+	return cs.admit(info)
+}
+
+// admit is shared for a clientInfo that is not known.
+func (cs *clients) admit(info *clientInfo) *clientInfo {
+	if known := cs.byClient[info.clientKey]; known != nil {
 		return known
 	}
-	info.known = true
-	cs.byClient[info.Client] = info
+	a := cs.accounts[info.payer]
+	if a == nil {
+		a = &account{user: info.payer}
+		cs.accounts[a.user] = a
+	}
+	a.clients++
+	info.known, info.account = true, a
+	cs.byClient[info.clientKey] = info
 	return info
 }
 
@@ -82,8 +102,11 @@ func (cs *clients) remember(info *clientInfo) {
 	}
 	old.listed = false
 	if old.records == 0 {
-		old.known = false
-		delete(cs.byClient, old.Client)
+		if old.account.clients--; old.account.clients == 0 {
+			delete(cs.accounts, old.payer)
+		}
+		old.known, old.account = false, nil
+		delete(cs.byClient, old.clientKey)
 	}
 }
 
@@ -106,6 +129,24 @@ func clientOf(texts []string) (c Client, ok bool) {
 		c.User = texts[4]
 	}
 	return c, true
+}
+
+// texts returns the key as a snapshot has it: the texts of the client, or six if another user is the payer.
+func (k *clientKey) texts() []string {
+	if k.payer == k.User {
+		return clientTexts(&k.Client)
+	}
+	return []string{k.Name, k.Addr, k.Library, k.Node, k.User, k.payer}
+}
+
+// clientKeyOf is the reverse of clientKey.texts.
+func clientKeyOf(texts []string) (clientKey, bool) {
+	if len(texts) == 6 {
+		c, ok := clientOf(texts[:5])
+		return clientKey{c, texts[5]}, ok
+	}
+	c, ok := clientOf(texts)
+	return clientKey{c, c.User}, ok
 }
 
 func cloneClient(c *Client) Client {

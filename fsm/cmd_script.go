@@ -79,22 +79,35 @@ func runEval(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	item := c.s.scripts.Use(script.SHA1(c.args[1]))
+	item := c.s.scripts.Use(script.SHA1(c.args[1]), c.scriptUser())
 	if item == nil {
 		if item = c.compile(c.args[1]); item.Fault != "" {
 			return reply.Err(item.Fault)
 		}
-		c.s.addScript(item)
+		c.addScript(item)
 	}
 	return c.runScript(item.Program, keys, rest)
 }
 
+// scriptUser returns the command's user for the script cache. Without rule.ScriptsGrouped all users are one.
+func (c *call) scriptUser() string {
+	if !c.s.has(rule.ScriptsGrouped) {
+		return ""
+	}
+	return c.client.User
+}
+
 // addScript puts a script into the cache, within the bounds of the entry at hand.
-func (s *State) addScript(c *scriptcache.Script) {
-	sc := &s.scripts
-	sc.Add(c)
+func (c *call) addScript(item *scriptcache.Script) {
+	s, sc := c.s, &c.s.scripts
+	item.User = strings.Clone(c.scriptUser())
+	sc.Add(item)
 	for sc.Len() > ScriptCacheEntries || sc.Bytes() > ScriptCacheBytes && s.has(rule.ProgramsCounted) || sc.TextBytes() > ScriptTextsMax {
-		sc.Evict()
+		if s.has(rule.ScriptsGrouped) {
+			sc.Evict(item, sc.Len() <= ScriptCacheEntries)
+		} else {
+			sc.EvictEvalFirst()
+		}
 	}
 }
 
@@ -126,7 +139,7 @@ func runEvalSHA(c *call) reply.Value {
 	if bad.IsError() {
 		return bad
 	}
-	item := c.s.scripts.Use(ascii.Lower(c.args[1]))
+	item := c.s.scripts.Use(ascii.Lower(c.args[1]), c.scriptUser())
 	if item == nil {
 		return errNoScript
 	}
@@ -139,7 +152,7 @@ func runScriptLoad(c *call) reply.Value {
 		return reply.Err(item.Fault)
 	}
 	item.Loaded = true
-	c.s.addScript(item)
+	c.addScript(item)
 	return reply.String(item.SHA)
 }
 

@@ -33,6 +33,7 @@
 //   - clock.go: the lease clock and its term rule
 //   - record.go and keyspace.go: a key, and the only place where keyspaces and their indexes change
 //   - call.go and member_token.go: how a command changes keys, and how keys and members get their fencing tokens
+//   - memory.go and memory_limit.go: the memory of each user, and the limits on it
 //   - lock.go: the states of a lock; lock_change.go: how it moves from one to another; lock_holds.go: re-entrant locks; lock_ephemeral.go:
 //     locks that end with a connection; session.go: leases over many locks
 //   - producer.go: each batch runs exactly once; run.go: how its commands run, and which are deferred

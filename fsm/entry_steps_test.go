@@ -166,14 +166,15 @@ func TestLongElementsCost(t *testing.T) {
 	}
 }
 
-// TestHoldersWithSessionsCost: P8. When a lock that very many hold with sessions of their own ends
-// is known from all of them, and who asks for that pays for it.
+// TestHoldersWithSessionsCost: P8. If very many sessions end later than a lock with very many holders in sessions, the search for its end
+// is long, and the command pays for it.
 func TestHoldersWithSessionsCost(t *testing.T) {
 	const n = 1000
 	m := newMachine(t, 0)
 	session := m.one([]string{"session.open", "60000"})
 	for i := range n {
 		m.one([]string{"lock.acquire", "l", strconv.Itoa(i), "0", "shared", "session", session})
+		m.one([]string{"session.open", "90000"})
 	}
 	for command, least := range map[string]int64{"pttl l": n, "lock.info l": n, "set l x keepttl": n} {
 		if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(command)}}).Steps; got < least {

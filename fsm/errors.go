@@ -11,6 +11,9 @@ import (
 // limited is an error that names limits of limits.go.
 func limited(text string, limits ...any) reply.Value { return reply.Err(fmt.Sprintf(text, limits...)) }
 
+// execAborted precedes the error for which a whole MULTI is refused.
+const execAborted = "EXECABORT Transaction discarded because of: "
+
 // Errors that the state machine answers. Their texts are Redis's own where Redis has
 // the error; clients match on them (docs/commands.md).
 var (
@@ -22,7 +25,7 @@ var (
 	errPatternCost   = datatype.ErrPatternCost
 	errWrongType     = datatype.ErrWrongType
 	errNoKey         = datatype.ErrNoKey
-	errExecNoMemory  = reply.Err("EXECABORT Transaction discarded because of: OOM command not allowed when used memory > 'maxmemory'.")
+	errExecNoMemory  = reply.Err(execAborted + errOutOfMemory.Str)
 	errOutOfMemory   = reply.Err("OOM command not allowed when used memory > 'maxmemory'.")
 	errDatabase      = reply.Err("ERR DB index is out of range")
 	errNoScript      = reply.Err("NOSCRIPT No matching script. Please use EVAL.")

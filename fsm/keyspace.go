@@ -91,7 +91,7 @@ func (s *State) reindex(d *database, hash uint64, old, new *record, diff *holder
 		if old.leased() {
 			d.leased--
 		}
-		s.memory -= old.bytes()
+		s.charge(old.client, -old.ownBytes())
 		if !sameClient {
 			s.releaseClient(old.client)
 		}
@@ -103,10 +103,10 @@ func (s *State) reindex(d *database, hash uint64, old, new *record, diff *holder
 		if new.leased() {
 			d.leased++
 		}
-		s.memory += new.bytes()
 		if !sameClient {
 			s.retainClient(new.client)
 		}
+		s.charge(new.client, new.ownBytes())
 	}
 	if old != nil && old.native() || new != nil && new.native() {
 		s.reindexLock(d, old, new, diff)
@@ -124,15 +124,17 @@ func (f *holderDiff) reversed() *holderDiff {
 	return &holderDiff{left: f.joined, joined: f.left}
 }
 
-// reindexLock is the part of reindex that concerns native locks: the clients of holders, sessions, and ephemeral locks.
+// reindexLock is the part of reindex that concerns native locks: the clients and memory of holders, sessions, and ephemeral locks.
 func (s *State) reindexLock(d *database, old, new *record, diff *holderDiff) {
 	if diff == nil {
 		diff = &holderDiff{left: lockOf(old).all(), joined: lockOf(new).all()}
 	}
 	for _, x := range diff.joined {
 		s.retainClient(x.client)
+		s.charge(x.client, x.bytes())
 	}
 	for _, x := range diff.left {
+		s.charge(x.client, -x.bytes())
 		s.releaseClient(x.client)
 		s.sessions.leave(sessionLock{x.options.sessionID(), d.order, old.key, x.owner, x.token})
 		s.ephemeral.leave(sessionLock{x.options.connectionID(), d.order, old.key, x.owner, x.token})
@@ -217,7 +219,7 @@ const undoKept = 1024
 // commit makes the changes final and releases the records that were replaced. Otherwise the records that one command removed would
 // stay in memory until another changes as many.
 func (s *State) commit() {
-	s.issuer = issuer{}
+	s.issuer, s.growth = issuer{}, growth{}
 	clear(s.undo)
 	if s.undo = s.undo[:0]; cap(s.undo) > undoKept {
 		s.undo = nil

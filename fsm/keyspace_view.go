@@ -120,6 +120,9 @@ func (k keyspaceView) Update(key string, v collection.Collection) reply.Value {
 	} else {
 		fresh := *old
 		fresh.obj = v
+		if grows(old, &fresh) {
+			fresh.client = k.c.takeOver(old.client)
+		}
 		k.c.s.putNew(k.c.db, &fresh)
 	}
 	return reply.Value{}

@@ -148,6 +148,11 @@ const (
 	UserRulesMax  = 64 << 10
 	UsersBytesMax = 16 << 20
 
+	// ReleaseRoom is by how many bytes, beside the name of its lock, a release may raise the memory above a limit. ShortValueMax is the
+	// length up to which a string may grow there.
+	ReleaseRoom   = 1 << 10
+	ShortValueMax = 32
+
 	// idleClients is how many clients that hold nothing any more are remembered.
 	idleClients = 1024
 

@@ -105,10 +105,54 @@ func (c *call) endOf(r *record) int64 {
 		return c.s.endOfRecord(r)
 	}
 	end := l.holders.delayedUntil
+	if c.s.has(rule.SessionEndsSearched) {
+		return c.lastSessionEnd(l, c.lastOwnEnd(l, end))
+	}
 	l.holders.byEnd.Reverse(func(x *holder) bool {
 		c.Visit(c.ByRule(0, 1))
 		end = max(end, c.s.endOfHolder(x))
 		return c.s.mayEndEarly(x) && !c.Exhausted()
+	})
+	return end
+}
+
+// firstInSession sorts before the holders whose lease is a session's in holders.byEnd, and behind all others.
+var firstInSession = &holder{deadline: never}
+
+// lastOwnEnd returns the last end among the holders and reservations that have a deadline of their own, or end if that is later.
+func (c *call) lastOwnEnd(l lock, end int64) int64 {
+	l.holders.byEnd.Descend(firstInSession, func(x *holder) bool {
+		c.Visit(1)
+		end = max(end, c.s.endOfHolder(x))
+		return x.deadline > end && !c.Exhausted()
+	})
+	return end
+}
+
+// lastSessionEnd returns the last end among the holders whose lease is a session's, or end if that is later.
+//
+// A lock has no index by the ends of sessions, since a keep-alive would have to update that of each of its locks. So two searches take
+// turns until one is complete: through the holders, and through all sessions from the last end down to the first session that holds the
+// lock. The more holders there are, the sooner the second one is.
+func (c *call) lastSessionEnd(l lock, end int64) int64 {
+	if x, ok := l.holders.byEnd.Max(); !ok || x.deadline != never {
+		return end
+	}
+	sessions := c.s.sessions.ends.Iter()
+	defer sessions.Release()
+	more := sessions.Last()
+	l.holders.byEnd.Ascend(firstInSession, func(x *holder) bool {
+		c.Visit(2)
+		end = max(end, c.s.endOfHolder(x))
+		if !more || sessions.Item().deadline <= end {
+			return false
+		}
+		if last := sessions.Item(); c.s.sessions.holds(last.id, l.record) {
+			end = last.deadline
+			return false
+		}
+		more = sessions.Prev()
+		return !c.Exhausted()
 	})
 	return end
 }

@@ -55,11 +55,16 @@ func (c *call) join(l lock, name string, x holder) lock {
 
 // renewHolder gives x, a holder of l, another lease or other options. It keeps its token.
 func (c *call) renewHolder(l lock, x holder) lock {
+	if x.client.payer != c.client.User {
+		if before, _ := l.holder(x.owner); x.bytes() > before.bytes() {
+			x.client = c.takeOver(x.client)
+		}
+	}
 	if l.holders != nil {
 		return lockOf(c.s.replaceHolder(c.db, *l.record, l.holders, x))
 	}
 	r := *l.record
-	r.deadline, r.options = x.deadline, x.options
+	r.deadline, r.options, r.client = x.deadline, x.options, x.client
 	c.s.putNew(c.db, &r)
 	return lockOf(&r)
 }

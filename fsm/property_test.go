@@ -141,6 +141,7 @@ func checkRefound(rt *rapid.T, t *testing.T, s *State) {
 // checkState counts anew what the state derives from its records.
 func checkState(t *rapid.T, s *State) {
 	checkWaiters(t, s)
+	checkAccounts(t, s)
 	var memory int64
 	deadlines, records := 0, 0
 	held, inSessions, ephemeral := map[string]bool{}, map[sessionLock]bool{}, map[sessionLock]bool{}
@@ -175,7 +176,7 @@ func checkState(t *rapid.T, s *State) {
 		if h.records > 0 {
 			busy++
 		}
-		if !h.known || h.Client != c {
+		if !h.known || h.clientKey != c {
 			t.Fatalf("%v is remembered as %v", h.Client, c)
 		}
 	}

@@ -114,6 +114,9 @@ func (s *State) readScripts(sr *snapshotReader) {
 			return
 		}
 		c.Loaded = loaded
+		if rule.ScriptsGrouped.In(s.format) {
+			c.User = sr.text()
+		}
 		s.scripts.Add(c)
 	}
 }

@@ -15,7 +15,7 @@ import (
 type scriptRun struct {
 	inner    call    // the command that the script is calling
 	found    *record // by the last EXISTS
-	noMemory bool    // over the memory limit when the script began
+	noMemory bool    // State.isFull was true when the script began
 	allowOOM bool
 	wrote    bool // and so may go on writing, as in Redis
 	denied   bool // a command was refused to its user

@@ -144,6 +144,16 @@ func (t *sessions) locksOf(id uint64) []sessionLock {
 	return out
 }
 
+// holds reports whether a session holds the lock of r, which is not exclusive. A reservation doesn't count.
+func (t *sessions) holds(id uint64, r *record) (found bool) {
+	t.locks.Ascend(sessionLock{session: id, db: r.db, key: r.key}, func(l sessionLock) bool {
+		same := l.session == id && l.db == r.db && l.key == r.key
+		found = same && l.token != 0
+		return same && !found
+	})
+	return found
+}
+
 // tokensOf returns the fencing tokens of a session's locks in ascending order. It reads no record, so its cost doesn't depend on the
 // length of names.
 func (t *sessions) tokensOf(id uint64) []uint64 {
@@ -172,11 +182,11 @@ func (s *State) swapSession(old, fresh *session) {
 	}
 	if fresh != nil {
 		s.ephemeral.join(fresh.ofConnection())
-		s.memory += fresh.bytes()
 		s.retainClient(fresh.client)
+		s.charge(fresh.client, fresh.bytes())
 	}
 	if old != nil {
-		s.memory -= old.bytes()
+		s.charge(old.client, -old.bytes())
 		s.releaseClient(old.client)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/nametree"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/internal/scriptcache"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
@@ -48,7 +49,7 @@ type Snapshot struct {
 	databases []nametree.Tree[*record]
 	producers []producer
 	members   []Member
-	scripts   []*scriptcache.Script // the least recently used first, EVAL's before loaded ones
+	scripts   []*scriptcache.Script // see scriptcache.Cache.OldestFirst
 	arrivals  uint64
 	waiters   *btree.Map[uint64, *waiter]
 	ready     []place
@@ -101,7 +102,7 @@ func (sn *Snapshot) Hash() [32]byte {
 
 // WriteTo writes the snapshot with a checksum at its end.
 func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
-	sw := &snapshotWriter{w: w, format: sn.state.format, clients: map[Client]uint64{}}
+	sw := &snapshotWriter{w: w, format: sn.state.format, clients: map[clientKey]uint64{}}
 	sw.raw(snapshotMagic)
 	sw.uint(SnapshotVersion)
 	sw.uint(sn.level())
@@ -210,6 +211,9 @@ func (sn *Snapshot) writeScripts(sw *snapshotWriter) {
 	for _, c := range sn.scripts {
 		sw.flag(c.Loaded)
 		sw.text(c.Text)
+		if rule.ScriptsGrouped.In(sw.format) {
+			sw.text(c.User)
+		}
 	}
 }
 

@@ -24,19 +24,19 @@ type snapshotWriter struct {
 	n      int64
 	err    error
 	// clients has the numbers of the clients that were written.
-	clients map[Client]uint64
+	clients map[clientKey]uint64
 }
 
 // client writes a client: in full the first time, and by its number afterwards.
 func (sw *snapshotWriter) client(h *clientInfo) {
-	number, met := sw.clients[h.Client]
+	number, met := sw.clients[h.clientKey]
 	if !met {
 		number = uint64(len(sw.clients))
-		sw.clients[h.Client] = number
+		sw.clients[h.clientKey] = number
 	}
 	sw.uint(number)
 	if !met {
-		sw.texts(clientTexts(&h.Client))
+		sw.texts(h.texts())
 	}
 }
 
@@ -133,8 +133,8 @@ func (sr *snapshotReader) left() []byte {
 func (sr *snapshotReader) client() *clientInfo {
 	number := sr.uint()
 	if number == uint64(len(sr.clients)) {
-		if c, ok := clientOf(sr.texts()); ok {
-			sr.clients = append(sr.clients, &clientInfo{Client: c})
+		if k, ok := clientKeyOf(sr.texts()); ok {
+			sr.clients = append(sr.clients, &clientInfo{clientKey: k})
 		}
 	}
 	if number >= uint64(len(sr.clients)) {

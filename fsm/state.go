@@ -52,6 +52,7 @@ type State struct {
 	served    serveCosts
 	seed      uint64
 	memoryMax uint64
+	growth    growth
 	engine    *script.Engine
 	script    scriptRun
 	issuer    issuer // for the key that a command edits
@@ -72,7 +73,7 @@ func New() *State {
 		sessions:      newSessions(),
 		ephemeral:     newEphemeral(),
 		released:      newReleased(),
-		clients:       clients{byClient: map[Client]*clientInfo{}},
+		clients:       clients{byClient: map[clientKey]*clientInfo{}, accounts: map[string]*account{}},
 		producers:     map[string]*producer{},
 		producersByID: map[uint64]*producer{},
 		members:       map[string]*Member{},

@@ -12,7 +12,7 @@ const cmd = "cmd/redfence/internal/"
 // mayImport is the import matrix: which of our packages a package may import.
 // A package that is not in it fails the test, so that a new one gets its place.
 var mayImport = map[string][]string{
-	"fsm":                                   {"fsm/acl", "fsm/reply", "fsm/script"},
+	"fsm":                                   {"fsm/acl", "fsm/reply", "fsm/script", "internal/bytesize"},
 	"fsm/acl":                               {"internal/bytesize"},
 	"fsm/internal/ascii":                    {},
 	"fsm/internal/collection":               {"fsm/internal/lease", "fsm/internal/number"},

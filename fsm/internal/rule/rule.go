@@ -71,4 +71,12 @@ const (
 
 	// QuotasDefined: the rules of a user may set quotas for memory and connections.
 	QuotasDefined Rule = 12
+	// GrowthRefused: memory limits refuse a command by what it has stored, not by its name. See fsm/memory_limit.go.
+	GrowthRefused Rule = 12
+	// MemoryCharged: a key is charged to the user that last made it larger, which need not be that of its grant. See fsm/memory.go.
+	MemoryCharged Rule = 12
+	// ScriptsGrouped: the script cache knows the users of scripts, and evicts from its largest group. See package scriptcache.
+	ScriptsGrouped Rule = 12
+	// SessionEndsSearched: the end of a shared lock costs less of a command's budget, as not all its holders in sessions are visited.
+	SessionEndsSearched Rule = 12
 )
