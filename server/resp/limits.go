@@ -27,9 +27,16 @@ const (
 	// requestsMax is how many requests of a pipeline are returned at once.
 	requestsMax = 512
 	// readBufferMin is the first size of a connection's read buffer. readBufferKept is the
-	// size to which it grows for pipelines, and the most that an idle connection keeps.
+	// most that an idle connection keeps.
 	readBufferMin  = 4 << 10
 	readBufferKept = 64 << 10
+	// gatherMax is how many bytes of a pipeline are read before the first of them are executed, and gatherTime how long they may take to
+	// arrive. Pipelines are not gathered while Totals.InputHeld is above gatherHeldMax.
+	gatherMax     = 1 << 20
+	gatherTime    = 2 * time.Millisecond
+	gatherHeldMax = 8 << 20
+	// tlsRecordMax is the most that one read of a TLS connection returns.
+	tlsRecordMax = 16 << 10
 	// endCheckPeriod is how often ReadAhead checks whether the client has closed the
 	// connection once ReadAheadMax bytes are read.
 	endCheckPeriod = time.Second

@@ -25,7 +25,6 @@ type requestReader struct {
 	buf    []byte // buf[start:end] was read and not yet returned
 	start  int
 	end    int
-	filled bool // the last read by read filled the buffer: the next one should be larger
 
 	// What Totals.InputHeld counts for this connection: the bytes beyond readBufferKept.
 	totals       *Totals
@@ -69,7 +68,7 @@ func (r *requestReader) next(reqs []Request) ([]Request, error) {
 func (r *requestReader) frameBuffered() {
 	r.frames = r.frames[:0]
 	for begin := r.start; r.start < r.end && r.err == nil; {
-		if len(r.frames) >= requestsMax || r.start-begin > readBufferKept {
+		if len(r.frames) >= requestsMax || r.start-begin > gatherMax/2 {
 			return
 		}
 		fr, done, err := r.framer.next(r.buf[r.start:r.end])
@@ -179,10 +178,10 @@ func (r *requestReader) read() error {
 			continue
 		}
 		n, err := r.conn.Read(r.buf[r.end:])
-		r.filled = r.end+n == len(r.buf)
 		r.end += n
 		r.totals.BytesRead.Add(int64(n))
 		if n > 0 {
+			r.gather(n)
 			return nil
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -196,6 +195,28 @@ func (r *requestReader) read() error {
 		}
 		r.deadlineSet = true // by Interrupt
 	}
+}
+
+// gather reads the rest of a pipeline after a read of n bytes, since each part that is returned by itself takes a log entry. It waits
+// only if the read has stopped short of what the client sent, and for gatherTime at most. The next read repeats an error.
+func (r *requestReader) gather(n int) {
+	for first := true; r.framer.authenticated && r.stoppedShort(n) && r.totals.InputHeld.Load() < gatherHeldMax; first = false {
+		if first {
+			r.deadlineSet = true
+			r.conn.SetReadDeadline(time.Now().Add(gatherTime))
+		}
+		before := r.end - r.start
+		if full, err := r.readAhead(gatherMax); full || err != nil {
+			return
+		}
+		n = r.end - r.start - before
+	}
+}
+
+// stoppedShort reports whether more is likely to follow a read of n bytes: it has ended within a line, or with the buffer or a full TLS
+// record.
+func (r *requestReader) stoppedShort(n int) bool {
+	return r.end-r.start < gatherMax && (r.end == len(r.buf) || n == tlsRecordMax || r.buf[r.end-1] != '\n')
 }
 
 // readAhead reads once more while the returned requests are being answered. It returns full at
@@ -214,16 +235,13 @@ func (r *requestReader) readAhead(limit int) (full bool, err error) {
 	return false, err
 }
 
-// makeRoom makes room for at least one byte. The buffer grows as bytes arrive. One that a long
-// request made large is dropped when it is empty, one that pipelines fill is kept.
+// makeRoom makes room for at least one byte. The buffer grows as bytes arrive. One that is
+// larger than readBufferKept is dropped when it is empty.
 func (r *requestReader) makeRoom() error {
 	if r.start == r.end {
 		r.start, r.end = 0, 0
-		switch {
-		case len(r.buf) > readBufferKept:
+		if len(r.buf) > readBufferKept {
 			r.resize(readBufferMin)
-		case r.filled && len(r.buf) < readBufferKept:
-			r.resize(min(readBufferKept, len(r.buf)*4))
 		}
 	}
 	if r.end < len(r.buf) {

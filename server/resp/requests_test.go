@@ -27,6 +27,8 @@ func (c *chunks) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+func (c *chunks) SetReadDeadline(time.Time) error { return nil }
+
 // readAll returns the requests in input, and the error behind them.
 func readAll(input []byte, size int) (reqs []Request, err error) {
 	r := requestReader{
@@ -122,6 +124,8 @@ func (c *pieces) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+func (c *pieces) SetReadDeadline(time.Time) error { return nil }
+
 // TestHeldInputIsReleased: promise 8. The last byte of an empty request may arrive after a large one, alone in the large buffer. What
 // is counted for that buffer must be released, or clients with large commands would be refused in the end.
 func TestHeldInputIsReleased(t *testing.T) {
@@ -139,6 +143,38 @@ func TestHeldInputIsReleased(t *testing.T) {
 		r.release()
 		if held := r.totals.InputHeld.Load(); held != 0 {
 			t.Errorf("%q behind large commands: %d bytes are counted for ever", empty, held)
+		}
+	}
+}
+
+// TestPipelineIsReadInFewParts: each part takes a log entry. That must not depend on where in a command a read ends, nor on TLS, whose
+// reads return one record each.
+func TestPipelineIsReadInFewParts(t *testing.T) {
+	for _, length := range []int{1, 30, 72, 73, 74, 75, 76, 77, 200, 456, 900} {
+		pipeline := []byte(strings.Repeat(string(multibulk([]string{"LOCK.EXTEND", "job:0000", strings.Repeat("o", length), "30000"})), 1000))
+		for _, piece := range []int{len(pipeline), tlsRecordMax} {
+			conn := &chunks{size: piece}
+			r := requestReader{
+				conn: conn, totals: new(Totals), framer: framer{authenticated: true},
+				idleTimeout: func() time.Duration { return 0 }, closing: func() bool { return false },
+			}
+			for range 2 {
+				conn.rest = pipeline
+				parts := 0
+				for n := 0; n < 1000; parts++ {
+					reqs, err := r.next(nil)
+					if err != nil {
+						t.Fatal(err)
+					}
+					n += len(reqs)
+				}
+				if parts > 3 {
+					t.Errorf("commands of %d bytes, in reads of %d: %d parts", len(pipeline)/1000, piece, parts)
+				}
+			}
+			if r.makeRoom() != nil || len(r.buf) > readBufferKept {
+				t.Errorf("the idle connection keeps %d bytes", len(r.buf))
+			}
 		}
 	}
 }
