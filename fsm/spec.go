@@ -75,5 +75,8 @@ func Match(pattern, s string) bool { return glob.Match(pattern, s) }
 // MatchWithin is Match with another bound, for a caller that blocks other goroutines meanwhile.
 func MatchWithin(pattern, s string, steps int) bool { return glob.MatchCounted(pattern, s, &steps) }
 
+// MatchCounted is MatchWithin for a caller that needs the cost: it subtracts its steps from *steps.
+func MatchCounted(pattern, s string, steps *int) bool { return glob.MatchCounted(pattern, s, steps) }
+
 // ParseInt parses a decimal integer as strictly as Redis does: no blank, no plus sign, no leading zero, no "-0".
 func ParseInt(s string) (int64, bool) { return number.ParseInt(s) }

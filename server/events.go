@@ -37,7 +37,8 @@ func (s *Server) Events(events []fsm.Event) {
 		}
 	}
 	if s.broker.Overrun() {
-		s.DropSubscribers()
+		s.disconnect(slices.DeleteFunc(s.allSessions(), func(c *session) bool { return !c.subs.IsCutOff() }),
+			"subscribers were disconnected: their messages of one entry took too long to deliver")
 	}
 }
 
@@ -103,6 +104,6 @@ func (s *Server) disconnect(sessions []*session, reason string) {
 		c.kill()
 	}
 	if len(sessions) > 0 {
-		s.log.Warn(reason, "connections", len(sessions))
+		s.log.Warn(reason, "connections", len(sessions), "first_client", sessions[0].addr, "first_user", sessions[0].userName())
 	}
 }

@@ -253,6 +253,10 @@ func TestMessageComesBehindALongReply(t *testing.T) {
 func TestManyPatternsOfManyMessages(t *testing.T) {
 	ts := serveFake(t, Config{})
 	p, q := dial(t, ts.addr), dial(t, ts.addr)
+	listener, cache := dial(t, ts.addr), dial(t, ts.addr)
+	listener.do("SUBSCRIBE news")
+	cache.do("HELLO 3")
+	cache.want("CLIENT TRACKING on", "+OK\r\n")
 	const patterns = 2000
 	names := make([]string, patterns)
 	for i := range names {
@@ -271,4 +275,9 @@ func TestManyPatternsOfManyMessages(t *testing.T) {
 		t.Errorf("it was told %d bytes", n)
 	}
 	eventually(t, func() bool { return q.do("PUBSUB NUMPAT") == ":0\r\n" })
+	q.want("PUBLISH news m", ":1\r\n")
+	if got := listener.read(); !strings.Contains(got, "news") {
+		t.Errorf("another subscriber got %q", got)
+	}
+	cache.want("PING", "+PONG\r\n")
 }

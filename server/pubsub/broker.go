@@ -24,14 +24,20 @@ const (
 // Valid reports whether there is such a kind.
 func (k Kind) Valid() bool { return k >= 0 && k < kinds }
 
-// topic is a channel or pattern in one keyspace: channels belong to the port of a connection.
-type topic struct {
+// topicName names a channel or pattern in one keyspace: channels belong to the port of a connection.
+type topicName struct {
 	space uint8
 	name  string
 }
 
-// subscribers has the subscribers of each topic.
-type subscribers map[topic]map[*Subscriber]bool
+// topic is a channel or pattern that has subscribers. The broker's lock guards it.
+type topic struct {
+	topicName
+	kind      Kind
+	subs      map[*Subscriber]bool
+	cost      meter  // of matching the pattern
+	suspended uint64 // the entry in which all its subscribers are suspended
+}
 
 // Broker knows the subscriptions of a node's connections and pushes messages to them.
 type Broker struct {
@@ -40,45 +46,53 @@ type Broker struct {
 	Delivered, Dropped atomic.Int64
 
 	mu     sync.Mutex
-	topics [kinds]subscribers
-	// lockTopics has the entries of topics that are about locks.
-	lockTopics [kinds]subscribers
-	locks      lockHistory
-	nextLock   chan struct{} // see NextLockEvent; nil if nobody waits
-	changed    func(n int)
-	// steps is the cost of delivering the current events: see StepsMax. Only the goroutine
-	// that publishes uses it.
-	steps int
+	topics [kinds]map[topicName]*topic
+	// patterns has all patterns, lockPatterns and lockChannels the topics that are about locks.
+	patterns, lockPatterns, lockChannels index
+
+	locks    lockHistory
+	nextLock chan struct{} // see NextLockEvent; nil if nobody waits
+	changed  func(n int)
+	budget   budget
 }
 
 // NewBroker returns a Broker without subscribers. It calls changed with the difference when the
 // number of subscriptions changes, before the change is confirmed to the client. changed must
 // return soon.
 func NewBroker(changed func(n int)) *Broker {
-	b := &Broker{changed: changed}
+	b := &Broker{changed: changed, patterns: newIndex(), lockPatterns: newIndex(), lockChannels: newIndex()}
 	for kind := range b.topics {
-		b.topics[kind], b.lockTopics[kind] = subscribers{}, subscribers{}
+		b.topics[kind] = map[topicName]*topic{}
 	}
+	b.StartEvents()
 	return b
 }
 
-// StartEvents begins the delivery of the events of one log entry.
-func (b *Broker) StartEvents() { b.steps = 0 }
-
-// Overrun reports whether messages since StartEvents were left out because delivering all of
-// them would take too long. Subscribers must then be disconnected.
-func (b *Broker) Overrun() bool { return b.steps > StepsMax }
-
-// spend counts patterns that a message is matched against. It returns false after an overrun.
-func (b *Broker) spend(patterns int) bool {
-	b.steps += patterns
-	return b.steps <= StepsMax
+// match reports whether a channel matches a pattern, and returns the cost as StepsMax counts it. The limit of a pattern doesn't depend
+// on other patterns.
+func match(pattern, channel string) (ok bool, steps int) {
+	weight := 1
+	if len(pattern) > classBytesPerStep && strings.Contains(pattern, "[") { // a class is one step of a match, however long it is
+		weight += len(pattern) / classBytesPerStep
+	}
+	left := matchStepsMax / weight
+	ok = fsm.MatchCounted(pattern, channel, &left)
+	return ok, 1 + (matchStepsMax/weight-left)*weight/matchStepsPerStep
 }
 
-// matchSteps returns how many steps each of n matches may take. All of them happen under the
-// broker's lock, for which the state machine waits, and names and patterns can be made to
-// match slowly.
-func matchSteps(n int) int { return max(matchStepsMin, matchStepsMax/max(1, n)) }
+// matches reports whether a message on a channel is for the subscribers of a pattern, and charges that to the entry. If they are all
+// suspended, it cuts them off instead. The lock is held.
+func (b *Broker) matches(t *topic, channel string) bool {
+	if t.suspended == b.budget.entry {
+		for s := range t.subs {
+			b.cutOff(s)
+		}
+		return false
+	}
+	ok, steps := match(t.name, channel)
+	b.spend(&t.cost, steps)
+	return ok
+}
 
 // Publish pushes a message of PUBLISH to the subscribers of its channel.
 func (b *Broker) Publish(space uint8, channel, payload string) {
@@ -93,16 +107,12 @@ func (b *Broker) PublishAbout(lock string, space uint8, channel, payload string)
 func (b *Broker) publish(space uint8, to audience, channel, payload string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.spend(len(b.topics[Pattern])) {
-		return
-	}
-	b.push(to, b.topics[Channel][topic{space, channel}], "message", channel, payload)
-	steps := matchSteps(len(b.topics[Pattern]))
-	for t, subs := range b.topics[Pattern] {
-		if t.space == space && fsm.MatchWithin(t.name, channel, steps) {
-			b.push(to, subs, "pmessage", t.name, channel, payload)
+	b.push(to, b.topics[Channel][topicName{space, channel}], "message", channel, payload)
+	b.patterns.candidates(space, channel, func(t *topic) {
+		if b.matches(t, channel) {
+			b.push(to, t, "pmessage", t.name, channel, payload)
 		}
-	}
+	})
 }
 
 // SentinelSpace is the space of channels on ports for Sentinel clients. Nobody can publish to them.
@@ -118,21 +128,23 @@ func (b *Broker) Announce(channel, payload string, tls bool) {
 func (b *Broker) AnnounceTo(channel, payload string, include func(*Subscriber) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	push := func(subs map[*Subscriber]bool, words ...string) {
-		for s := range subs {
+	push := func(t *topic, words ...string) {
+		var encoded encodings
+		for s := range t.subs {
 			if include(s) {
-				b.deliver(map[*Subscriber]bool{s: true}, words...)
+				b.deliver(s, &encoded, words...)
 			}
 		}
 	}
 	for _, space := range []uint8{fsm.SharedSpace, SentinelSpace} {
-		push(b.topics[Channel][topic{space, channel}], "message", channel, payload)
-		steps := matchSteps(len(b.topics[Pattern]))
-		for t, subs := range b.topics[Pattern] {
-			if t.space == space && fsm.MatchWithin(t.name, channel, steps) {
-				push(subs, "pmessage", t.name, channel, payload)
-			}
+		if t := b.topics[Channel][topicName{space, channel}]; t != nil {
+			push(t, "message", channel, payload)
 		}
+		b.patterns.candidates(space, channel, func(t *topic) {
+			if fsm.MatchWithin(t.name, channel, matchStepsMin) {
+				push(t, "pmessage", t.name, channel, payload)
+			}
+		})
 	}
 }
 
@@ -140,34 +152,46 @@ func (b *Broker) AnnounceTo(channel, payload string, include func(*Subscriber) b
 func (b *Broker) PublishShard(space uint8, channel, payload string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.spend(0) {
-		b.push(audienceOf(channel), b.topics[Shard][topic{space, channel}], "smessage", channel, payload)
-	}
+	b.push(audienceOf(channel), b.topics[Shard][topicName{space, channel}], "smessage", channel, payload)
 }
 
-// push encodes a message once for each protocol and queues it for those of its subscribers that are in the audience. The lock is held.
-func (b *Broker) push(to audience, subs map[*Subscriber]bool, words ...string) {
-	b.steps += PushSteps * len(subs)
-	b.deliver(b.narrow(subs, to), words...)
-}
-
-// deliver is push to all of subs, without its cost. The lock is held.
-func (b *Broker) deliver(subs map[*Subscriber]bool, words ...string) {
-	if len(subs) == 0 {
+// push queues a message for those subscribers of a topic that are in the audience, and charges that to the entry. t may be nil. The lock
+// is held.
+func (b *Broker) push(to audience, t *topic, words ...string) {
+	if t == nil {
 		return
 	}
-	v := message(words...)
-	var encoded [4][]byte
-	for s := range subs {
-		protocol := s.conn.Protocol()
-		if encoded[protocol] == nil {
-			encoded[protocol] = resp.Append(nil, protocol, v)
+	var encoded encodings
+	for s := range t.subs {
+		ok, steps := true, 0
+		if to.limited {
+			ok, steps = s.mayRead(to.lock)
 		}
-		if !s.conn.Push(encoded[protocol]) {
-			b.Dropped.Add(1)
+		if s.suspended == b.budget.entry && (ok || b.budget.ended >= roundsMax) {
+			b.cutOff(s)
+			continue
 		}
+		if ok {
+			b.deliver(s, &encoded, words...)
+			steps += PushSteps
+		}
+		b.spend(&s.cost, 1+steps)
 	}
-	b.Delivered.Add(int64(len(subs)))
+}
+
+// encodings has the bytes of a message for each version of the protocol that it was needed in.
+type encodings [4][]byte
+
+// deliver queues a message for a subscriber. The lock is held.
+func (b *Broker) deliver(s *Subscriber, encoded *encodings, words ...string) {
+	protocol := s.conn.Protocol()
+	if encoded[protocol] == nil {
+		encoded[protocol] = resp.Append(nil, protocol, message(words...))
+	}
+	if !s.conn.Push(encoded[protocol]) {
+		b.Dropped.Add(1)
+	}
+	b.Delivered.Add(1)
 }
 
 // message returns a message in the form of the protocol.
@@ -180,26 +204,39 @@ func message(words ...string) reply.Value {
 // Receivers returns how many subscribers a message has, as PUBLISH (kind Channel) and SPUBLISH
 // (kind Shard) count them.
 func (b *Broker) Receivers(kind Kind, space uint8, channel string) int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	n := len(b.topics[kind][topic{space, channel}])
-	if kind == Shard {
-		return n
+	type candidate struct {
+		pattern string
+		subs    int
 	}
-	steps := matchSteps(len(b.topics[Pattern]))
-	for t, subs := range b.topics[Pattern] {
-		if t.space == space && fsm.MatchWithin(t.name, channel, steps) {
-			n += len(subs)
+	var candidates []candidate
+	b.mu.Lock()
+	n := b.count(kind, space, channel)
+	if kind != Shard {
+		b.patterns.candidates(space, channel, func(t *topic) { candidates = append(candidates, candidate{t.name, len(t.subs)}) })
+	}
+	b.mu.Unlock() // the state machine must not wait for the matches a second time
+	for left := StepsMax; len(candidates) > 0 && left > 0; candidates = candidates[1:] {
+		ok, steps := match(candidates[0].pattern, channel)
+		if left -= steps; ok {
+			n += candidates[0].subs
 		}
 	}
 	return n
+}
+
+// count returns the number of subscribers of a topic. The lock is held.
+func (b *Broker) count(kind Kind, space uint8, name string) int {
+	if t := b.topics[kind][topicName{space, name}]; t != nil {
+		return len(t.subs)
+	}
+	return 0
 }
 
 // Names returns the names of a keyspace that have subscribers and match a pattern, in any order.
 func (b *Broker) Names(kind Kind, space uint8, pattern string) (names []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	steps := matchSteps(len(b.topics[kind]))
+	steps := max(matchStepsMin, matchStepsMax/max(1, len(b.topics[kind]))) // the state machine waits for the lock
 	for t := range b.topics[kind] {
 		if t.space == space && (pattern == "*" || fsm.MatchWithin(pattern, t.name, steps)) {
 			names = append(names, t.name)
@@ -214,7 +251,7 @@ func (b *Broker) Subscribers(kind Kind, space uint8, names []string) []int {
 	defer b.mu.Unlock()
 	counts := make([]int, len(names))
 	for i, name := range names {
-		counts[i] = len(b.topics[kind][topic{space, name}])
+		counts[i] = b.count(kind, space, name)
 	}
 	return counts
 }
@@ -226,26 +263,48 @@ func (b *Broker) Sizes() (channels, patterns, shards int) {
 	return len(b.topics[Channel]), len(b.topics[Pattern]), len(b.topics[Shard])
 }
 
-// add adds a subscriber of a topic. The lock is held.
+// indexesOf returns the indexes that have a topic.
+func (b *Broker) indexesOf(t *topic) []index {
+	switch locks := strings.HasPrefix(t.name, fsm.LockChannelPrefix); {
+	case t.kind == Pattern && locks:
+		return []index{b.patterns, b.lockPatterns}
+	case t.kind == Pattern:
+		return []index{b.patterns}
+	case t.kind == Channel && locks:
+		return []index{b.lockChannels}
+	}
+	return nil
+}
+
+// add adds a subscriber of a topic, unless it is cut off. The lock is held.
 func (b *Broker) add(kind Kind, name string, s *Subscriber) {
-	t := topic{s.space, name}
-	if b.topics[kind][t] == nil {
-		b.topics[kind][t] = map[*Subscriber]bool{}
-		if strings.HasPrefix(name, fsm.LockChannelPrefix) {
-			b.lockTopics[kind][t] = b.topics[kind][t]
+	if s.IsCutOff() {
+		return
+	}
+	t := b.topics[kind][topicName{s.space, name}]
+	if t == nil {
+		t = &topic{topicName: topicName{s.space, name}, kind: kind, subs: map[*Subscriber]bool{}}
+		b.topics[kind][t.topicName] = t
+		for _, x := range b.indexesOf(t) {
+			x.add(t)
 		}
 	}
-	b.topics[kind][t][s] = true
+	t.subs[s], t.suspended = true, 0
 	b.changed(1)
 }
 
-// remove removes a subscriber of a topic. The lock is held.
+// remove removes a subscriber of a topic, if it is one. The lock is held.
 func (b *Broker) remove(kind Kind, name string, s *Subscriber) {
-	t := topic{s.space, name}
-	delete(b.topics[kind][t], s)
+	t := b.topics[kind][topicName{s.space, name}]
+	if t == nil || !t.subs[s] {
+		return
+	}
+	delete(t.subs, s)
 	b.changed(-1)
-	if len(b.topics[kind][t]) == 0 {
-		delete(b.topics[kind], t)
-		delete(b.lockTopics[kind], t)
+	if len(t.subs) == 0 {
+		delete(b.topics[kind], t.topicName)
+		for _, x := range b.indexesOf(t) {
+			x.remove(t)
+		}
 	}
 }

@@ -10,5 +10,6 @@
 // time may publish; a Subscriber belongs to the owner of its connection. All other methods may
 // be called from any goroutine. The package knows neither commands nor sessions.
 //
-// Read broker.go first, then subscriber.go; locks.go is about LOCK.WATCH.
+// Read broker.go first, then subscriber.go; locks.go is about LOCK.WATCH, index.go finds the patterns
+// for a channel, and overrun.go bounds the work of an entry.
 package pubsub

@@ -1,7 +1,6 @@
 package pubsub
 
 import (
-	"maps"
 	"strconv"
 	"strings"
 	"time"
@@ -31,27 +30,6 @@ func audienceOf(channel string) audience {
 
 // eventAudience returns the audience of an event. A flush names no lock, and concerns every subscriber.
 func eventAudience(e *fsm.Event) audience { return audience{lock: e.Key, limited: e.Name != "flush"} }
-
-// narrow returns the subscribers that are in an audience. It doesn't change subs. The lock is held.
-func (b *Broker) narrow(subs map[*Subscriber]bool, to audience) map[*Subscriber]bool {
-	if !to.limited {
-		return subs
-	}
-	left := subs
-	for s := range subs {
-		ok, patterns := s.mayRead(to.lock)
-		if !b.spend(patterns) {
-			return nil // an overrun: see Overrun
-		}
-		if !ok {
-			if len(left) == len(subs) {
-				left = maps.Clone(subs)
-			}
-			delete(left, s)
-		}
-	}
-	return left
-}
 
 // lockChannel returns the channel of a lock's events. A pattern that doesn't begin with its prefix gets none of them: a client that
 // subscribes to all channels didn't ask for all locks.
@@ -83,10 +61,9 @@ func ParsePlace(text string) (fsm.Place, bool) {
 	return fsm.Place{Index: i, Number: n}, ok && err1 == nil && err2 == nil
 }
 
-// matchesLock reports whether subscribers of a pattern get an event. A flush of all names
-// concerns every lock of the database.
-func matchesLock(pattern string, e *fsm.Event, channel string, steps int) bool {
-	return fsm.MatchWithin(pattern, channel, steps) || e.Name == "flush" && strings.HasPrefix(pattern, channel)
+// isFlushOf reports whether an event is a flush of all names, which concerns every channel and pattern of its database.
+func isFlushOf(name string, e *fsm.Event, channel string) bool {
+	return e.Name == "flush" && strings.HasPrefix(name, channel)
 }
 
 // PublishLock pushes an event of a lock to its subscribers, and keeps it for those that resume.
@@ -99,25 +76,32 @@ func (b *Broker) PublishLock(e *fsm.Event, now time.Duration) {
 		close(b.nextLock)
 		b.nextLock = nil
 	}
-	channels, patterns := b.lockTopics[Channel], b.lockTopics[Pattern]
-	if len(channels)+len(patterns) == 0 || !b.spend(len(patterns)) {
+	if b.lockPatterns.empty() && b.lockChannels.empty() {
 		return
 	}
-	channel, text, to := lockChannel(e.DB, e.Key), lockMessage(e), eventAudience(e)
-	steps := matchSteps(len(patterns))
-	for t, subs := range patterns {
-		if t.space == e.Space && matchesLock(t.name, e, channel, steps) {
-			b.push(to, subs, "pmessage", t.name, channel, text)
+	channel, to := lockChannel(e.DB, e.Key), eventAudience(e)
+	b.lockPatterns.candidates(e.Space, channel, func(t *topic) {
+		if !isFlushOf(t.name, e, channel) && b.matches(t, channel) {
+			b.push(to, t, "pmessage", t.name, channel, lockMessage(e))
+		}
+	})
+	if e.Name == "flush" {
+		b.publishFlush(e, channel)
+	} else if t := b.topics[Channel][topicName{e.Space, channel}]; t != nil {
+		b.push(to, t, "message", channel, lockMessage(e))
+	}
+}
+
+// publishFlush pushes a flush to the subscribers of all locks of its database. The lock is held.
+func (b *Broker) publishFlush(e *fsm.Event, channel string) {
+	to, text := eventAudience(e), lockMessage(e)
+	for _, t := range b.lockPatterns.under(e.Space, channel) {
+		if isFlushOf(t.name, e, channel) {
+			b.push(to, t, "pmessage", t.name, channel, text)
 		}
 	}
-	if e.Name != "flush" {
-		b.push(to, channels[topic{e.Space, channel}], "message", channel, text)
-		return
-	}
-	for t, subs := range channels {
-		if t.space == e.Space && strings.HasPrefix(t.name, channel) {
-			b.push(to, subs, "message", t.name, text)
-		}
+	for _, t := range b.lockChannels.under(e.Space, channel) {
+		b.push(to, t, "message", t.name, text)
 	}
 }
 
@@ -193,10 +177,14 @@ func (b *Broker) locksSince(db uint8, pattern string, seen *fsm.Place) ([]reply.
 		return nil, errWatchMissed
 	}
 	var missed []reply.Value
-	steps := matchSteps(b.locks.count)
+	left := resumeStepsMax
 	for e := range events {
 		channel := lockChannel(e.DB, e.Key)
-		if matchesLock(pattern, e, channel, steps) {
+		matched, steps := match(pattern, channel)
+		if left -= steps; left < 0 {
+			return nil, errWatchMissed
+		}
+		if matched || isFlushOf(pattern, e, channel) {
 			missed = append(missed, message("pmessage", pattern, channel, lockMessage(e)))
 		}
 	}

@@ -22,6 +22,10 @@ type Subscriber struct {
 	names  [kinds]map[string]bool
 	counts [kinds]atomic.Int32 // the lengths of names
 	size   int
+
+	cost      meter       // of its messages; the broker's lock guards it and suspended
+	suspended uint64      // the entry in which it gets no more messages: see budget
+	cut       atomic.Bool // see IsCutOff
 }
 
 // NewSubscriber returns a Subscriber without subscriptions for a connection to a keyspace.
@@ -44,6 +48,20 @@ func (s *Subscriber) mayRead(lock string) (ok bool, patterns int) {
 	}
 	return u.PermitsKey(acl.Key{Name: lock, Access: acl.Read}, fsm.Match), u.Patterns()
 }
+
+// userName returns the name of the subscriber's user, "" if it has none.
+func (s *Subscriber) userName() string {
+	if s.user != nil {
+		if u := s.user(); u != nil {
+			return u.Name
+		}
+	}
+	return ""
+}
+
+// IsCutOff reports whether the subscriber may have missed a message: see Broker.Overrun. It gets no further ones, and must be
+// disconnected. IsCutOff may be called from any goroutine.
+func (s *Subscriber) IsCutOff() bool { return s.cut.Load() }
 
 // Counts returns the numbers of subscriptions. They include each subscription from before its
 // confirmation on.
@@ -98,7 +116,7 @@ func (s *Subscriber) AnnounceIfAll(channel, payload string) {
 	s.broker.mu.Lock()
 	defer s.broker.mu.Unlock()
 	if s.names[Pattern]["*"] {
-		s.broker.deliver(map[*Subscriber]bool{s: true}, "pmessage", "*", channel, payload)
+		s.broker.deliver(s, new(encodings), "pmessage", "*", channel, payload)
 	}
 }
 

@@ -101,7 +101,7 @@ var onlyIn = map[string][]string{
 	"github.com/hashicorp/go-metrics/compat":  {"server/replica/raftmetrics"},
 	"go.etcd.io/bbolt":                        {"server/replica"},
 	"github.com/tidwall/redcon":               {"server/resp"},
-	"github.com/tidwall/btree":                {"fsm"},
+	"github.com/tidwall/btree":                {"fsm", "server/pubsub"},
 	"github.com/zeebo/xxh3":                   {"fsm"},
 	"github.com/spf13/cobra":                  {"cmd/redfence"},
 	"github.com/spf13/pflag":                  {"cmd/redfence"},
