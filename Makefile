@@ -105,8 +105,8 @@ renewals: build ## every wrong way to renew certificates, on three nodes under l
 	$(call timed,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
 
 .PHONY: nemesis
-nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped and cut off: FAULTS=40, SEED=
-	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED))
+nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped and cut off: FAULTS=40, SEED=, IN_FLIGHT=64
+	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT))
 
 .PHONY: explore
 explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5
@@ -195,8 +195,8 @@ dashboards: build ## deploy/alerts.yaml and deploy/grafana.json on a real cluste
 	$(WITH_CACHE) cd tests/dashboards && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
 
 .PHONY: sim
-sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many; needs only Go
-	$(call timed,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
+sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
+	$(call timed,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
 
 .PHONY: race
 race: ## what runs in parallel, under the race detector; needs a C compiler

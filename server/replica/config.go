@@ -15,6 +15,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/leaseclock"
+	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/storage"
 	"github.com/redfence/redfence/server/replica/wire"
 	"github.com/redfence/redfence/server/secure"
@@ -81,7 +82,8 @@ type Config struct {
 	NoLeaderWait time.Duration
 	AnswerWait   time.Duration
 	// EntriesInFlight limits the entries that the leader has proposed and not yet applied; 0 is 1. BatchesInFlight limits the
-	// batches that a node has sent to the leader without a result; 0 is 3, the maximum is fsm.CachedBatches.
+	// batches that a node has sent to the leader without a result; 0 is two more than EntriesInFlight, up to 48. The maximum is
+	// fsm.CachedBatches.
 	EntriesInFlight int
 	BatchesInFlight int
 	// QueueBytes and QueueCommands limit the commands that wait on this node; 0 is 256 MiB and 200,000.
@@ -144,7 +146,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.NoLeaderWait, DefaultNoLeaderWait)
 	setDefault(&c.AnswerWait, defaultAnswerWait)
 	setDefault(&c.EntriesInFlight, defaultEntriesInFlight)
-	setDefault(&c.BatchesInFlight, defaultBatchesInFlight)
+	setDefault(&c.BatchesInFlight, min(c.EntriesInFlight+spareBatches, producer.SeatBatchesMax))
 	setDefault(&c.QueueBytes, defaultQueueBytes)
 	setDefault(&c.QueueCommands, defaultQueueCommands)
 	if c.OnEvents == nil {

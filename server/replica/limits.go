@@ -16,9 +16,10 @@ const (
 	defaultAnswerWait      = 10 * time.Second
 	defaultSnapshotBytes   = 64 << 20
 	defaultEntriesInFlight = 1
-	defaultBatchesInFlight = 3
 	defaultQueueBytes      = 256 << 20
 	defaultQueueCommands   = 200_000
+	// spareBatches is how many batches a node may have in flight beyond one for each entry: the next entry takes them.
+	spareBatches = 2
 	// HeartbeatMin and HeartbeatMax limit Config.Heartbeat, EntriesInFlightMax limits Config.EntriesInFlight.
 	HeartbeatMin       = 20 * time.Millisecond
 	HeartbeatMax       = time.Minute

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -24,6 +25,10 @@ type cluster struct {
 	t     *testing.T
 	net   *Network
 	nodes []*node
+
+	// Set before start.
+	entriesInFlight int
+	roundTrip       time.Duration // between two nodes
 }
 
 type node struct {
@@ -47,7 +52,7 @@ type node struct {
 }
 
 func newCluster(t *testing.T, rng *rand.Rand) *cluster {
-	c := &cluster{t: t, net: NewNetwork()}
+	c := &cluster{t: t, net: NewNetwork(), roundTrip: time.Millisecond}
 	for i := range 3 {
 		id, host := fmt.Sprintf("n%d", i+1), fmt.Sprintf("10.0.0.%d", i+1)
 		c.nodes = append(c.nodes, &node{
@@ -60,8 +65,24 @@ func newCluster(t *testing.T, rng *rand.Rand) *cluster {
 	return c
 }
 
+// chooseSettings gives the nodes the settings of a seed. Half of the seeds leave the defaults. The others put the nodes into zones, where
+// entries overlap on the network.
+func (c *cluster) chooseSettings(s uint64) {
+	rng := rand.New(rand.NewPCG(s, 2000))
+	c.entriesInFlight = cmp.Or(*entriesInFlight, []int{1, 1, 4, replica.EntriesInFlightMax}[rng.IntN(4)])
+	if c.entriesInFlight == 1 {
+		return
+	}
+	c.roundTrip = []time.Duration{time.Millisecond, 10 * time.Millisecond, zoneRoundTrip}[rng.IntN(3)]
+}
+
 func (c *cluster) start() {
 	c.t.Helper()
+	for _, n := range c.nodes {
+		for _, other := range c.nodes {
+			c.net.Delay(n.host, other.host, c.roundTrip/2)
+		}
+	}
 	for _, n := range c.nodes {
 		n.start()
 	}
@@ -122,8 +143,9 @@ func (n *node) start() {
 	}
 	r, err := replica.Start(context.Background(), replica.Config{
 		NodeID: n.id, RaftListen: n.raft, Cluster: peers, Seats: 3, Held: n.disk, SnapshotBytes: n.snapshotBytes,
-		Addresses: replica.Addresses{Client: n.addr},
-		Listen:    n.c.net.Listen,
+		EntriesInFlight: n.c.entriesInFlight,
+		Addresses:       replica.Addresses{Client: n.addr},
+		Listen:          n.c.net.Listen,
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return n.c.net.Dial(n.host, addr, time.Second)
 		},

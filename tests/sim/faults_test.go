@@ -122,7 +122,7 @@ func (f *faults) slow(n *node) {
 	delay := time.Duration(20+f.rng.IntN(300)) * time.Millisecond
 	f.others(n, func(host string) { f.c.net.Delay(host, n.host, delay) })
 	f.rest(200, 2000)
-	f.others(n, func(host string) { f.c.net.Delay(host, n.host, 500*time.Microsecond) })
+	f.others(n, func(host string) { f.c.net.Delay(host, n.host, f.c.roundTrip/2) })
 	f.note("fast", n)
 }
 

@@ -46,6 +46,7 @@ type worker func(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand
 func linearRun(t *testing.T, s uint64, work worker, h *linear.History) *faults {
 	rng := rand.New(rand.NewPCG(s, 7))
 	c := newCluster(t, rng)
+	c.chooseSettings(s)
 	c.start()
 	defer c.stop()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -32,6 +32,7 @@ func TestRedlockRacesUnderFaults(t *testing.T) {
 
 func redlockRun(t *testing.T, s uint64) {
 	c := newCluster(t, rand.New(rand.NewPCG(s, 0)))
+	c.chooseSettings(s)
 	c.start()
 	defer c.stop()
 	l := belief.New()

@@ -22,6 +22,8 @@ import (
 var (
 	seed = flag.Uint64("seed", 1, "seed of the first run")
 	runs = flag.Int("runs", 40, "how many runs, each with the next seed")
+
+	entriesInFlight = flag.Int("entries-in-flight", 0, "the setting of all nodes; 0 lets each seed choose")
 )
 
 func TestMain(m *testing.M) {
@@ -64,6 +66,7 @@ func TestLeasesUnderFaults(t *testing.T) {
 func oneRun(t *testing.T, s uint64) *belief.Ledger {
 	rng := rand.New(rand.NewPCG(s, 0))
 	c := newCluster(t, rng)
+	c.chooseSettings(s)
 	c.start()
 	defer c.stop()
 	l := belief.New()

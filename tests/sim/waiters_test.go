@@ -140,6 +140,7 @@ func TestWaitersUnderFaults(t *testing.T) {
 
 func waitersRun(t *testing.T, s uint64) *conveyor {
 	c := newCluster(t, rand.New(rand.NewPCG(s, 11)))
+	c.chooseSettings(s)
 	c.start()
 	defer c.stop()
 	v := &conveyor{pushed: map[int]bool{}, taken: map[int]int{}}

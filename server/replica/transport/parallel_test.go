@@ -155,3 +155,56 @@ func TestEntriesLeaveBeforeTheWrite(t *testing.T) {
 		}
 	})
 }
+
+// distantMember is the other end of a pipeline whose answers a test gives later.
+type distantMember struct {
+	open    []*request
+	answers chan raft.AppendFuture
+}
+
+func (m *distantMember) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	m.open = append(m.open, &request{args: args, resp: resp})
+	return nil, nil
+}
+
+func (m *distantMember) Consumer() <-chan raft.AppendFuture { return m.answers }
+func (m *distantMember) Close() error                       { return nil }
+
+// TestManyMessagesInFlight checks that raft counts an entry only after the answer to the message that carried it, and none after a
+// refusal (promise 4).
+func TestManyMessagesInFlight(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const messages, accepted = 64, 40
+		r, m := new(fakeRaft), &distantMember{answers: make(chan raft.AppendFuture)}
+		r.term.Store(1)
+		p := newPipeline(newTransport(Config{Reads: readindex.New(nil, time.Second), Progress: NewProgress(), Raft: r, OnPipelineEnd: func() {}}), "n2", m)
+		defer p.Close()
+		for i := range uint64(messages) {
+			logs := []*raft.Log{{Index: 10 + i, Term: 1}}
+			if i%2 == 1 {
+				p.early <- logs
+				synctest.Wait()
+			}
+			args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 9 + i, PrevLogTerm: 1, Entries: logs}
+			if _, err := p.AppendEntries(args, new(raft.AppendEntriesResponse)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(m.open) != messages {
+			t.Fatalf("%d entries took %d messages", messages, len(m.open))
+		}
+		for i, sent := range m.open {
+			synctest.Wait()
+			select {
+			case f := <-p.Consumer():
+				t.Fatalf("entry %d has an answer before its message has one", lastOf(f.Request()))
+			default:
+			}
+			sent.resp.Term, sent.resp.Success = 1, i != accepted
+			m.answers <- sent
+			if f := <-p.Consumer(); lastOf(f.Request()) != lastOf(sent.args) || f.Response().Success != (i < accepted) {
+				t.Fatalf("answer %d: entry %d, success %v", i, lastOf(f.Request()), f.Response().Success)
+			}
+		}
+	})
+}
