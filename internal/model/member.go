@@ -18,7 +18,10 @@ type Member replica.MemberStatus
 func MemberList(members []replica.MemberStatus) reply.Value {
 	var list []reply.Value
 	for _, m := range members {
-		lag, heard := reply.Null, reply.Null
+		lag, heard, priority := reply.Null, reply.Null, reply.Null
+		if m.Priority >= 0 {
+			priority = reply.Integer(int64(m.Priority))
+		}
 		if m.Lag >= 0 {
 			lag = reply.Integer(m.Lag)
 		}
@@ -36,6 +39,7 @@ func MemberList(members []replica.MemberStatus) reply.Value {
 			reply.String("seats"), reply.Strings(m.Seats),
 			reply.String("http"), reply.String(m.HTTP),
 			reply.String("version"), reply.String(m.Version),
+			reply.String("priority"), priority,
 		))
 	}
 	return reply.List(list...)
@@ -45,7 +49,7 @@ func MemberList(members []replica.MemberStatus) reply.Value {
 func ParseMembers(list reply.Value) []Member {
 	return parseList(list, func(v reply.Value) Member {
 		m := Member{
-			Node: field(v, "node").Str, Leader: field(v, "leader").Int == 1, Voter: field(v, "voter").Int == 1, Lag: -1, Heard: -1,
+			Node: field(v, "node").Str, Leader: field(v, "leader").Int == 1, Voter: field(v, "voter").Int == 1, Lag: -1, Heard: -1, Priority: -1,
 			Raft: field(v, "raft").Str, Client: field(v, "client").Str, HTTP: field(v, "http").Str, Version: field(v, "version").Str,
 			Seats: parseList(field(v, "seats"), func(seat reply.Value) string { return seat.Str }),
 		}
@@ -54,6 +58,9 @@ func ParseMembers(list reply.Value) []Member {
 		}
 		if heard := field(v, "heard_ms"); !heard.IsNull() {
 			m.Heard = millis(heard)
+		}
+		if priority := field(v, "priority"); !priority.IsNull() {
+			m.Priority = int(priority.Int)
 		}
 		return m
 	})

@@ -47,8 +47,8 @@ func TestStates(t *testing.T) {
 func TestMembersRoundTrip(t *testing.T) {
 	members := []replica.MemberStatus{
 		{Node: "n1", Voter: true, Leader: true, Raft: "a:1", Client: "a:2", Seats: []string{"a:3", "a:4"}, HTTP: "tls://a:5", Version: "v1"},
-		{Node: "n2", Lag: 7, Heard: 3 * time.Second},
-		{Node: "n3", Voter: true, Lag: -1, Heard: -1, HTTP: "c:5"},
+		{Node: "n2", Lag: 7, Heard: 3 * time.Second, Priority: 5},
+		{Node: "n3", Voter: true, Lag: -1, Heard: -1, Priority: -1, HTTP: "c:5"},
 	}
 	got := ParseMembers(MemberList(members))
 	for i, want := range []string{"leader false https://a:5/", "no vote true ", "follower false http://c:5/"} {

@@ -38,6 +38,8 @@ type Config struct {
 	Join       string         // raft address of a member, for a node without data; excludes Cluster
 	TokenFloor uint64         // above which the fencing tokens of a new cluster begin
 	Heartbeat  time.Duration  // time without a leader after which a follower starts an election
+	// LeaderPriority is 0 to replica.LeaderPriorityMax. A leader hands over to a node with a higher one.
+	LeaderPriority int
 
 	LogStore        string // replica.LogStoreWAL or replica.LogStoreBolt
 	EntriesInFlight int    // that the leader has proposed and not yet applied
@@ -116,6 +118,7 @@ func (c *Config) replicaConfig(advertised Addrs, raftTLS *secure.Identity) repli
 		Addresses: replica.Addresses{Client: cmp.Or(advertised.Shared...), Seats: advertised.Seats, HTTP: cmp.Or(advertised.HTTP...)},
 		LogStore:  c.LogStore, EntriesInFlight: c.EntriesInFlight, SnapshotBytes: c.SnapshotBytes, MemoryMax: uint64(c.MaxMemory), ReplyMemory: c.ReplyMemory,
 		Heartbeat: c.Heartbeat, NoLeaderWait: c.NoLeaderWait, KeyEvents: c.NotifyKeyspaceEvents != "", ScriptLog: scriptLog(c.Log), Log: c.Log,
+		LeaderPriority: c.LeaderPriority,
 	}
 	if strings.HasSuffix(c.RaftListen, ":0") {
 		r.RaftAdvertise = c.RaftAdvertise // the port is known once it is open

@@ -87,6 +87,7 @@ func (n *Node) shutdown(transfer bool, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	n.server.Leave()
+	go n.replica.Leave() // it may wait for a disk that hangs
 	if transfer {
 		n.transferLeadership(ctx)
 	}

@@ -124,6 +124,8 @@ func (c *Config) checkLimits() error {
 		return fmt.Errorf("--no-leader-wait %s: want 1ms to 60s", c.NoLeaderWait)
 	case c.EntriesInFlight < 1 || c.EntriesInFlight > replica.EntriesInFlightMax:
 		return fmt.Errorf("--entries-in-flight %d: want 1 to %d", c.EntriesInFlight, replica.EntriesInFlightMax)
+	case c.LeaderPriority < 0 || c.LeaderPriority > replica.LeaderPriorityMax:
+		return fmt.Errorf("--leader-priority %d: want 0 to %d; the highest leads, so raise it on the nodes that should", c.LeaderPriority, replica.LeaderPriorityMax)
 	case c.Heartbeat < replica.HeartbeatMin || c.Heartbeat > replica.HeartbeatMax:
 		return fmt.Errorf("--heartbeat %s: want %s to %s", c.Heartbeat, replica.HeartbeatMin, replica.HeartbeatMax)
 	case c.MaxClients < 1 || c.MaxClients > 1_000_000:

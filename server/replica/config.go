@@ -77,6 +77,8 @@ type Config struct {
 	// Heartbeat is the time without a leader after which a follower asks for votes; 0 is 300 ms. The leader's own lease is as
 	// long.
 	Heartbeat time.Duration
+	// LeaderPriority is 0 to LeaderPriorityMax. A leader hands over to a voter with a higher one.
+	LeaderPriority int
 	// NoLeaderWait is how long a command waits for a leader; 0 is 3 s. AnswerWait is how much longer a command that was sent
 	// waits for its answer while there is a leader; 0 is 10 s.
 	NoLeaderWait time.Duration
@@ -221,6 +223,8 @@ func (c *Config) Validate() error {
 		return errors.New("a size or a time is negative")
 	case c.Heartbeat < HeartbeatMin || c.Heartbeat > HeartbeatMax:
 		return fmt.Errorf("heartbeat %v: %v to %v", c.Heartbeat, HeartbeatMin, HeartbeatMax)
+	case c.LeaderPriority < 0 || c.LeaderPriority > LeaderPriorityMax:
+		return fmt.Errorf("leader priority %d: 0 to %d", c.LeaderPriority, LeaderPriorityMax)
 	case c.EntriesInFlight < 1 || c.EntriesInFlight > EntriesInFlightMax:
 		return fmt.Errorf("%d entries in flight: 1 to %d", c.EntriesInFlight, EntriesInFlightMax)
 	case c.BatchesInFlight < 1 || c.BatchesInFlight > fsm.CachedBatches:

@@ -24,6 +24,8 @@ const (
 	HeartbeatMin       = 20 * time.Millisecond
 	HeartbeatMax       = time.Minute
 	EntriesInFlightMax = 64
+	// LeaderPriorityMax limits Config.LeaderPriority.
+	LeaderPriorityMax = 100
 	// RepliesMax is the default of Config.ReplyMemory: the size of the largest reply.
 	RepliesMax = 256 << 20
 	// TokenFloorMax limits Config.TokenFloor.

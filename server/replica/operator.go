@@ -28,7 +28,7 @@ func (n *Node) Remove(ctx context.Context, node string) error {
 	return n.members.Remove(ctx, node)
 }
 
-// TransferLeadership transfers leadership to a member with a vote, or to the one that has most of the log if node is empty; any node
+// TransferLeadership transfers leadership to a member with a vote, or to the one that Handover chooses if node is empty; any node
 // may be asked. It returns the new leader once that serves. The error is a *TransferError, ErrNoLeader if there was no leader in
 // time, or ErrUnknownOutcome.
 func (n *Node) TransferLeadership(ctx context.Context, node string) (newLeader string, err error) {

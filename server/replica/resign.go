@@ -2,6 +2,7 @@ package replica
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redfence/redfence/server/replica/leader"
@@ -17,8 +18,42 @@ const (
 	slowRest = time.Minute
 )
 
+// fitness says whether this node has a reason to resign. Followers have those reasons, too, and tell the leader, which would otherwise
+// hand leadership to a node that gives it up again.
+type fitness struct {
+	fit     atomic.Bool // at the clock's last tick
+	leaving atomic.Bool
+
+	// unfitUntil is when the window ends that follows a slow or a starved one, in the clock's elapsed time.
+	unfitUntil atomic.Int64
+}
+
+// isUnfit returns true if the node should not lead.
+func (f *fitness) isUnfit() bool { return !f.fit.Load() || f.leaving.Load() }
+
+// Leave tells the leader that this node is about to shut down, so that it gets the leadership only if no other node can take it.
+func (n *Node) Leave() {
+	n.fitness.leaving.Store(true)
+	n.follower.SendInfo()
+}
+
+// noteUnfit makes this node unfit to lead until the next window has shown whether the reason holds.
+func (n *Node) noteUnfit() {
+	n.fitness.unfitUntil.Store(int64(n.clock.Elapsed() + slowWindow + 2*clockTick))
+}
+
+// checkFitness tells the leader if this node has become fit or unfit to lead. The clock calls it with each tick.
+func (n *Node) checkFitness() {
+	f := &n.fitness
+	fit := n.hasCaughtUp() && int64(n.clock.Elapsed()) >= f.unfitUntil.Load() // a node that has caught up replays nothing
+	if f.fit.Swap(fit) != fit {
+		n.spawn(n.follower.SendInfo) // it may wait for the disk
+	}
+}
+
 // resignStarved transfers leadership if this leader has lost more than half of its time.
 func (n *Node) resignStarved() {
+	n.noteUnfit()
 	if n.leader.Term() == nil {
 		return
 	}
@@ -76,8 +111,12 @@ func (s *slowWrites) check(now time.Duration) (taken, window time.Duration, writ
 // while.
 func (n *Node) resignSlowDisk() {
 	taken, window, writes, slow := n.slow.check(n.clock.Elapsed())
+	if !slow {
+		return
+	}
+	n.noteUnfit()
 	t := n.leader.Term()
-	if !slow || t == nil || t.TookOver && time.Since(t.Began) < slowRest {
+	if t == nil || t.TookOver && time.Since(t.Began) < slowRest {
 		return
 	}
 	if _, others := n.raft.Voters(); len(others) == 0 || !n.limiter.Allow("slow disk", slowRest) {

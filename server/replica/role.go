@@ -38,6 +38,7 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 	}
 	if !leads {
 		if other := n.raft.Leader(); other != "" && other != n.cfg.NodeID {
+			n.leader.NoteLeader(other)
 			n.follower.Follow(other)
 		}
 		return nil
@@ -46,6 +47,7 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 	n.follower.Follow("")
 	if current == nil {
 		n.setRaftRole(true)
+		n.leader.NoteLeader(n.cfg.NodeID)
 		current = n.leader.NewTerm(number, tookOver)
 		n.spawn(current.Run)
 		n.resignDuringReplay()
@@ -113,8 +115,8 @@ func (n *Node) openProducer() bool {
 	return id != 0
 }
 
-// Handover transfers leadership to the member that has most of the log and answers. It returns once this node no longer leads, and
-// does nothing if it doesn't lead or is the only voter.
+// Handover transfers leadership to the best member that answers: by its priority if it is fit to lead, then by the length of its log.
+// It returns once this node no longer leads, and does nothing if it doesn't lead or is the only voter.
 func (n *Node) Handover(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leader.HandOverTimeout)
 	defer cancel()

@@ -71,6 +71,9 @@ type MemberStatus struct {
 	// leader's term began.
 	Lag   int64
 	Heard time.Duration
+	// Priority is the member's Config.LeaderPriority. It is -1 for another member if this node is not the leader, or has not had a
+	// connection from it.
+	Priority int
 }
 
 // Status returns the status of this node. It blocks only for other readers of the state machine.
@@ -109,7 +112,7 @@ func (n *Node) Status() Status {
 }
 
 func (n *Node) memberStatus(server consensus.Member, records []fsm.Member, s *Status) MemberStatus {
-	m := MemberStatus{Node: server.ID, Voter: server.Voter, Lag: -1, Heard: -1}
+	m := MemberStatus{Node: server.ID, Voter: server.Voter, Lag: -1, Heard: -1, Priority: -1}
 	m.Leader = m.Node == s.Leader
 	if a := n.peers.Addresses(m.Node); len(a) > 0 {
 		m.Raft = a[0]
@@ -121,11 +124,12 @@ func (n *Node) memberStatus(server consensus.Member, records []fsm.Member, s *St
 	}
 	switch {
 	case m.Node == n.cfg.NodeID:
-		m.Lag, m.Heard = 0, 0
+		m.Lag, m.Heard, m.Priority = 0, 0, n.cfg.LeaderPriority
 		if s.CommitIndex > s.AppliedIndex {
 			m.Lag = int64(s.CommitIndex - s.AppliedIndex)
 		}
 	case s.Role == RoleLeader:
+		m.Priority = n.leader.MemberPriority(m.Node)
 		if p, ok := n.progress.Member(m.Node, s.Term); ok {
 			// The log of a restored cluster has a gap before its first entry.
 			m.Lag, m.Heard = max(0, int64(s.LastIndex)-int64(p.Index))%fsm.RefoundGap, time.Since(p.Answered)

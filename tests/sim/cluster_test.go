@@ -37,6 +37,7 @@ type node struct {
 	host     string // its address on the network; a name would be looked up outside the bubble
 	addr     string // of the shared port
 	seat     uint8
+	priority int
 	seatAddr string
 	raft     string
 	disk     *storage.Memory
@@ -66,7 +67,7 @@ func newCluster(t *testing.T, rng *rand.Rand) *cluster {
 }
 
 // chooseSettings gives the nodes the settings of a seed. Half of the seeds leave the defaults. The others put the nodes into zones, where
-// entries overlap on the network.
+// entries overlap on the network and leaders have priorities.
 func (c *cluster) chooseSettings(s uint64) {
 	rng := rand.New(rand.NewPCG(s, 2000))
 	c.entriesInFlight = cmp.Or(*entriesInFlight, []int{1, 1, 4, replica.EntriesInFlightMax}[rng.IntN(4)])
@@ -74,6 +75,9 @@ func (c *cluster) chooseSettings(s uint64) {
 		return
 	}
 	c.roundTrip = []time.Duration{time.Millisecond, 10 * time.Millisecond, zoneRoundTrip}[rng.IntN(3)]
+	for _, n := range c.nodes {
+		n.priority = rng.IntN(3)
+	}
 }
 
 func (c *cluster) start() {
@@ -143,9 +147,9 @@ func (n *node) start() {
 	}
 	r, err := replica.Start(context.Background(), replica.Config{
 		NodeID: n.id, RaftListen: n.raft, Cluster: peers, Seats: 3, Held: n.disk, SnapshotBytes: n.snapshotBytes,
-		EntriesInFlight: n.c.entriesInFlight,
-		Addresses:       replica.Addresses{Client: n.addr},
-		Listen:          n.c.net.Listen,
+		EntriesInFlight: n.c.entriesInFlight, LeaderPriority: n.priority,
+		Addresses: replica.Addresses{Client: n.addr},
+		Listen:    n.c.net.Listen,
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return n.c.net.Dial(n.host, addr, time.Second)
 		},

@@ -7,5 +7,5 @@
 //
 // Package replica begins and ends the terms, and passes the connections of followers and the results of entries. All methods
 // may be called from any goroutine. Read leader.go first, then term.go and follower.go; seats.go is about
-// the commands of Redlock clients.
+// the commands of Redlock clients, and priority.go about which node should lead.
 package leader

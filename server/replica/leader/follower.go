@@ -44,7 +44,9 @@ type follower struct {
 func (l *Leader) ServeFollower(conn net.Conn, node string, version wire.Version) {
 	f := &follower{Writer: wire.NewWriter(conn, version), l: l, node: node}
 	l.followers.add(f)
+	l.ranking.update(node, func(s *standing) { s.connections++ })
 	defer func() {
+		l.ranking.update(node, func(s *standing) { s.connections, s.steady = s.connections-1, false })
 		l.followers.remove(f)
 		l.recent.SetListening(f, false)
 		f.Close()
@@ -195,6 +197,7 @@ func (f *follower) info(m *wire.Info) error {
 	f.keyEvents.Store(m.KeyEvents)
 	f.l.KeyEventsChanged()
 	f.l.recent.SetListening(f, m.Listens)
+	f.l.ranking.update(f.node, func(s *standing) { s.priority, s.unfit = m.Priority, m.Unfit })
 	f.l.MemberInfo(m.Member)
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 // HandOverTimeout is how long a transfer of leadership usually may take.
 const HandOverTimeout = 2 * time.Second
 
-// HandOver transfers leadership to a member, or to the one that has most of the log if to is empty. It returns when this node
+// HandOver transfers leadership to a member, or to the best one if to is empty: see successor. It returns when this node
 // no longer leads, or with the error of ctx. It does nothing if this node doesn't lead or is the only voter.
 func (l *Leader) HandOver(ctx context.Context, to string) error {
 	return l.handOver(ctx, to, l.Raft.IsLeader)
@@ -41,15 +41,8 @@ func (l *Leader) handOver(ctx context.Context, to string, leads func() bool) err
 		}
 	}
 	for leads() {
-		done := make(chan error, 1)
-		go func() { done <- l.transfer(to) }()
-		select {
-		case err := <-done:
-			if err != nil && leads() && l.Limiter.Allow("handover failed", HandOverTimeout) {
-				l.Log.Info("handover failed, trying again", "error", err)
-			}
-		case <-ctx.Done():
-			return fmt.Errorf("handover: %w", ctx.Err())
+		if err := l.transfer(ctx, to); err != nil && ctx.Err() == nil && leads() && l.Limiter.Allow("handover failed", HandOverTimeout) {
+			l.Log.Info("handover failed, trying again", "error", err)
 		}
 		select {
 		case <-time.After(retryWait):
@@ -62,14 +55,39 @@ func (l *Leader) handOver(ctx context.Context, to string, leads func() bool) err
 	return nil
 }
 
-// transfer tries once to transfer leadership. Raft itself would also choose a member that doesn't answer, and take no commands
-// until that has failed.
-func (l *Leader) transfer(to string) error {
-	_, others := l.Raft.Voters()
-	successor := l.Progress.Successor(l.Raft.Term(), others, to, l.Heartbeat)
+// transfer tries once to transfer leadership, until ctx ends. Raft takes no renewals meanwhile, so the lease clock is paused: a
+// transfer that fails must not end a lease.
+func (l *Leader) transfer(ctx context.Context, to string) error {
+	successor := l.successor(to)
 	if successor == "" {
 		return errors.New("nobody answers")
 	}
 	l.Progress.AskedToLead(successor, l.Raft.LastIndex())
-	return l.Raft.TransferLeadership(successor)
+	resume := l.Clock.Pause()
+	defer resume()
+	done := make(chan error, 1)
+	go func() { done <- l.Raft.TransferLeadership(successor) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// successor returns the voter with the highest rank, and among equals the one with most of the log. If only is set, no other voter is
+// considered. It returns "" if none answers. Raft itself would also choose one that doesn't, and take no commands until that has failed.
+func (l *Leader) successor(only string) (best string) {
+	term, bestRank, bestIndex := l.Raft.Term(), 0, uint64(0)
+	_, others := l.Raft.Voters()
+	for _, node := range others {
+		if only != "" && node != only || l.Progress.Successor(term, others, node, l.Heartbeat) == "" {
+			continue
+		}
+		p, _ := l.Progress.Member(node, term)
+		if rank := l.ranking.get(node).rank(); best == "" || rank > bestRank || rank == bestRank && p.Index > bestIndex {
+			best, bestRank, bestIndex = node, rank, p.Index
+		}
+	}
+	return best
 }

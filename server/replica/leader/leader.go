@@ -26,6 +26,7 @@ type Config struct {
 	Node            string // its id
 	Version         wire.Version
 	EntriesInFlight int    // entries that are proposed and not yet applied
+	Priority        int    // a member with a higher one gets the leadership
 	MemoryMax       uint64 // bytes of records, 0 for no limit
 	Wall            func() int64
 	Seed            func() uint64
@@ -48,7 +49,7 @@ type Config struct {
 	Hooks
 }
 
-// Hooks are functions of the node. Only AnswerQuery, CountsSubscribers and Confirm may be nil.
+// Hooks are functions of the node. Only AnswerQuery, CountsSubscribers, Confirm and Reaches may be nil.
 type Hooks struct {
 	// Read answers reads on this node.
 	Read func(ctx context.Context, client *fsm.Client, cmds []fsm.Command, share *memory.Share) ([]fsm.Answer, error)
@@ -69,6 +70,8 @@ type Hooks struct {
 	MemberInfo func(fsm.Member)
 	// KeyEventsChanged is called when WantsKeyEvents may have changed.
 	KeyEventsChanged func()
+	// Reaches returns an error unless a member reaches all of some other ones. CheckPriorities requires it.
+	Reaches func(node string, others []string) error
 }
 
 // Leader is the part of a node that leads, if it does. Connections of followers stay open when it doesn't.
@@ -78,13 +81,18 @@ type Leader struct {
 	serving   atomic.Pointer[Term]
 	followers followers
 	liveness  liveness
+	ranking   ranking
 	recent    events.Recent
 	queries   wire.Queries
 	terms     ownTerms
 }
 
 // New returns a leader without a term.
-func New(c Config) *Leader { return &Leader{Config: c, followers: newFollowers()} }
+func New(c Config) *Leader {
+	l := &Leader{Config: c, followers: newFollowers()}
+	l.ranking.update(c.Node, func(s *standing) { s.priority = c.Priority })
+	return l
+}
 
 // Term returns the term in which this node leads and serves, or nil.
 func (l *Leader) Term() *Term { return l.serving.Load() }

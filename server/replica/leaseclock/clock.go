@@ -22,7 +22,9 @@ type Clock struct {
 	last    time.Duration // of source, at the last step
 	elapsed time.Duration // sum of the steps
 	lost    time.Duration // time that the steps left out
-	base    int64         // lease time in microseconds at elapsed 0
+	base    int64         // lease time in microseconds at the last Set
+	lease   time.Duration // sum of the steps since then
+	pauses  int           // while there is one, the steps don't add to lease
 
 	windowStart time.Duration // of source
 	windowLost  time.Duration
@@ -73,6 +75,9 @@ func (c *Clock) step() {
 	c.last = max(now, c.last)
 	counted := min(passed, stepMax)
 	c.elapsed += counted
+	if c.pauses == 0 {
+		c.lease += counted
+	}
 	c.lost += passed - counted
 	c.windowLost += passed - counted
 }
@@ -82,7 +87,20 @@ func (c *Clock) Set(now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.step()
-	c.base = now - c.elapsed.Microseconds()
+	c.base, c.lease = now, 0
+}
+
+// Pause stops the lease time until resume is called, once. Elapsed goes on.
+func (c *Clock) Pause() (resume func()) {
+	c.addPauses(1)
+	return func() { c.addPauses(-1) }
+}
+
+func (c *Clock) addPauses(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.step()
+	c.pauses += n
 }
 
 // Now returns the lease time in microseconds.
@@ -90,7 +108,7 @@ func (c *Clock) Now() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.step()
-	return c.base + c.elapsed.Microseconds()
+	return c.base + c.lease.Microseconds()
 }
 
 // Elapsed returns the time since the process began, without the time in which it was stopped. Timeouts that must not end

@@ -34,6 +34,7 @@ const (
 	opTransfer = "transfer" // transfer leadership to a member
 	opReached  = "reached"  // return the index of an entry that covers all acknowledged ones
 	opRefused  = "beside"   // one of us has refused the other: ask me back
+	opReach    = "reach"    // find out whether you reach these members; since version 14
 )
 
 // request is a control request. The names of its fields on the wire are those of the first release.
@@ -46,6 +47,7 @@ type request struct {
 	Member         fsm.Member              // the node that asks
 	Version        wire.Version            `json:"Speaks,omitempty"` // of that node; 0 before version 8
 	Node           string                  `json:",omitempty"`       // to be removed, or to lead
+	Nodes          []string                `json:",omitempty"`       // to be reached
 }
 
 // answer is the answer to a request. Every answer describes the node that gives it.
@@ -164,6 +166,8 @@ func (m *Manager) execute(r *request) error {
 		return m.remove(r.Node)
 	case opTransfer:
 		return m.transfer(r.Node)
+	case opReach:
+		return m.reach(r.Nodes)
 	case opRefused:
 		m.askBack(&r.Member)
 		return nil

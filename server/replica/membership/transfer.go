@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,7 +17,7 @@ type TransferError struct{ reason string }
 
 func (e *TransferError) Error() string { return e.reason }
 
-// TransferLeadership transfers leadership to a member with a vote, or to the one that has most of the log if node is empty; any
+// TransferLeadership transfers leadership to a member with a vote, or to the best one if node is empty; any
 // node may be asked. It returns the new leader once that serves this node. The error is a *TransferError, producer.ErrNoLeader,
 // or producer.ErrUnknownOutcome.
 func (m *Manager) TransferLeadership(ctx context.Context, node string) (leader string, err error) {
@@ -76,6 +77,29 @@ func (m *Manager) transfer(node string) error {
 	defer cancel()
 	if err := m.Leader.HandOver(ctx, node); err != nil {
 		return &TransferError{fmt.Sprintf("no other node took over within %v: %v", leader.HandOverTimeout, err)}
+	}
+	return nil
+}
+
+// Reaches returns an error unless a member reaches all of some other ones. A leader asks before it hands over for a priority: behind a
+// broken link the new leader would not serve the clients of another node.
+func (m *Manager) Reaches(node string, others []string) error {
+	err := errors.New("its address is unknown")
+	for _, addr := range m.Peers.Addresses(node) {
+		var a *answer
+		if a, err = m.askWithin(2*controlTimeout, node, addr, &request{Op: opReach, Nodes: others}); a != nil {
+			break
+		}
+	}
+	return err
+}
+
+// reach returns an error unless this node reaches all of some members.
+func (m *Manager) reach(nodes []string) error {
+	for _, node := range nodes {
+		if m.askMember(node) == nil {
+			return fmt.Errorf("it does not reach the raft port of %s", node)
+		}
 	}
 	return nil
 }

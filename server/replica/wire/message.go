@@ -38,6 +38,10 @@ type (
 		Member    fsm.Member
 		KeyEvents bool
 		Listens   bool // events should be sent as soon as the leader has them
+		// Priority is that of the follower to lead. Unfit says that it should not lead now. Both are sent since version 14; older nodes
+		// ignore them.
+		Priority int  `json:",omitempty"`
+		Unfit    bool `json:",omitempty"`
 	}
 	// Alive shows that the follower is there.
 	Alive struct{}

@@ -82,6 +82,7 @@ func TestNoSettingIsDroppedSilently(t *testing.T) {
 			"--http-listen=10.0.0.1:8379", "--http-advertise=n1.lan:18379",
 		}},
 		"users":         {client: "10.0.0.3:6379", printed: []string{"--acl-file=/etc/users", "--seats=none"}, files: true},
+		"a priority":    {client: "10.0.0.3:6379", noted: []string{"--leader-priority=2"}},
 		"a first start": {client: "10.0.0.3:6379", noted: []string{"--cluster=n1=10.0.0.1:7379", "--token-floor=7", "--acl-replace=true"}},
 	} {
 		fs := pflag.NewFlagSet("", pflag.ContinueOnError)

@@ -79,6 +79,9 @@ func settingsNote(command []string, s *settings.Join, unread error) string {
 			note += fmt.Sprintf("\nA node that joins doesn't need %s.", terminal.Safe("--"+name+"="+value))
 		}
 	}
+	if value, given := s.Own[settings.PriorityFlag]; given {
+		note += fmt.Sprintf("\n%s has %s. The node that joins has 0, unless you add the flag.", terminal.Safe(s.Node), terminal.Safe("--"+settings.PriorityFlag+"="+value))
+	}
 	if len(s.Environment) > 0 {
 		note += fmt.Sprintf("\nFirst set %s as on %s.", terminal.Safe(strings.Join(s.Environment, " and ")), terminal.Safe(s.Node))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,7 +21,8 @@ func NewStatus() *cobra.Command {
 		Use:   "status",
 		Short: "Show the nodes of a cluster, who leads, how far each is, and how many locks there are",
 		Long: `Show what a node knows of its cluster: the nodes, who leads, the term, how far
-each node is behind, and how many locks each kind of port holds.
+each node is behind, and how many locks each kind of port holds. If a node
+has a --leader-priority, it shows the priorities, too.
 
 Only a leader knows the lag of others, and what was done a moment ago. When the
 node asked is a follower, status asks the leader for both, if it can be reached.
@@ -70,6 +72,10 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 		{Title: "NODE", Min: 8}, {Title: "ROLE"}, {Title: "LAG"}, {Title: "HEARD", Drop: 4}, {Title: "CLIENTS"},
 		{Title: "SEATS", Drop: 1}, {Title: "RAFT", Drop: 3}, {Title: "HTTP", Drop: 5}, {Title: "VERSION", Drop: 2},
 	}}
+	ranked := slices.ContainsFunc(st.Members, func(m Member) bool { return m.Priority > 0 })
+	if ranked {
+		t.Columns = slices.Insert(t.Columns, 2, terminal.Column{Title: "PRIORITY"})
+	}
 	for _, m := range st.Members {
 		role, heard := m.Role(), "-"
 		if unreachable(&m) || !m.Leader && m.IsSilent() {
@@ -78,7 +84,11 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 		if m.Heard >= 0 {
 			heard = m.Heard.String()
 		}
-		t.Add(terminal.Safe(m.Node), role, lagText(&m), heard, terminal.Safe(m.Client), terminal.Safe(strings.Join(m.Seats, ",")), terminal.Safe(m.Raft), terminal.Safe(m.HTTP), terminal.Safe(m.Version))
+		row := []string{terminal.Safe(m.Node), role, lagText(&m), heard, terminal.Safe(m.Client), terminal.Safe(strings.Join(m.Seats, ",")), terminal.Safe(m.Raft), terminal.Safe(m.HTTP), terminal.Safe(m.Version)}
+		if ranked {
+			row = slices.Insert(row, 2, priorityText(&m))
+		}
+		t.Add(row...)
 	}
 	fmt.Fprintf(w, "cluster %s, asked %s (%s), leader %s, term %v, %v entries, last token %v\n",
 		terminal.Safe(st.Cluster), terminal.Safe(st.Node), readiness(st), terminal.Safe(st.Leader), st.fields["term"], st.fields["commit_index"], st.fields["tokens"])
@@ -99,6 +109,13 @@ func lagText(m *Member) string {
 		return "-"
 	}
 	return fmt.Sprint(m.Lag)
+}
+
+func priorityText(m *Member) string {
+	if m.Priority < 0 {
+		return "-"
+	}
+	return fmt.Sprint(m.Priority)
 }
 
 // lockCounts returns the number of locks of the shared port and of each seat as text.

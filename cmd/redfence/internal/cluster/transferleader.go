@@ -15,23 +15,48 @@ func newTransferLeader() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "transfer-leader [NODE]",
 		Short: "Have another node lead",
-		Long: `Hand leadership to a node, or to the one that has most of the log if none is named.
-Any node can be asked. It returns when the new leader serves. Commands that come
-meanwhile wait, and are executed once.`,
+		Long: `Hand leadership to a node. If none is named, it goes to the one with the highest
+--leader-priority, and among equals to the one that has most of the log. Any node
+can be asked. It returns when the new leader serves. Commands that come meanwhile
+wait, and are executed once.
+
+A transfer to a node with a lower priority lasts only until a node with a higher
+one takes over again, usually within 10 s. The output says so.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			words := []any{"redfence", "transfer"}
 			for _, node := range args {
 				words = append(words, node)
 			}
+			before, _ := gather(cmd.Context(), &o) // the new leader may not know the priorities yet; the transfer reports any error
 			leader, err := o.Do(cmd.Context(), words...)
 			if err != nil {
 				return err
 			}
-			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{"leader": leader}, terminal.Safe(fmt.Sprint(leader))+" leads\n")
+			result, text := map[string]any{"leader": leader}, terminal.Safe(fmt.Sprint(leader))+" leads\n"
+			if m := preferredTo(before, fmt.Sprint(leader)); m != nil {
+				result["preferred"] = m.Node
+				text += fmt.Sprintf("%[1]s has the higher --leader-priority %[2]d and takes over while it is healthy, usually within 10 s. "+
+					"To prevent that, stop %[1]s or restart it with a lower priority.\n", terminal.Safe(m.Node), m.Priority)
+			}
+			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, result, text)
 		},
 	}
 	o.Bind(cmd)
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
+}
+
+// preferredTo returns the member with the highest priority if that is above the priority of a leader, else nil. st may be nil.
+func preferredTo(st *Status, leader string) (best *Member) {
+	if st == nil || st.Member(leader) == nil {
+		return nil
+	}
+	priority := st.Member(leader).Priority
+	for i := range st.Members {
+		if m := &st.Members[i]; priority >= 0 && m.Priority > priority {
+			best, priority = m, m.Priority
+		}
+	}
+	return best
 }

@@ -15,9 +15,12 @@ import (
 type Join struct {
 	Node        string            `json:"node"`
 	Flags       map[string]string `json:"flags"`       // values by name, without defaults
-	Own         map[string]string `json:"own"`         // the same for AddressFlags and StartFlags, which no other node can copy
+	Own         map[string]string `json:"own"`         // the same for AddressFlags, StartFlags and PriorityFlag, which no other node can copy
 	Environment []string          `json:"environment"` // names of the variables with secrets
 }
+
+// PriorityFlag depends on where a node is, so a node that joins doesn't copy it.
+const PriorityFlag = "leader-priority"
 
 var (
 	// identityFlags have a value of their own in every printed command.
@@ -42,7 +45,7 @@ func (c *Serve) ForJoin() string {
 		if !isSetting(f) || value == defaults.Lookup(f.Name).DefValue || slices.Contains(identityFlags, f.Name) {
 			return
 		}
-		if slices.Contains(AddressFlags, f.Name) || slices.Contains(StartFlags, f.Name) {
+		if slices.Contains(AddressFlags, f.Name) || slices.Contains(StartFlags, f.Name) || f.Name == PriorityFlag {
 			s.Own[f.Name] = value
 			return
 		}
