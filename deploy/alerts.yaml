@@ -86,6 +86,44 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses clients: too many connections, or too many commands that wait."
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencerefusescommands
+      - alert: RedfenceMemoryLow
+        expr: max by (cluster) (redfence_records_bytes / (redfence_records_bytes_max > 0)) > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Keys take {{ $value | humanizePercentage }} of --maxmemory; at the limit no user gets a new lock.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencememorylow
+      - alert: RedfenceConnectionsLow
+        expr: redfence_connections / redfence_connections_max > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of --maxclients in use."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceconnectionslow
+      - alert: RedfenceUserMemoryLow
+        expr: max by (cluster, user) (redfence_user_memory_bytes / redfence_user_memory_bytes_max) > 0.9
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: User {{ $labels.user }} has {{ $value | humanizePercentage }} of its memory quota in use.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceusermemorylow
+      - alert: RedfenceUserConnectionsLow
+        expr: max by (cluster, user) (redfence_user_connections / redfence_user_connections_max) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: User {{ $labels.user }} has {{ $value | humanizePercentage }} of its connection quota in use on a node.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceuserconnectionslow
+      # Less than a tenth, or less than the next snapshot and the log until then may take.
+      - alert: RedfenceDiskLow
+        expr: |
+          redfence_disk_free_bytes < 0.1 * redfence_disk_size_bytes
+          or redfence_disk_free_bytes < 2 * redfence_records_bytes + 128 * 1024 * 1024
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B free on its disk, and exits when the disk is full."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencedisklow
       - alert: RedfenceMisdirectedLocks
         expr: increase(redfence_misdirected_locks_total[10m]) > 0
         labels: {severity: warning}

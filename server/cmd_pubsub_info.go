@@ -156,6 +156,8 @@ func (s *Server) Surveyed(question string) string {
 		return s.console.TellDisk()
 	case topology.Query:
 		return s.directory.Answer()
+	case connectionsAsked:
+		return s.tellConnections()
 	case passwordAsked:
 		return s.tellPassword()
 	case auditAsked:

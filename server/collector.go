@@ -58,6 +58,7 @@ var gauges = []plainMetric{
 	{"redfence_applied_index", "Index up to which entries are applied.", asFloat(func(r *reading) uint64 { return r.status.AppliedIndex })},
 	{"redfence_tokens", "The last fencing token given.", asFloat(func(r *reading) uint64 { return r.status.Tokens })},
 	{"redfence_records_bytes", "Memory of the records, as the memory limit counts it.", asFloat(func(r *reading) int64 { return r.status.Memory })},
+	{"redfence_records_bytes_max", "This node's --maxmemory, which applies while it leads; 0 for no limit.", asFloat(func(r *reading) uint64 { return r.server.cfg.MemoryMax })},
 	{"redfence_keys_without_lease", "Keys that stay until somebody deletes them.", asFloat(func(r *reading) int { return countUnleased(r.status.Counts) })},
 	{"redfence_lease_clock_seconds", "The lease clock.", func(r *reading) float64 { return float64(r.status.LeaseNow) / 1e6 }},
 	{"redfence_disk_busy_seconds", "How long the longest write to the log that still runs has run.", func(r *reading) float64 { return r.status.DiskBusy.Seconds() }},
@@ -138,10 +139,17 @@ var (
 	versionMetric     = metric{"redfence_build_info", "gauge", "version,node", "1; the binary's version is a label."}
 )
 
+// Metrics that only a node with a data directory has.
+var (
+	diskFreeMetric = metric{"redfence_disk_free_bytes", "gauge", "", "Free space on the file system of the data directory."}
+	diskSizeMetric = metric{"redfence_disk_size_bytes", "gauge", "", "Size of the file system of the data directory."}
+)
+
 // Labelled returns the metrics that a node shows only once it has a label for them, for the
 // page that lists all metrics.
 func Labelled(tell func(name, kind, help string)) {
-	for _, m := range []metric{locksMetric, lagMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric} {
+	for _, m := range []metric{locksMetric, lagMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
+		userMemoryMetric, userMaxMemoryMetric, userConnectionsMetric, userMaxClientsMetric, diskFreeMetric, diskSizeMetric} {
 		tell(m.name, m.kind, m.help)
 	}
 }
@@ -165,6 +173,11 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		count, sum, upTo := m.value(r.stats).Read()
 		out <- prometheus.MustNewConstHistogram(prometheus.NewDesc(m.name, m.help, nil, nil), count, sum, upTo)
 	}
+	if free, total, err := diskSpace(c.server.cfg.DataDir); err == nil {
+		emit(out, diskFreeMetric, float64(free))
+		emit(out, diskSizeMetric, float64(total))
+	}
+	c.server.collectUsage(out)
 	emit(out, versionMetric, 1, c.server.cfg.Version, r.status.Node)
 	for space, n := range r.status.Keys {
 		emit(out, locksMetric, float64(n), redlockcompat.PortName(uint8(space)))

@@ -18,7 +18,7 @@ func newConsole(s *Server) *console.Console {
 	return console.New(console.Config{
 		NodeID: s.cfg.NodeID, Version: s.cfg.Version, Backend: s.backend,
 		Identify: s.identifyVisitor,
-		Events:   s.broker, Clock: s.elapsed, Listening: s.listening.add, Audit: consoleAudit{s}, Totals: s.chartTotals,
+		Events:   s.broker, Clock: s.elapsed, Listening: s.listening.add, Audit: consoleAudit{s}, Totals: s.chartTotals, Usage: s.clusterUsage,
 		Disk:      func() (free, total uint64, err error) { return diskSpace(s.cfg.DataDir) },
 		ErrorText: func(err error) string { return errorReply(err).Str }, Log: s.log,
 	})

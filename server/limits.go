@@ -151,3 +151,11 @@ const (
 	ErrorWordsMax = 128
 	ErrorWordMax  = 64
 )
+
+const (
+	// UsersInMetrics is how many users have series of their own in /metrics, and userLabelMax how many bytes of a name their label has.
+	UsersInMetrics = 20
+	userLabelMax   = 256
+	// UsageTimeout is how long REDFENCE USAGE and the console wait for the connections of the other nodes.
+	UsageTimeout = 500 * time.Millisecond
+)

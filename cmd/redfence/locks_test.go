@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"unicode"
@@ -162,6 +164,34 @@ func TestNamesInATerminal(t *testing.T) {
 	}
 	if got := output(t, "locks", "--json"); !strings.Contains(got, `"name-base64":"/w=="`) {
 		t.Errorf("the bytes of a name that is no UTF-8 are not in %s", got)
+	}
+}
+
+// TestTopNamesUsers checks that top shows a user's memory and quota to an operator, and works without them for a team.
+func TestTopNamesUsers(t *testing.T) {
+	c := nodeFor(t).cluster
+	admin, team := redis.NewClient(&redis.Options{Addr: c.Addr()}), redis.NewClient(&redis.Options{Addr: c.Addr(), Username: "team", Password: "pw"})
+	defer admin.Close()
+	defer team.Close()
+	if err := errors.Join(
+		admin.Do(t.Context(), "acl", "setuser", "team", "on", ">pw", "~*", "+@lock", "+redfence|status", "maxmemory=1000000", "maxclients=10").Err(),
+		team.Set(t.Context(), "k", strings.Repeat("x", 900_000), 0).Err(),
+	); err != nil {
+		t.Fatal(err)
+	}
+	if got := output(t, "top", "--interval", "100ms"); !regexp.MustCompile(`(?m)^team .* 90% of .* 1 +10% of 10$`).MatchString(got) {
+		t.Errorf("top: %s", got)
+	}
+	if got := output(t, "top", "--interval", "100ms", "--json"); !strings.Contains(got, `"memory_bytes":900201`) {
+		t.Errorf("top --json: %s", got)
+	}
+	t.Setenv("REDFENCE_USER", "team")
+	t.Setenv("REDFENCE_PASSWORD", "pw")
+	if got := output(t, "top", "--interval", "100ms", "--count", "3"); strings.Contains(got, "QUOTA") {
+		t.Errorf("top of a team: %s", got)
+	}
+	if log, err := admin.ACLLog(t.Context(), 1).Result(); err != nil || len(log) != 1 || log[0].Object != "redfence|usage" || log[0].Count != 1 {
+		t.Errorf("top must be refused once: %+v, %v", log, err)
 	}
 }
 

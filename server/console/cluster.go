@@ -81,6 +81,7 @@ func (c *Console) readCluster(ctx context.Context, p *page) {
 		p.Members[i].Disk = disks[p.Members[i].Node]
 	}
 	p.Charts = c.history.views()
+	c.readUsage(ctx, p)
 }
 
 func viewSeats(st *replica.Status) (views []seatView) {

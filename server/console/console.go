@@ -9,6 +9,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/pubsub"
@@ -38,7 +39,7 @@ type Audit interface {
 	Refused(from audit.Source, reason acl.Reason, object string, db uint8)
 }
 
-// Config is what a Console needs of its node. All fields are required, but one way to identify visitors is enough.
+// Config is what a Console needs of its node. All fields except Usage are required, but one way to identify visitors is enough.
 type Config struct {
 	NodeID, Version string
 	Backend         Backend
@@ -59,6 +60,8 @@ type Config struct {
 	Totals func() Totals
 	// Disk returns the room on the disk of the node's data.
 	Disk func() (free, total uint64, err error)
+	// Usage returns what each user takes of the cluster. It may be nil.
+	Usage func(context.Context) model.Usage
 	// ErrorText returns what a client is told of an error of the backend.
 	ErrorText func(error) string
 	Log       *slog.Logger

@@ -54,6 +54,9 @@ const (
 	barMost = time.Minute
 	// membersTimeout is how long a follower waits for what only its leader knows of the members.
 	membersTimeout = 200 * time.Millisecond
+	// usersMax is how many users a page names, and nearlyFull the part of a quota from which it marks one.
+	usersMax   = 20
+	nearlyFull = 0.9
 	// eventsMax is how many events a page shows, and holdersMax how many holders of a lock and how
 	// many waiters.
 	eventsMax  = 50

@@ -22,7 +22,7 @@ type view struct {
 // views has the pages by their paths.
 var views = map[string]*view{
 	"/":         {Title: "Locks", parts: []string{"header", "trouble", "health", "search", "list"}, read: (*Console).readLocks},
-	"/cluster":  {Title: "Cluster", parts: []string{"header", "trouble", "members", "charts", "seats"}, read: (*Console).readCluster},
+	"/cluster":  {Title: "Cluster", parts: []string{"header", "trouble", "members", "users", "charts", "seats"}, read: (*Console).readCluster},
 	"/sessions": {Title: "Sessions", parts: []string{"header", "trouble", "sessions"}, read: (*Console).readSessions},
 	"/events":   {Title: "Events", parts: []string{"header", "trouble", "filter", "events"}, read: (*Console).readEvents},
 }
@@ -56,6 +56,7 @@ type page struct {
 	MayBreak bool
 	Refused  string // why a form had no effect
 
+	Usage    usageView
 	Charts   []chartView
 	Seats    []seatView
 	Sessions sessionList

@@ -111,6 +111,12 @@ func (n *Node) Status() Status {
 	return s
 }
 
+// MemoryByUser returns the memory of each user that has any, as far as the node has applied the log.
+func (n *Node) MemoryByUser() (all []fsm.UserMemory) {
+	n.state.View(func(m *fsm.State) { all = m.MemoryByUser() })
+	return all
+}
+
 func (n *Node) memberStatus(server consensus.Member, records []fsm.Member, s *Status) MemberStatus {
 	m := MemberStatus{Node: server.ID, Voter: server.Voter, Lag: -1, Heard: -1, Priority: -1}
 	m.Leader = m.Node == s.Leader

@@ -107,6 +107,36 @@ var trials = []struct {
 		series{`redfence_connections_refused_total`: "7x90"},
 	},
 	{
+		"RedfenceMemoryLow",
+		series{`redfence_records_bytes`: "85x90", `redfence_records_bytes_max`: "100x90"},
+		series{`redfence_records_bytes`: "75x90", `redfence_records_bytes_max`: "100x90"},
+	},
+	{"RedfenceMemoryLow", nil, series{`redfence_records_bytes`: "85x90", `redfence_records_bytes_max`: "0x90"}}, // no limit
+	{
+		"RedfenceConnectionsLow",
+		series{`redfence_connections`: "85x90", `redfence_connections_max`: "100x90"},
+		series{`redfence_connections`: "75x90", `redfence_connections_max`: "100x90"},
+	},
+	{
+		"RedfenceUserMemoryLow",
+		series{`redfence_user_memory_bytes{user="a"}`: "95x90", `redfence_user_memory_bytes_max{user="a"}`: "100x90"},
+		series{
+			`redfence_user_memory_bytes{user="a"}`: "85x90", `redfence_user_memory_bytes_max{user="a"}`: "100x90",
+			`redfence_user_memory_bytes{user="b"}`: "5000x90",
+		},
+	},
+	{
+		"RedfenceUserConnectionsLow",
+		series{`redfence_user_connections{user="a"}`: "10x90", `redfence_user_connections_max{user="a"}`: "10x90"},
+		series{`redfence_user_connections{user="a"}`: "5x87 10x2", `redfence_user_connections_max{user="a"}`: "10x90"},
+	},
+	{
+		"RedfenceDiskLow",
+		series{`redfence_disk_free_bytes`: "9e9x90", `redfence_disk_size_bytes`: "100e9x90", `redfence_records_bytes`: "1e9x90"},
+		series{`redfence_disk_free_bytes`: "11e9x90", `redfence_disk_size_bytes`: "100e9x90", `redfence_records_bytes`: "1e9x90"},
+	},
+	{"RedfenceDiskLow", series{`redfence_disk_free_bytes`: "2e9x90", `redfence_disk_size_bytes`: "5e9x90", `redfence_records_bytes`: "1e9x90"}, nil},
+	{
 		"RedfenceMisdirectedLocks",
 		series{`redfence_misdirected_locks_total`: "1+1x90"},
 		series{`redfence_misdirected_locks_total`: "7x90"},

@@ -162,7 +162,7 @@ var rows = []row{
 			},
 		},
 		{
-			title: "Written to the log", about: "Bytes a second. The free space of the disks is not in Redfence's metrics.",
+			title: "Written to the log", about: "Bytes a second.",
 			page: "operations.md#disk", unit: "Bps", width: thirdWidth,
 			queries: []query{{`rate(redfence_applied_bytes_total{$nodes}[$__rate_interval])`, "{{instance}}"}},
 		},

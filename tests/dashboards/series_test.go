@@ -42,6 +42,9 @@ func TestSeriesOfACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := process.Start(t, 3, "--raft-tls-cert-file", files.Cert, "--raft-tls-key-file", files.Key, "--raft-tls-ca-file", files.CA)
+	if err := c.Leader().Redis().Do(t.Context(), "ACL", "SETUSER", "default", "maxmemory=1gb", "maxclients=1000").Err(); err != nil {
+		t.Fatal(err)
+	}
 	p := startPrometheus(t, program, c.Nodes)
 	end := useLocks(t, c)
 	defer end()
@@ -194,7 +197,8 @@ func checkRules(t *testing.T, p *prometheusServer) {
 					t.Fatalf("%s: %s", r.Name, r.LastError)
 				}
 				rules++
-				calm = calm && r.Health == "ok" && r.State == "inactive"
+				// The disk is that of the machine, which may be nearly full.
+				calm = calm && r.Health == "ok" && (r.State == "inactive" || r.Name == "RedfenceDiskLow")
 			}
 		}
 		return calm && rules == len(readRules(t))

@@ -223,6 +223,8 @@ var frontEndRows = []Spec{
 		Summary: "Returns a map of the cluster as this node sees it."},
 	{Name: "redfence|transfer", Arity: -2, Flags: Admin | NoScript | NoMulti, Group: "server", Since: "redfence", Args: "[node]", Added: rule.UsersDefined, Text: UnknownInScript,
 		Summary: "Hands leadership to a node, by default the one that has most of the log, and returns the leader's name as soon as it serves."},
+	{Name: "redfence|usage", Arity: 2, Flags: Admin | NoScript | NoMulti, Group: "server", Since: "redfence", Added: rule.QuotasDefined, Text: UnknownInScript,
+		Summary: "Returns the memory, the connections and the quotas of each user that has any, the user with the most memory first."},
 }
 
 // noACL returns the error that scripts get for a subcommand of ACL without rule.UsersDefined.

@@ -26,7 +26,8 @@ func NewTop() *cobra.Command {
 		Short: "Show the health of a cluster and its most contended locks, again and again",
 		Long: `Show which node leads, how many are up, and how many locks are granted a second. Below
 are the locks of a database for which most clients wait, or which --sort puts first: with
-grants a second, waiters and the holder.
+grants a second, waiters and the holder. With the right to REDFENCE USAGE it also shows
+the users that take most memory and connections, or most of their quotas.
 
 In a terminal it refreshes until Ctrl-C. Elsewhere it prints one sample, or as many as
 --count says. With --json a sample is an object in a line.
@@ -105,7 +106,7 @@ func (s *sample) object() any {
 	}
 	return map[any]any{
 		"time": time.Now().Format(time.RFC3339Nano), "leader": s.status.Leader, "nodes": all, "nodes_up": up,
-		"grants_per_second": rounded(s.rate), "locks": locks, "searched_all": s.whole,
+		"grants_per_second": rounded(s.rate), "locks": locks, "users": s.userObjects(), "searched_all": s.whole,
 	}
 }
 
@@ -143,6 +144,10 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 		_, err := fmt.Fprintln(w, terminal.Wrap(printable.Lines(s.failed.Error()), columns))
 		return err
 	}
+	userLines, err := s.writeUsers(w, columns)
+	if err != nil {
+		return err
+	}
 	if len(s.locks) == 0 {
 		_, err := fmt.Fprintln(w, "no lock is held")
 		return err
@@ -153,7 +158,7 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 	}}
 	shownLocks := s.locks
 	if lines > 0 {
-		shownLocks = shownLocks[:min(len(shownLocks), max(1, lines-topFrame))]
+		shownLocks = shownLocks[:min(len(shownLocks), max(1, lines-topFrame-userLines))]
 	}
 	for _, b := range shownLocks {
 		holder, address, held, left := "-", "-", "-", "-"
@@ -166,6 +171,6 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 	if err := t.Write(w, columns); err != nil || s.whole {
 		return err
 	}
-	_, err := fmt.Fprintln(w, "The search for contended locks goes on.")
+	_, err = fmt.Fprintln(w, "The search for contended locks goes on.")
 	return err
 }

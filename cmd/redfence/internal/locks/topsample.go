@@ -9,6 +9,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/cluster"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/internal/model"
 )
 
 const (
@@ -66,6 +67,7 @@ type sample struct {
 	status *cluster.Status
 	rate   float64 // grants a second in the database
 	locks  []*busyLock
+	users  []model.UserUsage
 	whole  bool  // all names were searched for contended locks
 	failed error // why there are no locks, nil if there are
 }
@@ -73,11 +75,12 @@ type sample struct {
 // sampler takes samples of a cluster. The load is bounded: see grantEventsMax, topLocks and searchShare.
 type sampler struct {
 	operator.Conn
-	counter *grantCounter
-	column  string // that locks are sorted by
-	scan    *lockScan
-	found   map[string]*busyLock // by the searches so far
-	whole   bool
+	counter      *grantCounter
+	column       string // that locks are sorted by
+	scan         *lockScan
+	found        map[string]*busyLock // by the searches so far
+	whole        bool
+	usersRefused bool // see readUsers
 }
 
 // take returns a sample of the time since the last one. If the locks can't be read, as without a leader, it has the error in their place.
@@ -88,7 +91,9 @@ func (s *sampler) take(ctx context.Context, interval time.Duration) (*sample, er
 		return nil, err
 	}
 	out := &sample{status: st}
-	out.failed = s.read(ctx, out, interval)
+	if out.failed = s.read(ctx, out, interval); out.failed == nil {
+		out.users = s.readUsers(ctx)
+	}
 	return out, nil
 }
 
