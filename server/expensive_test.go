@@ -51,19 +51,21 @@ func TestCommandsThatCompareMuch(t *testing.T) {
 		t.Errorf("many prefixes: %.100q", got)
 	}
 
-	// Each pattern needs millions of steps to see that it doesn't match.
-	p.write(bulk(append([]string{"PSUBSCRIBE", "a*"}, numbered("*"+strings.Repeat("a", 500)+"%dz", 3000)...)...))
-	for range 3001 {
+	// Each pattern needs millions of steps to see that it doesn't match. An ordinary one needs as many as the channel has bytes.
+	p.write(bulk(append([]string{"PSUBSCRIBE"}, numbered("*"+strings.Repeat("a", 500)+"%dz", 3000)...)...))
+	for range 3000 {
 		p.read()
 	}
-	channel := strings.Repeat("a", 100_000)
-	q.write(bulk("PUBLISH", channel, "x"))
+	ordinary := dial(t, ts.addr)
+	ordinary.do("PSUBSCRIBE *b")
+	q.write(bulk("PUBLISH", strings.Repeat("a", 100_000)+"b", "x"))
 	if got := q.read(); got != ":1\r\n" {
 		t.Errorf("PUBLISH: %q", got)
 	}
-	if got := p.read(); !strings.HasPrefix(got, ">4\r\n$8\r\npmessage\r\n$2\r\na*\r\n") {
+	if got := ordinary.read(); !strings.HasPrefix(got, "*4\r\n$8\r\npmessage\r\n$2\r\n*b\r\n") {
 		t.Errorf("the one that matches: %.100q", got)
 	}
+	p.closed()
 }
 
 // Many subscriptions are changed in steps, and confirmed as if by one.

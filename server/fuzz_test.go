@@ -30,6 +30,8 @@ func (c *chunks) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+func (c *chunks) SetReadDeadline(time.Time) error { return nil }
+
 // requestsOf returns the requests in input, and the error behind them.
 func requestsOf(input []byte) (reqs []resp.Request, err error) {
 	conn := resp.NewConn(&chunks{rest: input, size: len(input) + 1}, resp.Config{
