@@ -1,34 +1,184 @@
 package server
 
-import "maps"
+import (
+	"fmt"
+	"net"
+	"slices"
+	"time"
 
-// connectionsByUser returns how many connections to this node each user has. Users without any are left out, as are connections that
-// have not logged in and those of Sentinel clients.
-func (s *Server) connectionsByUser() map[string]int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.byUser)
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/reply"
+)
+
+// What a connection without a slot may do. The node can't tell an operator from a client before the login, and not by the login if both
+// are the default user. So it accepts connections beyond maxclients, and refuses each when it shows that it is no operator's: by its
+// user, by its command, or by silence. An operator's command moves a connection into a small reserve. Newer connections evict older ones
+// from both places, so a leak can fill neither.
+
+// operatorCommands are those of which a user needs one to count as an operator.
+var operatorCommands = [][]string{{"client", "list"}, {"client", "kill", "user"}, {"acl", "setuser", "user"}, {"config", "set", "name", "value"}}
+
+func isOperator(u *acl.User) bool {
+	return slices.ContainsFunc(operatorCommands, func(args []string) bool {
+		reason, _ := fsm.Find(args[0]+"|"+args[1]).Permits(u, args)
+		return reason == acl.Permitted
+	})
 }
 
-// countAs counts a connection for a user from now on, or for none if user is "". s.mu is held.
-func (s *Server) countAs(c *session, user string) {
-	if c.counted != "" {
-		if s.byUser[c.counted]--; s.byUser[c.counted] == 0 {
-			delete(s.byUser, c.counted)
+// inspections are the commands that operators need and that drivers and applications send, too. They move no connection into the reserve.
+var inspections = map[string]bool{
+	"hello": true, "select": true, "client|setname": true, "client|setinfo": true, "client|id": true, "client|info": true, "acl|whoami": true,
+	"info": true, "role": true, "config|get": true, "lock.list": true, "lock.info": true, "session.list": true, "session.info": true,
+}
+
+// isAdministration reports whether a command is one that only operators and their tools send.
+func isAdministration(spec *fsm.Spec) bool {
+	return !inspections[spec.Name] && spec.Group != "cluster" && (spec.Has(fsm.Admin) || baseName(spec) == "redfence" || spec.Name == "lock.break")
+}
+
+// source returns where a connection comes from: its IP address, or the unix socket.
+func (c *session) source() string {
+	host, _, _ := net.SplitHostPort(c.addr)
+	return host
+}
+
+// takeSlot gives the connection a slot of a user, or returns why there is none and makes it wait.
+func (c *session) takeSlot(u *acl.User) shortage {
+	if c.sentinel {
+		return noShortage
+	}
+	why := c.server.slots.take(c, u.Name, u.MaxClients(), c.server.settings.maxClients())
+	if why != noShortage {
+		c.freeSlot()
+	}
+	c.hasSlot = why == noShortage
+	return why
+}
+
+// freeSlot makes the connection wait if it has a slot of a user.
+func (c *session) freeSlot() {
+	if c.hasSlot && !c.sentinel {
+		c.hasSlot = false
+		c.server.slots.wait(c)
+	}
+}
+
+// checkSlot returns the error for a command that a connection without a slot may not run. It takes a slot that has become free.
+func (c *session) checkSlot(spec *fsm.Spec, args []string) reply.Value {
+	u := c.currentUser()
+	if u == nil || !c.authenticated || replacesLogin(spec, args) {
+		return reply.Value{}
+	}
+	s, why := c.server, c.takeSlot(u)
+	switch {
+	case why == noShortage:
+	case !isOperator(u):
+		return c.refuse(u, why)
+	case isAdministration(spec):
+		if evicted := s.slots.reserve(c, s.settings.operators); evicted != nil {
+			evicted.turnAway()
+		}
+	case inspections[spec.Name] || baseName(spec) == "command":
+	case spec.Name == "ping" && why == nodeFull && u.Name != acl.Default:
+	case (spec.Name == "ping" || spec.Group == "server" && !spec.Has(fsm.Write) || spec.Group == "cluster") && s.slots.isReserved(c):
+	default:
+		return c.refuse(u, why)
+	}
+	return reply.Value{}
+}
+
+// refuse returns the error for a connection of a user that gets no slot, and ends the connection. After HELLO it ends with the next
+// command, which gets the same error: drivers take any error of HELLO for an old server, and report that of the AUTH which they send next.
+func (c *session) refuse(u *acl.User, why shortage) reply.Value {
+	s := c.server
+	s.stats.rejected.Add(1)
+	if why == userFull {
+		c.refusal = reply.Err(fmt.Sprintf("%s for user '%s': its quota is %d on each node; close some of its connections, or raise the quota by ACL SETUSER %s maxclients=N",
+			errMaxClients.Str, u.Name, u.MaxClients(), u.Name))
+		s.warnRateLimited("connections are refused: a user has reached its quota", "user", u.Name, "maxclients", u.MaxClients(), "client", c.addr)
+	} else {
+		c.refusal = errMaxClients
+		s.warnFull()
+	}
+	c.closing = c.lastCommand.Load().Name != "hello"
+	if !c.closing {
+		c.setExpiry(c.kill)
+	}
+	return c.refusal
+}
+
+// warnFull logs that maxclients is reached, with the user that has the most connections.
+func (s *Server) warnFull() {
+	const text = "connections are refused: maxclients is reached"
+	if !s.isWarningDue(text) {
+		return
+	}
+	top, most := "", 0
+	for user, n := range s.connectionsByUser() {
+		if n > most || n == most && user < top {
+			top, most = user, n
 		}
 	}
-	if c.counted = user; user != "" {
-		s.byUser[user]++
+	s.log.Warn(text, "maxclients", s.settings.maxClients(), "top_user", top, "top_user_connections", most)
+}
+
+// isFull reports whether maxclients is reached.
+func (s *Server) isFull() bool { return s.slots.used() >= s.settings.maxClients() }
+
+// refuseIfSilent refuses a connection to a full node that sends no command within silenceMax.
+func (c *session) refuseIfSilent() {
+	if s := c.server; !c.hasSlot && s.isFull() {
+		c.setExpiry(func() {
+			if c.lastCommand.Load() == nil && s.isFull() && s.slots.evict(c) {
+				c.turnAway()
+			}
+		})
 	}
 }
 
-// recount counts the connection for the user that it has now.
-func (c *session) recount() {
-	user := ""
-	if c.authenticated && !c.sentinel {
-		user = c.user
+// setExpiry calls f after silenceMax, in place of an earlier function. nil only cancels that, which frees the session's memory.
+func (c *session) setExpiry(f func()) {
+	if c.expiry != nil {
+		c.expiry.Stop()
 	}
-	c.server.mu.Lock()
-	defer c.server.mu.Unlock()
-	c.server.countAs(c, user)
+	if f != nil {
+		c.expiry = time.AfterFunc(silenceMax, f)
+	}
+}
+
+// evictSurplus returns when no more connections wait than may. Each has loginGrace before it is evicted, so a client that connects
+// very fast is slowed down rather than evicting an operator that is about to log in.
+func (s *Server) evictSurplus() {
+	for s.ctx.Err() == nil {
+		c := s.slots.surplus(s.settings.maxClients(), s.settings.waiting)
+		if c == nil {
+			return
+		}
+		if time.Since(c.connectedAt) < loginGrace {
+			time.Sleep(loginGrace / 20)
+		} else if s.slots.evict(c) {
+			c.turnAway()
+		}
+	}
+}
+
+// turnAway ends an evicted connection from another goroutine, and returns when it is closed. The session has loginGrace to write the error.
+func (c *session) turnAway() {
+	c.server.stats.rejected.Add(1)
+	if c.server.isFull() {
+		c.server.warnFull()
+	} else {
+		c.server.warnRateLimited("connections are closed: too many have not logged in, or are beyond their user's quota", "client", c.addr)
+	}
+	c.turnedAway.Store(true)
+	c.dropped.Store(true)
+	c.conn.Interrupt()
+	timer := time.NewTimer(loginGrace)
+	defer timer.Stop()
+	select {
+	case <-c.ended:
+	case <-timer.C:
+		c.kill()
+	}
 }

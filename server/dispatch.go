@@ -84,8 +84,17 @@ func (c *session) checkState(spec *fsm.Spec, args []string) (reply.Value, bool) 
 
 // checkAccess returns the error for a command that the client may not run now.
 func (c *session) checkAccess(spec *fsm.Spec, args []string) (reply.Value, bool) {
+	if c.refusal.IsError() {
+		c.closing = true
+		return c.refusal, true
+	}
 	if v := c.checkLogin(spec, args); v.IsError() {
 		return v, true
+	}
+	if !c.hasSlot {
+		if v := c.checkSlot(spec, args); v.IsError() {
+			return v, true
+		}
 	}
 	if c.tx.open && spec.Has(fsm.NoMulti) {
 		return errNotAllowedInMulti, true

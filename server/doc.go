@@ -19,5 +19,6 @@
 // Read session.go first, then dispatch.go (a command), batch.go (a pipeline) and
 // transaction.go (MULTI). handlers.go lists the commands that never reach the state machine;
 // frontend.go executes them. events.go delivers events of the state machine to clients, through
-// packages pubsub and tracking. http.go serves monitoring and, with package console, people.
+// packages pubsub and tracking. admission.go and slots.go bound the connections.
+// http.go serves monitoring and, with package console, people.
 package server

@@ -23,7 +23,7 @@ func (s *Server) Handler() http.Handler {
 			return
 		}
 		// Only on request: some load balancers close every connection to a node that fails their check.
-		if r.URL.Query().Has("maxclients") && s.sessionCount() >= s.settings.maxClients() {
+		if r.URL.Query().Has("maxclients") && s.isFull() {
 			writeText(w, http.StatusServiceUnavailable, "full: maxclients is reached")
 			return
 		}

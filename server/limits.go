@@ -89,6 +89,13 @@ const (
 	// FilesKept is how many file descriptors are kept free of Redis clients: for raft, its stores,
 	// listeners, and HTTP.
 	FilesKept = 64 + HTTPConnectionsMax
+	// waitingMax is how many connections beyond maxclients may wait for their login or first command, and operatorsMax how many
+	// more the reserve for operators has. A process that may open few files has fewer of both.
+	waitingMax   = 128
+	operatorsMax = 16
+	// loginGrace is how long a waiting connection stays at least, and silenceMax how long a full node waits for its first command.
+	loginGrace = 100 * time.Millisecond
+	silenceMax = time.Second
 	// AcceptBackoffMin and AcceptBackoffMax are the shortest and the longest pause after a
 	// failed accept.
 	AcceptBackoffMin = 5 * time.Millisecond

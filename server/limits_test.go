@@ -306,11 +306,8 @@ func TestMaxClients(t *testing.T) {
 	a.want("PING", "+PONG\r\n")
 	b.want("PING", "+PONG\r\n")
 	said := "-ERR max number of clients reached\r\n"
-	if *overTLS {
-		said = "" // nobody has greeted yet
-	}
-	for range 3 {
-		if got := dial(t, ts.addr).closed(); got != said {
+	for _, p := range []*peer{dial(t, ts.addr), dial(t, ts.addr), dial(t, ts.addr)} {
+		if got := p.closed(); got != said {
 			t.Errorf("the third client was told %q", got)
 		}
 	}

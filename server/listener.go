@@ -73,7 +73,7 @@ func (s *Server) acceptFrom(ln net.Listener) (net.Conn, error) {
 	}
 }
 
-// acceptClient starts a session, or refuses the client if maxclients is reached.
+// acceptClient starts a session, or refuses a Sentinel client for which there is no slot.
 func (s *Server) acceptClient(conn net.Conn, to endpoint) {
 	s.stats.connections.Add(1)
 	if tcp, ok := conn.(*net.TCPConn); ok {
@@ -83,14 +83,11 @@ func (s *Server) acceptClient(conn net.Conn, to endpoint) {
 		})
 	}
 	if s.startSession(conn, to) {
+		s.evictSurplus()
 		return
 	}
 	s.stats.rejected.Add(1)
-	reason := "connections are refused: maxclients is reached"
-	if to.sentinel {
-		reason = "connections of Sentinel clients are refused: they have their part of maxclients, or it is reached"
-	}
-	s.warnRateLimited(reason, "maxclients", s.settings.maxClients())
+	s.warnRateLimited("connections of Sentinel clients are refused: they have their part of maxclients, or it is reached", "maxclients", s.settings.maxClients())
 	if to.tls == nil {
 		conn.SetWriteDeadline(time.Now().Add(time.Second))
 		conn.Write(resp.Append(nil, 2, errMaxClients))
@@ -100,15 +97,20 @@ func (s *Server) acceptClient(conn net.Conn, to endpoint) {
 
 // warnRateLimited logs a warning that clients can cause, each text at most once a minute.
 func (s *Server) warnRateLimited(text string, about ...any) {
+	if s.isWarningDue(text) {
+		s.log.Warn(text, about...)
+	}
+}
+
+// isWarningDue returns true once a minute for each text.
+func (s *Server) isWarningDue(text string) bool {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	due := time.Since(s.warnedAt[text]) > time.Minute
 	if due {
 		s.warnedAt[text] = time.Now()
 	}
-	s.mu.Unlock()
-	if due {
-		s.log.Warn(text, about...)
-	}
+	return due
 }
 
 // httpWarning is what Redis logs when a client speaks HTTP to its port.

@@ -33,12 +33,16 @@ func (s *Server) admit(cr credential, record func()) (u *acl.User, provisional b
 	return nil, false, refusal
 }
 
-// logIn logs the connection in with a password. After a failure the connection is as it was.
+// logIn logs the connection in with a password. After a wrong one the connection is as it was. It ends if there is no slot for the
+// user, unless that is an operator.
 func (c *session) logIn(name, password string) reply.Value {
 	cr := c.credential.withPassword(name, password)
 	u, provisional, refusal := c.server.admit(cr, func() { c.auditRefusal(name, "auth", "AUTH") })
 	if u == nil {
 		return refusal
+	}
+	if why := c.takeSlot(u); why != noShortage && !isOperator(u) {
+		return c.refuse(u, why)
 	}
 	c.credential, c.provisional = cr, provisional
 	c.become(u)
@@ -55,9 +59,11 @@ func (c *session) logInWithoutPassword() {
 // applyCredential gives a connection without a password the user that it has by the known users.
 func (c *session) applyCredential() {
 	if u := c.server.identify(c.server.knownUsers(), c.credential); u != nil {
+		c.takeSlot(u) // without one, checkSlot decides about the next command: it may be a login
 		c.become(u)
 		return
 	}
+	c.freeSlot()
 	c.become(c.server.knownUsers().Find(acl.Default))
 	c.setAuthenticated(false)
 }
@@ -126,7 +132,6 @@ func (c *session) become(u *acl.User) {
 
 func (c *session) setAuthenticated(yes bool) {
 	c.authenticated = yes
-	c.recount()
 	// The first command of a certificate's user may be long, and may come before the node knows the user.
 	c.conn.SetAuthenticated(yes || c.provisional && c.server.mayNameUser(c.credential))
 }

@@ -58,8 +58,8 @@ type Config struct {
 	RedisMode string
 	// Heartbeat is the time without a leader after which the nodes elect another one.
 	Heartbeat time.Duration
-	// MaxClients bounds connections; 0 is DefaultMaxClients, lowered to what the
-	// process may open.
+	// MaxClients bounds the connections that have logged in; operators get a few more. 0 is
+	// DefaultMaxClients. It is lowered to what the process may open.
 	MaxClients int
 	// IdleTimeout closes connections that send nothing for so long; 0 never does. It doesn't
 	// concern connections that subscribe to channels, or hold an ephemeral lock or session.
@@ -90,8 +90,7 @@ type Config struct {
 type Server struct {
 	mu        sync.Mutex // guards the maps and sentinels
 	sessions  map[int64]*session
-	byUser    map[string]int // see connectionsByUser
-	sentinels int            // sessions of ports for Sentinel clients
+	sentinels int // sessions of ports for Sentinel clients
 	listeners map[net.Listener]endpoint
 	warnedAt  map[string]time.Time // when a warning was last logged
 
@@ -120,6 +119,7 @@ type Server struct {
 	blocked        atomic.Int64 // connections whose command waits
 	purged         atomic.Int64 // unix nanoseconds of the last MEMORY PURGE that did something
 	settings       settings
+	slots          slots
 	directory      *topology.Directory
 	masters        masterNames
 	stats          stats
@@ -154,7 +154,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, log: cfg.Log, backend: backend, elapsed: cfg.Elapsed, started: time.Now(),
-		sessions: map[int64]*session{}, byUser: map[string]int{}, listeners: map[net.Listener]endpoint{}, warnedAt: map[string]time.Time{},
+		sessions: map[int64]*session{}, listeners: map[net.Listener]endpoint{}, warnedAt: map[string]time.Time{},
 		walkSlots: make(chan struct{}, WalksMax), longReplySlots: make(chan struct{}, LongRepliesMax), surveySlots: make(chan struct{}, LongRepliesMax),
 		httpLobby: lobby.New(HTTPConnectionsMax), audit: audit.New(cfg.NodeID, cfg.Audit),
 	}
@@ -229,7 +229,8 @@ func (s *Server) accept(ln net.Listener, to endpoint) error {
 	return s.acceptLoop(ln, to)
 }
 
-// startSession starts the session of a connection. It returns false if there are too many.
+// startSession starts the session of a connection. It returns false for a Sentinel client if there are too many: it has no
+// login, so it takes its slot at once.
 func (s *Server) startSession(conn net.Conn, from endpoint) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -237,15 +238,15 @@ func (s *Server) startSession(conn net.Conn, from endpoint) bool {
 		conn.Close()
 		return true
 	}
-	most := s.settings.maxClients()
-	if len(s.sessions) >= most || from.sentinel && s.sentinels >= max(1, most/SentinelClientsPart) {
+	c := newSession(s, conn, from)
+	if most := s.settings.maxClients(); !c.sentinel {
+		s.slots.wait(c)
+	} else if c.hasSlot = s.sentinels < max(1, most/SentinelClientsPart) && s.slots.take(c, "", 0, most) == noShortage; c.hasSlot {
+		s.sentinels++
+	} else {
 		return false
 	}
-	c := newSession(s, conn, from)
 	s.sessions[c.id] = c
-	if c.sentinel {
-		s.sentinels++
-	}
 	s.done.Add(1)
 	go c.serve()
 	return true
@@ -256,7 +257,7 @@ func (s *Server) removeSession(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.sessions, c.id)
-	s.countAs(c, "")
+	s.slots.remove(c)
 	if c.sentinel {
 		s.sentinels--
 	}

@@ -42,7 +42,12 @@ type session struct {
 	lastCommand   atomic.Pointer[fsm.Spec]
 	knownRole     atomic.Int32 // of this node, as the driver remembers it: see watchRole
 
-	counted string // the user whose connections include this one, "" for none; server.mu guards it
+	slot       slotState
+	hasSlot    bool          // slot.taken, for the own goroutine
+	refusal    reply.Value   // why the connection gets no slot, once it was told
+	expiry     *time.Timer   // see setExpiry
+	turnedAway atomic.Bool   // see turnAway
+	ended      chan struct{} // is closed with the connection
 
 	authenticated bool
 	credential    credential         // by which the connection has its user
@@ -79,7 +84,7 @@ func newSession(s *Server, conn net.Conn, from endpoint) *session {
 	c := &session{
 		server: s, id: s.lastID.Add(1), space: from.space, tls: from.tls != nil, sentinel: from.sentinel, connectedAt: now,
 		addr: addressOf(conn.RemoteAddr(), conn.LocalAddr()), localAddr: addressOf(conn.LocalAddr(), conn.LocalAddr()),
-		unixSocket: conn.LocalAddr().Network() == "unix", replyMemory: s.backend.Replies().Share(),
+		unixSocket: conn.LocalAddr().Network() == "unix", replyMemory: s.backend.Replies().Share(), ended: make(chan struct{}),
 	}
 	c.conn = resp.NewConn(conn, resp.Config{
 		Totals: &s.totals, TLS: from.tls, IdleTimeout: c.idleTimeout, KeepIdle: c.mayHoldEphemeral,
@@ -135,12 +140,13 @@ func (c *session) serve() {
 	c.returned = c.mustLeave()
 	c.closing = !c.handshake()
 	c.handshakeDone.Store(true)
+	c.refuseIfSilent()
 	var reqs []resp.Request
 	for !c.closing {
 		var err error
 		reqs, err = c.conn.ReadRequests(reqs[:0])
 		if err != nil {
-			c.writeProtocolError(err)
+			c.writeLastError(err)
 			return
 		}
 		c.processRequests(reqs)
@@ -154,7 +160,7 @@ func (c *session) serve() {
 // handshake completes the TLS handshake, if there is one. It returns false if the client is refused.
 func (c *session) handshake() bool {
 	err := c.conn.Handshake()
-	if err != nil && !c.server.closing.Load() {
+	if err != nil && !c.server.closing.Load() && !c.turnedAway.Load() {
 		c.server.stats.protocolErrors.Add(1)
 		c.server.warnRateLimited("a client was refused at the TLS handshake", "client", c.addr, "reason", err)
 	}
@@ -201,14 +207,18 @@ func (c *session) flushReplies() {
 	}
 }
 
-// writeProtocolError tells the client why its connection ends if that is its fault.
-func (c *session) writeProtocolError(err error) {
+// writeLastError tells the client why its connection ends, if that is its fault or a lack of slots.
+func (c *session) writeLastError(err error) {
 	var wrong resp.ProtocolError
-	if !errors.As(err, &wrong) {
+	switch {
+	case errors.As(err, &wrong):
+		c.server.stats.protocolErrors.Add(1)
+		c.conn.Write(reply.Err("ERR " + wrong.Error()))
+	case c.turnedAway.Load():
+		c.conn.Write(errMaxClients)
+	default:
 		return
 	}
-	c.server.stats.protocolErrors.Add(1)
-	c.conn.Write(reply.Err("ERR " + wrong.Error()))
 	c.conn.Flush()
 }
 
@@ -222,6 +232,8 @@ func (c *session) close() {
 	c.subs.Leave()
 	c.stopTracking()
 	c.conn.Release()
+	close(c.ended)
+	c.setExpiry(nil)
 	c.replyMemory.Release()
 	if c.batch.endWalk != nil {
 		c.batch.endWalk()

@@ -25,6 +25,9 @@ type settings struct {
 	slowMax    atomic.Int64 // entries of the slow log
 	// latencyMillis is the time from which on a command is a latency event; 0 keeps none.
 	latencyMillis atomic.Int64
+
+	// waiting and operators are the places beyond maxclients. They don't change.
+	waiting, operators int
 }
 
 func (s *settings) init(cfg *Config, log *slog.Logger) {
@@ -32,7 +35,8 @@ func (s *settings) init(cfg *Config, log *slog.Logger) {
 	if n <= 0 {
 		n = DefaultMaxClients
 	}
-	if most := openable(); most < n {
+	s.waiting, s.operators = min(waitingMax, max(2, openable()/8)), min(operatorsMax, max(2, openable()/32))
+	if most := s.clientsPossible(); most < n {
 		log.Warn("fewer clients than --maxclients can connect: the process may open too few files (ulimit -n)", "maxclients", n, "clients", most)
 		n = most
 	}
@@ -41,6 +45,9 @@ func (s *settings) init(cfg *Config, log *slog.Logger) {
 	s.slowMicros.Store(10_000)
 	s.slowMax.Store(SlowLogDefault)
 }
+
+// clientsPossible returns the largest maxclients for which the process may open enough files.
+func (s *settings) clientsPossible() int { return max(1, openable()-s.waiting-s.operators) }
 
 func (s *settings) maxClients() int { return int(s.clients.Load()) }
 
@@ -96,7 +103,7 @@ func maxClientsParameter() parameter {
 		if err := change(s, text); err != nil {
 			return err
 		}
-		if limit := int64(openable()); s.settings.clients.Load() > limit {
+		if limit := int64(s.settings.clientsPossible()); s.settings.clients.Load() > limit {
 			s.settings.clients.Store(old)
 			return errors.New("The operating system is not able to handle the specified number of clients, try with " +
 				strconv.FormatInt(limit, 10))

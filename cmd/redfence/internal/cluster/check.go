@@ -46,7 +46,7 @@ func checkNode(ctx context.Context, t operator.Target, asJSON bool) error {
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("%s: no answer within %v", o.Addr, checkTimeout)
-		case err != nil && isFull(ctx, o):
+		case err != nil && (strings.Contains(err.Error(), errFull) || isFull(ctx, o)):
 			return nil
 		case err != nil:
 			return err
@@ -64,8 +64,11 @@ func checkNode(ctx context.Context, t operator.Target, asJSON bool) error {
 	}
 }
 
+// errFull begins the reply of a node that has no room for a connection.
+const errFull = "ERR max number of clients"
+
 // isFull reports whether the node refuses connections because it has reached its limit. A restart would disconnect all its
-// clients. The node answers and closes before it reads, so a client that writes first may miss the answer. A port with TLS
+// clients. A node of an older version answers and closes before it reads, so a client that writes first may miss the answer. A port with TLS
 // closes without an answer.
 func isFull(ctx context.Context, o *operator.Target) bool {
 	network, addr := o.Endpoint()
@@ -78,5 +81,5 @@ func isFull(ctx context.Context, o *operator.Target) bool {
 		return false
 	}
 	line, _ := bufio.NewReader(conn).ReadString('\n')
-	return strings.HasPrefix(line, "-ERR max number of clients")
+	return strings.HasPrefix(line, "-"+errFull)
 }

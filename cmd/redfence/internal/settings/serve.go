@@ -69,7 +69,7 @@ func NewServe(fs *pflag.FlagSet) *Serve {
 	fs.StringVar(&c.ACLFile, "acl-file", "", "users of a new cluster, as lines of Redis's ACL file; a cluster that has users keeps them, until ACL LOAD")
 	fs.BoolVar(&c.ACLReplace, "acl-replace", false, "at this start replace the users of the cluster by those of --acl-file: for a cluster whose operators can't log in any more")
 	fs.StringVar(&c.AuditLog, "audit-log", "", "file for the audit log, lines of JSON, or stdout or stderr; empty for none. ACL LOG shows the last entries in any case")
-	fs.IntVar(&c.MaxClients, "maxclients", c.MaxClients, "maximum number of client connections; 1 to 1000000")
+	fs.IntVar(&c.MaxClients, "maxclients", c.MaxClients, "maximum number of client connections; operators get a few more; 1 to 1000000")
 	fs.DurationVar(&c.Timeout, "timeout", c.Timeout, "time after which an idle connection is closed; 0 for never, else at least 1s")
 	fs.Var((*bytesize.Size)(&c.MaxMemory), "maxmemory", "bytes of records above which commands that need more are refused with OOM; 0 for no limit, else at least 1mb")
 	fs.Var((*bytesize.Size)(&c.ReplyMemory), "reply-memory", "bytes of replies that clients have not read yet, above which large reads wait; at least 16mb")
