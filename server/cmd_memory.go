@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/resp"
 )
 
 // memoryPurge returns unused memory to the system. That stops the process for a moment, and soon
@@ -20,7 +19,7 @@ func memoryPurge(c *session, _ []string) reply.Value {
 }
 
 func memoryDoctor(c *session, _ []string) reply.Value {
-	if c.server.totals.InputHeld.Load() > resp.InputHeldMax/2 {
+	if c.server.totals.InputHeld.Load() > c.server.totals.InputMax()/2 {
 		return verbatim("Clients have sent large commands and not finished them: CLIENT LIST shows who is idle.\n")
 	}
 	return verbatim("Hi, I can't find any memory issue in this node. Records are counted in INFO (used_memory_dataset).\n")

@@ -69,6 +69,9 @@ type Config struct {
 	// MemoryMax is the memory limit in bytes, shown as maxmemory; the state machine enforces
 	// it. 0 is none.
 	MemoryMax uint64
+	// BufferMemory, if not 0, lowers the bounds of unread messages and of tracked keys to so many bytes each, and that of unfinished
+	// commands to twice as many.
+	BufferMemory int64
 
 	// DataDir is the directory of the node's data. The console shows how much room its disk has; empty is unknown.
 	DataDir string
@@ -177,6 +180,10 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	s.stats.init()
 	s.broker = pubsub.NewBroker(s.listening.add)
 	s.invalidations = tracking.NewTable()
+	if cfg.BufferMemory > 0 {
+		s.totals.Limit = cfg.BufferMemory
+		s.invalidations.Limit(cfg.BufferMemory)
+	}
 	s.keyEvents.set = backend.SetKeyEvents
 	s.listening.init(backend.SetListens)
 	s.slow.init()

@@ -249,9 +249,9 @@ func (c *session) kill() {
 }
 
 // reserve counts n more bytes that the node keeps for the connection. It returns false if that
-// would exceed the limit of a connection or resp.InputHeldMax.
+// would exceed the limit of a connection or that of all.
 func (c *session) reserve(n int) bool {
-	if c.reserved+n > c.heldMax() || c.server.totals.InputHeld.Load()+int64(n) > resp.InputHeldMax {
+	if c.reserved+n > c.heldMax() || c.server.totals.InputHeld.Load()+int64(n) > c.server.totals.InputMax() {
 		return false
 	}
 	c.reserved += n

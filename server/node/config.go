@@ -70,11 +70,17 @@ type Config struct {
 	Audit          io.Writer    // receives the audit log as lines of JSON, nil for none; it must not block
 	Version        string       // shown by INFO and `redfence status`
 	JoinSettings   string       // JSON that `redfence cluster add` reads, "" for none
+	// BufferMemory, if not 0, lowers the bounds of the node's buffers and queues to about so many bytes each: at least BufferMemoryMin.
+	// docs/operations.md lists them. `redfence serve` derives it from the memory limit of its cgroup.
+	BufferMemory int64
 	// RaftMetrics adds raft's own metrics to /metrics. They are global to the process, so set it on one node at most.
 	RaftMetrics bool
 	// ConfigureReplica, if not nil, may change the replica's settings before it starts, to replace its network or clocks in a test.
 	ConfigureReplica func(*replica.Config)
 }
+
+// BufferMemoryMin is the least Config.BufferMemory and Config.ReplyMemory: the size of the largest command.
+const BufferMemoryMin = 16 << 20
 
 // DefaultConfig returns the defaults of `redfence serve`: a cluster of one node on fixed ports of 127.0.0.1, with its data in ./redfence-data.
 func DefaultConfig() Config {
@@ -120,6 +126,7 @@ func (c *Config) replicaConfig(advertised Addrs, raftTLS *secure.Identity) repli
 		Heartbeat: c.Heartbeat, NoLeaderWait: c.NoLeaderWait, KeyEvents: c.NotifyKeyspaceEvents != "", ScriptLog: scriptLog(c.Log), Log: c.Log,
 		LeaderPriority: c.LeaderPriority,
 	}
+	r.QueueBytes = min(c.BufferMemory, replica.QueueBytesMax)
 	if strings.HasSuffix(c.RaftListen, ":0") {
 		r.RaftAdvertise = c.RaftAdvertise // the port is known once it is open
 	}
@@ -133,7 +140,7 @@ func (c *Config) serverConfig(advertised Addrs, clientTLS *secure.Identity) serv
 		NotifyKeyspaceEvents: c.NotifyKeyspaceEvents, MemoryMax: uint64(c.MaxMemory), Profiles: c.Pprof, DataDir: c.DataDir, Log: c.Log,
 		Advertised: advertised.Shared, Sentinels: advertised.Sentinel, SentinelNames: c.SentinelNames, Heartbeat: c.Heartbeat,
 		ExactAddresses: len(c.Advertise) > 0, JoinSettings: c.JoinSettings, RedisMode: c.RedisMode,
-		ACLFile: c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSCertificateUsers, Audit: c.Audit,
+		ACLFile: c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSCertificateUsers, Audit: c.Audit, BufferMemory: c.BufferMemory,
 	}
 	if c.TLS.CA != "" {
 		s.VerifyClient = clientTLS.Verifies

@@ -149,7 +149,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.AnswerWait, defaultAnswerWait)
 	setDefault(&c.EntriesInFlight, defaultEntriesInFlight)
 	setDefault(&c.BatchesInFlight, min(c.EntriesInFlight+spareBatches, producer.SeatBatchesMax))
-	setDefault(&c.QueueBytes, defaultQueueBytes)
+	setDefault(&c.QueueBytes, QueueBytesMax)
 	setDefault(&c.QueueCommands, defaultQueueCommands)
 	if c.OnEvents == nil {
 		c.OnEvents = func([]fsm.Event) {}

@@ -16,7 +16,6 @@ const (
 	defaultAnswerWait      = 10 * time.Second
 	defaultSnapshotBytes   = 64 << 20
 	defaultEntriesInFlight = 1
-	defaultQueueBytes      = 256 << 20
 	defaultQueueCommands   = 200_000
 	// spareBatches is how many batches a node may have in flight beyond one for each entry: the next entry takes them.
 	spareBatches = 2
@@ -28,6 +27,8 @@ const (
 	LeaderPriorityMax = 100
 	// RepliesMax is the default of Config.ReplyMemory: the size of the largest reply.
 	RepliesMax = 256 << 20
+	// QueueBytesMax is the default of Config.QueueBytes.
+	QueueBytesMax = 256 << 20
 	// TokenFloorMax limits Config.TokenFloor.
 	TokenFloorMax = membership.TokenFloorMax
 	// SubscriberLease is how long a node may serve subscribers after the beginning of a successful ConfirmContact.

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net"
 	"sync/atomic"
@@ -15,6 +16,9 @@ import (
 // Totals counts what all connections of a node transfer and hold. Each field may be read
 // at any time.
 type Totals struct {
+	// Limit, if not 0, lowers the bound of OutputHeld to so many bytes, and that of InputHeld to twice as many. It must not change.
+	Limit int64
+
 	BytesRead    atomic.Int64
 	BytesWritten atomic.Int64
 	// InputHeld is how many bytes the node keeps for requests that are still arriving or being
@@ -28,6 +32,12 @@ type Totals struct {
 	// took, as UnixNano.
 	pipelineClosed atomic.Int64
 }
+
+// InputMax returns the bound of InputHeld: InputHeldMax, or less by Limit. Pipelines whose clients don't read may take half of it.
+func (t *Totals) InputMax() int64 { return min(InputHeldMax, cmp.Or(2*t.Limit, InputHeldMax)) }
+
+// outputMax returns the bound of OutputHeld.
+func (t *Totals) outputMax() int64 { return min(unreadTotalMax, cmp.Or(t.Limit, unreadTotalMax)) }
 
 // Config is what a Conn needs to know of its server. All fields but TLS are required.
 // The functions may be called from any goroutine.

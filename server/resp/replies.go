@@ -136,7 +136,7 @@ func (w *replyWriter) queue(b []byte) {
 // too far behind, those are closed that have more pending than one write takes.
 func (w *replyWriter) tooSlow(n int) bool {
 	total := len(w.pending) + len(w.deferred) + n
-	if total > writeChunk && w.totals.OutputHeld.Load()+int64(n) > unreadTotalMax {
+	if total > writeChunk && w.totals.OutputHeld.Load()+int64(n) > w.totals.outputMax() {
 		return true
 	}
 	if total <= UnreadSoftMax {

@@ -259,7 +259,7 @@ func (r *requestReader) makeRoom() error {
 		// otherwise each of many arguments would copy all those before it.
 		size = min(size, max(whole, len(r.buf)*5/4))
 	}
-	if size > readBufferKept && r.totals.InputHeld.Load()+int64(size-len(r.buf)) > InputHeldMax {
+	if size > readBufferKept && r.totals.InputHeld.Load()+int64(size-len(r.buf)) > r.totals.InputMax() {
 		return ProtocolError("too many unfinished commands on this server")
 	}
 	r.resize(size)

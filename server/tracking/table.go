@@ -14,11 +14,12 @@ import (
 // Table is the invalidation table of a node: it has the clients that track keys, and the keys
 // that they may cache.
 type Table struct {
-	mu      sync.Mutex
-	clients map[*Client]*cache
-	keys    map[string]map[*Client]bool
-	bytes   int          // what keys takes, with its clients
-	count   atomic.Int64 // the length of clients, to read without the lock
+	mu       sync.Mutex
+	clients  map[*Client]*cache
+	keys     map[string]map[*Client]bool
+	bytes    int // what keys takes, with its clients
+	bytesMax int
+	count    atomic.Int64 // the length of clients, to read without the lock
 }
 
 // cache is what the table knows of one client; the table's lock guards it.
@@ -34,7 +35,14 @@ type cache struct {
 
 // NewTable returns a Table without clients.
 func NewTable() *Table {
-	return &Table{clients: map[*Client]*cache{}, keys: map[string]map[*Client]bool{}}
+	return &Table{bytesMax: tableBytesMax, clients: map[*Client]*cache{}, keys: map[string]map[*Client]bool{}}
+}
+
+// Limit lowers the bytes that the keys may take.
+func (t *Table) Limit(bytes int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.bytesMax = int(min(bytes, tableBytesMax))
 }
 
 // Enable starts to track keys for a client, or goes on in another mode.
@@ -109,7 +117,7 @@ func (t *Table) readSome(c *Client, keys []string) {
 		if known.keys[key] {
 			continue
 		}
-		for len(t.keys) >= KeysMax || t.bytes > tableBytesMax {
+		for len(t.keys) >= KeysMax || t.bytes > t.bytesMax {
 			for other := range t.keys {
 				t.invalidate(other, nil)
 				break

@@ -19,6 +19,8 @@ import (
 type Config struct {
 	KeyEvents bool // make KeyChanged events
 	ScriptLog func(level int, text string)
+	// ReplayBytes is how much of the log a starting node has read and not yet applied; 0 is 128 MiB.
+	ReplayBytes int
 	// SnapshotBytes is after how many bytes of the log a snapshot is due, or with SnapshotsBySize the least such number.
 	SnapshotBytes   int64
 	SnapshotsBySize bool
@@ -93,7 +95,7 @@ var _ raft.BatchingFSM = (*Machine)(nil)
 // New returns a machine with an empty state.
 func New(c Config) *Machine {
 	m := &Machine{Config: c, slowReads: make(chan struct{}, slowReadsMax), pace: pace{captured: time.Now()}}
-	m.replay = newReplay(c.Context, m.applyOne, c.Spawn)
+	m.replay = newReplay(c.Context, c.ReplayBytes, m.applyOne, c.Spawn)
 	m.deadline.Store(noDeadline)
 	m.install(fsm.New(), c.KeyEvents)
 	return m

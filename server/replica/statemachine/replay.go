@@ -1,13 +1,14 @@
 package statemachine
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
 	"github.com/hashicorp/raft"
 )
 
-// replayBytes is how much of the log a starting node has read and not yet applied.
+// replayBytes is the default of Config.ReplayBytes.
 const replayBytes = 128 << 20
 
 // replay applies the entries that were in the log when the node started, in a goroutine of its own. Raft gives its state
@@ -22,14 +23,15 @@ type replay struct {
 	running bool
 	closed  bool
 
+	limit int    // of bytes
 	until uint64 // index of the last entry in the log at the start
 	apply func(*raft.Log) any
 	spawn func(func())
 }
 
 // newReplay returns a replay that ends with ctx.
-func newReplay(ctx context.Context, apply func(*raft.Log) any, spawn func(func())) *replay {
-	r := &replay{apply: apply, spawn: spawn}
+func newReplay(ctx context.Context, limit int, apply func(*raft.Log) any, spawn func(func())) *replay {
+	r := &replay{limit: cmp.Or(limit, replayBytes), apply: apply, spawn: spawn}
 	r.changed.L = &r.mu
 	context.AfterFunc(ctx, func() {
 		r.mu.Lock()
@@ -57,7 +59,7 @@ func (r *replay) take(logs []*raft.Log) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for r.bytes > replayBytes && !r.closed {
+	for r.bytes > r.limit && !r.closed {
 		r.changed.Wait()
 	}
 	if r.closed {

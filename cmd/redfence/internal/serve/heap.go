@@ -13,7 +13,7 @@ import (
 const heapFloor = 64 << 20
 
 // collectRarely applies heapFloor from now on. GOGC in the environment overrides it, and
-// GOMEMLIMIT holds in any case.
+// the limit of limitHeap holds in any case.
 func collectRarely() {
 	if _, given := os.LookupEnv("GOGC"); given {
 		return

@@ -1,5 +1,5 @@
 // Package serve has `redfence serve` and `redfence health`. It adds to package node what belongs to a process: signals, the log and the
-// audit log, the garbage collector's settings, GOMAXPROCS, and how a crash exits.
+// audit log, the garbage collector's settings, the limit of the cgroup, GOMAXPROCS, and how a crash exits.
 package serve
 
 import (
@@ -55,6 +55,7 @@ terminal was closed.`,
 			if err != nil {
 				c.Log.Warn(err.Error())
 			}
+			fitMemory(&c.Config, cgroupLimit(c.Log), cmd.Flags().Changed)
 			return settings.Print(cmd.Flags(), cmd.OutOrStdout())
 		}
 		if err != nil {
@@ -96,6 +97,8 @@ func run(ctx context.Context, cmd *cobra.Command, c *settings.Serve) error {
 		c.Audit = audit
 	}
 	c.JoinSettings, c.RaftMetrics = c.ForJoin(), true
+	limit := cgroupLimit(c.Log)
+	fitMemory(&c.Config, limit, cmd.Flags().Changed) // after ForJoin: a new member has a limit of its own
 	n, err := node.New(c.Config)
 	if err != nil {
 		return exit.Usagef("%w", err)
@@ -106,6 +109,7 @@ func run(ctx context.Context, cmd *cobra.Command, c *settings.Serve) error {
 	defer audit.close()
 	abortOnCrash(c.Log)
 	collectRarely()
+	limitHeap(limit)
 	signal.Ignore(syscall.SIGPIPE) // a reader of the log that has exited must not take the node with it
 	ctx, stop := exit.OnSignal(ctx)
 	defer stop()

@@ -71,7 +71,7 @@ func NewServe(fs *pflag.FlagSet) *Serve {
 	fs.StringVar(&c.AuditLog, "audit-log", "", "file for the audit log, lines of JSON, or stdout or stderr; empty for none. ACL LOG shows the last entries in any case")
 	fs.IntVar(&c.MaxClients, "maxclients", c.MaxClients, "maximum number of client connections; operators get a few more; 1 to 1000000")
 	fs.DurationVar(&c.Timeout, "timeout", c.Timeout, "time after which an idle connection is closed; 0 for never, else at least 1s")
-	fs.Var((*bytesize.Size)(&c.MaxMemory), "maxmemory", "bytes of records above which commands that need more are refused with OOM; 0 for no limit, else at least 1mb")
+	fs.Var((*bytesize.Size)(&c.MaxMemory), "maxmemory", "bytes of records above which commands that need more are refused with OOM; 0 for no limit, else at least 1mb. If not set, a quarter of the memory limit of the cgroup, if that has one")
 	fs.Var((*bytesize.Size)(&c.ReplyMemory), "reply-memory", "bytes of replies that clients have not read yet, above which large reads wait; at least 16mb")
 	fs.StringVar(&c.NotifyKeyspaceEvents, "notify-keyspace-events", c.NotifyKeyspaceEvents, "keyspace events that this node publishes, with Redis's letters; empty for none")
 	fs.BoolVar(&c.Pprof, "pprof", c.Pprof, "serve /debug/pprof on --http-listen, without a password: it shows what the process does, and can keep it busy")
