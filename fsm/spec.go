@@ -18,7 +18,7 @@ type Flags = command.Flags
 const (
 	Write        = command.Write        // changes the state machine
 	Read         = command.Read         // reads the state machine
-	DenyOOM      = command.DenyOOM      // refused while memory is over its limit
+	DenyOOM      = command.DenyOOM      // refused if it raises the memory above a limit
 	NoScript     = command.NoScript     // refused in scripts
 	NoMulti      = command.NoMulti      // refused in MULTI
 	NoAuth       = command.NoAuth       // allowed before AUTH

@@ -11,7 +11,7 @@ type Flags uint32
 const (
 	Write        Flags = 1 << iota // changes the state machine: always an entry
 	Read                           // reads the state machine: may run beside the log
-	DenyOOM                        // refused while memory is over its limit
+	DenyOOM                        // refused if it raises the memory above a limit
 	NoScript                       // not from scripts
 	NoMulti                        // not queued by MULTI but refused
 	NoAuth                         // allowed before AUTH
