@@ -309,7 +309,11 @@ func TestReplayingNodeIsPassedOver(t *testing.T) {
 	first := c.leader()
 	late := c.another(first)
 	leader, id := c.nodes[first], c.cfgs[late].NodeID
-	do(t, leader, "eval", "redis.log(redis.LOG_WARNING, 'held') return 1", "0")
+	third := c.nodes[c.another(first, late)]
+	eventually(t, 10*time.Second, "the third node is fit", func() bool { return !third.fitness.isUnfit() })
+	third.follower.SendInfo() // the leader has it before the next command
+	do(t, third, "eval", "redis.log(redis.LOG_WARNING, 'held') return 1", "0")
+	eventually(t, 10*time.Second, "the script is in the log", func() bool { return c.nodes[late].raft.LastIndex() == leader.raft.LastIndex() })
 	c.stop(late)
 	held := make(chan struct{})
 	defer close(held)
@@ -319,7 +323,8 @@ func TestReplayingNodeIsPassedOver(t *testing.T) {
 		p, _ := leader.progress.Member(id, leader.raft.Term())
 		return leader.leader.MemberPriority(id) == 1 && p.Index == leader.raft.LastIndex() && time.Since(p.Answered) < time.Second
 	})
-	if next, err := leader.TransferLeadership(t.Context(), ""); err != nil || next == id {
-		t.Errorf("%q leads: %v", next, err)
+	term := leader.raft.Term()
+	if next, err := leader.TransferLeadership(t.Context(), ""); err != nil || next == id || leader.raft.Term() != term+1 {
+		t.Errorf("%q leads %d terms later: %v", next, leader.raft.Term()-term, err)
 	}
 }
