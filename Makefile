@@ -104,6 +104,10 @@ balancer: build ## three nodes behind the HAProxy configuration of docs/operatio
 renewals: build ## every wrong way to renew certificates, on three nodes under load
 	$(call timed,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
 
+.PHONY: neighbors
+neighbors: build ## 50 users renew short leases beside each noisy neighbor of docs/teams.md, at 2 and 30 ms between the nodes: TIME=1m each
+	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run NoisyNeighbors -neighbors $(or $(TIME),1m)
+
 .PHONY: nemesis
 nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped and cut off: FAULTS=40, SEED=, IN_FLIGHT=64
 	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT))
@@ -299,6 +303,7 @@ ci-full: ## the gate with every topology, and renewals, balancer, race-sim, vet-
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
 	$(MAKE) process KILLS=200
 	$(MAKE) nemesis FAULTS=200
+	$(MAKE) neighbors
 	$(GOTEST) -timeout 60m -count=1 -parallel 4 -v ./tests/process -run 'MistakesWithDisks|HarmlessEvents|CutOffRestarts|RestartsOnASlowDisk|RemovedNode|LeftOver' -disks -alarms 12
 	$(MAKE) sim RUNS=5000
 	$(MAKE) explore DEPTH=5

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +20,8 @@ type Network struct {
 	cuts   map[[2]string]bool     // unordered pairs, the lesser id first
 	conns  map[net.Conn][2]string // both sides of what is relayed
 	relays map[*Node]net.Listener
+
+	roundTrip atomic.Int64 // see SetRoundTrip
 }
 
 // StartApart is Start for nodes that a Network connects.
@@ -164,10 +167,10 @@ func (nw *Network) carry(from net.Conn, node *Node) {
 		return
 	}
 	go func() {
-		io.Copy(from, to)
+		nw.forward(from, to)
 		from.Close()
 	}()
-	io.Copy(to, from)
+	nw.forward(to, from)
 }
 
 // greeting reads what a node says first, and who it is (docs/format.md).

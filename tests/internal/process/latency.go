@@ -1,0 +1,48 @@
+package process
+
+import (
+	"bytes"
+	"io"
+	"time"
+)
+
+// SetRoundTrip delays all that the nodes send to one another from now on by half of d.
+func (nw *Network) SetRoundTrip(d time.Duration) { nw.roundTrip.Store(int64(d)) }
+
+// segment is the result of one read, and the time at which it is to be written.
+type segment struct {
+	data []byte
+	due  time.Time
+}
+
+// segmentsMax is how many reads may be on their way, like a TCP window.
+const segmentsMax = 256
+
+// forward copies from src to dst with the network's latency, until either fails. The caller must close src afterwards.
+func (nw *Network) forward(dst io.Writer, src io.Reader) {
+	segments, stop := make(chan segment, segmentsMax), make(chan struct{})
+	defer close(stop)
+	go nw.readSegments(src, segments, stop)
+	for s := range segments {
+		time.Sleep(time.Until(s.due))
+		if _, err := dst.Write(s.data); err != nil {
+			return
+		}
+	}
+}
+
+func (nw *Network) readSegments(src io.Reader, segments chan<- segment, stop <-chan struct{}) {
+	defer close(segments)
+	buf := make([]byte, 256<<10)
+	for {
+		n, err := src.Read(buf)
+		select {
+		case segments <- segment{bytes.Clone(buf[:n]), time.Now().Add(time.Duration(nw.roundTrip.Load()) / 2)}:
+		case <-stop:
+			return
+		}
+		if err != nil {
+			return
+		}
+	}
+}
