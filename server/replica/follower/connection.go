@@ -159,7 +159,7 @@ func (c *connection) sendBatches() {
 			runtime.Gosched() // callers that were just answered may have more for the same batch
 			p.SkipSingleCaller()
 			p.DelayBatch(c.due, c.broken, time.Since(sent), &delay)
-			for b := p.Take(c); b != nil; b = p.Take(c) {
+			for b := p.NextBatch(c); b != nil; b = p.NextBatch(c) {
 				c.Send(wire.Submit{Batch: b})
 				sent = time.Now()
 			}

@@ -27,7 +27,7 @@ func TestWaitForAnsweredCallers(t *testing.T) {
 		}
 	}
 	submit(8)
-	batch := p.Take(route)
+	batch := p.NextBatch(route)
 	submit(5) // other callers, meanwhile
 	answers := make([]fsm.Answer, 8)
 	p.Resolve(&fsm.BatchResult{Producer: 9, Sequence: batch.Sequence, Status: fsm.Done, Answers: answers})
@@ -49,7 +49,7 @@ func TestWaitForAnsweredCallers(t *testing.T) {
 	if notified != 2 {
 		t.Errorf("notified %d times by one more", notified)
 	}
-	if batch = p.Take(route); len(batch.Commands) != 14 {
+	if batch = p.NextBatch(route); len(batch.Commands) != 14 {
 		t.Errorf("%d commands are sent together, want all 14", len(batch.Commands))
 	}
 	// The wait ends also if callers don't come back.
@@ -85,7 +85,7 @@ func TestWaitBeginsAfterTheLastAnswerIsRead(t *testing.T) {
 		for range 8 {
 			submit()
 		}
-		batch := p.Take(signal)
+		batch := p.NextBatch(signal)
 		p.Resolve(&fsm.BatchResult{Producer: 9, Sequence: batch.Sequence, Status: fsm.Done, Answers: make([]fsm.Answer, 8)})
 		go func() {
 			for range 8 {
@@ -146,7 +146,7 @@ func TestSingleCallerIsNotAwaited(t *testing.T) {
 	for want, keys := range map[int][]string{0: {"a"}, 2: {"a", "b"}} {
 		p := newTestProducer(t)
 		p.submitKeys(keys...)
-		batch := p.Take(toLeader)
+		batch := p.NextBatch(toLeader)
 		p.Resolve(&fsm.BatchResult{Producer: 9, Sequence: batch.Sequence, Status: fsm.Done, Answers: make([]fsm.Answer, len(keys))})
 		p.SkipSingleCaller()
 		if missing, _ := p.beginWait(); missing != want {

@@ -22,7 +22,7 @@ func TestUnknownOutcomeIsAnAnswer(t *testing.T) {
 	}()
 	next := func(number uint64, status fsm.BatchStatus, count int) {
 		var x *fsm.Batch
-		eventually(t, 5*time.Second, "a batch", func() bool { x = b.Take(toLeader); return x != nil })
+		eventually(t, 5*time.Second, "a batch", func() bool { x = b.NextBatch(toLeader); return x != nil })
 		if x.Sequence != number {
 			t.Fatalf("batch %d, want %d", x.Sequence, number)
 		}
@@ -50,7 +50,7 @@ func TestRetriedBatchIsUnchanged(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	eventually(t, 5*time.Second, "a batch", func() bool { return b.Take(toLeader) != nil })
+	eventually(t, 5*time.Second, "a batch", func() bool { return b.NextBatch(toLeader) != nil })
 	b.result(1, fsm.Done, 1)
 	eventually(t, 5*time.Second, "the rest", func() bool {
 		b.mu.Lock()

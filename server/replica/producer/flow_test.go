@@ -23,7 +23,7 @@ func (b *testProducer) submitAs(user string, n int, text string) {
 
 // takeAll returns all batches that may be in flight.
 func (b *testProducer) takeAll() (batches []*fsm.Batch) {
-	for x := b.Take(toLeader); x != nil; x = b.Take(toLeader) {
+	for x := b.NextBatch(toLeader); x != nil; x = b.NextBatch(toLeader) {
 		batches = append(batches, x)
 	}
 	return batches
@@ -67,7 +67,7 @@ func TestRenewalPassesEveryFlood(t *testing.T) {
 			}
 			for i, user := range users {
 				b.submitAs(user, 1, fmt.Sprintf("evalsha renew 1 lock%d", i))
-				if x := b.Take(toLeader); x == nil || len(x.Commands) != 1 || x.Clients[0].User != user {
+				if x := b.NextBatch(toLeader); x == nil || len(x.Commands) != 1 || x.Clients[0].User != user {
 					t.Fatalf("renewal %d, of user %s, is not sent at once", i, user)
 				}
 			}

@@ -103,7 +103,7 @@ func (w *orderWorld) newCall() {
 }
 
 func (w *orderWorld) send() {
-	if x := w.Take(toLeader); x != nil {
+	if x := w.NextBatch(toLeader); x != nil {
 		w.sent = append(w.sent, x)
 	}
 }

@@ -67,7 +67,7 @@ func (b *testProducer) answer(x *fsm.Batch, deferred func(*fsm.Command) bool) (r
 func (b *testProducer) take(want string) *fsm.Batch {
 	b.t.Helper()
 	synctest.Wait()
-	x := b.Take(toLeader)
+	x := b.NextBatch(toLeader)
 	var got []string
 	for i := 0; x != nil && i < len(x.Commands); i++ {
 		got = append(got, label(&x.Commands[i]))
@@ -259,7 +259,7 @@ func TestLongQueue(t *testing.T) {
 	}
 	for i := range n {
 		submit("set other o")
-		ran := b.answer(b.Take(toLeader), nil)
+		ran := b.answer(b.NextBatch(toLeader), nil)
 		if len(ran) != 2 || !slices.ContainsFunc(ran, func(c fsm.Command) bool { return label(&c) == strconv.Itoa(i) }) {
 			t.Fatalf("batch %d has %v", i, ran)
 		}

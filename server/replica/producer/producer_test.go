@@ -63,7 +63,7 @@ func (b *testProducer) submitKeys(names ...string) []*request {
 func (b *testProducer) wantBatch(want string) {
 	b.t.Helper()
 	got := ""
-	if x := b.Take(toLeader); x != nil {
+	if x := b.NextBatch(toLeader); x != nil {
 		got = fmt.Sprint(x.Sequence, ":")
 		if x.Cancel {
 			got += "!"

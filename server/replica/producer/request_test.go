@@ -24,7 +24,7 @@ func TestLateResultReachesNoOtherCaller(t *testing.T) {
 				}
 			}()
 			synctest.Wait()
-			return p.Take(toLeader)
+			return p.NextBatch(toLeader)
 		}
 		for range 20 {
 			ctx, cancel := context.WithCancel(t.Context())

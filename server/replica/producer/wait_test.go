@@ -19,7 +19,7 @@ func TestAbandonedWaitIsAcknowledged(t *testing.T) {
 	}
 	b.wantBatch("1:l")
 	b.closeWait(w, true)
-	x := b.Take(toLeader)
+	x := b.NextBatch(toLeader)
 	if x == nil || x.Sequence != 2 || x.Cancel || len(x.AckedRequests) != 1 || x.AckedRequests[0] != w.requestID {
 		t.Fatalf("the next batch is %+v", x)
 	}
@@ -27,7 +27,7 @@ func TestAbandonedWaitIsAcknowledged(t *testing.T) {
 	b.ClearRoute(toLeader)
 	b.SetRoute(toLeader)
 	b.wantBatch("1:l")
-	if again := b.Take(toLeader); len(again.AckedRequests) != 1 || again.Cancel {
+	if again := b.NextBatch(toLeader); len(again.AckedRequests) != 1 || again.Cancel {
 		t.Fatalf("the retried batch is %+v", again)
 	}
 }
