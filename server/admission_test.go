@@ -1,12 +1,17 @@
 package server
 
 import (
+	"crypto/tls"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/secure"
+	"github.com/redfence/redfence/server/secure/securetest"
 )
 
 const (
@@ -136,4 +141,30 @@ func TestConnectionQuota(t *testing.T) {
 	dial(t, ts.addr).refused("PING", "-ERR max number of clients reached for user 'default'")
 	dial(t, ts.addr).want("ACL SETUSER app maxclients=2", saidOK)
 	dialUser(t, ts.addr, "app").want("SET k v", saidOK)
+}
+
+func TestConnectionQuotaOfACertificate(t *testing.T) {
+	ca, err := securetest.New(t.TempDir(), "ca")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := ca.Issue("app", time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, err := secure.Open(files, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, err := secure.Outgoing(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.InsecureSkipVerify = true
+	ts := serveFake(t, Config{CertificateUsers: true})
+	addr := listenWith(t, func(ln net.Listener) error { return ts.ServeTLS(ln, fsm.SharedSpace, id.ForServer(false)) })
+	dialApp := func() *peer { return dialAs(t, addr, func(c net.Conn) net.Conn { return tls.Client(c, config) }) }
+	dial(t, ts.addr).want("ACL SETUSER app on ~* +@lock maxclients=1", saidOK)
+	dialApp().want("SET k v", saidOK)
+	dialApp().refused("SET k v", "-ERR max number of clients reached for user 'app'")
 }

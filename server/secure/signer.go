@@ -9,7 +9,7 @@ import (
 // signing has a place for each signature that is made at once. A signature is most of what a
 // handshake costs: a crowd of clients that connect together would keep every processor for
 // seconds, and with them the log, heartbeats and the clients that are there.
-var signing = make(chan struct{}, max(1, runtime.NumCPU()/2))
+var signing = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 
 // patientSigner waits for its turn.
 type patientSigner struct{ crypto.Signer }

@@ -68,6 +68,10 @@ func TestFullNodeFitsItsCgroup(t *testing.T) {
 	for first := 0; first < keys; first += 500 {
 		_ = write(first) // the last ones may get OOM
 	}
+	process.Until(t, "a snapshot is written", func() bool {
+		snapshots, _ := os.ReadDir(filepath.Join(n.Dir, "snapshots"))
+		return len(snapshots) > 0
+	})
 	t.Logf("%d keys took %d MiB", keys, peak(n)>>20)
 	n.Kill()
 	n.Start()
