@@ -55,7 +55,7 @@ func awaitsUpgrade(refusal string) bool {
 
 // latestUsers returns the users that the cluster has now.
 func (c *session) latestUsers() (*acl.Users, reply.Value) {
-	if err := c.server.backend.CatchUp(c.server.ctx); err != nil {
+	if err := c.server.catchUpNow(c.server.ctx); err != nil {
 		return nil, errorReply(err)
 	}
 	return c.server.backend.Users(), reply.Value{}
