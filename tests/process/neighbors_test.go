@@ -43,8 +43,8 @@ func TestNoisyNeighbors(t *testing.T) {
 
 func liveBeside(t *testing.T, noisy []neighbor, roundTrip, duration time.Duration) {
 	c, network := process.StartApart(t, 3, "--maxmemory", "64mb", "--maxclients", "500")
-	network.SetRoundTrip(roundTrip)
 	defineUsers(t, c, noisy)
+	network.SetRoundTrip(roundTrip)
 	quiet := make([]*quietUser, quietUsers)
 	var starting, renewing sync.WaitGroup
 	for i := range quiet {
@@ -80,7 +80,7 @@ func quietName(i int) string { return "quiet" + strconv.Itoa(i) }
 
 // defineUsers creates all users. Only among several neighbors has the one that leaks keys a quota: the others need memory for their bugs.
 func defineUsers(t *testing.T, c *process.Cluster, noisy []neighbor) {
-	pipe := c.Nodes[0].Redis().Pipeline()
+	pipe := c.Leader().Redis().Pipeline()
 	define := func(user string) {
 		pipe.Do(t.Context(), anys(fmt.Sprintf("ACL SETUSER %[1]s on >secret ~%[1]s:* &%[1]s:* +@lock +@read +info", user))...)
 	}

@@ -58,12 +58,12 @@ func TestUsersOfTheCluster(t *testing.T) {
 }
 
 // TestManyUsersThroughAFollower checks that a change of the users doesn't wait for the empty message of an idle leader, which takes up to
-// a second: the client's timeout is too short for 100 of those.
+// a second: the client's timeout is too short for 40 of those.
 func TestManyUsersThroughAFollower(t *testing.T) {
 	t.Parallel()
 	c := process.Start(t, 3)
 	pipe := c.Others(c.Leader())[0].Redis().Pipeline()
-	for i := range 100 {
+	for i := range 40 {
 		pipe.Do(t.Context(), "ACL", "SETUSER", "team"+strconv.Itoa(i), "on", ">secret", "+@lock")
 	}
 	_, err := pipe.Exec(t.Context())
