@@ -31,7 +31,7 @@ const (
 	readBufferMin  = 4 << 10
 	readBufferKept = 64 << 10
 	// gatherMax is how many bytes of a pipeline are read before the first of them are executed, and gatherTime how long they may take to
-	// arrive. Pipelines are not gathered while Totals.InputHeld is above gatherHeldMax.
+	// arrive. While Totals.InputHeld is above gatherHeldMax only readBufferKept bytes are, which it doesn't count.
 	gatherMax     = 1 << 20
 	gatherTime    = 2 * time.Millisecond
 	gatherHeldMax = 8 << 20

@@ -200,13 +200,17 @@ func (r *requestReader) read() error {
 // gather reads the rest of a pipeline after a read of n bytes, since each part that is returned by itself takes a log entry. It waits
 // only if the read has stopped short of what the client sent, and for gatherTime at most. The next read repeats an error.
 func (r *requestReader) gather(n int) {
-	for first := true; r.framer.authenticated && r.stoppedShort(n) && r.totals.InputHeld.Load() < gatherHeldMax; first = false {
+	limit := gatherMax
+	if r.totals.InputHeld.Load() >= gatherHeldMax {
+		limit = readBufferKept
+	}
+	for first := true; r.framer.authenticated && r.end-r.start < limit && r.stoppedShort(n); first = false {
 		if first {
 			r.deadlineSet = true
 			r.conn.SetReadDeadline(time.Now().Add(gatherTime))
 		}
 		before := r.end - r.start
-		if full, err := r.readAhead(gatherMax); full || err != nil {
+		if full, err := r.readAhead(limit); full || err != nil {
 			return
 		}
 		n = r.end - r.start - before
@@ -216,7 +220,7 @@ func (r *requestReader) gather(n int) {
 // stoppedShort reports whether more is likely to follow a read of n bytes: it has ended within a line, or with the buffer or a full TLS
 // record.
 func (r *requestReader) stoppedShort(n int) bool {
-	return r.end-r.start < gatherMax && (r.end == len(r.buf) || n == tlsRecordMax || r.buf[r.end-1] != '\n')
+	return r.end == len(r.buf) || n == tlsRecordMax || r.buf[r.end-1] != '\n'
 }
 
 // readAhead reads once more while the returned requests are being answered. It returns full at

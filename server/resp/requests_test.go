@@ -178,3 +178,19 @@ func TestPipelineIsReadInFewParts(t *testing.T) {
 		}
 	}
 }
+
+// TestPipelineIsGatheredBesideLargeValues: the buffers of other clients don't split a pipeline of renewals into dozens of entries.
+func TestPipelineIsGatheredBesideLargeValues(t *testing.T) {
+	pipeline := []byte(strings.Repeat(string(multibulk([]string{"LOCK.EXTEND", "job:0000", strings.Repeat("o", 75), "30000"})), 1000))
+	r := requestReader{
+		conn: &chunks{size: len(pipeline), rest: pipeline}, totals: new(Totals), framer: framer{authenticated: true},
+		idleTimeout: func() time.Duration { return 0 }, closing: func() bool { return false },
+	}
+	r.totals.InputHeld.Store(InputHeldMax)
+	for n, parts := 0, 1; n < 1000; parts++ {
+		reqs, err := r.next(nil)
+		if n += len(reqs); err != nil || parts > 3 {
+			t.Fatalf("%d requests in %d parts: %v", n, parts, err)
+		}
+	}
+}

@@ -103,6 +103,8 @@ func runNeighbors(t *testing.T, c *process.Cluster, noisy []neighbor, duration t
 	<-time.After(duration)
 	for i, n := range noisy {
 		process.UntilWithin(t, 2*time.Minute, "the bug of "+n.user+" has its effect", func() bool { return effects[i].Load() > 0 })
+	}
+	for i, n := range noisy {
 		t.Logf("%s: %d times", n.user, effects[i].Load())
 	}
 }

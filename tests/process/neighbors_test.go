@@ -91,7 +91,7 @@ func defineUsers(t *testing.T, c *process.Cluster, noisy []neighbor) {
 		define(n.user)
 	}
 	if len(noisy) > 1 {
-		pipe.Do(t.Context(), "ACL", "SETUSER", "keys", "maxmemory=16mb")
+		pipe.Do(t.Context(), "ACL", "SETUSER", "keys", "maxmemory=8mb")
 	}
 	_, err := pipe.Exec(t.Context())
 	check(t, err)
