@@ -152,6 +152,8 @@ const (
 	// length up to which a string may grow there.
 	ReleaseRoom   = 1 << 10
 	ShortValueMax = 32
+	// sideLeaseMillisMax is the longest lease of a key that a release which frees nothing may create there.
+	sideLeaseMillisMax = 300_000
 
 	// idleClients is how many clients that hold nothing any more are remembered.
 	idleClients = 1024

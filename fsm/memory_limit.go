@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/command"
+	"github.com/redfence/redfence/fsm/internal/lease"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/bytesize"
@@ -64,13 +65,15 @@ func (c *call) checkMemory(start savepoint) reply.Value {
 // is for, nil for the whole cluster.
 //
 // A short string may gain digits, as the counter of a semaphore does. And a command that gives something up may store ReleaseRoom bytes
-// on the side: redis-py-lock pushes a signal to a list, and Redisson remembers its reply in a key. It must have removed a key, made one
-// smaller, or counted down the holds in a hash with a lease. Above the limit none of these can be made anew, which bounds the excess.
+// on the side: redis-py-lock pushes a signal to a list, and Redisson remembers its reply in a key. It must have removed a key or made one
+// smaller. Or it has counted down the holds in a hash with a lease; a rate limiter does that without end, so then all that grows must be a
+// new key that expires soon.
 func (s *State) fitsRelease(start savepoint, risen int64, of *account) bool {
 	if risen > ReleaseRoom+KeyMax {
 		return false
 	}
-	var digits, room int64
+	var digits, room, briefRoom int64
+	brief := true
 	seen := map[place]bool{}
 	for _, ch := range s.undo[start.changes:] {
 		if ch.db == nil || seen[place{ch.db.order, ch.key}] {
@@ -78,13 +81,21 @@ func (s *State) fitsRelease(start savepoint, risen int64, of *account) bool {
 		}
 		seen[place{ch.db.order, ch.key}] = true
 		old, fresh := s.live(ch.old), ch.db.keys.Get(ch.key)
+		side := ReleaseRoom + int64(len(ch.key)) // the name of the key on the side often contains that of the lock
 		switch {
+		case fresh != nil && grows(old, fresh):
+			brief = brief && old == nil && fresh.deadline <= lease.After(s.clock.now, sideLeaseMillisMax)
 		case old == nil || of != nil && old.client.payer != of.user:
-		case fresh == nil || shrinks(old, fresh) || s.growth.countsDown && old.kind == hashKind && old.leased() && !grows(old, fresh):
-			room = max(room, ReleaseRoom+int64(len(ch.key))) // the name of the key on the side often contains that of the lock
-		case !grows(old, fresh):
+		case fresh == nil || shrinks(old, fresh):
+			room = max(room, side)
+		case s.growth.countsDown && old.kind == hashKind && old.leased():
+			briefRoom = max(briefRoom, side)
+		default:
 			digits += max(0, fresh.bytes()-old.bytes())
 		}
+	}
+	if brief {
+		room = max(room, briefRoom)
 	}
 	return risen <= digits+room
 }

@@ -140,11 +140,12 @@ func TestRenewalsAndReleasesPassLimits(t *testing.T) {
 
 func TestGrowthIsRefused(t *testing.T) {
 	farAbove(t, func(m *tenants, exceed func()) {
-		m.accepts("a", "set k o px 9000", "set n 5", "hset h me 1", "pexpire h 9000", "hset stock x 5", "lock.acquire l o 9000")
+		m.accepts("a", "set k o px 9000", "set n 5", "hset h me 1", "pexpire h 9000", "hset stock x 5", "rpush log x", "lock.acquire l o 9000")
 		exceed()
 		m.refuses("a", "set new o nx px 9000", "lock.acquire new o 9000", "lock.acquire l o 9000 hold 2", "lock.acquire l other 9000 wait 100",
 			"session.open 9000", "append leak x", "hset h you 1", "copy k new", "set k "+strings.Repeat("x", ShortValueMax+1),
 			"pexpire k 9000 ;; set new v px 9000", "incr n ;; set new v", "hincrby h me 1 ;; set new v", "hincrby stock x -1 ;; set new v",
+			"hincrby h me -1 ;; set new v", "hincrby h me -1 ;; set new v ex 301", "hincrby h me -1 ;; rpush log x ;; pexpire log 9000",
 			"del k ;; setrange new 2000 x", "del none ;; set new v", "set tmp v ;; del tmp ;; set new v",
 			`eval "redis.call('del', 'none') redis.pcall('set', 'new', 'v') return 1" 0`, `eval "redis.call('set', 'new', 'v') error('x')" 0`)
 		if m.state.Waiting() != 0 {
