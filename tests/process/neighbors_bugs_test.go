@@ -35,7 +35,9 @@ var neighbors = []neighbor{
 	}},
 	{"sessions", 1, func(t *testing.T, c *redis.Client, _ int64) bool {
 		session := c.Do(t.Context(), "SESSION.OPEN", 600_000).Val()
-		err := pipeline(t, c, 10_000, func(i int) []any { return []any{"LOCK.ACQUIRE", fmt.Sprint("sessions:", i), "o", 0, "SESSION", session} })
+		err := pipeline(t, c, 10_000, func(i int) []any {
+			return []any{"LOCK.ACQUIRE", fmt.Sprint("sessions:", i), "o", 0, "SESSION", session}
+		})
 		return c.Do(t.Context(), "SESSION.CLOSE", session).Err() == nil && err == nil
 	}},
 	{"keys", 3, func(t *testing.T, c *redis.Client, n int64) bool {

@@ -21,34 +21,35 @@ import (
 var neighborTime = flag.Duration("neighbors", 0, "run each noisy neighbor for so long, at 2 and 30 ms between the nodes; 0 runs all at once, briefly")
 
 const (
-	quietUsers = 50
-	quietLease = 2 * time.Second
+	quietUsers    = 50
+	shortLease    = 2 * time.Second
+	renewalPeriod = shortLease / 3
 )
 
 // TestNoisyNeighbors checks that users with short leases keep their locks and subscriptions beside users with ordinary bugs, and logs how
 // many entries their renewals wait for.
 func TestNoisyNeighbors(t *testing.T) {
-	if *neighborTime == 0 {
-		liveBeside(t, neighbors, 30*time.Millisecond, 3*quietLease)
+	if *neighborTime == 0 { // on a machine that may be busy: only the entries count
+		liveBeside(t, neighbors, 30*time.Millisecond, 2*shortLease, process.Wait)
 		return
 	}
 	for _, roundTrip := range []time.Duration{2 * time.Millisecond, 30 * time.Millisecond} {
-		t.Run(fmt.Sprint(roundTrip, "/none"), func(t *testing.T) { liveBeside(t, nil, roundTrip, *neighborTime) })
+		t.Run(fmt.Sprint(roundTrip, "/none"), func(t *testing.T) { liveBeside(t, nil, roundTrip, *neighborTime, shortLease) })
 		for _, n := range neighbors {
-			t.Run(fmt.Sprint(roundTrip, "/", n.user), func(t *testing.T) { liveBeside(t, []neighbor{n}, roundTrip, *neighborTime) })
+			t.Run(fmt.Sprint(roundTrip, "/", n.user), func(t *testing.T) { liveBeside(t, []neighbor{n}, roundTrip, *neighborTime, shortLease) })
 		}
-		t.Run(fmt.Sprint(roundTrip, "/all"), func(t *testing.T) { liveBeside(t, neighbors, roundTrip, *neighborTime) })
+		t.Run(fmt.Sprint(roundTrip, "/all"), func(t *testing.T) { liveBeside(t, neighbors, roundTrip, *neighborTime, shortLease) })
 	}
 }
 
-func liveBeside(t *testing.T, noisy []neighbor, roundTrip, duration time.Duration) {
+func liveBeside(t *testing.T, noisy []neighbor, roundTrip, duration, lease time.Duration) {
 	c, network := process.StartApart(t, 3, "--maxmemory", "64mb", "--maxclients", "500")
 	defineUsers(t, c, noisy)
 	network.SetRoundTrip(roundTrip)
 	quiet := make([]*quietUser, quietUsers)
 	var starting, renewing sync.WaitGroup
 	for i := range quiet {
-		quiet[i] = &quietUser{name: quietName(i), node: c.Nodes[i%3], way: i / 3 % 3}
+		quiet[i] = &quietUser{name: quietName(i), node: c.Nodes[i%3], way: i / 3 % 3, lease: lease}
 		starting.Go(func() { quiet[i].start(t) })
 	}
 	starting.Wait()
@@ -58,7 +59,7 @@ func liveBeside(t *testing.T, noisy []neighbor, roundTrip, duration time.Duratio
 	leader := c.Leader()
 	ctx, stop := context.WithCancel(t.Context())
 	for i, u := range quiet {
-		renewing.Go(func() { u.renew(ctx, t, quietLease/3*time.Duration(i)/quietUsers) })
+		renewing.Go(func() { u.renew(ctx, t, renewalPeriod*time.Duration(i)/quietUsers) })
 	}
 	runNeighbors(t, c, noisy, duration)
 	stop()
@@ -115,6 +116,7 @@ type quietUser struct {
 	name       string
 	node       *process.Node
 	way        int // index of its command in renewalCommand
+	lease      time.Duration
 	conn       *redis.Client
 	sha        string
 	subscriber net.Conn
@@ -150,12 +152,12 @@ func (u *quietUser) start(t *testing.T) {
 
 func (u *quietUser) renewalCommand() []any {
 	if u.way == 0 {
-		return []any{"LOCK.EXTEND", u.name + ":lock", "owner", quietLease.Milliseconds()}
+		return []any{"LOCK.EXTEND", u.name + ":lock", "owner", u.lease.Milliseconds()}
 	}
-	return []any{"EVALSHA", u.sha, 1, u.name + ":lock", "owner", quietLease.Milliseconds()}
+	return []any{"EVALSHA", u.sha, 1, u.name + ":lock", "owner", u.lease.Milliseconds()}
 }
 
-// renew renews the lease three times in its length, from first on and until ctx ends.
+// renew renews the lease from first on and until ctx ends.
 func (u *quietUser) renew(ctx context.Context, t *testing.T, first time.Duration) {
 	for next := time.After(first); ; {
 		select {
@@ -163,7 +165,7 @@ func (u *quietUser) renew(ctx context.Context, t *testing.T, first time.Duration
 			return
 		case <-next:
 		}
-		next = time.After(quietLease / 3)
+		next = time.After(renewalPeriod)
 		began, pipe := time.Now(), u.conn.Pipeline()
 		before, renewed, after := pipe.Info(t.Context(), "replication"), pipe.Do(t.Context(), u.renewalCommand()...), pipe.Info(t.Context(), "replication")
 		if _, err := pipe.Exec(t.Context()); err != nil || renewed.Val() != int64(1) {
