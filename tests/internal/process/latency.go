@@ -24,7 +24,9 @@ func (nw *Network) forward(dst io.Writer, src io.Reader) {
 	defer close(stop)
 	go nw.readSegments(src, segments, stop)
 	for s := range segments {
-		time.Sleep(time.Until(s.due))
+		if latency := time.Until(s.due); latency > 0 {
+			<-time.After(latency)
+		}
 		if _, err := dst.Write(s.data); err != nil {
 			return
 		}
