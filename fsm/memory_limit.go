@@ -21,12 +21,12 @@ type growth struct {
 	before  int64    // State.memory when it began
 	ofUser  int64    // bytes by which the user's memory has risen
 	account *account // of the user; nil until it has changed
-	// The limits that apply. None does to a command without the flag DenyOOM, and only the quota to a script with the flag allow-oom.
+	// The limits that apply. None does to a command that can store nothing new, and only the quota to a script with the flag allow-oom.
 	byQuota, byLimit bool
 	countsDown       bool // HINCRBY has had a negative increment
 }
 
-// note records a command with the flag DenyOOM.
+// note records a command that can store something new.
 func (g *growth) note(spec *row, args []string, allowOOM bool) {
 	g.byQuota, g.byLimit = true, g.byLimit || !allowOOM
 	g.countsDown = g.countsDown || spec.Name == "hincrby" && strings.HasPrefix(args[3], "-")
@@ -50,7 +50,7 @@ func (c *call) checkMemory(start savepoint) reply.Value {
 	if g.account != nil && (waits || g.ofUser > 0) {
 		u := c.user()
 		if u != nil && u.MaxMemory() > 0 && g.account.bytes > u.MaxMemory() && (waits || !s.fitsRelease(start, g.ofUser, g.account)) {
-			return quotaExceeded(u.Name, g.account.bytes-g.ofUser, u.MaxMemory())
+			return quotaExceeded(u.Name, g.account.bytes-g.ofUser, g.ofUser, u.MaxMemory())
 		}
 	}
 	if g.byLimit && s.memoryMax > 0 && uint64(s.memory) > s.memoryMax {
@@ -103,10 +103,10 @@ func (s *State) fitsRelease(start savepoint, risen int64, of *account) bool {
 // shrinks reports whether fresh needs less memory than old, and can't return to the size of old above a limit.
 func shrinks(old, fresh *record) bool { return grows(fresh, old) }
 
-func quotaExceeded(user string, used, quota int64) reply.Value {
+func quotaExceeded(user string, used, needed, quota int64) reply.Value {
 	return command.ErrorLine(fmt.Sprintf(
-		"OOM user '%s' would exceed its memory quota of %s (%d bytes in use): delete its keys or give them a lease, or raise the quota by ACL SETUSER %[1]s maxmemory=SIZE",
-		user, bytesize.Size(quota), used))
+		"OOM user '%s' would exceed its memory quota of %s (%d bytes in use, %d more needed): release its locks or delete its keys, or raise the quota by ACL SETUSER %[1]s maxmemory=SIZE",
+		user, bytesize.Size(quota), used, max(0, needed)))
 }
 
 // refusedForMemory returns the answer to a command that checkMemory has refused.

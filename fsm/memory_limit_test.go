@@ -116,6 +116,7 @@ func TestRenewalsAndReleasesPassLimits(t *testing.T) {
 		{true, []string{"hset h me 2", "pexpire h 9000"}, []string{"hset h me 2", releaseWithReply + "h", releaseWithReply + "h"}},
 		{true, []string{"hset f me 1", "hset g me 1"}, []string{"hpexpire f 9000 fields 1 me", "hset f me 1 ;; hpexpire f 9000 fields 1 me"}},
 		{true, []string{"set p o", "set " + long + " o"}, []string{releaseWithSignal + "p signal:p", releaseWithSignal + long + " signal:" + long}},
+		{true, []string{"set from o", "sadd busy me"}, []string{"rename from released:from", "smove busy free me"}},
 		{true, []string{"set permits 9", "set until 1800000000.5"}, []string{"incr permits", "getset until 1800000030.25"}},
 		{true, []string{"zadd sem 1 me", "hset taken 1 x 2 y"}, []string{"zadd sem 2 me", "hdel taken 1 ;; lpush free 1"}},
 		{false, []string{"lock.acquire n o 9000 note x", "lock.acquire s o 9000 shared hold 1", "lock.acquireall o 9000 2 x y"}, []string{
@@ -140,12 +141,13 @@ func TestRenewalsAndReleasesPassLimits(t *testing.T) {
 
 func TestGrowthIsRefused(t *testing.T) {
 	farAbove(t, func(m *tenants, exceed func()) {
-		m.accepts("a", "set k o px 9000", "set n 5", "hset h me 1", "pexpire h 9000", "hset stock x 5", "rpush log x", "lock.acquire l o 9000")
+		m.accepts("a", "set k o px 9000", "set n 5", "hset h me 1", "pexpire h 9000", "hset stock x 5", "rpush log x", "sadd s x", "lock.acquire l o 9000")
 		exceed()
 		m.refuses("a", "set new o nx px 9000", "lock.acquire new o 9000", "lock.acquire l o 9000 hold 2", "lock.acquire l other 9000 wait 100",
 			"session.open 9000", "append leak x", "hset h you 1", "copy k new", "set k "+strings.Repeat("x", ShortValueMax+1),
 			"pexpire k 9000 ;; set new v px 9000", "incr n ;; set new v", "hincrby h me 1 ;; set new v", "hincrby stock x -1 ;; set new v",
 			"hincrby h me -1 ;; set new v", "hincrby h me -1 ;; set new v ex 301", "hincrby h me -1 ;; rpush log x ;; pexpire log 9000",
+			"rename k "+strings.Repeat("k", 2000), "smove s "+strings.Repeat("s", 2000)+" x",
 			"del k ;; setrange new 2000 x", "del none ;; set new v", "set tmp v ;; del tmp ;; set new v",
 			`eval "redis.call('del', 'none') redis.pcall('set', 'new', 'v') return 1" 0`, `eval "redis.call('set', 'new', 'v') error('x')" 0`)
 		if m.state.Waiting() != 0 {
@@ -170,7 +172,7 @@ func TestQuotaConcernsItsUser(t *testing.T) {
 	if used > 4096 || used < 3800 {
 		t.Errorf("a has %d bytes", used)
 	}
-	wantText(t, m.send("a", "set another x"), fmt.Sprintf("OOM user 'a' would exceed its memory quota of 4kb (%d bytes in use): ", used))
+	wantText(t, m.send("a", "set another x"), fmt.Sprintf("OOM user 'a' would exceed its memory quota of 4kb (%d bytes in use, ", used))
 
 	// Keys that b doesn't make larger stay charged to a, and each holder of a shared lock is charged to its own user.
 	m.accepts("b", "set job done", "rename job old", "lock.acquire read o2 9000 shared")
