@@ -61,7 +61,7 @@ func shown(word string) string {
 }
 
 func heldTooMuch(limit int) reply.Value {
-	return reply.Err(fmt.Sprintf("ERR too much is queued, watched or listened to: the limit is %d bytes a connection", limit))
+	return reply.Err(fmt.Sprintf("ERR too much is queued, watched or listened to: the limit is %d bytes a connection, or less while the input buffers of the node are full", limit))
 }
 
 // errorReply returns the reply to a command that got an error instead of an answer. If the command

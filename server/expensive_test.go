@@ -273,8 +273,12 @@ func TestHeldIsBounded(t *testing.T) {
 	}
 	p.want("RESET", "+RESET\r\n")
 	empty("after RESET")
-	ts.totals.InputHeld.Store(resp.InputHeldMax)
 	p.do("MULTI")
+	for range 3 { // more than the user's reserve
+		p.write(bulk("GET", long))
+		p.read()
+	}
+	ts.totals.InputHeld.Add(resp.InputHeldMax)
 	p.want("GET k", tooMuch)
 	p.c.Close()
 	eventually(t, func() bool { return ts.sessionCount() == 0 })

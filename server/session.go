@@ -231,6 +231,7 @@ func (c *session) close() {
 	c.endEphemeral()
 	c.subs.Leave()
 	c.stopTracking()
+	c.unreserve(c.reserved)
 	c.conn.Release()
 	close(c.ended)
 	c.setExpiry(nil)
@@ -238,7 +239,6 @@ func (c *session) close() {
 	if c.batch.endWalk != nil {
 		c.batch.endWalk()
 	}
-	c.unreserve(c.reserved)
 	c.server.removeSession(c)
 }
 
@@ -251,11 +251,10 @@ func (c *session) kill() {
 // reserve counts n more bytes that the node keeps for the connection. It returns false if that
 // would exceed the limit of a connection or that of all.
 func (c *session) reserve(n int) bool {
-	if c.reserved+n > c.heldMax() || c.server.totals.InputHeld.Load()+int64(n) > c.server.totals.InputMax() {
+	if c.reserved+n > c.heldMax() || !c.conn.Reserve(n) {
 		return false
 	}
 	c.reserved += n
-	c.server.totals.InputHeld.Add(int64(n))
 	return true
 }
 
@@ -270,5 +269,5 @@ func (c *session) heldMax() int {
 // unreserve frees n bytes of reserve.
 func (c *session) unreserve(n int) {
 	c.reserved -= n
-	c.server.totals.InputHeld.Add(-int64(n))
+	c.conn.Unreserve(n)
 }

@@ -41,6 +41,8 @@ func (c *session) updateClient() {
 		user = ""
 	}
 	c.client = fsm.Client{User: user, Name: truncate(c.name), Addr: truncate(c.addr), Library: truncate(library), Node: c.server.cfg.NodeID}
+	c.conn.SetUser(user)
+	c.replyMemory.SetUser(user)
 }
 
 func truncate(s string) string { return s[:min(len(s), fsm.ClientTextMax)] }

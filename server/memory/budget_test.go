@@ -60,3 +60,27 @@ func TestBudget(t *testing.T) {
 		}
 	})
 }
+
+// TestReserveOfAUser: a user that holds little gets room while another has filled the budget and waits for more.
+func TestReserveOfAUser(t *testing.T) {
+	b, rooms := NewBudget(256<<20), 0
+	b.OnRoom(func() { rooms++ })
+	bad, good := b.Share(), b.Share()
+	bad.Charge(300 << 20)
+	bad.SetUser("bad")
+	good.SetUser("good")
+	if b.HasReserve("bad") || bad.Reserve(1) || !b.HasReserve("") {
+		t.Error("the bytes don't count for the user of the share")
+	}
+	if err := good.Wait(t.Context(), 1<<20); err != nil || !good.Reserve(userReserve) || good.Reserve(1<<20) {
+		t.Errorf("the other user doesn't get exactly its reserve: %v", err)
+	}
+	good.Charge(1 << 20)
+	rooms = 0
+	if good.Release(); rooms != 1 {
+		t.Errorf("OnRoom was called %d times for a user that has its reserve again", rooms)
+	}
+	if bad.Release(); b.Used() != 0 || len(b.byUser) != 0 {
+		t.Errorf("%d bytes are left, and the users %v", b.Used(), b.byUser)
+	}
+}

@@ -31,6 +31,7 @@ type Totals struct {
 	// pipelineClosed is when a connection was last closed for the room that its pipeline
 	// took, as UnixNano.
 	pipelineClosed atomic.Int64
+	users          userTable
 }
 
 // InputMax returns the bound of InputHeld: InputHeldMax, or less by Limit. Pipelines whose clients don't read may take half of it.
@@ -64,6 +65,7 @@ type Conn struct {
 	cfg         Config
 	conn        net.Conn     // the socket, with TLS if there is any, that notices clients who take no replies
 	socket      syscall.Conn // nil if the connection isn't one of the system's
+	user        *userTotals
 	requests    requestReader
 	replies     replyWriter
 	encoder     encoder
@@ -74,14 +76,15 @@ type Conn struct {
 // NewConn returns a Conn for a client that has connected. It speaks RESP2 first, and
 // limits requests as before AUTH.
 func NewConn(nc net.Conn, cfg Config) *Conn {
-	c := &Conn{cfg: cfg, interrupted: make(chan struct{}, 1)}
+	c := &Conn{cfg: cfg, user: cfg.Totals.users.join(""), interrupted: make(chan struct{}, 1)}
 	c.socket, _ = nc.(syscall.Conn)
 	c.conn = &stallConn{Conn: direct.Conn(nc), client: c} // direct.Conn makes system calls at less cost
 	if cfg.TLS != nil {
 		c.conn = secure.Server(nc, c.conn, cfg.TLS)
 	}
 	c.requests = requestReader{conn: c.conn, totals: cfg.Totals, idleTimeout: cfg.IdleTimeout, keepIdle: cfg.KeepIdle, closing: cfg.Closing}
-	c.replies.init(c.conn, cfg.Totals)
+	c.requests.held = holding{node: &cfg.Totals.InputHeld, user: &c.user.input}
+	c.replies.init(c.conn, cfg.Totals, c.user)
 	c.encoder.out = &c.replies
 	c.SetProtocol(2)
 	return c
@@ -152,4 +155,5 @@ func (c *Conn) Close() { c.replies.close() }
 func (c *Conn) Release() {
 	c.Close()
 	c.requests.release()
+	c.cfg.Totals.users.leave(c.user)
 }

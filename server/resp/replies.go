@@ -36,10 +36,11 @@ type replyWriter struct {
 
 	conn   net.Conn
 	totals *Totals
+	held   holding // of Totals.OutputHeld
 }
 
-func (w *replyWriter) init(conn net.Conn, totals *Totals) {
-	w.conn, w.totals = conn, totals
+func (w *replyWriter) init(conn net.Conn, totals *Totals, user *userTotals) {
+	w.conn, w.totals, w.held = conn, totals, holding{node: &totals.OutputHeld, user: &user.output}
 	w.changed.L = &w.mu
 }
 
@@ -95,7 +96,7 @@ func (w *replyWriter) queueDeferred() {
 		return
 	}
 	w.queue(w.deferred)
-	w.totals.OutputHeld.Add(-int64(cap(w.deferred)))
+	w.held.add(-int64(cap(w.deferred)))
 	w.deferred = nil
 	w.changed.Broadcast()
 }
@@ -114,7 +115,7 @@ func (w *replyWriter) push(b []byte) bool {
 	if w.partial {
 		before := cap(w.deferred)
 		w.deferred = append(w.deferred, b...)
-		w.totals.OutputHeld.Add(int64(cap(w.deferred) - before))
+		w.held.add(int64(cap(w.deferred) - before))
 		return true
 	}
 	w.queue(b)
@@ -128,15 +129,15 @@ func (w *replyWriter) queue(b []byte) {
 		before := cap(w.pending)
 		w.pending = append(w.pending, b...)
 		w.queued += int64(len(b))
-		w.totals.OutputHeld.Add(int64(cap(w.pending) - before))
+		w.held.add(int64(cap(w.pending) - before))
 	}
 }
 
 // tooSlow reports whether n more bytes must not be queued. When all clients together are
-// too far behind, those are closed that have more pending than one write takes.
+// too far behind, those are closed that have more pending than one write takes, unless their user holds little.
 func (w *replyWriter) tooSlow(n int) bool {
 	total := len(w.pending) + len(w.deferred) + n
-	if total > writeChunk && w.totals.OutputHeld.Load()+int64(n) > w.totals.outputMax() {
+	if total > writeChunk && !w.held.fits(int64(n), w.totals.outputMax()) {
 		return true
 	}
 	if total <= UnreadSoftMax {
@@ -179,7 +180,7 @@ func (w *replyWriter) step() {
 	b := w.pending
 	w.pending = nil
 	w.writeConn(b)
-	w.totals.OutputHeld.Add(-int64(cap(b)))
+	w.held.add(-int64(cap(b)))
 }
 
 // writeConn writes b without the lock, which is held before and after.
@@ -206,7 +207,7 @@ func (w *replyWriter) fail(err error) {
 		w.err = err
 		w.conn.Close()
 	}
-	w.totals.OutputHeld.Add(-int64(cap(w.pending) + cap(w.deferred)))
+	w.held.add(-int64(cap(w.pending) + cap(w.deferred)))
 	w.pending, w.deferred = nil, nil
 	w.changed.Broadcast()
 }

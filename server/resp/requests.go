@@ -28,6 +28,7 @@ type requestReader struct {
 
 	// What Totals.InputHeld counts for this connection: the bytes beyond readBufferKept.
 	totals       *Totals
+	held         holding
 	heldBuffer   int64 // in buf
 	heldRequests int64 // in the requests that were returned last
 
@@ -148,7 +149,7 @@ func (r *requestReader) detach(b []byte) []byte {
 
 // holdRequests changes how many bytes Totals.InputHeld counts for returned requests.
 func (r *requestReader) holdRequests(size int64) {
-	r.totals.InputHeld.Add(size - r.heldRequests)
+	r.held.add(size - r.heldRequests)
 	r.heldRequests = size
 }
 
@@ -263,7 +264,7 @@ func (r *requestReader) makeRoom() error {
 		// otherwise each of many arguments would copy all those before it.
 		size = min(size, max(whole, len(r.buf)*5/4))
 	}
-	if size > readBufferKept && r.totals.InputHeld.Load()+int64(size-len(r.buf)) > r.totals.InputMax() {
+	if size > readBufferKept && !r.held.fits(int64(size-len(r.buf)), r.totals.InputMax()) {
 		return ProtocolError("too many unfinished commands on this server")
 	}
 	r.resize(size)
@@ -277,13 +278,13 @@ func (r *requestReader) resize(size int) {
 	r.start = 0
 	r.buf = buf
 	held := int64(max(0, size-readBufferKept))
-	r.totals.InputHeld.Add(held - r.heldBuffer)
+	r.held.add(held - r.heldBuffer)
 	r.heldBuffer = held
 }
 
 // release frees what the reader holds.
 func (r *requestReader) release() {
 	r.holdRequests(0)
-	r.totals.InputHeld.Add(-r.heldBuffer)
+	r.held.add(-r.heldBuffer)
 	r.heldBuffer, r.buf, r.start, r.end = 0, nil, 0, 0
 }

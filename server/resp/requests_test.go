@@ -29,13 +29,19 @@ func (c *chunks) Read(b []byte) (int, error) {
 
 func (c *chunks) SetReadDeadline(time.Time) error { return nil }
 
-// readAll returns the requests in input, and the error behind them.
-func readAll(input []byte, size int) (reqs []Request, err error) {
-	r := requestReader{
-		conn: &chunks{rest: input, size: size}, totals: new(Totals),
+// newTestReader returns the reader of a connection that has logged in.
+func newTestReader(conn net.Conn) *requestReader {
+	totals := new(Totals)
+	return &requestReader{
+		conn: conn, totals: totals, held: holding{node: &totals.InputHeld, user: &totals.users.join("").input},
 		idleTimeout: func() time.Duration { return 0 }, closing: func() bool { return false },
 		framer: framer{authenticated: true},
 	}
+}
+
+// readAll returns the requests in input, and the error behind them.
+func readAll(input []byte, size int) (reqs []Request, err error) {
+	r := newTestReader(&chunks{rest: input, size: size})
 	defer r.release()
 	for {
 		more, err := r.next(nil)
@@ -133,10 +139,7 @@ func TestHeldInputIsReleased(t *testing.T) {
 	for _, empty := range []string{"\r\n", "*0\r\n", "*-1\r\n"} {
 		last := len(empty) - 1
 		conn := &pieces{rest: slices.Repeat([]string{large + empty[:last], empty[last:], large}, 10)}
-		r := requestReader{
-			conn: conn, totals: new(Totals), framer: framer{authenticated: true},
-			idleTimeout: func() time.Duration { return 0 }, closing: func() bool { return false },
-		}
+		r := newTestReader(conn)
 		for err := error(nil); err == nil; {
 			_, err = r.next(nil)
 		}
@@ -154,10 +157,7 @@ func TestPipelineIsReadInFewParts(t *testing.T) {
 		pipeline := []byte(strings.Repeat(string(multibulk([]string{"LOCK.EXTEND", "job:0000", strings.Repeat("o", length), "30000"})), 1000))
 		for _, piece := range []int{len(pipeline), tlsRecordMax} {
 			conn := &chunks{size: piece}
-			r := requestReader{
-				conn: conn, totals: new(Totals), framer: framer{authenticated: true},
-				idleTimeout: func() time.Duration { return 0 }, closing: func() bool { return false },
-			}
+			r := newTestReader(conn)
 			for range 2 {
 				conn.rest = pipeline
 				parts := 0
@@ -182,10 +182,7 @@ func TestPipelineIsReadInFewParts(t *testing.T) {
 // TestPipelineIsGatheredBesideLargeValues: the buffers of other clients don't split a pipeline of renewals into dozens of entries.
 func TestPipelineIsGatheredBesideLargeValues(t *testing.T) {
 	pipeline := []byte(strings.Repeat(string(multibulk([]string{"LOCK.EXTEND", "job:0000", strings.Repeat("o", 75), "30000"})), 1000))
-	r := requestReader{
-		conn: &chunks{size: len(pipeline), rest: pipeline}, totals: new(Totals), framer: framer{authenticated: true},
-		idleTimeout: func() time.Duration { return 0 }, closing: func() bool { return false },
-	}
+	r := newTestReader(&chunks{size: len(pipeline), rest: pipeline})
 	r.totals.InputHeld.Store(InputHeldMax)
 	for n, parts := 0, 1; n < 1000; parts++ {
 		reqs, err := r.next(nil)

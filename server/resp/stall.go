@@ -95,7 +95,7 @@ func (c *Conn) readWhileStalled() *stalledReader {
 func (r *stalledReader) run() {
 	defer close(r.done)
 	for {
-		full := r.client.cfg.Totals.InputHeld.Load() > r.client.cfg.Totals.InputMax()/2
+		full := !r.client.requests.held.fits(0, r.client.cfg.Totals.InputMax()/2)
 		if !full {
 			var err error
 			if full, err = r.client.requests.readAhead(PipelinesMax); err != nil { // the next read returns the end of the input again

@@ -161,6 +161,7 @@ func (f *follower) answer(m *wire.Read) {
 	ctx, cancel := context.WithTimeout(f.l.Context, f.l.ReadTimeout)
 	defer cancel()
 	share := f.l.Replies.Share()
+	share.SetUser(m.Client.User)
 	defer share.Release()
 	answers, err := f.l.Read(ctx, &m.Client, m.Commands, share)
 	var room *statemachine.NoRoomError

@@ -162,3 +162,16 @@ func TestOneUserNeedsNoTurns(t *testing.T) {
 	}
 	b.wantEmpty()
 }
+
+// TestUnreadRepliesHoldUpOnlyTheirUser checks a renewal whose reply may be large, such as a user's first script.
+func TestUnreadRepliesHoldUpOnlyTheirUser(t *testing.T) {
+	b := newTestProducer(t)
+	unread := b.Replies.Share()
+	unread.SetUser("bad")
+	unread.Charge(1 << 30)
+	b.submitAs("bad", 3, "getex k#")
+	b.submitAs("good", 1, "eval renew 1 lock")
+	if commands, _ := b.entry(); commands["good"] != 1 || commands["bad"] != 0 {
+		t.Errorf("the entry has the commands %v", commands)
+	}
+}

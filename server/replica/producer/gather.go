@@ -1,6 +1,9 @@
 package producer
 
-import "github.com/redfence/redfence/fsm"
+import (
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/memory"
+)
 
 const (
 	// window is the weight of a class that may be in flight before further requests of that class wait. An entry takes all batches that
@@ -13,14 +16,15 @@ const (
 // draft is the next batch while it is filled.
 type draft struct {
 	batch
-	inflight     [classes]int // weight of the batches before it
-	largeReplies bool         // the budget of replies has room for large ones
+	inflight     [classes]int   // weight of the batches before it
+	largeReplies bool           // another batch with large replies may be in flight
+	exhausted    *memory.Budget // the budget of replies if it has no room, else nil
 }
 
 // hasRoomFor returns true if a request may join the batch. Its own weight doesn't matter, so a heavy request can't starve.
 func (d *draft) hasRoomFor(r *request) bool {
 	f := r.flow
-	if f.large && !d.largeReplies {
+	if f.large && (!d.largeReplies || d.exhausted != nil && !d.exhausted.HasReserve(f.user)) {
 		return false
 	}
 	total := d.inflight[f.class] + d.weight[f.class]
@@ -36,7 +40,10 @@ func (p *Producer) newDraft() *draft {
 			large++
 		}
 	}
-	d.largeReplies = !p.Replies.Exhausted() && (large == 0 || large < largeBatchesMax && !p.Replies.HalfUsed())
+	d.largeReplies = large == 0 || large < largeBatchesMax && !p.Replies.HalfUsed()
+	if p.Replies.Exhausted() {
+		d.exhausted = p.Replies
+	}
 	return d
 }
 
