@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"strings"
 	"syscall"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/client"
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
@@ -78,7 +81,17 @@ func (o *options) acquire(ctx context.Context, c *client.Client, name string, si
 	case err != nil && operator.IsLoginRefused(err):
 		return nil, fmt.Errorf("%w %s", err, operator.LoginHint)
 	}
-	return g, err
+	return g, refusalOr(err)
+}
+
+// refusalOr returns the reply of a node that has refused the connection for its limit, else err. The client retries after that reply, and
+// reports it only as a detail of its timeout.
+func refusalOr(err error) error {
+	var refusal redis.Error
+	if errors.As(err, &refusal) && strings.HasPrefix(refusal.Error(), "ERR max number of clients reached") {
+		return refusal
+	}
+	return err
 }
 
 // held returns the error if another client has the lock. With status 0 it has no text, which cron
@@ -93,7 +106,7 @@ func (o *options) held(name string) error {
 // warnIfUnreachable writes a line if no node can be reached during a wait without a limit.
 func warnIfUnreachable(ctx context.Context, c *client.Client, name string) {
 	if err := probe(ctx, c, name, answerTimeout); errors.Is(err, errNoAnswer) && ctx.Err() == nil {
-		fmt.Fprintf(os.Stderr, "redfence: %v; still asking\n", err)
+		fmt.Fprintf(os.Stderr, "redfence: %v; still asking\n", refusalOr(err))
 	}
 }
 

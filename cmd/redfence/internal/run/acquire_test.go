@@ -78,6 +78,18 @@ func TestConflictStatusRequiresARefusal(t *testing.T) {
 	}
 }
 
+// TestConnectionLimitComesFirst checks that a node that refuses the connection is not reported as silent.
+func TestConnectionLimitComesFirst(t *testing.T) {
+	const refusal = "ERR max number of clients reached for user 'billing'"
+	bubble.Test(t, func(t *testing.T) {
+		o := options{ttl: ttlDefault, grace: graceMax, wait: time.Second, conflict: 75}
+		_, err := o.acquire(t.Context(), scriptedClient(t, lockReplies{"-" + refusal + "\r\n", "-" + refusal + "\r\n"}), "door", nil)
+		if err == nil || err.Error() != refusal || exit.StatusOf(err) != exit.Failed {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // scriptedClient returns a client of one scripted node. The test must run in a bubble of virtual time.
 func scriptedClient(t *testing.T, replies lockReplies) *client.Client {
 	node, stop := context.WithCancel(context.Background())
