@@ -135,7 +135,7 @@ const (
 func (g *guide) start(ctx context.Context, st *Status, m *Member) error {
 	s, unread := readJoinSettings(ctx, g.Target)
 	command := serveCommand(m, st.leader().Raft, &s)
-	err := g.progress.Above(func() error { return g.printCommand(m, command, settingsNote(command, &s, unread)) })
+	err := g.progress.Above(func() error { return g.printCommand(m, command, settingsNote(command, &s, unread)+priorityNote(m)) })
 	if err != nil || g.wait == 0 {
 		return err
 	}

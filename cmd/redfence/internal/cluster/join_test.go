@@ -104,3 +104,19 @@ func TestNoSettingIsDroppedSilently(t *testing.T) {
 		}
 	}
 }
+
+// A node that is replaced keeps its own priority, not that of the asked node. The note says so if the leader doesn't know it.
+func TestReplacedNodeKeepsItsPriority(t *testing.T) {
+	s := settings.Join{Node: "n1", Own: map[string]string{settings.PriorityFlag: "2"}}
+	for priority, want := range map[int]string{7: "7", 0: "", -1: ""} {
+		m := &Member{Member: model.Member{Node: "n2", Client: "10.0.0.2:6379", Raft: "10.0.0.2:7379", Priority: priority}}
+		command := serveCommand(m, "10.0.0.1:7379", &s)
+		if got, _ := valueIn(command, settings.PriorityFlag); got != want {
+			t.Errorf("priority %d: %v", priority, command)
+		}
+		note := settingsNote(command, &s, nil) + priorityNote(m)
+		if strings.Contains(note, "joins has 0") != (priority <= 0) || strings.Contains(note, "doesn't know") != (priority < 0) {
+			t.Errorf("priority %d: %s", priority, note)
+		}
+	}
+}

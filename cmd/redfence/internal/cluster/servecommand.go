@@ -47,7 +47,18 @@ func serveCommand(m *Member, join string, s *settings.Join) []string {
 	if m.Client == "" { // it served only a unix socket
 		line = append(line, "--unix-socket", "redfence-"+m.Node+".sock")
 	}
+	if m.Priority > 0 {
+		line = append(line, fmt.Sprintf("--%s=%d", settings.PriorityFlag, m.Priority))
+	}
 	return append(line, flagsFor(m, s)...)
+}
+
+// priorityNote returns a line for a member whose priority is unknown, else "". A leader knows only those of nodes that have followed it.
+func priorityNote(m *Member) string {
+	if m.Priority >= 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nThe leader doesn't know the priority of %s. Add --%s if it had one.", terminal.Safe(m.Node), settings.PriorityFlag)
 }
 
 // settingsNote returns what a command needs beside its flags. unread is the reason why the other nodes' settings are unknown, or nil.
@@ -79,7 +90,7 @@ func settingsNote(command []string, s *settings.Join, unread error) string {
 			note += fmt.Sprintf("\nA node that joins doesn't need %s.", terminal.Safe("--"+name+"="+value))
 		}
 	}
-	if value, given := s.Own[settings.PriorityFlag]; given {
+	if value, given := s.Own[settings.PriorityFlag]; given && !hasFlag(settings.PriorityFlag) {
 		note += fmt.Sprintf("\n%s has %s. The node that joins has 0, unless you add the flag.", terminal.Safe(s.Node), terminal.Safe("--"+settings.PriorityFlag+"="+value))
 	}
 	if len(s.Environment) > 0 {

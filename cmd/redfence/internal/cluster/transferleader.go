@@ -21,7 +21,8 @@ can be asked. It returns when the new leader serves. Commands that come meanwhil
 wait, and are executed once.
 
 A transfer to a node with a lower priority lasts only until a node with a higher
-one takes over again, usually within 10 s. The output says so.`,
+one takes over again: within about 10 s, or after a backoff of up to 5 minutes if
+that node has lost the leadership three times or more within an hour.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			words := []any{"redfence", "transfer"}
@@ -36,7 +37,8 @@ one takes over again, usually within 10 s. The output says so.`,
 			result, text := map[string]any{"leader": leader}, terminal.Safe(fmt.Sprint(leader))+" leads\n"
 			if m := preferredTo(before, fmt.Sprint(leader)); m != nil {
 				result["preferred"] = m.Node
-				text += fmt.Sprintf("%[1]s has the higher --leader-priority %[2]d and takes over while it is healthy, usually within 10 s. "+
+				text += fmt.Sprintf("%[1]s has the higher --leader-priority %[2]d and takes over while it is healthy: within about 10 s, "+
+					"or after a backoff of up to 5 minutes if it has lost the leadership repeatedly.\n"+
 					"To prevent that, stop %[1]s or restart it with a lower priority.\n", terminal.Safe(m.Node), m.Priority)
 			}
 			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, result, text)

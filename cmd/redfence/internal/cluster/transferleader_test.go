@@ -34,7 +34,7 @@ func TestPrioritiesAreShown(t *testing.T) {
 		}
 	}
 	await(`ROLE +PRIORITY .*\nn1 +\w+ +7 .*\nn2 +\w+ +0 `, NewStatus)
-	await(`^n2 leads\nn1 has the higher --leader-priority 7 and takes over`, newTransferLeader, "n2")
+	await(`^n2 leads\nn1 has the higher --leader-priority 7 and takes over .* up to 5 minutes`, newTransferLeader, "n2")
 	await(`"preferred": "n1"`, newTransferLeader, "n2", "--json")
 	await(`^n1 leads\n$`, newTransferLeader, "n1")
 }
