@@ -35,6 +35,8 @@ func ReadACLFile(path string) ([]string, error) {
 			return nil, fail("a line must begin with \"user\" and a name")
 		case known[words[1]] > 0:
 			return nil, fail(fmt.Sprintf("user %s has a line already: line %d", words[1], known[words[1]]))
+		case slices.ContainsFunc(words[2:], beginsComment):
+			return nil, fail("a comment needs a line of its own: after a user's name, # begins a password hash of 64 hexadecimal digits")
 		}
 		if _, err := acl.NewUser(words[1]).With(words[2:], fsm.ACLCommands); err != nil {
 			return nil, fail(err.Error())
@@ -46,6 +48,12 @@ func ReadACLFile(path string) ([]string, error) {
 		return nil, fmt.Errorf("%s has no user", path)
 	}
 	return lines, nil
+}
+
+// beginsComment reports whether a word begins with # and is no attempt at a password hash. A hash with a typo keeps Redis's error.
+func beginsComment(word string) bool {
+	rest, found := strings.CutPrefix(word, "#")
+	return found && (rest == "" || strings.Trim(rest, "0123456789abcdefABCDEF") != "" && len(rest) < 32)
 }
 
 // LeavesOpen reports whether clients of a new cluster with the lines of an ACL file need no password. node is the password in the settings

@@ -165,6 +165,8 @@ func TestACLFile(t *testing.T) {
 		"# nobody\n": "has no user",
 		"user":       ":1: a line must begin with", "\nbilling on": ":2: a line must begin with", "user a on\nuser a off": ":2: user a has a line already: line 1",
 		"user a +nosuch": ":1: Error in ACL SETUSER modifier '+nosuch': Unknown command", "user a (~x": "Unmatched parenthesis",
+		"user a on # billing": ":1: a comment needs a line of its own", "user a on #billing team": ":1: a comment needs a line of its own",
+		"user a on #5e884898": "must be exactly 64 characters",
 	} {
 		if _, err := read(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
