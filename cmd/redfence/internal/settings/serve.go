@@ -51,7 +51,7 @@ func NewServe(fs *pflag.FlagSet) *Serve {
 	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "a number above which the fencing tokens of a new cluster begin, on top of 32768 for each second since 2026. Without it they begin above 32768 for each second since 1970"+RoundedHelp)
 	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, fmt.Sprintf("time without a leader after which a follower starts an election; %s to %s, the same on each node", replica.HeartbeatMin, replica.HeartbeatMax))
 	fs.IntVar(&c.LeaderPriority, "leader-priority", c.LeaderPriority, fmt.Sprintf("preference for this node as the leader, 0 to %d: a leader hands over to a healthy node with a higher one", replica.LeaderPriorityMax))
-	fs.IntVar(&c.EntriesInFlight, "entries-in-flight", c.EntriesInFlight, fmt.Sprintf("uncommitted log entries that a leader has at a time, 1 to %d; the same on each node. Use 64 if the nodes are several milliseconds apart", replica.EntriesInFlightMax))
+	fs.IntVar(&c.EntriesInFlight, "entries-in-flight", c.EntriesInFlight, fmt.Sprintf("uncommitted log entries that a leader has at a time, 1 to %d. Nodes may differ: the value of the leader applies. Use 64 on all nodes if they are several milliseconds apart", replica.EntriesInFlightMax))
 	fs.Var(Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "format of the log: wal or bolt; fixed when the node's data is created")
 	fs.Var((*bytesize.Size)(&c.SnapshotBytes), "snapshot-bytes", "bytes of log after which a snapshot is taken, at least 1mb; 0 for 64mb, or half of the memory that the records take if that is more")
 	fs.StringVar(&c.TLS.Cert, "tls-cert-file", "", "certificate of addresses with tls://, PEM; read again when it changes")
