@@ -170,6 +170,7 @@ func (c *session) writeReplies(replies []pendingReply, unanswered int, answers [
 				stat.failed.Add(1)
 				c.noteError(r.value)
 				c.auditReply(r.spec, r.value)
+				c.server.warnIfOutOfMemory(r.value)
 			}
 		}
 		if !r.silent {

@@ -41,6 +41,7 @@ func redfenceStatus(c *session, _ []string) reply.Value {
 	add("seats", reply.Integer(int64(st.Seats)))
 	add("tokens", reply.Integer(int64(st.Tokens)))
 	add("memory_bytes", reply.Integer(st.Memory))
+	add("maxmemory", reply.Integer(int64(c.server.cfg.MemoryMax)))
 	add("lost_time_ms", reply.Integer(st.LostTime.Milliseconds()))
 	add("locks_without_lease", reply.Integer(int64(countUnleased(st.Counts))))
 	locks := reply.Pairs()

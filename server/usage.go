@@ -79,6 +79,15 @@ func (s *Server) usage(others []string) (out model.Usage) {
 	return out
 }
 
+// warnIfOutOfMemory logs, once a minute, that an error reply is a refusal by --maxmemory. The state doesn't show that: a refused command is
+// rolled back, so the memory stays below the limit.
+func (s *Server) warnIfOutOfMemory(refusal reply.Value) {
+	const text = "commands are refused: maxmemory is reached; redfence top shows the users that take most"
+	if strings.Contains(refusal.Str, "used memory > 'maxmemory'") && s.isWarningDue(text) {
+		s.log.Warn(text, "memory_bytes", s.backend.Status().Memory)
+	}
+}
+
 // redfenceUsage executes REDFENCE USAGE, which `redfence top` reads.
 func redfenceUsage(c *session, _ []string) reply.Value {
 	c.flushBatch()
@@ -90,9 +99,12 @@ func redfenceUsage(c *session, _ []string) reply.Value {
 var (
 	userMemoryMetric = metric{"redfence_user_memory_bytes", "gauge", "user",
 		"Memory of a user's keys and sessions. The 20 users that take most, or most of a quota, have series; the rest are summed as \"other users\"."}
-	userMaxMemoryMetric   = metric{"redfence_user_memory_bytes_max", "gauge", "user", "Memory quota of those users that have one."}
-	userConnectionsMetric = metric{"redfence_user_connections", "gauge", "user", "Connections of those users to this node."}
-	userMaxClientsMetric  = metric{"redfence_user_connections_max", "gauge", "user", "Connection quota of those users that have one."}
+	userMaxMemoryMetric = metric{"redfence_user_memory_bytes_max", "gauge", "user",
+		"Memory quota of a user that has one, for the users in redfence_user_memory_bytes."}
+	userConnectionsMetric = metric{"redfence_user_connections", "gauge", "user",
+		"Connections of a user to this node, for the users in redfence_user_memory_bytes."}
+	userMaxClientsMetric = metric{"redfence_user_connections_max", "gauge", "user",
+		"Connection quota of a user that has one, for the users in redfence_user_memory_bytes."}
 )
 
 // collectUsage emits the metrics of the heaviest users.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -47,11 +48,11 @@ func TestUsageNamesTheCause(t *testing.T) {
 		admin.want("ACL SETUSER "+user+" on >pw ~* +@lock", "+OK\r\n")
 		as(t, ts.addr, user, "pw").want("SET "+user+" x", "+OK\r\n")
 	}
-	admin.want(`ACL SETUSER "<b>\xff" on >pw ~* +@all maxmemory=10000 maxclients=4`, "+OK\r\n")
+	admin.want(`ACL SETUSER "<b>\xff" on >pw ~* +@all maxmemory=10kb maxclients=4`, "+OK\r\n")
 	as(t, ts.addr, `"<b>\xff"`, "pw").want("SETRANGE k 9298 x", ":9299\r\n")
 
 	code, text := get(t, ts.Handler(), "/metrics")
-	for _, want := range []string{"memory_bytes%s 9500\n", "memory_bytes_max%s 10000\n", "connections%s 1\n", "connections_max%s 4\n"} {
+	for _, want := range []string{"memory_bytes%s 9500\n", "memory_bytes_max%s 10240\n", "connections%s 1\n", "connections_max%s 4\n"} {
 		if want = "redfence_user_" + fmt.Sprintf(want, `{user="\"<b>\\xff\""}`); !strings.Contains(text, want) {
 			t.Errorf("/metrics (%d) lacks %s", code, want)
 		}
@@ -59,7 +60,7 @@ func TestUsageNamesTheCause(t *testing.T) {
 	if n := strings.Count(text, "redfence_user_memory_bytes{"); n != UsersInMetrics+1 || !strings.Contains(text, `{user="other users"}`) {
 		t.Errorf("%d series of memory", n)
 	}
-	says(t, look(t, ts, "/cluster"), `"<b>\xff" 9.5 kB 95% of 10 kB 1 25% of 4`, "other users")
+	says(t, look(t, ts, "/cluster"), `"<b>\xff" 9.5 kB 93% of 10kb 1 25% of 4`, "other users")
 
 	if got := as(t, ts.addr, "team1", "pw").do("REDFENCE USAGE"); !strings.HasPrefix(got, "-NOPERM") {
 		t.Errorf("a team reads the usage of others: %q", got)
@@ -79,5 +80,18 @@ func TestUsageAddsNodes(t *testing.T) {
 	got := ts.usage([]string{"", string(reply.Append(nil, reply.Pairs(reply.String("team"), reply.Integer(7), reply.String("was"), reply.Integer(1))))})
 	if want := (model.UserUsage{User: "team", Connections: 8, NodeConnections: 7, MaxClients: 10}); got.Nodes != 2 || len(got.Users) != 3 || got.Users[1] != want || !got.Users[2].Deleted {
 		t.Errorf("got %+v", got)
+	}
+}
+
+// TestMemoryLimitIsLogged checks that refusals by --maxmemory are logged once, and those by a quota not at all.
+func TestMemoryLimitIsLogged(t *testing.T) {
+	var log lines
+	ts := serveFake(t, Config{Log: slog.New(slog.NewTextHandler(&log, nil))})
+	const full = "OOM command not allowed when used memory > 'maxmemory'."
+	for i, refusal := range []string{"OOM user 'a' would exceed its memory quota", full, full} {
+		dial(t, ts.addr).want(fmt.Sprintf(`EVAL "return {err=ARGV[1]}" 0 "%s"`, refusal), "-"+refusal+"\r\n")
+		if n := strings.Count(log.String(), "maxmemory is reached"); n != min(i, 1) {
+			t.Errorf("%d warnings after %q", n, refusal)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
 	"github.com/redfence/redfence/tests/freeport"
 )
@@ -174,12 +176,12 @@ func TestTopNamesUsers(t *testing.T) {
 	defer admin.Close()
 	defer team.Close()
 	if err := errors.Join(
-		admin.Do(t.Context(), "acl", "setuser", "team", "on", ">pw", "~*", "+@lock", "+redfence|status", "maxmemory=1000000", "maxclients=10").Err(),
+		admin.Do(t.Context(), "acl", "setuser", "team", "on", ">pw", "~*", "+@lock", "+redfence|status", "maxmemory=1mb", "maxclients=10").Err(),
 		team.Set(t.Context(), "k", strings.Repeat("x", 900_000), 0).Err(),
 	); err != nil {
 		t.Fatal(err)
 	}
-	if got := output(t, "top", "--interval", "100ms"); !regexp.MustCompile(`(?m)^team .* 90% of .* 1 +10% of 10$`).MatchString(got) {
+	if got := output(t, "top", "--interval", "100ms"); !regexp.MustCompile(`(?m)^team .* 86% of 1mb +1 +10% of 10$`).MatchString(got) {
 		t.Errorf("top: %s", got)
 	}
 	if got := output(t, "top", "--interval", "100ms", "--json"); !strings.Contains(got, `"memory_bytes":900201`) {
@@ -192,6 +194,47 @@ func TestTopNamesUsers(t *testing.T) {
 	}
 	if log, err := admin.ACLLog(t.Context(), 1).Result(); err != nil || len(log) != 1 || log[0].Object != "redfence|usage" || log[0].Count != 1 {
 		t.Errorf("top must be refused once: %+v, %v", log, err)
+	}
+}
+
+// TestTopShowsTheMemoryLimit checks that top shows the total memory and the leader's limit, also when it asks a follower with another one.
+func TestTopShowsTheMemoryLimit(t *testing.T) {
+	limits := map[string]int64{"n1": 1 << 20, "n2": 2 << 20}
+	c := redfencetest.Start(t, 2, func(cfg *node.Config) { cfg.MaxMemory = limits[cfg.NodeID] })
+	leader := &testNode{}
+	leader.Addr = c.Nodes[0].Addr
+	t.Cleanup(leader.Close)
+	if c.Leader() != c.Nodes[0] {
+		leader.do(t, "redfence transfer n1")
+	}
+	leader.do(t, "setrange k 1000000 x")
+	top := []string{"top", "--interval", "100ms", "--addr", c.Nodes[1].Addr}
+	for want, args := range map[string][]string{
+		"\nmemory 1.0 MB, 95% of --maxmemory 1mb\n": top, `"maxmemory":1048576,"memory_bytes":1000`: append(top, "--json"),
+	} {
+		if got := retryOutput(t, want, args...); !strings.Contains(got, want) {
+			t.Errorf("want %q: %s", want, got)
+		}
+	}
+}
+
+// TestTopWithTheManualsRule checks that the rule in docs/teams.md is enough for all that top shows.
+func TestTopWithTheManualsRule(t *testing.T) {
+	page, err := os.ReadFile("../../docs/teams.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := nodeFor(t)
+	l.do(t, regexp.MustCompile(`ACL SETUSER monitor .*`).FindString(string(page)))
+	l.do(t, "acl log reset")
+	l.do(t, "lock.acquire door me 60000")
+	t.Setenv("REDFENCE_USER", "monitor")
+	t.Setenv("REDFENCE_PASSWORD", "secret")
+	if got := output(t, "top", "--interval", "100ms"); !strings.Contains(got, "QUOTA") || !strings.Contains(got, "door") {
+		t.Errorf("top: %s", got)
+	}
+	if log := l.do(t, "acl log").([]any); len(log) > 0 {
+		t.Errorf("commands were refused: %v", log)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/internal/model"
 )
 
@@ -35,7 +36,7 @@ func (c *Console) readUsage(ctx context.Context, p *page) {
 			MemoryFull: u.MemoryShare() >= nearlyFull, ConnsFull: u.ClientsShare() >= nearlyFull,
 		}
 		if u.MaxMemory > 0 {
-			v.MemoryQuota = percent(u.MemoryShare()) + " of " + size(u.MaxMemory)
+			v.MemoryQuota = percent(u.MemoryShare()) + " of " + bytesize.Size(u.MaxMemory).String()
 		}
 		if u.MaxClients > 0 {
 			v.ConnsQuota = percent(u.ClientsShare()) + " of " + grouped(u.MaxClients)

@@ -18,6 +18,7 @@ type Status struct {
 	Ready                       bool
 	NotReady                    string // the reason
 	Members                     []Member
+	Memory, MaxMemory           int64 // bytes; MaxMemory is 0 without a limit, or if the node's version doesn't report it
 
 	fields map[any]any // the whole reply, for --json
 }
@@ -46,6 +47,7 @@ func ParseStatus(v any) *Status {
 	st := &Status{
 		Node: text("node"), Cluster: text("cluster"), Role: text("role"), Leader: text("leader"),
 		Ready: fields["ready"] == int64(1), NotReady: text("not_ready"), fields: fields,
+		Memory: operator.Value(fields["memory_bytes"]).Int, MaxMemory: operator.Value(fields["maxmemory"]).Int,
 	}
 	for _, m := range model.ParseMembers(operator.Value(fields["members"])) {
 		state := m.Role()
@@ -61,7 +63,7 @@ func ParseStatus(v any) *Status {
 
 // adopt replaces the fields that describe the whole cluster, and the others that are named, by those of a more recent status.
 func (st *Status) adopt(from *Status, names ...string) {
-	for _, name := range append(names, "members", "commit_index", "tokens", "locks", "locks_without_lease", "memory_bytes") {
+	for _, name := range append(names, "members", "commit_index", "tokens", "locks", "locks_without_lease", "memory_bytes", "maxmemory") {
 		st.fields[name] = from.fields[name]
 	}
 	*st = *ParseStatus(st.fields)

@@ -14,6 +14,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/server/printable"
 )
 
@@ -24,10 +25,11 @@ func NewTop() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Show the health of a cluster and its most contended locks, again and again",
-		Long: `Show which node leads, how many are up, and how many locks are granted a second. Below
-are the locks of a database for which most clients wait, or which --sort puts first: with
-grants a second, waiters and the holder. With the right to REDFENCE USAGE it also shows
-the users that take most memory and connections, or most of their quotas.
+		Long: `Show which node leads, how many are up, how many locks are granted a second, and how much
+of --maxmemory is in use. Below are the locks of a database for which most clients wait,
+or which --sort puts first: with grants a second, waiters and the holder. With permission
+for REDFENCE USAGE it also shows the users that take most memory and connections, or most
+of their quotas.
 
 In a terminal it refreshes until Ctrl-C. Elsewhere it prints one sample, or as many as
 --count says. With --json a sample is an object in a line.
@@ -107,6 +109,7 @@ func (s *sample) object() any {
 	return map[any]any{
 		"time": time.Now().Format(time.RFC3339Nano), "leader": s.status.Leader, "nodes": all, "nodes_up": up,
 		"grants_per_second": rounded(s.rate), "locks": locks, "users": s.userObjects(), "searched_all": s.whole,
+		"memory_bytes": s.status.Memory, "maxmemory": s.status.MaxMemory,
 	}
 }
 
@@ -120,8 +123,17 @@ func rateText(rate float64) string {
 	return terminal.Count(int64(math.Round(rate)))
 }
 
+// memoryText returns the memory of the cluster, and the part of the limit that it takes if there is one.
+func memoryText(used, limit int64) string {
+	text := "memory " + terminal.Bytes(used)
+	if limit > 0 {
+		text += fmt.Sprintf(", %.0f%% of --maxmemory %s", 100*float64(used)/float64(limit), bytesize.Size(limit))
+	}
+	return text
+}
+
 // topFrame is the number of lines around the locks.
-const topFrame = 5
+const topFrame = 6
 
 func (s *sample) write(w io.Writer, columns, lines int) error {
 	all, up, _ := s.status.Votes()
@@ -130,6 +142,7 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 		leader = "leader " + terminal.Safe(s.status.Leader)
 	}
 	fmt.Fprintf(w, "%s  %s, %d of %d nodes up, %s grants/s\n", time.Now().Format(time.TimeOnly), leader, up, all, rateText(s.rate))
+	fmt.Fprintln(w, memoryText(s.status.Memory, s.status.MaxMemory))
 	var away []string
 	for _, m := range s.status.Members {
 		if m.IsAway() {

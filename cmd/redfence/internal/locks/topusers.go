@@ -9,6 +9,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/printable"
 )
@@ -55,8 +56,8 @@ func (s *sample) writeUsers(w io.Writer, columns int) (lines int, err error) {
 		if u.Deleted {
 			name += " (deleted)"
 		}
-		t.Add(name, terminal.Bytes(u.Memory), quotaText(u.MemoryShare(), u.MaxMemory, terminal.Bytes),
-			terminal.Count(u.Connections), quotaText(u.ClientsShare(), u.MaxClients, terminal.Count))
+		t.Add(name, terminal.Bytes(u.Memory), quotaText(u.MemoryShare(), u.MaxMemory, bytesize.Size(u.MaxMemory).String()),
+			terminal.Count(u.Connections), quotaText(u.ClientsShare(), u.MaxClients, terminal.Count(u.MaxClients)))
 	}
 	if err := t.Write(w, columns); err != nil {
 		return 0, err
@@ -66,9 +67,9 @@ func (s *sample) writeUsers(w io.Writer, columns int) (lines int, err error) {
 }
 
 // quotaText returns the part of a quota that is in use, or a dash for no quota.
-func quotaText(share float64, quota int64, text func(int64) string) string {
+func quotaText(share float64, quota int64, text string) string {
 	if quota == 0 {
 		return "-"
 	}
-	return fmt.Sprintf("%.0f%% of %s", 100*share, text(quota))
+	return fmt.Sprintf("%.0f%% of %s", 100*share, text)
 }
