@@ -45,7 +45,7 @@ func TestOperatorsOfAFullNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go ts.serveTest(ln, fsm.SharedSpace)
+	go func() { _ = ts.serveTest(ln, fsm.SharedSpace) }()
 	first := dial(t, ts.addr)
 	first.want("ACL SETUSER leaky on >pw ~* +@lock", saidOK)
 	first.want("ACL SETUSER ops on >pw ~* +@all", saidOK)

@@ -373,7 +373,7 @@ func TestUnfinishedCommandsAreBounded(t *testing.T) {
 	eventually(t, func() bool { return ts.totals.InputHeld.Load() == 0 })
 	ts.totals.InputHeld.Store(resp.InputHeldMax)
 	q := dial(t, ts.addr)
-	io.WriteString(q.c, "*2\r\n$4\r\nECHO\r\n$10000000\r\n"+strings.Repeat("x", 3<<20)) // which it may not read to the end
+	_, _ = io.WriteString(q.c, "*2\r\n$4\r\nECHO\r\n$10000000\r\n"+strings.Repeat("x", 3<<20)) // which it may not read to the end
 	if got := q.closed(); !strings.Contains(got, "too many unfinished commands") {
 		t.Errorf("beyond the bound the client was told %q", got)
 	}

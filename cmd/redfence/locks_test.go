@@ -173,8 +173,8 @@ func TestNamesInATerminal(t *testing.T) {
 func TestTopNamesUsers(t *testing.T) {
 	c := nodeFor(t).cluster
 	admin, team := redis.NewClient(&redis.Options{Addr: c.Addr()}), redis.NewClient(&redis.Options{Addr: c.Addr(), Username: "team", Password: "pw"})
-	defer admin.Close()
-	defer team.Close()
+	defer func() { _ = admin.Close() }()
+	defer func() { _ = team.Close() }()
 	if err := errors.Join(
 		admin.Do(t.Context(), "acl", "setuser", "team", "on", ">pw", "~*", "+@lock", "+redfence|status", "maxmemory=1mb", "maxclients=10").Err(),
 		team.Set(t.Context(), "k", strings.Repeat("x", 900_000), 0).Err(),

@@ -208,7 +208,7 @@ func (r *requestReader) gather(n int) {
 	for first := true; r.framer.authenticated && r.end-r.start < limit && r.stoppedShort(n); first = false {
 		if first {
 			r.deadlineSet = true
-			r.conn.SetReadDeadline(time.Now().Add(gatherTime))
+			_ = r.conn.SetReadDeadline(time.Now().Add(gatherTime)) // after an error the read fails, too
 		}
 		before := r.end - r.start
 		if full, err := r.readAhead(limit); full || err != nil {

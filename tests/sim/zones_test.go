@@ -65,7 +65,7 @@ func (c *cluster) medianAcquire(prefix string, addrs []string, pause time.Durati
 			var conns []*redis.Client
 			for _, addr := range addrs {
 				conn := c.redisAt("10.0.1.1", addr)
-				defer conn.Close()
+				defer func() { _ = conn.Close() }()
 				conns = append(conns, conn)
 			}
 			time.Sleep(time.Duration(rng.Int64N(int64(zoneRoundTrip))))

@@ -38,7 +38,7 @@ func (b *testProducer) callAs(user string, commands []fsm.Command) context.Cance
 	go func() {
 		share := b.Replies.Share()
 		defer share.Release()
-		b.Execute(ctx, fsm.Client{User: user}, commands, share)
+		_, _ = b.Execute(ctx, fsm.Client{User: user}, commands, share)
 	}()
 	synctest.Wait()
 	return cancel

@@ -178,7 +178,7 @@ func TestManyMessagesInFlight(t *testing.T) {
 		r, m := new(fakeRaft), &distantMember{answers: make(chan raft.AppendFuture)}
 		r.term.Store(1)
 		p := newPipeline(newTransport(Config{Reads: readindex.New(nil, time.Second), Progress: NewProgress(), Raft: r, OnPipelineEnd: func() {}}), "n2", m)
-		defer p.Close()
+		defer func() { _ = p.Close() }()
 		for i := range uint64(messages) {
 			logs := []*raft.Log{{Index: 10 + i, Term: 1}}
 			if i%2 == 1 {

@@ -142,7 +142,7 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 		leader = "leader " + terminal.Safe(s.status.Leader)
 	}
 	fmt.Fprintf(w, "%s  %s, %d of %d nodes up, %s grants/s\n", time.Now().Format(time.TimeOnly), leader, up, all, rateText(s.rate))
-	fmt.Fprintln(w, memoryText(s.status.Memory, s.status.MaxMemory))
+	_, _ = fmt.Fprintln(w, memoryText(s.status.Memory, s.status.MaxMemory))
 	var away []string
 	for _, m := range s.status.Members {
 		if m.IsAway() {
