@@ -18,7 +18,7 @@ type userTotals struct {
 // userTable has the totals of the users that have connections.
 type userTable struct {
 	mu     sync.Mutex
-	byName map[string]*userTotals
+	byName *map[string]*userTotals // a pointer, so that Totals stays comparable
 }
 
 // join returns the totals of a user for one more connection.
@@ -26,12 +26,13 @@ func (t *userTable) join(name string) *userTotals {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byName == nil {
-		t.byName = map[string]*userTotals{}
+		t.byName = &map[string]*userTotals{}
 	}
-	if t.byName[name] == nil {
-		t.byName[name] = &userTotals{name: name}
+	u := (*t.byName)[name]
+	if u == nil {
+		u = &userTotals{name: name}
+		(*t.byName)[name] = u
 	}
-	u := t.byName[name]
 	u.conns++
 	return u
 }
@@ -41,7 +42,7 @@ func (t *userTable) leave(u *userTotals) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if u.conns--; u.conns == 0 {
-		delete(t.byName, u.name)
+		delete(*t.byName, u.name)
 	}
 }
 
