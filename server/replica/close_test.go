@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -35,6 +37,45 @@ func TestCloseDuringCommands(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestCloseWaitsForControlRequests checks that no request of another node outlasts Close: it could write to the data directory,
+// which the next node may have opened.
+func TestCloseWaitsForControlRequests(t *testing.T) {
+	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
+		leader, others := roles(t, nodes)
+		began := make(chan struct{})
+		var finished atomic.Bool
+		leader.members.Confirm = func(ctx context.Context) error {
+			close(began)
+			<-ctx.Done()
+			<-time.After(time.Second)
+			finished.Store(true)
+			return ctx.Err()
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() { _, _ = others[0].members.Reached(ctx) }() // any outcome is allowed
+		<-began
+		cancel()
+		if err := leader.Close(); err != nil {
+			t.Error(err)
+		}
+		if !finished.Load() {
+			t.Error("Close returned during a control request")
+		}
+		<-time.After(2 * time.Second)
+	})
+}
+
+// TestNoGoroutineStartsAfterClose checks spawn for callers that Close doesn't wait for, such as raft's goroutines.
+func TestNoGoroutineStartsAfterClose(t *testing.T) {
+	inBubble(t, 1, nil, func(t *testing.T, nodes []*Node) {
+		if err := nodes[0].Close(); err != nil {
+			t.Error(err)
+		}
+		nodes[0].spawn(func() { t.Error("a goroutine started after Close") })
+		synctest.Wait()
+	})
 }
 
 // TestCloseDuringAMembershipChange checks that a node closes while a committed membership change waits for the state machine

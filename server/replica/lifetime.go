@@ -13,7 +13,7 @@ type lifetime struct {
 	stop    chan struct{}   // closed when Close begins
 	context context.Context // ends then
 	cancel  context.CancelFunc
-	running sync.WaitGroup // goroutines of the node
+	running *tasks // for which Close waits
 
 	closing sync.Once
 	failing sync.Once
@@ -23,14 +23,16 @@ type lifetime struct {
 
 func newLifetime() lifetime {
 	ctx, cancel := context.WithCancel(context.Background())
-	return lifetime{started: time.Now(), stop: make(chan struct{}), context: ctx, cancel: cancel}
+	return lifetime{started: time.Now(), stop: make(chan struct{}), context: ctx, cancel: cancel, running: newTasks()}
 }
 
-// spawn starts a goroutine for which Close waits.
+// spawn starts a goroutine for which Close waits, or does nothing if Close has finished waiting. Any goroutine may call it.
 func (l *lifetime) spawn(f func()) {
-	l.running.Add(1)
+	if !l.running.add() {
+		return
+	}
 	go func() {
-		defer l.running.Done()
+		defer l.running.done()
 		f()
 	}()
 }
