@@ -83,12 +83,15 @@ unit: build
 	@$(GOTESTSUM) --format standard-quiet -- -tags $(TAGS) -timeout 15m $(filter-out $(TIMED),$(UNIT))
 	$(GO) test ./server/replica/raftmetrics # as go install builds it, without the tag
 	@$(call timed,$(TIMED),-p 3 -timeout 15m)
-	@$(call timed,./server,-timeout 5m -args -over-tls)
+
+.PHONY: server-tls
+server-tls: ## the tests of package server, with every connection over TLS
+	$(call timed,./server,-timeout 5m -args -over-tls)
 
 export REDFENCE_BIN := $(CURDIR)/bin/redfence
 
 .PHONY: process
-process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=20; needs git, and root for the disk faults
+process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=10; needs git, and root for the disk faults
 	$(call timed,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
 
 # Its tests start dozens of processes at once, so no other stage of the gate runs beside it.
@@ -114,7 +117,7 @@ nemesis: build ## native locks, plain ones and Redlock on real nodes that are ki
 
 .PHONY: explore
 explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5
-	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds $(if $(DEPTH),-depth $(DEPTH))
+	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
 
 .PHONY: slew
 slew: build ## leases while this machine's clock is slewed as NTP clients do it (needs root, and sets the clock right again)
@@ -202,10 +205,11 @@ dashboards: build ## deploy/alerts.yaml and deploy/grafana.json on a real cluste
 sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
 	$(call timed,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
 
+# server/replica takes longest, so it starts first.
 .PHONY: race
 race: ## what runs in parallel, under the race detector; needs a C compiler
 	@$(NEEDS) cc
-	export CGO_ENABLED=1; $(call timed,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/... ./client/...),-race -short -timeout 30m)
+	export CGO_ENABLED=1; $(call timed,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/replica ./server/... ./client/...),-race -short -timeout 30m)
 
 .PHONY: race-sim
 race-sim: ## some seeds of the simulation under the race detector; needs a C compiler
@@ -288,16 +292,17 @@ generate: ## the pages of docs and the dashboard that come from the code
 check: lint ## what to run before a commit
 	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
-# The README's `make test` comes first. Stages joined by + overlap: one of them mostly waits.
-GATE := test lint lint-shell differential+sim process test-run recipes race compat-one fence vuln-online
+# The README's `make test` comes first.
+GATE := test lint lint-shell differential process test-run recipes race compat-one fence vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
 	@MAKE='$(MAKE)' tools/gate $(GATE)
 
 .PHONY: ci-full
-ci-full: ## the gate with every topology, and renewals, balancer, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
-	@MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) renewals balancer race-sim vet-darwin dashboards console compare packages mutants
+ci-full: ## the gate with every topology and 20 kills, and sim, explore, server-tls, renewals, balancer, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
+	@KILLS=20 MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) sim explore server-tls renewals balancer race-sim \
+		vet-darwin dashboards console compare packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing

@@ -14,7 +14,9 @@ import (
 	"time"
 )
 
-var depthFlag = goflag.Int("depth", 0, "number of steps that TestSmallWorlds looks ahead (make explore); 0 takes seconds")
+var depthFlag = goflag.Int("depth", 0, "number of steps that TestSmallWorlds looks ahead (make explore); 0 is at most 3, or see -deep")
+
+var deepFlag = goflag.Bool("deep", false, "TestSmallWorlds searches each world to its own depth, which takes a minute (make explore)")
 
 // TestSmallWorlds: P1, P2, P3, P6. The search takes every sequence of steps up to a depth in a few small worlds. Each has two
 // nodes whose messages are lost, late or repeated, and a leader that can fail at any point. After each step the test checks
@@ -25,7 +27,7 @@ func TestSmallWorlds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			depth := *depthFlag
 			if depth == 0 {
-				if depth = rules.depth; testing.Short() {
+				if depth = rules.depth; !*deepFlag {
 					depth = min(depth, 3)
 				}
 			}

@@ -76,7 +76,7 @@ func searched(all []mutant) (found []mutant) {
 	for _, m := range all {
 		again := slices.ContainsFunc(found, func(x mutant) bool { return x.file == m.file && x.find == m.find && x.replace == m.replace })
 		if strings.HasPrefix(m.file, "fsm/") && !again {
-			m.pkg, m.run, m.flags = "./fsm", "TestSmallWorlds", nil
+			m.pkg, m.run, m.flags = "./fsm", "TestSmallWorlds", []string{"-deep"}
 			found = append(found, m)
 		}
 	}

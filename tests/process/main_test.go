@@ -12,7 +12,7 @@ import (
 )
 
 // kills is how often the leader is killed in a test; a soak asks for more.
-var kills = flag.Int("kills", 20, "how often the leader is killed")
+var kills = flag.Int("kills", 10, "how often the leader is killed")
 
 func TestMain(m *testing.M) {
 	if addr := os.Getenv(holderVariable); addr != "" {
