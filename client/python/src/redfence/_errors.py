@@ -1,0 +1,44 @@
+"""The errors of this package, and the errors of redis-py that call for a retry."""
+
+from redis import exceptions
+
+
+class LockError(Exception):
+    """The base of the errors of this package."""
+
+
+class LockHeld(LockError):
+    """Another client still held the lock at the end of the wait."""
+
+
+class Unavailable(LockError):
+    """No node replied in time. The cause is the driver's last error, if there was one."""
+
+
+class LockLost(LockError):
+    """The lock was lost, or may have been. The work may have overlapped with another holder's."""
+
+
+class OldToken(LockError):
+    """A fence rejected the token, or the row doesn't exist. Nothing was read or written."""
+
+
+_TRANSIENT = (
+    OSError,
+    exceptions.ConnectionError,
+    exceptions.TimeoutError,
+    exceptions.ClusterError,
+    exceptions.TryAgainError,
+    exceptions.AskError,
+    exceptions.RedisClusterException,
+)
+_TRANSIENT_REPLIES = ("WAITLOST ", "UNBLOCKED force", "outcome unknown", "lease ended before the grant")  # without "ERR "
+
+
+def transient(error: BaseException) -> bool:
+    """Report whether a retry may succeed, on the same node or another."""
+    if isinstance(error, (exceptions.AuthenticationError, exceptions.AuthorizationError)):
+        return False
+    if isinstance(error, exceptions.RedisClusterException) and error.__cause__ is not None:
+        return transient(error.__cause__)
+    return isinstance(error, _TRANSIENT) or str(error).startswith(_TRANSIENT_REPLIES)

@@ -1,0 +1,68 @@
+"""The holder's view of a lock: its token, and a lease that ends before the cluster's."""
+
+import threading
+from collections.abc import Callable
+from time import monotonic
+
+from ._errors import LockLost
+
+# The part of the TTL that a holder relies on. A tenth allows for a clock that NTP slows down, and the rest is its time to stop.
+SAFE_PART = 0.85
+EXPIRED = "the lease was not renewed in time"
+TAKEN = "it was broken, deleted or expired"
+RELEASED = "it was released"
+
+
+class Lease:
+    """Counts a lease from when its request was sent. Once it has ended, no reply revives it."""
+
+    def __init__(self, ttl: float, sent: float) -> None:
+        self.ttl, self.sent = ttl, sent
+        self.reason: str | None = None  # why it ended
+        self.ended = threading.Event()
+        self.on_change: Callable[[], object] | None = None
+        self._mutex = threading.RLock()  # a signal handler may read Grant.held
+
+    def left(self) -> float:
+        """Return the seconds that remain, or 0. It reads the clock, so it is right after a pause."""
+        left = self.sent + self.ttl * SAFE_PART - monotonic()
+        if left <= 0:
+            self.end(EXPIRED)
+        return 0 if self.reason else left
+
+    def renewed(self, sent: float) -> None:
+        if self.left():
+            self.sent = sent
+            self._changed()
+
+    def end(self, reason: str) -> None:
+        with self._mutex:
+            if self.reason:
+                return
+            self.reason = reason
+        self.ended.set()
+        self._changed()
+
+    def _changed(self) -> None:
+        if self.on_change:
+            self.on_change()
+
+
+class Grant:
+    """A held lock. It is safe to use from any thread."""
+
+    def __init__(self, name: str, token: int, lease: Lease) -> None:
+        self.name = name
+        self.token = token
+        """The fencing token. Send it with every access to the resource, beginning with the first read."""
+        self._lease = lease
+
+    @property
+    def held(self) -> bool:
+        """False once the lock is lost or released. It turns false before the lease can expire in the cluster."""
+        return self._lease.left() > 0
+
+    def check(self) -> None:
+        """Raise LockLost unless the lock is held. It doesn't contact the cluster."""
+        if not self.held:
+            raise LockLost(f"lock {self.name!r} is lost: {self._lease.reason}")

@@ -1,0 +1,28 @@
+"""The tests need a node at REDFENCE_ADDR. make clients starts one."""
+
+import os
+
+import pytest
+import redis
+
+
+@pytest.fixture
+def address():
+    host, port = os.environ["REDFENCE_ADDR"].split(":")
+    return {"host": host, "port": int(port)}
+
+
+@pytest.fixture
+def name(request):
+    return request.node.name
+
+
+@pytest.fixture
+def server(address):
+    with redis.Redis(**address, protocol=3, decode_responses=True) as client:
+        yield client
+
+
+@pytest.fixture
+def info(server, name):
+    return lambda: server.execute_command("LOCK.INFO", name) or {}

@@ -1,0 +1,127 @@
+import asyncio
+import time
+
+import pytest
+import redis.asyncio
+
+from redfence import LockLost, _request
+from redfence.asyncio import Locks
+
+
+@pytest.fixture
+def run(address):
+    """Runs a test with Locks on a new client."""
+
+    async def main(test, settings):
+        async with asyncio.timeout(30), redis.asyncio.Redis(**address, **settings) as client:
+            return await test(Locks(client))
+
+    return lambda test, **settings: asyncio.run(main(test, settings))
+
+
+async def until(condition):
+    while not condition():
+        await asyncio.sleep(0.01)
+
+
+async def token_of(lock):
+    async with lock.hold() as grant:
+        return grant.token
+
+
+@pytest.mark.parametrize("settings", [{"protocol": 2}, {"single_connection_client": True}, {"max_connections": 2}], ids=str)
+def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(run, name, info, settings, monkeypatch):
+    monkeypatch.setattr(_request, "QUEUE_CHECK", 0.2)
+
+    async def test(locks):
+        lock, tasks = locks.mutex(name, ttl=1), []
+        async with lock.hold() as grant:
+            for _ in range(4):
+                tasks.append(asyncio.create_task(token_of(lock)))
+                await until(lambda: info()["waiting"] == len(tasks))
+            queue, lease_end = info()["waiters"], time.monotonic() + lock.ttl
+            await until(lambda: time.monotonic() > lease_end)
+            assert info()["waiters"] == queue
+        return [grant.token, *await asyncio.gather(*tasks)]
+
+    tokens = run(test, socket_timeout=0.5, **settings)
+    assert tokens == sorted(set(tokens))
+
+
+def test_a_loss_cancels_the_block_and_not_the_task(run, server, name):
+    async def test(locks):
+        with pytest.raises(LockLost, match="broken"):
+            async with locks.mutex(name, ttl=1).hold():
+                server.execute_command("LOCK.BREAK", name)
+                await asyncio.Event().wait()
+        assert asyncio.current_task().cancelling() == 0
+        await until(lambda: len(asyncio.all_tasks()) == 1)
+
+    run(test)
+
+
+def test_a_blocked_event_loop_is_a_loss(run, name, info):
+    async def test(locks):
+        async with locks.mutex(name, ttl=0.3).hold() as grant:
+            while info():
+                pass
+            assert not grant.held
+
+    with pytest.raises(LockLost, match="not renewed") as caught:
+        run(test)
+    assert caught.value.__cause__ is None
+
+
+def test_timeouts_of_the_caller_stay_timeouts(run, name, info):
+    async def test(locks):
+        lock = locks.mutex(name)
+        with pytest.raises(TimeoutError):
+            async with lock.hold():
+                with pytest.raises(TimeoutError):
+                    await asyncio.wait_for(token_of(lock), 0.1)
+                assert info()["waiting"] == 0
+                raise TimeoutError
+
+    run(test)
+    assert not info()
+
+
+def test_a_cancellation_at_any_step_leaves_nothing(run, name, info):
+    async def test(locks):
+        steps, finished = 0, False
+        while not finished:
+            task = asyncio.create_task(token_of(locks.mutex(name, ttl=600)))
+            for _ in range(steps):
+                await asyncio.sleep(0)
+            steps, finished = steps + 1 + steps // 8, not task.cancel()
+            await asyncio.wait([task])
+            await until(lambda: len(asyncio.all_tasks()) == 1)
+            assert not info()
+
+    run(test)
+
+
+def test_the_end_of_the_event_loop_releases_after_the_block(address, name, info):
+    seen = []
+
+    async def holder(lock):
+        async with lock.hold():
+            try:
+                await asyncio.Event().wait()
+            finally:
+                await asyncio.sleep(0)
+                seen.append(info()["token"])
+
+    async def main():
+        lock = Locks(redis.asyncio.Redis(**address)).mutex(name, ttl=600)
+        tasks = [asyncio.create_task(holder(lock)) for _ in range(2)]
+        await until(lambda: info().get("waiting") == 1 and info()["token"])
+        return tasks
+
+    assert all(task.cancelled() for task in asyncio.run(main()))
+    assert len(seen) == 1 and seen[0] and not info().get("waiting")
+
+
+def test_a_synchronous_client_is_refused(server):
+    with pytest.raises(TypeError, match="redis.asyncio"):
+        Locks(server)

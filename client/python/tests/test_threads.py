@@ -1,0 +1,217 @@
+import math
+import os
+import signal
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import redis
+
+from redfence import LockHeld, LockLost, Locks, Unavailable, _request
+
+
+def until(condition):
+    deadline = time.monotonic() + 30
+    while not condition():
+        assert time.monotonic() < deadline, "timeout"
+        time.sleep(0.01)
+
+
+def token_of(lock, wait=None):
+    with lock.hold(wait) as grant:
+        return grant.token
+
+
+class Faulty(redis.Redis):
+    """Calls fault before each command."""
+
+    fault = staticmethod(lambda command: None)
+
+    def execute_command(self, *args, **options):
+        self.fault(args[0])
+        return super().execute_command(*args, **options)
+
+
+def failing(*commands):
+    def fault(command):
+        if command in commands:
+            raise redis.ConnectionError("down")
+
+    return fault
+
+
+@pytest.mark.parametrize(
+    "settings", [{"protocol": 2}, {"protocol": 3, "db": 3}, {"single_connection_client": True}, {"max_connections": 2}], ids=str
+)
+def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(address, name, settings, monkeypatch):
+    monkeypatch.setattr(_request, "QUEUE_CHECK", 0.2)
+    lock = Locks(redis.Redis(**address, **settings, socket_timeout=0.5)).mutex(name, ttl=1)
+    server = redis.Redis(**address, protocol=3, decode_responses=True, db=settings.get("db", 0))
+
+    def waiters():
+        return server.execute_command("LOCK.INFO", name)["waiters"]
+
+    with ThreadPoolExecutor(4) as pool:
+        with lock.hold() as grant:
+            futures = []
+            for _ in range(4):
+                futures.append(pool.submit(token_of, lock))
+                until(lambda: len(waiters()) == len(futures))
+            queue, lease_end = waiters(), time.monotonic() + lock.ttl
+            until(lambda: time.monotonic() > lease_end)
+            assert grant.held and waiters() == queue
+        tokens = [grant.token, *(future.result() for future in futures)]
+    assert tokens == sorted(set(tokens))
+
+
+def test_contended_waits_reuse_connections_and_nothing_remains(address, server, name):
+    lock, count = Locks(redis.Redis(**address)).mutex(name), [0]
+
+    def add(_):
+        with lock.hold():
+            seen = count[0]
+            server.ping()
+            count[0] = seen + 1
+
+    before = server.info()["total_connections_received"]
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(add, range(200)))
+    assert count == [200]
+    assert server.info()["total_connections_received"] - before < 100
+    until(lambda: all(thread.name != "redfence" for thread in threading.enumerate()))
+
+
+def test_a_wait_that_the_cluster_has_dropped_joins_the_queue_again(server, name, info, monkeypatch):
+    monkeypatch.setattr(_request, "QUEUE_CHECK", 0.1)
+    locks = Locks(server)
+    connection = locks._driver.new_connection(name)
+
+    async def never(seconds):
+        return threading.Event().wait(seconds)
+
+    connection.replied = never
+    with ThreadPoolExecutor(1) as pool:
+        with locks.mutex(name).hold():
+            locks._driver._idle[os.getpid()] = [connection]
+            future = pool.submit(token_of, locks.mutex(name), 30)
+            until(lambda: info()["waiting"] == 1)
+            server.execute_command("LOCK.CANCEL", name, info()["waiters"][0]["owner"])
+            until(lambda: info()["waiting"] == 1)
+        assert future.result() > 0
+
+
+def test_an_interrupt_ends_the_wait(server, name, info):
+    def interrupt():
+        until(lambda: info()["waiting"] == 1)
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    lock = Locks(server).mutex(name)
+    with lock.hold():
+        threading.Thread(target=interrupt).start()
+        with pytest.raises(KeyboardInterrupt):
+            token_of(lock)
+        assert info()["waiting"] == 0
+    signal.signal(signal.SIGINT, previous)
+    assert not info()
+
+
+def test_an_error_of_the_work_releases_the_lock(server, name, info):
+    with pytest.raises(ZeroDivisionError), Locks(server).mutex(name).hold() as grant:
+        raise ZeroDivisionError
+    assert not info() and not grant.held
+
+
+def test_a_loss_replaces_an_error_but_not_an_interrupt(server, name):
+    lock = Locks(server).mutex(name)
+    with pytest.raises(LockLost) as caught, lock.hold():
+        server.execute_command("LOCK.BREAK", name)
+        raise ZeroDivisionError
+    assert isinstance(caught.value.__cause__, ZeroDivisionError)
+    with pytest.raises(SystemExit), lock.hold():
+        server.execute_command("LOCK.BREAK", name)
+        raise SystemExit
+
+
+def test_a_renewal_that_hangs_delays_no_signal_and_revives_no_lease(address, server, name):
+    client, lost, checked = Faulty(**address), threading.Event(), threading.Event()
+    client.fault = lambda command: {"LOCK.EXTEND": lost.wait, "LOCK.CHECK": checked.set}.get(command, bool)()
+    with pytest.raises(LockLost, match="not renewed"), Locks(client).mutex(name, ttl=0.5).hold(on_lost=lost.set) as grant:
+        server.pexpire(name, 60_000)
+        assert checked.wait(30)
+        until(lambda: all(thread.name != "redfence" for thread in threading.enumerate()))
+        assert not grant.held
+        with pytest.raises(LockLost):
+            grant.check()
+
+
+def test_a_release_without_a_reply_is_an_error(address, name, monkeypatch):
+    monkeypatch.setattr(_request, "CLEANUP_TIMEOUT", 0.1)
+    client = Faulty(**address)
+    client.fault = failing("LOCK.RELEASE")
+    with pytest.raises(LockLost, match="no node confirmed"):
+        token_of(Locks(client).mutex(name, ttl=1))
+
+
+def test_a_grant_that_comes_after_the_timeout_is_released(address, name, server, monkeypatch):
+    monkeypatch.setattr(_request, "REPLY_TIMEOUT", 0.1)
+    client, resume, releasing = Faulty(**address), threading.Event(), threading.Event()
+    client.fault = lambda command: resume.wait() if command == "LOCK.ACQUIRE" else releasing.set()
+    with pytest.raises(Unavailable):
+        token_of(Locks(client).mutex(name, ttl=600), 0)
+    resume.set()
+    assert releasing.wait(30)
+    until(lambda: not server.exists(name))
+
+
+def test_unavailable_has_the_error_of_the_driver(address, name, monkeypatch, caplog):
+    monkeypatch.setattr(_request, "REPLY_TIMEOUT", 0.5)
+    client = Faulty(**address)
+    client.fault = failing("LOCK.ACQUIRE")
+    with pytest.raises(Unavailable) as caught:
+        token_of(Locks(client).mutex(name), 0)
+    assert isinstance(caught.value.__cause__, redis.ConnectionError)
+    assert len([record for record in caplog.records if name in record.getMessage()]) == 1
+
+
+def test_a_final_error_is_not_retried(address, server, name):
+    server.execute_command("ACL", "SETUSER", "py", "on", ">secret", "+@lock", "~team:*")
+    locks = Locks(redis.Redis(**address, username="py", password="secret"))
+    assert token_of(locks.mutex("team:door")) > 0
+    with pytest.raises(redis.exceptions.NoPermissionError):
+        token_of(locks.mutex(name))
+    with pytest.raises(redis.AuthenticationError):
+        token_of(Locks(redis.Redis.from_url("redis://py:wrong@{host}:{port}".format(**address))).mutex(name))
+    with pytest.raises(redis.ResponseError, match="(?i)permits"):
+        token_of(Locks(server).semaphore(name, 0))
+
+
+def test_keep_leaves_the_lease(server, name, info):
+    lock = Locks(server).mutex(name, note="me")
+    with lock.hold(keep=True) as grant:
+        grant.check()
+    assert (info()["token"], info()["note"]) == (grant.token, "me")
+    with pytest.raises(LockHeld):
+        token_of(lock, 0)
+
+
+def test_a_writer_excludes_readers(server, name):
+    lock = Locks(server).rwlock(name)
+    with lock.read.hold(), lock.read.hold(0), pytest.raises(LockHeld):
+        token_of(lock.write, 0)
+    with lock.write.hold(math.inf), pytest.raises(LockHeld):
+        token_of(lock.read, 0.01)
+
+
+@pytest.mark.parametrize("bad", [-1, math.nan])
+def test_bad_times_are_refused(server, name, bad):
+    with pytest.raises(ValueError, match="ttl"):
+        Locks(server).mutex(name, ttl=bad)
+    with pytest.raises(ValueError, match="wait"):
+        token_of(Locks(server).mutex(name), bad)
+
+
+def test_a_client_of_asyncio_is_refused():
+    with pytest.raises(TypeError, match="redfence.asyncio"):
+        Locks(redis.asyncio.Redis())

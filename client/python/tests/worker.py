@@ -1,0 +1,101 @@
+"""The worker of tests/clients, whose worker_test.go describes the protocol."""
+
+import asyncio
+import functools
+import os
+import sys
+import threading
+from concurrent.futures import CancelledError
+from types import SimpleNamespace
+
+import redis
+import redis.asyncio
+from redis.backoff import NoBackoff
+
+import redfence
+import redfence.asyncio
+
+style, mode, *addresses = sys.argv[1:]
+driver, package = (redis.asyncio, redfence.asyncio) if style == "asyncio" else (redis, redfence)
+nodes = [(host, int(port)) for host, port in (address.split(":") for address in addresses)]
+OUTCOMES = {redfence.LockLost: "lost", redfence.LockHeld: "held", CancelledError: "cancelled", asyncio.CancelledError: "cancelled"}
+
+
+def connect():
+    """Return a client with the settings of docs/clients.md."""
+    timeouts = {"socket_timeout": 8} if redis.VERSION[0] < 8 else {}
+    if mode == "sentinel":
+        ask = {"retry": driver.retry.Retry(NoBackoff(), 0), "socket_timeout": 1}
+        return driver.Sentinel(nodes, sentinel_kwargs=ask, **timeouts).master_for("mymaster")
+    if mode == "cluster":
+        return driver.RedisCluster(startup_nodes=[driver.cluster.ClusterNode(*node) for node in nodes], **timeouts)
+    return driver.Redis(host=nodes[0][0], port=nodes[0][1])
+
+
+locks = package.Locks(connect())
+
+
+@functools.cache
+def lock_of(kind, name, ttl):
+    if kind == "semaphore":
+        return locks.semaphore(name, 2, ttl=ttl)
+    return locks.rwlock(name, ttl=ttl).read if kind == "read" else locks.mutex(name, ttl=ttl)
+
+
+def say(*words):
+    os.write(1, (" ".join(map(str, words)) + "\n").encode())
+
+
+def hold_in_thread(hold, lock, wait):
+    try:
+        with lock.hold(wait, on_lost=lambda: say(hold.id, "signal"), cancel=hold.cancelled) as hold.grant:
+            say(hold.id, "granted", hold.grant.token)
+            hold.leave.wait()
+        say(hold.id, "ok")
+    except (redfence.LockError, redis.RedisError, CancelledError) as error:
+        say(hold.id, OUTCOMES.get(type(error), f"error {error!r}"))
+
+
+async def hold_in_task(hold, lock, wait):
+    try:
+        async with lock.hold(wait) as hold.grant:
+            say(hold.id, "granted", hold.grant.token)
+            try:
+                await hold.leave.wait()
+            except asyncio.CancelledError:
+                say(hold.id, "signal")
+                await hold.leave.wait()
+                raise
+        say(hold.id, "ok")
+    except (redfence.LockError, redis.RedisError, asyncio.CancelledError) as error:
+        say(hold.id, OUTCOMES.get(type(error), f"error {error!r}"))
+
+
+async def start(hold, kind, name, ttl, wait):
+    arguments = hold, lock_of(kind, name, int(ttl) / 1000), None if int(wait) < 0 else int(wait) / 1000
+    if style == "asyncio":
+        hold.leave = asyncio.Event()
+        hold.cancel = asyncio.create_task(hold_in_task(*arguments)).cancel
+        await asyncio.sleep(0)  # a task that is cancelled before its start would report nothing
+    else:
+        hold.leave, hold.cancelled = threading.Event(), threading.Event()
+        hold.cancel = hold.cancelled.set
+        threading.Thread(target=hold_in_thread, args=arguments, daemon=True).start()
+
+
+async def main():
+    holds = {}
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        command, number, *arguments = line.split()
+        hold = holds.setdefault(number, SimpleNamespace(id=number))
+        if command == "hold":
+            await start(hold, *arguments)
+        elif command == "check":
+            say(number, str(hold.grant.held).lower())
+        elif command == "leave":
+            hold.leave.set()
+        else:
+            hold.cancel()
+
+
+asyncio.run(main())
