@@ -1,0 +1,74 @@
+// The holder's view of a lock: its token, and a lease that ends before the cluster's.
+
+import { LockLostError } from "./errors.js";
+import { DELAY_MAX, now } from "./time.js";
+
+/** The part of the TTL that a holder relies on. A tenth allows for a clock that NTP slows down, and the rest is its time to stop. */
+const SAFE_PART = 0.85;
+export const TAKEN = "it was broken, deleted or expired";
+export const RELEASED = "it was released";
+
+/** A held lock. */
+export interface Grant {
+  /** The name of the lock, without the client's keyPrefix. */
+  readonly name: string;
+  /** The fencing token. Send it with every access to the resource, beginning with the first read. */
+  readonly token: number;
+  /** Aborted before the lease can expire in the cluster, when a renewal finds the lock gone, and with the caller's signal. */
+  readonly signal: AbortSignal;
+  /** False once the lock is lost or released. It reads the clock, so it is right after the event loop was blocked. */
+  readonly held: boolean;
+  /** Throws the reason of the signal, if there is one. It reads the clock, and doesn't contact the cluster. */
+  readonly check: () => void;
+}
+
+/** Counts a lease from when its request was sent. Once it has ended, no reply revives it. */
+export class Lease implements Grant {
+  /** Why the lease ended. */
+  reason: string | undefined;
+  readonly #controller = new AbortController();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(readonly name: string, readonly token: number, readonly ttl: number, public sent: number) {
+    this.#watch();
+  }
+
+  get signal(): AbortSignal {
+    this.left();
+    return this.#controller.signal;
+  }
+
+  get held(): boolean {
+    return this.left() > 0;
+  }
+
+  readonly check = (): void => this.signal.throwIfAborted();
+
+  /** Returns the milliseconds that remain, or 0. */
+  left(): number {
+    const left = this.sent + this.ttl * SAFE_PART - now();
+    if (left <= 0) this.end("the lease was not renewed in time");
+    return this.reason ? 0 : left;
+  }
+
+  renewed(sent: number): void {
+    if (this.held) this.sent = sent;
+  }
+
+  /** Tells the work to stop. The lease continues, since the work needs the lock until it has stopped. */
+  interrupt(reason: unknown): void {
+    this.#controller.abort(reason);
+  }
+
+  end(reason: string): void {
+    if (this.reason) return;
+    this.reason = reason;
+    clearTimeout(this.#timer);
+    this.interrupt(new LockLostError(`lock ${JSON.stringify(this.name)} is lost: ${reason}`));
+  }
+
+  #watch(): void {
+    const left = this.left();
+    if (left > 0) this.#timer = setTimeout(() => this.#watch(), Math.min(left, DELAY_MAX));
+  }
+}

@@ -1,0 +1,191 @@
+// The tests need a node at REDFENCE_ADDR. make clients starts one.
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { getEventListeners, once } from "node:events";
+import { after, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { promisify } from "node:util";
+import { LockError, LockHeldError, LockLostError, Locks, UnavailableError } from "redfence";
+
+const { default: Redis } = await import(process.env.IOREDIS ?? "ioredis");
+const url = `redis://${process.env.REDFENCE_ADDR}`;
+const clients = [];
+after(() => clients.forEach((client) => client.disconnect()));
+
+function connect(options = {}, client = new Redis(url, options)) {
+  clients.push(client);
+  return client;
+}
+
+/** Returns a client that awaits fault before each command. */
+function faulty(fault) {
+  const client = connect();
+  const call = client.call.bind(client);
+  client.call = async (...args) => (await fault(args[0]), call(...args));
+  return client;
+}
+
+const server = connect();
+const locks = new Locks(server);
+const token = (grant) => grant.token;
+
+async function info(name, field, client = server) {
+  const fields = await client.call("LOCK.INFO", name);
+  return fields?.[fields.indexOf(field) + 1];
+}
+
+async function until(condition) {
+  for (const deadline = performance.now() + 30_000; !(await condition()); await pause(10)) assert(performance.now() < deadline, "timeout");
+}
+
+test("waits keep their places beyond the driver's timeouts, and block no renewal", { concurrency: true }, async (t) => {
+  const settings = [{ protocol: 2 }, { db: 3 }, { stringNumbers: true }, { enableAutoPipelining: true }, { lazyConnect: true, enableOfflineQueue: false }];
+  await Promise.all(settings.map((options, i) => t.test(JSON.stringify(options), async () => {
+    const [name, observer] = [`queue${i}`, connect({ db: options.db ?? 0 })];
+    const lock = new Locks(connect({ commandTimeout: 1000, socketTimeout: 1000, ...options })).mutex(name, { ttl: 2000 });
+    const waiters = [];
+    const first = await lock.run(async (grant) => {
+      while (waiters.length < 3) {
+        waiters.push(lock.run(token));
+        await until(async () => (await info(name, "waiting", observer)) === waiters.length);
+      }
+      const [queue, checked] = [await info(name, "waiters", observer), performance.now() + 5500]; // a wait checks the queue after 5 s
+      await until(() => performance.now() > checked);
+      assert.deepEqual(await info(name, "waiters", observer), queue);
+      return grant.token;
+    });
+    const tokens = [first, ...(await Promise.all(waiters))];
+    assert(tokens.every((value, n) => Number.isSafeInteger(value) && value > (tokens[n - 1] ?? 0)), `${tokens}`);
+  })));
+});
+
+test("every command has the keyPrefix once", async () => {
+  const prefixed = [
+    connect({ keyPrefix: "app:" }),
+    connect({}, new Redis.Cluster([url], { keyPrefix: "app:" })),
+    connect({}, new Redis.Cluster([url], { redisOptions: { keyPrefix: "app:" } })),
+  ];
+  for (const client of prefixed) {
+    const lock = new Locks(client).mutex("door");
+    let waiter;
+    await lock.run(async () => {
+      waiter = lock.run(token);
+      await until(async () => (await info("app:door", "waiting")) === 1);
+      assert.equal(await client.set("door", "other", "NX"), null);
+    });
+    assert((await waiter) > 0);
+    assert.deepEqual(await server.keys("*door"), []);
+  }
+});
+
+test("contended waits reuse connections, and leave no listener", async () => {
+  const connections = async () => Number((await server.info("stats")).match(/total_connections_received:(\d+)/)[1]);
+  const [before, lock, { signal }] = [await connections(), locks.mutex("counter"), new AbortController()];
+  let count = 0;
+  const add = async () => {
+    const seen = count;
+    await server.ping();
+    count = seen + 1;
+  };
+  await Promise.all(Array.from({ length: 12 }, async () => {
+    for (let i = 0; i < 20; i++) await lock.run(add, { signal });
+  }));
+  assert.equal(count, 240);
+  assert((await connections()) - before < 100);
+  assert.deepEqual(getEventListeners(signal, "abort"), []);
+});
+
+test("an error of the work releases the lock, and becomes the cause of a loss", async () => {
+  const [lock, error] = [locks.mutex("error"), new RangeError()];
+  await assert.rejects(lock.run(() => Promise.reject(error)), (thrown) => thrown === error);
+  const broken = lock.run(() => server.call("LOCK.BREAK", "error").then(() => Promise.reject(error)), { wait: 0 });
+  await assert.rejects(broken, (thrown) => thrown instanceof LockLostError && thrown.cause === error);
+});
+
+test("a blocked event loop is a loss at the first check", async () => {
+  const work = (grant) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+    assert.throws(grant.check, LockLostError);
+    assert(grant.signal.aborted && !grant.held);
+  };
+  await assert.rejects(locks.mutex("blocked", { ttl: 300 }).run(work), (error) => error instanceof LockLostError && !error.cause);
+});
+
+test("a renewal that hangs delays no signal, and revives no lease", async () => {
+  let lost, checked;
+  const client = faulty((command) => (command === "LOCK.EXTEND" ? lost : (checked ||= command === "LOCK.CHECK")));
+  const work = async (grant) => {
+    lost = once(grant.signal, "abort");
+    await server.pexpire("hung", 60_000);
+    await until(() => checked);
+    await client.ping();
+    assert(!grant.held);
+  };
+  await assert.rejects(new Locks(client).mutex("hung", { ttl: 500 }).run(work), (error) => /not renewed/.test(error.message) && !error.cause);
+});
+
+test("the caller's signal stops the work, which keeps the lock until it returns", async () => {
+  const [controller, lock] = [new AbortController(), locks.mutex("signal")];
+  await lock.run(async (grant) => {
+    controller.abort("stop");
+    assert(grant.signal.reason === "stop" && grant.held);
+    await assert.rejects(lock.run(token, { wait: 0 }), LockHeldError);
+  }, { signal: controller.signal });
+  await assert.rejects(lock.run(assert.fail, { signal: controller.signal }), (reason) => reason === "stop");
+});
+
+test("when no node replies", { concurrency: true }, async (t) => {
+  const down = new Error("down");
+  const failing = (command) => new Locks(faulty((sent) => sent === command && Promise.reject(down)));
+  await Promise.all([
+    t.test("a release is an error", () => assert.rejects(failing("LOCK.RELEASE").mutex("release", { ttl: 1000 }).run(token), /no node confirmed/)),
+    t.test("an acquire has the driver's error", () =>
+      assert.rejects(failing("LOCK.ACQUIRE").mutex("down").run(token, { wait: 0 }), (e) => e instanceof UnavailableError && e.cause === down)),
+    t.test("a late grant is released", async () => {
+      let resume, releasing;
+      const client = faulty((command) => (command === "LOCK.ACQUIRE" ? new Promise((resolve) => (resume = resolve)) : (releasing = true)));
+      await assert.rejects(new Locks(client).mutex("late", { ttl: 600_000 }).run(assert.fail, { wait: 0 }), UnavailableError);
+      resume();
+      await until(async () => releasing && !(await server.exists("late")));
+    }),
+  ]);
+});
+
+test("a final error is not retried", async () => {
+  await server.call("ACL", "SETUSER", "js", "on", ">secret", "+@lock", "~team:*");
+  const client = connect({ username: "js", password: "secret" });
+  assert((await new Locks(client).mutex("team:door").run(token)) > 0);
+  await assert.rejects(new Locks(client).mutex("door").run(token), /NOPERM/);
+  await assert.rejects(new Locks(connect({ username: "js", password: "wrong" }).on("error", () => {})).mutex("door").run(token), /WRONGPASS/);
+  await client.quit();
+  await assert.rejects(new Locks(client).mutex("team:door").run(token), LockError);
+});
+
+test("keep leaves the lease, however long", async () => {
+  const lock = locks.mutex("keep", { ttl: 100 * 86_400_000, note: "me" });
+  assert.equal(await lock.run(token, { keep: true, wait: 2 ** 40 }), await info("keep", "token"));
+  assert.equal(await info("keep", "note"), "me");
+});
+
+test("a writer excludes readers", async () => {
+  const { read, write } = locks.rwlock("rw");
+  await read.run(() => read.run(() => assert.rejects(write.run(token, { wait: 0 }), LockHeldError)));
+  await write.run(() => assert.rejects(read.run(token, { wait: 10 }), LockHeldError));
+});
+
+test("bad arguments are refused", async () => {
+  assert.throws(() => new Locks({}), /ioredis/);
+  assert.throws(() => locks.mutex(undefined), TypeError);
+  for (const bad of [-1, NaN, null]) {
+    assert.throws(() => locks.mutex("bad", { ttl: bad }), RangeError);
+    await assert.rejects(locks.mutex("bad").run(token, { wait: bad }), RangeError);
+  }
+});
+
+test("a CommonJS program exits after a wait, once it has closed its client", async () => {
+  const program = `
+    const client = new (require("ioredis"))(${JSON.stringify(url)});
+    const lock = new (require("redfence").Locks)(client).mutex("exit", { ttl: 600_000 });
+    Promise.all([lock.run(() => {}), lock.run(() => {})]).then(() => client.quit()).then(console.log);`;
+  assert.equal((await promisify(execFile)(process.execPath, ["-e", program], { timeout: 30_000 })).stdout, "OK\n");
+});
