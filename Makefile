@@ -68,13 +68,13 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 	$(WITH_CACHE) tools/deps install $(if $(FULL),full)
 
 # The tests of each package, a short simulation and tests/smoke. The other tests of the whole stack have targets of their own.
-UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/run -e /tests/compa -e /tests/differential -e /tests/recipes)
+UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/run -e /tests/compa -e /tests/differential -e /tests/recipes -e /tests/clients)
 # Those whose tests depend on real clocks, disks, processes or the scheduler, the longest first.
 TIMED := $(addprefix github.com/redfence/redfence/,server/replica cmd/redfence tests/sim tests/smoke server client server/node server/redfencetest \
 	$(addprefix cmd/redfence/internal/,cluster operator locks))
 
 .PHONY: test
-test: unit ## the tests that need only Go and make, about four minutes on two cores
+test: unit ## the tests that need only Go and make, about six minutes on two cores
 	@echo; echo "make test passed. The other tests, whose tools make deps installs:"
 	@awk -F ':.*## |; needs ' 'NF == 3 && /^[a-z-]+:/ { printf "  make %-13s needs %s\n", $$1, $$3 }' $(MAKEFILE_LIST)
 
@@ -127,16 +127,46 @@ slew: build ## leases while this machine's clock is slewed as NTP clients do it 
 flaky: build ## the tests that depend on timing, RUNS=20 times on busy processors: how often each failed
 	$(GO) run ./tests/flaky $(if $(RUNS),-runs $(RUNS))
 
-FENCE := $(CURDIR)/tmp/fence
+# The Python and Node packages that tests use, with ours as users get them: a wheel and a tarball. tests/internal/drivers finds them.
+export DRIVERS := $(CURDIR)/tmp/drivers
+VENV := tmp/drivers/python/bin
+
+tmp/drivers/tools: tests/internal/drivers/requirements.txt client/node/package-lock.json
+	@$(NEEDS) python node
+	rm -rf tmp/drivers && python3 -m venv tmp/drivers/python
+	$(VENV)/python3 -m pip install -q --disable-pip-version-check -r $<
+	cd client/node && npm ci --loglevel=error --no-audit --no-fund --ignore-scripts
+	@touch $@
+
+tmp/drivers/installed: tmp/drivers/tools $(wildcard client/python/*.toml client/python/src/redfence/*.py client/node/*.json client/node/src/*)
+	rm -rf tmp/drivers/dist tmp/drivers/node client/node/dist && mkdir tmp/drivers/dist tmp/drivers/node
+	$(VENV)/python3 -m pip wheel -q --disable-pip-version-check --no-deps --no-build-isolation -w tmp/drivers/dist ./client/python
+	$(VENV)/python3 -m pip install -q --disable-pip-version-check --no-deps --force-reinstall tmp/drivers/dist/*.whl
+	cd client/node && npm pack --loglevel=error --pack-destination ../../tmp/drivers/dist
+	npm install --loglevel=error --no-audit --no-fund --no-save --prefix tmp/drivers/node ./tmp/drivers/dist/*.tgz \
+		ioredis@5.11.1 redlock@5.0.0-beta.2 pg@8.23.1
+	@touch $@
+
+.PHONY: clients
+clients: build tmp/drivers/installed ## the Go, Python and Node clients through the same faults, and the tests of the two packages; needs Python and Node
+	$(call timed,./tests/clients,-timeout 15m -v $(CLIENTS_FLAGS),standard-verbose)
+
+.PHONY: clients-full
+clients-full: tmp/drivers/installed ## make clients with the slow faults, on the pinned and on the oldest supported drivers; needs Python and Node
+	$(VENV)/python3 -m pip install -q --disable-pip-version-check --upgrade --target tmp/drivers/oldest redis==5.0.1
+	$(MAKE) clients CLIENTS_FLAGS='-args -slow'
+	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
+
+.PHONY: lint-clients
+lint-clients: tmp/drivers/installed ## ruff, mypy --strict, eslint and tsc --strict on client/python and client/node
+	$(VENV)/ruff check --no-cache client/python
+	$(VENV)/python3 -m mypy --strict --cache-dir tmp/drivers/mypy client/python/src
+	cd client/node && npx tsc --strict --noEmit && npx eslint --max-warnings 0
+
 .PHONY: fence
-fence: build ## client/fence and the code of docs/fencing.md, with holders that are paused; needs PostgreSQL, a C compiler, Python and Node
-	@$(NEEDS) postgresql cc python node
-	@mkdir -p '$(FENCE)/node'
-	@[ -x '$(FENCE)/python/bin/pip' ] || python3 -m venv '$(FENCE)/python'
-	'$(FENCE)/python/bin/pip' install -q redis==8.1.0 'psycopg[binary]==3.3.11'
-	npm install --silent --no-save --prefix '$(FENCE)/node' ioredis@5.11.1 redlock@5.0.0-beta.2 pg@8.23.1
-	export CGO_ENABLED=1 FENCE_PYTHON='$(FENCE)/python/bin/python3' FENCE_NODE='$(FENCE)/node/node_modules'; \
-		cd tests/fence && $(GO) vet . && $(call timed,.,-parallel 8 -timeout 10m -v,standard-verbose)
+fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md, with holders that are paused; needs PostgreSQL, a C compiler, Python and Node
+	@$(NEEDS) postgresql cc
+	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call timed,.,-parallel 8 -timeout 10m -v,standard-verbose)
 
 # axe-core looks for accessibility barriers in pages.
 AXE := 4.14.1
@@ -146,17 +176,11 @@ console: build ## the web console in a browser, with pictures of its pages in tm
 	@grep -qs '"version": "$(AXE)"' tmp/axe/node_modules/axe-core/package.json || npm install --silent --no-save --prefix tmp/axe axe-core@$(AXE)
 	cd tests/console && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
 
-RECIPES := $(CURDIR)/tmp/recipes
 .PHONY: recipes
-recipes: build ## the code of README.md, docs/recipes.md and docs/security.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
-	@$(NEEDS) redis openssl python node java cc
-	@mkdir -p '$(RECIPES)/node'
-	@[ -x '$(RECIPES)/python/bin/pip' ] || python3 -m venv '$(RECIPES)/python'
-	'$(RECIPES)/python/bin/pip' install -q redis==8.1.0
-	npm install --silent --no-save --prefix '$(RECIPES)/node' ioredis@5.11.1 redlock@5.0.0-beta.2
-	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(RECIPES)/java'
-	export RECIPES_PYTHON='$(RECIPES)/python/bin/python3' RECIPES_NODE='$(RECIPES)/node/node_modules' RECIPES_JARS='$(RECIPES)/java/*' \
-		&& $(call timed,./tests/recipes,-timeout 10m -v,standard-verbose)
+recipes: build tmp/drivers/installed ## the code of README.md, docs/recipes.md, docs/python-node.md and docs/security.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+	@$(NEEDS) redis openssl java cc
+	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
+	$(call timed,./tests/recipes,-timeout 10m -v,standard-verbose)
 
 .PHONY: packages
 packages: build ## archive, Debian package, image, compose file and Kubernetes manifest: build, install and start them; needs root on Debian, micromamba, and make deps FULL=1
@@ -293,15 +317,15 @@ check: lint ## what to run before a commit
 	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
 # The README's `make test` comes first.
-GATE := test lint lint-shell differential process test-run recipes race compat-one fence vuln-online
+GATE := test lint lint-shell differential process test-run lint-clients clients recipes race compat-one fence vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
 	@MAKE='$(MAKE)' tools/gate $(GATE)
 
 .PHONY: ci-full
-ci-full: ## the gate with every topology and 20 kills, and sim, explore, server-tls, renewals, balancer, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
-	@KILLS=20 MAKE='$(MAKE)' tools/gate $(GATE:compat-one=compat) sim explore server-tls renewals balancer race-sim \
+ci-full: ## the gate with every topology and 20 kills, and clients-full, sim, explore, server-tls, renewals, balancer, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
+	@KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals balancer race-sim \
 		vet-darwin dashboards console compare packages mutants
 
 .PHONY: soak
@@ -322,4 +346,4 @@ soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages 
 
 .PHONY: clean
 clean: ## remove what the targets made
-	rm -rf bin tmp
+	rm -rf bin tmp client/node/dist client/node/node_modules

@@ -1,0 +1,51 @@
+// Package clients_test runs one list of scenarios for the Go, Python and Node clients, on
+// three real nodes. It also runs the tests of client/python and client/node, which need a node.
+package clients_test
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/tests/internal/drivers"
+	"github.com/redfence/redfence/tests/internal/process"
+)
+
+var slow = flag.Bool("slow", false, "also run the scenarios that wait for the drivers' timeouts")
+
+// workerArgument makes the test binary the worker of the Go client.
+const workerArgument = "worker"
+
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == workerArgument {
+		workInGo(os.Args[3:])
+		return
+	}
+	code := m.Run()
+	process.Cleanup()
+	os.Exit(code)
+}
+
+// TestPackages runs the tests that each package has in its own language.
+func TestPackages(t *testing.T) {
+	t.Parallel()
+	for dir, command := range map[string][]string{
+		"python": {drivers.Python(t), "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"},
+		"node":   {"node", "--test", "--test-reporter=spec", "test/locks.test.js", "test/fence.test.js"},
+	} {
+		t.Run(dir, func(t *testing.T) {
+			t.Parallel()
+			cmd := exec.Command(command[0], command[1:]...)
+			cmd.Dir, cmd.SysProcAttr = filepath.Join(testenv.Root(t), "client", dir), process.ChildAttr()
+			cmd.Env = append(os.Environ(), "REDFENCE_ADDR="+process.Start(t, 1).Nodes[0].Client)
+			out, err := cmd.CombinedOutput()
+			if t.Log(strings.TrimSpace(string(out))); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}

@@ -1,0 +1,142 @@
+package clients_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/tests/internal/process"
+)
+
+// A scene is the cluster of one scenario. Its workers go through each step together, each on its own lock.
+type scene struct {
+	t *testing.T
+	*process.Cluster
+	network *process.Network
+	// observer is a follower that the test's own commands go to.
+	observer *process.Node
+}
+
+func newScene(t *testing.T) *scene {
+	s := &scene{t: t}
+	s.Cluster, s.network = process.StartApart(t, 3)
+	s.observer = s.Others(s.Leader())[0]
+	return s
+}
+
+// onObserver starts one worker for each client, which knows only the observer.
+func (s *scene) onObserver() []*worker {
+	return each(clients, func(client string) *worker { return startWorker(s.t, client, single, s.observer.Client) })
+}
+
+// behindProxies is like onObserver, with a proxy for each worker.
+func (s *scene) behindProxies() (workers []*worker, proxies []*proxy) {
+	for _, client := range clients {
+		p := startProxy(s.t, s.observer.Client)
+		workers, proxies = append(workers, startWorker(s.t, client, single, p.addr)), append(proxies, p)
+	}
+	return workers, proxies
+}
+
+// onLeader starts workers that know all nodes and begin at the leader, in each mode with failover.
+func (s *scene) onLeader() []*worker {
+	leader := s.Leader()
+	addrs := each(append([]*process.Node{leader}, s.Others(leader)...), func(n *process.Node) string { return n.Client })
+	workers := []*worker{startWorker(s.t, goClient, cluster, addrs...)}
+	for _, client := range clients[1:] {
+		workers = append(workers, startWorker(s.t, client, sentinel, addrs...), startWorker(s.t, client, cluster, addrs...))
+	}
+	return workers
+}
+
+func each[In, Out any](list []In, f func(In) Out) (out []Out) {
+	for _, v := range list {
+		out = append(out, f(v))
+	}
+	return out
+}
+
+// holders returns when each worker holds its own lock.
+func (s *scene) holders(workers []*worker, ttl time.Duration) []*hold {
+	holds := each(workers, func(w *worker) *hold { return w.mutex(ttl) })
+	return each(holds, func(h *hold) *hold { return h.granted(0) })
+}
+
+// waiters returns when each worker has joined the queue of its own lock, which had queued waiters before.
+func (s *scene) waiters(workers []*worker, ttl time.Duration, queued int64) []*hold {
+	holds := each(workers, func(w *worker) *hold { return w.mutex(ttl) })
+	for _, h := range holds {
+		s.untilWaiting(h.lock, queued+1)
+	}
+	return holds
+}
+
+// do sends a command to the observer until it gets a reply. Null is nil.
+func (s *scene) do(args ...any) (reply any) {
+	s.t.Helper()
+	process.Until(s.t, "the observer replies", func() bool {
+		var err error
+		reply, err = s.observer.Redis().Do(s.t.Context(), args...).Result()
+		return err == nil || errors.Is(err, redis.Nil)
+	})
+	return reply
+}
+
+// info returns the fields of LOCK.INFO.
+func (s *scene) info(name string) map[any]any {
+	s.t.Helper()
+	reply := s.do("LOCK.INFO", name)
+	fields, _ := reply.(map[any]any)
+	if list, ok := reply.([]any); ok {
+		fields = map[any]any{}
+		for i := 0; i < len(list); i += 2 {
+			fields[list[i]] = list[i+1]
+		}
+	}
+	return fields
+}
+
+func (s *scene) untilWaiting(name string, n int64) {
+	s.t.Helper()
+	process.Until(s.t, "the queue of "+name+" has its length", func() bool { return s.info(name)["waiting"] == n })
+}
+
+// untilFree requires that the name has neither a holder nor a waiter. The leases of its callers outlast the wait.
+func (s *scene) untilFree(name string) {
+	s.t.Helper()
+	process.Until(s.t, name+" is free", func() bool { return s.info(name) == nil })
+}
+
+// untilRenewed returns when the lease of each hold has been renewed, under the hold's token.
+func (s *scene) untilRenewed(holds []*hold) {
+	s.t.Helper()
+	least, renewed := map[*hold]int64{}, map[*hold]bool{}
+	process.Until(s.t, "the leases are renewed", func() bool {
+		for _, h := range holds {
+			if token := s.do("LOCK.TOKEN", h.lock); token != h.token {
+				s.t.Fatalf("%s was granted token %d, and its lock has %v", h.name, h.token, token)
+			}
+			left, _ := s.do("PTTL", h.lock).(int64)
+			if before, seen := least[h]; !seen || left < before {
+				least[h] = left
+			} else if left > before+100 {
+				renewed[h] = true
+			}
+		}
+		return len(renewed) == len(holds)
+	})
+}
+
+// handOver releases each lock, and requires that its waiter gets it.
+func (s *scene) handOver(holders, waiters []*hold) {
+	s.t.Helper()
+	for i, h := range holders {
+		waiters[i].quiet()
+		h.release()
+	}
+	for i, h := range holders {
+		waiters[i].granted(h.token).release()
+	}
+}

@@ -1,0 +1,195 @@
+package clients_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/tests/internal/drivers"
+	"github.com/redfence/redfence/tests/internal/process"
+)
+
+// A worker is a process that takes locks with one client. Its arguments are the driver's
+// mode and the addresses of nodes. It reads these commands, one on a line:
+//
+//	hold ID KIND NAME TTL WAIT   acquires a mutex, read or semaphore (2 permits) lock; in ms, and -1 waits forever
+//	check ID                     asks the grant whether it is held
+//	leave ID                     ends the work
+//	cancel ID                    cancels the wait
+//
+// Holds with the same kind, name and TTL share one lock object. The worker prints the ID
+// and an event: "granted TOKEN", "signal" when it is told of a loss, "true" or "false" after
+// a check, and at the end "ok", "lost", "held", "cancelled" or "error ...".
+type worker struct {
+	name string // also the name of its own lock
+	t    *testing.T
+	cmd  *exec.Cmd
+	in   io.Writer
+
+	mu    sync.Mutex
+	holds []*hold
+}
+
+// The modes of the drivers. The Go client has none.
+const (
+	single   = "single"
+	sentinel = "sentinel"
+	cluster  = "cluster"
+)
+
+const goClient = "Go"
+
+var clients = []string{goClient, "Python", "asyncio", "Node"}
+
+func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
+	t.Helper()
+	python, root := drivers.Python(t), testenv.Root(t)
+	command := map[string][]string{
+		goClient:  {os.Args[0], workerArgument},
+		"Python":  {python, "-B", filepath.Join(root, "client/python/tests/worker.py"), "threads"},
+		"asyncio": {python, "-B", filepath.Join(root, "client/python/tests/worker.py"), "asyncio"},
+		"Node":    {"node", filepath.Join(root, "client/node/test/worker.js")},
+	}[client]
+	w := &worker{name: client + "/" + mode, t: t, cmd: exec.Command(command[0], append(append(command[1:], mode), addrs...)...)}
+	var stderr strings.Builder
+	w.cmd.Stderr, w.cmd.SysProcAttr = &stderr, process.ChildAttr()
+	var err error
+	w.in, err = w.cmd.StdinPipe()
+	check(t, err)
+	out, err := w.cmd.StdoutPipe()
+	check(t, err)
+	check(t, w.cmd.Start())
+	t.Cleanup(func() {
+		_ = w.cmd.Process.Kill() // it may have exited
+		_ = w.cmd.Wait()
+		if t.Failed() {
+			t.Logf("stderr of %s:\n%s", w.name, &stderr)
+		}
+	})
+	go w.listen(out)
+	return w
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (w *worker) listen(out io.Reader) {
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		first, text, _ := strings.Cut(lines.Text(), " ")
+		if id, err := strconv.Atoi(first); err == nil {
+			w.mu.Lock()
+			w.holds[id].events <- event{text, time.Now()}
+			w.mu.Unlock()
+		}
+	}
+}
+
+func (w *worker) send(words ...any) {
+	w.t.Helper()
+	_, err := fmt.Fprintln(w.in, words...)
+	check(w.t, err)
+}
+
+func (w *worker) signal(s syscall.Signal) {
+	w.t.Helper()
+	check(w.t, w.cmd.Process.Signal(s))
+}
+
+const forever = -time.Millisecond
+
+// hold starts an acquisition.
+func (w *worker) hold(kind, name string, ttl, wait time.Duration) *hold {
+	w.t.Helper()
+	w.mu.Lock()
+	h := &hold{worker: w, id: len(w.holds), lock: name, events: make(chan event, 16)}
+	w.holds = append(w.holds, h)
+	w.mu.Unlock()
+	w.send("hold", h.id, kind, name, ttl.Milliseconds(), wait.Milliseconds())
+	return h
+}
+
+// mutex starts an acquisition of the worker's own lock.
+func (w *worker) mutex(ttl time.Duration) *hold {
+	w.t.Helper()
+	return w.hold("mutex", w.name, ttl, forever)
+}
+
+// A hold is one acquisition by a worker.
+type hold struct {
+	*worker
+	id     int
+	lock   string
+	token  int64
+	events chan event
+}
+
+type event struct {
+	text string
+	at   time.Time
+}
+
+func (h *hold) tell(command string) *hold {
+	h.t.Helper()
+	h.send(command, h.id)
+	return h
+}
+
+func (h *hold) next() event {
+	h.t.Helper()
+	select {
+	case e := <-h.events:
+		return e
+	case <-time.After(2 * process.Wait):
+		h.t.Fatalf("%s reports nothing about hold %d of %s", h.name, h.id, h.lock)
+		return event{}
+	}
+}
+
+// expect requires that the next event is want, and returns its time.
+func (h *hold) expect(want string) time.Time {
+	h.t.Helper()
+	e := h.next()
+	if e.text != want {
+		h.t.Fatalf("%s reports %q about hold %d of %s, want %q", h.name, e.text, h.id, h.lock, want)
+	}
+	return e.at
+}
+
+// granted requires that the next event is a grant whose token is above after.
+func (h *hold) granted(after int64) *hold {
+	h.t.Helper()
+	e := h.next()
+	if _, err := fmt.Sscanf(e.text, "granted %d", &h.token); err != nil || h.token <= after {
+		h.t.Fatalf("%s reports %q about hold %d of %s, want a token above %d", h.name, e.text, h.id, h.lock, after)
+	}
+	return h
+}
+
+// release requires that the lock is still held, and is released without an error.
+func (h *hold) release() {
+	h.t.Helper()
+	h.tell("check").expect("true")
+	h.tell("leave").expect("ok")
+}
+
+// quiet requires that there is no event yet.
+func (h *hold) quiet() {
+	h.t.Helper()
+	if len(h.events) > 0 {
+		h.t.Fatalf("%s reports %q about hold %d of %s, want nothing yet", h.name, h.next().text, h.id, h.lock)
+	}
+}
