@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/tests/internal/drivers"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -17,7 +18,9 @@ const (
 	shortLease = 500 * time.Millisecond // of the client that pauses
 	longLease  = 20 * time.Second       // of its rival, which must keep the lock
 
-	goClient = "Go client"
+	goClient     = "Go client"
+	pythonClient = "Python package"
+	nodeClient   = "Node package"
 )
 
 // A recipe is the code of docs/fencing.md, or a control that breaks one of its rules.
@@ -30,12 +33,17 @@ type recipe struct {
 }
 
 // hasToken reports whether a client that pauses after step continues with its own token.
-func hasToken(library, step string) bool { return step != afterAcquire || library == goClient }
+func hasToken(library, step string) bool {
+	return step != afterAcquire || slices.Contains([]string{goClient, pythonClient, nodeClient}, library)
+}
 
 var (
 	plainReadPython = [2]string{`READ = ".*"`, `READ = "SELECT balance FROM account WHERE id = %(id)s"`}
 	plainReadJS     = [2]string{`query\(READ, \[id, token\]`, `query("SELECT balance FROM account WHERE id = $$1", [id]`}
 	plainReadGo     = [2]string{`account\.Read\(.*?\)`, `db.QueryRow("SELECT balance FROM account WHERE id = $$1", account.Key).Scan(&balance)`}
+
+	plainReadPythonPackage = [2]string{`account\.read\(.*\)`, `db.execute("SELECT balance FROM account WHERE id = %s", [id]).fetchone()`}
+	plainReadJSPackage     = [2]string{`await account\.read\(.*\)`, `(await db.query("SELECT balance FROM account WHERE id = $$1", [id])).rows[0]`}
 )
 
 var recipes = []recipe{
@@ -44,11 +52,17 @@ var recipes = []recipe{
 		"python": {plainReadPython, {` AND token = %\(token\)s`, ``}},
 		"js":     {plainReadJS, {`AND token = \$2`, `AND $$2::bigint > 0`}},
 		"go":     {plainReadGo, {`account\.Write\(.*\)`, `fence.Exec(ctx, db, "UPDATE account SET balance = $$1 WHERE id = $$2", balance+amount, id)`}},
+
+		"python package": {plainReadPythonPackage, {`account\.write\(.*\)`, `db.execute("UPDATE account SET balance = %s WHERE id = %s", [balance + amount, id])`}},
+		"js package":     {plainReadJSPackage, {`account\.write\(\{ balance: (.*) \}\)`, `db.query("UPDATE account SET balance = $$2 WHERE id = $$1", [id, $1])`}},
 	}},
 	{name: "onlyWriteRaisesFence", loses: hasToken, edits: edits{
 		"python": {plainReadPython, {` WHERE id = %\(id\)s AND token =`, `, token = %(token)s WHERE id = %(id)s AND coalesce(token, 0) <=`}},
 		"js":     {plainReadJS, {` WHERE id = \$1 AND token =`, `, token = $$2 WHERE id = $$1 AND coalesce(token, 0) <=`}},
 		"go":     {plainReadGo},
+
+		"python package": {plainReadPythonPackage},
+		"js package":     {plainReadJSPackage},
 	}},
 	{name: "tokenWithoutOwner", loses: func(library, step string) bool { return !hasToken(library, step) }, edits: edits{
 		"python": {{`, lock\.local\.token`, ``}},
@@ -66,13 +80,13 @@ const (
 	afterWrite  moment = "after the rival's write"
 )
 
-// TestBank: four libraries deposit into one account. Each is stopped past its lease after
+// TestBank: six libraries deposit into one account. Each is stopped past its lease after
 // each step, and resumes at each moment of a rival's deposit, while leaders are killed.
 // With the page's code the balance has every accepted deposit. Each control loses exactly
 // the deposits that its broken rule protects.
 func TestBank(t *testing.T) {
 	t.Parallel()
-	installed(t, "FENCE_PYTHON")
+	drivers.Python(t)
 	goWorker := buildGoWorker(t, recipes)
 	for _, r := range recipes {
 		t.Run(r.name, func(t *testing.T) {
@@ -90,7 +104,7 @@ func TestBank(t *testing.T) {
 				for i, paused := range workers {
 					for s, step := range []string{afterAcquire, afterToken, afterRead} {
 						// Each client meets each rival, and a leader is killed for each client and each step.
-						b.round(paused, workers[(i+1+(s+m)%3)%4], step, resume, resume == beforeWrite && s == i%3)
+						b.round(paused, workers[(i+1+(3*m+s)%(len(workers)-1))%len(workers)], step, resume, resume == beforeWrite && s == i%3)
 					}
 				}
 			}
@@ -98,6 +112,7 @@ func TestBank(t *testing.T) {
 				// An idle connection that PostgreSQL closes must not end the Node process.
 				execute(t, b.db, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()")
 				b.deposit(workers[2])
+				b.deposit(workers[5])
 				// The Go programs know all nodes.
 				b.cluster.Nodes[0].Kill()
 				b.cluster.Leader()

@@ -8,13 +8,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	// The page's Go code imports it, so go.mod must keep it.
 	_ "github.com/go-redsync/redsync/v4/redis/goredis/v9"
 
-	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/tests/internal/drivers"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -30,8 +31,10 @@ type edits map[string][][2]string
 
 // instrumented calls step before the comment of each step, and lets the worker set the lease.
 var instrumented = edits{
-	"python": stepCalls("#", `step("%s")`),
-	"js":     append(stepCalls("//", `await step("%s");`), [2]string{`const lease`, `let lease`}),
+	"python":         stepCalls("#", `step("%s")`),
+	"js":             append(stepCalls("//", `await step("%s");`), [2]string{`const lease`, `let lease`}),
+	"python package": stepCalls("#", `step("%s")`),
+	"js package":     append(stepCalls("//", `await step("%s");`), [2]string{`const lease`, `let lease`}),
 	"go": append(stepCalls("//", `step("%s")`), [2]string{`const lease`, `var lease`},
 		[2]string{`"(node\d:\d+)"`, `os.Getenv("$1")`}, [2]string{`import \(`, `import ("os"`}),
 }
@@ -61,10 +64,16 @@ func writeFile(t *testing.T, dir, name, text string) string {
 	return path
 }
 
-// pageCode returns the block of docs/fencing.md in a language. Each edit must match.
+// ownPackage matches the code that uses client/python or client/node.
+var ownPackage = regexp.MustCompile(`from "?redfence`)
+
+// pageCode returns the block of docs/fencing.md in a language. "python package" and "js package" name the blocks
+// that use our packages. Each edit must match.
 func pageCode(t *testing.T, language string, changes ...edits) string {
 	t.Helper()
-	found := regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(readFile(t, "../../docs/fencing.md"), -1)
+	tag, own := strings.CutSuffix(language, " package")
+	found := regexp.MustCompile("(?ms)^```"+tag+"\n(.*?)^```$").FindAllStringSubmatch(readFile(t, "../../docs/fencing.md"), -1)
+	found = slices.DeleteFunc(found, func(m []string) bool { return ownPackage.MatchString(m[1]) != own })
 	if len(found) != 1 {
 		t.Fatalf("docs/fencing.md has %d blocks of %s, want 1", len(found), language)
 	}
@@ -108,44 +117,48 @@ func buildGoWorker(t *testing.T, recipes []recipe) string {
 	return bin
 }
 
-// installed returns the path of something that make fence installs.
-func installed(t *testing.T, variable string) string {
-	t.Helper()
-	path := os.Getenv(variable)
-	if path == "" {
-		testenv.Missing(t, "the drivers that make fence installs and names in "+variable)
-	}
-	return path
-}
-
-// startWorkers starts the recipe's code for each library, with the addresses of cl and d.
-func startWorkers(t *testing.T, r recipe, goWorker string, cl *process.Cluster, d database) []*worker {
-	t.Helper()
+// postgresEnv returns this process's environment with the variables that name d.
+func postgresEnv(d database) []string {
 	env := os.Environ()
 	for _, setting := range strings.Fields(d.source) {
 		key, value, _ := strings.Cut(setting, "=")
 		env = append(env, "PG"+strings.ToUpper(strings.Replace(key, "dbname", "database", 1))+"="+value)
 	}
+	return env
+}
+
+// startWorkers starts the recipe's code for each library, with the addresses of cl and d.
+func startWorkers(t *testing.T, r recipe, goWorker string, cl *process.Cluster, d database) []*worker {
+	t.Helper()
+	env := postgresEnv(d)
 	for i, n := range cl.Nodes {
 		env = append(env, fmt.Sprintf("node%d:6379=%s", i+1, n.Client), fmt.Sprintf("node%d:%d=%s", i+1, 6381+i, n.Seats[i]))
 	}
 	host, port, _ := net.SplitHostPort(cl.Nodes[0].Client)
-	addresses := edits{
-		"python": {{`host="node1", port=6379`, fmt.Sprintf("host=%q, port=%s", host, port)}},
-		"js":     {{`node2:6379`, cl.Nodes[1].Client}},
-	}
-	dir := t.TempDir()
-	if err := os.Symlink(installed(t, "FENCE_NODE"), filepath.Join(dir, "node_modules")); err != nil {
-		t.Fatal(err)
-	}
+	addresses := strings.NewReplacer(`host="node1", port=6379`, fmt.Sprintf("host=%q, port=%s", host, port), `node2:6379`, cl.Nodes[1].Client)
 	script := func(language, name string) string {
-		return writeFile(t, dir, name, pageCode(t, language, r.edits, instrumented, addresses)+readFile(t, "testdata/"+name))
+		code := addresses.Replace(pageCode(t, language, r.edits, instrumented))
+		return writeFile(t, drivers.NodeDir(t), name, code+readFile(t, "testdata/"+name))
 	}
 	return []*worker{
 		startWorker(t, "redsync", env, goWorker, r.name, "redsync"),
-		startWorker(t, "redis-py", env, installed(t, "FENCE_PYTHON"), script("python", "worker.py")),
+		startWorker(t, "redis-py", env, drivers.Python(t), script("python", "worker.py")),
 		startWorker(t, "node-redlock", env, "node", script("js", "worker.mjs")),
 		startWorker(t, goClient, env, goWorker, r.name, "client"),
+		startWorker(t, pythonClient, env, drivers.Python(t), script("python package", "worker.py")),
+		startWorker(t, nodeClient, env, "node", script("js package", "worker.mjs")),
+	}
+}
+
+// TestAsyncRow runs Python's asynchronous fence on PostgreSQL.
+func TestAsyncRow(t *testing.T) {
+	t.Parallel()
+	d := postgres(t)
+	execute(t, d.open(t), pageCode(t, "sql"))
+	cmd := exec.Command(drivers.Python(t), "-B", "../../client/python/tests/on_postgres.py")
+	cmd.Env = postgresEnv(d)
+	if out, err := cmd.CombinedOutput(); err != nil || balance(t, d.open(t)) != 120 {
+		t.Errorf("the balance is %d, want 120: %v\n%s", balance(t, d.open(t)), err, out)
 	}
 }
 

@@ -8,13 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
+	"github.com/redfence/redfence/tests/internal/drivers"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -31,25 +31,17 @@ func readmeProgram(t *testing.T, language, file, addr string) string {
 // scripts return the command lines of the README's programs that read the token by LOCK.TOKEN.
 var scripts = map[string]func(t *testing.T, addr string) (interpreter, file string){
 	"Python": func(t *testing.T, addr string) (string, string) {
-		return installed(t, "RECIPES_PYTHON"), readmeProgram(t, "python", filepath.Join(t.TempDir(), "lock.py"), addr)
+		return drivers.Python(t), readmeProgram(t, "python", filepath.Join(t.TempDir(), "lock.py"), addr)
 	},
 	"Node": func(t *testing.T, addr string) (string, string) {
-		return "node", readmeProgram(t, "js", filepath.Join(nodeFolder(t), "lock.mjs"), addr)
+		return "node", readmeProgram(t, "js", filepath.Join(drivers.NodeDir(t), "lock.mjs"), addr)
 	},
 }
 
 // readmeCommands returns the README's commands that begin with prefix, one a line.
 func readmeCommands(t *testing.T, prefix string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	commands := regexp.MustCompile(`(?m)^    `+prefix+` .*$`).FindAllString(string(page), -1)
-	if len(commands) == 0 {
-		t.Fatalf("README.md has no command %q", prefix)
-	}
-	return strings.Join(commands, "\n")
+	return strings.Join(pageCommands(t, "README.md", prefix), "\n")
 }
 
 // TestReadmeGo builds the README's Go program in a new module, by the README's commands. The program must take the lock, and must

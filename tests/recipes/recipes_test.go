@@ -1,7 +1,7 @@
-// Package recipes_test runs the code of docs/recipes.md, docs/security.md and README.md
-// against real nodes. On docs/recipes.md the blocks of a language, in their order, are one
-// program, and check.* calls what they define. On README.md each block is a program, on
-// docs/security.md each section.
+// Package recipes_test runs the code of docs/recipes.md, docs/python-node.md, docs/security.md
+// and README.md against real nodes. On docs/recipes.md the blocks of a language, in their
+// order, are one program, and check.* calls what they define. On docs/security.md each
+// section is a program, and on the other pages each block.
 package recipes_test
 
 import (
@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/tests/internal/drivers"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -24,23 +25,43 @@ func TestMain(m *testing.M) {
 
 var block = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
 
-// blocks returns all code of one language on a page, in order.
-func blocks(t *testing.T, file, language string) string {
+func readPage(t *testing.T, file string) string {
 	t.Helper()
 	page, err := os.ReadFile("../../" + file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var b strings.Builder
-	for _, m := range block.FindAllStringSubmatch(string(page), -1) {
+	return string(page)
+}
+
+// eachBlock returns the blocks of one language on a page, in order.
+func eachBlock(t *testing.T, file, language string) (code []string) {
+	t.Helper()
+	for _, m := range block.FindAllStringSubmatch(readPage(t, file), -1) {
 		if m[1] == language {
-			b.WriteString(m[2] + "\n")
+			code = append(code, m[2]+"\n")
 		}
 	}
-	if b.Len() == 0 {
+	if len(code) == 0 {
 		t.Fatalf("%s has no code in %s", file, language)
 	}
-	return b.String()
+	return code
+}
+
+// blocks returns all code of one language on a page, in order.
+func blocks(t *testing.T, file, language string) string {
+	t.Helper()
+	return strings.Join(eachBlock(t, file, language), "")
+}
+
+// pageCommands returns the commands of a page that begin with prefix.
+func pageCommands(t *testing.T, file, prefix string) []string {
+	t.Helper()
+	found := regexp.MustCompile(`(?m)^    `+prefix+` .*$`).FindAllString(readPage(t, file), -1)
+	if len(found) == 0 {
+		t.Fatalf("%s has no command %q", file, prefix)
+	}
+	return found
 }
 
 // program puts the page's code where the check has its mark, and returns the file.
@@ -76,16 +97,6 @@ func run(t *testing.T, addr, dir, name string, args ...string) {
 	}
 }
 
-// installed is the path of something that `make recipes` installs.
-func installed(t *testing.T, variable string) string {
-	t.Helper()
-	path := os.Getenv(variable)
-	if path == "" {
-		testenv.Missing(t, "the drivers that make recipes installs and names in "+variable)
-	}
-	return path
-}
-
 // goFolder returns a folder of this module, in which a program can import package client.
 func goFolder(t *testing.T) string {
 	dir, err := filepath.Abs("testdata/go")
@@ -117,26 +128,19 @@ func TestGoFence(t *testing.T) {
 	run(t, "", "../fence", "go", "run", "-tags", "hashicorpmetrics", program(t, "go", "deposit.go.txt", dir), filepath.Join(dir, "bank.db"))
 }
 
-// nodeFolder returns a folder in which a program can import the drivers.
-func nodeFolder(t *testing.T) string {
-	modules := installed(t, "RECIPES_NODE")
-	dir := t.TempDir()
-	if err := os.Symlink(modules, filepath.Join(dir, "node_modules")); err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
-
 func TestPython(t *testing.T) {
-	python := installed(t, "RECIPES_PYTHON")
+	t.Parallel()
+	python := drivers.Python(t)
 	run(t, process.Start(t, 1).Nodes[0].Client, "", python, program(t, "python", "check.py.txt", t.TempDir()))
 }
 
 func TestNode(t *testing.T) {
-	run(t, process.Start(t, 1).Nodes[0].Client, "", "node", program(t, "js", "check.mjs.txt", nodeFolder(t)))
+	t.Parallel()
+	run(t, process.Start(t, 1).Nodes[0].Client, "", "node", program(t, "js", "check.mjs.txt", drivers.NodeDir(t)))
 }
 
 func TestJava(t *testing.T) {
-	jars := installed(t, "RECIPES_JARS")
+	t.Parallel()
+	jars := filepath.Join(drivers.Path(t, "java"), "*")
 	run(t, process.Start(t, 1).Nodes[0].Client, "", "java", "-cp", jars, program(t, "java", "Check.java.txt", t.TempDir()))
 }
