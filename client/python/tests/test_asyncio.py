@@ -29,7 +29,7 @@ async def token_of(lock):
         return grant.token
 
 
-@pytest.mark.parametrize("settings", [{"protocol": 2}, {"single_connection_client": True}, {"max_connections": 2}], ids=str)
+@pytest.mark.parametrize("settings", [{"protocol": 2}, {"max_connections": 2}], ids=str)
 def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(run, name, info, settings, monkeypatch):
     monkeypatch.setattr(_request, "QUEUE_CHECK", 0.2)
 
@@ -125,3 +125,40 @@ def test_the_end_of_the_event_loop_releases_after_the_block(address, name, info)
 def test_a_synchronous_client_is_refused(server):
     with pytest.raises(TypeError, match="redis.asyncio"):
         Locks(server)
+
+
+@pytest.mark.parametrize("steps", range(4))
+@pytest.mark.parametrize("phase", ["acquire", "release"])
+def test_the_end_of_the_event_loop_leaves_nothing(address, name, info, phase, steps, monkeypatch):
+    monkeypatch.setattr(_request, "CLEANUP_TIMEOUT", 600)
+    tasks = []
+
+    async def main():
+        inside = asyncio.Event()
+
+        async def work():
+            async with Locks(redis.asyncio.Redis(**address)).mutex(name).hold():
+                inside.set()
+
+        tasks.append(asyncio.create_task(work()))
+        if phase == "release":
+            await inside.wait()
+        for _ in range(steps):
+            await asyncio.sleep(0)
+
+    asyncio.run(main())
+    assert not info()
+
+
+def test_waits_share_their_tls_context(address, name):
+    async def main():
+        driver = Locks(redis.asyncio.Redis(**address, ssl=True))._driver
+        first, second = (driver.new_connection(name)._connection for _ in range(2))
+        assert first.ssl_context is second.ssl_context
+
+    asyncio.run(main())
+
+
+def test_a_single_connection_is_refused(run):
+    with pytest.raises(ValueError, match="single_connection_client"):
+        run(token_of, single_connection_client=True)

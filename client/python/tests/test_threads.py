@@ -1,14 +1,16 @@
 import math
 import os
 import signal
+import subprocess
+import sys
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import CancelledError, ThreadPoolExecutor
 
 import pytest
 import redis
 
-from redfence import LockHeld, LockLost, Locks, Unavailable, _request
+from redfence import LockHeld, LockLost, Locks, Unavailable, _driver, _request
 
 
 def until(condition):
@@ -41,9 +43,7 @@ def failing(*commands):
     return fault
 
 
-@pytest.mark.parametrize(
-    "settings", [{"protocol": 2}, {"protocol": 3, "db": 3}, {"single_connection_client": True}, {"max_connections": 2}], ids=str
-)
+@pytest.mark.parametrize("settings", [{"protocol": 2}, {"protocol": 3, "db": 3}, {"max_connections": 2}], ids=str)
 def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(address, name, settings, monkeypatch):
     monkeypatch.setattr(_request, "QUEUE_CHECK", 0.2)
     lock = Locks(redis.Redis(**address, **settings, socket_timeout=0.5)).mutex(name, ttl=1)
@@ -169,7 +169,7 @@ def test_unavailable_has_the_error_of_the_driver(address, name, monkeypatch, cap
     monkeypatch.setattr(_request, "REPLY_TIMEOUT", 0.5)
     client = Faulty(**address)
     client.fault = failing("LOCK.ACQUIRE")
-    with pytest.raises(Unavailable) as caught:
+    with pytest.raises(Unavailable, match=": down") as caught:
         token_of(Locks(client).mutex(name), 0)
     assert isinstance(caught.value.__cause__, redis.ConnectionError)
     assert len([record for record in caplog.records if name in record.getMessage()]) == 1
@@ -204,7 +204,7 @@ def test_a_writer_excludes_readers(server, name):
         token_of(lock.read, 0.01)
 
 
-@pytest.mark.parametrize("bad", [-1, math.nan])
+@pytest.mark.parametrize("bad", [-1, math.nan, "1"])
 def test_bad_times_are_refused(server, name, bad):
     with pytest.raises(ValueError, match="ttl"):
         Locks(server).mutex(name, ttl=bad)
@@ -212,6 +212,44 @@ def test_bad_times_are_refused(server, name, bad):
         token_of(Locks(server).mutex(name), bad)
 
 
-def test_a_client_of_asyncio_is_refused():
+def test_other_clients_are_refused(address):
     with pytest.raises(TypeError, match="redfence.asyncio"):
-        Locks(redis.asyncio.Redis())
+        Locks(redis.asyncio.Redis(**address))
+    with pytest.raises(ValueError, match="single_connection_client"):
+        Locks(redis.Redis(**address, single_connection_client=True))
+
+
+def test_an_event_that_is_set_cancels_at_once(address, name):
+    client, cancel = Faulty(**address), threading.Event()
+    client.fault = pytest.fail
+    cancel.set()
+    with pytest.raises(CancelledError), Locks(client).mutex(name).hold(cancel=cancel):
+        pytest.fail("the block ran")
+
+
+def test_a_forked_child_does_not_release_the_lock(address, name):
+    program = f"""
+import os, sys, redis, redfence
+with redfence.Locks(redis.Redis(**{address})).mutex("{name}").hold():
+    if os.fork() == 0:
+        sys.exit()
+    os.wait()
+"""
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=30)
+
+
+def test_a_crowd_leaves_connections_to_renewals(address, name):
+    client, entered, renewals, resume = Faulty(**address), [], [], threading.Event()
+    locks = Locks(client)
+
+    def fault(command):
+        (entered if command == "LOCK.ACQUIRE" else renewals).append(command)
+        return command == "LOCK.ACQUIRE" and resume.wait(30)
+
+    with ThreadPoolExecutor(40) as pool, locks.mutex(name, ttl=2).hold():
+        client.fault = fault
+        crowd = [pool.submit(token_of, locks.mutex(f"{name}{i}")) for i in range(40)]
+        until(lambda: len(entered) >= _driver.CALLS_MAX and "LOCK.CHECK" in renewals)
+        at_once = len(entered)
+        resume.set()
+    assert at_once == _driver.CALLS_MAX and all(future.result() for future in crowd)

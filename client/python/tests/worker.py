@@ -22,13 +22,12 @@ OUTCOMES = {redfence.LockLost: "lost", redfence.LockHeld: "held", CancelledError
 
 
 def connect():
-    """Return a client with the settings of docs/clients.md."""
-    timeouts = {"socket_timeout": 8} if redis.VERSION[0] < 8 else {}
+    """Return a client with the settings of docs/python-node.md."""
     if mode == "sentinel":
         ask = {"retry": driver.retry.Retry(NoBackoff(), 0), "socket_timeout": 1}
-        return driver.Sentinel(nodes, sentinel_kwargs=ask, **timeouts).master_for("mymaster")
+        return driver.Sentinel(nodes, sentinel_kwargs=ask, socket_timeout=8).master_for("mymaster")
     if mode == "cluster":
-        return driver.RedisCluster(startup_nodes=[driver.cluster.ClusterNode(*node) for node in nodes], **timeouts)
+        return driver.RedisCluster(startup_nodes=[driver.cluster.ClusterNode(*node) for node in nodes], socket_timeout=8)
     return driver.Redis(host=nodes[0][0], port=nodes[0][1])
 
 

@@ -8,6 +8,8 @@ from typing import Any, Protocol
 
 Command = tuple[str | int, ...]
 IDLE_MAX = 1.0  # seconds for which a connection is kept for the next wait
+CALLS_MAX = 16  # at a time, without renewals: a crowd of waiters must not use up the client's pool
+SINGLE_CONNECTION = "single_connection_client is not supported: waits need more connections, which would lack its SELECT or AUTH"
 
 
 class Event(Protocol):
@@ -37,6 +39,8 @@ class Driver(ABC):
     def event(self) -> Event: ...
     @abstractmethod
     async def call(self, *command: str | int) -> Any: ...
+    @abstractmethod
+    async def call_in_turn(self, *command: str | int) -> Any: ...
     @abstractmethod
     def new_connection(self, name: str) -> Connection: ...
 

@@ -18,8 +18,8 @@ class BaseLock:
     options: Command
 
     def __post_init__(self) -> None:
-        if not MIN_TTL <= self.ttl <= MAX_TTL:
-            raise ValueError(f"ttl must be between {MIN_TTL} seconds and ten years, not {self.ttl!r}")
+        if not isinstance(self.ttl, int | float) or not MIN_TTL <= self.ttl <= MAX_TTL:
+            raise ValueError(f"ttl must be a number of seconds between {MIN_TTL} and ten years, not {self.ttl!r}")
 
 
 L = TypeVar("L", bound=BaseLock)

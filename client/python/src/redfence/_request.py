@@ -4,15 +4,17 @@ Background jobs send the commands, and the caller only waits for events. So a hu
 the caller, and an interrupt can't separate a command from its reply.
 """
 
+import asyncio
 import logging
 import math
+import os
 import secrets
 import threading
 from concurrent.futures import CancelledError
 from time import monotonic
 from typing import Any
 
-from ._driver import Command, Connection
+from ._driver import Command, Connection, Event
 from ._errors import LockHeld, LockLost, Unavailable, transient
 from ._grant import RELEASED, TAKEN, Grant, Lease
 from ._locks import BaseLock
@@ -32,27 +34,30 @@ class Request:
     """Has one owner for all its commands, which makes their retries idempotent."""
 
     def __init__(self, lock: BaseLock, wait: float | None) -> None:
-        if wait is not None and not wait >= 0:
-            raise ValueError(f"wait must be None or at least 0, not {wait!r}")
+        if wait is not None and not (isinstance(wait, int | float) and wait >= 0):
+            raise ValueError(f"wait must be None or at least 0 seconds, not {wait!r}")
         self.lease: Lease | None = None  # set when the caller gets the grant
         self._driver, self._name, self._ttl = lock.driver, lock.name, lock.ttl
         self._owner, self._millis = secrets.token_hex(16), math.ceil(lock.ttl * 1000)
         self._acquire: Command = ("LOCK.ACQUIRE", self._name, self._owner, self._millis, *lock.options)
         self._deadline = math.inf if wait is None else monotonic() + wait
-        self._stop, self._settled, self._released = (lock.driver.event() for _ in range(3))
+        self._stop, self._settled = lock.driver.event(), lock.driver.event()
         self._result: tuple[int, Lease] | Exception = CancelledError()
         self._failure: Exception | None = None  # the last error of the driver
-        self._may_hold = False
+        self._may_hold, self._pid = False, os.getpid()
         self._confirmed: bool | None = None  # whether the cluster still had the lock at the release
 
     async def acquire(self, cancel: threading.Event | None = None) -> Grant:
         """Return the grant. The caller must call finish, also after an error."""
-        self._driver.spawn(self._work())
-        while not await self._settled.wait_for(POLL if cancel else min(self._patience(), WAIT_MAX)):
-            if cancel and cancel.is_set():
-                raise CancelledError
+        cancelled = cancel.is_set if cancel else bool
+        if not cancelled():
+            self._driver.spawn(self._work())
+        while not cancelled() and not await self._settled.wait_for(POLL if cancel else min(self._patience(), WAIT_MAX)):
             if self._patience() <= 0:
-                raise Unavailable(f"lock {self._name!r}: no node replied in time") from self._failure
+                why = self._failure or "no reply"
+                raise Unavailable(f"lock {self._name!r}: no node served the request in time: {why}") from self._failure
+        if cancelled():
+            raise CancelledError
         if isinstance(self._result, Exception):
             raise self._result
         token, self.lease = self._result
@@ -60,15 +65,20 @@ class Request:
 
     async def finish(self, error: BaseException | None, keep: bool) -> None:
         """Release the lock. Raise LockLost if it was lost, unless error is an interrupt."""
+        if os.getpid() != self._pid:  # a forked child leaves the block, and its parent still holds the lock
+            return
         lease, left = self.lease, self.lease.left() if self.lease else 0
         if lease:
             lease.end(RELEASED)
         self._stop.set()
-        if self._settled.is_set() and not self._may_hold:
+        if not self._may_hold:
             return
-        self._driver.spawn(self._release(keep and lease is not None))
-        if not isinstance(error, Unavailable) or lease:
-            await self._released.wait_for(max(CLEANUP_TIMEOUT, left if error is None else 0))
+        patience = max(CLEANUP_TIMEOUT, left if error is None else 0)
+        try:
+            await self._release_within(0 if isinstance(error, Unavailable) and not lease else patience, keep)
+        except asyncio.CancelledError:  # the end of asyncio.run cancels the release, too
+            await self._release_within(CLEANUP_TIMEOUT, keep)
+            raise
         if not lease or not isinstance(error, Exception | None):
             return
         if lease.reason != RELEASED or self._confirmed is False:
@@ -76,6 +86,11 @@ class Request:
             raise LockLost(f"lock {self._name!r} is lost: {reason}") from self._failure if error is None else error
         if self._confirmed is None and error is None:
             raise LockLost(f"lock {self._name!r} may be lost: no node confirmed the release") from self._failure
+
+    async def _release_within(self, seconds: float, keep: bool) -> None:
+        done = self._driver.event()
+        self._driver.spawn(self._release(keep and self.lease is not None, done))
+        await done.wait_for(seconds)
 
     def _patience(self) -> float:
         return self._deadline + REPLY_TIMEOUT - monotonic()
@@ -96,11 +111,13 @@ class Request:
             await self._renew(*self._result)
 
     async def _obtain(self) -> tuple[int, Lease]:
-        while not self._stop.is_set():
+        while True:
             may_hold, self._may_hold = self._may_hold, True
+            if self._stop.is_set():  # in this order finish either sees _may_hold, or prevents the request
+                raise CancelledError
             try:
                 lease = Lease(self._ttl, monotonic())
-                reply = await self._driver.call(*self._acquire)
+                reply = await self._driver.call_in_turn(*self._acquire)
                 self._failure = None
                 if reply is not None and lease.left():
                     return int(reply[0]), lease
@@ -114,7 +131,6 @@ class Request:
                     raise
                 self._failed(error)
                 await self._stop.wait_for(RETRY_PAUSE)
-        raise CancelledError
 
     async def _wait(self) -> None:
         """Wait in the lock's queue, on a connection that renewals don't need."""
@@ -135,14 +151,14 @@ class Request:
             if not queued:
                 raise TimeoutError("the node with the wait doesn't reply")
             if self._stop.is_set():  # repeated, since it can overtake the wait
-                await self._driver.call("LOCK.CANCEL", self._name, self._owner)
+                await self._driver.call_in_turn("LOCK.CANCEL", self._name, self._owner)
             if monotonic() - checked >= QUEUE_CHECK:
                 checked, queued = monotonic(), await self._queued()
 
     async def _queued(self) -> bool:
         """Return False if the cluster has dropped the wait, as it does when the node hangs."""
         try:
-            info = _fields(await self._driver.call("LOCK.INFO", self._name))
+            info = _fields(await self._driver.call_in_turn("LOCK.INFO", self._name))
         except Exception as error:  # noqa: BLE001 - the wait's own node may be well
             self._failed(error)
             return True
@@ -164,7 +180,7 @@ class Request:
                 self._failed(error)
                 await self._stop.wait_for(min(RETRY_PAUSE, self._ttl / 10))
 
-    async def _release(self, keep: bool) -> None:
+    async def _release(self, keep: bool, done: Event) -> None:
         while not await self._settled.wait_for(WAIT_MAX):  # a release must not overtake the request
             pass
         command: Command = ("LOCK.RELEASE", self._name, self._owner)
@@ -179,7 +195,7 @@ class Request:
                 if not transient(error):
                     break
                 await self._driver.sleep(RETRY_PAUSE)
-        self._released.set()
+        done.set()
 
 
 def _text(value: Any) -> Any:

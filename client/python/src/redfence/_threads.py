@@ -1,5 +1,6 @@
 """Locks for threads."""
 
+import os
 import threading
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
@@ -8,7 +9,7 @@ from typing import Any, TypeVar
 from redis import Redis
 from redis.cluster import RedisCluster
 
-from ._driver import Command, Driver
+from ._driver import CALLS_MAX, SINGLE_CONNECTION, Command, Driver
 from ._grant import RELEASED, Grant, Lease
 from ._locks import BaseLock, BaseLocks
 from ._request import Request
@@ -31,7 +32,7 @@ class Lock(BaseLock):
         """Acquire the lock, renew it during the block, and release it. Leaving after a loss raises LockLost.
 
         wait: seconds until LockHeld is raised; None waits forever.
-        on_lost: called in another thread when the lock is lost, before its lease can expire in the cluster.
+        on_lost: called without arguments in another thread when the lock is lost, before its lease can expire in the cluster.
         cancel: setting it ends the wait with concurrent.futures.CancelledError.
         keep: don't release the lock, but let its lease expire.
         """
@@ -52,9 +53,9 @@ class Locks(BaseLocks[Lock]):
 
     def __init__(self, client: Redis | RedisCluster) -> None:
         if not isinstance(client, (Redis, RedisCluster)):
-            raise TypeError(f"not a synchronous client of redis-py: {type(client)}; see redfence.asyncio")
-        if isinstance(client, Redis) and client.connection:  # single_connection_client, not thread-safe in redis-py 5
-            client = Redis(connection_pool=client.connection_pool)
+            raise TypeError(f"want redis.Redis, Sentinel.master_for() or RedisCluster, not {type(client)}; redfence.asyncio is for tasks")
+        if isinstance(client, Redis) and client.connection:
+            raise ValueError(SINGLE_CONNECTION)
         super().__init__(_Driver(client), Lock)
 
 
@@ -102,6 +103,7 @@ class _Driver(Driver):
     def __init__(self, client: Any) -> None:
         super().__init__()
         self._client = client
+        self._turns: dict[int, threading.Semaphore] = {}  # by process: a forked child lacks the threads that would release them
 
     def spawn(self, job: Coroutine[Any, Any, None]) -> None:
         threading.Thread(target=_run, args=(job,), name="redfence", daemon=True).start()
@@ -111,6 +113,10 @@ class _Driver(Driver):
 
     async def call(self, *command: str | int) -> Any:
         return self._client.execute_command(*command)
+
+    async def call_in_turn(self, *command: str | int) -> Any:
+        with self._turns.setdefault(os.getpid(), threading.Semaphore(CALLS_MAX)):
+            return await self.call(*command)
 
     def new_connection(self, name: str) -> _Connection:
         client = self._client

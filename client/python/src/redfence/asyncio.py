@@ -3,16 +3,19 @@
 import asyncio
 from collections.abc import AsyncIterator, Coroutine
 from contextlib import asynccontextmanager, suppress
+from time import monotonic
 from typing import Any
 
 from redis.asyncio import Redis, RedisCluster
 
-from ._driver import Command, Driver
+from ._driver import CALLS_MAX, SINGLE_CONNECTION, Command, Driver
 from ._grant import EXPIRED, Grant, Lease
 from ._locks import BaseLock, BaseLocks
 from ._request import Request
 
-__all__ = ["Lock", "Locks"]
+__all__ = ["Grant", "Lock", "Locks"]
+
+TLS_AGE_MAX = 60.0  # seconds after which new connections read the certificate files again
 
 
 class Lock(BaseLock):
@@ -23,6 +26,7 @@ class Lock(BaseLock):
         """Acquire the lock, renew it during the block, and release it.
 
         A loss cancels the block, as asyncio.timeout does, before the lease can expire in the cluster. It then raises LockLost.
+        The task that enters the block must also run it.
 
         wait: seconds until LockHeld is raised; None waits until the task is cancelled.
         keep: don't release the lock, but let its lease expire.
@@ -44,7 +48,9 @@ class Locks(BaseLocks[Lock]):
 
     def __init__(self, client: Redis | RedisCluster) -> None:
         if not isinstance(client, (Redis, RedisCluster)):
-            raise TypeError(f"not a client of redis.asyncio: {type(client)}")
+            raise TypeError(f"want Redis, Sentinel.master_for() or RedisCluster of redis.asyncio, not {type(client)}")
+        if isinstance(client, Redis) and client.single_connection_client:
+            raise ValueError(SINGLE_CONNECTION)
         super().__init__(_Driver(client), Lock)
 
 
@@ -79,8 +85,8 @@ class _Event(asyncio.Event):
 
 
 class _Connection:
-    def __init__(self, pool: Any) -> None:
-        self._connection = pool.connection_class(**pool.connection_kwargs)
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
         self._timeout = self._connection.socket_timeout
         self._reply: asyncio.Task[Any] | None = None
 
@@ -112,6 +118,8 @@ class _Driver(Driver):
         super().__init__()
         self._client = client
         self._tasks: set[asyncio.Task[None]] = set()  # the event loop has only weak references
+        self._turns = asyncio.Semaphore(CALLS_MAX)
+        self._tls: tuple[float, Any] | None = None  # an expiry and an SSL context
 
     def spawn(self, job: Coroutine[Any, Any, None]) -> None:
         task = asyncio.create_task(job, name="redfence")
@@ -124,6 +132,15 @@ class _Driver(Driver):
     async def call(self, *command: str | int) -> Any:
         return await self._client.execute_command(*command)
 
+    async def call_in_turn(self, *command: str | int) -> Any:
+        async with self._turns:
+            return await self.call(*command)
+
     def new_connection(self, name: str) -> _Connection:
-        client = self._client
-        return _Connection(client.connection_pool if isinstance(client, Redis) else client.get_node_from_key(name))
+        pool = self._client.connection_pool if isinstance(self._client, Redis) else self._client.get_node_from_key(name)
+        connection = pool.connection_class(**pool.connection_kwargs)
+        if hasattr(connection, "ssl_context"):  # building one for each wait would block the event loop, and so the renewals
+            if not self._tls or monotonic() > self._tls[0]:
+                self._tls = monotonic() + TLS_AGE_MAX, connection.ssl_context
+            connection.ssl_context = self._tls[1]
+        return _Connection(connection)
