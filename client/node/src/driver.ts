@@ -22,28 +22,43 @@ export class Driver {
 
   /** Sends a command about a lock, by default through the user's client. */
   async call(command: string, name: string, args: Arguments, connection: Redis | Cluster = this.#client): Promise<unknown> {
+    this.throwIfClosed();
     try {
       return await connection.call(command, this.#prefix + name, ...args);
     } catch (cause) {
-      throw this.closed ? new LockError("the client of ioredis is closed", { cause }) : cause;
+      this.throwIfClosed({ cause });
+      throw cause;
     }
+  }
+
+  throwIfClosed(options?: ErrorOptions): void {
+    if (this.closed) throw new LockError("the client of ioredis is closed", options);
   }
 
   /** Whether the user has closed the client, or it has given up reconnecting. */
   get closed(): boolean {
-    return this.#client.status === "end";
+    // After disconnect() between two attempts ioredis 5 never reaches "end", and its queued commands never fail.
+    return this.status === "end" || (/^(re|dis)connecting$/.test(this.status) && Reflect.get(this.#client, "manuallyClosing") === true);
+  }
+
+  /** The state of the user's client, such as "reconnecting". */
+  get status(): string {
+    return this.#client.status;
   }
 
   /** Returns a connection with the settings of the user's client, but without timeouts for replies, and without retries. */
   borrow(): Redis {
+    const model = "nodes" in this.#client ? this.#client.nodes("master")[0] : this.#client;
+    if (!model) throw new Error("the cluster has no known master");
+    const db = model.condition?.select ?? model.options.db; // select() changes only the former
     for (const [connection, timer] of this.#idle) {
       clearTimeout(timer);
       this.#idle.delete(connection);
-      if (connection.status === "ready") return connection;
+      if (connection.status === "ready" && connection.options.db === db) return connection;
+      connection.disconnect();
     }
-    const model = "nodes" in this.#client ? this.#client.nodes("master")[0] : this.#client;
-    if (!model) throw new Error("the cluster has no known master");
     const connection = model.duplicate({
+      db,
       lazyConnect: true,
       enableOfflineQueue: true,
       enableAutoPipelining: false,

@@ -27,11 +27,21 @@ export interface RunOptions {
   keep?: boolean;
 }
 
+/** Returns options that have no other names. A misplaced one would silently change the lease or the wait. */
+function known<T extends object>(options: T | undefined, ...names: (keyof T & string)[]): Partial<T> {
+  if (options === undefined) return {};
+  if (options instanceof AbortSignal || typeof options !== "object" || !Object.keys(options).every((name) => names.some((n) => n === name))) {
+    throw new TypeError(`the options must be an object with any of: ${names.join(", ")}`);
+  }
+  return options;
+}
+
 /** A lock that tasks can share: each run has its own owner. It is not re-entrant. */
 export class Lock {
   readonly #request: () => Request;
 
-  constructor(driver: Driver, readonly name: string, mode: Arguments, { ttl = DEFAULT_TTL, note }: LockOptions = {}) {
+  constructor(driver: Driver, readonly name: string, mode: Arguments, options?: LockOptions) {
+    const { ttl = DEFAULT_TTL, note } = known(options, "ttl", "note");
     if (typeof name !== "string") throw new TypeError(`the name of a lock must be a string, not ${typeof name}`);
     if (!(ttl >= MIN_TTL && ttl <= MAX_TTL)) throw new RangeError(`ttl must be between ${MIN_TTL} ms and ten years, not ${ttl}`);
     this.#request = () => new Request(driver, name, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode);
@@ -41,7 +51,8 @@ export class Lock {
    * Acquires the lock, renews it during the work, releases it, and returns the result of the work.
    * After a loss it throws LockLostError, with the error of the work as the cause.
    */
-  async run<T>(work: (grant: Grant) => T | Promise<T>, { wait = Infinity, signal, keep = false }: RunOptions = {}): Promise<T> {
+  async run<T>(work: (grant: Grant) => T | Promise<T>, options?: RunOptions): Promise<T> {
+    const { wait = Infinity, signal, keep = false } = known(options, "wait", "signal", "keep");
     if (typeof work !== "function") throw new TypeError("the first argument must be the work, a function");
     if (typeof wait !== "number" || !(wait >= 0)) throw new RangeError(`wait must be a number of at least 0, not ${wait}`);
     signal?.throwIfAborted();

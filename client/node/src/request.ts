@@ -11,6 +11,8 @@ const REPLY_TIMEOUT = 8_000;
 /** How long a caller that has an error waits for the release. */
 const CLEANUP_TIMEOUT = 3_000;
 const RETRY_PAUSE = 100;
+/** How often a caller checks whether the client was closed. */
+const CLOSE_CHECK = 250;
 /** How often a wait checks that the cluster still has it. */
 const QUEUE_CHECK = 5_000;
 /** Of one command. A longer wait joins the queue again. */
@@ -32,10 +34,16 @@ export class Request {
   /** Returns a lease that is being renewed. After an error or an abort it cleans up by itself. */
   async acquire(wait: number, signal?: AbortSignal): Promise<Lease> {
     const obtained = this.#obtain(now() + wait);
-    const settled = await settles(obtained, wait + REPLY_TIMEOUT, signal);
+    const until = now() + wait + REPLY_TIMEOUT;
+    let settled = false;
+    while (!settled && now() < until && !signal?.aborted && !this.driver.closed) settled = await settles(obtained, CLOSE_CHECK, signal);
     try {
       signal?.throwIfAborted();
-      if (!settled) throw new UnavailableError(`${this.#label}: no node replied in time`, { cause: this.#failure });
+      if (!settled) {
+        this.driver.throwIfClosed({ cause: this.#failure });
+        const why = this.#failure instanceof Error ? this.#failure.message : `no reply, and the client is ${this.driver.status}`;
+        throw new UnavailableError(`${this.#label}: no node served the request in time: ${why}`, { cause: this.#failure });
+      }
       const lease = await obtained;
       void this.#renew(lease);
       return lease;
@@ -44,7 +52,7 @@ export class Request {
       // A release must not overtake the request.
       const ended = obtained.then((lease) => lease.end(RELEASED), () => {});
       const released = ended.then(() => this.#mayHold && this.#confirm("LOCK.RELEASE", this.#owner));
-      if (!(error instanceof UnavailableError)) await settles(released, CLEANUP_TIMEOUT);
+      if (!(error instanceof UnavailableError) && !this.driver.closed) await settles(released, CLEANUP_TIMEOUT);
       throw error;
     }
   }

@@ -176,6 +176,8 @@ test("a writer excludes readers", async () => {
 test("bad arguments are refused", async () => {
   assert.throws(() => new Locks({}), /ioredis/);
   assert.throws(() => locks.mutex(undefined), TypeError);
+  for (const misplaced of [5000, { wait: 0 }]) assert.throws(() => locks.mutex("bad", misplaced), /ttl, note/);
+  for (const misplaced of [5000, { ttl: 5000 }, AbortSignal.abort()]) await assert.rejects(locks.mutex("bad").run(token, misplaced), /wait, signal/);
   for (const bad of [-1, NaN, null]) {
     assert.throws(() => locks.mutex("bad", { ttl: bad }), RangeError);
     await assert.rejects(locks.mutex("bad").run(token, { wait: bad }), RangeError);
@@ -188,4 +190,30 @@ test("a CommonJS program exits after a wait, once it has closed its client", asy
     const lock = new (require("redfence").Locks)(client).mutex("exit", { ttl: 600_000 });
     Promise.all([lock.run(() => {}), lock.run(() => {})]).then(() => client.quit()).then(console.log);`;
   assert.equal((await promisify(execFile)(process.execPath, ["-e", program], { timeout: 30_000 })).stdout, "OK\n");
+});
+
+test("a wait is in the database that the client has selected", async () => {
+  const client = connect();
+  await client.select(2);
+  const lock = new Locks(client).mutex("selected");
+  const { next } = await lock.run(async () => {
+    const next = lock.run(token);
+    await until(async () => (await info("selected", "waiting", client)) === 1);
+    return { next };
+  });
+  assert((await next) > 0);
+  assert.equal(await server.exists("selected"), 0);
+});
+
+test("closing the client between two attempts to connect ends a wait", { timeout: 30_000 }, async () => {
+  const single = connect({ retryStrategy: () => 600_000 });
+  const cluster = connect({}, new Redis.Cluster([url], { clusterRetryStrategy: () => 600_000 }));
+  for (const client of [single, cluster]) {
+    await client.ping();
+    client.disconnect(true);
+    await until(() => client.status === "reconnecting");
+    const waiting = new Locks(client).mutex("closed").run(assert.fail);
+    client.disconnect();
+    await assert.rejects(waiting, /is closed/);
+  }
 });

@@ -6,7 +6,7 @@ const { default: Redis } = await import(process.env.IOREDIS ?? "ioredis");
 const [mode, ...addresses] = process.argv.slice(2);
 const nodes = addresses.map((address) => ({ host: address.split(":")[0], port: Number(address.split(":")[1]) }));
 
-// The settings are those of docs/clients.md.
+// The settings are those of docs/python-node.md.
 const client = {
   single: () => new Redis(nodes[0]),
   sentinel: () => new Redis({ name: "mymaster", sentinels: nodes, socketTimeout: 8_000 }),
