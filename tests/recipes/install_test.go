@@ -28,13 +28,14 @@ func runScript(t *testing.T, dir, script string, env ...string) {
 // runExamples runs each program of the page in one language, in dir.
 func runExamples(t *testing.T, language, dir, interpreter, file string) {
 	t.Helper()
-	addr := process.Start(t, 1).Nodes[0].Client
-	_, port, _ := strings.Cut(addr, ":")
+	nodes := process.Start(t, 3).Nodes
+	port := func(i int) string { return strings.TrimPrefix(nodes[i].Client, "127.0.0.1:") }
+	ports := strings.NewReplacer("6379", port(0), "6479", port(1), "6579", port(2))
 	for _, code := range eachBlock(t, packagesPage, language) {
-		if err := os.WriteFile(filepath.Join(dir, file), []byte(strings.ReplaceAll(code, "6379", port)), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, file), []byte(ports.Replace(code)), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		run(t, addr, dir, interpreter, file)
+		run(t, nodes[0].Client, dir, interpreter, file)
 	}
 }
 
