@@ -26,6 +26,7 @@ type queueBench struct {
 	waiters [queueWaiters]*conn
 	ids     [queueWaiters]string
 	blocked [queueWaiters]bool
+	asked   [queueWaiters][]string
 }
 
 func newQueueBench(t *testing.T, at address) *queueBench {
@@ -84,7 +85,7 @@ func (b *queueBench) ask(t *testing.T, who int, args []string) string {
 			t.Fatal(err)
 		}
 		if b.nowBlocked(t)[who] {
-			b.blocked[who] = true
+			b.blocked[who], b.asked[who] = true, args
 			return "waits"
 		}
 	}
@@ -124,6 +125,24 @@ func (b *queueBench) served(t *testing.T, expected int) (all []string) {
 		}
 	}
 	return all
+}
+
+// waitsForAnotherType reports whether a connection waits for a key that exists, and so has another type. A transaction may then serve keys in
+// another order than Redis, as docs/redis.md says.
+func (b *queueBench) waitsForAnotherType(t *testing.T) bool {
+	t.Helper()
+	for who, args := range b.asked {
+		if !b.blocked[who] {
+			continue
+		}
+		if args[0] == "blmove" || args[0] == "brpoplpush" {
+			args = args[:2] // without the destination
+		}
+		if b.do(t, append([]string{"exists"}, args[1:]...))[0] != ":0\r\n" {
+			return true
+		}
+	}
+	return false
 }
 
 // queueKeys are few, so that those who wait get into each other's way.
@@ -215,7 +234,7 @@ func TestSameQueues(t *testing.T) {
 				same(fmt.Sprint(who, ": ", args), got)
 			} else {
 				commands := [][]string{d.drawBring()}
-				if d.chance(30) {
+				if d.chance(60) && !benches[0].waitsForAnotherType(t) {
 					commands = [][]string{{"multi"}, d.drawBring(), d.drawBring(), d.drawWait(), d.drawBring(), {"exec"}}
 				}
 				for i, b := range benches {
