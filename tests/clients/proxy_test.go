@@ -10,7 +10,7 @@ import (
 	"github.com/redfence/redfence/tests/freeport"
 )
 
-// A proxy stands between one worker and a node, and loses what it is told to.
+// A proxy forwards the connections of one worker to a node, and drops traffic on request.
 type proxy struct {
 	addr   string
 	silent atomic.Bool // nothing passes, and the connections stay open

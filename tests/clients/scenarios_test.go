@@ -171,7 +171,7 @@ func majorityLost(s *scene) {
 	}
 }
 
-// holderCutOff: a holder whose packets vanish is told before a waiter gets the lock.
+// holderCutOff: a partitioned holder gets its loss signal before a waiter gets the lock.
 func holderCutOff(s *scene) {
 	workers, proxies := s.behindProxies()
 	successor := startWorker(s.t, goClient, single, s.observer.Client)

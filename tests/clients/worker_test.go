@@ -169,7 +169,7 @@ func (h *hold) expect(want string) time.Time {
 	return e.at
 }
 
-// granted requires that the next event is a grant whose token is above after.
+// granted asserts that the next event is a grant, with a token greater than after.
 func (h *hold) granted(after int64) *hold {
 	h.t.Helper()
 	e := h.next()
