@@ -27,7 +27,7 @@ type reader func(written string) (text, warning string, err error)
 // readersByType has the readers by the Type of a flag's value. A flag of type string is in readersByName instead.
 var readersByType = map[string]reader{
 	"bool": readBool, "int": readNumber, "uint64": readNumber, "duration": readPlain, "bytes": readPlain,
-	"addresses": readOptional, "id=address,...": readOptional, "names": readNames,
+	"addresses": readOptional, "id=address,...": readOptional, "names": readNames, "priority": readPlain,
 }
 
 // readersByName has the readers of flags of type string. Flags with free text, such as --note, have none.

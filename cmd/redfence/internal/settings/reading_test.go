@@ -61,7 +61,7 @@ var (
 
 // kinds has the kind of each flag, by its type, or by its name if that is string.
 var kinds = map[string]kind{
-	"bool": switches, "int": numbers, "uint64": numbers, "duration": durations, "bytes": sizes, "addresses": addresses,
+	"bool": switches, "int": numbers, "uint64": numbers, "priority": numbers, "duration": durations, "bytes": sizes, "addresses": addresses,
 	"id=address,...": {"n1=a:1,n2=b:2", turnedOff("", map[string]string{"n1 = a:1, n2 = b:2": "n1=a:1,n2=b:2", "a:1": refused, "n1=${A}:1": refused})},
 	"names":          {"a,b", turnedOff("", map[string]string{"*": "", "a b": refused, "[a,b]": warned + "[a,b]"})},
 

@@ -25,7 +25,8 @@ type Serve struct {
 	LogFormat         string // text or json
 	LogLevel          string // debug, info, warn or error
 
-	flags *pflag.FlagSet
+	flags    *pflag.FlagSet
+	priority priority
 }
 
 // NewServe returns the default settings, and adds a flag for each of them to fs.
@@ -50,7 +51,8 @@ func NewServe(fs *pflag.FlagSet) *Serve {
 	fs.StringVar(&c.Join, "join", c.Join, "raft address of a member, for a new node of a running cluster; ignored once the node has data")
 	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "a number above which the fencing tokens of a new cluster begin, on top of 32768 for each second since 2026. Without it they begin above 32768 for each second since 1970"+RoundedHelp)
 	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, fmt.Sprintf("time without a leader after which a follower starts an election; %s to %s, the same on each node", replica.HeartbeatMin, replica.HeartbeatMax))
-	fs.IntVar(&c.LeaderPriority, "leader-priority", c.LeaderPriority, fmt.Sprintf("preference for this node as the leader, 0 to %d: a leader hands over to a healthy node with a higher one", replica.LeaderPriorityMax))
+	c.priority.own = &c.LeaderPriority
+	fs.Var(&c.priority, PriorityFlag, fmt.Sprintf("preference for this node as the leader, 0 to %d: a leader hands over to a healthy node with a higher one. Nodes that share their settings take a list, as in n1=2,n2=1", replica.LeaderPriorityMax))
 	fs.IntVar(&c.EntriesInFlight, "entries-in-flight", c.EntriesInFlight, fmt.Sprintf("uncommitted log entries that a leader has at a time, 1 to %d. Nodes may differ: the value of the leader applies. Use 64 on all nodes if they are several milliseconds apart", replica.EntriesInFlightMax))
 	fs.Var(Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "format of the log: wal or bolt; fixed when the node's data is created")
 	fs.Var((*bytesize.Size)(&c.SnapshotBytes), "snapshot-bytes", "bytes of log after which a snapshot is taken, at least 1mb; 0 for 64mb, or half of the memory that the records take if that is more")
@@ -84,6 +86,9 @@ func NewServe(fs *pflag.FlagSet) *Serve {
 
 // Validate returns a usage error that names the flag if a setting can't be used.
 func (c *Serve) Validate() error {
+	if err := c.priority.choose(c.NodeID, c.Cluster); err != nil {
+		return exit.Usagef("--%s: %w", PriorityFlag, err)
+	}
 	if err := c.Config.Validate(); err != nil {
 		return exit.Usagef("%w", err)
 	}

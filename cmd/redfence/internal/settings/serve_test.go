@@ -78,7 +78,7 @@ func TestBadSettings(t *testing.T) {
 		"http-listen":             {"8379", "127.0.0.1:7379"},
 		"cluster":                 {"n1", "n1=host", "n2=127.0.0.1:1", "n1=127.0.0.1:1,n1=127.0.0.1:2", "n1=127.0.0.1:1,n2=127.0.0.1:1", "n1=127.0.0.1:0", "n1=:1"},
 		"entries-in-flight":       {"0", "65", "many"},
-		"leader-priority":         {"-1", "101", "high", "1.5"},
+		"leader-priority":         {"-1", "101", "high", "1.5", "n1=", "=1", "n1=1,2", "n2=101", "n1=1,n1=2"},
 		"redis-mode":              {"", "sentinel"},
 		"log-store":               {"", "memory"},
 		"snapshot-bytes":          {"-1", "64 apples", "1", "99999999999gb"},

@@ -174,7 +174,7 @@ func Print(fs *pflag.FlagSet, w io.Writer) error {
 		if isSetting(f) {
 			var value yaml.Node
 			value.SetString(f.Value.String())
-			if t := f.Value.Type(); t == "int" || t == "bool" {
+			if t := f.Value.Type(); t == "int" || t == "bool" || t == "priority" {
 				value.Tag = ""
 			}
 			doc.Content = append(doc.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: f.Name}, &value)
