@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/spf13/cobra"
@@ -23,6 +24,7 @@ import (
 func NewBackup() *cobra.Command {
 	var o operator.Target
 	var asJSON bool
+	var keep int
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Write everything that a cluster holds to a file",
@@ -30,6 +32,9 @@ func NewBackup() *cobra.Command {
 sessions, scripts and the last fencing token. Any node can be asked; everything
 that was acknowledged before is in it. The file gets its name when it is whole; with -
 in its place the backup goes to standard output, and only status 0 says that it is whole.
+
+With --keep FILE is a directory. Each backup is named after its time in UTC, and the
+oldest ones are removed once it is complete.
 
 redfence restore makes a new cluster of it.`,
 		Args: cobra.ExactArgs(1),
@@ -39,22 +44,33 @@ redfence restore makes a new cluster of it.`,
 			if args[0] == "-" && asJSON {
 				return exit.Usagef("--json and - exclude one another: both go to standard output")
 			}
+			file := args[0]
+			if cmd.Flags().Changed("keep") {
+				if keep < 1 || file == "-" {
+					return exit.Usagef("--keep needs a number of at least 1, and a directory")
+				}
+				file = datedFile(file, time.Now())
+			}
 			var got progressWriter
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "backup: " + terminal.Bytes(got.size.Load()) })
 			defer progress.End()
-			if args[0] == "-" {
+			if file == "-" {
 				return stream(ctx, &o, cmd.OutOrStdout(), &got)
 			}
-			size, err := save(ctx, &o, args[0], &got)
+			size, err := save(ctx, &o, file, &got)
 			progress.End()
+			if err == nil && keep > 0 {
+				err = prune(file, keep)
+			}
 			if err != nil {
 				return err
 			}
-			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{"file": args[0], "bytes": size}, fmt.Sprintf("%s: %d bytes\n", args[0], size))
+			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{"file": file, "bytes": size}, fmt.Sprintf("%s: %d bytes\n", file, size))
 		},
 	}
 	o.Bind(cmd)
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
+	cmd.Flags().IntVar(&keep, "keep", 0, "write a dated file into the directory FILE, and keep this many of them")
 	return cmd
 }
 
