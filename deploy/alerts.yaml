@@ -1,5 +1,7 @@
 # Alerts for Prometheus, over the metrics of all nodes. If one Prometheus watches several clusters, give the nodes of each a label
 # "cluster". docs/operations.md says what to do about each alert.
+#
+# increase() ignores the first value of a series. So a rule for which one event is enough also looks at nodes that have just started.
 groups:
   - name: redfence
     rules:
@@ -75,13 +77,18 @@ groups:
           summary: "{{ $value | printf \"%.0f\" }} locks expired in half an hour instead of being released."
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceleasesrunout
       - alert: RedfenceUnknownOutcomes
-        expr: increase(redfence_unknown_outcomes_total[10m]) > 0
+        expr: |
+          increase(redfence_unknown_outcomes_total[10m]) > 0
+          or redfence_unknown_outcomes_total > 0 and on (cluster, instance) time() - process_start_time_seconds < 600
         labels: {severity: warning}
         annotations:
           summary: Clients of {{ $labels.instance }} were told that an outcome is unknown.
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceunknownoutcomes
       - alert: RedfenceRefusesCommands
-        expr: increase(redfence_too_busy_total[5m]) > 0 or increase(redfence_connections_refused_total[5m]) > 0
+        expr: |
+          increase(redfence_too_busy_total[5m]) > 0 or increase(redfence_connections_refused_total[5m]) > 0
+          or (redfence_too_busy_total > 0 or redfence_connections_refused_total > 0)
+            and on (cluster, instance) time() - process_start_time_seconds < 300
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses clients: too many connections, or too many commands that wait."
@@ -124,8 +131,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B free on its disk, and exits when the disk is full."
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencedisklow
+      # A client has no series before its first refusal. The range keeps a failed scrape from making an old series look new.
       - alert: RedfenceMisdirectedLocks
-        expr: increase(redfence_misdirected_locks_total[10m]) > 0
+        expr: |
+          increase(redfence_misdirected_locks_total[10m]) > 0
+          or redfence_misdirected_locks_total unless last_over_time(redfence_misdirected_locks_total[10m] offset 10m)
+          or redfence_misdirected_locks_total > 0 and on (cluster, instance) time() - process_start_time_seconds < 600
         labels: {severity: warning}
         annotations:
           summary: A Redlock client lists one port of several nodes as masters, so it never gets a lock; the log names it.
@@ -145,7 +156,9 @@ groups:
           summary: '{{ $labels.instance }} refuses its renewed certificate files ({{ $labels.port }}); the log has the reason.'
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencecertificaterefused
       - alert: RedfenceFault
-        expr: increase(redfence_faults_total[1h]) > 0
+        expr: |
+          increase(redfence_faults_total[1h]) > 0
+          or redfence_faults_total > 0 and on (cluster, instance) time() - process_start_time_seconds < 3600
         labels: {severity: warning}
         annotations:
           summary: A command ended in a bug of Redfence and was undone; the log of {{ $labels.instance }} has it. Please report it.

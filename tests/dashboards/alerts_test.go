@@ -152,6 +152,21 @@ var trials = []struct {
 		series{`redfence_certificate_renewal_refused{port="raft"}`: "1x5 0x85"},
 	},
 	{"RedfenceFault", series{`redfence_faults_total`: "0x60 1x30"}, series{`redfence_faults_total`: "1x90"}},
+	{ // a client's first burst; a failed scrape ten minutes ago
+		"RedfenceMisdirectedLocks",
+		series{`redfence_misdirected_locks_total`: "_x85 9x5"},
+		series{`redfence_misdirected_locks_total`: "7x79 stale 7x10"},
+	},
+	{"RedfenceMisdirectedLocks", restarted("redfence_misdirected_locks_total", "3x90"), nil},
+	{"RedfenceUnknownOutcomes", restarted("redfence_unknown_outcomes_total", "_x87 3x3"), restarted("redfence_unknown_outcomes_total", "_x87 0x3")},
+	{"RedfenceRefusesCommands", restarted("redfence_too_busy_total", "_x87 3x3"), restarted("redfence_too_busy_total", "_x87 0x3")},
+	{"RedfenceRefusesCommands", restarted("redfence_connections_refused_total", "_x87 3x3"), nil},
+	{"RedfenceFault", restarted("redfence_faults_total", "_x87 1x3"), restarted("redfence_faults_total", "_x87 0x3")},
+}
+
+// restarted returns a counter of a node that started in minute 87. What it counted before its first scrape is no increase.
+func restarted(counter, values string) series {
+	return series{counter: values, "process_start_time_seconds": "0x86 5220x3"}
 }
 
 // ruleTest is a test in the form of `promtool test rules`.

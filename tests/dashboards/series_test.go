@@ -65,6 +65,21 @@ func TestSeriesOfACluster(t *testing.T) {
 	checkSum(t, p)
 }
 
+// TestCountersBeginAtZero: increase() and rate() ignore the first value of a series, so each that an alert counts must exist from the start.
+func TestCountersBeginAtZero(t *testing.T) {
+	p := startPrometheus(t, testenv.Program(t, "prometheus"), process.Start(t, 1).Nodes)
+	for _, r := range readRules(t) {
+		for _, m := range regexp.MustCompile(`(?:increase|rate)\((\w+(?:\{[^}]*\})?)\[`).FindAllStringSubmatch(r.Expr, -1) {
+			if none[m[1]] == "" {
+				process.Until(t, r.Alert+": a new node has "+m[1], func() bool {
+					found, err := p.query(m[1])
+					return err == nil && len(found) > 0
+				})
+			}
+		}
+	}
+}
+
 // useLocks starts clients that use locks until end is called, and changes the leader once.
 func useLocks(t *testing.T, c *process.Cluster) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -162,7 +177,7 @@ func checkQuery(t *testing.T, p *prometheusServer, title string, q query) {
 	t.Logf("%-30s %-10s %d series, first %v %.6g", title, q.name, len(found), found[0].labels, found[0].value)
 }
 
-var selector = regexp.MustCompile(`redfence_\w+(\{[^}]*\})?`)
+var selector = regexp.MustCompile(`(redfence|process)_\w+(\{[^}]*\})?`)
 
 // checkRules checks that each metric of the alerts has series, that Prometheus can evaluate all rules, and that none fires in a healthy
 // cluster.
