@@ -145,7 +145,7 @@ func (p *Port) dialWith(ctx context.Context, purpose byte, node, addr string, id
 // exchange connects to an address and exchanges handshakes in a version. With an error it returns the other node's handshake,
 // if one came.
 func (p *Port) exchange(ctx context.Context, purpose byte, node, addr string, id *secure.Identity, version wire.Version) (net.Conn, *wire.Handshake, error) {
-	conn, err := p.open(ctx, addr, id)
+	conn, err := p.open(ctx, node, addr, id)
 	if err != nil {
 		return nil, nil, err
 	}

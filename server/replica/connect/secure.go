@@ -24,8 +24,8 @@ func (p *Port) secured(conn net.Conn) net.Conn {
 	return secure.Server(conn, through, p.TLS.ForServer(false))
 }
 
-// open connects to an address, with TLS if id is set.
-func (p *Port) open(ctx context.Context, addr string, id *secure.Identity) (net.Conn, error) {
+// open connects to a node at an address, with TLS if id is set.
+func (p *Port) open(ctx context.Context, node, addr string, id *secure.Identity) (net.Conn, error) {
 	conn, err := p.DialAddr(ctx, addr)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (p *Port) open(ctx context.Context, addr string, id *secure.Identity) (net.
 	if id == nil {
 		return direct.Conn(conn), nil
 	}
-	host, _, err := net.SplitHostPort(addr)
+	host, _, err := net.SplitHostPort(p.Peers.CertifiedAddress(node, addr))
 	if err == nil {
 		secured := secure.Client(conn, direct.Conn(conn), id.ForClient(host))
 		ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)

@@ -116,21 +116,38 @@ func (s *Store) Match(node, disk string) Match {
 
 // Addresses returns the addresses at which a node may be, the configured one first.
 func (s *Store) Addresses(node string) []string {
+	given, observed := s.addresses(node)
+	if observed == "" {
+		return given
+	}
+	return append(given, observed)
+}
+
+// CertifiedAddress returns the address whose host must be in the certificate of the node at addr. That is addr itself, except for the IP
+// address that the node has connected from: a certificate can't list the future addresses of a pod.
+func (s *Store) CertifiedAddress(node, addr string) string {
+	if given, observed := s.addresses(node); observed != "" && addr == observed {
+		return given[len(given)-1]
+	}
+	return addr
+}
+
+// addresses returns the addresses that were given for a node, the newest last, and the one that it has connected from if that is another.
+func (s *Store) addresses(node string) (given []string, observed string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var out []string
 	for _, a := range []string{s.configured[node], s.members[node].Raft, s.announced[node]} {
-		if a != "" && !slices.Contains(out, a) {
-			out = append(out, a)
+		if a != "" && !slices.Contains(given, a) {
+			given = append(given, a)
 		}
 	}
 	// A name may be in the DNS only once its node is ready. The host that the node connected from has the same port.
-	if host := s.hosts[node]; host != "" && len(out) > 0 {
-		if _, port, err := net.SplitHostPort(out[0]); err == nil && !slices.Contains(out, net.JoinHostPort(host, port)) {
-			out = append(out, net.JoinHostPort(host, port))
+	if host := s.hosts[node]; host != "" && len(given) > 0 {
+		if _, port, err := net.SplitHostPort(given[0]); err == nil && !slices.Contains(given, net.JoinHostPort(host, port)) {
+			observed = net.JoinHostPort(host, port)
 		}
 	}
-	return out
+	return given, observed
 }
 
 // NoteHost records the host from which a member has connected.
