@@ -1,127 +1,180 @@
-# Three nodes, each with a disk of its own. Before:
+# Generated from deploy/helm by make generate. docs/kubernetes.md describes it. Put your image into it, and first run:
 #   kubectl create secret generic redfence --from-literal=password="$(openssl rand -hex 24)" --from-literal=cluster="$(openssl rand -hex 32)"
-# Clients connect to redfence:6379, which leads to every node that can serve. Those that are configured with Redis Sentinels name redfence:26379.
+# Clients connect to redfence:6379, name redfence:26379 as their Sentinel, or list redfence:6381, :6382 and :6383 as Redlock masters.
+---
+# Only the nodes may reach the raft port.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: "redfence"
+  labels:
+    app.kubernetes.io/name: redfence
+    app.kubernetes.io/instance: "redfence"
+spec:
+  podSelector:
+    matchLabels: {app: "redfence"}
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: redis
+        - port: seat-1
+        - port: seat-2
+        - port: seat-3
+        - port: sentinel
+        - port: http
+    - ports: [{port: raft}]
+      from:
+        - podSelector:
+            matchLabels: {app: "redfence"}
+---
+# A drain takes one node at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: "redfence"
+  labels:
+    app.kubernetes.io/name: redfence
+    app.kubernetes.io/instance: "redfence"
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: "redfence"}
+---
+# Leads to every node that can serve. That includes the seats: a pod's own address drops packets after a restart, and some Redlock clients
+# wait for every master.
 apiVersion: v1
 kind: Service
 metadata:
-  name: redfence
-  labels: {app: redfence}
+  name: "redfence"
+  labels:
+    app: "redfence"
+    app.kubernetes.io/name: redfence
+    app.kubernetes.io/instance: "redfence"
 spec:
-  selector: {app: redfence}
+  selector: {app: "redfence"}
   ports:
     - {name: redis, port: 6379, targetPort: redis}
+    - {name: seat-1, port: 6381, targetPort: seat-1}
+    - {name: seat-2, port: 6382, targetPort: seat-2}
+    - {name: seat-3, port: 6383, targetPort: seat-3}
     - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
-# Gives each node a name, also before it is ready, since all nodes create the cluster together. Redlock clients
-# list one seat per node: redfence-0.redfence-nodes:6381, redfence-1.redfence-nodes:6382, ...
+# Gives each node a name, also before it is ready, since all nodes create the cluster together.
 apiVersion: v1
 kind: Service
 metadata:
   name: redfence-nodes
-  labels: {app: redfence}
+  labels:
+    app: "redfence"
+    app.kubernetes.io/name: redfence
+    app.kubernetes.io/instance: "redfence"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app: redfence}
+  selector: {app: "redfence"}
   ports:
     - {name: raft, port: 7379}
----
-# Two of three are needed.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: redfence
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: redfence}
----
-# Only the nodes may reach the raft port. They also prove to each other that they have the cluster secret.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: redfence
-spec:
-  podSelector:
-    matchLabels: {app: redfence}
-  policyTypes: [Ingress]
-  ingress:
-    - ports: [{port: redis}, {port: seat-1}, {port: seat-2}, {port: seat-3}, {port: sentinel}, {port: http}]
-    - ports: [{port: raft}]
-      from:
-        - podSelector:
-            matchLabels: {app: redfence}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: redfence
-  labels: {app: redfence}
+  name: "redfence"
+  labels:
+    app: "redfence"
+    app.kubernetes.io/name: redfence
+    app.kubernetes.io/instance: "redfence"
 spec:
   serviceName: redfence-nodes
   replicas: 3
-  podManagementPolicy: Parallel # the cluster is created when all nodes have answered
+  podManagementPolicy: Parallel # no node is ready without a quorum
   selector:
-    matchLabels: {app: redfence}
+    matchLabels: {app: "redfence"}
   template:
     metadata:
-      labels: {app: redfence}
+      labels:
+        app: redfence
+        app.kubernetes.io/instance: redfence
+        app.kubernetes.io/name: redfence
     spec:
-      terminationGracePeriodSeconds: 10
       automountServiceAccountToken: false
-      securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
-      # One machine never takes two nodes. Leave this out to try the cluster on a single machine.
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 40
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
-                matchLabels: {app: redfence}
+                matchLabels: {app: "redfence"}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: "redfence"}
       containers:
         - name: redfence
-          image: redfence
+          image: "redfence:latest"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           env:
             - name: REDFENCE_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: REDFENCE_CLUSTER
-              value: redfence-0=redfence-0.redfence-nodes:7379,redfence-1=redfence-1.redfence-nodes:7379,redfence-2=redfence-2.redfence-nodes:7379
-            - {name: REDFENCE_RAFT_LISTEN, value: ":7379"}
-            - {name: REDFENCE_SENTINEL_LISTEN, value: ":26379"}
-            # The nodes report names that resolve in every namespace. Clients outside Kubernetes need a Service for each pod, and its
-            # addresses here and in REDFENCE_SENTINEL_ADVERTISE.
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: POD_HOST, value: "$(REDFENCE_NODE_ID).redfence-nodes.$(NAMESPACE).svc"}
+            - name: REDFENCE_CLUSTER
+              value: "redfence-0=redfence-0.redfence-nodes:7379,redfence-1=redfence-1.redfence-nodes:7379,redfence-2=redfence-2.redfence-nodes:7379"
+            - {name: REDFENCE_RAFT_LISTEN, value: ":7379"}
+            - {name: REDFENCE_LISTEN, value: ":6379"}
             - {name: REDFENCE_ADVERTISE, value: "$(POD_HOST):6379"}
+            - {name: REDFENCE_SEATS, value: ":6381,:6382,:6383"}
             - {name: REDFENCE_SEATS_ADVERTISE, value: "$(POD_HOST):6381,$(POD_HOST):6382,$(POD_HOST):6383"}
+            - {name: REDFENCE_SENTINEL_LISTEN, value: ":26379"}
+            - {name: REDFENCE_SENTINEL_ADVERTISE, value: "$(POD_HOST):26379"}
+            - {name: REDFENCE_HTTP_LISTEN, value: ":8379"}
             - {name: REDFENCE_HTTP_ADVERTISE, value: "$(POD_HOST):8379"}
+            - {name: REDFENCE_MAXMEMORY, value: "256mb"}
             - name: REDFENCE_PASSWORD
-              valueFrom: {secretKeyRef: {name: redfence, key: password}}
+              valueFrom: {secretKeyRef: {name: "redfence", key: "password"}}
             - name: REDFENCE_CLUSTER_SECRET
-              valueFrom: {secretKeyRef: {name: redfence, key: cluster}}
+              valueFrom: {secretKeyRef: {name: "redfence", key: "cluster"}}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: seat-1, containerPort: 6381}
             - {name: seat-2, containerPort: 6382}
             - {name: seat-3, containerPort: 6383}
             - {name: sentinel, containerPort: 26379}
-            - {name: raft, containerPort: 7379}
             - {name: http, containerPort: 8379}
-          # True also while the node loads or has no leader: a restart would not help then.
+            - {name: raft, containerPort: 7379}
+          # It also succeeds while the node loads or has no leader: a restart would not help then.
           livenessProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: http, scheme: HTTP}
             timeoutSeconds: 5
             failureThreshold: 6
           # A pod that isn't ready gets no new connections through the Service, and keeps those that it has.
           readinessProbe:
-            httpGet: {path: "/readyz?maxclients", port: http}
+            httpGet: {path: "/readyz?maxclients", port: http, scheme: HTTP}
             periodSeconds: 2
+          # The Service still routes to a pod for a moment after it was told to stop.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 30}
           resources:
-            requests: {cpu: "1", memory: 512Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: "1"
           volumeMounts:
             - {name: data, mountPath: /data}
   volumeClaimTemplates:

@@ -1,0 +1,166 @@
+# Generated from deploy/alerts.yaml by make generate.
+# Alerts for Prometheus, over the metrics of all nodes. If one Prometheus watches several clusters, give the nodes of each a label
+# "cluster". docs/operations.md says what to do about each alert.
+#
+# increase() ignores the first value of a series. So a rule for which one event is enough also looks at nodes that have just started.
+groups:
+  - name: redfence
+    rules:
+      # Dead nodes have no metrics. So a cluster counts if it has targets in the job "redfence", or had metrics in the last day: its
+      # targets may have left service discovery. The last line is for a Prometheus that knows no cluster at all.
+      - alert: RedfenceWithoutLeader
+        expr: |
+          (
+            count by (cluster) (up{job="redfence"} or max_over_time(redfence_has_leader[1d]))
+            unless on (cluster) redfence_has_leader == 1
+          )
+          or on () absent(redfence_has_leader)
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: No node answers and knows a leader; no lock is granted, extended or released.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencewithoutleader
+      - alert: RedfenceNodeWithoutLeader
+        expr: increase(redfence_leaderless_seconds_total[10m]) > 30
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} was without a leader for {{ $value | printf \"%.0f\" }} s of ten minutes, and its clients waited."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencenodewithoutleader
+      - alert: RedfenceNodeGone
+        expr: max by (cluster) (redfence_members) - sum by (cluster) (redfence_ready) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} of the cluster's members can't serve; one more may cost the majority."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencenodegone
+      - alert: RedfenceLeaderChanges
+        expr: sum by (cluster) (increase(redfence_terms_led_total[15m])) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: The leader changed {{ $value | printf "%.0f" }} times in 15 minutes, and leases became longer each time.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceleaderchanges
+      - alert: RedfenceNodeLags
+        expr: redfence_member_lag_entries > 100000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} has been {{ $value }} entries behind for ten minutes."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencenodelags
+      - alert: RedfenceLosesTime
+        expr: increase(redfence_lost_time_seconds_total[10m]) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} stood still for {{ $value | printf \"%.0f\" }} s of ten minutes: leases last longer by that."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencelosestime
+      - alert: RedfenceSlowCommits
+        expr: histogram_quantile(0.9, sum by (cluster, le) (rate(redfence_commit_seconds_bucket[10m]))) > 0.25
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: One commit in ten takes {{ $value | humanizeDuration }} and more, and every lock waits for it.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceslowcommits
+      - alert: RedfenceLongWaits
+        expr: histogram_quantile(0.9, sum by (cluster, le) (rate(redfence_lock_wait_seconds_bucket[10m]))) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: One client in ten of those in line for a lock waits {{ $value | humanizeDuration }} and more.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencelongwaits
+      # More than ten locks, and more than a tenth of all. Each node counts the locks of the whole cluster.
+      - alert: RedfenceLeasesRunOut
+        expr: |
+          max by (cluster) (increase(redfence_lock_events_total{event="expire"}[30m])) > 10
+          and max by (cluster) (increase(redfence_lock_events_total{event="expire"}[30m]))
+            > 0.1 * max by (cluster) (increase(redfence_lock_events_total{event="grant"}[30m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | printf \"%.0f\" }} locks expired in half an hour instead of being released."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceleasesrunout
+      - alert: RedfenceUnknownOutcomes
+        expr: |
+          increase(redfence_unknown_outcomes_total[10m]) > 0
+          or redfence_unknown_outcomes_total > 0 and on (cluster, instance) time() - process_start_time_seconds < 600
+        labels: {severity: warning}
+        annotations:
+          summary: Clients of {{ $labels.instance }} were told that an outcome is unknown.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceunknownoutcomes
+      - alert: RedfenceRefusesCommands
+        expr: |
+          increase(redfence_too_busy_total[5m]) > 0 or increase(redfence_connections_refused_total[5m]) > 0
+          or (redfence_too_busy_total > 0 or redfence_connections_refused_total > 0)
+            and on (cluster, instance) time() - process_start_time_seconds < 300
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses clients: too many connections, or too many commands that wait."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencerefusescommands
+      - alert: RedfenceMemoryLow
+        expr: max by (cluster) (redfence_records_bytes / (redfence_records_bytes_max > 0)) > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Keys take {{ $value | humanizePercentage }} of --maxmemory; at the limit no user gets a new lock.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencememorylow
+      - alert: RedfenceConnectionsLow
+        expr: redfence_connections / redfence_connections_max > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of --maxclients in use."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceconnectionslow
+      - alert: RedfenceUserMemoryLow
+        expr: max by (cluster, user) (redfence_user_memory_bytes / redfence_user_memory_bytes_max) > 0.9
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: User {{ $labels.user }} has {{ $value | humanizePercentage }} of its memory quota in use.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceusermemorylow
+      - alert: RedfenceUserConnectionsLow
+        expr: max by (cluster, user) (redfence_user_connections / redfence_user_connections_max) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: User {{ $labels.user }} has {{ $value | humanizePercentage }} of its connection quota in use on a node.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceuserconnectionslow
+      # Less than a tenth, or less than the next snapshot and the log until then may take.
+      - alert: RedfenceDiskLow
+        expr: |
+          redfence_disk_free_bytes < 0.1 * redfence_disk_size_bytes
+          or redfence_disk_free_bytes < 2 * redfence_records_bytes + 128 * 1024 * 1024
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B free on its disk, and exits when the disk is full."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencedisklow
+      # A client has no series before its first refusal. The range keeps a failed scrape from making an old series look new.
+      - alert: RedfenceMisdirectedLocks
+        expr: |
+          increase(redfence_misdirected_locks_total[10m]) > 0
+          or redfence_misdirected_locks_total unless last_over_time(redfence_misdirected_locks_total[10m] offset 10m)
+          or redfence_misdirected_locks_total > 0 and on (cluster, instance) time() - process_start_time_seconds < 600
+        labels: {severity: warning}
+        annotations:
+          summary: A Redlock client lists one port of several nodes as masters, so it never gets a lock; the log names it.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencemisdirectedlocks
+      - alert: RedfenceCertificateExpires
+        expr: redfence_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencecertificateexpires
+      - alert: RedfenceCertificateRefused
+        expr: redfence_certificate_renewal_refused == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} refuses its renewed certificate files ({{ $labels.port }}); the log has the reason.'
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencecertificaterefused
+      - alert: RedfenceFault
+        expr: |
+          increase(redfence_faults_total[1h]) > 0
+          or redfence_faults_total > 0 and on (cluster, instance) time() - process_start_time_seconds < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: A command ended in a bug of Redfence and was undone; the log of {{ $labels.instance }} has it. Please report it.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencefault

@@ -1,0 +1,61 @@
+{{/* What the pods of the nodes and of the backup job share. */}}
+{{- define "redfence.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+{{- if $value }}
+{{ dict $field $value | toYaml }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "redfence.container" -}}
+image: {{ include "redfence.image" . }}
+imagePullPolicy: IfNotPresent
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* Takes the name of a variable, and a map with secretName and key. */}}
+{{- define "redfence.secretVariable" -}}
+- name: {{ first . }}
+  valueFrom: {secretKeyRef: {name: {{ quote (last .).secretName }}, key: {{ quote (last .).key }}}}
+{{- end }}
+
+{{/* Takes the name of a volume, the name of a Secret, and its keys. They are listed, so that a missing key is named in the pod's events. */}}
+{{- define "redfence.secretVolume" -}}
+- name: {{ index . 0 }}
+  secret:
+    secretName: {{ index . 1 | quote }}
+    defaultMode: 288 # 0440
+    items:
+      {{- range slice . 2 }}
+      - {key: {{ quote . }}, path: {{ quote . }}}
+      {{- end }}
+{{- end }}
+
+{{/* The Secrets that a node mounts under /secrets, as a YAML map from the volume's name to the Secret's name and keys. */}}
+{{- define "redfence.mounts" -}}
+{{- with .Values.tls.secretName }}
+tls: [{{ quote . }}, tls.crt, tls.key, ca.crt]
+{{- end }}
+{{- with .Values.tls.clientCASecretName }}
+client-ca: [{{ quote . }}, ca.crt]
+{{- end }}
+{{- with .Values.tls.raftSecretName }}
+raft-tls: [{{ quote . }}, tls.crt, tls.key, ca.crt]
+{{- end }}
+{{- with .Values.auth.users.secretName }}
+users: [{{ quote . }}, {{ quote $.Values.auth.users.key }}]
+{{- end }}
+{{- end }}

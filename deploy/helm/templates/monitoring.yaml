@@ -1,0 +1,36 @@
+{{- $name := include "redfence.name" . }}
+{{- $labels := merge (dict) .Values.monitoring.labels (include "redfence.labels" . | fromYaml) }}
+{{- if .Values.monitoring.podMonitor }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ quote $name }}
+  labels: {{- toYaml $labels | nindent 4 }}
+spec:
+  selector:
+    matchLabels: { {{- include "redfence.selector" . -}} }
+  podMetricsEndpoints:
+    - port: http
+      {{- with .Values.tls.secretName }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ $name }}.{{ $.Release.Namespace }}.svc
+        ca:
+          secret: {name: {{ quote . }}, key: ca.crt}
+      {{- end }}
+      # The labels that the alerts and the dashboard expect. A pod keeps its name, but not its IP address.
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: redfence}
+        - {action: replace, targetLabel: cluster, replacement: {{ $.Release.Namespace }}/{{ $name }}}
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+{{- end }}
+{{- if .Values.monitoring.alerts }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ quote $name }}
+  labels: {{- toYaml $labels | nindent 4 }}
+spec: {{- .Files.Get "alerts.yaml" | nindent 2 }}
+{{- end }}

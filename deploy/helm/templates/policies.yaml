@@ -1,0 +1,34 @@
+{{- $name := include "redfence.name" . }}
+{{- $ports := include "redfence.ports" . | fromYaml -}}
+# A drain takes one node at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ quote $name }}
+  labels: {{- include "redfence.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { {{- include "redfence.selector" . -}} }
+{{- if .Values.networkPolicy }}
+---
+# Only the nodes may reach the raft port.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ quote $name }}
+  labels: {{- include "redfence.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: { {{- include "redfence.selector" . -}} }
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        {{- range concat $ports.redis $ports.seats $ports.sentinel $ports.http }}
+        - port: {{ .name }}
+        {{- end }}
+    - ports: [{port: raft}]
+      from:
+        - podSelector:
+            matchLabels: { {{- include "redfence.selector" . -}} }
+{{- end }}

@@ -1,0 +1,81 @@
+# docs/kubernetes.md explains these values, and examples/ has sets of them.
+
+# The image is in no public registry: push it to yours. The default tag is the chart's appVersion.
+image:
+  repository: redfence
+  tag: ""
+  pullSecrets: [] # names of Secrets
+
+# The name of the Service and the prefix of all other names. By default it is the release's name, with -redfence unless it has that word.
+fullnameOverride: ""
+
+# 3 or 5 of each. Seats are the ports that a Redlock client lists as its masters.
+nodes: 3
+seats: 3
+# An upgrade to another number of nodes or seats is refused, unless that number is repeated here.
+confirmResize:
+  nodes: 0
+  seats: 0
+
+# zones: the nodes must be in at least three zones, each on its own host.
+# hosts: each on its own host, and in different zones if possible.
+# none: anywhere, to try the cluster on one machine.
+spread: zones
+# A priority of 0 to 100 for each pod, in order: [0, 1] prefers the second pod as the leader.
+leaderPriority: []
+
+# Keys of existing Secrets. An empty secretName leaves the item out.
+auth:
+  password: {secretName: redfence, key: password} # of the default user
+  clusterSecret: {secretName: redfence, key: cluster}
+  users: {secretName: "", key: users.acl} # an ACL file, for a new cluster
+
+# Existing Secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them.
+tls:
+  secretName: "" # TLS for clients, on the ports 6380 and 26380, the seats and HTTP
+  keepPlain: false # while clients change to TLS: 6379 and 26379 stay open, and the seats stay plain
+  clientCASecretName: "" # mTLS: clients need a certificate of the ca.crt in this Secret
+  certificateUsers: false # a client's certificate names its user
+  raftSecretName: "" # mTLS between the nodes. Its CA must sign nothing but nodes
+
+# Further settings of docs/config.md, such as {entries-in-flight: 64, log-format: json}.
+settings: {}
+
+# --maxmemory is a quarter of the memory limit. The memory request is the limit unless you set it.
+resources:
+  requests: {cpu: "1"}
+  limits: {memory: 1Gi}
+
+# The volume of each node.
+storage:
+  size: 10Gi
+  className: ""
+
+# How long a pod serves after it has left the Service. It also separates the restarts of a rollout, and should outlast the DNS caches of
+# clients that connect to the pods' names.
+preStopSeconds: 30
+
+# Only the nodes may reach the raft port.
+networkPolicy: true
+
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podSecurityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+
+# A CronJob that writes backups to an existing PersistentVolumeClaim.
+backup:
+  claimName: "" # empty for no backups
+  schedule: "0 * * * *"
+  keep: 48
+  user: "" # a user with +@cluster; empty for the default user, with auth.password
+  password: {secretName: "", key: password}
+  certificateSecretName: "" # for mTLS: a Secret with tls.crt and tls.key
+
+# For the Prometheus Operator.
+monitoring:
+  podMonitor: false
+  alerts: false # the rules cover all clusters of a Prometheus, so one release is enough
+  labels: {} # by which your Prometheus selects both

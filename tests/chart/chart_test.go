@@ -1,0 +1,183 @@
+// Package chart_test tests the Helm chart without a cluster. tests/kubernetes runs it.
+package chart_test
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/redfence/redfence/internal/testenv"
+)
+
+const chart = "../../deploy/helm"
+
+var rewrite = flag.Bool("rewrite", false, "write the generated files")
+
+func helm(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	if os.Getenv("HELM") == "" {
+		testenv.Missing(t, "Helm, which make chart names in HELM")
+	}
+	out, err := exec.Command(os.Getenv("HELM"), args...).CombinedOutput()
+	return string(out), err
+}
+
+func render(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	return helm(t, append([]string{"template", "redfence", chart, "--kube-version", "1.30.0"}, args...)...)
+}
+
+func check(t *testing.T, err error, output ...any) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err, output)
+	}
+}
+
+func TestLint(t *testing.T) {
+	examples, err := filepath.Glob(chart + "/examples/*.yaml")
+	check(t, err)
+	for _, file := range append(examples, chart+"/values.yaml") {
+		args := []string{"-f", file}
+		if filepath.Base(file) == "mtls.yaml" {
+			args = append([]string{"-f", chart + "/examples/secure.yaml"}, args...)
+		}
+		out, err := helm(t, append([]string{"lint", "--strict", chart}, args...)...)
+		check(t, err, file, out)
+		out, err = render(t, args...) // lint passes over the chart's own checks
+		check(t, err, file, out)
+	}
+}
+
+const manifestHead = `# Generated from deploy/helm by make generate. docs/kubernetes.md describes it. Put your image into it, and first run:
+#   kubectl create secret generic redfence --from-literal=password="$(openssl rand -hex 24)" --from-literal=cluster="$(openssl rand -hex 32)"
+# Clients connect to redfence:6379, name redfence:26379 as their Sentinel, or list redfence:6381, :6382 and :6383 as Redlock masters.
+`
+
+func TestGeneratedFiles(t *testing.T) {
+	generated := func(file, want string) {
+		if *rewrite {
+			check(t, os.WriteFile(file, []byte(want), 0o644))
+		}
+		if got, err := os.ReadFile(file); string(got) != want {
+			t.Errorf("%s is out of date (%v): run make generate", file, err)
+		}
+	}
+	alerts, err := os.ReadFile("../../deploy/alerts.yaml")
+	check(t, err)
+	generated(chart+"/alerts.yaml", "# Generated from deploy/alerts.yaml by make generate.\n"+string(alerts))
+	// Existing volumes may be in fewer than three zones.
+	out, err := render(t, "--set", "spread=hosts")
+	check(t, err, out)
+	generated("../../deploy/kubernetes.yaml", manifestHead+regexp.MustCompile(`(?m)^(# Source: .*)?\n`).ReplaceAllString(out, ""))
+}
+
+func TestHarmfulValuesAreRefused(t *testing.T) {
+	for values, want := range map[string]string{
+		"nodes=4":                               "set 3 or 5",
+		"nodes=1":                               "set 3 or 5",
+		"seats=4":                               "set 3 or 5",
+		"replicaCount=5":                        "replicaCount",
+		"leaderPriority={1,1,1,1}":              "at most one for each",
+		"leaderPriority={101}":                  "leaderPriority",
+		"resources.limits.memory=128Mi":         "at least 192Mi",
+		"resources.limits.memory=512m":          "memory",
+		"resources.limits=null":                 "limits",
+		"settings.maxmemory=2gb":                "a quarter of resources.limits.memory",
+		"settings.insecure=true":                "insecure",
+		"settings.heartbeat=300":                "heartbeat",
+		"auth.password.secretName=":             "clients would need no login",
+		"auth.clusterSecret.secretName=":        "any pod could join",
+		"tls.clientCASecretName=a":              "needs tls.secretName",
+		"tls.certificateUsers=true":             "needs tls.clientCASecretName",
+		"fullnameOverride=1st":                  "set fullnameOverride",
+		"backup.claimName=a,backup.user=backup": "has no password",
+		"backup.keep=0":                         "keep",
+		"preStopSeconds=0":                      "preStopSeconds",
+		"tls.secretName=a,tls.clientCASecretName=b,backup.claimName=c":                           "backup.certificateSecretName",
+		"tls.secretName=a,tls.clientCASecretName=a,tls.raftSecretName=a":                         "another CA",
+		"tls.secretName=a,tls.clientCASecretName=b,tls.keepPlain=true,auth.password.secretName=": "clients would need no login",
+	} {
+		if out, err := render(t, "--set", values); err == nil || !strings.Contains(out, want) {
+			t.Errorf("%s: %v, want a refusal with %q:\n%.400s", values, err, want, out)
+		}
+	}
+}
+
+// variables returns the variables of a node, for values in YAML.
+func variables(t *testing.T, values string) map[string]string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "values.yaml")
+	check(t, os.WriteFile(file, []byte(values), 0o600))
+	out, err := render(t, "-f", file, "--show-only", "templates/statefulset.yaml")
+	check(t, err, out)
+	var set struct {
+		Spec struct {
+			Template struct {
+				Spec struct {
+					Containers []struct {
+						Env []struct{ Name, Value string }
+					}
+				}
+			}
+		}
+	}
+	check(t, yaml.Unmarshal([]byte(out), &set))
+	env := map[string]string{}
+	for _, v := range set.Spec.Template.Spec.Containers[0].Env {
+		env[v.Name] = v.Value
+	}
+	return env
+}
+
+func TestValuesBecomeSettings(t *testing.T) {
+	for _, c := range []struct{ values, variable, want string }{
+		{"{}", "MAXMEMORY", "256mb"},
+		{"resources: {limits: {memory: 1.5Gi}}", "MAXMEMORY", "384mb"},
+		{"resources: {limits: {memory: 2G}}", "MAXMEMORY", "476mb"},
+		{"resources: {limits: {memory: 192Mi}}", "MAXMEMORY", "48mb"},
+		{"leaderPriority: [0, 100]", "LEADER_PRIORITY", "redfence-0=0,redfence-1=100"},
+		{"settings: {maxclients: 1000000}", "MAXCLIENTS", "1000000"},
+		{"settings: {token-floor: 9007199254740000}", "TOKEN_FLOOR", "9007199254740000"},
+		{"settings: {pprof: false}", "PPROF", "false"},
+		{`settings: {sentinel-name: "a\"b: $(REDFENCE_PASSWORD)"}`, "SENTINEL_NAME", `a"b: $$(REDFENCE_PASSWORD)`},
+		{"\ufeffnodes: 5\r\n\r\nseats: 5\r\n", "SEATS", ":6381,:6382,:6383,:6384,:6385"},
+	} {
+		if got := variables(t, c.values)["REDFENCE_"+c.variable]; got != c.want {
+			t.Errorf("%s: %s is %q, want %q", c.values, c.variable, got, c.want)
+		}
+	}
+}
+
+// TestEachSettingHasAValue: each setting of docs/config.md is in the schema, is set by the chart, or is left out on purpose.
+func TestEachSettingHasAValue(t *testing.T) {
+	leftOut := []string{"cluster-secret-file", "data-dir", "insecure", "join", "password-file", "raft-advertise", "unix-socket"}
+	own := variables(t, "{auth: {users: {secretName: a}}, tls: {secretName: a, clientCASecretName: b, raftSecretName: a}}")
+	var schema struct {
+		Properties struct {
+			Settings struct{ Properties map[string]any }
+		}
+	}
+	text, err := os.ReadFile(chart + "/values.schema.json")
+	check(t, err)
+	check(t, yaml.Unmarshal(text, &schema))
+	offered := schema.Properties.Settings.Properties
+	page, err := os.ReadFile("../../docs/config.md")
+	check(t, err)
+	for _, row := range regexp.MustCompile("(?m)^\\| `--([a-z-]+)` \\| `(\\w+)`").FindAllStringSubmatch(string(page), -1) {
+		if _, set := own[row[2]]; !set && offered[row[1]] == nil && !slices.Contains(leftOut, row[1]) {
+			t.Errorf("values.schema.json lacks the setting %s", row[1])
+		}
+		delete(offered, row[1])
+	}
+	if len(offered) > 0 {
+		t.Errorf("values.schema.json has settings that don't exist: %v", offered)
+	}
+}
