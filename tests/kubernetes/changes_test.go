@@ -1,0 +1,108 @@
+//go:build linux
+
+package kubernetes_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"testing"
+)
+
+// TestResize goes from three nodes to five, to five seats and a preferred leader, back to three nodes, and to five again.
+func TestResize(t *testing.T) {
+	u := newUser(t, "resize")
+	u.sh(u.manual("--from-literal=password"))
+	client := u.asDefault()
+	stillHeld := u.hold(client, "door")
+	u.refused("--set nodes=5", "confirmResize.nodes=5")
+	u.refused("--set storage.size=20Gi", "#volumes")
+	u.refused("--set storage.className=fast", "#volumes")
+	u.sh(u.manual("nodes=5"))
+	if got := u.spread(); got != "1 2 2" {
+		t.Errorf("the zones have %s pods", got)
+	}
+	u.refused("--set nodes=3", "redfence cluster remove")
+	u.refused("--set nodes=3,confirmResize.nodes=3", "data-redfence-3 exists")
+	u.refused("--set seats=5", "REDFENCE SEATS 5 CLIENTS-STOPPED")
+	u.check(client.Do(t.Context(), "REDFENCE", "SEATS", 5, "CLIENTS-STOPPED").Err())
+	u.sh(upgrade + "--set seats=5,confirmResize.seats=5,preStopSeconds=1,'leaderPriority={0,1}'")
+	u.untilStatus("redfence-1", 5)
+	for _, url := range u.printed("A Redlock client")[3:] {
+		u.connect(u.options(url, "default"))
+	}
+	u.check(client.Do(t.Context(), "REDFENCE", "SEATS", 3, "CLIENTS-STOPPED").Err())
+	u.sh(upgrade + "--set seats=3,confirmResize.seats=3")
+	u.sh(u.manual("nodes=3"))
+	u.untilStatus("redfence-1", 3)
+	u.sh(u.manual("nodes=5"))
+	u.untilStatus("redfence-1", 5)
+	stillHeld(client)
+}
+
+func (u *user) untilStatus(leader string, members int) {
+	u.Helper()
+	u.check(retry(func() error {
+		var status struct {
+			Leader  string
+			Members []any
+		}
+		out, err := u.try("kubectl exec redfence-0 -- /redfence cluster status --json")
+		if err != nil || json.Unmarshal([]byte(out), &status) != nil || status.Leader != leader || len(status.Members) != members {
+			return fmt.Errorf("want %d members and the leader %s: %v\n%s", members, leader, err, out)
+		}
+		return nil
+	}))
+}
+
+// TestFromTheManifest applies the generated manifest over the one before the chart. Helm then adopts it, and changes it to TLS.
+func TestFromTheManifest(t *testing.T) {
+	u := newUser(t, "manifest")
+	apply := func(file string) string {
+		u.sh(`sed -E "s|image: .*|image: $IMAGE:$TAG|" ` + file + ` | kubectl apply --validate=strict -f -
+			kubectl rollout status statefulset/redfence --timeout 5m`)
+		return u.sh("kubectl get statefulset,pvc,service -o jsonpath='{.items[*].metadata.uid}'")
+	}
+	u.sh(`eval "$(sed -n 's/^#   kubectl/kubectl/p' deploy/kubernetes.yaml)"`)
+	before := apply(`"$ROOT/tests/kubernetes/testdata/before-the-chart.yaml"`)
+	client := u.asDefault()
+	stillHeld := u.hold(client, "door")
+	if after := apply("deploy/kubernetes.yaml"); after != before {
+		t.Errorf("the objects %s became %s", before, after)
+	}
+	if got := client.ConfigGet(t.Context(), "maxmemory").Val()["maxmemory"]; got != fmt.Sprint(256<<20) {
+		t.Errorf("maxmemory is %s", got)
+	}
+	u.sh(u.manual("--take-ownership"))
+	u.sh(u.manual("openssl req"))
+	const secrets = "--set preStopSeconds=2,tls.secretName=redfence-tls,tls.raftSecretName=redfence-tls"
+	u.refused(secrets, "settings.raft-tls-optional=true")
+	u.sh(upgrade + secrets + ",tls.keepPlain=true,settings.raft-tls-optional=true")
+	stillHeld(client)
+	secure := u.connect(u.options(u.printed("A client of a single Redis")[0], "default"))
+	u.sh(upgrade + "--set tls.keepPlain=false,settings.raft-tls-optional=false")
+	u.refused("--set tls.raftSecretName=", "settings.raft-tls-optional=true")
+	u.sh("kubectl delete statefulset redfence --cascade=orphan\n" + upgrade + "--set storage.size=20Gi")
+	stillHeld(secure)
+}
+
+// TestExamplesAreValid has the API server check each set of values, strictly and with the real definitions of custom resources.
+func TestExamplesAreValid(t *testing.T) {
+	u := newUser(t, "examples")
+	u.sh(`for kind in podmonitors prometheusrules; do
+			kubectl create -f "$OPERATOR/example/prometheus-operator-crd/monitoring.coreos.com_$kind.yaml"
+		done
+		kubectl wait --for=condition=established crd --all`)
+	const validate = "helm template redfence deploy/helm -n $NS %s | kubectl apply --dry-run=server --validate=strict -f -"
+	all := ""
+	for _, file := range must(filepath.Glob(u.home + "/deploy/helm/examples/*.yaml")) {
+		flags := " -f " + file
+		if all += flags; filepath.Base(file) == "mtls.yaml" {
+			flags = "-f deploy/helm/examples/secure.yaml" + flags
+		}
+		u.sh(fmt.Sprintf(validate, flags))
+	}
+	u.sh(fmt.Sprintf(validate, all+` -f deploy/helm/examples/mtls.yaml --set-json '{"image": {"pullSecrets": ["a"]}, "storage": {"className": "a"},
+		"podAnnotations": {"a": "b: {{c}}\n"}, "podLabels": {"app": "1"}, "nodeSelector": {"a": "true"}, "tolerations": [{"operator": "Exists"}],
+		"priorityClassName": "a", "networkPolicy": false, "fullnameOverride": "no"}'`))
+}
