@@ -1,5 +1,4 @@
-# Archives, Debian packages and checksums of a release: `make packages` builds and tests those of this machine.
-# To publish the tag that is checked out: GITHUB_TOKEN=... goreleaser release
+# A release, which `make release` builds from the tag that is checked out. `make packages` tests it.
 version: 2
 project_name: redfence
 dist: tmp/release
@@ -7,6 +6,7 @@ dist: tmp/release
 before:
   hooks:
     - make pages
+    - deploy/release-assets {{ .Version }} tmp/assets
 
 builds:
   - main: ./cmd/redfence
@@ -52,9 +52,10 @@ nfpms:
 
 checksum:
   name_template: checksums.txt
+  extra_files: [{glob: tmp/assets/*}]
 
-snapshot:
-  version_template: "{{ incpatch .Version }}-next"
+release:
+  extra_files: [{glob: tmp/assets/*}]
 
 changelog:
   disable: true

@@ -16,6 +16,11 @@ export TEST_CACHE ?= $(HOME)/.cache/redfence-tests
 # The servers with the commands that Redis 7.0 lacks.
 export REDIS8_SERVER ?= $(TEST_CACHE)/redis-server=8.8.0/bin/redis-server
 export VALKEY9_SERVER ?= $(TEST_CACHE)/valkey-server=9.1.0/bin/valkey-server
+export HELM ?= $(TEST_CACHE)/kubernetes-helm=4.2.0/bin/helm
+export HELM3 ?= $(TEST_CACHE)/kubernetes-helm=3.19.0/bin/helm
+export KUBE_APISERVER ?= $(TEST_CACHE)/kubernetes-server=1.34.3/bin/kube-apiserver
+export KUBECTL ?= $(TEST_CACHE)/kubernetes-client=1.34.3/bin/kubectl
+export GORELEASER ?= $(TEST_CACHE)/goreleaser=2.11.2/bin/goreleaser
 WITH_CACHE := export PATH="$$PATH:$(TEST_CACHE)/debian/usr/bin";
 NEEDS := $(WITH_CACHE) tools/deps check
 
@@ -40,11 +45,12 @@ build: ## bin/redfence
 
 # Docker or podman: ENGINE=podman.
 ENGINE ?= docker
+ARCH   ?= $(shell $(GO) env GOARCH)
 .PHONY: image
-image: ## a container image of one node: ENGINE=podman, IMAGE=redfence
+image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64
 	rm -rf tmp/image && mkdir -p tmp/image/data
-	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
-	BUILDAH_FORMAT=docker $(ENGINE) build -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
+	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
+	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
 		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image
 
 .PHONY: pages
@@ -54,6 +60,12 @@ pages: build ## the manual pages and completions of packages, in ./tmp/pages
 		env -i ./bin/redfence completion "$${shell%:*}" >"tmp/pages/$${shell#*:}"; done
 	gzip -9nc CHANGELOG.md >tmp/pages/CHANGELOG.md.gz
 	gzip -9n tmp/pages/*.1
+
+.PHONY: release
+release: ## archives, Debian packages, images and the chart of the tag that is checked out, in ./tmp/release: ENGINE=podman, PUBLISH=1
+	@$(NEEDS) goreleaser helm
+	ENGINE='$(ENGINE)' '$(GORELEASER)' release --clean $(if $(PUBLISH),,--skip=publish)
+	cp tmp/assets/* tmp/release
 
 .PHONY: run
 run: build ## one node on 127.0.0.1:6379, data in ./redfence-data
@@ -68,7 +80,7 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 	$(WITH_CACHE) tools/deps install $(if $(FULL),full)
 
 # The tests of each package, a short simulation and tests/smoke. The other tests of the whole stack have targets of their own.
-UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/run -e /tests/compa -e /tests/differential -e /tests/recipes -e /tests/clients)
+UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/run -e /tests/compa -e /tests/differential -e /tests/recipes -e /tests/clients -e /tests/chart -e /tests/kubernetes)
 # Those whose tests depend on real clocks, disks, processes or the scheduler, the longest first.
 TIMED := $(addprefix github.com/redfence/redfence/,server/replica cmd/redfence tests/sim tests/smoke server client server/node server/redfencetest \
 	$(addprefix cmd/redfence/internal/,cluster operator locks))
@@ -182,8 +194,22 @@ recipes: build tmp/drivers/installed ## the code of README.md, docs/recipes.md, 
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
 	$(call timed,./tests/recipes,-timeout 10m -v,standard-verbose)
 
+.PHONY: chart
+chart: ## helm lint, the values that the chart refuses, and its generated files; needs Helm
+	@$(NEEDS) helm
+	$(GOTEST) -count=1 ./tests/chart
+
+# It has the definitions of PodMonitor and PrometheusRule.
+OPERATOR_MODULE := github.com/prometheus-operator/prometheus-operator@v0.93.0
+.PHONY: kubernetes
+kubernetes: build ## docs/kubernetes.md on a real control plane, with the pods under podman: ONLY=Rollout; needs root on Linux, and make deps FULL=1
+	@$(NEEDS) helm helm3 kubernetes kubectl etcd packaging openssl
+	HELM='$(HELM3)' $(GOTEST) -count=1 ./tests/chart
+	$(WITH_CACHE) export OPERATOR=$$(cd / && $(GO) mod download -json $(OPERATOR_MODULE) | jq -r .Dir); \
+		$(GOTEST) -count=1 -parallel 3 -timeout 30m -v ./tests/kubernetes -run '$(ONLY)'
+
 .PHONY: packages
-packages: build ## archive, Debian package, image, compose file and Kubernetes manifest: build, install and start them; needs root on Debian, micromamba, and make deps FULL=1
+packages: build kubernetes ## a release from a tag: install and start its archive, Debian package, image and chart, and the compose file; needs root on Debian, micromamba, and make deps FULL=1
 	tests/packages/run
 
 .PHONY: compat
@@ -288,7 +314,7 @@ lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and a
 .PHONY: lint-shell
 lint-shell:
 	@$(NEEDS) shellcheck
-	shellcheck .ci/run tools/deps tools/gate
+	shellcheck -x .ci/run tools/deps tools/gate deploy/release-assets deploy/debian/postrm tests/packages/release tests/kubernetes/testdata/kubectl
 
 VULNDB := https://vuln.go.dev
 .PHONY: vuln
@@ -306,18 +332,19 @@ vet-darwin:
 	GOOS=darwin GOARCH=arm64 $(GO) vet -tags $(TAGS) ./...
 
 .PHONY: generate
-generate: ## the pages of docs and the dashboard that come from the code
+generate: ## the pages of docs and the dashboard that come from the code, and the manifest that comes from the chart
 	$(GOTEST) -count=1 ./cmd/redfence -run Page -rewrite
 	$(GOTEST) -count=1 ./tests/compat -run Page -rewrite
 	$(GOTEST) -count=1 ./tests/redistests -run Page -rewrite
 	cd tests/dashboards && $(GO) test -count=1 . -run DashboardFile -rewrite
+	$(GOTEST) -count=1 ./tests/chart -run Generated -rewrite
 
 .PHONY: check
 check: lint ## what to run before a commit
 	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
 
 # The README's `make test` comes first.
-GATE := test lint lint-shell differential process test-run lint-clients clients recipes race compat-one fence vuln-online
+GATE := test lint lint-shell chart differential process test-run lint-clients clients recipes race compat-one fence vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
