@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 )
@@ -41,7 +40,7 @@ func (f *pemFile) skip(line int, format string, args ...any) {
 // readPEM reads a file whatever its encoding, line ends and indentation. It returns an error if no block can be read. fromDER is the
 // openssl command that converts such a file.
 func readPEM(name, fromDER string) (*pemFile, error) {
-	data, err := os.ReadFile(name)
+	data, err := readFile(name)
 	if err != nil {
 		return nil, err
 	}

@@ -3,14 +3,13 @@ package secure
 import (
 	"bytes"
 	"encoding/binary"
-	"os"
 	"unicode/utf16"
 )
 
 // ReadText returns the content of a text file as UTF-8 without a byte-order mark. Editors on Windows save such
 // marks, and its shells write UTF-16, some without a mark.
 func ReadText(file string) ([]byte, error) {
-	data, err := os.ReadFile(file)
+	data, err := readFile(file)
 	if err != nil {
 		return nil, err
 	}
