@@ -111,6 +111,8 @@ func (m *Member) remedy(st *Status, o *operator.Target) string {
 		}
 		return fmt.Sprintf("%s is down%s: start it again.\n  If its data is lost: %s\n  If it is gone for good: %s",
 			node, what, o.CommandLine("cluster replace", m.Node), o.CommandLine("cluster remove", m.Node))
+	case m.State == stateUnknown && st.Leader != "":
+		return fmt.Sprintf("Only the leader knows whether %s is up, and it can't be reached from here: give the address of %s as --addr.", node, terminal.Safe(st.Leader))
 	case m.State == stateCatching:
 		return fmt.Sprintf("%s gets its vote when it has caught up.", node)
 	case m.reason != "":

@@ -103,7 +103,7 @@ func (g *guide) checkOthers(st *Status) error {
 	for _, m := range st.Members {
 		switch name := terminal.Safe(m.Node); {
 		case m.Node == g.node:
-		case m.IsAway():
+		case m.IsAway() && m.State != stateUnknown:
 			return fmt.Errorf("not now: %s is %s, and two nodes would be missing: redfence cluster status says what to do", name, m.State)
 		case !m.Voter:
 			return fmt.Errorf("not now: %s has no vote yet, and two nodes would be missing: wait until it has caught up", name)

@@ -36,7 +36,7 @@ const (
 	stateCatching = "catching up" // without a vote until it has the log
 	stateDown     = "down"
 	stateHalted   = "halted"  // its process runs and refuses all commands
-	stateUnknown  = "unknown" // no leader is known, nor the node's address for clients
+	stateUnknown  = "unknown" // the leader can't be asked; or there is none, and the node's address for clients is unknown
 	stateCutOff   = "cut off" // it answers clients, but not the leader
 )
 
@@ -115,6 +115,8 @@ func Diagnose(ctx context.Context, t *operator.Target) (*Status, error) {
 			}
 		case m.State == stateDown || st.Leader == "":
 			asked.Go(func() { m.diagnose(ctx, *t, st) })
+		case !m.Leader && m.Heard < 0: // a follower's report has no health
+			m.State = stateUnknown
 		}
 	}
 	asked.Wait()

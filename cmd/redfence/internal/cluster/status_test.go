@@ -2,12 +2,15 @@ package cluster
 
 import (
 	"net"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
+	"github.com/redfence/redfence/tests/freeport"
 )
 
 // TestSilentLeader: whoever looks at a cluster whose leader has just died sees soon what the others know.
@@ -55,5 +58,22 @@ func TestAnotherNodeAtTheAddress(t *testing.T) {
 		if got := isUnreachable(t.Context(), operator.Target{}, &Member{Member: model.Member{Node: id, Client: n.Addr}}); got != want {
 			t.Errorf("%s: unreachable is %v", id, got)
 		}
+	}
+}
+
+// TestLeaderOutOfReach asks a follower as through kubectl port-forward. Only the leader knows that a node is down.
+func TestLeaderOutOfReach(t *testing.T) {
+	closed := freeport.Addrs(t, 3)
+	c := redfencetest.Start(t, 3, func(cfg *node.Config) { cfg.Advertise, closed = closed[:1], closed[1:] })
+	leader := c.Leader()
+	followers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *redfencetest.Node) bool { return n == leader })
+	followers[1].Stop()
+	target := operator.Target{Addr: followers[0].Addr}
+	st, err := Diagnose(t.Context(), &target)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m := st.Member(followers[1].ID); !m.IsAway() || m.remedy(st, &target) == "" {
+		t.Errorf("the stopped node is %q, with the remedy %q", m.State, m.remedy(st, &target))
 	}
 }
