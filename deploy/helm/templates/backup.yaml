@@ -23,7 +23,7 @@ spec:
           containers:
             - name: backup
               {{- include "redfence.container" . | nindent 14 }}
-              args: [backup, --keep, "{{ int $backup.keep }}", /backup]
+              args: [backup, --keep, "{{ int $backup.keep }}", /backup/{{ $name }}]
               env:
                 - {name: REDFENCE_ADDR, value: "{{ $port.scheme }}{{ $name }}.{{ .Release.Namespace }}.svc:{{ $port.port }}"}
                 {{- with $backup.user }}

@@ -34,7 +34,7 @@ that was acknowledged before is in it. The file gets its name when it is whole; 
 in its place the backup goes to standard output, and only status 0 says that it is whole.
 
 With --keep FILE is a directory. Each backup is named after its time in UTC, and the
-oldest ones are removed once it is complete.
+oldest ones are removed once it is complete. Give each cluster its own directory.
 
 redfence restore makes a new cluster of it.`,
 		Args: cobra.ExactArgs(1),
@@ -49,7 +49,10 @@ redfence restore makes a new cluster of it.`,
 				if keep < 1 || file == "-" {
 					return exit.Usagef("--keep needs a number of at least 1, and a directory")
 				}
-				file = datedFile(file, time.Now())
+				var err error
+				if file, err = datedFile(file, time.Now()); err != nil {
+					return err
+				}
 			}
 			var got progressWriter
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "backup: " + terminal.Bytes(got.size.Load()) })

@@ -4,15 +4,35 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 	"time"
 )
 
 // datedName is the layout of the file names of --keep, which sort by time.
 const datedName = "redfence-20060102T150405Z.backup"
 
-func datedFile(dir string, now time.Time) string {
-	return filepath.Join(dir, now.UTC().Format(datedName))
+// abandonedAfter is the age at which an incomplete file belongs to no running backup.
+const abandonedAfter = 24 * time.Hour
+
+// datedFile returns the name of a new backup. It creates the directory but not its parent, which may be a volume that isn't mounted.
+func datedFile(dir string, now time.Time) (string, error) {
+	if err := os.Mkdir(dir, 0o750); err != nil && !os.IsExist(err) {
+		return "", err
+	}
+	return filepath.Join(dir, now.UTC().Format(datedName)), nil
+}
+
+// dateOf returns the time in the name of a dated file.
+func dateOf(name string) (time.Time, bool) {
+	at, err := time.Parse(datedName, name)
+	return at, err == nil && at.Format(datedName) == name
+}
+
+// isAbandoned reports whether a file is the temporary one of a backup that was killed.
+func isAbandoned(name string) bool {
+	name, hidden := strings.CutPrefix(strings.TrimSuffix(name, filepath.Ext(name)), ".")
+	at, dated := dateOf(name)
+	return hidden && dated && time.Since(at) > abandonedAfter
 }
 
 // prune removes the oldest dated files beside a new one until keep are left. The new one stays, whatever the clock was.
@@ -25,12 +45,18 @@ func prune(file string, keep int) error {
 	if err != nil {
 		return err
 	}
-	others := slices.DeleteFunc(entries, func(e os.DirEntry) bool {
-		at, err := time.Parse(datedName, e.Name())
-		return err != nil || at.Format(datedName) != e.Name() || !e.Type().IsRegular() || e.Name() == filepath.Base(file)
-	})
-	for _, e := range others[:max(len(others)-(keep-1), 0)] {
-		if err := os.Remove(filepath.Join(dir, e.Name())); err != nil && !os.IsNotExist(err) {
+	var older, abandoned []string
+	for _, e := range entries {
+		switch _, dated := dateOf(e.Name()); {
+		case !e.Type().IsRegular() || e.Name() == filepath.Base(file):
+		case dated:
+			older = append(older, e.Name())
+		case isAbandoned(e.Name()):
+			abandoned = append(abandoned, e.Name())
+		}
+	}
+	for _, name := range append(abandoned, older[:max(len(older)-(keep-1), 0)]...) {
+		if err := os.Remove(filepath.Join(dir, name)); err != nil && !os.IsNotExist(err) {
 			return fmt.Errorf("%s is complete, but an old backup stays: %w", file, err)
 		}
 	}
