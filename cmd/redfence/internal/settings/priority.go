@@ -18,7 +18,10 @@ type priority struct {
 }
 
 func (p *priority) Set(text string) (err error) {
-	if p.byNode = nil; !strings.Contains(text, "=") {
+	if p.byNode != nil {
+		return errors.New("given twice: separate the items of a list by commas")
+	}
+	if !strings.Contains(text, "=") {
 		*p.own, err = priorityOf(text)
 		return err
 	}

@@ -13,8 +13,8 @@ func TestPriorityFromAList(t *testing.T) {
 			t.Errorf("%s has priority %d, want %d: %v", node, c.LeaderPriority, want, err)
 		}
 	}
-	if c, _, err := parse(t, []string{"--leader-priority", "n1=1", "--leader-priority", "7"}, nil, ""); err != nil || c.LeaderPriority != 7 {
-		t.Errorf("a number after a list: priority %d, %v", c.LeaderPriority, err)
+	if _, _, err := parse(t, []string{"--leader-priority", "n1=2", "--leader-priority", "n2=1"}, nil, cluster); err == nil || !strings.Contains(err.Error(), "given twice") {
+		t.Errorf("a list in two flags: %v", err)
 	}
 	if _, _, err := parse(t, nil, nil, cluster+"leader-priority: N2=1\n"); err == nil || !strings.Contains(err.Error(), `"N2" is not on the --cluster line`) {
 		t.Errorf("an unknown node: %v", err)
