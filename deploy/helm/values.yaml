@@ -12,10 +12,11 @@ fullnameOverride: ""
 # 3 or 5 of each. Seats are the ports that a Redlock client lists as its masters.
 nodes: 3
 seats: 3
-# An upgrade to another number of nodes or seats is refused, unless that number is repeated here.
+# An upgrade to another number of nodes or seats, or to a lower memory limit, is refused unless the new value is repeated here.
 confirmResize:
   nodes: 0
   seats: 0
+  memory: ""
 
 # zones: the nodes must be in at least three zones, each on its own host.
 # hosts: each on its own host, and in different zones if possible.

@@ -95,6 +95,7 @@ func TestHarmfulValuesAreRefused(t *testing.T) {
 		"settings.heartbeat=300":                "heartbeat",
 		"auth.password.secretName=":             "clients would need no login",
 		"auth.clusterSecret.secretName=":        "any pod could join",
+		"settings.cluster-secret-optional=true": "any pod could join",
 		"tls.clientCASecretName=a":              "needs tls.secretName",
 		"tls.certificateUsers=true":             "needs tls.clientCASecretName",
 		"fullnameOverride=1st":                  "set fullnameOverride",

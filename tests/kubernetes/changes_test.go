@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -18,6 +19,9 @@ func TestResize(t *testing.T) {
 	u.refused("--set nodes=5", "confirmResize.nodes=5")
 	u.refused("--set storage.size=20Gi", "#volumes")
 	u.refused("--set storage.className=fast", "#volumes")
+	u.refused("--set settings.log-store=bolt", "settings.log-store=wal")
+	u.refused("--set fullnameOverride=locks", "fullnameOverride=redfence")
+	u.refused("--set resources.limits.memory=512Mi", "confirmResize.memory=512Mi")
 	u.sh(u.manual("nodes=5"))
 	if got := u.spread(); got != "1 2 2" {
 		t.Errorf("the zones have %s pods", got)
@@ -26,13 +30,16 @@ func TestResize(t *testing.T) {
 	u.refused("--set nodes=3,confirmResize.nodes=3", "data-redfence-3 exists")
 	u.refused("--set seats=5", "REDFENCE SEATS 5 CLIENTS-STOPPED")
 	u.check(client.Do(t.Context(), "REDFENCE", "SEATS", 5, "CLIENTS-STOPPED").Err())
-	u.sh(upgrade + "--set seats=5,confirmResize.seats=5,preStopSeconds=1,'leaderPriority={0,1}'")
+	u.sh(upgrade + "--set seats=5,confirmResize.seats=5,preStopSeconds=1,'leaderPriority={0,1}',resources.limits.memory=512Mi,confirmResize.memory=512Mi")
 	u.untilStatus("redfence-1", 5)
 	for _, url := range u.printed("A Redlock client")[3:] {
 		u.connect(u.options(url, "default"))
 	}
 	u.check(client.Do(t.Context(), "REDFENCE", "SEATS", 3, "CLIENTS-STOPPED").Err())
 	u.sh(upgrade + "--set seats=3,confirmResize.seats=3")
+	if out, err := u.try(strings.Replace(u.manual("nodes=3"), "cluster remove", "cluster remove --user nobody", 1)); err == nil {
+		t.Errorf("the cluster shrinks although no member was removed:\n%s", out)
+	}
 	u.sh(u.manual("nodes=3"))
 	u.untilStatus("redfence-1", 3)
 	u.sh(u.manual("nodes=5"))
@@ -76,11 +83,15 @@ func TestFromTheManifest(t *testing.T) {
 	u.sh(u.manual("--take-ownership"))
 	u.sh(u.manual("openssl req"))
 	const secrets = "--set preStopSeconds=2,tls.secretName=redfence-tls,tls.raftSecretName=redfence-tls"
-	u.refused(secrets, "settings.raft-tls-optional=true")
-	u.sh(upgrade + secrets + ",tls.keepPlain=true,settings.raft-tls-optional=true")
+	u.refused(secrets, "tls.keepPlain=true")
+	u.refused(secrets+",tls.keepPlain=true", "settings.raft-tls-optional=true")
+	u.sh(upgrade + secrets + ",tls.keepPlain=true,settings.raft-tls-optional=true --wait=hookOnly")
+	u.refused("--set settings.raft-tls-optional=false", "kubectl rollout status")
+	u.sh("kubectl rollout status statefulset/redfence --timeout 5m")
 	stillHeld(client)
 	secure := u.connect(u.options(u.printed("A client of a single Redis")[0], "default"))
 	u.sh(upgrade + "--set tls.keepPlain=false,settings.raft-tls-optional=false")
+	u.refused("--set tls.secretName=", "tls.keepPlain=true")
 	u.refused("--set tls.raftSecretName=", "settings.raft-tls-optional=true")
 	u.sh("kubectl delete statefulset redfence --cascade=orphan\n" + upgrade + "--set storage.size=20Gi")
 	stillHeld(secure)

@@ -157,15 +157,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Error("the restored cluster has a lock that is newer than its backup")
 	}
 
-	u.sh(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=clients -keyout clients.key -out clients.crt
-		for user in billing backup; do
-			openssl req -x509 -CA clients.crt -CAkey clients.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=$user \
-				-addext basicConstraints=critical,CA:FALSE -addext extendedKeyUsage=clientAuth -keyout $user.key -out $user.crt
-		done
-		kubectl create secret generic redfence-clients --from-file=ca.crt=clients.crt
-		kubectl create secret tls redfence-backup-tls --cert backup.crt --key backup.key
-		kubectl delete job backup-now
-		` + upgrade + "-f deploy/helm/examples/mtls.yaml")
+	u.sh(u.manual("mtls.yaml"))
 	u.sh(u.manual("backup-now"))
 	if client.Ping(t.Context()).Err() == nil {
 		t.Error("a client without a certificate gets a reply")

@@ -32,8 +32,9 @@
 {{- if not (or $v.auth.password.secretName $v.auth.users.secretName (and $mTLS (not $v.tls.keepPlain))) }}
 {{- fail "clients would need no login: set auth.password.secretName, auth.users.secretName, or tls.clientCASecretName without tls.keepPlain" }}
 {{- end }}
-{{- if not (or $v.auth.clusterSecret.secretName $v.tls.raftSecretName) }}
-{{- fail "any pod could join the cluster: set auth.clusterSecret.secretName or tls.raftSecretName" }}
+{{- $secret := and $v.auth.clusterSecret.secretName (not (get $v.settings "cluster-secret-optional")) }}
+{{- if not (or $secret (and $v.tls.raftSecretName (not (get $v.settings "raft-tls-optional")))) }}
+{{- fail "any pod could join the cluster: set auth.clusterSecret.secretName or tls.raftSecretName, and make one optional only while the other is required" }}
 {{- end }}
 {{- if and $mTLS (not $v.tls.secretName) }}
 {{- fail "tls.clientCASecretName needs tls.secretName, the certificate of the nodes" }}
@@ -51,45 +52,5 @@
 {{- if not (or $mTLS $v.backup.password.secretName (and (not $v.backup.user) $v.auth.password.secretName)) }}
 {{- fail "the backup job has no password: set backup.user and backup.password.secretName" }}
 {{- end }}
-{{- end }}
-{{- end }}
-
-{{/* Compares the values with the StatefulSet that runs. helm template sees none. */}}
-{{- define "redfence.checkUpgrade" -}}
-{{- $name := include "redfence.name" . }}
-{{- $v := .Values }}
-{{- $docs := "https://github.com/redfence/redfence/blob/main/docs/kubernetes.md" }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- $env := dict "REDFENCE_SEATS" ":6381,:6382,:6383" }}
-{{- range (first .spec.template.spec.containers).env }}
-{{- $_ := set $env .name .value }}
-{{- end }}
-{{- $nodes := len (splitList "," $env.REDFENCE_CLUSTER) }}
-{{- if and (ne $nodes (int $v.nodes)) (ne (int $v.confirmResize.nodes) (int $v.nodes)) }}
-{{- $way := lt $nodes (int $v.nodes) | ternary "Check that all nodes are ready" "The quorum would be lost. First stop the last pod and run `redfence cluster remove` for it, one pod at a time" }}
-{{- fail (printf "the cluster has %d nodes, not %v. %s. Then set confirmResize.nodes=%v: %s#resizing" $nodes $v.nodes $way $v.nodes $docs) }}
-{{- end }}
-{{- $seats := len (splitList "," $env.REDFENCE_SEATS) }}
-{{- if and (ne $seats (int $v.seats)) (ne (int $v.confirmResize.seats) (int $v.seats)) }}
-{{- fail (printf "the cluster has %d seats, and a node with %v would not start. First stop the Redlock clients and send `REDFENCE SEATS %v CLIENTS-STOPPED`. Then set confirmResize.seats=%v: %s#resizing" $seats $v.seats $v.seats $v.seats $docs) }}
-{{- end }}
-{{- $claim := (first .spec.volumeClaimTemplates).spec }}
-{{- if ne ($claim.storageClassName | default "") $v.storage.className }}
-{{- fail (printf "the volumes have the class %q, which a StatefulSet can't change: %s#volumes" ($claim.storageClassName | default "") $docs) }}
-{{- end }}
-{{- if ne (include "redfence.mebibytes" $claim.resources.requests.storage) (include "redfence.mebibytes" $v.storage.size) }}
-{{- fail (printf "the volumes have the size %s, which a StatefulSet can't change: %s#volumes" $claim.resources.requests.storage $docs) }}
-{{- end }}
-{{- range list (list "REDFENCE_RAFT_TLS_CERT_FILE" $v.tls.raftSecretName "raft-tls-optional") (list "REDFENCE_CLUSTER_SECRET" $v.auth.clusterSecret.secretName "cluster-secret-optional") }}
-{{- $had := hasKey $env (first .) }}
-{{- $has := not (empty (index . 1)) }}
-{{- $wasOptional := eq (print "REDFENCE_" (last .) | upper | replace "-" "_" | get $env | toString) "true" }}
-{{- if or (and $has (not $had) (not (get $v.settings (last .)))) (and $had (not $has) (not $wasOptional)) }}
-{{- fail (printf "a restarted node and the others would refuse each other. This change takes two upgrades, the first with settings.%s=true: %s#changing-to-tls" (last .) $docs) }}
-{{- end }}
-{{- end }}
-{{- end }}
-{{- with lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-%v" $name $v.nodes) }}
-{{- fail (printf "the volume %s exists, so the cluster has more than %v nodes. Set nodes=5, or remove the other nodes first: %s#resizing" .metadata.name $v.nodes $docs) }}
 {{- end }}
 {{- end }}
