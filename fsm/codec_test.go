@@ -117,18 +117,20 @@ func goldenEntry(t *testing.T, version byte, name string, e *Entry) string {
 	return strings.TrimSpace(string(want))
 }
 
-// TestFormatPage: docs/format.md names the versions that are written.
+// TestFormatPage checks that docs/format.md and the descriptions of the layouts name the versions that are written.
 func TestFormatPage(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "docs", "format.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		fmt.Sprintf("| version | byte | %d |", EntryVersion),
-		fmt.Sprintf("| versions | snapshot (%d), feature level (%d), script engine (%d):", SnapshotVersion, featureLevel, script.Version),
+	versions := fmt.Sprintf("snapshot (%d), feature level (%d), script engine (%d)", SnapshotVersion, featureLevel, script.Version)
+	for path, want := range map[string]string{
+		"../docs/format.md":     fmt.Sprintf("| %d | %d |", EntryVersion, featureLevel),
+		"internal/entry/doc.go": fmt.Sprintf("version       byte  %d\n", EntryVersion),
+		"snapshot_format.go":    versions,
 	} {
-		if !strings.Contains(string(page), want) {
-			t.Errorf("docs/format.md does not say %q", want)
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(text), want) {
+			t.Errorf("%s does not say %q", path, want)
 		}
 	}
 }

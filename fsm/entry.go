@@ -2,7 +2,7 @@ package fsm
 
 import "github.com/redfence/redfence/fsm/internal/entry"
 
-// Entry is one entry of the log, with all nondeterministic inputs. [entry.Entry] has its fields, and docs/format.md its bytes.
+// Entry is one entry of the log, with all nondeterministic inputs. [entry.Entry] has its fields, and package entry its layout.
 type Entry = entry.Entry
 
 // EntryKind is the purpose of an entry. See [entry.Kind].

@@ -84,7 +84,7 @@ func (w *promotionWorld) check(kinds [3]batchKind, oneClient bool, promotions []
 	return nil
 }
 
-// modelOrder returns the commands that run, in the order that docs/format.md gives.
+// modelOrder returns the commands that run, in the order that entry.Promotion describes.
 func modelOrder(kinds [3]batchKind, oneClient bool, promotions []Promotion) (order []Position) {
 	executed := func(p Position) bool { return kinds[p.Batch] <= nextOfSecond }
 	run := func(p Position) {

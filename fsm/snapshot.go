@@ -16,8 +16,7 @@ import (
 	"github.com/redfence/redfence/fsm/script"
 )
 
-// SnapshotVersion is the version of the snapshot format that this binary writes
-// and reads. docs/format.md has the bytes.
+// SnapshotVersion is the version of the snapshot format that this binary writes and reads. snapshot_format.go has the layout.
 const SnapshotVersion = 4
 
 // A snapshot's feature level says which entries a binary must be able to read to go on from it: 1 stands for the
@@ -217,7 +216,7 @@ func (sn *Snapshot) writeScripts(sw *snapshotWriter) {
 	}
 }
 
-// writeRecords writes each database's records in the order of names.
+// writeRecords writes each database's records in the order of the hashes of their keys.
 func (sn *Snapshot) writeRecords(sw *snapshotWriter) {
 	sw.uint(uint64(len(sn.databases)))
 	for _, keys := range sn.databases {

@@ -13,8 +13,24 @@ var ErrCorrupt = errors.New("reply: corrupt encoding")
 // the stack. Scripts bound what they return to far less.
 const maxDepth = 300
 
-// Append appends v's encoding to b: the kind, then what the kind carries
-// (docs/format.md).
+// Append appends v's encoding to b. Cached replies and the leader's replies to other nodes use this encoding; only the front end speaks
+// RESP. A value is its kind as one byte, followed by a payload, in the notation of package fsm/internal/entry:
+//
+//	0  Nil        nothing
+//	1  NilArray   nothing
+//	2  Status     string
+//	3  Error      string
+//	4  Int        int
+//	5  Bulk       string
+//	6  Array      count uint, then that many values
+//	7  Map        like Array; keys and values alternate, and both are counted
+//	8  Set        like Array
+//	9  Double     8 bytes, IEEE 754, big-endian
+//	10 Bool       int, 1 or 0
+//	11 Verbatim   string, without its format
+//	12 BigNumber  string of digits
+//	13 Push       like Array
+//	14 Couples    like Map: a list of pairs, which is flat in RESP2
 func Append(b []byte, v Value) []byte {
 	b = append(b, byte(v.Kind))
 	switch v.Kind {

@@ -14,7 +14,7 @@ import "strings"
 type Kind uint8
 
 // The kinds, with their RESP2 and RESP3 spelling. Their numbers are part of the
-// format of entries and snapshots (docs/format.md) and never change.
+// format of entries and snapshots (see Append) and never change.
 const (
 	Nil       Kind = iota // $-1        _
 	NilArray              // *-1        _

@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the newest version of the entry format, which a cluster writes when all of its members
-// read it. This binary reads and writes all versions from VersionMin on. docs/format.md has the bytes.
+// read it. This binary reads and writes all versions from VersionMin on. The package comment has the layout.
 const (
 	Version    = 12
 	VersionMin = 3

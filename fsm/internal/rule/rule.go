@@ -2,6 +2,10 @@
 //
 // Entries of older versions keep their effects: while a cluster is upgraded, nodes of an older release apply the same entries, and all
 // replicas must reach the same state. A new command needs a rule, too: older nodes reply that they don't know it.
+//
+// Versions 6 and 10 have no rule, since they only add fields: see entry.FloorVersion and entry.PromotionVersion. Version 7 also adds a
+// field (entry.UserVersion). The other versions change the effect of entries, but not their layout. fsm/snapshot_format.go lists the
+// fields that each version adds to snapshots.
 package rule
 
 // Rule is a change in the effect of entries. Its value is the first version of an entry that has it.
@@ -45,7 +49,7 @@ const (
 	// TypesMatched: no key has the type "", which SCAN took for any.
 	TypesMatched Rule = 5
 
-	// UsersDefined: a cluster has users, and checks what they may do. LOCK.INFO names them.
+	// UsersDefined: a cluster has users, and refuses the commands that they may not run. LOCK.INFO names them.
 	UsersDefined Rule = 7
 
 	// NodesListed: CLUSTER has subcommands, and SENTINEL exists. Scripts see it by the errors that they get.
@@ -54,17 +58,20 @@ const (
 	ValuesCompared Rule = 8
 	// FieldsLeased: the fields of a hash can have leases of their own.
 	FieldsLeased Rule = 8
-	// HoldsNamed: LOCK commands have the options HOLD and EPHEMERAL.
+	// HoldsNamed: LOCK.ACQUIRE, LOCK.EXTEND and LOCK.RELEASE have the option HOLD. LOCK.ACQUIRE, LOCK.ACQUIREALL and SESSION.OPEN have
+	// the option EPHEMERAL, which the id of the connection follows in the log.
 	HoldsNamed Rule = 8
 
-	// MembersFenced: the fields of a hash and the members of a sorted set have fencing tokens. See fsm/member_token.go.
+	// MembersFenced: the fields of a hash and the members of a sorted set have fencing tokens. Those from older entries and snapshots
+	// have the token of their key. See fsm/member_token.go.
 	MembersFenced Rule = 9
 	// SessionLocksListed: SESSION.KEEPALIVE has the option TOKENS.
 	SessionLocksListed Rule = 9
 
-	// ForeignNamed: the rules of a user may name commands and categories that Redfence lacks. See command.ForeignCommands.
+	// ForeignNamed: the rules of a user may name commands and categories that Redfence lacks, and they keep sanitize-payload.
+	// Snapshots have such rules since feature level 7. See command.ForeignCommands.
 	ForeignNamed Rule = 11
-	// LockChannelsGuarded: the channel of a lock's events needs the right to its key.
+	// LockChannelsGuarded: the channel of a lock's events needs the right to its key, also for PUBLISH.
 	LockChannelsGuarded Rule = 11
 	// CursorsHidden: a cursor of LOCK.LIST has no name that the user may not read.
 	CursorsHidden Rule = 11

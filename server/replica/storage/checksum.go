@@ -10,8 +10,19 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksumBytes is the length of an entry's checksum, which is the end of its extensions. Redfence has no other use for
-// extensions (docs/format.md).
+// checksumBytes is the length of an entry's checksum. Neither raft-wal nor bolt verifies what it reads, so each entry has a checksum in
+// the last four bytes of raft's extensions, which Redfence doesn't use otherwise. It is the CRC-32C (Castagnoli) of these fields, and all
+// numbers are big-endian:
+//
+//	index               8 bytes
+//	term                8 bytes
+//	raft's entry type   1 byte
+//	length of the data  8 bytes
+//	data
+//	extensions          without the checksum
+//
+// A node verifies the whole log when it starts, and each entry again when it reads it. It exits on a wrong checksum, and never skips the
+// entry.
 const checksumBytes = 4
 
 // entryChecksum returns the checksum of the parts of an entry that raft and the state machine use.

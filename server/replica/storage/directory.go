@@ -102,7 +102,8 @@ func (d *Directory) Path(name string) string { return filepath.Join(d.dir, name)
 // Close releases the lock.
 func (d *Directory) Close() { d.lock.Close() }
 
-// A small file ends with a line that contains the checksum of everything before it.
+// A small file, which is every file named *.json, ends with a checksum line: "crc32c", a space, and eight hexadecimal digits. They are
+// the CRC-32C (Castagnoli) of all bytes before that line. The file is written under a temporary name, fsynced and renamed.
 const (
 	checksumLine      = "crc32c %08x\n"
 	checksumLineBytes = 16

@@ -15,7 +15,17 @@ import (
 // The file is written after each append, without an fsync, so it never records an entry that the log lacks. After a killed
 // process it is exact. After a power failure it is as of the last fsync or later.
 //
-// It has two slots that are written in turn, so that one is always whole.
+// The file is fsynced with the first append to a segment, at least every 16 MiB, before the log is shortened, when a snapshot replaces
+// the log, and when the process exits. A node whose log and snapshots end before the mark has lost data, and refuses to start.
+//
+// The file has two slots, at bytes 0 and 512. They are written in turn, so one is always intact, and the intact slot with more writes is
+// valid. Numbers are big-endian:
+//
+//	magic      8 bytes  "RFEND1", a line feed and a zero byte
+//	writes     8 bytes  the number of writes so far
+//	index      8 bytes  the highest entry that the log or a snapshot has reached
+//	lastIndex  8 bytes  the last entry of the log, or 0 if a snapshot has replaced the whole log
+//	checksum   4 bytes  CRC-32C (Castagnoli) of the fields above
 type highWaterMark struct {
 	mu        sync.Mutex
 	path      string

@@ -15,8 +15,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A snapshot file is a header with raft's metadata as JSON, the bytes of the state machine, and a trailer with their length
-// and the CRC-32C of everything before it (docs/format.md).
+// A snapshot file wraps a snapshot of the state machine. A backup has the same layout. Numbers are big-endian:
+//
+//	magic            8 bytes  "RFSNAP1" and a line feed
+//	metadata length  4 bytes
+//	metadata                  raft's SnapshotMeta as JSON
+//	snapshot                  see fsm/snapshot_format.go
+//	snapshot length  8 bytes
+//	checksum         4 bytes  CRC-32C (Castagnoli) of all bytes before it
+//
+// The file is written under a temporary name, fsynced and renamed. A node that starts renames a torn or damaged file to a name that ends
+// in ".corrupt".
 const (
 	snapshotMagic        = "RFSNAP1\n"
 	snapshotTrailerBytes = 12

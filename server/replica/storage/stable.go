@@ -11,8 +11,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// fileStableStore is raft's stable store: term and vote, in a small file that each write replaces. Raft writes to it once an
-// election. It is safe for concurrent use.
+// fileStableStore is raft's stable store: term and vote, in a small file that each write replaces. The file, stable.json, maps raft's
+// keys to values in base64. Raft writes to it once an election. It is safe for concurrent use.
+//
+// A bolt file would have no checksums. A damaged page would crash the process, and a flipped bit in a vote would go unnoticed, so the
+// node could vote twice.
 type fileStableStore struct {
 	mu     sync.Mutex
 	dir    *Directory

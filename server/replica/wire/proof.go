@@ -8,12 +8,16 @@ import (
 
 // Two nodes with a cluster secret prove it to each other without sending it:
 //
-//	dialer    handshake with a nonce
-//	acceptor  Challenge with a nonce
-//	dialer    handshake with the proof of DialerSide
-//	acceptor  handshake with the verdict, and with the proof of AcceptorSide if the dialer's was right
+//	1  dialer    its usual handshake, with a nonce
+//	2  acceptor  the code Challenge (255) and a nonce; all other strings are empty
+//	3  dialer    its purpose and its proof; all other strings are empty
+//	4  acceptor  its usual handshake with the verdict, and with its proof if the dialer's was right
 //
-// The dialer proves itself first, so that a stranger who connects gets nothing that he could test guesses of the secret on.
+// A proof is an HMAC-SHA256 with the secret as the key. The dialer's covers DialerSide and the bytes of 1 and 2. The acceptor's covers
+// AcceptorSide and the bytes of 1, 2 and 4, with an empty proof in 4.
+//
+// The dialer proves itself first, so an unknown peer receives nothing against which it could test guesses of the secret. Until step 3,
+// the acceptor reads nothing else and does no other work for the connection.
 
 // Sides of a connection. A proof of one side is none of the other, so that it can't be sent back.
 const (

@@ -173,7 +173,7 @@ func (nw *Network) carry(from net.Conn, node *Node) {
 	nw.forward(to, from)
 }
 
-// greeting reads what a node says first, and who it is (docs/format.md).
+// greeting reads what a node says first, and who it is (see package wire).
 func greeting(r io.Reader) (said []byte, node string) {
 	head := make([]byte, 8)
 	_, err := io.ReadFull(r, head)
