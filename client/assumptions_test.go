@@ -55,6 +55,9 @@ func answering(t *testing.T, f func(conn int, args []string) (reply string, ok b
 
 // TestDriverSendsOnce: go-redis doesn't send a command again when the connection breaks or the node refuses it for
 // now. The client must know of each request that may have been executed.
+//
+// Library assumption (promise 6): MaxRetries: -1 disables the retries of go-redis. See init (options.go), and processWithRetry and
+// generalProcessPipelineFrom (redis.go).
 func TestDriverSendsOnce(t *testing.T) {
 	for _, reply := range []string{"", "-CLUSTERDOWN x\r\n", "-TRYAGAIN x\r\n", "-LOADING x\r\n", "-READONLY x\r\n"} {
 		for _, names := range [][]string{{"door"}, {"door", "gate"}} {
@@ -81,6 +84,9 @@ func TestDriverSendsOnce(t *testing.T) {
 
 // TestUnreadReplyIsDropped: go-redis closes a connection whose reply came late or in part. The next command, such as
 // a renewal, would otherwise read the rest as its own reply.
+//
+// Library assumption (promise 1): go-redis never reuses a connection with an unread reply. See isBadConn (error.go), releaseConnToPool
+// (redis.go) and putConn (internal/pool/pool.go).
 func TestUnreadReplyIsDropped(t *testing.T) {
 	for _, first := range []string{"", "$5\r\nfi", "*2\r\n:1\r\n"} {
 		bubble.Test(t, func(t *testing.T) {
@@ -116,6 +122,10 @@ func TestUnreadReplyIsDropped(t *testing.T) {
 
 // TestWhatEndsASentCommand: go-redis closes the connection of a command that it has sent when the deadline of the context
 // passes or the pool is closed. Cancelling the context does nothing then, so context.Canceled means that the command was not sent.
+//
+// Library assumption (promises 1 and 6): go-redis applies only the deadline to a sent command, in WithReader and deadline
+// (internal/pool/conn.go), and closes its connection in Close (internal/pool/pool.go). It returns context.Canceled only before it sends,
+// in getConn (internal/pool/pool.go) and _process (redis.go).
 func TestWhatEndsASentCommand(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a")
@@ -154,6 +164,9 @@ func TestWhatEndsASentCommand(t *testing.T) {
 
 // TestRefusedTransactionIsDropped: a connection is not used again while replies to a refused transaction are on their way.
 // The next transaction would read them as its own.
+//
+// Library assumption (promise 1): go-redis does reuse a connection with unread replies in one case, after a refused MULTI of TxPipelined.
+// See txPipelineReadQueued (redis.go).
 func TestRefusedTransactionIsDropped(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		said := false

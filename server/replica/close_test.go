@@ -80,6 +80,9 @@ func TestNoGoroutineStartsAfterClose(t *testing.T) {
 
 // TestCloseDuringAMembershipChange checks that a node closes while a committed membership change waits for the state machine
 // (hashicorp/raft#498).
+//
+// Library assumption (promise 8): hashicorp/raft leaves a future without a result if it shuts down between the commit and the state
+// machine, in runFSM (fsm.go).
 func TestCloseDuringAMembershipChange(t *testing.T) {
 	for _, promotes := range []bool{false, true} {
 		t.Run(fmt.Sprintf("a member gets its vote: %v", promotes), func(t *testing.T) { closeWhileEntriesWait(t, promotes) })

@@ -283,6 +283,9 @@ func TestTornWriteIsDropped(t *testing.T) {
 }
 
 // TestErrorOfANewSegment checks that a node that can't create a segment ends with an error that says so.
+//
+// Library assumption (promise 4): raft-wal refuses appends after a failed rotation. runRotate only logs the error (wal.go), and Append
+// returns ErrSealed (segment/writer.go).
 func TestErrorOfANewSegment(t *testing.T) {
 	t.Parallel()
 	fatal := make(chan error, 1)

@@ -10,6 +10,8 @@ import (
 
 // TestFollowersWriteBeforeTheLeader checks that the followers write and acknowledge an entry before the leader's own disk has
 // it, and that the entry isn't committed by that (promise 4).
+//
+// Library assumption (promise 4): hashicorp/raft counts the leader's copy only after StoreLogs has returned, in dispatchLogs (raft.go).
 func TestFollowersWriteBeforeTheLeader(t *testing.T) {
 	t.Parallel()
 	var slow atomic.Pointer[chan struct{}] // closed when the leader's slow write ends

@@ -15,6 +15,9 @@ import (
 
 // TestIncompleteVote checks that a node that ended after it wrote the term of its vote, and before it wrote the candidate,
 // has not voted (promise 4). It must not vote for the candidate of its last vote either, which may lack entries.
+//
+// Library assumption (promise 4): hashicorp/raft writes the term of a vote before the candidate, and grants the vote after both. It
+// grants the same vote again without comparing logs. See persistVote and requestVote (raft.go).
 func TestIncompleteVote(t *testing.T) {
 	dirs := map[string]string{}
 	inBubble(t, 3, func(cfg *Config) {

@@ -12,6 +12,8 @@ import (
 
 // TestParserAgreesWithTheFramer: redcon's parser accepts each command that the framer accepts, finds the same
 // arguments, and doesn't change the bytes.
+//
+// Library assumption (promise 8): redcon's parser is ReadNextCommand (resp.go).
 func TestParserAgreesWithTheFramer(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		var input []byte
@@ -50,6 +52,8 @@ func multibulk(args []string) []byte {
 }
 
 // TestRepliesOfOneLine: redcon removes line ends from errors and simple strings, so that a text can't begin another reply.
+//
+// Library assumption (promise 9): redcon does this in stripNewlines (resp.go).
 func TestRepliesOfOneLine(t *testing.T) {
 	const text = "ERR a\r\n+OK\nb\r"
 	for _, b := range [][]byte{appendError(nil, text), appendSimple(nil, text)} {

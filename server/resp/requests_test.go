@@ -94,6 +94,8 @@ func TestManyArgumentsCostTheirBytes(t *testing.T) {
 
 // TestArgumentsOutliveTheBuffer: arguments share memory with the read buffer or with a copy of it. Later reads don't
 // change them.
+//
+// Library assumption (promise 8): redcon's ReadNextCommand (resp.go) returns slices of its input.
 func TestArgumentsOutliveTheBuffer(t *testing.T) {
 	var input []byte
 	sizes := []int{10, readBufferKept + 1, 3 * readBufferKept, 10, readBufferKept / 2, 2 * readBufferKept, 10}

@@ -16,6 +16,9 @@ import (
 )
 
 // TestLinearizableUnderFaults: promises 1, 4, 5 and 6, judged by porcupine.
+//
+// Library assumption (promise 6): ErrNotLeader and ErrLeadershipTransferInProgress mean that the entry is in no log. hashicorp/raft
+// returns both in leaderLoop, before dispatchLogs (raft.go).
 func TestLinearizableUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
 	var known, unknown int

@@ -20,10 +20,14 @@ import (
 	"github.com/redfence/redfence/fsm"
 )
 
-// These tests check the assumptions of package storage about raft, raft-wal and bolt.
+// These tests check the assumptions of package storage about raft, raft-wal and bolt. Every test in the repository that pins the behavior
+// of a library has a paragraph that begins with "Library assumption". It names the library's files and functions in the version of
+// go.mod.
 
 // TestBoltSyncsEachCommit checks that bolt calls fdatasync before an append returns (promise 4). The test replaces bolt's file by
 // /dev/null, which accepts every write and refuses fdatasync: the append must fail.
+//
+// Library assumption (promise 4): bbolt calls fdatasync in write and writeMeta (tx.go).
 func TestBoltSyncsEachCommit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), boltLogFile)
 	store, err := openBolt(path, false)
@@ -63,6 +67,8 @@ func TestBoltSyncsEachCommit(t *testing.T) {
 
 // TestLargestEntryIsReadAgain checks that the largest entry of the state machine can be read. raft-wal writes entries of any size,
 // but reads none above its MaxEntrySize.
+//
+// Library assumption (promise 8): raft-wal reads entries of up to 64 MiB, in readFrame (segment/reader.go).
 func TestLargestEntryIsReadAgain(t *testing.T) {
 	d := newDirectory(t)
 	s := openStores(t, d, WAL)
@@ -80,6 +86,9 @@ func TestLargestEntryIsReadAgain(t *testing.T) {
 
 // TestLogIsShortenedWhileItGrows checks that the beginning of the log can be deleted during appends: the log loses no other entry,
 // and its high-water mark stays right. Raft calls DeleteRange from its snapshot goroutine while its main goroutine appends.
+//
+// Library assumption (promise 4): hashicorp/raft deletes the head of the log from another goroutine, where takeSnapshot calls compactLogs
+// (snapshot.go).
 func TestLogIsShortenedWhileItGrows(t *testing.T) {
 	for _, kind := range []string{WAL, Bolt} {
 		t.Run(kind, func(t *testing.T) {
@@ -157,6 +166,8 @@ func (w *goroutineRecorder) DeleteRange(from, to uint64) error {
 
 // TestRaftWritesFromOneGoroutine checks that raft appends entries, and deletes those that a newer leader replaces, from one
 // goroutine, both as a leader and as a follower. Log requires that, since it has no lock around an append.
+//
+// Library assumption (promise 4): hashicorp/raft does both from its main loop, in dispatchLogs and appendEntries (raft.go).
 func TestRaftWritesFromOneGoroutine(t *testing.T) {
 	store := raft.NewInmemStore()
 	w := &goroutineRecorder{LogStore: store, appends: map[string]int{}, truncations: map[string]int{}}
@@ -214,6 +225,8 @@ func TestRaftWritesFromOneGoroutine(t *testing.T) {
 
 // TestNameOfTheLogIsDurable checks that the data directory is fsynced after the log is created in it (promise 4). Neither raft-wal
 // nor bolt does that, and without it a power cut can remove the whole log, acknowledged entries included.
+//
+// Library assumption (promise 4): bbolt fsyncs only its file, in Open and init (db.go).
 func TestNameOfTheLogIsDurable(t *testing.T) {
 	restoreAfterFileOp(t)
 	for _, kind := range []string{WAL, Bolt} {

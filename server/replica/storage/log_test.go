@@ -23,6 +23,9 @@ func openStores(t *testing.T, d *Directory, kind string) *Stores {
 
 // TestLogStoresDeleteRanges checks that DeleteRange deletes each entry of a range. bolt deletes at a cursor while it moves the
 // cursor: a skipped key would leave an old entry behind.
+//
+// Library assumption (promise 4): raft-boltdb's DeleteRange (bolt_store.go) skips no key when it calls Delete and next of bbolt's cursor
+// (cursor.go).
 func TestLogStoresDeleteRanges(t *testing.T) {
 	for _, kind := range []string{WAL, Bolt} {
 		t.Run(kind, func(t *testing.T) {
@@ -81,6 +84,9 @@ func TestLogStoresDeleteRanges(t *testing.T) {
 
 // TestLogWithAFullSegmentGoesOn checks that a log takes new entries if its newest segment was full when the process ended.
 // raft-wal alone can't append to such a segment.
+//
+// Library assumption (promise 4): raft-wal's rotation (rotateSegmentLocked in wal.go) is crash safe only if a full last segment is sealed
+// in the list before the log is opened again.
 func TestLogWithAFullSegmentGoesOn(t *testing.T) {
 	d := newDirectory(t)
 	for i := uint64(1); i <= 3; i++ {

@@ -146,6 +146,10 @@ func openSmallSegments(t *testing.T, dir string) *Stores {
 
 // TestPowerCuts checks that after a power cut the log has all acknowledged entries and takes new ones (promise 4). The power fails
 // after a random operation, and a random share of the unsynced sectors is lost.
+//
+// Library assumption (promise 4): a batch of raft-wal is durable when StoreLogs returns, because Append calls appendCommit, which calls
+// sync (segment/writer.go). Its rotation is crash safe, because rotateSegmentLocked and createNextSegment commit the list of segments
+// before they create the file (wal.go).
 func TestPowerCuts(t *testing.T) {
 	restoreAfterFileOp(t)
 	first, cuts := seed.New(t, 0), *cutsFlag
