@@ -132,6 +132,11 @@ func ownTexts(key, value string) (string, string) {
 
 // put stores a record that is a new grant, and gives it a token, a version and the client. It requires that no other record or buffer
 // shares rec's texts.
+//
+// Tokens only rise (promise 3), because every token is the next value of one counter, and every snapshot has that counter. Holders of
+// shared locks, members of hashes and sorted sets, and session ids use the same counter. A string that is replaced by a different value
+// is a new grant, and one whose lease is extended keeps its token. An expired key is gone before values are compared, so a takeover with
+// the same value gets a new token.
 func (c *call) put(rec *record) {
 	known := c.stored(rec.key) // it may have passed its end, without an entry that has ended it
 	old := c.s.live(known)

@@ -6,8 +6,12 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// Clients wait for a lock in a queue, in the order in which they came. The entry that frees a lock reserves it for the first of
-// them. The node that has this client's connection takes the lock by another entry, which starts the lease.
+// Clients wait for a lock in a replicated queue, in order of arrival. The entry that frees a lock reserves it for the first waiter. If
+// very many locks are freed at once, a later entry does that: see serve.
+//
+// A reserved name exists for every command and is granted to no other client, but it has no token yet. The node with the waiter's
+// connection takes the lock by another entry, which starts the lease. Otherwise the reservation expires after ReservationKept. So a late
+// or lost reply is not a grant, and a partitioned node takes no lock.
 
 var lockWaitRows = []row{
 	{run: runLockCancel, Spec: &Spec{

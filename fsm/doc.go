@@ -13,10 +13,10 @@
 // # Promises
 //
 // What Redfence promises its users. The tests cite them by number ("promise 2");
-// docs/safety.md has the argument for each.
+// docs/safety.md has a short argument for each, and links to the full one.
 //
 //	P1  One holder: at every point of the log an exclusive lock has at most one holder, and a key of a seat at most one value.
-//	P2  Never early: a lease is not given away before its time has passed on the leader's monotonic clock; wall clocks decide nothing.
+//	P2  Never early: a relative TTL doesn't expire before its time has passed on the leader's monotonic clock, whatever wall clocks do.
 //	P3  Tokens only rise: each grant's fencing token is greater than every token before it, through restarts and snapshots.
 //	P4  Acknowledged is durable: a reply to a write means that a majority has it on disk and the leader applied it.
 //	P5  Reads are linearizable: a read reflects every write that was acknowledged before the read was sent.
@@ -25,6 +25,20 @@
 //	P8  Nothing a client sends can stop a node: all of it is bounded, and fails alike on every replica.
 //	P9  A refusal is clear and changes nothing: bad input gets Redis's error for it, or one in the same style.
 //	P10 Nothing outlives its use: memory and disk grow with the locks that exist, not with the names ever used.
+//
+// # Bounds and refusals
+//
+// The front end bounds the input of a connection before it is parsed, and more tightly before AUTH. limits.go bounds commands, arguments,
+// keys and values before they enter the log. Scripts are bounded by counts of instructions, bytes and nesting levels, which are equal on
+// all replicas. A command that panics is rolled back on every replica, answered with an internal error, and logged (promise 8).
+//
+// A failed command is rolled back as far as in Redis. A plain command changes nothing, and a script that raises an error keeps its
+// earlier writes. A script that exceeds its budget is rolled back. Where Redis has the same error, the message is that of Redis, and a
+// differential test compares the two (promise 9).
+//
+// A record ends with its lease, and so does a session. A release is remembered for a minute of the lease clock, in case its owner
+// retries. Releases, cached replies and scripts are bounded by count and bytes. The details of a client are dropped with its last record,
+// except for a bounded number of recent clients. A removed key leaves only a version in one of 4,096 buckets (promise 10).
 //
 // # Reading order
 //
@@ -42,7 +56,7 @@
 //   - keyspace_view.go: the interface through which the commands of Redis's data types reach the keyspace
 //   - script_run.go: how scripts run
 //   - waiter.go and serve.go: blocking commands
-//   - snapshot.go and restore.go: the bytes of the state, which docs/format.md describes
+//   - snapshot.go and restore.go: how the state is written and read; snapshot_format.go: the layout
 //
 // # Internal packages
 //

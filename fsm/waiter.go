@@ -11,6 +11,24 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
+// A blocking command, such as BLPOP, is also executed exactly once (promise 6). If it finds nothing, its batch gets the answer Waits, and
+// the command stays in the replicated state under a request id from its producer. The entry that makes one of its keys available serves
+// it: in one step on every replica, the element leaves the key and the reply is stored under the request id. So a failover at any moment
+// neither loses nor duplicates the element, and keeps the order of arrival.
+//
+// The node with the connection learns the reply from the leader or from its own replica, whichever is first. The reply stays cached until
+// a batch of that node acknowledges the request id, because the node may receive a snapshot instead of the entry. Timeouts, CLIENT
+// UNBLOCK and the loss of a node are entries too. The client gets nil only if that entry found the command unserved.
+//
+// One push could serve every waiter of a key, so an entry serves at most ServedMax, and fewer if their replies are large. The rest remain
+// in the state and in snapshots. The next entry serves them before its own commands, and the leader proposes one at once if necessary. A
+// later blocking command queues behind them, but an ordinary command such as LPOP takes what it finds. Freed locks are reserved by the
+// same rules, and are granted to no other client while a waiter is left.
+//
+// As in Redis, an element is lost if it goes to a client that has just disconnected. A node notices a closed connection at once while its
+// command waits. The leader notices a dead node after 2 s without a message, or when the node restarts, and ends its waits by an entry. A
+// client that is still connected then gets WAITLOST. An element that goes to the dead node before that entry is lost.
+
 // Waits is the answer to a command that begins to wait. Its reply comes later, as a Woken with the command's ticket. No client gets
 // this answer.
 var Waits = reply.Simple("WAITS")

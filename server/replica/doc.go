@@ -3,7 +3,7 @@
 //
 // A Node guarantees that an acknowledged command is on the disks of a majority, that a command runs once whatever happens to the
 // leader, that a read sees every write that was acknowledged before it, and that the lease clock never runs faster than the
-// leader's monotonic clock (promises 2, 4, 5, 6 and 7 of package fsm; docs/safety.md has the arguments).
+// leader's monotonic clock (promises 2, 4, 5, 6 and 7 of package fsm; docs/safety.md links to the arguments).
 //
 // Package server calls it, from any number of goroutines, and package node starts and closes it. It knows neither the Redis protocol
 // nor locks. Only in this folder are raft, files, and connections between nodes.

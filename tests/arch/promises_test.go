@@ -39,8 +39,8 @@ func TestPromisesAreTested(t *testing.T) {
 		if len(cited[fmt.Sprint(n)]) == 0 {
 			t.Errorf("no test cites promise %d", n)
 		}
-		if !strings.Contains(tr.others["docs/safety.md"], fmt.Sprintf("P%d", n)) {
-			t.Errorf("docs/safety.md does not argue P%d", n)
+		if !strings.Contains(tr.others["docs/safety.md"], fmt.Sprintf("\n### P%d ", n)) {
+			t.Errorf("docs/safety.md has no section for P%d", n)
 		}
 	}
 }

@@ -8,4 +8,15 @@
 // Package replica calls it, from any goroutine. Read manager.go and control.go first. Then bootstrap.go and join.go show how
 // a node enters a cluster, reconcile.go what a leader does for the members, and duplicate.go and rival.go what keeps a node from
 // serving.
+//
+// # Bootstrap and wiped disks
+//
+// A node without data doesn't start raft. All nodes of the --cluster line must first report that they have no data. The first node by
+// name then creates the cluster id, and all nodes store it, each with a new disk id, before any of them starts. So the two halves of a
+// misconfigured cluster can't both be bootstrapped. A node can't join, or be restored into, a cluster with another id.
+//
+// Raft would trust a voter that has forgotten what it acknowledged, and could then elect a leader that lacks acknowledged entries. So
+// every connection carries the cluster id, the node id and the disk id. A node whose disk id differs from the recorded one gets no vote
+// and no entry. When a node returns with an empty disk, the leader demotes it, records its new disk id, and promotes it once it has
+// caught up.
 package membership

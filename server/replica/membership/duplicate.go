@@ -12,9 +12,17 @@ import (
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
-// A node that starts anew with an empty disk, with an old copy of its disk, or as a copy of another node, would serve beside its
-// cluster, and both would grant the same locks. The other nodes know better what became of it. So it asks them before it starts,
-// and again whenever one of them is refused here and takes this node for a member.
+// A node that starts with an empty disk, with an old image of its disk, or as a copy of another node could serve beside its cluster. Both
+// would grant the same locks (split brain), and a quorum doesn't prevent that.
+//
+// The other nodes have the evidence. The log records each member's disk id and the number of its last start. The leader knows up to which
+// entry each member has had the log in its term. So a node that starts with data queries every node that it knows, and its own address.
+// It must not serve if it finds another process with its disk, a later start, a lost entry, or another disk under its id. A node that is
+// rejected by a supposed member prompts that member to run the same check. rival.go handles two clusters that both serve.
+//
+// Two cases can't be detected. A disk image from after the node's last start may return when the leader whose entries the node had
+// acknowledged no longer leads. That is equivalent to a disk that lies about fsync. And a node that reaches no other node serves the data
+// that it has; only the fencing tokens distinguish its grants from those of the other cluster.
 
 const (
 	// checkTimeout is how long a node that starts waits for each answer.

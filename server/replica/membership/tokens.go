@@ -31,12 +31,17 @@ func tokensBy(wall int64) uint64 {
 	return u/1e6*tokensPerSecond + u%1e6*tokensPerSecond/1e6
 }
 
-// TokenFloor returns the number above which the fencing tokens of a new cluster begin, by a wall clock in microseconds and a
-// configured floor, 0 for none.
+// TokenFloor returns the number above which the fencing tokens of a new cluster begin. wall is a wall clock in microseconds, and
+// configured is the value of --token-floor, or 0. A restore and a recovery use it too, since the old cluster may have issued more tokens
+// than its data shows.
 //
-// So the tokens of clusters that follow each other, or that exist side by side by mistake, differ, unless one of them has made
-// more than 32,768 grants in every second of its life. That is also true for clusters with the same configured floor. If the
-// clock is not set, the configured floor must be above all tokens by the clock.
+// The floor is 2^15 for each second since 1970. With a configured floor it is at least that number plus 2^15 for each second since 2026,
+// so two clusters with the same setting also differ. If the clock is not set, a configured floor is required, and it must be above all
+// tokens issued by the clock.
+//
+// So tokens rise from one cluster to the next (promise 3), unless a cluster has averaged more than 32,768 grants a second over its life.
+// A command that adds members to a key counts as one grant. 2^20 a second would be safer, but tokens would have 16 digits. Lua formats
+// numbers with 14, so a script would round 100 tokens to one value.
 func TokenFloor(wall int64, configured uint64) (uint64, error) {
 	from := tokensBy(clockFrom.UnixMicro())
 	if at := time.UnixMicro(wall); at.After(clockFrom) && at.Before(clockUntil) {

@@ -9,4 +9,29 @@
 // Package replica passes commands to Execute and Block, from any number of goroutines, and results to Resolve. The leader's
 // side is a Route: it takes the batches. Read execute.go first, then producer.go; gather.go and flow.go decide which
 // commands travel together.
+//
+// # Exactly once
+//
+// An entry opens each producer. The producer numbers its batches 1, 2, 3, ..., and the state machine executes batch n only if n-1 was the
+// last one. A batch with an older number gets its cached replies. So a batch can be sent to any leader any number of times, and runs once
+// and in order. A promoted command (entry.Promotion) runs only in the entry that executes its batch, and doesn't run again in its own
+// place.
+//
+// A producer without a certain result sends the same batch again. When the client has waited too long, the producer sends the number as a
+// cancellation. The result is the cached replies if the batch was executed; otherwise the state machine records that it never will be. So
+// a client gets CLUSTERDOWN only if its command certainly did not run, and "ERR outcome unknown" if that can't be known in time.
+//
+// The outcome is also unknown if a cached reply was dropped, or was too large to cache. If a node dies, its clients lose their
+// connections and don't know the outcome of the commands in flight, as with any server.
+//
+// # Queueing
+//
+// A node's batches run in the order of their sequence numbers, so a command can overtake another only before it is in a batch. Therefore
+// each node limits its own commands in flight and shares them among users by fair queueing (flow.go). The leader queues nothing: an entry
+// takes all batches that have arrived. These alternatives were rejected:
+//
+//   - Fair queueing at the leader could reorder nodes but not users. A renewal would wait behind the large values that its node sent
+//     earlier.
+//   - Priority for renewals requires recognizing them, and most libraries renew by a script of their own.
+//   - Rate limits need configuration, and leave capacity unused.
 package producer

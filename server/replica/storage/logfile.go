@@ -14,6 +14,10 @@ import (
 // raft-wal allocates the blocks of a segment when it creates the file. But a file system records the first write to each block
 // by a write of its own and, with a journal, by a commit. An fsync then took twice as long. After the zeros it writes only the
 // entries.
+//
+// The zeros are safe, because the log only grows at its end, and everything after the last whole batch is zeroed after a crash anyway.
+// The cost is that the log is written twice. Only zeroAheadBytes are written at a time: zeroing a whole segment at once would delay the
+// fsyncs of all processes on the disk.
 type logFS struct{ *walfs.FS }
 
 var _ segmentFS = logFS{}

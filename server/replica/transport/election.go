@@ -11,16 +11,32 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// When the leader's process ends, its host closes the connections and refuses new ones. Raft would still wait until a majority has
-// missed the heartbeats. Instead, a voter that has lost its connection probes the leader. If the leader is down, the voter polls the
-// other voters, and each of them probes the leader itself. If a majority finds it down and no voter objects, an early election begins.
+// When the leader's process exits, its host closes the connections and refuses new ones. Raft would still wait until a quorum has missed
+// the heartbeats. Instead, a voter that has lost its connection probes the leader. If the leader is down, the voter polls the other
+// voters, and each of them probes the leader itself. An early election begins if a quorum finds the leader down and no voter objects
+// within objectionWait. Whatever fails here is left to raft's timers.
 //
-// A voter objects if the leader answers it, if it knows a newer term, or if it is the better candidate; then it polls in its turn. A
-// poll changes no state, so a voter that alone is refused, as by a firewall, disturbs nobody. Safety doesn't depend on when an election
-// begins, and whatever fails here is left to raft's timers.
+// The leader is down for a voter if its port refuses the connection, or if the node there answers that it doesn't lead. A reset or a
+// timeout proves nothing. A voter objects if the leader answers it, if it knows a newer term, or if it is the better candidate; then it
+// polls in its turn. A poll changes no term, so a single voter behind a firewall can't depose the leader. A live leader whose port
+// refuses a quorum can be deposed, but those nodes could not forward commands to it anyway. The simulation and the nemesis inject this
+// fault.
 //
-// Probes and polls are pre-votes whose ID is pollPrefix and the id of the leader, and whose Term is that leader's. The answer repeats
-// the ID. Any other answer is an abstention, such as that of a version without early elections.
+// Probes and polls are pre-votes whose ID is pollPrefix and the id of the leader, and whose Term is that leader's. The answer repeats the
+// ID. Any other answer is an abstention, such as that of a version without early elections.
+//
+// A new leader may therefore serve while the old one still runs, and long before its heartbeat timeout. No promise depends on that
+// timeout:
+//
+//   - An early election is an ordinary Raft election, with one vote a term and the comparison of logs. A deposed leader commits nothing,
+//     because a quorum refuses its term (promises 1, 3 and 4).
+//   - Leases expire by the stamps of committed entries. The new leader's clock starts at the last stamp, after that stamp was made. An
+//     early election only reduces the time by which leases are lengthened (promise 2).
+//   - Reads use no leader lease. A deposed leader gets no quorum for a message that it sent after the read arrived (promise 5). Raft's
+//     LeaderLeaseTimeout only makes a leader without a quorum step down.
+//   - For subscriber leases and waits, a leader measures a node's inactivity from the start of its own service at the earliest. An
+//     earlier leader renewed a subscriber lease only by a read that a quorum confirmed before this election, and the lease counts from
+//     the sending of that read. So the lease expires before the new leader leaves the node out.
 
 const (
 	// pollPrefix is part of the protocol. No node id has a space.

@@ -12,13 +12,33 @@ import (
 	"github.com/redfence/redfence/server/replica/wake"
 )
 
-// The raft library sends an entry only after the leader has written it to disk, so that a commit takes two writes to disk, one
-// after the other. Here the members get the entry when the leader's write begins, as in section 10.2.1 of the Raft dissertation.
-// When raft later asks to send it, the request gets the answer that the member has given or will give.
+// Parallel leader write. Raft sends an entry only after the leader has written it to disk, so a commit takes two fsyncs in a row. Here
+// the followers get the entry when the leader's write begins, as in section 10.2.1 of the Raft dissertation. When raft later asks to send
+// the entry, its request gets the answer that the follower has given or will give.
 //
-// Raft itself notices nothing: it counts the leader's copy once that is on disk, and a member's copy only after its own
-// request. A leader that fails during its write may leave an entry on a member for which no client has a reply, just like one
-// that fails right after the write.
+// Raft itself is unchanged. It counts the leader's copy once that is on disk, and a follower's copy only after its own request. Reporting
+// the leader's write as done early would be unsafe, because raft would count a copy that a crash can lose. Sending early is safe (promise
+// 4):
+//
+//   - A follower may have an entry that its leader lost in a crash. No client has a reply for that entry, and the next leader keeps or
+//     replaces it like any other uncommitted entry.
+//   - No second entry can take the same index in the same term, because a leader exits if its write fails.
+//   - Membership changes are not sent early, because a member obeys them as soon as it has them.
+//   - The commit index in a message refers to the sender's own entries, never to those that a newer leader committed in their place.
+//
+// Entries in flight. With --entries-in-flight n, the leader has up to n uncommitted entries, and up to n+1 unanswered messages to each
+// follower. No promise depends on n:
+//
+//   - The messages to a follower share one connection, and the follower writes and answers them one at a time. So an answer belongs to
+//     the oldest open message, and the leader counts a follower's copy only by the answer to the message that carried it.
+//   - Each message names the entry before its own, and a follower that lacks that entry refuses it. After the first refusal or error,
+//     raft gets no success from that connection. It opens another one, and continues after the last acknowledged entry.
+//   - Messages from a closed connection may still arrive after newer ones. In the same term they only repeat entries, which the follower
+//     skips. In a later term it refuses them. Their commit index is limited to their own last entry.
+//   - A message confirms a read only if it was sent after the read arrived. Answers to messages that were already in flight don't count.
+//   - Entries are stamped in the order of the log, and a reply follows the commit. A failover may drop any number of uncommitted entries.
+//     Their batches are sent again, and run once and in order. A node has at most 48 batches in flight by default, and the state machine
+//     caches the replies of 64, up to 16 MiB.
 
 // errBehind ends a pipeline to a member that lacks more than a message carries.
 var errBehind = errors.New("the member is behind: it gets one message after the other until it isn't")
