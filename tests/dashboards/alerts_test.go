@@ -164,7 +164,8 @@ var trials = []struct {
 	{"RedfenceFault", restarted("redfence_faults_total", "_x87 1x3"), restarted("redfence_faults_total", "_x87 0x3")},
 }
 
-// restarted returns a counter of a node that started in minute 87. What it counted before its first scrape is no increase.
+// restarted returns the series of a counter on a node that restarted at minute 87, together with the node's start time. Prometheus's
+// increase() misses events before the first scrape, so the alert must detect them by the start time.
 func restarted(counter, values string) series {
 	return series{counter: values, "process_start_time_seconds": "0x86 5220x3"}
 }

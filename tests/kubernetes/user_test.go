@@ -93,7 +93,8 @@ func (u *user) printed(heading string) []string {
 	return strings.Fields(m[1])
 }
 
-// options returns the defaults of go-redis for a URL, with the user's CA and a login whose password is in the user's directory.
+// options returns the go-redis options for connecting to url as the user login. It reads the password from the file <login>.password in
+// u.home. A TLS URL uses the CA in that directory. All other options keep their defaults.
 func (u *user) options(url, login string) *redis.Options {
 	o := must(redis.ParseURL(url))
 	o.Username, o.Password = login, string(must(os.ReadFile(u.home+"/"+login+".password")))

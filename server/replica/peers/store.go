@@ -123,8 +123,9 @@ func (s *Store) Addresses(node string) []string {
 	return append(given, observed)
 }
 
-// CertifiedAddress returns the address whose host must be in the certificate of the node at addr. That is addr itself, except for the IP
-// address that the node has connected from: a certificate can't list the future addresses of a pod.
+// CertifiedAddress returns the address to verify the certificate of node against, when the node is dialed at addr. Usually that is addr.
+// If addr is only known as the source IP of the node's connections, it returns the node's newest configured or announced address instead,
+// because a certificate can't list the future IP addresses of a pod.
 func (s *Store) CertifiedAddress(node, addr string) string {
 	if given, observed := s.addresses(node); observed != "" && addr == observed {
 		return given[len(given)-1]
