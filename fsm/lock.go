@@ -30,11 +30,11 @@ import "github.com/redfence/redfence/fsm/internal/rule"
 // lock_change.go has a function for each of these changes. They all end in State.replace or State.drop, which keep every index in
 // step: deadlines, memory, clients, sessions and queues.
 //
-// A lock has one holder at each point of the log (promise 1). Every grant is made while an entry is applied, by a deterministic function
-// of the entries before it. A key has one record, and SET NX or LOCK.ACQUIRE checks and creates it in one step. A shared lock is also one
-// record, of a type that no ordinary command changes. It has no more holders than permits, and none beside an exclusive holder. An owner
-// that requests a lock which it already holds gets the same token, so a retry is not a second grant. native_model_test.go compares all
-// this with a small model.
+// An exclusive lock has at most one holder at each point of the log (promise 1). Every grant is made while an entry is applied, by a
+// deterministic function of the entries before it. A key has one record, and SET NX or LOCK.ACQUIRE checks and creates it in one step. A
+// shared lock is also one record, of a type that no ordinary command changes. It has no more holders than permits, and none beside an
+// exclusive holder. An owner that requests a lock which it already holds gets the same token, so a retry is not a second grant.
+// native_model_test.go compares all this with a small model.
 type lock struct {
 	state   lockState
 	record  *record  // nil if the lock is free
