@@ -11,7 +11,7 @@ import org.redisson.config.Config;
 public class RedissonReport {
     public static void main(String[] args) {
         Config config = new Config();
-        config.useSingleServer().setAddress("redis://127.0.0.1:6379");
+        config.useSingleServer().setAddress("redis://127.0.0.1:6379").setTimeout(8_000);
         RedissonClient redisson = Redisson.create(config);
         try {
             report(redisson);
@@ -22,7 +22,7 @@ public class RedissonReport {
 
     private static void report(RedissonClient redisson) {
         RLock lock = redisson.getLock("report");
-        lock.lock(8, TimeUnit.SECONDS);
+        lock.lock(30, TimeUnit.SECONDS);
         try {
             String owner = redisson.getId() + ":" + Thread.currentThread().getId();
             Long token = redisson.getScript(StringCodec.INSTANCE).eval(RScript.Mode.READ_ONLY,

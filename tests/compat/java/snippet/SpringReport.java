@@ -8,21 +8,18 @@ import org.springframework.integration.support.locks.DistributedLock;
 
 /** Takes the lock "report" of the registry "locks" with Spring Integration. */
 public class SpringReport {
-    private static final RedisScript<Long> TOKEN =
-            RedisScript.of("return redis.call('LOCK.TOKEN', KEYS[1])", Long.class);
-
     public static void main(String[] args) {
         var connections = new LettuceConnectionFactory("127.0.0.1", 6379);
         connections.afterPropertiesSet();
         connections.start();
-        var registry = new RedisLockRegistry(connections, "locks", Duration.ofSeconds(8));
+        var registry = new RedisLockRegistry(connections, "locks", Duration.ofSeconds(30));
 
         DistributedLock lock = registry.obtain("report");
         lock.lock();
         try {
-            Long token = new StringRedisTemplate(connections).execute(TOKEN, List.of("locks:report"));
-            // The owner is hidden. This throws if the lock is lost, when the token may be another holder's.
-            registry.renewLock("report");
+            var script = RedisScript.of("return redis.call('LOCK.TOKEN', KEYS[1])", Long.class);
+            Long token = new StringRedisTemplate(connections).execute(script, List.of("locks:report"));
+            registry.renewLock("report"); // confirms ownership, or throws
             if (token == null) {
                 throw new IllegalStateException("the lock is lost");
             }

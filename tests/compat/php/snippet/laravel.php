@@ -14,7 +14,7 @@ $manager = new RedisManager(null, 'phpredis', ['default' => ['host' => '127.0.0.
 $cache = new Repository(new RedisStore($manager));
 
 $store = $cache->getStore();
-$lock = $cache->lock('report', 8);
+$lock = $cache->lock('report', 30);
 $lock->block(5, function () use ($store, $lock) {
     $redis = $store->lockConnection();
     $owner = $redis instanceof PhpRedisConnection ? $redis->pack([$lock->owner()])[0] : $lock->owner();

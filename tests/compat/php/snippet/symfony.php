@@ -12,7 +12,7 @@ $redis = new Redis();
 $redis->connect('127.0.0.1', 6379);
 
 $key = new Key('report');
-$lock = (new LockFactory(new RedisStore($redis)))->createLockFromKey($key, ttl: 8);
+$lock = (new LockFactory(new RedisStore($redis)))->createLockFromKey($key, ttl: 30);
 $lock->acquire(blocking: true);
 try {
     $script = "return redis.call('LOCK.TOKEN', KEYS[1], ARGV[1])";

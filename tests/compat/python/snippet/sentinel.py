@@ -3,7 +3,7 @@ from redis.retry import Retry
 from redis.sentinel import Sentinel
 
 nodes = [("node1", 26379), ("node2", 26379), ("node3", 26379)]
-# By itself it asks a dead node for seconds before it asks the next.
+# By default it retries a dead node for seconds before it tries the next.
 ask = {"retry": Retry(NoBackoff(), 0)}
 client = Sentinel(nodes, sentinel_kwargs=ask).master_for("mymaster")
 

@@ -16,7 +16,7 @@ func main() {
 	ctx := context.Background()
 	client := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: []string{"node1:6379", "node2:6379", "node3:6379"},
-		// By itself it asks for another node only a minute after its own has died.
+		// By default it refreshes the topology only once a minute.
 		ClusterStateReloadInterval: time.Second,
 		DialerRetries:              1,
 	})

@@ -13,8 +13,8 @@ import (
 
 func main() {
 	ctx := context.Background()
-	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379"})
-	lock, err := redislock.New(client).Obtain(ctx, "report", 8*time.Second, &redislock.Options{
+	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379", ReadTimeout: 8 * time.Second})
+	lock, err := redislock.New(client).Obtain(ctx, "report", 30*time.Second, &redislock.Options{
 		RetryStrategy: redislock.LinearBackoff(100 * time.Millisecond),
 	})
 	if err != nil {
