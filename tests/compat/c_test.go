@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-const noTLSinHiredis = "hiredis has TLS from 1.0 on, and Debian 12 has 0.14"
+const noTLSinHiredis = "TLS needs hiredis 1.0, and Debian 12 has 0.14"
 
 var languageC = &toolchain{
 	name:    "c",
@@ -15,9 +15,9 @@ var languageC = &toolchain{
 	libraries: []library{
 		{Name: "hiredis", Language: "C", NoTLS: noTLSinHiredis, TokenCode: "hiredis"},
 		{Name: "redlock-cpp", Language: "C++", Spoken: true, Masters: true, NoLogin: true, NoTLS: noTLSinHiredis, TokenCode: "redlock-cpp",
-			None: map[string]string{"extend": "`ContinueLock` can't extend a lock that `Lock` took"}},
+			None: map[string]string{"extend": "`ContinueLock` can't extend a lock that `Lock` acquired."}},
 		{Name: "redlock-cpp, ContinueLock", Language: "C++", Spoken: true, Masters: true, NoLogin: true, NoTLS: noTLSinHiredis, TokenCode: "redlock-cpp",
-			Token: "each extension is a lock with another value, and has another token", Quirks: "it acquires and extends, one lock for each `CRedLock`"},
+			Token: "Each extension stores a new owner and gets a new token.", Quirks: "`ContinueLock` both acquires and extends. Each `CRedLock` holds one such lock."},
 	},
 	snippets: []snippet{
 		{Title: "hiredis", File: "snippet/hiredis.c", run: cRun},

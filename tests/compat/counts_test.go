@@ -7,10 +7,13 @@ import (
 	"testing"
 )
 
-// replayOnly stands in the column "tested" if a replay passed every case.
+// replayOnly follows the version of a library that was only replayed.
 const replayOnly = "*replay only*"
 
-// counts are the rows of docs/clients.md that have results: those in which the library ran, and the replays.
+// replayPrefix begins the version that the program of a replay prints.
+const replayPrefix = "replay of "
+
+// counts are the rows of MATRIX.md that have results: those in which the library ran, and the replays.
 type counts struct{ Ran, Replayed int }
 
 func countRows(r *results) (c counts) {
@@ -26,7 +29,7 @@ func countRows(r *results) (c counts) {
 	return c
 }
 
-// TestReadmeCounts: the README gives both counts of docs/clients.md.
+// TestReadmeCounts: the README gives both counts of MATRIX.md.
 func TestReadmeCounts(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	if err != nil {
@@ -43,8 +46,8 @@ func TestReadmeCounts(t *testing.T) {
 func TestReplaysAreMarked(t *testing.T) {
 	r := readResults(t)
 	for _, l := range allLibraries() {
-		replayed := strings.HasPrefix(r.versionOf(l.Name), "calls as of ")
-		if text := row(l, r); replayed != l.Spoken || replayed && strings.Contains(text, "| yes |") {
+		replayed := strings.HasPrefix(r.versionOf(l.Name), replayPrefix)
+		if text := row(l, r); replayed != l.Spoken || replayed != strings.Contains(text, replayOnly) {
 			t.Errorf("Spoken is %v, and the row is %s", l.Spoken, text)
 		}
 	}

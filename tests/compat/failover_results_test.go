@@ -1,24 +1,16 @@
 package compat_test
 
 import (
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"testing"
-	"text/template"
 )
 
 // failoverFile has the outcomes of the last recorded run of TestFailover.
 const failoverFile = "failover.json"
-
-// failoverText is the section of docs/clients.md about faults, with places for the tables.
-//
-//go:embed failover.tmpl
-var failoverText string
 
 // outcome is what a client did after a fault.
 type outcome struct {
@@ -80,45 +72,6 @@ func (table failovers) write(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// cell returns an outcome as the page shows it.
-func (table failovers) cell(v variant, f *fault) string {
-	o, ran := table[v.name()][f.name]
-	switch {
-	case !ran:
-		return "**not run**"
-	case f.met(o):
-		return o.String()
-	case o.Redis == nil:
-		return fmt.Sprintf("**%s**", o)
-	}
-	return fmt.Sprintf("**%s** (Redis: %s)", o, o.Redis)
-}
-
-// failoverSection returns the section of docs/clients.md.
-func failoverSection(t *testing.T) string {
-	t.Helper()
-	table := readFailovers(t)
-	var section struct{ Faults, Rows, Settings []string }
-	for _, f := range faults {
-		section.Faults = append(section.Faults, f.name)
-	}
-	for _, v := range variants() {
-		cells := []string{v.library.Name, modeTitles[v.mode], v.settings()}
-		for _, f := range faults {
-			cells = append(cells, table.cell(v, f))
-		}
-		section.Rows = append(section.Rows, tableRow(cells...))
-		if v.tuned {
-			section.Settings = append(section.Settings, tableRow(v.library.Name, modeTitles[v.mode], v.tuning))
-		}
-	}
-	var b strings.Builder
-	if err := template.Must(template.New("failover").Parse(failoverText)).Execute(&b, section); err != nil {
-		t.Fatal(err)
-	}
-	return b.String()
 }
 
 // TestFailoverRecord checks that every cell of the table has run, and that its outcome passes.

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	redsyncPools      = "one pool; for seats several"
+	redsyncPools      = "Pass one pool, or one for each seat."
 	rueidislockAccess = "~rueidislock:?:team:*"
-	rueidislockHides  = "it hides the owner, and its context learns of a loss only afterwards"
+	rueidislockHides  = "it hides the owner, and cancels its context only after the lock is lost"
 )
 
 var golang = &toolchain{
@@ -18,21 +18,24 @@ var golang = &toolchain{
 	prepare: prepareGo,
 	libraries: append([]library{
 		{Name: "redsync/go-redis", Language: "Go", Masters: true, Finds: sentinelOrCluster, Address: redsyncPools, TokenCode: "redsync-go-redis",
-			Quirks: "gives each try 5 % of the lease (`WithTimeoutFactor`); set go-redis to `DialerRetries: 1` where a master may be down"},
+			Quirks: "Each attempt times out after 5 % of the lease (`WithTimeoutFactor`). If a master can be down, set `DialerRetries: 1` in go-redis."},
 		{Name: "redsync/redigo", Language: "Go", Masters: true, Address: redsyncPools, TokenCode: "redsync-redigo"},
 		{Name: "redsync/rueidis", Language: "Go", Masters: true, Finds: []string{bySentinels}, Address: redsyncPools, TokenCode: "redsync-rueidis",
-			Quirks: "`DisableCache: true` saves a tracked connection; of several addresses without a Sentinel rueidis makes no client: Redfence tells it that there is no cluster, since it asks with one address too"},
+			Quirks: "Give rueidis one address, or use Sentinel. It asks for cluster slots even with one address, so Redfence tells it that there is no cluster. " +
+				"`DisableCache: true` saves a tracked connection."},
 		{Name: "bsm/redislock", Language: "Go", TokenCode: "bsm-redislock"},
 		{Name: "rueidislock", Language: "Go", Access: rueidislockAccess,
 			NoToken: rueidislockHides,
-			Quirks:  "`FallbackSETPX: true`, else the lease ends by the client's wall clock (PXAT), as an extended one does anyhow (PEXPIREAT); `TryNextAfter` of 20 ms is short"},
+			Quirks: "Set `FallbackSETPX: true`, or the expiry depends on the client's wall clock (`PXAT`). An extension always depends on it (`PEXPIREAT`). " +
+				"Raise `TryNextAfter`: the default of 20 ms is short."},
 		{Name: "rueidislock/PXAT", Language: "Go", Access: rueidislockAccess,
-			NoToken: rueidislockHides, Quirks: "as it is by default: the lease ends by the client's wall clock"},
+			NoToken: rueidislockHides, Quirks: "These are the default settings: the expiry depends on the client's wall clock."},
 	}, spokenLibraries...),
 	snippets: []snippet{
 		{Title: "redsync on go-redis", File: "snippet/redsync/main.go", run: goRun},
 		{Title: "redsync on go-redis, Sentinel", Finds: bySentinels, File: "snippet/sentinel/main.go", run: goRun},
 		{Title: "redsync on go-redis, Cluster", Finds: inCluster, File: "snippet/cluster/main.go", run: goRun},
+		{Title: "redsync on go-redis, TLS and a user", Access: ownNames, File: "snippet/tls/main.go", run: goRun},
 		{Title: "bsm/redislock", File: "snippet/redislock/main.go", run: goRun},
 	},
 }

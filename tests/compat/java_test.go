@@ -8,23 +8,22 @@ import (
 )
 
 const (
-	redissonIDs    = "each client has an owner of its own, so that no owner has a majority"
-	springOwner    = "the owner is hidden: run it once, before the first access"
-	shedOwner      = springOwner + ". In a `@SchedulerLock` method confirm by `LockExtender.extendActiveLock`, which throws"
-	shedNoToken    = "the owner is hidden, and `extend` takes the lock from its holder. Set `safeUpdate`"
-	redissonKey    = "the lock is a hash, its fields are client and thread; give `timeout` more than its 3 s, which a node takes to wait for a leader"
-	redissonDrops  = "a waiter that is not asleep yet when a release is told misses it and sleeps for the rest of the lease (on Redis too): keep leases short"
-	springKey      = "the key is `registry:name`; the owner is the registry, threads are kept apart within the process"
-	shedKey        = "the key is `job-lock:env:name`"
+	redissonIDs    = "each client stores a different owner, so no owner has a majority"
+	shedOwner      = hiddenOwner + " In a `@SchedulerLock` method, confirm with `LockExtender.extendActiveLock`, which throws if the lock is lost."
+	shedNoToken    = "it hides the owner, and `extend` overwrites another holder's lock. Set `safeUpdate`"
+	redissonKey    = "The lock is a hash whose fields name the client and thread. Raise `timeout`: its default is 3 s, and a node waits that long for a leader."
+	redissonDrops  = "Keep leases short: a waiter that isn't blocked yet misses the release message and sleeps for the rest of the lease, as on Redis."
+	springKey      = "The key is `registry:name`. The owner is the registry, which excludes its own threads with a local lock."
+	shedKey        = "The key is `job-lock:env:name`."
 	shedAccess     = "~job-lock:default:team:*"
 	redissonAccess = "~team:* ~{team:* ~redisson_*:{team:* &redisson_*:{team:*"
 	springChannels = "~team:* &team-channel:*"
-	shedUnsafe     = shedKey + "; without safeUpdate it extends and deletes the lock whoever holds it"
+	shedUnsafe     = shedKey + " Without `safeUpdate` it extends a lock without checking the owner."
 )
 
 var (
-	shedNone     = map[string]string{"wait": "it skips a task instead of waiting", "foreign": "it releases by DEL, whoever holds the lock"}
-	shedSafeNone = map[string]string{"wait": "it skips a task instead of waiting"}
+	shedNone     = map[string]string{"wait": "It skips the task instead of waiting.", "foreign": "Its release is a `DEL`, which also deletes another holder's lock."}
+	shedSafeNone = map[string]string{"wait": "It skips the task instead of waiting."}
 )
 
 var java = &toolchain{
@@ -33,34 +32,37 @@ var java = &toolchain{
 	libraries: []library{
 		{Name: "Redisson RLock", Language: "Java", Finds: sentinelOrCluster, Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey},
 		{Name: "Redisson RLock, watchdog", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
-			Quirks: "without a lease of its own it has `lockWatchdogTimeout`, renewed after each third of it for as long as the client lives"},
+			Quirks: "If you pass no lease, the lease is `lockWatchdogTimeout`. The client renews it after each third of that time."},
 		{Name: "Redisson RFencedLock", Language: "Java", Access: redissonAccess,
 			TokenCode: "redisson-fenced",
-			Token:     "it acquires, and returns Redisson's own counter, which `LOCK.CHECK` doesn't know. Never use `getToken()`: it returns the latest holder's", Quirks: redissonKey},
+			Token: "This acquires the lock and returns Redisson's own counter, which doesn't work with `LOCK.CHECK`. " +
+				"Never use `getToken()`: it returns the latest holder's token.", Quirks: redissonKey},
 		{Name: "Redisson RFairLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
-			Quirks: "its queue drops a waiter by the clients' wall clocks, after 5 minutes"},
+			Quirks: "Its queue drops a waiter after 5 minutes, measured on the clients' wall clocks."},
 		{Name: "Redisson RSpinLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey},
 		{Name: "Redisson RReadWriteLock, write", Language: "Java", Access: redissonAccess, TokenCode: "redisson-write", Quirks: redissonDrops},
 		{Name: "Redisson RReadWriteLock, read", Language: "Java", Access: redissonAccess,
-			TokenCode: "redisson", Token: "each reader has its own",
-			Quirks: "a reader whose lease has expired stays in the hash, with its token, while others read; " + redissonDrops},
+			TokenCode: "redisson", Token: "Each reader has its own token.",
+			Quirks: "An expired reader stays in the hash and keeps its token while other readers hold the lock. " + redissonDrops},
 		{Name: "Redisson RSemaphore", Language: "Java", Access: redissonAccess, None: map[string]string{
-			"extend":  "a permit has no lease",
-			"foreign": "a permit has no owner",
-			"expiry":  "a permit has no lease",
-		}, NoToken: "the semaphore is a counter, and a permit has no owner", Quirks: "permits of a client that died are lost, as on Redis"},
-		{Name: "Redisson RPermitExpirableSemaphore", Language: "Java", Access: redissonAccess, TokenCode: "redisson-permit", Token: "each permit has its own",
-			Quirks: "leases are scores of a sorted set that the clients' wall clocks decide; no key has a TTL. An expired permit keeps its token until a client removes it"},
-		{Name: "Redisson RMultiLock", Language: "Java", Access: redissonAccess, Masters: true, AllMasters: true, Address: "several names; for seats one name with each of several clients",
-			TokenCode: "redisson", Token: "`lock` is one of its locks: each has its own token", NoTokenOnSeats: redissonIDs, Quirks: "needs every one of its locks"},
-		{Name: "Redisson RedLock", Language: "Java", Access: redissonAccess, Masters: true, Address: "one lock; for seats one for each of several clients",
-			TokenCode: "redisson", Token: "`lock` is its one `RLock`", NoTokenOnSeats: redissonIDs,
-			Quirks: "deprecated by Redisson; unlock doesn't tell; where a master may be down set `lazyInitialization` and few retries"},
-		{Name: "Spring RedisLockRegistry, spin", Language: "Java", TokenCode: "spring-registry", Token: springOwner, Quirks: springKey},
-		{Name: "Spring RedisLockRegistry, pub/sub", Language: "Java", Access: springChannels, TokenCode: "spring-registry", Token: springOwner, Quirks: springKey},
-		{Name: "Jedis", Language: "Java", Finds: sentinelOrCluster, TokenCode: "jedis", Quirks: "a driver: SET NX PX and two scripts by EVALSHA are the user's own"},
+			"extend":  "Permits have no lease.",
+			"foreign": "Any client can release a permit.",
+			"expiry":  "Permits have no lease.",
+		}, NoToken: "the semaphore is a counter, and permits have no owner", Quirks: "A crashed client's permits are lost, as on Redis."},
+		{Name: "Redisson RPermitExpirableSemaphore", Language: "Java", Access: redissonAccess, TokenCode: "redisson-permit", Token: "Each permit has its own token.",
+			Quirks: "Expiry times are scores in a sorted set and come from the clients' wall clocks. No key has a TTL. " +
+				"An expired permit keeps its token until a client removes it."},
+		{Name: "Redisson RMultiLock", Language: "Java", Access: redissonAccess, Masters: true, AllMasters: true, Address: "Pass locks with different names, or the same name from one client for each seat.",
+			TokenCode: "redisson", Token: "`lock` is one of its locks. Each has its own token.", NoTokenOnSeats: redissonIDs, Quirks: "It must acquire all of them."},
+		{Name: "Redisson RedLock", Language: "Java", Access: redissonAccess, Masters: true, Address: "Pass one lock, or one for each seat's client.",
+			TokenCode: "redisson", Token: "`lock` is its only `RLock`.", NoTokenOnSeats: redissonIDs,
+			Quirks: "Redisson has deprecated it. `unlock` doesn't report whether the lock was held. " +
+				"If a master can be down, set `lazyInitialization` and few retries."},
+		{Name: "Spring RedisLockRegistry, spin", Language: "Java", TokenCode: "spring-registry", Token: hiddenOwner, Quirks: springKey},
+		{Name: "Spring RedisLockRegistry, pub/sub", Language: "Java", Access: springChannels, TokenCode: "spring-registry", Token: hiddenOwner, Quirks: springKey},
+		{Name: "Jedis", Language: "Java", Finds: sentinelOrCluster, TokenCode: "jedis", Quirks: plainDriver},
 		{Name: "Lettuce", Language: "Java", Finds: sentinelOrCluster,
-			TokenCode: "lettuce", Quirks: "a driver: SET NX PX and two scripts by EVALSHA are the user's own"},
+			TokenCode: "lettuce", Quirks: plainDriver},
 		{Name: "ShedLock/Spring", Language: "Java", Access: shedAccess, None: shedNone, NoToken: shedNoToken, Quirks: shedUnsafe},
 		{Name: "ShedLock/Spring, safeUpdate", Language: "Java", Access: shedAccess, None: shedSafeNone,
 			TokenCode: "shedlock-spring", Token: shedOwner, Quirks: shedKey},
@@ -73,6 +75,7 @@ var java = &toolchain{
 		{Title: "Redisson", File: "snippet/RedissonReport.java", run: javaSnippet},
 		{Title: "Redisson, Sentinel", Finds: bySentinels, File: "snippet/RedissonSentinel.java", run: javaSnippet},
 		{Title: "Redisson, Cluster", Finds: inCluster, File: "snippet/RedissonCluster.java", run: javaSnippet},
+		{Title: "Redisson, TLS and a user", Access: redissonAccess, File: "snippet/RedissonTls.java", run: javaSnippet},
 		{Title: "Spring Integration's RedisLockRegistry", File: "snippet/SpringReport.java", run: javaSnippet},
 	},
 }

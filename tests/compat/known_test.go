@@ -23,16 +23,17 @@ var known = []string{
 	"Deno DLM",
 }
 
-// TestKnownLibrariesHaveRows: docs/clients.md says of every library in use that it works, or that a replay of its calls does.
+// TestKnownLibrariesHaveRows checks that MATRIX.md has a passing row, run or replayed, for every known library.
 func TestKnownLibrariesHaveRows(t *testing.T) {
 	if len(known) != 41 {
 		t.Errorf("%d libraries are listed, and 41 are known", len(known))
 	}
-	page := clientsPage(t, readResults(t))
+	page := matrixPage(t, readResults(t))
 	for _, name := range known {
-		row := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(name) + `([/ ,(][^|]*)? \| (yes|\*replay only\*) \|`)
+		// The cell begins with the version or commit only if all cases passed.
+		row := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(name) + `([/ ,(][^|]*)? \| [0-9a-f]`)
 		if !row.MatchString(page) {
-			t.Errorf("docs/clients.md has no row that says that %s works", name)
+			t.Errorf("MATRIX.md has no row that says that %s works", name)
 		}
 	}
 }

@@ -10,14 +10,14 @@ import (
 // cases are what every library must pass, in the order in which the programs run them.
 var cases = []string{"acquire", "contended", "extend", "release", "foreign", "expiry", tokenCase, "wait"}
 
-// library is one row of docs/clients.md: a lock library on a driver, and what its
+// library is one row of MATRIX.md: a lock library on a driver, and what its
 // users need to know.
 type library struct {
 	// Name is how the program is asked for it, and unique: "redlock 5", "redsync/redigo".
 	Name string
-	// Language as docs/clients.md groups the rows: "Go", "Node", "Python", ...
+	// Language is the section of MATRIX.md: one of languages.
 	Language string
-	// None says, for each case that the library has nothing for, why.
+	// None has a sentence for each case that the library doesn't support. MATRIX.md prints it without the name of the case.
 	None map[string]string
 	// Masters says that the library takes several masters, so that it also runs on
 	// seats. One that takes only several sets Several.
@@ -29,11 +29,11 @@ type library struct {
 	Finds []string
 	// Spoken says that the library doesn't run: a program of ours replays its calls.
 	Spoken bool
-	// Address is how it is told one address or several, if not plainly by one or several clients.
+	// Address is a sentence on how to pass one address or several, or "" if the library simply takes clients.
 	Address string
 	// TokenCode is the id of the marked code in its program that reads the holder's fencing token.
 	TokenCode string
-	// Token is a note on that code, or "".
+	// Token has sentences about that code, or is "".
 	Token string
 	// NoToken says why no code can safely read the holder's token. It excludes TokenCode.
 	NoToken string
@@ -48,7 +48,7 @@ type library struct {
 	NoLogin bool
 	// NoTLS says why the driver can't speak TLS, or "". Then the restricted user connects without.
 	NoTLS string
-	// Quirks is what its user should know besides, or "".
+	// Quirks has further sentences for its users, or is "".
 	Quirks string
 }
 
@@ -60,7 +60,7 @@ type toolchain struct {
 	// prepare installs and builds what the program needs, and returns how to run
 	// it, or why the machine can't.
 	prepare func(t *testing.T) (runner, error)
-	// snippets are the programs that docs/clients.md shows, by title. Each is run.
+	// snippets are the programs that MATRIX.md lists and docs/clients.md quotes. Each is run.
 	snippets []snippet
 }
 
@@ -73,14 +73,22 @@ type snippet struct {
 	Title string // "redsync on go-redis"
 	Finds string // the mode in which it finds one of three nodes by itself, or ""
 	File  string // in the toolchain's folder
+	// Access has the ACL patterns of the user "team" if the program logs in over TLS and locks "team:report". Otherwise it is "".
+	Access string
 	// Install is the command that installs what it imports, or "" where the language has no such command.
 	Install string
 	// run runs a copy of the file, in which the address is that of the server under test.
 	run func(r runner, file string) *exec.Cmd
 }
 
-// toolchains lists every language, in the order of docs/clients.md.
+// toolchains lists the programs of all languages.
 var toolchains = []*toolchain{golang, java, rust, python, php, ruby, perl, languageC, node}
+
+// languages has the sections of MATRIX.md, the most used first.
+var languages = []string{"Java", "Python", "Node", "Go", ".NET", "PHP", "Ruby", "Rust", "C++", "C", "Perl", "Deno"}
+
+// rank returns the position of the library's language in languages, or -1 for Redfence's own client.
+func (l *library) rank() int { return slices.Index(languages, l.Language) }
 
 // none is the case's result in the program's output if the library has nothing for it.
 const none = "none"
@@ -120,8 +128,8 @@ func TestLibraryList(t *testing.T) {
 					t.Errorf("%s: None can't have the case %q", l.Name, c)
 				}
 			}
-			if l.Language == "" {
-				t.Errorf("%s: it has no language", l.Name)
+			if !slices.Contains(languages, l.Language) {
+				t.Errorf("%s: add %q to languages", l.Name, l.Language)
 			}
 		}
 	}

@@ -13,15 +13,14 @@ import (
 )
 
 const (
-	usingHides     = "call `acquire`: `using` hides the lock"
-	universalToken = usingHides + "; put an adapter's `keyPrefix` before `handle.key`"
-	semaphoreToken = "each holder has its own, which suits a fence only if the limit is 1"
-	ioredis4User   = "a user name is an option (`username`), and ignored in the URL"
-	// By themselves the drivers keep a dead master's commands until it is back, which
-	// costs the same with Redis.
-	ioredisQueue   = "where a master may be down: ioredis with `enableOfflineQueue: false`, else "
-	waitsForDead   = "each lock waits 10 s for it"
-	universalQueue = "where a master may be down: `enableOfflineQueue: false` (ioredis) or `disableOfflineQueue: true` (node-redis), else each lock waits 5 s for it"
+	usingHides     = "Call `acquire`, because `using` hides the lock."
+	universalToken = usingHides + " If the adapter has a `keyPrefix`, prepend it to `handle.key`."
+	semaphoreToken = "Each holder has its own token, so fencing works only with a limit of 1."
+	ioredis4User   = "Pass the user name as the option `username`: ioredis 4 ignores it in the URL."
+	// By default the drivers queue commands until a dead master is back, on Redis too.
+	ioredisQueue   = "If a master can be down, set `enableOfflineQueue: false` in ioredis, or every acquire waits 10 s for that master."
+	universalQueue = "If a master can be down, set `enableOfflineQueue: false` (ioredis) or `disableOfflineQueue: true` (node-redis), " +
+		"or every acquire waits 5 s for that master."
 )
 
 var node = &toolchain{
@@ -29,48 +28,50 @@ var node = &toolchain{
 	prepare: prepareNode,
 	libraries: []library{
 		{Name: "redlock 3/ioredis 4", Language: "Node", Masters: true, TokenCode: "node-redlock",
-			Quirks: "a release doesn't tell whether there was a lock; " + ioredis4User + "; " + ioredisQueue + waitsForDead},
+			Quirks: silentRelease + " " + ioredis4User + " " + ioredisQueue},
 		{Name: "redlock 4/ioredis 5", Language: "Node", Masters: true, TokenCode: "node-redlock",
-			Quirks: ioredisQueue + waitsForDead},
+			Quirks: ioredisQueue},
 		{Name: "redlock 5/ioredis 5", Language: "Node", Finds: sentinelOrCluster, Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
 		{Name: "redlock 5/ioredis 6", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
 		{Name: "redlock 5/iovalkey", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
-		{Name: "@sesamecare-oss/redlock", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: "in `using`, `lock` is `context.lock`",
-			Quirks: "its scripts SELECT a database (`db`), which holds for the script alone"},
+		{Name: "@sesamecare-oss/redlock", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: "Inside `using`, `lock` is `context.lock`.",
+			Quirks: "Its scripts `SELECT` a database (`db`). That affects only the script."},
 		{Name: "redis-semaphore, Mutex", Language: "Node", Access: "~mutex:team:*", TokenCode: "redis-semaphore-mutex", Quirks: semaphoreQuirks},
 		{Name: "redis-semaphore, RedlockMutex", Language: "Node", Access: "~mutex:team:*", Masters: true,
 			TokenCode: "redis-semaphore-mutex",
-			Quirks:    semaphoreQuirks + "; " + ioredisQueue + waitsForDead + " and may have run out by then"},
+			Quirks:    semaphoreQuirks + " " + ioredisQueue + " The lease may expire during that wait."},
 		{Name: "redis-semaphore, Semaphore", Language: "Node", Access: "~semaphore:team:*",
 			TokenCode: "redis-semaphore", Token: semaphoreToken,
-			Quirks: semaphoreQuirks + "; it counts a holder's lease by the clients' wall clocks; tested with room for one"},
+			Quirks: semaphoreQuirks + " Leases expire by the clients' wall clocks. The tests use a limit of 1."},
 		{Name: "redis-semaphore, RedlockSemaphore", Language: "Node", Access: "~semaphore:team:*", Masters: true,
 			TokenCode: "redis-semaphore", Token: semaphoreToken,
-			Quirks: semaphoreQuirks + "; it counts a holder's lease by the clients' wall clocks; tested with room for one"},
+			Quirks: semaphoreQuirks + " Leases expire by the clients' wall clocks. The tests use a limit of 1."},
 		{Name: "redlock-universal/ioredis", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-ioredis", Token: universalToken, Quirks: universalQueue},
 		{Name: "redlock-universal/node-redis 4", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
 		{Name: "redlock-universal/node-redis 5", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
 		{Name: "redlock-universal/node-redis 6", Language: "Node", Finds: sentinelOrCluster, Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
-		{Name: "redlock-universal/GLIDE", Language: "Node", Address: "by `createLock`", TokenCode: "universal-glide", Token: universalToken,
-			Quirks: "its driver gives a command 250 ms unless `requestTimeout` says more"},
+		{Name: "redlock-universal/GLIDE", Language: "Node", Address: "Use `createLock`.", TokenCode: "universal-glide", Token: universalToken,
+			Quirks: "Raise GLIDE's `requestTimeout`: the default is 250 ms."},
 		{Name: "simple-redis-mutex", Language: "Node", Access: "~@simple-redis-mutex:lock-team:* ~@simple-redis-mutex:fencing-tokens ~@simple-redis-mutex:locks-releases &@simple-redis-mutex:locks-releases",
 			NoToken: "it hides the owner, and no call reports whether the lock is held",
-			Quirks:  "its `fencingToken` is a counter of its own, drawn after the grant, so a paused client can draw a higher one than its successor; release and refresh don't tell what came of them"},
+			Quirks: "Its `fencingToken` is a separate counter that it increments after the grant, so a paused client can get a higher value than its successor. " +
+				"Release and refresh don't report their result."},
 		{Name: "@microfleet/ioredis-lock", Language: "Node", TokenCode: "ioredis-lock"},
-		{Name: "ioredis-lock", Language: "Node", TokenCode: "ioredis-lock", Quirks: "on ioredis 4; " + ioredis4User},
-		{Name: "redislock", Language: "Node", TokenCode: "ioredis-lock", Quirks: "made for the node-redis of before promises; runs on ioredis"},
-		{Name: "redis-lock", Language: "Node", Access: "~lock.team:*", NoToken: "its value is a time, which it hides, and no call confirms ownership",
-			Quirks: "node-redis 4 only",
+		{Name: "ioredis-lock", Language: "Node", TokenCode: "ioredis-lock", Quirks: ioredis4User},
+		{Name: "redislock", Language: "Node", TokenCode: "ioredis-lock", Quirks: "It was written for the callback API of node-redis, and also runs on ioredis."},
+		{Name: "redis-lock", Language: "Node", Access: "~lock.team:*", NoToken: "the owner is a hidden timestamp, and no call confirms ownership",
+			Quirks: "It needs node-redis 4.",
 			None: map[string]string{
-				"contended": "it can only wait",
-				"extend":    "the library has none",
-				"foreign":   "it releases by a plain DEL, whoever holds the name",
+				"contended": alwaysWaits,
+				"extend":    cannotExtend,
+				"foreign":   "Its release is a `DEL`, which also deletes another holder's lock.",
 			}},
 	},
 	snippets: []snippet{
 		{Title: "redlock on ioredis", Install: redlockInstall, File: "snippet/redlock.mjs", run: nodeRun},
 		{Title: "redlock on ioredis, Sentinel", Finds: bySentinels, Install: redlockInstall, File: "snippet/sentinel.mjs", run: nodeRun},
 		{Title: "redlock on ioredis, Cluster", Finds: inCluster, Install: redlockInstall, File: "snippet/cluster.mjs", run: nodeRun},
+		{Title: "redlock on ioredis, TLS and a user", Access: ownNames, Install: redlockInstall, File: "snippet/tls.mjs", run: nodeRun},
 		{Title: "redlock-universal on node-redis", Install: "npm install redis redlock-universal", File: "snippet/universal.mjs", run: nodeRun},
 	},
 }
@@ -78,9 +79,10 @@ var node = &toolchain{
 const (
 	redlockInstall = "npm install ioredis redlock@5.0.0-beta.2"
 
-	universalCalls  = "by `createLock`; for seats by `createRedlock`"
-	redlock5Quirks  = "counts validity from before it began to wait: after a wait longer than the lease `extend` refuses; with several masters a lost try's votes run out by themselves, so keep leases short"
-	semaphoreQuirks = "renews by itself (`refreshInterval`); a release doesn't tell whether there was a lock"
+	universalCalls = "Use `createLock`, or `createRedlock` for seats."
+	redlock5Quirks = "It counts the lease from the start of the wait, so `extend` fails after a wait longer than the lease. " +
+		"With several masters, keep leases short: the votes of a failed attempt stay until they expire."
+	semaphoreQuirks = "It renews the lease automatically (`refreshInterval`). " + silentRelease
 )
 
 const (

@@ -2,97 +2,113 @@ package compat_test
 
 import (
 	"cmp"
-	_ "embed"
 	"flag"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 	"text/template"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/clients.md anew (make generate)")
+var rewrite = flag.Bool("rewrite", false, "write docs/clients.md, MATRIX.md and FAILOVER.md (make generate)")
 
-const pageFile = "../../docs/clients.md"
+// clientsWords is the most words that docs/clients.md may have, code included. Reference material belongs in MATRIX.md.
+const clientsWords = 1900
 
-// pageText is the page with places for the tables.
-//
-//go:embed page.tmpl
-var pageText string
-
-// TestPage: docs/clients.md says what results.json says, and nothing else.
+// TestPage checks that the generated pages match their templates, the lists, the programs and the recorded results.
 func TestPage(t *testing.T) {
-	want := clientsPage(t, readResults(t))
-	if *rewrite || *record {
-		if err := os.WriteFile(pageFile, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	if got, err := os.ReadFile(pageFile); err != nil || string(got) != want {
-		t.Errorf("docs/clients.md is out of step with results.json and the lists (%v): run make generate", err)
-	}
-}
-
-// TestPageTellsWhatIsMissing: a result that is gone turns its row.
-func TestPageTellsWhatIsMissing(t *testing.T) {
 	r := readResults(t)
-	name := golang.libraries[0].Name
-	before := row(&golang.libraries[0], r)
-	if !strings.Contains(before, "| yes |") {
-		t.Fatalf("%s doesn't work: %s", name, before)
+	clients := render(t, "page.tmpl", map[string]any{"Counts": countRows(r), "RedissonAccess": redissonAccess})
+	if words := len(strings.Fields(clients)); words > clientsWords {
+		t.Errorf("docs/clients.md has %d words, and the limit is %d", words, clientsWords)
 	}
-	delete(r.Libraries[name].Topologies["one node"], "release")
-	if after := row(&golang.libraries[0], r); !strings.Contains(after, "| **no**, one node: release |") {
-		t.Errorf("without a result the row is %s", after)
-	}
-	delete(r.Libraries, name)
-	if after := row(&golang.libraries[0], r); !strings.Contains(after, "| **not run** |") {
-		t.Errorf("without all results the row is %s", after)
+	for file, want := range map[string]string{"../../docs/clients.md": clients, "MATRIX.md": matrixPage(t, r), "FAILOVER.md": failoverPage(t)} {
+		if *rewrite || *record {
+			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		} else if got, err := os.ReadFile(file); err != nil || string(got) != want {
+			t.Errorf("%s is out of date (%v): run make generate", file, err)
+		}
 	}
 }
 
-// languageTable has the rows of one language.
-type languageTable struct {
-	Name string
-	Rows []string
-	// Codes is the code that is too long for the rows.
-	Codes []tokenCode
-}
-
-func clientsPage(t *testing.T, r *results) string {
+// render executes a template file. Templates can call excerpt and failovers.summary.
+func render(t *testing.T, file string, data any) string {
 	t.Helper()
-	var page struct {
-		Failover  string
-		Counts    counts
-		Programs  []string
-		Languages []languageTable
-	}
-	page.Failover = failoverSection(t)
-	page.Counts = countRows(r)
-	for _, l := range allLibraries() {
-		i := slices.IndexFunc(page.Languages, func(table languageTable) bool { return table.Name == l.Language })
-		if i < 0 {
-			i = len(page.Languages)
-			page.Languages = append(page.Languages, languageTable{Name: l.Language})
-		}
-		page.Languages[i].Rows = append(page.Languages[i].Rows, row(l, r))
-		if c := l.code(); !c.inline() && !slices.Contains(page.Languages[i].Codes, c) {
-			page.Languages[i].Codes = append(page.Languages[i].Codes, c)
-		}
-	}
-	for _, chain := range toolchains {
-		for _, s := range chain.snippets {
-			program := fmt.Sprintf("[%s](../tests/compat/%s/%s)", s.Title, chain.name, s.File)
-			page.Programs = append(page.Programs, tableRow(program, quoted(s.Install)))
-		}
+	page, err := template.New(file).Funcs(template.FuncMap{"excerpt": excerpt, "summary": readFailovers(t).summary}).ParseFiles(file)
+	if err != nil {
+		t.Fatal(err)
 	}
 	var b strings.Builder
-	if err := template.Must(template.New("page").Parse(pageText)).Execute(&b, page); err != nil {
+	if err := page.Execute(&b, data); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
+}
+
+// excerpt returns lines of a snippet as a Markdown code block; see cutLines for bounds. It refuses a file that the tests don't run.
+func excerpt(file string, bounds ...string) (string, error) {
+	runs := slices.ContainsFunc(toolchains, func(chain *toolchain) bool {
+		return slices.ContainsFunc(chain.snippets, func(s snippet) bool { return path.Join(chain.name, s.File) == file })
+	})
+	if !runs {
+		return "", fmt.Errorf("%s is not a listed snippet", file)
+	}
+	source, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	text, err := cutLines(string(source), bounds)
+	return "```" + syntaxes[path.Ext(file)] + "\n" + text + "```", err
+}
+
+// cutLines returns a range of lines for each pair of bounds, in the order of the source. A range starts at the next line that begins with
+// the first bound after its indentation. It ends at the next line that begins with that indentation and the second bound, which may be
+// the same line. The indentation is removed.
+func cutLines(source string, bounds []string) (string, error) {
+	if len(bounds) == 0 || len(bounds)%2 != 0 {
+		return "", fmt.Errorf("the bounds %q are not pairs", bounds)
+	}
+	lines := slices.Collect(strings.Lines(source))
+	var text strings.Builder
+	for pair := range slices.Chunk(bounds, 2) {
+		first := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), pair[0]) })
+		if first < 0 {
+			return "", fmt.Errorf("no line begins with %q", pair[0])
+		}
+		lines = lines[first:]
+		indent, _, _ := strings.Cut(lines[0], pair[0])
+		last := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, indent+pair[1]) })
+		if last < 0 {
+			return "", fmt.Errorf("no line after %q begins with %q", pair[0], pair[1])
+		}
+		for _, line := range lines[:last+1] {
+			text.WriteString(strings.TrimPrefix(line, indent))
+		}
+		lines = lines[last+1:]
+	}
+	return text.String(), nil
+}
+
+func TestCutLines(t *testing.T) {
+	const source = "main {\n  a\n  skipped\n  try {\n    if {\n    }\n  }\n}\n"
+	if got, err := cutLines(source, []string{"a", "a", "try", "}"}); err != nil || got != "a\ntry {\n  if {\n  }\n}\n" {
+		t.Errorf("cut %q, %v", got, err)
+	}
+	for _, bounds := range [][]string{nil, {"a"}, {"b", "}"}, {"a", "b"}, {"try", "}", "a", "a"}} {
+		if _, err := cutLines(source, bounds); err == nil {
+			t.Errorf("no error for %q", bounds)
+		}
+	}
+}
+
+func TestExcerptRefusesUntestedCode(t *testing.T) {
+	if _, err := excerpt("python/main.py", "import", "import"); err == nil {
+		t.Error("no error for a file that is not a snippet")
+	}
 }
 
 // tableRow returns a row of Markdown. An empty cell is shown as a dash.
@@ -110,89 +126,6 @@ func allLibraries() (out []*library) {
 		}
 	}
 	return out
-}
-
-func row(l *library, r *results) string {
-	ran := r.Libraries[l.Name]
-	if ran == nil {
-		ran = &result{}
-	}
-	works := "yes"
-	if l.Spoken {
-		works = replayOnly
-	}
-	for _, top := range topologies {
-		if failed := failedIn(l, top, ran.Topologies[top.name]); len(failed) > 0 {
-			works = fmt.Sprintf("**no**, %s: %s", top.name, strings.Join(failed, ", "))
-		}
-	}
-	if len(ran.Topologies) == 0 {
-		works = "**not run**"
-	}
-	return tableRow(l.Name, works, ran.Version, strings.Join(l.modes(), ", "), l.tokenCell(), l.restricted(), toKnow(l))
-}
-
-// modes returns the modes in which a library is run, as the page calls them.
-func (l *library) modes() (out []string) {
-	for _, top := range topologies {
-		if mode := top.mode(); l.runsIn(top) && !slices.Contains(out, mode) {
-			out = append(out, mode)
-		}
-	}
-	return out
-}
-
-func (top topology) mode() string {
-	switch {
-	case top.masters:
-		return "seats"
-	case top.finds == ofEndpoints:
-		return "endpoints"
-	case top.finds != "":
-		return top.name
-	}
-	return "single"
-}
-
-// failedIn returns the cases that the library has and did not pass in a topology.
-func failedIn(l *library, top topology, ran map[string]string) (failed []string) {
-	if !l.runsIn(top) {
-		return nil
-	}
-	for _, c := range cases {
-		if l.expects(c, top) != none && ran[c] != "ok" {
-			failed = append(failed, c)
-		}
-	}
-	return failed
-}
-
-func toKnow(l *library) string {
-	var parts []string
-	for _, text := range []string{l.Address, l.Quirks} {
-		if text != "" {
-			parts = append(parts, text)
-		}
-	}
-	for _, c := range cases {
-		if why := l.None[c]; why != "" {
-			parts = append(parts, fmt.Sprintf("%s: %s", c, why))
-		}
-	}
-	return strings.Join(parts, "; ")
-}
-
-// restricted is what a user needs who may use the library's locks alone, and how it connects if not over TLS.
-func (l *library) restricted() string {
-	switch {
-	case l.NoLogin:
-		return "`" + l.access() + "` for the default user with `nopass`, without TLS: the library can't log in, though its replay does"
-	case l.NoTLS != "":
-		return "`" + l.access() + "`, tested without TLS: " + l.NoTLS
-	case l.NoUser:
-		return "`" + l.access() + "` for the default user: the driver sends no user name"
-	}
-	return "`" + l.access() + "`"
 }
 
 func quoted(command string) string {

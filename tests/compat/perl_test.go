@@ -10,13 +10,14 @@ var perl = &toolchain{
 	prepare: preparePerl,
 	libraries: []library{
 		{Name: "Redis.pm", Language: "Perl", TokenCode: "redis-pm",
-			Quirks: "it never falls back from EVALSHA: it dies with NOSCRIPT in the message"},
+			Quirks: "It doesn't fall back from `EVALSHA`: it dies with `NOSCRIPT` in the message."},
 		{Name: "Redis::DistLock", Language: "Perl", Spoken: true, Masters: true, TokenCode: "redis-distlock",
-			Token:  "read it before any extension",
-			Quirks: "its extension takes the lock from whoever has it, so that the expiry case doesn't ask the former holder; votes of a failed try stay until they run out; its release dies at a master that has died since `new`"},
+			Token: "Read the token before any extension.",
+			Quirks: "An extension overwrites another holder's lock, so the tests don't extend an expired one. The votes of a failed attempt stay until they expire. " +
+				"A release dies if a master has gone down since `new`."},
 	},
 	snippets: []snippet{
-		{Title: "The module Redis", File: "snippet/redis.pl", run: perlRun},
+		{Title: "Perl's Redis module", File: "snippet/redis.pl", run: perlRun},
 	},
 }
 

@@ -14,68 +14,72 @@ import (
 )
 
 const (
-	redisPyQuirks = "without `timeout` the lock has no lease: give one; it asks each 0.1 s (`sleep`)"
+	redisPyQuirks = "Set `timeout`, or the lock never expires. A waiter polls every 0.1 s (`sleep`)."
 )
 
 var python = &toolchain{
 	name:    "python",
 	prepare: preparePython,
 	libraries: []library{
-		{Name: "redis-py 4 Lock", Language: "Python", Finds: []string{bySentinels}, TokenCode: "redis-py", Token: "in the thread that acquired",
-			Quirks: redisPyQuirks + "; `RedisCluster` of 4.3 finds no other node when its own dies, with Redis either: use Sentinel mode or 4.4"},
+		{Name: "redis-py 4 Lock", Language: "Python", Finds: []string{bySentinels}, TokenCode: "redis-py", Token: sameThread,
+			Quirks: redisPyQuirks + " `RedisCluster` in 4.3 doesn't fail over, on Redis either: use Sentinel mode or 4.4."},
 		{Name: "redis-py 4 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
-		{Name: "redis-py 6 Lock", Language: "Python", TokenCode: "redis-py", Token: "in the thread that acquired", Quirks: redisPyQuirks},
+		{Name: "redis-py 6 Lock", Language: "Python", TokenCode: "redis-py", Token: sameThread, Quirks: redisPyQuirks},
 		{Name: "redis-py 6 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
-		{Name: "redis-py 8 Lock", Language: "Python", Finds: sentinelOrCluster, TokenCode: "redis-py", Token: "in the thread that acquired", Quirks: redisPyQuirks},
+		{Name: "redis-py 8 Lock", Language: "Python", Finds: sentinelOrCluster, TokenCode: "redis-py", Token: sameThread, Quirks: redisPyQuirks},
 		{Name: "redis-py 8 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
 		{Name: "redlock-py", Language: "Python", Masters: true, AllMasters: true, None: noExtend, TokenCode: "redlock-py",
-			Quirks: "while a master is dead its `lock` throws though a majority granted, on Redis too; its release looks at no answer"},
+			Quirks: majorityThrows + " " + silentRelease},
 		{Name: "redlock (glasslion)", Language: "Python", Masters: true, AllMasters: true, None: noExtend, TokenCode: "glasslion",
-			Quirks: "while a master is dead it throws though a majority granted, on Redis too; its release looks at no answer"},
+			Quirks: majorityThrows + " " + silentRelease},
 		{Name: "redlock-ng", Language: "Python", Masters: true, TokenCode: "redlock-ng",
-			Quirks: "gives a server 0.1 s to answer: set `socket_timeout` higher; its release looks at no answer"},
+			Quirks: "Raise `socket_timeout`: the default is 0.1 s. " + silentRelease},
 		{Name: "redlock-ng/asyncio", Language: "Python", Masters: true, None: noExtend, TokenCode: "redlock-ng-asyncio",
-			Quirks: "gives a server 0.1 s to answer: set `socket_timeout` higher; its release looks at no answer"},
+			Quirks: "Raise `socket_timeout`: the default is 0.1 s. " + silentRelease},
 		{Name: "aioredlock", Language: "Python", NoUser: true, Masters: true, TokenCode: "aioredlock",
-			Quirks: "aioredis 1 only; from Python 3.12 on it needs setuptools beside it"},
+			Quirks: "It needs aioredis 1, and setuptools on Python 3.12 or later."},
 		{Name: "pottery Redlock", Language: "Python", Access: "~redlock:team:*", Masters: true, TokenCode: "pottery", Quirks: potteryQuirks},
 		{Name: "pottery AIORedlock", Language: "Python", Access: "~redlock:team:*", Masters: true, TokenCode: "pottery-asyncio", Quirks: potteryQuirks},
-		{Name: "python-redis-lock", Language: "Python", Access: "~lock:team:* ~lock-signal:team:*", TokenCode: "python-redis-lock", Token: "an `id` that you pass must be unique",
-			Quirks: "whole seconds"},
-		{Name: "django-redis cache.lock", Language: "Python", Access: "~:1:team:*", TokenCode: "redis-py", Token: "in the thread that acquired",
-			Quirks: "the key is `:1:name` with the prefix and version of a fresh cache"},
-		{Name: "django-redis cache.add", Language: "Python", Access: "~:1:team:*", TokenCode: "django-add", Token: "with a constant value none is safe",
-			Quirks: "no lock of the library's, but used as one; the value is the program's own",
+		{Name: "python-redis-lock", Language: "Python", Access: "~lock:team:* ~lock-signal:team:*", TokenCode: "python-redis-lock", Token: "If you pass an `id`, it must be unique.",
+			Quirks: wholeSeconds},
+		{Name: "django-redis cache.lock", Language: "Python", Access: "~:1:team:*", TokenCode: "redis-py", Token: sameThread,
+			Quirks: "With the default prefix and version, the key is `:1:name`."},
+		{Name: "django-redis cache.add", Language: "Python", Access: "~:1:team:*", TokenCode: "django-add", Token: "With a constant value there is no safe token.",
+			Quirks: "This is a cache call that is often used as a lock. Your program chooses the value.",
 			None: map[string]string{
-				"extend":  "the library has none",
-				"foreign": "whoever calls `delete` deletes",
-				"wait":    "the library has none",
+				"extend":  cannotExtend,
+				"foreign": "`delete` doesn't check the owner.",
+				"wait":    "It can't wait for a lock.",
 			}},
-		{Name: "Celery RedBeat", Language: "Python", TokenCode: "redis-py", Token: "`lock` is `scheduler.lock`, in the scheduler's thread",
-			Quirks: "one scheduler of many runs; its lock is taken, renewed and released by the scheduler itself; its keys begin with `redbeat_key_prefix`",
-			None:   map[string]string{"contended": "it can only wait"}},
+		{Name: "Celery RedBeat", Language: "Python", TokenCode: "redis-py", Token: "`lock` is `scheduler.lock`. Run the code in the scheduler's thread.",
+			Quirks: "The lock selects the active scheduler, which acquires, renews and releases it. Keys begin with `redbeat_key_prefix`.",
+			None:   map[string]string{"contended": alwaysWaits}},
 		{Name: "portalocker", Language: "Python", Access: "~team:* &team:*", TokenCode: "portalocker",
-			Token: "set `fencing=True`. The token is portalocker's own counter, which `LOCK.CHECK` doesn't know",
-			Quirks: "the lock is a [subscription](redis.md#counts-of-subscribers), and ends with its connection; a waiter evicts a holder that doesn't answer " +
-				"within `unavailable_timeout` (1 s; the tests set 60 s), and needs `+client|list +client|kill` for that",
-			None: map[string]string{"extend": "it has no lease", "expiry": "it has no lease"}},
-		{Name: "tooz", Language: "Python", Access: "~_tooz_team:* ~_tooz_beats:*", TokenCode: "tooz", Token: hiddenOwner + ". `client` is a redis-py client of your own",
-			Quirks: "the key is `_tooz_name_lock`; the lease is `lock_timeout`, in whole seconds, and the coordinator's heartbeat renews it; " +
-				"for TLS add `?ssl=true` to `redis://`; its Sentinel mode and its groups were not run"},
-		{Name: "sherlock", Language: "Python", TokenCode: "sherlock", Token: hiddenOwner + ". With a `namespace` the key is `namespace_name`",
-			Quirks: "whole seconds; with `expire=None` its script deletes the key at once and every client gets the lock, on Redis too"},
+			Token: "Set `fencing=True`. The token is portalocker's own counter, which doesn't work with `LOCK.CHECK`.",
+			Quirks: "The lock is a [subscription](../../docs/redis.md#counts-of-subscribers), and is released when its connection closes. " +
+				"A waiter evicts a holder that doesn't answer " +
+				"within `unavailable_timeout` (1 s; the tests set 60 s). " +
+				"Eviction needs `+client|list +client|kill`.",
+			None: map[string]string{"extend": "The lock has no lease.", "expiry": "The lock has no lease."}},
+		{Name: "tooz", Language: "Python", Access: "~_tooz_team:* ~_tooz_beats:*", TokenCode: "tooz", Token: hiddenOwner + " `client` is your own redis-py client.",
+			Quirks: "The key is `_tooz_name_lock`. The lease is `lock_timeout`, in whole seconds, and the coordinator's heartbeat renews it. " +
+				"For TLS, add `?ssl=true` to the `redis://` URL. Its Sentinel mode and its groups are not tested."},
+		{Name: "sherlock", Language: "Python", TokenCode: "sherlock", Token: hiddenOwner + " With a `namespace`, the key is `namespace_name`.",
+			Quirks: wholeSeconds + " With `expire=None` its script deletes the key at once, so every client gets the lock, as on Redis."},
 	},
 	snippets: []snippet{
-		{Title: "The Lock of redis-py", Install: "pip install redis", File: "snippet/lock.py", run: pythonRun},
-		{Title: "The Lock of redis-py, Sentinel", Finds: bySentinels, Install: "pip install redis", File: "snippet/sentinel.py", run: pythonRun},
-		{Title: "The Lock of redis-py, Cluster", Finds: inCluster, Install: "pip install redis", File: "snippet/cluster.py", run: pythonRun},
+		{Title: "redis-py Lock", Install: "pip install redis", File: "snippet/lock.py", run: pythonRun},
+		{Title: "redis-py Lock, Sentinel", Finds: bySentinels, Install: "pip install redis", File: "snippet/sentinel.py", run: pythonRun},
+		{Title: "redis-py Lock, Cluster", Finds: inCluster, Install: "pip install redis", File: "snippet/cluster.py", run: pythonRun},
+		{Title: "redis-py Lock, TLS and a user", Access: ownNames, Install: "pip install redis", File: "snippet/tls.py", run: pythonRun},
 		{Title: "Pottery's Redlock", Install: "pip install pottery", File: "snippet/redlock.py", run: pythonRun},
 	},
 }
 
 const (
-	hiddenOwner   = "the owner is hidden: run it once, before the first access"
-	potteryQuirks = "the key is `redlock:name`; where a master may be down: redis-py with `retry=Retry(NoBackoff(), 0)`, else each lock waits for it"
+	sameThread     = "Run it in the thread that acquired the lock."
+	majorityThrows = "While a master is down, an acquire throws even if a majority granted it, as on Redis."
+	potteryQuirks  = "The key is `redlock:name`. If a master can be down, set `retry=Retry(NoBackoff(), 0)` in redis-py, or every acquire waits for that master."
 )
 
 const (

@@ -27,6 +27,14 @@ const (
 // startRestricted starts a node that only its libraries' users can log in to, and returns the addresses of its port for TLS and of the other. The
 // drivers trust its certificate as they trust those of any server: by what the environment says of authorities.
 func startRestricted(t *testing.T) string {
+	n, address, ca := startTLS(t)
+	trust(t, ca)
+	defineUsers(t, n)
+	return "rediss://" + address + "," + urls(n.Client)
+}
+
+// startTLS starts a node that also listens for TLS. It returns the address of that port and the file of the CA.
+func startTLS(t *testing.T) (n *process.Node, address, caFile string) {
 	ca, err := securetest.New(t.TempDir(), "ca")
 	if err != nil {
 		t.Fatal(err)
@@ -35,31 +43,32 @@ func startRestricted(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	trust(t, ca.File)
 	c := process.New(t, 1, "--tls-cert-file", files.Cert, "--tls-key-file", files.Key, "--audit-log", "stderr")
-	n, address := c.Nodes[0], freeport.Addrs(t, 1)[0]
+	n, address = c.Nodes[0], freeport.Addrs(t, 1)[0]
 	n.Args = append(n.Args, "--listen", n.Client+",tls://"+address)
 	n.Start()
 	c.Ready()
-	defineUsers(t, n)
-	return "rediss://" + address + "," + urls(n.Client)
+	return n, address, ca.File
 }
 
 // trust makes all programs that the test starts trust an authority.
 func trust(t *testing.T, authority string) {
 	t.Setenv("SSL_CERT_FILE", authority)
 	t.Setenv("NODE_EXTRA_CA_CERTS", authority)
-	keytool, err := exec.LookPath("keytool")
-	if err != nil {
-		return // there is no Java either
+	if havePrograms("keytool") == nil { // without it there is no Java either
+		t.Setenv("JAVA_TOOL_OPTIONS", "-Djavax.net.ssl.trustStore="+trustStore(t, authority)+" -Djavax.net.ssl.trustStorePassword="+trustStorePass)
 	}
+}
+
+// trustStore returns the path of a new Java trust store that holds the CA.
+func trustStore(t *testing.T, authority string) string {
 	store := filepath.Join(t.TempDir(), "trusted.p12")
-	out, err := exec.Command(keytool, "-importcert", "-noprompt", "-alias", "ca", "-file", authority,
+	out, err := exec.Command("keytool", "-importcert", "-noprompt", "-alias", "ca", "-file", authority,
 		"-keystore", store, "-storetype", "PKCS12", "-storepass", trustStorePass).CombinedOutput()
 	if err != nil {
 		t.Fatalf("keytool: %v\n%s", err, out)
 	}
-	t.Setenv("JAVA_TOOL_OPTIONS", "-Djavax.net.ssl.trustStore="+store+" -Djavax.net.ssl.trustStorePassword="+trustStorePass)
+	return store
 }
 
 // defineUsers gives every library a user of its own. The default user comes last, since this connection is its own: it is off, or has the

@@ -10,12 +10,12 @@ var ruby = &toolchain{
 	prepare: prepareRuby,
 	libraries: []library{
 		{Name: "ruby-redis", Language: "Ruby", TokenCode: "ruby-redis",
-			Quirks: "it never falls back from EVALSHA: rescue `Redis::CommandError` that begins with NOSCRIPT and send EVAL"},
-		{Name: "redlock-rb", Language: "Ruby", Spoken: true, Masters: true, TokenCode: "redlock-rb", Token: "`lock` returns `lock_info`. Without `extend_only_if_locked` an extension takes an expired lock again, with a new token",
-			Quirks: "gives a server 0.1 s to answer: set `redis_timeout` higher; its release looks at no answer"},
+			Quirks: "It doesn't fall back from `EVALSHA`: rescue a `Redis::CommandError` that begins with `NOSCRIPT`, and send `EVAL`."},
+		{Name: "redlock-rb", Language: "Ruby", Spoken: true, Masters: true, TokenCode: "redlock-rb", Token: "`lock_info` is the result of `lock`. Without `extend_only_if_locked`, an extension reacquires an expired lock, with a new token.",
+			Quirks: "Raise `redis_timeout`: the default is 0.1 s. " + silentRelease},
 	},
 	snippets: []snippet{
-		{Title: "The gem redis", Install: "gem install redis", File: "snippet/redis.rb", run: rubyRun},
+		{Title: "Ruby's redis gem", Install: "gem install redis", File: "snippet/redis.rb", run: rubyRun},
 	},
 }
 

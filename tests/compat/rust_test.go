@@ -13,8 +13,8 @@ var rust = &toolchain{
 	prepare: prepareRust,
 	libraries: []library{
 		{Name: "rslock", Language: "Rust", Masters: true, TokenCode: "rslock",
-			Quirks: "with the feature `tokio-comp` a guard that is dropped releases nothing: call `unlock`, which doesn't tell whether the lock was held"},
-		{Name: "redis-rs", Language: "Rust", TokenCode: "redis-rs", Quirks: "a driver: SET NX PX and two scripts are the user's own"},
+			Quirks: "With the feature `tokio-comp`, dropping a guard doesn't release the lock. Call `unlock`, which doesn't report whether the lock was held."},
+		{Name: "redis-rs", Language: "Rust", TokenCode: "redis-rs", Quirks: "This is a driver: your code sends `SET NX PX` and the scripts that extend and release."},
 	},
 	snippets: []snippet{
 		{Title: "rslock", File: "snippet/rslock.rs", run: rustSnippet},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -17,21 +18,37 @@ var (
 	placeOfNode = regexp.MustCompile(`node([123])(\D+)2?6379`)
 )
 
-// runSnippets runs the programs of docs/clients.md for one address, as they are but for the port.
+// runSnippets runs the programs for one address, unchanged except for the port and the path of the CA.
 func runSnippets(t *testing.T, chain *toolchain, run runner) {
 	for _, s := range chain.snippets {
 		if s.Finds != "" {
 			continue
 		}
 		t.Run(s.Title, func(t *testing.T) {
-			n := process.Start(t, 1).Nodes[0]
-			_, port, _ := strings.Cut(n.Client, ":")
-			s.runOn(t, chain, run, func(text string) string { return strings.ReplaceAll(text, "6379", port) })
+			n, local := s.startNode(t)
+			s.runOn(t, chain, run, local.Replace)
 			if n.Info("locks") != "0" {
 				t.Errorf("%s left its lock behind", s.File)
 			}
 		})
 	}
+}
+
+// startNode starts the snippet's node, and returns the replacements that point the snippet at it.
+func (s *snippet) startNode(t *testing.T) (*process.Node, *strings.Replacer) {
+	if s.Access == "" {
+		n := process.Start(t, 1).Nodes[0]
+		return n, strings.NewReplacer("6379", portOf(n.Client))
+	}
+	n, address, ca := startTLS(t)
+	setUser(t, n, "team", (&library{Access: s.Access}).rules())
+	// A program that doesn't log in can lock nothing. The test itself needs INFO.
+	setUser(t, n, acl.Default, []any{"resetkeys", "resetchannels", "-@all", "+info"})
+	pairs := []string{"6379", portOf(address), "ca.crt", ca}
+	if filepath.Ext(s.File) == ".java" {
+		pairs = append(pairs, "ca.p12", trustStore(t, ca))
+	}
+	return n, strings.NewReplacer(pairs...)
 }
 
 // runFindingSnippets runs the programs for a mode, as they are but for the places of the nodes.

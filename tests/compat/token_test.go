@@ -13,7 +13,7 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// tokenCase is the case that runs the code which docs/clients.md prints for a library's fencing token.
+// tokenCase is the case that runs the code which MATRIX.md prints for a library's fencing token.
 const tokenCase = "token"
 
 // inlineLimit is the length of the longest line of code that stands in a table.
@@ -104,7 +104,7 @@ func (l *library) tokenCell() string {
 	var parts []string
 	switch c := l.code(); {
 	case l.NoToken != "":
-		parts = append(parts, "**none is safe**: "+l.NoToken)
+		parts = append(parts, "**No safe token**: "+l.NoToken+".")
 	case c.inline():
 		parts = append(parts, quoted(c.Text))
 	default:
@@ -114,9 +114,9 @@ func (l *library) tokenCell() string {
 		parts = append(parts, l.Token)
 	}
 	if l.NoTokenOnSeats != "" {
-		parts = append(parts, "**none on seats**: "+l.NoTokenOnSeats)
+		parts = append(parts, "**No token on seats**: "+l.NoTokenOnSeats+".")
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, "<br>")
 }
 
 // TestTokenCodes: each library names code that exists or says why it has none, and all marked code is printed.

@@ -22,7 +22,7 @@ type topology struct {
 	start func(t *testing.T) (addresses string)
 }
 
-// topologies are all ways, in the order of docs/clients.md's columns.
+// topologies lists all of them, in the order of the modes in MATRIX.md.
 var topologies = []topology{
 	{name: "one node", start: func(t *testing.T) string {
 		return urls(process.Start(t, 1).Nodes[0].Client)

@@ -78,7 +78,7 @@ static redisReply *token(struct locker *l)
 
 const struct library redlock_cpp = {
 	.name = "redlock-cpp",
-	.version = "calls as of f9f56187ba",
+	.version = "replay of f9f56187ba",
 	.try_lock = take,
 	.unlock = give,
 	.token = token,
@@ -86,7 +86,7 @@ const struct library redlock_cpp = {
 
 const struct library redlock_cpp_continued = {
 	.name = "redlock-cpp, ContinueLock",
-	.version = "calls as of f9f56187ba",
+	.version = "replay of f9f56187ba",
 	.try_lock = take_again,
 	.extend = take_again,
 	.unlock = give,

@@ -191,7 +191,7 @@ func (silence) Printf(context.Context, string, ...any) {}
 // version is the library's and its driver's.
 func (e entry) version() string {
 	if e.as != "" {
-		return "calls as of " + e.as
+		return "replay of " + e.as
 	}
 	driver := strings.TrimSuffix(e.modules[1], "/v9")
 	return versionOf(e.modules[0]) + " on " + driver[strings.LastIndex(driver, "/")+1:] + " " + versionOf(e.modules[1])

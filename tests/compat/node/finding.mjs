@@ -1,5 +1,5 @@
 // ioredis and node-redis as clients that are told three addresses and find a node by themselves.
-// docs/clients.md gives the reasons for the tuned settings.
+// tests/compat/FAILOVER.md gives the reasons for the tuned settings.
 
 const name = "mymaster";
 // In milliseconds.

@@ -27,7 +27,7 @@ if set then return 'OK' end
 return false
 LUA
 
-sub version { return 'calls as of 0.07' }
+sub version { return 'replay of 0.07' }
 
 # Makes one holder-to-be. It looks at each server that it reaches and dies without a
 # quorum of them.

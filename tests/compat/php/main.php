@@ -38,7 +38,7 @@ const SPOKEN = [
 function version(string $library): string
 {
     if (isset(SPOKEN[$library])) {
-        return 'calls as of ' . SPOKEN[$library];
+        return 'replay of ' . SPOKEN[$library];
     }
     $packages = array_slice(LIBRARIES[$library], 1);
     [$own, $driver] = [$packages[0], $packages[1] ?? null];

@@ -10,7 +10,7 @@ require_relative "plain"
 class RedlockRb
   include Polls
 
-  VERSION = "calls as of f176e5748a"
+  VERSION = "replay of f176e5748a"
 
   SCRIPTS = {
     take: <<~LUA,

@@ -1,6 +1,6 @@
 """redis-py on clients that are told three addresses and find a node by themselves.
 
-docs/clients.md gives the reasons for the tuned settings.
+tests/compat/FAILOVER.md gives the reasons for the tuned settings.
 """
 
 from redis import VERSION

@@ -24,7 +24,7 @@ final class ShedLockCalls implements Library {
 
     @Override
     public String version() {
-        return "calls as of 2495b1406d on " + store.version();
+        return "replay of 2495b1406d on " + store.version();
     }
 
     @Override

@@ -1,0 +1,90 @@
+package compat_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+// cell returns an outcome as the page shows it.
+func (table failovers) cell(v variant, f *fault) string {
+	o, ran := table[v.name()][f.name]
+	switch {
+	case !ran:
+		return "**not run**"
+	case f.met(o):
+		return o.String()
+	case o.Redis == nil:
+		return fmt.Sprintf("**%s**", o)
+	}
+	return fmt.Sprintf("**%s** (Redis: %s)", o, o.Redis)
+}
+
+// failoverPage returns FAILOVER.md.
+func failoverPage(t *testing.T) string {
+	t.Helper()
+	table := readFailovers(t)
+	var page struct{ Faults, Rows, Settings []string }
+	for _, f := range faults {
+		page.Faults = append(page.Faults, f.name)
+	}
+	rows := variants()
+	slices.SortStableFunc(rows, func(a, b variant) int { return a.library.rank() - b.library.rank() })
+	for _, v := range rows {
+		cells := []string{v.library.Name, modeTitles[v.mode], v.settings()}
+		for _, f := range faults {
+			cells = append(cells, table.cell(v, f))
+		}
+		page.Rows = append(page.Rows, tableRow(cells...))
+		if v.tuned {
+			page.Settings = append(page.Settings, tableRow(v.library.Name, modeTitles[v.mode], v.tuning))
+		}
+	}
+	return render(t, "failover.tmpl", page)
+}
+
+// summary returns the cells of a fault in docs/clients.md: the libraries with default settings, the libraries with tuned settings where
+// they have any, and Redfence's Go client.
+func (table failovers) summary(name string) string {
+	f := faults[slices.IndexFunc(faults, func(f *fault) bool { return f.name == name })]
+	var plain, tuned, own []outcome
+	for _, s := range setups() {
+		o := table[variant{s, false}.name()][name]
+		if s.library == goClient {
+			own = append(own, o)
+			continue
+		}
+		plain = append(plain, o)
+		tuned = append(tuned, table[variant{s, s.tuning != ""}.name()][name])
+	}
+	return f.span(plain) + " | " + f.span(tuned) + " | " + f.span(own)
+}
+
+// span returns the range of the times that met the fault's bound, and the number of outcomes that missed it.
+func (f *fault) span(outcomes []outcome) string {
+	var times []float64
+	for _, o := range outcomes {
+		if f.met(o) {
+			times = append(times, o.Seconds)
+		}
+	}
+	if len(times) == 0 {
+		return "**all failed**"
+	}
+	text := fmt.Sprintf("%.1f", slices.Min(times))
+	if slices.Max(times) > slices.Min(times) {
+		text += fmt.Sprintf("–%.1f", slices.Max(times))
+	}
+	if missed := len(outcomes) - len(times); missed > 0 {
+		text += fmt.Sprintf("; **%d of %d failed**", missed, len(outcomes))
+	}
+	return text
+}
+
+func TestSpanCountsFailures(t *testing.T) {
+	f := &fault{bound: giveUpAfter}
+	got := f.span([]outcome{{Seconds: 2}, {Stuck: true}, {Seconds: 0.5}, {Seconds: 0.1, Lost: true}})
+	if want := "0.5–2.0; **2 of 4 failed**"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,13 @@
+package compat_test
+
+// Notes in MATRIX.md that libraries of several languages share.
+const (
+	alwaysWaits   = "An acquire always blocks until the lock is free."
+	cannotExtend  = "It can't extend a lease."
+	hiddenOwner   = "The library hides the owner, so run this code once, before the first access to the resource."
+	plainDriver   = "This is a driver: your code sends `SET NX PX`, and extends and releases with two scripts (`EVALSHA`)."
+	silentRelease = "A release doesn't report whether the lock was held."
+	wholeSeconds  = "Leases are in whole seconds."
+)
+
+var noExtend = map[string]string{"extend": cannotExtend}
