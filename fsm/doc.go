@@ -60,7 +60,9 @@
 //
 // # Internal packages
 //
-// None of them can import this package, so none can reach a State. entry.go and spec.go export the names that the server needs.
+// None of them can import this package, so none can reach a State. entry.go and spec.go export the names that the server needs. The
+// packages are deterministic. DEL, RENAME, SCAN, FLUSHDB and similar commands are not in datatype, because they need waiters, sessions or
+// whole databases, and an interface for those would hide nothing.
 //
 //	datatype     the commands of strings, hashes, lists, sets and sorted sets, and EXPIRE, TTL, EXISTS, TYPE and OBJECT
 //	command      the description of all commands: arity, flags, keys and ACL categories

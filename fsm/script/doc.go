@@ -26,10 +26,20 @@
 // never starts a goroutine, and never touches the keyspace but through Host. It
 // doesn't undo what an over-budget script wrote: that is the machine's part.
 //
-// The interpreter is our own, because nothing of an existing one could have stayed
-// (docs/architecture.md).
-//
 // Read engine.go first, then program.go (from text to Program: lex, parse,
 // compile), machine.go and ops.go (how a Program runs), table.go, and one library,
 // redislib.go.
+//
+// # Why scripts run in the state machine, in this interpreter
+//
+// Nearly every lock library releases and extends by a Lua script of its own, some acquire by one, and users edit them. So a script is
+// replicated as its source or SHA1, and every replica runs it. The cost is an interpreter whose every visible detail belongs to the
+// replicated format. These alternatives were rejected:
+//
+//   - gopher-lua does unbounded work in one instruction that compares, concatenates, indexes or creates a table. Its tables keep deleted
+//     elements. Its parser overflows the stack on deeply nested source, and accepts code that Lua 5.1 refuses.
+//   - Recognizing known scripts by their SHA1 fails with the first edited script.
+//   - Running a script on the leader and replicating its writes delays all other commands. It also checks the script's conditions before
+//     its position in the log is known.
+//   - A timeout would give different results on different replicas.
 package script

@@ -19,4 +19,23 @@
 //   - the log: consensus and transport (raft and its network), storage (the files), leaseclock;
 //   - the cluster: membership, peers, connect, wire;
 //   - what all use: counters, logging, raftmetrics, wake.
+//
+// # Terms
+//
+// A producer is one run of a node's process, as the source of numbered batches of commands. A stamp is the term, the lease time and the
+// wall time that the leader puts into each entry.
+//
+// # Goroutines
+//
+//	goroutine                        work                                             may wait for
+//	one per connection (in server)   reads, dispatches, writes replies                the log, the client
+//	one on the leader                stamps and proposes entries                      a commit, at --entries-in-flight
+//	raft's own                       log, votes, replication                          disk, network
+//	one that applies                 applies entries in order, takes snapshots        the state's lock, which reads share
+//	two per follower, on the leader  send new entries, receive answers                network
+//	one for the clock                advances the lease clock every 100 ms            nothing
+//	one in package procs             measures the load every 100 ms, sets GOMAXPROCS  a garbage collection
+//
+// A snapshot is captured under the state's lock, in a time that doesn't depend on the number of keys, because the trees are copied on
+// write. It is written while the node continues to serve.
 package replica

@@ -6,11 +6,13 @@ import (
 	"github.com/tidwall/redcon"
 )
 
-// Only this file uses redcon: its parser for commands and its encoding of RESP's elements.
-// Its server loop is not used, because it reads a connection 4 KiB at a time (a longer
-// pipeline would not be submitted whole), scans an unfinished command again from its start
-// with every packet, keeps the largest buffer that a connection ever needed, and spins when
-// the process has no file descriptor left.
+// Only this file uses redcon: its parser for complete commands, and its encoding of RESP's elements. Its server loop is not used, for
+// these reasons:
+//
+//   - It has no limit on an unfinished command, and scans that command again from its start with every packet.
+//   - It reads 4 KiB at a time, so a longer pipeline would not enter the log as one batch.
+//   - It keeps the largest buffer that a connection has ever needed.
+//   - It spins when the process is out of file descriptors.
 
 // parseCommand returns the arguments of the one command that raw holds, as the framer has
 // found it. The strings share memory with raw, which must never change afterwards. It

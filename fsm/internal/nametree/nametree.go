@@ -4,6 +4,10 @@
 // cursors depend on it. Comparing hashes reads no string: among a million names, a search in the order of the strings takes three times as
 // long. Collisions are rare unless a client seeks them, and then cost logarithmic time.
 //
+// The hash is SCAN's cursor, so a cursor stays valid on every node and through every change. In return, KEYS, SCAN and LOCK.LIST return
+// names in no useful order, as in Redis. Names that collide share one page of SCAN, which fails if that page is too large. A hash table
+// beside the tree would not save the search for each write, and a hash table alone has no cheap copy for snapshots.
+//
 // Reads may run concurrently. Copy counts as a write.
 package nametree
 

@@ -10,4 +10,12 @@
 // none, so a wrong guess costs time or a winner, never safety.
 //
 // One goroutine of package leader uses a Tracker. Read tracker.go first, then race.go and promote.go.
+//
+// # Rejected alternatives
+//
+// An entry records only which commands run earlier (fsm.Promotion). How the leader chooses them is not part of the format.
+//
+//   - Refusing a rival's vote on a free seat breaks libraries. The script of node-redlock ignores the reply of its SET, php-lock uses a
+//     different value on each master, and Redisson's RMultiLock needs every seat.
+//   - Sorting the votes of each entry in the state machine costs CPU time on every node, and doesn't help if a race spans two entries.
 package rounds
