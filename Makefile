@@ -28,7 +28,7 @@ NEEDS := $(WITH_CACHE) tools/deps check
 GOTESTSUM := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' gotestsum
 
 # Tests of real clocks, disks and processes mostly wait: four of a package run at a time. One that fails runs again by
-# itself, up to twice. If it passes then, it doesn't fail the run, and `make ci` names it at its end. Repair it.
+# itself, up to twice. If it passes then, it doesn't fail the run, and `make ci` names it at its end. Fix it.
 # $(call timed,packages,flags of go test,gotestsum's format)
 RERUNS := $(CURDIR)/tmp/reruns
 timed = mkdir -p '$(RERUNS)' && $(GOTESTSUM) --format $(or $(3),standard-quiet) \
@@ -112,7 +112,7 @@ test-run: build ## redfence run against flock, every kind of job through every e
 	$(call timed,./tests/run,-timeout 10m)
 
 .PHONY: balancer
-balancer: build ## three nodes behind the HAProxy configuration of docs/operations.md; needs haproxy, of make deps FULL=1
+balancer: build ## three nodes behind the HAProxy configuration of docs/cluster.md; needs haproxy, of make deps FULL=1
 	$(call timed,./tests/process,-timeout 10m -run BehindHAProxy -args -haproxy)
 
 .PHONY: renewals
@@ -189,7 +189,7 @@ console: build ## the web console in a browser, with pictures of its pages in tm
 	cd tests/console && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
 
 .PHONY: recipes
-recipes: build tmp/drivers/installed ## the code of README.md, docs/recipes.md, docs/python-node.md and docs/security.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, security.md and tls.md in docs; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
 	@$(NEEDS) redis openssl java cc
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
 	$(call timed,./tests/recipes,-timeout 10m -v,standard-verbose)

@@ -71,7 +71,7 @@ type Config struct {
 	Version        string       // shown by INFO and `redfence status`
 	JoinSettings   string       // JSON that `redfence cluster add` reads, "" for none
 	// BufferMemory, if not 0, lowers the bounds of the node's buffers and queues to about so many bytes each: at least BufferMemoryMin.
-	// docs/operations.md lists them. `redfence serve` derives it from the memory limit of its cgroup.
+	// docs/limits.md lists them. `redfence serve` derives it from the memory limit of its cgroup.
 	BufferMemory int64
 	// RaftMetrics adds raft's own metrics to /metrics. They are global to the process, so set it on one node at most.
 	RaftMetrics bool

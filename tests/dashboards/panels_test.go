@@ -141,7 +141,7 @@ var rows = []row{
 		},
 		{
 			title: "Errors a second", about: "Errors that clients got, by their first word.",
-			page: "operations.md#what-an-error-means-to-a-client",
+			page: "clients.md#errors",
 			unit: "ops", width: graphWidth,
 			queries: []query{{`sum by (word) (rate(redfence_errors_total{$nodes}[$__rate_interval]))`, "{{word}}"}},
 		},
@@ -154,7 +154,7 @@ var rows = []row{
 	}},
 	{"Resources", []panel{
 		{
-			title: "Memory", about: "Of each process, and what --maxmemory counts of it: the records.", page: "operations.md#memory",
+			title: "Memory", about: "Of each process, and what --maxmemory counts of it: the records.", page: "limits.md#memory",
 			unit: "bytes", width: thirdWidth,
 			queries: []query{
 				{`process_resident_memory_bytes{$nodes} and on (job, instance) redfence_build_info`, "{{instance}}"},
@@ -163,16 +163,16 @@ var rows = []row{
 		},
 		{
 			title: "Written to the log", about: "Bytes a second.",
-			page: "operations.md#disk", unit: "Bps", width: thirdWidth,
+			page: "limits.md#disk", unit: "Bps", width: thirdWidth,
 			queries: []query{{`rate(redfence_applied_bytes_total{$nodes}[$__rate_interval])`, "{{instance}}"}},
 		},
 		{
 			title: "Slow writes", about: "How long a write to the log that still runs has taken. After 5 s the node ends.",
-			page: "operations.md#disk", unit: "s", width: thirdWidth,
+			page: "limits.md#disk", unit: "s", width: thirdWidth,
 			warn: 0.5, alarm: 2, queries: []query{{`redfence_disk_busy_seconds{$nodes}`, "{{instance}}"}},
 		},
 		{
-			title: "Connections", about: "Part of --maxclients that is in use.", page: "operations.md#connections", unit: "percentunit",
+			title: "Connections", about: "Part of --maxclients that is in use.", page: "limits.md#connections", unit: "percentunit",
 			width: thirdWidth,
 			warn:  0.8, alarm: 0.95, queries: []query{{`redfence_connections{$nodes} / redfence_connections_max{$nodes}`, "{{instance}}"}},
 		},

@@ -137,8 +137,10 @@ func readRules(t *testing.T) []rule {
 
 var notInFragment = regexp.MustCompile(`[^a-z0-9 _-]`)
 
+var runbookShape = regexp.MustCompile(`(?s)^- \*\*Symptom:\*\* .+\n- \*\*Check:\*\* .+\n\n1\. `)
+
 // TestLinksLeadToHeadings checks that each link of the dashboard and the runbook of each alert lead to a page and a heading of docs, and
-// that the runbook says what to do in two to five lines.
+// that the runbook has a symptom, a check and numbered steps.
 func TestLinksLeadToHeadings(t *testing.T) {
 	check := func(where, url string) (section string) {
 		rest, ok := strings.CutPrefix(url, docs)
@@ -175,8 +177,8 @@ func TestLinksLeadToHeadings(t *testing.T) {
 		if !strings.HasSuffix(url, "/operations.md#"+strings.ToLower(r.Alert)) {
 			t.Errorf("%s has the runbook %q, not a heading of its own", r.Alert, url)
 		}
-		if lines := strings.Count(check(r.Alert, url), "\n") + 1; lines < 2 || lines > 5 {
-			t.Errorf("the runbook of %s has %d lines, want 2 to 5", r.Alert, lines)
+		if runbook := check(r.Alert, url); !runbookShape.MatchString(runbook) {
+			t.Errorf("the runbook of %s must have a symptom, a check and numbered steps:\n%s", r.Alert, runbook)
 		}
 	}
 }

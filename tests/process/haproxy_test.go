@@ -28,7 +28,7 @@ import (
 
 var withHAProxy = flag.Bool("haproxy", false, "run nodes behind the HAProxy configuration of the manual")
 
-// balancer is HAProxy with the configuration of docs/operations.md, in front of three nodes.
+// balancer is HAProxy with the configuration of docs/cluster.md, in front of three nodes.
 type balancer struct {
 	t            *testing.T
 	front, stats string
@@ -36,7 +36,7 @@ type balancer struct {
 }
 
 func startBalancer(t *testing.T, c *process.Cluster) *balancer {
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/cluster.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// manual runs the commands of docs/operations.md as they are written there. The machines 10.0.0.1 to 10.0.0.3 are ports and
-// folders of this one.
+// manual runs the commands of docs/cluster.md and docs/recovery.md as they are written there. The machines 10.0.0.1 to 10.0.0.3 are
+// ports and directories of this one.
 type manual struct {
 	t        *testing.T
 	commands map[string][]string // by section
@@ -35,9 +35,13 @@ const manualPassword = "secret"
 
 func openManual(t *testing.T) *manual {
 	m := &manual{t: t, commands: map[string][]string{}, ports: map[string]string{}, home: t.TempDir(), running: map[int]*exec.Cmd{}}
-	text, err := os.ReadFile("../../docs/operations.md")
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	for _, name := range []string{"cluster.md", "recovery.md"} {
+		page, err := os.ReadFile("../../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, page...)
 	}
 	section := ""
 	for line := range strings.Lines(strings.ReplaceAll(string(text), "\\\n", " ")) {
@@ -64,7 +68,7 @@ func (m *manual) command(section, begins string) string {
 			return c
 		}
 	}
-	m.t.Fatalf("docs/operations.md has no command %q under %q", begins, section)
+	m.t.Fatalf("the manual has no command %q under %q", begins, section)
 	return ""
 }
 
@@ -238,7 +242,7 @@ func TestManualAfterTheWorstDay(t *testing.T) {
 	for machine := 1; machine <= 3; machine++ {
 		m.lose(machine)
 	}
-	m.run(1, m.command("Backups", "restore"))
+	m.run(1, m.command("Restoring a backup", "restore"))
 	begin(1)
 	begin(2, 3)
 	m.held(2, names, tokens)
@@ -248,7 +252,11 @@ func TestManualAfterTheWorstDay(t *testing.T) {
 	m.lose(1)
 	m.lose(2)
 	m.stop(3, syscall.SIGTERM)
-	for _, command := range m.commands["When the majority is gone"] {
+	recovery := m.commands["Quorum loss"]
+	if len(recovery) != 2 {
+		t.Fatalf("the manual recovers from quorum loss with %q, want two commands", recovery)
+	}
+	for _, command := range recovery {
 		t.Log(m.run(3, command))
 	}
 	begin(3)

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,24 +19,36 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// readmeProgram writes the README's program in a language to file, with the port of addr, and returns file.
-func readmeProgram(t *testing.T, language, file, addr string) string {
+// readmeProgram writes the README's program in a language to file, and returns file. addrs replace the shared port, or the three seats.
+func readmeProgram(t *testing.T, language, file string, addrs ...string) string {
 	t.Helper()
-	_, port, _ := strings.Cut(addr, ":")
-	if err := os.WriteFile(file, []byte(strings.ReplaceAll(blocks(t, "README.md", language), "6379", port)), 0o644); err != nil {
+	code := blocks(t, "README.md", language)
+	shown := []string{"6379"}
+	if len(addrs) > 1 {
+		shown = []string{"6381", "6482", "6583"}
+	}
+	var ports []string
+	for i, addr := range addrs {
+		ports = append(ports, shown[i], strings.TrimPrefix(addr, "127.0.0.1:"))
+	}
+	if err := os.WriteFile(file, []byte(strings.NewReplacer(ports...).Replace(code)), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	return file
 }
 
-// scripts return the command lines of the README's programs that read the token by LOCK.TOKEN.
-var scripts = map[string]func(t *testing.T, addr string) (interpreter, file string){
-	"Python": func(t *testing.T, addr string) (string, string) {
-		return drivers.Python(t), readmeProgram(t, "python", filepath.Join(t.TempDir(), "lock.py"), addr)
-	},
-	"Node": func(t *testing.T, addr string) (string, string) {
-		return "node", readmeProgram(t, "js", filepath.Join(drivers.NodeDir(t), "lock.mjs"), addr)
-	},
+// scripts are the README's programs that read the token by LOCK.TOKEN.
+var scripts = map[string]struct {
+	lock  string
+	ports func(*process.Node) []string
+	write func(t *testing.T, addrs ...string) (interpreter, file string)
+}{
+	"Python": {"door", func(n *process.Node) []string { return []string{n.Client} }, func(t *testing.T, addrs ...string) (string, string) {
+		return drivers.Python(t), readmeProgram(t, "python", filepath.Join(t.TempDir(), "lock.py"), addrs...)
+	}},
+	"Node": {"report", func(n *process.Node) []string { return n.Seats }, func(t *testing.T, addrs ...string) (string, string) {
+		return "node", readmeProgram(t, "js", filepath.Join(drivers.NodeDir(t), "lock.mjs"), addrs...)
+	}},
 }
 
 // readmeCommands returns the README's commands that begin with prefix, one a line.
@@ -51,7 +64,7 @@ func TestReadmeGo(t *testing.T) {
 	node, dir := process.Start(t, 1).Nodes[0], t.TempDir()
 	readmeProgram(t, "go", filepath.Join(dir, "main.go"), node.Client)
 	commands := strings.ReplaceAll(readmeCommands(t, "go mod"), "/path/to/clone", quoted(testenv.Root(t)))
-	build := exec.Command("sh", "-ec", commands+"\ngo build -o app")
+	build := exec.Command("sh", "-ec", strings.Replace(commands, "go run .", "go build -o app", 1))
 	build.Dir = dir
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", commands, err, out)
@@ -67,24 +80,37 @@ func TestReadmeGo(t *testing.T) {
 	}
 }
 
-// TestReadmeInstall runs the README's go install in the repository.
-func TestReadmeInstall(t *testing.T) {
+// TestGoInstall runs the go install of docs/install.md in the repository.
+func TestGoInstall(t *testing.T) {
 	bin := t.TempDir()
-	install := exec.Command("sh", "-ec", readmeCommands(t, "go install")+"\n\"$GOBIN/redfence\" version")
+	install := exec.Command("sh", "-ec", pageCommands(t, "docs/install.md", "go install")[0]+"\n\"$GOBIN/redfence\" version")
 	install.Dir, install.Env = testenv.Root(t), append(os.Environ(), "GOBIN="+bin)
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
 
-// TestReadmeScripts runs the README's other programs, with the address of a node under test.
+// TestReadmeScripts runs the README's other programs, with the addresses of a node under test.
 func TestReadmeScripts(t *testing.T) {
-	node := process.Start(t, 1).Nodes[0].Client
+	node := process.Start(t, 1).Nodes[0]
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) {
-			interpreter, file := script(t, node)
-			run(t, node, "", interpreter, file)
+			interpreter, file := script.write(t, script.ports(node)...)
+			run(t, node.Client, "", interpreter, file)
 		})
+	}
+}
+
+// TestReadmeRedlockSurvivesANode runs the README's Redlock program on the seats of three nodes, after each of them was killed.
+func TestReadmeRedlockSurvivesANode(t *testing.T) {
+	t.Parallel()
+	c := process.Start(t, 3)
+	interpreter, file := scripts["Node"].write(t, c.Nodes[0].Seats[0], c.Nodes[1].Seats[1], c.Nodes[2].Seats[2])
+	for _, node := range c.Nodes {
+		node.Kill()
+		run(t, "", "", interpreter, file)
+		node.Start()
+		c.Ready()
 	}
 }
 
@@ -93,15 +119,21 @@ func TestReadmeAfterAPause(t *testing.T) {
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) {
 			node := process.Start(t, 1).Nodes[0]
-			addr := intercept(t, node.Client, "LOCK.TOKEN", func() {
-				node.Redis().Del(t.Context(), "door")
-				node.Redis().SetNX(t.Context(), "door", "successor", time.Minute)
+			takeOver := sync.OnceFunc(func() {
+				process.Until(t, "the successor has the lock", func() bool {
+					node.Redis().Do(t.Context(), "LOCK.BREAK", script.lock)
+					return node.Redis().SetNX(t.Context(), script.lock, "successor", time.Minute).Val()
+				})
 			})
-			out, err := exec.Command(script(t, addr)).CombinedOutput()
+			var addrs []string
+			for _, port := range script.ports(node) {
+				addrs = append(addrs, intercept(t, port, "LOCK.TOKEN", takeOver))
+			}
+			out, err := exec.Command(script.write(t, addrs...)).CombinedOutput()
 			if err == nil || well.Match(out) || !bytes.Contains(out, []byte("the lease has expired")) {
 				t.Errorf("the program must stop without a token: %v\n%s", err, out)
 			}
-			if owner := node.Redis().Get(t.Context(), "door").Val(); owner != "successor" {
+			if owner := node.Redis().Get(t.Context(), script.lock).Val(); owner != "successor" {
 				t.Errorf("the lock belongs to %q, want the successor", owner)
 			}
 		})

@@ -1,7 +1,6 @@
-// Package recipes_test runs the code of docs/recipes.md, docs/python-node.md, docs/security.md
-// and README.md against real nodes. On docs/recipes.md the blocks of a language, in their
-// order, are one program, and check.* calls what they define. On docs/security.md each
-// section is a program, and on the other pages each block.
+// Package recipes_test runs the code of README.md and of recipes.md, python-node.md, security.md and tls.md in docs against real nodes.
+// In recipes.md the blocks of a language, in their order, are one program, and check.* calls what they define. In security.md and tls.md
+// each section is a program, and on the other pages each block.
 package recipes_test
 
 import (

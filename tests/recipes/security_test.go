@@ -16,20 +16,16 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// docs/security.md has commands for a shell. Behind some is a comment with their output, in which "..." stands for any text.
+// docs/security.md and docs/tls.md have commands for a shell. Behind some is a comment with their output, in which "..." stands for any text.
 
-// section returns the text below a heading of docs/security.md, up to the next heading.
+// section returns the text below a heading of one of those pages, up to the next heading.
 func section(t *testing.T, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/security.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, ok := strings.Cut(string(page), "# "+heading+"\n")
+	_, text, ok := strings.Cut(readPage(t, "docs/security.md")+readPage(t, "docs/tls.md"), "## "+heading+"\n")
 	if !ok {
-		t.Fatalf("docs/security.md has no heading %q", heading)
+		t.Fatalf("no page has the heading %q", heading)
 	}
-	text, _, _ = strings.Cut(text, "\n#")
+	text, _, _ = strings.Cut(text, "\n##")
 	return text
 }
 
@@ -83,7 +79,7 @@ func shell(t *testing.T, dir, addr, script string) {
 
 var examplePort = regexp.MustCompile(`\b[678][3-7]79\b`)
 
-// TestSecureCluster runs the three nodes of docs/security.md on free ports.
+// TestSecureCluster runs the three nodes of docs/tls.md on free ports, and rotates their CA.
 func TestSecureCluster(t *testing.T) {
 	testenv.Program(t, "openssl")
 	text := section(t, "A cluster with TLS and users")
@@ -91,7 +87,7 @@ func TestSecureCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)` \\|").FindAllStringSubmatch(section(t, "Client certificates"), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)` \\|").FindAllStringSubmatch(section(t, "Handshake errors"), -1) {
 		if !strings.Contains(string(check), row[1]) {
 			t.Errorf("nothing checks the message %q", row[1])
 		}
@@ -100,6 +96,7 @@ func TestSecureCluster(t *testing.T) {
 	certificates, login, _ := strings.Cut(commands(section(t, "Client certificates")), "redis-cli")
 	script := strings.NewReplacer(
 		"# RECIPES\n", commands(text), "# CERTIFICATES\n", certificates, "# LOGIN\n", "redis-cli"+login,
+		"# ROTATION\n", commands(section(t, "Rotating certificates")),
 		"# START\n", regexp.MustCompile(`(?s)\(cd n1 .+?&\n`).FindString(text),
 	).Replace(string(check))
 	script = examplePort.ReplaceAllStringFunc(script, func(port string) string {

@@ -1,0 +1,65 @@
+package arch
+
+import (
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// readmeLinesMax keeps the README short enough to decide on in five minutes.
+const readmeLinesMax = 149
+
+func TestReadmeIsShort(t *testing.T) {
+	if lines := strings.Count(repo(t).others["README.md"], "\n"); lines > readmeLinesMax {
+		t.Errorf("README.md has %d lines, want at most %d", lines, readmeLinesMax)
+	}
+}
+
+// TestEveryPageIsLinked checks that a reader can reach each page of the manual from the README or the contributing guide.
+func TestEveryPageIsLinked(t *testing.T) {
+	tr := repo(t)
+	index := tr.others["README.md"] + tr.others["CONTRIBUTING.md"]
+	for name := range tr.others {
+		if path.Dir(name) == "docs" && !strings.Contains(index, "]("+name) {
+			t.Errorf("neither README.md nor CONTRIBUTING.md links to %s", name)
+		}
+	}
+}
+
+var pageReference = regexp.MustCompile(`\b(docs/[a-z-]+\.md)(?:#([a-z0-9-]+))?`)
+
+// TestCodeNamesExistingPages checks the pages and headings that source files and deployment files name.
+func TestCodeNamesExistingPages(t *testing.T) {
+	tr := repo(t)
+	check := func(name, text string) {
+		for _, m := range pageReference.FindAllStringSubmatch(text, -1) {
+			if page, ok := tr.others[m[1]]; !ok || m[2] != "" && !hasHeading(page, m[2]) {
+				t.Errorf("%s names %s, which doesn't exist", name, m[0])
+			}
+		}
+	}
+	for _, s := range tr.sources {
+		check(s.path, s.text)
+	}
+	for name, text := range tr.others {
+		check(name, text)
+	}
+}
+
+// TestReleasedLinksResolve checks the headings to which the alerts and the dashboard of release 3b3ef40 link. Operators have copies of both.
+func TestReleasedLinksResolve(t *testing.T) {
+	for page, headings := range map[string]string{
+		"docs/locks.md": "watching",
+		"docs/operations.md": `alerts connections disk memory what-an-error-means-to-a-client
+			redfencewithoutleader redfencenodewithoutleader redfencenodegone redfenceleaderchanges redfencenodelags
+			redfencelosestime redfenceslowcommits redfencelongwaits redfenceleasesrunout redfenceunknownoutcomes
+			redfencerefusescommands redfencemisdirectedlocks redfencecertificateexpires redfencefault`,
+	} {
+		for heading := range strings.FieldsSeq(headings) {
+			if !hasHeading(repo(t).others[page], heading) {
+				t.Errorf("%s has no heading %s", page, heading)
+			}
+		}
+	}
+}
