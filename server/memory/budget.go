@@ -24,6 +24,9 @@ const userReserve = 2 << 20
 // it holds nothing, and makes the reply again. The reply to a write can't be made again: it is charged even beyond the
 // limit, and the node proposes no more commands with large replies until there is room. A user that holds little
 // gets room at once, also beyond the limit.
+//
+// With the default limit and a hash of 500,000 fields (180 MB), a node took 435 MB for 200 HGETALL in one pipeline that was read
+// slowly. It took 1.1 GB for one HGETALL each from 60 clients that read nothing.
 type Budget struct {
 	mu      sync.Mutex
 	limit   int64

@@ -31,6 +31,9 @@ const (
 // good. Lost nodes that come back are refused with the reason. With look, Recover writes nothing. No node starts while it
 // replaces the data; if it is interrupted then, the next call goes on. It uses Dir, Wall and Log of cfg; floor is the one of
 // RestoreBackup.
+//
+// Recover checks the directory as a starting node does, and falls back from a corrupt snapshot to an older one and the log. It accepts
+// a damaged stable.json or members.json, which a new cluster doesn't need.
 func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 	cfg.setDefaults()
 	newData := filepath.Join(cfg.Dir, peers.RecoveryDir)

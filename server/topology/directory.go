@@ -17,6 +17,7 @@ const (
 	LeaderlessMax = 2 * time.Second
 	electionMax   = 5
 	// guessFor is how long a node without a quorum names the same other node as the master.
+	// With five nodes its guess alternates between two nodes, since one of them may be cut off, too.
 	guessFor = 4 * time.Second
 	// freshFor is the age from which on what the other nodes have told is asked again. A client waits for their answers, up to surveyWait,
 	// only if it is older than staleAfter.

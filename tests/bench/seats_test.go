@@ -32,6 +32,11 @@ type servedSystem struct {
 
 // measureSeats compares redsync on seats with redsync on durable Redis, and the shared port with that of the build that -old names.
 // Short runs take turns, each round in the reverse order of the one before.
+//
+// With many workers the seats are bound by CPU: each of a cycle's six commands is applied on three nodes, and four are forwarded. At 64
+// workers, perf shows a third of the nodes' time in client connections, a fifth in applying entries, a sixth in Go's scheduler, and an
+// eighth each in forwarding and in the log. Pacing the followers' batches, one CPU for each node, and a smaller heap each change the
+// throughput by no more than the noise. One worker takes 2.01 entries a cycle.
 func measureSeats(t *testing.T, r *report, size scale) {
 	all := seatSystems(startBuild(t, ""), "")
 	if *oldFlag != "" {

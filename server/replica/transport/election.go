@@ -25,6 +25,8 @@ import (
 // Probes and polls are pre-votes whose ID is pollPrefix and the id of the leader, and whose Term is that leader's. The answer repeats the
 // ID. Any other answer is an abstention, such as that of a version without early elections.
 //
+// An early election writes the term and the vote to disk four times in a row, so other fsyncs on the same disks slow it down.
+//
 // A new leader may therefore serve while the old one still runs, and long before its heartbeat timeout. No promise depends on that
 // timeout:
 //

@@ -14,6 +14,8 @@ import (
 // A daemon is an orphan in a session in which no process of the job is left. The child of su(1) looks the same once su has been
 // terminated. So the tree records the job's sessions before a signal is sent, and none of these becomes a daemon's. A signal from
 // elsewhere is noticed only after it has acted, so a new daemon is provisional at first.
+//
+// With nested supervisors, a daemon of the inner job belongs to the outer job until the inner supervisor has exited.
 type tree struct {
 	processes processes
 	command   int   // PID, or 0 once it was reaped
