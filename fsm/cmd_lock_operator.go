@@ -25,6 +25,7 @@ var operatorRows = []row{
 // runLockBreak frees a lock on both kinds of port. As after a release, no delay follows.
 func runLockBreak(c *call) reply.Value {
 	name, found := c.args[1], false
+	e := Event{Name: "break"}
 	for space := range c.s.cluster.Seats + 1 {
 		d := c.s.db(space, c.db.num)
 		found = c.s.get(d, name) != nil || found
@@ -37,13 +38,15 @@ func runLockBreak(c *call) reply.Value {
 				break // the whole script will be rolled back
 			}
 		}
+		if lockOf(r).state == lockExclusive && (space == SharedSpace || r.grant != 0) {
+			e.Holder, e.Held = &r.client.Client, c.s.clock.now-r.since
+		}
 		c.s.drop(d, r)
 		c.s.keyEvent(d, 'g', "del", name)
 	}
 	if found {
-		c.s.tellOf(c.s.db(SharedSpace, c.db.num), Event{
-			Name: "break", Key: strings.Clone(name), Owner: sourceOf(c.client), Payload: describeClient(c.client), Node: strings.Clone(c.client.Node),
-		})
+		e.Key, e.Owner, e.Payload, e.Node = strings.Clone(name), sourceOf(c.client), describeClient(c.client), strings.Clone(c.client.Node)
+		c.s.tellOf(c.s.db(SharedSpace, c.db.num), e)
 	}
 	return reply.Truth(found)
 }

@@ -36,14 +36,18 @@ type Event struct {
 	Space   uint8
 	DB      uint8
 	Class   byte // of a KeyChanged: the letter of notify-keyspace-events (g, $, x, n, ...)
+	Shared  bool // of a "grant" with a Holder: the lock may have other holders
 	Name    string
 	Key     string
 	Payload string
 	Owner   string // of a LockChanged, at most OwnerShown bytes of it; of a KeyChanged the address of the client that changed it, if one did
 	Token   uint64 // of a LockChanged
-	Held    int64  // of a "release" or "expire": microseconds of lease time since the grant. Events from another node lack it.
+	Held    int64  // of an event with a Holder: microseconds of lease time since the grant
 	Node    string // of a LockChanged: where an ask or a break came from; of a KeyChanged that client's
 	Place   Place  // of a LockChanged; of a QuorumAsked and an AccessDenied its Index alone
+	// Holder is the client that got the grant, for a "grant", "release" or "expire", and for the "break" of an exclusive lock. It is
+	// read-only. The node protocol doesn't carry it, so events from another node lack it, and Held and Shared.
+	Holder *Client
 }
 
 // Place is the place of a LockChanged event in the log: the index of its entry, and its number among those of the entry. It is the same on

@@ -64,6 +64,11 @@ func (s *State) replace(d *database, r *record, diff *holderDiff) {
 	r.db = d.order
 	hash := nametree.Hash(r.key)
 	old := d.keys.Insert(hash, r)
+	if old == nil || old.deadline != r.deadline {
+		r.ttl = s.ttlUntil(r.deadline)
+	} else {
+		r.ttl = old.ttl
+	}
 	s.reindex(d, hash, old, r, diff)
 	s.undo = append(twice(s.undo), change{db: d, key: r.key, old: old, holders: diff})
 	s.waiters.note(d, r)

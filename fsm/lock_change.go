@@ -48,7 +48,8 @@ func (c *call) join(l lock, name string, x holder) lock {
 		c.event('n', "new", name)
 	}
 	if !x.reserved {
-		c.s.nativeEvent(c.db, "grant", name, x.owner, x.token)
+		c.s.tellHolder(c.db.num, "grant", name, &x).Shared = true
+		c.s.keyEvent(c.db, lockClass, "lock.grant", name)
 	}
 	return c.lock(name)
 }
@@ -71,10 +72,14 @@ func (c *call) renewHolder(l lock, x holder) lock {
 
 // replaceHolder puts r with the holders h and x, which takes the place of the holder with the same owner if there is one.
 func (s *State) replaceHolder(d *database, r record, h *holders, x holder) *record {
+	before, renewed := h.byOwner.Get(x.owner)
+	if !renewed || before.deadline != x.deadline {
+		x.ttl = s.ttlUntil(x.deadline)
+	}
 	var diff *holderDiff
 	if r.kind == lockKind {
 		diff = &holderDiff{joined: []*holder{&x}}
-		if before, ok := h.byOwner.Get(x.owner); ok {
+		if renewed {
 			diff.left = []*holder{before}
 		}
 	}
@@ -174,7 +179,7 @@ func (s *State) endHolders(d *database, l lock, ending []*holder, expired bool) 
 		if x.reserved { // no grant has ended, but the name existed
 			s.keyEvent(d, lockClass, "lock.free", l.record.key)
 		} else {
-			s.tellEnd(d.num, ended(expired), l.record.key, x.owner, x.token, x.since)
+			s.tellHolder(d.num, ended(expired), l.record.key, x)
 			s.keyEvent(d, lockClass, "lock."+ended(expired), l.record.key)
 		}
 	}

@@ -9,24 +9,31 @@ func (s *State) tell(num uint8, what, key, owner string, token uint64) {
 	})
 }
 
-// tellEnd is tell for the end of a grant that was given at since.
-func (s *State) tellEnd(num uint8, what, key, owner string, token uint64, since int64) {
-	s.tell(num, what, key, owner, token)
-	s.events[len(s.events)-1].Held = s.clock.now - since
+// tellHolder is tell for the beginning or the end of the grant of x. It returns the event, which is valid until the next one is added.
+func (s *State) tellHolder(num uint8, what, key string, x *holder) *Event {
+	s.tell(num, what, key, x.owner, x.token)
+	e := &s.events[len(s.events)-1]
+	e.Holder, e.Held = &x.client.Client, s.clock.now-x.since
+	return e
+}
+
+// tellRecord is tellHolder for a record with one owner, whose grant has the given token.
+func (s *State) tellRecord(num uint8, what string, r *record, token uint64) {
+	s.tellHolder(num, what, r.key, &holder{owner: r.str, token: token, since: r.since, client: r.client})
 }
 
 // grantEvent tells of the grant that comes with a new record, if any. On the shared port each record is one. On a seat it may be the vote
 // that completes a majority.
 func (s *State) grantEvent(d *database, r *record) {
 	if d.space == SharedSpace || r.grant == r.token {
-		s.tell(d.num, "grant", r.key, r.str, r.token)
+		s.tellRecord(d.num, "grant", r, r.token)
 	}
 }
 
 // endEvent tells of the end of r, which has been removed.
 func (s *State) endEvent(d *database, r *record, what string) {
 	if d.space == SharedSpace {
-		s.tellEnd(d.num, what, r.key, r.str, r.token, r.since)
+		s.tellRecord(d.num, what, r, r.token)
 		return
 	}
 	s.voteLost(d, r, what)
@@ -45,7 +52,7 @@ func (s *State) voteLost(d *database, r *record, what string) {
 		}
 	}
 	if left == s.majority()-1 {
-		s.tellEnd(d.num, what, r.key, r.str, r.grant, r.since)
+		s.tellRecord(d.num, what, r, r.grant)
 	}
 }
 

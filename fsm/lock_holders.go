@@ -11,8 +11,9 @@ type holder struct {
 	owner    string
 	token    uint64 // the fencing token, 0 while reserved
 	since    int64
-	deadline int64 // end of its own lease, never if the lease is a session's
-	reserved bool  // its place is kept for it until deadline; it has not taken the lock yet
+	deadline int64  // end of its own lease, never if the lease is a session's
+	reserved bool   // its place is kept for it until deadline; it has not taken the lock yet
+	ttl      uint32 // see State.LeaseTTL
 	options  *lockOptions
 	client   *clientInfo
 }

@@ -37,6 +37,7 @@ type record struct {
 	kind     valueKind
 	moved    bool   // a hash or sorted set that RENAME, COPY or MOVE made: see resolve
 	db       uint16 // the order of the database that has it
+	ttl      uint32 // see State.LeaseTTL
 }
 
 // Name returns the key, for package nametree.

@@ -145,6 +145,7 @@ func (s *State) readRecords(sr *snapshotReader) {
 				return
 			}
 			s.put(d, r)
+			r.ttl = 0 // snapshots don't have it
 			s.commit()
 		}
 	}
