@@ -127,6 +127,7 @@ func forwardEvents(r *replica.Config, front *atomic.Pointer[server.Server]) {
 	}
 	r.OnEvents = func(events []fsm.Event) { notify(func(s *server.Server) { s.Events(events) }) }
 	r.OnEarlyEvents = func(events []fsm.Event) { notify(func(s *server.Server) { s.EarlyEvents(events) }) }
+	r.OnRepeatedEvents = func(events []fsm.Event) { notify(func(s *server.Server) { s.RepeatedEvents(events) }) }
 	r.OnMissedEvents = func() { notify((*server.Server).DropSubscribers) }
 	r.OnOutOfTouch = func() { notify((*server.Server).EmptyCaches) }
 	r.OnCutOff = func() { notify((*server.Server).CutOff) }

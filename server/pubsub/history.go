@@ -33,7 +33,11 @@ func (h *lockHistory) at(i int) *LockEvent { return &h.ring[(h.first+i)%len(h.ri
 
 // eventSize returns what an event is taken to cost in the history.
 func eventSize(e *fsm.Event) int {
-	return EntryOverhead + len(e.Key) + len(e.Owner) + len(e.Payload)
+	size := EntryOverhead + len(e.Key) + len(e.Owner) + len(e.Payload)
+	if c := e.Holder; c != nil {
+		size += len(c.Name) + len(c.Addr) + len(c.Library) + len(c.Node) + len(c.User)
+	}
+	return size
 }
 
 // add keeps an event and drops the oldest beyond the limits. It copies the event's texts,
@@ -49,6 +53,21 @@ func (h *lockHistory) add(e *fsm.Event, now time.Duration) {
 	kept := h.at(h.count - 1)
 	*kept = LockEvent{Event: *e, At: now}
 	kept.Key, kept.Owner, kept.Payload, kept.Node = cloneTexts(e)
+}
+
+// complete copies the fields that the node protocol lacks from e to the kept event at the same place. It reports whether that lacked them.
+func (h *lockHistory) complete(e *fsm.Event) bool {
+	i := sort.Search(h.count, func(i int) bool { return !h.at(i).Place.Before(e.Place) })
+	if i == h.count || h.at(i).Place != e.Place || h.at(i).Holder != nil {
+		return false
+	}
+	kept := &h.at(i).Event
+	h.bytes -= eventSize(kept)
+	kept.Holder, kept.Held, kept.Shared = e.Holder, e.Held, e.Shared
+	for h.bytes += eventSize(kept); h.bytes > lockEventBytesMax && h.count > 1; {
+		h.dropOldest()
+	}
+	return true
 }
 
 // cloneTexts copies the texts of an event with one allocation.

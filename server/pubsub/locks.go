@@ -72,10 +72,7 @@ func (b *Broker) PublishLock(e *fsm.Event, now time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.locks.add(e, now)
-	if b.nextLock != nil {
-		close(b.nextLock)
-		b.nextLock = nil
-	}
+	b.notifyNextLock()
 	if b.lockPatterns.empty() && b.lockChannels.empty() {
 		return
 	}
@@ -92,6 +89,26 @@ func (b *Broker) PublishLock(e *fsm.Event, now time.Duration) {
 	}
 }
 
+// CompleteLocks adds the holders in events to the kept events at the same places, which came from the leader without them. It pushes
+// nothing to subscribers.
+func (b *Broker) CompleteLocks(events []fsm.Event) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range events {
+		if e := &events[i]; e.Holder != nil && b.locks.complete(e) {
+			b.notifyNextLock()
+		}
+	}
+}
+
+// notifyNextLock closes the channel of NextLockEvent. The lock is held.
+func (b *Broker) notifyNextLock() {
+	if b.nextLock != nil {
+		close(b.nextLock)
+		b.nextLock = nil
+	}
+}
+
 // publishFlush pushes a flush to the subscribers of all locks of its database. The lock is held.
 func (b *Broker) publishFlush(e *fsm.Event, channel string) {
 	to, text := eventAudience(e), lockMessage(e)
@@ -105,7 +122,7 @@ func (b *Broker) publishFlush(e *fsm.Event, channel string) {
 	}
 }
 
-// NextLockEvent returns a channel that is closed at the next event of a lock.
+// NextLockEvent returns a channel that is closed at the next event of a lock, or when a kept one is completed.
 func (b *Broker) NextLockEvent() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -104,6 +104,9 @@ type Config struct {
 	OnMissedEvents func()
 	OnOutOfTouch   func()
 	OnCutOff       func()
+	// OnRepeatedEvents receives the events of this node's state machine if OnEvents has had the leader's copy, which lacks
+	// fsm.Event.Holder. It may be nil.
+	OnRepeatedEvents func([]fsm.Event)
 	// OnLeader is called after a leader has begun to serve this node, or this node to lead: see Leader.
 	OnLeader func()
 	// OnUsersChanged is called after Users returns other users. It must return soon.

@@ -76,6 +76,12 @@ type MemberStatus struct {
 	Priority int
 }
 
+// LeaseTTL returns fsm.State.LeaseTTL of this node's state, which may lag behind the leader's. It is safe for concurrent use.
+func (n *Node) LeaseTTL(db uint8, name string, token uint64) (ttl time.Duration) {
+	n.state.View(func(m *fsm.State) { ttl = time.Duration(m.LeaseTTL(db, name, token)) * time.Millisecond })
+	return ttl
+}
+
 // Status returns the status of this node. It blocks only for other readers of the state machine.
 func (n *Node) Status() Status {
 	id := n.self.Get()

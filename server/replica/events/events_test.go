@@ -11,7 +11,7 @@ import (
 
 // TestStreamWaitsForMissingEvents checks that a stream delivers the leader's events only if no earlier ones are missing.
 func TestStreamWaitsForMissingEvents(t *testing.T) {
-	var delivered, early string
+	var delivered, early, repeated string
 	to := func(text *string) func([]fsm.Event) {
 		return func(events []fsm.Event) {
 			for _, e := range events {
@@ -20,6 +20,7 @@ func TestStreamWaitsForMissingEvents(t *testing.T) {
 		}
 	}
 	s := NewStream(to(&delivered), to(&early), new(counters.Counters))
+	s.Repeated = to(&repeated)
 	event := func(p string) []fsm.Event { return []fsm.Event{{Kind: fsm.Published, Payload: p}} }
 	s.Applied(1, nil)
 	s.Applied(2, event("a"))
@@ -34,8 +35,8 @@ func TestStreamWaitsForMissingEvents(t *testing.T) {
 	s.SkipTo(10)
 	s.Applied(9, event("x"))
 	s.Applied(11, event("e"))
-	if delivered != "abcde" || early != "dc" {
-		t.Fatalf("delivered %q, early %q", delivered, early)
+	if delivered != "abcde" || early != "dc" || repeated != "bx" {
+		t.Fatalf("delivered %q, early %q, repeated %q", delivered, early, repeated)
 	}
 }
 

@@ -10,6 +10,9 @@ import (
 
 // Stream delivers events in the order of the log, once each. Its functions must return soon.
 type Stream struct {
+	// Repeated, if not nil, receives the events of an applied entry that the leader has delivered before. It is set before the first call.
+	Repeated func([]fsm.Event)
+
 	deliver  func([]fsm.Event)
 	early    func([]fsm.Event) // for caches: see ReceivedFromLeader
 	counters *counters.Counters
@@ -34,6 +37,9 @@ func (s *Stream) Applied(index uint64, events []fsm.Event) (prev uint64) {
 		s.last = index
 	}
 	if index <= s.delivered {
+		if s.Repeated != nil && len(events) > 0 {
+			s.Repeated(events)
+		}
 		return prev
 	}
 	s.delivered = index
