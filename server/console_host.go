@@ -11,18 +11,30 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/replica"
 )
 
 // newConsole returns the console of a node.
 func newConsole(s *Server) *console.Console {
-	return console.New(console.Config{
+	cfg := console.Config{
 		NodeID: s.cfg.NodeID, Version: s.cfg.Version, Backend: s.backend,
 		Identify: s.identifyVisitor,
 		Events:   s.broker, Clock: s.elapsed, Listening: s.listening.add, Audit: consoleAudit{s}, Totals: s.chartTotals, Usage: s.clusterUsage,
 		Disk:      func() (free, total uint64, err error) { return diskSpace(s.cfg.DataDir) },
 		ErrorText: func(err error) string { return errorReply(err).Str }, Log: s.log,
-	})
+	}
+	if b, ok := s.backend.(leaseReader); ok {
+		cfg.LeaseTTL = b.LeaseTTL
+	}
+	return console.New(cfg)
 }
+
+// leaseReader is an optional method of a Backend: see console.Config.LeaseTTL.
+type leaseReader interface {
+	LeaseTTL(db uint8, name string, token uint64) time.Duration
+}
+
+var _ leaseReader = (*replica.Node)(nil)
 
 // identifyVisitor returns who sends a request to the console.
 func (s *Server) identifyVisitor(r *http.Request) console.Identity {

@@ -87,21 +87,21 @@ func TestConsole(t *testing.T) {
 	eventually(t, func() bool { return strings.Contains(p.do("LOCK.INFO door")+look(t, ts, "?lock=door"), "dave") })
 
 	page := look(t, ts, "")
-	says(t, page, "n1 leader n2 follower n3 follower, silent for 1 min 00 s", "database 2 1",
-		"door exclusive, shared port alice billing 127.0.0.1", "nightly run 1 ", "readers shared, shared port r1", "and 1 more", "plain exclusive, shared port bob", "no lease")
+	says(t, page, "n1 leader n2 follower n3 follower, silent for 1 min 00 s", "Database 2 (1 key)",
+		"door exclusive lock billing owner alice nightly run 1 ", "readers shared lock billing owner r1 and 1 more", "plain exclusive lock billing owner bob", "no lease")
 	cluster := look(t, ts, "cluster")
 	if link := `<a href="https://10.0.0.2:8379/">n2</a>`; !strings.Contains(cluster, link) {
 		t.Errorf("the page lacks %s", link)
 	}
-	says(t, cluster, "Leader n1", "n2 follower answers 1,234", "n3 follower silent for 1 min 00 s")
-	says(t, look(t, ts, "events"), "ago grant plain 4 bob")
-	says(t, look(t, ts, "events?match=doo"), "ago grant door 1 alice")
+	says(t, cluster, "Leader n1", "n2 follower reachable 1,234", "n3 follower silent for 1 min 00 s")
+	says(t, look(t, ts, "events"), "UTC grant plain billing owner bob 4")
+	says(t, look(t, ts, "events?match=doo"), "UTC grant door billing owner alice 1")
 	if strings.Contains(page, "carol") && !strings.Contains(page, "database 2</small>") {
 		t.Error("the page has locks of another database")
 	}
-	says(t, look(t, ts, "?db=2"), "elsewhere exclusive, shared port carol")
-	says(t, look(t, ts, "?lock=door"), "door", "alice billing", "dave", "redis-cli -h 10.0.0.1 LOCK.BREAK door")
-	says(t, look(t, ts, "?lock=nosuch"), "Nobody holds this lock.")
+	says(t, look(t, ts, "?db=2"), "elsewhere exclusive lock billing owner carol")
+	says(t, look(t, ts, "?lock=door"), "door", "billing owner alice 127.0.0.1", "dave", "redis-cli -h 10.0.0.1 LOCK.BREAK door")
+	says(t, look(t, ts, "?lock=nosuch"), "This lock is free.")
 	says(t, look(t, ts, "?match=zzz"), "No lock matches.")
 	if code, _ := get(t, ts.Handler(), "http://localhost/?db=16"); code != http.StatusBadRequest {
 		t.Errorf("a database that isn't there: %d", code)
@@ -157,9 +157,9 @@ func TestConsoleWithoutMajority(t *testing.T) {
 	}
 	seats[0].do("SET door alice NX PX 60000")
 	const lock, confirmation, nobody = "?lock=door", "?lock=door&do=break", "no Redlock client has a majority of the seats"
-	says(t, look(t, ts, ""), "door exclusive, seat ports nobody")
-	says(t, look(t, ts, lock), nobody, "Votes of the seats", "alice")
-	if page := look(t, ts, lock) + look(t, ts, confirmation); strings.Contains(page, "Held for") || strings.Contains(page, ">Held by</h3>") {
+	says(t, look(t, ts, ""), "door Redlock on seats no holder")
+	says(t, look(t, ts, lock), nobody, "Votes on the seats", "alice")
+	if page := look(t, ts, lock) + look(t, ts, confirmation); strings.Contains(page, "Held for") || strings.Contains(page, ">Held by</th>") {
 		t.Error("a page says that the lock is held")
 	}
 	seats[1].do("SET door alice NX PX 60000")
@@ -324,7 +324,7 @@ func TestConsoleWithoutAnswers(t *testing.T) {
 		ts, _ := servePipes(t, Config{})
 		ts.fake.run(fsm.Client{}, []fsm.Command{{Args: []string{"set", "door", "alice"}}}, nil)
 		ts.fake.setStatus(replica.Status{Node: "n1", Role: replica.RoleFollower, Members: []replica.MemberStatus{{Node: "n1", Voter: true}}})
-		says(t, look(t, ts, "events"), "No leader is known", "grant door 1 alice")
+		says(t, look(t, ts, "events"), "No leader is known", "grant door unknown client owner alice 1")
 		says(t, look(t, ts, "cluster"), "No leader is known", "n1 follower this node")
 
 		var asked atomic.Int64
@@ -336,7 +336,9 @@ func TestConsoleWithoutAnswers(t *testing.T) {
 		began := time.Now()
 		var pages sync.WaitGroup
 		for range 20 {
-			pages.Go(func() { says(t, look(t, ts, "?lock=door"), "no answer in time", "grant door 1 alice") })
+			pages.Go(func() {
+				says(t, look(t, ts, "?lock=door"), "no answer in time", "grant door unknown client owner alice 1")
+			})
 		}
 		pages.Wait()
 		if took := time.Since(began); took > console.PageTimeout+console.PageTimeout/10 || asked.Load() > console.QueriesMax {

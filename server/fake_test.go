@@ -97,6 +97,12 @@ func (f *fake) StateHash() (uint64, [32]byte) {
 	return f.state.Applied(), f.state.Hash()
 }
 
+func (f *fake) LeaseTTL(db uint8, name string, token uint64) time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return time.Duration(f.state.LeaseTTL(db, name, token)) * time.Millisecond
+}
+
 func (f *fake) apply(t testing.TB, e *fsm.Entry) fsm.Result {
 	t.Helper()
 	f.index++

@@ -65,7 +65,7 @@ type Session struct {
 	Grant
 	ID, Locks int64
 	Title     string
-	Open      time.Duration
+	Open, TTL time.Duration
 }
 
 // ParseLock decodes a lock of LOCK.INFO or LOCK.LIST. It returns nil if the name is free.
@@ -87,7 +87,10 @@ func ParseLock(v reply.Value) *Lock {
 
 // ParseSession decodes a session of SESSION.LIST.
 func ParseSession(v reply.Value) Session {
-	return Session{Grant: parseGrant(v), ID: field(v, "id").Int, Locks: field(v, "locks").Int, Title: field(v, "name").Str, Open: millis(field(v, "open-ms"))}
+	return Session{
+		Grant: parseGrant(v), ID: field(v, "id").Int, Locks: field(v, "locks").Int, Title: field(v, "name").Str,
+		Open: millis(field(v, "open-ms")), TTL: millis(field(v, "ttl-ms")),
+	}
 }
 
 func parseGrant(v reply.Value) Grant {

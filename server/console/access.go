@@ -26,12 +26,12 @@ type Identity struct {
 // name that belongs to it: a web page could otherwise read locks through a browser here, by a
 // domain name of its own that leads to this address.
 func (c *Console) admit(r *http.Request) (visitor, *refusedRequest) {
-	v := visitor{Identity: c.cfg.Identify(r), addr: r.RemoteAddr}
+	v := visitor{Identity: c.cfg.Identify(r), addr: r.RemoteAddr, proxied: isProxied(r)}
 	switch {
 	case v.Unchecked != "":
 		return v, &refusedRequest{http.StatusServiceUnavailable, v.Unchecked}
 	case v.Anonymous && isRemote(r):
-		return v, &refusedRequest{http.StatusForbidden, "Without a password the console answers to this machine alone. Set REDFENCE_PASSWORD or --password-file."}
+		return v, &refusedRequest{http.StatusForbidden, "Without a password the console serves only this machine, and no proxy. Set REDFENCE_PASSWORD or --password-file."}
 	case v.Anonymous && !isLocalName(r.Host):
 		return v, &refusedRequest{http.StatusForbidden, "Without a password the console answers to addresses and to names without a dot, not to " +
 			visible(r.Host, textMax) + ". Open it at 127.0.0.1, or set a password."}
@@ -66,15 +66,20 @@ func (r *refusedRequest) write(w http.ResponseWriter) {
 	writeText(w, r.status, r.text)
 }
 
-// isRemote reports whether a client may be on another computer: one here may be a proxy.
-func isRemote(r *http.Request) bool {
+// isProxied reports whether a request has a header that a proxy adds.
+func isProxied(r *http.Request) bool {
 	for _, header := range []string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"} {
 		if r.Header.Get(header) != "" {
 			return true
 		}
 	}
+	return false
+}
+
+// isRemote reports whether a client may be on another computer: one here may be a proxy.
+func isRemote(r *http.Request) bool {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	return err != nil || !from.Addr().Unmap().IsLoopback()
+	return isProxied(r) || err != nil || !from.Addr().Unmap().IsLoopback()
 }
 
 // isLocalName reports whether a host is an address or a name that can't be registered as a domain.

@@ -15,13 +15,13 @@ import (
 // actions has the commands that a page offers for a lock, by the value of "do".
 var actions = map[string]string{"ask": "lock.ask", "break": "lock.break"}
 
-var errOtherHolder = errors.New("the lock has another holder than when you were asked")
+var errOtherHolder = errors.New("the holder has changed since the confirmation page was loaded")
 
 // outcomes tell what a form has done, by the value of "done".
 var outcomes = map[string]string{
-	"ask":   "Its holder was asked to release it, if it listens.",
-	"break": "The lock was taken away. Its holder may act on until it notices.",
-	"free":  "The lock was free already.",
+	"ask":   "The release was requested. Only a holder that watches the lock receives the request.",
+	"break": "The lock was broken. Its holder may keep working until it notices.",
+	"free":  "The lock was already free.",
 }
 
 // Outcome returns what a form has done, "" for nothing.
@@ -55,10 +55,12 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, q *query) {
 		c.write(r.Context(), w, http.StatusConflict, &asked, "Nothing was done: "+err.Error()+".")
 		return
 	case err != nil:
-		c.write(r.Context(), w, http.StatusServiceUnavailable, &asked, "No success is known: "+err.Error()+".")
+		c.write(r.Context(), w, http.StatusServiceUnavailable, &asked, "The outcome is unknown: "+err.Error()+".")
 		return
 	}
-	http.Redirect(w, r, link(q.DB, "lock", q.Lock, "done", done), http.StatusSeeOther)
+	// http.Redirect would make the link absolute, which loses the path prefix of a reverse proxy.
+	w.Header().Set("Location", link(q.DB, "lock", q.Lock, "done", done))
+	w.WriteHeader(http.StatusSeeOther)
 }
 
 // execute runs a command about a lock, if one of the holders with these tokens still has it, and returns a key of outcomes.
@@ -128,6 +130,7 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 		lock *lockView
 		err  error
 	}
+	asked := c.cfg.Clock()
 	got, ok := within(ctx, c.clusterQueries, func() result {
 		l, err := c.findLock(ctx, p.DB, p.Lock, holdersMax)
 		return result{l, err}
@@ -141,5 +144,9 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 	p.Name, p.Held, p.Self = visible(p.Lock, cursorMax), got.lock, link(p.DB, "lock", p.Lock)
 	p.Command = shellCommand(p.cli, "LOCK.BREAK", p.Lock)
 	p.MayAsk, p.MayBreak = c.may("lock.ask", p.Lock), c.may("lock.break", p.Lock)
-	p.Events = c.recentEvents(p, func(e *lockEvent) bool { return e.DB == p.DB && (e.Key == p.Lock || e.Name == "flush") })
+	events, covered := c.recentEvents(p, timelineEventsMax, func(e *lockEvent) bool { return e.DB == p.DB && (e.Key == p.Lock || e.Name == "flush") })
+	p.Events, p.Covered = viewEvents(events[:min(len(events), eventsMax)], p.clock), covered
+	if p.Hidden = c.visitor.Provisional != nil || !c.mayRead(p.Lock); !p.Hidden {
+		p.Timeline = viewTimeline(findTenures(events, p.Held, asked, p.clock), p.clock)
+	}
 }

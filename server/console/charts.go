@@ -28,12 +28,12 @@ var charts = [...]struct {
 	title string
 	unit  func(float64) string
 }{
-	{"Locks granted a second", plainNumber},
-	{"Keys, most of them locks", plainNumber},
-	{"Clients that wait for a lock", plainNumber},
-	{"Commands a second at this node", plainNumber},
-	{"Mean time of a request here", milliseconds},
-	{"Memory of the data", func(x float64) string { return size(int64(x)) }},
+	{"Grants per second", plainNumber},
+	{"Keys", plainNumber},
+	{"Waiting clients", plainNumber},
+	{"Commands per second, this node", plainNumber},
+	{"Mean request latency, this node", milliseconds},
+	{"Data size in memory", func(x float64) string { return size(int64(x)) }},
 }
 
 // history has the moments of the last hour. It may be used from any goroutine.

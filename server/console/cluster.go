@@ -54,7 +54,7 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 	case s.loading:
 		p.Trouble = "This node loads its data and doesn't serve yet."
 	case s.status.Leader == "" && s.status.Role != replica.RoleStarting:
-		p.Trouble = "No leader is known: locks can be neither taken nor read now, and those that are held stay held."
+		p.Trouble = "No leader is known: locks can't be acquired or read, and held locks stay held."
 	case s.ready != nil:
 		p.Trouble = "This node can't serve: " + s.ready.Error() + "."
 	}
@@ -66,10 +66,9 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 		}
 	}
 	p.State = viewNode(&s.status)
-	p.Members = viewMembers(&s.status)
+	p.Members = viewMembers(&s.status, c.visitor.proxied)
 	p.Databases = viewDatabases(&s.status, p.DB)
 	p.Seats = viewSeats(&s.status)
-	p.start = c.cfg.Backend.Stats().StartIndex.Load()
 }
 
 // readCluster fills in what only the page of the cluster has.
@@ -118,12 +117,15 @@ func viewNode(st *replica.Status) nodeView {
 	return n
 }
 
-func viewMembers(st *replica.Status) (views []memberView) {
+func viewMembers(st *replica.Status, proxied bool) (views []memberView) {
 	for i := range st.Members {
 		m := (*model.Member)(&st.Members[i])
 		v := memberView{
-			Node: m.Node, Role: m.Role(), Health: "only the leader knows", Console: m.ConsoleURL(), Client: m.Client,
+			Node: m.Node, Role: m.Role(), Health: "unknown", Console: m.ConsoleURL(), Client: m.Client,
 			Seats: strings.Join(m.Seats, " "), Version: m.Version, Here: m.Node == st.Node,
+		}
+		if proxied && isLoopback(m.HTTP) { // the link would lead to the visitor's own machine
+			v.Console = ""
 		}
 		if v.Here && v.Role == replica.RoleFollower {
 			v.Role = st.Role // also candidate
@@ -137,11 +139,18 @@ func viewMembers(st *replica.Status) (views []memberView) {
 		case m.IsSilent():
 			v.Health, v.Bad = "silent for "+duration(m.Heard), true
 		case m.Heard >= 0:
-			v.Health = "answers"
+			v.Health = "reachable"
 		}
 		views = append(views, v)
 	}
 	return views
+}
+
+// isLoopback reports whether an advertised address can be reached only from its own machine.
+func isLoopback(advertised string) bool {
+	addr, _ := secure.Address(advertised)
+	host, _, _ := net.SplitHostPort(addr)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 // viewDatabases counts the names of each database: those of seats once, as most seats have the same.
@@ -236,6 +245,9 @@ func (c *Console) cli(st *replica.Status, db uint8) string {
 	}
 	if db != 0 {
 		words = append(words, "-n", strconv.Itoa(int(db)))
+	}
+	if user := c.client().User; user != "" {
+		words = append(words, "--user", shellWord(user))
 	}
 	if !c.visitor.Anonymous {
 		words = append(words, "--askpass")

@@ -39,7 +39,7 @@ type Audit interface {
 	Refused(from audit.Source, reason acl.Reason, object string, db uint8)
 }
 
-// Config is what a Console needs of its node. All fields except Usage are required, but one way to identify visitors is enough.
+// Config is what a Console needs of its node. All fields except Usage and LeaseTTL are required, but one way to identify visitors is enough.
 type Config struct {
 	NodeID, Version string
 	Backend         Backend
@@ -62,6 +62,8 @@ type Config struct {
 	Disk func() (free, total uint64, err error)
 	// Usage returns what each user takes of the cluster. It may be nil.
 	Usage func(context.Context) model.Usage
+	// LeaseTTL returns the length of a grant's lease at its last renewal, or 0 if it is unknown. It may be nil.
+	LeaseTTL func(db uint8, name string, token uint64) time.Duration
 	// ErrorText returns what a client is told of an error of the backend.
 	ErrorText func(error) string
 	Log       *slog.Logger
@@ -81,6 +83,7 @@ type Console struct {
 type visitor struct {
 	Identity // without a User there are no restrictions
 	addr     string
+	proxied  bool // the request came through a reverse proxy
 }
 
 // New returns a Console.

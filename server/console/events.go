@@ -1,11 +1,11 @@
 package console
 
 import (
-	"cmp"
 	"context"
-	"strconv"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/pubsub"
 )
 
@@ -13,39 +13,108 @@ type lockEvent = pubsub.LockEvent
 
 // eventView is an event of a lock.
 type eventView struct {
-	Heard, What, Name, Link, Token, Who string
-	DB                                  uint8
-	Gap                                 bool // later events may be missing
+	When                    momentView
+	What, Name, Link, Token string
+	Holder                  *clientView // of a grant or its end, else nil
+	By                      string      // the client that sent a break, an ask or a flush
+	DB                      uint8
+	Gap                     bool // later events may be missing
+}
+
+// momentView is a point in time. UTC is "" if the time is unknown, and Ago is "" for no point at all.
+type momentView struct{ Ago, UTC string }
+
+// coverage says which events a search has seen: those since From, except perhaps some after Gap, the last interruption.
+type coverage struct{ From, Gap momentView }
+
+// eventClock converts the times of events, which are those at which this node received them.
+type eventClock struct {
+	now   time.Duration // of Config.Clock
+	wall  time.Time     // at the same moment
+	start uint64        // see replica.Stats.StartIndex
+}
+
+// isReplayed reports whether the node read an event from its log when it started. The time of such an event is unknown.
+func (c eventClock) isReplayed(e *lockEvent) bool { return e.Place.Index <= c.start }
+
+// timeOf returns when an event happened.
+func (c eventClock) timeOf(e *lockEvent) momentView {
+	if c.isReplayed(e) {
+		return momentView{Ago: "before node start"}
+	}
+	return c.moment(e.At)
+}
+
+// moment returns the view of a time of Config.Clock. It has a date unless that is today's.
+func (c eventClock) moment(at time.Duration) momentView {
+	age := max(0, c.now-at)
+	then, layout := c.wall.Add(-age).UTC(), time.TimeOnly
+	if then.Format(time.DateOnly) != c.wall.UTC().Format(time.DateOnly) {
+		layout = time.DateTime
+	}
+	return momentView{duration(age) + " ago", then.Format(layout) + " UTC"}
 }
 
 // readEvents fills in the last events of locks whose names match.
 func (c *Console) readEvents(_ context.Context, p *page) {
 	pattern := asPattern(p.Match)
-	p.Events = c.recentEvents(p, func(e *lockEvent) bool { return fsm.MatchWithin(pattern, e.Key, eventMatchSteps) || e.Name == "flush" })
+	events, covered := c.recentEvents(p, eventsMax, func(e *lockEvent) bool { return fsm.MatchWithin(pattern, e.Key, eventMatchSteps) || e.Name == "flush" })
+	p.Events, p.Covered = viewEvents(events, p.clock), covered
 }
 
-// recentEvents returns the last events that match, the newest first. The node has read those up to
-// the log index p.start again when it started, and doesn't know when they happened.
-func (c *Console) recentEvents(p *page, match func(*lockEvent) bool) (views []eventView) {
+// recentEvents returns up to limit events that match and that the visitor may read, the newest first, and sets p.clock. The Gap of an
+// event is set if events may be missing anywhere between it and the next one that is returned.
+func (c *Console) recentEvents(p *page, limit int, match func(*lockEvent) bool) (events []lockEvent, covered coverage) {
+	p.clock = eventClock{now: c.cfg.Clock(), wall: time.Now(), start: c.cfg.Backend.Stats().StartIndex.Load()}
 	if c.visitor.Provisional != nil {
-		return nil
+		return nil, covered
 	}
-	now := c.cfg.Clock()
-	for _, e := range c.cfg.Events.LockEvents(eventsMax, func(e *lockEvent) bool { return match(e) && (e.Name == "flush" || c.mayRead(e.Key)) }) {
-		v := eventView{Heard: "before the start", What: e.Name, DB: e.DB, Gap: e.Gap}
-		if e.Place.Index > p.start {
-			v.Heard = duration(max(0, now-e.At)) + " ago"
+	var oldest, lastGap lockEvent
+	gaps := make([]bool, 1, limit+1) // for each event that is returned, and for the next
+	events = c.cfg.Events.LockEvents(limit, func(e *lockEvent) bool {
+		oldest.Place, oldest.At = e.Place, e.At
+		if e.Gap {
+			if gaps[len(gaps)-1] = true; !lastGap.Gap {
+				lastGap = *e
+			}
 		}
+		matches := match(e) && (e.Name == "flush" || c.mayRead(e.Key))
+		if matches {
+			gaps = append(gaps, false)
+		}
+		return matches
+	})
+	for i := range events {
+		events[i].Gap = gaps[i]
+	}
+	if oldest.Place != (fsm.Place{}) {
+		covered.From = p.clock.timeOf(&oldest)
+	}
+	if lastGap.Gap {
+		covered.Gap = p.clock.timeOf(&lastGap)
+	}
+	return events, covered
+}
+
+func viewEvents(events []lockEvent, clock eventClock) (views []eventView) {
+	for i := range events {
+		e := &events[i]
+		v := eventView{When: clock.timeOf(e), What: e.Name, Token: tokenText(e.Token), By: optional(e.Payload), DB: e.DB, Gap: e.Gap}
 		if e.Name != "flush" {
 			v.Name, v.Link = visible(e.Key, textMax), lockLink(e.DB, e.Key)
 		}
-		if e.Token != 0 {
-			v.Token = strconv.FormatUint(e.Token, 10)
-		}
-		if by := cmp.Or(e.Payload, e.Owner); by != "" {
-			v.Who = visible(by, textMax)
+		if e.Name == "grant" || e.Name == "release" || e.Name == "expire" {
+			v.Holder = new(viewHolder(e.Holder, e.Owner))
 		}
 		views = append(views, v)
 	}
 	return views
+}
+
+// viewHolder returns the view of an event's holder. c is nil on a follower that has not yet applied the event's entry.
+func viewHolder(c *fsm.Client, owner string) clientView {
+	if c == nil {
+		return viewClient(model.Client{Owner: owner})
+	}
+	return viewClient(model.Client{Owner: owner, Name: c.Name, User: c.User, Addr: c.Addr, Library: c.Library, Node: c.Node})
 }

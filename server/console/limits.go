@@ -50,8 +50,13 @@ const (
 	chartMoments = 360
 	chartLeast   = 30
 	chartHeight  = 60
-	// barMost is the time left that fills the bar of a lease: it runs out in the last minute.
-	barMost = time.Minute
+	// timelineMax is how many holders the timeline of a lock shows, and timelineEventsMax how many of the lock's events a page copies to
+	// find them. The console stores no history of its own: it reads the node's, which pubsub.LockEventsKept bounds.
+	timelineMax       = 20
+	timelineEventsMax = 200
+	// timelineWidth is the width of the timeline in SVG units, and timelineBarMin that of the shortest bar, which must stay visible.
+	timelineWidth  = 1000
+	timelineBarMin = 6
 	// membersTimeout is how long a follower waits for what only its leader knows of the members.
 	membersTimeout = 200 * time.Millisecond
 	// usersMax is how many users a page names, and nearlyFull the part of a quota from which it marks one.

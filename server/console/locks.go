@@ -1,28 +1,29 @@
 package console
 
 import (
-	"cmp"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/model"
 )
 
 // lockView is what the page shows of a lock.
 type lockView struct {
-	Name, Link    string // Link is "" if the name is too long for one
-	Kind, Through string
-	Since         time.Time
-	Held          string
-	Left          leaseView
-	Delay, Free   string      // the delay after an expiry, and what is left of it; "" for none
-	Grants        []grantView // empty without a holder
-	More          int64       // holders beyond Grants
-	Votes         []grantView
-	Waiting       int64
-	Waiters       []clientView
+	Name, Link  string // Link is "" if the name is too long for one
+	Kind        string
+	Held        string
+	Left        leaseView
+	Delay, Free string      // the delay after an expiry, and what is left of it; "" for none
+	Grants      []grantView // empty without a holder
+	More        int64       // holders beyond Grants
+	Votes       []grantView
+	Waiting     int64
+	Waiters     []clientView
 }
+
+// Others returns the number of holders after the first.
+func (l *lockView) Others() int64 { return max(0, int64(len(l.Grants))+l.More-1) }
 
 // grantView is one holder of a lock, or a vote of a seat.
 type grantView struct {
@@ -32,16 +33,19 @@ type grantView struct {
 	Session, Note string
 	Seat          int64
 	Offered       bool
+
+	token uint64
+	held  time.Duration
 }
 
-// clientView is a client that holds a lock or waits for it.
-type clientView struct{ Owner, Client, Library, Node string }
+// clientView is a client that holds a lock or waits for it. Client is its name, and User is "" for the default user.
+type clientView struct{ Client, User, Owner, Addr, Library, Node string }
 
 // viewLock returns the view of a lock, with up to limit holders, votes and waiters each.
-func viewLock(m *model.Lock, db uint8, limit int) lockView {
+func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
 	l := lockView{
-		Name: visible(m.Key, textMax), Link: lockLink(db, m.Key), Kind: cmp.Or(m.Mode, m.Type+" of a library"), Through: m.Through,
-		Since: time.Now().Add(-m.Held), Held: duration(m.Held), Left: viewLease(m.Left), Waiting: m.Waiting, Votes: viewGrants(m.Votes, limit),
+		Name: visible(m.Key, textMax), Link: lockLink(db, m.Key), Kind: kindOf(m), Held: duration(m.Held),
+		Left: viewLease(m.Left, c.leaseTTL(db, m.Key, &m.Grant)), Waiting: m.Waiting, Votes: c.viewGrants(db, m.Key, m.Votes, limit),
 	}
 	if m.Delay > 0 {
 		l.Delay = duration(m.Delay)
@@ -50,13 +54,30 @@ func viewLock(m *model.Lock, db uint8, limit int) lockView {
 		l.Free = duration(m.DelayLeft)
 	}
 	if m.State() != model.Undecided {
-		l.Grants = viewGrants(m.Holders, limit)
+		l.Grants = c.viewGrants(db, m.Key, m.Holders, limit)
 		l.More = m.Holding - int64(len(l.Grants))
 	}
 	for _, w := range m.Waiters[:min(len(m.Waiters), limit)] {
 		l.Waiters = append(l.Waiters, viewClient(w))
 	}
 	return l
+}
+
+// kindOf returns the label for the kind of a lock.
+func kindOf(m *model.Lock) string {
+	switch {
+	case m.OnSeats():
+		return "Redlock on seats"
+	case m.Mode == model.ModeShared:
+		return "shared lock"
+	case m.Mode == model.ModePermits:
+		return "semaphore, limit " + grouped(m.Permits)
+	case m.Mode == model.ModeDelay:
+		return "in lock delay"
+	case m.Mode == "":
+		return m.Type + " key"
+	}
+	return "exclusive lock"
 }
 
 // optional returns a user's text for a page, "" if it is empty.
@@ -69,36 +90,42 @@ func optional(text string) string {
 
 // leaseView is what a lease has left. An open page counts it down.
 type leaseView struct {
-	Text  string
-	Runs  bool  // there is an end
-	Milli int64 // left, in milliseconds
+	Text       string
+	Runs       bool  // there is an end
+	Milli, TTL int64 // the time left and the length of the lease, which fills the bar, in milliseconds
 }
 
-// BarMost returns the time left that fills a bar, in milliseconds.
-func (leaseView) BarMost() int64 { return barMost.Milliseconds() }
-
-// Bar returns the time left as the bar shows it.
-func (l leaseView) Bar() int64 { return min(l.Milli, l.BarMost()) }
-
-func viewLease(left time.Duration) leaseView {
+func viewLease(left, ttl time.Duration) leaseView {
 	if left < 0 {
 		return leaseView{Text: "no lease"}
 	}
-	return leaseView{duration(left), true, left.Milliseconds()}
+	return leaseView{duration(left), true, left.Milliseconds(), max(left, ttl).Milliseconds()}
+}
+
+// leaseTTL returns the length of a grant's lease. If the node doesn't know it, the lease is assumed to run since the grant.
+func (c *Console) leaseTTL(db uint8, name string, g *model.Grant) time.Duration {
+	if c.cfg.LeaseTTL != nil && g.Left >= 0 {
+		if ttl := c.cfg.LeaseTTL(db, name, uint64(g.Token)); ttl > 0 {
+			return ttl
+		}
+	}
+	return g.Held + g.Left
 }
 
 func viewClient(c model.Client) clientView {
-	return clientView{
-		Owner: optional(c.Owner), Client: strings.TrimSpace(optional(c.Name) + " " + optional(c.Addr)), Library: optional(c.Library), Node: optional(c.Node),
+	v := clientView{Client: optional(c.Name), Owner: optional(c.Owner), Addr: optional(c.Addr), Library: optional(c.Library), Node: optional(c.Node)}
+	if c.User != acl.Default {
+		v.User = optional(c.User)
 	}
+	return v
 }
 
-// viewGrants returns the views of the first holders or votes.
-func viewGrants(grants []model.Grant, limit int) (views []grantView) {
+// viewGrants returns the views of the first holders or votes of a lock.
+func (c *Console) viewGrants(db uint8, name string, grants []model.Grant, limit int) (views []grantView) {
 	for _, g := range grants[:min(len(grants), limit)] {
-		v := grantView{clientView: viewClient(g.Client), Left: viewLease(g.Left), Note: optional(g.Note), Seat: g.Seat, Offered: g.Reserved}
-		if g.Token != 0 {
-			v.Token = strconv.FormatInt(g.Token, 10) // without commas, since tokens are compared
+		v := grantView{
+			clientView: viewClient(g.Client), Left: viewLease(g.Left, c.leaseTTL(db, name, &g)), Note: optional(g.Note), Seat: g.Seat, Offered: g.Reserved,
+			Token: tokenText(uint64(g.Token)), token: uint64(g.Token), held: g.Held,
 		}
 		if g.Seat == 0 { // the age of a vote is unknown
 			v.Held = duration(g.Held)
@@ -109,4 +136,12 @@ func viewGrants(grants []model.Grant, limit int) (views []grantView) {
 		views = append(views, v)
 	}
 	return views
+}
+
+// tokenText returns a fencing token without commas, since tokens are compared, or "" for 0.
+func tokenText(token uint64) string {
+	if token == 0 {
+		return ""
+	}
+	return strconv.FormatUint(token, 10)
 }

@@ -29,7 +29,7 @@ var views = map[string]*view{
 
 // lockPage is the page of one lock, and confirmPage asks whether to do something with it.
 var (
-	lockPage    = view{parts: []string{"header", "trouble", "lock", "actions", "events"}, read: (*Console).readLock}
+	lockPage    = view{parts: []string{"header", "trouble", "lock", "timeline", "actions", "events"}, read: (*Console).readLock}
 	confirmPage = view{parts: []string{"header", "trouble", "confirm"}, read: (*Console).readLock, still: true}
 )
 
@@ -55,15 +55,18 @@ type page struct {
 	MayAsk   bool
 	MayBreak bool
 	Refused  string // why a form had no effect
+	Timeline timelineView
+	Hidden   bool // the visitor may not see the events of the lock
 
 	Usage    usageView
 	Charts   []chartView
 	Seats    []seatView
 	Sessions sessionList
 	Events   []eventView
+	Covered  coverage // of Events and Timeline
 
 	cli   string // how redis-cli is called for this database
-	start uint64 // see replica.Stats.StartIndex
+	clock eventClock
 }
 
 // Title returns the heading of the browser's window.

@@ -65,7 +65,7 @@ func (c *Console) doCommand(ctx context.Context, cmd fsm.Command, use func(v *re
 func (c *Console) findLock(ctx context.Context, db uint8, name string, limit int) (l *lockView, err error) {
 	err = c.do(ctx, db, func(v *reply.Value) {
 		if !v.IsNull() {
-			found := viewLock(model.ParseLock(*v), db, limit)
+			found := c.viewLock(model.ParseLock(*v), db, limit)
 			l = &found
 		}
 	}, "lock.info", name)
@@ -165,7 +165,7 @@ func (s *search) step(ctx context.Context) error {
 		}
 		for i := range list {
 			if l := model.ParseLock(list[i]); l.Key != s.exact || s.exact == "" {
-				s.Locks = append(s.Locks, viewLock(l, s.db, 1))
+				s.Locks = append(s.Locks, s.console.viewLock(l, s.db, 1))
 			}
 		}
 		s.cursor = strings.Clone(v.Elems[0].Str)

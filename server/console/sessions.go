@@ -52,6 +52,7 @@ func (c *Console) readSessions(ctx context.Context, p *page) {
 
 func viewSession(s model.Session) sessionView {
 	return sessionView{
-		clientView: viewClient(s.Client), ID: strconv.FormatInt(s.ID, 10), Name: optional(s.Title), Open: duration(s.Open), Left: viewLease(s.Left), Locks: s.Locks,
+		clientView: viewClient(s.Client), ID: strconv.FormatInt(s.ID, 10), Name: optional(s.Title), Open: duration(s.Open),
+		Left: viewLease(s.Left, s.TTL), Locks: s.Locks,
 	}
 }

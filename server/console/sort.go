@@ -23,19 +23,27 @@ type order struct {
 // orders has the orders by the value of "sort".
 var orders = map[string]order{
 	"name": {"name", "by name", func(*model.Lock) int64 { return 0 }},
-	"held": {"held", "held longest", func(l *model.Lock) int64 { return -int64(l.Held) }},
+	"held": {"held", "held longest", func(l *model.Lock) int64 { return -int64(listed(l).Held) }},
 	"left": {"left", "least time left", func(l *model.Lock) int64 {
-		if l.Left >= 0 {
-			return int64(l.Left)
+		if left := listed(l).Left; left >= 0 {
+			return int64(left)
 		}
 		return math.MaxInt64
 	}},
-	"waiting": {"waiting", "most waiting", func(l *model.Lock) int64 { return -l.Waiting }},
+	"waiting": {"waiting", "most waiters", func(l *model.Lock) int64 { return -l.Waiting }},
+}
+
+// listed returns the grant whose times the list shows: that of the first holder, or the lock's own if it has none.
+func listed(l *model.Lock) *model.Grant {
+	if len(l.Holders) > 0 {
+		return &l.Holders[0]
+	}
+	return &l.Grant
 }
 
 // Orders returns the orders to choose from.
 func (*query) Orders() []order {
-	return []order{{Name: "as found"}, orders["name"], orders["held"], orders["left"], orders["waiting"]}
+	return []order{{Name: "unsorted"}, orders["name"], orders["held"], orders["left"], orders["waiting"]}
 }
 
 // rankedLock is a lock with its place in an order.
@@ -51,6 +59,7 @@ func (r *rankedLock) compare(other *rankedLock) int {
 
 // ranking looks at all names and keeps the first locks of an order.
 type ranking struct {
+	console  *Console
 	order    order
 	db       uint8
 	most     int // how many locks are kept
@@ -67,7 +76,7 @@ func (r *ranking) add(list []reply.Value) {
 		if r.last != nil && l.compare(r.last) > 0 {
 			continue
 		}
-		l.name, l.lockView = strings.Clone(l.name), viewLock(m, r.db, 1)
+		l.name, l.lockView = strings.Clone(l.name), r.console.viewLock(m, r.db, 1)
 		if r.locks = append(r.locks, l); len(r.locks) >= 4*r.most {
 			r.cut()
 		}
@@ -85,7 +94,7 @@ func (r *ranking) cut() {
 
 // sortLocks returns the locks of a page in an order. It looks at all names, for up to sortTime.
 func (c *Console) sortLocks(ctx context.Context, q *query) (out lockList) {
-	r := ranking{order: orders[q.Sort], db: q.DB, most: q.Skip + LocksMax}
+	r := ranking{console: c, order: orders[q.Sort], db: q.DB, most: q.Skip + LocksMax}
 	cursor, count, began := "0", namesMax, time.Now()
 	for first := true; first || cursor != "0" && time.Since(began) < sortTime; first = false {
 		err := c.do(ctx, q.DB, func(v *reply.Value) {

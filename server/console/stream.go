@@ -29,6 +29,7 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, q *query) {
 	c.cfg.Listening(1)
 	defer c.cfg.Listening(-1)
 	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold updates back until its buffer is full
 	s := &stream{to: w, control: http.NewResponseController(w), sent: map[string]template.HTML{}}
 	_ = s.control.SetReadDeadline(time.Time{}) // the request is read; without a deadline there is none to lift
 	if s.write(fmt.Appendf(nil, "retry: %d\n\n", reconnectPause.Milliseconds())) != nil {

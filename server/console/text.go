@@ -36,13 +36,18 @@ func isPlain(s, without string) bool {
 // shellCommand returns a command about a name as it is typed into a shell. redis-cli decodes the characters that aren't ASCII, so that
 // whatever is pasted is one line and one word. The page of a lock shows it, which tells names apart that look alike.
 func shellCommand(cli, command, name string) string {
-	switch {
-	case isPlain(name, " !\"#$&'()*;<=>?[\\]^`{|}~"):
-		return cli + " " + command + " " + name
-	case name == "" || isPlain(name, ""):
-		return cli + " " + command + " '" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+	if name == "" || isPlain(name, "") {
+		return cli + " " + command + " " + shellWord(name)
 	}
 	return cli + " --quoted-input " + command + " '" + strings.ReplaceAll(printable.ASCII(name), "'", `\x27`) + "'"
+}
+
+// shellWord returns s as one word of a shell command, in quotes if it needs them.
+func shellWord(s string) string {
+	if isPlain(s, " !\"#$&'()*;<=>?[\\]^`{|}~") {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // duration returns a time in words, with two units at most.

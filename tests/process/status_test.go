@@ -107,7 +107,7 @@ func TestConsoleOfAFollower(t *testing.T) {
 		t.Fatal(err)
 	}
 	process.Until(t, "a follower shows the lock and whom the leader hears", func() bool {
-		return strings.Contains(look("/"), "alice") && strings.Count(look("/cluster"), ">answers<") == 2
+		return strings.Contains(look("/"), "alice") && strings.Count(look("/cluster"), ">reachable<") == 2
 	})
 	for _, n := range c.Others(asked) {
 		n.Kill()

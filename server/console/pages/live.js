@@ -63,7 +63,7 @@
     silence = setTimeout(() => { tellSilence(); connect(); }, silenceMost);
   }
   function tellSilence() {
-    stale.textContent = 'No answer from this node since ' + last.toLocaleTimeString() + '. What follows is of then.';
+    stale.textContent = 'No answer from this node since ' + last.toLocaleTimeString() + '. This page is out of date.';
     stale.hidden = false;
   }
 
@@ -96,7 +96,7 @@
   button.hidden = false;
   button.addEventListener('click', () => {
     paused = !paused;
-    button.textContent = paused ? 'Go on' : 'Pause';
+    button.textContent = paused ? 'Resume' : 'Pause';
     connect();
   });
   document.addEventListener('visibilitychange', connect);

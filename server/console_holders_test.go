@@ -1,0 +1,125 @@
+package server
+
+import (
+	"fmt"
+	"html"
+	"net/http"
+	"net/http/httptest"
+	osexec "os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/replica"
+	"github.com/redfence/redfence/tests/bubble"
+)
+
+// lookAs opens a page of the console as a user whose password is "secret".
+func lookAs(t *testing.T, ts *testServer, user, query string) string {
+	t.Helper()
+	r, w := httptest.NewRequest(http.MethodGet, "http://localhost/"+query, nil), httptest.NewRecorder()
+	r.SetBasicAuth(user, "secret")
+	if ts.Handler().ServeHTTP(w, r); w.Code != http.StatusOK {
+		t.Fatalf("%s: %d %s", query, w.Code, w.Body)
+	}
+	return w.Body.String()
+}
+
+// runAs executes a command, of words that are separated by blanks, as a client with a name.
+func runAs(t *testing.T, ts *testServer, name, command string) {
+	t.Helper()
+	if _, err := ts.fake.run(fsm.Client{Name: name}, []fsm.Command{{Args: strings.Fields(command)}}, nil); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestConsoleTimeline checks that a lock's page names its past holders, and says which events it lacks.
+func TestConsoleTimeline(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		ts, _ := servePipes(t, Config{})
+		says(t, look(t, ts, "?lock=door"), "No holder appears", "This node has no events yet")
+		runAs(t, ts, "web-1", "set door a px 10000")
+		time.Sleep(10 * time.Second)
+		runAs(t, ts, "<b>web-2", "set door b nx px 3600000")
+		time.Sleep(5 * time.Second)
+		says(t, look(t, ts, "?lock=door"), "<b>web-2 owner b 2 5.0 s ago 00:00:10 UTC 5.0 s holding",
+			"web-1 owner a 1 15 s ago 00:00:00 UTC 10 s lease expired", "The history goes back to 00:00:00 UTC")
+
+		for i := range pubsub.LockEventsKept {
+			runAs(t, ts, "other", fmt.Sprint("set job ", i))
+		}
+		ts.DropSubscribers()
+		time.Sleep(time.Second)
+		runAs(t, ts, "ops", "lock.break door")
+		page := look(t, ts, "?lock=door")
+		says(t, page, "<b>web-2 – 6.0 s ago 00:00:10 UTC 6.0 s broken by ops", "goes back to 00:00:15 UTC", "Events may be missing after 00:00:15 UTC")
+		if strings.Contains(page, "web-1") {
+			t.Error("the page has a holder whose events were dropped")
+		}
+		stop(t, ts)
+	})
+}
+
+// TestConsoleLeaseBar checks that a bar is full after each grant or renewal, however long the lock has been held.
+func TestConsoleLeaseBar(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		ts, _ := servePipes(t, Config{})
+		wantBar := func(query string, ttl, left int) {
+			t.Helper()
+			if bar := fmt.Sprintf(`<progress max="%d" value="%d"`, ttl, left); !strings.Contains(look(t, ts, query), bar) {
+				t.Errorf("the page %q lacks %s", query, bar)
+			}
+		}
+		runAs(t, ts, "", "lock.acquire door a 10000")
+		wantBar("", 10_000, 10_000)
+		time.Sleep(8 * time.Second)
+		runAs(t, ts, "", "lock.extend door a 10000")
+		runAs(t, ts, "", "session.open 5000")
+		time.Sleep(time.Second)
+		runAs(t, ts, "", "set other x")
+		wantBar("?lock=door", 10_000, 9000)
+		wantBar("sessions", 5000, 4000)
+		stop(t, ts)
+	})
+}
+
+// TestConsoleTimelineFollowsACL checks that a user sees the past holders only of locks that the user may read.
+func TestConsoleTimelineFollowsACL(t *testing.T) {
+	ts := serveFake(t, Config{Password: "secret"})
+	p := dial(t, ts.addr)
+	p.do("AUTH secret")
+	p.do("ACL SETUSER team on >secret ~team:* +@all")
+	p.do("ACL SETUSER payroll on >secret ~pay:* +@all")
+	p.do("AUTH payroll secret")
+	p.do("CLIENT SETNAME salaries")
+	p.do("SET pay:run hidden-owner")
+	p.do("DEL pay:run")
+	says(t, lookAs(t, ts, "payroll", "?lock=pay:run"), "salaries user payroll owner hidden-owner", "released")
+	says(t, lookAs(t, ts, "team", "?lock=pay:run"), "The history of this lock is not available to your user")
+	for _, query := range []string{"?lock=pay:run", "?lock=pay:run&do=break", "events", ""} {
+		if page := lookAs(t, ts, "team", query); strings.Contains(page, "salaries") || strings.Contains(page, "hidden-owner") {
+			t.Errorf("the page %q shows the holder of another user's lock", query)
+		}
+	}
+}
+
+// TestConsoleBreakCommandOfUser checks that the printed command logs in as the visitor.
+func TestConsoleBreakCommandOfUser(t *testing.T) {
+	testenv.Program(t, "redis-cli")
+	ts := serveFake(t, Config{Password: "another"})
+	ts.fake.setStatus(replica.Status{Node: "n1", Members: []replica.MemberStatus{{Node: "n1", Client: ts.inTheClear(t, fsm.SharedSpace)}}})
+	p := dial(t, ts.addr)
+	p.do("AUTH another")
+	p.do("ACL SETUSER ops$1 on >secret ~* +@all")
+	p.do("SET door alice")
+	_, rest, _ := strings.Cut(lookAs(t, ts, "ops$1", "?lock=door"), `<pre tabindex="0">`)
+	command, _, _ := strings.Cut(rest, "</pre>")
+	cmd := osexec.Command("sh", "-c", html.UnescapeString(command))
+	cmd.Stdin = strings.NewReader("secret\n")
+	if out, err := cmd.CombinedOutput(); err != nil || p.do("EXISTS door") != ":0\r\n" {
+		t.Errorf("%s: %v %s", command, err, out)
+	}
+}
