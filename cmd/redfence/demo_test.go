@@ -3,13 +3,17 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/tests/freeport"
@@ -84,6 +88,7 @@ func TestDemo(t *testing.T) {
 	if got := retryOutput(t, "in this order", "explain", "door"); !strings.Contains(got, "door is held by") {
 		t.Errorf("nobody waits for the door:\n%s", got)
 	}
+	checkSessionsAndRedlock(t, follower.Client)
 	if err := d.cmd.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
@@ -93,6 +98,26 @@ func TestDemo(t *testing.T) {
 	d.checkGone(t)
 	if folder := filepath.Dir(filepath.Dir(follower.Log)); !isGone(folder) {
 		t.Errorf("%s is left", folder)
+	}
+}
+
+// checkSessionsAndRedlock waits until a demo has a session and a lock on the seats, each with its client and user.
+func checkSessionsAndRedlock(t *testing.T, addr string) {
+	t.Helper()
+	c := redis.NewClient(&redis.Options{Addr: addr, Protocol: 2})
+	defer func() { _ = c.Close() }()
+	for want, command := range map[string][]any{
+		`client-name scheduler .* user billing`:                   {"SESSION.LIST"},
+		`client-name invoicer .* user billing through seat ports`: {"LOCK.INFO", "invoices"},
+	} {
+		pattern := regexp.MustCompile(want)
+		got := retry(func() (string, bool) {
+			text := fmt.Sprint(c.Do(t.Context(), command...).Result())
+			return text, pattern.MatchString(text)
+		})
+		if !pattern.MatchString(got) {
+			t.Errorf("%v returns %s, want %s", command, got, want)
+		}
 	}
 }
 

@@ -109,7 +109,7 @@ var onlyIn = map[string][]string{
 	"github.com/prometheus/client_golang":     {"server", "server/replica/raftmetrics"},
 	"github.com/mattn/go-runewidth":           {"cmd/redfence/internal/terminal"},
 	"github.com/redis/go-redis/v9":            {"client", "cmd/redfence", "redlockcompat/compare"},
-	"github.com/go-redsync/redsync/v4":        {"redlockcompat/compare"},
+	"github.com/go-redsync/redsync/v4":        {"cmd/redfence/internal/demo", "redlockcompat/compare"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"redlockcompat/compare"},
 	"flag":                             {},
 	"os/signal":                        {"cmd/redfence"},

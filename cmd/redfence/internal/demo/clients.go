@@ -6,72 +6,136 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redfence/redfence/client"
 )
 
 // The clients of redfence demo take some twenty locks a second: enough to see something, and little for a laptop.
 
-// lease is short, so that a lock of a client that was killed is soon free.
-const lease = 10 * time.Second
+const (
+	// lease is short, so that a lock of a client that was killed is soon free.
+	lease = 10 * time.Second
+	// abandonedLease is the lease of the client that never releases its lock. Waiters are blocked for that long.
+	abandonedLease = 4 * time.Second
+	// password is that of the demo's users. It protects nothing: the default user needs none.
+	password = "demo"
+)
+
+// The ACL users of the demo's clients.
+const (
+	warehouse = "warehouse"
+	shop      = "shop"
+	billing   = "billing"
+)
+
+// lockFunc acquires a lock.
+type lockFunc func(context.Context, *client.Client, ...client.Option) (*client.Grant, error)
 
 // job is what one client repeats.
 type job struct {
-	name, note  string
-	lock        func(c *client.Client, options ...client.Option) func(context.Context) (*client.Grant, error)
-	hold, pause time.Duration // on average
+	name, user, note string
+	turn             func(j *job, ctx context.Context, c *client.Client)
+	lock             lockFunc
+	hold, pause      time.Duration // on average
 }
 
-func mutex(name string) func(*client.Client, ...client.Option) func(context.Context) (*client.Grant, error) {
-	return func(c *client.Client, options ...client.Option) func(context.Context) (*client.Grant, error) {
-		return c.Mutex(name, options...).Lock
+func mutex(name string) lockFunc {
+	return func(ctx context.Context, c *client.Client, o ...client.Option) (*client.Grant, error) {
+		return c.Mutex(name, o...).Lock(ctx)
 	}
 }
 
-func allJobs() (jobs []job) {
-	for _, name := range []string{"alice", "bob", "carol", "dave"} {
-		jobs = append(jobs, job{name, "carries a box through the door", mutex("door"), 3 * time.Second, time.Second})
-	}
-	jobs = append(jobs, job{"scheduler", "leads the schedulers", mutex("leader:scheduler"), time.Hour, 0})
-	for i := range 3 {
-		jobs = append(jobs, job{fmt.Sprintf("printer-%d", i+1), "prints a label", func(c *client.Client, o ...client.Option) func(context.Context) (*client.Grant, error) {
-			return c.Semaphore("printers", 2, o...).Acquire
-		}, 2 * time.Second, time.Second})
-		jobs = append(jobs, job{fmt.Sprintf("reader-%d", i+1), "reads the prices", func(c *client.Client, o ...client.Option) func(context.Context) (*client.Grant, error) {
-			return c.RWMutex("prices", o...).RLock
-		}, time.Second, time.Second})
-		jobs = append(jobs, job{fmt.Sprintf("shop-%d", i+1), "packs an order", func(c *client.Client, o ...client.Option) func(context.Context) (*client.Grant, error) {
-			return c.Mutex(fmt.Sprintf("order:%d", 1000+rand.IntN(100)), o...).Lock
-		}, 100 * time.Millisecond, 50 * time.Millisecond})
-	}
-	return append(jobs, job{"accountant", "changes the prices", func(c *client.Client, o ...client.Option) func(context.Context) (*client.Grant, error) {
-		return c.RWMutex("prices", o...).Lock
-	}, time.Second, 5 * time.Second})
+func takePrinter(ctx context.Context, c *client.Client, o ...client.Option) (*client.Grant, error) {
+	return c.Semaphore("printers", 2, o...).Acquire(ctx)
 }
 
-// startJobs starts clients that take locks until ctx ends.
+func readPrices(ctx context.Context, c *client.Client, o ...client.Option) (*client.Grant, error) {
+	return c.RWMutex("prices", o...).RLock(ctx)
+}
+
+func writePrices(ctx context.Context, c *client.Client, o ...client.Option) (*client.Grant, error) {
+	return c.RWMutex("prices", o...).Lock(ctx)
+}
+
+func takeOrder(ctx context.Context, c *client.Client, o ...client.Option) (*client.Grant, error) {
+	return c.Mutex(fmt.Sprintf("order:%d", 1000+rand.IntN(100)), o...).Lock(ctx)
+}
+
+func allJobs() []job {
+	plain, inSession := (*job).holdAndRelease, (*job).holdInSession
+	jobs := []job{
+		{"dave", warehouse, "hangs until the lease expires", (*job).abandon, mutex("door"), 0, 8 * time.Second},
+		{"scheduler", billing, "leads the schedulers", inSession, mutex("leader:scheduler"), time.Hour, time.Second},
+		{"accountant", billing, "changes the prices", plain, writePrices, time.Second, 5 * time.Second},
+	}
+	for i, name := range []string{"alice", "bob", "carol"} {
+		numbered := func(prefix string) string { return fmt.Sprint(prefix, i+1) }
+		jobs = append(jobs,
+			job{name, warehouse, "carries a box through the door", plain, mutex("door"), 3 * time.Second, time.Second},
+			job{numbered("printer-"), warehouse, "prints a label", plain, takePrinter, 2 * time.Second, time.Second},
+			job{numbered("reader-"), shop, "reads the prices", plain, readPrices, time.Second, time.Second},
+			job{numbered("shop-"), shop, "packs an order", plain, takeOrder, 100 * time.Millisecond, 50 * time.Millisecond},
+			job{numbered("indexer-"), shop, "indexes a shard", inSession, mutex(numbered("shard:")), time.Minute, time.Second},
+		)
+	}
+	return jobs
+}
+
+// createUsers creates the ACL users of the clients.
+func createUsers(ctx context.Context, addr string) error {
+	c := redis.NewClient(&redis.Options{Addr: addr})
+	defer func() { _ = c.Close() }()
+	for _, user := range []string{warehouse, shop, billing} {
+		if err := c.ACLSetUser(ctx, user, "on", ">"+password, "~*", "&*", "+@all").Err(); err != nil {
+			return fmt.Errorf("create the user %s: %w", user, err)
+		}
+	}
+	return nil
+}
+
+// startJobs starts clients that take locks until ctx ends. They continue after an error: users of the demo kill nodes.
 func startJobs(ctx context.Context, addrs []string) error {
 	for _, j := range allJobs() {
-		c, err := client.Open(client.Options{Addresses: addrs, Name: j.name})
+		c, err := client.Open(client.Options{Addresses: addrs, Name: j.name, Username: j.user, Password: password})
 		if err != nil {
 			return err
 		}
 		go func() {
-			defer c.Close()
-			j.run(ctx, c)
+			defer func() { _ = c.Close() }()
+			for ctx.Err() == nil {
+				j.turn(&j, ctx, c)
+				sleep(ctx, about(j.pause))
+			}
 		}()
 	}
 	return nil
 }
 
-// run takes the lock, holds it and releases it, until ctx ends. It continues after an error: users of the demo kill nodes.
-func (j *job) run(ctx context.Context, c *client.Client) {
-	for ctx.Err() == nil {
-		grant, err := j.lock(c, client.WithTTL(lease), client.WithNote(j.note))(ctx)
-		if err == nil {
-			sleep(grant.Context(), about(j.hold))
-			_ = grant.Unlock(ctx)
-		}
-		sleep(ctx, about(j.pause))
+// holdAndRelease acquires the lock, holds it and releases it.
+func (j *job) holdAndRelease(ctx context.Context, c *client.Client) {
+	if grant, err := j.lock(ctx, c, client.WithTTL(lease), client.WithNote(j.note)); err == nil {
+		sleep(grant.Context(), about(j.hold))
+		_ = grant.Unlock(ctx) // otherwise the lease expires
+	}
+}
+
+// holdInSession opens a session, holds the lock in it, and closes it.
+func (j *job) holdInSession(ctx context.Context, c *client.Client) {
+	session, err := c.OpenSession(ctx, client.WithTTL(lease), client.WithNote(j.note))
+	if err != nil {
+		return
+	}
+	if grant, err := j.lock(ctx, c, client.WithSession(session), client.WithNote(j.note)); err == nil {
+		sleep(grant.Context(), about(j.hold))
+	}
+	_ = session.Close(ctx) // otherwise the session expires
+}
+
+// abandon acquires the lock and lets its lease expire, as a client does that hangs.
+func (j *job) abandon(ctx context.Context, c *client.Client) {
+	if _, err := j.lock(ctx, c, client.WithTTL(abandonedLease), client.WithoutRenewal(), client.WithNote(j.note)); err == nil {
+		sleep(ctx, abandonedLease)
 	}
 }
 

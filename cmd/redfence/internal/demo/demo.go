@@ -23,6 +23,8 @@ import (
 
 const (
 	nodeCount = 3
+	// seatCount equals nodeCount, so that the Redlock client has each seat on another node.
+	seatCount = nodeCount
 	// firstPort is below the ports that systems give to outgoing connections.
 	firstPort = 30000
 	// restartDelay is the delay before a node that the user has killed restarts.
@@ -45,10 +47,11 @@ func New(version string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Start three nodes with some clients, to try things out",
-		Long: `Start three nodes on this machine, with clients that take locks and wait for them, and
-say what to try: the web console, redis-cli, a leader that is killed.
+		Long: `Start three nodes on this machine, and say what to try: the web console, redis-cli, a
+leader that is killed. Its clients use mutexes, a semaphore, sessions, and Redlock on seats.
+One of them lets its lease expire.
 
-The nodes listen on free ports of 127.0.0.1, and have their data in a temporary folder.
+The nodes listen on free ports of 127.0.0.1, and have their data in a temporary directory.
 One that you kill starts again after a while. Ctrl-C stops all and removes the data.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -100,9 +103,13 @@ func (d *demo) run(ctx context.Context) error {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	if err := createUsers(ctx, d.nodes[0].client); err != nil {
+		return err
+	}
 	if err := startJobs(ctx, d.addrs()); err != nil {
 		return err
 	}
+	go runRedlock(ctx, d.masters())
 	if err := d.printGuide(ctx); err != nil {
 		return err
 	}
@@ -111,7 +118,7 @@ func (d *demo) run(ctx context.Context) error {
 
 // plan chooses a directory and the ports.
 func (d *demo) plan() error {
-	addrs, err := freePorts(d.port, 3*nodeCount)
+	addrs, err := freePorts(d.port, (3+seatCount)*nodeCount)
 	if err != nil {
 		return err
 	}
@@ -122,6 +129,7 @@ func (d *demo) plan() error {
 	for i := range nodeCount {
 		id := fmt.Sprintf("n%d", i+1)
 		n := &process{id: id, client: addrs[i], http: addrs[nodeCount+i], raft: addrs[2*nodeCount+i], dir: filepath.Join(d.dir, id)}
+		n.seats = addrs[3*nodeCount+i*seatCount:][:seatCount]
 		d.nodes = append(d.nodes, n)
 		line = append(line, n.id+"="+n.raft)
 	}
@@ -132,6 +140,14 @@ func (d *demo) plan() error {
 func (d *demo) addrs() (addrs []string) {
 	for _, n := range d.nodes {
 		addrs = append(addrs, n.client)
+	}
+	return addrs
+}
+
+// masters returns the addresses that a Redlock client lists: the first seat of the first node, the second of the second, and so on.
+func (d *demo) masters() (addrs []string) {
+	for i, n := range d.nodes {
+		addrs = append(addrs, n.seats[i])
 	}
 	return addrs
 }
@@ -149,7 +165,7 @@ func (d *demo) printGuide(ctx context.Context) error {
 		var nodes []any
 		for _, n := range d.nodes {
 			nodes = append(nodes, map[string]any{
-				"node": n.id, "leader": n == leader, "client": n.client, "http": n.http, "pid": n.cmd.Process.Pid, "log": n.logFile(),
+				"node": n.id, "leader": n == leader, "client": n.client, "seats": n.seats, "http": n.http, "pid": n.cmd.Process.Pid, "log": n.logFile(),
 			})
 		}
 		return terminal.WriteJSONLine(d.out, map[string]any{"nodes": nodes})
@@ -169,6 +185,7 @@ func (d *demo) printGuide(ctx context.Context) error {
 	_, err := fmt.Fprintf(d.out, `
 Clients take locks and wait for them. The web console shows it:  http://%s/
 With redis-cli:  %s
+A Redlock client lists these seats as its three masters:  %s
 
 Try in another terminal:
 
@@ -183,7 +200,7 @@ Try in another terminal:
      %s top
 
 Ctrl-C stops all and removes the data.
-`, other.http, cli, strings.Join(d.addrs(), ","), self, cli, leader.id, leader.cmd.Process.Pid, self)
+`, other.http, cli, strings.Join(d.masters(), " "), strings.Join(d.addrs(), ","), self, cli, leader.id, leader.cmd.Process.Pid, self)
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 // process is one node of redfence demo.
 type process struct {
 	id, client, http, raft string
+	seats                  []string
 	dir                    string // of its log and its data
 	cmd                    *exec.Cmd
 	exited                 chan struct{} // closed when cmd has exited
@@ -38,7 +40,7 @@ func (n *process) start(line string) error {
 	}
 	defer log.Close()
 	n.cmd = exec.Command(self, "demo", "node", "--node-id", n.id, "--data-dir", filepath.Join(n.dir, "data"), "--cluster", line,
-		"--listen", n.client, "--seats", "none", "--raft-listen", n.raft, "--http-listen", n.http)
+		"--listen", n.client, "--seats", strings.Join(n.seats, ","), "--raft-listen", n.raft, "--http-listen", n.http)
 	n.cmd.Args[0] = os.Args[0]
 	n.cmd.Env = settings.CleanEnviron()
 	n.cmd.Stderr = log

@@ -1,0 +1,29 @@
+package demo
+
+import (
+	"context"
+	"time"
+
+	"github.com/go-redsync/redsync/v4"
+	redsyncredis "github.com/go-redsync/redsync/v4/redis"
+	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
+	"github.com/redis/go-redis/v9"
+)
+
+// runRedlock takes a lock with redsync, an unchanged Redlock library, until ctx ends. masters has one address of each seat.
+func runRedlock(ctx context.Context, masters []string) {
+	var pools []redsyncredis.Pool
+	for _, addr := range masters {
+		c := redis.NewClient(&redis.Options{Addr: addr, ClientName: "invoicer", Username: billing, Password: password})
+		defer func() { _ = c.Close() }()
+		pools = append(pools, goredis.NewPool(c))
+	}
+	m := redsync.New(pools...).NewMutex("invoices", redsync.WithExpiry(lease))
+	for ctx.Err() == nil {
+		if m.LockContext(ctx) == nil {
+			sleep(ctx, about(lease/2))
+			_, _ = m.UnlockContext(ctx) // otherwise the lease expires
+		}
+		sleep(ctx, about(time.Second/2))
+	}
+}
