@@ -21,7 +21,7 @@ export HELM3 ?= $(TEST_CACHE)/kubernetes-helm=3.19.0/bin/helm
 export KUBE_APISERVER ?= $(TEST_CACHE)/kubernetes-server=1.34.3/bin/kube-apiserver
 export KUBECTL ?= $(TEST_CACHE)/kubernetes-client=1.34.3/bin/kubectl
 export GORELEASER ?= $(TEST_CACHE)/goreleaser=2.11.2/bin/goreleaser
-WITH_CACHE := export PATH="$$PATH:$(TEST_CACHE)/debian/usr/bin";
+WITH_CACHE := export PATH="$$PATH:$(TEST_CACHE)/debian/usr/bin:$(TEST_CACHE)/debian/usr/sbin";
 NEEDS := $(WITH_CACHE) tools/deps check
 
 # gotestsum lists skipped tests with their reasons.
@@ -183,10 +183,15 @@ fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md
 # axe-core looks for accessibility barriers in pages.
 AXE := 4.14.1
 .PHONY: console
-console: build ## the web console in a browser, with pictures of its pages in tmp/console; needs Chromium and npm
-	@$(NEEDS) chromium node
+console: build ## the web console in a browser, directly and behind a proxy, with pictures of its pages in tmp/console; needs Chromium, npm, and nginx of make deps FULL=1
+	@$(NEEDS) chromium node nginx
 	@grep -qs '"version": "$(AXE)"' tmp/axe/node_modules/axe-core/package.json || npm install --silent --no-save --prefix tmp/axe axe-core@$(AXE)
-	cd tests/console && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
+	$(WITH_CACHE) cd tests/console && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
+
+.PHONY: screenshot
+screenshot: build ## docs/console.png, from the console of redfence demo; needs Chromium
+	@$(NEEDS) chromium
+	cd tests/console && $(GOTEST) -count=1 -run TestDemo . -rewrite
 
 .PHONY: recipes
 recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, security.md and tls.md in docs; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler

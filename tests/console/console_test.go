@@ -18,7 +18,7 @@ func TestConsole(t *testing.T) {
 	cluster := process.Start(t, 3)
 	fill(t, cluster)
 	for name, test := range map[string]func(*testing.T, *process.Cluster){
-		"Pages": pages, "Updates": updates,
+		"Pages": pages, "Updates": updates, "HoldersOnFollower": holdersOnFollower,
 		"Lease":       func(t *testing.T, c *process.Cluster) { lease(t, c, false) },
 		"PausedLease": func(t *testing.T, c *process.Cluster) { lease(t, c, true) },
 	} {
@@ -67,11 +67,41 @@ func fill(t *testing.T, cluster *process.Cluster) {
 		send(t, voter, "SET redlock:stock 0c5cb2b8 NX PX 600000")
 		voter.Close()
 	}
+	fillHistory(t, client)
 	waiting := redis.NewClient(&redis.Options{Addr: cluster.Nodes[1].Client, ReadTimeout: -1, MaxRetries: -1})
 	t.Cleanup(func() { waiting.Close() })
 	// It gets nothing until the test ends.
 	go waiting.Do(context.Background(), "LOCK.ACQUIRE", "invoices:2026", "worker-18", 60_000, "WAIT", 600_000)
 	process.Until(t, "a client waits", func() bool { return strings.Contains(lockInfo(t, client, "invoices:2026"), "worker-18") })
+}
+
+// fillHistory gives the lock "deploy" a holder with each outcome.
+func fillHistory(t *testing.T, client *redis.Client) {
+	t.Helper()
+	send(t, client, "LOCK.ACQUIRE deploy run-41 600000")
+	send(t, client, "LOCK.RELEASE deploy run-41")
+	send(t, client, "LOCK.ACQUIRE deploy run-42 500")
+	send(t, client, "LOCK.ACQUIRE deploy run-43 600000 WAIT 60000")
+	send(t, client, "LOCK.BREAK deploy")
+	send(t, client, "LOCK.ACQUIRE deploy run-44 600000")
+}
+
+// holdersOnFollower checks that an open page of a follower names the client of a past holder. The follower gets the events from the
+// leader first, without the client.
+func holdersOnFollower(t *testing.T, cluster *process.Cluster) {
+	leader := cluster.Leader()
+	b := openTab(t, cluster.Others(leader)[1])
+	b.open(lockPage("follower:door"))
+	b.says("No holder appears")
+	client := redis.NewClient(&redis.Options{Addr: leader.Client, ClientName: "importer"})
+	defer func() { _ = client.Close() }()
+	// The first grant shows that the page receives updates.
+	for _, owner := range []string{"first", "second"} {
+		send(t, client, "LOCK.ACQUIRE follower:door "+owner+" 600000")
+		send(t, client, "LOCK.RELEASE follower:door "+owner)
+		b.says("This lock is free", "importer\nowner "+owner)
+	}
+	b.silent("unknown client")
 }
 
 // lockInfo returns what LOCK.INFO says of a lock, "" if it is free.

@@ -37,7 +37,7 @@ func lease(t *testing.T, cluster *process.Cluster, paused bool) {
 			return value[float64](b, `document.querySelector("#lock progress").value`)-float64(pttl().Milliseconds()) < 100
 		})
 		b.press("Pause")
-		b.says("Go on")
+		b.says("Resume")
 		command(t, client, "SET", name, "bob", "XX", "KEEPTTL")
 	}
 	process.UntilWithin(t, openFor+process.Wait, "the lease is nearly over", func() bool { return pttl() <= leaseLeft })
@@ -50,7 +50,7 @@ func lease(t *testing.T, cluster *process.Cluster, paused bool) {
 		if strings.Contains(b.text(), "bob") {
 			t.Error("the page got updates while they were paused")
 		}
-		b.press("Go on")
+		b.press("Resume")
 		b.says("bob")
 	}
 }

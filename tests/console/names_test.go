@@ -20,11 +20,12 @@ var hostileNames = []string{
 // noteMost is how many bytes a note may have.
 const noteMost = 256
 
-// TestNames: whatever bytes a name, an owner or a note has, the pages show them as text, and lead to the lock.
+// TestNames: whatever bytes a name, a client name, an owner or a note has, the pages show them as text, and lead to the lock.
 func TestNames(t *testing.T) {
 	t.Parallel()
 	node := process.Start(t, 1).Nodes[0]
 	client := node.Redis()
+	send(t, client, "CLIENT SETNAME "+hostileNames[2])
 	tokens := map[string]bool{}
 	for _, name := range append(hostileNames, strings.Join(hostileNames, "")) {
 		reply := command(t, client, "LOCK.ACQUIRE", name, "owner of "+name, 600_000, "NOTE", name[:min(len(name), noteMost)]).([]any)
@@ -61,7 +62,7 @@ func TestNames(t *testing.T) {
 // harmless fails the test if a text added elements to the page, ran, or can change the text around it.
 func (b *tab) harmless() {
 	b.t.Helper()
-	elements := `document.querySelectorAll("img, h1 ~ h1, main h1, main script, main style, main svg").length`
+	elements := `document.querySelectorAll("img, h1 ~ h1, main h1, main script, main style, main svg:not(.track > svg)").length`
 	if value[bool](b, `document.title === "run" || `+elements+` > 0`) {
 		b.t.Errorf("a name is more than text at %s", value[string](b, "location.href"))
 	}

@@ -23,10 +23,12 @@ var onPages = map[string]struct {
 }{
 	"locks": {"/", []string{"invoices:2026", "worker-17", "nightly run of the invoices",
 		"cron:cleanup", "no lease", "reports", "redlock:stock", "n1", "n2", "n3"}},
-	"lock":  {lockPage("invoices:2026"), []string{"invoices:2026", "worker-17", "worker-18", "billing", "Take it away", "LOCK.BREAK"}},
-	"break": {lockPage("invoices:2026") + "&do=break", []string{"invoices:2026", "worker-17", "Take it away", "Back to the lock"}},
+	"lock":    {lockPage("invoices:2026"), []string{"invoices:2026", "worker-17", "worker-18", "billing", "Break lock", "LOCK.BREAK"}},
+	"history": {lockPage("deploy"), []string{"Recent holders", "holding", "lease expired", "broken", "released", "The history goes back to"}},
+	"seats":   {lockPage("redlock:stock"), []string{"Redlock on seats", "Votes on the seats"}},
+	"break":   {lockPage("invoices:2026") + "&do=break", []string{"invoices:2026", "worker-17", "Break lock", "Back to the lock"}},
 	// The first values of the charts come after some seconds.
-	"cluster":  {"/cluster", []string{"n1", "n2", "n3", "leader", "follower", "Seats", "Locks granted a second"}},
+	"cluster":  {"/cluster", []string{"n1", "n2", "n3", "leader", "follower", "Seats", "Grants per second"}},
 	"sessions": {"/sessions", []string{"scheduler"}},
 	"events":   {"/events", []string{"grant", "invoices:2026", "worker-17"}},
 }
@@ -36,9 +38,10 @@ var looks = map[string]struct {
 	scheme        string
 	width, height int64
 }{
-	"light": {"light", 1280, 800},
-	"dark":  {"dark", 1280, 800},
-	"phone": {"light", 390, 844},
+	"light":      {"light", 1280, 800},
+	"dark":       {"dark", 1280, 800},
+	"phone":      {"light", 390, 844},
+	"phone-dark": {"dark", 390, 844},
 }
 
 // pages: each page has what the cluster knows, and asks nothing of other hosts. People who don't see well can read it, in each look.

@@ -35,11 +35,17 @@ type seen struct {
 // openTab opens a tab for the console of a node.
 func openTab(t *testing.T, node *process.Node) *tab {
 	t.Helper()
+	return openTabAt(t, node.HTTP)
+}
+
+// openTabAt opens a tab for the console at a host and port.
+func openTabAt(t *testing.T, host string) *tab {
+	t.Helper()
 	browser, err := startBrowser()
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &tab{t: t, host: node.HTTP, seen: seen{requests: map[network.RequestID]string{}}}
+	b := &tab{t: t, host: host, seen: seen{requests: map[network.RequestID]string{}}}
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(), chromedp.WithListener(b.hear))
 	t.Cleanup(cancel)
 	b.ctx = ctx

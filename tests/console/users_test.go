@@ -90,13 +90,13 @@ func breaks(t *testing.T, g *guarded) {
 	b := openTab(t, g.Node)
 	b.login("ops", "ops-password", "/")
 	b.press("break:door")
-	b.press("Take it away")
-	b.says("Take away break:door?", "alice")
+	b.press("Break lock")
+	b.says("Break break:door?", "alice")
 	if got := g.holder(t, "break:door"); got != "alice" {
 		t.Errorf("before the confirmation the lock belongs to %q", got)
 	}
-	b.press("Take it away")
-	b.says("The lock was taken away", "Nobody holds this lock")
+	b.press("Break lock")
+	b.says("The lock was broken", "This lock is free")
 	if got := g.holder(t, "break:door"); got != "" {
 		t.Errorf("the lock still belongs to %q", got)
 	}
@@ -112,7 +112,7 @@ func guest(t *testing.T, g *guarded) {
 	b := openTab(t, g.Node)
 	b.login("guest", "guest-password", lockPage("guest:door"))
 	b.says("alice")
-	buttons := `[...document.querySelectorAll("a, button")].filter(e => /Take it away|Ask for it/.test(e.textContent)).length`
+	buttons := `[...document.querySelectorAll("a, button")].filter(e => /Break lock|Request release/.test(e.textContent)).length`
 	if n := value[int](b, buttons); n > 0 {
 		t.Errorf("the page offers what the user may not do:\n%s", b.text())
 	}
@@ -159,7 +159,7 @@ func otherHolder(t *testing.T, g *guarded) {
 		b.says("alice")
 		send(t, g.ops, "DEL "+lock)
 		send(t, g.ops, fmt.Sprintf(take, "bob"))
-		b.press("Take it away")
+		b.press("Break lock")
 		b.says("Nothing was done", "bob")
 		if got := g.holder(t, lock); got != "bob" {
 			t.Errorf("the lock of bob, who wasn't asked about, belongs to %q", got)
@@ -199,10 +199,10 @@ func asks(t *testing.T, g *guarded) {
 	}
 	b := openTab(t, g.Node)
 	b.login("ops", "ops-password", lockPage("ask:door"))
-	b.press("Ask for it")
-	b.says("Ask for ask:door?")
-	b.press("Ask for it")
-	b.says("Its holder was asked")
+	b.press("Request release")
+	b.says("Request the release of ask:door?")
+	b.press("Request release")
+	b.says("The release was requested")
 	process.Until(t, "the holder hears of it", func() bool {
 		m, err := watch.ReceiveMessage(t.Context())
 		if err != nil {
@@ -249,7 +249,7 @@ func keyboard(t *testing.T, g *guarded) {
 	send(t, g.ops, "LOCK.ACQUIRE keys:door alice 600000")
 	b := openTab(t, g.Node)
 	b.login("ops", "ops-password", "/?match=keys:door")
-	for _, text := range []string{"keys:door", "Take it away", "Take it away"} {
+	for _, text := range []string{"keys:door", "Break lock", "Break lock"} {
 		b.says(text, "alice")
 		b.tabTo(text)
 		if value[string](b, "getComputedStyle(document.activeElement).outlineStyle") == "none" {
@@ -257,7 +257,7 @@ func keyboard(t *testing.T, g *guarded) {
 		}
 		b.keys(kb.Enter)
 	}
-	b.says("The lock was taken away")
+	b.says("The lock was broken")
 	if got := g.holder(t, "keys:door"); got != "" {
 		t.Errorf("the lock still belongs to %q", got)
 	}
