@@ -1,12 +1,19 @@
 package console_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"flag"
+	"image"
+	"image/color"
+	"image/draw"
+	"image/png"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -90,14 +97,38 @@ func (b *tab) screenshot(file string) {
 	height := value[int64](b, `document.getElementById("pause").textContent = "Pause", document.activeElement.blur(),
 		Math.floor(document.getElementById("actions").offsetTop)`)
 	b.do(chromedp.EmulateViewport(screenshotWidth, height))
-	png, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
+	shot, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	if len(png) > screenshotMax {
-		b.t.Fatalf("the screenshot has %d bytes, more than %d", len(png), screenshotMax)
+	small := compress(b.t, shot)
+	if len(small) > screenshotMax {
+		b.t.Fatalf("the screenshot has %d bytes, more than %d", len(small), screenshotMax)
 	}
-	if err := os.WriteFile(file, png, 0o644); err != nil {
+	if err := os.WriteFile(file, small, 0o644); err != nil {
 		b.t.Fatal(err)
 	}
+}
+
+// compress returns a PNG with a palette of the 256 most frequent colors of the original.
+func compress(t *testing.T, original []byte) []byte {
+	t.Helper()
+	img, err := png.Decode(bytes.NewReader(original))
+	if err != nil {
+		t.Fatal(err)
+	}
+	counts, box := map[color.Color]int{}, img.Bounds()
+	for y := range box.Dy() {
+		for x := range box.Dx() {
+			counts[img.At(x, y)]++
+		}
+	}
+	colors := slices.SortedFunc(maps.Keys(counts), func(a, b color.Color) int { return counts[b] - counts[a] })
+	paletted := image.NewPaletted(box, colors[:min(len(colors), 256)])
+	draw.Draw(paletted, box, img, box.Min, draw.Src)
+	var out bytes.Buffer
+	if err := (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, paletted); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
 }
