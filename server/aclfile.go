@@ -9,6 +9,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/secure"
 )
@@ -38,16 +39,34 @@ func ReadACLFile(path string) ([]string, error) {
 		case slices.ContainsFunc(words[2:], beginsComment):
 			return nil, fail("a comment needs a line of its own: after a user's name, # begins a password hash of 64 hexadecimal digits")
 		}
-		if _, err := acl.NewUser(words[1]).With(words[2:], fsm.ACLCommands); err != nil {
+		rules := withRedisUnits(words[2:])
+		if _, err := acl.NewUser(words[1]).With(rules, fsm.ACLCommands); err != nil {
 			return nil, fail(err.Error())
 		}
 		known[words[1]] = i + 1
-		lines = append(lines, strings.Join(append([]string{words[1]}, acl.HidePasswords(words[2:])...), " "))
+		lines = append(lines, strings.Join(append([]string{words[1]}, acl.HidePasswords(rules)...), " "))
 	}
 	if len(lines) == 0 {
 		return nil, fmt.Errorf("%s has no user", path)
 	}
 	return lines, nil
+}
+
+// withRedisUnits returns ACL rules in which a memory quota such as maxmemory=1GiB has a unit of redis.conf. The state machine accepts no
+// others, so that nodes of all versions apply an entry alike.
+func withRedisUnits(rules []string) []string {
+	rules = slices.Clone(rules)
+	for i, rule := range rules {
+		name, value, _ := strings.Cut(rule, "=")
+		if !strings.EqualFold(name, "maxmemory") {
+			continue
+		}
+		var size bytesize.Size
+		if _, ok := bytesize.ParseRedis(value); !ok && size.Set(value) == nil {
+			rules[i] = name + "=" + size.String()
+		}
+	}
+	return rules
 }
 
 // beginsComment reports whether a word begins with # and is no attempt at a password hash. A hash with a typo keeps Redis's error.

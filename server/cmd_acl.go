@@ -63,7 +63,7 @@ func (c *session) latestUsers() (*acl.Users, reply.Value) {
 
 // aclSetuser checks the rules here, for errors that repeat them as they were typed: the log gets hashes instead of passwords.
 func aclSetuser(c *session, args []string) reply.Value {
-	name, rules := args[2], args[3:]
+	name, rules := args[2], withRedisUnits(args[3:])
 	if !acl.ValidName(name) { // it could be a password in the wrong place, which must not enter the log
 		return errUserName
 	}

@@ -53,8 +53,8 @@ func (u *User) setQuota(rule string) error {
 		u.maxClients = int(n)
 		return nil
 	}
-	var size bytesize.Size
-	if size.Set(value) != nil || size > 0 && size < maxMemoryMin {
+	size, ok := bytesize.ParseRedis(value)
+	if !ok || size > 0 && size < maxMemoryMin {
 		return errMaxMemory
 	}
 	u.maxMemory = int64(size)

@@ -28,7 +28,7 @@ var mayImport = map[string][]string{
 	"fsm/internal/scriptcache":              {"fsm/script"},
 	"fsm/reply":                             {},
 	"fsm/script":                            {"fsm/reply"},
-	"server":                                {"fsm", "fsm/acl", "fsm/reply", "internal/model", "redlockcompat", "server/audit", "server/console", "server/lobby", "server/memory", "server/printable", "server/pubsub", "server/replica", "server/resp", "server/secure", "server/topology", "server/tracking"},
+	"server":                                {"fsm", "fsm/acl", "fsm/reply", "internal/bytesize", "internal/model", "redlockcompat", "server/audit", "server/console", "server/lobby", "server/memory", "server/printable", "server/pubsub", "server/replica", "server/resp", "server/secure", "server/topology", "server/tracking"},
 	"server/audit":                          {},
 	"server/console":                        {"fsm", "fsm/acl", "fsm/reply", "internal/bytesize", "internal/model", "server/audit", "server/memory", "server/printable", "server/pubsub", "server/replica", "server/secure"},
 	"server/direct":                         {},

@@ -147,6 +147,8 @@ func TestValuesBecomeSettings(t *testing.T) {
 		{"leaderPriority: [0, 100]", "LEADER_PRIORITY", "redfence-0=0,redfence-1=100"},
 		{"settings: {maxclients: 1000000}", "MAXCLIENTS", "1000000"},
 		{"settings: {token-floor: 9007199254740000}", "TOKEN_FLOOR", "9007199254740000"},
+		{"settings: {reply-memory: 512Mi}", "REPLY_MEMORY", "512Mi"},
+		{"settings: {snapshot-bytes: 1.5 GiB}", "SNAPSHOT_BYTES", "1.5 GiB"},
 		{"settings: {pprof: false}", "PPROF", "false"},
 		{`settings: {sentinel-name: "a\"b: $(REDFENCE_PASSWORD)"}`, "SENTINEL_NAME", `a"b: $$(REDFENCE_PASSWORD)`},
 		{"\ufeffnodes: 5\r\n\r\nseats: 5\r\n", "SEATS", ":6381,:6382,:6383,:6384,:6385"},
