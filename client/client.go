@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,9 +14,14 @@ import (
 
 // Options configures a [Client]. Only Addresses is required.
 type Options struct {
-	// Addresses lists the shared ports (6379 by default) of one or more nodes, as "host:port"
-	// or "unix:/path". The client uses the first address until it fails, then the next. Seat
-	// ports (6381 to 6383 by default) must not be listed.
+	// Addresses lists the shared ports (6379 by default) of one or more nodes, as "host",
+	// "host:port", "unix:/path" or "redis://[user:password@]host[:port][/db]". An entry may
+	// list several hosts or URLs, separated by commas. The client uses the first address until
+	// it fails, then the next. Seat ports (6381 to 6383 by default) must not be listed.
+	//
+	// A URL sets Username, Password and DB for all nodes, and must not contradict these fields
+	// or another URL. Special characters in its user and password must be percent-encoded.
+	// "rediss://" and "tls://host:port" turn TLS on, with the system's CAs if TLS is nil.
 	//
 	// A host name stands for all of its IP addresses, so one name can list the whole cluster. It is
 	// resolved again after a failure, and every 10 seconds while the client sends requests. While
@@ -29,15 +33,15 @@ type Options struct {
 	// ignored, and the client acts as the user of its TLS certificate or as the default
 	// user.
 	Username, Password string
-	// TLS configures TLS for all connections. If nil, TLS is not used. Without a ServerName, a
-	// node's certificate must be valid for the host in Addresses.
+	// TLS configures TLS for all connections. If nil, TLS is used only if Addresses ask for it.
+	// Without a ServerName, a node's certificate must be valid for the host in Addresses.
 	TLS *tls.Config
 	// DB is the number of the database that contains the locks.
 	DB int
 	// Dial, if not nil, opens each connection in place of the default dialer. It is
-	// responsible for TLS, and Addresses may then have any form that it accepts. The
-	// client resolves no names then, so each address counts as one node. ctx ends after 3 seconds
-	// at the latest.
+	// responsible for TLS, and Addresses may then have any form that it accepts; only
+	// Redis URLs are still parsed. The client resolves no names then, so each address counts as
+	// one node. ctx ends after 3 seconds at the latest.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
@@ -67,16 +71,15 @@ type Client struct {
 // shorthand for [Open] with only [Options.Addresses] set.
 func New(addresses ...string) (*Client, error) { return Open(Options{Addresses: addresses}) }
 
-// Open returns a Client configured by o. It returns an error if o has no address or a
-// malformed one. Open doesn't connect: connections are opened on first use.
+// Open returns a Client configured by o. It returns an error if o has no address, a
+// malformed one, or a URL that contradicts another option. Open doesn't connect: connections
+// are opened on first use.
 func Open(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
 		return nil, errors.New("client: no address of a node was given")
 	}
-	for _, addr := range o.Addresses {
-		if err := checkAddress(addr); err != nil && o.Dial == nil {
-			return nil, fmt.Errorf("client: %q is no address of a node: %w", addr, err)
-		}
+	if err := o.parseAddresses(); err != nil {
+		return nil, fmt.Errorf("client: %w", err)
 	}
 	c := &Client{
 		opt: o, now: uptime.Elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,
@@ -88,22 +91,6 @@ func Open(o Options) (*Client, error) {
 	c.life, c.end = context.WithCancelCause(context.Background())
 	c.nodes = newNodeList(c)
 	return c, nil
-}
-
-// checkAddress rejects an address that can never be dialed. The client would retry it
-// forever.
-func checkAddress(addr string) error {
-	if path, unix := strings.CutPrefix(addr, "unix:"); unix {
-		if path == "" {
-			return errors.New("there is no path")
-		}
-		return nil
-	}
-	_, port, err := net.SplitHostPort(addr)
-	if err == nil && port == "" {
-		err = errors.New("there is no port")
-	}
-	return err
 }
 
 // Close closes the client. Pending calls return [ErrClosed], renewal stops, and the

@@ -399,7 +399,7 @@ func TestOptionsThatMakeNoSense(t *testing.T) {
 			t.Errorf("%d requests were sent", n)
 		}
 	})
-	for _, addrs := range [][]string{{}, {""}, {"unix:"}, {"localhost"}, {"h:1", "h:"}, {"redis://h:1"}} {
+	for _, addrs := range [][]string{{}, {""}, {"unix:"}, {"6379"}, {"h:1", "h:"}, {"http://h:1"}} {
 		if _, err := New(addrs...); err == nil {
 			t.Errorf("New(%q) was not refused", addrs)
 		}
