@@ -177,7 +177,7 @@ var rows = []row{
 			warn:  0.8, alarm: 0.95, queries: []query{{`redfence_connections{$nodes} / redfence_connections_max{$nodes}`, "{{instance}}"}},
 		},
 		{
-			title: "Processor", about: "Processors that each process keeps busy.", page: "performance.md", unit: "short",
+			title: "CPU", about: "Processors that each process keeps busy.", page: "performance.md", unit: "short",
 			width: thirdWidth,
 			queries: []query{{
 				`rate(process_cpu_seconds_total{$nodes}[$__rate_interval]) and on (job, instance) redfence_build_info`,
