@@ -26,6 +26,7 @@ type call struct {
 	// admitted: the memory limit was checked for the whole MULTI: see State.isFull.
 	admitted   bool
 	timed      bool   // a script has called TIME
+	outsideLog bool   // it is a Read, whose reply may differ between replicas
 	grant      int64  // see Answer.Grant
 	cost       int64  // see Answer.Cost
 	hits       uint32 // see Answer.Hits

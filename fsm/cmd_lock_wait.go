@@ -265,12 +265,16 @@ func (c *call) waitersInfo(name string) []reply.Value {
 		n = q.Len()
 		q.Scan(func(_ uint64, w *waiter) bool {
 			c.Visit(1)
-			list = append(list, reply.Pairs(
+			info := []reply.Value{
 				reply.String("owner"), c.ownerText(ownerOfWait(w)),
 				reply.String("client-name"), reply.String(w.client.Name),
 				reply.String("client-addr"), reply.String(w.client.Addr),
 				reply.String("node"), reply.String(w.client.Node),
-			))
+			}
+			if c.outsideLog && w.timed {
+				info = append(info, reply.String("waited-ms"), reply.Integer((c.now-w.since)/1000))
+			}
+			list = append(list, reply.Pairs(info...))
 			return len(list) < WaitersShown && c.shownBytes < TextsShown && !c.Exhausted()
 		})
 	}

@@ -39,6 +39,9 @@ var (
 	errUnknownScript = reply.Err(command.UnknownInScript)
 	errScriptArity   = reply.Err("ERR Wrong number of args calling Redis command from script")
 	errNotInScript   = reply.Err("ERR This Redis command is not allowed from script")
+	// A script can store this text, so changing it needs a new entry version.
+	errDebugInScript = reply.Err("ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", " +
+		"you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.")
 	errExecCost      = limited("ERR the scripts of this MULTI exceeded their budget of %d instructions together, nothing was changed", ExecInstructionsMax)
 	errTooFar        = reply.Err("ERR the command visits more elements than one command, script or MULTI may, nothing was changed")
 	errNoOwner       = reply.Err("ERR the owner of a lock must not be empty")

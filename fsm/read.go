@@ -33,6 +33,7 @@ func (s *State) ReadWithin(cmd *Command, client *Client, at At, steps int) (a An
 	var c call
 	c.reset(s, s.db(cmd.Space, cmd.DB), client)
 	c.spec, c.args, c.now, c.wall, c.StepsMax = spec, cmd.Args, shown.now, shown.wall, min(steps, KeysStepsMax)
+	c.outsideLog = true
 	if c.db == nil {
 		return Answer{Value: errNoSuchSeat}, true
 	}

@@ -102,6 +102,8 @@ func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
 	switch {
 	case spec == nil || strings.HasPrefix(name, "_") || strings.Contains(name, "|"):
 		return errUnknownScript
+	case name == "debug":
+		return errDebugInScript
 	case spec.Where == Absent:
 		return reply.Err(spec.Text) // which says why
 	case !r.inner.s.arityFits(spec, len(args)):

@@ -45,6 +45,9 @@ type waiter struct {
 	args      []string
 	client    Client
 	want      want
+	// since is the lease clock at its arrival, if timed is set. A snapshot has neither, so no entry's effect or reply may depend on them.
+	since int64
+	timed bool
 }
 
 // want says what a blocking command waits for.
@@ -265,7 +268,7 @@ func newWaiter(spec *row, args []string, client *Client) *waiter {
 // enqueue adds w to the waiters.
 func (s *State) enqueue(w *waiter) {
 	s.waiters.arrivals++
-	w.arrival = s.waiters.arrivals
+	w.arrival, w.since, w.timed = s.waiters.arrivals, s.clock.now, true
 	s.waiters.add(w)
 	s.producersByID[w.producer].waiting.Set(w.requestID, w)
 }

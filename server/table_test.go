@@ -41,9 +41,7 @@ func TestAbsentCommandsAreRefused(t *testing.T) {
 			t.Errorf("%s: %q", spec.Name, got)
 		}
 	}
-	p.want("DEBUG SLEEP 1", "-ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", "+
-		"you can run it from a local connection, otherwise you need to set this option in the configuration file, "+
-		"and then restart the server.\r\n")
+	p.want("DEBUG SLEEP 1", "-ERR DEBUG command not allowed. Redfence doesn't implement it, and no setting enables it.\r\n")
 	p.want("PING", "+PONG\r\n")
 }
 

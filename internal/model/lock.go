@@ -29,7 +29,12 @@ const (
 )
 
 // Client describes the client that holds a lock or waits for it.
-type Client struct{ Owner, Name, Addr, Library, Node, User string }
+type Client struct {
+	Owner, Name, Addr, Library, Node, User string
+
+	Waited    time.Duration // in the queue, if HasWaited is set
+	HasWaited bool          // false for a holder, and for a waiter that the leader knows only from a snapshot
+}
 
 // Grant is one holder of a lock, or the vote of one seat.
 type Grant struct {
@@ -105,6 +110,7 @@ func parseClient(v reply.Value) Client {
 	return Client{
 		Owner: field(v, "owner").Str, Name: field(v, "client-name").Str, Addr: field(v, "client-addr").Str,
 		Library: field(v, "client-library").Str, Node: field(v, "node").Str, User: field(v, "user").Str,
+		Waited: millis(field(v, "waited-ms")), HasWaited: !field(v, "waited-ms").IsNull(),
 	}
 }
 

@@ -39,9 +39,7 @@ func absentOf(all []absence) []Spec {
 	rows := []Spec{{
 		Name: "debug", Arity: -2, Flags: Admin | NoScript | Loading, Group: "server",
 		Summary: "Refused as Redis refuses it by default.",
-		Text: "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", " +
-			"you can run it from a local connection, otherwise you need to set this option " +
-			"in the configuration file, and then restart the server.",
+		Text:    "ERR DEBUG command not allowed. Redfence doesn't implement it, and no setting enables it.",
 	}}
 	for _, a := range all {
 		for _, name := range strings.Fields(a.names) {

@@ -1,0 +1,41 @@
+package fsm
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestWaitedTimeStaysOutOfEntries checks that a read shows how long a client has waited, and that an entry doesn't: a replica that was
+// restored from a snapshot doesn't know it.
+func TestWaitedTimeStaysOutOfEntries(t *testing.T) {
+	m := newMachine(t, 0)
+	m.do("set door alice px 60000")
+	m.pass(time.Second)
+	b := m.batch("lock.acquire door bob 1000 wait 60000")
+	b.Commands[0].RequestID = 1
+	m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+	m.pass(3 * time.Second)
+	read := func(s *State) string {
+		return spelled(s.Read(&Command{Args: []string{"lock.info", "door"}}, &Client{}, At{Now: m.now}).Value)
+	}
+	if got := read(m.state); !strings.Contains(got, `"waited-ms", 3000`) {
+		t.Errorf("a read: %s", got)
+	}
+	for _, got := range []string{spelled(m.do("lock.info door")), read(restored(t, m.state))} {
+		if !strings.Contains(got, "bob") || strings.Contains(got, "waited-ms") {
+			t.Errorf("want the waiter without a time: %s", got)
+		}
+	}
+}
+
+// TestDebugInScriptKeepsItsError checks that a script gets the same error as on nodes of older releases.
+func TestDebugInScriptKeepsItsError(t *testing.T) {
+	m := newMachine(t, 0)
+	b := m.batch("eval script 0")
+	b.Commands[0].Args[1] = "return redis.call('set', 'k', redis.pcall('debug', 'sleep').err)"
+	m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+	if got := m.do("get k").Str; !strings.Contains(got, "enable-debug-command") {
+		t.Errorf("the script has stored %q", got)
+	}
+}
