@@ -47,7 +47,7 @@ func asOne(read func(*reading) bool) func(*reading) float64 {
 }
 
 var gauges = []plainMetric{
-	{"redfence_is_leader", "1 on the node that leads.", asOne(func(r *reading) bool { return r.status.Role == replica.RoleLeader })},
+	{"redfence_is_leader", "1 on the leader.", asOne(func(r *reading) bool { return r.status.Role == replica.RoleLeader })},
 	{"redfence_has_leader", "1 while this node knows a leader.", asOne(func(r *reading) bool { return r.status.Leader != "" })},
 	{"redfence_ready", "1 while this node can serve, and /readyz answers 200.", asOne(func(r *reading) bool { return r.server.ready(context.Background()) == nil })},
 	{"redfence_loading", "1 while this node replays or restores.", asOne(func(r *reading) bool { return r.server.backend.Loading() })},
@@ -59,29 +59,29 @@ var gauges = []plainMetric{
 	{"redfence_tokens", "The last fencing token given.", asFloat(func(r *reading) uint64 { return r.status.Tokens })},
 	{"redfence_records_bytes", "Memory of the records, as the memory limit counts it.", asFloat(func(r *reading) int64 { return r.status.Memory })},
 	{"redfence_records_bytes_max", "This node's --maxmemory, which applies while it leads; 0 for no limit.", asFloat(func(r *reading) uint64 { return r.server.cfg.MemoryMax })},
-	{"redfence_keys_without_lease", "Keys that stay until somebody deletes them.", asFloat(func(r *reading) int { return countUnleased(r.status.Counts) })},
+	{"redfence_keys_without_lease", "Keys without an expiry.", asFloat(func(r *reading) int { return countUnleased(r.status.Counts) })},
 	{"redfence_lease_clock_seconds", "The lease clock.", func(r *reading) float64 { return float64(r.status.LeaseNow) / 1e6 }},
-	{"redfence_disk_busy_seconds", "How long the longest write to the log that still runs has run.", func(r *reading) float64 { return r.status.DiskBusy.Seconds() }},
+	{"redfence_disk_busy_seconds", "Duration of the longest write to the log that is still in progress.", func(r *reading) float64 { return r.status.DiskBusy.Seconds() }},
 	{"redfence_queue_commands", "Commands of this node that wait for an answer.", asFloat(func(r *reading) int64 { return r.stats.QueueCommands.Load() })},
 	{"redfence_queue_bytes", "Bytes of the commands that wait.", asFloat(func(r *reading) int64 { return r.stats.QueueBytes.Load() })},
 	{"redfence_connections", "Open client connections.", asFloat(func(r *reading) int { return r.server.sessionCount() })},
-	{"redfence_connections_max", "How many client connections there may be.", asFloat(func(r *reading) int { return r.server.settings.maxClients() })},
+	{"redfence_connections_max", "Maximum number of client connections.", asFloat(func(r *reading) int { return r.server.settings.maxClients() })},
 	{"redfence_blocked_connections", "Connections of this node whose command waits.", asFloat(func(r *reading) int64 { return r.server.blocked.Load() })},
-	{"redfence_waiters", "Commands of all nodes that wait for something to take.", asFloat(func(r *reading) int { return r.status.Waiting })},
-	{"redfence_listeners", "Connections that listen to channels.", asFloat(func(r *reading) int { return len(r.server.subscribers()) })},
+	{"redfence_waiters", "Commands of all nodes that wait for a lock or for an element of a list or sorted set.", asFloat(func(r *reading) int { return r.status.Waiting })},
+	{"redfence_listeners", "Connections that are subscribed to channels.", asFloat(func(r *reading) int { return len(r.server.subscribers()) })},
 	{"redfence_output_held_bytes", "Messages that wait for clients to read them.", asFloat(func(r *reading) int64 { return r.server.totals.OutputHeld.Load() })},
-	{"redfence_replies_held_bytes", "Replies that are made and not yet written; --reply-memory bounds them.", asFloat(func(r *reading) int64 { return r.server.backend.Replies().Used() })},
-	{"redfence_input_held_bytes", "What clients make the node keep: unfinished commands, transactions, watched keys, channels.", asFloat(func(r *reading) int64 { return r.server.totals.InputHeld.Load() })},
+	{"redfence_replies_held_bytes", "Replies that are not yet written; --reply-memory bounds them.", asFloat(func(r *reading) int64 { return r.server.backend.Replies().Used() })},
+	{"redfence_input_held_bytes", "Memory held for clients: unfinished commands, transactions, watched keys, channels.", asFloat(func(r *reading) int64 { return r.server.totals.InputHeld.Load() })},
 }
 
 var counters = []plainMetric{
-	{"redfence_lost_time_seconds_total", "Time by which leases became longer because the leading process stood still.", func(r *reading) float64 { return r.status.LostTime.Seconds() }},
+	{"redfence_lost_time_seconds_total", "Time by which leases became longer because the leader's process was paused.", func(r *reading) float64 { return r.status.LostTime.Seconds() }},
 	{"redfence_leaderless_seconds_total", "Time in which no leader served this node, so that its clients waited.", func(r *reading) float64 { return float64(r.stats.LeaderlessMicros.Load()) / 1e6 }},
 	{"redfence_entries_proposed_total", "Entries proposed by this node.", asFloat(func(r *reading) uint64 { return r.stats.EntriesProposed.Load() })},
 	{"redfence_proposed_bytes_total", "Bytes of the entries proposed by this node.", asFloat(func(r *reading) uint64 { return r.stats.BytesProposed.Load() })},
 	{"redfence_commands_proposed_total", "Commands in the entries proposed by this node.", asFloat(func(r *reading) uint64 { return r.stats.CommandsProposed.Load() })},
 	{"redfence_checkpoints_total", "Entries that only moved the lease clock.", asFloat(func(r *reading) uint64 { return r.stats.Checkpoints.Load() })},
-	{"redfence_expiry_entries_total", "Entries proposed because a lease had run out.", asFloat(func(r *reading) uint64 { return r.stats.Expiries.Load() })},
+	{"redfence_expiry_entries_total", "Entries proposed because a lease had expired.", asFloat(func(r *reading) uint64 { return r.stats.Expiries.Load() })},
 	{"redfence_entries_applied_total", "Entries applied.", asFloat(func(r *reading) uint64 { return r.stats.EntriesApplied.Load() })},
 	{"redfence_applied_bytes_total", "Bytes of the entries applied.", asFloat(func(r *reading) uint64 { return r.stats.BytesApplied.Load() })},
 	{"redfence_batches_sent_total", "Batches sent to the leader, resent ones included.", asFloat(func(r *reading) uint64 { return r.stats.BatchesSent.Load() })},
@@ -90,7 +90,7 @@ var counters = []plainMetric{
 	{"redfence_batches_forwarded_total", "Batches received from other nodes.", asFloat(func(r *reading) uint64 { return r.stats.BatchesForwarded.Load() })},
 	{"redfence_reads_local_total", "Reads that this node answered from its state machine as the leader.", asFloat(func(r *reading) uint64 { return r.stats.ReadsLocal.Load() })},
 	{"redfence_reads_forwarded_total", "Reads sent to the leader.", asFloat(func(r *reading) uint64 { return r.stats.ReadsForwarded.Load() })},
-	{"redfence_read_rounds_total", "Confirmations asked of a majority for reads.", asFloat(func(r *reading) uint64 { return r.stats.ReadRounds.Load() })},
+	{"redfence_read_rounds_total", "Quorum confirmations (ReadIndex rounds) for reads.", asFloat(func(r *reading) uint64 { return r.stats.ReadRounds.Load() })},
 	{"redfence_no_leader_total", "Commands answered with CLUSTERDOWN.", asFloat(func(r *reading) uint64 { return r.stats.NoLeader.Load() })},
 	{"redfence_unknown_outcomes_total", "Commands answered with an unknown outcome.", asFloat(func(r *reading) uint64 { return r.stats.UnknownOutcomes.Load() })},
 	{"redfence_too_busy_total", "Commands refused because too many waited.", asFloat(func(r *reading) uint64 { return r.stats.TooBusy.Load() })},
@@ -110,9 +110,9 @@ var counters = []plainMetric{
 		return s.deniedCommands.Load() + s.deniedKeys.Load() + s.deniedChannels.Load()
 	})},
 	{"redfence_auth_failures_total", "Wrong passwords.", asFloat(func(r *reading) int64 { return r.server.stats.authFailures.Load() })},
-	{"redfence_late_grants_total", "Grants that had run out before they could be answered.", asFloat(func(r *reading) int64 { return r.server.stats.lateGrants.Load() })},
-	{"redfence_messages_total", "Messages handed to listeners.", asFloat(func(r *reading) int64 { return r.server.broker.Delivered.Load() })},
-	{"redfence_messages_dropped_total", "Messages for listeners that were too far behind and were closed.", asFloat(func(r *reading) int64 { return r.server.broker.Dropped.Load() })},
+	{"redfence_late_grants_total", "Grants that had expired before they could be answered.", asFloat(func(r *reading) int64 { return r.server.stats.lateGrants.Load() })},
+	{"redfence_messages_total", "Messages delivered to subscribers.", asFloat(func(r *reading) int64 { return r.server.broker.Delivered.Load() })},
+	{"redfence_messages_dropped_total", "Messages dropped for subscribers that were too slow and were disconnected.", asFloat(func(r *reading) int64 { return r.server.broker.Dropped.Load() })},
 	{"redfence_input_bytes_total", "Bytes read from clients.", asFloat(func(r *reading) int64 { return r.server.totals.BytesRead.Load() })},
 	{"redfence_output_bytes_total", "Bytes written to clients.", asFloat(func(r *reading) int64 { return r.server.totals.BytesWritten.Load() })},
 }
@@ -129,9 +129,9 @@ var histograms = []struct {
 
 // Metrics with labels.
 var (
-	locksMetric       = metric{"redfence_locks", "gauge", "port", "Keys of each kind of port."}
+	locksMetric       = metric{"redfence_locks", "gauge", "port", "Keys by port: shared, seat 1, seat 2 and so on."}
 	lagMetric         = metric{"redfence_member_lag_entries", "gauge", "node", "How many entries a member is behind; only the leader knows."}
-	lockEventsMetric  = metric{"redfence_lock_events_total", "counter", "event", "What happened to locks, as LOCK.WATCH tells it: grant, release, expire and others. Each node counts those of the whole cluster."}
+	lockEventsMetric  = metric{"redfence_lock_events_total", "counter", "event", "Lock events, as LOCK.WATCH reports them: grant, release, expire and others. Each node counts those of the whole cluster."}
 	commandsMetric    = metric{"redfence_commands_total", "counter", "command", "Commands executed."}
 	failuresMetric    = metric{"redfence_command_failures_total", "counter", "command", "Commands answered with an error, refused ones included."}
 	errorsMetric      = metric{"redfence_errors_total", "counter", "word", "Errors answered, by their first word."}
@@ -145,13 +145,28 @@ var (
 	diskSizeMetric = metric{"redfence_disk_size_bytes", "gauge", "", "Size of the file system of the data directory."}
 )
 
-// Labelled returns the metrics that a node shows only once it has a label for them, for the
-// page that lists all metrics.
+// optionalMetrics are those that a node shows only once it has a value for them.
+var optionalMetrics = []metric{
+	locksMetric, lagMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
+	userMemoryMetric, userMaxMemoryMetric, userConnectionsMetric, userMaxClientsMetric, diskFreeMetric, diskSizeMetric,
+}
+
+// Labelled calls tell for each metric that a node shows only once it has a value for it. It is for the page that lists all metrics.
 func Labelled(tell func(name, kind, help string)) {
-	for _, m := range []metric{locksMetric, lagMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
-		userMemoryMetric, userMaxMemoryMetric, userConnectionsMetric, userMaxClientsMetric, diskFreeMetric, diskSizeMetric} {
+	for _, m := range optionalMetrics {
 		tell(m.name, m.kind, m.help)
 	}
+}
+
+// MetricLabels returns the label names of the metrics of Labelled, by metric name.
+func MetricLabels() map[string][]string {
+	labels := map[string][]string{}
+	for _, m := range optionalMetrics {
+		if m.labels != "" {
+			labels[m.name] = strings.Split(m.labels, ",")
+		}
+	}
+	return labels
 }
 
 // collector reads all counters when /metrics is requested.

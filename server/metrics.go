@@ -24,7 +24,7 @@ type metrics struct {
 const (
 	runSecondsHelp  = "Time from sending a pipeline's commands to the state machine until their replies."
 	runCommandsHelp = "Commands that a pipeline sent to the state machine together."
-	lockWaitHelp    = "How long commands waited in line for a lock, until they got it or gave up. The node that the client uses counts it."
+	lockWaitHelp    = "Time that commands waited in a lock's queue, until they acquired it or gave up. The client's node counts it."
 )
 
 func newMetrics(s *Server) *metrics {

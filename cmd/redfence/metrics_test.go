@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"regexp"
 	"sort"
 	"strings"
 	"testing"
@@ -41,8 +43,11 @@ func TestMetricsPage(t *testing.T) {
 	page(t, "metrics.md", metricsPage(t, string(text)))
 }
 
+// labelName matches a label of a sample. The group is its name.
+var labelName = regexp.MustCompile(`(\w+)="[^"]*"`)
+
 func metricsPage(t *testing.T, text string) string {
-	help, kind := map[string]string{}, map[string]string{}
+	help, kind, labels := map[string]string{}, map[string]string{}, map[string][]string{}
 	for line := range strings.Lines(text) {
 		if rest, ok := strings.CutPrefix(line, "# HELP "); ok {
 			name, what, _ := strings.Cut(strings.TrimSpace(rest), " ")
@@ -52,8 +57,15 @@ func metricsPage(t *testing.T, text string) string {
 			name, what, _ := strings.Cut(strings.TrimSpace(rest), " ")
 			kind[name] = what
 		}
+		if name, rest, ok := strings.Cut(line, "{"); ok && kind[name] != "" {
+			labels[name] = nil
+			for _, m := range labelName.FindAllStringSubmatch(rest, -1) {
+				labels[name] = append(labels[name], m[1])
+			}
+		}
 	}
 	server.Labelled(func(name, ofKind, what string) { help[name], kind[name] = what, ofKind })
+	maps.Copy(labels, server.MetricLabels())
 	var names []string
 	raft := false
 	for name := range help {
@@ -71,14 +83,18 @@ func metricsPage(t *testing.T, text string) string {
 	var b strings.Builder
 	b.WriteString(`# Metrics
 
-` + "`/metrics`" + ` of a node has these, in Prometheus's format, and those of the Go runtime (` + "`go_*`" + `), the process (` + "`process_*`" + `)
-and the raft library (` + "`redfence_raft_*`" + `).
+` + "`/metrics`" + ` exposes these metrics in the Prometheus format, along with those of the Go runtime (` + "`go_*`" + `), the process (` + "`process_*`" + `)
+and the Raft library (` + "`redfence_raft_*`" + `).
 
-| metric | type | |
-| --- | --- | --- |
+| metric | type | labels | description |
+| --- | --- | --- | --- |
 `)
 	for _, name := range names {
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", name, kind[name], cell(help[name]))
+		list := ""
+		if len(labels[name]) > 0 {
+			list = "`" + strings.Join(labels[name], "`, `") + "`"
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, kind[name], list, cell(help[name]))
 	}
 	return b.String()
 }
