@@ -39,7 +39,7 @@ func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 // TestCommandsPage: docs/commands.md says what the command table says.
 func TestCommandsPage(t *testing.T) {
 	groups := map[string][]*fsm.Spec{}
-	var absent []*fsm.Spec
+	var absent, internal []*fsm.Spec
 	table := fsm.Table()
 	for i, s := range table {
 		// Rows are sorted, so a container's subcommands follow it: they are the commands.
@@ -47,6 +47,8 @@ func TestCommandsPage(t *testing.T) {
 		switch {
 		case s.Where == fsm.Absent:
 			absent = append(absent, s)
+		case strings.HasPrefix(s.Name, "_"):
+			internal = append(internal, s)
 		case !container:
 			groups[s.Group] = append(groups[s.Group], s)
 		}
@@ -59,22 +61,26 @@ func TestCommandsPage(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(`# Commands
 
-Names, arguments and replies are those of Redis where Redis has the command; [redis.md](redis.md) has the differences, [locks.md](locks.md)
-the lock commands. *Where* says what executes a command:
+Names, arguments and replies are those of Redis where Redis has the command. [redis.md](redis.md) lists the differences, and
+[locks.md](locks.md) describes the lock commands. *Where* says how a command is executed:
 
-- **log**: every replica, as an entry of the log
-- **read**: the leader, outside the log
-- **node**: the node that was asked, alone
+- **log**: on every replica, as an entry of the Raft log
+- **read**: on the leader, without a log entry
+- **node**: on the node that receives it
 
 `)
 	for _, name := range names {
-		fmt.Fprintf(&b, "## %s\n\n| command | where | since | |\n| --- | --- | --- | --- |\n", name)
+		fmt.Fprintf(&b, "## %s\n\n| command | where | since | description |\n| --- | --- | --- | --- |\n", name)
 		for _, s := range groups[name] {
 			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", cell(spelled(s)), where(s), s.Since, cell(s.Summary))
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString("## What Redis has and Redfence doesn't\n\nEach of these answers an error, and changes nothing.\n\n| command | answer |\n| --- | --- |\n")
+	b.WriteString("## Internal commands\n\nNodes write these to the Raft log. Clients can't send them.\n\n| command | description |\n| --- | --- |\n")
+	for _, s := range internal {
+		fmt.Fprintf(&b, "| `%s` | %s |\n", cell(spelled(s)), cell(s.Summary))
+	}
+	b.WriteString("\n## Unsupported Redis commands\n\nEach of these returns an error and changes nothing.\n\n| command | error |\n| --- | --- |\n")
 	for _, s := range absent {
 		text := s.Text
 		if text == "" {
@@ -108,25 +114,24 @@ func TestConfigPage(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(`# Settings of redfence serve
 
-Each setting is a flag, an environment variable, and a key of the YAML file that ` + "`--config`" + ` names. A flag overrides the
-environment, which overrides the file. An unknown key in the file is an error. ` + "`--print-config`" + ` writes the settings in force as
-such a file and ends.
+Each setting is a flag, an environment variable, and a key of the YAML file of ` + "`--config`" + `. A flag overrides the environment,
+which overrides the file. An unknown key in the file is an error. ` + "`--print-config`" + ` prints the effective settings as YAML and exits.
 
-Sizes are bytes or have a unit: kb, mb, gb. Times have a unit: ms, s, m, h. Separate several addresses by commas, or use a list in
-the file; ` + "`none`" + ` stands for no address, and for no file.
-
-| flag | variable | default | |
-| --- | --- | --- | --- |
+Sizes are bytes or have a unit, as in 64mb, 512Mi or 1GiB. Durations have a unit: ms, s, m, h. Separate several addresses with commas, or
+use a list in the file; ` + "`none`" + ` means no address or no file.
 `)
-	fs.VisitAll(func(f *pflag.Flag) {
-		value := "empty"
-		if f.DefValue != "" {
-			value = "`" + f.DefValue + "`"
+	for _, group := range settings.Groups(fs) {
+		fmt.Fprintf(&b, "\n## %s\n\n| flag | variable | default | description |\n| --- | --- | --- | --- |\n", group.Title)
+		for _, f := range group.Flags {
+			value := "empty"
+			if f.DefValue != "" {
+				value = "`" + f.DefValue + "`"
+			}
+			fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s |\n", f.Name, settings.VariableOf(f.Name), value, cell(f.Usage))
 		}
-		fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s |\n", f.Name, settings.VariableOf(f.Name), value, cell(f.Usage))
-	})
-	b.WriteString("\nThe clients' password has no flag, since every user of the machine can read arguments. Set `" + settings.PasswordVariable +
-		"`, or put it into the first line of the file that `--password-file` names. The cluster secret has `" + settings.ClusterSecretVariable +
+	}
+	b.WriteString("\n## Secrets\n\nThe clients' password has no flag, since every user of the machine can read arguments. Set `" + settings.PasswordVariable +
+		"`, or put it into the first line of `--password-file`. The cluster secret has `" + settings.ClusterSecretVariable +
 		"` and `--cluster-secret-file`.\n")
 	b.WriteString(strings.ReplaceAll(howValuesAreRead, "'", "`"))
 	page(t, "config.md", b.String())
@@ -140,19 +145,20 @@ Warnings go to the log, and for '--print-config' and the other commands to stand
 
 | written | result |
 | --- | --- |
-| an unknown 'REDFENCE_*' variable | a warning that names the nearest one. Commands other than 'serve' warn only if it resembles one of theirs. Those that Kubernetes sets for services get none |
+| an unknown 'REDFENCE_*' variable | a warning that names the nearest one. Commands other than 'serve' warn only if it resembles one of theirs. The service variables of Kubernetes cause no warning |
 | an empty variable | it overrides the file and the default, with a warning if that turns something off |
-| blanks, a line end or quotes around a value | they are removed |
-| blanks, a line end, a byte-order mark or quotes around a password | a warning; they stay part of the password, since clients may send them. A file loses its byte-order mark and line end |
-| blanks or a line end around a cluster secret | they are removed. Quotes, and a byte-order mark in the variable, stay with a warning |
+| spaces, a newline or quotes around a value | they are removed |
+| spaces, a newline, a byte-order mark or quotes around a password | a warning; they stay part of the password, since clients may send them. A file loses its byte-order mark and newline |
+| spaces or a newline around a cluster secret | they are removed. Quotes, and a byte-order mark in the variable, stay with a warning |
 | 'off', 'no', 'false', 'null' | as 'none' for addresses, '--unix-socket' and '--audit-log'; an error for other paths |
 | 'stdout', '-', 'stderr' | that stream for '--audit-log'; an error for other paths. './stdout' is a file |
 | '0', '1' or another number as a path | a file or directory of that name |
 | '~/' in a path | the home directory. '$HOME' and other variables are an error |
 | such a path that exists literally, as a directory named '~' | it is used as written, with a warning |
-| 'yes', 'on', 'no', 'off' for a switch | true and false. On the command line write '--pprof=false': '--pprof false' is an error |
+| 'yes', 'on', 'no', 'off' for a boolean | true and false. On the command line write '--pprof=false': '--pprof false' is an error |
 | '010' | ten |
-| 'k', 'm', 'g' after a size | powers of 1000, as in Redis; 'kb', 'mb' and 'gb' are powers of 1024 |
+| 'k', 'm', 'g', 't' after a size, in any letter case | powers of 1000, as in Redis. 'kb', 'Ki', 'KiB' and their larger forms are powers of 1024. '1.5Gi' is valid |
+| a directive of redis.conf, such as 'requirepass', as a flag or key; a whole redis.conf | an error that names the counterpart of each directive |
 | a flag where a value belongs, as in '--data-dir --insecure' | an error |
 | a flag twice | the last one counts, with a warning for a list. A key twice in the file is an error |
 `

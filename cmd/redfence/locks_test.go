@@ -251,13 +251,13 @@ func TestExplanations(t *testing.T) {
 	}
 	for name, want := range map[string][]string{
 		"none":     {"none is free: nobody holds it"},
-		"door":     {"door is held by alice.", "LOCK.BREAK door"},
+		"door":     {"door is held by alice.", "redfence break --token "},
 		"value":    {"value has the value text without a lease", "only when somebody releases or deletes it"},
 		"named":    {"named has the value text without a lease", "\n  owner  text\n"},
-		"list":     {"list is a list, no lock", "DEL list"},
-		"hash":     {"hash is a hash, no lock"},
+		"list":     {"list is a list, not a lock", "DEL list"},
+		"hash":     {"hash is a hash, not a lock"},
 		"redisson": {"as Redisson keeps its locks", "it is free at"},
-		"half":     {"1 of 2 permits are taken, and 1 can be had at once"},
+		"half":     {"1 of 2 permits are taken, 1 free"},
 		"full":     {"1 of 1 permits are taken."},
 		"read":     {"read is read-locked by 2 clients", "  a\n", "  b\n"},
 		"again":    {"again is held by a.", "2: it is re-entrant"},
@@ -302,7 +302,7 @@ func TestTopRefreshes(t *testing.T) {
 	l.do(t, "set door alice px 60000")
 	r.waitFor("door ")
 	l.cluster.StopLeader()
-	r.waitFor("Asking again; Ctrl-C ends it.")
+	r.waitFor("Retrying; press q or Ctrl-C to exit.")
 	if status := r.end(); status != exit.OK {
 		t.Errorf("status %d after Ctrl-C", status)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -17,13 +18,15 @@ import (
 // terminalRun is a command that runs in a terminal of its own.
 type terminalRun struct {
 	t      *testing.T
+	screen *os.File // writing to it types keys
+	tty    *os.File
 	mu     sync.Mutex
 	text   bytes.Buffer // all that was written to the terminal
 	cancel context.CancelFunc
 	ended  chan int
 }
 
-// runInTerminal starts a command whose output is a terminal of a size.
+// runInTerminal starts a command whose input and output are a terminal of a size.
 func runInTerminal(t *testing.T, columns, lines uint16, args ...string) *terminalRun {
 	t.Helper()
 	t.Setenv("TERM", "xterm")
@@ -36,10 +39,10 @@ func runInTerminal(t *testing.T, columns, lines uint16, args ...string) *termina
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	r := &terminalRun{t: t, cancel: cancel, ended: make(chan int, 1)}
+	r := &terminalRun{t: t, screen: screen, tty: tty, cancel: cancel, ended: make(chan int, 1)}
 	go func() { _, _ = io.Copy(r, screen) }()
 	go func() {
-		r.ended <- cli.Run(ctx, version, args, strings.NewReader(""), tty, tty)
+		r.ended <- cli.Run(ctx, version, args, tty, tty, tty)
 	}()
 	t.Cleanup(func() {
 		cancel()
@@ -77,6 +80,20 @@ func (r *terminalRun) waitFor(want string) {
 func (r *terminalRun) end() int {
 	r.t.Helper()
 	r.cancel()
+	return r.wait()
+}
+
+// press types keys.
+func (r *terminalRun) press(keys string) {
+	r.t.Helper()
+	if _, err := r.screen.WriteString(keys); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// wait returns the exit status of the command.
+func (r *terminalRun) wait() int {
+	r.t.Helper()
 	select {
 	case status := <-r.ended:
 		return status

@@ -183,8 +183,7 @@ func hostPort(text string) (string, error) {
 }
 
 // credentials matches the scheme and the credentials of a URL.
-var credentials = regexp.MustCompile(`(?i)\b((?:rediss?|valkeys?|tls|tcp|unix)://).*@`)
+var credentials = regexp.MustCompile(`(?i)\b((?:rediss?|valkeys?|tls|tcp|unix)://)[^\s\[]\S*@`)
 
-// Redact returns a message with the credentials of its URLs replaced. It is for messages that quote arbitrary input, and errs on the side
-// of removing too much.
+// Redact returns a message with the credentials of its URLs replaced. It is for messages that quote arbitrary input.
 func Redact(message string) string { return credentials.ReplaceAllString(message, "${1}xxxxx@") }

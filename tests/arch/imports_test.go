@@ -75,7 +75,7 @@ var mayImport = map[string][]string{
 	"server/redfencetest":                   {"fsm", "fsm/reply", "internal/address", "internal/model", "server/node", "server/replica"},
 
 	"cmd/redfence":     {cmd + "cli", cmd + "exit", cmd + "supervisor"},
-	cmd + "cli":        {cmd, "server/printable"},
+	cmd + "cli":        {cmd, "internal/redisurl", "server/printable"},
 	cmd + "demo":       {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "serve", cmd + "settings", cmd + "terminal", "client", "server/node"},
 	cmd + "compare":    {cmd + "exit", cmd + "serve", cmd + "settings", cmd + "terminal", "redlockcompat/compare", "server/node", "server/replica"},
 	cmd + "serve":      {cmd + "exit", cmd + "logqueue", cmd + "settings", cmd + "terminal", "internal/address", "internal/bytesize", "internal/model", "server/node", "server/procs"},
@@ -83,7 +83,7 @@ var mayImport = map[string][]string{
 	cmd + "locks":      {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "fsm/acl", "internal/bytesize", "internal/model", "server/printable"},
 	cmd + "cluster":    {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "internal/address", "internal/model", "server/node", "server/replica"},
 	cmd + "backup":     {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "internal/model", "server/node", "server/replica"},
-	cmd + "operator":   {cmd + "exit", cmd + "settings", cmd + "terminal", "fsm", "fsm/reply", "internal/address", "server/secure"},
+	cmd + "operator":   {cmd + "exit", cmd + "settings", cmd + "terminal", "fsm", "fsm/reply", "internal/address", "internal/redisurl", "server/secure"},
 	cmd + "settings":   {cmd + "exit", cmd + "terminal", "internal/address", "internal/bytesize", "server", "server/node", "server/printable", "server/replica", "server/secure"},
 	cmd + "supervisor": {"internal/uptime"},
 	cmd + "exit":       {},

@@ -27,22 +27,24 @@ func NewBackup() *cobra.Command {
 	var keep int
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Write everything that a cluster holds to a file",
-		Long: `Write all that a running cluster holds to a file: keys, locks and their leases,
-sessions, scripts and the last fencing token. Any node can be asked; everything
-that was acknowledged before is in it. The file gets its name when it is whole; with -
-in its place the backup goes to standard output, and only status 0 says that it is whole.
+		Short: "Write a backup of a running cluster",
+		Long: `Write the state of a running cluster to a file: keys, locks and their leases, sessions, scripts and
+the last fencing token. Any node can serve the backup, which includes every acknowledged write. FILE
+appears only when it is complete. With - as FILE the backup goes to standard output, and only exit
+status 0 shows that it is complete.
 
-With --keep FILE is a directory. Each backup is named after its time in UTC, and the
-oldest ones are removed once it is complete. Give each cluster its own directory.
+With --keep, FILE is a directory. Each backup is named after its time in UTC, and the oldest ones
+are removed once it is complete. Give each cluster its own directory.
 
-redfence restore makes a new cluster of it.`,
+redfence restore creates a new cluster from a backup.`,
+		Example: `  redfence backup redfence.backup
+  redfence backup /var/backups/redfence --keep 7`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, stop := exit.OnSignal(cmd.Context())
 			defer stop()
 			if args[0] == "-" && asJSON {
-				return exit.Usagef("--json and - exclude one another: both go to standard output")
+				return exit.Usagef("--json and - are mutually exclusive: both write to standard output")
 			}
 			file := args[0]
 			if cmd.Flags().Changed("keep") {
@@ -88,7 +90,7 @@ func (w *progressWriter) Write(b []byte) (int, error) {
 // save writes a backup beside the file, and gives it the file's name when it is whole.
 func save(ctx context.Context, o *operator.Target, file string, got io.Writer) (size int64, err error) {
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
-		return 0, fmt.Errorf("%s is there and is no regular file", file)
+		return 0, fmt.Errorf("%s exists and is not a regular file", file)
 	}
 	if real, err := filepath.EvalSymlinks(file); err == nil {
 		file = real
@@ -100,7 +102,7 @@ func save(ctx context.Context, o *operator.Target, file string, got io.Writer) (
 	defer client.Close()
 	f, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".*")
 	if errors.Is(err, os.ErrNotExist) {
-		return 0, fmt.Errorf("there is no folder %s: create it first", filepath.Dir(file))
+		return 0, fmt.Errorf("directory %s does not exist: create it first", filepath.Dir(file))
 	}
 	if err != nil {
 		return 0, err
@@ -135,7 +137,7 @@ func stream(ctx context.Context, o *operator.Target, to, got io.Writer) error {
 		return err
 	}
 	if !sum.IsValid() {
-		return errors.New("the backup is damaged: it was changed on its way")
+		return errors.New("the backup is damaged: it was corrupted in transit")
 	}
 	return nil
 }

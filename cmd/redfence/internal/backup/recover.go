@@ -19,18 +19,20 @@ func NewRecover() *cobra.Command {
 	var look, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Make a cluster of the one node that is left",
-		Long: `Make the directory of a node the data of a new cluster of that one node. This is for the
-day on which a majority has lost its disks for good: nothing else goes on from there.
+		Short: "Recover from quorum loss with one surviving node",
+		Long: `Turn the data directory of a surviving node into a new single-node cluster. Use this only if a
+majority of the nodes has permanently lost its data.
 
-Stop every node and every client first, and wait until the longest lease is over that
-one of them may still count on. Of several nodes that are left take the one that comes
-to the highest entry: --look shows it and writes nothing.
+First stop all nodes and clients, and wait until the longest lease that a client may still rely on
+has expired. If several nodes survive, choose the one with the highest log index: --look shows it
+and writes nothing.
 
-All that the node had is there afterwards, with leases as they were and higher fencing
-tokens. Not there is what the others had acknowledged without it. The former data stays
-in a folder of the directory until you remove it. The lost nodes are refused if they
-come back; with empty directories they join.`,
+The new cluster has all data of that node, with unchanged leases and higher fencing tokens. Writes
+that the other nodes acknowledged without it are lost. The former data stays in a subdirectory until
+you remove it. The lost nodes are rejected if they return with their data; with empty directories
+they join.`,
+		Example: `  redfence recover --data-dir /var/lib/redfence --look
+  redfence recover --data-dir /var/lib/redfence`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + terminal.Safe(c.DataDir) })
@@ -47,9 +49,9 @@ come back; with empty directories they join.`,
 		},
 	}
 	fs := cmd.Flags()
-	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "folder of the node's data")
-	fs.BoolVar(&look, "look", false, "only show what the node has")
-	fs.Uint64Var(&floor, "token-floor", 0, "a number above which fencing tokens continue, if the clock was ever wrong"+settings.RoundedHelp)
+	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "the node's data directory")
+	fs.BoolVar(&look, "look", false, "only show the node's state (dry run)")
+	fs.Uint64Var(&floor, "token-floor", 0, "number above which fencing tokens continue, if the clock was ever wrong"+settings.RoundedHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	settings.UseVariables(cmd)
 	return cmd
@@ -60,11 +62,11 @@ func recoveryText(dir string, r *replica.Recovered) string {
 	if r.Index == 0 {
 		return fmt.Sprintf("%s: the recovery that was interrupted is complete; the former data is in %s\n", dir, r.Kept)
 	}
-	has := fmt.Sprintf("%s: node %s has %d keys of cluster %s, up to entry %d of %s\n"+
-		"missing is what the other nodes acknowledged after that without it\n", dir, r.Node, r.Keys, r.Former, r.Index, r.Last.UTC().Format(time.RFC3339))
+	has := fmt.Sprintf("%s: node %s has %s of cluster %s, up to entry %d of %s\n"+
+		"later writes that the other nodes acknowledged without it are missing\n", dir, r.Node, terminal.Plural(int64(r.Keys), "key"), r.Former, r.Index, r.Last.UTC().Format(time.RFC3339))
 	if r.Kept == "" {
 		return has
 	}
-	return has + fmt.Sprintf("it is the new cluster %s now; fencing tokens go on above %d; the former data is in %s\n"+
+	return has + fmt.Sprintf("it is the new cluster %s now; fencing tokens continue above %d; the former data is in %s\n"+
 		"start this node with its usual flags, then the others with empty directories\n", r.Cluster, r.Tokens, r.Kept)
 }

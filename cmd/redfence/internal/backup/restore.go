@@ -22,21 +22,21 @@ func NewRestore() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Make a new cluster of one node from a backup",
-		Long: `Make the data directory of one node from a backup. The node is then a cluster of its
-own. Do this on one node only: start the others with empty directories, and they join it.
+		Short: "Create a new single-node cluster from a backup",
+		Long: `Create the data directory of a new single-node cluster from a backup. Restore on one node only: the
+others join it when they start with empty directories.
 
-FILE may be a pipe, or - for standard input. It may also be the data directory of a
-stopped node, which is only read: that is for the loss of a majority of the disks.
+FILE may be a pipe, or - for standard input. After a quorum loss it may also be the data directory
+of a stopped node, which is only read.
 
-Locks that were taken since the backup are not in it. Stop every client first, and
-wait until the longest lease is over that one of them may still count on. Leases in
-the backup have what they had left when it was made.
+The backup lacks the locks that were acquired after it. First stop all clients, and wait until the
+longest lease that one of them may still rely on has expired. Restored leases have the time that
+they had left at the backup.
 
-Fencing tokens go on above all that were given before, as long as the clock of this
-machine is right. Otherwise --token-floor must name a number above all that any
-resource has seen.`,
-		Args: cobra.ExactArgs(1),
+Fencing tokens continue above all earlier ones, provided that this machine's clock is correct.
+Otherwise --token-floor must be above every token that a resource has seen.`,
+		Example: `  redfence restore redfence.backup --node-id n1 --data-dir /var/lib/redfence`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.Validate(); err != nil {
 				return exit.Usagef("%w", err)
@@ -51,16 +51,16 @@ resource has seen.`,
 			printIfRounded(cmd.ErrOrStderr(), r.Tokens)
 			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{
 				"data_dir": c.DataDir, "node": c.NodeID, "cluster": r.Cluster, "keys": r.Keys, "former_cluster": r.Former, "entry": r.Index, "tokens_above": r.Tokens,
-			}, fmt.Sprintf("%s: node %s of the new cluster %s, with %d keys that cluster %s had at entry %d\n"+
-				"fencing tokens go on above %d\nstart this node first; the others join it with empty directories\n",
-				c.DataDir, c.NodeID, r.Cluster, r.Keys, r.Former, r.Index, r.Tokens))
+			}, fmt.Sprintf("%s: node %s of the new cluster %s, with %s that cluster %s had at entry %d\n"+
+				"fencing tokens continue above %d\nstart this node first; the others join it with empty directories\n",
+				c.DataDir, c.NodeID, r.Cluster, terminal.Plural(int64(r.Keys), "key"), r.Former, r.Index, r.Tokens))
 		},
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "name of the node")
-	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "folder for its data, new or empty")
-	fs.Var(settings.Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "how its log will be stored: wal or bolt")
-	fs.Uint64Var(&floor, "token-floor", 0, "a number above which fencing tokens continue, if the clock was ever wrong"+settings.RoundedHelp)
+	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "its data directory, new or empty")
+	fs.Var(settings.Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "format of its Raft log: wal or bolt")
+	fs.Uint64Var(&floor, "token-floor", 0, "number above which fencing tokens continue, if the clock was ever wrong"+settings.RoundedHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	settings.UseVariables(cmd)
 	return cmd

@@ -21,6 +21,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/run"
 	"github.com/redfence/redfence/cmd/redfence/internal/serve"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/internal/redisurl"
 	"github.com/redfence/redfence/server/printable"
 )
 
@@ -62,7 +63,7 @@ func Run(ctx context.Context, version string, args []string, stdin io.Reader, st
 func printError(w io.Writer, err error) {
 	q := logqueue.New(w, func(int) {})
 	defer q.Close()
-	fmt.Fprintf(q, "redfence: %s\n", printable.Lines(err.Error()))
+	fmt.Fprintf(q, "redfence: %s\n", printable.Lines(redisurl.Redact(err.Error())))
 }
 
 // oneLine returns an error about an unknown command with the similar ones, which cobra lists below it, in the same line.
@@ -86,12 +87,23 @@ func NewRoot(version string) *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	remove := cluster.NewRemove()
 	remove.Hidden = true // it is the same as cluster remove
-	root.AddCommand(
-		serve.New(version), serve.NewHealth(), run.New(), locks.NewLocks(), locks.NewWatch(), locks.NewExplain(), locks.NewTop(),
-		cluster.NewStatus(), cluster.New(), remove, backup.NewBackup(), backup.NewRestore(), backup.NewRecover(),
-		demo.New(version), compare.New(version), newVersion(version), newManual(version),
-	)
+	addGroup(root, "Server", serve.New(version), serve.NewHealth())
+	addGroup(root, "Locks", run.New(), locks.NewLocks(), locks.NewWatch(), locks.NewExplain(), locks.NewTop(), locks.NewBreak())
+	addGroup(root, "Cluster", cluster.NewStatus(), cluster.New(), remove, backup.NewBackup(), backup.NewRestore(), backup.NewRecover())
+	root.AddCommand(demo.New(version), compare.New(version), newVersion(version), newManual(version))
+	root.SetHelpFunc(printHelp)
+	root.SetFlagErrorFunc(settings.FlagError)
+	settings.EachCommand(root, nameArguments)
 	addCompletion(root)
 	settings.EachCommand(root, settings.AddReaders)
 	return root
+}
+
+// addGroup adds commands to root, under a title in its help.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 )
 
 // newManual returns the command with which `make pages` writes the manual pages of the packages.
@@ -53,11 +55,8 @@ func manualPage(cmd *cobra.Command, version string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, ".TH %s 1 \"\" %q Redfence\n", strings.ToUpper(roff(pageName(cmd))), "redfence "+roff(version))
 	fmt.Fprintf(&b, ".SH NAME\n%s \\- %s\n", roff(pageName(cmd)), roff(cmd.Short))
-	below, synopsis, text := subcommands(cmd), cmd.UseLine(), cmd.Long
-	if len(below) > 0 {
-		synopsis = cmd.CommandPath() + " COMMAND"
-	}
-	fmt.Fprintf(&b, ".SH SYNOPSIS\n.nf\n%s\n.fi\n", roff(synopsis))
+	below, text := subcommands(cmd), cmd.Long
+	fmt.Fprintf(&b, ".SH SYNOPSIS\n.nf\n%s\n.fi\n", roff(synopsis(cmd)))
 	if text == "" {
 		text = cmd.Short + "."
 	}
@@ -74,11 +73,14 @@ func manualPage(cmd *cobra.Command, version string) string {
 	cmd.InitDefaultHelpFlag()
 	cmd.InitDefaultVersionFlag()
 	b.WriteString(".SH OPTIONS\n")
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
+	for _, group := range settings.Groups(cmd.Flags()) {
+		if group.Title != "" {
+			b.WriteString(".SS " + roff(group.Title) + "\n")
+		}
+		for _, f := range group.Flags {
 			b.WriteString(roffFlag(f))
 		}
-	})
+	}
 	b.WriteString(".SH SEE ALSO\n")
 	if cmd.HasParent() {
 		fmt.Fprintf(&b, ".BR %s (1),\n", roff(pageName(cmd.Parent())))
@@ -89,14 +91,7 @@ func manualPage(cmd *cobra.Command, version string) string {
 
 // roffFlag returns the entry of a flag, with its default if that isn't empty.
 func roffFlag(f *pflag.Flag) string {
-	value, usage := pflag.UnquoteUsage(f)
-	name := "--" + f.Name
-	if f.Shorthand != "" {
-		name = "-" + f.Shorthand + ", " + name
-	}
-	if !slices.Contains([]string{"", "0", "0s", "false", "none", "[]"}, f.DefValue) {
-		usage += " (default " + f.DefValue + ")"
-	}
+	name, value, usage := describeFlag(f)
 	return fmt.Sprintf(".TP\n\\fB%s\\fR \\fI%s\\fR\n%s\n", roff(name), roff(value), roff(usage))
 }
 

@@ -17,13 +17,14 @@ func newAdd() *cobra.Command {
 	var g guide
 	cmd := &cobra.Command{
 		Use:   "add NODE ADDR",
-		Short: "Add a node to the cluster: how to start it, and when it has its vote",
-		Long: `Add a node to the cluster. NODE is its new id, ADDR where the others reach its raft port.
+		Short: "Add a node to the cluster",
+		Long: `Add a node to the cluster. NODE is its new id, and ADDR the address at which the other nodes reach
+its Raft port.
 
-A new node joins by itself when it is started. This command says whether it is safe
-now, prints the command line that starts the node, and waits until it has its vote.
-Run it again to go on waiting.`,
-		Args: cobra.ExactArgs(2),
+A new node joins by itself when it starts. This command checks that this is safe now, prints the
+command that starts the node, and waits until the node is a voter. Run it again to resume waiting.`,
+		Example: `  redfence cluster add n4 10.0.0.4:7379`,
+		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.run(cmd, args[0], func(ctx context.Context) error { return g.add(ctx, args[1]) })
 		},

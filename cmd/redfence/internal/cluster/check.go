@@ -27,13 +27,13 @@ const (
 )
 
 func bindCheck(cmd *cobra.Command, check *bool) {
-	cmd.Flags().BoolVar(check, "check", false, "print nothing; the exit status is 0 if the node that is asked can serve. For health checks of containers")
+	cmd.Flags().BoolVar(check, "check", false, "print nothing, and exit with 0 if the node at --addr can serve; for readiness probes")
 }
 
 // checkNode returns nil if the node can serve, or will in a moment.
 func checkNode(ctx context.Context, t operator.Target, asJSON bool) error {
 	if asJSON {
-		return exit.Usagef("--check and --json exclude one another")
+		return exit.Usagef("--check and --json are mutually exclusive")
 	}
 	o := t.Member(t.Addr)
 	if strings.Contains(o.Addr, ",") {
@@ -45,7 +45,7 @@ func checkNode(ctx context.Context, t operator.Target, asJSON bool) error {
 		v, err := o.Do(ctx, "redfence", "status")
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("%s: no answer within %v", o.Addr, checkTimeout)
+			return fmt.Errorf("%s: timeout after %v", o.Addr, checkTimeout)
 		case err != nil && (strings.Contains(err.Error(), errFull) || isFull(ctx, o)):
 			return nil
 		case err != nil:

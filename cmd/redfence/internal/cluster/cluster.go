@@ -10,7 +10,7 @@ import (
 func New() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "See and change which nodes a cluster has, and which one leads",
+		Short: "Diagnose a cluster, and change its members or its leader",
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}

@@ -16,14 +16,16 @@ func newClusterStatus() *cobra.Command {
 	var asJSON, check bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the nodes of a cluster, what is wrong with one, and what to do",
-		Long: `Show the nodes of a cluster: who leads, who has a vote, how many entries each node
-lacks, and its version. Of a node that is away it says since when, and what to do.
-Any node can be asked.
+		Short: "Diagnose the nodes: quorum, faults, and how to fix them",
+		Long: `Diagnose a cluster: whether it has a quorum, which nodes are down and since when, and how to fix
+each fault. It also shows the leader, and each node's vote, lag and version. Any node can answer.
 
-With --check it prints nothing: the exit status is 0 if the node that is asked can
-serve, and 1 if it can't, with the reason on standard error. Other nodes that are
-down and an election don't count. In a container:
+Use this command when something is wrong, and between the steps of a rolling restart. For an
+overview of ports and lock counts, use redfence status.
+
+With --check it is a readiness probe. It prints nothing, and exits with 0 if the node at --addr can
+serve, or with 1 and the reason on standard error. Other nodes that are down and a brief election
+don't fail it. In a container:
 
   HEALTHCHECK CMD ["/redfence","cluster","status","--check"]`,
 		Args: cobra.NoArgs,
@@ -97,11 +99,11 @@ func (m *Member) remedy(st *Status, o *operator.Target) string {
 	node, what := terminal.Safe(m.Node), ""
 	switch {
 	case m.State == stateHalted:
-		return fmt.Sprintf("%s runs and serves nobody: %s", node, terminal.Safe(m.reason))
+		return fmt.Sprintf("%s is running but halted: %s", node, terminal.Safe(m.reason))
 	case m.certRefused:
 		return fmt.Sprintf("%s runs, but %s. Renew the files that it was started with.", node, terminal.Safe(m.reason))
 	case m.State == stateCutOff:
-		return fmt.Sprintf("%s runs, and the leader has not heard it %s. It says: %s. See that they reach each other's raft ports.", node, m.downFor(), terminal.Safe(m.reason))
+		return fmt.Sprintf("%s runs, and the leader has not heard it %s. It says: %s. Check that they can reach each other's Raft ports.", node, m.downFor(), terminal.Safe(m.reason))
 	case m.State == stateDown && st.Leader == "":
 		return fmt.Sprintf("%s does not answer at %s with the data of this cluster: start it if it is down. Nothing is granted until a majority runs.\n"+
 			"  If a majority has lost its data for good: redfence recover --help", node, terminal.Safe(m.Client))

@@ -40,14 +40,14 @@ type guide struct {
 
 func (g *guide) bind(cmd *cobra.Command) {
 	g.Bind(cmd)
-	cmd.Flags().DurationVar(&g.wait, "wait", joinWaitDefault, "how long to wait for its vote; 0 prints the command line and ends")
-	cmd.Flags().BoolVar(&g.asJSON, "json", false, "print each step as JSON, an object a line")
+	cmd.Flags().DurationVar(&g.wait, "wait", joinWaitDefault, "how long to wait until the node is a voter; 0 to print the command and exit")
+	cmd.Flags().BoolVar(&g.asJSON, "json", false, "print each step as a line of JSON")
 }
 
 // run checks the node id and calls do, with a context that ends at a signal.
 func (g *guide) run(cmd *cobra.Command, id string, do func(context.Context) error) error {
 	if !node.IsValidID(id) {
-		return exit.Usagef("%q is no node id: want 1 to 64 of A-Z a-z 0-9 . _ -", id)
+		return exit.Usagef("%q is not a node id: want 1 to 64 of A-Z a-z 0-9 . _ -", id)
 	}
 	if g.wait < 0 {
 		return exit.Usagef("--wait is negative")
@@ -90,7 +90,7 @@ func (g *guide) status(ctx context.Context) (*Status, error) {
 	case err != nil:
 		return nil, err
 	case st.Leader == "":
-		return nil, temporary{fmt.Errorf("not now: nobody leads; %s says: %s", terminal.Safe(st.Node), terminal.Safe(st.NotReady))}
+		return nil, temporary{fmt.Errorf("not now: there is no leader; %s says: %s", terminal.Safe(st.Node), terminal.Safe(st.NotReady))}
 	case st.leader() == nil:
 		return nil, temporary{errors.New("not now: the leader has changed")}
 	}
@@ -178,7 +178,7 @@ func (g *guide) await(ctx context.Context) error {
 		case last.State == stepAbsent:
 			return fmt.Errorf("%s has not joined within %v: its log says why", g.node, g.wait)
 		default:
-			return fmt.Errorf("%s has no vote after %v: it lacks %d entries", g.node, g.wait, last.Lag)
+			return fmt.Errorf("%s has no vote after %v: it lacks %s", g.node, g.wait, terminal.Plural(last.Lag, "entry"))
 		}
 		if err := operator.Pause(ctx); err != nil {
 			return fmt.Errorf("%s has no vote yet: %w", g.node, err)
@@ -210,7 +210,7 @@ func (g *guide) printStep(s *step) error {
 	case stepAbsent:
 		_, err = fmt.Fprintf(g.out, "waiting for %s to join\n", s.Node)
 	case stepCatches:
-		_, err = fmt.Fprintf(g.out, "%s has joined and lacks %d entries\n", s.Node, s.Lag)
+		_, err = fmt.Fprintf(g.out, "%s has joined and lacks %s\n", s.Node, terminal.Plural(s.Lag, "entry"))
 	case stepVotes:
 		_, err = fmt.Fprintf(g.out, "%s has its vote: %d nodes vote, and %d of them may fail\n", s.Node, s.Votes, s.Spare)
 	}

@@ -13,17 +13,17 @@ func NewRemove() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "Take a node that is gone for good out of the cluster",
-		Long: `Take a node out of the cluster: one that died and won't come back. Until then it
-counts towards the majority that has to run. Any of the other nodes can be asked.
+		Short: "Remove a node from the cluster",
+		Long: `Remove a node that has failed and won't return. Until it is removed, it counts towards the size of
+the quorum. Any other node can take the request.
 
-A node whose disk is empty needs no removal: start it with its old id.`,
+A node that has only lost its data needs no removal: start it with its old id.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := o.Do(cmd.Context(), "redfence", "remove", args[0]); err != nil {
 				return err
 			}
-			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]string{"removed": args[0]}, args[0]+" is no member any more\n")
+			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]string{"removed": args[0]}, args[0]+" is no longer a member\n")
 		},
 	}
 	o.Bind(cmd)

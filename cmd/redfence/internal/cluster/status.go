@@ -19,16 +19,16 @@ func NewStatus() *cobra.Command {
 	var asJSON, check bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the nodes of a cluster, who leads, how far each is, and how many locks there are",
-		Long: `Show what a node knows of its cluster: the nodes, who leads, the term, how far
-each node is behind, and how many locks each kind of port holds. If a node
-has a --leader-priority, it shows the priorities, too.
+		Short: "Show an overview: leader, nodes, ports and lock counts",
+		Long: `Show an overview of a cluster: the leader, term and commit index, the number of locks on each kind
+of port, and each node's role, lag, addresses and version. If a node has a --leader-priority, the
+priorities are shown, too.
 
-Only a leader knows the lag of others, and what was done a moment ago. When the
-node asked is a follower, status asks the leader for both, if it can be reached.
-Where nobody leads it asks the other nodes whether they are there.
+Use this command to look up addresses and counts. When something is wrong, use redfence cluster
+status, which diagnoses each node and says how to fix it.
 
-redfence cluster status shows what is wrong with a node, and what to do.`,
+Only the leader knows the lag of the other nodes, so status also queries the leader if --addr is a
+follower. Without a leader it checks which nodes respond.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if check {
@@ -90,7 +90,7 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 		}
 		t.Add(row...)
 	}
-	fmt.Fprintf(w, "cluster %s, asked %s (%s), leader %s, term %v, %v entries, last token %v\n",
+	fmt.Fprintf(w, "cluster %s, asked %s (%s), leader %s, term %v, commit index %v, last token %v\n",
 		terminal.Safe(st.Cluster), terminal.Safe(st.Node), readiness(st), terminal.Safe(st.Leader), st.fields["term"], st.fields["commit_index"], st.fields["tokens"])
 	fmt.Fprintf(w, "locks: %s\n\n", lockCounts(st))
 	columns, _ := terminal.Size(w)

@@ -14,15 +14,14 @@ func newTransferLeader() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "transfer-leader [NODE]",
-		Short: "Have another node lead",
-		Long: `Hand leadership to a node. If none is named, it goes to the one with the highest
---leader-priority, and among equals to the one that has most of the log. Any node
-can be asked. It returns when the new leader serves. Commands that come meanwhile
-wait, and are executed once.
+		Short: "Transfer leadership to another node",
+		Long: `Transfer leadership to NODE. Without NODE it goes to the node with the highest --leader-priority,
+and among equals to the one with the longest log. Any node can take the request. The command returns
+when the new leader serves. Client commands wait meanwhile, and are executed once.
 
-A transfer to a node with a lower priority lasts only until a node with a higher
-one takes over again: within about 10 s, or after a backoff of up to 5 minutes if
-that node has lost the leadership three times or more within an hour.`,
+A transfer to a node with a lower priority lasts only until a node with a higher one takes over
+again: within about 10 s, or after a backoff of up to 5 minutes if that node has lost the leadership
+three times or more within an hour.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			words := []any{"redfence", "transfer"}

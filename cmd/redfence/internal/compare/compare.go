@@ -26,24 +26,24 @@ func New(version string) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "compare",
-		Short: "Run plain Redlock and Redfence side by side and write a report",
-		Long: `Starts three and five independent redis-servers and three nodes of Redfence on
-free loopback ports, drives both with the same Redlock library, makes the same
-faults on both, and writes report.html, report.md and report.json. The report
-also counts races without a winner, and calls that fail when a master is killed.
+		Short: "Compare Redlock on Redis with Redfence, and write a report",
+		Long: `Start three and five independent redis-servers and three Redfence nodes on free loopback ports,
+drive both with the same Redlock library, inject the same faults into both, and write report.html,
+report.md and report.json. The report also counts races without a winner, and calls that fail when a
+master is killed.
 
-It needs redis-server, and libfaketime (Debian: faketime) for the faults of clocks.
-Nothing that it starts is left when it ends, or at Ctrl-C.`,
+It needs redis-server, and libfaketime (Debian: faketime) for clock faults. All its processes stop
+when it exits, also after Ctrl-C.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runCompare(cmd.Context(), cmd, o, asJSON)
 		},
 	}
 	fs := cmd.Flags()
-	fs.StringVar(&o.Out, "out", "redfence-compare", "folder for the report")
+	fs.StringVar(&o.Out, "out", "redfence-compare", "directory for the report")
 	fs.BoolVar(&o.Quick, "quick", false, "one short round of everything, about two minutes")
-	fs.Uint64Var(&o.Seed, "seed", 0, "repeats the choices of an earlier run; 0 draws one")
-	fs.StringVar(&o.RedisServer, "redis-server", "", "path of redis-server; empty looks for it")
+	fs.Uint64Var(&o.Seed, "seed", 0, "random seed, to repeat an earlier run; 0 for a new one")
+	fs.StringVar(&o.RedisServer, "redis-server", "", "path of redis-server; empty to search for it")
 	fs.BoolVar(&asJSON, "json", false, "print the names of the files as JSON; report.json has the results")
 	cmd.AddCommand(serve.NewChild(compare.NodeCommand[1], "Run one node of a comparison, with the faults that come on standard input", version, attachFaults))
 	return cmd

@@ -23,22 +23,23 @@ func NewExplain() *cobra.Command {
 	var l operator.Conn
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use:   "explain LOCK",
-		Short: "Say who holds a lock, who waits for it, when it is free, and what to do",
-		Long: `Say in words who holds a lock, since when and from where, who waits for it in which
-order, when it is free at the latest, and what an operator can do about it.
+		Use:   "explain NAME",
+		Short: "Describe a lock: holders, queue, expiry, and what to do",
+		Long: `Describe a lock in words: who holds it, since when and from where, which clients are in its queue
+and for how long, when it is free at the latest, and what an operator can do.
 
-With --json it prints the fields of LOCK.INFO, the state (free, held, offered, delayed,
-undecided, or value for a key that is no lock), the commands, and the lock's page in the
-web console.`,
-		Args: cobra.ExactArgs(1),
+With --json the output has the fields of LOCK.INFO, the state (free, held, offered, delayed,
+undecided, or value for a key that is not a lock), the suggested commands, and the URL of the lock
+in the web console.`,
+		Example: `  redfence explain order:17`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			defer l.Close()
 			v, err := l.Do(cmd.Context(), "lock.info", args[0])
 			if err != nil {
 				return err
 			}
-			x := &explanation{name: args[0], lock: parseLock(v), cli: l.Node.RedisCLI(), page: consolePage(cmd.Context(), &l, args[0]), now: time.Now()}
+			x := &explanation{name: args[0], lock: parseLock(v), node: &l.Node, page: consolePage(cmd.Context(), &l, args[0]), now: time.Now()}
 			if asJSON {
 				return terminal.WriteJSON(cmd.OutOrStdout(), x.object())
 			}
@@ -49,7 +50,7 @@ web console.`,
 		},
 	}
 	l.BindLocks(cmd)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print an object")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
 }
 
@@ -57,7 +58,7 @@ web console.`,
 type explanation struct {
 	name  string
 	lock  *lock // nil if the name is free
-	cli   []string
+	node  *operator.Target
 	page  string // of the console, "" if unknown
 	now   time.Time
 	short bool // names only some of many clients
@@ -73,9 +74,9 @@ func (x *explanation) state() model.State {
 // command returns the line for a shell that sends a command about the lock. Bytes that can't be typed are decoded by redis-cli.
 func (x *explanation) command(name string) string {
 	if quoted := printable.Name(x.name); quoted != x.name {
-		return terminal.ShellLine(slices.Concat(x.cli, []string{"--quoted-input", name, quoted}))
+		return terminal.ShellLine(slices.Concat(x.node.RedisCLI(), []string{"--quoted-input", name, quoted}))
 	}
-	return terminal.ShellLine(slices.Concat(x.cli, []string{name, x.name}))
+	return terminal.ShellLine(slices.Concat(x.node.RedisCLI(), []string{name, x.name}))
 }
 
 // object returns the explanation for programs.
@@ -98,9 +99,12 @@ type remedy struct{ key, effect, command string }
 
 func (x *explanation) remedies() []remedy {
 	ask := remedy{"ask", "Ask the holder to release it. Its client must listen for that, as with WithAsk or redfence run --on-ask:", x.command("LOCK.ASK")}
-	take := remedy{"break", "Take it away. Make sure that the holder has stopped, unless the resource refuses old fencing tokens:", x.command("LOCK.BREAK")}
+	take := remedy{"break", "Break it. Make sure that the holder has stopped, unless the resource rejects stale fencing tokens:", x.command("LOCK.BREAK")}
 	switch x.state() {
 	case model.Held:
+		if x.lock.Token != 0 && printable.Name(x.name) == x.name {
+			take.command = x.node.CommandLine("break --token "+tokenText(x.lock.Token), x.name)
+		}
 		return []remedy{ask, take}
 	case model.Reserved:
 		return []remedy{{"break", "Offer it to the next client:", take.command}}

@@ -21,13 +21,13 @@ func (x *explanation) headline() string {
 	case model.Free:
 		return fmt.Sprintf("%s is free: nobody holds it, and nobody waits for it.\n", name)
 	case model.Delayed:
-		return fmt.Sprintf("Nobody holds %s, and nobody gets it for another %s: a lease ended without a release, and what its holder sent last may still arrive.\n",
+		return fmt.Sprintf("Nobody holds %s, and nobody gets it for another %s: a lease expired without a release, and what its holder sent last may still arrive.\n",
 			name, terminal.Span(l.DelayLeft))
 	case model.Reserved:
 		return fmt.Sprintf("%s is free and reserved for %s, the first client that waited for it.\n", name, clientName(l.Holders[0].Client))
 	case model.Undecided:
-		return fmt.Sprintf("Nobody holds %s: Redlock clients have %s of it, and none has a majority. These end within %s.\n",
-			name, plural(int64(len(l.Votes)), "seat"), leftText(l.Left))
+		return fmt.Sprintf("Nobody holds %s: Redlock clients have %s of it, and none has a majority. These expire within %s.\n",
+			name, terminal.Plural(int64(len(l.Votes)), "seat"), leftText(l.Left))
 	case model.Value:
 		return x.value()
 	}
@@ -35,11 +35,11 @@ func (x *explanation) headline() string {
 	case l.Type == "hash":
 		return fmt.Sprintf("%s is a hash with a lease, as Redisson keeps its locks. Its fields are the owners.\n", name)
 	case l.Mode == model.ModePermits && free > 0:
-		return fmt.Sprintf("%s is a semaphore: %d of %d permits are taken, and %d can be had at once.\n", name, l.Holding, l.Permits, free)
+		return fmt.Sprintf("%s is a semaphore: %d of %d permits are taken, %d free.\n", name, l.Holding, l.Permits, free)
 	case l.Mode == model.ModePermits:
 		return fmt.Sprintf("%s is a semaphore: %d of %d permits are taken.\n", name, l.Holding, l.Permits)
 	case l.Mode == model.ModeShared:
-		return fmt.Sprintf("%s is read-locked by %s. Others can read-lock it unless a writer waits; nobody can write-lock it.\n", name, plural(l.Holding, "client"))
+		return fmt.Sprintf("%s is read-locked by %s. Others can read-lock it unless a writer waits; nobody can write-lock it.\n", name, terminal.Plural(l.Holding, "client"))
 	case l.OnSeats():
 		return fmt.Sprintf("%s is held by %s, a Redlock client, on %d seats.\n", name, clientName(l.Client), len(l.Votes))
 	}
@@ -55,7 +55,7 @@ func (x *explanation) value() string {
 	if kind == "string" {
 		kind = "long value"
 	}
-	return fmt.Sprintf("%s is a %s, no lock. While it exists nobody gets a lock of this name.\n", printable.Name(x.name), kind)
+	return fmt.Sprintf("%s is a %s, not a lock. While it exists, no client can acquire a lock of this name.\n", printable.Name(x.name), kind)
 }
 
 // origin returns the address, library, node and user of a client, as far as they are known.
@@ -145,13 +145,17 @@ func (x *explanation) waiters() string {
 	if n > 1 {
 		verb = "wait, in this order"
 	}
-	fmt.Fprintf(&b, "%s %s:\n", plural(n, "client"), verb)
+	fmt.Fprintf(&b, "%s %s:\n", terminal.Plural(n, "client"), verb)
 	list := x.lock.Waiters
 	if x.short && len(list) > clientsShort {
 		list = list[:clientsShort]
 	}
 	for i, w := range list {
-		fmt.Fprintf(&b, "  %d. %s, from %s\n", i+1, clientName(w), origin(w))
+		waited := ""
+		if w.HasWaited {
+			waited = ", waiting for " + terminal.Span(w.Waited)
+		}
+		fmt.Fprintf(&b, "  %d. %s, from %s%s\n", i+1, clientName(w), origin(w), waited)
 	}
 	if more := n - int64(len(list)); more > 0 {
 		fmt.Fprintf(&b, "  and %s more\n", terminal.Count(more))

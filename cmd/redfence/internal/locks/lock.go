@@ -33,10 +33,10 @@ func parseLock(v any) *lock {
 // mode returns how the lock is held, or the type of a key that libraries or other clients fill.
 func (l *lock) mode() string { return cmp.Or(l.Mode, l.Type) }
 
-// first returns the oldest holder, or an empty one if there is none.
+// first returns the oldest holder. During a delay there is none, and only Left is set.
 func (l *lock) first() model.Grant {
 	if len(l.Holders) == 0 {
-		return model.Grant{}
+		return model.Grant{Left: l.Left}
 	}
 	return l.Holders[0]
 }
@@ -76,10 +76,10 @@ func tokenText[T int64 | uint64](token T) string {
 	return fmt.Sprint(token)
 }
 
-// plural returns a number with a noun, and with the ending of its plural.
-func plural(n int64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
+// waitedText returns how long the first waiter has waited, "-" if there is none or the node doesn't know.
+func (l *lock) waitedText() string {
+	if len(l.Waiters) == 0 || !l.Waiters[0].HasWaited {
+		return "-"
 	}
-	return fmt.Sprintf("%s %ss", terminal.Count(n), noun)
+	return terminal.Span(l.Waiters[0].Waited)
 }

@@ -1,4 +1,4 @@
-// Package locks has the commands that inspect locks: locks, watch, explain and top. They only read, and bound their load on the leader.
+// Package locks has the commands locks, watch, explain, top and break. All but break are read-only, and bound their load on the leader.
 // Read lock.go first, then the file of a command.
 package locks
 
@@ -36,18 +36,21 @@ func NewLocks() *cobra.Command {
 	l := lister{pattern: "*"}
 	cmd := &cobra.Command{
 		Use:   "locks [PATTERN]",
-		Short: "List the locks: who holds them, since when, and how many clients wait",
-		Long: `List the locks of a database: how each is held, by whom, for how long, when its lease
-ends, its fencing token, and how many clients wait for it. PATTERN is a name, or a
-pattern as KEYS takes it, such as 'order:*'.
+		Short: "List locks with their holders and waiters",
+		Long: `List the locks of a database. PATTERN is a name, or a pattern as for KEYS, such as 'order:*'.
 
-HOLDER is the name that the client has given itself (CLIENT SETNAME), or else the owner
-that it wrote to the lock. Of several holders the first is shown, and the number of the
-others. A terminal that is too narrow leaves out columns and ends of texts. Without a
-terminal everything is there.
+  HOLDER   the client name (CLIENT SETNAME), or else the owner in the lock;
+           of several holders the oldest, and the number of the others
+  HELD     how long that holder has held the lock
+  LEFT     the remaining time of its lease
+  TOKEN    its fencing token
+  WAITING  the number of clients in the queue
+  WAITED   how long the first of them has waited
 
-With --watch the list is shown again at each interval, until Ctrl-C, and more rarely if
-there are many locks: reading them takes at most a tenth of the time.`,
+In a narrow terminal, columns are dropped and values truncated. Redirected output is complete.
+
+With --watch the list refreshes until q or Ctrl-C. With many locks it refreshes less often, so that
+reading them takes at most a tenth of the time.`,
 		Example: `  redfence locks 'order:*' --waiting
   redfence locks --holder 10.0.0.7 --json | jq -r '.[].name'`,
 		Args: cobra.MaximumNArgs(1),
@@ -62,6 +65,8 @@ there are many locks: reading them takes at most a tenth of the time.`,
 			ctx, stop := exit.OnSignal(cmd.Context())
 			defer stop()
 			if l.repeats {
+				ctx, restore := terminal.QuitOnKey(ctx, cmd.InOrStdin(), cmd.OutOrStdout())
+				defer restore()
 				return l.watch(ctx, cmd.OutOrStdout())
 			}
 			return l.once(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -69,12 +74,12 @@ there are many locks: reading them takes at most a tenth of the time.`,
 	}
 	l.BindLocks(cmd)
 	f := cmd.Flags()
-	f.StringVar(&l.holder, "holder", "", "only locks with a holder whose owner, client name, address, node, user or note has this text")
-	f.BoolVar(&l.waiting, "waiting", false, "only locks that clients wait for")
-	f.IntVar(&l.limit, "limit", 0, "end after this number of locks; 0 for all")
-	f.BoolVar(&l.repeats, "watch", false, "show the list again at each interval, until Ctrl-C")
-	f.DurationVar(&l.interval, "interval", intervalDefault, "time between two lists of --watch")
-	f.BoolVar(&l.asJSON, "json", false, "print a list of objects with the fields of LOCK.INFO; with --watch one list after the other")
+	f.StringVar(&l.holder, "holder", "", "only locks with a holder whose owner, client name, address, node, user or note contains this string")
+	f.BoolVar(&l.waiting, "waiting", false, "only locks that have waiters")
+	f.IntVar(&l.limit, "limit", 0, "stop after this number of locks; 0 for all")
+	f.BoolVar(&l.repeats, "watch", false, "refresh the list until q or Ctrl-C")
+	f.DurationVar(&l.interval, "interval", intervalDefault, "refresh interval of --watch")
+	f.BoolVar(&l.asJSON, "json", false, "print a JSON array with the fields of LOCK.INFO; with --watch one array per line")
 	return cmd
 }
 
@@ -121,7 +126,7 @@ func (l *lister) watch(ctx context.Context, out io.Writer) error {
 		if pause := again.pause(time.Since(began)); pause > l.interval {
 			next = ", again in " + terminal.Span(pause+time.Second)
 		}
-		fmt.Fprintf(w, "%s  %s%s%s\n\n", time.Now().Format(time.TimeOnly), plural(int64(len(rows)), "lock"), about, next)
+		fmt.Fprintf(w, "%s  %s%s%s\n\n", time.Now().Format(time.TimeOnly), terminal.Plural(int64(len(rows)), "lock"), about, next)
 		hidden := 0
 		if lines > 0 {
 			hidden = max(0, len(rows)-max(1, lines-listFrame))
@@ -197,7 +202,7 @@ func (l *lister) nothing(ctx context.Context) string {
 		return fmt.Sprintf("nobody holds %s. For a part of a name: %s", name, l.CommandLine("locks", "*"+name+"*"))
 	}
 	if others := l.otherDatabases(ctx); others != "" {
-		return fmt.Sprintf("%s in database %d. Names are in: %s", l.none(), l.DB, others)
+		return fmt.Sprintf("%s in database %d. Other databases have keys: %s", l.none(), l.DB, others)
 	}
 	return l.none()
 }
@@ -235,6 +240,7 @@ var lockColumns = []terminal.Column{
 	{Title: "LEFT", Right: true},
 	{Title: "TOKEN", Right: true, Drop: 1},
 	{Title: "WAITING", Right: true},
+	{Title: "WAITED", Right: true, Drop: 4},
 }
 
 func lockTable(rows [][]string) *terminal.Table {
@@ -245,13 +251,17 @@ func lockTable(rows [][]string) *terminal.Table {
 	return t
 }
 
+// lockRow returns the cells of lockColumns. Those about a holder all describe the oldest one.
 func lockRow(l *lock) []string {
-	first, more := l.first(), ""
+	first, more, held := l.first(), "", "-"
+	if len(l.Holders) > 0 {
+		held = terminal.Span(first.Held)
+	}
 	if l.Holding > 1 {
 		more = " +" + terminal.Count(l.Holding-1)
 	}
 	return []string{
-		printable.Name(l.Key), l.mode(), clientName(first.Client) + more, terminal.Safe(cmp.Or(first.Addr, first.Node)), terminal.Span(l.Held), leftText(l.Left),
-		tokenText(l.Token), terminal.Count(l.Waiting),
+		printable.Name(l.Key), l.mode(), clientName(first.Client) + more, terminal.Safe(cmp.Or(first.Addr, first.Node)), held, leftText(first.Left),
+		tokenText(first.Token), terminal.Count(l.Waiting), l.waitedText(),
 	}
 }

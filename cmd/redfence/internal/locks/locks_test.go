@@ -53,7 +53,7 @@ func TestHintForAnUnprintableName(t *testing.T) {
 }
 
 func TestExplainedReservation(t *testing.T) {
-	x := &explanation{name: "door", lock: parseLock(map[any]any{"type": "lock", "mode": "exclusive", "holding": int64(1), "holders": []any{
+	x := &explanation{node: new(operator.Target), name: "door", lock: parseLock(map[any]any{"type": "lock", "mode": "exclusive", "holding": int64(1), "holders": []any{
 		map[any]any{"owner": "zoe", "offered": int64(1)},
 	}})}
 	if got := x.text(); !strings.HasPrefix(got, "door is free and reserved for zoe") {

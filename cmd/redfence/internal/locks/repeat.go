@@ -63,7 +63,7 @@ func (r *repeater) show(ctx context.Context, out io.Writer, write func(w io.Writ
 			pause = r.interval
 			text.Reset()
 			why := terminal.Wrap(printable.Lines(fmt.Sprintf("%s  %v", began.Format(time.TimeOnly), err)), columns)
-			fmt.Fprintf(&text, "%s\n\nAsking again; Ctrl-C ends it.\n", why)
+			fmt.Fprintf(&text, "%s\n\nRetrying; press q or Ctrl-C to exit.\n", why)
 		}
 		if r.lines {
 			_, err = out.Write(text.Bytes())

@@ -10,7 +10,7 @@ import (
 )
 
 // errNoRedfence is the error for a reply that no node sends.
-var errNoRedfence = errors.New("this is no node of Redfence: --addr or " + settings.AddrVariable + " names one")
+var errNoRedfence = errors.New("this is not a Redfence node: check --addr or " + settings.AddrVariable)
 
 // lockPage is the number of names that one LOCK.LIST looks at: some 2 ms of the leader's time.
 const lockPage = 1000

@@ -24,23 +24,21 @@ func NewTop() *cobra.Command {
 	again := repeater{}
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show the health of a cluster and its most contended locks, again and again",
-		Long: `Show which node leads, how many are up, how many locks are granted a second, and how much
-of --maxmemory is in use. Below are the locks of a database for which most clients wait,
-or which --sort puts first: with grants a second, waiters and the holder. With permission
-for REDFENCE USAGE it also shows the users that take most memory and connections, or most
-of their quotas.
+		Short: "Monitor cluster health and the most contended locks",
+		Long: `Show the leader, the number of nodes that are up, the grants per second, and how much of --maxmemory
+is in use. Below are the locks of a database that have the most waiters, or that --sort puts first.
+With permission for REDFENCE USAGE it also shows the users that use the most memory and connections,
+or the most of their quotas.
 
-In a terminal it refreshes until Ctrl-C. Elsewhere it prints one sample, or as many as
---count says. With --json a sample is an object in a line.
+In a terminal it refreshes until q or Ctrl-C. Otherwise it prints one sample, or --count samples.
 
-Its load on the cluster is bounded. A sample takes at most 5,000 events, from which the
-rates are, and reads 100 locks. It searches for contended locks for a tenth of the time,
-so that of millions some appear late.`,
+Its load on the cluster is bounded. A sample computes rates from at most 5,000 events, and reads 100
+locks. The search for contended locks takes a tenth of the time. With millions of locks, results may
+lag.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if again.count < 0 {
-				return exit.Usagef("--count %d: want a number of samples, or 0 for no end", again.count)
+				return exit.Usagef("--count %d: want a number of samples, or 0 for no limit", again.count)
 			}
 			if err := checkInterval(again.interval); err != nil {
 				return err
@@ -51,16 +49,18 @@ so that of millions some appear late.`,
 			}
 			ctx, stop := exit.OnSignal(cmd.Context())
 			defer stop()
+			ctx, restore := terminal.QuitOnKey(ctx, cmd.InOrStdin(), out)
+			defer restore()
 			defer s.Close()
 			return s.show(ctx, out, &again)
 		},
 	}
 	s.BindLocks(cmd)
 	f := cmd.Flags()
-	f.Var(settings.Choice(&s.column, sortWaiting, sortGrants, sortHeld, sortName), "sort", "what the first locks have most of: waiting, grants or held; or name")
-	f.DurationVar(&again.interval, "interval", intervalDefault, "time between two samples")
-	f.IntVar(&again.count, "count", 0, "end after this number of samples; 0 for no end (default in a terminal)")
-	f.BoolVar(&again.lines, "json", false, "print a sample as an object in a line")
+	f.Var(settings.Choice(&s.column, sortWaiting, sortGrants, sortHeld, sortName), "sort", "sort order: waiting, grants, held or name")
+	f.DurationVar(&again.interval, "interval", intervalDefault, "refresh interval")
+	f.IntVar(&again.count, "count", 0, "exit after this number of samples; 0 for no limit (the default in a terminal)")
+	f.BoolVar(&again.lines, "json", false, "print each sample as a line of JSON")
 	return cmd
 }
 
@@ -166,24 +166,24 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 		return err
 	}
 	t := terminal.Table{Columns: []terminal.Column{
-		{Title: "NAME", Min: 16}, {Title: "GRANTS/S", Right: true}, {Title: "WAITING", Right: true}, {Title: "HOLDER", Min: 8},
-		{Title: "ADDRESS", Drop: 2}, {Title: "HELD", Right: true}, {Title: "LEFT", Right: true, Drop: 1},
+		{Title: "NAME", Min: 16}, {Title: "GRANTS/S", Right: true}, {Title: "WAITING", Right: true}, {Title: "WAITED", Right: true, Drop: 3},
+		{Title: "HOLDER", Min: 8}, {Title: "ADDRESS", Drop: 2}, {Title: "HELD", Right: true}, {Title: "LEFT", Right: true, Drop: 1},
 	}}
 	shownLocks := s.locks
 	if lines > 0 {
 		shownLocks = shownLocks[:min(len(shownLocks), max(1, lines-topFrame-userLines))]
 	}
 	for _, b := range shownLocks {
-		holder, address, held, left := "-", "-", "-", "-"
+		holder, address, held, left, waited := "-", "-", "-", "-", "-"
 		if b.lock != nil {
 			row := lockRow(b.lock)
-			holder, address, held, left = row[2], row[3], row[4], row[5]
+			holder, address, held, left, waited = row[2], row[3], row[4], row[5], row[8]
 		}
-		t.Add(printable.Name(b.name), rateText(b.rate), terminal.Count(b.waited), holder, address, held, left)
+		t.Add(printable.Name(b.name), rateText(b.rate), terminal.Count(b.waited), waited, holder, address, held, left)
 	}
 	if err := t.Write(w, columns); err != nil || s.whole {
 		return err
 	}
-	_, err = fmt.Fprintln(w, "The search for contended locks goes on.")
+	_, err = fmt.Fprintln(w, "Still searching for contended locks.")
 	return err
 }

@@ -34,7 +34,7 @@ type busyLock struct {
 func (b *busyLock) update(l *lock) {
 	b.lock, b.waited, b.held = l, 0, 0
 	if l != nil {
-		b.waited, b.held = l.Waiting, l.Held.Milliseconds()
+		b.waited, b.held = l.Waiting, l.first().Held.Milliseconds()
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 func (t *Target) CommandLine(command string, args ...string) string {
 	words := append([]string{"redfence"}, strings.Fields(command)...)
 	var flags []string
-	if t.Addr != cmp.Or(os.Getenv(settings.AddrVariable), addrDefault) {
+	if !t.urlInEnv && t.Addr != cmp.Or(os.Getenv(settings.AddrVariable), addrDefault) {
 		flags = append(flags, "--addr", t.Addr)
 	}
 	for _, f := range [][2]string{{"cacert", t.files.CA}, {"cert", t.files.Cert}, {"key", t.files.Key}, {"user", t.User}, {"password-file", t.passwordFile}} {

@@ -6,10 +6,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
@@ -36,6 +35,8 @@ type Target struct {
 
 	endpoint     string // IP address and port that Connect has chosen among those of Addr's host; "" for any
 	member       bool   // Addr is one node, however many IP addresses it has
+	urlPassword  string // from a URL in --addr
+	urlInEnv     bool   // the credentials are those of a URL in the environment
 	passwordFile string
 	files        secure.Files // for nodes with tls://: the client's certificate and the trusted CAs
 	// warn prints the warnings about the password at its first call; nil for a Target without a command.
@@ -52,58 +53,43 @@ const (
 	pollInterval = 250 * time.Millisecond
 )
 
-// Bind adds the flags for address, password and certificates to a command, with their variables. Call it before the command gets other flags.
+// Bind adds the flags for address, password and certificates to a command, with their variables, and sets its PreRunE. Call it before the
+// command gets other flags.
 func (t *Target) Bind(cmd *cobra.Command) {
 	var once sync.Once
 	t.warn = func(warnings []string) { once.Do(func() { settings.PrintWarnings(cmd, warnings) }) }
-	cmd.Flags().StringVar(&t.Addr, "addr", addrDefault, "shared port of a node, or of several with commas between them: host:port, tls://host:port or unix:/path (environment: "+settings.AddrVariable+")")
-	for _, f := range []struct {
-		field       *string
-		name, usage string
-	}{
-		{&t.files.CA, "cacert", "authorities, PEM, for the nodes' certificates; without it those of this machine"},
-		{&t.files.Cert, "cert", "certificate for nodes that ask for one, PEM"},
-		{&t.files.Key, "key", "private key of --cert, PEM"},
-		{&t.User, "user", "user to log in as; empty for the default one"},
-		{&t.passwordFile, "password-file", "file with the password, or set " + settings.PasswordVariable},
-	} {
-		cmd.Flags().StringVar(f.field, f.name, "", f.usage+" (environment: "+settings.VariableOf(f.name)+")")
-	}
+	settings.InGroup(cmd.Flags(), settings.GroupConnection, func(fs *pflag.FlagSet) {
+		for _, f := range []struct {
+			field              *string
+			name, value, usage string
+		}{
+			{&t.Addr, "addr", addrDefault, "shared port of a node, or a comma-separated list: host[:port], tls://host[:port], unix:/path, or " +
+				"redis://[user:password@]host[:port][/db] (rediss:// for TLS). Put a URL with a password into the variable, since ps shows arguments"},
+			{&t.User, "user", "", "user to log in as; empty for the default user"},
+			{&t.passwordFile, "password-file", "", "file with the password, or set " + settings.PasswordVariable},
+			{&t.files.CA, "cacert", "", "CA certificates (PEM) that verify the nodes; empty for the system's"},
+			{&t.files.Cert, "cert", "", "client certificate (PEM) for mTLS"},
+			{&t.files.Key, "key", "", "private key (PEM) of --cert"},
+		} {
+			fs.StringVar(f.field, f.name, f.value, f.usage+" (environment: "+settings.VariableOf(f.name)+")")
+		}
+	})
 	settings.UseVariables(cmd, settings.PasswordVariable)
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return t.applyFlags(cmd.Flags()) }
 }
 
 // BindLocks is Bind for a command about locks, which also has --db.
 func (t *Target) BindLocks(cmd *cobra.Command) {
 	t.Bind(cmd)
-	cmd.Flags().IntVar(&t.DB, "db", 0, fmt.Sprintf("database of the locks, 0 to %d", fsm.Databases-1))
-	cmd.PreRunE = func(*cobra.Command, []string) error {
-		if t.DB < 0 || t.DB >= fsm.Databases {
-			return exit.Usagef("--db %d: there are the databases 0 to %d", t.DB, fsm.Databases-1)
-		}
-		return nil
-	}
+	settings.InGroup(cmd.Flags(), settings.GroupConnection, func(fs *pflag.FlagSet) {
+		fs.IntVar(&t.DB, "db", 0, fmt.Sprintf("database of the locks, 0 to %d", fsm.Databases-1))
+	})
 }
 
 // Member returns the Target of one node, with the same credentials.
 func (t Target) Member(addr string) *Target {
 	t.Addr, t.member = addr, true
 	return &t
-}
-
-// checkAddr returns an error if addr can't be that of a node.
-func checkAddr(addr string) error {
-	if addr == "unix:" {
-		return errors.New(`"unix:" names no socket`)
-	}
-	if strings.HasPrefix(addr, "unix:") {
-		return nil
-	}
-	addr = address.Plain(addr)
-	err := address.Check(addr)
-	if err == nil && address.Port(addr) == 0 {
-		return fmt.Errorf("%q: nobody listens on port 0", addr)
-	}
-	return err
 }
 
 // anyPassword is sent for a user without a password, for which any password is valid. Without one go-redis leaves the login out, and the commands
@@ -113,11 +99,8 @@ const anyPassword = "none"
 // ReadCredentials reads the password and the certificates that the flags name.
 func (t *Target) ReadCredentials() error {
 	var err error
-	if t.Password, err = settings.ReadPassword(t.passwordFile, os.LookupEnv); err != nil {
+	if t.Password, err = t.readPassword(); err != nil {
 		return err
-	}
-	if t.warn != nil {
-		t.warn(settings.PasswordWarnings(t.passwordFile, t.Password))
 	}
 	if t.User != "" && t.Password == "" {
 		t.Password = anyPassword
@@ -133,17 +116,8 @@ func (t *Target) ReadCredentials() error {
 
 // Nodes returns the addresses of --addr. Either all or none have tls://.
 func (t *Target) Nodes() ([]string, error) {
-	list := strings.Split(t.Addr, ",")
-	for i := range list {
-		list[i] = strings.TrimSpace(list[i])
-		if err := checkAddr(list[i]); err != nil {
-			return nil, exit.Usagef("--addr: %w", err)
-		}
-		if address.HasTLS(list[i]) != address.HasTLS(list[0]) {
-			return nil, exit.Usagef("--addr: all nodes with tls://, or none")
-		}
-	}
-	return list, nil
+	c, err := parseAddr(t.Addr)
+	return c.Addrs, err
 }
 
 // Connect dials the first node that serves, or else the first that answers, and keeps its address. A host name stands for all of its IP

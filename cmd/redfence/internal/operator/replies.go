@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -56,32 +57,43 @@ func IsLoginRefused(err error) bool {
 	return strings.HasPrefix(err.Error(), "NOAUTH") || strings.HasPrefix(err.Error(), "WRONGPASS")
 }
 
+// ErrRedis replaces an error for which IsRedis is true.
+var ErrRedis = errors.New("this is Redis, a compatible server or a Sentinel port, not the client port of Redfence: set --addr or " + settings.AddrVariable)
+
+// unknownOwnCommand matches the reply of Redis to a command that every version of Redfence has.
+var unknownOwnCommand = regexp.MustCompile("(?i)^ERR unknown command ['`](redfence|lock\\.[a-z]+)['`]")
+
+// IsRedis reports whether err shows that the server lacks the commands of Redfence.
+func IsRedis(err error) bool { return unknownOwnCommand.MatchString(err.Error()) }
+
 // Explain returns an error of the node that was asked, with its address and what to do.
 func (t *Target) Explain(err error) error {
 	var noTLS tls.RecordHeaderError
 	switch {
 	case errors.As(err, &noTLS):
-		err = errors.New("this port speaks no TLS: leave tls:// away, or give the port that does")
+		err = errors.New("this port doesn't use TLS: use redis:// or host:port, or give the TLS port")
 	case errors.Is(err, io.EOF):
-		err = errors.New("the connection was closed without an answer, as by a port that speaks TLS or isn't for clients")
+		err = errors.New("the connection was closed without a reply: the port may require TLS (rediss://), or is not a client port")
 	case errors.Is(err, syscall.ECONNREFUSED):
 		err = errors.New("connection refused: no node runs there. Start it, or name another by --addr or " + settings.AddrVariable)
+	case IsRedis(err):
+		err = ErrRedis
 	case strings.Contains(err.Error(), "HTTP/1."):
-		err = errors.New("this is the port for HTTP: give that for clients")
+		err = errors.New("this is the HTTP port: give the client port")
 	case errors.Is(err, context.DeadlineExceeded):
-		err = fmt.Errorf("no answer within %v: the command may be executed nevertheless", Timeout)
+		err = fmt.Errorf("timeout after %v: the command may still be executed", Timeout)
 	case IsLoginRefused(err):
 		err = fmt.Errorf("%w %s", err, LoginHint)
 	case strings.HasPrefix(err.Error(), "NOPERM"):
-		err = fmt.Errorf("%w: log in as another --user, or give this one the right by ACL SETUSER", err)
+		err = fmt.Errorf("%w: log in as another --user, or grant the permission with ACL SETUSER", err)
 	case strings.Contains(err.Error(), "without any password configured"):
-		err = fmt.Errorf("the node asks for no password: unset %s, and leave --password-file away", settings.PasswordVariable)
+		err = fmt.Errorf("the node requires no password: remove it from %s, --password-file or the URL", settings.PasswordVariable)
 	case strings.HasSuffix(err.Error(), "is no member of this cluster"):
-		err = fmt.Errorf("%w: redfence cluster status lists them", err)
+		err = fmt.Errorf("%w: redfence cluster status lists the members", err)
 	case strings.Contains(err.Error(), "invalid place"):
 		err = errors.New("invalid place: --after takes the place that redfence watch --json shows")
 	case strings.HasPrefix(err.Error(), "CLUSTERDOWN"):
-		err = fmt.Errorf("%w: redfence cluster status says which nodes are missing", err)
+		err = fmt.Errorf("%w: redfence cluster status shows which nodes are missing", err)
 	}
 	return fmt.Errorf("%s: %w", t.Addr, err)
 }

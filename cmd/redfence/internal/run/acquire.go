@@ -78,6 +78,8 @@ func (o *options) acquire(ctx context.Context, c *client.Client, name string, si
 		return nil, stopped
 	case errors.Is(err, client.ErrHeld):
 		return nil, o.held(name)
+	case err != nil && operator.IsRedis(err):
+		return nil, fmt.Errorf("%s: %w", o.Addr, operator.ErrRedis)
 	case err != nil && operator.IsLoginRefused(err):
 		return nil, fmt.Errorf("%w %s", err, operator.LoginHint)
 	}
@@ -106,7 +108,7 @@ func (o *options) held(name string) error {
 // warnIfUnreachable writes a line if no node can be reached during a wait without a limit.
 func warnIfUnreachable(ctx context.Context, c *client.Client, name string) {
 	if err := probe(ctx, c, name, answerTimeout); errors.Is(err, errNoAnswer) && ctx.Err() == nil {
-		fmt.Fprintf(os.Stderr, "redfence: %v; still asking\n", refusalOr(err))
+		fmt.Fprintf(os.Stderr, "redfence: %v; retrying\n", refusalOr(err))
 	}
 }
 

@@ -65,10 +65,12 @@ func New() *cobra.Command {
 		Short: "Run a command while holding a lock",
 		Long: `Run a command while holding a lock, and exit with its status.
 
-The lock is renewed until the command and all processes that it started have exited.
-REDFENCE_TOKEN has the fencing token of the grant and REDFENCE_LOCK the name. Signals
-are forwarded to the command. When the lock can't be kept all these processes get TERM,
-and KILL before the lock can be given to another client; the status is 1 then.`,
+The lock is renewed until the command and all processes that it started have exited. REDFENCE_TOKEN
+has the fencing token, and REDFENCE_LOCK the name of the lock. Signals are forwarded to the command.
+If the lock is lost, these processes get SIGTERM, and SIGKILL before another client can acquire the
+lock; the exit status is then 1.`,
+		Example: `  redfence run nightly-report -- ./report.sh
+  redfence run migrate --wait 0s --addr redis://locks.internal -- ./migrate`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
 				return errors.New("usage: redfence run NAME [flags] -- command [argument ...]")
@@ -82,16 +84,15 @@ and KILL before the lock can be given to another client; the status is 1 then.`,
 			return o.run(cmd, args[0], args[1:])
 		},
 	}
-	o.Bind(cmd)
+	o.BindLocks(cmd)
 	f := cmd.Flags()
-	f.Lookup("addr").Usage = "shared ports of nodes, host:port, tls://host:port or unix:/path, with commas (environment: " + settings.AddrVariable + ")"
 	f.DurationVar(&o.ttl, "ttl", ttlDefault, "lease: how long the lock stays held after this process or its machine has died")
 	f.DurationVar(&o.wait, "wait", 0, "how long to wait for the lock; 0s for no wait (default: no limit)")
 	f.BoolVar(&o.shared, "shared", false, "take a read lock, which any number of clients can hold")
 	f.IntVar(&o.permits, "permits", 0, "take one of this number of permits of a semaphore; all clients must give the same number")
-	f.DurationVar(&o.atLeast, "at-least", 0, "keep the lock for at least this time after the start, also if the command ends earlier")
+	f.DurationVar(&o.atLeast, "at-least", 0, "keep the lock for at least this time after the start, even if the command exits earlier")
 	f.DurationVar(&o.grace, "grace", 0, "time between TERM and KILL when the lock is lost (default a sixth of the lease, at most 5s)")
-	f.StringVar(&o.note, "note", "", "text that LOCK.INFO shows")
+	f.StringVar(&o.note, "note", "", "note that LOCK.INFO shows")
 	f.StringVar(&o.askSignal, "on-ask", "", "signal for the command, such as TERM, when another client asks for the lock by LOCK.ASK")
 	f.IntVarP(&o.conflict, "conflict-exit-code", "E", exit.Failed, "exit status if another client holds the lock, also after --wait; with 0 there is no message either")
 	return cmd
@@ -100,13 +101,13 @@ and KILL before the lock can be given to another client; the status is 1 then.`,
 // validate checks the flags and sets the defaults of the others.
 func (o *options) validate() error {
 	if o.shared && o.permits != 0 {
-		return exit.Usagef("--shared and --permits exclude one another")
+		return exit.Usagef("--shared and --permits are mutually exclusive")
 	}
 	if o.permits < 0 || o.atLeast < 0 || o.wait < 0 || o.grace < 0 {
 		return exit.Usagef("--permits, --wait, --at-least and --grace must not be negative")
 	}
 	if o.conflict < 0 || o.conflict > 255 {
-		return exit.Usagef("--conflict-exit-code: %d is no exit status", o.conflict)
+		return exit.Usagef("--conflict-exit-code: %d is not an exit status", o.conflict)
 	}
 	// The lease lasts as long, so that the lock also stays held when this machine dies.
 	o.ttl = max(o.ttl, o.atLeast)
@@ -117,11 +118,11 @@ func (o *options) validate() error {
 		return exit.Usagef("--ttl %v is too short: at least %v, and 2.2 times the --grace of %v", o.ttl, client.MinTTL, o.grace)
 	}
 	if o.ttl%time.Millisecond != 0 {
-		return exit.Usagef("--ttl and --at-least: %v is no whole number of milliseconds", o.ttl)
+		return exit.Usagef("--ttl and --at-least: %v is not a whole number of milliseconds", o.ttl)
 	}
 	if o.askSignal != "" {
 		if o.onAsk = signalOf(o.askSignal); o.onAsk == 0 {
-			return exit.Usagef("--on-ask: %q is no signal; give a name, such as TERM or USR1", o.askSignal)
+			return exit.Usagef("--on-ask: %q is not a signal; give a name, such as TERM or USR1", o.askSignal)
 		}
 	}
 	if len(o.note) > client.NoteMax {
@@ -154,7 +155,7 @@ func (o *options) run(cmd *cobra.Command, name string, argv []string) error {
 	o.messages, o.asked = messages, make(chan syscall.Signal, 1)
 
 	operator.MuteRedis()
-	c, err := client.Open(client.Options{Addresses: o.addresses, TLS: o.TLS, Username: o.User, Password: o.Password, Name: "redfence-run"})
+	c, err := client.Open(client.Options{Addresses: o.addresses, TLS: o.TLS, Username: o.User, Password: o.Password, DB: o.DB, Name: "redfence-run"})
 	if err != nil {
 		return err
 	}

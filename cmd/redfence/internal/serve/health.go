@@ -29,13 +29,12 @@ func NewHealth() *cobra.Command {
 	listen := settings.AddrList(node.DefaultConfig().HTTPListen)
 	cmd := &cobra.Command{
 		Use:   "health",
-		Short: "Check that the process of a node on this machine works",
-		Long: `Ask a node on this machine for /healthz. It prints nothing, and the exit status is 0
-if the process works: also while it loads, and without a leader or a majority, since
-a restart would not help then. So it is safe for whatever restarts a node that fails
-the check. The image has it as its HEALTHCHECK.
+		Short: "Check that a local node is alive (liveness probe)",
+		Long: `Request /healthz from a node on this machine. The command prints nothing and exits with 0 if the
+process is alive. That includes a node that is loading, or has no leader or quorum, since a restart
+would not help then. So it is safe as a liveness probe, and is the HEALTHCHECK of the image.
 
-redfence cluster status --check tells whether the node can serve clients.`,
+For a readiness probe, use redfence cluster status --check.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(listen) == 0 {
@@ -44,7 +43,7 @@ redfence cluster status --check tells whether the node can serve clients.`,
 			return checkHealth(cmd.Context(), listen[0])
 		},
 	}
-	cmd.Flags().Var(&listen, "http-listen", "the node's own setting, of which the first address is asked (environment: "+settings.VariableOf("http-listen")+")")
+	cmd.Flags().Var(&listen, "http-listen", "the node's own setting; its first address is checked (environment: "+settings.VariableOf("http-listen")+")")
 	settings.UseVariables(cmd)
 	return cmd
 }

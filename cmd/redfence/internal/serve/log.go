@@ -23,7 +23,7 @@ func openLog(c *settings.Serve, w io.Writer) *logqueue.Queue {
 		return slog.New(slog.NewTextHandler(w, options))
 	}
 	q := logqueue.New(w, func(missing int) {
-		to(w).Warn("lines of the log are missing here: whoever reads it did not keep up", "lines", missing)
+		to(w).Warn("lines of the log are missing here: its reader did not keep up", "lines", missing)
 	})
 	c.Log = to(q)
 	return q

@@ -22,23 +22,38 @@ import (
 func New(version string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
-		Short: "Run one node",
-		Long: `Run one node until it is told to end (SIGTERM, SIGINT).
+		Short: "Run a node",
+		Long: `Run a node until it receives SIGTERM or SIGINT. Without flags it is a single-node cluster, with its
+data in ./redfence-data.
 
-Without any flag it is a cluster of one node, with its data in ./redfence-data.
-Each flag but --config and --print-config can also be given as an environment
-variable (--node-id is REDFENCE_NODE_ID) or as a key of the file that --config names.
+Every flag except --config and --print-config is also an environment variable (--node-id is
+REDFENCE_NODE_ID) and a key of the YAML file of --config. Flags override variables, which override
+the file. Sizes take a unit, as in 64mb, 512Mi or 1GiB.
 
-Exit status: 0 after a signal, 1 when the node can't go on, 2 for settings that
-make no sense. A crash ends it by SIGABRT. A second signal ends the process at once.
-SIGHUP has it read its certificates and open its audit log anew, and ends it when its
-terminal was closed.`,
-		Args: cobra.NoArgs,
+SIGHUP reloads the certificates and reopens the audit log, or stops the node if its terminal was
+closed. A second SIGTERM or SIGINT skips the graceful shutdown.
+
+Exit status: 0 after a signal, 1 after a fatal error, 2 for invalid settings. A crash raises
+SIGABRT.`,
+		Example: `  # A single node for development, on 127.0.0.1:6379
+  redfence serve
+
+  # The first of three nodes
+  redfence serve --node-id n1 --data-dir /var/lib/redfence \
+    --listen 10.0.0.1:6379 --seats none --raft-listen 10.0.0.1:7379 \
+    --cluster n1=10.0.0.1:7379,n2=10.0.0.2:7379,n3=10.0.0.3:7379 \
+    --password-file /etc/redfence/password \
+    --cluster-secret-file /etc/redfence/cluster-secret
+
+  # Write a configuration file, and start from it
+  redfence serve --maxmemory 1GiB --print-config >redfence.yaml
+  redfence serve --config redfence.yaml`,
+		Args: settings.ServeArgs,
 	}
 	c := settings.NewServe(cmd.Flags())
 	c.Version = version
 	file := cmd.Flags().String(settings.ConfigFlag, "", "YAML file with settings")
-	printOnly := cmd.Flags().Bool(settings.PrintConfigFlag, false, "print the settings in force as such a file, and end")
+	printOnly := cmd.Flags().Bool(settings.PrintConfigFlag, false, "print the effective settings as YAML, and exit")
 	settings.UseVariables(cmd, settings.PasswordVariable, settings.ClusterSecretVariable)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := settings.Load(cmd.Flags(), *file, os.LookupEnv); err != nil {
@@ -145,7 +160,7 @@ func waitForEnd(ctx context.Context, n *node.Node, hangups <-chan os.Signal, aud
 		}
 		n.ReloadCertificates()
 		if err := audit.reopen(); err != nil {
-			audit.log.Error("the audit log goes on in the old file: the new one can't be opened", "error", err)
+			audit.log.Error("the audit log continues in the old file: the new one can't be opened", "error", err)
 		}
 	}
 }

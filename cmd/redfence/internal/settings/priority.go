@@ -30,7 +30,7 @@ func (p *priority) Set(text string) (err error) {
 		id, number, _ := strings.Cut(item, "=")
 		id = strings.TrimSpace(id)
 		if _, twice := p.byNode[id]; twice {
-			return fmt.Errorf("node %q is there twice", id)
+			return fmt.Errorf("node %q is listed twice", id)
 		}
 		if p.byNode[id], err = priorityOf(number); err != nil || id == "" || p.byNode[id] < 0 || p.byNode[id] > replica.LeaderPriorityMax {
 			return fmt.Errorf("%q: want id=number, with a number of 0 to %d", item, replica.LeaderPriorityMax)
@@ -52,7 +52,7 @@ func priorityOf(written string) (int, error) {
 func (p *priority) choose(node string, cluster []replica.Peer) error {
 	for _, id := range slices.Sorted(maps.Keys(p.byNode)) {
 		if len(cluster) > 0 && !slices.ContainsFunc(cluster, func(peer replica.Peer) bool { return peer.ID == id }) {
-			return fmt.Errorf("node %q is not on the --cluster line", id)
+			return fmt.Errorf("node %q is not in --cluster", id)
 		}
 	}
 	if p.byNode != nil {

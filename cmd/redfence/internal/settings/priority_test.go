@@ -16,7 +16,7 @@ func TestPriorityFromAList(t *testing.T) {
 	if _, _, err := parse(t, []string{"--leader-priority", "n1=2", "--leader-priority", "n2=1"}, nil, cluster); err == nil || !strings.Contains(err.Error(), "given twice") {
 		t.Errorf("a list in two flags: %v", err)
 	}
-	if _, _, err := parse(t, nil, nil, cluster+"leader-priority: N2=1\n"); err == nil || !strings.Contains(err.Error(), `"N2" is not on the --cluster line`) {
+	if _, _, err := parse(t, nil, nil, cluster+"leader-priority: N2=1\n"); err == nil || !strings.Contains(err.Error(), `"N2" is not in --cluster`) {
 		t.Errorf("an unknown node: %v", err)
 	}
 }

@@ -49,7 +49,7 @@ var (
 	switches  = kind{"true", map[string]string{"yes": "true", "On": "true", "1": "true", "NO": "false", "off": "false", "": refused, "none": refused}}
 	numbers   = kind{"10", turnedOff(refused, map[string]string{"010": "10", "09": "9", "00": "0", "1_000": "1000", "10k": refused, "1e3": refused, "": refused})}
 	durations = kind{"2s", turnedOff(refused, map[string]string{"1.5s": "1.5s", "30": refused, "5M": refused, "1d": refused, "": refused})}
-	sizes     = kind{"64mb", turnedOff(refused, map[string]string{"1GB": "1gb", "1k": "1000", "010": "10", "1.5gb": refused, "512Mi": refused, "": refused})}
+	sizes     = kind{"64mb", turnedOff(refused, map[string]string{"1GB": "1gb", "1k": "1000", "010": "10", "1.5gb": "1536mb", "512Mi": "512mb", "1GiB": "1gb", "1,5gb": refused, "": refused})}
 	addresses = kind{"a:1,b:2", turnedOff("none", map[string]string{
 		"a:1, b:2": "a:1,b:2", "a:010": "a:010", "a:1 b:2": refused, "[a:1]": refused, "6379": refused, "redis://a:1": refused, "unix:1": refused,
 		"$(POD_IP):1": refused, "*:1": refused, `"a:1`: refused, "-": refused, "true": refused,
@@ -61,7 +61,7 @@ var (
 
 // kinds has the kind of each flag, by its type, or by its name if that is string.
 var kinds = map[string]kind{
-	"bool": switches, "int": numbers, "uint64": numbers, "priority": numbers, "duration": durations, "bytes": sizes, "addresses": addresses,
+	"bool": switches, "int": numbers, "int64": numbers, "uint64": numbers, "priority": numbers, "duration": durations, "bytes": sizes, "addresses": addresses,
 	"id=address,...": {"n1=a:1,n2=b:2", turnedOff("", map[string]string{"n1 = a:1, n2 = b:2": "n1=a:1,n2=b:2", "a:1": refused, "n1=${A}:1": refused})},
 	"names":          {"a,b", turnedOff("", map[string]string{"*": "", "a b": refused, "[a,b]": warned + "[a,b]"})},
 

@@ -77,11 +77,11 @@ func readSecret(flag, file, variable string, lookup func(string) (string, bool))
 	fromEnv, inEnv := lookup(variable)
 	switch {
 	case file == "" && inEnv && fromEnv == "":
-		return "", exit.Usagef("%s is set but empty: unset it where there is none", variable)
+		return "", exit.Usagef("%s is set but empty: unset it, or give it a value", variable)
 	case file == "":
 		return fromEnv, nil
 	case fromEnv != "":
-		return "", exit.Usagef("both --%s and %s are set: take one of them away", flag, variable)
+		return "", exit.Usagef("both --%s and %s are set: remove one", flag, variable)
 	}
 	data, err := secure.ReadText(file)
 	if err != nil {

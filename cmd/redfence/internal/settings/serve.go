@@ -32,56 +32,88 @@ type Serve struct {
 // NewServe returns the default settings, and adds a flag for each of them to fs.
 func NewServe(fs *pflag.FlagSet) *Serve {
 	c := &Serve{Config: node.DefaultConfig(), LogFormat: "text", LogLevel: "info", flags: fs}
-	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "name of this node, the same at every start; 1 to 64 of A-Z a-z 0-9 . _ -")
-	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "directory of this node's data, created if missing; one process uses it at a time")
-	fs.Var((*AddrList)(&c.Listen), "listen", "addresses of the shared port for Redis clients; tls://host:port speaks TLS, here and for --seats and --http-listen")
-	fs.StringVar(&c.UnixSocket, "unix-socket", c.UnixSocket, "path of a unix socket that serves like the shared port; empty for none")
-	fs.Var((*AddrList)(&c.Seats), "seats", "addresses of the seat ports for Redlock clients, seat 1 first, or none; their number is fixed when the cluster is created")
-	fs.Var((*AddrList)(&c.SeatsAdvertise), "seats-advertise", "addresses at which clients reach --seats, in the same order, as the console, the status and hints show them; none for the addresses of --seats itself")
-	fs.StringVar(&c.RaftListen, "raft-listen", c.RaftListen, "address for the other nodes")
-	fs.StringVar(&c.RaftAdvertise, "raft-advertise", c.RaftAdvertise, "where other nodes reach --raft-listen; empty for this node's address on the --cluster line")
-	fs.Var((*AddrList)(&c.Advertise), "advertise", "addresses at which clients reach --listen, one plain and one with tls://, as SENTINEL and CLUSTER report them on every node; none for the addresses of --listen itself")
-	fs.Var((*AddrList)(&c.SentinelListen), "sentinel-listen", "addresses of a port that answers as a Redis Sentinel, without a login, or none; with --redis-mode auto or replicated the shared port answers as one, too")
-	fs.Var((*AddrList)(&c.SentinelAdvertise), "sentinel-advertise", "addresses at which clients reach --sentinel-listen, one plain and one with tls://; none for its own ports, on the host of --advertise if that is given")
-	fs.Var((*nameList)(&c.SentinelNames), "sentinel-name", "names by which clients of Sentinels may ask for the master; empty for any name")
-	fs.Var(Choice(&c.RedisMode, server.RedisModes()...), "redis-mode", "the kind of Redis server that the shared port appears as: auto, standalone, replicated or cluster; the same on each node")
-	fs.Var((*AddrList)(&c.HTTPListen), "http-listen", "addresses for the console, /metrics, /healthz and /readyz, or none")
-	fs.Var((*AddrList)(&c.HTTPAdvertise), "http-advertise", "address at which browsers reach --http-listen, for links to the console; none for the first address of --http-listen itself")
-	fs.Var((*peerList)(&c.Cluster), "cluster", "all nodes with their raft addresses, the same on each node at every start; empty for a cluster of one")
-	fs.StringVar(&c.Join, "join", c.Join, "raft address of a member, for a new node of a running cluster; ignored once the node has data")
-	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "a number above which the fencing tokens of a new cluster begin, on top of 32768 for each second since 2026. Without it they begin above 32768 for each second since 1970"+RoundedHelp)
-	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, fmt.Sprintf("time without a leader after which a follower starts an election; %s to %s, the same on each node", replica.HeartbeatMin, replica.HeartbeatMax))
-	c.priority.own = &c.LeaderPriority
-	fs.Var(&c.priority, PriorityFlag, fmt.Sprintf("preference for this node as the leader, 0 to %d: a leader hands over to a healthy node with a higher one. Nodes that share their settings take a list, as in n1=2,n2=1", replica.LeaderPriorityMax))
-	fs.IntVar(&c.EntriesInFlight, "entries-in-flight", c.EntriesInFlight, fmt.Sprintf("uncommitted log entries that a leader has at a time, 1 to %d. Nodes may differ: the value of the leader applies. Use 64 on all nodes if they are several milliseconds apart", replica.EntriesInFlightMax))
-	fs.Var(Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "format of the log: wal or bolt; fixed when the node's data is created")
-	fs.Var((*bytesize.Size)(&c.SnapshotBytes), "snapshot-bytes", "bytes of log after which a snapshot is taken, at least 1mb; 0 for 64mb, or half of the memory that the records take if that is more")
-	fs.StringVar(&c.TLS.Cert, "tls-cert-file", "", "certificate of addresses with tls://, PEM; read again when it changes")
-	fs.StringVar(&c.TLS.Key, "tls-key-file", "", "private key of --tls-cert-file, PEM, without a passphrase")
-	fs.StringVar(&c.TLS.CA, "tls-client-ca-file", "", "authorities, PEM: clients of --listen and --seats must show a certificate of one of them; empty to ask for none")
-	fs.BoolVar(&c.TLSCertificateUsers, "tls-certificate-users", false, "log a client in as the user that its certificate names, by a URI SAN or else by the common name; needs --tls-client-ca-file")
-	fs.StringVar(&c.RaftTLS.Cert, "raft-tls-cert-file", "", "certificate that this node shows to other nodes, PEM; empty for no TLS between nodes")
-	fs.StringVar(&c.RaftTLS.Key, "raft-tls-key-file", "", "private key of --raft-tls-cert-file, PEM, without a passphrase")
-	fs.StringVar(&c.RaftTLS.CA, "raft-tls-ca-file", "", "authorities, PEM, that sign the nodes' certificates and nothing else: a holder of such a certificate can write to the log")
-	fs.BoolVar(&c.RaftTLSOptional, "raft-tls-optional", false, "the raft port also accepts connections without TLS: for a running cluster that changes to TLS or back, one node after the other")
-	fs.StringVar(&c.ClusterSecretFile, "cluster-secret-file", "", "file with a secret that all nodes have, and by which they know each other, or set REDFENCE_CLUSTER_SECRET; a second line is accepted, too. Empty for none")
-	fs.BoolVar(&c.ClusterSecretOptional, "cluster-secret-optional", false, "the raft port also accepts nodes without a cluster secret: for a running cluster that gets one or gives it up, one node after the other")
-	fs.DurationVar(&c.NoLeaderWait, "no-leader-wait", c.NoLeaderWait, "how long a command waits for a leader before CLUSTERDOWN; 1ms to 60s")
-	fs.StringVar(&c.PasswordFile, "password-file", c.PasswordFile, "file whose first line is the clients' password, or set REDFENCE_PASSWORD; empty for no password")
-	fs.StringVar(&c.ACLFile, "acl-file", "", "users of a new cluster, as lines of Redis's ACL file; a cluster that has users keeps them, until ACL LOAD")
-	fs.BoolVar(&c.ACLReplace, "acl-replace", false, "at this start replace the users of the cluster by those of --acl-file: for a cluster whose operators can't log in any more")
-	fs.StringVar(&c.AuditLog, "audit-log", "", "file for the audit log, lines of JSON, or stdout or stderr; empty for none. ACL LOG shows the last entries in any case")
-	fs.IntVar(&c.MaxClients, "maxclients", c.MaxClients, "maximum number of client connections; operators get a few more; 1 to 1000000")
-	fs.DurationVar(&c.Timeout, "timeout", c.Timeout, "time after which an idle connection is closed; 0 for never, else at least 1s")
-	fs.Var((*bytesize.Size)(&c.MaxMemory), "maxmemory", "bytes of records above which commands that need more are refused with OOM; 0 for no limit, else at least 1mb. If not set, a quarter of the memory limit of the cgroup, if that has one")
-	fs.Var((*bytesize.Size)(&c.ReplyMemory), "reply-memory", "bytes of replies that clients have not read yet, above which large reads wait; at least 16mb")
-	fs.StringVar(&c.NotifyKeyspaceEvents, "notify-keyspace-events", c.NotifyKeyspaceEvents, "keyspace events that this node publishes, with Redis's letters; empty for none")
-	fs.BoolVar(&c.Pprof, "pprof", c.Pprof, "serve /debug/pprof on --http-listen, without a password: it shows what the process does, and can keep it busy")
-	fs.BoolVar(&c.Insecure, "insecure", c.Insecure, "start though other machines can use a port without a password, a cluster secret or TLS: only where a network keeps everyone else out")
-	fs.Var(Choice(&c.LogFormat, "text", "json"), "log-format", "text or json, on standard error")
-	fs.Var(Choice(&c.LogLevel, "debug", "info", "warn", "error"), "log-level", "debug, info, warn or error")
+	InGroup(fs, groupNode, c.nodeFlags)
+	InGroup(fs, groupClients, c.clientFlags)
+	InGroup(fs, groupCluster, c.clusterFlags)
+	InGroup(fs, groupAuth, c.authFlags)
+	InGroup(fs, groupTLS, c.tlsFlags)
+	InGroup(fs, groupLimits, c.limitFlags)
+	InGroup(fs, groupStorage, c.storageFlags)
+	InGroup(fs, groupMonitor, c.monitorFlags)
 	addReaders(fs)
 	return c
+}
+
+func (c *Serve) nodeFlags(fs *pflag.FlagSet) {
+	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "name of this node, the same at every start; 1 to 64 of A-Z a-z 0-9 . _ -")
+	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "data directory, created if missing; only one process can use it at a time")
+}
+
+func (c *Serve) clientFlags(fs *pflag.FlagSet) {
+	fs.Var((*AddrList)(&c.Listen), "listen", "addresses of the shared port for Redis clients; tls://host:port enables TLS, here and for --seats and --http-listen")
+	fs.Var((*AddrList)(&c.Advertise), "advertise", "addresses at which clients reach --listen, one plain and one with tls://, as SENTINEL and CLUSTER report them on every node; none for those of --listen")
+	fs.StringVar(&c.UnixSocket, "unix-socket", c.UnixSocket, "path of a Unix socket that serves like the shared port; empty for none")
+	fs.Var((*AddrList)(&c.Seats), "seats", "addresses of the seat ports for Redlock clients, seat 1 first, or none; their number is fixed when the cluster is created")
+	fs.Var((*AddrList)(&c.SeatsAdvertise), "seats-advertise", "addresses at which clients reach --seats, in the same order, as shown by the console, status and error messages; none for those of --seats")
+	fs.Var(Choice(&c.RedisMode, server.RedisModes()...), "redis-mode", "kind of Redis server that the shared port presents itself as: auto, standalone, replicated or cluster; the same on each node")
+	fs.Var((*AddrList)(&c.SentinelListen), "sentinel-listen", "addresses of a port that answers as a Redis Sentinel, without authentication, or none; with --redis-mode auto or replicated the shared port answers as one, too")
+	fs.Var((*AddrList)(&c.SentinelAdvertise), "sentinel-advertise", "addresses at which clients reach --sentinel-listen, one plain and one with tls://; none for its own ports, on the host of --advertise if that is set")
+	fs.Var((*nameList)(&c.SentinelNames), "sentinel-name", "master names that Sentinel clients may ask for; empty for any name")
+	fs.StringVar(&c.NotifyKeyspaceEvents, "notify-keyspace-events", c.NotifyKeyspaceEvents, "keyspace notifications that this node publishes, with the letters of Redis; empty for none")
+}
+
+func (c *Serve) clusterFlags(fs *pflag.FlagSet) {
+	fs.Var((*peerList)(&c.Cluster), "cluster", "all nodes with their Raft addresses, the same on each node at every start; empty for a single-node cluster")
+	fs.StringVar(&c.Join, "join", c.Join, "Raft address of a member, for a new node of a running cluster; ignored once the node has data")
+	fs.StringVar(&c.RaftListen, "raft-listen", c.RaftListen, "address on which this node listens for the other nodes")
+	fs.StringVar(&c.RaftAdvertise, "raft-advertise", c.RaftAdvertise, "address at which other nodes reach --raft-listen; empty for this node's address in --cluster")
+	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, fmt.Sprintf("heartbeat timeout: a follower starts an election after this time without a leader; %s to %s, the same on each node", replica.HeartbeatMin, replica.HeartbeatMax))
+	c.priority.own = &c.LeaderPriority
+	fs.Var(&c.priority, PriorityFlag, fmt.Sprintf("preference for this node as the leader, 0 to %d: a leader transfers leadership to a healthy node with a higher one. Nodes that share their settings take a list, as in n1=2,n2=1", replica.LeaderPriorityMax))
+	fs.IntVar(&c.EntriesInFlight, "entries-in-flight", c.EntriesInFlight, fmt.Sprintf("maximum number of uncommitted log entries, 1 to %d; the leader's value applies. Use 64 on all nodes if the latency between them is several milliseconds", replica.EntriesInFlightMax))
+	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "number above which the fencing tokens of a new cluster begin, plus 32768 for each second since 2026. Without it they begin above 32768 for each second since 1970"+RoundedHelp)
+}
+
+func (c *Serve) authFlags(fs *pflag.FlagSet) {
+	fs.StringVar(&c.PasswordFile, "password-file", c.PasswordFile, "file whose first line is the clients' password, or set REDFENCE_PASSWORD; empty for no password")
+	fs.StringVar(&c.ACLFile, "acl-file", "", "users of a new cluster, in the format of a Redis ACL file; a cluster that has users keeps them until ACL LOAD")
+	fs.BoolVar(&c.ACLReplace, "acl-replace", false, "replace the cluster's users with those of --acl-file at this start; for operators who are locked out")
+	fs.StringVar(&c.ClusterSecretFile, "cluster-secret-file", "", "file with the shared secret that authenticates nodes to each other, or set REDFENCE_CLUSTER_SECRET; a secret on a second line is accepted, too, for rotation. Empty for none")
+	fs.BoolVar(&c.ClusterSecretOptional, "cluster-secret-optional", false, "also accept nodes without a cluster secret on the Raft port; for a rolling restart that adds or removes the secret")
+	fs.BoolVar(&c.Insecure, "insecure", c.Insecure, "start even if other machines can use a port without a password, a cluster secret or TLS; only for isolated networks")
+}
+
+func (c *Serve) tlsFlags(fs *pflag.FlagSet) {
+	fs.StringVar(&c.TLS.Cert, "tls-cert-file", "", "certificate (PEM) for addresses with tls://; reloaded when it changes")
+	fs.StringVar(&c.TLS.Key, "tls-key-file", "", "private key (PEM) of --tls-cert-file, without a passphrase")
+	fs.StringVar(&c.TLS.CA, "tls-client-ca-file", "", "CA certificates (PEM) for mTLS: clients of --listen and --seats must present a certificate signed by one of them; empty to require none")
+	fs.BoolVar(&c.TLSCertificateUsers, "tls-certificate-users", false, "log a client in as the user that its certificate names, by a URI SAN or else by the common name; needs --tls-client-ca-file")
+	fs.StringVar(&c.RaftTLS.Cert, "raft-tls-cert-file", "", "certificate (PEM) for mTLS between nodes; empty for no TLS between nodes")
+	fs.StringVar(&c.RaftTLS.Key, "raft-tls-key-file", "", "private key (PEM) of --raft-tls-cert-file, without a passphrase")
+	fs.StringVar(&c.RaftTLS.CA, "raft-tls-ca-file", "", "certificates (PEM) of CAs that sign the nodes' certificates and nothing else: any certificate of theirs can write to the log")
+	fs.BoolVar(&c.RaftTLSOptional, "raft-tls-optional", false, "also accept connections without TLS on the Raft port; for a rolling restart that turns TLS on or off")
+}
+
+func (c *Serve) limitFlags(fs *pflag.FlagSet) {
+	fs.Var((*bytesize.Size)(&c.MaxMemory), "maxmemory", "size of the data above which commands that need more memory fail with OOM; 0 for no limit, else at least 1mb. If not set, a quarter of the cgroup's memory limit, if there is one")
+	fs.Var((*bytesize.Size)(&c.ReplyMemory), "reply-memory", "total size of unread replies above which large reads wait; at least 16mb")
+	fs.IntVar(&c.MaxClients, "maxclients", c.MaxClients, "maximum number of client connections, 1 to 1000000; operators get a few more")
+	fs.DurationVar(&c.Timeout, "timeout", c.Timeout, "idle timeout of client connections; 0 for none, else at least 1s")
+	fs.DurationVar(&c.NoLeaderWait, "no-leader-wait", c.NoLeaderWait, "how long a command waits for a leader before it fails with CLUSTERDOWN; 1ms to 60s")
+}
+
+func (c *Serve) storageFlags(fs *pflag.FlagSet) {
+	fs.Var(Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "format of the Raft log: wal or bolt; fixed when the data directory is created")
+	fs.Var((*bytesize.Size)(&c.SnapshotBytes), "snapshot-bytes", "size of the Raft log after which a snapshot is taken, at least 1mb; 0 for 64mb or half the size of the data, whichever is larger")
+}
+
+func (c *Serve) monitorFlags(fs *pflag.FlagSet) {
+	fs.Var((*AddrList)(&c.HTTPListen), "http-listen", "addresses for the console, /metrics, /healthz and /readyz, or none")
+	fs.Var((*AddrList)(&c.HTTPAdvertise), "http-advertise", "address at which browsers reach --http-listen, for links to the console; none for the first address of --http-listen")
+	fs.BoolVar(&c.Pprof, "pprof", c.Pprof, "serve /debug/pprof on --http-listen, without authentication: it exposes the internals of the process and can use much CPU")
+	fs.Var(Choice(&c.LogFormat, "text", "json"), "log-format", "format of the log on standard error: text or json")
+	fs.Var(Choice(&c.LogLevel, "debug", "info", "warn", "error"), "log-level", "debug, info, warn or error")
+	fs.StringVar(&c.AuditLog, "audit-log", "", "file for the audit log (JSON lines), or stdout or stderr; empty for none. ACL LOG shows the latest entries in any case")
 }
 
 // Validate returns a usage error that names the flag if a setting can't be used.

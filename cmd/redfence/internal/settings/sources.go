@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -75,17 +76,27 @@ func envLayer(fs *pflag.FlagSet, lookup func(string) (string, bool)) layer {
 // fileLayer reads a YAML file of settings. An unknown key is an error, so that a misspelt setting is
 // not ignored.
 func fileLayer(fs *pflag.FlagSet, file string) (layer, error) {
-	l := layer{}
 	if file == "" {
-		return l, nil
+		return layer{}, nil
 	}
-	f, err := os.Open(file)
+	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
-	defer f.Close()
+	l, err := parseLayer(fs, file, data)
+	if err != nil {
+		if redis := redisConfError(fs, file, string(data)); redis != nil {
+			return nil, exit.Usagef("%w", redis)
+		}
+	}
+	return l, err
+}
+
+// parseLayer parses the contents of a YAML file of settings.
+func parseLayer(fs *pflag.FlagSet, file string, data []byte) (l layer, err error) {
+	l = layer{}
 	var keys map[string]yaml.Node
-	text := yaml.NewDecoder(f)
+	text := yaml.NewDecoder(bytes.NewReader(data))
 	if err := text.Decode(&keys); err != nil && !errors.Is(err, io.EOF) {
 		return nil, exit.Usagef("%s: %v", file, plainly(err))
 	}
@@ -96,11 +107,14 @@ func fileLayer(fs *pflag.FlagSet, file string) (layer, error) {
 	for written, node := range keys {
 		name := strings.ToLower(written)
 		flag := fs.Lookup(name)
+		if advice := counterpart(name); advice != "" {
+			return nil, exit.Usagef("%s:%d: %s", file, node.Line, advice)
+		}
 		if flag == nil || !isSetting(flag) {
 			return nil, exit.Usagef("%s:%d: there is no setting %q; the nearest is %s", file, node.Line, written, nearestSetting(fs, name))
 		}
 		if _, ok := l[name]; ok {
-			return nil, exit.Usagef("%s:%d: %s is there twice", file, node.Line, name)
+			return nil, exit.Usagef("%s:%d: %s is set twice", file, node.Line, name)
 		}
 		if l[name], err = valueOf(flag, &node); err != nil {
 			return nil, exit.Usagef("%s:%d: %s: %v", file, node.Line, name, err)

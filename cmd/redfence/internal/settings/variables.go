@@ -77,6 +77,8 @@ func variableWarnings(cmd *cobra.Command, environ []string) (warnings []string) 
 		switch {
 		case like != flag && cmd.Flags().Lookup(flag) != nil:
 			warnings = append(warnings, fmt.Sprintf("the variable %s is ignored: --%s is only a flag", terminal.Safe(name), flag))
+		case isServe(cmd) && counterpart(flag) != "" && synonyms[flag] == "":
+			warnings = append(warnings, fmt.Sprintf("the variable %s is unknown and ignored: %s", terminal.Safe(name), counterpart(flag)))
 		case near || isServe(cmd) && strings.HasPrefix(strings.ToUpper(name), variablePrefix):
 			warnings = append(warnings, fmt.Sprintf("the variable %s is unknown and ignored: the nearest setting is %s", terminal.Safe(name), VariableOf(like)))
 		}

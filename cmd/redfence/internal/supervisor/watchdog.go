@@ -204,7 +204,7 @@ func (w *watchdog) step() (survivors bool) {
 	}
 	if now() >= w.notice && !w.lost && len(w.job.roots()) > 0 {
 		w.notice = forever
-		w.sender.print("the command has ended; the lock is held until what it left running has ended, too (Ctrl-C ends it)")
+		w.sender.print("the command has exited; the lock is held until the processes that it left running have exited, too (Ctrl-C stops them)")
 	}
 	return false
 }

@@ -67,6 +67,17 @@ func Count(n int64) string {
 	return s
 }
 
+// Plural returns a number with a noun, in the plural unless n is 1. The noun must have a regular plural.
+func Plural(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	if stem, ok := strings.CutSuffix(noun, "ry"); ok {
+		noun = stem + "rie"
+	}
+	return Count(n) + " " + noun + "s"
+}
+
 // Bytes returns a size in a unit in which it has few digits.
 func Bytes(n int64) string {
 	size, unit := float64(n), "bytes"

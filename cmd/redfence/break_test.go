@@ -1,0 +1,108 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/cli"
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+)
+
+// expect runs a command without a terminal, checks its exit status and that it prints each of the parts, and returns all that it prints.
+func expect(t *testing.T, status int, line string, parts ...string) string {
+	t.Helper()
+	var out bytes.Buffer
+	if got := cli.Run(t.Context(), version, strings.Fields(line), strings.NewReader("y\n"), &out, &out); got != status {
+		t.Errorf("%s: exit status %d, want %d: %s", line, got, status, out.String())
+	}
+	for _, part := range parts {
+		if !strings.Contains(out.String(), part) {
+			t.Errorf("%s: no %q in: %s", line, part, out.String())
+		}
+	}
+	return out.String()
+}
+
+// onSeats sends a command to each seat of the node.
+func (l *testNode) onSeats(t *testing.T, line string) {
+	t.Helper()
+	for _, addr := range l.cluster.Seats() {
+		var seat testNode
+		seat.Addr = addr
+		seat.do(t, line)
+		seat.Close()
+	}
+}
+
+func TestBreakWithoutTerminal(t *testing.T) {
+	l := nodeFor(t)
+	l.do(t, "set door alice px 600000")
+	l.do(t, "rpush list a")
+	token := l.do(t, "lock.token door").(int64)
+	expect(t, exit.Usage, "break door", "held by alice", fmt.Sprintf("--token %d or --yes", token))
+	expect(t, exit.Usage, "break door --token 0")
+	expect(t, 4, fmt.Sprint("break door --token ", token+1), "not broken")
+	expect(t, exit.Failed, "break list --yes", "not a lock")
+	expect(t, exit.OK, fmt.Sprint("break door --token ", token), "held by alice", "Broke door.")
+	expect(t, 3, "break door --yes", "door is free")
+	if log := fmt.Sprint(l.do(t, "acl log")); !strings.Contains(log, "door") {
+		t.Errorf("the audit log lacks the break: %s", log)
+	}
+}
+
+func TestBreakEachKindOfLock(t *testing.T) {
+	l := nodeFor(t)
+	for _, line := range []string{
+		"lock.acquire pool a 600000 permits 2", "lock.acquire pool b 600000 permits 2", "hset hash id:1 1", "pexpire hash 600000",
+		"lock.acquire late a 1000 delay 600000", "set forever \xff",
+	} {
+		l.do(t, line)
+	}
+	l.onSeats(t, "set seated alice nx px 600000")
+	retryOutput(t, "delayed", "explain", "late", "--json")
+	for _, name := range []string{"pool", "hash", "late", "forever", "seated"} {
+		expect(t, exit.OK, "break --yes --json "+name, `"name": "`+name+`"`)
+		if v := l.do(t, "lock.info "+name); v != nil {
+			t.Errorf("%s is still there: %v", name, v)
+		}
+	}
+}
+
+// TestBreakOnlyWhatWasShown changes a lock while the command waits for its confirmation.
+func TestBreakOnlyWhatWasShown(t *testing.T) {
+	l := nodeFor(t)
+	for i, c := range []struct {
+		before, meanwhile, answer string
+		status                    int
+	}{
+		{"set K alice px 600000", "pexpire K 700000", "y", exit.OK},
+		{"set K alice px 600000", "ping", "", exit.Failed},
+		{"set K alice px 600000", "del K", "y", 3},
+		{"set K alice px 600000", "del K; set K alice px 600000", "y", 4},
+		{"lock.acquire K a 600000 shared", "lock.acquire K b 600000 shared", "YES", 4},
+		{"hset K a 1; pexpire K 600000", "hset K b 1", "y", 4},
+		{"seats set K alice nx px 600000", "seats del K; seats set K alice nx px 600000", "y", 4},
+	} {
+		name := fmt.Sprint("lock", i)
+		send := func(lines string) {
+			for line := range strings.SplitSeq(strings.ReplaceAll(lines, "K", name), "; ") {
+				if line, onSeats := strings.CutPrefix(line, "seats "); onSeats {
+					l.onSeats(t, line)
+				} else {
+					l.do(t, line)
+				}
+			}
+		}
+		send(c.before)
+		r := runInTerminal(t, 80, 24, "break", name)
+		r.waitFor("? [y/N]")
+		send(c.meanwhile)
+		r.press(c.answer + "\n")
+		status := r.wait()
+		if held := l.do(t, "lock.info "+name) != nil; status != c.status || held != (status == exit.Failed || status == 4) {
+			t.Errorf("%+v: exit status %d, held %v: %s", c, status, held, r)
+		}
+	}
+}

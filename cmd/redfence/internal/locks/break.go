@@ -1,0 +1,185 @@
+package locks
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/printable"
+)
+
+// Exit statuses of redfence break, beside those of package exit.
+const (
+	exitFree    = 3
+	exitChanged = 4
+)
+
+// breakScript breaks a lock if it still has the token, mode and owner in ARGV, and a hash no fields but the remaining arguments. It
+// returns 1, or 0 if the lock is free, or -1 if it has changed. As one log entry, it lets no grant come between the check and the break.
+//
+// The token of a lock with several holders is the highest of theirs, so it changes with each new holder. That of a hash doesn't.
+const breakScript = `local reply, info = redis.call('LOCK.INFO', KEYS[1]), {}
+if not reply then return 0 end
+for i = 1, #reply, 2 do info[reply[i]] = reply[i+1] end
+if (info.token or 0) ~= tonumber(ARGV[1]) or (info.mode or '') ~= ARGV[2] or (info.owner or '') ~= ARGV[3] then return -1 end
+if #ARGV > 3 then
+  local shown = {}
+  for i = 4, #ARGV do shown[ARGV[i]] = true end
+  for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do
+    if not shown[field] then return -1 end
+  end
+end
+return redis.call('LOCK.BREAK', KEYS[1])`
+
+// breaker has the settings of redfence break.
+type breaker struct {
+	operator.Conn
+	token       int64 // 0 without --token
+	yes, asJSON bool
+}
+
+// NewBreak returns `redfence break`.
+func NewBreak() *cobra.Command {
+	var b breaker
+	cmd := &cobra.Command{
+		Use:   "break NAME",
+		Short: "Take a lock away from its holder",
+		Long: `Show the holder of a lock, ask for confirmation, and break the lock. Only the grant that was shown
+is broken: if another client has acquired the lock meanwhile, nothing happens. Without a terminal,
+give --token or --yes.
+
+The holder keeps running until it notices the loss. Make sure that it has stopped, unless the
+resource rejects stale fencing tokens.
+
+A read lock or semaphore loses all its holders; its token is that of the newest one. The user needs
+permission for LOCK.INFO, LOCK.BREAK and EVAL.
+
+Exit status:
+  0  the lock was broken
+  1  an error occurred, or the answer was no
+  2  invalid arguments, or no way to confirm
+  3  the lock is free
+  4  the lock has another token or holder now, and was not broken`,
+		Example: `  redfence break order:17
+  redfence break order:17 --token 58921804300021`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("token") && b.token < 1 {
+				return exit.Usagef("--token %d: want the fencing token that redfence explain shows", b.token)
+			}
+			defer b.Close()
+			return b.run(cmd, args[0])
+		},
+	}
+	b.BindLocks(cmd)
+	f := cmd.Flags()
+	f.Int64Var(&b.token, "token", 0, "break the lock only if it has this fencing token, without confirmation")
+	f.BoolVarP(&b.yes, "yes", "y", false, "break the current grant without confirmation")
+	f.BoolVar(&b.asJSON, "json", false, "print the LOCK.INFO fields of the broken lock as JSON")
+	return cmd
+}
+
+func (b *breaker) run(cmd *cobra.Command, name string) error {
+	ctx := cmd.Context()
+	l, fields, err := b.read(ctx, name)
+	if err != nil {
+		return err
+	}
+	confirms := !b.yes && b.token == 0
+	show := cmd.OutOrStdout()
+	if confirms || b.asJSON {
+		show = cmd.ErrOrStderr()
+	}
+	if _, err := io.WriteString(show, describeHolders(name, l, fields)); err != nil {
+		return err
+	}
+	if b.token != 0 && b.token != l.Token {
+		return exit.Error{Status: exitChanged, Err: fmt.Errorf("not broken: %s has token %s, not %d", printable.Name(name), tokenText(l.Token), b.token)}
+	}
+	if confirms {
+		if err := confirmBreak(cmd, name, l); err != nil {
+			return err
+		}
+	}
+	args := []any{"eval", breakScript, 1, name, l.Token, l.Mode, l.Owner}
+	result, err := b.Node.Do(ctx, append(args, fields...)...) // Conn would retry, and report its own break as a free lock
+	switch {
+	case err != nil:
+		return err
+	case result == int64(0):
+		return errFree(name)
+	case result != int64(1):
+		return exit.Error{Status: exitChanged, Err: fmt.Errorf("not broken: the holders of %s have changed; run the command again to see them", printable.Name(name))}
+	}
+	return terminal.WriteResult(cmd.OutOrStdout(), b.asJSON, l.fields, "Broke "+printable.Name(name)+".\n")
+}
+
+// read returns a lock and, if it is a hash, its fields. It returns an error if the name is free or not a lock.
+func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any, err error) {
+	v, err := b.Do(ctx, "lock.info", name)
+	if err != nil {
+		return nil, nil, err
+	}
+	switch l = parseLock(v); {
+	case l == nil:
+		return nil, nil, errFree(name)
+	case l.State() == model.Value:
+		return nil, nil, fmt.Errorf("%s is a %s, not a lock: DEL deletes it", printable.Name(name), terminal.Safe(l.Type))
+	case l.Type == "hash" && !l.OnSeats():
+		v, err = b.Do(ctx, "hkeys", name)
+		fields, _ = v.([]any)
+	}
+	return l, fields, err
+}
+
+func errFree(name string) error {
+	return exit.Error{Status: exitFree, Err: fmt.Errorf("nothing to break: %s is free", printable.Name(name))}
+}
+
+// describeHolders returns the part of redfence explain that says who holds a lock. fields are those of a hash.
+func describeHolders(name string, l *lock, fields []any) string {
+	x := &explanation{name: name, lock: l, now: time.Now(), short: true}
+	text := x.headline()
+	if x.state() == model.Held {
+		text += x.holders()
+	}
+	for _, field := range fields[:min(len(fields), clientsShort)] {
+		text += "  field  " + printable.Name(operator.Value(field).Str) + "\n"
+	}
+	if more := len(fields) - clientsShort; more > 0 {
+		text += fmt.Sprintf("  and %s more\n", terminal.Count(int64(more)))
+	}
+	return text
+}
+
+// confirmBreak asks on the terminal whether to break a lock, and returns an error unless the answer is yes.
+func confirmBreak(cmd *cobra.Command, name string, l *lock) error {
+	if !terminal.IsInteractive(cmd.InOrStdin()) {
+		if l.Token == 0 {
+			return exit.Usagef("not broken: without a terminal, confirm with --yes")
+		}
+		return exit.Usagef("not broken: without a terminal, confirm with --token %d or --yes", l.Token)
+	}
+	question := "Break " + printable.Name(name)
+	if l.Holding > 1 {
+		question += " for all " + terminal.Plural(l.Holding, "holder")
+	}
+	if _, err := io.WriteString(cmd.ErrOrStderr(), question+"? [y/N] "); err != nil {
+		return err
+	}
+	answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // the end of the input means no
+	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+		return errors.New("not broken: the answer was not yes")
+	}
+	return nil
+}

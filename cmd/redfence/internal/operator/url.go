@@ -1,0 +1,75 @@
+package operator
+
+import (
+	"cmp"
+	"os"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/redisurl"
+)
+
+// parseAddr parses a value of --addr. The addresses in the result have tls:// if the nodes use TLS.
+func parseAddr(text string) (redisurl.Cluster, error) {
+	c, err := redisurl.Parse(strings.Split(text, ","))
+	if err != nil {
+		return c, exit.Usagef("--addr: %w", err)
+	}
+	if c.TLS {
+		for i := range c.Addrs {
+			c.Addrs[i] = "tls://" + c.Addrs[i]
+		}
+	}
+	return c, nil
+}
+
+// applyFlags moves the user, password and database of URLs from Addr to their own fields, so that messages can quote Addr. It returns
+// a usage error if a URL contradicts another flag. A command without --db ignores the database.
+func (t *Target) applyFlags(fs *pflag.FlagSet) error {
+	c, err := parseAddr(t.Addr)
+	if err != nil {
+		return err
+	}
+	if c.User != "" && t.User != "" && c.User != t.User {
+		return exit.Usagef("the URL of --addr and --user (or %s) name different users: remove one", settings.VariableOf("user"))
+	}
+	if c.HasDB && fs.Lookup("db") != nil {
+		if fs.Changed("db") && t.DB != c.DB {
+			return exit.Usagef("the URL of --addr has database %d, but --db is %d: remove one", c.DB, t.DB)
+		}
+		t.DB = c.DB
+	}
+	if t.DB < 0 || t.DB >= fsm.Databases {
+		source := "--db"
+		if c.HasDB {
+			source = "--addr: database"
+		}
+		return exit.Usagef("%s %d: want a database from 0 to %d", source, t.DB, fsm.Databases-1)
+	}
+	t.urlInEnv = strings.Contains(t.Addr, "@") && strings.Contains(os.Getenv(settings.AddrVariable), t.Addr)
+	t.Addr, t.User, t.urlPassword = strings.Join(c.Addrs, ","), cmp.Or(t.User, c.User), c.Password
+	return nil
+}
+
+// readPassword returns the password of the URL, the environment or the password file, or "" if there is none.
+func (t *Target) readPassword() (string, error) {
+	password, err := settings.ReadPassword(t.passwordFile, os.LookupEnv)
+	if err != nil {
+		return "", err
+	}
+	if t.warn != nil {
+		t.warn(settings.PasswordWarnings(t.passwordFile, password))
+	}
+	if password != "" && t.urlPassword != "" && password != t.urlPassword {
+		source := settings.PasswordVariable
+		if t.passwordFile != "" {
+			source = "--password-file"
+		}
+		return "", exit.Usagef("the URL of --addr and %s have different passwords: remove one", source)
+	}
+	return cmp.Or(password, t.urlPassword), nil
+}
