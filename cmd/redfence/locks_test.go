@@ -218,9 +218,9 @@ func TestTopShowsTheMemoryLimit(t *testing.T) {
 	}
 }
 
-// TestTopWithTheManualsRule checks that the rule in docs/teams.md is enough for all that top shows.
+// TestTopWithTheManualsRule checks that the rule in docs/cli.md is enough for all that top shows.
 func TestTopWithTheManualsRule(t *testing.T) {
-	page, err := os.ReadFile("../../docs/teams.md")
+	page, err := os.ReadFile("../../docs/cli.md")
 	if err != nil {
 		t.Fatal(err)
 	}

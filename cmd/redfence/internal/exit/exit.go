@@ -1,4 +1,4 @@
-// Package exit has the exit statuses of redfence, as docs/operations.md lists them, and the errors that carry them.
+// Package exit has the exit statuses of redfence, as docs/cli.md lists them, and the errors that carry them.
 package exit
 
 import (
