@@ -271,6 +271,9 @@ func (c *call) waitersInfo(name string) []reply.Value {
 				reply.String("client-addr"), reply.String(w.client.Addr),
 				reply.String("node"), reply.String(w.client.Node),
 			}
+			if c.outsideLog { // an entry must reply as on nodes of older releases
+				info = append(info, reply.String("user"), reply.String(userName(w.client.User)))
+			}
 			if c.outsideLog && w.timed {
 				info = append(info, reply.String("waited-ms"), reply.Integer((c.now-w.since)/1000))
 			}

@@ -19,8 +19,11 @@ func TestWaitedTimeStaysOutOfEntries(t *testing.T) {
 	read := func(s *State) string {
 		return spelled(s.Read(&Command{Args: []string{"lock.info", "door"}}, &Client{}, At{Now: m.now}).Value)
 	}
-	if got := read(m.state); !strings.Contains(got, `"waited-ms", 3000`) {
+	if got := read(m.state); !strings.Contains(got, `"user", "default", "waited-ms", 3000`) {
 		t.Errorf("a read: %s", got)
+	}
+	if _, waiters, _ := strings.Cut(spelled(m.do("lock.info door")), "bob"); strings.Contains(waiters, `"user"`) {
+		t.Errorf("an entry names the waiter's user, which older releases don't: %s", waiters)
 	}
 	for _, got := range []string{spelled(m.do("lock.info door")), read(restored(t, m.state))} {
 		if !strings.Contains(got, "bob") || strings.Contains(got, "waited-ms") {

@@ -39,7 +39,8 @@ type grantView struct {
 }
 
 // clientView is a client that holds a lock or waits for it. Client is its name, and User is "" for the default user.
-type clientView struct{ Client, User, Owner, Addr, Library, Node string }
+// Waited is "" unless it is a waiter whose time is known.
+type clientView struct{ Client, User, Owner, Addr, Library, Node, Waited string }
 
 // viewLock returns the view of a lock, with up to limit holders, votes and waiters each.
 func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
@@ -116,6 +117,9 @@ func viewClient(c model.Client) clientView {
 	v := clientView{Client: optional(c.Name), Owner: optional(c.Owner), Addr: optional(c.Addr), Library: optional(c.Library), Node: optional(c.Node)}
 	if c.User != acl.Default {
 		v.User = optional(c.User)
+	}
+	if c.HasWaited {
+		v.Waited = duration(c.Waited)
 	}
 	return v
 }

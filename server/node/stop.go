@@ -116,7 +116,7 @@ func (n *Node) transferLeadership(ctx context.Context) {
 	if s := n.replica.Status(); s.Role == replica.RoleLeader && len(s.Members) > 1 {
 		steps = "handing leadership over and " + steps
 	}
-	log.Info("told to end: " + steps)
+	log.Info("shutting down: " + steps)
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	if returned, err := within(ctx, func() error { return n.replica.Handover(ctx) }); !returned {

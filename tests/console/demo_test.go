@@ -80,6 +80,7 @@ func TestDemo(t *testing.T) {
 	b.picture("demo-locks")
 	b.open(lockPage("door"))
 	b.says("lease expired")
+	b.until("a waiter has its user and its time", `/user warehouse.*waiting for \d/s.test(document.querySelector("#lock li")?.innerText)`)
 	if *rewrite {
 		b.screenshot(filepath.Join("..", "..", "docs", "console.png"))
 	}

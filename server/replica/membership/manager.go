@@ -111,7 +111,7 @@ func (m *Manager) LogIgnoredSettings() {
 	members := m.Peers.All()
 	for node := range m.Configured {
 		if _, ok := members[node]; !ok && len(members) > 0 {
-			m.Log.Warn("the --cluster line names a node that is no member; the recorded membership decides",
+			m.Log.Warn("the --cluster line names a node that is not a member; the recorded membership decides",
 				"named", node, "cluster", id.Cluster)
 		}
 	}

@@ -62,7 +62,7 @@ func (m *Manager) transfer(node string) error {
 	case len(others) == 0:
 		return &TransferError{"no other node has a vote"}
 	case node != "" && !slices.Contains(others, node):
-		return &TransferError{fmt.Sprintf("%q is no member with a vote", node)}
+		return &TransferError{fmt.Sprintf("%q is not a voting member", node)}
 	case node != "" && !m.isAlive(t, node):
 		return &TransferError{node + " does not answer the leader: start it first"}
 	}

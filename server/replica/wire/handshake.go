@@ -38,7 +38,7 @@ var verdicts = map[byte]string{
 	OtherDisk:    "the node is known with another disk",
 	UnknownNode:  "the node is not a member",
 	NotReady:     "it has no data yet, or has not begun",
-	OtherArch:    "it runs on another processor architecture",
+	OtherArch:    "it runs on another CPU architecture",
 	OtherVersion: "one of the two has a version that can't be in one cluster with the other's: upgrade the older one",
 	OtherSecret:  "the two have different cluster secrets: give both the same --cluster-secret-file",
 	NoSecret: "one of the two has no cluster secret: give both the same --cluster-secret-file. While a running cluster changes over, " +
