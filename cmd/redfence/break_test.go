@@ -70,6 +70,36 @@ func TestBreakEachKindOfLock(t *testing.T) {
 	}
 }
 
+// TestBreakHashByItsNewestToken checks that the token of a holder that has left doesn't break its successor in the same hash.
+func TestBreakHashByItsNewestToken(t *testing.T) {
+	l := nodeFor(t)
+	l.do(t, "hset rw mode read alice 1")
+	l.do(t, "pexpire rw 600000")
+	left := l.do(t, "lock.token rw alice")
+	l.do(t, "hset rw bob 1")
+	l.do(t, "hdel rw alice")
+	expect(t, 4, fmt.Sprint("break rw --token ", left), "not broken")
+	expect(t, exit.OK, fmt.Sprint("break rw --token ", l.do(t, "lock.token rw bob")), "Broke rw.")
+}
+
+// TestBreakKeepsALaterDelay lets another holder's delay begin while the command waits for its confirmation.
+func TestBreakKeepsALaterDelay(t *testing.T) {
+	l := nodeFor(t)
+	delay := func(ms int) {
+		l.do(t, fmt.Sprint("lock.acquire late a 1000 delay ", ms))
+		retryOutput(t, "delayed", "explain", "late", "--json")
+	}
+	delay(300_000)
+	r := runInTerminal(t, 80, 24, "break", "late")
+	r.waitFor("? [y/N]")
+	l.do(t, "lock.break late")
+	delay(600_000)
+	r.press("y\n")
+	if status := r.wait(); status != 4 || l.do(t, "lock.info late") == nil {
+		t.Errorf("exit status %d, want 4 and the later delay kept: %s", status, r)
+	}
+}
+
 // TestBreakOnlyWhatWasShown changes a lock while the command waits for its confirmation.
 func TestBreakOnlyWhatWasShown(t *testing.T) {
 	l := nodeFor(t)
@@ -83,6 +113,10 @@ func TestBreakOnlyWhatWasShown(t *testing.T) {
 		{"set K alice px 600000", "del K; set K alice px 600000", "y", 4},
 		{"lock.acquire K a 600000 shared", "lock.acquire K b 600000 shared", "YES", 4},
 		{"hset K a 1; pexpire K 600000", "hset K b 1", "y", 4},
+		{"hset K mode read a 1; pexpire K 600000", "hdel K a; hset K a 1", "y", 4},
+		{"hset K mode read a 1; hset K b 1; pexpire K 600000", "hincrby K b 1; pexpire K 700000", "y", exit.OK},
+		{"zadd K 1 a; pexpire K 600000", "zadd K 2 a", "y", exit.OK},
+		{"zadd K 1 a 1 b; pexpire K 600000", "zrem K a; zadd K 1 a", "y", 4},
 		{"seats set K alice nx px 600000", "seats del K; seats set K alice nx px 600000", "y", 4},
 	} {
 		name := fmt.Sprint("lock", i)

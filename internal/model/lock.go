@@ -117,10 +117,11 @@ func parseClient(v reply.Value) Client {
 // OnSeats reports whether the lock is that of Redlock clients.
 func (l *Lock) OnSeats() bool { return l.Through == "seat ports" }
 
-// IsValue reports whether the key is not a lock: a collection, or a string that is longer than any owner. A hash with a lease is a lock,
-// as some libraries store them.
+// IsValue reports whether the key is not a lock: a collection, or a string that is longer than any owner. A hash or a sorted set with a
+// lease is a lock, as some libraries store them.
 func (l *Lock) IsValue() bool {
-	return l.Type != "lock" && (l.Type != "string" || !l.HasOwner) && (l.Type != "hash" || l.Left < 0)
+	hasMembers := l.Type == "hash" || l.Type == "zset"
+	return l.Type != "lock" && (l.Type != "string" || !l.HasOwner) && (!hasMembers || l.Left < 0)
 }
 
 // State returns the state of the name. l may be nil.

@@ -24,22 +24,40 @@ const (
 	exitChanged = 4
 )
 
-// breakScript breaks a lock if it still has the token, mode and owner in ARGV, and a hash no fields but the remaining arguments. It
-// returns 1, or 0 if the lock is free, or -1 if it has changed. As one log entry, it lets no grant come between the check and the break.
-//
-// The token of a lock with several holders is the highest of theirs, so it changes with each new holder. That of a hash doesn't.
-const breakScript = `local reply, info = redis.call('LOCK.INFO', KEYS[1]), {}
+// membersScript defines a function that returns the members of a hash or a sorted set, and the highest of their tokens. A new member
+// raises that token, unlike the key's own.
+const membersScript = `local function members(kind)
+  local all, newest = kind == 'hash' and redis.call('HKEYS', KEYS[1]) or redis.call('ZRANGE', KEYS[1], 0, -1), 0
+  for _, member in ipairs(all) do newest = math.max(newest, redis.call('LOCK.TOKEN', KEYS[1], member) or 0) end
+  return all, newest
+end
+`
+
+// readScript returns the results of that function for the type in ARGV.
+const readScript = membersScript + `return {members(ARGV[1])}`
+
+// breakScript breaks a lock if it still has the token, mode and owner in ARGV, no longer a delay than the fourth argument, and no members
+// but the remaining ones. It returns 1, or 0 if the lock is free, or -1 if it has changed. As one log entry, it lets no grant come between
+// the check and the break. The names of members are compared because they have no tokens during a rolling upgrade.
+const breakScript = membersScript + `local reply, info = redis.call('LOCK.INFO', KEYS[1]), {}
 if not reply then return 0 end
 for i = 1, #reply, 2 do info[reply[i]] = reply[i+1] end
-if (info.token or 0) ~= tonumber(ARGV[1]) or (info.mode or '') ~= ARGV[2] or (info.owner or '') ~= ARGV[3] then return -1 end
-if #ARGV > 3 then
-  local shown = {}
-  for i = 4, #ARGV do shown[ARGV[i]] = true end
-  for _, field in ipairs(redis.call('HKEYS', KEYS[1])) do
-    if not shown[field] then return -1 end
+local token = info.token or 0
+if #ARGV > 4 and (info.type == 'hash' or info.type == 'zset') then
+  local shown, all, newest = {}, members(info.type)
+  for i = 5, #ARGV do shown[ARGV[i]] = true end
+  for _, member in ipairs(all) do
+    if not shown[member] then return -1 end
   end
+  token = math.max(token, newest)
 end
+if token ~= tonumber(ARGV[1]) or (info.mode or '') ~= ARGV[2] or (info.owner or '') ~= ARGV[3] then return -1 end
+if (info['delay-left-ms'] or 0) > tonumber(ARGV[4]) then return -1 end
 return redis.call('LOCK.BREAK', KEYS[1])`
+
+// delaySlack is how much longer than expected a delay may have left and still count as the one that was shown. A delay has no token, and
+// the lease clock can lag behind this machine's.
+const delaySlack = time.Second
 
 // breaker has the settings of redfence break.
 type breaker struct {
@@ -61,8 +79,9 @@ give --token or --yes.
 The holder keeps running until it notices the loss. Make sure that it has stopped, unless the
 resource rejects stale fencing tokens.
 
-A read lock or semaphore loses all its holders; its token is that of the newest one. The user needs
-permission for LOCK.INFO, LOCK.BREAK and EVAL.
+A lock with several holders loses all of them; its token is that of the newest one. The user needs
+permission for LOCK.INFO, LOCK.BREAK and EVAL, and for a hash or a sorted set also for LOCK.TOKEN
+and HKEYS or ZRANGE.
 
 Exit status:
   0  the lock was broken
@@ -95,6 +114,7 @@ func (b *breaker) run(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
+	readAt := time.Now()
 	confirms := !b.yes && b.token == 0
 	show := cmd.OutOrStdout()
 	if confirms || b.asJSON {
@@ -111,11 +131,12 @@ func (b *breaker) run(cmd *cobra.Command, name string) error {
 			return err
 		}
 	}
-	args := []any{"eval", breakScript, 1, name, l.Token, l.Mode, l.Owner}
+	delayMax := max(0, l.DelayLeft-time.Since(readAt)) + delaySlack
+	args := []any{"eval", breakScript, 1, name, l.Token, l.Mode, l.Owner, delayMax.Milliseconds()}
 	result, err := b.Node.Do(ctx, append(args, fields...)...) // Conn would retry, and report its own break as a free lock
 	switch {
 	case err != nil:
-		return err
+		return fmt.Errorf("%w; redfence explain shows whether the lock was broken", err)
 	case result == int64(0):
 		return errFree(name)
 	case result != int64(1):
@@ -124,7 +145,8 @@ func (b *breaker) run(cmd *cobra.Command, name string) error {
 	return terminal.WriteResult(cmd.OutOrStdout(), b.asJSON, l.fields, "Broke "+printable.Name(name)+".\n")
 }
 
-// read returns a lock and, if it is a hash, its fields. It returns an error if the name is free or not a lock.
+// read returns a lock. For a hash or a sorted set it also returns the members, and gives the lock the token of the newest one. It returns
+// an error if the name is free or not a lock.
 func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any, err error) {
 	v, err := b.Do(ctx, "lock.info", name)
 	if err != nil {
@@ -135,9 +157,13 @@ func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any,
 		return nil, nil, errFree(name)
 	case l.State() == model.Value:
 		return nil, nil, fmt.Errorf("%s is a %s, not a lock: DEL deletes it", printable.Name(name), terminal.Safe(l.Type))
-	case l.Type == "hash" && !l.OnSeats():
-		v, err = b.Do(ctx, "hkeys", name)
-		fields, _ = v.([]any)
+	case (l.Type == "hash" || l.Type == "zset") && !l.OnSeats():
+		v, err = b.Do(ctx, "eval", readScript, 1, name, l.Type)
+		if result, ok := v.([]any); ok && len(result) == 2 {
+			fields, _ = result[0].([]any)
+			newest, _ := result[1].(int64)
+			l.Token = max(l.Token, newest)
+		}
 	}
 	return l, fields, err
 }
@@ -146,7 +172,7 @@ func errFree(name string) error {
 	return exit.Error{Status: exitFree, Err: fmt.Errorf("nothing to break: %s is free", printable.Name(name))}
 }
 
-// describeHolders returns the part of redfence explain that says who holds a lock. fields are those of a hash.
+// describeHolders returns the part of redfence explain that says who holds a lock. fields are the members of a hash or a sorted set.
 func describeHolders(name string, l *lock, fields []any) string {
 	x := &explanation{name: name, lock: l, now: time.Now(), short: true}
 	text := x.headline()
