@@ -63,7 +63,8 @@ func TestErrorsNameTheCause(t *testing.T) {
 func TestPasswordsStayHidden(t *testing.T) {
 	forms := []string{
 		"redis://:PW@h", "rediss://ops:PW@h:x", "redis://ops:PW", "redis://h?password=PW", "tls://ops:PW@h", "ops:PW@h:1", "http://:PW@h",
-		"unix://:PW@/run/a.sock", "a,redis://ops:PW@h/x", "redis:/:PW@h", "h:1,password=PW",
+		"unix://:PW@/run/a.sock", "unix:///run/a.sock?db=0&password=PW",
+		"a,redis://ops:PW@h/x", "redis:/:PW@h", "h:1,password=PW",
 	}
 	for _, form := range forms {
 		for c := byte(' '); c <= '~'; c++ {

@@ -36,7 +36,8 @@ type Target struct {
 	endpoint     string // IP address and port that Connect has chosen among those of Addr's host; "" for any
 	member       bool   // Addr is one node, however many IP addresses it has
 	urlPassword  string // from a URL in --addr
-	urlInEnv     bool   // the credentials are those of a URL in the environment
+	urlHasUser   bool
+	urlInEnv     bool // the credentials are those of a URL in the environment
 	passwordFile string
 	files        secure.Files // for nodes with tls://: the client's certificate and the trusted CAs
 	// warn prints the warnings about the password at its first call; nil for a Target without a command.

@@ -51,6 +51,7 @@ func (t *Target) applyFlags(fs *pflag.FlagSet) error {
 		return exit.Usagef("%s %d: want a database from 0 to %d", source, t.DB, fsm.Databases-1)
 	}
 	t.urlInEnv = strings.Contains(t.Addr, "@") && strings.Contains(os.Getenv(settings.AddrVariable), t.Addr)
+	t.urlHasUser = c.User != ""
 	t.Addr, t.User, t.urlPassword = strings.Join(c.Addrs, ","), cmp.Or(t.User, c.User), c.Password
 	return nil
 }
@@ -71,5 +72,9 @@ func (t *Target) readPassword() (string, error) {
 		}
 		return "", exit.Usagef("the URL of --addr and %s have different passwords: remove one", source)
 	}
-	return cmp.Or(password, t.urlPassword), nil
+	// redis-cli reads redis://password@host as a password. Sent as a user's name, it would end up in the audit log.
+	if password = cmp.Or(password, t.urlPassword); password == "" && t.urlHasUser {
+		return "", exit.Usagef("the URL of --addr has a user but no password: write redis://user:password@host, or redis://:password@host for the default user")
+	}
+	return password, nil
 }
