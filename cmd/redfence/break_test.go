@@ -56,13 +56,14 @@ func TestBreakEachKindOfLock(t *testing.T) {
 	l := nodeFor(t)
 	for _, line := range []string{
 		"lock.acquire pool a 600000 permits 2", "lock.acquire pool b 600000 permits 2", "hset hash id:1 1", "pexpire hash 600000",
-		"lock.acquire late a 1000 delay 600000", "set forever \xff",
+		"lock.acquire late a 1000 delay 600000", "set forever \xff", "zadd zset 1 a", "pexpire zset 600000",
 	} {
 		l.do(t, line)
 	}
 	l.onSeats(t, "set seated alice nx px 600000")
 	retryOutput(t, "delayed", "explain", "late", "--json")
-	for _, name := range []string{"pool", "hash", "late", "forever", "seated"} {
+	expect(t, exit.OK, "explain zset", "a sorted set with a lease")
+	for _, name := range []string{"pool", "hash", "zset", "late", "forever", "seated"} {
 		expect(t, exit.OK, "break --yes --json "+name, `"name": "`+name+`"`)
 		if v := l.do(t, "lock.info "+name); v != nil {
 			t.Errorf("%s is still there: %v", name, v)

@@ -34,6 +34,8 @@ func (x *explanation) headline() string {
 	switch free := l.Permits - l.Holding; {
 	case l.Type == "hash":
 		return fmt.Sprintf("%s is a hash with a lease, as Redisson keeps its locks. Its fields are the owners.\n", name)
+	case l.Type == "zset":
+		return fmt.Sprintf("%s is a sorted set with a lease, as Symfony stores its locks. Its members are the owners.\n", name)
 	case l.Mode == model.ModePermits && free > 0:
 		return fmt.Sprintf("%s is a semaphore: %d of %d permits are taken, %d free.\n", name, l.Holding, l.Permits, free)
 	case l.Mode == model.ModePermits:
