@@ -86,6 +86,31 @@ func (c *call) hasMemberWith(b ballot, token uint64) (found bool) {
 	return found
 }
 
+// membersScannedMax is how many members of one record NewestMemberToken visits. Entries wait meanwhile.
+const membersScannedMax = 100_000
+
+// NewestMemberToken returns the highest fencing token among the members of a hash or a sorted set, through either kind of port, or 0 if
+// no member has one. It returns false if the key has too many members to visit. It may run beside Read.
+func (s *State) NewestMemberToken(db uint8, name string) (newest uint64, ok bool) {
+	var c call
+	c.reset(s, s.db(SharedSpace, db), &Client{})
+	b := c.ballotOf(name)
+	for _, r := range b.records {
+		members := r.obj.(collection.Fenced)
+		if members.Len() > membersScannedMax {
+			return 0, false
+		}
+		members.EachToken(func(member string, stored uint64) bool {
+			if r.resolve(stored) > newest {
+				token, _ := c.memberToken(b, member)
+				newest = max(newest, token)
+			}
+			return true
+		})
+	}
+	return newest, true
+}
+
 // issuer gives tokens to the members that one command adds to one key. They share a token: the floor of a restored cluster relies on a
 // bounded number of tokens a second.
 type issuer struct {

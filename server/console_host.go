@@ -23,18 +23,19 @@ func newConsole(s *Server) *console.Console {
 		Disk:      func() (free, total uint64, err error) { return diskSpace(s.cfg.DataDir) },
 		ErrorText: func(err error) string { return errorReply(err).Str }, Log: s.log,
 	}
-	if b, ok := s.backend.(leaseReader); ok {
-		cfg.LeaseTTL = b.LeaseTTL
+	if b, ok := s.backend.(grantReader); ok {
+		cfg.LeaseTTL, cfg.NewestMemberToken = b.LeaseTTL, b.NewestMemberToken
 	}
 	return console.New(cfg)
 }
 
-// leaseReader is an optional method of a Backend: see console.Config.LeaseTTL.
-type leaseReader interface {
+// grantReader has optional methods of a Backend: see the fields of console.Config with the same names.
+type grantReader interface {
 	LeaseTTL(db uint8, name string, token uint64) time.Duration
+	NewestMemberToken(ctx context.Context, db uint8, name string) (uint64, error)
 }
 
-var _ leaseReader = (*replica.Node)(nil)
+var _ grantReader = (*replica.Node)(nil)
 
 // identifyVisitor returns who sends a request to the console.
 func (s *Server) identifyVisitor(r *http.Request) console.Identity {

@@ -103,6 +103,13 @@ func (f *fake) LeaseTTL(db uint8, name string, token uint64) time.Duration {
 	return time.Duration(f.state.LeaseTTL(db, name, token)) * time.Millisecond
 }
 
+func (f *fake) NewestMemberToken(_ context.Context, db uint8, name string) (uint64, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	token, _ := f.state.NewestMemberToken(db, name)
+	return token, nil
+}
+
 func (f *fake) apply(t testing.TB, e *fsm.Entry) fsm.Result {
 	t.Helper()
 	f.index++

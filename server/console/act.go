@@ -63,21 +63,22 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, q *query) {
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-// execute runs a command about a lock, if one of the holders with these tokens still has it, and returns a key of outcomes.
+// execute runs a command about a lock, if one of the holders with these tokens still has it, and returns a key of outcomes. A break
+// also requires that no holder is newer than these. If the lock changes meanwhile, as by a renewal, execute tries again until ctx ends.
 func (c *Console) execute(ctx context.Context, q *query, command string, tokens []string) (done string, err error) {
-	for range changesMax {
+	for ctx.Err() == nil {
 		version := uint64(0)
 		err := c.do(ctx, q.DB, func(v *reply.Value) { version, _ = strconv.ParseUint(v.Elems[0].Str, 10, 64) }, "_watch", q.Lock)
 		if err != nil {
 			return "", err
 		}
-		l, err := c.findLock(ctx, q.DB, q.Lock, holdersMax)
+		l, err := c.findTarget(ctx, q)
 		switch {
 		case err != nil:
 			return "", err
 		case l == nil:
 			return "free", nil
-		case !l.heldBy(tokens):
+		case !l.heldBy(tokens), q.Doing == "break" && l.joinedAfter(tokens):
 			return "", errOtherHolder
 		}
 		// The version guards the moment since it was read. A lock that Redlock clients hold on the seats has none on the shared port.
@@ -104,16 +105,34 @@ func (c *Console) execute(ctx context.Context, q *query, command string, tokens 
 		}
 		return q.Doing, nil
 	}
-	return "", errOtherHolder
+	return "", errTimeout
 }
 
-// Tokens returns the fencing tokens of the holders, for a form.
+// findTarget returns the lock that a query is about, nil if it is free. For a break it also reads the tokens of members, which LOCK.INFO
+// doesn't report.
+func (c *Console) findTarget(ctx context.Context, q *query) (*lockView, error) {
+	l, err := c.findLock(ctx, q.DB, q.Lock, holdersMax)
+	if l == nil || !l.hasMembers || q.Doing != "break" || c.cfg.NewestMemberToken == nil || !c.may("lock.break", q.Lock) {
+		return l, err
+	}
+	token, err := c.cfg.NewestMemberToken(ctx, q.DB, q.Lock)
+	if err != nil {
+		return nil, err
+	}
+	l.newest = max(l.newest, token)
+	return l, nil
+}
+
+// Tokens returns the fencing tokens of the listed holders and of the newest one, for a form.
 func (l *lockView) Tokens() string {
 	var tokens []string
 	for i := range l.Grants {
 		if l.Grants[i].Token != "" {
 			tokens = append(tokens, l.Grants[i].Token)
 		}
+	}
+	if newest := tokenText(l.newest); newest != "" && !slices.Contains(tokens, newest) {
+		tokens = append(tokens, newest)
 	}
 	return strings.Join(tokens, " ")
 }
@@ -124,6 +143,14 @@ func (l *lockView) heldBy(tokens []string) bool {
 	return len(held)+len(tokens) == 0 || slices.ContainsFunc(held, func(t string) bool { return slices.Contains(tokens, t) })
 }
 
+// joinedAfter reports whether a holder is newer than all those with these tokens. Tokens rise, and a renewal keeps its token.
+func (l *lockView) joinedAfter(tokens []string) bool {
+	return l.newest > 0 && !slices.ContainsFunc(tokens, func(text string) bool {
+		token, err := strconv.ParseUint(text, 10, 64)
+		return err == nil && token >= l.newest
+	})
+}
+
 // readLock fills in one lock.
 func (c *Console) readLock(ctx context.Context, p *page) {
 	type result struct {
@@ -132,7 +159,7 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 	}
 	asked := c.cfg.Clock()
 	got, ok := within(ctx, c.clusterQueries, func() result {
-		l, err := c.findLock(ctx, p.DB, p.Lock, holdersMax)
+		l, err := c.findTarget(ctx, p.query)
 		return result{l, err}
 	})
 	if !ok {

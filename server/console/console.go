@@ -39,7 +39,7 @@ type Audit interface {
 	Refused(from audit.Source, reason acl.Reason, object string, db uint8)
 }
 
-// Config is what a Console needs of its node. All fields except Usage and LeaseTTL are required, but one way to identify visitors is enough.
+// Config is what a Console needs of its node. All fields are required unless they may be nil, but one way to identify visitors is enough.
 type Config struct {
 	NodeID, Version string
 	Backend         Backend
@@ -64,6 +64,9 @@ type Config struct {
 	Usage func(context.Context) model.Usage
 	// LeaseTTL returns the length of a grant's lease at its last renewal, or 0 if it is unknown. It may be nil.
 	LeaseTTL func(db uint8, name string, token uint64) time.Duration
+	// NewestMemberToken returns the highest fencing token among the current members of a hash or a sorted set. It may be nil, and a break
+	// then checks only the token of the key.
+	NewestMemberToken func(ctx context.Context, db uint8, name string) (uint64, error)
 	// ErrorText returns what a client is told of an error of the backend.
 	ErrorText func(error) string
 	Log       *slog.Logger

@@ -39,8 +39,6 @@ const (
 	// sortTime is how long a sorted list looks at names, and skipMax how many of its locks may come before a page.
 	sortTime = 2 * time.Second
 	skipMax  = 1000
-	// changesMax is how often a form tries again because the lock changes at this moment.
-	changesMax = 5
 	// actTimeout is how long the command of a form may take, and formMax how many bytes the form may have.
 	actTimeout = 5 * time.Second
 	formMax    = 4 << 10

@@ -20,6 +20,9 @@ type lockView struct {
 	Votes       []grantView
 	Waiting     int64
 	Waiters     []clientView
+
+	newest     uint64 // the highest token of any holder, listed or not; see findTarget for that of members
+	hasMembers bool   // it is a hash or a sorted set
 }
 
 // Others returns the number of holders after the first.
@@ -47,6 +50,7 @@ func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
 	l := lockView{
 		Name: visible(m.Key, textMax), Link: lockLink(db, m.Key), Kind: kindOf(m), Held: duration(m.Held),
 		Left: viewLease(m.Left, c.leaseTTL(db, m.Key, &m.Grant)), Waiting: m.Waiting, Votes: c.viewGrants(db, m.Key, m.Votes, limit),
+		newest: uint64(m.Token), hasMembers: m.Type == "hash" || m.Type == "zset",
 	}
 	if m.Delay > 0 {
 		l.Delay = duration(m.Delay)

@@ -157,6 +157,23 @@ func (n *Node) catchUp(ctx context.Context, mayWrite bool) error {
 	return nil
 }
 
+var errManyMembers = errors.New("the key has too many members to check")
+
+// NewestMemberToken returns the highest fencing token among the members of a hash or a sorted set, or 0 if no member has one. It sees every
+// write that was acknowledged before the call, by way of CatchUpNow, whose errors and restriction it shares. It also fails for a key with
+// too many members.
+func (n *Node) NewestMemberToken(ctx context.Context, db uint8, name string) (token uint64, err error) {
+	if err := n.CatchUpNow(ctx); err != nil {
+		return 0, err
+	}
+	ok := false
+	n.state.View(func(m *fsm.State) { token, ok = m.NewestMemberToken(db, name) })
+	if !ok {
+		return 0, errManyMembers
+	}
+	return token, nil
+}
+
 // writeNothing sends a command without effect through the log.
 func (n *Node) writeNothing(ctx context.Context) error {
 	share := n.replies.Share()
