@@ -56,6 +56,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	}
 	s.serveLocks()
 	SetPlaces(s.events, index)
+	setWall(s.events, e.Stamp.Wall)
 	res.Events, res.Woken, res.Faults, res.Steps = s.events, s.woken, s.faults, s.spent
 	return res, nil
 }

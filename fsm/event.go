@@ -48,6 +48,9 @@ type Event struct {
 	// Holder is the client that got the grant, for a "grant", "release" or "expire", and for the "break" of an exclusive lock. It is
 	// read-only. The node protocol doesn't carry it, so events from another node lack it, and Held and Shared.
 	Holder *Client
+	// Wall is the leader's wall clock in the stamp of a LockChanged's entry, in microseconds since 1970. It is 0 if the entry has none, and
+	// in events from another node.
+	Wall int64
 }
 
 // Place is the place of a LockChanged event in the log: the index of its entry, and its number among those of the entry. It is the same on
@@ -72,6 +75,15 @@ func SetPlaces(events []Event, index uint64) {
 			events[i].Place = Place{index, n}
 		case QuorumAsked, AccessDenied:
 			events[i].Place.Index = index
+		}
+	}
+}
+
+// setWall sets the time of one entry's events about locks. It takes the stamp, since the state machine's wall clock lags after a downtime.
+func setWall(events []Event, wall int64) {
+	for i := range events {
+		if events[i].Kind == LockChanged {
+			events[i].Wall = wall
 		}
 	}
 }

@@ -123,3 +123,39 @@ func TestConsoleBreakCommandOfUser(t *testing.T) {
 		t.Errorf("%s: %v %s", command, err, out)
 	}
 }
+
+// TestConsoleTimesOfLateEvents checks that events have the time of their entries, however late they reach a follower. The leader's copy
+// has no time, so it is unknown until the follower has applied the entry.
+func TestConsoleTimesOfLateEvents(t *testing.T) {
+	for _, source := range []string{"log", "log at the start", "leader"} {
+		bubble.Test(t, func(t *testing.T) {
+			ts, _ := servePipes(t, Config{})
+			var own, pushed []fsm.Event
+			for i, command := range []string{"set door a", "del door", "set door b", "lock.break door", "set other c", "flushall"} {
+				batch := fsm.Batch{
+					Producer: ts.fake.origin, Sequence: uint64(i + 1), Clients: []fsm.Client{{}}, Commands: []fsm.Command{{Args: strings.Fields(command)}},
+				}
+				ts.fake.number++
+				own = append(own, ts.fake.apply(t, &fsm.Entry{Kind: fsm.Batches, Batches: []fsm.Batch{batch}}).Events...)
+				time.Sleep(2 * time.Second)
+			}
+			switch source {
+			case "leader":
+				for _, e := range own {
+					pushed = append(pushed, fsm.Event{Kind: e.Kind, Name: e.Name, Key: e.Key, Owner: e.Owner, Token: e.Token, Place: e.Place})
+				}
+				ts.Events(pushed)
+				says(t, look(t, ts, "?lock=door"), "owner b 2 unknown", "owner a 1 unknown", "unknown grant door")
+				ts.RepeatedEvents(own)
+			case "log at the start":
+				ts.fake.stats.StartIndex.Store(ts.fake.index)
+				fallthrough
+			default:
+				ts.Events(own)
+			}
+			says(t, look(t, ts, "?lock=door"), "owner b 2 8.0 s ago 00:00:04 UTC 2.0 s broken", "owner a 1 12 s ago 00:00:00 UTC 2.0 s released")
+			says(t, look(t, ts, "events"), "2.0 s ago 00:00:10 UTC flush", "10 s ago 00:00:02 UTC release", "goes back to 00:00:00 UTC")
+			stop(t, ts)
+		})
+	}
+}

@@ -46,8 +46,8 @@ func (s *Server) Events(events []fsm.Event) {
 // Caches are invalidated twice rather than late. It is called like Events.
 func (s *Server) EarlyEvents(events []fsm.Event) { s.invalidations.Changed(events) }
 
-// RepeatedEvents takes this node's own copy of events that Events has had from the leader, and adds their holders to the history of
-// locks. It is called like Events.
+// RepeatedEvents takes this node's own copy of events that Events has had from the leader, and adds their holders and times to the
+// history of locks. It is called like Events.
 func (s *Server) RepeatedEvents(events []fsm.Event) { s.broker.CompleteLocks(events) }
 
 // isNew reports whether an event about a lock happened since this node started. The node reads

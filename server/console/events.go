@@ -27,22 +27,26 @@ type momentView struct{ Ago, UTC string }
 // coverage says which events a search has seen: those since From, except perhaps some after Gap, the last interruption.
 type coverage struct{ From, Gap momentView }
 
-// eventClock converts the times of events, which are those at which this node received them.
+// eventClock converts the times of events, which are those of the leader's wall clock in their entries.
 type eventClock struct {
-	now   time.Duration // of Config.Clock
-	wall  time.Time     // at the same moment
-	start uint64        // see replica.Stats.StartIndex
+	now  time.Duration // of Config.Clock
+	wall time.Time     // at the same moment
 }
 
-// isReplayed reports whether the node read an event from its log when it started. The time of such an event is unknown.
-func (c eventClock) isReplayed(e *lockEvent) bool { return e.Place.Index <= c.start }
-
-// timeOf returns when an event happened.
-func (c eventClock) timeOf(e *lockEvent) momentView {
-	if c.isReplayed(e) {
-		return momentView{Ago: "before node start"}
+// happened returns the time of an event on Config.Clock. That of an event from the leader is unknown until this node applies its entry.
+func (c eventClock) happened(e *lockEvent) (at time.Duration, known bool) {
+	if e.Wall == 0 {
+		return 0, false
 	}
-	return c.moment(e.At)
+	return c.now - c.wall.Sub(time.UnixMicro(e.Wall)), true
+}
+
+// timeOf returns the view of an event's time.
+func (c eventClock) timeOf(e *lockEvent) momentView {
+	if at, known := c.happened(e); known {
+		return c.moment(at)
+	}
+	return momentView{Ago: "unknown"}
 }
 
 // moment returns the view of a time of Config.Clock. It has a date unless that is today's.
@@ -65,14 +69,14 @@ func (c *Console) readEvents(_ context.Context, p *page) {
 // recentEvents returns up to limit events that match and that the visitor may read, the newest first, and sets p.clock. The Gap of an
 // event is set if events may be missing anywhere between it and the next one that is returned.
 func (c *Console) recentEvents(p *page, limit int, match func(*lockEvent) bool) (events []lockEvent, covered coverage) {
-	p.clock = eventClock{now: c.cfg.Clock(), wall: time.Now(), start: c.cfg.Backend.Stats().StartIndex.Load()}
+	p.clock = eventClock{now: c.cfg.Clock(), wall: time.Now()}
 	if c.visitor.Provisional != nil {
 		return nil, covered
 	}
 	var oldest, lastGap lockEvent
 	gaps := make([]bool, 1, limit+1) // for each event that is returned, and for the next
 	events = c.cfg.Events.LockEvents(limit, func(e *lockEvent) bool {
-		oldest.Place, oldest.At = e.Place, e.At
+		oldest.Place, oldest.Wall = e.Place, e.Wall
 		if e.Gap {
 			if gaps[len(gaps)-1] = true; !lastGap.Gap {
 				lastGap = *e

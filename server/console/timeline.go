@@ -74,7 +74,9 @@ func (ts *tenures) addEvent(i int) {
 	e := &ts.events[i]
 	switch e.Name {
 	case "grant":
-		ts.list = append(ts.list, &tenure{holder: viewHolder(e.Holder, e.Owner), token: e.Token, begin: e.At, placed: !ts.clock.isReplayed(e), afterwards: i + 1})
+		t := &tenure{holder: viewHolder(e.Holder, e.Owner), token: e.Token, afterwards: i + 1}
+		t.begin, t.placed = ts.clock.happened(e)
+		ts.list = append(ts.list, t)
 	case "release", "expire":
 		t := ts.find(e.Token)
 		if t == nil {
@@ -102,14 +104,15 @@ func (ts *tenures) hasGap(t *tenure, index int) bool {
 // end ends t with e. If exact is set, e.Held is the length of t.
 func (ts *tenures) end(t *tenure, e *lockEvent, exact bool) {
 	t.outcome, t.by = endedBy[e.Name], optional(e.Payload)
+	at, known := ts.clock.happened(e)
 	switch {
 	case exact:
 		t.held, t.measured = time.Duration(e.Held)*time.Microsecond, true
-		if !t.placed && !ts.clock.isReplayed(e) {
-			t.begin, t.placed = e.At-t.held, true
+		if !t.placed && known {
+			t.begin, t.placed = at-t.held, true
 		}
-	case t.placed:
-		t.held, t.measured = e.At-t.begin, true
+	case t.placed && known:
+		t.held, t.measured = max(0, at-t.begin), true
 	}
 }
 
@@ -128,8 +131,10 @@ func (ts *tenures) addCurrent(g *grantView) {
 		ts.list = slices.Insert(ts.list, at, t)
 	}
 	if t.outcome == (outcome{}) { // otherwise it ended after the lock was read
-		t.holder, t.outcome = g.clientView, stillHeld
-		t.begin, t.placed, t.held, t.measured = ts.clock.now-g.held, true, g.held, true
+		t.holder, t.outcome, t.held, t.measured = g.clientView, stillHeld, g.held, true
+		if !t.placed { // the event's time is preferred: it is of the same clock as those of the earlier holders
+			t.begin, t.placed = ts.clock.now-g.held, true
+		}
 	}
 }
 
@@ -142,8 +147,11 @@ func (ts *tenures) inferEnd(t *tenure, asked time.Duration) {
 			return
 		}
 	}
-	if t.placed && t.begin > asked { // granted after the lock was read
-		t.outcome, t.held, t.measured = stillHeld, max(0, ts.clock.now-t.begin), true
+	if ts.events[t.afterwards-1].At > asked { // the grant arrived after the lock was read
+		t.outcome = stillHeld
+		if t.placed {
+			t.held, t.measured = max(0, ts.clock.now-t.begin), true
+		}
 	}
 }
 

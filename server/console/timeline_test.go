@@ -10,7 +10,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 )
 
-// parseEvents returns events, the newest first, from lines of "second name token held flags". Those of second 0 are replayed.
+// parseEvents returns events, the newest first, from lines of "second name token held flags". Those of second 0 have no time.
 func parseEvents(t *testing.T, text string) (events []lockEvent) {
 	t.Helper()
 	for line := range strings.SplitSeq(text, "; ") {
@@ -19,6 +19,7 @@ func parseEvents(t *testing.T, text string) (events []lockEvent) {
 			t.Fatal(line, err)
 		}
 		e.At, e.Held = time.Duration(e.Place.Index)*time.Second, e.Held*1e6
+		e.Wall = e.At.Microseconds()
 		e.Shared, e.Gap = strings.Contains(line, "shared"), strings.Contains(line, "gap")
 		if !strings.Contains(line, "bare") {
 			e.Holder = &fsm.Client{Name: "worker"}
@@ -50,12 +51,12 @@ func TestTimeline(t *testing.T) {
 		{"flush of another keyspace", "5 grant 1 0; 6 flush 0 0 bare", holding(1, 5*time.Second), "1 holding 0+1000"},
 		{"missing events", "5 grant 1 0 gap; 6 grant 2 0; 7 release 2 1", nil, "2 released 200+200, 1 end unknown 0+6"},
 		{"break after missing events", "5 grant 1 0 gap; 8 break 0 1", nil, " broken 400+200, 1 end unknown 0+6"},
-		{"replayed", "0 grant 1 0; 0 release 1 3; 0 grant 2 0; 5 expire 2 5", nil, "2 lease expired 0+500, 1 released 0+0"},
-		{"from the leader", "5 grant 1 0 bare; 6 release 1 0 bare", nil, "1 released 0+200"},
+		{"without times", "0 grant 1 0; 0 release 1 3; 0 grant 2 0; 5 expire 2 5", nil, "2 lease expired 0+500, 1 released 0+0"},
+		{"end from the leader", "5 grant 1 0; 0 release 1 0 bare", nil, "1 released 0+6"},
 		{"granted after the read", "10 grant 1 0", nil, "1 holding 994+6"},
 		{"released after the read", "5 grant 1 0; 10 release 1 5", holding(1, 5*time.Second), "1 released 0+1000"},
 	} {
-		clock := eventClock{now: 10 * time.Second}
+		clock := eventClock{now: 10 * time.Second, wall: time.Unix(10, 0)}
 		var rows []string
 		for _, r := range viewTimeline(findTenures(parseEvents(t, c.events), c.current, clock.now-time.Millisecond, clock), clock).Rows {
 			rows = append(rows, fmt.Sprintf("%s %s %d+%d", r.Token, r.Outcome.Text, r.X, r.Width))

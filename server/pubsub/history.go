@@ -10,7 +10,7 @@ import (
 )
 
 // LockEvent is an event of a lock, with the time on the server's clock at which this node got
-// it: events have a place in the log, but no time.
+// it. That may be long after it happened: see fsm.Event.Wall.
 type LockEvent struct {
 	fsm.Event
 	At  time.Duration
@@ -58,12 +58,12 @@ func (h *lockHistory) add(e *fsm.Event, now time.Duration) {
 // complete copies the fields that the node protocol lacks from e to the kept event at the same place. It reports whether that lacked them.
 func (h *lockHistory) complete(e *fsm.Event) bool {
 	i := sort.Search(h.count, func(i int) bool { return !h.at(i).Place.Before(e.Place) })
-	if i == h.count || h.at(i).Place != e.Place || h.at(i).Holder != nil {
+	if i == h.count || h.at(i).Place != e.Place || h.at(i).Holder != nil || h.at(i).Wall != 0 {
 		return false
 	}
 	kept := &h.at(i).Event
 	h.bytes -= eventSize(kept)
-	kept.Holder, kept.Held, kept.Shared = e.Holder, e.Held, e.Shared
+	kept.Holder, kept.Held, kept.Shared, kept.Wall = e.Holder, e.Held, e.Shared, e.Wall
 	for h.bytes += eventSize(kept); h.bytes > lockEventBytesMax && h.count > 1; {
 		h.dropOldest()
 	}

@@ -89,13 +89,13 @@ func (b *Broker) PublishLock(e *fsm.Event, now time.Duration) {
 	}
 }
 
-// CompleteLocks adds the holders in events to the kept events at the same places, which came from the leader without them. It pushes
-// nothing to subscribers.
+// CompleteLocks adds the holders and times in events to the kept events at the same places, which came from the leader without them. It
+// pushes nothing to subscribers.
 func (b *Broker) CompleteLocks(events []fsm.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range events {
-		if e := &events[i]; e.Holder != nil && b.locks.complete(e) {
+		if e := &events[i]; e.Kind == fsm.LockChanged && b.locks.complete(e) {
 			b.notifyNextLock()
 		}
 	}
