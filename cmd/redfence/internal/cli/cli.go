@@ -63,7 +63,7 @@ func Run(ctx context.Context, version string, args []string, stdin io.Reader, st
 func printError(w io.Writer, err error) {
 	q := logqueue.New(w, func(int) {})
 	defer q.Close()
-	fmt.Fprintf(q, "redfence: %s\n", printable.Lines(redisurl.Redact(err.Error())))
+	_, _ = fmt.Fprintf(q, "redfence: %s\n", printable.Lines(redisurl.Redact(err.Error())))
 }
 
 // oneLine returns an error about an unknown command with the similar ones, which cobra lists below it, in the same line.

@@ -90,7 +90,7 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 		}
 		t.Add(row...)
 	}
-	fmt.Fprintf(w, "cluster %s, asked %s (%s), leader %s, term %v, commit index %v, last token %v\n",
+	_, _ = fmt.Fprintf(w, "cluster %s, asked %s (%s), leader %s, term %v, commit index %v, last token %v\n",
 		terminal.Safe(st.Cluster), terminal.Safe(st.Node), readiness(st), terminal.Safe(st.Leader), st.fields["term"], st.fields["commit_index"], st.fields["tokens"])
 	fmt.Fprintf(w, "locks: %s\n\n", lockCounts(st))
 	columns, _ := terminal.Size(w)

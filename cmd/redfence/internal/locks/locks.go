@@ -126,7 +126,7 @@ func (l *lister) watch(ctx context.Context, out io.Writer) error {
 		if pause := again.pause(time.Since(began)); pause > l.interval {
 			next = ", again in " + terminal.Span(pause+time.Second)
 		}
-		fmt.Fprintf(w, "%s  %s%s%s\n\n", time.Now().Format(time.TimeOnly), terminal.Plural(int64(len(rows)), "lock"), about, next)
+		_, _ = fmt.Fprintf(w, "%s  %s%s%s\n\n", time.Now().Format(time.TimeOnly), terminal.Plural(int64(len(rows)), "lock"), about, next)
 		hidden := 0
 		if lines > 0 {
 			hidden = max(0, len(rows)-max(1, lines-listFrame))
