@@ -49,9 +49,10 @@ test("waits keep their places beyond the driver's timeouts, and block no renewal
         waiters.push(lock.run(token));
         await until(async () => (await info(name, "waiting", observer)) === waiters.length);
       }
-      const [queue, checked] = [await info(name, "waiters", observer), performance.now() + 5500]; // a wait checks the queue after 5 s
+      const queued = async () => (await info(name, "waiters", observer)).map((fields) => fields.toSpliced(fields.indexOf("waited-ms"), 2));
+      const [queue, checked] = [await queued(), performance.now() + 5500]; // a wait checks the queue after 5 s
       await until(() => performance.now() > checked);
-      assert.deepEqual(await info(name, "waiters", observer), queue);
+      assert.deepEqual(await queued(), queue);
       return grant.token;
     });
     const tokens = [first, ...(await Promise.all(waiters))];

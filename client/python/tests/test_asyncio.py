@@ -33,15 +33,18 @@ async def token_of(lock):
 def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(run, name, info, settings, monkeypatch):
     monkeypatch.setattr(_request, "QUEUE_CHECK", 0.2)
 
+    def waiters():
+        return [(waiter["owner"], waiter["client-addr"]) for waiter in info()["waiters"]]
+
     async def test(locks):
         lock, tasks = locks.mutex(name, ttl=1), []
         async with lock.hold() as grant:
             for _ in range(4):
                 tasks.append(asyncio.create_task(token_of(lock)))
                 await until(lambda: info()["waiting"] == len(tasks))
-            queue, lease_end = info()["waiters"], time.monotonic() + lock.ttl
+            queue, lease_end = waiters(), time.monotonic() + lock.ttl
             await until(lambda: time.monotonic() > lease_end)
-            assert info()["waiters"] == queue
+            assert waiters() == queue
         return [grant.token, *await asyncio.gather(*tasks)]
 
     tokens = run(test, socket_timeout=0.5, **settings)

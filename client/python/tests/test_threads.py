@@ -50,7 +50,7 @@ def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(address, 
     server = redis.Redis(**address, protocol=3, decode_responses=True, db=settings.get("db", 0))
 
     def waiters():
-        return server.execute_command("LOCK.INFO", name)["waiters"]
+        return [(waiter["owner"], waiter["client-addr"]) for waiter in server.execute_command("LOCK.INFO", name)["waiters"]]
 
     with ThreadPoolExecutor(4) as pool:
         with lock.hold() as grant:
