@@ -52,3 +52,20 @@ func TestURLsThatConflictWithOptions(t *testing.T) {
 		}
 	}
 }
+
+// TestReleasedAddresses checks forms that the releases accept: each port that can be dialed, and port 0 as a placeholder.
+func TestReleasedAddresses(t *testing.T) {
+	for given, want := range map[string]string{"a:https": "a:443", "[::1]:ssh": "[::1]:22", "a:+7000": "a:7000", "a:07000": "a:7000", "a:0": "a:0"} {
+		cl, err := New(given)
+		if err != nil {
+			t.Errorf("%s: %v", given, err)
+			continue
+		}
+		if got := cl.opt.Addresses[0]; got != want {
+			t.Errorf("%s: got %s, want %s", given, got, want)
+		}
+		if err := cl.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -159,7 +159,8 @@ func parseURL(text string) (n node, err error) {
 	return n, nil
 }
 
-// hostPort returns an address as host:port, with the default port if it has none. The host may be empty if there is a port.
+// hostPort returns an address as host:port, with the default port if it has none. The host may be empty if there is a port. As in net.Dial,
+// the port may be 0 or the name of a service.
 func hostPort(text string) (string, error) {
 	if text == "" {
 		return "", errors.New("the address is empty")
@@ -176,10 +177,11 @@ func hostPort(text string) (string, error) {
 	if err != nil || strings.ContainsAny(host, " \t\r\n\"'$(){}<>*,;=@/?#") {
 		return "", errors.New("want host, host:port or a redis:// URL")
 	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return "", errors.New("the port is not a number from 1 to 65535")
+	number, err := net.LookupPort("tcp", port)
+	if err != nil || port == "" {
+		return "", errors.New("the port is neither a number up to 65535 nor the name of a service")
 	}
-	return text, nil
+	return net.JoinHostPort(host, strconv.Itoa(number)), nil
 }
 
 // credentials matches the scheme and the credentials of a URL.

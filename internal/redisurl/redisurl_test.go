@@ -38,7 +38,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		"a,":                               "empty",
 		"6379":                             `"6379": a port needs a host`,
 		"h:":                               "the port",
-		"h:0":                              "the port",
+		"h:nosuch":                         "the port",
 		"redis://h:65536":                  "the port",
 		"unix:":                            "path",
 		"http://h":                         "unknown scheme",

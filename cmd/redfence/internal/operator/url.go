@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -10,6 +11,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/internal/redisurl"
 )
 
@@ -18,6 +20,9 @@ func parseAddr(text string) (redisurl.Cluster, error) {
 	c, err := redisurl.Parse(strings.Split(text, ","))
 	if err != nil {
 		return c, exit.Usagef("--addr: %w", err)
+	}
+	if slices.ContainsFunc(c.Addrs, func(addr string) bool { return !strings.HasPrefix(addr, "unix:") && address.Port(addr) == 0 }) {
+		return c, exit.Usagef("--addr: no node listens on port 0")
 	}
 	if c.TLS {
 		for i := range c.Addrs {
