@@ -48,13 +48,17 @@ func (c *Conn) exchange(ctx context.Context, commands [][]any) ([]any, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	pipe := c.client.Pipeline()
-	for _, args := range commands {
-		pipe.Do(ctx, args...)
+	sent := make([]*redis.Cmd, len(commands))
+	for i, args := range commands {
+		sent[i] = pipe.Do(ctx, args...)
 	}
-	done, failed := pipe.Exec(ctx)
-	replies := make([]any, len(done))
-	for i, cmd := range done {
-		v, err := cmd.(*redis.Cmd).Result()
+	failed := interruptible(ctx, c.client, func() error { _, err := pipe.Exec(ctx); return err })
+	if errors.Is(failed, errInterrupted) {
+		return nil, c.fail(failed)
+	}
+	replies := make([]any, len(sent))
+	for i, cmd := range sent {
+		v, err := cmd.Result()
 		if err != nil && !errors.Is(err, redis.Nil) {
 			return nil, c.fail(err)
 		}

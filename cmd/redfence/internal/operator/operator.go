@@ -240,11 +240,11 @@ func (t *Target) Do(ctx context.Context, args ...any) (any, error) {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	v, err := client.Do(ctx, args...).Result()
-	if err != nil {
+	cmd := redis.NewCmd(ctx, args...)
+	if err := interruptible(ctx, client, func() error { return client.Process(ctx, cmd) }); err != nil {
 		return nil, t.Explain(err)
 	}
-	return v, nil
+	return cmd.Val(), nil
 }
 
 // Dial opens a plain connection to the node that Connect chooses, for commands that go-redis can't send. The caller logs in and closes it.
