@@ -141,3 +141,19 @@ func TestBreakOnlyWhatWasShown(t *testing.T) {
 		}
 	}
 }
+
+// TestBreakAsExplainSuggests runs the suggested command on locks that a second holder has joined.
+func TestBreakAsExplainSuggests(t *testing.T) {
+	l := nodeFor(t)
+	for _, line := range []string{
+		"lock.acquire pool a 600000 permits 2", "lock.acquire pool b 600000 permits 2",
+		"hset hash a 1", "pexpire hash 600000", "hset hash b 1", "zadd zset 1 a", "pexpire zset 600000", "zadd zset 1 b",
+	} {
+		l.do(t, line)
+	}
+	for _, name := range []string{"pool", "hash", "zset"} {
+		_, rest, _ := strings.Cut(output(t, "explain", name), "  redfence break")
+		args, _, _ := strings.Cut(rest, "\n")
+		expect(t, exit.OK, "break --yes"+args, "Broke "+name+".")
+	}
+}

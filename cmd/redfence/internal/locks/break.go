@@ -25,7 +25,7 @@ const (
 )
 
 // membersScript defines a function that returns the members of a hash or a sorted set, and the highest of their tokens. A new member
-// raises that token, unlike the key's own.
+// raises that token, unlike the key's own. The result is that of fsm.State.NewestMemberToken, which no command exposes.
 const membersScript = `local function members(kind)
   local all, newest = kind == 'hash' and redis.call('HKEYS', KEYS[1]) or redis.call('ZRANGE', KEYS[1], 0, -1), 0
   for _, member in ipairs(all) do newest = math.max(newest, redis.call('LOCK.TOKEN', KEYS[1], member) or 0) end
@@ -94,7 +94,7 @@ Exit status:
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("token") && b.token < 1 {
-				return exit.Usagef("--token %d: want the fencing token that redfence explain shows", b.token)
+				return exit.Usagef("--token %d: want a fencing token, which is positive", b.token)
 			}
 			defer b.Close()
 			return b.run(cmd, args[0])
@@ -157,7 +157,7 @@ func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any,
 		return nil, nil, errFree(name)
 	case l.State() == model.Value:
 		return nil, nil, fmt.Errorf("%s is a %s, not a lock: DEL deletes it", printable.Name(name), terminal.Safe(l.Type))
-	case (l.Type == "hash" || l.Type == "zset") && !l.OnSeats():
+	case l.hasMembers():
 		v, err = b.Do(ctx, "eval", readScript, 1, name, l.Type)
 		if result, ok := v.([]any); ok && len(result) == 2 {
 			fields, _ = result[0].([]any)
@@ -172,7 +172,7 @@ func errFree(name string) error {
 	return exit.Error{Status: exitFree, Err: fmt.Errorf("nothing to break: %s is free", printable.Name(name))}
 }
 
-// describeHolders returns the part of redfence explain that says who holds a lock. fields are the members of a hash or a sorted set.
+// describeHolders returns the part of redfence explain that describes the holders of a lock. fields are the members of a hash or a sorted set.
 func describeHolders(name string, l *lock, fields []any) string {
 	x := &explanation{name: name, lock: l, now: time.Now(), short: true}
 	text := x.headline()

@@ -102,7 +102,11 @@ func (x *explanation) remedies() []remedy {
 	take := remedy{"break", "Break it. Make sure that the holder has stopped, unless the resource rejects stale fencing tokens:", x.command("LOCK.BREAK")}
 	switch x.state() {
 	case model.Held:
-		if x.lock.Token != 0 && printable.Name(x.name) == x.name {
+		switch {
+		case printable.Name(x.name) != x.name: // only redis-cli decodes it
+		case x.lock.hasMembers(): // break reads the members and asks for confirmation
+			take.command = x.node.CommandLine("break", x.name)
+		case x.lock.Token != 0:
 			take.command = x.node.CommandLine("break --token "+tokenText(x.lock.Token), x.name)
 		}
 		return []remedy{ask, take}
