@@ -54,7 +54,7 @@ var frontEndRows = []Spec{
 	{Name: "client|trackinginfo", Arity: 2, Flags: NoScript | Loading, Group: "connection", Since: "6.2.0",
 		Summary: "Returns the tracking options of the connection."},
 	{Name: "client|unblock", Arity: -3, Flags: Admin | NoScript | Loading, Group: "connection", Since: "5.0.0", Args: "id [TIMEOUT | ERROR]",
-		Summary: "Ends the wait of a connection's blocking command, which returns as after its time-out, or the error UNBLOCKED. Returns 1, or 0 if the connection does not wait."},
+		Summary: "Ends the wait of a connection's blocking command, which returns as after its timeout, or the error UNBLOCKED. Returns 1, or 0 if the connection does not wait."},
 	{Name: "client|unpause", Arity: 2, Flags: Admin | NoScript | Loading, Group: "connection", Since: "6.2.0",
 		Summary: "Accepted: this node is never paused."},
 	{Name: "command", Arity: -1, Flags: Loading, Group: "server", Since: "2.8.13",
