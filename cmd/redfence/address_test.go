@@ -45,7 +45,7 @@ func TestURLs(t *testing.T) {
 		{exit.Usage, "locks --addr " + good + ",redis://" + l.Addr, "differ in the user"},
 		{exit.Usage, "locks --addr redis://ops:hunter,hunter@" + l.Addr, "percent-encode"},
 		{exit.Usage, "locks --addr redis://hunter@" + l.Addr, "a user but no password"},
-		{exit.Usage, "locks --addr unix:///run/a.sock?db=0&password=hunter", "takes no user, password or options"},
+		{exit.Usage, "locks --addr unix:///run/a.sock?db=0&password=hunter", "takes no user or password"},
 		{exit.Usage, "status " + good, "unknown command"},
 		{exit.Usage, "status -u" + good, "use --addr URL"},
 		{exit.Usage, "status -ahunter", "--password-file"},

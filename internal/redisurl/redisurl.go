@@ -102,8 +102,9 @@ func describe(list []string, i int, err error) error {
 	return fmt.Errorf("address %d of %d: %w", i+1, len(list), err)
 }
 
-// socketLogin matches a socket URL with credentials or options, as go-redis and redis-py accept it.
-var socketLogin = regexp.MustCompile(`^unix://[^/].*@|^unix:.*\?\w+=`)
+// socketLogin matches a socket URL with credentials, as go-redis and redis-py accept it. Dial errors would quote them. All other text after
+// unix: is a path.
+var socketLogin = regexp.MustCompile(`^unix://[^/]*(:.*)?@|^unix:.*[?&]password=`)
 
 func parseNode(text string) (n node, err error) {
 	scheme, rest, hasScheme := strings.Cut(text, "://")
@@ -111,7 +112,7 @@ func parseNode(text string) (n node, err error) {
 	case text == "unix:" || text == "unix://":
 		return n, errors.New("the path of the socket is missing")
 	case socketLogin.MatchString(text):
-		return n, errors.New("the address of a socket takes no user, password or options")
+		return n, errors.New("the address of a socket takes no user or password")
 	case strings.HasPrefix(text, "unix:"):
 		return node{addr: text}, nil
 	case IsURL(text):

@@ -15,6 +15,8 @@ func TestParse(t *testing.T) {
 		"::1":                    {Addrs: one("[::1]:6379")},
 		"[::1]":                  {Addrs: one("[::1]:6379")},
 		"unix:/run/a@b.sock":     {Addrs: one("unix:/run/a@b.sock")},
+		"unix://run/a@b.sock":    {Addrs: one("unix://run/a@b.sock")},
+		"unix:/run/a?b=c":        {Addrs: one("unix:/run/a?b=c")},
 		"tls://h":                {Addrs: one("h:6379"), TLS: true},
 		"REDIS://h/":             {Addrs: one("h:6379")},
 		"rediss://[::1]:7000":    {Addrs: one("[::1]:7000"), TLS: true},
@@ -63,7 +65,8 @@ func TestErrorsNameTheCause(t *testing.T) {
 func TestPasswordsStayHidden(t *testing.T) {
 	forms := []string{
 		"redis://:PW@h", "rediss://ops:PW@h:x", "redis://ops:PW", "redis://h?password=PW", "tls://ops:PW@h", "ops:PW@h:1", "http://:PW@h",
-		"unix://:PW@/run/a.sock", "unix:///run/a.sock?db=0&password=PW",
+		"unix://:PW@/run/a.sock", "unix://ops:PW@/run/a.sock", "unix:/run/a.sock?password=PW",
+		"unix:///run/a.sock?db=0&password=PW",
 		"a,redis://ops:PW@h/x", "redis:/:PW@h", "h:1,password=PW",
 	}
 	for _, form := range forms {
