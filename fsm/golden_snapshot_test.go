@@ -60,6 +60,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level5.bin":                         9,
 		"v4-level6.bin":                         10,
 		"v4-level7.bin":                         11,
+		"v4-level8.bin":                         12,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

@@ -10,7 +10,7 @@ import (
 // Version is the newest version of the entry format, which a cluster writes when all of its members
 // read it. This binary reads and writes all versions from VersionMin on. The package comment has the layout.
 const (
-	Version    = 12
+	Version    = 13
 	VersionMin = 3
 	// FloorVersion is the first version whose Bootstrap says where fencing tokens begin.
 	FloorVersion = 6
@@ -18,6 +18,8 @@ const (
 	UserVersion = 7
 	// PromotionVersion is the first version whose entries have promotions.
 	PromotionVersion = 10
+	// AgreedVersion is the first version whose entries have Stamp.Agreed and a script budget.
+	AgreedVersion = 13
 )
 
 // ErrCorrupt is returned for bytes that no encoder of ours made.
@@ -46,6 +48,9 @@ func Append(b []byte, version byte, e *Entry) []byte {
 	b = binary.AppendVarint(b, e.Stamp.Wall)
 	b = binary.AppendUvarint(b, e.Seed)
 	b = binary.AppendUvarint(b, e.MemoryMax)
+	if version >= AgreedVersion {
+		b = binary.AppendUvarint(append(b, Flag(e.Stamp.Agreed)), e.ScriptBudget)
+	}
 	switch e.Kind {
 	case Batches:
 		b = binary.AppendUvarint(b, uint64(len(e.Batches)))
@@ -176,6 +181,9 @@ func Decode(data []byte, in *Arena) (*Entry, error) {
 	e := &Entry{Kind: Kind(d.byte())}
 	e.Stamp = Stamp{Term: d.uint(), Now: d.int(), Wall: d.int()}
 	e.Seed, e.MemoryMax = d.uint(), d.uint()
+	if data[0] >= AgreedVersion {
+		e.Stamp.Agreed, e.ScriptBudget = d.flag(), d.uint()
+	}
 	switch e.Kind {
 	case Batches:
 		n := d.count(6)

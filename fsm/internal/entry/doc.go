@@ -18,13 +18,15 @@
 //
 // # Entry
 //
-//	version       byte  12
+//	version       byte  13
 //	kind          byte  see below
 //	stamp term    uint  the term in which the leader made the stamp
 //	stamp now     int   the lease clock
-//	stamp wall    int   the leader's wall clock, since 1970
+//	stamp wall    int   the wall time, since 1970
 //	seed          uint  for the random numbers of scripts and of RANDOMKEY
 //	memory limit  uint  the leader's, in bytes; 0 means none
+//	stamp agreed  flag  since version 13: the wall time derives from the clocks of a quorum
+//	script budget uint  since version 13: the leader's
 //	body                depends on the kind
 //
 // If the stamp's term differs from the entry's term in the log, the stamp moves no clock. Since version 5 the batches are also refused.

@@ -26,7 +26,9 @@ const (
 type Stamp struct {
 	Term uint64
 	Now  int64 // microseconds on the lease clock
-	Wall int64 // microseconds since 1970 on the leader's wall clock, for TIME and absolute deadlines
+	Wall int64 // microseconds since 1970, for TIME and absolute deadlines
+	// Agreed says that Wall derives from the clocks of a quorum, not from the leader's alone. It is false in entries before version 13.
+	Agreed bool
 }
 
 // Entry is one entry of the log. The leader puts all nondeterministic inputs into it: time, randomness, and its settings.
@@ -38,7 +40,9 @@ type Entry struct {
 	// MemoryMax is the leader's memory limit in bytes as fsm.State.Memory counts
 	// them; 0 is none.
 	MemoryMax uint64
-	Batches   []Batch
+	// ScriptBudget is the leader's limit for the instructions of one script. It is 0 in entries before version 13.
+	ScriptBudget uint64
+	Batches      []Batch
 	// Promotions change the order of the batches' commands. They are in the order of Before. Entries before version 10 have none.
 	Promotions []Promotion
 	Open       Open

@@ -11,8 +11,10 @@ const (
 	Oldest Version = 5
 	// SubscriberLeases is the first version whose nodes close their subscribers before a count leaves them out.
 	SubscriberLeases Version = 11
+	// Clocks is the first version whose nodes answer a ClockQuery.
+	Clocks Version = 15
 	// Latest is the newest version.
-	Latest Version = 14
+	Latest Version = 15
 )
 
 // EntryVersion returns the newest version of entries that a node with this protocol reads. So far each version of entries
