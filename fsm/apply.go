@@ -30,7 +30,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	s.events = make([]Event, 0, min(len(s.events), usualEvents))
 	s.woken, s.faults, s.spent, s.replied, s.served = nil, nil, 0, 0, serveCosts{}
 	if e.Kind != TermStart {
-		res.WallGap = s.clock.advance(e.Stamp, term, s.empty(), s.has(rule.WallStepsBack))
+		res.WallGap = s.clock.advance(e.Stamp, term, s.IsEmpty(), s.has(rule.WallStepsBack))
 		s.expire()
 		s.serve()
 		s.serveLocks()

@@ -32,8 +32,8 @@ type clients struct {
 	next     int // index in idle of the client that has been there longest
 }
 
-// empty reports whether no keyspace has a record and no session is open.
-func (s *State) empty() bool { return s.clients.busy == 0 }
+// IsEmpty reports whether no keyspace has a record and no session is open.
+func (s *State) IsEmpty() bool { return s.clients.busy == 0 }
 
 // clientInfo returns the shared clientInfo of a client. It counts no reference.
 func (s *State) clientInfo(c *Client) *clientInfo {

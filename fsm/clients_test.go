@@ -32,7 +32,7 @@ func TestIdleClientsAreForgotten(t *testing.T) {
 		t.Errorf("%d clients are remembered and %d counted, want at most %d and %d", n, m.state.clients.busy, idleClients+held, held)
 	}
 	run(0, 0, held, "del")
-	if !m.state.empty() {
+	if !m.state.IsEmpty() {
 		t.Error("nothing is held, and the state isn't empty")
 	}
 }

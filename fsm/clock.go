@@ -5,11 +5,12 @@ import "github.com/redfence/redfence/fsm/internal/lease"
 // clock is the state machine's time. It moves only when an entry is applied. Package server/replica/leaseclock explains why no lease
 // expires early.
 //
-// Wall time is used only where a client asks for it: TIME, also in a script, and absolute deadlines such as EXPIREAT and PXAT. The
-// replicated wall clock follows the leader's, but runs at most 1 % faster than the lease clock. A larger gap is logged, and shrinks at
-// that rate. So a jump of a leader's wall clock makes TIME lag, and doesn't expire existing leases. Each script that calls TIME advances
-// the wall clock by a microsecond, so no two scripts get the same time. A script that compares deadlines with TIME depends on wall time,
-// not on the lease clock.
+// Wall time is used only where a client asks for it: TIME, also in a script, and absolute deadlines such as EXPIREAT and PXAT. An absolute
+// deadline is converted to lease time when it is set, so a later step of the wall time expires no key. A script that compares its own
+// deadlines with TIME does depend on wall time. Each script that calls TIME advances it by a microsecond, so no two get the same time.
+//
+// The wall time is that of the stamps, if a quorum has agreed on it: see package server/replica/internal/wallclock. Any other stamp has the
+// clock of one node, which may have jumped. The wall time follows it at most 1 % faster than the lease clock runs.
 //
 // A client with a wrong wall clock gets the absolute deadline that it asks for. Its clock has no effect on the leases of other clients.
 type clock struct {
@@ -17,7 +18,7 @@ type clock struct {
 	wall int64 // microseconds since 1970, for those who ask for wall time
 }
 
-// wallSlack: the wall clock runs at most one part in a hundred faster than the
+// wallSlack: without an agreed stamp, the wall clock runs at most one part in a hundred faster than the
 // lease clock, so that a jump of a leader's wall clock can't end what a
 // client's script timed by TIME.
 const wallSlack = 100
@@ -29,25 +30,23 @@ const wallStepBack = 1_000_000
 // entry's was made by a leader that had lost its term when the entry was
 // appended: its time may be ahead of what the cluster has seen, so it is ignored.
 //
-// The wall clock follows the leader's and never goes back while a key exists. Only while none does may it
-// step: forward, as after a long stop, since nothing can end by it; and, if back is set, back by more than
-// wallStepBack, or a clock that was years ahead for a moment would decide about absolute times until then.
-// Without the forward step, one day of downtime would make the clock lag for a hundred days.
+// The wall clock steps only if the stamp is agreed, or if no key exists that could expire by it. It steps back only if back is set, and
+// by more than wallStepBack.
 func (c *clock) advance(st Stamp, term uint64, empty, back bool) (gap int64) {
 	if st.Term != term {
 		return 0
 	}
-	next := c.at(st.Now, st.Wall, empty, back)
+	next := c.at(st.Now, st.Wall, empty || st.Agreed, back)
 	gap = st.Wall - next.wall
 	*c = next
 	return gap
 }
 
 // at is what the clock would show if an entry with this stamp were applied now.
-func (c *clock) at(now, wall int64, empty, back bool) clock {
+func (c *clock) at(now, wall int64, mayStep, back bool) clock {
 	next := *c
 	next.now = max(c.now, now)
-	if empty {
+	if mayStep {
 		if next.wall = max(c.wall, wall); back && wall < c.wall-wallStepBack {
 			next.wall = wall
 		}

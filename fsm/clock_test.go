@@ -98,3 +98,22 @@ func TestLeaseOfAThousandYears(t *testing.T) {
 		}
 	}
 }
+
+// TestAgreedStampStepsWallTime: P2. The step expires no key, and an entry of an older version doesn't make it.
+func TestAgreedStampStepsWallTime(t *testing.T) {
+	const day = 86_400_000_000
+	for version, steps := range map[byte]bool{12: false, EntryVersion: true} {
+		m := newMachineOf(t, 3, version)
+		m.do("set door alice px 5000")
+		before := m.state.Wall()
+		for _, wall := range []int64{before + day, before - day} {
+			m.applyStamped(&Entry{Kind: Batches, Stamp: Stamp{Term: m.term, Now: m.now, Wall: wall, Agreed: true}}, m.term)
+			if (m.state.Wall() == wall) != steps || m.state.IsEmpty() {
+				t.Errorf("version %d: wall time %d after a stamp of %d; key expired: %v", version, m.state.Wall(), wall, m.state.IsEmpty())
+			}
+		}
+		if got := m.state.WallAt(At{Now: m.now - 1, Wall: m.state.Wall() - day, Agreed: true}); got != m.state.Wall() {
+			t.Errorf("a read from before the last entry sets the wall time back to %d", got)
+		}
+	}
+}

@@ -48,7 +48,7 @@ type Event struct {
 	// Holder is the client that got the grant, for a "grant", "release" or "expire", and for the "break" of an exclusive lock. It is
 	// read-only. The node protocol doesn't carry it, so events from another node lack it, and Held and Shared.
 	Holder *Client
-	// Wall is the leader's wall clock in the stamp of a LockChanged's entry, in microseconds since 1970. It is 0 if the entry has none, and
+	// Wall is the wall time in the stamp of a LockChanged's entry, in microseconds since 1970. It is 0 if the entry has none, and
 	// in events from another node.
 	Wall int64
 }
@@ -79,7 +79,7 @@ func SetPlaces(events []Event, index uint64) {
 	}
 }
 
-// setWall sets the time of one entry's events about locks. It takes the stamp, since the state machine's wall clock lags after a downtime.
+// setWall sets the time of one entry's events about locks. It takes the stamp, since the state machine's wall clock may lag.
 func setWall(events []Event, wall int64) {
 	for i := range events {
 		if events[i].Kind == LockChanged {

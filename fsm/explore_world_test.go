@@ -104,7 +104,7 @@ func (w *smallWorld) stamp(l leader) Stamp {
 func (w *smallWorld) add(e *Entry) Result {
 	w.index++
 	data := AppendEntry(nil, e)
-	now, wall, empty, keys := w.state.clock.now, w.state.clock.wall, w.state.empty(), w.state.Keys(SharedSpace)
+	now, wall, empty, keys := w.state.clock.now, w.state.clock.wall, w.state.IsEmpty(), w.state.Keys(SharedSpace)
 	res, err := w.state.Apply(w.index, w.leader().term, data)
 	if err != nil {
 		w.breaks("%v", err)

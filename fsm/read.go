@@ -9,8 +9,17 @@ import (
 
 // At is by what a lone read is answered: the leader's running clocks.
 type At struct {
-	Now  int64 // microseconds on the lease clock
-	Wall int64 // microseconds since 1970, raw
+	Now    int64 // microseconds on the lease clock
+	Wall   int64 // microseconds since 1970
+	Agreed bool  // see Stamp
+}
+
+// WallAt returns the answer of TIME to a read, in microseconds since 1970.
+func (s *State) WallAt(at At) int64 { return s.clockAt(at).wall }
+
+func (s *State) clockAt(at At) clock {
+	overtaken := at.Now < s.clock.now // by an entry, while the read waited
+	return s.clock.at(at.Now, at.Wall, s.IsEmpty() || at.Agreed, s.has(rule.WallStepsBack) && !overtaken)
 }
 
 // Read answers a command of the table that is Read and neither Write nor
@@ -29,7 +38,7 @@ func (s *State) ReadWithin(cmd *Command, client *Client, at At, steps int) (a An
 	if spec == nil || spec.Where != Machine || !spec.Has(Read) || spec.Has(Write) || spec.Has(Script) {
 		return Answer{Value: reply.Err("ERR internal error: not a read")}, true
 	}
-	shown := s.clock.at(at.Now, at.Wall, s.empty(), s.has(rule.WallStepsBack))
+	shown := s.clockAt(at)
 	var c call
 	c.reset(s, s.db(cmd.Space, cmd.DB), client)
 	c.spec, c.args, c.now, c.wall, c.StepsMax = spec, cmd.Args, shown.now, shown.wall, min(steps, KeysStepsMax)

@@ -46,7 +46,7 @@ func TestSnapshotChangesNothing(t *testing.T) {
 		if m.state.Hash() != other.Hash() {
 			rt.Fatal("a replica that was restored and one that played the whole log differ")
 		}
-		if m.state.Memory() != other.Memory() || m.state.empty() != other.empty() {
+		if m.state.Memory() != other.Memory() || m.state.IsEmpty() != other.IsEmpty() {
 			rt.Fatalf("what is derived differs: %d and %d bytes", m.state.Memory(), other.Memory())
 		}
 	})

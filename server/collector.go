@@ -131,6 +131,7 @@ var histograms = []struct {
 var (
 	locksMetric       = metric{"redfence_locks", "gauge", "port", "Keys by port: shared, seat 1, seat 2 and so on."}
 	lagMetric         = metric{"redfence_member_lag_entries", "gauge", "node", "How many entries a member is behind; only the leader knows."}
+	clockOffsetMetric = metric{"redfence_member_clock_offset_seconds", "gauge", "node", "By how much a member's wall clock is ahead of TIME, negative if it is behind; only the leader knows."}
 	lockEventsMetric  = metric{"redfence_lock_events_total", "counter", "event", "Lock events, as LOCK.WATCH reports them: grant, release, expire and others. Each node counts those of the whole cluster."}
 	commandsMetric    = metric{"redfence_commands_total", "counter", "command", "Commands executed."}
 	failuresMetric    = metric{"redfence_command_failures_total", "counter", "command", "Commands answered with an error, refused ones included."}
@@ -147,7 +148,7 @@ var (
 
 // optionalMetrics are those that a node shows only once it has a value for them.
 var optionalMetrics = []metric{
-	locksMetric, lagMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
+	locksMetric, lagMetric, clockOffsetMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
 	userMemoryMetric, userMaxMemoryMetric, userConnectionsMetric, userMaxClientsMetric, diskFreeMetric, diskSizeMetric,
 }
 
@@ -201,6 +202,9 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		emit(out, lockEventsMetric, float64(c.server.stats.lockEvents[name].Load()), name)
 	}
 	for _, m := range r.status.Members {
+		if m.HasClockOffset {
+			emit(out, clockOffsetMetric, m.ClockOffset.Seconds(), m.Node)
+		}
 		if m.Lag >= 0 {
 			emit(out, lagMetric, float64(m.Lag), m.Node)
 		}

@@ -110,7 +110,7 @@ func TestMetrics(t *testing.T) {
 	ts := serveFake(t, Config{Version: "1.2.3"})
 	ts.fake.setStatus(replica.Status{
 		Node: "n1", Role: replica.RoleLeader, Leader: "n1", Keys: []int{1, 0, 0, 0},
-		Members: []replica.MemberStatus{{Node: "n1", Leader: true, Voter: true}},
+		Members: []replica.MemberStatus{{Node: "n1", Leader: true, Voter: true, HasClockOffset: true}},
 	})
 	p := dial(t, ts.addr)
 	p.do("SET k v")
@@ -123,7 +123,7 @@ func TestMetrics(t *testing.T) {
 	if code != http.StatusOK || !strings.Contains(body, "redfence_is_leader 1\n") || !strings.Contains(body, `redfence_locks{port="shared"} 1`) {
 		t.Fatalf("/metrics: %d %s", code, body)
 	}
-	want := []metric{versionMetric, locksMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric}
+	want := []metric{versionMetric, locksMetric, clockOffsetMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric}
 	for _, m := range gauges {
 		want = append(want, metric{name: m.name, kind: "gauge"})
 	}

@@ -52,6 +52,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} stood still for {{ $value | printf \"%.0f\" }} s of ten minutes: leases last longer by that."
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencelosestime
+      - alert: RedfenceClockOffset
+        expr: max by (cluster, node) (abs(redfence_member_clock_offset_seconds)) > 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The wall clock of {{ $labels.node }} differs from TIME by {{ $value | humanizeDuration }}.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceclockoffset
       - alert: RedfenceSlowCommits
         expr: histogram_quantile(0.9, sum by (cluster, le) (rate(redfence_commit_seconds_bucket[10m]))) > 0.25
         for: 5m

@@ -18,7 +18,10 @@ type Member replica.MemberStatus
 func MemberList(members []replica.MemberStatus) reply.Value {
 	var list []reply.Value
 	for _, m := range members {
-		lag, heard, priority := reply.Null, reply.Null, reply.Null
+		lag, heard, priority, offset := reply.Null, reply.Null, reply.Null, reply.Null
+		if m.HasClockOffset {
+			offset = reply.Integer(m.ClockOffset.Milliseconds())
+		}
 		if m.Priority >= 0 {
 			priority = reply.Integer(int64(m.Priority))
 		}
@@ -40,6 +43,7 @@ func MemberList(members []replica.MemberStatus) reply.Value {
 			reply.String("http"), reply.String(m.HTTP),
 			reply.String("version"), reply.String(m.Version),
 			reply.String("priority"), priority,
+			reply.String("clock_offset_ms"), offset,
 		))
 	}
 	return reply.List(list...)
@@ -62,6 +66,9 @@ func ParseMembers(list reply.Value) []Member {
 		if priority := field(v, "priority"); !priority.IsNull() {
 			m.Priority = int(priority.Int)
 		}
+		if offset := field(v, "clock_offset_ms"); !offset.IsNull() {
+			m.ClockOffset, m.HasClockOffset = millis(offset), true
+		}
 		return m
 	})
 }
@@ -79,6 +86,18 @@ func (m *Member) Role() string {
 
 // IsSilent reports whether the leader has had no response from the member for MemberSilence.
 func (m *Member) IsSilent() bool { return m.Heard > MemberSilence }
+
+// ClockFault describes the offset of the member's wall clock, or returns "" if it is small or unknown.
+func (m *Member) ClockFault() string {
+	by := m.ClockOffset.Abs().Round(100 * time.Millisecond).String()
+	switch {
+	case m.ClockOffset > replica.ClockOffsetMax:
+		return "clock is " + by + " ahead of TIME"
+	case m.ClockOffset < -replica.ClockOffsetMax:
+		return "clock is " + by + " behind TIME"
+	}
+	return ""
+}
 
 // ConsoleURL returns the URL of the member's web console, or "" if it has no HTTP port.
 func (m *Member) ConsoleURL() string {

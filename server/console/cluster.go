@@ -134,6 +134,8 @@ func viewMembers(st *replica.Status, proxied bool) (views []memberView) {
 			v.Lag = grouped(m.Lag)
 		}
 		switch {
+		case m.ClockFault() != "":
+			v.Health, v.Bad = m.ClockFault(), true
 		case v.Here:
 			v.Health = "this node"
 		case m.IsSilent():
@@ -218,7 +220,7 @@ func mergeMembers(members []replica.MemberStatus, fromLeader []model.Member) {
 	for _, l := range fromLeader {
 		for i := range members {
 			if members[i].Node == l.Node && l.Heard >= 0 {
-				members[i].Lag, members[i].Heard = l.Lag, l.Heard
+				members[i].Lag, members[i].Heard, members[i].ClockOffset = l.Lag, l.Heard, l.ClockOffset
 			}
 		}
 	}

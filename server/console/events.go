@@ -27,7 +27,7 @@ type momentView struct{ Ago, UTC string }
 // coverage says which events a search has seen: those since From, except perhaps some after Gap, the last interruption.
 type coverage struct{ From, Gap momentView }
 
-// eventClock converts the times of events, which are those of the leader's wall clock in their entries.
+// eventClock converts the times of events, which are the wall times in their entries.
 type eventClock struct {
 	now  time.Duration // of Config.Clock
 	wall time.Time     // at the same moment

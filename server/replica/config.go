@@ -14,6 +14,7 @@ import (
 	gometrics "github.com/hashicorp/go-metrics"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/wallclock"
 	"github.com/redfence/redfence/server/replica/leaseclock"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/storage"
@@ -133,6 +134,7 @@ type Config struct {
 	// Held, if not nil, is a disk in memory that outlives the Node. See storage.NewMemory.
 	Held *storage.Memory
 
+	uptime          func() time.Duration  // monotonic clock of the cluster time
 	snapshotsBySize bool                  // SnapshotBytes is not set: it grows with the state
 	testFault       func(op string) error // a fault of the log store, in this package's tests
 	unguarded       bool                  // see peers.Identity.Guarded
@@ -194,7 +196,9 @@ func (c *Config) setDefaults() {
 		}
 	}
 	if c.Mono == nil {
-		c.Mono = leaseclock.Steady
+		c.Mono, c.uptime = leaseclock.Steady, wallclock.Uptime
+	} else if c.uptime == nil {
+		c.uptime = c.Mono
 	}
 	if c.Wall == nil {
 		c.Wall = leaseclock.Wall

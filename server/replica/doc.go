@@ -16,7 +16,7 @@
 // package on the way:
 //
 //   - the way of a command: producer, follower, leader, statemachine, readindex, events;
-//   - the log: consensus and transport (raft and its network), storage (the files), leaseclock;
+//   - the log: consensus and transport (raft and its network), storage (the files), leaseclock, internal/wallclock;
 //   - the cluster: membership, peers, connect, wire;
 //   - what all use: counters, logging, raftmetrics, wake.
 //
@@ -34,6 +34,7 @@
 //	one that applies                 applies entries in order, takes snapshots        the state's lock, which reads share
 //	two per follower, on the leader  send new entries, receive answers                network
 //	one for the clock                advances the lease clock every 100 ms            nothing
+//	one more on the leader           corrects the cluster time every 500 ms           the state's lock
 //	one in package procs             measures the load every 100 ms, sets GOMAXPROCS  a garbage collection
 //
 // A snapshot is captured under the state's lock, in a time that doesn't depend on the number of keys, because the trees are copied on

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"github.com/redfence/redfence/server/replica/internal/wallclock"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/membership"
 )
@@ -33,6 +34,8 @@ const (
 	TokenFloorMax = membership.TokenFloorMax
 	// SubscriberLease is how long a node may serve subscribers after the beginning of a successful ConfirmContact.
 	SubscriberLease = leader.SubscriberLease
+	// ClockOffsetMax is the largest MemberStatus.ClockOffset that is no fault.
+	ClockOffsetMax = wallclock.Tolerance
 	// CaughtUpWithin is how many entries a member may lack to get its vote.
 	CaughtUpWithin = membership.CaughtUpWithin
 )
@@ -42,10 +45,6 @@ const (
 	// clockTick is how often the lease clock is stepped. Each stamp steps it, too, so the tick matters only on an idle node, where
 	// every wake-up costs.
 	clockTick = 100 * time.Millisecond
-	// wallBehindLogged and wallAheadLogged are the differences from the cluster's wall time from which on they are logged. That time
-	// stands still without a leader, so each failover leaves the next one ahead by up to 2 s.
-	wallBehindLogged = time.Second
-	wallAheadLogged  = 10 * time.Second
 	// holdsPerTimeout: a follower that the last reads did not need gets no heartbeat for this part of the followers' timeout, which
 	// is less than the pause between two heartbeats of an idle leader.
 	holdsPerTimeout = 2 * heartbeatsPerTimeout

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/redfence/redfence/fsm"
 )
 
 // TestLogOfAMissingMember checks that a member that doesn't answer causes one line a minute in the others' logs, with advice
@@ -57,16 +55,18 @@ func TestNewMemberIsNotCalledSilent(t *testing.T) {
 	})
 }
 
-// TestLogOfTheWallClock checks that the time without a leader in a failover or two is no reason for a warning, and that more is.
+// TestLogOfTheWallClock checks that an offset is logged once a minute, also without writes, unless it is small.
 func TestLogOfTheWallClock(t *testing.T) {
-	for gap, want := range map[time.Duration]string{
-		4 * time.Second: "", time.Minute: "clock is ahead", -500 * time.Millisecond: "", -4 * time.Second: "clock is behind",
-	} {
+	for offset, want := range map[time.Duration]int{500 * time.Millisecond: 0, time.Minute: 2, -4 * time.Second: 2} {
 		var log logBuffer
-		inBubble(t, 1, func(cfg *Config) { cfg.Log = slog.New(slog.NewTextHandler(&log, nil)) }, func(t *testing.T, nodes []*Node) {
-			nodes[0].logFaults(&fsm.Result{WallGap: gap.Microseconds()})
-			if got := log.String(); strings.Contains(got, "wall time") != (want != "") || !strings.Contains(got, want) {
-				t.Errorf("%v: want %q in the log:\n%s", gap, want, got)
+		inBubble(t, 3, func(cfg *Config) {
+			if cfg.Log = slog.New(slog.NewTextHandler(&log, nil)); cfg.NodeID == "n2" {
+				cfg.Wall = func() int64 { return testWall() + offset.Microseconds() }
+			}
+		}, func(t *testing.T, _ []*Node) {
+			<-time.After(90 * time.Second)
+			if got := log.String(); strings.Count(got, "wall clock differs") != want || strings.Count(got, "member=n2 offset=") != want {
+				t.Errorf("%v: want %d warnings in the log:\n%s", offset, want, got)
 			}
 		})
 	}

@@ -83,7 +83,11 @@ func (n *Node) readHere(ctx context.Context, client *fsm.Client, cmds []fsm.Comm
 	if err := n.confirm(ctx); err != nil {
 		return nil, err
 	}
-	answers, err := n.state.Read(ctx, client, cmds, fsm.At{Now: n.clock.Now(), Wall: n.cfg.Wall()}, share)
+	t := n.leader.Term()
+	if t == nil {
+		return nil, readindex.ErrNotLeader
+	}
+	answers, err := n.state.Read(ctx, client, cmds, t.Now(), share)
 	n.counters.ReadsLocal.Add(uint64(len(answers)))
 	return answers, err
 }

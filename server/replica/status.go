@@ -74,6 +74,9 @@ type MemberStatus struct {
 	// Priority is the member's Config.LeaderPriority. It is -1 for another member if this node is not the leader, or has not had a
 	// connection from it.
 	Priority int
+	// ClockOffset is by how much the member's wall clock is ahead of TIME, if HasClockOffset is set. Only the leader knows it.
+	ClockOffset    time.Duration
+	HasClockOffset bool
 }
 
 // LeaseTTL returns fsm.State.LeaseTTL of this node's state, which may lag behind the leader's. It is safe for concurrent use.
@@ -133,6 +136,9 @@ func (n *Node) memberStatus(server consensus.Member, records []fsm.Member, s *St
 		if rec := &records[i]; rec.Node == m.Node {
 			m.Raft, m.Client, m.Seats, m.HTTP, m.Version = rec.Raft, rec.Client, rec.Seats, rec.HTTP, rec.Version
 		}
+	}
+	if t := n.leader.Term(); t != nil {
+		m.ClockOffset, m.HasClockOffset = t.ClockOffset(m.Node)
 	}
 	switch {
 	case m.Node == n.cfg.NodeID:

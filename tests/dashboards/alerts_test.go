@@ -56,6 +56,11 @@ var trials = []struct {
 	},
 	{"RedfenceLosesTime", series{`redfence_lost_time_seconds_total`: "0+2x90"}, series{`redfence_lost_time_seconds_total`: "0+0.5x90"}},
 	{
+		"RedfenceClockOffset",
+		series{`redfence_member_clock_offset_seconds{node="n2"}`: "-20x90"},
+		series{`redfence_member_clock_offset_seconds{node="n2"}`: "0.5x90"},
+	},
+	{
 		"RedfenceSlowCommits",
 		series{
 			`redfence_commit_seconds_bucket{le="0.25"}`: "0+80x90",

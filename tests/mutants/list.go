@@ -18,6 +18,16 @@ var mutants = []mutant{
 		pkg: "./fsm", run: "TestWallJumpEndsNothing",
 	},
 	{
+		name: "one-clock-sets-the-time", promise: "P2", file: "server/replica/internal/wallclock/clock.go",
+		find: "confirmations >= p.Quorum &&", replace: "confirmations >= 1 &&",
+		pkg: "./tests/sim", run: "TestOneWrongClockMovesNothing",
+	},
+	{
+		name: "leader-serves-without-the-time", promise: "P2", file: "server/replica/leader/term.go",
+		find: "\tt.awaitClocks()\n", replace: "",
+		pkg: "./tests/sim", run: "TestTimeUnderFaults",
+	},
+	{
 		name: "batch-runs-twice", promise: "P6", file: "fsm/producer.go",
 		find: "case b.Sequence <= p.lastNumber:", replace: "case b.Sequence+1 <= p.lastNumber:",
 		pkg: "./fsm", run: "TestBatchRunsOnce",

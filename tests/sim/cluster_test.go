@@ -154,7 +154,7 @@ func (n *node) start() {
 			return n.c.net.Dial(n.host, addr, time.Second)
 		},
 		Mono:  func() time.Duration { return time.Duration(float64(time.Since(n.born)) * n.rate) },
-		Wall:  func() int64 { return time.Now().AddDate(30, 0, 0).Add(time.Duration(n.wallJump.Load())).UnixMicro() }, // it begins in 2000
+		Wall:  func() int64 { return trueTime().Add(time.Duration(n.wallJump.Load())).UnixMicro() },
 		Seed:  n.rng.Uint64,
 		Fatal: func(err error) { n.c.t.Errorf("%s can't go on: %v", n.id, err) },
 	})
@@ -179,6 +179,17 @@ func (n *node) start() {
 func (n *node) crash() {
 	n.c.net.Crash(n.host)
 	n.shut()
+}
+
+// outage crashes nodes, and starts them again after a time.
+func (c *cluster) outage(lasts time.Duration, nodes ...*node) {
+	for _, n := range nodes {
+		n.crash()
+	}
+	time.Sleep(lasts)
+	for _, n := range nodes {
+		n.start()
+	}
 }
 
 func (n *node) shut() {

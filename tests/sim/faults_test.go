@@ -16,8 +16,11 @@ type faults struct {
 }
 
 func (f *faults) run(d time.Duration) {
+	f.runKinds(d, []func(*node){f.partition, f.oneWay, f.crash, f.wallJump, f.handover, f.slow, f.reset, f.reject, f.restart})
+}
+
+func (f *faults) runKinds(d time.Duration, kinds []func(*node)) {
 	end := time.Now().Add(d)
-	kinds := []func(*node){f.partition, f.oneWay, f.crash, f.wallJump, f.handover, f.slow, f.reset, f.reject, f.restart}
 	for time.Now().Before(end) {
 		f.rest(500, 2500)
 		victim := f.c.nodes[f.rng.IntN(3)]
@@ -75,6 +78,16 @@ func (f *faults) crash(n *node) {
 	f.rest(50, 2000)
 	n.start()
 	f.note("restart", n)
+}
+
+func (f *faults) lostQuorum(n *node) {
+	f.note("crash of all but", n)
+	f.c.outage(time.Duration(1+f.rng.IntN(20))*time.Second, f.c.nodes[n.seat%3], f.c.nodes[(n.seat+1)%3])
+}
+
+func (f *faults) fullStop(n *node) {
+	f.note("crash of all, including", n)
+	f.c.outage(time.Duration(1+f.rng.IntN(20))*time.Second, f.c.nodes...)
 }
 
 // restart starts a crashed node again while the others still find out what became of it.

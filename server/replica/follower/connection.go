@@ -116,6 +116,10 @@ func (c *connection) receive(m wire.Message) error {
 			return wire.ErrMessage
 		}
 		c.Send(wire.NodeAnswer{Query: wire.Query{ID: m.ID, Texts: []string{c.f.AnswerQuery(m.Texts[0])}}})
+	case wire.ClockQuery:
+		if c.f.WallClock != nil {
+			c.Send(c.f.WallClock.Answer(m))
+		}
 	case wire.AllAnswers:
 		c.f.queries.Answered(m.Query)
 	case *wire.Events:

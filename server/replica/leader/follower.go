@@ -13,6 +13,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/replica/internal/wallclock"
 	"github.com/redfence/redfence/server/replica/statemachine"
 	"github.com/redfence/redfence/server/replica/wire"
 )
@@ -31,7 +32,9 @@ type follower struct {
 	*wire.Writer
 	l         *Leader
 	node      string
-	batches   atomic.Int64 // without a result
+	version   wire.Version
+	sample    atomic.Pointer[wallclock.Sample] // the latest
+	batches   atomic.Int64                     // without a result
 	reads     atomic.Int64
 	keyEvents atomic.Bool // it wants KeyChanged events
 
@@ -42,7 +45,7 @@ type follower struct {
 
 // ServeFollower serves the connection of another node until it breaks.
 func (l *Leader) ServeFollower(conn net.Conn, node string, version wire.Version) {
-	f := &follower{Writer: wire.NewWriter(conn, version), l: l, node: node}
+	f := &follower{Writer: wire.NewWriter(conn, version), l: l, node: node, version: version}
 	l.followers.add(f)
 	l.ranking.update(node, func(s *standing) { s.connections++ })
 	defer func() {
@@ -56,6 +59,7 @@ func (l *Leader) ServeFollower(conn net.Conn, node string, version wire.Version)
 	if t := l.serving.Load(); t != nil {
 		f.Send(wire.Serving{Term: t.Number})
 	}
+	f.queryClocks()
 	r := bufio.NewReaderSize(conn, 64<<10)
 	for {
 		m, err := wire.Receive(r, version)
@@ -75,6 +79,11 @@ func (f *follower) receive(m wire.Message) error {
 	f.l.liveness.note(f.node, f.l.Clock.Elapsed())
 	switch m := m.(type) {
 	case wire.Alive:
+		f.queryClocks()
+		return nil
+	case wire.ClockAnswer:
+		f.sample.Store(f.l.WallClock.Received(m))
+		f.l.sampled.Notify()
 		return nil
 	case wire.Submit:
 		return f.submit(m.Batch)

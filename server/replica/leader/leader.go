@@ -12,12 +12,14 @@ import (
 	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/server/replica/counters"
 	"github.com/redfence/redfence/server/replica/events"
+	"github.com/redfence/redfence/server/replica/internal/wallclock"
 	"github.com/redfence/redfence/server/replica/leaseclock"
 	"github.com/redfence/redfence/server/replica/logging"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/readindex"
 	"github.com/redfence/redfence/server/replica/statemachine"
 	"github.com/redfence/redfence/server/replica/transport"
+	"github.com/redfence/redfence/server/replica/wake"
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
@@ -25,10 +27,11 @@ import (
 type Config struct {
 	Node            string // its id
 	Version         wire.Version
-	EntriesInFlight int    // entries that are proposed and not yet applied
-	Priority        int    // a member with a higher one gets the leadership
-	MemoryMax       uint64 // bytes of records, 0 for no limit
-	Wall            func() int64
+	EntriesInFlight int          // entries that are proposed and not yet applied
+	Priority        int          // a member with a higher one gets the leadership
+	MemoryMax       uint64       // bytes of records, 0 for no limit
+	Wall            func() int64 // used only if WallClock is nil
+	WallClock       *wallclock.Clock
 	Seed            func() uint64
 	ReadTimeout     time.Duration // of a follower's reads
 	QueryTimeout    time.Duration // of a follower's question to all nodes
@@ -85,11 +88,15 @@ type Leader struct {
 	recent    events.Recent
 	queries   wire.Queries
 	terms     ownTerms
+	sampled   wake.Signal // a follower has sent its clocks
 }
 
 // New returns a leader without a term.
 func New(c Config) *Leader {
-	l := &Leader{Config: c, followers: newFollowers()}
+	if c.WallClock == nil && c.Wall != nil {
+		c.WallClock = wallclock.New(wallclock.Uptime, c.Wall)
+	}
+	l := &Leader{Config: c, followers: newFollowers(), sampled: wake.New()}
 	l.ranking.update(c.Node, func(s *standing) { s.priority = c.Priority })
 	return l
 }
@@ -121,8 +128,10 @@ func (l *Leader) serve(t *Term) {
 	l.Producer.SetRoute(t)
 	for _, f := range l.followers.list() {
 		f.Send(wire.Serving{Term: t.Number})
+		f.queryClocks()
 	}
 	go l.endSilentWaits(t)
+	go t.followClocks()
 }
 
 // Stop ends the service of a term, if it serves.

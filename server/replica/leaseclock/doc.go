@@ -8,7 +8,7 @@
 //
 // # Why no lease expires early
 //
-// The leader puts a stamp into each entry: its term, the time of its Clock, and its wall time. Only stamps advance the lease clock of the
+// The leader puts a stamp into each entry: its term, the time of its Clock, and the wall time. Only stamps advance the lease clock of the
 // state machine, by now = max(now, stamp). A lease of length t begins at the stamp of its entry, which the leader makes after it has
 // received the request. The lease expires when an entry is applied whose stamp is at least t later. That much time has really passed, for
 // these reasons:

@@ -106,6 +106,7 @@ func (*Info) kind() byte          { return 4 }
 func (Alive) kind() byte          { return 5 }
 func (QueryAll) kind() byte       { return 6 }
 func (NodeAnswer) kind() byte     { return 7 }
+func (ClockAnswer) kind() byte    { return 8 }
 func (Serving) kind() byte        { return 16 }
 func (Stopped) kind() byte        { return 17 }
 func (ProducerOpened) kind() byte { return 18 }
@@ -116,6 +117,7 @@ func (*Events) kind() byte        { return 22 }
 func (Woken) kind() byte          { return 23 }
 func (QueryNode) kind() byte      { return 24 }
 func (AllAnswers) kind() byte     { return 25 }
+func (ClockQuery) kind() byte     { return 26 }
 
 // decoders has for each kind of message the function that reads its body.
 var decoders = map[byte]func(*fields, Version) Message{
@@ -126,6 +128,7 @@ var decoders = map[byte]func(*fields, Version) Message{
 	5:  func(*fields, Version) Message { return Alive{} },
 	6:  func(f *fields, _ Version) Message { return QueryAll{f.query()} },
 	7:  func(f *fields, _ Version) Message { return NodeAnswer{f.query()} },
+	8:  func(f *fields, _ Version) Message { return ClockAnswer{f.int(), f.int(), f.int(), f.int(), f.int()} },
 	16: func(f *fields, _ Version) Message { return Serving{f.uint()} },
 	17: func(*fields, Version) Message { return Stopped{} },
 	18: func(f *fields, _ Version) Message { return ProducerOpened{f.uint(), f.uint()} },
@@ -136,6 +139,7 @@ var decoders = map[byte]func(*fields, Version) Message{
 	23: decodeWoken,
 	24: func(f *fields, _ Version) Message { return QueryNode{f.query()} },
 	25: func(f *fields, _ Version) Message { return AllAnswers{f.query()} },
+	26: func(f *fields, _ Version) Message { return ClockQuery{f.int(), f.int()} },
 }
 
 // Receive reads the next message from a node with a version.

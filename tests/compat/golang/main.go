@@ -60,8 +60,7 @@ func flawsOf(l locker) flaws {
 type keyed interface{ keys() []string }
 
 // absolute is a locker whose library tells the end of a lease by its own wall
-// clock. The servers' clock lags by the time that they lost, on a busy machine,
-// and never leads: such a lease may be longer by that.
+// clock. Such a lease may be longer by the offset that docs/safety.md allows TIME.
 type absolute interface{ lag() time.Duration }
 
 // longest is the most that a lease may be.

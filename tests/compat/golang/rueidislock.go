@@ -48,7 +48,7 @@ func (l *rueidislockLocker) keys() []string {
 
 // lag is for px too: what extends tells the end by the client's wall clock, and the
 // locker also extends when it is told that its key may have changed.
-func (l *rueidislockLocker) lag() time.Duration { return freeWithin }
+func (l *rueidislockLocker) lag() time.Duration { return time.Second }
 
 func (l *rueidislockLocker) connect() error {
 	if l.locker != nil {

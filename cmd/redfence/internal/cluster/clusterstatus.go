@@ -119,6 +119,9 @@ func (m *Member) remedy(st *Status, o *operator.Target) string {
 		return fmt.Sprintf("%s gets its vote when it has caught up.", node)
 	case m.reason != "":
 		return fmt.Sprintf("%s can't serve: %s", node, terminal.Safe(m.reason))
+	case m.ClockFault() != "":
+		return fmt.Sprintf("%s's %s: check NTP on all nodes. Relative TTLs are not affected.\n"+
+			"  If the clocks are right, TIME is wrong: see RedfenceClockOffset in docs/operations.md", node, m.ClockFault())
 	}
 	return ""
 }

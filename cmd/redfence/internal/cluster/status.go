@@ -92,7 +92,13 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 	}
 	_, _ = fmt.Fprintf(w, "cluster %s, asked %s (%s), leader %s, term %v, commit index %v, last token %v\n",
 		terminal.Safe(st.Cluster), terminal.Safe(st.Node), readiness(st), terminal.Safe(st.Leader), st.fields["term"], st.fields["commit_index"], st.fields["tokens"])
-	fmt.Fprintf(w, "locks: %s\n\n", lockCounts(st))
+	fmt.Fprintf(w, "locks: %s\n", lockCounts(st))
+	for _, m := range st.Members {
+		if fault := m.ClockFault(); fault != "" {
+			_, _ = fmt.Fprintf(w, "warning: %s's %s\n", terminal.Safe(m.Node), fault)
+		}
+	}
+	_, _ = fmt.Fprintln(w)
 	columns, _ := terminal.Size(w)
 	return t.Write(w, columns)
 }

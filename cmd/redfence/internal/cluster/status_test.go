@@ -3,6 +3,7 @@ package cluster
 import (
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
+	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -75,5 +77,25 @@ func TestLeaderOutOfReach(t *testing.T) {
 	}
 	if m := st.Member(followers[1].ID); !m.IsAway() || m.remedy(st, &target) == "" {
 		t.Errorf("the stopped node is %q, with the remedy %q", m.State, m.remedy(st, &target))
+	}
+}
+
+func TestStatusShowsClockOffsets(t *testing.T) {
+	st := &Status{Node: "n1", Leader: "n1"}
+	for _, m := range model.ParseMembers(model.MemberList([]replica.MemberStatus{
+		{Node: "n1", ClockOffset: 900 * time.Millisecond, HasClockOffset: true},
+		{Node: "n2", ClockOffset: time.Minute, HasClockOffset: true},
+		{Node: "n3", ClockOffset: -2 * time.Second, HasClockOffset: true},
+	})) {
+		st.Members = append(st.Members, Member{Member: m})
+	}
+	var out strings.Builder
+	if writeStatus(&out, st, func(*Member) bool { return false }) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
+		t.Fatal("can't write the status")
+	}
+	for text, want := range map[string]int{"n1's clock": 0, "n2's clock is 1m0s ahead of TIME": 2, "n3's clock is 2s behind TIME": 2} {
+		if strings.Count(out.String(), text) != want {
+			t.Errorf("want %q %d times in:\n%s", text, want, &out)
+		}
 	}
 }

@@ -1,0 +1,151 @@
+package wallclock
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// Tolerance is the largest offset between two clocks that counts as none.
+const Tolerance = time.Second
+
+// Times in this package are microseconds. The origin of a clock is its time less the monotonic time, so it is constant while the clock
+// runs steadily.
+const (
+	second    = 1_000_000
+	tolerance = int64(Tolerance / time.Microsecond)
+	// closeEnough is how far the leader's clock may be from those of a quorum, and still be used as it is. That keeps the jitter of the
+	// network out of the cluster time.
+	closeEnough = second / 10
+	// sampleLifetime is how long a sample counts.
+	sampleLifetime = 2 * second
+)
+
+// Clock has the filtered clock of a node, and the cluster time as the node knows it. It is safe for concurrent use.
+type Clock struct {
+	mono func() time.Duration
+	wall func() int64
+
+	mu     sync.Mutex
+	own    filter
+	agreed bool  // origin derives from the clocks of a quorum
+	origin int64 // of the cluster time
+	last   int64 // cluster time that was returned last
+}
+
+// New returns a clock that reads a monotonic clock such as Uptime, and a wall clock in microseconds since 1970.
+func New(mono func() time.Duration, wall func() int64) *Clock {
+	c := &Clock{mono: mono, wall: wall}
+	c.own.updated, c.own.origin = c.read()
+	return c
+}
+
+// read returns the monotonic time and the origin of the wall clock. It retries if the process paused between the two clocks.
+func (c *Clock) read() (now, wall int64) {
+	for range 3 {
+		now = c.mono().Microseconds()
+		if wall = c.wall() - now; c.mono().Microseconds()-now < 100 {
+			break
+		}
+	}
+	return now, wall
+}
+
+// Tick updates the filtered clock. It must be called several times a second.
+func (c *Clock) Tick() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now, wall := c.read()
+	c.own.update(now, wall)
+	c.own.origin = c.nearer(c.own.origin, wall)
+}
+
+// nearer returns the origin that is nearer to the cluster time: that of a filtered clock, or that of its wall clock after a jump.
+func (c *Clock) nearer(filtered, wall int64) int64 {
+	if c.agreed && distance(wall, c.origin) < distance(filtered, c.origin) {
+		return wall
+	}
+	return filtered
+}
+
+// Now returns the cluster time in microseconds since 1970. While this node doesn't know it, Now returns the filtered clock and false.
+func (c *Clock) Now() (micros int64, agreed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.at(c.mono().Microseconds()), c.agreed
+}
+
+func (c *Clock) at(now int64) int64 {
+	if !c.agreed {
+		return now + c.own.origin
+	}
+	if t := now + c.origin; t > c.last || t < c.last-tolerance {
+		c.last = t
+	}
+	return c.last
+}
+
+// Resume continues the cluster time on a new leader's own clock. It returns false, and changes nothing, unless the two are close.
+func (c *Clock) Resume() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now, wall := c.read()
+	if !c.agreed || max(distance(wall, c.origin), distance(c.own.origin, c.origin)) > closeEnough {
+		return false
+	}
+	c.set(now, c.own.origin)
+	return true
+}
+
+func (c *Clock) set(now, origin int64) {
+	c.at(now) // the previous leader may have returned this time
+	c.origin, c.agreed = origin, true
+}
+
+// Poll is what a leader knows of its cluster.
+type Poll struct {
+	Voters []Sample // of the voters that have answered, the leader's Own first
+	Quorum int
+	Logged int64 // cluster time of the last entry
+	Empty  bool  // no key exists
+	// Patient makes Agree wait for more samples, if the clocks differ and no node knows the cluster time.
+	Patient bool
+}
+
+// Agree corrects the cluster time by the clocks of a quorum. It returns false if it needs more samples.
+func (c *Clock) Agree(p Poll) bool {
+	if len(p.Voters) < p.Quorum {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := c.mono().Microseconds()
+	var earliest, latest []int64
+	confirmations := 0
+	for _, s := range p.Voters {
+		if !c.agreed && s.Cluster != 0 {
+			c.set(now, s.Cluster-s.received)
+		}
+		vote := s.Wall - s.received
+		if !p.Empty {
+			vote = c.nearer(s.Filtered-s.received, vote)
+		}
+		earliest, latest = append(earliest, vote), append(latest, vote+s.roundTrip())
+		if max(distance(vote, earliest[0]), distance(vote+s.roundTrip(), earliest[0])) <= closeEnough {
+			confirmations++
+		}
+	}
+	own := earliest[0]
+	slices.Sort(earliest)
+	slices.Sort(latest)
+	low, high := earliest[len(earliest)-p.Quorum], latest[p.Quorum-1]
+	switch {
+	case confirmations >= p.Quorum && distance(own, p.Voters[0].Wall-p.Voters[0].received) <= closeEnough:
+		c.set(now, own)
+	case c.agreed:
+		c.set(now, clamp(c.origin, low, high))
+	case high-low <= tolerance || !p.Patient:
+		c.set(now, clamp(p.Logged-now, low, high))
+	}
+	return c.agreed
+}

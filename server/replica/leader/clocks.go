@@ -1,0 +1,121 @@
+package leader
+
+import (
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/wallclock"
+	"github.com/redfence/redfence/server/replica/logging"
+	"github.com/redfence/redfence/server/replica/wire"
+)
+
+// clocksWait is how long a new leader waits for the clocks of a quorum. After that it serves, though TIME may lag.
+const clocksWait = 2 * time.Second
+
+// Now returns the running clocks, for a read or a stamp.
+func (t *Term) Now() fsm.At {
+	wall, agreed := t.l.WallClock.Now()
+	return fsm.At{Now: t.l.Clock.Now(), Wall: wall, Agreed: agreed && t.hasClocks()}
+}
+
+// hasClocks reports whether all members answer clock queries, and read Stamp.Agreed.
+func (t *Term) hasClocks() bool { return t.version.Load() >= uint32(wire.Clocks.EntryVersion()) }
+
+// stamp returns the stamp of the next entry.
+func (t *Term) stamp() fsm.Stamp {
+	at := t.Now()
+	t.stamped = at.Now
+	return fsm.Stamp{Term: t.Number, Now: at.Now, Wall: at.Wall, Agreed: at.Agreed}
+}
+
+// awaitClocks waits until this node knows the cluster time, for at most clocksWait.
+func (t *Term) awaitClocks() {
+	if t.l.WallClock.Resume() || !t.hasClocks() {
+		return
+	}
+	timeout := time.After(clocksWait)
+	for !t.l.agreeOnTime(true) {
+		select {
+		case <-t.l.sampled:
+		case <-t.end:
+			return
+		case <-timeout:
+			t.l.Log.Warn("timed out waiting for a quorum of wall clocks that agree, TIME may lag", "timeout", clocksWait)
+			t.l.agreeOnTime(false)
+			return
+		}
+	}
+}
+
+// agreeOnTime corrects the cluster time by the latest samples. It returns false if it needs more of them.
+func (l *Leader) agreeOnTime(patient bool) bool {
+	_, others := l.Raft.Voters()
+	p := wallclock.Poll{Voters: []wallclock.Sample{l.WallClock.Own()}, Quorum: (len(others)+1)/2 + 1, Patient: patient}
+	for _, node := range others {
+		if s := l.sampleOf(node); s != nil {
+			p.Voters = append(p.Voters, *s)
+		}
+	}
+	l.State.View(func(s *fsm.State) { p.Logged, p.Empty = s.Wall(), s.IsEmpty() })
+	return l.WallClock.Agree(p)
+}
+
+// sampleOf returns a usable sample of a member's clocks, or nil.
+func (l *Leader) sampleOf(node string) *wallclock.Sample {
+	if node == l.Node {
+		own := l.WallClock.Own()
+		return &own
+	}
+	for _, f := range l.followers.ofNode(node) {
+		if s := f.sample.Load(); l.WallClock.IsUsable(s) {
+			return s
+		}
+	}
+	return nil
+}
+
+// queryClocks asks a follower for its clocks. Only a leader that serves tells it the cluster time.
+func (f *follower) queryClocks() {
+	if f.version < wire.Clocks {
+		return
+	}
+	var last *wallclock.Sample
+	if f.l.Term() != nil {
+		last = f.sample.Load()
+	}
+	f.Send(f.l.WallClock.Query(last))
+}
+
+// followClocks corrects the cluster time and logs the offsets that remain, while the term lasts.
+func (t *Term) followClocks() {
+	l := t.l
+	tick := time.NewTicker(wire.AliveInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-t.end:
+			return
+		case <-tick.C:
+		}
+		l.agreeOnTime(false)
+		for _, m := range l.Raft.Members() {
+			if offset, _ := t.ClockOffset(m.ID); offset.Abs() > wallclock.Tolerance && l.Limiter.Allow("clock of "+m.ID, logging.RepeatMax) {
+				l.Log.Warn("wall clock differs from the cluster time, check NTP", "member", m.ID, "offset", offset)
+			}
+		}
+	}
+}
+
+// ClockOffset returns by how much a member's wall clock is ahead of TIME, in whole milliseconds, and false if that is unknown.
+func (t *Term) ClockOffset(node string) (time.Duration, bool) {
+	s := t.l.sampleOf(node)
+	if s == nil {
+		return 0, false
+	}
+	offset := t.l.WallClock.Offset(s)
+	t.l.State.View(func(m *fsm.State) {
+		at := t.Now()
+		offset += at.Wall - m.WallAt(at) // the state machine lags behind a time that is not agreed
+	})
+	return time.UnixMilli(offset / 1000).Sub(time.UnixMilli(0)), true // Sub saturates at 292 years
+}
