@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -70,6 +71,21 @@ func TestLogOfTheWallClock(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLogOfAStepOfTime(t *testing.T) {
+	var log logBuffer
+	var ahead atomic.Int64
+	inBubble(t, 1, func(cfg *Config) {
+		cfg.Log, cfg.Wall = slog.New(slog.NewTextHandler(&log, nil)), func() int64 { return testWall() + ahead.Load() }
+	}, func(t *testing.T, _ []*Node) {
+		<-time.After(time.Second)
+		ahead.Store(time.Hour.Microseconds())
+		<-time.After(time.Minute)
+		if got := log.String(); strings.Count(got, "cluster time stepped") != 1 || !strings.Contains(got, "by=1h0m0s") {
+			t.Errorf("want one step of an hour in the log:\n%s", got)
+		}
+	})
 }
 
 // logBuffer keeps the text of a log.

@@ -18,7 +18,7 @@ var mutants = []mutant{
 		pkg: "./fsm", run: "TestWallJumpEndsNothing",
 	},
 	{
-		name: "one-clock-sets-the-time", promise: "P2", file: "server/replica/internal/wallclock/clock.go",
+		name: "one-clock-sets-the-time", promise: "P2", file: "server/replica/internal/wallclock/agree.go",
 		find: "confirmations >= p.Quorum &&", replace: "confirmations >= 1 &&",
 		pkg: "./tests/sim", run: "TestOneWrongClockMovesNothing",
 	},

@@ -202,9 +202,22 @@ func TestAllClocksAreWrong(t *testing.T) {
 		"a start before the clock is set": func(c *cluster) {
 			setClocks(-10*years, 0, c.nodes...)
 			c.outage(0, c.nodes...)
-			c.ready()
+			time.Sleep(11 * time.Minute)
 			setClocks(0, 2*time.Second, c.nodes...)
 			c.wantTime("after the correction", 0)
+		},
+		"a start before NTP has corrected the clock": func(c *cluster) {
+			setClocks(-time.Minute, 0, c.nodes...)
+			c.outage(2*time.Minute, c.nodes...)
+			time.Sleep(5 * time.Second)
+			if err := c.leader().replica.Handover(c.t.Context()); err != nil {
+				c.t.Fatal(err)
+			}
+			setClocks(0, 2*time.Second, c.nodes...)
+			c.wantTime("after the correction", 0)
+			time.Sleep(10 * time.Minute)
+			setClocks(time.Hour, 5*time.Second, c.nodes...)
+			c.wantTime("after a later jump", 0)
 		},
 		"a jump back and its correction": func(c *cluster) {
 			setClocks(-time.Hour, 5*time.Second, c.nodes...)

@@ -48,9 +48,9 @@ func (t *Term) awaitClocks() {
 }
 
 // agreeOnTime corrects the cluster time by the latest samples. It returns false if it needs more of them.
-func (l *Leader) agreeOnTime(patient bool) bool {
+func (l *Leader) agreeOnTime(starting bool) bool {
 	_, others := l.Raft.Voters()
-	p := wallclock.Poll{Voters: []wallclock.Sample{l.WallClock.Own()}, Quorum: (len(others)+1)/2 + 1, Patient: patient}
+	p := wallclock.Poll{Voters: []wallclock.Sample{l.WallClock.Own()}, Quorum: (len(others)+1)/2 + 1, Starting: starting}
 	for _, node := range others {
 		if s := l.sampleOf(node); s != nil {
 			p.Voters = append(p.Voters, *s)
@@ -86,11 +86,13 @@ func (f *follower) queryClocks() {
 	f.Send(f.l.WallClock.Query(last))
 }
 
-// followClocks corrects the cluster time and logs the offsets that remain, while the term lasts.
+// followClocks corrects the cluster time and logs its steps and the offsets that remain, while the term lasts.
 func (t *Term) followClocks() {
 	l := t.l
 	tick := time.NewTicker(wire.AliveInterval)
 	defer tick.Stop()
+	before, _ := t.shownTime()
+	ticked := time.Now()
 	for {
 		select {
 		case <-t.end:
@@ -98,6 +100,11 @@ func (t *Term) followClocks() {
 		case <-tick.C:
 		}
 		l.agreeOnTime(false)
+		shown, _ := t.shownTime()
+		if step := time.UnixMicro(shown).Sub(time.UnixMicro(before).Add(time.Since(ticked))); step.Abs() > wallclock.Tolerance {
+			l.Log.Warn("cluster time stepped", "by", step.Round(time.Millisecond))
+		}
+		before, ticked = shown, time.Now()
 		for _, m := range l.Raft.Members() {
 			if offset, _ := t.ClockOffset(m.ID); offset.Abs() > wallclock.Tolerance && l.Limiter.Allow("clock of "+m.ID, logging.RepeatMax) {
 				l.Log.Warn("wall clock differs from the cluster time, check NTP", "member", m.ID, "offset", offset)
@@ -112,10 +119,17 @@ func (t *Term) ClockOffset(node string) (time.Duration, bool) {
 	if s == nil {
 		return 0, false
 	}
-	offset := t.l.WallClock.Offset(s)
-	t.l.State.View(func(m *fsm.State) {
-		at := t.Now()
-		offset += at.Wall - m.WallAt(at) // the state machine lags behind a time that is not agreed
-	})
+	_, lag := t.shownTime()
+	offset := t.l.WallClock.Offset(s) + lag
 	return time.UnixMilli(offset / 1000).Sub(time.UnixMilli(0)), true // Sub saturates at 292 years
+}
+
+// shownTime returns the answer of TIME, and its lag behind a wall time that is not agreed, in microseconds.
+func (t *Term) shownTime() (shown, lag int64) {
+	t.l.State.View(func(s *fsm.State) {
+		at := t.Now()
+		shown = s.WallAt(at)
+		lag = at.Wall - shown
+	})
+	return shown, lag
 }

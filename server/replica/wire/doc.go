@@ -39,7 +39,7 @@
 //	5 Alive         empty; sent twice a second
 //	6 QueryAll      id uint, strings (one question): a query to all other nodes, for example about their subscribers
 //	7 NodeAnswer    id uint, strings (one answer): the answer to a QueryNode with the same id
-//	8 ClockAnswer   five ints: the first field of the ClockQuery, monotonic time, wall clock, filtered clock, cluster time or 0
+//	8 ClockAnswer   its six fields, each as int
 //
 // The leader sends:
 //
@@ -54,8 +54,7 @@
 //	23 Woken           producer uint, request id uint, list of one answer: the reply to a command that waited
 //	24 QueryNode       like QueryAll, but a query to this node alone
 //	25 AllAnswers      id uint, strings: the answers to a QueryAll, or none if they are unknown
-//	26 ClockQuery      two ints: the leader's monotonic time, and the cluster time less the follower's monotonic time or 0;
-//	                   since version 15, at the start of a connection and after each Alive
+//	26 ClockQuery      its four fields, each as int; sent since version 15, at the start of a connection and after each Alive
 //
 // Their items are:
 //

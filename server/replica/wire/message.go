@@ -121,14 +121,16 @@ func (ClockQuery) kind() byte     { return 26 }
 
 // decoders has for each kind of message the function that reads its body.
 var decoders = map[byte]func(*fields, Version) Message{
-	1:  func(f *fields, _ Version) Message { return OpenProducer{f.string(), f.uint()} },
-	2:  decodeSubmit,
-	3:  decodeRead,
-	4:  decodeInfo,
-	5:  func(*fields, Version) Message { return Alive{} },
-	6:  func(f *fields, _ Version) Message { return QueryAll{f.query()} },
-	7:  func(f *fields, _ Version) Message { return NodeAnswer{f.query()} },
-	8:  func(f *fields, _ Version) Message { return ClockAnswer{f.int(), f.int(), f.int(), f.int(), f.int()} },
+	1: func(f *fields, _ Version) Message { return OpenProducer{f.string(), f.uint()} },
+	2: decodeSubmit,
+	3: decodeRead,
+	4: decodeInfo,
+	5: func(*fields, Version) Message { return Alive{} },
+	6: func(f *fields, _ Version) Message { return QueryAll{f.query()} },
+	7: func(f *fields, _ Version) Message { return NodeAnswer{f.query()} },
+	8: func(f *fields, _ Version) Message {
+		return ClockAnswer{f.int(), f.int(), f.int(), f.int(), f.int(), f.int()}
+	},
 	16: func(f *fields, _ Version) Message { return Serving{f.uint()} },
 	17: func(*fields, Version) Message { return Stopped{} },
 	18: func(f *fields, _ Version) Message { return ProducerOpened{f.uint(), f.uint()} },
@@ -139,7 +141,7 @@ var decoders = map[byte]func(*fields, Version) Message{
 	23: decodeWoken,
 	24: func(f *fields, _ Version) Message { return QueryNode{f.query()} },
 	25: func(f *fields, _ Version) Message { return AllAnswers{f.query()} },
-	26: func(f *fields, _ Version) Message { return ClockQuery{f.int(), f.int()} },
+	26: func(f *fields, _ Version) Message { return ClockQuery{f.int(), f.int(), f.int(), f.int()} },
 }
 
 // Receive reads the next message from a node with a version.

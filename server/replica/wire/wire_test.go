@@ -117,8 +117,8 @@ func TestGoldenMessages(t *testing.T) {
 		{"locks", locks, "0000001b16" + "03" + "09" + "00" + "01" + "05000100" + "05627265616b" + "016b" + "0377686f" + "016f" + "026e31" + "ac02"},
 		{"woken", Woken{&fsm.Woken{Producer: 7, RequestID: 9, Answer: fsm.Answer{Value: reply.Integer(1)}}},
 			"0000000917" + "07" + "09" + "01" + "00" + "00" + "00" + "00" + "0402"},
-		{"clock query", ClockQuery{1, -2}, "000000021a" + "02" + "03"},
-		{"clock answer", ClockAnswer{1, 2, 3, 4, 5}, "0000000508" + "020406080a"},
+		{"clock query", ClockQuery{1, -2, 3, 4}, "000000041a" + "02030608"},
+		{"clock answer", ClockAnswer{1, 2, 3, 4, 5, 6}, "0000000608" + "020406080a0c"},
 		{"query", AllAnswers{Query{300, []string{"hi", ""}}}, "0000000719" + "ac02" + "02" + "026869" + "00"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

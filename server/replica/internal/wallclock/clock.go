@@ -1,7 +1,6 @@
 package wallclock
 
 import (
-	"slices"
 	"sync"
 	"time"
 )
@@ -17,8 +16,10 @@ const (
 	// closeEnough is how far the leader's clock may be from those of a quorum, and still be used as it is. That keeps the jitter of the
 	// network out of the cluster time.
 	closeEnough = second / 10
-	// sampleLifetime is how long a sample counts.
+	// sampleLifetime is how long a sample counts, and for how long a new leader relies on the cluster time that it has learned.
 	sampleLifetime = 2 * second
+	// settleTime is how long jumps are accepted after a full stop or a step back.
+	settleTime = 600 * second
 )
 
 // Clock has the filtered clock of a node, and the cluster time as the node knows it. It is safe for concurrent use.
@@ -26,17 +27,20 @@ type Clock struct {
 	mono func() time.Duration
 	wall func() int64
 
-	mu     sync.Mutex
-	own    filter
-	agreed bool  // origin derives from the clocks of a quorum
-	origin int64 // of the cluster time
-	last   int64 // cluster time that was returned last
+	mu      sync.Mutex
+	own     filter
+	agreed  bool  // origin derives from the clocks of a quorum
+	origin  int64 // of the cluster time
+	last    int64 // cluster time that was returned last
+	learned int64 // monotonic time at which origin was set
+	settled int64 // monotonic time until which jumps are accepted
 }
 
 // New returns a clock that reads a monotonic clock such as Uptime, and a wall clock in microseconds since 1970.
 func New(mono func() time.Duration, wall func() int64) *Clock {
 	c := &Clock{mono: mono, wall: wall}
 	c.own.updated, c.own.origin = c.read()
+	c.settled = c.own.updated
 	return c
 }
 
@@ -85,12 +89,13 @@ func (c *Clock) at(now int64) int64 {
 	return c.last
 }
 
-// Resume continues the cluster time on a new leader's own clock. It returns false, and changes nothing, unless the two are close.
+// Resume continues the cluster time on a new leader's own clock. It returns false, and changes nothing, unless the two are close, and
+// this node has learned the cluster time recently.
 func (c *Clock) Resume() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, wall := c.read()
-	if !c.agreed || max(distance(wall, c.origin), distance(c.own.origin, c.origin)) > closeEnough {
+	if !c.agreed || now-c.learned > sampleLifetime || max(distance(wall, c.origin), distance(c.own.origin, c.origin)) > closeEnough {
 		return false
 	}
 	c.set(now, c.own.origin)
@@ -99,53 +104,14 @@ func (c *Clock) Resume() bool {
 
 func (c *Clock) set(now, origin int64) {
 	c.at(now) // the previous leader may have returned this time
-	c.origin, c.agreed = origin, true
+	c.origin, c.agreed, c.learned = origin, true, now
 }
 
-// Poll is what a leader knows of its cluster.
-type Poll struct {
-	Voters []Sample // of the voters that have answered, the leader's Own first
-	Quorum int
-	Logged int64 // cluster time of the last entry
-	Empty  bool  // no key exists
-	// Patient makes Agree wait for more samples, if the clocks differ and no node knows the cluster time.
-	Patient bool
-}
-
-// Agree corrects the cluster time by the clocks of a quorum. It returns false if it needs more samples.
-func (c *Clock) Agree(p Poll) bool {
-	if len(p.Voters) < p.Quorum {
-		return false
+// learn takes the cluster time of another node, whose origin is between low and high. It changes as little as it can, so that a slow round
+// trip doesn't spoil a better estimate.
+func (c *Clock) learn(now, low, high int64) {
+	if !c.agreed {
+		c.origin = c.own.origin
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	now := c.mono().Microseconds()
-	var earliest, latest []int64
-	confirmations := 0
-	for _, s := range p.Voters {
-		if !c.agreed && s.Cluster != 0 {
-			c.set(now, s.Cluster-s.received)
-		}
-		vote := s.Wall - s.received
-		if !p.Empty {
-			vote = c.nearer(s.Filtered-s.received, vote)
-		}
-		earliest, latest = append(earliest, vote), append(latest, vote+s.roundTrip())
-		if max(distance(vote, earliest[0]), distance(vote+s.roundTrip(), earliest[0])) <= closeEnough {
-			confirmations++
-		}
-	}
-	own := earliest[0]
-	slices.Sort(earliest)
-	slices.Sort(latest)
-	low, high := earliest[len(earliest)-p.Quorum], latest[p.Quorum-1]
-	switch {
-	case confirmations >= p.Quorum && distance(own, p.Voters[0].Wall-p.Voters[0].received) <= closeEnough:
-		c.set(now, own)
-	case c.agreed:
-		c.set(now, clamp(c.origin, low, high))
-	case high-low <= tolerance || !p.Patient:
-		c.set(now, clamp(p.Logged-now, low, high))
-	}
-	return c.agreed
+	c.set(now, clamp(c.origin, low, high))
 }

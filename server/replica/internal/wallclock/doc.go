@@ -23,6 +23,7 @@
 //   - towards the cluster time;
 //   - while no key exists, since no lease can expire by it;
 //   - backward, after backAfter, since absolute deadlines expire early while the cluster time is ahead. This recovers from a start with a
-//     clock that was years ahead. If the wall clock returns to where it was, so does the filtered clock;
+//     clock that was years ahead;
+//   - within settleTime of a full stop or a step back, when the cluster time rests on wall clocks that NTP may not have corrected yet;
 //   - from a time before 2026, at which a machine without a battery starts.
 package wallclock

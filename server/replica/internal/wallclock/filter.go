@@ -14,7 +14,6 @@ const (
 // filter is a node's wall clock without its jumps.
 type filter struct {
 	origin  int64
-	former  int64 // origin before the last step back, or 0
 	updated int64 // monotonic time
 	behind  int64 // for how long the wall clock has been behind
 }
@@ -26,14 +25,10 @@ func (f *filter) update(now, wall int64) {
 	if f.behind += passed; wall >= f.origin-tolerance {
 		f.behind = 0
 	}
-	switch {
-	case f.behind > backAfter.Microseconds():
-		f.origin, f.former = wall, f.origin
-	case f.former != 0 && distance(wall, f.former) <= tolerance/2, now+f.origin < setFrom:
-		f.origin, f.former = wall, 0
-	default:
-		f.origin = clamp(wall, f.origin-passed/slewPart, f.origin+passed/slewPart)
+	if f.behind > backAfter.Microseconds() || now+f.origin < setFrom {
+		f.origin = wall
 	}
+	f.origin = clamp(wall, f.origin-passed/slewPart, f.origin+passed/slewPart)
 }
 
 func distance(a, b int64) int64 { return max(a-b, b-a) }

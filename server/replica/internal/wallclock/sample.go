@@ -19,7 +19,7 @@ func (c *Clock) Query(last *Sample) wire.ClockQuery {
 	defer c.mu.Unlock()
 	q := wire.ClockQuery{Sent: c.mono().Microseconds()}
 	if c.agreed && c.IsUsable(last) {
-		q.Origin = last.Sent + c.origin - last.Mono
+		q.Origin, q.Error, q.Settling = last.Sent+c.origin-last.Mono, last.roundTrip(), max(c.settled-q.Sent, 0)
 	}
 	return q
 }
@@ -28,13 +28,14 @@ func (c *Clock) Query(last *Sample) wire.ClockQuery {
 func (c *Clock) Answer(q wire.ClockQuery) wire.ClockAnswer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if q.Origin != 0 {
-		c.origin, c.agreed = q.Origin, true
-	}
 	now, wall := c.read()
+	if q.Origin != 0 {
+		c.learn(now, q.Origin, q.Origin+q.Error)
+		c.settled = now + q.Settling
+	}
 	a := wire.ClockAnswer{Sent: q.Sent, Mono: now, Wall: now + wall, Filtered: now + c.own.origin}
 	if c.agreed {
-		a.Cluster = now + c.origin
+		a.Cluster, a.Age = now+c.origin, now-c.learned
 	}
 	return a
 }
