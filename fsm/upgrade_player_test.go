@@ -23,10 +23,10 @@ type version struct {
 }
 
 // firstReleased is the oldest release from which a cluster can be upgraded. earlier has it, the last version with entry format 7, and
-// the newest release.
+// the later releases.
 var (
 	firstReleased = version{"cf53a89", EntryVersionMin}
-	earlier       = []version{firstReleased, {"3f1e7a5", 7}, {"3b3ef40", 8}}
+	earlier       = []version{firstReleased, {"3f1e7a5", 7}, {"3b3ef40", 8}, {"e061b41", 12}}
 )
 
 // player is the state machine of a release. It runs in a process of its own.

@@ -250,7 +250,7 @@ func TestRecoverDropsAReplacedLog(t *testing.T) {
 // TestLookAtReleasedData checks that a look at the data of each release writes nothing, and finds what a recovery finds.
 func TestLookAtReleasedData(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"cf53a89-log", "cf53a89-snapshot", "3b3ef40-log", "3b3ef40-snapshot"} {
+	for _, name := range []string{"cf53a89-log", "cf53a89-snapshot", "3b3ef40-log", "3b3ef40-snapshot", "e061b41-log", "e061b41-snapshot"} {
 		dir := unpack(t, filepath.Join("testdata", "released", name+".tar.gz"))
 		seen, lookErr := lookAt(t, dir)
 		made, err := Recover(Config{Dir: dir}, 0, false)

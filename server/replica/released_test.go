@@ -41,6 +41,18 @@ func TestReleasedDataOpens(t *testing.T) {
 			"lock.token h f2": reply.Integer(58923402451713), "lock.token z b": reply.Integer(58923402451716),
 			"lock.token leased a": reply.Integer(58923402451722),
 		},
+		"e061b41-log": {
+			"lock.token door alice": reply.Integer(58929300418214), "lock.token native": reply.Integer(58929300418219),
+			"lock.token insession": reply.Integer(58929300418220), "session.keepalive 58929300418213": reply.Integer(1),
+			"lock.token seatlock": reply.Integer(58929300418228), "lock.token h f3": reply.Integer(58929300418225),
+			"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+		},
+		"e061b41-snapshot": {
+			"lock.token door alice": reply.Integer(58929300499757), "lock.token native": reply.Integer(58929300499762),
+			"lock.token insession": reply.Integer(58929300499763), "session.keepalive 58929300499756": reply.Integer(1),
+			"lock.token seatlock": reply.Integer(58929300499771), "lock.token h f3": reply.Integer(58929300499768),
+			"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+		},
 	} {
 		t.Run(archive, func(t *testing.T) {
 			n := start(t, testConfig(t, "n1", unpack(t, filepath.Join("testdata", "released", archive+".tar.gz"))))

@@ -16,9 +16,9 @@ import (
 	"github.com/redfence/redfence/server/replica/storage"
 )
 
-func releasedBackup(t *testing.T) []byte {
+func releasedBackup(t *testing.T, release string) []byte {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join("testdata", "released", "3b3ef40.backup"))
+	data, err := os.ReadFile(filepath.Join("testdata", "released", release+".backup"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func TestReleasedBackupsRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for release, data := range map[string][]byte{"cf53a89": snapshot, "3b3ef40": releasedBackup(t)} {
+	for release, data := range map[string][]byte{"cf53a89": snapshot, "3b3ef40": releasedBackup(t, "3b3ef40"), "e061b41": releasedBackup(t, "e061b41")} {
 		cfg := testConfig(t, "n1", t.TempDir())
 		if _, err := RestoreBackupFrom(iotest.OneByteReader(bytes.NewReader(data)), release, cfg, 0); err != nil {
 			t.Fatal(err)
@@ -47,7 +47,7 @@ func TestReleasedBackupsRestore(t *testing.T) {
 // TestRestoreNamesTheCause checks that only a damaged backup is called damaged, and that a refused one creates nothing.
 func TestRestoreNamesTheCause(t *testing.T) {
 	t.Parallel()
-	whole := string(releasedBackup(t))
+	whole := string(releasedBackup(t, "3b3ef40"))
 	var newer bytes.Buffer
 	w, _ := storage.NewSnapshotWriter(&newer, &raft.SnapshotMeta{Version: 1})
 	w.Write([]byte("REDFENCE\x7f"))
@@ -91,7 +91,7 @@ func TestRestoreNamesTheCause(t *testing.T) {
 // TestRestoreNoticesFlips checks that a backup with one wrong byte is refused, though it is decoded before it is verified.
 func TestRestoreNoticesFlips(t *testing.T) {
 	t.Parallel()
-	data := releasedBackup(t)
+	data := releasedBackup(t, "3b3ef40")
 	for at := 0; at < len(data); at += 1 + at/32 {
 		data[at] ^= 0x40
 		if _, err := readBackup(bytes.NewReader(data), "file"); err == nil || at >= 8 && !strings.Contains(err.Error(), "cut short or damaged") {

@@ -47,14 +47,17 @@ func TestCodeNamesExistingPages(t *testing.T) {
 	}
 }
 
-// TestReleasedLinksResolve checks the headings to which the alerts and the dashboard of release 3b3ef40 link. Operators have copies of both.
+// TestReleasedLinksResolve checks the headings to which the alerts and the dashboard of each release link. Operators have copies of both.
 func TestReleasedLinksResolve(t *testing.T) {
 	for page, headings := range map[string]string{
-		"docs/locks.md": "watching",
+		"docs/clients.md": "errors",
+		"docs/limits.md":  "connections disk memory",
+		"docs/locks.md":   "watching",
 		"docs/operations.md": `alerts connections disk memory what-an-error-means-to-a-client
 			redfencewithoutleader redfencenodewithoutleader redfencenodegone redfenceleaderchanges redfencenodelags
 			redfencelosestime redfenceslowcommits redfencelongwaits redfenceleasesrunout redfenceunknownoutcomes
-			redfencerefusescommands redfencemisdirectedlocks redfencecertificateexpires redfencefault`,
+			redfencerefusescommands redfencemisdirectedlocks redfencecertificateexpires redfencefault redfencecertificaterefused
+			redfenceconnectionslow redfencedisklow redfencememorylow redfenceuserconnectionslow redfenceusermemorylow`,
 	} {
 		for heading := range strings.FieldsSeq(headings) {
 			if !hasHeading(repo(t).others[page], heading) {

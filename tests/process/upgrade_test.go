@@ -101,7 +101,7 @@ func TestOldLeaderServesNewFollowers(t *testing.T) {
 // rolled back: it serves if the entry format is the same, and else is refused with the reason.
 func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 	t.Parallel()
-	for commit, entryVersion := range map[string]int{process.FirstRelease: 3, process.SecondRelease: 8} {
+	for commit, entryVersion := range map[string]int{process.FirstRelease: 3, process.SecondRelease: 8, process.ThirdRelease: 12} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			c := startReleased(t, commit)
@@ -121,7 +121,9 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 			process.Until(t, "entries get the newer format", func() bool {
 				return strings.Contains(c.Leader().Log(), "an older version can't come back")
 			})
-			checkMemberTokens(t, c)
+			if entryVersion < 9 { // members have their own tokens from then on
+				checkMemberTokens(t, c)
+			}
 			back := rollBack(t, c, commit)
 			process.Until(t, "the older version says why it can't go on", func() bool {
 				log := back.Log()

@@ -14,6 +14,7 @@ import (
 const (
 	FirstRelease  = "cf53a89"
 	SecondRelease = "3b3ef40"
+	ThirdRelease  = "e061b41"
 )
 
 // building is held while one is built: tests that run in parallel need the same.
