@@ -40,10 +40,12 @@ func memoryUsed() (heap, resident uint64) {
 func memoryStats(c *session, _ []string) reply.Value {
 	c.awaitOwnWrites()
 	heap, resident := memoryUsed()
+	used := c.server.backend.Status().Memory
 	return reply.Pairs(
-		reply.String("total.allocated"), reply.Integer(int64(heap)),
-		reply.String("dataset.bytes"), reply.Integer(c.server.backend.Status().Memory),
+		reply.String("total.allocated"), reply.Integer(used), // used_memory of INFO, as in Redis
+		reply.String("dataset.bytes"), reply.Integer(used),
 		reply.String("clients.normal"), reply.Integer(c.server.totals.InputHeld.Load()+c.server.totals.OutputHeld.Load()),
+		reply.String("allocator.allocated"), reply.Integer(int64(heap)),
 		reply.String("allocator.resident"), reply.Integer(int64(resident)),
 	)
 }

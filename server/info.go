@@ -128,13 +128,17 @@ func infoClients(b *infoText) {
 
 func infoMemory(b *infoText) {
 	heap, resident := memoryUsed()
-	b.number("used_memory", int64(heap))
-	b.text("used_memory_human", human(heap))
+	used := uint64(b.status.Memory) // alerts compare used_memory with maxmemory, so both count the same
+	b.number("used_memory", int64(used))
+	b.text("used_memory_human", human(used))
+	b.number("used_memory_heap", int64(heap))
+	b.text("used_memory_heap_human", human(heap))
 	b.number("used_memory_rss", int64(resident))
 	b.text("used_memory_rss_human", human(resident))
-	peak := b.server.stats.peak(heap)
+	peak := b.server.stats.peak(used)
 	b.number("used_memory_peak", int64(peak))
 	b.text("used_memory_peak_human", human(peak))
+	// Relative to the data, the ratio of a healthy node with few locks would be in the thousands.
 	b.text("mem_fragmentation_ratio", strconv.FormatFloat(float64(resident)/float64(heap), 'f', 2, 64))
 	b.number("used_memory_dataset", b.status.Memory)
 	b.number("used_memory_scripts_eval", int64(b.status.ScriptBytes))

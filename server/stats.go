@@ -24,7 +24,7 @@ type stats struct {
 	lateGrants     atomic.Int64               // grants whose leases may have ended before the reply
 	keyHits        atomic.Int64               // keys that reads found
 	keyMisses      atomic.Int64               // keys that reads did not find
-	memoryPeak     atomic.Uint64              // of the heap, as far as it was measured
+	memoryPeak     atomic.Uint64              // of used_memory, as far as it was measured
 	lockEvents     map[string]*atomic.Int64   // by event, since the start; never changes after init
 	commands       map[*fsm.Spec]*commandStat // never changes after init
 	words          errorWords
