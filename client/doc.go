@@ -7,7 +7,7 @@
 //	}
 //	defer c.Close()
 //	return c.Mutex("account:7").Do(ctx, func(ctx context.Context, g *client.Grant) error {
-//		account := fence.Row{Table: "account", Key: 7, Token: g.Token()}
+//		account := fence.Row{Table: "account", Key: 7, Token: g.Token()}.Track()
 //		var balance int64
 //		if err := account.Read(ctx, db, "balance", &balance); err != nil {
 //			return err

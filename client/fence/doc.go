@@ -19,7 +19,8 @@
 //
 // A holder must pass the fence with its first access, even if that access is a read.
 // Otherwise the previous holder can still write between the new holder's read and its
-// write, and that update is lost.
+// write, and that update is lost. A rollback undoes the fence of a read, so discard what
+// was read. [Row.Track] rejects a write that follows such a read.
 //
 // # Exclusive locks only
 //

@@ -18,7 +18,7 @@ var (
 )
 
 func ExampleRow() {
-	account := fence.Row{Table: "account", Key: 1, Token: token}
+	account := fence.Row{Table: "account", Key: 1, Token: token}.Track()
 	var balance int64
 	if err := account.Read(ctx, db, "balance", &balance); err != nil {
 		log.Fatal(err)

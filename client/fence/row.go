@@ -10,8 +10,9 @@ import (
 	"strings"
 )
 
-// ErrNoRow is returned by [Row] and [Exec] when a statement matches no row: either the
-// token is old or the row doesn't exist. It wraps [ErrOldToken].
+// ErrNoRow is returned by [Row] and [Exec] when a statement matches no row: the token is
+// old, the row doesn't exist, or the read of a [TrackedRow] was rolled back. It wraps
+// [ErrOldToken].
 var ErrNoRow = fmt.Errorf("%w, or there is no such row", ErrOldToken)
 
 // An Execer executes a statement. [*sql.DB], [*sql.Conn] and [*sql.Tx] implement it.
@@ -28,7 +29,7 @@ type Querier interface {
 // A Row gives the holder of an exclusive lock fenced access to one row of an SQL table.
 // The row keeps its highest token in a bigint column, where NULL means none.
 //
-//	account := fence.Row{Table: "account", Key: id, Token: grant.Token()}
+//	account := fence.Row{Table: "account", Key: id, Token: grant.Token()}.Track()
 //	var balance int64
 //	if err := account.Read(ctx, db, "balance", &balance); err != nil {
 //		return err
@@ -50,15 +51,20 @@ type Row struct {
 }
 
 // Read raises the row's fence to r.Token and copies the comma-separated columns into
-// dest, as [sql.Row.Scan] does. After it, no earlier holder can change the row.
+// dest, as [sql.Row.Scan] does. After it, no earlier holder can change the row, unless
+// the read is rolled back. Use [Row.Track] if a write follows.
 //
 // Read returns [ErrNoRow] if the row has a higher token or doesn't exist, and
 // [ErrNoToken] if r.Token is less than 1.
 func (r Row) Read(ctx context.Context, db Querier, columns string, dest ...any) error {
+	return r.read(ctx, db, false, columns, dest)
+}
+
+func (r Row) read(ctx context.Context, db Querier, raised bool, columns string, dest []any) error {
 	if r.Token < 1 {
 		return ErrNoToken
 	}
-	query := fmt.Sprintf("UPDATE %s SET %s = $1 WHERE %s RETURNING %s", r.Table, r.tokenColumn(), r.condition(1), columns)
+	query := fmt.Sprintf("UPDATE %s SET %s = $1 WHERE %s RETURNING %s", r.Table, r.tokenColumn(), r.condition(1, raised), columns)
 	err := db.QueryRowContext(ctx, query, r.Token, r.Key).Scan(dest...)
 	if errors.Is(err, sql.ErrNoRows) {
 		return ErrNoRow
@@ -67,10 +73,16 @@ func (r Row) Read(ctx context.Context, db Querier, columns string, dest ...any) 
 }
 
 // Write raises the row's fence to r.Token and sets the comma-separated columns to
-// values. A value that depends on the row must come from [Row.Read], not from a SELECT.
+// values. It can't tell whether an earlier read was rolled back: use [Row.Track] for
+// values that depend on the row.
+//
 // Write returns the same errors as Read. After any other error the outcome is unknown,
 // as with [Exec].
 func (r Row) Write(ctx context.Context, db Execer, columns string, values ...any) error {
+	return r.write(ctx, db, false, columns, values)
+}
+
+func (r Row) write(ctx context.Context, db Execer, raised bool, columns string, values []any) error {
 	if r.Token < 1 {
 		return ErrNoToken
 	}
@@ -79,14 +91,18 @@ func (r Row) Write(ctx context.Context, db Execer, columns string, values ...any
 		params[i] = fmt.Sprint("$", i+1)
 	}
 	query := fmt.Sprintf("UPDATE %s SET (%s, %s) = (%s) WHERE %s",
-		r.Table, columns, r.tokenColumn(), strings.Join(params, ", "), r.condition(len(params)))
+		r.Table, columns, r.tokenColumn(), strings.Join(params, ", "), r.condition(len(params), raised))
 	return Exec(ctx, db, query, slices.Concat(values, []any{r.Token, r.Key})...)
 }
 
 func (r Row) tokenColumn() string { return cmp.Or(r.TokenColumn, "token") }
 
-// condition returns the WHERE clause for a token in parameter n and a key in n+1.
-func (r Row) condition(n int) string {
+// condition returns the WHERE clause for a token in parameter n and a key in n+1. If
+// raised is true, the fence must already be at the token.
+func (r Row) condition(n int, raised bool) string {
+	if raised {
+		return fmt.Sprintf("%s = $%d AND %s = $%d", cmp.Or(r.KeyColumn, "id"), n+1, r.tokenColumn(), n)
+	}
 	return fmt.Sprintf("%s = $%d AND (%s IS NULL OR %[3]s <= $%d)", cmp.Or(r.KeyColumn, "id"), n+1, r.tokenColumn(), n)
 }
 
@@ -97,6 +113,10 @@ func (r Row) condition(n int) string {
 // raise the fence, and the condition must allow for NULL if the column does:
 //
 //	UPDATE account SET token = $1 WHERE id = $2 AND (token IS NULL OR token <= $1)
+//
+// The write after that read must require an equal token, since a rollback lowers the fence:
+//
+//	UPDATE account SET balance = $1 WHERE id = $2 AND token = $3
 //
 // Exec sends the statement once. If the connection breaks, it returns the driver's error,
 // and the statement may or may not have taken effect.

@@ -15,6 +15,10 @@ import (
 // a separate table, so the protected rows need no token column. It works with
 // PostgreSQL 9.6 or later and with SQLite 3.24 or later.
 //
+// Above the isolation level read committed, PostgreSQL fails [Table.Pass] with error 40001
+// if a concurrent transaction has passed the fence and committed. The token may still be
+// valid: retry the whole transaction with it.
+//
 // The zero value uses the table redfence_fence.
 type Table struct {
 	// Name is the table's name, with schema and quotes if needed. It is inserted into
@@ -30,6 +34,10 @@ type Table struct {
 	//
 	// For a client that pauses in the middle of a large result, the timeout needs a TCP
 	// connection to PostgreSQL 12 or later on Linux 5.11 or later.
+	//
+	// Neither this timeout nor statement_timeout applies to a client that pauses in
+	// COPY FROM STDIN. It blocks the next holder until pg_terminate_backend closes its
+	// connection. COPY into a temporary table before Pass, and INSERT from it afterwards.
 	//
 	// SQLite has no such timeout: a paused transaction blocks all writers. Use Row there.
 	IdleTimeout time.Duration
@@ -51,7 +59,8 @@ func (t Table) Create(ctx context.Context, db Execer) error {
 // Do begins a transaction, calls [Table.Pass] and then f, and commits. If either returns
 // an error, Do rolls back and returns that error. It doesn't call f for an old token.
 //
-// Read the resource inside f. A value that was read before Do is not fenced.
+// Read the resource inside f. A value that was read before Do is not fenced, nor is
+// one from an attempt that was rolled back.
 func (t Table) Do(ctx context.Context, db *sql.DB, name string, token int64, f func(tx *sql.Tx) error) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
@@ -69,7 +78,8 @@ func (t Table) Do(ctx context.Context, db *sql.DB, name string, token int64, f f
 }
 
 // Pass raises the fence of name to token within tx, and applies t.IdleTimeout to tx.
-// Call it before the transaction's first read. Other holders wait until tx ends.
+// Call it before the transaction's first read and first savepoint, since a rollback to an
+// earlier savepoint undoes the fence. Other holders wait until tx ends.
 //
 // Pass returns [ErrOldToken] if a higher token is recorded, and [ErrNoToken] if token is
 // less than 1. The caller must roll back after any error.

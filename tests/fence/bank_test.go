@@ -40,7 +40,7 @@ func hasToken(library, step string) bool {
 var (
 	plainReadPython = [2]string{`READ = ".*"`, `READ = "SELECT balance FROM account WHERE id = %(id)s"`}
 	plainReadJS     = [2]string{`query\(READ, \[id, token\]`, `query("SELECT balance FROM account WHERE id = $$1", [id]`}
-	plainReadGo     = [2]string{`account\.Read\(.*?\)`, `db.QueryRow("SELECT balance FROM account WHERE id = $$1", account.Key).Scan(&balance)`}
+	plainReadGo     = [2]string{`account\.Read\(.*?\)`, `db.QueryRow("SELECT balance FROM account WHERE id = $$1", id).Scan(&balance)`}
 
 	plainReadPythonPackage = [2]string{`account\.read\(.*\)`, `db.execute("SELECT balance FROM account WHERE id = %s", [id]).fetchone()`}
 	plainReadJSPackage     = [2]string{`await account\.read\(.*\)`, `(await db.query("SELECT balance FROM account WHERE id = $$1", [id])).rows[0]`}
@@ -51,7 +51,7 @@ var recipes = []recipe{
 	{name: "noFence", loses: hasToken, edits: edits{
 		"python": {plainReadPython, {` AND token = %\(token\)s`, ``}},
 		"js":     {plainReadJS, {`AND token = \$2`, `AND $$2::bigint > 0`}},
-		"go":     {plainReadGo, {`account\.Write\(.*\)`, `fence.Exec(ctx, db, "UPDATE account SET balance = $$1 WHERE id = $$2", balance+amount, id)`}},
+		"go":     {plainReadGo, {`account :=`, `_ =`}, {`account\.Write\(.*\)`, `fence.Exec(ctx, db, "UPDATE account SET balance = $$1 WHERE id = $$2", balance+amount, id)`}},
 
 		"python package": {plainReadPythonPackage, {`account\.write\(.*\)`, `db.execute("UPDATE account SET balance = %s WHERE id = %s", [balance + amount, id])`}},
 		"js package":     {plainReadJSPackage, {`account\.write\(\{ balance: (.*) \}\)`, `db.query("UPDATE account SET balance = $$2 WHERE id = $$1", [id, $1])`}},

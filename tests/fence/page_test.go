@@ -150,15 +150,19 @@ func startWorkers(t *testing.T, r recipe, goWorker string, cl *process.Cluster, 
 	}
 }
 
-// TestAsyncRow runs Python's asynchronous fence on PostgreSQL.
+// TestAsyncRow runs the asynchronous fences of Python and Node on PostgreSQL, through a rollback.
 func TestAsyncRow(t *testing.T) {
 	t.Parallel()
-	d := postgres(t)
-	execute(t, d.open(t), pageCode(t, "sql"))
-	cmd := exec.Command(drivers.Python(t), "-B", "../../client/python/tests/on_postgres.py")
-	cmd.Env = postgresEnv(d)
-	if out, err := cmd.CombinedOutput(); err != nil || balance(t, d.open(t)) != 120 {
-		t.Errorf("the balance is %d, want 120: %v\n%s", balance(t, d.open(t)), err, out)
+	for _, cmd := range []*exec.Cmd{
+		exec.Command(drivers.Python(t), "-B", "../../client/python/tests/on_postgres.py"),
+		exec.Command("node", writeFile(t, drivers.NodeDir(t), "row.mjs", readFile(t, "testdata/row.mjs"))),
+	} {
+		d := postgres(t)
+		execute(t, d.open(t), pageCode(t, "sql"))
+		cmd.Env = postgresEnv(d)
+		if out, err := cmd.CombinedOutput(); err != nil || balance(t, d.open(t)) != 120 {
+			t.Errorf("%s: the balance is %d, want 120: %v\n%s", cmd, balance(t, d.open(t)), err, out)
+		}
 	}
 }
 

@@ -52,6 +52,46 @@ func TestRow(t *testing.T) {
 	}
 }
 
+// TestTrackedRow: a rollback undoes the fence of a read, and the previous holder writes.
+// The new holder can't overwrite that with what it has read.
+func TestTrackedRow(t *testing.T) {
+	t.Parallel()
+	for begin, rollback := range map[string]string{"BEGIN": "ROLLBACK", "BEGIN; SAVEPOINT s": "ROLLBACK TO s; COMMIT"} {
+		for name, d := range databases(t) {
+			t.Run(name+" "+rollback, func(t *testing.T) {
+				db, ctx := d.open(t), t.Context()
+				db.SetMaxOpenConns(1)
+				accounts(t, db)
+				row := func(token int64) *fence.TrackedRow { return fence.Row{Table: "account", Key: 1, Token: token}.Track() }
+				old, stale, fresh := row(7), row(8), row(8)
+				var n int
+				execute(t, db, begin)
+				err := errors.Join(stale.Read(ctx, db, "balance", &n), stale.Write(ctx, db, "balance", 5))
+				execute(t, db, rollback)
+				for i, step := range []struct{ got, want error }{
+					{err, nil},
+					{old.Write(ctx, db, "balance", 10), nil},
+					{stale.Write(ctx, db, "balance", 5), fence.ErrOldToken},
+					{stale.Read(ctx, db, "id", &n), fence.ErrOldToken},
+					{fresh.Read(ctx, db, "balance", &n), nil},
+					{stale.Write(ctx, db, "balance", 5), fence.ErrOldToken},
+					{fresh.Write(ctx, db, "balance", 15), nil},
+					{fresh.Write(ctx, db, "balance", 15), nil},
+					{old.Write(ctx, db, "balance", 20), fence.ErrOldToken},
+					{fresh.Read(ctx, db, "balance", &n), nil},
+				} {
+					if !errors.Is(step.got, step.want) {
+						t.Errorf("step %d: %v, want %v", i, step.got, step.want)
+					}
+				}
+				if n != 15 {
+					t.Errorf("the balance is %d, want 15", n)
+				}
+			})
+		}
+	}
+}
+
 // TestTableStore: new gates on the same table reject old tokens. NULL means no token.
 func TestTableStore(t *testing.T) {
 	t.Parallel()

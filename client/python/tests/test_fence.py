@@ -63,3 +63,22 @@ def test_async():
                 await old.write(balance=120)
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize(("begin", "rollback"), [("BEGIN", "ROLLBACK"), ("SAVEPOINT s", "ROLLBACK TO s")])
+@pytest.mark.parametrize("columns", [("balance",), ()])
+def test_a_write_needs_the_fence_of_its_read(db: sqlite3.Connection, begin: str, rollback: str, columns: tuple[str, ...]) -> None:
+    old, new = Row(db, "account", 1, 7), Row(db, "account", 1, 8)
+    db.execute(begin)
+    new.read(*columns)
+    new.write(balance=105)
+    db.execute(rollback)
+    old.write(balance=110)
+    for _ in range(2):
+        with pytest.raises(OldToken):
+            new.write(balance=105)
+        new.read("id")  # raises the fence again, but the balance is still stale
+    new.read(*columns)
+    new.write(balance=115)
+    assert new.read("balance") == (115,)
+    assert {new} == {Row(db, "account", 1, 8)}
