@@ -121,6 +121,9 @@ func (c *costs) find(key uint64) (r cost, ok bool) {
 
 // note records the cost of a user's command that has run.
 func (c *costs) note(user string, cmd *fsm.Command, a *fsm.Answer) {
+	if fsm.Deferred(a) { // it was stopped early, so its cost would lower the estimate
+		return
+	}
 	now := cost{a.Cost, memory.OfValue(&a.Value)}
 	if cmd.Exec == nil {
 		c.noteScript(user, scriptOf(cmd.Args), now)
