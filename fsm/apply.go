@@ -25,7 +25,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	}
 	res := Result{Index: index, Term: term}
 	s.applied, s.entry, s.format = index, data[0], max(s.format, data[0])
-	s.seed, s.memoryMax = e.Seed, e.MemoryMax
+	s.seed, s.memoryMax, s.budget = e.Seed, e.MemoryMax, s.budgetOf(e)
 	// The events of the last entry belong to its Result. This entry will have about as many.
 	s.events = make([]Event, 0, min(len(s.events), usualEvents))
 	s.woken, s.faults, s.spent, s.replied, s.served = nil, nil, 0, 0, serveCosts{}
@@ -58,6 +58,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	SetPlaces(s.events, index)
 	setWall(s.events, e.Stamp.Wall)
 	res.Events, res.Woken, res.Faults, res.Steps = s.events, s.woken, s.faults, s.spent
+	res.StoppedScripts = s.budget.stopped
 	return res, nil
 }
 

@@ -12,7 +12,7 @@ import (
 
 // call is a command while it runs. The function of each command works with it.
 type call struct {
-	cost.Meter // its limit is KeysStepsMax, or SmallSteps when the entry has no time for more
+	cost.Meter // its limit is KeysStepsMax, or less when the entry has no time for more: see State.stepsMax
 	s          *State
 	spec       *row
 	args       []string // args[0] is the name in lower case

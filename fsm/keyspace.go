@@ -209,6 +209,16 @@ func (s *State) rollback(p savepoint) {
 	s.waiters.ended = s.waiters.ended[:p.ended]
 }
 
+// compactUndo removes those changes from index from on that would restore a collection written after version. An earlier change restores
+// the same key. Each write copies some 10 KB of a large collection's tree, and a script would otherwise keep all those copies.
+// It requires that no savepoint taken after version is still in use.
+func (s *State) compactUndo(from int, version uint64) {
+	kept := slices.DeleteFunc(s.undo[from:], func(c change) bool {
+		return c.old != nil && c.old.version > version && c.old.obj != nil && !c.old.native()
+	})
+	s.undo = s.undo[:from+len(kept)]
+}
+
 // twice doubles the capacity of a full list. A command may change a million keys: append alone grows by a quarter each time, and
 // would copy and throw away five times as much.
 func twice[T any](list []T) []T {

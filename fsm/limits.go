@@ -96,8 +96,16 @@ const (
 	SmallReply      = 1 << 10
 
 	// ExecInstructionsMax is how many script instructions the commands of one MULTI
-	// may spend together: some 40 ms of every replica's time.
+	// may spend together, unless the budget of one script is larger.
 	ExecInstructionsMax = 4_000_000
+
+	// ScriptBudgetDefault is how many instructions a script may spend if Entry.ScriptBudget is 0. Leases of 2 s survive endless scripts
+	// of that length: see TestNoisyNeighbors in tests/process. ScriptBudgetMin and ScriptBudgetMax bound the setting.
+	ScriptBudgetDefault = 2_000_000
+	ScriptBudgetMin     = 1_000_000
+	ScriptBudgetMax     = 50_000_000
+	// scriptBytesPerInstruction is how many bytes a script may allocate for each instruction of its budget, if scriptLimits allows less.
+	scriptBytesPerInstruction = 8
 
 	// ClientTextMax bounds each of a client's name, address and library.
 	ClientTextMax = 256
@@ -169,5 +177,6 @@ const (
 	ScriptTextsMax     = 32 << 20
 )
 
-// scriptLimits bound every script. They belong to the version of the script engine, which is in each snapshot.
+// scriptLimits bound every script, except as call.scriptLimits changes them. They belong to the version of the script engine, which is
+// in each snapshot.
 var scriptLimits = script.DefaultLimits()

@@ -56,8 +56,8 @@ var propertyWords = [][]string{
 // smallBudget gives scripts a budget that is soon used up.
 func smallBudget(tb testing.TB) {
 	before := scriptLimits
-	scriptLimits.Instructions = 20_000
-	tb.Cleanup(func() { scriptLimits = before })
+	scriptLimits.Instructions, defaultBudget = 20_000, 20_000
+	tb.Cleanup(func() { scriptLimits, defaultBudget = before, ScriptBudgetDefault })
 }
 
 // propertyCommand draws one of them.

@@ -57,6 +57,8 @@ type Result struct {
 	Steps int64
 	// Faults describes the commands that have panicked. Each was rolled back, in the same way on every replica.
 	Faults []string
+	// StoppedScripts lists the scripts that exceeded their budget.
+	StoppedScripts []StoppedScript
 }
 
 // Woken has the reply to a command that waited.

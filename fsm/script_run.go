@@ -15,6 +15,7 @@ import (
 type scriptRun struct {
 	inner    call    // the command that the script is calling
 	found    *record // by the last EXISTS
+	version  uint64  // State.version when the script began
 	noMemory bool    // State.isFull was true when the script began
 	allowOOM bool
 	wrote    bool // and so may go on writing, as in Redis
@@ -36,13 +37,10 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	}
 	run := &c.s.script // one at a time, and nothing is kept of it
 	defer func() { *run = scriptRun{} }()
-	run.noMemory, run.allowOOM = noMemory, p.Flags.AllowOOM
+	run.noMemory, run.allowOOM, run.version = noMemory, p.Flags.AllowOOM, c.s.version
 	run.inner.reset(c.s, c.db, c.client)
 	start := c.s.savepoint()
-	limits := scriptLimits
-	if c.StepsMax < KeysStepsMax {
-		limits.Instructions = min(limits.Instructions, max(0, int64(c.StepsMax-c.Steps)-c.cost))
-	}
+	limits := c.scriptLimits()
 	res := c.s.engine.Run(script.Call{
 		Program: p, Keys: keys, Args: args, Seed: c.s.draw(), ReadOnly: readOnly, Version3: !c.s.has(rule.FullCosts), Users: c.s.has(rule.UsersDefined),
 	}, run, limits)
@@ -56,7 +54,7 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	}
 	if res.OverBudget {
 		c.s.rollback(start)
-		return res.Value
+		return c.overBudget(p, res.Value, limits.Instructions-res.Instructions)
 	}
 	// node-redlock's scripts look before they write, so that no SET NX is refused to
 	// them; their first argument is the lock's value. Who extends a lock writes.
@@ -121,7 +119,10 @@ func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
 		return errOutOfMemory
 	}
 	r.wrote = r.wrote || spec.Has(Write)
+	changes := len(r.inner.s.undo)
 	v := r.inner.perform(spec, args)
+	r.inner.chargeCopies(changes)
+	r.inner.s.compactUndo(changes, r.version)
 	if name == "exists" && len(args) == 2 {
 		r.found = r.inner.s.live(r.inner.stored(args[1]))
 	}

@@ -81,7 +81,7 @@ func TestMultiHasOneBudget(t *testing.T) {
 		queue = append(queue, endless)
 	}
 	got := exec(queue...)
-	if got.Value.Str != errExecCost.Str || got.Cost > ExecInstructionsMax+scriptLimits.Instructions {
+	if got.Value.Str != m.state.execOverBudget().Str || got.Cost > ExecInstructionsMax+scriptLimits.Instructions {
 		t.Errorf("2000 endless scripts: %.80q after %d instructions", got.Value.Str, got.Cost)
 	}
 	if !m.do("get k").IsNull() {

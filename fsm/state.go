@@ -52,6 +52,7 @@ type State struct {
 	served    serveCosts
 	seed      uint64
 	memoryMax uint64
+	budget    scriptBudget
 	growth    growth
 	engine    *script.Engine
 	script    scriptRun

@@ -279,7 +279,7 @@ func TestPatternsCost(t *testing.T) {
 		rules += fmt.Sprintf(" ~team%d:*", i)
 	}
 	wantText(t, m.do(rules), "OK")
-	script := "local a = {} for i = 1, 1000 do a[i] = KEYS[1] end for i = 1, 10 do redis.call('del', unpack(a)) end"
+	script := "local a = {} for i = 1, 1000 do a[i] = KEYS[1] end for i = 1, 20 do redis.call('del', unpack(a)) end"
 	b := m.batch("eval")
 	b.Clients[0].User, b.Commands[0].Args = "team", []string{"eval", script, "1", "team499:a"}
 	wantText(t, m.apply(&Entry{Kind: Batches, Batches: []Batch{b}}).Batches[0].Answers[0].Value, "ERR script exceeded its budget")

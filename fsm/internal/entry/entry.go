@@ -40,7 +40,7 @@ type Entry struct {
 	// MemoryMax is the leader's memory limit in bytes as fsm.State.Memory counts
 	// them; 0 is none.
 	MemoryMax uint64
-	// ScriptBudget is the leader's limit for the instructions of one script. It is 0 in entries before version 13.
+	// ScriptBudget is the leader's limit for the instructions of one script. 0 means the default of the entry's version.
 	ScriptBudget uint64
 	Batches      []Batch
 	// Promotions change the order of the batches' commands. They are in the order of Before. Entries before version 10 have none.

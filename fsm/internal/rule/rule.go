@@ -86,4 +86,8 @@ const (
 	ScriptsGrouped Rule = 12
 	// SessionEndsSearched: the end of a shared lock costs less of a command's budget, as not all its holders in sessions are visited.
 	SessionEndsSearched Rule = 12
+
+	// BudgetReplicated: the entry has the script budget, and errors name its setting. A script that exceeds it is charged all of it, and
+	// leaves less to the entry's later commands. Scripts pay for the trees that their writes copy. See fsm/script_budget.go.
+	BudgetReplicated Rule = 13
 )
