@@ -146,10 +146,13 @@ var (
 	diskSizeMetric = metric{"redfence_disk_size_bytes", "gauge", "", "Size of the file system of the data directory."}
 )
 
+var scriptsStoppedMetric = metric{"redfence_scripts_over_budget_total", "counter", "sha1",
+	"Scripts that exceeded --script-budget while this node led. The first 20 scripts have series; the rest are summed as \"other\"."}
+
 // optionalMetrics are those that a node shows only once it has a value for them.
 var optionalMetrics = []metric{
 	locksMetric, lagMetric, clockOffsetMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
-	userMemoryMetric, userMaxMemoryMetric, userConnectionsMetric, userMaxClientsMetric, diskFreeMetric, diskSizeMetric,
+	userMemoryMetric, userMaxMemoryMetric, userConnectionsMetric, userMaxClientsMetric, diskFreeMetric, diskSizeMetric, scriptsStoppedMetric,
 }
 
 // Labelled calls tell for each metric that a node shows only once it has a value for it. It is for the page that lists all metrics.
@@ -194,6 +197,9 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		emit(out, diskSizeMetric, float64(total))
 	}
 	c.server.collectUsage(out)
+	for label, n := range r.stats.ScriptsStopped.Read() {
+		emit(out, scriptsStoppedMetric, float64(n), label)
+	}
 	emit(out, versionMetric, 1, c.server.cfg.Version, r.status.Node)
 	for space, n := range r.status.Keys {
 		emit(out, locksMetric, float64(n), redlockcompat.PortName(uint8(space)))

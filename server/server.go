@@ -69,6 +69,8 @@ type Config struct {
 	// MemoryMax is the memory limit in bytes, shown as maxmemory; the state machine enforces
 	// it. 0 is none.
 	MemoryMax uint64
+	// ScriptBudget is shown as script-budget; the state machine enforces it. 0 is fsm.ScriptBudgetDefault.
+	ScriptBudget uint64
 	// BufferMemory, if not 0, lowers the bounds of unread messages and of tracked keys to so many bytes each, and that of unfinished
 	// commands to twice as many.
 	BufferMemory int64

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -135,6 +136,9 @@ func timeoutParameter() parameter {
 var parameters = []parameter{
 	{name: "maxmemory", get: func(c *session) string { return strconv.FormatUint(c.server.cfg.MemoryMax, 10) }},
 	fixed("maxmemory-policy", "noeviction"),
+	{name: "script-budget", get: func(c *session) string {
+		return strconv.FormatUint(cmp.Or(c.server.cfg.ScriptBudget, fsm.ScriptBudgetDefault), 10)
+	}},
 	maxClientsParameter(),
 	timeoutParameter(),
 	number("slowlog-log-slower-than", -1, math.MaxInt64, func(s *settings) *atomic.Int64 { return &s.slowMicros }),

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/secure"
@@ -58,6 +59,7 @@ type Config struct {
 	MaxClients           int           // connections
 	Timeout              time.Duration // closes an idle connection, unless it subscribes or holds an EPHEMERAL lock or session; 0 for never
 	MaxMemory            int64         // bytes of records, 0 for no limit
+	ScriptBudget         uint64        // instructions of one script, 0 for the default
 	ReplyMemory          int64         // bytes of replies that are not written yet
 	NotifyKeyspaceEvents string        // as in Redis
 
@@ -97,6 +99,7 @@ func DefaultConfig() Config {
 		EntriesInFlight: 1,
 		NoLeaderWait:    replica.DefaultNoLeaderWait,
 		MaxClients:      server.DefaultMaxClients,
+		ScriptBudget:    fsm.ScriptBudgetDefault,
 		ReplyMemory:     replica.RepliesMax,
 		Version:         "embedded",
 	}
@@ -123,7 +126,8 @@ func (c *Config) replicaConfig(advertised Addrs, raftTLS *secure.Identity) repli
 		Seats: uint8(len(c.Seats)), Version: c.Version,
 		Addresses: replica.Addresses{Client: cmp.Or(advertised.Shared...), Seats: advertised.Seats, HTTP: cmp.Or(advertised.HTTP...)},
 		LogStore:  c.LogStore, EntriesInFlight: c.EntriesInFlight, SnapshotBytes: c.SnapshotBytes, MemoryMax: uint64(c.MaxMemory), ReplyMemory: c.ReplyMemory,
-		Heartbeat: c.Heartbeat, NoLeaderWait: c.NoLeaderWait, KeyEvents: c.NotifyKeyspaceEvents != "", ScriptLog: scriptLog(c.Log), Log: c.Log,
+		ScriptBudget: c.ScriptBudget,
+		Heartbeat:    c.Heartbeat, NoLeaderWait: c.NoLeaderWait, KeyEvents: c.NotifyKeyspaceEvents != "", ScriptLog: scriptLog(c.Log), Log: c.Log,
 		LeaderPriority: c.LeaderPriority,
 	}
 	r.QueueBytes = min(c.BufferMemory, replica.QueueBytesMax)
@@ -138,7 +142,8 @@ func (c *Config) serverConfig(advertised Addrs, clientTLS *secure.Identity) serv
 	s := server.Config{
 		NodeID: c.NodeID, Version: c.Version, Password: c.Password, MaxClients: c.MaxClients, IdleTimeout: c.Timeout,
 		NotifyKeyspaceEvents: c.NotifyKeyspaceEvents, MemoryMax: uint64(c.MaxMemory), Profiles: c.Pprof, DataDir: c.DataDir, Log: c.Log,
-		Advertised: advertised.Shared, Sentinels: advertised.Sentinel, SentinelNames: c.SentinelNames, Heartbeat: c.Heartbeat,
+		ScriptBudget: c.ScriptBudget,
+		Advertised:   advertised.Shared, Sentinels: advertised.Sentinel, SentinelNames: c.SentinelNames, Heartbeat: c.Heartbeat,
 		ExactAddresses: len(c.Advertise) > 0, JoinSettings: c.JoinSettings, RedisMode: c.RedisMode,
 		ACLFile: c.ACLFile, ACLReplace: c.ACLReplace, CertificateUsers: c.TLSCertificateUsers, Audit: c.Audit, BufferMemory: c.BufferMemory,
 	}

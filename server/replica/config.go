@@ -73,6 +73,7 @@ type Config struct {
 	LogStore      string // LogStoreWAL or LogStoreBolt; empty is wal
 	SnapshotBytes int64  // of log between two snapshots; 0 is 64 MiB, and more if the state is large
 	MemoryMax     uint64 // bytes of records as fsm counts them; 0 is no limit
+	ScriptBudget  uint64 // instructions of one script; 0 is fsm.ScriptBudgetDefault
 	ReplyMemory   int64  // bytes of replies that are not written yet; 0 is RepliesMax
 
 	// Heartbeat is the time without a leader after which a follower asks for votes; 0 is 300 ms. The leader's own lease is as

@@ -56,6 +56,22 @@ func TestRedissonFairLockThroughAFailover(t *testing.T) {
 	}
 }
 
+// TestRedissonFairLockBehindExpiredWaiters checks that the default script budget lets one acquire remove 10,000 expired waiters.
+func TestRedissonFairLockBehindExpiredWaiters(t *testing.T) {
+	if !strings.Contains("java fairlock", *only) {
+		t.Skip("-only asks for others")
+	}
+	program, err := builtJava()
+	if err != nil {
+		testenv.Missing(t, err.Error())
+	}
+	c := process.Start(t, 3)
+	out, err := program("FairExpired", "redis://"+c.Others(c.Leader())[0].Client, "10000").CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "true 0\n") {
+		t.Errorf("want the lock and no waiter left: %v\n%s", err, out)
+	}
+}
+
 // playFair reads what the program prints, lets it go on where it waits for that, and
 // kills the leader at the fourth turn, so that the release meets no leader.
 func playFair(out io.Reader, in io.Writer, leader *process.Node) []string {

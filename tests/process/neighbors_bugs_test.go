@@ -50,6 +50,21 @@ var neighbors = []neighbor{
 	{"connections", 3, leakConnection},
 }
 
+// endlessScripts run one at a time: each takes all the time that the state machine has.
+var endlessScripts = []neighbor{
+	endless("endless-loop", ""),
+	endless("endless-writes", "redis.call('zadd', KEYS[1], i, i)"),
+	endless("endless-allocation", "t['k' .. i] = {}"),
+}
+
+// endless returns a neighbor whose script repeats a statement until it is stopped.
+func endless(user, statement string) neighbor {
+	return neighbor{user, 30, func(t *testing.T, c *redis.Client, _ int64) bool {
+		err := c.Eval(t.Context(), "local t = {} for i = 1, math.huge do "+statement+" end", []string{user + ":key"}).Err()
+		return redis.HasErrorPrefix(err, "script exceeded its budget")
+	}}
+}
+
 func pipeline(t *testing.T, c *redis.Client, n int, command func(int) []any) error {
 	pipe := c.Pipeline()
 	for i := range n {

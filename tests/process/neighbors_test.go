@@ -45,7 +45,7 @@ func TestNoisyNeighbors(t *testing.T) {
 	}
 	for _, roundTrip := range []time.Duration{2 * time.Millisecond, 30 * time.Millisecond} {
 		t.Run(fmt.Sprint(roundTrip, "/none"), func(t *testing.T) { liveBeside(t, nil, roundTrip, *neighborTime, shortLease) })
-		for _, n := range neighbors {
+		for _, n := range slices.Concat(neighbors, endlessScripts) {
 			t.Run(fmt.Sprint(roundTrip, "/", n.user), func(t *testing.T) { liveBeside(t, []neighbor{n}, roundTrip, *neighborTime, shortLease) })
 		}
 		t.Run(fmt.Sprint(roundTrip, "/all"), func(t *testing.T) { liveBeside(t, neighbors, roundTrip, *neighborTime, shortLease) })

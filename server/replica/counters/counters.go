@@ -37,6 +37,7 @@ type Counters struct {
 	QueueBytes       atomic.Int64  // gauge
 
 	// Of all nodes, only the one that has proposed an entry counts these.
-	CommitTimes Histogram // from the proposal of an entry until it is committed
-	HoldTimes   Histogram // of locks, from their grant until they are released or expire
+	CommitTimes    Histogram // from the proposal of an entry until it is committed
+	HoldTimes      Histogram // of locks, from their grant until they are released or expire
+	ScriptsStopped ByScript  // that exceeded their budget
 }

@@ -30,6 +30,7 @@ type Config struct {
 	EntriesInFlight int          // entries that are proposed and not yet applied
 	Priority        int          // a member with a higher one gets the leadership
 	MemoryMax       uint64       // bytes of records, 0 for no limit
+	ScriptBudget    uint64       // see fsm.Entry
 	Wall            func() int64 // used only if WallClock is nil
 	WallClock       *wallclock.Clock
 	Seed            func() uint64

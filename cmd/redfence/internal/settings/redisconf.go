@@ -22,6 +22,7 @@ const (
 	adviceAnnounce = "use --advertise host:port"
 	adviceClientCA = "use --tls-client-ca-file; with it, clients must present a certificate"
 	adviceRaftTLS  = "use --raft-tls-cert-file, --raft-tls-key-file and --raft-tls-ca-file"
+	adviceScripts  = "remove it: --script-budget limits scripts by instructions, not by time"
 )
 
 // redisDirectives has the counterparts of the directives of redis.conf that have another name here, or none.
@@ -57,6 +58,7 @@ var redisDirectives = map[string]string{
 	"cluster-announce-ip": adviceAnnounce, "cluster-announce-port": adviceAnnounce,
 	"tls-ca-cert-file": adviceClientCA, "tls-auth-clients": adviceClientCA,
 	"tls-replication": adviceRaftTLS, "tls-cluster": adviceRaftTLS,
+	"lua-time-limit": adviceScripts, "busy-reply-threshold": adviceScripts,
 }
 
 // redisCLIFlags has the counterparts of the flags of redis-cli, for the commands that have --addr.
