@@ -34,7 +34,11 @@ func (s *State) budgetOf(e *Entry) scriptBudget {
 	if !s.has(rule.BudgetReplicated) {
 		return scriptBudget{instructions: scriptLimits.Instructions}
 	}
-	return scriptBudget{instructions: int64(min(cmp.Or(e.ScriptBudget, defaultBudget), ScriptBudgetMax))}
+	b := scriptBudget{instructions: int64(min(cmp.Or(e.ScriptBudget, defaultBudget), ScriptBudgetMax))}
+	if e.Throttled {
+		b.overruns = 1
+	}
+	return b
 }
 
 // ofExec returns how many instructions the scripts of one MULTI may spend together.

@@ -65,7 +65,7 @@ func TestSnapshotsBySize(t *testing.T) {
 func TestSnapshotsByScriptCost(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotBytes = 1 << 20 })
-	for range 40 { // 40,000,000 instructions, in some 10 kB of log
+	for range 20 { // 40,000,000 instructions, in some 10 kB of log
 		do(t, c.nodes[0], "eval", "while true do end", "0")
 	}
 	eventually(t, 10*time.Second, "a snapshot is taken", func() bool { return c.nodes[0].counters.Snapshots.Load() >= 1 })

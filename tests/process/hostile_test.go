@@ -50,6 +50,7 @@ func TestHostileScripts(t *testing.T) {
 		var err error
 		took := time.Hour
 		for range 5 { // a busy machine takes longer now and then, a script that costs too much always
+			check(t, n.Redis().Eval(ctx, "for i = 1, 1e5 do end return 1", nil).Err()) // waits out the pause after a stopped script
 			sent := time.Now()
 			err = n.Redis().Eval(ctx, script, nil).Err()
 			if took = min(took, time.Since(sent)); took < time.Second {

@@ -18,7 +18,7 @@ const (
 	UserVersion = 7
 	// PromotionVersion is the first version whose entries have promotions.
 	PromotionVersion = 10
-	// AgreedVersion is the first version whose entries have Stamp.Agreed and a script budget.
+	// AgreedVersion is the first version whose entries have Stamp.Agreed, ScriptBudget and Throttled.
 	AgreedVersion = 13
 )
 
@@ -50,6 +50,7 @@ func Append(b []byte, version byte, e *Entry) []byte {
 	b = binary.AppendUvarint(b, e.MemoryMax)
 	if version >= AgreedVersion {
 		b = binary.AppendUvarint(append(b, Flag(e.Stamp.Agreed)), e.ScriptBudget)
+		b = append(b, Flag(e.Throttled))
 	}
 	switch e.Kind {
 	case Batches:
@@ -182,7 +183,7 @@ func Decode(data []byte, in *Arena) (*Entry, error) {
 	e.Stamp = Stamp{Term: d.uint(), Now: d.int(), Wall: d.int()}
 	e.Seed, e.MemoryMax = d.uint(), d.uint()
 	if data[0] >= AgreedVersion {
-		e.Stamp.Agreed, e.ScriptBudget = d.flag(), d.uint()
+		e.Stamp.Agreed, e.ScriptBudget, e.Throttled = d.flag(), d.uint(), d.flag()
 	}
 	switch e.Kind {
 	case Batches:

@@ -42,7 +42,9 @@ type Entry struct {
 	MemoryMax uint64
 	// ScriptBudget is the leader's limit for the instructions of one script. 0 means the default of the entry's version.
 	ScriptBudget uint64
-	Batches      []Batch
+	// Throttled defers expensive commands, as if the entry began with a script that exceeded its budget. It is false before version 13.
+	Throttled bool
+	Batches   []Batch
 	// Promotions change the order of the batches' commands. They are in the order of Before. Entries before version 10 have none.
 	Promotions []Promotion
 	Open       Open

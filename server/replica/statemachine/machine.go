@@ -88,6 +88,8 @@ type Result struct {
 	Producer uint64 // id that the entry has opened
 	// Committed is when raft gave the entry to this node's state machine, which it does once the entry is committed.
 	Committed time.Time
+	// StoppedScript reports whether a script of the entry exceeded its budget.
+	StoppedScript bool
 }
 
 var _ raft.BatchingFSM = (*Machine)(nil)
@@ -181,7 +183,7 @@ func (m *Machine) applyCommand(l *raft.Log) any {
 		m.fail(l, err)
 		return err
 	}
-	out := &Result{l.Term, m.state.Now(), res.Producer, m.committed}
+	out := &Result{l.Term, m.state.Now(), res.Producer, m.committed, len(res.StoppedScripts) > 0}
 	keyEvents := m.state.KeyEvents
 	seatsChanged := m.state.Cluster().Seats != seats
 	usersChanged := m.users.Load() != m.state.Users()
