@@ -100,6 +100,9 @@ func (t *Term) followClocks() {
 		case <-tick.C:
 		}
 		l.agreeOnTime(false)
+		for _, f := range l.followers.list() {
+			f.queryClocks() // at once, or the next leader could undo the correction
+		}
 		shown, _ := t.shownTime()
 		if step := time.UnixMicro(shown).Sub(time.UnixMicro(before).Add(time.Since(ticked))); step.Abs() > wallclock.Tolerance {
 			l.Log.Warn("cluster time stepped", "by", step.Round(time.Millisecond))

@@ -79,10 +79,14 @@ func (f *follower) receive(m wire.Message) error {
 	f.l.liveness.note(f.node, f.l.Clock.Elapsed())
 	switch m := m.(type) {
 	case wire.Alive:
-		f.queryClocks()
+		if f.l.Term() == nil { // else followClocks asks
+			f.queryClocks()
+		}
 		return nil
 	case wire.ClockAnswer:
-		f.sample.Store(f.l.WallClock.Received(m))
+		if f.sample.Swap(f.l.WallClock.Received(m)) == nil {
+			f.queryClocks() // the first query could not tell the cluster time
+		}
 		f.l.sampled.Notify()
 		return nil
 	case wire.Submit:

@@ -54,7 +54,7 @@
 //	23 Woken           producer uint, request id uint, list of one answer: the reply to a command that waited
 //	24 QueryNode       like QueryAll, but a query to this node alone
 //	25 AllAnswers      id uint, strings: the answers to a QueryAll, or none if they are unknown
-//	26 ClockQuery      its four fields, each as int; sent since version 15, at the start of a connection and after each Alive
+//	26 ClockQuery      its four fields, each as int; sent since version 15, at the start of a connection and twice a second
 //
 // Their items are:
 //

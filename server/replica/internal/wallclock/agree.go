@@ -34,7 +34,7 @@ func (c *Clock) Agree(p Poll) bool {
 	if fullStop := !c.agreed && p.Logged != 0; fullStop || high < before-tolerance {
 		c.settled = now + settleTime
 	}
-	c.set(now, clamp(before, low, high))
+	c.correct(now, clamp(before, low, high))
 	return true
 }
 

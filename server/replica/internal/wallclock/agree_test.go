@@ -3,6 +3,8 @@ package wallclock
 import (
 	"testing"
 	"time"
+
+	"github.com/redfence/redfence/server/replica/wire"
 )
 
 // TestNewLeaderTakesNewestTime: one node has missed a step of the cluster time, and still has the wrong clock. Whichever of two nodes
@@ -25,5 +27,21 @@ func TestNewLeaderTakesNewestTime(t *testing.T) {
 		if got, agreed := leader.Now(); !agreed || got != setFrom+now.Microseconds() {
 			t.Errorf("leader %d: off by %d µs, agreed: %v", leads, got-setFrom-now.Microseconds(), agreed)
 		}
+	}
+}
+
+// TestCorrectionIsAnnouncedFirst: a leader whose clock is slightly ahead may fail right after it has taken over.
+func TestCorrectionIsAnnouncedFirst(t *testing.T) {
+	const ahead = 80_000
+	c := New(func() time.Duration { return 0 }, func() int64 { return setFrom + ahead })
+	c.Answer(wire.ClockQuery{Origin: setFrom})
+	resumed := c.Resume()
+	shown, _ := c.Now()
+	if told := c.Query(new(Sample)).Origin; !resumed || shown != setFrom || told != setFrom+ahead {
+		t.Errorf("resumed: %v; clients see a step of %d µs, followers one of %d µs", resumed, shown-setFrom, told-setFrom)
+	}
+	c.Agree(Poll{Voters: []Sample{c.Own()}, Quorum: 1})
+	if shown, _ = c.Now(); shown != setFrom+ahead {
+		t.Errorf("after the next correction clients see a step of %d µs", shown-setFrom)
 	}
 }

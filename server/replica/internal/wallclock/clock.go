@@ -32,6 +32,7 @@ type Clock struct {
 	agreed  bool  // origin derives from the clocks of a quorum
 	origin  int64 // of the cluster time
 	last    int64 // cluster time that was returned last
+	pending int64 // part of origin that Now leaves out: see correct
 	learned int64 // monotonic time at which origin was set
 	settled int64 // monotonic time until which jumps are accepted
 }
@@ -83,7 +84,7 @@ func (c *Clock) at(now int64) int64 {
 	if !c.agreed {
 		return now + c.own.origin
 	}
-	if t := now + c.origin; t > c.last || t < c.last-tolerance {
+	if t := now + c.origin - c.pending; t > c.last || t < c.last-tolerance {
 		c.last = t
 	}
 	return c.last
@@ -98,13 +99,22 @@ func (c *Clock) Resume() bool {
 	if !c.agreed || now-c.learned > sampleLifetime || max(distance(wall, c.origin), distance(c.own.origin, c.origin)) > closeEnough {
 		return false
 	}
-	c.set(now, c.own.origin)
+	c.correct(now, c.own.origin)
 	return true
 }
 
 func (c *Clock) set(now, origin int64) {
 	c.at(now) // the previous leader may have returned this time
-	c.origin, c.agreed, c.learned = origin, true, now
+	c.origin, c.agreed, c.learned, c.pending = origin, true, now, 0
+}
+
+// correct sets a leader's cluster time. A small step forward shows only with the next correction, when the followers have learned it. Otherwise the
+// next leader could undo it.
+func (c *Clock) correct(now, origin int64) {
+	step, agreed := origin-c.origin, c.agreed
+	if c.set(now, origin); agreed && step > 0 && step <= closeEnough {
+		c.pending = step
+	}
 }
 
 // learn takes the cluster time of another node, whose origin is between low and high. It changes as little as it can, so that a slow round
