@@ -125,6 +125,9 @@ func (c *Serve) Validate() error {
 	if err := c.Config.Validate(); err != nil {
 		return exit.Usagef("%w", err)
 	}
+	if c.ScriptBudget == 0 { // the default for package node, but "no limit" in other flags
+		return exit.Usagef("--script-budget 0: scripts can't be unlimited; want 1000000 to 50000000 instructions")
+	}
 	if c.Join != "" && !c.flags.Changed("node-id") {
 		return exit.Usagef("--join needs --node-id: the default n1 is a member already")
 	}
