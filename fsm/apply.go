@@ -50,6 +50,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	case Bootstrap:
 		s.bootstrap(&e.Bootstrap)
 	case LoseWaits:
+		res.HashCheck = e.Lost == 0
 		if o := s.producersByID[e.Lost]; o != nil {
 			s.loseWaits(o)
 		}

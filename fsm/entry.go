@@ -85,3 +85,7 @@ func AppendBatch(b []byte, version byte, x *Batch) []byte { return entry.AppendB
 
 // DecodeBatch decodes the output of AppendBatch. It returns ErrCorrupt for any other bytes.
 func DecodeBatch(data []byte, version byte) (*Batch, error) { return entry.DecodeBatch(data, version) }
+
+// HashCheck returns the entry at which the members compare their state hashes. It ends the waits of producer 0, which never exists, so
+// nodes of every version can apply it.
+func HashCheck() Entry { return Entry{Kind: LoseWaits} }

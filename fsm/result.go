@@ -59,6 +59,8 @@ type Result struct {
 	Faults []string
 	// StoppedScripts lists the scripts that exceeded their budget.
 	StoppedScripts []StoppedScript
+	// HashCheck reports whether the entry is the one of that name.
+	HashCheck bool
 }
 
 // Woken has the reply to a command that waited.

@@ -79,6 +79,9 @@ type Config struct {
 	// Heartbeat is the time without a leader after which a follower asks for votes; 0 is 300 ms. The leader's own lease is as
 	// long.
 	Heartbeat time.Duration
+	// HashCheckInterval is the time between two comparisons of the members' states while this node leads; 0 is a minute. It grows in
+	// proportion to a state of over 64 MiB.
+	HashCheckInterval time.Duration
 	// LeaderPriority is 0 to LeaderPriorityMax. A leader hands over to a voter with a higher one.
 	LeaderPriority int
 	// NoLeaderWait is how long a command waits for a leader; 0 is 3 s. AnswerWait is how much longer a command that was sent
@@ -151,6 +154,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.SnapshotBytes, defaultSnapshotBytes)
 	setDefault(&c.ReplyMemory, RepliesMax)
 	setDefault(&c.Heartbeat, DefaultHeartbeat)
+	setDefault(&c.HashCheckInterval, DefaultHashCheckInterval)
 	setDefault(&c.NoLeaderWait, DefaultNoLeaderWait)
 	setDefault(&c.AnswerWait, defaultAnswerWait)
 	setDefault(&c.EntriesInFlight, defaultEntriesInFlight)
@@ -231,6 +235,8 @@ func (c *Config) Validate() error {
 		return errors.New("a size or a time is negative")
 	case c.Heartbeat < HeartbeatMin || c.Heartbeat > HeartbeatMax:
 		return fmt.Errorf("heartbeat %v: %v to %v", c.Heartbeat, HeartbeatMin, HeartbeatMax)
+	case c.HashCheckInterval < HashCheckIntervalMin:
+		return fmt.Errorf("hash check interval %v: at least %v", c.HashCheckInterval, HashCheckIntervalMin)
 	case c.LeaderPriority < 0 || c.LeaderPriority > LeaderPriorityMax:
 		return fmt.Errorf("leader priority %d: 0 to %d", c.LeaderPriority, LeaderPriorityMax)
 	case c.EntriesInFlight < 1 || c.EntriesInFlight > EntriesInFlightMax:

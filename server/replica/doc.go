@@ -17,7 +17,7 @@
 //
 //   - the way of a command: producer, follower, leader, statemachine, readindex, events;
 //   - the log: consensus and transport (raft and its network), storage (the files), leaseclock, internal/wallclock;
-//   - the cluster: membership, peers, connect, wire;
+//   - the cluster: membership, peers, connect, wire, internal/hashcheck;
 //   - what all use: counters, logging, raftmetrics, wake.
 //
 // # Terms
@@ -35,6 +35,7 @@
 //	two per follower, on the leader  send new entries, receive answers                network
 //	one for the clock                advances the lease clock every 100 ms            nothing
 //	one more on the leader           corrects the cluster time every 500 ms           the state's lock
+//	one for the hash check           hashes the state, compares it with the members'  a commit, network
 //	one in package procs             measures the load every 100 ms, sets GOMAXPROCS  a garbage collection
 //
 // A snapshot is captured under the state's lock, in a time that doesn't depend on the number of keys, because the trees are copied on

@@ -24,6 +24,9 @@ const (
 	HeartbeatMin       = 20 * time.Millisecond
 	HeartbeatMax       = time.Minute
 	EntriesInFlightMax = 64
+	// DefaultHashCheckInterval and HashCheckIntervalMin are for Config.HashCheckInterval.
+	DefaultHashCheckInterval = time.Minute
+	HashCheckIntervalMin     = 100 * time.Millisecond
 	// LeaderPriorityMax limits Config.LeaderPriority.
 	LeaderPriorityMax = 100
 	// RepliesMax is the default of Config.ReplyMemory: the size of the largest reply.

@@ -43,6 +43,8 @@ type Status struct {
 	AppliedIndex uint64
 
 	Members []MemberStatus // by node id
+	// Diverged is MemberStatus.Diverged of this node, which knows no members if it has started halted.
+	Diverged string
 
 	Seats                uint8
 	Tokens               uint64      // last granted fencing token
@@ -77,6 +79,8 @@ type MemberStatus struct {
 	// ClockOffset is by how much the member's wall clock is ahead of TIME, if HasClockOffset is set. Only the leader knows it.
 	ClockOffset    time.Duration
 	HasClockOffset bool
+	// Diverged is HashDiffers or HashHalted if the member's state is known to differ from the others', else "".
+	Diverged string
 }
 
 // LeaseTTL returns fsm.State.LeaseTTL of this node's state, which may lag behind the leader's. It is safe for concurrent use.
@@ -90,7 +94,7 @@ func (n *Node) Status() Status {
 	id := n.self.Get()
 	s := Status{
 		Node: id.Node, Role: RoleStarting, Cluster: id.Cluster, Seats: id.Seats, Version: n.cfg.Version,
-		Uptime: time.Since(n.started), LostTime: n.clock.Lost(), AppliedIndex: n.state.Applied(),
+		Uptime: time.Since(n.started), LostTime: n.clock.Lost(), AppliedIndex: n.state.Applied(), Diverged: string(n.hashes.Divergence(id.Node)),
 	}
 	_, s.DiskBusy = n.watchdog.OldestWrite()
 	var records []fsm.Member
@@ -128,7 +132,7 @@ func (n *Node) MemoryByUser() (all []fsm.UserMemory) {
 
 func (n *Node) memberStatus(server consensus.Member, records []fsm.Member, s *Status) MemberStatus {
 	m := MemberStatus{Node: server.ID, Voter: server.Voter, Lag: -1, Heard: -1, Priority: -1}
-	m.Leader = m.Node == s.Leader
+	m.Leader, m.Diverged = m.Node == s.Leader, string(n.hashes.Divergence(m.Node))
 	if a := n.peers.Addresses(m.Node); len(a) > 0 {
 		m.Raft = a[0]
 	}

@@ -19,6 +19,9 @@ import (
 	"github.com/redfence/redfence/server/replica/storage"
 )
 
+// hashChecks counts the hash checks of all nodes that have stopped.
+var hashChecks atomic.Uint64
+
 // cluster is three nodes on a virtual network, each with a disk that outlives it
 // and clocks of its own.
 type cluster struct {
@@ -27,8 +30,10 @@ type cluster struct {
 	nodes []*node
 
 	// Set before start.
-	entriesInFlight int
-	roundTrip       time.Duration // between two nodes
+	entriesInFlight   int
+	hashCheckInterval time.Duration
+	roundTrip         time.Duration // between two nodes
+	mayDiverge        bool          // otherwise each report of a divergence is a false alarm
 }
 
 type node struct {
@@ -66,11 +71,12 @@ func newCluster(t *testing.T, rng *rand.Rand) *cluster {
 	return c
 }
 
-// chooseSettings gives the nodes the settings of a seed. Half of the seeds leave the defaults. The others put the nodes into zones, where
+// chooseSettings gives the nodes the settings of a seed. Hash checks are frequent. Half of the seeds put the nodes into zones, where
 // entries overlap on the network and leaders have priorities.
 func (c *cluster) chooseSettings(s uint64) {
 	rng := rand.New(rand.NewPCG(s, 2000))
 	c.entriesInFlight = cmp.Or(*entriesInFlight, []int{1, 1, 4, replica.EntriesInFlightMax}[rng.IntN(4)])
+	c.hashCheckInterval = time.Second
 	if c.entriesInFlight == 1 {
 		return
 	}
@@ -136,6 +142,12 @@ func (c *cluster) until(what string, cond func() bool) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+	for _, n := range c.nodes {
+		if n.replica != nil {
+			st := n.replica.Status()
+			c.t.Logf("%s: %s in term %d, applied %d of %d, diverged %q: %v", n.id, st.Role, st.Term, st.AppliedIndex, st.LastIndex, st.Diverged, n.replica.Ready())
+		}
+	}
 	c.t.Fatalf("not within a minute: %s", what)
 }
 
@@ -147,7 +159,7 @@ func (n *node) start() {
 	}
 	r, err := replica.Start(context.Background(), replica.Config{
 		NodeID: n.id, RaftListen: n.raft, Cluster: peers, Seats: 3, Held: n.disk, SnapshotBytes: n.snapshotBytes,
-		EntriesInFlight: n.c.entriesInFlight, LeaderPriority: n.priority,
+		EntriesInFlight: n.c.entriesInFlight, LeaderPriority: n.priority, HashCheckInterval: n.c.hashCheckInterval,
 		Addresses: replica.Addresses{Client: n.addr},
 		Listen:    n.c.net.Listen,
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
@@ -193,6 +205,10 @@ func (c *cluster) outage(lasts time.Duration, nodes ...*node) {
 }
 
 func (n *node) shut() {
+	if mismatches := n.replica.Stats().HashMismatches.Load(); !n.c.mayDiverge && (mismatches > 0 || n.replica.Status().Diverged != "") {
+		n.c.t.Errorf("%s reports a divergence: %d hash mismatches, %v", n.id, mismatches, n.replica.Ready())
+	}
+	hashChecks.Add(n.replica.Stats().HashChecks.Load())
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	// A crash has no use for the error of what it breaks off.

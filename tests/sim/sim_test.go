@@ -57,9 +57,9 @@ func TestLeasesUnderFaults(t *testing.T) {
 			})
 		})
 	}
-	t.Logf("%d runs, %d grants, %d answers of unknown outcome", *runs, grants, unsure)
-	if grants < *runs*20 {
-		t.Errorf("%d grants in %d runs: too few to show anything", grants, *runs)
+	t.Logf("%d runs, %d grants, %d answers of unknown outcome, %d hash checks", *runs, grants, unsure, hashChecks.Load())
+	if min(grants, int(hashChecks.Load())) < *runs*20 {
+		t.Error("too few grants or hash checks to show anything")
 	}
 }
 

@@ -39,7 +39,7 @@
 //	4 RecordMember  six strings: node, disk id, raft address, client address, HTTP address, version of the binary;
 //	                seat addresses strings, removed flag
 //	5 Bootstrap     cluster id string, number of seats byte; since version 6, token floor uint (fencing tokens begin above it)
-//	6 LoseWaits     producer uint: all its waiting commands end
+//	6 LoseWaits     producer uint: all its waiting commands end; 0, which is no producer, marks a hash check
 //
 // An entry of kind 1 without batches only advances the clock and expires the leases that are due.
 //

@@ -32,6 +32,8 @@ type Counters struct {
 	LinksMade        atomic.Uint64
 	LinksRefused     atomic.Uint64
 	Faults           atomic.Uint64 // commands that ended in a fault of the state machine
+	HashChecks       atomic.Uint64 // in which this node has compared state hashes
+	HashMismatches   atomic.Uint64 // checks in which they differed
 	LeaderlessMicros atomic.Int64  // time without a leader that serves this node
 	QueueCommands    atomic.Int64  // gauge: commands that wait on this node
 	QueueBytes       atomic.Int64  // gauge

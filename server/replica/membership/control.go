@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/hashcheck"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/producer"
@@ -35,6 +36,7 @@ const (
 	opReached  = "reached"  // return the index of an entry that covers all acknowledged ones
 	opRefused  = "beside"   // one of us has refused the other: ask me back
 	opReach    = "reach"    // find out whether you reach these members; since version 14
+	opHash     = "hash"     // see hashcheck.Request; since version 15
 )
 
 // request is a control request. The names of its fields on the wire are those of the first release.
@@ -48,6 +50,7 @@ type request struct {
 	Version        wire.Version            `json:"Speaks,omitempty"` // of that node; 0 before version 8
 	Node           string                  `json:",omitempty"`       // to be removed, or to lead
 	Nodes          []string                `json:",omitempty"`       // to be reached
+	Hash           hashcheck.Request       `json:",omitzero"`
 }
 
 // answer is the answer to a request. Every answer describes the node that gives it.
@@ -70,6 +73,7 @@ type answer struct {
 	Active           bool                    `json:"Runs,omitempty"`   // it takes part in its cluster, or tries to
 	You              knowledge               // about the node that asks
 	Removed          bool                    `json:",omitempty"` // the node that asks is no member; only a leader says so
+	Hash             hashcheck.Answer        `json:",omitzero"`
 }
 
 // unansweredError is returned if a request was sent and got no answer: it may have been executed.
@@ -144,6 +148,9 @@ func (m *Manager) ServeControl(conn net.Conn) {
 	a := m.describe()
 	a.You = m.knows(&r.Member)
 	a.Removed = r.Member.Node != "" && m.Leader.Term() != nil && !m.isMember(r.Member.Node)
+	if r.Op == opHash && r.Cluster == a.Cluster && m.AnswerHash != nil {
+		a.Hash = m.AnswerHash(r.Hash)
+	}
 	if err != nil {
 		a.Error = err.Error()
 	}
@@ -153,7 +160,7 @@ func (m *Manager) ServeControl(conn net.Conn) {
 // execute executes a request.
 func (m *Manager) execute(r *request) error {
 	switch r.Op {
-	case opState:
+	case opState, opHash:
 		m.noteAddress(&r.Member)
 		return nil
 	case opPrepare:
@@ -223,6 +230,17 @@ func (m *Manager) Reached(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	return a.Applied, nil
+}
+
+// AskHash sends a request of the hash check to a member. It returns an empty answer unless that comes from the member's disk on record.
+func (m *Manager) AskHash(node string, r hashcheck.Request) hashcheck.Answer {
+	for _, addr := range m.Peers.Addresses(node) {
+		a, err := m.ask(node, addr, &request{Op: opHash, Cluster: m.Self.Get().Cluster, Hash: r})
+		if err == nil && m.Peers.Match(node, a.Disk) == peers.SameDisk {
+			return a.Hash
+		}
+	}
+	return hashcheck.Answer{}
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/connect"
 	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/server/replica/internal/hashcheck"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/logging"
 	"github.com/redfence/redfence/server/replica/peers"
@@ -64,6 +65,8 @@ type Hooks struct {
 	// Halt ends the service of this node for a reason, and IsHalted returns true after that.
 	Halt     func(reason error)
 	IsHalted func() bool
+	// AnswerHash answers a member's request of the hash check. It may be nil.
+	AnswerHash func(hashcheck.Request) hashcheck.Answer
 	// Fatal ends the node.
 	Fatal func(error)
 }

@@ -58,6 +58,8 @@ type Identity struct {
 	// Guarded says that a version which refuses ports that are open to everyone created the directory, new or from a backup. A recovery
 	// keeps it. Directories of earlier versions don't have it: they start with their usual settings.
 	Guarded bool `json:"guarded,omitempty"`
+	// Diverged says how the state of this node was found to differ from the cluster's. If it is set, the node starts halted.
+	Diverged string `json:"diverged,omitempty"`
 }
 
 // Rival is another cluster beside which this node must not serve. It is kept, so that the node doesn't serve for a moment

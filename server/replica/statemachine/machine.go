@@ -31,6 +31,8 @@ type Config struct {
 	Spawn   func(func())    // starts a goroutine of the node
 	// SnapshotDue is called when a snapshot should be taken. It must return at once.
 	SnapshotDue func()
+	// HashDue takes the state at each fsm.HashCheck that wasn't in the log at the start. It must return at once, and may be nil.
+	HashDue func(*fsm.Snapshot)
 	Listener
 }
 
@@ -194,6 +196,9 @@ func (m *Machine) applyCommand(l *raft.Log) any {
 	m.noteDeadline()
 	m.mu.Unlock()
 
+	if res.HashCheck && l.Index > m.replay.until && m.HashDue != nil {
+		m.HashDue(m.Capture())
+	}
 	m.finish(l, res.Steps+commandSteps*commandsOf(&res))
 	m.result = res
 	m.EntryApplied(len(l.Data), &m.result, keyEvents)
