@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"encoding/hex"
 	"errors"
 	"net"
@@ -136,13 +137,18 @@ func redfenceBackup(c *session, args []string) reply.Value {
 	} else {
 		out, err = c.server.backend.BackupPart(args[2])
 	}
-	switch {
-	case errors.Is(err, replica.ErrNoLeader), errors.Is(err, replica.ErrClosed):
-		return errorReply(err)
-	case err != nil:
-		return reply.Err("ERR " + err.Error())
+	if err != nil {
+		return operatorError(err)
 	}
 	return reply.String(string(out))
+}
+
+// operatorError returns the reply for an error of a backup or a hash check.
+func operatorError(err error) reply.Value {
+	if errors.Is(err, replica.ErrNoLeader) || errors.Is(err, replica.ErrClosed) {
+		return errorReply(err)
+	}
+	return reply.Err("ERR " + err.Error())
 }
 
 // redfenceHash returns [index, digest]. It reads all records of this node, so it takes one of
@@ -154,4 +160,25 @@ func redfenceHash(c *session, _ []string) reply.Value {
 	defer func() { <-c.server.walkSlots }()
 	index, digest := c.server.backend.StateHash()
 	return reply.List(reply.Integer(int64(index)), reply.String(hex.EncodeToString(digest[:])))
+}
+
+// verifier is a Backend with replicas to compare.
+type verifier interface {
+	Verify(ctx context.Context) (index uint64, members []replica.MemberHash, err error)
+}
+
+var _ verifier = (*replica.Node)(nil)
+
+// redfenceVerify compares the state hashes of all members.
+func redfenceVerify(c *session, _ []string) reply.Value {
+	b, ok := c.server.backend.(verifier)
+	if !ok {
+		return reply.Err("ERR this server has no replicas to compare")
+	}
+	c.flushBatch()
+	index, members, err := b.Verify(c.server.ctx)
+	if err != nil {
+		return operatorError(err)
+	}
+	return model.Hashes(index, members)
 }

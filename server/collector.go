@@ -46,6 +46,18 @@ func asOne(read func(*reading) bool) func(*reading) float64 {
 	}
 }
 
+func countDiverged(r *reading) (n int) {
+	if r.status.Diverged != "" {
+		n++
+	}
+	for _, m := range r.status.Members {
+		if m.Diverged != "" && m.Node != r.status.Node {
+			n++
+		}
+	}
+	return n
+}
+
 var gauges = []plainMetric{
 	{"redfence_is_leader", "1 on the leader.", asOne(func(r *reading) bool { return r.status.Role == replica.RoleLeader })},
 	{"redfence_has_leader", "1 while this node knows a leader.", asOne(func(r *reading) bool { return r.status.Leader != "" })},
@@ -53,6 +65,7 @@ var gauges = []plainMetric{
 	{"redfence_loading", "1 while this node replays or restores.", asOne(func(r *reading) bool { return r.server.backend.Loading() })},
 	{"redfence_term", "Raft's term.", asFloat(func(r *reading) uint64 { return r.status.Term })},
 	{"redfence_members", "Members of the cluster.", asFloat(func(r *reading) int { return len(r.status.Members) })},
+	{"redfence_members_diverged", "Members whose state differs from the others', or that have halted for it, as far as this node knows.", asFloat(countDiverged)},
 	{"redfence_last_index", "Index of the last entry in this node's log.", asFloat(func(r *reading) uint64 { return r.status.LastIndex })},
 	{"redfence_commit_index", "Index up to which entries are committed.", asFloat(func(r *reading) uint64 { return r.status.CommitIndex })},
 	{"redfence_applied_index", "Index up to which entries are applied.", asFloat(func(r *reading) uint64 { return r.status.AppliedIndex })},
@@ -98,6 +111,8 @@ var counters = []plainMetric{
 	{"redfence_early_elections_total", "Elections that this node began because a majority found the leader's process down.", asFloat(func(r *reading) uint64 { return r.stats.EarlyElections.Load() })},
 	{"redfence_snapshots_total", "Snapshots taken.", asFloat(func(r *reading) uint64 { return r.stats.Snapshots.Load() })},
 	{"redfence_snapshots_loaded_total", "Snapshots restored from disk or from the leader.", asFloat(func(r *reading) uint64 { return r.stats.SnapshotsLoaded.Load() })},
+	{"redfence_hash_checks_total", "Checks in which this node compared the members' state hashes.", asFloat(func(r *reading) uint64 { return r.stats.HashChecks.Load() })},
+	{"redfence_hash_mismatches_total", "Checks in which the state hashes differed.", asFloat(func(r *reading) uint64 { return r.stats.HashMismatches.Load() })},
 	{"redfence_links_made_total", "Connections made to the leader.", asFloat(func(r *reading) uint64 { return r.stats.LinksMade.Load() })},
 	{"redfence_links_refused_total", "Connections between nodes that were refused.", asFloat(func(r *reading) uint64 { return r.stats.LinksRefused.Load() })},
 	{"redfence_faults_total", "Commands that ended in a bug of Redfence and were undone.", asFloat(func(r *reading) uint64 { return r.stats.Faults.Load() })},

@@ -44,6 +44,7 @@ func MemberList(members []replica.MemberStatus) reply.Value {
 			reply.String("version"), reply.String(m.Version),
 			reply.String("priority"), priority,
 			reply.String("clock_offset_ms"), offset,
+			reply.String("diverged"), reply.String(m.Diverged),
 		))
 	}
 	return reply.List(list...)
@@ -55,7 +56,7 @@ func ParseMembers(list reply.Value) []Member {
 		m := Member{
 			Node: field(v, "node").Str, Leader: field(v, "leader").Int == 1, Voter: field(v, "voter").Int == 1, Lag: -1, Heard: -1, Priority: -1,
 			Raft: field(v, "raft").Str, Client: field(v, "client").Str, HTTP: field(v, "http").Str, Version: field(v, "version").Str,
-			Seats: parseList(field(v, "seats"), func(seat reply.Value) string { return seat.Str }),
+			Seats: parseList(field(v, "seats"), func(seat reply.Value) string { return seat.Str }), Diverged: field(v, "diverged").Str,
 		}
 		if lag := field(v, "lag"); !lag.IsNull() {
 			m.Lag = lag.Int
@@ -97,6 +98,17 @@ func (m *Member) ClockFault() string {
 		return "clock is " + by + " behind TIME"
 	}
 	return ""
+}
+
+// Divergence describes how the member has diverged, or returns "" if it isn't known to have.
+func (m *Member) Divergence() string {
+	switch m.Diverged {
+	case "":
+		return ""
+	case replica.HashHalted:
+		return "diverged and halted"
+	}
+	return "diverged (state hash mismatch)"
 }
 
 // ConsoleURL returns the URL of the member's web console, or "" if it has no HTTP port.

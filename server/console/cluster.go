@@ -53,7 +53,7 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 		return
 	case s.loading:
 		p.Trouble = "This node loads its data and doesn't serve yet."
-	case s.status.Leader == "" && s.status.Role != replica.RoleStarting:
+	case s.status.Leader == "" && s.status.Role != replica.RoleStarting && s.status.Role != replica.RoleHalted:
 		p.Trouble = "No leader is known: locks can't be acquired or read, and held locks stay held."
 	case s.ready != nil:
 		p.Trouble = "This node can't serve: " + s.ready.Error() + "."
@@ -134,6 +134,8 @@ func viewMembers(st *replica.Status, proxied bool) (views []memberView) {
 			v.Lag = grouped(m.Lag)
 		}
 		switch {
+		case m.Diverged != "":
+			v.Health, v.Bad = m.Divergence(), true
 		case m.ClockFault() != "":
 			v.Health, v.Bad = m.ClockFault(), true
 		case v.Here:

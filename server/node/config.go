@@ -59,6 +59,7 @@ type Config struct {
 	MaxClients           int           // connections
 	Timeout              time.Duration // closes an idle connection, unless it subscribes or holds an EPHEMERAL lock or session; 0 for never
 	MaxMemory            int64         // bytes of records, 0 for no limit
+	HashCheckInterval    time.Duration // between two comparisons of the members' states, 0 for the default
 	ScriptBudget         uint64        // instructions of one script, 0 for the default
 	ReplyMemory          int64         // bytes of replies that are not written yet
 	NotifyKeyspaceEvents string        // as in Redis
@@ -87,21 +88,22 @@ const BufferMemoryMin = 16 << 20
 // DefaultConfig returns the defaults of `redfence serve`: a cluster of one node on fixed ports of 127.0.0.1, with its data in ./redfence-data.
 func DefaultConfig() Config {
 	return Config{
-		NodeID:          "n1",
-		DataDir:         "redfence-data",
-		Listen:          []string{"127.0.0.1:6379"},
-		Seats:           []string{"127.0.0.1:6381", "127.0.0.1:6382", "127.0.0.1:6383"},
-		RaftListen:      "127.0.0.1:7379",
-		HTTPListen:      []string{"127.0.0.1:8379"},
-		RedisMode:       server.RedisModeAuto,
-		Heartbeat:       replica.DefaultHeartbeat,
-		LogStore:        replica.LogStoreWAL,
-		EntriesInFlight: 1,
-		NoLeaderWait:    replica.DefaultNoLeaderWait,
-		MaxClients:      server.DefaultMaxClients,
-		ScriptBudget:    fsm.ScriptBudgetDefault,
-		ReplyMemory:     replica.RepliesMax,
-		Version:         "embedded",
+		NodeID:            "n1",
+		DataDir:           "redfence-data",
+		Listen:            []string{"127.0.0.1:6379"},
+		Seats:             []string{"127.0.0.1:6381", "127.0.0.1:6382", "127.0.0.1:6383"},
+		RaftListen:        "127.0.0.1:7379",
+		HTTPListen:        []string{"127.0.0.1:8379"},
+		RedisMode:         server.RedisModeAuto,
+		Heartbeat:         replica.DefaultHeartbeat,
+		LogStore:          replica.LogStoreWAL,
+		EntriesInFlight:   1,
+		NoLeaderWait:      replica.DefaultNoLeaderWait,
+		MaxClients:        server.DefaultMaxClients,
+		ScriptBudget:      fsm.ScriptBudgetDefault,
+		HashCheckInterval: replica.DefaultHashCheckInterval,
+		ReplyMemory:       replica.RepliesMax,
+		Version:           "embedded",
 	}
 }
 
@@ -126,8 +128,8 @@ func (c *Config) replicaConfig(advertised Addrs, raftTLS *secure.Identity) repli
 		Seats: uint8(len(c.Seats)), Version: c.Version,
 		Addresses: replica.Addresses{Client: cmp.Or(advertised.Shared...), Seats: advertised.Seats, HTTP: cmp.Or(advertised.HTTP...)},
 		LogStore:  c.LogStore, EntriesInFlight: c.EntriesInFlight, SnapshotBytes: c.SnapshotBytes, MemoryMax: uint64(c.MaxMemory), ReplyMemory: c.ReplyMemory,
-		ScriptBudget: c.ScriptBudget,
-		Heartbeat:    c.Heartbeat, NoLeaderWait: c.NoLeaderWait, KeyEvents: c.NotifyKeyspaceEvents != "", ScriptLog: scriptLog(c.Log), Log: c.Log,
+		ScriptBudget: c.ScriptBudget, HashCheckInterval: c.HashCheckInterval,
+		Heartbeat: c.Heartbeat, NoLeaderWait: c.NoLeaderWait, KeyEvents: c.NotifyKeyspaceEvents != "", ScriptLog: scriptLog(c.Log), Log: c.Log,
 		LeaderPriority: c.LeaderPriority,
 	}
 	r.QueueBytes = min(c.BufferMemory, replica.QueueBytesMax)

@@ -134,6 +134,8 @@ func (c *Config) checkLimits() error {
 		return fmt.Errorf("--timeout %s: want 0 for never, or at least 1s", c.Timeout)
 	case c.MaxMemory != 0 && c.MaxMemory < 1<<20:
 		return fmt.Errorf("--maxmemory %s: want 0 for no limit, or at least 1mb", bytesize.Size(c.MaxMemory))
+	case c.HashCheckInterval != 0 && c.HashCheckInterval < replica.HashCheckIntervalMin:
+		return fmt.Errorf("--hash-check-interval %s: want at least %s", c.HashCheckInterval, replica.HashCheckIntervalMin)
 	case c.ScriptBudget != 0 && (c.ScriptBudget < fsm.ScriptBudgetMin || c.ScriptBudget > fsm.ScriptBudgetMax):
 		return fmt.Errorf("--script-budget %d: want %d to %d instructions", c.ScriptBudget, fsm.ScriptBudgetMin, fsm.ScriptBudgetMax)
 	case c.BufferMemory != 0 && c.BufferMemory < BufferMemoryMin:

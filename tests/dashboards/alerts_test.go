@@ -54,6 +54,8 @@ var trials = []struct {
 		series{`redfence_member_lag_entries{node="n2"}`: "200000x90"},
 		series{`redfence_member_lag_entries{node="n2"}`: "0x85 200000x5"},
 	},
+	{"RedfenceReplicasDiverged", series{`redfence_members_diverged`: "1x90"}, series{`redfence_members_diverged`: "1x80 0x10"}},
+	{"RedfenceReplicasDiverged", series{`redfence_hash_mismatches_total`: "0x85 1x5"}, series{`redfence_hash_mismatches_total`: "2x90"}},
 	{"RedfenceLosesTime", series{`redfence_lost_time_seconds_total`: "0+2x90"}, series{`redfence_lost_time_seconds_total`: "0+0.5x90"}},
 	{
 		"RedfenceClockOffset",

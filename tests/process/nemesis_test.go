@@ -75,6 +75,8 @@ func linearUnderNemesis(t *testing.T, faults int, m porcupine.NondeterministicMo
 	h.Check(t, m, fmt.Sprint(t.Name(), "-", n.seed), n.again())
 }
 
+const frequentHashChecks = "--hash-check-interval=300ms"
+
 // nemesis does harm to the nodes of a cluster.
 type nemesis struct {
 	t    *testing.T
@@ -87,16 +89,18 @@ type nemesis struct {
 
 // underNemesis runs nine clients on three nodes until a nemesis has struck as often as
 // -faults says, by default the given number of times. After each fault it waits until
-// locks are granted again. It fails the test if grants returns too few to judge at the end.
+// locks are granted again. It fails the test if grants returns too few to judge at the end,
+// or if the replicas differ. Each function of after follows each fault.
 func underNemesis(t *testing.T, faults int, grants func() int,
-	work func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand)) *nemesis {
+	work func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand), after ...func(*nemesis)) *nemesis {
 	t.Helper()
 	if *faultCount > 0 {
 		faults = *faultCount
 	}
 	n := &nemesis{t: t, seed: seed.New(t, *seedFlag)}
 	n.rng = rand.New(rand.NewPCG(n.seed, 0))
-	n.c, n.nw = process.StartApart(t, 3, fmt.Sprint("--entries-in-flight=", cmp.Or(*entriesInFlight, []int{1, 64}[n.seed%2])))
+	n.c, n.nw = process.StartApart(t, 3, frequentHashChecks,
+		fmt.Sprint("--entries-in-flight=", cmp.Or(*entriesInFlight, []int{1, 64}[n.seed%2])))
 	defer n.report(grants)
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -108,9 +112,13 @@ func underNemesis(t *testing.T, faults int, grants func() int,
 	}
 	for range faults {
 		n.strike()
+		for _, f := range after {
+			f(n)
+		}
 		before := grants()
 		process.Until(t, "locks are granted again", func() bool { return grants() > before+20 })
 	}
+	awaitOutput(t, n.c.Nodes[0], true, "equal", "cluster", "verify")
 	return n
 }
 

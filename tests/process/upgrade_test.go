@@ -171,8 +171,10 @@ func upgrade(t *testing.T, c *process.Cluster, check func(*process.Node)) {
 		if err := n.Terminate(); err != nil {
 			t.Errorf("%s ended with %v", n.ID, err)
 		}
-		n.Bin = ""
+		args := n.Args
+		n.Bin, n.Args = "", append(args, frequentHashChecks)
 		n.Start()
+		n.Args = args
 		n.Ready()
 		tr.mayBreak(n, false)
 		before := tr.grants.Load()
@@ -186,7 +188,26 @@ func upgrade(t *testing.T, c *process.Cluster, check func(*process.Node)) {
 			t.Logf("%s replaced: the longest time without a success was %v", n.ID, gap)
 		}
 	}
+	awaitOutput(t, c.Nodes[0], true, "equal", "cluster", "verify")
 	cancel()
 	beats.Wait()
 	tr.finish()
+}
+
+// TestHashCheckInMixedCluster checks that upgraded nodes compare their states beside a node that can't.
+func TestHashCheckInMixedCluster(t *testing.T) {
+	t.Parallel()
+	c := startReleased(t, process.ThirdRelease)
+	held := hold(t, c)
+	for _, n := range c.Nodes[:2] {
+		n.Kill()
+		n.Bin, n.Args = "", append(n.Args, frequentHashChecks)
+		n.Start()
+		c.Ready()
+	}
+	awaitOutput(t, c.Nodes[0], true, "n1 leads", "cluster", "transfer-leader", "n1")
+	awaitOutput(t, c.Nodes[1], false, "no hash from n3:", "cluster", "verify")
+	for _, n := range c.Nodes {
+		held.check(t, n)
+	}
 }

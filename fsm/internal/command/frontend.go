@@ -225,6 +225,8 @@ var frontEndRows = []Spec{
 		Summary: "Hands leadership to a node, by default the one that has most of the log, and returns the leader's name as soon as it serves."},
 	{Name: "redfence|usage", Arity: 2, Flags: Admin | NoScript | NoMulti, Group: "server", Since: "redfence", Added: rule.QuotasDefined, Text: UnknownInScript,
 		Summary: "Returns the memory, the connections and the quotas of each user that has any, the user with the most memory first."},
+	{Name: "redfence|verify", Arity: 2, Flags: Admin | NoScript | NoMulti, Group: "server", Since: "redfence", Added: rule.HashesCompared, Text: UnknownInScript,
+		Summary: "Compares the digests of all members at one index. Returns that index, and for each member its digest and a result: equal, differs, halted or not compared."},
 }
 
 // noACL returns the error that scripts get for a subcommand of ACL without rule.UsersDefined.

@@ -90,4 +90,6 @@ const (
 	// BudgetReplicated: the entry has the script budget, and errors name its setting. A script that exceeds it is charged all of it, and
 	// leaves less to the entry's later commands. Scripts pay for the trees that their writes copy. See fsm/script_budget.go.
 	BudgetReplicated Rule = 13
+	// HashesCompared: REDFENCE VERIFY exists, for scripts and for the rules of users.
+	HashesCompared Rule = 13
 )

@@ -85,9 +85,12 @@ type Node struct {
 	Env    []string
 	Bin    string   // path of the binary, if it is not the one under test
 	Stderr *os.File // where its log goes instead of into a file; Log has none of it then
-	cmd    *exec.Cmd
-	log    *os.File
-	redis  *redis.Client
+	// MayDiverge allows the node to halt as diverged. Otherwise that is a false alarm, and fails the test.
+	MayDiverge bool
+
+	cmd   *exec.Cmd
+	log   *os.File
+	redis *redis.Client
 }
 
 // Start starts n nodes with fresh data and waits until all of them serve. The
@@ -138,6 +141,9 @@ func (c *Cluster) close() {
 		}
 		if n.log == nil {
 			continue
+		}
+		if log := n.Log(); strings.Contains(log, "state hash mismatch") || !n.MayDiverge && strings.Contains(log, "this node has diverged") {
+			c.tb.Errorf("%s reports diverged replicas", n.ID)
 		}
 		if c.tb.Failed() {
 			c.tb.Logf("log of %s:\n%s", n.ID, tail(n.log.Name(), 16<<10))

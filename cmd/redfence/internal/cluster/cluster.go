@@ -1,5 +1,5 @@
-// Package cluster has the commands that show and change the members of a cluster: status, and cluster status, add, remove, replace and
-// transfer-leader. Read members.go first: it collects the status that the commands print.
+// Package cluster has the commands that show and change the members of a cluster: status, and cluster status, verify, add, remove, replace
+// and transfer-leader. Read members.go first: it collects the status that the commands print.
 package cluster
 
 import (
@@ -14,6 +14,6 @@ func New() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newClusterStatus(), newAdd(), NewRemove(), newReplace(), newTransferLeader())
+	cmd.AddCommand(newClusterStatus(), newVerify(), newAdd(), NewRemove(), newReplace(), newTransferLeader())
 	return cmd
 }

@@ -100,6 +100,8 @@ func (m *Member) remedy(st *Status, o *operator.Target) string {
 	switch {
 	case m.State == stateHalted:
 		return fmt.Sprintf("%s is running but halted: %s", node, terminal.Safe(m.reason))
+	case m.Diverged != "":
+		return fmt.Sprintf("%s has %s: %s", node, m.Divergence(), seeDiverged)
 	case m.certRefused:
 		return fmt.Sprintf("%s runs, but %s. Renew the files that it was started with.", node, terminal.Safe(m.reason))
 	case m.State == stateCutOff:

@@ -51,7 +51,7 @@ func ParseStatus(v any) *Status {
 	}
 	for _, m := range model.ParseMembers(operator.Value(fields["members"])) {
 		state := m.Role()
-		if !m.Leader && m.IsSilent() {
+		if !m.Leader && (m.IsSilent() || m.Diverged == replica.HashHalted) {
 			state = stateDown
 		} else if !m.Leader && !m.Voter {
 			state = stateCatching

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/server/replica"
 )
 
 // NewStatus returns `redfence status`.
@@ -78,7 +79,9 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 	}
 	for _, m := range st.Members {
 		role, heard := m.Role(), "-"
-		if unreachable(&m) || !m.Leader && m.IsSilent() {
+		if m.Diverged == replica.HashHalted {
+			role = stateHalted
+		} else if unreachable(&m) || !m.Leader && m.IsSilent() {
 			role = "silent"
 		}
 		if m.Heard >= 0 {
@@ -93,7 +96,13 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 	_, _ = fmt.Fprintf(w, "cluster %s, asked %s (%s), leader %s, term %v, commit index %v, last token %v\n",
 		terminal.Safe(st.Cluster), terminal.Safe(st.Node), readiness(st), terminal.Safe(st.Leader), st.fields["term"], st.fields["commit_index"], st.fields["tokens"])
 	fmt.Fprintf(w, "locks: %s\n", lockCounts(st))
+	if st.Role == replica.RoleHalted {
+		_, _ = fmt.Fprintf(w, "warning: %s is halted: %s\n", terminal.Safe(st.Node), terminal.Safe(st.NotReady))
+	}
 	for _, m := range st.Members {
+		if m.Diverged != "" && (m.Node != st.Node || st.Role != replica.RoleHalted) {
+			_, _ = fmt.Fprintf(w, "warning: %s has %s: %s\n", terminal.Safe(m.Node), m.Divergence(), seeDiverged)
+		}
 		if fault := m.ClockFault(); fault != "" {
 			_, _ = fmt.Fprintf(w, "warning: %s's %s\n", terminal.Safe(m.Node), fault)
 		}

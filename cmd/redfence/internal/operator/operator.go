@@ -233,16 +233,21 @@ func (silent) Printf(context.Context, string, ...any) {}
 
 // Do sends one command and returns its reply, within Timeout.
 func (t *Target) Do(ctx context.Context, args ...any) (any, error) {
+	return t.DoWithin(ctx, Timeout, args...)
+}
+
+// DoWithin is Do with another timeout.
+func (t *Target) DoWithin(ctx context.Context, timeout time.Duration, args ...any) (any, error) {
 	client, err := t.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := redis.NewCmd(ctx, args...)
-	if err := interruptible(ctx, client, func() error { return client.Process(ctx, cmd) }); err != nil {
-		return nil, t.Explain(err)
+	if err := interruptible(ctx, client, func() error { return client.WithTimeout(timeout).Process(ctx, cmd) }); err != nil {
+		return nil, t.explain(err, timeout)
 	}
 	return cmd.Val(), nil
 }

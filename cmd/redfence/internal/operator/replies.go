@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -67,7 +68,9 @@ var unknownOwnCommand = regexp.MustCompile("(?i)^ERR unknown command ['`](redfen
 func IsRedis(err error) bool { return unknownOwnCommand.MatchString(err.Error()) }
 
 // Explain returns an error of the node that was asked, with its address and what to do.
-func (t *Target) Explain(err error) error {
+func (t *Target) Explain(err error) error { return t.explain(err, Timeout) }
+
+func (t *Target) explain(err error, timeout time.Duration) error {
 	var noTLS tls.RecordHeaderError
 	switch {
 	case errors.As(err, &noTLS):
@@ -81,7 +84,7 @@ func (t *Target) Explain(err error) error {
 	case strings.Contains(err.Error(), "HTTP/1."):
 		err = errors.New("this is the HTTP port: give the client port")
 	case errors.Is(err, context.DeadlineExceeded):
-		err = fmt.Errorf("timeout after %v: the command may still be executed", Timeout)
+		err = fmt.Errorf("timeout after %v: the command may still be executed", timeout)
 	case IsLoginRefused(err):
 		err = fmt.Errorf("%w %s", err, LoginHint)
 	case strings.HasPrefix(err.Error(), "NOPERM"):

@@ -67,6 +67,7 @@ func (c *Serve) clusterFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.Join, "join", c.Join, "Raft address of a member, for a new node of a running cluster; ignored once the node has data")
 	fs.StringVar(&c.RaftListen, "raft-listen", c.RaftListen, "address on which this node listens for the other nodes")
 	fs.StringVar(&c.RaftAdvertise, "raft-advertise", c.RaftAdvertise, "address at which other nodes reach --raft-listen; empty for this node's address in --cluster")
+	fs.DurationVar(&c.HashCheckInterval, "hash-check-interval", c.HashCheckInterval, fmt.Sprintf("time between two comparisons of the replicas' state hashes, at least %s; it grows in proportion to data over 64 MiB, and the leader's value applies", replica.HashCheckIntervalMin))
 	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, fmt.Sprintf("heartbeat timeout: a follower starts an election after this time without a leader; %s to %s, the same on each node", replica.HeartbeatMin, replica.HeartbeatMax))
 	c.priority.own = &c.LeaderPriority
 	fs.Var(&c.priority, PriorityFlag, fmt.Sprintf("preference for this node as the leader, 0 to %d: a leader transfers leadership to a healthy node with a higher one. Nodes that share their settings take a list, as in n1=2,n2=1", replica.LeaderPriorityMax))
@@ -124,6 +125,9 @@ func (c *Serve) Validate() error {
 	}
 	if err := c.Config.Validate(); err != nil {
 		return exit.Usagef("%w", err)
+	}
+	if c.HashCheckInterval == 0 {
+		return exit.Usagef("--hash-check-interval 0: the check can't be turned off; for a rare one, give a time such as 24h")
 	}
 	if c.ScriptBudget == 0 { // the default for package node, but "no limit" in other flags
 		return exit.Usagef("--script-budget 0: scripts can't be unlimited; want 1000000 to 50000000 instructions")

@@ -90,6 +90,7 @@ func TestBadSettings(t *testing.T) {
 		"token-floor":             {"-1", "many", "4503599627370497"},
 		"maxmemory":               {"1kb", "-5", "lots"},
 		"reply-memory":            {"0", "1mb", "-5", "lots"},
+		"hash-check-interval":     {"0", "-1s", "99ms", "60"},
 		"script-budget":           {"0", "999999", "50000001", "-5", "lots"},
 		"notify-keyspace-events":  {"Ky"},
 		"pprof":                   {"maybe"},
