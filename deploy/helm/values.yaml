@@ -3,8 +3,9 @@
 # The image is in no public registry: push it to yours. The default tag is the chart's appVersion.
 image:
   repository: redfence
-  tag: ""
-  pullSecrets: [] # names of Secrets
+  tag: "" # may end with @sha256:...
+  pullPolicy: IfNotPresent
+  pullSecrets: [] # names of Secrets, in addition to global.imagePullSecrets
 
 # The name of the Service and the prefix of all other names. By default it is the release's name, with -redfence unless it has that word.
 fullnameOverride: ""
@@ -42,7 +43,8 @@ tls:
 # Further settings of docs/config.md, such as {entries-in-flight: 64, log-format: json}.
 settings: {}
 
-# --maxmemory is a quarter of the memory limit. The memory request is the limit unless you set it.
+# --maxmemory is a quarter of the memory limit. The memory request is the limit unless you set it. A CPU limit below 1 also lowers the
+# default CPU request.
 resources:
   requests: {cpu: "1"}
   limits: {memory: 1Gi}
@@ -59,12 +61,23 @@ preStopSeconds: 30
 # Only the nodes may reach the raft port.
 networkPolicy: true
 
+commonLabels: {} # of all objects and pods, but not of the volumes
+service:
+  annotations: {} # of the clients' Service
+
+# For the pods of the nodes.
 podAnnotations: {}
 podLabels: {}
+affinity: {} # podAntiAffinity needs spread: none
+
+# For the pods of the nodes and of the backup job.
+serviceAccount:
+  name: "" # an existing one. It needs no permissions
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 podSecurityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
+openShift: false # true leaves out the ids 65532, so that OpenShift assigns its own
 
 # A CronJob that writes backups to an existing PersistentVolumeClaim.
 backup:

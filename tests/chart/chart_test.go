@@ -42,6 +42,7 @@ func check(t *testing.T, err error, output ...any) {
 }
 
 func TestLint(t *testing.T) {
+	t.Parallel()
 	examples, err := filepath.Glob(chart + "/examples/*.yaml")
 	check(t, err)
 	for _, file := range append(examples, chart+"/values.yaml") {
@@ -80,6 +81,7 @@ func TestGeneratedFiles(t *testing.T) {
 }
 
 func TestHarmfulValuesAreRefused(t *testing.T) {
+	t.Parallel()
 	for values, want := range map[string]string{
 		"nodes=4":                               "set 3 or 5",
 		"nodes=1":                               "set 3 or 5",
@@ -100,8 +102,18 @@ func TestHarmfulValuesAreRefused(t *testing.T) {
 		"tls.certificateUsers=true":             "needs tls.clientCASecretName",
 		"fullnameOverride=1st":                  "set fullnameOverride",
 		"backup.claimName=a,backup.user=backup": "has no password",
+		"nodeSelecter.disk=ssd":                 "nodeSelecter",
+		"resources.limit.cpu=1":                 "limit",
+		"resources.limits.cpu=1core":            "cpu",
+		"resources.requests.memory=2Gi":         "above resources.limits.memory=1Gi",
+		"storage.size=10":                       "size",
+		"auth.password=null":                    "clients would need no login",
+		"enabled=false":                         "condition: redfence.enabled",
+		"commonLabels.app=shop":                 "belongs to the chart",
+		"affinity.podAntiAffinity.a=b":          "spread=none",
 		"backup.keep=0":                         "keep",
 		"preStopSeconds=0":                      "preStopSeconds",
+		"resources.requests.cpu=1,resources.limits.cpu=500m,resources.limits.memory=2Gi":         "above resources.limits.cpu=500m",
 		"tls.secretName=a,tls.clientCASecretName=b,backup.claimName=c":                           "backup.certificateSecretName",
 		"tls.secretName=a,tls.clientCASecretName=a,tls.raftSecretName=a":                         "another CA",
 		"tls.secretName=a,tls.clientCASecretName=b,tls.keepPlain=true,auth.password.secretName=": "clients would need no login",
@@ -115,9 +127,7 @@ func TestHarmfulValuesAreRefused(t *testing.T) {
 // variables returns the variables of a node, for values in YAML.
 func variables(t *testing.T, values string) map[string]string {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "values.yaml")
-	check(t, os.WriteFile(file, []byte(values), 0o600))
-	out, err := render(t, "-f", file, "--show-only", "templates/statefulset.yaml")
+	out, err := render(t, "-f", valuesFile(t, values), "--show-only", "templates/statefulset.yaml")
 	check(t, err, out)
 	var set struct {
 		Spec struct {
@@ -139,6 +149,7 @@ func variables(t *testing.T, values string) map[string]string {
 }
 
 func TestValuesBecomeSettings(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ values, variable, want string }{
 		{"{}", "MAXMEMORY", "256mb"},
 		{"resources: {limits: {memory: 1.5Gi}}", "MAXMEMORY", "384mb"},
@@ -149,6 +160,10 @@ func TestValuesBecomeSettings(t *testing.T) {
 		{"settings: {token-floor: 9007199254740000}", "TOKEN_FLOOR", "9007199254740000"},
 		{"settings: {reply-memory: 512Mi}", "REPLY_MEMORY", "512Mi"},
 		{"settings: {snapshot-bytes: 1.5 GiB}", "SNAPSHOT_BYTES", "1.5 GiB"},
+		{"settings: {timeout: 0}", "TIMEOUT", "0"},
+		{"settings: {sentinel-name: 20260131}", "SENTINEL_NAME", "20260131"},
+		{"resources: {limits: {memory: 2147483648}}", "MAXMEMORY", "512mb"},
+		{"{auth: {users: {secretName: a}, password: }}", "ACL_FILE", "/secrets/users/users.acl"},
 		{"settings: {pprof: false}", "PPROF", "false"},
 		{`settings: {sentinel-name: "a\"b: $(REDFENCE_PASSWORD)"}`, "SENTINEL_NAME", `a"b: $$(REDFENCE_PASSWORD)`},
 		{"\ufeffnodes: 5\r\n\r\nseats: 5\r\n", "SEATS", ":6381,:6382,:6383,:6384,:6385"},
@@ -161,6 +176,7 @@ func TestValuesBecomeSettings(t *testing.T) {
 
 // TestEachSettingHasAValue: each setting of docs/config.md is in the schema, is set by the chart, or is left out on purpose.
 func TestEachSettingHasAValue(t *testing.T) {
+	t.Parallel()
 	leftOut := []string{"cluster-secret-file", "data-dir", "insecure", "join", "password-file", "raft-advertise", "unix-socket"}
 	own := variables(t, "{auth: {users: {secretName: a}}, tls: {secretName: a, clientCASecretName: b, raftSecretName: a}}")
 	var schema struct {

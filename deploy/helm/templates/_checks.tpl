@@ -14,6 +14,9 @@
 {{- if gt (len $v.leaderPriority) (int $v.nodes) }}
 {{- fail (printf "leaderPriority has %d items: give at most one for each of the %v nodes" (len $v.leaderPriority) $v.nodes) }}
 {{- end }}
+{{- if not $v.resources.limits.memory }}
+{{- fail "resources.limits.memory can't be removed: maxmemory is a quarter of it" }}
+{{- end }}
 {{- $memory := include "redfence.mebibytes" $v.resources.limits.memory | int }}
 {{- if lt $memory 192 }}
 {{- fail (printf "resources.limits.memory is %d MiB: set at least 192Mi, or the kernel may kill the nodes" $memory) }}
@@ -23,7 +26,27 @@
 {{- fail (printf "settings.%s belongs to the chart: %s" $setting $value) }}
 {{- end }}
 {{- end }}
+{{- if and (hasKey $v.affinity "podAntiAffinity") (ne $v.spread "none") }}
+{{- fail (printf "spread=%s sets affinity.podAntiAffinity: set spread=none to use your own" $v.spread) }}
+{{- end }}
+{{- range $label, $_ := pick $v.commonLabels "app" "app.kubernetes.io/name" "app.kubernetes.io/instance" }}
+{{- fail (printf "commonLabels.%s belongs to the chart, which finds its objects by that label" $label) }}
+{{- end }}
+{{- include "redfence.checkSubchart" . }}
 {{- include "redfence.checkSecurity" . }}
+{{- end }}
+
+{{- define "redfence.checkSubchart" -}}
+{{- if deepEqual .Values.enabled false }}
+{{- fail (printf "enabled=false takes effect only in a parent chart whose dependency has `condition: %s.enabled`" .Chart.Name) }}
+{{- end }}
+{{- /* .Release is the only map that all subcharts share. */}}
+{{- $name := include "redfence.name" . }}
+{{- $owner := get .Release (print "redfence/" $name) | default .Template.BasePath }}
+{{- if ne $owner .Template.BasePath }}
+{{- fail (printf "%s and %s both name their cluster %s: set fullnameOverride for the new one" (dir $owner) (dir .Template.BasePath) $name) }}
+{{- end }}
+{{- $_ := set .Release (print "redfence/" $name) $owner }}
 {{- end }}
 
 {{- define "redfence.checkSecurity" -}}

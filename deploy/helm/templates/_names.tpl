@@ -10,6 +10,9 @@ app: {{ include "redfence.name" . | quote }}
 {{- define "redfence.labels" -}}
 app.kubernetes.io/name: redfence
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- with .Values.commonLabels }}
+{{ toYaml . }}
+{{- end }}
 {{- end }}
 
 {{- define "redfence.image" -}}
@@ -40,11 +43,4 @@ http:
 {{/* Takes a host and a list of ports, and returns their addresses as a setting. */}}
 {{- define "redfence.addresses" -}}
 {{ range $i, $p := last . }}{{ if $i }},{{ end }}{{ $p.scheme }}{{ first $ }}:{{ $p.port }}{{ end }}
-{{- end }}
-
-{{/* Takes a quantity, such as 1.5Gi or 2G, and returns it in whole MiB. */}}
-{{- define "redfence.mebibytes" -}}
-{{- $unit := toString . | regexFind "[KMGTk]i?$" }}
-{{- $bytes := get (dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776) $unit }}
-{{- div (mulf (toString . | trimSuffix $unit) $bytes | int64) 1048576 }}
 {{- end }}

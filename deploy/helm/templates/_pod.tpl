@@ -2,8 +2,23 @@
 {{- define "redfence.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
-{{- with .Values.image.pullSecrets }}
+{{- $context := .Values.podSecurityContext }}
+{{- range $field, $id := pick $context "runAsUser" "runAsGroup" "fsGroup" }}
+{{- if and $.Values.openShift (eq (int $id) 65532) }}{{ $context = omit $context $field }}{{ end }}
+{{- end }}
+securityContext: {{- toYaml $context | nindent 2 }}
+{{- with .Values.serviceAccount.name }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- $secrets := list }}
+{{- /* Other charts share global, and may give it any shape. */}}
+{{- $global := (.Values.global).imagePullSecrets }}
+{{- range kindIs "slice" $global | ternary $global (list $global) | concat .Values.image.pullSecrets | compact }}
+{{- $secret := . }}
+{{- if kindIs "map" . }}{{ $secret = get . "name" }}{{ end }}
+{{- $secrets = include "redfence.string" (list "image.pullSecrets" $secret) | append $secrets }}
+{{- end }}
+{{- with compact $secrets | uniq }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
@@ -18,7 +33,7 @@ imagePullSecrets:
 
 {{- define "redfence.container" -}}
 image: {{ include "redfence.image" . }}
-imagePullPolicy: IfNotPresent
+imagePullPolicy: {{ .Values.image.pullPolicy | default "IfNotPresent" }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
   allowPrivilegeEscalation: false

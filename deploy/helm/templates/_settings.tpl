@@ -20,8 +20,8 @@
 {{- end }}
 {{- include "redfence.security" . }}
 {{- range $setting, $value := .Values.settings }}
-{{- /* Helm reads numbers as floats, which it would print as 1e+06. Kubernetes would expand $(NAME). */}}
-{{- $text := kindIs "float64" $value | ternary (int64 $value) $value | toString | replace "$" "$$" }}
+{{- /* Kubernetes would expand $(NAME). */}}
+{{- $text := include "redfence.string" (list (print "settings." $setting) $value) | replace "$" "$$" }}
 - {name: REDFENCE_{{ $setting | upper | replace "-" "_" }}, value: {{ quote $text }}}
 {{- end }}
 {{- end }}

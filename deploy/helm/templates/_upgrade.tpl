@@ -13,7 +13,11 @@
 {{- include "redfence.checkStorage" $change }}
 {{- include "redfence.checkTLSChange" $change }}
 {{- else if and (eq (dig "labels" "app.kubernetes.io/name" "" .metadata) "redfence") (eq (dig "labels" "app.kubernetes.io/instance" "" .metadata) $.Release.Name) }}
+{{- /* A release has one cluster for each alias of this chart. */}}
+{{- $otherAlias := and (not $.Chart.IsRoot) (ne (dig "annotations" "redfence/subchart" $.Chart.Name .metadata) $.Chart.Name) }}
+{{- if not (or $otherAlias (lookup "apps/v1" "StatefulSet" $.Release.Namespace $name)) }}
 {{- fail (printf "under the name %s an empty cluster would replace this one, and grant its locks again: set fullnameOverride=%s" $name .metadata.name) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- with lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-%v" $name .Values.nodes) }}
@@ -32,7 +36,7 @@
 {{- if and (ne $seats (int $v.seats)) (ne (int $v.confirmResize.seats) (int $v.seats)) }}
 {{- fail (printf "the pods have %d seats, and a node with %v would not start. First stop the Redlock clients and send `REDFENCE SEATS %v CLIENTS-STOPPED`. Then set confirmResize.seats=%v: %s#resizing" $seats $v.seats $v.seats $v.seats .docs) }}
 {{- end }}
-{{- $memory := toString $v.resources.limits.memory }}
+{{- $memory := include "redfence.string" (list "resources.limits.memory" $v.resources.limits.memory) }}
 {{- $maxmemory := div (include "redfence.mebibytes" $memory) 4 }}
 {{- if and (lt $maxmemory (get .env "REDFENCE_MAXMEMORY" | toString | trimSuffix "mb" | int64)) (ne $v.confirmResize.memory $memory) }}
 {{- fail (printf "maxmemory would fall to %d MiB, and a cluster with more data grants no lock. Check used_memory_dataset in INFO, then set confirmResize.memory=%s" $maxmemory $memory) }}

@@ -1,3 +1,4 @@
+{{- include "redfence.normalize" . }}
 {{- $backup := .Values.backup }}
 {{- if $backup.claimName }}
 {{- $name := include "redfence.name" . }}

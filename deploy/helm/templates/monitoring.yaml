@@ -1,3 +1,4 @@
+{{- include "redfence.normalize" . }}
 {{- $name := include "redfence.name" . }}
 {{- $labels := merge (dict) .Values.monitoring.labels (include "redfence.labels" . | fromYaml) }}
 {{- if .Values.monitoring.podMonitor }}

@@ -1,3 +1,4 @@
+{{- include "redfence.normalize" . }}
 {{- $name := include "redfence.name" . }}
 {{- $ports := include "redfence.ports" . | fromYaml -}}
 # A drain takes one node at a time.

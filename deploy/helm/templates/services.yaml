@@ -1,3 +1,4 @@
+{{- include "redfence.normalize" . }}
 {{- $name := include "redfence.name" . }}
 {{- $ports := include "redfence.ports" . | fromYaml -}}
 # Leads to every node that can serve. That includes the seats: a pod's own address drops packets after a restart, and some Redlock clients
@@ -9,6 +10,9 @@ metadata:
   labels:
     {{- include "redfence.selector" . | nindent 4 }}
     {{- include "redfence.labels" . | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   selector: { {{- include "redfence.selector" . -}} }
   ports:

@@ -1,3 +1,4 @@
+{{- include "redfence.normalize" . }}
 {{- include "redfence.checkValues" . }}
 {{- include "redfence.checkUpgrade" . }}
 {{- $name := include "redfence.name" . }}
@@ -11,6 +12,9 @@ metadata:
   labels:
     {{- include "redfence.selector" . | nindent 4 }}
     {{- include "redfence.labels" . | nindent 4 }}
+  {{- if not .Chart.IsRoot }}
+  annotations: {redfence/subchart: {{ quote .Chart.Name }}}
+  {{- end }}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.nodes }}
@@ -28,8 +32,11 @@ spec:
     spec:
       {{- include "redfence.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ add .Values.preStopSeconds 10 }}
-      {{- if ne .Values.spread "none" }}
+      {{- if or .Values.affinity (ne .Values.spread "none") }}
       affinity:
+        {{- with .Values.affinity }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- end }}
+      {{- if ne .Values.spread "none" }}
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
@@ -70,7 +77,7 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: {{ .Values.preStopSeconds }}}
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          resources: {{- include "redfence.resources" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
             {{- range $volume, $_ := $mounts }}
@@ -92,4 +99,4 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size }}
+            storage: {{ include "redfence.quantity" .Values.storage.size | quote }}

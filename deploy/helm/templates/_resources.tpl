@@ -1,0 +1,47 @@
+{{/* The resources of a node. */}}
+{{- define "redfence.resources" -}}
+{{- $r := deepCopy .Values.resources }}
+{{- range $name, $limit := $r.limits }}
+  {{- $request := get $r.requests $name | default 0 }}
+  {{- if gt (include "redfence.millis" $request | int64) (include "redfence.millis" $limit | int64) }}
+    {{- /* Only the default request yields to a limit. */}}
+    {{- if not (and (eq $name "cpu") (deepEqual $request "1")) }}
+      {{- fail (printf "resources.requests.%s=%v is above resources.limits.%s=%v: lower the request or raise the limit" $name $request $name $limit) }}
+    {{- end }}
+    {{- $_ := set $r.requests $name $limit }}
+  {{- end }}
+{{- end }}
+{{- range $kind, $map := pick $r "limits" "requests" }}
+  {{- range $name, $quantity := $map }}
+    {{- $_ := include "redfence.quantity" $quantity | set $map $name }}
+  {{- else }}
+    {{- $_ := unset $r $kind }}
+  {{- end }}
+{{- end }}
+{{- toYaml $r }}
+{{- end }}
+
+{{/* Takes a quantity, such as 500m, 1.5Gi or 2, and returns it in thousandths. */}}
+{{- define "redfence.millis" -}}
+{{- $unit := toString . | regexFind "[mkKMGT]i?$" }}
+{{- $factor := get (dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776) $unit }}
+{{- mulf (toString . | trimSuffix $unit) $factor 1000 | ceil | int64 }}
+{{- end }}
+
+{{/* Takes a quantity, and returns it in whole MiB. */}}
+{{- define "redfence.mebibytes" -}}
+{{ div (include "redfence.millis" .) 1048576000 }}
+{{- end }}
+
+{{/* Takes a quantity, and returns it as the API server stores it: 500m for 0.5, and 1536Mi for 1.5Gi. */}}
+{{- define "redfence.quantity" -}}
+{{- $n := include "redfence.millis" . | int64 }}
+{{- $unit := "m" }}
+{{- range toString . | hasSuffix "i" | ternary (list "" "Ki" "Mi" "Gi" "Ti") (list "" "k" "M" "G" "T") }}
+  {{- $factor := hasSuffix "i" . | ternary 1024 1000 }}
+  {{- if mod $n $factor }}{{ break }}{{ end }}
+  {{- $n = div $n $factor }}
+  {{- $unit = . }}
+{{- end }}
+{{- $n }}{{ if $n }}{{ $unit }}{{ end }}
+{{- end }}

@@ -1,0 +1,195 @@
+package chart_test
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/redfence/redfence/internal/testenv"
+)
+
+// allObjects are the values with which the chart has every kind of object.
+const allObjects = "backup.claimName=a,monitoring.podMonitor=true,monitoring.alerts=true"
+
+func valuesFile(t *testing.T, values string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "values.yaml")
+	check(t, os.WriteFile(file, []byte(values), 0o600))
+	return file
+}
+
+func readYAML(t *testing.T, file string) (m map[string]any) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	check(t, errors.Join(err, yaml.Unmarshal(text, &m)))
+	return m
+}
+
+func toJSON(t *testing.T, v any) string {
+	t.Helper()
+	text, err := json.Marshal(v)
+	check(t, err)
+	return string(text)
+}
+
+// objects renders the chart in dir as the release shop, and returns a line of JSON with sorted keys for each object.
+func objects(t *testing.T, dir, values string, args ...string) (lines string) {
+	t.Helper()
+	out, err := helm(t, append([]string{"template", "shop", dir, "--kube-version", "1.30.0", "-f", valuesFile(t, values)}, args...)...)
+	check(t, err, values, out)
+	_, out, _ = strings.Cut(out, "---") // Helm's warnings come first
+	for docs := yaml.NewDecoder(strings.NewReader(out)); ; {
+		var object map[string]any
+		err := docs.Decode(&object)
+		if errors.Is(err, io.EOF) {
+			return lines
+		}
+		check(t, err, values, out)
+		lines += toJSON(t, object) + "\n"
+	}
+}
+
+// parent returns a chart with these dependencies and values, and a copy of ours below it.
+func parent(t *testing.T, dependencies, values string) string {
+	t.Helper()
+	dir := filepath.Dir(valuesFile(t, values))
+	check(t, os.CopyFS(dir+"/charts/redfence", os.DirFS(chart)))
+	check(t, os.WriteFile(dir+"/Chart.yaml", []byte("{apiVersion: v2, name: shop, version: 1.0.0, dependencies: ["+dependencies+"]}"), 0o600))
+	return dir
+}
+
+// blank returns values in which all properties of a schema at one depth are null, or if empty is set, its maps and lists are empty.
+func blank(schema, definitions map[string]any, depth int, empty bool) map[string]any {
+	values := map[string]any{}
+	properties, _ := schema["properties"].(map[string]any)
+	for key, p := range properties {
+		property := p.(map[string]any)
+		if ref, ok := property["$ref"].(string); ok {
+			property = definitions[filepath.Base(ref)].(map[string]any)
+		}
+		switch kinds, _ := property["type"].([]any); {
+		case depth == 1 && !empty:
+			values[key] = nil
+		case len(kinds) > 0 && kinds[0] == "object":
+			values[key] = blank(property, definitions, depth-1, empty)
+		case len(kinds) > 0 && kinds[0] == "array":
+			values[key] = []any{}
+		}
+	}
+	return values
+}
+
+// TestNullAndEmptyAreTheDefault covers each value of the schema. Helm treats null differently in a parent's values.yaml.
+func TestNullAndEmptyAreTheDefault(t *testing.T) {
+	t.Parallel()
+	schema := readYAML(t, chart+"/values.schema.json")
+	const dependency = "{name: redfence, version: 0.0.0}"
+	// These values bring all defaults into the output, and restore the items that null removes.
+	const full = `{auth: {password: &s {secretName: a}, clusterSecret: *s, users: *s}, tls: {secretName: a, clientCASecretName: b},
+		backup: {claimName: a, certificateSecretName: a, password: *s}, monitoring: {podMonitor: true},
+		resources: {requests: {cpu: 1}, limits: {memory: 1Gi}}}`
+	for depth, more := range []string{full, "{}", full, full} {
+		values := blank(schema, schema["definitions"].(map[string]any), depth, depth == 0)
+		delete(values, "podSecurityContext")
+		text := toJSON(t, values)
+		if got, want := objects(t, chart, text, "-f", valuesFile(t, more)), objects(t, chart, more); got != want {
+			t.Errorf("%s:\n%s\nwant\n%s", text, got, want)
+		}
+		got := objects(t, parent(t, dependency, "redfence: "+text), "redfence: "+more)
+		if want := objects(t, parent(t, dependency, ""), "redfence: "+more); got != want {
+			t.Errorf("%s in a parent:\n%s\nwant\n%s", text, got, want)
+		}
+	}
+}
+
+// TestReleasedDefaults renders the templates with the values.yaml of a release, as helm upgrade --reuse-values does.
+func TestReleasedDefaults(t *testing.T) {
+	t.Parallel()
+	released, err := os.ReadFile(testenv.Source(t, "e061b41") + "/deploy/helm/values.yaml")
+	dir := t.TempDir()
+	check(t, errors.Join(err, os.CopyFS(dir, os.DirFS(chart)), os.WriteFile(dir+"/values.yaml", released, 0o600)))
+	const values = "{openShift: true, resources: {limits: {cpu: 500m}}}"
+	if got, want := objects(t, dir, values, "--set", allObjects), objects(t, chart, values, "--set", allObjects); got != want {
+		t.Errorf("%s\nwant\n%s", got, want)
+	}
+}
+
+func TestOrdinaryValues(t *testing.T) {
+	t.Parallel()
+	const noIDs = `"securityContext":{"runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"}}`
+	const scalars, asStrings = "{x1: 20260131, x2: false, x3: 0, x4: null, x5: ''}", `"x1":"20260131","x2":"false","x3":"0","x5":""`
+	for _, c := range []struct {
+		values, want string
+		count        int
+	}{
+		{"image: {tag: 20260131120000, pullPolicy: Always}", `"image":"redfence:20260131120000","imagePullPolicy":"Always"`, 2},
+		{"image: {tag: 0, pullPolicy: ''}", `"image":"redfence:0","imagePullPolicy":"IfNotPresent"`, 2},
+		{"{image: {pullSecrets: [1, {name: b}]}, global: {imagePullSecrets: [b, {name: c}]}}", `[{"name":"1"},{"name":"b"},{"name":"c"}]`, 2},
+		{"global: {imagePullSecrets: a}", `"imagePullSecrets":[{"name":"a"}]`, 2},
+		{"commonLabels: " + scalars, asStrings, 10},
+		{"{podLabels: &s " + scalars + ", podAnnotations: *s, nodeSelector: *s, service: {annotations: *s}, monitoring: {labels: *s}}", asStrings, 7},
+		{"{priorityClassName: &n 1000000, serviceAccount: {name: *n}, storage: {className: *n}, auth: {password: {key: *n}}}", `:"1000000"`, 7},
+		{"tolerations: [{value: true, tolerationSeconds: 5}, {key: a}]", `[{"tolerationSeconds":5,"value":"true"},{"key":"a"}]`, 2},
+		{"affinity: {nodeAffinity: {a: b}}", `"affinity":{"nodeAffinity":{"a":"b"},"podAntiAffinity":{"required`, 1},
+		{"{spread: none, affinity: {podAntiAffinity: {a: b}}}", `"affinity":{"podAntiAffinity":{"a":"b"}}`, 1},
+		{"networkPolicy: false", "NetworkPolicy", 0},
+		{"resources: {limits: {cpu: 0.5, memory: 200Mi}}", `{"limits":{"cpu":"500m","memory":"200Mi"},"requests":{"cpu":"500m"}}`, 1},
+		{"resources: {limits: {cpu: 2000m, memory: 1.5Gi}}", `{"limits":{"cpu":"2","memory":"1536Mi"},"requests":{"cpu":"1"}}`, 1},
+		{"resources: {limits: {cpu: }, requests: {cpu: 0, memory: 1000M}}", `{"limits":{"memory":"1Gi"},"requests":{"cpu":"0","memory":"1G"}}`, 1},
+		{"resources: {requests: }", `"resources":{"limits":{"memory":"1Gi"}}`, 1},
+		{"storage: {size: 20000000000}", `"storage":"20G"`, 1},
+		{"openShift: true", noIDs, 2},
+		{"{openShift: true, podSecurityContext: {fsGroup: 1000650000}}", `{"fsGroup":1000650000,"runAsNonRoot":true,"seccomp`, 2},
+		{"podSecurityContext: {runAsUser: , runAsGroup: , fsGroup: }", noIDs, 2},
+		{"podSecurityContext:", `"securityContext":{}`, 2},
+	} {
+		t.Run("", func(t *testing.T) {
+			t.Parallel()
+			if got := objects(t, chart, c.values, "--set", allObjects); strings.Count(got, c.want) != c.count {
+				t.Errorf("%s: want %d of %s in\n%s", c.values, c.count, c.want, got)
+			}
+		})
+	}
+}
+
+func TestInexactNumbersAreRefused(t *testing.T) {
+	t.Parallel()
+	for _, values := range []string{"image: {tag: 1.10}", "podLabels: {commit: 1234e56}", "settings: {token-floor: 9007199254740993}"} {
+		if out, err := render(t, "-f", valuesFile(t, values)); err == nil || !strings.Contains(out, "put it in quotes") {
+			t.Errorf("%s: %v\n%.400s", values, err, out)
+		}
+	}
+}
+
+func TestSubchart(t *testing.T) {
+	t.Parallel()
+	dir := parent(t, `{name: redfence, version: 0.0.0, condition: redfence.enabled},
+		{name: redfence, version: 0.0.0, alias: jobLocks, condition: jobLocks.enabled, tags: [jobs]}`,
+		"{global: {team: shop, imagePullSecrets: [a]}, redfence: {enabled: true}, tags: {jobs: false}}")
+	for values, want := range map[string][]string{
+		"":                           {"shop-redfence"},
+		"redfence: {enabled: false}": {},
+		// Under a name from the alias, an empty cluster would replace that of a released chart.
+		"{redfence: {enabled: false}, jobLocks: {enabled: true}}": {"shop-redfence"},
+		"jobLocks: {enabled: true, fullnameOverride: jobs}":       {"shop-redfence", "jobs"},
+	} {
+		got := objects(t, dir, values)
+		ok := strings.Count(got, `"imagePullSecrets":[{"name":"a"}]`) == len(want)
+		for _, name := range want {
+			ok = ok && strings.Contains(got, `"serviceName":"`+name+`-nodes"`)
+		}
+		if !ok {
+			t.Errorf("%s: want the clusters %v in\n%s", values, want, got)
+		}
+	}
+	out, err := helm(t, "template", dir, "--kube-version", "1.30.0", "--set", "tags.jobs=true")
+	if err == nil || !strings.Contains(out, "set fullnameOverride") {
+		t.Errorf("two clusters with one name: %v\n%.400s", err, out)
+	}
+}
