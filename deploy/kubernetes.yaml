@@ -135,6 +135,7 @@ spec:
             - {name: POD_HOST, value: "$(REDFENCE_NODE_ID).redfence-nodes.$(NAMESPACE).svc"}
             - name: REDFENCE_CLUSTER
               value: "redfence-0=redfence-0.redfence-nodes:7379,redfence-1=redfence-1.redfence-nodes:7379,redfence-2=redfence-2.redfence-nodes:7379"
+            - {name: REDFENCE_DATA_DIR, value: /data}
             - {name: REDFENCE_RAFT_LISTEN, value: ":7379"}
             - {name: REDFENCE_LISTEN, value: ":6379"}
             - {name: REDFENCE_ADVERTISE, value: "$(POD_HOST):6379"}

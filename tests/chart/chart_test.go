@@ -108,6 +108,8 @@ func TestHarmfulValuesAreRefused(t *testing.T) {
 		"resources.requests.memory=2Gi":         "above resources.limits.memory=1Gi",
 		"storage.size=10":                       "size",
 		"auth.password=null":                    "clients would need no login",
+		"podLabels.app=shop":                    "selects the pods",
+		"settings.config=a.yaml":                "mounts no settings file",
 		"enabled=false":                         "condition: redfence.enabled",
 		"commonLabels.app=shop":                 "belongs to the chart",
 		"affinity.podAntiAffinity.a=b":          "spread=none",
@@ -151,6 +153,7 @@ func variables(t *testing.T, values string) map[string]string {
 func TestValuesBecomeSettings(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ values, variable, want string }{
+		{"{}", "DATA_DIR", "/data"},
 		{"{}", "MAXMEMORY", "256mb"},
 		{"resources: {limits: {memory: 1.5Gi}}", "MAXMEMORY", "384mb"},
 		{"resources: {limits: {memory: 2G}}", "MAXMEMORY", "476mb"},
@@ -174,11 +177,12 @@ func TestValuesBecomeSettings(t *testing.T) {
 	}
 }
 
-// TestEachSettingHasAValue: each setting of docs/config.md is in the schema, is set by the chart, or is left out on purpose.
+// TestEachSettingHasAValue: each setting of docs/config.md is in the schema, is set by the chart, or is left out on purpose. One that
+// the chart sets is refused in settings, with the cause.
 func TestEachSettingHasAValue(t *testing.T) {
 	t.Parallel()
-	leftOut := []string{"cluster-secret-file", "data-dir", "insecure", "join", "password-file", "raft-advertise", "unix-socket"}
-	own := variables(t, "{auth: {users: {secretName: a}}, tls: {secretName: a, clientCASecretName: b, raftSecretName: a}}")
+	leftOut := []string{"cluster-secret-file", "insecure", "join", "password-file", "raft-advertise", "unix-socket"}
+	own := variables(t, "{leaderPriority: [1], auth: {users: {secretName: a}}, tls: {secretName: a, clientCASecretName: b, raftSecretName: a}}")
 	var schema struct {
 		Properties struct {
 			Settings struct{ Properties map[string]any }
@@ -193,6 +197,14 @@ func TestEachSettingHasAValue(t *testing.T) {
 	for _, row := range regexp.MustCompile("(?m)^\\| `--([a-z-]+)` \\| `(\\w+)`").FindAllStringSubmatch(string(page), -1) {
 		if _, set := own[row[2]]; !set && offered[row[1]] == nil && !slices.Contains(leftOut, row[1]) {
 			t.Errorf("values.schema.json lacks the setting %s", row[1])
+		}
+		if _, set := own[row[2]]; set {
+			t.Run(row[1], func(t *testing.T) {
+				t.Parallel()
+				if out, err := render(t, "--set", "settings."+row[1]+"=a"); err == nil || !strings.Contains(out, "belongs to the chart: ") {
+					t.Errorf("want a refusal with the cause: %v\n%.400s", err, out)
+				}
+			})
 		}
 		delete(offered, row[1])
 	}

@@ -138,6 +138,8 @@ func TestOrdinaryValues(t *testing.T) {
 		{"tolerations: [{value: true, tolerationSeconds: 5}, {key: a}]", `[{"tolerationSeconds":5,"value":"true"},{"key":"a"}]`, 2},
 		{"affinity: {nodeAffinity: {a: b}}", `"affinity":{"nodeAffinity":{"a":"b"},"podAntiAffinity":{"required`, 1},
 		{"{spread: none, affinity: {podAntiAffinity: {a: b}}}", `"affinity":{"podAntiAffinity":{"a":"b"}}`, 1},
+		{"podLabels: {app: shop-redfence, app.kubernetes.io/name: locks}", `"app.kubernetes.io/name":"locks"`, 1},
+		{"{commonLabels: {x: a}, podLabels: {x: ''}, monitoring: {labels: {x: ''}}}", `"x":""`, 3},
 		{"networkPolicy: false", "NetworkPolicy", 0},
 		{"resources: {limits: {cpu: 0.5, memory: 200Mi}}", `{"limits":{"cpu":"500m","memory":"200Mi"},"requests":{"cpu":"500m"}}`, 1},
 		{"resources: {limits: {cpu: 2000m, memory: 1.5Gi}}", `{"limits":{"cpu":"2","memory":"1536Mi"},"requests":{"cpu":"1"}}`, 1},

@@ -21,10 +21,36 @@
 {{- if lt $memory 192 }}
 {{- fail (printf "resources.limits.memory is %d MiB: set at least 192Mi, or the kernel may kill the nodes" $memory) }}
 {{- end }}
-{{- range $setting, $value := dict "maxmemory" "it is a quarter of resources.limits.memory" "seats" "set seats" "leader-priority" "set leaderPriority" }}
-{{- if hasKey $v.settings $setting }}
-{{- fail (printf "settings.%s belongs to the chart: %s" $setting $value) }}
+{{- include "redfence.checkSubchart" . }}
+{{- include "redfence.checkOverridden" . }}
+{{- include "redfence.checkSecurity" . }}
 {{- end }}
+
+{{/* The settings that follow from the chart, as a YAML map from a pattern to the advice. */}}
+{{- define "redfence.ownSettings" -}}
+maxmemory: it is a quarter of resources.limits.memory
+seats: set seats
+leader-priority: set leaderPriority
+data-dir: the data is in /data, on the volume of storage
+node-id|cluster|join: the members are the pods, so set nodes
+.*listen|.*advertise: the addresses are those of the pods and their Services
+(password|cluster-secret)(-file)?|acl-file: name a Secret in auth
+.*tls-.*(file|users): see the values of tls
+config: it mounts no settings file, so put each key into settings
+{{- end }}
+
+{{/* Refuses values that the chart would override. */}}
+{{- define "redfence.checkOverridden" -}}
+{{- $v := .Values }}
+{{- range $pattern, $advice := include "redfence.ownSettings" . | fromYaml }}
+{{- range $setting, $_ := $v.settings }}
+{{- if regexMatch (print "^(" $pattern ")$") $setting }}
+{{- fail (printf "settings.%s belongs to the chart: %s" $setting $advice) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if and (hasKey $v.podLabels "app") (ne $v.podLabels.app (include "redfence.name" .)) }}
+{{- fail "podLabels.app belongs to the chart, which selects the pods by that label: remove it" }}
 {{- end }}
 {{- if and (hasKey $v.affinity "podAntiAffinity") (ne $v.spread "none") }}
 {{- fail (printf "spread=%s sets affinity.podAntiAffinity: set spread=none to use your own" $v.spread) }}
@@ -32,8 +58,6 @@
 {{- range $label, $_ := pick $v.commonLabels "app" "app.kubernetes.io/name" "app.kubernetes.io/instance" }}
 {{- fail (printf "commonLabels.%s belongs to the chart, which finds its objects by that label" $label) }}
 {{- end }}
-{{- include "redfence.checkSubchart" . }}
-{{- include "redfence.checkSecurity" . }}
 {{- end }}
 
 {{- define "redfence.checkSubchart" -}}

@@ -9,6 +9,7 @@
 - {name: POD_HOST, value: "$(REDFENCE_NODE_ID).{{ $name }}-nodes.$(NAMESPACE).svc"}
 - name: REDFENCE_CLUSTER
   value: "{{ range until (int .Values.nodes) }}{{ if . }},{{ end }}{{ $name }}-{{ . }}={{ $name }}-{{ . }}.{{ $name }}-nodes:7379{{ end }}"
+- {name: REDFENCE_DATA_DIR, value: /data}
 - {name: REDFENCE_RAFT_LISTEN, value: ":7379"}
 {{- range list (list "LISTEN" "" $ports.redis) (list "SEATS" "SEATS_" $ports.seats) (list "SENTINEL_LISTEN" "SENTINEL_" $ports.sentinel) (list "HTTP_LISTEN" "HTTP_" $ports.http) }}
 - {name: REDFENCE_{{ index . 0 }}, value: "{{ include "redfence.addresses" (list "" (last .)) }}"}

@@ -1,6 +1,6 @@
 {{- include "redfence.normalize" . }}
 {{- $name := include "redfence.name" . }}
-{{- $labels := merge (dict) .Values.monitoring.labels (include "redfence.labels" . | fromYaml) }}
+{{- $labels := mergeOverwrite (include "redfence.labels" . | fromYaml) .Values.monitoring.labels }}
 {{- if .Values.monitoring.podMonitor }}
 ---
 apiVersion: monitoring.coreos.com/v1

@@ -25,7 +25,7 @@ spec:
     metadata:
       labels:
         {{- $own := print (include "redfence.selector" .) "\n" (include "redfence.labels" .) | fromYaml }}
-        {{- merge $own .Values.podLabels | toYaml | nindent 8 }}
+        {{- mergeOverwrite $own .Values.podLabels | toYaml | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
