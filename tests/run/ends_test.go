@@ -90,6 +90,16 @@ func TestNoJobOutlivesItsLock(t *testing.T) {
 				h.endAndCheck(e)
 			})
 		}
+		c.run(e.name+"/daemon included", func(t *testing.T, started func()) {
+			e := e
+			e.flags += " --include-daemons"
+			h := r.newScene(t).hold(e, "", `sh -c 'setsid -f writer a; exec writer b'`)
+			h.pid("a")
+			h.pid("b")
+			started()
+			h.awaitWrites(time.Second) // without the flag, run has recognized the daemon by then
+			h.endAndCheck(e)
+		})
 		if e.killsDaemon {
 			continue
 		}
@@ -140,14 +150,7 @@ func (h *holder) do(command string) {
 
 func (h *holder) disconnect() { h.relay.Close() }
 
-func (h *holder) killWatchdog() {
-	pids := h.processes()
-	i := slices.IndexFunc(pids, func(pid int) bool { return string(procFile(pid, "comm")) == "lock-watchdog\n" })
-	if i < 0 {
-		h.t.Fatal("no process is named lock-watchdog")
-	}
-	check(h.t, syscall.Kill(pids[i], syscall.SIGKILL))
-}
+func (h *holder) killWatchdog() { check(h.t, syscall.Kill(h.named("lock-watchdog"), syscall.SIGKILL)) }
 
 // askAndDisconnect makes run print a message while it holds the lock, and another when it has lost it.
 func (h *holder) askAndDisconnect() {

@@ -74,6 +74,17 @@ func (s *scene) processes() []int {
 	return pids
 }
 
+// named returns the ID of the scene's process with that name.
+func (s *scene) named(name string) int {
+	s.t.Helper()
+	pids := s.processes()
+	i := slices.IndexFunc(pids, func(pid int) bool { return string(procFile(pid, "comm")) == name+"\n" })
+	if i < 0 {
+		s.t.Fatal("no process is named " + name)
+	}
+	return pids[i]
+}
+
 // commands returns the command lines of the scene's processes.
 func (s *scene) commands() []string {
 	var commands []string

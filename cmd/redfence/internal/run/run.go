@@ -33,7 +33,7 @@ import (
 type options struct {
 	operator.Target
 	ttl, wait, atLeast, grace time.Duration
-	shared                    bool
+	shared, includeDaemons    bool
 	permits                   int
 	note                      string
 	conflict                  int
@@ -68,7 +68,9 @@ func New() *cobra.Command {
 The lock is renewed until the command and all processes that it started have exited. REDFENCE_TOKEN
 has the fencing token, and REDFENCE_LOCK the name of the lock. Signals are forwarded to the command.
 If the lock is lost, these processes get SIGTERM, and SIGKILL before another client can acquire the
-lock; the exit status is then 1.`,
+lock; the exit status is then 1.
+
+Daemons, which are orphans in their own session, are exempt unless --include-daemons is given.`,
 		Example: `  redfence run nightly-report -- ./report.sh
   redfence run migrate --wait 0s --addr redis://locks.internal -- ./migrate`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -92,6 +94,7 @@ lock; the exit status is then 1.`,
 	f.IntVar(&o.permits, "permits", 0, "take one of this number of permits of a semaphore; all clients must give the same number")
 	f.DurationVar(&o.atLeast, "at-least", 0, "keep the lock for at least this time after the start, even if the command exits earlier")
 	f.DurationVar(&o.grace, "grace", 0, "time between TERM and KILL when the lock is lost (default a sixth of the lease, at most 5s)")
+	f.BoolVar(&o.includeDaemons, "include-daemons", false, "wait for and signal every descendant of the command, daemons too (Linux only)")
 	f.StringVar(&o.note, "note", "", "note that LOCK.INFO shows")
 	f.StringVar(&o.askSignal, "on-ask", "", "signal for the command, such as TERM, when another client asks for the lock by LOCK.ASK")
 	f.IntVarP(&o.conflict, "conflict-exit-code", "E", exit.Failed, "exit status if another client holds the lock, also after --wait; with 0 there is no message either")
@@ -127,6 +130,11 @@ func (o *options) validate() error {
 	}
 	if len(o.note) > client.NoteMax {
 		return exit.Usagef("--note: %d bytes are more than %d", len(o.note), client.NoteMax)
+	}
+	if o.includeDaemons {
+		if err := supervisor.TrackDaemons(); err != nil {
+			return exit.Usagef("--include-daemons is not supported on this system: %v", err)
+		}
 	}
 	nodes, err := o.Nodes()
 	if err != nil {
@@ -166,7 +174,7 @@ func (o *options) run(cmd *cobra.Command, name string, argv []string) error {
 	}
 	keepUntil := time.Now().Add(o.atLeast)
 	go confirm(g)
-	job := supervisor.Job{Path: path, Argv: argv, Env: jobEnvironment(name, g), Grace: o.grace}
+	job := supervisor.Job{Path: path, Argv: argv, Env: jobEnvironment(name, g), Grace: o.grace, IncludeDaemons: o.includeDaemons}
 	result, err := supervisor.Run(job, g, signals, o.asked)
 	ended := jobError(result, err, context.Cause(g.Context()))
 	if result.Survivors {

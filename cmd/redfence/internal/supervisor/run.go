@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -15,7 +16,12 @@ type Job struct {
 	Path      string // as Find returns it
 	Argv, Env []string
 	Grace     time.Duration // between TERM and KILL when the lease runs out
+
+	IncludeDaemons bool // every descendant belongs to the job; requires [TrackDaemons]
 }
+
+// TrackDaemons prepares this process for [Job.IncludeDaemons]. It returns an error if a descendant could go unnoticed on this system.
+func TrackDaemons() error { return cmp.Or(adoptOrphans(), checkProcesses()) }
 
 // Lease is the time in which a job may run. *client.Grant implements it.
 type Lease interface {
@@ -41,7 +47,7 @@ type Result struct {
 //
 // Run reaps all children of this process, so a program must not start others meanwhile.
 func Run(job Job, lease Lease, signals <-chan os.Signal, requests <-chan syscall.Signal) (Result, error) {
-	adoptOrphans()
+	_ = adoptOrphans() // only IncludeDaemons requires it
 	reserveThreads()
 	unrelated := new(processes).children()(os.Getpid()) // such as the logger of `2> >(logger)`
 	dog, err := spawn(watchdogRole)

@@ -32,7 +32,9 @@ func executable() string {
 func setName(name string) { _ = os.WriteFile("/proc/self/comm", []byte(name), 0) }
 
 // adoptOrphans makes this process the parent of each descendant whose own parent exits.
-func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
+func adoptOrphans() error {
+	return os.NewSyscallError("prctl PR_SET_CHILD_SUBREAPER", unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0))
+}
 
 // commandAttr makes the kernel kill the command if the watchdog is killed together with the caller.
 func commandAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }

@@ -3,6 +3,7 @@
 package supervisor
 
 import (
+	"errors"
 	"os"
 	"syscall"
 	"time"
@@ -24,8 +25,8 @@ func executable() string { return ownPath() }
 // setName does nothing: ps shows the first argument.
 func setName(string) {}
 
-// adoptOrphans does nothing: orphans go to the system's first process.
-func adoptOrphans() {}
+// adoptOrphans returns an error: orphans go to the system's first process.
+func adoptOrphans() error { return errors.New("orphaned processes can be tracked only on Linux") }
 
 // commandAttr gives the command a process group of its own if there is no terminal, and so no job control. The group identifies
 // orphans that no poll has seen with their parent.

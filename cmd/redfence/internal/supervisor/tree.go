@@ -22,6 +22,8 @@ type tree struct {
 	session   int   // in which the command was started
 	unrelated []int // children that this process had before the job
 
+	includeDaemons bool // no descendant counts as a daemon
+
 	kept        map[int]bool          // sessions that belong to the job even if only orphans are left in them
 	provisional map[int]time.Duration // sessions of new daemons, with the time of their detection
 	daemons     map[int]bool          // sessions
@@ -85,6 +87,9 @@ func (t *tree) empty() bool { return t.command == 0 && len(t.provisional) == 0 &
 
 // detectDaemons records new daemons, and confirms those that were detected at least age ago.
 func (t *tree) detectDaemons(age time.Duration) {
+	if t.includeDaemons {
+		return
+	}
 	inUse := map[int]bool{}
 	for _, pid := range t.children() {
 		inUse[sessionOf(pid)] = true

@@ -68,7 +68,7 @@ func serveWatchdog(caller *link) {
 			discard(s) // the command may stop the group before this process has left it
 		}
 	}
-	adoptOrphans()
+	_ = adoptOrphans() // see TrackDaemons
 	reserveThreads()
 	orders := receive[order](caller)
 	first, open := <-orders
@@ -76,6 +76,7 @@ func serveWatchdog(caller *link) {
 		return
 	}
 	w := newWatchdog(nil)
+	w.job.includeDaemons = first.Job.IncludeDaemons
 	if w.deadlines = *first.Deadlines; now() >= w.deadlines.Term {
 		caller.send(report{Done: true, Result: Result{Lost: true}})
 		return

@@ -1,0 +1,67 @@
+//go:build linux
+
+package run
+
+import (
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/redfence/redfence/internal/testenv"
+)
+
+// TestIncludedDaemonKeepsTheLock checks that the lock is held from the command's exit until that of the daemon that it left.
+func TestIncludedDaemonKeepsTheLock(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	c := newCases(t, 4)
+	defer c.wait()
+	const run = `exec redfence run $LOCK --include-daemons -- `
+	expect := func(sh *shell, end func(*shell), status string) {
+		sh.until("run waits or releases", func() bool { return strings.Contains(sh.read("stderr"), "the lock is held until") || !sh.held() })
+		if !sh.held() {
+			sh.t.Fatal("the lock was released while the daemon runs")
+		}
+		end(sh)
+		sh.wantStatus(status)
+		sh.onlyRemain()
+		if sh.held() {
+			sh.t.Error("the lock was not released")
+		}
+	}
+	exit := func(sh *shell) { sh.finish("daemon") }
+	for name, end := range map[string]func(*shell){
+		"exit":   exit,
+		"TERM":   func(sh *shell) { sh.signal(syscall.SIGTERM) },
+		"hangup": func(sh *shell) { sh.signalGroup(syscall.SIGHUP) },
+		"Ctrl-C": func(sh *shell) { sh.signalGroup(syscall.SIGINT) },
+	} {
+		c.run(name, func(t *testing.T, _ func()) {
+			sh := r.newScene(t).newShell(run + `sh -c 'setsid -f probe daemon; exit 3'`).start()
+			sh.pid("daemon")
+			expect(sh, end, "exit 3")
+		})
+	}
+	c.run("timeout around su", func(t *testing.T, _ func()) {
+		needRoot(t)
+		testenv.Program(t, "su")
+		sh := r.newScene(t).newShell(run + `timeout 1h su -s /bin/sh nobody -c "$BIN/probe daemon; :"`).start()
+		sh.pid("daemon")
+		check(t, syscall.Kill(sh.named("timeout"), syscall.SIGALRM)) // its time is over
+		expect(sh, exit, "exit 124")
+	})
+}
+
+// TestIncludeDaemonsNeedsProc runs in a PID namespace without its own /proc, where descendants can't be listed.
+func TestIncludeDaemonsNeedsProc(t *testing.T) {
+	t.Parallel()
+	if exec.Command("unshare", "--pid", "--fork", "true").Run() != nil {
+		testenv.Missing(t, "root and unshare, to create a PID namespace")
+	}
+	s := newRig(t).newScene(t)
+	s.newShell(`unshare --pid --fork redfence run $LOCK --include-daemons --at-least 10m -- echo started`).start().wantStatus("exit 2")
+	if !strings.Contains(s.read("stderr"), "/proc is not mounted") || s.read("seen") != "" || s.held() {
+		t.Error("want a message about /proc, no job and no lock")
+	}
+}
