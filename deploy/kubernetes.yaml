@@ -16,13 +16,13 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports:
-        - port: redis
-        - port: seat-1
-        - port: seat-2
-        - port: seat-3
-        - port: sentinel
-        - port: http
-    - ports: [{port: raft}]
+        - {port: redis, protocol: TCP}
+        - {port: seat-1, protocol: TCP}
+        - {port: seat-2, protocol: TCP}
+        - {port: seat-3, protocol: TCP}
+        - {port: sentinel, protocol: TCP}
+        - {port: http, protocol: TCP}
+    - ports: [{port: raft, protocol: TCP}]
       from:
         - podSelector:
             matchLabels: {app: "redfence"}
@@ -129,9 +129,9 @@ spec:
             capabilities: {drop: [ALL]}
           env:
             - name: REDFENCE_NODE_ID
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
             - name: NAMESPACE
-              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+              valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.namespace}}
             - {name: POD_HOST, value: "$(REDFENCE_NODE_ID).redfence-nodes.$(NAMESPACE).svc"}
             - name: REDFENCE_CLUSTER
               value: "redfence-0=redfence-0.redfence-nodes:7379,redfence-1=redfence-1.redfence-nodes:7379,redfence-2=redfence-2.redfence-nodes:7379"
@@ -178,11 +178,16 @@ spec:
               cpu: "1"
           volumeMounts:
             - {name: data, mountPath: /data}
+  # Immutable. It has the defaults that the API server adds, which Argo CD would show as a diff.
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
+        volumeMode: Filesystem
         resources:
           requests:
             storage: "10Gi"
+      status: {phase: Pending}

@@ -74,10 +74,10 @@ func TestGeneratedFiles(t *testing.T) {
 	alerts, err := os.ReadFile("../../deploy/alerts.yaml")
 	check(t, err)
 	generated(chart+"/alerts.yaml", "# Generated from deploy/alerts.yaml by make generate.\n"+string(alerts))
-	// Existing volumes may be in fewer than three zones.
+	// Existing volumes may be in fewer than three zones. The file has no namespace, so that kubectl chooses it.
 	out, err := render(t, "--set", "spread=hosts")
 	check(t, err, out)
-	generated("../../deploy/kubernetes.yaml", manifestHead+regexp.MustCompile(`(?m)^(# Source: .*)?\n`).ReplaceAllString(out, ""))
+	generated("../../deploy/kubernetes.yaml", manifestHead+regexp.MustCompile(`(?m)^(# Source: .*|  namespace: .*)?\n`).ReplaceAllString(out, ""))
 }
 
 func TestHarmfulValuesAreRefused(t *testing.T) {

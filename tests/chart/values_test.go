@@ -195,3 +195,10 @@ func TestSubchart(t *testing.T) {
 		t.Errorf("two clusters with one name: %v\n%.400s", err, out)
 	}
 }
+
+func TestEachObjectHasTheNamespace(t *testing.T) {
+	t.Parallel()
+	if got := objects(t, chart, "", "--set", allObjects, "-n", "2026"); strings.Count(got, `"namespace":"2026"`) != strings.Count(got, "\n") {
+		t.Error(got)
+	}
+}

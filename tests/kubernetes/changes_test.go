@@ -104,16 +104,19 @@ func TestExamplesAreValid(t *testing.T) {
 			kubectl create -f "$OPERATOR/example/prometheus-operator-crd/monitoring.coreos.com_$kind.yaml"
 		done
 		kubectl wait --for=condition=established crd --all`)
-	const validate = "helm template redfence deploy/helm -n $NS %s | kubectl apply --dry-run=server --validate=strict -f -"
 	all := ""
 	for _, file := range must(filepath.Glob(u.home + "/deploy/helm/examples/*.yaml")) {
 		flags := " -f " + file
 		if all += flags; filepath.Base(file) == "mtls.yaml" {
 			flags = "-f deploy/helm/examples/secure.yaml" + flags
 		}
-		u.sh(fmt.Sprintf(validate, flags))
+		u.storedAsRendered(flags)
 	}
-	u.sh(fmt.Sprintf(validate, all+` -f deploy/helm/examples/mtls.yaml --set-json '{"image": {"pullSecrets": ["a"]}, "storage": {"className": "a"},
-		"podAnnotations": {"a": "b: {{c}}\n"}, "podLabels": {"app": "1"}, "nodeSelector": {"a": "true"}, "tolerations": [{"operator": "Exists"}],
-		"priorityClassName": "a", "networkPolicy": false, "fullnameOverride": "no"}'`))
+	u.storedAsRendered(all + ` -f deploy/helm/examples/mtls.yaml --set-json '{"image": {"pullSecrets": ["a"]}, "storage": {"className": "a"},
+		"podAnnotations": {"a": "b: {{c}}\n"}, "podLabels": {"a": 1}, "nodeSelector": {"a": "true"}, "tolerations": [{"operator": "Exists"}],
+		"priorityClassName": "a", "networkPolicy": false, "fullnameOverride": "no"}'`)
+	u.storedAsRendered(`--set-json '{"resources": {"limits": {"cpu": 0.5, "memory": "1.5Gi", "ephemeral-storage": "0.5Gi"}, "requests": {"memory": 1e9}},
+		"storage": {"size": "2048Mi"}, "settings": {"sentinel-name": ""}, "openShift": true, "commonLabels": {"a": true}, "nodeSelector": null,
+		"service": {"annotations": {"a": 1}}, "serviceAccount": {"name": "a"}, "image": {"tag": 1, "pullPolicy": "Always"}, "affinity": {"nodeAffinity":
+		{"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "a", "operator": "Exists"}]}]}}}}'`)
 }

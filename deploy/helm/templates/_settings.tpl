@@ -3,9 +3,9 @@
 {{- $name := include "redfence.name" . }}
 {{- $ports := include "redfence.ports" . | fromYaml -}}
 - name: REDFENCE_NODE_ID
-  valueFrom: {fieldRef: {fieldPath: metadata.name}}
+  valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}
 - name: NAMESPACE
-  valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+  valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.namespace}}
 - {name: POD_HOST, value: "$(REDFENCE_NODE_ID).{{ $name }}-nodes.$(NAMESPACE).svc"}
 - name: REDFENCE_CLUSTER
   value: "{{ range until (int .Values.nodes) }}{{ if . }},{{ end }}{{ $name }}-{{ . }}={{ $name }}-{{ . }}.{{ $name }}-nodes:7379{{ end }}"
@@ -23,7 +23,7 @@
 {{- range $setting, $value := .Values.settings }}
 {{- /* Kubernetes would expand $(NAME). */}}
 {{- $text := include "redfence.string" (list (print "settings." $setting) $value) | replace "$" "$$" }}
-- {name: REDFENCE_{{ $setting | upper | replace "-" "_" }}, value: {{ quote $text }}}
+- {name: REDFENCE_{{ $setting | upper | replace "-" "_" }}{{ with $text }}, value: {{ quote . }}{{ end }}}
 {{- end }}
 {{- end }}
 

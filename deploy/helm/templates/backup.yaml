@@ -8,6 +8,7 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ $name }}-backup
+  namespace: {{ quote .Release.Namespace }}
   labels: {{- include "redfence.labels" . | nindent 4 }}
 spec:
   schedule: {{ quote $backup.schedule }}

@@ -6,6 +6,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ quote $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels: {{- include "redfence.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
@@ -18,6 +19,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ quote $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels: {{- include "redfence.labels" . | nindent 4 }}
 spec:
   podSelector:
@@ -26,9 +28,9 @@ spec:
   ingress:
     - ports:
         {{- range concat $ports.redis $ports.seats $ports.sentinel $ports.http }}
-        - port: {{ .name }}
+        - {port: {{ .name }}, protocol: TCP}
         {{- end }}
-    - ports: [{port: raft}]
+    - ports: [{port: raft, protocol: TCP}]
       from:
         - podSelector:
             matchLabels: { {{- include "redfence.selector" . -}} }

@@ -7,6 +7,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ quote $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels:
     {{- include "redfence.selector" . | nindent 4 }}
     {{- include "redfence.labels" . | nindent 4 }}
@@ -25,6 +26,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-nodes
+  namespace: {{ quote .Release.Namespace }}
   labels:
     {{- include "redfence.selector" . | nindent 4 }}
     {{- include "redfence.labels" . | nindent 4 }}

@@ -9,6 +9,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ quote $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels:
     {{- include "redfence.selector" . | nindent 4 }}
     {{- include "redfence.labels" . | nindent 4 }}
@@ -89,14 +90,19 @@ spec:
         {{- include "redfence.secretVolume" (prepend $secret $volume) | nindent 8 }}
         {{- end }}
       {{- end }}
+  # Immutable. It has the defaults that the API server adds, which Argo CD would show as a diff.
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
+        volumeMode: Filesystem
         {{- with .Values.storage.className }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
           requests:
             storage: {{ include "redfence.quantity" .Values.storage.size | quote }}
+      status: {phase: Pending}
