@@ -28,7 +28,8 @@ data in ./redfence-data.
 
 Every flag except --config and --print-config is also an environment variable (--node-id is
 REDFENCE_NODE_ID) and a key of the YAML file of --config. Flags override variables, which override
-the file. Sizes take a unit, as in 64mb, 512Mi or 1GiB.
+the file. Packages and images set defaults, as in REDFENCE_DEFAULT_DATA_DIR, which the file
+overrides. Sizes take a unit, as in 64mb, 512Mi or 1GiB.
 
 SIGHUP reloads the certificates and reopens the audit log, or stops the node if its terminal was
 closed. A second SIGTERM or SIGINT skips the graceful shutdown.
@@ -56,11 +57,13 @@ SIGABRT.`,
 	printOnly := cmd.Flags().Bool(settings.PrintConfigFlag, false, "print the effective settings as YAML, and exit")
 	settings.UseVariables(cmd, settings.PasswordVariable, settings.ClusterSecretVariable)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		dirByFlag := cmd.Flags().Changed("data-dir") // Load marks the other sources as changed, too
 		if err := settings.Load(cmd.Flags(), *file, os.LookupEnv); err != nil {
 			return err
 		}
 		defer openLog(c, cmd.ErrOrStderr()).Close()
 		logWarnings(c.Log, settings.Warnings(cmd)) // first, since they may be the cause of an error below
+		settings.LogOverrides(c.Log, cmd.Flags(), *file)
 		if err := c.Validate(); err != nil {
 			return err
 		}
@@ -76,7 +79,12 @@ SIGABRT.`,
 		if err != nil {
 			return err
 		}
-		return run(cmd.Context(), cmd, c)
+		if packaged := os.Getenv(settings.DefaultVariableOf("data-dir")); packaged != "" && !dirByFlag {
+			if err := checkDataDir(c.DataDir, packaged); err != nil {
+				return exit.Usagef("%w", err)
+			}
+		}
+		return explainReadOnly(run(cmd.Context(), cmd, c))
 	}
 	return cmd
 }

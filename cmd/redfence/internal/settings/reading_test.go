@@ -229,10 +229,6 @@ func TestYAMLIsReadAsMeant(t *testing.T) {
 			t.Errorf("%q: got %q, want %q", line, meaningIn(fs, name, err), want)
 		}
 	}
-	fs, err := settleFile(t, "password-file: /a", func(name string) (string, bool) { return "", name == "REDFENCE_PASSWORD_FILE" })
-	if got := meaningIn(fs, "password-file", err); got != warned {
-		t.Errorf("an empty variable over the file: got %q", got)
-	}
 }
 
 // TestListGivenTwice: the second flag replaces the first, and people expect it to add.

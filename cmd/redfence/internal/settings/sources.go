@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
+	"log/slog"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -25,32 +24,62 @@ const (
 // layer is one source of settings, by flag name.
 type layer map[string]string
 
-// Load sets the flags that are not on the command line from the environment, else from the file, which may be "".
+// Load sets the flags that are not on the command line from their variables, else from the file, which may be "", else from the
+// defaults of the package or image. It records the conflicts with the file for LogOverrides.
 func Load(fs *pflag.FlagSet, file string, lookup func(string) (string, bool)) error {
 	fromFile, err := fileLayer(fs, file)
 	if err != nil {
 		return err
 	}
-	fromEnv, merged := envLayer(fs, lookup), maps.Clone(fromFile)
-	maps.Copy(merged, fromEnv)
-	for _, name := range slices.Sorted(maps.Keys(merged)) {
-		flag, value := fs.Lookup(name), merged[name]
-		if flag.Changed {
-			continue
+	fs.VisitAll(func(f *pflag.Flag) {
+		if err != nil || !isSetting(f) {
+			return
 		}
-		if err := fs.Set(name, value); err != nil {
-			source := VariableOf(name)
-			if _, ok := fromEnv[name]; !ok {
-				source = file + ": " + name
+		value, inFile := fromFile[f.Name]
+		fromEnv, inEnv := lookup(VariableOf(f.Name))
+		packaged, hasDefault := lookup(DefaultVariableOf(f.Name))
+		source := file + ": " + f.Name
+		switch {
+		case f.Changed:
+			source = "--" + f.Name
+		case inEnv:
+			source, value = VariableOf(f.Name), fromEnv
+		case !inFile && !hasDefault:
+			return
+		case !inFile:
+			source, value = DefaultVariableOf(f.Name), packaged
+		case hasDefault && value != packaged:
+			_ = fs.SetAnnotation(f.Name, replacedDefault, []string{DefaultVariableOf(f.Name)}) // it fails only for an unknown flag
+		}
+		if inFile && (f.Changed || inEnv) {
+			_ = fs.SetAnnotation(f.Name, overriddenBy, []string{source})
+		}
+		if !f.Changed {
+			if err = fs.Set(f.Name, value); err != nil {
+				err = exit.Usagef("%s: %v", source, err)
 			}
-			return exit.Usagef("%s: %v", source, err)
 		}
-		inFile, overrides := fromFile[name]
-		if v, ok := flag.Value.(*readValue); ok && bare(value) == "" && overrides && inFile != value {
-			v.warnings = append(v.warnings, fmt.Sprintf("%s is set but empty, and overrides the value in %s: unset it", VariableOf(name), file))
+	})
+	return err
+}
+
+// Annotations of a flag that is in the file and in another source. Each has the name of that source.
+const (
+	overriddenBy    = "overridden-by"
+	replacedDefault = "replaced-default"
+)
+
+// LogOverrides logs each setting of the file that has no effect, or that replaces a default of the package. It logs no value: one may
+// be a secret that was written in the place of its file's name.
+func LogOverrides(log *slog.Logger, fs *pflag.FlagSet, file string) {
+	fs.VisitAll(func(f *pflag.Flag) {
+		for _, source := range f.Annotations[overriddenBy] {
+			log.Warn("setting in the file is overridden", "file", file, "setting", f.Name, "by", source)
 		}
-	}
-	return nil
+		for _, source := range f.Annotations[replacedDefault] {
+			log.Info("setting in the file replaces the package's default", "file", file, "setting", f.Name, "default", source)
+		}
+	})
 }
 
 // isSetting reports whether a flag may also be in the file and the environment.
@@ -63,15 +92,8 @@ func VariableOf(flag string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-func envLayer(fs *pflag.FlagSet, lookup func(string) (string, bool)) layer {
-	l := layer{}
-	fs.VisitAll(func(f *pflag.Flag) {
-		if value, ok := lookup(VariableOf(f.Name)); ok && isSetting(f) {
-			l[f.Name] = value
-		}
-	})
-	return l
-}
+// DefaultVariableOf returns the name of the variable by which a package or an image changes the default of a flag of serve.
+func DefaultVariableOf(flag string) string { return VariableOf("default-" + flag) }
 
 // fileLayer reads a YAML file of settings. An unknown key is an error, so that a misspelt setting is
 // not ignored.

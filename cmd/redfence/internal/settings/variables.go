@@ -34,6 +34,9 @@ func UseVariables(cmd *cobra.Command, names ...string) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if isSetting(f) {
 			names = append(names, VariableOf(f.Name))
+			if isServe(cmd) {
+				names = append(names, DefaultVariableOf(f.Name))
+			}
 		}
 	})
 	cmd.Annotations = map[string]string{variablePrefix: strings.Join(names, " ")}
