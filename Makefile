@@ -48,7 +48,7 @@ ENGINE ?= docker
 ARCH   ?= $(shell $(GO) env GOARCH)
 .PHONY: image
 image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64
-	rm -rf tmp/image && mkdir -p tmp/image/data
+	rm -rf tmp/image && mkdir -p tmp/image/data && touch tmp/image/redfence.yaml
 	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
 	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
 		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image

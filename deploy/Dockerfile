@@ -12,10 +12,13 @@ LABEL org.opencontainers.image.title="Redfence" \
       org.opencontainers.image.revision="$REVISION"
 COPY redfence /redfence
 COPY --chown=65532:65532 data /data
+# Empty: deploy/compose.yaml reads it.
+COPY --chown=65532:65532 redfence.yaml /redfence.yaml
 USER 65532:65532
 # Clients reach the container through its own address, and must have the password in REDFENCE_PASSWORD. Other nodes reach it when
 # REDFENCE_CLUSTER names them and REDFENCE_RAFT_LISTEN is :7379, and must have the secret in REDFENCE_CLUSTER_SECRET.
-ENV REDFENCE_DATA_DIR=/data REDFENCE_LISTEN=:6379 REDFENCE_SEATS=:6381,:6382,:6383 REDFENCE_HTTP_LISTEN=:8379
+# These are defaults: a settings file overrides them, and so do REDFENCE_LISTEN and the like.
+ENV REDFENCE_DEFAULT_DATA_DIR=/data REDFENCE_DEFAULT_LISTEN=:6379 REDFENCE_DEFAULT_SEATS=:6381,:6382,:6383 REDFENCE_DEFAULT_HTTP_LISTEN=:8379
 EXPOSE 6379 6381 6382 6383 7379 8379
 VOLUME /data
 # True also without a majority, which no restart repairs.

@@ -16,6 +16,9 @@ name: redfence
 
 x-node: &node
   image: ${REDFENCE_IMAGE:-redfence}
+  # Mount a settings file there to override the defaults below. An image that is too old for them lacks the file and fails, where it
+  # would otherwise start three separate clusters.
+  command: [serve, --config, /redfence.yaml]
   restart: unless-stopped
   stop_grace_period: 10s
   # Healthy is a node that can serve; compose restarts none that isn't.
@@ -26,10 +29,10 @@ x-node: &node
     start_period: 30s
 
 x-settings: &settings
-  REDFENCE_CLUSTER: n1=n1:7379,n2=n2:7379,n3=n3:7379
-  REDFENCE_RAFT_LISTEN: ":7379"
-  REDFENCE_SENTINEL_LISTEN: ":26379"
-  REDFENCE_SEATS_ADVERTISE: 127.0.0.1:6381,127.0.0.1:6382,127.0.0.1:6383 # each seat is published at one node
+  REDFENCE_DEFAULT_CLUSTER: n1=n1:7379,n2=n2:7379,n3=n3:7379
+  REDFENCE_DEFAULT_RAFT_LISTEN: ":7379"
+  REDFENCE_DEFAULT_SENTINEL_LISTEN: ":26379"
+  REDFENCE_DEFAULT_SEATS_ADVERTISE: 127.0.0.1:6381,127.0.0.1:6382,127.0.0.1:6383 # each seat is published at one node
   REDFENCE_PASSWORD: ${REDFENCE_PASSWORD:?set the password of clients}
   REDFENCE_CLUSTER_SECRET: ${REDFENCE_CLUSTER_SECRET:?set the secret of the nodes, the same at each start}
 
@@ -38,30 +41,30 @@ services:
     <<: *node
     environment:
       <<: *settings
-      REDFENCE_NODE_ID: n1
-      REDFENCE_ADVERTISE: 127.0.0.1:6379
-      REDFENCE_SENTINEL_ADVERTISE: 127.0.0.1:26379
-      REDFENCE_HTTP_ADVERTISE: 127.0.0.1:8379
+      REDFENCE_DEFAULT_NODE_ID: n1
+      REDFENCE_DEFAULT_ADVERTISE: 127.0.0.1:6379
+      REDFENCE_DEFAULT_SENTINEL_ADVERTISE: 127.0.0.1:26379
+      REDFENCE_DEFAULT_HTTP_ADVERTISE: 127.0.0.1:8379
     volumes: ["n1:/data"]
     ports: ["127.0.0.1:6379:6379", "127.0.0.1:6381:6381", "127.0.0.1:8379:8379", "127.0.0.1:26379:26379"]
   n2:
     <<: *node
     environment:
       <<: *settings
-      REDFENCE_NODE_ID: n2
-      REDFENCE_ADVERTISE: 127.0.0.1:6479
-      REDFENCE_SENTINEL_ADVERTISE: 127.0.0.1:26479
-      REDFENCE_HTTP_ADVERTISE: 127.0.0.1:8479
+      REDFENCE_DEFAULT_NODE_ID: n2
+      REDFENCE_DEFAULT_ADVERTISE: 127.0.0.1:6479
+      REDFENCE_DEFAULT_SENTINEL_ADVERTISE: 127.0.0.1:26479
+      REDFENCE_DEFAULT_HTTP_ADVERTISE: 127.0.0.1:8479
     volumes: ["n2:/data"]
     ports: ["127.0.0.1:6479:6379", "127.0.0.1:6382:6382", "127.0.0.1:8479:8379", "127.0.0.1:26479:26379"]
   n3:
     <<: *node
     environment:
       <<: *settings
-      REDFENCE_NODE_ID: n3
-      REDFENCE_ADVERTISE: 127.0.0.1:6579
-      REDFENCE_SENTINEL_ADVERTISE: 127.0.0.1:26579
-      REDFENCE_HTTP_ADVERTISE: 127.0.0.1:8579
+      REDFENCE_DEFAULT_NODE_ID: n3
+      REDFENCE_DEFAULT_ADVERTISE: 127.0.0.1:6579
+      REDFENCE_DEFAULT_SENTINEL_ADVERTISE: 127.0.0.1:26579
+      REDFENCE_DEFAULT_HTTP_ADVERTISE: 127.0.0.1:8579
     volumes: ["n3:/data"]
     ports: ["127.0.0.1:6579:6379", "127.0.0.1:6383:6383", "127.0.0.1:8579:8379", "127.0.0.1:26579:26379"]
 

@@ -116,6 +116,9 @@ func TestConfigPage(t *testing.T) {
 
 Each setting is a flag, an environment variable, and a key of the YAML file of ` + "`--config`" + `. A flag overrides the environment,
 which overrides the file. An unknown key in the file is an error. ` + "`--print-config`" + ` prints the effective settings as YAML and exits.
+The node logs a warning for each setting of the file that a flag or variable overrides.
+
+The systemd unit, the image and the Compose file only [change defaults](install.md#package-defaults), so the file overrides them.
 
 Sizes are bytes or have a unit, as in 64mb, 512Mi or 1GiB. Durations have a unit: ms, s, m, h. Separate several addresses with commas, or
 use a list in the file; ` + "`none`" + ` means no address or no file.

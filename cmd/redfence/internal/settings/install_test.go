@@ -42,6 +42,19 @@ func TestSettingsOfThePackage(t *testing.T) {
 	}
 }
 
+// TestUnitHidesNoSetting checks that the systemd unit has no flag or variable that overrides the file, and keeps its data directory.
+func TestUnitHidesNoSetting(t *testing.T) {
+	text, err := os.ReadFile("../../../../deploy/redfence.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	unit := regexp.MustCompile(`(?m)^#.*`).ReplaceAllString(string(text), "")
+	got := regexp.MustCompile(`(--|REDFENCE_)\S+`).FindAllString(unit, -1)
+	if want := []string{"--config", "REDFENCE_DEFAULT_DATA_DIR=/var/lib/redfence"}; !slices.Equal(got, want) {
+		t.Errorf("the unit sets %v, want %v", got, want)
+	}
+}
+
 // TestSettingsOfCompose checks that each node of deploy/compose.yaml is one of the cluster, and has a port of its own for clients.
 func TestSettingsOfCompose(t *testing.T) {
 	text, err := os.ReadFile("../../../../deploy/compose.yaml")
@@ -66,6 +79,11 @@ func TestSettingsOfCompose(t *testing.T) {
 		c, _, err := parse(t, nil, env, "")
 		if err != nil || c.NodeID != name || len(c.Cluster) != len(file.Services) || advertised(c).Raft != name+":7379" {
 			t.Errorf("%s: %v, %s of %v", name, err, c.NodeID, c.Cluster)
+		}
+		for key := range env {
+			if !strings.HasPrefix(key, "REDFENCE_DEFAULT_") && key != PasswordVariable && key != ClusterSecretVariable {
+				t.Errorf("%s: %s would hide a setting of the file", name, key)
+			}
 		}
 		for _, key := range []string{PasswordVariable, ClusterSecretVariable} {
 			if env[key] == "" {
