@@ -33,6 +33,13 @@ groups:
         annotations:
           summary: "{{ $value }} of the cluster's members can't serve; one more may cost the majority."
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencenodegone
+      # A difference may expire with its key before the next scrape, so the counter matters, too.
+      - alert: RedfenceReplicasDiverged
+        expr: count by (cluster) (redfence_members_diverged > 0 or increase(redfence_hash_mismatches_total[10m]) > 0)
+        labels: {severity: critical}
+        annotations:
+          summary: The replicas have different states; a lock may have two holders.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencereplicasdiverged
       - alert: RedfenceLeaderChanges
         expr: sum by (cluster) (increase(redfence_terms_led_total[15m])) > 4
         labels: {severity: warning}

@@ -34,7 +34,7 @@ func (n *nemesis) rollBack() (witness *process.Node) {
 	lagging.Kill()
 	image := t.TempDir()
 	process.Until(t, "the image and the grant are of one term", func() bool { // the simulation has the other cases
-		term := victim.Info("raft_term")
+		term := victim.Info("term")
 		victim.Stop()
 		err := os.RemoveAll(image)
 		if err == nil {
@@ -45,7 +45,7 @@ func (n *nemesis) rollBack() (witness *process.Node) {
 			witness.Redis().Do(t.Context(), "REDFENCE", "VERIFY").Err() != nil { // returns once the grant is applied there
 			return false
 		}
-		return term != "" && witness.Info("raft_term") == term
+		return term != "" && witness.Info("term") == term
 	})
 	witness.Stop()
 	victim.Kill()
