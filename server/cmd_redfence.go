@@ -34,6 +34,9 @@ func redfenceStatus(c *session, _ []string) reply.Value {
 	if notReady != nil {
 		add("not_ready", reply.String(notReady.Error()))
 	}
+	if st.Diverged != "" {
+		add("diverged", reply.String(st.Diverged))
+	}
 	add("loading", reply.Truth(c.server.backend.Loading()))
 	add("uptime_ms", reply.Integer(st.Uptime.Milliseconds()))
 	add("last_index", reply.Integer(int64(st.LastIndex)))

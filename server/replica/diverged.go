@@ -69,6 +69,7 @@ func (n *Node) divergedError() error {
 		return nil
 	}
 	return fmt.Errorf("this node has diverged from the cluster: %s. Its data may have the only copy of a grant. If the other nodes have a "+
-		"leader, stop this node, move %s aside, and start it with an empty directory and --cluster or --join. See docs/recovery.md#diverged-replicas",
+		"leader, stop this node, move %s aside, and start it with an empty directory and --cluster or --join. If a majority has halted, "+
+		"use redfence recover instead. See docs/recovery.md#diverged-replicas",
 		why, n.disk.Path(""))
 }

@@ -13,7 +13,7 @@ import (
 
 func proposedEntries(n *Node) uint64 { return n.counters.EntriesProposed.Load() }
 
-func TestIdleClusterWritesNothing(t *testing.T) {
+func TestIdleClusterWritesOnlyHashChecks(t *testing.T) {
 	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
 		do(t, nodes[0], "set", "for", "ever")
 		<-time.After(5 * time.Second)
@@ -25,8 +25,8 @@ func TestIdleClusterWritesNothing(t *testing.T) {
 		}
 		before := sum()
 		<-time.After(10 * time.Minute)
-		if wrote := sum() - before; wrote != 0 {
-			t.Fatalf("%d entries in ten idle minutes", wrote)
+		if wrote := sum() - before; wrote < 18 || wrote > 20 {
+			t.Fatalf("%d entries in ten idle minutes, want two a minute", wrote)
 		}
 	})
 }

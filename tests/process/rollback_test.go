@@ -67,6 +67,7 @@ func replaceDiverged(t *testing.T, c *process.Cluster, bad *process.Node) {
 	bad.Kill()
 	bad.Start()
 	awaitOutput(t, bad, true, "is halted: this node has diverged", "status")
+	awaitOutput(t, bad, true, "has not loaded its data", "cluster", "status")
 	bad.Kill()
 
 	reader := process.New(t, 1).Nodes[0]

@@ -62,6 +62,9 @@ func withRemedies(st *Status, o *operator.Target) any {
 }
 
 func writeCluster(w io.Writer, st *Status, o *operator.Target) error {
+	if st.hasStartedDiverged() {
+		return writeUnloaded(w, st)
+	}
 	all, up, quorum := st.Votes()
 	if all == 0 {
 		fmt.Fprintf(w, "no cluster yet\n")

@@ -69,6 +69,9 @@ func isUnreachable(ctx context.Context, t operator.Target, m *Member) bool {
 }
 
 func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error {
+	if st.hasStartedDiverged() {
+		return writeUnloaded(w, st)
+	}
 	t := terminal.Table{Columns: []terminal.Column{
 		{Title: "NODE", Min: 8}, {Title: "ROLE"}, {Title: "LAG"}, {Title: "HEARD", Drop: 4}, {Title: "CLIENTS"},
 		{Title: "SEATS", Drop: 1}, {Title: "RAFT", Drop: 3}, {Title: "HTTP", Drop: 5}, {Title: "VERSION", Drop: 2},
@@ -110,6 +113,17 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 	_, _ = fmt.Fprintln(w)
 	columns, _ := terminal.Size(w)
 	return t.Write(w, columns)
+}
+
+// hasStartedDiverged reports whether the node was halted from its start. It has loaded nothing, so its counts would suggest an empty disk.
+func (st *Status) hasStartedDiverged() bool {
+	return st.fields["diverged"] == replica.HashHalted && len(st.Members) == 0
+}
+
+func writeUnloaded(w io.Writer, st *Status) error {
+	_, err := fmt.Fprintf(w, "%s is halted: %s\nIt has not loaded its data. Ask another node for the status of the cluster.\n",
+		terminal.Safe(st.Node), terminal.Safe(st.NotReady))
+	return err
 }
 
 func readiness(st *Status) string {
