@@ -15,7 +15,7 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
-// verifyTimeout bounds a hash check, which takes about a second for each million locks.
+// verifyTimeout bounds a hash check, which takes a few seconds for each million locks.
 const verifyTimeout = 5 * time.Minute
 
 // seeDiverged names the procedure for a member that has diverged.
