@@ -3,6 +3,7 @@ package transport
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 
 	"github.com/hashicorp/raft"
 )
@@ -12,6 +13,10 @@ import (
 // the applied entries before raft sees it.
 //
 // A snapshot from beyond the applied entries can't be compared. It replaces the whole state, so the replicas stay equal.
+
+// checksumPrefix is part of the protocol. It begins the deprecated field Leader of a message, which raft ignores, if that has the checksum
+// of the entry before the message. No node id has a space.
+const checksumPrefix = "after "
 
 // position identifies an entry.
 type position struct{ index, term uint64 }
@@ -39,8 +44,14 @@ func (t *Transport) checkApplied(command any) error {
 		return fmt.Errorf("term %d has two leaders, %s and %s, whose entries can't be told apart. "+
 			"A node has voted twice, probably because its disk was rolled back", term, first, leader)
 	}
+	if call, ok := command.(*raft.AppendEntriesRequest); ok && term >= t.Raft.Term() {
+		if index := t.firstTwin(call); index > 0 {
+			return fmt.Errorf("the log of the leader %s conflicts at entry %d with this node's entry of the same term. "+
+				"A node has voted twice, probably because its disk was rolled back", leader, index)
+		}
+	}
 	at := position{theirs.Index, theirs.Term}
-	if at.term == 0 || at.index > applied || term < t.Raft.Term() || at == t.compared && theirs.Data == nil {
+	if at.term == 0 || at.index > applied || term < t.Raft.Term() || at == t.compared {
 		return nil
 	}
 	if t.conflicts(theirs) {
@@ -49,6 +60,45 @@ func (t *Transport) checkApplied(command any) error {
 	}
 	t.compared = at
 	return nil
+}
+
+// firstTwin returns the first index at which a message and this log have different entries of the same term, or 0. A voter that has
+// forgotten its vote can give a term two leaders. Raft would keep this node's entry, applied or not, and append the leader's behind it.
+func (t *Transport) firstTwin(call *raft.AppendEntriesRequest) uint64 {
+	if bytes.HasPrefix(call.Leader, []byte(checksumPrefix)) {
+		if own := t.dataAt(call.PrevLogEntry, call.PrevLogTerm); len(own) > 0 && !bytes.Equal(checksum(own), call.Leader) {
+			return call.PrevLogEntry
+		}
+	}
+	for _, e := range call.Entries {
+		if own := t.dataAt(e.Index, e.Term); len(own) > 0 && len(e.Data) > 0 && !bytes.Equal(own, e.Data) {
+			return e.Index
+		}
+	}
+	return 0
+}
+
+// addChecksum lets a member compare the entry before a message. A pipeline needs none: it follows a message that was accepted.
+func (t *Transport) addChecksum(args *raft.AppendEntriesRequest) {
+	if data := t.dataAt(args.PrevLogEntry, args.PrevLogTerm); len(data) > 0 {
+		args.Leader = checksum(data)
+	}
+}
+
+func checksum(data []byte) []byte {
+	return fmt.Appendf(nil, "%s%08x", checksumPrefix, crc32.ChecksumIEEE(data))
+}
+
+// dataAt returns the data of a command in this log, nil if there is none with that index and term.
+func (t *Transport) dataAt(index, term uint64) []byte {
+	if index == 0 || index > t.Raft.LastIndex() {
+		return nil
+	}
+	var e raft.Log
+	if t.Log.GetLog(index, &e) != nil || e.Term != term || e.Type != raft.LogCommand {
+		return nil
+	}
+	return e.Data
 }
 
 // noteLeader returns the first leader that this node has seen in a term, itself included. It remembers only the newest term.
@@ -66,9 +116,8 @@ func (t *Transport) noteLeader(leader string, term uint64) string {
 func (t *Transport) conflicts(theirs raft.Log) bool {
 	var own raft.Log
 	inLog := t.Log.GetLog(theirs.Index, &own) == nil
-	// A voter that has forgotten its vote can give a term two leaders, so equal terms don't prove equal entries.
 	if inLog && own.Term == theirs.Term {
-		return len(own.Data) > 0 && len(theirs.Data) > 0 && !bytes.Equal(own.Data, theirs.Data)
+		return false
 	}
 	snapshots, err := t.Snapshots.List()
 	switch {

@@ -10,6 +10,7 @@ import (
 type appliedRaft struct{ Raft }
 
 func (appliedRaft) Term() uint64         { return 5 }
+func (appliedRaft) LastIndex() uint64    { return 25 }
 func (appliedRaft) AppliedIndex() uint64 { return 20 }
 
 // followerAt20 has a snapshot up to entry 10 of term 3. Its log has entries 8 to 10 of term 2, as after a crash during the snapshot's
@@ -31,9 +32,12 @@ func followerAt20(t *testing.T) *Transport {
 	return newTransport(Config{Raft: appliedRaft{}, Log: log, Snapshots: snapshots})
 }
 
-func TestOnlyAppliedEntriesCanBeContradicted(t *testing.T) {
+func TestWhichCallsContradictTheLog(t *testing.T) {
 	after := func(index, term uint64, entries ...*raft.Log) any {
 		return &raft.AppendEntriesRequest{Term: 5, PrevLogEntry: index, PrevLogTerm: term, Entries: entries}
+	}
+	afterData := func(index, term uint64, data string) any {
+		return &raft.AppendEntriesRequest{Term: 5, PrevLogEntry: index, PrevLogTerm: term, Leader: checksum([]byte(data))}
 	}
 	snapshot := func(index, term uint64) any {
 		return &raft.InstallSnapshotRequest{Term: 5, LastLogIndex: index, LastLogTerm: term}
@@ -56,6 +60,10 @@ func TestOnlyAppliedEntriesCanBeContradicted(t *testing.T) {
 		"follows another entry":              {after(20, 3), true},
 		"second leader of a term":            {&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("n2")}, Term: 5}, true},
 		"other entry of the same term":       {after(19, 4, &raft.Log{Index: 20, Term: 4, Data: []byte("other")}), true},
+		"unapplied entry of the same term":   {after(21, 4, &raft.Log{Index: 22, Term: 4, Data: []byte("other")}), true},
+		"other checksum":                     {afterData(20, 4, "other"), true},
+		"same checksum":                      {afterData(20, 4, "same"), false},
+		"checksum of another term":           {afterData(22, 5, "other"), false},
 		"replaces a compacted entry":         {after(4, 2, &raft.Log{Index: 5, Term: 5}), true},
 		"replaces the snapshot's last entry": {after(10, 1), true},
 		"snapshot over applied entries":      {snapshot(15, 5), true},
