@@ -90,6 +90,8 @@ func TestRestartUnderLoad(t *testing.T) {
 	var waits []time.Duration
 	for range 5 {
 		l := c.leader()
+		// Otherwise each round replays all earlier ones, which takes a busy machine longer than ready waits.
+		_ = c.nodes[l].Snapshot() // there may be nothing new
 		c.kill(l)
 		var load sync.WaitGroup
 		for _, n := range c.nodes {
