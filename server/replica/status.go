@@ -81,6 +81,9 @@ type MemberStatus struct {
 	HasClockOffset bool
 	// Diverged is HashDiffers or HashHalted if the member's state is known to differ from the others', else "".
 	Diverged string
+	// Fault says why a running member can't serve, such as a broken link and its direction, or a slow disk; else it is "". The leader
+	// knows it of all members, a follower of itself.
+	Fault string
 }
 
 // LeaseTTL returns fsm.State.LeaseTTL of this node's state, which may lag behind the leader's. It is safe for concurrent use.
