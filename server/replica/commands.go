@@ -50,6 +50,9 @@ func (n *Node) DoSome(ctx context.Context, client fsm.Client, cmds []fsm.Command
 	if len(cmds) == 0 {
 		return nil, nil
 	}
+	if err := n.refusal(); err != nil {
+		return nil, n.countError(err, len(cmds))
+	}
 	n.limitTexts(&client)
 	if statemachine.OnlyReads(cmds, n.state.EntryVersion()) {
 		reader := client
@@ -74,6 +77,9 @@ type Waiting interface {
 // brings the one for the client; else the Waiting is nil. onAnswer is called once there is an answer, perhaps before Block has
 // returned. It must return soon.
 func (n *Node) Block(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share, onAnswer func()) ([]fsm.Answer, Waiting, error) {
+	if err := n.refusal(); err != nil {
+		return nil, nil, n.countError(err, len(cmds))
+	}
 	n.limitTexts(&client)
 	answers, wait, err := n.producer.Block(ctx, client, cmds, share, onAnswer)
 	if wait == nil {

@@ -105,6 +105,9 @@ func (n *Node) AwaitCurrent(ctx context.Context) error {
 		if err := n.closedError(); err != nil || n.IsCurrent() {
 			return err
 		}
+		if err := n.refusal(); err != nil {
+			return n.countError(err, 1)
+		}
 		select {
 		case <-change:
 		case <-n.stop:

@@ -55,8 +55,10 @@ const (
 	openRetryWait = 250 * time.Millisecond
 	// leaderLossWait is how much longer CatchUp waits if the leader has just failed, and a request to it is in vain.
 	leaderLossWait = 3 * time.Second
-	// slowWriteShown is how long one write may take before the node is not ready.
+	// slowWriteShown is how long one write may take before a follower is not ready.
 	slowWriteShown = 800 * time.Millisecond
+	// electionHeartbeats is how many heartbeat timeouts an ordinary election takes at most.
+	electionHeartbeats = 5
 	// cutOffAfter is how long a node may be out of touch before it ends the waits and subscriptions of its clients. An election
 	// usually takes less.
 	cutOffAfter = 2 * leader.SilenceMax

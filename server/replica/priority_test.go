@@ -238,12 +238,12 @@ func TestPriorityYields(t *testing.T) {
 						}
 					}()
 				}
-				eventually(t, slowRest+2*slowWindow, "n1 resigns", func() bool { return !nodes[0].raft.IsLeader() })
+				eventually(t, 2*unfitFor, "n1 resigns", func() bool { return !nodes[0].raft.IsLeader() })
 				wantLeader(t, nodes[2], time.Second)
 				wantSameTerm(t, nodes[2], 40*time.Second)
 				holds.Store(false)
 				slow.Store(nil)
-				wantLeader(t, nodes[0], 2*slowWindow+takeOverMax)
+				wantLeader(t, nodes[0], 2*unfitFor+takeOverMax)
 			})
 		})
 	}

@@ -129,6 +129,9 @@ func (n *Node) CatchUp(ctx context.Context) error { return n.catchUp(ctx, false)
 func (n *Node) CatchUpNow(ctx context.Context) error { return n.catchUp(ctx, true) }
 
 func (n *Node) catchUp(ctx context.Context, mayWrite bool) error {
+	if err := n.refusal(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+leaderLossWait)
 	defer cancel()
 	// Without a leader it ends as early as any command does.

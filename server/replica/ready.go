@@ -18,16 +18,18 @@ type condition struct {
 	served    atomic.Bool  // a leader has served this node once, or this node has led
 	servedAt  atomic.Int64 // elapsed time of the clock's last tick with a leader, or of the start
 	resigned  sync.Once    // see resignDuringReplay
+
+	longLeaderless atomic.Bool   // at the clock's last tick: see refusal
+	loadedAt       time.Duration // the clock's last tick while the node was loading; only the clock uses it
 }
 
-// Ready returns nil if the node can serve within a second, else the reason why it can't. A program that replaces disks or restarts
+// Ready returns nil if the node gets a new client's commands committed, else the reason. A program that replaces disks or restarts
 // nodes one after the other relies on it: a node that doesn't count towards the majority yet isn't ready.
 func (n *Node) Ready() error {
 	if failed := n.failed.Load(); failed != nil {
 		return *failed
 	}
-	what, busy := n.watchdog.OldestWrite()
-	leader := n.raft.Leader()
+	leader, fault := n.raft.Leader(), n.fault()
 	switch {
 	case n.isClosed():
 		return ErrClosed
@@ -35,8 +37,8 @@ func (n *Node) Ready() error {
 		return n.members.WhyOutside()
 	case n.Loading():
 		return errors.New("replays its log")
-	case busy > slowWriteShown:
-		return fmt.Errorf("the disk is slow: %s has taken %v", what, busy.Round(time.Millisecond))
+	case fault != "":
+		return errors.New(fault)
 	case leader == "":
 		return n.members.WhyLeaderless()
 	case n.servedBy() == "":
@@ -111,7 +113,25 @@ func (n *Node) countLeaderless(last time.Duration) time.Duration {
 	} else {
 		n.servedAt.Store(int64(now))
 	}
+	if n.Loading() {
+		n.loadedAt = now
+	}
+	n.longLeaderless.Store(min(n.leaderlessFor(), now-n.loadedAt) >= max(n.cfg.NoLeaderWait, electionHeartbeats*n.cfg.Heartbeat))
 	return now
+}
+
+// leaderlessFor returns the time since the clock's last tick at which a leader served this node.
+func (n *Node) leaderlessFor() time.Duration {
+	return n.clock.Elapsed() - time.Duration(n.servedAt.Load())
+}
+
+// refusal returns ErrNoLeader if new commands should not wait for a leader: there has been none for longer than a command waits, and than
+// an election takes.
+func (n *Node) refusal() error {
+	if !n.longLeaderless.Load() || n.servedBy() != "" || n.isClosed() {
+		return nil
+	}
+	return ErrNoLeader
 }
 
 // checkDrift logs a warning if the hardware clock is wrong, since leases end early or late then.

@@ -64,7 +64,21 @@ func (n *Node) setRaftRole(leads bool) {
 // noteEarlyElection tells the operator why this node has begun an election.
 func (n *Node) noteEarlyElection(leader string, term uint64) {
 	n.counters.EarlyElections.Add(1)
-	n.log.Warn("a majority finds the leader's process down: this node begins an election", "leader", leader, "term", term)
+	n.log.Warn("a majority finds the leader's process down or hung: this node begins an election", "leader", leader, "term", term)
+}
+
+// noteStallElection is noteEarlyElection for a leader that has failed the trials of a majority.
+func (n *Node) noteStallElection(leader string, term uint64) {
+	n.counters.EarlyElections.Add(1)
+	n.log.Warn("a majority can't commit through the leader: this node begins an election", "leader", leader, "term", term)
+}
+
+// noteServed is called when another node begins to serve this one.
+func (n *Node) noteServed() {
+	n.served.Store(true)
+	n.idDue.Notify()
+	n.spawn(n.cfg.OnLeader)
+	n.spawn(n.transport.MeasureLeader)
 }
 
 // beginTerm is called when a term begins to serve.
@@ -124,10 +138,10 @@ func (n *Node) Handover(ctx context.Context) error {
 }
 
 // resign transfers the leadership of the present term in the background.
-func (n *Node) resign(timeout time.Duration) {
+func (n *Node) resign() {
 	term := n.raft.Term()
 	n.spawn(func() {
-		ctx, cancel := context.WithTimeout(n.context, timeout)
+		ctx, cancel := context.WithTimeout(n.context, leader.HandOverTimeout)
 		defer cancel()
 		if err := n.leader.Resign(ctx, term); err != nil {
 			n.log.Warn("handover failed", "error", err)

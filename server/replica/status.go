@@ -146,10 +146,11 @@ func (n *Node) memberStatus(server consensus.Member, records []fsm.Member, s *St
 	}
 	if t := n.leader.Term(); t != nil {
 		m.ClockOffset, m.HasClockOffset = t.ClockOffset(m.Node)
+		m.Fault = t.MemberFault(m.Node)
 	}
 	switch {
 	case m.Node == n.cfg.NodeID:
-		m.Lag, m.Heard, m.Priority = 0, 0, n.cfg.LeaderPriority
+		m.Lag, m.Heard, m.Priority, m.Fault = 0, 0, n.cfg.LeaderPriority, n.fault()
 		if s.CommitIndex > s.AppliedIndex {
 			m.Lag = int64(s.CommitIndex - s.AppliedIndex)
 		}

@@ -34,7 +34,7 @@ func (n *Node) Survey(ctx context.Context, question string) ([]string, error) {
 			return nil, n.closedError()
 		case limit.Err() != nil && counts && served != "":
 			return nil, ErrSilentNode
-		case limit.Err() != nil, served == "" && time.Since(began) > n.cfg.NoLeaderWait:
+		case limit.Err() != nil, n.refusal() != nil, served == "" && time.Since(began) > n.cfg.NoLeaderWait:
 			return nil, ErrNoLeader
 		}
 		select {

@@ -61,7 +61,7 @@ var mayImport = map[string][]string{
 	"server/replica/readindex":              {"server/replica/wake"},
 	"server/replica/statemachine":           {"fsm", "fsm/acl", "server/memory", "server/replica/counters"},
 	"server/replica/storage":                {},
-	"server/replica/transport":              {"server/replica/consensus", "server/replica/readindex", "server/replica/wake"},
+	"server/replica/transport":              {"server/replica/consensus", "server/replica/readindex", "server/replica/wake", "server/replica/wire"},
 	"server/replica/wake":                   {},
 	"server/replica/wire":                   {"fsm", "fsm/reply", "server/replica/wake"},
 	"redlockcompat":                         {"fsm", "fsm/reply"},

@@ -26,7 +26,7 @@ type Counters struct {
 	EventsPushed     atomic.Uint64 // delivered from the leader's push
 	EventsApplied    atomic.Uint64 // delivered from the node's own apply
 	TermsLed         atomic.Uint64
-	EarlyElections   atomic.Uint64 // begun by this node because a majority found the leader's process down
+	EarlyElections   atomic.Uint64 // begun by this node because a majority found the leader down or stalled
 	Snapshots        atomic.Uint64
 	SnapshotsLoaded  atomic.Uint64
 	LinksMade        atomic.Uint64

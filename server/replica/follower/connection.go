@@ -2,7 +2,6 @@ package follower
 
 import (
 	"bufio"
-	"context"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -27,6 +26,7 @@ type connection struct {
 	leader  string
 	version wire.Version
 	due     wake.Signal // the producer may have a batch
+	asked   wake.Signal // a batch or a read was sent
 	broken  chan struct{}
 	serving atomic.Bool
 	heard   atomic.Int64             // when the leader last sent anything, in the clock's elapsed time
@@ -44,16 +44,14 @@ func (c *connection) Notify() { c.due.Notify() }
 
 // connect serves one connection until it breaks. It returns false if there was none.
 func (f *Follower) connect(leader string) (connected bool, err error) {
-	ctx, cancel := context.WithTimeout(f.Context, dialTimeout)
-	defer cancel()
-	conn, version, err := f.Dial(ctx, leader)
+	conn, version, err := f.dial(leader)
 	if err != nil {
 		return false, err
 	}
 	f.Counters.LinksMade.Add(1)
 	c := &connection{
 		Writer: wire.NewWriter(conn, version), f: f, leader: leader, version: version, due: wake.New(), broken: make(chan struct{}),
-		opened: make(chan wire.ProducerOpened, 1), reads: map[uint64]chan *wire.ReadResult{},
+		opened: make(chan wire.ProducerOpened, 1), reads: map[uint64]chan *wire.ReadResult{}, asked: wake.New(),
 	}
 	f.setConnection(c)
 	defer c.end()
@@ -62,6 +60,9 @@ func (f *Follower) connect(leader string) (connected bool, err error) {
 	}
 	go c.Run()
 	go c.sendBatches()
+	if f.Unanswered != nil {
+		go c.watchAnswers()
+	}
 	f.SendInfo()
 	r := bufio.NewReaderSize(conn, 64<<10)
 	for {
@@ -165,6 +166,7 @@ func (c *connection) sendBatches() {
 			p.DelayBatch(c.due, c.broken, time.Since(sent), &delay)
 			for b := p.NextBatch(c); b != nil; b = p.NextBatch(c) {
 				c.Send(wire.Submit{Batch: b})
+				c.asked.Notify()
 				sent = time.Now()
 			}
 		case <-alive.C:
@@ -183,6 +185,36 @@ func (c *connection) sendBatches() {
 			}
 		}
 	}
+}
+
+// watchAnswers calls Unanswered until the connection breaks. No timer runs while nothing waits.
+func (c *connection) watchAnswers() {
+	asked := c.asked
+	var check <-chan time.Time
+	for {
+		select {
+		case <-c.broken:
+			return
+		case <-asked:
+			asked, check = nil, time.After(c.f.Patience())
+			continue
+		case <-check:
+		}
+		_, owed := c.f.Producer.Pending(c)
+		switch left := c.f.Patience() - c.silence(); {
+		case !owed && c.readsOpenFor(c.f.Clock.Elapsed()) == 0:
+			asked, check = c.asked, nil
+		case left > 0:
+			check = time.After(left)
+		default:
+			c.f.Unanswered(c.leader)
+			check = time.After(c.f.Patience())
+		}
+	}
+}
+
+func (c *connection) silence() time.Duration {
+	return c.f.Clock.Elapsed() - time.Duration(c.heard.Load())
 }
 
 // isAbandoned reports whether the leader has long been silent, to raft and on this connection. A command that is sent there would have an

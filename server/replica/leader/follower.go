@@ -211,7 +211,7 @@ func (f *follower) info(m *wire.Info) error {
 	f.keyEvents.Store(m.KeyEvents)
 	f.l.KeyEventsChanged()
 	f.l.recent.SetListening(f, m.Listens)
-	f.l.ranking.update(f.node, func(s *standing) { s.priority, s.unfit = m.Priority, m.Unfit })
+	f.l.ranking.update(f.node, func(s *standing) { s.priority, s.unfit, s.fault = m.Priority, m.Unfit, m.Fault })
 	f.l.MemberInfo(m.Member)
 	return nil
 }

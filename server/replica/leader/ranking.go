@@ -35,6 +35,9 @@ type standing struct {
 	unfit       bool
 	connections int
 	setbacks    []setback
+	fault       string        // as it has reported
+	searched    time.Time     // see NoteSearch
+	notBefore   time.Duration // see NoteStall
 
 	// The rest is about the present term of this node.
 	goal   uint64        // commit index that the member should reach
@@ -125,7 +128,7 @@ func (r *ranking) due(now time.Duration, priority int, voters []string) (best st
 	defer r.mu.Unlock()
 	candidates := slices.DeleteFunc(slices.Clone(voters), func(node string) bool {
 		s := r.of(node)
-		return s.priority <= priority || s.unfit || !s.steady
+		return s.priority <= priority || s.unfit || !s.steady || now < s.notBefore
 	})
 	dueAt := func(node string) time.Duration { return r.of(node).since + r.wait(r.of(node), now) }
 	for _, node := range candidates {

@@ -51,6 +51,8 @@ type request struct {
 	Node           string                  `json:",omitempty"`       // to be removed, or to lead
 	Nodes          []string                `json:",omitempty"`       // to be reached
 	Hash           hashcheck.Request       `json:",omitzero"`
+	Searches       bool                    `json:",omitempty"` // the node that asks runs raft and has no leader
+	Padding        string                  `json:",omitempty"` // the answer repeats it
 }
 
 // answer is the answer to a request. Every answer describes the node that gives it.
@@ -74,6 +76,7 @@ type answer struct {
 	You              knowledge               // about the node that asks
 	Removed          bool                    `json:",omitempty"` // the node that asks is no member; only a leader says so
 	Hash             hashcheck.Answer        `json:",omitzero"`
+	Padding          string                  `json:",omitempty"`
 }
 
 // unansweredError is returned if a request was sent and got no answer: it may have been executed.
@@ -146,7 +149,10 @@ func (m *Manager) ServeControl(conn net.Conn) {
 	}
 	err := m.execute(r)
 	a := m.describe()
-	a.You = m.knows(&r.Member)
+	a.You, a.Padding = m.knows(&r.Member), r.Padding
+	if r.Searches && m.Peers.Match(r.Member.Node, r.Member.Disk) == peers.SameDisk {
+		m.Leader.NoteSearch(r.Member.Node)
+	}
 	a.Removed = r.Member.Node != "" && m.Leader.Term() != nil && !m.isMember(r.Member.Node)
 	if r.Op == opHash && r.Cluster == a.Cluster && m.AnswerHash != nil {
 		a.Hash = m.AnswerHash(r.Hash)

@@ -56,7 +56,7 @@ func (m *Manager) askMembers() {
 		if node == id.Node {
 			continue
 		}
-		a := m.askMember(node)
+		a := m.askMember(node, "")
 		switch {
 		case a == nil:
 			absent = append(absent, node)
@@ -72,10 +72,10 @@ func (m *Manager) askMembers() {
 }
 
 // askMember asks a member at each of its addresses and learns from the first answer. It returns nil if there is none.
-func (m *Manager) askMember(node string) *answer {
-	id := m.Self.Get()
+func (m *Manager) askMember(node, padding string) *answer {
+	id, searches := m.Self.Get(), m.Raft.HasStarted() && m.Raft.Leader() == "" && !m.IsHalted()
 	for _, addr := range m.Peers.Addresses(node) {
-		a, err := m.ask(node, addr, &request{Op: opState, Member: m.OwnRecord()})
+		a, err := m.ask(node, addr, &request{Op: opState, Member: m.OwnRecord(), Searches: searches, Padding: padding})
 		if err != nil {
 			continue
 		}

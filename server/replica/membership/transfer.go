@@ -10,6 +10,7 @@ import (
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/readindex"
+	"github.com/redfence/redfence/server/replica/wire"
 )
 
 // TransferError says why leadership was not transferred.
@@ -64,7 +65,7 @@ func (m *Manager) transfer(node string) error {
 	case node != "" && !slices.Contains(others, node):
 		return &TransferError{fmt.Sprintf("%q is not a voting member", node)}
 	case node != "" && !m.isAlive(t, node):
-		return &TransferError{node + " does not answer the leader: start it first"}
+		return &TransferError{node + " does not answer the leader: redfence cluster status says why"}
 	}
 	// A member that was asked in vain is asked again only after it has taken a new entry: see transport.Progress.
 	if err := propose(t, fsm.Entry{Kind: fsm.Batches}); err != nil {
@@ -94,10 +95,10 @@ func (m *Manager) Reaches(node string, others []string) error {
 	return err
 }
 
-// reach returns an error unless this node reaches all of some members.
+// reach returns an error unless this node reaches all of some members, also with large packets.
 func (m *Manager) reach(nodes []string) error {
 	for _, node := range nodes {
-		if m.askMember(node) == nil {
+		if m.askMember(node, wire.Padding()) == nil {
 			return fmt.Errorf("it does not reach the raft port of %s", node)
 		}
 	}

@@ -111,12 +111,12 @@ func (p *Producer) executeBatch(r *request) ([]fsm.Answer, error) {
 		return nil, err
 	}
 	if err := p.submit(r); err != nil {
-		return nil, p.count(err, len(r.cmds))
+		return nil, p.count(err, r)
 	}
 	for {
 		if done := <-r.done; done {
 			p.received()
-			return r.answers, p.count(r.err, len(r.cmds))
+			return r.answers, p.count(r.err, r)
 		}
 		if answers, err, over := p.checkWait(r); over {
 			return answers, err
@@ -136,7 +136,7 @@ func (p *Producer) checkWait(r *request) (answers []fsm.Answer, err error, over 
 	case waited < p.NoLeaderWait:
 		return nil, nil, false
 	case !p.HasRoute() && p.withdraw(r, false):
-		return nil, p.count(ErrNoLeader, len(r.cmds)), true
+		return nil, p.count(ErrNoLeader, r), true
 	case waited < p.NoLeaderWait+p.AnswerWait && !p.hadNoRouteFor(p.NoLeaderWait):
 		return nil, nil, false
 	case !p.HasRoute():
@@ -149,7 +149,7 @@ func (p *Producer) checkWait(r *request) (answers []fsm.Answer, err error, over 
 // abandon ends the wait for a request. It returns reason if the request was not executed and never will be.
 func (p *Producer) abandon(r *request, reason error) ([]fsm.Answer, error) {
 	if p.withdraw(r, true) {
-		return nil, p.count(reason, len(r.cmds))
+		return nil, p.count(reason, r)
 	}
 	for {
 		select {
@@ -158,16 +158,17 @@ func (p *Producer) abandon(r *request, reason error) ([]fsm.Answer, error) {
 				r.woken.Store(false) // the request may be submitted again
 				continue
 			}
-			return r.answers, p.count(r.err, len(r.cmds))
+			return r.answers, p.count(r.err, r)
 		default:
-			return nil, p.count(ErrUnknownOutcome, len(r.cmds))
+			return nil, p.count(ErrUnknownOutcome, r)
 		}
 	}
 }
 
-// count counts the commands that end with an error, and returns it.
-func (p *Producer) count(err error, cmds int) error {
-	switch {
+// count counts the commands of clients that end with an error, and returns it.
+func (p *Producer) count(err error, r *request) error {
+	switch cmds := len(r.cmds); {
+	case r.client.User == fsm.System:
 	case errors.Is(err, ErrNoLeader):
 		p.Counters.NoLeader.Add(uint64(cmds))
 	case errors.Is(err, ErrUnknownOutcome):

@@ -2,25 +2,22 @@ package transport
 
 import (
 	"cmp"
-	"errors"
-	"io"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redfence/redfence/server/replica/wake"
 )
 
-// When the leader's process exits, its host closes the connections and refuses new ones. Raft would still wait until a quorum has missed
-// the heartbeats. Instead, a voter that has lost its connection probes the leader. If the leader is down, the voter polls the other
-// voters, and each of them probes the leader itself. An early election begins if a quorum finds the leader down and no voter objects
-// within objectionWait. Whatever fails here is left to raft's timers.
+// When the leader crashes or hangs, raft would wait until a quorum has missed the heartbeats. Instead, a voter probes the leader (probe.go)
+// if it has lost its connection, or if a command has had no answer for Patience. If the leader is down, or the probe has had no answer
+// for as long, the voter polls the other voters, and each of them probes the leader itself. An early election begins if a quorum finds the
+// leader down and no voter objects within objectionWait. Whatever fails here is left to raft's timers and to stall.go.
 //
-// The leader is down for a voter if its port refuses the connection, or if the node there answers that it doesn't lead. A reset or a
-// timeout proves nothing. A voter objects if the leader answers it, if it knows a newer term, or if it is the better candidate; then it
-// polls in its turn. A poll changes no term, so a single voter behind a firewall can't depose the leader. A live leader whose port
-// refuses a quorum can be deposed, but those nodes could not forward commands to it anyway. The simulation and the nemesis inject this
-// fault.
+// A voter objects if the leader answers it, if it knows a newer term, or if it is the better candidate; then it polls in its turn. A poll
+// changes no term, so a single voter behind a firewall can't depose the leader. A live leader whose port refuses a quorum can be deposed,
+// but those nodes could not forward commands to it anyway. The simulation and the nemesis inject this fault.
 //
 // Probes and polls are pre-votes whose ID is pollPrefix and the id of the leader, and whose Term is that leader's. The answer repeats the
 // ID. Any other answer is an abstention, such as that of a version without early elections.
@@ -43,10 +40,6 @@ import (
 const (
 	// pollPrefix is part of the protocol. No node id has a space.
 	pollPrefix = "is down: "
-	// probePause is the pause after a probe that broke off, as when the listener of a dying process took the connection. It doubles.
-	probePause = 500 * time.Microsecond
-	// probesMax is how often such a probe is tried.
-	probesMax = 6
 	// objectionWait is how long a candidate with a majority waits for the other voters, of which one may be the better candidate.
 	// Two candidates may split the votes, which costs an election timeout.
 	objectionWait = 40 * time.Millisecond
@@ -69,10 +62,16 @@ const (
 
 // CheckLeader has a node probed if it is the leader, and begins an early election if a majority finds it down. It returns at once.
 func (t *Transport) CheckLeader(node string) {
-	// Raft forgets its leader before it takes a newer term.
-	if term := t.Raft.Term(); t.Raft.Leader() == node && t.Raft.Term() == term {
-		t.suspect(leadership{node, term})
+	if l, ok := t.leadership(); ok && l.leader == node {
+		t.suspect(l)
 	}
+}
+
+// leadership returns the present leader and its term, and false if none is known.
+func (t *Transport) leadership() (leadership, bool) {
+	term := t.Raft.Term()
+	leader := t.Raft.Leader() // raft forgets it before it takes a newer term
+	return leadership{leader, term}, leader != "" && t.Raft.Term() == term
 }
 
 func (t *Transport) suspect(l leadership) {
@@ -83,55 +82,66 @@ func (t *Transport) suspect(l leadership) {
 // RunElections does the work of CheckLeader until the node stops. timeout limits a probe and a poll. began is called for each early
 // election that this node begins, with the leader that is down and its term.
 func (t *Transport) RunElections(timeout time.Duration, began func(leader string, term uint64)) {
-	for {
-		select {
-		case <-t.checkDue:
-		case <-t.Stop:
-			return
-		}
+	for t.await(t.checkDue) {
 		l := *t.suspected.Load()
-		if voter, _ := t.Raft.Voters(); !voter || t.Raft.Term() != l.term || !t.poll(l, timeout) {
-			continue
+		if voter, _ := t.Raft.Voters(); voter && t.Raft.Term() == l.term && t.poll(l, timeout) && t.elect(l) {
+			began(l.leader, l.term)
 		}
-		c := candidacy{l.term, make(chan bool, 1)}
-		select {
-		case t.candidacies <- c:
-			if <-c.began {
-				began(l.leader, l.term)
-			}
-		case <-t.Stop:
-			return
-		}
+	}
+}
+
+// await waits for a signal. It returns false if the node stops first.
+func (t *Transport) await(s wake.Signal) bool {
+	select {
+	case <-s:
+		return true
+	case <-t.Stop:
+		return false
 	}
 }
 
 // poll returns true if this node and enough other voters for a majority find the leader down, and no voter objects in time.
 func (t *Transport) poll(l leadership, timeout time.Duration) bool {
-	opinions, over := make(chan opinion, 1), time.After(timeout)
-	go func() { opinions <- t.probe(l) }()
-	if !t.tally(opinions, 1, 1, over) {
-		return false
+	own, over := t.startProbe(l), time.After(timeout)
+	select {
+	case <-own.decided:
+		if own.opinion != agrees {
+			return false
+		}
+	case <-time.After(t.Patience()): // the probes of all voters time out side by side
 	}
 	var last raft.Log
 	if t.Log.GetLog(t.Raft.LastIndex(), &last) != nil {
 		return false
 	}
+	opinions, asked := t.askVoters(l, pollPrefix+l.leader, &last)
+	select {
+	case <-own.decided:
+		return own.opinion == agrees && t.tally(opinions, asked, over)
+	case <-over:
+		return false
+	}
+}
+
+// askVoters polls the other voters, and returns their number. The leader, and a voter that doesn't answer, abstain.
+func (t *Transport) askVoters(l leadership, question string, last *raft.Log) (<-chan opinion, int) {
 	_, others := t.Raft.Voters()
-	opinions = make(chan opinion, len(others))
+	opinions := make(chan opinion, len(others))
 	for _, id := range others {
 		go func() {
 			o := abstains
 			if id != l.leader {
-				o, _ = t.ask(id, l, &last) // a voter that doesn't answer abstains
+				o, _ = t.ask(id, question, l.term, last)
 			}
 			opinions <- o
 		}()
 	}
-	return t.tally(opinions, len(others), (len(others)+1)/2, over)
+	return opinions, len(others)
 }
 
-// tally returns true if needed of the asked opinions agree, and none objects in time.
-func (t *Transport) tally(opinions <-chan opinion, asked, needed int, over <-chan time.Time) bool {
+// tally returns true if the voters that agree make a majority with this node, and none objects in time.
+func (t *Transport) tally(opinions <-chan opinion, asked int, over <-chan time.Time) bool {
+	needed := (asked + 1) / 2
 	for range asked {
 		select {
 		case o := <-opinions:
@@ -152,34 +162,10 @@ func (t *Transport) tally(opinions <-chan opinion, asked, needed int, over <-cha
 	return needed <= 0
 }
 
-// probe finds out whether a leader is down: its port refuses connections, or it answers that it no longer leads, as after a restart.
-func (t *Transport) probe(l leadership) opinion {
-	for try := range probesMax {
-		o, err := t.ask(l.leader, l, new(raft.Log))
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			return agrees
-		}
-		if !brokeOff(err) {
-			return o
-		}
-		select {
-		case <-time.After(probePause << try):
-		case <-t.Stop:
-			return abstains
-		}
-	}
-	return abstains
-}
-
-// brokeOff returns true if the other end has closed or reset the connection. That proves nothing: a proxy or a busy port does it, too.
-func brokeOff(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-}
-
 // ask sends a probe or a poll to a node. last is the last entry of this node's log.
-func (t *Transport) ask(node string, l leadership, last *raft.Log) (opinion, error) {
-	args := raft.RequestPreVoteRequest{RPCHeader: t.header(), Term: l.term, LastLogIndex: last.Index, LastLogTerm: last.Term}
-	args.ID = []byte(pollPrefix + l.leader)
+func (t *Transport) ask(node, question string, term uint64, last *raft.Log) (opinion, error) {
+	args := raft.RequestPreVoteRequest{RPCHeader: t.header(), Term: term, LastLogIndex: last.Index, LastLogTerm: last.Term}
+	args.ID = []byte(question)
 	var resp raft.RequestPreVoteResponse
 	err := t.RequestPreVote(raft.ServerID(node), raft.ServerAddress(node), &args, &resp)
 	switch {
@@ -193,12 +179,18 @@ func (t *Transport) ask(node string, l leadership, last *raft.Log) (opinion, err
 
 // answerPoll answers a pre-vote in the background and returns true, if it is a probe or a poll.
 func (t *Transport) answerPoll(rpc raft.RPC, call *raft.RequestPreVoteRequest) bool {
-	leader, ok := strings.CutPrefix(string(call.ID), pollPrefix)
-	if !ok {
+	down, isDown := strings.CutPrefix(string(call.ID), pollPrefix)
+	stalled, isStall := strings.CutPrefix(string(call.ID), stallPrefix)
+	if !isDown && !isStall {
 		return false
 	}
 	go func() {
-		o := t.opinionOn(leadership{leader, call.Term}, call)
+		var o opinion
+		if isDown {
+			o = t.opinionOn(leadership{down, call.Term}, call)
+		} else {
+			o = t.opinionOnStall(leadership{strings.TrimSpace(stalled), call.Term}, string(call.Addr))
+		}
 		resp := &raft.RequestPreVoteResponse{RPCHeader: t.header(), Term: t.Raft.Term(), Granted: o == agrees}
 		if o != abstains {
 			resp.ID = call.ID
@@ -244,10 +236,23 @@ type candidacy struct {
 	began chan bool // of capacity 1
 }
 
+// elect has Run begin an election against a leader, and returns true if it has.
+func (t *Transport) elect(l leadership) bool {
+	c := candidacy{l.term, make(chan bool, 1)}
+	select {
+	case t.candidacies <- c:
+		return <-c.began
+	case <-t.Stop:
+		return false
+	}
+}
+
 // campaign begins an election and returns true, unless raft has left the term. Run calls it, so that no other call comes in between.
 func (t *Transport) campaign(term uint64) bool {
-	// Raft may be writing a newer term. It refuses this message once it has done so, and names its term.
-	r, ok := t.call(&raft.AppendEntriesRequest{RPCHeader: t.header()}, nil).Response.(*raft.AppendEntriesResponse)
+	// Raft may be writing a newer term. It refuses this message once it has done so, and names its term. Otherwise the message, a
+	// heartbeat without a leader, makes a candidate a follower: raft asks for votes only when it becomes a candidate.
+	heartbeat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term}
+	r, ok := t.call(heartbeat, nil).Response.(*raft.AppendEntriesResponse)
 	return ok && r.Term == term && t.call(&raft.TimeoutNowRequest{RPCHeader: t.header()}, nil).Error == nil
 }
 

@@ -19,6 +19,7 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {
 // heartbeat answers a heartbeat, or passes it to raft.
 func (t *Transport) heartbeat(rpc raft.RPC) {
 	args := rpc.Command.(*raft.AppendEntriesRequest)
+	t.contacts.Add(1)
 	last, term := t.Raft.LastIndex(), t.Raft.Term()
 	if term == 0 || term != args.Term {
 		select {

@@ -24,6 +24,7 @@ type Progress struct {
 type MemberProgress struct {
 	Index    uint64    // of the last entry that it has for certain
 	Answered time.Time // the last time
+	Since    time.Time // its first answer after a silence
 	asked    uint64    // last index of the log when it was asked to take over, 0 if it was not
 }
 
@@ -44,7 +45,11 @@ func (p *Progress) Update(id string, term, index uint64) {
 		p.term, p.members = term, map[string]MemberProgress{}
 	}
 	m := p.members[id]
-	m.Index, m.Answered = max(m.Index, index), time.Now()
+	now := time.Now()
+	if now.Sub(m.Answered) > aliveWithin {
+		m.Since = now
+	}
+	m.Index, m.Answered = max(m.Index, index), now
 	p.members[id] = m
 	if c := p.answers[id]; c != nil {
 		close(c)

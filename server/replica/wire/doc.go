@@ -23,7 +23,7 @@
 // A connection uses the older version of its two ends. The dialer begins with its newest version. If the acceptor refuses it, the dialer
 // retries with the version that the refusal names.
 //
-// A connection of purpose 1 then carries the messages of hashicorp/raft, including the polls of transport/election.go. The other purposes
+// A connection of purpose 1 then carries the messages of hashicorp/raft, including the polls of package transport. The other purposes
 // carry frames: the length of the body in 4 bytes, the type in 1 byte, then the body. Purpose 3 has one request (type 1) and one answer
 // (type 2), both in JSON.
 //
@@ -35,7 +35,7 @@
 //	2 Submit        a batch
 //	3 Read          id uint, then a batch that has one client and the commands
 //	4 Info          JSON: the follower's addresses, whether it wants keyspace events, and whether it has subscribers;
-//	                since version 14, its leader priority, and whether it is unfit to lead
+//	                since version 14, its leader priority, and whether it is unfit to lead; since version 15, its fault
 //	5 Alive         empty; sent twice a second
 //	6 QueryAll      id uint, strings (one question): a query to all other nodes, for example about their subscribers
 //	7 NodeAnswer    id uint, strings (one answer): the answer to a QueryNode with the same id

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 )
 
 // A frame has four bytes with the length of its body, one byte with its type, and the body.
@@ -82,3 +83,6 @@ func ReadControl(r io.Reader, v any) error {
 	}
 	return json.Unmarshal(body, v)
 }
+
+// Padding returns spaces that make a message longer than a jumbo frame. Such a message shows whether a link drops large packets.
+func Padding() string { return strings.Repeat(" ", 10_000) }

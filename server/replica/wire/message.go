@@ -42,6 +42,8 @@ type (
 		// ignore them.
 		Priority int  `json:",omitempty"`
 		Unfit    bool `json:",omitempty"`
+		// Fault says why the follower can't serve, since version 15.
+		Fault string `json:",omitempty"`
 	}
 	// Alive shows that the follower is there.
 	Alive struct{}

@@ -1,0 +1,117 @@
+package transport
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redfence/redfence/server/replica/wire"
+)
+
+// A leader may send heartbeats and answer probes, and still commit nothing for the other nodes: its disk is slow, its links drop large
+// packets, or a firewall blocks its port. One rule covers all of these. A node at which work waits, the leader included, polls the voters.
+// Each of them then runs a trial: it sends writes of its own through the leader. A voter whose trial fails polls in its turn, and begins
+// an early election if the trials of a quorum have failed. The leader has no part in that, since a transfer needs its disk and its links.
+//
+// These polls are those of election.go with another prefix, and with three differences:
+//
+//   - They are padded, so the winner is known to exchange large packets with a quorum.
+//   - A voter that the leader serves abstains. It can't keep a leader that a quorum can't use.
+//   - The highest id is the candidate, since logs can't be compared while they grow. If it lacks entries, its term still deposes the
+//     leader, and raft's timers elect another node.
+
+const (
+	// stallPrefix is part of the protocol, as pollPrefix is.
+	stallPrefix = "stalls: "
+	// shunHeartbeats is for how many heartbeat timeouts a voter refuses its pre-vote to the leader that it has helped to replace, whose
+	// log is often the longest. It is short, since no other node may be able to win.
+	shunHeartbeats = 10
+	// If the next leader stalls too, within stallMemory, elections don't seem to help. The voter then runs no trial for restMin, and for
+	// restFactor times as long each further time, up to restMax.
+	stallMemory = 30 * time.Second
+	restMin     = 10 * time.Second
+	restFactor  = 4
+	restMax     = 10 * time.Minute
+)
+
+// CheckProgress has all voters try whether the leader commits their writes. It returns at once.
+func (t *Transport) CheckProgress() {
+	t.trialDue.Notify()
+	t.stallPollDue.Notify()
+}
+
+// RunTrials runs this node's trials until the node stops. stalls runs one, and returns true if it fails through the leader's fault.
+// replaced is called if such a leader's term has ended.
+func (t *Transport) RunTrials(stalls func(roundTrip time.Duration) bool, replaced func(leader string)) {
+	var rest time.Duration
+	var rested time.Time
+	for t.await(t.trialDue) {
+		l, ok := t.leadership()
+		if !ok || l.leader == t.Node {
+			continue
+		}
+		began := time.Now()
+		roundTrip, _, _ := t.probes.roundTrips()
+		for stalls(roundTrip) && t.follows(l) {
+			t.stalled.Store(&l)
+			t.stallPollDue.Notify()
+		}
+		if t.stalled.Load() == nil || t.Raft.Term() == l.term {
+			t.stalled.Store(nil)
+			continue
+		}
+		replaced(l.leader)
+		t.sleep(shunHeartbeats * t.Heartbeat)
+		t.stalled.Store(nil)
+		if rest = min(max(restFactor*rest, restMin), restMax); began.Sub(rested) > stallMemory {
+			rest = 0
+		}
+		t.sleep(rest)
+		rested = time.Now()
+	}
+}
+
+// RunStallPolls polls the voters about their trials until the node stops. began is as for RunElections.
+func (t *Transport) RunStallPolls(began func(leader string, term uint64)) {
+	for t.await(t.stallPollDue) {
+		l, ok := t.leadership()
+		if !ok {
+			continue
+		}
+		opinions, asked := t.askVoters(l, stallPrefix+l.leader+wire.Padding(), new(raft.Log))
+		if t.tally(opinions, asked, time.After(rpcTimeout/5+t.Heartbeat)) && t.findsStalled(l) && t.elect(l) {
+			began(l.leader, l.term)
+		}
+	}
+}
+
+// opinionOnStall returns this node's answer to a candidate's poll about its trial.
+func (t *Transport) opinionOnStall(l leadership, candidate string) opinion {
+	switch {
+	case !t.findsStalled(l):
+		t.trialDue.Notify()
+		return abstains
+	case t.Node > candidate:
+		t.stallPollDue.Notify()
+		return objects
+	}
+	return agrees
+}
+
+// findsStalled returns true if this node is a voter whose last trial of its present leader has failed.
+func (t *Transport) findsStalled(l leadership) bool {
+	voter, _ := t.Raft.Voters()
+	stalled := t.stalled.Load()
+	return voter && stalled != nil && *stalled == l && t.Raft.Term() == l.term
+}
+
+// shuns returns true if a candidate has just been replaced for a stall.
+func (t *Transport) shuns(candidate string) bool {
+	stalled := t.stalled.Load()
+	return stalled != nil && stalled.leader == candidate && t.Raft.Term() > stalled.term
+}
+
+func (t *Transport) follows(l leadership) bool {
+	now, _ := t.leadership()
+	return now == l
+}

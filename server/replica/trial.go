@@ -1,0 +1,60 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// A trial shows whether the leader commits this node's writes. transport/stall.go replaces a leader that fails the trials of a quorum.
+
+const (
+	// trialCommits is the length of a trial, in slow commits.
+	trialCommits = 4
+	// trialRoundTrips is how many round trips a write may take beside slowCommit: to the leader, to a quorum, and behind other writes.
+	trialRoundTrips = 6
+	// trialSample is how often a node checks during a trial whether it is slow itself.
+	trialSample = 50 * time.Millisecond
+)
+
+// slowCommit returns how long a commit takes at least to count as slow.
+func (n *Node) slowCommit() time.Duration { return max(slowWrite, n.cfg.Heartbeat*5/3) }
+
+// leaderStalls returns true if no write of a trial is committed in time, unless this node was slow itself for a quarter of the trial. All
+// nodes write and apply the same entries, so it would lead no better then.
+func (n *Node) leaderStalls(roundTrip time.Duration) bool {
+	limit := n.slowCommit() + trialRoundTrips*roundTrip
+	ctx, cancel := context.WithTimeout(n.context, trialCommits*limit)
+	defer cancel()
+	ownDelay := make(chan time.Duration, 1)
+	go func() { ownDelay <- n.measureOwnDelay(ctx) }()
+	for ctx.Err() == nil {
+		began := time.Now()
+		err := n.writeNothing(ctx)
+		if err == nil && time.Since(began) < limit || errors.Is(err, ErrTooBusy) || n.isClosed() {
+			return false
+		}
+	}
+	return <-ownDelay < limit && !n.isClosed()
+}
+
+// measureOwnDelay returns for how long, until ctx ends, this node was held up by one append or one entry, or lacked CPU or memory. Many
+// short appends don't count: a node that is busy with them would serve every command.
+func (n *Node) measureOwnDelay(ctx context.Context) (delay time.Duration) {
+	for ctx.Err() == nil {
+		began, appends, applied := time.Now(), n.watchdog.Appends(), n.state.Applied()
+		applying := applied < n.raft.AppliedIndex()
+		select {
+		case <-ctx.Done():
+		case <-time.After(trialSample):
+		}
+		took := time.Since(began)
+		if appends%2 == 1 && n.watchdog.Appends() == appends || applying && n.state.Applied() == applied ||
+			applying && n.state.IsReplaying() || n.replies.Exhausted() {
+			delay += took
+		} else {
+			delay += max(took-trialSample, 0)
+		}
+	}
+	return delay
+}
