@@ -151,6 +151,10 @@ func TestEarlyElection(t *testing.T) {
 			f.set(rejects, f.others[1], f.leader)
 			do(f.t, f.leader, "set", "other", "v")
 		}},
+		{"the best follower is a candidate already", 3, func(f *failover) {
+			f.set(rejects, f.others[1], f.leader)
+			eventually(f.t, time.Second, "its heartbeat timeout ends", func() bool { return f.others[1].raft.Role() == RoleCandidate })
+		}},
 		{"two of five lack entries", 5, func(f *failover) {
 			f.set(rejects, f.others[3], f.leader)
 			do(f.t, f.leader, "set", "other", "v")
@@ -225,7 +229,8 @@ func (f *failover) wantSameLeader(fault func()) {
 	}
 }
 
-// TestHealthyLeaderStays checks that no term begins unless a majority is refused by the leader's port and no voter reaches it.
+// TestHealthyLeaderStays checks that no term begins, before a trial has ended, unless a majority is refused by the leader's port and no
+// voter reaches it.
 func TestHealthyLeaderStays(t *testing.T) {
 	for _, c := range []struct {
 		name  string

@@ -69,7 +69,7 @@ func (n *Node) delays() delays {
 	return delays{
 		commands: h.commands.stuckFor(now, batch, inFlight && hasLeader),
 		commits:  h.commits.stuckFor(now, applied, leads && (applied < n.raft.LastIndex() || n.watchdog.Appends()%2 == 1)),
-		entries:  h.entries.stuckFor(now, n.transport.Deliveries(), hasLeader && !leads),
+		entries:  h.entries.stuckFor(now, n.transport.Deliveries()+n.transport.Inflow(), hasLeader && !leads),
 		catchUp:  h.catchUp.stuckFor(now, 0, hasLeader && !leads && n.settled.Load() != n.lapses.Load()),
 	}
 }

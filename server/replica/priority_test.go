@@ -328,3 +328,17 @@ func TestReplayingNodeIsPassedOver(t *testing.T) {
 		t.Errorf("%q leads %d terms later: %v", next, leader.raft.Term()-term, err)
 	}
 }
+
+// TestStalledLeaderWaits checks that a preferred node that was replaced for a stall doesn't return at once, although the fault is over.
+func TestStalledLeaderWaits(t *testing.T) {
+	var slow atomic.Pointer[string]
+	inRankedBubble(t, slowDisks(&slow, time.Second), func(t *testing.T, nodes []*Node) {
+		ids := " n1 "
+		slow.Store(&ids)
+		do(t, nodes[0], "set", "lease", "v", "px", "6000000")
+		wantLeader(t, nodes[2], 5*time.Second)
+		slow.Store(nil)
+		wantSameTerm(t, nodes[2], 50*time.Second)
+		wantLeader(t, nodes[0], 15*time.Second)
+	})
+}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -22,7 +23,7 @@ func slowDisks(nodes *atomic.Pointer[string], takes time.Duration) func(*Config)
 	}
 }
 
-// TestLeaderWithASlowDisk checks that a leader hands over if its disk is slow, but not so slow that the node ends, and that
+// TestLeaderWithASlowDisk checks that a leader is replaced if its disk is slow, but not so slow that the node ends, and that
 // it doesn't lead again.
 func TestLeaderWithASlowDisk(t *testing.T) {
 	for _, takes := range []time.Duration{700 * time.Millisecond, 1500 * time.Millisecond, 4 * time.Second} {
@@ -34,11 +35,11 @@ func TestLeaderWithASlowDisk(t *testing.T) {
 				ids := " " + leader.cfg.NodeID + " "
 				slow.Store(&ids)
 				began := time.Now()
-				eventually(t, 90*time.Second, "another node leads", func() bool {
-					now := leaderOf(nodes)
-					return now != nil && now != leader
+				eventually(t, 5*time.Second, "another node leads", func() bool {
+					return slices.ContainsFunc(nodes, func(n *Node) bool { return n != leader && n.leader.Term() != nil })
 				})
 				t.Logf("after %v", time.Since(began))
+				eventually(t, 3*takes, "the former leader follows", func() bool { return leader.follower.ServedBy() != "" })
 				began = time.Now()
 				wantReply(t, do(t, leader, "incr", "c"), reply.Integer(1))
 				if took := time.Since(began); took > takes {
@@ -53,26 +54,22 @@ func TestLeaderWithASlowDisk(t *testing.T) {
 	}
 }
 
-// TestAllDisksAreSlow checks that leadership moves at most once a minute if all disks are slow, and never if their writes are
-// short.
+// TestAllDisksAreSlow checks that the leader stays, and stays ready, if all disks are slow.
 func TestAllDisksAreSlow(t *testing.T) {
-	for _, c := range []struct {
-		takes    time.Duration
-		min, max uint64 // terms in ten minutes
-	}{{400 * time.Millisecond, 0, 0}, {1500 * time.Millisecond, 2, 11}} {
-		t.Run(c.takes.String(), func(t *testing.T) {
+	for _, takes := range []time.Duration{400 * time.Millisecond, 1500 * time.Millisecond} {
+		t.Run(takes.String(), func(t *testing.T) {
 			var slow atomic.Pointer[string]
-			inBubble(t, 3, slowDisks(&slow, c.takes), func(t *testing.T, nodes []*Node) {
+			inBubble(t, 3, slowDisks(&slow, takes), func(t *testing.T, nodes []*Node) {
 				do(t, nodes[0], "set", "lease", "v", "px", "6000000")
-				before := nodes[0].raft.Term()
+				leader, others := roles(t, nodes)
+				term := leader.raft.Term()
 				all := " n1  n2  n3 "
 				slow.Store(&all)
-				for end := time.Now().Add(10 * time.Minute); time.Now().Before(end); {
-					// It may fail while there is no leader.
-					_, _ = nodes[0].Do(t.Context(), client("x"), cmds("incr", "c"))
-				}
-				if terms := nodes[0].raft.Term() - before; terms < c.min || terms > c.max {
-					t.Errorf("%d terms in ten minutes, want %d to %d", terms, c.min, c.max)
+				for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); {
+					do(t, others[0], "incr", "c")
+					if err := leader.Ready(); err != nil || !leader.raft.IsLeaderIn(term) {
+						t.Fatalf("term %d became %d; the leader says %v", term, leader.raft.Term(), err)
+					}
 				}
 			})
 		})
@@ -88,7 +85,7 @@ func TestReadsDuringALongWrite(t *testing.T) {
 		do(t, leader, "set", "k", "v", "px", "600000")
 		<-time.After(time.Minute)
 		term := leader.raft.Term()
-		ids := " " + leader.cfg.NodeID + " "
+		ids := " n1  n2  n3 " // or it would be replaced
 		slow.Store(&ids)
 		written := make(chan error, 8)
 		for range cap(written) {

@@ -21,7 +21,7 @@ const (
 func (n *Node) slowCommit() time.Duration { return max(slowWrite, n.cfg.Heartbeat*5/3) }
 
 // leaderStalls returns true if no write of a trial is committed in time, unless this node was slow itself for a quarter of the trial. All
-// nodes write and apply the same entries, so it would lead no better then.
+// nodes receive, write and apply the same entries, so it would lead no better then.
 func (n *Node) leaderStalls(roundTrip time.Duration) bool {
 	limit := n.slowCommit() + trialRoundTrips*roundTrip
 	ctx, cancel := context.WithTimeout(n.context, trialCommits*limit)
@@ -38,19 +38,19 @@ func (n *Node) leaderStalls(roundTrip time.Duration) bool {
 	return <-ownDelay < limit && !n.isClosed()
 }
 
-// measureOwnDelay returns for how long, until ctx ends, this node was held up by one append or one entry, or lacked CPU or memory. Many
-// short appends don't count: a node that is busy with them would serve every command.
+// measureOwnDelay returns for how long, until ctx ends, this node was held up by one message, append or entry, or lacked CPU or memory.
+// Many short ones don't count: a node that is busy with them would serve every command.
 func (n *Node) measureOwnDelay(ctx context.Context) (delay time.Duration) {
 	for ctx.Err() == nil {
-		began, appends, applied := time.Now(), n.watchdog.Appends(), n.state.Applied()
-		applying := applied < n.raft.AppliedIndex()
+		began, inflow, appends, applied := time.Now(), n.transport.Inflow(), n.watchdog.Appends(), n.state.Applied()
+		backlog := applied < n.raft.AppliedIndex()
 		select {
 		case <-ctx.Done():
 		case <-time.After(trialSample):
 		}
-		took := time.Since(began)
-		if appends%2 == 1 && n.watchdog.Appends() == appends || applying && n.state.Applied() == applied ||
-			applying && n.state.IsReplaying() || n.replies.Exhausted() {
+		appending := n.watchdog.Appends() == appends && (appends%2 == 1 || n.transport.Inflow() != inflow)
+		applying := backlog && (n.state.Applied() == applied || n.state.IsReplaying())
+		if took := time.Since(began); appending || applying || n.replies.Exhausted() {
 			delay += took
 		} else {
 			delay += max(took-trialSample, 0)

@@ -209,13 +209,58 @@ var mutants = []mutant{
 	},
 	{
 		name: "minority-elects-early", promise: "P7", file: "server/replica/transport/election.go",
-		find: "(len(others)+1)/2, over)", replace: "(len(others)-1)/2, over)",
+		find: "(asked + 1) / 2", replace: "(asked - 1) / 2",
 		pkg: "./server/replica", run: "TestHealthyLeaderStays",
 	},
 	{
 		name: "voter-takes-the-candidates-word", promise: "P7", file: "server/replica/transport/election.go",
 		find: "if o := t.probe(l); o != agrees {", replace: "if o := agrees; o != agrees {",
 		pkg: "./server/replica", run: "TestHealthyLeaderStays",
+	},
+	{
+		name: "stall-takes-the-candidates-word", promise: "P7", file: "server/replica/transport/stall.go",
+		find: "case !t.findsStalled(l):", replace: "case false:",
+		pkg: "./server/replica", run: "TestStallNeedsAQuorum",
+	},
+	{
+		name: "stall-poll-is-not-padded", promise: "P7", file: "server/replica/transport/stall.go",
+		find: "+wire.Padding()", replace: "+wire.Padding()[:0]",
+		pkg: "./tests/sim", run: "TestAllLinksDropLargePackets",
+	},
+	{
+		name: "stalls-do-not-back-off", promise: "P7", file: "server/replica/transport/stall.go",
+		find: "t.sleep(rest)", replace: "t.sleep(0)",
+		pkg: "./server/replica", run: "TestStallsBackOff",
+	},
+	{
+		name: "slow-voter-blames-the-leader", promise: "P7", file: "server/replica/trial.go",
+		find: "<-ownDelay < limit", replace: "<-ownDelay >= 0",
+		pkg: "./server/replica", run: "TestAllDisksAreSlow",
+	},
+	{
+		name: "stalled-leader-returns-at-once", promise: "P7", file: "server/replica/leader/ranking.go",
+		find: " || now < s.notBefore", replace: "",
+		pkg: "./server/replica", run: "TestStalledLeaderWaits",
+	},
+	{
+		name: "probe-never-times-out", promise: "P7", file: "server/replica/transport/probe.go",
+		find: "return agrees, contacts", replace: "return abstains, contacts",
+		pkg: "./tests/sim", run: "TestHungLeaderIsReplacedEarly",
+	},
+	{
+		name: "candidate-ignores-its-poll", promise: "P7", file: "server/replica/transport/election.go",
+		find: "Max}, Term: term}", replace: "Max}}",
+		pkg: "./server/replica", run: "TestEarlyElection",
+	},
+	{
+		name: "ready-despite-a-fault", promise: "P7", file: "server/replica/ready.go",
+		find: "case fault != \"\":", replace: "case false:",
+		pkg: "./tests/sim", run: "TestFollowerWithABrokenLink",
+	},
+	{
+		name: "refusal-during-an-election", promise: "P7", file: "server/replica/ready.go",
+		find: "electionHeartbeats*n.cfg.Heartbeat", replace: "0",
+		pkg: "./server/replica", run: "TestRefusalWithoutAQuorum",
 	},
 	{
 		name: "objection-is-ignored", promise: "P7", file: "server/replica/transport/election.go",

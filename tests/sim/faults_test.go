@@ -16,7 +16,7 @@ type faults struct {
 }
 
 func (f *faults) run(d time.Duration) {
-	f.runKinds(d, []func(*node){f.partition, f.oneWay, f.crash, f.wallJump, f.handover, f.slow, f.reset, f.reject, f.restart})
+	f.runKinds(d, []func(*node){f.partition, f.oneWay, f.crash, f.wallJump, f.handover, f.slow, f.reset, f.reject, f.restart, f.mtu, f.firewall})
 }
 
 func (f *faults) runKinds(d time.Duration, kinds []func(*node)) {
@@ -112,6 +112,24 @@ func (f *faults) reject(n *node) {
 	f.rest(200, 3000)
 	f.others(n, func(host string) { f.c.net.Reject(host, n.host, false) })
 	f.note("accepts", n)
+}
+
+// mtu makes a node's links drop large packets, and sends one.
+func (f *faults) mtu(n *node) {
+	f.note("small MTU", n)
+	f.c.setMTU(n, smallMTU)
+	_ = f.c.nodes[f.rng.IntN(3)].write(2*smallMTU, 100*time.Millisecond) // it may be stuck
+	f.rest(1000, 5000)
+	f.c.setMTU(n, 0)
+	f.note("full MTU", n)
+}
+
+func (f *faults) firewall(n *node) {
+	f.note("firewall before", n)
+	f.c.firewall(n, true)
+	f.rest(1000, 5000)
+	f.c.firewall(n, false)
+	f.note("no firewall before", n)
 }
 
 // wallJump sets a node's wall clock off by up to an hour.

@@ -208,7 +208,7 @@ func (c *connection) watchAnswers() {
 			check = time.After(left)
 		default:
 			c.f.Unanswered(c.leader)
-			check = time.After(c.f.Patience())
+			check = time.After(c.silence()) // it doubles: a leader that answers the probes is only slow
 		}
 	}
 }

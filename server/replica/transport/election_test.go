@@ -92,3 +92,25 @@ func TestCampaignAfterAVote(t *testing.T) {
 		}
 	}
 }
+
+// TestReplacedLeaderGetsNoPreVote checks that a voter keeps only the stalled leader from the election that replaces it.
+func TestReplacedLeaderGetsNoPreVote(t *testing.T) {
+	for _, c := range []struct {
+		candidate string
+		term      uint64
+		refused   bool
+	}{{"n1", 6, true}, {"n2", 6, false}, {"n1", 5, false}} {
+		trans := followerTransport(t, followerRaft{term: c.term, voter: true})
+		trans.stalled.Store(&leadership{"n1", 5})
+		answer, refused := make(chan raft.RPCResponse, 1), false
+		go trans.receive(raft.RPC{Command: &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{Addr: []byte(c.candidate)}}, RespChan: answer})
+		select {
+		case <-trans.Consumer():
+		case r := <-answer:
+			refused = !r.Response.(*raft.RequestPreVoteResponse).Granted
+		}
+		if refused != c.refused {
+			t.Errorf("%s in term %d was refused: %v", c.candidate, c.term, refused)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,7 +13,10 @@ import (
 const leaderCheck = time.Second
 
 // stream is the node's stream layer with connections for raft.
-type stream struct{ raft.StreamLayer }
+type stream struct {
+	raft.StreamLayer
+	inflow *atomic.Uint64
+}
 
 // dialError is returned if there is no way to a member.
 type dialError struct{ error }

@@ -1,0 +1,91 @@
+package replica
+
+import (
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// TestStallNeedsAQuorum checks that a leader is replaced if a quorum can't reach it, although it serves the rest, and not for fewer.
+func TestStallNeedsAQuorum(t *testing.T) {
+	for blocked, replaced := range map[int]bool{2: false, 3: true} {
+		behindFirewall(t, 5, nil, func(f *failover) {
+			term := f.leader.raft.Term()
+			f.set(drops, f.leader, f.others[4-blocked:]...)
+			<-time.After(5 * time.Second)
+			if f.leader.raft.IsLeaderIn(term) == replaced {
+				f.t.Errorf("%d of 5 nodes can't reach the leader; it was replaced: %v", blocked, !replaced)
+			}
+		})
+	}
+}
+
+// TestStallsBackOff checks that elections become rare if each leader is slow, as under a load that follows the leader.
+func TestStallsBackOff(t *testing.T) {
+	var slow atomic.Pointer[string]
+	inBubble(t, 3, slowDisks(&slow, time.Second), func(t *testing.T, nodes []*Node) {
+		do(t, nodes[0], "set", "lease", "v", "px", "600000")
+		for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); <-time.After(clockTick) {
+			if l := leaderOf(nodes); l != nil {
+				ids := " " + l.cfg.NodeID + " "
+				slow.Store(&ids)
+			}
+		}
+		if elections := earlyElections(nodes); elections < 2 || elections > 7 {
+			t.Errorf("%d elections in three minutes, want 2 to 7", elections)
+		}
+	})
+}
+
+// TestSlowFollowerIsNotReady checks that it stays so between its writes, that the leader names its disk, and that the others stay ready.
+func TestSlowFollowerIsNotReady(t *testing.T) {
+	var slow atomic.Pointer[string]
+	inBubble(t, 3, slowDisks(&slow, 1500*time.Millisecond), func(t *testing.T, nodes []*Node) {
+		leader, others := roles(t, nodes)
+		ids := " " + others[0].cfg.NodeID + " "
+		slow.Store(&ids)
+		do(t, leader, "set", "lease", "v", "px", "600000")
+		<-time.After(time.Second)
+		for range 100 {
+			for i, m := range leader.Status().Members {
+				isSlow := nodes[i] == others[0]
+				if err := nodes[i].Ready(); (err != nil) != isSlow || strings.Contains(m.Fault, "the disk is slow") != isSlow {
+					t.Fatalf("%s says %v, and the leader says %q of it", m.Node, err, m.Fault)
+				}
+			}
+			<-time.After(clockTick)
+		}
+		slow.Store(nil)
+		ready(t, others[0])
+	})
+}
+
+// TestRefusalWithoutAQuorum checks that commands wait for a leader at first, and are refused at once later.
+func TestRefusalWithoutAQuorum(t *testing.T) {
+	const wait = 300 * time.Millisecond
+	behindFirewall(t, 3, func(cfg *Config) { cfg.NoLeaderWait = wait }, func(f *failover) {
+		f.killLast()
+		f.killLeader()
+		n := f.others[0]
+		refusedAfter := func(args ...string) time.Duration {
+			began := time.Now()
+			if _, err := n.Do(f.t.Context(), client("x"), cmds(args...)); !errors.Is(err, ErrNoLeader) {
+				f.t.Errorf("%s: %v", args[0], err)
+			}
+			return time.Since(began)
+		}
+		<-time.After(3 * n.cfg.Heartbeat)
+		if took := refusedAfter("incr", "c"); took < wait {
+			f.t.Errorf("refused after %v while an election may still succeed", took)
+		}
+		<-time.After(2 * n.cfg.Heartbeat)
+		began := time.Now()
+		refusedAfter("incr", "c")
+		refusedAfter("get", "c")
+		if !errors.Is(n.AwaitCurrent(f.t.Context()), ErrNoLeader) || !errors.Is(n.CatchUp(f.t.Context()), ErrNoLeader) || time.Since(began) > 0 {
+			f.t.Errorf("not all were refused at once: %v have passed", time.Since(began))
+		}
+	})
+}
