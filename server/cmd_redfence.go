@@ -29,7 +29,7 @@ func redfenceStatus(c *session, _ []string) reply.Value {
 	add("leader", reply.String(st.Leader))
 	add("term", reply.Integer(int64(st.Term)))
 	add("cluster", reply.String(st.Cluster))
-	notReady := c.server.backend.Ready()
+	notReady := c.server.ready(c.server.ctx)
 	add("ready", reply.Truth(notReady == nil))
 	if notReady != nil {
 		add("not_ready", reply.String(notReady.Error()))
@@ -53,12 +53,23 @@ func redfenceStatus(c *session, _ []string) reply.Value {
 		locks.Elems = append(locks.Elems, reply.String(redlockcompat.PortName(uint8(space))), reply.Integer(int64(n)))
 	}
 	add("locks", locks)
-	st.Members = slices.Clone(st.Members)
+	st.Members = membersOf(&st, notReady)
 	for i := range st.Members {
 		st.Members[i].Client = c.clientAddress(&st.Members[i])
 	}
 	add("members", model.MemberList(st.Members))
 	return out
+}
+
+// membersOf returns a copy of the members. A leader that is not ready gives the reason as its fault, since its list is shown for all nodes.
+func membersOf(st *replica.Status, notReady error) []replica.MemberStatus {
+	members := slices.Clone(st.Members)
+	for i := range members {
+		if m := &members[i]; notReady != nil && m.Node == st.Node && m.Leader && m.Fault == "" {
+			m.Fault = notReady.Error()
+		}
+	}
+	return members
 }
 
 // clientAddress returns the address of a member's shared port, with TLS or without like this connection if the member has both. The
@@ -81,7 +92,7 @@ func (c *session) clientAddress(m *replica.MemberStatus) string {
 // tellMembers answers console.MembersQuery.
 func (s *Server) tellMembers() string {
 	if st := s.backend.Status(); st.Role == replica.RoleLeader {
-		return string(reply.Append(nil, model.MemberList(st.Members)))
+		return string(reply.Append(nil, model.MemberList(membersOf(&st, s.ready(s.ctx)))))
 	}
 	return ""
 }

@@ -108,7 +108,7 @@ var counters = []plainMetric{
 	{"redfence_unknown_outcomes_total", "Commands answered with an unknown outcome.", asFloat(func(r *reading) uint64 { return r.stats.UnknownOutcomes.Load() })},
 	{"redfence_too_busy_total", "Commands refused because too many waited.", asFloat(func(r *reading) uint64 { return r.stats.TooBusy.Load() })},
 	{"redfence_terms_led_total", "How often this node became the leader.", asFloat(func(r *reading) uint64 { return r.stats.TermsLed.Load() })},
-	{"redfence_early_elections_total", "Elections that this node began because a majority found the leader's process down.", asFloat(func(r *reading) uint64 { return r.stats.EarlyElections.Load() })},
+	{"redfence_early_elections_total", "Elections that this node began because a quorum found the leader down, hung, or unable to commit.", asFloat(func(r *reading) uint64 { return r.stats.EarlyElections.Load() })},
 	{"redfence_snapshots_total", "Snapshots taken.", asFloat(func(r *reading) uint64 { return r.stats.Snapshots.Load() })},
 	{"redfence_snapshots_loaded_total", "Snapshots restored from disk or from the leader.", asFloat(func(r *reading) uint64 { return r.stats.SnapshotsLoaded.Load() })},
 	{"redfence_hash_checks_total", "Checks in which this node compared the members' state hashes.", asFloat(func(r *reading) uint64 { return r.stats.HashChecks.Load() })},
@@ -146,6 +146,7 @@ var histograms = []struct {
 var (
 	locksMetric       = metric{"redfence_locks", "gauge", "port", "Keys by port: shared, seat 1, seat 2 and so on."}
 	lagMetric         = metric{"redfence_member_lag_entries", "gauge", "node", "How many entries a member is behind; only the leader knows."}
+	faultMetric       = metric{"redfence_member_fault", "gauge", "node", "1 while a running member can't serve, as with a broken link or a slow disk; only the leader knows."}
 	clockOffsetMetric = metric{"redfence_member_clock_offset_seconds", "gauge", "node", "By how much a member's wall clock is ahead of TIME, negative if it is behind; only the leader knows."}
 	lockEventsMetric  = metric{"redfence_lock_events_total", "counter", "event", "Lock events, as LOCK.WATCH reports them: grant, release, expire and others. Each node counts those of the whole cluster."}
 	commandsMetric    = metric{"redfence_commands_total", "counter", "command", "Commands executed."}
@@ -166,7 +167,7 @@ var scriptsStoppedMetric = metric{"redfence_scripts_over_budget_total", "counter
 
 // optionalMetrics are those that a node shows only once it has a value for them.
 var optionalMetrics = []metric{
-	locksMetric, lagMetric, clockOffsetMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
+	locksMetric, lagMetric, faultMetric, clockOffsetMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
 	userMemoryMetric, userMaxMemoryMetric, userConnectionsMetric, userMaxClientsMetric, diskFreeMetric, diskSizeMetric, scriptsStoppedMetric,
 }
 
@@ -225,6 +226,11 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	for _, m := range r.status.Members {
 		if m.HasClockOffset {
 			emit(out, clockOffsetMetric, m.ClockOffset.Seconds(), m.Node)
+		}
+		if m.Fault != "" {
+			emit(out, faultMetric, 1, m.Node)
+		} else if m.Heard >= 0 {
+			emit(out, faultMetric, 0, m.Node)
 		}
 		if m.Lag >= 0 {
 			emit(out, lagMetric, float64(m.Lag), m.Node)

@@ -205,3 +205,19 @@ func TestHTTPConnectionsAreBounded(t *testing.T) {
 		stop(t, ts)
 	})
 }
+
+// TestStatusAgreesWithReadyz checks a reason that only the front end knows, and the fault of another member.
+func TestStatusAgreesWithReadyz(t *testing.T) {
+	ts := serveFake(t, Config{})
+	ts.fake.setStatus(replica.Status{Node: "n1", Members: []replica.MemberStatus{{Node: "n1", Leader: true}, {Node: "n2", Fault: "slow"}}})
+	p := dial(t, ts.addr)
+	p.want("PING", "+PONG\r\n")
+	ts.Leave()
+	_, metrics := get(t, ts.Handler(), "/metrics")
+	got := strings.ReplaceAll(p.do("REDFENCE STATUS"), "\r\n", " ") + metrics
+	for _, want := range []string{"ready :0", "fault $21 the server is closing", "fault $4 slow", `redfence_member_fault{node="n2"} 1`} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in %s", want, got)
+		}
+	}
+}

@@ -45,6 +45,7 @@ func MemberList(members []replica.MemberStatus) reply.Value {
 			reply.String("priority"), priority,
 			reply.String("clock_offset_ms"), offset,
 			reply.String("diverged"), reply.String(m.Diverged),
+			reply.String("fault"), reply.String(m.Fault),
 		))
 	}
 	return reply.List(list...)
@@ -57,6 +58,7 @@ func ParseMembers(list reply.Value) []Member {
 			Node: field(v, "node").Str, Leader: field(v, "leader").Int == 1, Voter: field(v, "voter").Int == 1, Lag: -1, Heard: -1, Priority: -1,
 			Raft: field(v, "raft").Str, Client: field(v, "client").Str, HTTP: field(v, "http").Str, Version: field(v, "version").Str,
 			Seats: parseList(field(v, "seats"), func(seat reply.Value) string { return seat.Str }), Diverged: field(v, "diverged").Str,
+			Fault: field(v, "fault").Str,
 		}
 		if lag := field(v, "lag"); !lag.IsNull() {
 			m.Lag = lag.Int

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -26,6 +27,7 @@ type memberView struct {
 	Console, Client, Seats  string // Console is a link, "" for none
 	Version                 string
 	Disk                    string // free room; "" if it isn't known
+	Fault                   string
 	Here, Bad               bool
 }
 
@@ -136,6 +138,8 @@ func viewMembers(st *replica.Status, proxied bool) (views []memberView) {
 		switch {
 		case m.Diverged != "":
 			v.Health, v.Bad = m.Divergence(), true
+		case m.Fault != "":
+			v.Health, v.Fault, v.Bad = "not ready", m.Fault, true
 		case m.ClockFault() != "":
 			v.Health, v.Bad = m.ClockFault(), true
 		case v.Here:
@@ -223,6 +227,7 @@ func mergeMembers(members []replica.MemberStatus, fromLeader []model.Member) {
 		for i := range members {
 			if members[i].Node == l.Node && l.Heard >= 0 {
 				members[i].Lag, members[i].Heard, members[i].ClockOffset = l.Lag, l.Heard, l.ClockOffset
+				members[i].Fault = cmp.Or(members[i].Fault, l.Fault)
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package console
 import (
 	"testing"
 
+	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -12,6 +13,17 @@ func TestRolesOfMembers(t *testing.T) {
 		views := viewMembers(&replica.Status{Node: "n1", Role: own, Members: []replica.MemberStatus{{Node: "n1", Voter: true}, {Node: "n2", Voter: true}}}, false)
 		if views[0].Role != want || views[1].Role != "follower" {
 			t.Errorf("%s: the table says %s and %s", own, views[0].Role, views[1].Role)
+		}
+	}
+}
+
+// TestFaultsOfMembers checks that a follower shows its own fault, and those that the leader knows.
+func TestFaultsOfMembers(t *testing.T) {
+	st := &replica.Status{Node: "n1", Members: []replica.MemberStatus{{Node: "n1", Fault: "disk"}, {Node: "n2"}}}
+	mergeMembers(st.Members, []model.Member{{Node: "n1"}, {Node: "n2", Fault: "link", Heard: 2 * model.MemberSilence}})
+	for i, want := range []string{"disk", "link"} {
+		if v := viewMembers(st, false)[i]; !v.Bad || v.Fault != want {
+			t.Errorf("want the fault %q in %+v", want, v)
 		}
 	}
 }
