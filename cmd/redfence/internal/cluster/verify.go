@@ -31,7 +31,7 @@ func newVerify() *cobra.Command {
 --hash-check-interval. Any node can take the request, and clients are served meanwhile. A member
 that differs from a quorum is checked again at once, and halts if it still differs.
 
-The exit status is 0 only if all members were compared and are equal.`,
+The exit status is 0 only if all members were compared and are equal, or if there is only one.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := o.DoWithin(cmd.Context(), verifyTimeout, "redfence", "verify")
@@ -55,6 +55,9 @@ The exit status is 0 only if all members were compared and are equal.`,
 func writeHashes(w io.Writer, index int64, members []replica.MemberHash) error {
 	t := terminal.Table{Columns: []terminal.Column{{Title: "NODE", Min: 8}, {Title: "RESULT"}, {Title: fmt.Sprint("HASH AT ENTRY ", index), Min: 16}}}
 	for _, m := range members {
+		if len(members) == 1 && m.Result == replica.HashEqual {
+			m.Result = "not compared: the only member"
+		}
 		t.Add(terminal.Safe(m.Node), terminal.Safe(m.Result), terminal.Safe(m.Hash))
 	}
 	columns, _ := terminal.Size(w)

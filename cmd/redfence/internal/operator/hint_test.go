@@ -1,6 +1,8 @@
 package operator
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
@@ -15,6 +17,14 @@ func TestCommandLine(t *testing.T) {
 	for arg, want := range map[string]string{"a*": "redfence locks 'a*' " + flags, "-a": "redfence locks " + flags + " -- -a"} {
 		if got := o.CommandLine("locks", arg); got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestMissingNodesHint(t *testing.T) {
+	for text, want := range map[string]bool{"CLUSTERDOWN no leader: not executed": true, "CLUSTERDOWN not executed: this node has diverged": false} {
+		if err := new(Target).Explain(errors.New(text)); strings.Contains(err.Error(), "missing") != want {
+			t.Errorf("got %q", err)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (t *Target) explain(err error, timeout time.Duration) error {
 		err = fmt.Errorf("%w: redfence cluster status lists the members", err)
 	case strings.Contains(err.Error(), "invalid place"):
 		err = errors.New("invalid place: --after takes the place that redfence watch --json shows")
-	case strings.HasPrefix(err.Error(), "CLUSTERDOWN"):
+	case strings.HasPrefix(err.Error(), "CLUSTERDOWN no leader"):
 		err = fmt.Errorf("%w: redfence cluster status shows which nodes are missing", err)
 	}
 	return fmt.Errorf("%s: %w", t.Addr, err)
