@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -69,7 +70,11 @@ func writeCluster(w io.Writer, st *Status, o *operator.Target) error {
 	if all == 0 {
 		fmt.Fprintf(w, "no cluster yet\n")
 	} else {
-		fmt.Fprintf(w, "cluster %s, leader %s, term %v: %d of %d voting nodes are up, %d are needed\n", terminal.Safe(st.Cluster), terminal.Safe(st.Leader), st.fields["term"], up, all, quorum)
+		state := "up"
+		if slices.ContainsFunc(st.Members, func(m Member) bool { return m.State == stateUnready }) {
+			state = "ready"
+		}
+		fmt.Fprintf(w, "cluster %s, leader %s, term %v: %d of %d voting nodes are %s, %d are needed\n", terminal.Safe(st.Cluster), terminal.Safe(st.Leader), st.fields["term"], up, all, state, quorum)
 	}
 	fmt.Fprintf(w, "asked %s, which is %s\n\n", terminal.Safe(st.Node), readiness(st))
 	t := terminal.Table{Columns: []terminal.Column{
@@ -107,6 +112,8 @@ func (m *Member) remedy(st *Status, o *operator.Target) string {
 		return fmt.Sprintf("%s has %s: %s", node, m.Divergence(), seeDiverged)
 	case m.certRefused:
 		return fmt.Sprintf("%s runs, but %s. Renew the files that it was started with.", node, terminal.Safe(m.reason))
+	case m.Fault != "" && (m.State != stateCutOff || m.Fault != m.reason):
+		return fmt.Sprintf("%s runs, but can't serve: %s\n  If that lasts, see docs/operations.md#partial-faults", node, terminal.Safe(m.Fault))
 	case m.State == stateCutOff:
 		return fmt.Sprintf("%s runs, and the leader has not heard it %s. It says: %s. Check that they can reach each other's Raft ports.", node, m.downFor(), terminal.Safe(m.reason))
 	case m.State == stateDown && st.Leader == "":

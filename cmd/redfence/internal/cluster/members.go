@@ -34,6 +34,7 @@ type Member struct {
 // States of a member, beside the roles leader and follower.
 const (
 	stateCatching = "catching up" // without a vote until it has the log
+	stateUnready  = "not ready"   // it answers the leader, and has a Fault
 	stateDown     = "down"
 	stateHalted   = "halted"  // its process runs and refuses all commands
 	stateUnknown  = "unknown" // the leader can't be asked; or there is none, and the node's address for clients is unknown
@@ -50,11 +51,16 @@ func ParseStatus(v any) *Status {
 		Memory: operator.Value(fields["memory_bytes"]).Int, MaxMemory: operator.Value(fields["maxmemory"]).Int,
 	}
 	for _, m := range model.ParseMembers(operator.Value(fields["members"])) {
+		if m.Node == st.Node && m.Fault == "" && m.Voter && st.Leader != "" && st.Role != replica.RoleHalted {
+			m.Fault = st.NotReady
+		}
 		state := m.Role()
 		if !m.Leader && (m.IsSilent() || m.Diverged == replica.HashHalted) {
 			state = stateDown
 		} else if !m.Leader && !m.Voter {
 			state = stateCatching
+		} else if m.Fault != "" {
+			state = stateUnready
 		}
 		st.Members = append(st.Members, Member{Member: m, State: state})
 	}
@@ -152,7 +158,9 @@ func (m *Member) diagnose(ctx context.Context, t operator.Target, st *Status) {
 	case errors.As(err, &invalid): // it runs, and as a rule the other nodes refuse its certificate, too
 		m.State, m.reason, m.certRefused = stateCutOff, "its certificate is refused: "+invalid.Err.Error(), true
 	case own.Node != m.Node || own.Cluster != st.Cluster && own.Role != replica.RoleHalted:
-		m.State = stateDown
+		if m.State = stateDown; m.Fault != "" { // the leader knows that it runs
+			m.State = stateCutOff
+		}
 	case own.Role == replica.RoleHalted:
 		m.State, m.reason = stateHalted, own.NotReady
 	case st.Leader != "":
@@ -177,12 +185,12 @@ func (st *Status) find(match func(Member) bool) *Member {
 	return nil
 }
 
-// Votes returns the number of voters, the number of those that take part, and the quorum.
+// Votes returns the number of voters, the number of those that take part without a fault, and the quorum.
 func (st *Status) Votes() (all, up, quorum int) {
 	for _, m := range st.Members {
 		if m.Voter {
 			all++
-			if !m.IsAway() {
+			if !m.IsAway() && m.Fault == "" {
 				up++
 			}
 		}

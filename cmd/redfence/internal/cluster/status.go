@@ -106,6 +106,9 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 		if m.Diverged != "" && (m.Node != st.Node || st.Role != replica.RoleHalted) {
 			_, _ = fmt.Fprintf(w, "warning: %s has %s: %s\n", terminal.Safe(m.Node), m.Divergence(), seeDiverged)
 		}
+		if m.Fault != "" {
+			_, _ = fmt.Fprintf(w, "warning: %s can't serve: %s\n", terminal.Safe(m.Node), terminal.Safe(m.Fault))
+		}
 		if fault := m.ClockFault(); fault != "" {
 			_, _ = fmt.Fprintf(w, "warning: %s's %s\n", terminal.Safe(m.Node), fault)
 		}

@@ -99,3 +99,33 @@ func TestStatusShowsClockOffsets(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusShowsFaults(t *testing.T) {
+	const fault = "the link n1 -> n2 is broken"
+	for name, c := range map[string]struct {
+		asked, notReady, fault string
+		heard                  int64
+	}{
+		"known to the leader": {"n1", "", fault, 10},
+		"silent":              {"n1", "", fault, 9000},
+		"known to the node":   {"n2", fault, "", 10},
+	} {
+		st := ParseStatus(map[any]any{"node": c.asked, "leader": "n1", "not_ready": c.notReady, "members": []any{
+			map[any]any{"node": "n1", "voter": int64(1), "leader": int64(1)},
+			map[any]any{"node": "n2", "voter": int64(1), "heard_ms": c.heard, "fault": c.fault, "client": freeport.Addrs(t, 1)[0]},
+			map[any]any{"node": "n3", "voter": int64(1)},
+		}})
+		if m := st.Member("n2"); m.IsSilent() {
+			m.diagnose(t.Context(), operator.Target{}, st)
+		}
+		var out strings.Builder
+		if writeStatus(&out, st, func(*Member) bool { return false }) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
+			t.Fatal("can't write the status")
+		}
+		for text, want := range map[string]int{"can't serve: " + fault: 2, "2 of 3": 1, "down": 0, "start it": 0} {
+			if strings.Count(out.String(), text) != want {
+				t.Errorf("%s: want %q %d times in:\n%s", name, text, want, &out)
+			}
+		}
+	}
+}

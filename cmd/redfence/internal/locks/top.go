@@ -145,7 +145,7 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 	_, _ = fmt.Fprintln(w, memoryText(s.status.Memory, s.status.MaxMemory))
 	var away []string
 	for _, m := range s.status.Members {
-		if m.IsAway() {
+		if m.IsAway() || m.Fault != "" {
 			away = append(away, terminal.Safe(m.Node)+" is "+m.State)
 		}
 	}
