@@ -41,6 +41,8 @@ const (
 	// one to close its connections.
 	rolePoll       = 50 * time.Millisecond
 	promotionDelay = 300 * time.Millisecond
+	// passwordPause is the time between two attempts to compare the passwords without a leader.
+	passwordPause = 100 * time.Millisecond
 	// seedWaitMax is how long a command waits for the users of a new cluster's ACL file.
 	seedWaitMax = time.Second
 	// CatchUpFresh is for how long one query to the leader serves the subscriptions of all clients

@@ -31,7 +31,7 @@ func (s *Server) ComparePasswords(ctx context.Context) {
 	}
 	s.passwordMark.Store(&own)
 	answers, err := s.backend.Survey(ctx, passwordAsked)
-	for errors.Is(err, replica.ErrNoLeader) { // each call waits for one
+	for errors.Is(err, replica.ErrNoLeader) && pause(ctx, passwordPause) {
 		answers, err = s.backend.Survey(ctx, passwordAsked)
 	}
 	var others []string

@@ -6,6 +6,10 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/redfence/redfence/server/replica"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // clusterFake is a Backend whose cluster has other nodes.
@@ -44,4 +48,26 @@ func TestOtherPasswordIsNoticed(t *testing.T) {
 		}
 		others = append(others, s)
 	}
+}
+
+// leaderlessFake is a Backend that refuses a number of surveys at once.
+type leaderlessFake struct {
+	*fake
+	refusals int
+}
+
+func (b *leaderlessFake) Survey(context.Context, string) ([]string, error) {
+	if b.refusals--; b.refusals >= 0 {
+		return nil, replica.ErrNoLeader
+	}
+	return nil, nil
+}
+
+func TestPasswordCheckPausesWithoutALeader(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s, began := &Server{backend: &leaderlessFake{newFake(t), 100}}, time.Now()
+		if s.ComparePasswords(t.Context()); time.Since(began) < time.Second {
+			t.Errorf("100 attempts took %v", time.Since(began))
+		}
+	})
 }
