@@ -38,7 +38,7 @@ func (s *Server) viewAt(local string) *topology.View {
 // refuses a driver, which then asks the next node. Operators, and drivers that don't give their name, get the guess.
 func slotMap(write func(v *topology.View, tls bool) reply.Value) func(*session, []string) reply.Value {
 	return func(c *session, _ []string) reply.Value {
-		if c.libName != "" && c.mustLeave() {
+		if c.libName != "" && c.hasOtherNodes() && c.server.directory.HasLostQuorum() {
 			return errNoLeader
 		}
 		return write(c.view(), c.tls)

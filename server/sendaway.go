@@ -14,10 +14,12 @@ import (
 // A node that has lost its quorum may stand beside a majority that serves, and its clients must get there. Sentinel clients ask for the
 // master again when their connection closes, so the node closes it after the error. Some Cluster clients reconnect to the same node and
 // leave only for a redirection, so these get MOVED when they are back.
+//
+// An unready follower does the same, but only once a command has failed there: with a slow disk it may still serve its holders.
 
 // departure says how a connection ends if its node loses its quorum.
 type departure struct {
-	returned    bool        // the client connected while the node had no quorum, and it has had none since
+	returned    bool        // the client connected while mustLeave was true, and it has been since
 	closesEarly atomic.Bool // see sendDriversAway
 }
 
@@ -27,13 +29,33 @@ func (c *session) hasOtherNodes() bool {
 }
 
 // mustLeave reports whether the client should go to another node now.
-func (c *session) mustLeave() bool { return c.hasOtherNodes() && c.server.directory.HasLostQuorum() }
+func (c *session) mustLeave() bool {
+	return c.hasOtherNodes() && (c.server.directory.HasLostQuorum() || c.server.isFailing())
+}
 
-// noteError ends the connection after its pending replies if the node has lost its quorum, and an error says so. Its ephemeral locks keep
+// isFailing reports whether a command has failed on this node as an unready follower, and it still is one.
+func (s *Server) isFailing() bool {
+	if s.failing.Load() && !s.isUnreadyFollower() {
+		s.failing.Store(false)
+	}
+	return s.failing.Load()
+}
+
+func (s *Server) isUnreadyFollower() bool {
+	leader, _ := s.backend.Leader()
+	return leader != s.cfg.NodeID && !s.isStarting() && s.directory.IsUnready()
+}
+
+// noteError ends the connection after its pending replies if the node can't serve, and an error says so. Its ephemeral locks keep
 // their leases.
 func (c *session) noteError(v reply.Value) {
 	c.server.stats.words.note(v)
-	if (strings.HasPrefix(v.Str, "CLUSTERDOWN ") || v.Str == fsm.ErrUnknownOutcome.Str) && c.mustLeave() {
+	failed := strings.HasPrefix(v.Str, "CLUSTERDOWN ") || v.Str == fsm.ErrUnknownOutcome.Str
+	if (failed || v.Str == errLoading.Str) && c.server.isUnreadyFollower() {
+		failed = true
+		c.server.failing.Store(true)
+	}
+	if failed && c.mustLeave() {
 		c.sendAway()
 	}
 }
@@ -42,7 +64,7 @@ func (c *session) noteError(v reply.Value) {
 func (c *session) sendAway() {
 	c.dropped.Store(true)
 	c.conn.Interrupt()
-	c.server.warnRateLimited("this node has no quorum: it closes the connections of clients, so that they find another node")
+	c.server.warnRateLimited("this node has no quorum or is not ready: it closes the connections of clients, so that they find another node")
 }
 
 // sendDriversAway closes the connections of drivers that have used the state machine, even idle ones. A driver replaces a closed
@@ -68,7 +90,7 @@ func (c *session) noteDataCommand() {
 	}
 }
 
-// redirection returns MOVED for a command of a Cluster client that has come back to a node without a quorum, and false for all others.
+// redirection returns MOVED for a command of a Cluster client that has come back to a node that can't serve, and false for all others.
 func (c *session) redirection(spec *fsm.Spec, args []string) (reply.Value, bool) {
 	if !c.returned || !c.authenticated || spec.Where != fsm.Machine || c.tx.open || !redlockcompat.LeavesOnlyIfMoved(c.libName) || !c.answersCluster() {
 		return reply.Value{}, false
@@ -86,6 +108,10 @@ func (c *session) redirection(spec *fsm.Spec, args []string) (reply.Value, bool)
 	if keys, _ := spec.Keys(args); len(keys) > 0 {
 		slot = fsm.Slot(keys[0])
 	}
+	why := "has no leader"
+	if v.Serves {
+		why = "is not ready"
+	}
 	// A connection doesn't show the mode of its driver. These ignore the words behind the address, and show them to users of other modes.
-	return reply.Err("MOVED " + strconv.Itoa(slot) + " " + to.String() + " (this node has no leader: not executed)"), true
+	return reply.Err("MOVED " + strconv.Itoa(slot) + " " + to.String() + " (this node " + why + ": not executed)"), true
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -187,4 +188,25 @@ func TestDriversGetNoGuess(t *testing.T) {
 		}
 		driver(t, addr, "Lettuce").want("SENTINEL GET-MASTER-ADDR-BY-NAME m", bulk("10.0.0.2", "6379"))
 	}
+}
+
+// TestUnreadyFollowerSendsClientsAway checks that it does so only from a failed command until it is ready again.
+func TestUnreadyFollowerSendsClientsAway(t *testing.T) {
+	ts, _ := serveThree(t, Config{})
+	ts.lead("n2")
+	slow := errors.New("the disk is slow")
+	ts.fake.unready.Store(&slow)
+	p := driver(t, ts.addr, "jedis")
+	p.want("SET a 1", "+OK\r\n")
+	ts.fake.fail.Store(&replica.ErrUnknownOutcome)
+	p.want("SET a 1", "-"+fsm.ErrUnknownOutcome.Str+"\r\n")
+	p.closed()
+	back := driver(t, ts.addr, "jedis")
+	if got := back.do("CLUSTER SLOTS"); !strings.Contains(got, "10.0.0.2") || strings.Contains(got, "10.0.0.1") {
+		t.Errorf("CLUSTER SLOTS: %q", got)
+	}
+	back.want("SET a 1", "-MOVED 15495 10.0.0.2:6379 (this node is not ready: not executed)\r\n")
+	ts.findLeader()
+	ts.fake.unready.Store(nil)
+	driver(t, ts.addr, "jedis").want("SET a 1", "+OK\r\n")
 }

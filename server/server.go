@@ -116,6 +116,7 @@ type Server struct {
 	started        time.Time
 	ctx            context.Context // is cancelled when Shutdown stops waiting
 	cancel         context.CancelFunc
+	failing        atomic.Bool // see isFailing
 	leaving        atomic.Bool // see Leave
 	closing        atomic.Bool
 	done           sync.WaitGroup // of sessions

@@ -64,8 +64,10 @@ func (v *View) Shards(tls bool) reply.Value {
 
 // NodeLines returns the lines of CLUSTER NODES.
 func (v *View) NodeLines(tls bool) (lines []string) {
-	for _, n := range v.shown() {
-		lines = append(lines, v.nodeLine(n, tls))
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.Up || n.Name == v.Master || n.Name == v.Self { // drivers need the line with "myself"
+			lines = append(lines, v.nodeLine(n, tls))
+		}
 	}
 	return lines
 }
@@ -106,13 +108,13 @@ func (v *View) nodeLine(n *Node, tls bool) string {
 // Info returns the text of CLUSTER INFO.
 func (v *View) Info() string {
 	state, ok, term := "ok", lastSlot+1, strconv.FormatUint(v.Term, 10)
-	if !v.Serves {
+	if !v.Serves || v.unready {
 		state, ok = "fail", 0
 	}
 	var b strings.Builder
 	for _, field := range [][2]string{
 		{"state", state}, {"slots_assigned", strconv.Itoa(lastSlot + 1)}, {"slots_ok", strconv.Itoa(ok)}, {"slots_pfail", "0"},
-		{"slots_fail", strconv.Itoa(lastSlot + 1 - ok)}, {"known_nodes", strconv.Itoa(len(v.shown()))}, {"size", "1"},
+		{"slots_fail", strconv.Itoa(lastSlot + 1 - ok)}, {"known_nodes", strconv.Itoa(len(v.NodeLines(false)))}, {"size", "1"},
 		{"current_epoch", term}, {"my_epoch", term}, {"stats_messages_sent", "0"}, {"stats_messages_received", "0"},
 	} {
 		b.WriteString("cluster_" + field[0] + ":" + field[1] + "\r\n")

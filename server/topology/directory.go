@@ -39,6 +39,7 @@ type Announcement struct {
 	Node      string   `json:"node"`
 	Clients   []string `json:"clients,omitempty"`   // of the shared port
 	Sentinels []string `json:"sentinels,omitempty"` // of the ports for Sentinel clients
+	Unready   bool     `json:"unready,omitempty"`   // see Directory.IsUnready
 }
 
 // Backend has what a Directory needs of its node; *replica.Node is the real one.
@@ -60,7 +61,7 @@ type Directory struct {
 	mu     sync.Mutex
 	told   map[string]Announcement // by node: what each has told last
 	kept   map[string]Announcement // the same from before the start
-	up     map[string]bool         // nodes that answered the last survey; nil before the first one
+	up     map[string]bool         // nodes that answered the last survey, false if unready; nil before the first one
 	asked  time.Duration           // when the last survey began, by elapsed
 	survey chan struct{}           // closed at the end of the survey that runs, nil while none does
 	leader string                  // the last one
@@ -77,7 +78,9 @@ func New(self Announcement, backend Backend, elapsed func() time.Duration) *Dire
 
 // Answer returns the answer of this node to Query.
 func (d *Directory) Answer() string {
-	text, err := json.Marshal(d.self)
+	self := d.self
+	self.Unready = d.IsUnready()
+	text, err := json.Marshal(self)
 	if err != nil {
 		return "" // texts can always be written
 	}
@@ -112,6 +115,14 @@ func (d *Directory) isLost(leader string, silent time.Duration) bool {
 	return leader == "" && silent > d.QuorumTimeout()
 }
 
+// IsUnready reports whether this node has a leader and still can't serve, as with a slow disk or a link that drops large packets.
+// It is false for a Backend without the method Ready.
+func (d *Directory) IsUnready() bool {
+	b, ok := d.backend.(interface{ Ready() error })
+	leader, _ := d.backend.Leader()
+	return ok && leader != "" && b.Ready() != nil
+}
+
 // QuorumTimeout returns how long this node may be without a leader before HasLostQuorum is true.
 func (d *Directory) QuorumTimeout() time.Duration { return max(LeaderlessMax, electionMax*d.Heartbeat) }
 
@@ -124,12 +135,12 @@ func (d *Directory) View(ctx context.Context) *View {
 	st := d.backend.Status()
 	v := &View{
 		Self: d.self.Node, Cluster: st.Cluster, Term: st.Term, Index: st.CommitIndex, Master: leader,
-		Serves: len(st.Members) > 0 && !d.isLost(leader, silent),
+		Serves: len(st.Members) > 0 && !d.isLost(leader, silent), unready: d.IsUnready(),
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i := range st.Members {
-		v.add(d.node(&st.Members[i], leader, v.Serves), st.Members[i].Voter)
+		v.add(d.node(&st.Members[i], leader, v), st.Members[i].Voter)
 	}
 	if leader == "" {
 		if v.Serves {
@@ -144,10 +155,15 @@ func (d *Directory) View(ctx context.Context) *View {
 }
 
 // node returns a member with the addresses that it has told. leader is the present one, "" for none. The lock is held.
-func (d *Directory) node(m *replica.MemberStatus, leader string, serves bool) Node {
-	n := Node{Name: m.Node, Raft: m.Raft, Up: m.Node == leader || m.Node == d.self.Node || d.isUp(m.Node, leader)}
+func (d *Directory) node(m *replica.MemberStatus, leader string, v *View) Node {
+	ready := d.isUp(m.Node, leader)
+	if m.Node == v.Self {
+		ready = !v.unready
+	}
+	// An unready leader stays the master until it is replaced: all other nodes commit through it.
+	n := Node{Name: m.Node, Raft: m.Raft, Up: m.Node == leader || ready && m.Fault == ""}
 	a, told := d.told[m.Node]
-	if !told && !serves { // they may be out of date, which only a guess can afford
+	if !told && !v.Serves { // they may be out of date, which only a guess can afford
 		a = d.kept[m.Node]
 	}
 	if len(a.Clients) == 0 && m.Client != "" { // an older version, or a node that has not been up since this one started
@@ -183,6 +199,9 @@ func (d *Directory) refresh() (running <-chan struct{}, isStale bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	isStale = d.up == nil || d.elapsed()-d.asked > staleAfter
+	for _, ready := range d.up { // each node is unready for a moment after its start
+		isStale = isStale || !ready && d.elapsed()-d.asked > freshFor
+	}
 	if d.survey == nil && (d.up == nil || d.elapsed()-d.asked > freshFor) {
 		d.asked, d.survey = d.elapsed(), make(chan struct{})
 		go d.ask(d.survey)
@@ -209,14 +228,16 @@ func (d *Directory) ask(ended chan struct{}) {
 			isOlder = true // a version that doesn't know the question
 			continue
 		}
-		up[node] = true
+		up[node] = !d.told[node].Unready
 		if node == d.former {
 			d.former = ""
 		}
 	}
 	if isOlder {
 		for _, m := range d.backend.Status().Members {
-			up[m.Node] = true
+			if _, answered := up[m.Node]; !answered {
+				up[m.Node] = true
+			}
 		}
 	}
 	d.up = up

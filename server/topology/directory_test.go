@@ -260,3 +260,29 @@ func TestSurveysAreRare(t *testing.T) {
 		t.Errorf("%d surveys after a pause, want 2", c.asked)
 	}
 }
+
+// slowNode is a Backend that has a leader and is not ready.
+type slowNode struct{ *cluster }
+
+func (slowNode) Ready() error { return errors.New("the disk is slow") }
+
+// TestUnreadyNodeIsDown checks what an unready follower and its peers tell clients.
+func TestUnreadyNodeIsDown(t *testing.T) {
+	c := &cluster{leader: "n3", answers: []string{third}}
+	slow := New(Announcement{Node: "n2"}, slowNode{c}, func() time.Duration { return 0 })
+	v := slow.View(t.Context())
+	if got := fmt.Sprint(v.NodeLines(false), v.Info()); !strings.Contains(got, "myself,slave,fail") || !strings.Contains(got, "state:fail") {
+		t.Errorf("the node says %s", got)
+	}
+	if len(v.shown()) != 1 || v.Replication(false).Linked {
+		t.Errorf("the node offers itself: %s", summary(v))
+	}
+	d, pass := directory(c)
+	for _, step := range [][2]string{{slow.Answer(), "10.0.0.2:6379!"}, {second, "10.0.0.2:6379"}} {
+		c.set("n3", 0, step[0], third)
+		pass(freshFor + 1)
+		if got := summary(d.View(t.Context())); !strings.HasSuffix(got, step[1]) {
+			t.Errorf("after %s the nodes are %s", step[0], got)
+		}
+	}
+}

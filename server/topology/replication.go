@@ -24,7 +24,7 @@ var unknownMaster = Endpoint{Host: "?"}
 func (v *View) Replication(tls bool) Replication {
 	r := Replication{IsReplica: v.Master != v.Self || !v.Serves, Offset: int64(v.Index)}
 	if r.IsReplica {
-		r.Master, r.Linked = unknownMaster, v.Serves
+		r.Master, r.Linked = unknownMaster, v.Serves && !v.unready
 		if at, ok := v.Address(v.Master, tls); ok && v.Master != v.Self {
 			r.Master = at
 		}

@@ -22,6 +22,8 @@ type View struct {
 	Index   uint64 // of the last committed entry
 	Nodes   []Node // the master first, then by name
 	Voters  int
+
+	unready bool // see Directory.IsUnready
 }
 
 // Node is a member as Redis clients see it.
