@@ -12,6 +12,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -309,6 +310,30 @@ func TestTLSVerifiesTheName(t *testing.T) {
 		_, err = nw.named(&tls.Config{RootCAs: roots, ServerName: "other.test"}).Do(within(t, 20*time.Second), "TIME")
 		if !errors.As(err, new(x509.HostnameError)) {
 			t.Errorf("a certificate for another name: %v", err)
+		}
+	})
+}
+
+// TestImmediateRefusals checks that a holder and a waiter outlast 20 s in which all nodes refuse at once, and pause between attempts.
+func TestImmediateRefusals(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		nw := newNetwork(t, 3)
+		cl := nw.named(nil)
+		var dials atomic.Int64 // each refusal closes its connection
+		cl.dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			dials.Add(1)
+			return nw.dial(ctx, network, addr)
+		}
+		held, err := cl.Mutex("a").Lock(t.Context())
+		succeeds(t, "the first Lock", err)
+		nw.fail(cutLong, 0, 1, 2)
+		time.AfterFunc(20*time.Second, func() { nw.fail("", 0, 1, 2) })
+		_, err = cl.Mutex("b").Lock(within(t, 22*time.Second))
+		succeeds(t, "the second Lock", err)
+		rest(t.Context(), DefaultTTL)
+		succeeds(t, "the lease", held.Context().Err())
+		if n := dials.Load(); n > 400 {
+			t.Errorf("%d attempts", n)
 		}
 	})
 }

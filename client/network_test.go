@@ -18,14 +18,15 @@ import (
 type fault string
 
 const (
-	refusing fault = "refusing"  // no process listens
-	silent   fault = "silent"    // the machine is off
-	hung     fault = "hung"      // connections are accepted, and nothing is answered
-	cutOff   fault = "no quorum" // commands get CLUSTERDOWN after 3 s, and their connection is closed
+	refusing fault = "refusing"           // no process listens
+	silent   fault = "silent"             // the machine is off
+	hung     fault = "hung"               // connections are accepted, and nothing is answered
+	cutOff   fault = "no quorum"          // commands get CLUSTERDOWN after 3 s, and their connection is closed
+	cutLong  fault = "no quorum for long" // as cutOff, but at once
 	cutOld   fault = "no quorum, earlier release"
 )
 
-var faults = []fault{refusing, silent, hung, cutOff, cutOld}
+var faults = []fault{refusing, silent, hung, cutOff, cutLong, cutOld}
 
 // network puts several IP addresses, a name server and faults in front of one real node.
 type network struct {
@@ -169,9 +170,11 @@ func (nw *network) relay(raw net.Conn, host string) {
 		case f == "" || strings.EqualFold(args[0], "HELLO"):
 			back.Write([]byte("*" + push(args...)[1:]))
 		default:
-			rest(context.Background(), 3*time.Second)
+			if f != cutLong {
+				rest(context.Background(), 3*time.Second)
+			}
 			front.Write([]byte("-CLUSTERDOWN no leader: not executed\r\n"))
-			if f == cutOff {
+			if f != cutOld {
 				return
 			}
 		}
