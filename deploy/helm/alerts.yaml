@@ -20,6 +20,13 @@ groups:
         annotations:
           summary: No node answers and knows a leader; no lock is granted, extended or released.
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencewithoutleader
+      - alert: RedfenceNoNodeReady
+        expr: max by (cluster) (redfence_ready) == 0 and max by (cluster) (redfence_has_leader) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster has a leader, but no node is ready; commands hang or fail.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencenonodeready
       - alert: RedfenceNodeWithoutLeader
         expr: increase(redfence_leaderless_seconds_total[10m]) > 30
         labels: {severity: warning}

@@ -27,6 +27,11 @@ var trials = []struct {
 }{
 	{"RedfenceWithoutLeader", series{`redfence_has_leader{instance="n3"}`: "0x90"}, series{`redfence_has_leader{instance="n1"}`: "0x90"}},
 	{
+		"RedfenceNoNodeReady",
+		series{`redfence_ready{instance="n1"}`: "0x90"},
+		series{`redfence_ready{instance="n1"}`: "0x90", `redfence_ready{instance="n2"}`: "1x90"},
+	},
+	{
 		"RedfenceNodeWithoutLeader",
 		series{`redfence_leaderless_seconds_total`: "0+6x90"},
 		series{`redfence_leaderless_seconds_total`: "0+1x90"},
