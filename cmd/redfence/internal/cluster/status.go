@@ -101,6 +101,8 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 	fmt.Fprintf(w, "locks: %s\n", lockCounts(st))
 	if st.Role == replica.RoleHalted {
 		_, _ = fmt.Fprintf(w, "warning: %s is halted: %s\n", terminal.Safe(st.Node), terminal.Safe(st.NotReady))
+	} else if own := st.Member(st.Node); st.NotReady != "" && (own == nil || own.Fault == "") {
+		_, _ = fmt.Fprintf(w, "warning: %s can't serve: %s\n", terminal.Safe(st.Node), terminal.Safe(st.NotReady))
 	}
 	for _, m := range st.Members {
 		if m.Diverged != "" && (m.Node != st.Node || st.Role != replica.RoleHalted) {

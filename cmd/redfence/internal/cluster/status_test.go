@@ -129,3 +129,10 @@ func TestStatusShowsFaults(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusSaysWhyThereIsNoLeader(t *testing.T) {
+	var out strings.Builder
+	if err := writeStatus(&out, &Status{Node: "n1", NotReady: "no leader"}, nil); err != nil || !strings.Contains(out.String(), "n1 can't serve: no leader") {
+		t.Errorf("got %q, %v", &out, err)
+	}
+}
