@@ -93,8 +93,8 @@ func (n *Node) stayCurrent() {
 	}
 }
 
-// AwaitCurrent waits for IsCurrent as long as a command waits for a leader. The error is ctx's, ErrNoLeader, ErrClosed, or says that
-// the node is behind.
+// AwaitCurrent waits for IsCurrent as long as a command waits for a leader, and not at all during a fault. The error is ctx's,
+// ErrNoLeader, ErrClosed, or says that the node is behind.
 func (n *Node) AwaitCurrent(ctx context.Context) error {
 	limit := time.NewTimer(n.cfg.NoLeaderWait)
 	defer limit.Stop()
@@ -105,8 +105,12 @@ func (n *Node) AwaitCurrent(ctx context.Context) error {
 		if err := n.closedError(); err != nil || n.IsCurrent() {
 			return err
 		}
-		if err := n.refusal(); err != nil {
-			return n.countError(err, 1)
+		// A leader may take this node's commands and still not reach it.
+		if n.refusal() != nil || n.longLeaderless.Load() && n.raft.Leader() == "" {
+			return n.countError(ErrNoLeader, 1)
+		}
+		if n.health.faulty.Load() && n.hasCaughtUp() && n.fault() != "" {
+			return errBehind
 		}
 		select {
 		case <-change:

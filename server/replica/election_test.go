@@ -246,7 +246,7 @@ func TestHealthyLeaderStays(t *testing.T) {
 		}},
 		{"one is refused, and the other has no leader", 3, func(f *failover) {
 			f.set(drops, f.others[0], f.leader)
-			f.set(drops, f.leader, f.others[0])
+			f.set(resets, f.leader, f.others[0])
 			f.set(rejects, f.leader, f.others[1])
 		}},
 		{"one is refused, and the other is down", 3, func(f *failover) {

@@ -47,6 +47,7 @@ type health struct {
 	commands, commits, entries, catchUp meter
 
 	slowAppendAt atomic.Int64 // when the last append ended if it took over slowWriteShown, else 0
+	faulty       atomic.Bool  // at the clock's last tick
 
 	// Only the clock uses the rest.
 	checked  time.Duration // when it last asked for trials
@@ -72,6 +73,11 @@ func (n *Node) delays() delays {
 		entries:  h.entries.stuckFor(now, n.transport.Deliveries()+n.transport.Inflow(), hasLeader && !leads),
 		catchUp:  h.catchUp.stuckFor(now, 0, hasLeader && !leads && n.settled.Load() != n.lapses.Load()),
 	}
+}
+
+// isForwardingStuck returns true if this node is a follower whose commands have long had no result.
+func (n *Node) isForwardingStuck() bool {
+	return !n.raft.IsLeader() && n.delays().commands > stuckCommits*n.slowCommit()
 }
 
 // noteAppend records how long an append to the log has taken.
@@ -111,7 +117,7 @@ func (n *Node) fault() string {
 		return fmt.Sprintf("it is behind: a snapshot or an entry has taken over %v", limit)
 	case d.entries > limit:
 		return fmt.Sprintf("the link %s -> %s carries heartbeats but no entries: check its MTU and its packet loss", leader, self)
-	case d.commands > limit && leader != self:
+	case n.isForwardingStuck():
 		return fmt.Sprintf("commands on the link %s -> %s have had no result for over %v", self, leader, limit)
 	case d.catchUp > limit/2:
 		return "it is behind: new clients wait until it has caught up"
@@ -134,6 +140,7 @@ func (n *Node) checkHealth() {
 	fault := n.fault()
 	if fault != h.reported {
 		h.reported = fault
+		h.faulty.Store(fault != "")
 		n.spawn(n.follower.SendInfo) // it may wait for the disk
 	}
 	switch {

@@ -23,6 +23,9 @@ const removalTime = 2 * leader.HandOverTimeout
 // Remove removes a node from the cluster for good; any node may be asked. A node that runs is refused. The error is a
 // *RemovalError, ErrNoLeader if there was no leader in time, or ErrUnknownOutcome.
 func (n *Node) Remove(ctx context.Context, node string) error {
+	if err := n.refusal(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+removalTime)
 	defer cancel()
 	return n.members.Remove(ctx, node)
@@ -32,6 +35,9 @@ func (n *Node) Remove(ctx context.Context, node string) error {
 // may be asked. It returns the new leader once that serves. The error is a *TransferError, ErrNoLeader if there was no leader in
 // time, or ErrUnknownOutcome.
 func (n *Node) TransferLeadership(ctx context.Context, node string) (newLeader string, err error) {
+	if err := n.refusal(); err != nil {
+		return "", err
+	}
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+2*leader.HandOverTimeout)
 	defer cancel()
 	return n.members.TransferLeadership(ctx, node)

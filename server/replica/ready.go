@@ -125,13 +125,14 @@ func (n *Node) leaderlessFor() time.Duration {
 	return n.clock.Elapsed() - time.Duration(n.servedAt.Load())
 }
 
-// refusal returns ErrNoLeader if new commands should not wait for a leader: there has been none for longer than a command waits, and than
-// an election takes.
+// refusal returns ErrNoLeader if new commands should not wait: there has been no leader for longer than a command waits, and than an
+// election takes; or they would queue behind commands that are stuck on the way to it. Some Redlock clients wait for every seat.
 func (n *Node) refusal() error {
-	if !n.longLeaderless.Load() || n.servedBy() != "" || n.isClosed() {
-		return nil
+	leaderless := n.longLeaderless.Load() && n.servedBy() == ""
+	if (leaderless || n.health.faulty.Load() && n.isForwardingStuck()) && !n.isClosed() {
+		return ErrNoLeader
 	}
-	return ErrNoLeader
+	return nil
 }
 
 // checkDrift logs a warning if the hardware clock is wrong, since leases end early or late then.

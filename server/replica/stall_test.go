@@ -55,6 +55,10 @@ func TestSlowFollowerIsNotReady(t *testing.T) {
 					t.Fatalf("%s says %v, and the leader says %q of it", m.Node, err, m.Fault)
 				}
 			}
+			began := time.Now()
+			if err := others[0].AwaitCurrent(t.Context()); time.Since(began) > 0 {
+				t.Fatalf("a new client has waited %v for %v", time.Since(began), err)
+			}
 			<-time.After(clockTick)
 		}
 		slow.Store(nil)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -146,6 +148,23 @@ func TestFollowerWithABrokenLink(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestStuckFollowerRefuses checks that commands don't queue behind one that its link can't carry, and that the follower recovers.
+func TestStuckFollowerRefuses(t *testing.T) {
+	withRoles(t, time.Millisecond, func(c *cluster, leader *node, followers []*node) {
+		f := followers[0]
+		c.net.SetMTU(f.host, leader.host, smallMTU)
+		if err := f.write(4000, 6*time.Second); !errors.Is(err, replica.ErrUnknownOutcome) {
+			c.t.Errorf("the command that was sent returned %v", err)
+		}
+		began := time.Now()
+		if err := f.write(1, time.Second); !errors.Is(err, replica.ErrNoLeader) || time.Since(began) > 0 || f.replica.Ready() == nil {
+			c.t.Errorf("the next one returned %v after %v; the node says %v", err, time.Since(began), f.replica.Ready())
+		}
+		c.ready()
+		c.wantWrites(time.Second, f)
+	})
 }
 
 // TestAllLinksDropLargePackets checks that no node is ready, and that no election begins, since none would help.

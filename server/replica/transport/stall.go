@@ -15,7 +15,7 @@ import (
 //
 // These polls are those of election.go with another prefix, and with three differences:
 //
-//   - They are padded, so the winner is known to exchange large packets with a quorum.
+//   - A candidate's poll is padded, so the winner is known to exchange large packets with a quorum.
 //   - A voter that the leader serves abstains. It can't keep a leader that a quorum can't use.
 //   - The highest id is the candidate, since logs can't be compared while they grow. If it lacks entries, its term still deposes the
 //     leader, and raft's timers elect another node.
@@ -23,6 +23,8 @@ import (
 const (
 	// stallPrefix is part of the protocol, as pollPrefix is.
 	stallPrefix = "stalls: "
+	// stallPollHeartbeats is how many heartbeat timeouts a poll may take, with its handshakes.
+	stallPollHeartbeats = 4
 	// shunHeartbeats is for how many heartbeat timeouts a voter refuses its pre-vote to the leader that it has helped to replace, whose
 	// log is often the longest. It is short, since no other node may be able to win.
 	shunHeartbeats = 10
@@ -78,8 +80,12 @@ func (t *Transport) RunStallPolls(began func(leader string, term uint64)) {
 		if !ok {
 			continue
 		}
+		if !t.findsStalled(l) { // the poll only starts trials, and must pass a link that drops large packets
+			t.askVoters(l, stallPrefix+l.leader, new(raft.Log))
+			continue
+		}
 		opinions, asked := t.askVoters(l, stallPrefix+l.leader+wire.Padding(), new(raft.Log))
-		if t.tally(opinions, asked, time.After(rpcTimeout/5+t.Heartbeat)) && t.findsStalled(l) && t.elect(l) {
+		if t.tally(opinions, asked, time.After(stallPollHeartbeats*t.Heartbeat)) && t.findsStalled(l) && t.elect(l) {
 			began(l.leader, l.term)
 		}
 	}
