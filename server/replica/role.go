@@ -73,9 +73,10 @@ func (n *Node) noteStallElection(leader string, term uint64) {
 	n.log.Warn("a majority can't commit through the leader: this node begins an election", "leader", leader, "term", term)
 }
 
-// noteServed is called when another node begins to serve this one.
+// noteServed is called when a leader begins to serve this node, also if that is this node.
 func (n *Node) noteServed() {
 	n.served.Store(true)
+	n.servedAt.Store(int64(n.clock.Elapsed()))
 	n.idDue.Notify()
 	n.spawn(n.cfg.OnLeader)
 	n.spawn(n.transport.MeasureLeader)
@@ -84,9 +85,7 @@ func (n *Node) noteServed() {
 // beginTerm is called when a term begins to serve.
 func (n *Node) beginTerm(t *leader.Term) {
 	n.reads.Open(t.Number)
-	n.served.Store(true)
-	n.idDue.Notify()
-	n.spawn(n.cfg.OnLeader)
+	n.noteServed()
 	n.spawn(func() { n.members.Reconcile(t) })
 	n.spawn(func() { n.members.LogSilentMembers(t) })
 }
