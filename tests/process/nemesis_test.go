@@ -29,7 +29,7 @@ var (
 
 // TestNativeLocksUnderNemesis: promises 1, 3 and 6, as Jepsen tested Hazelcast's
 // FencedLock and its semaphore: owner-aware, fenced mutexes and a semaphore of 2
-// permits, idempotent by owner, on real nodes that are killed, stopped and cut off.
+// permits, idempotent by owner, on real nodes that are killed, stopped, cut off and impaired.
 // Some clients wait in line, some release what they don't hold. Porcupine judges.
 func TestNativeLocksUnderNemesis(t *testing.T) {
 	t.Parallel()
@@ -147,7 +147,7 @@ func (n *nemesis) strike() {
 	say := func(what string) {
 		n.log = append(n.log, fmt.Sprintf("%s %s %s for %v", belief.Stamp(time.Now()), what, victim.ID, lasts))
 	}
-	switch n.rng.IntN(6) {
+	switch n.rng.IntN(8) {
 	case 0:
 		say("kill behind a proxy")
 		victim.Kill()
@@ -171,15 +171,18 @@ func (n *nemesis) strike() {
 	case 4:
 		say("kill")
 		victim.Kill()
-		accept := n.nw.Refuse(n.t, victim)
+		accept := n.nw.Refuse(victim)
 		pause(n.t, lasts/2)
 		accept()
 		victim.Start()
-	case 5:
-		say("close the raft port of")
-		accept := n.nw.Refuse(n.t, victim)
-		pause(n.t, lasts)
-		accept()
+	default:
+		f := partialFaults[n.rng.IntN(len(partialFaults))]
+		say(f.name + " at")
+		n.t.Run(f.name, func(t *testing.T) { // a missing tool skips only this fault
+			heal := f.inject(t, n.nw, victim)
+			pause(t, lasts)
+			heal()
+		})
 	}
 	n.c.Ready()
 }

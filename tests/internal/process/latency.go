@@ -3,11 +3,30 @@ package process
 import (
 	"bytes"
 	"io"
+	"math/rand/v2"
 	"time"
 )
 
 // SetRoundTrip delays all that the nodes send to one another from now on by half of d.
 func (nw *Network) SetRoundTrip(d time.Duration) { nw.roundTrip.Store(int64(d)) }
+
+// SetJitter varies the delay in each direction by up to d either way. The bytes of a connection stay in order.
+func (nw *Network) SetJitter(d time.Duration, seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 0))
+	nw.mu.Lock()
+	defer nw.mu.Unlock()
+	nw.jitter = func() time.Duration { return time.Duration(rng.Int64N(int64(2*d+1))) - d }
+}
+
+func (nw *Network) latency() time.Duration {
+	d := time.Duration(nw.roundTrip.Load()) / 2
+	nw.mu.Lock()
+	defer nw.mu.Unlock()
+	if nw.jitter != nil {
+		d += nw.jitter()
+	}
+	return d
+}
 
 // segment is the result of one read, and the time at which it is to be written.
 type segment struct {
@@ -39,7 +58,7 @@ func (nw *Network) readSegments(src io.Reader, segments chan<- segment, stop <-c
 	for {
 		n, err := src.Read(buf)
 		select {
-		case segments <- segment{bytes.Clone(buf[:n]), time.Now().Add(time.Duration(nw.roundTrip.Load()) / 2)}:
+		case segments <- segment{bytes.Clone(buf[:n]), time.Now().Add(nw.latency())}:
 		case <-stop:
 			return
 		}

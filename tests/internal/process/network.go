@@ -2,9 +2,12 @@ package process
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"io"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,10 +19,13 @@ import (
 // Network carries what the nodes of a cluster say to one another, through a relay in
 // front of each, and can cut nodes off from each other. Clients don't go through it.
 type Network struct {
-	mu     sync.Mutex
-	cuts   map[[2]string]bool     // unordered pairs, the lesser id first
-	conns  map[net.Conn][2]string // both sides of what is relayed
-	relays map[*Node]net.Listener
+	mu         sync.Mutex
+	cuts       map[[2]string]bool // unordered pairs, the lesser id first
+	conns      map[net.Conn]route // both sides of what is relayed
+	relays     map[*Node]net.Listener
+	fault      fault
+	faultEnded chan struct{}
+	jitter     func() time.Duration // see SetJitter
 
 	roundTrip atomic.Int64 // see SetRoundTrip
 }
@@ -38,9 +44,16 @@ func StartApart(tb testing.TB, n int, flags ...string) (*Cluster, *Network) {
 // NewApart is StartApart without starting. Cut doesn't work for nodes with TLS, which hides the sender.
 func NewApart(tb testing.TB, n int, flags ...string) (*Cluster, *Network) {
 	tb.Helper()
-	nw := &Network{cuts: map[[2]string]bool{}, conns: map[net.Conn][2]string{}, relays: map[*Node]net.Listener{}}
+	nw := &Network{cuts: map[[2]string]bool{}, conns: map[net.Conn]route{}, relays: map[*Node]net.Listener{}, faultEnded: make(chan struct{})}
 	c := plan(tb, n, func(node *Node) string { return nw.relay(tb, node, freeport.Addrs(tb, 1)[0]) }, flags...)
 	return c, nw
+}
+
+// Nodes returns the nodes that the network connects, in any order.
+func (nw *Network) Nodes() []*Node {
+	nw.mu.Lock()
+	defer nw.mu.Unlock()
+	return slices.Collect(maps.Keys(nw.relays))
 }
 
 // Reset closes all connections between the nodes, and returns their number.
@@ -66,7 +79,7 @@ func (nw *Network) Cut(a, b string) {
 	defer nw.mu.Unlock()
 	nw.cuts[pair(a, b)] = true
 	for conn, ends := range nw.conns {
-		if ends == pair(a, b) {
+		if pair(ends.from, ends.to) == pair(a, b) {
 			conn.Close()
 		}
 	}
@@ -81,7 +94,7 @@ func (nw *Network) Isolate(n *Node, others []*Node) {
 
 // Refuse closes the relay in front of a node and the connections through it, until the returned function is called. The other nodes
 // are refused as by the port of a dead process; an open relay accepts their connections and closes them, as a proxy does.
-func (nw *Network) Refuse(tb testing.TB, n *Node) (accept func()) {
+func (nw *Network) Refuse(n *Node) (accept func()) {
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
 	l := nw.relays[n]
@@ -91,7 +104,7 @@ func (nw *Network) Refuse(tb testing.TB, n *Node) (accept func()) {
 			conn.Close()
 		}
 	}
-	return func() { nw.relay(tb, n, l.Addr().String()) }
+	return func() { nw.relay(n.tb, n, l.Addr().String()) }
 }
 
 // Heal ends all cuts.
@@ -102,14 +115,15 @@ func (nw *Network) Heal() {
 }
 
 // enter lets a relayed connection between two nodes be, unless they are cut off.
-func (nw *Network) enter(ends [2]string, conns ...net.Conn) bool {
+func (nw *Network) enter(ends route, conns ...net.Conn) bool {
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
-	if nw.cuts[ends] {
+	if nw.cuts[pair(ends.from, ends.to)] || nw.fault.reject && nw.fault.affects(ends) {
 		return false
 	}
 	for _, conn := range conns {
 		nw.conns[conn] = ends
+		_ = nw.fault.apply(conn, ends) // setFault reports a system without filters
 	}
 	return true
 }
@@ -126,7 +140,10 @@ func (nw *Network) leave(conns ...net.Conn) {
 // relay listens in front of a node and answers the address.
 func (nw *Network) relay(tb testing.TB, node *Node, addr string) string {
 	tb.Helper()
-	l, err := net.Listen("tcp", addr)
+	// A keep-alive probe would pass a fault, and Multipath TCP sockets take no filter.
+	config := net.ListenConfig{KeepAlive: -1}
+	config.SetMultipathTCP(false)
+	l, err := config.Listen(context.Background(), "tcp", addr)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -151,11 +168,11 @@ func (nw *Network) carry(from net.Conn, node *Node) {
 	from.SetReadDeadline(time.Now().Add(5 * time.Second))
 	said, sender := greeting(from)
 	from.SetReadDeadline(time.Time{})
-	ends := pair(sender, node.ID)
-	if sender == "" || !nw.enter(ends) {
+	ends := route{sender, node.ID}
+	if sender == "" || !nw.awaitRoute(from, ends) || !nw.enter(ends) {
 		return
 	}
-	to, err := net.Dial("tcp", node.Raft)
+	to, err := (&net.Dialer{KeepAlive: -1}).Dial("tcp", node.Raft)
 	if err != nil {
 		return
 	}

@@ -7,4 +7,5 @@ import (
 	"syscall"
 )
 
-func dropPackets(syscall.Conn) error { return errors.ErrUnsupported }
+// Attach returns errors.ErrUnsupported: socket filters need Linux.
+func (Filter) Attach(syscall.Conn) error { return errors.ErrUnsupported }

@@ -92,7 +92,7 @@ func (m *Machine) Silence() error {
 		sockets = append(sockets, conn)
 	}
 	for _, s := range sockets {
-		if err := dropPackets(s); err != nil && !errors.Is(err, net.ErrClosed) {
+		if err := DropAll.Attach(s); err != nil && !errors.Is(err, net.ErrClosed) {
 			return err
 		}
 	}
@@ -154,7 +154,7 @@ func (m *Machine) admit(conn *net.TCPConn) (delay time.Duration, ok bool) {
 	}
 	m.conns[conn] = true
 	if m.silent {
-		_ = dropPackets(conn) // it was established just before Silence, which has reported any error
+		_ = DropAll.Attach(conn) // it was established just before Silence, which has reported any error
 	}
 	return m.delay, !m.silent
 }
