@@ -34,6 +34,9 @@ func complete() *report {
 	r.OneGrant = oneGrant{Common: []float64{1.5}, Steps: []step{{Node: "leader", Goroutine: "serve", Waited: onNetwork, Woke: 6, Ran: 9}}}
 	r.Scale.AccessRounds, r.Scale.FloorBlocks, r.Scale.ToolRounds, r.Scale.HeldLocks, r.Scale.Lines = 2, 2, 1, []int{1_000, 100_000}, []int{1, 10, 1_000}
 	r.Old = "cf53a89"
+	for _, fault := range hangs {
+		r.Hangs = append(r.Hangs, failover{Nodes: 3, Fault: fault, This: []float64{150}})
+	}
 	for _, f := range failovers {
 		f.This, f.Old = []float64{10, 20, 150}, []float64{400, 500, 600}
 		r.Failovers = append(r.Failovers, f)

@@ -26,6 +26,7 @@ var parts = []struct {
 	{"access", measureAccess, (*report).access},
 	{"builds", measureBuilds, (*report).builds},
 	{"failover", measureFailovers, (*report).failovers},
+	{"hung", measureHangs, (*report).hangs},
 	{"seats", measureSeats, (*report).seats},
 	{"one-grant", measureOneGrant, (*report).granted},
 }

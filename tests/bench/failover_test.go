@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,32 +17,29 @@ import (
 
 // failover has the times from a fault of the leader to the next grant by a majority of seats, in one kind of cluster.
 type failover struct {
-	Nodes   int       `json:"nodes"`
-	TLS     bool      `json:"tls"`     // between the nodes, with a cluster secret
-	Stopped bool      `json:"stopped"` // by SIGSTOP, not killed
-	This    []float64 `json:"this_build_ms"`
-	Old     []float64 `json:"old_build_ms,omitempty"`
+	Nodes int       `json:"nodes"`
+	TLS   bool      `json:"tls"`             // between the nodes, with a cluster secret
+	Fault string    `json:"fault,omitempty"` // one of hangs; empty for a kill
+	This  []float64 `json:"this_build_ms"`
+	Old   []float64 `json:"old_build_ms,omitempty"`
 }
 
 // failovers are the kinds that are measured.
-var failovers = []failover{{Nodes: 3}, {Nodes: 3, TLS: true}, {Nodes: 5}, {Nodes: 5, TLS: true}, {Nodes: 3, Stopped: true}}
+var failovers = []failover{{Nodes: 3}, {Nodes: 3, TLS: true}, {Nodes: 5}, {Nodes: 5, TLS: true}}
 
 // measureFailovers measures one kind after the other. This build and the one that -old names, if it names one, take turns.
 func measureFailovers(t *testing.T, r *report, size scale) {
 	r.Old = *oldFlag
 	for _, f := range failovers {
 		t.Run(f.title(), func(t *testing.T) {
-			current, old, times := f.start(t, ""), (*process.Cluster)(nil), size.Kills
+			current, old := f.start(t, ""), (*process.Cluster)(nil)
 			if r.Old != "" {
 				old = f.start(t, process.Released(t, r.Old))
 			}
-			if f.Stopped {
-				times = size.Stops
-			}
-			for i := range times {
-				f.This = append(f.This, f.once(t, current, i))
+			for i := range size.Kills {
+				f.This = append(f.This, f.once(t, current, i, kill))
 				if old != nil {
-					f.Old = append(f.Old, f.once(t, old, i))
+					f.Old = append(f.Old, f.once(t, old, i, kill))
 				}
 			}
 			r.Failovers = append(r.Failovers, f)
@@ -52,14 +48,11 @@ func measureFailovers(t *testing.T, r *report, size scale) {
 }
 
 func (f *failover) title() string {
-	fault, with := "kill -9", ""
-	if f.Stopped {
-		fault = "SIGSTOP"
-	}
+	with := ""
 	if f.TLS {
 		with = ", TLS"
 	}
-	return fmt.Sprintf("%s, %d nodes%s", fault, f.Nodes, with)
+	return fmt.Sprintf("kill -9, %d nodes%s", f.Nodes, with)
 }
 
 // start starts a cluster of a binary, or of the one under test, with a seat for each node.
@@ -85,9 +78,9 @@ func (f *failover) start(t *testing.T, binary string) *process.Cluster {
 	return c
 }
 
-// once kills or stops the leader, asks the seats of the other nodes for a lock, and returns the milliseconds from the signal until a
+// once strikes the leader, asks the seats of the other nodes for a lock, and returns the milliseconds from the signal until a
 // majority of all seats has granted it. Then the cluster is made whole again.
-func (f *failover) once(t *testing.T, c *process.Cluster, round int) float64 {
+func (f *failover) once(t *testing.T, c *process.Cluster, round int, strike func(*process.Node) (resume func())) float64 {
 	leader := c.Leader()
 	var seats []*redis.Client
 	for i, n := range c.Nodes {
@@ -100,7 +93,7 @@ func (f *failover) once(t *testing.T, c *process.Cluster, round int) float64 {
 	}
 	<-time.After(rand.N(heartbeatPause))
 	began := time.Now()
-	resume := f.strike(t, leader)
+	resume := strike(leader)
 	votes := make(chan error, len(seats))
 	for _, seat := range seats {
 		go func() {
@@ -121,17 +114,9 @@ func (f *failover) once(t *testing.T, c *process.Cluster, round int) float64 {
 	return millis(took)
 }
 
-// strike returns once the leader runs no more.
-func (f *failover) strike(t *testing.T, leader *process.Node) (resume func()) {
-	if !f.Stopped {
-		leader.Kill()
-		return leader.Start
-	}
-	leader.Stop()
-	if _, err := syscall.Wait4(leader.PID(), nil, syscall.WUNTRACED, nil); err != nil {
-		t.Fatal(err)
-	}
-	return leader.Continue
+func kill(n *process.Node) (restart func()) {
+	n.Kill()
+	return n.Start
 }
 
 // p95 returns the least figure that 95 % of the figures don't exceed.
@@ -158,9 +143,6 @@ func (r *report) failovers(b *strings.Builder) {
 		if len(f.Old) > 0 {
 			seen := spreadOf(f.This).median / spreadOf(f.Old).median
 			ratio, ratioMet = fmt.Sprintf("%.3f", seen), met[seen <= failoverRatioMost]
-		}
-		if f.Stopped {
-			ratioMet, p95Met = "-", "-"
 		}
 		fmt.Fprintf(b, "| %s | %d | %s | %s | %s | %s | %s |\n", f.title(), len(f.This), showFailover(f.This), showFailover(f.Old), ratio, ratioMet, p95Met)
 	}

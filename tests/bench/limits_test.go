@@ -51,6 +51,10 @@ const (
 	failoverRatioMost = 0.1
 	failoverP95Most   = 100
 	heartbeatPause    = 100 * time.Millisecond
+	// A leader hangs after hungWorkers have done hungWarmUp cycles each. The median time to the next grant may be hungMedianMost milliseconds.
+	hungWorkers    = 16
+	hungWarmUp     = 50
+	hungMedianMost = 200
 	// acquireAim is the aim for the p50 of an acquire with one worker, as a multiple of durable Redlock's.
 	acquireAim = 1.15
 	// grantPause is how long the nodes have nothing to do before each command of which the
@@ -102,6 +106,6 @@ type scale struct {
 }
 
 var (
-	fullScale  = scale{Rounds: 5, Length: 3 * time.Second, OfferedRounds: 3, Contended: 3, Held: 3, AccessRounds: 20, BuildRounds: 10, Kills: 50, Stops: 20, HeldLocks: []int{1_000, 100_000, 2_000_000}, Snapshots: 20 * time.Second, HandOvers: 1000, Lines: []int{1, 10, 1_000, 10_000}, FloorBlocks: 40, ToolRounds: 3, ToolLength: 2 * time.Second}
-	quickScale = scale{Rounds: 2, Length: 700 * time.Millisecond, OfferedRounds: 1, Contended: 1, Held: 2, AccessRounds: 2, BuildRounds: 2, Kills: 5, Stops: 2, HeldLocks: []int{1_000, 100_000}, Snapshots: 3 * time.Second, HandOvers: 200, Lines: []int{1, 10, 1_000}, FloorBlocks: 8, ToolRounds: 1, ToolLength: 500 * time.Millisecond}
+	fullScale  = scale{Rounds: 5, Length: 3 * time.Second, OfferedRounds: 3, Contended: 3, Held: 3, AccessRounds: 20, BuildRounds: 10, Kills: 50, Stops: 50, HeldLocks: []int{1_000, 100_000, 2_000_000}, Snapshots: 20 * time.Second, HandOvers: 1000, Lines: []int{1, 10, 1_000, 10_000}, FloorBlocks: 40, ToolRounds: 3, ToolLength: 2 * time.Second}
+	quickScale = scale{Rounds: 2, Length: 700 * time.Millisecond, OfferedRounds: 1, Contended: 1, Held: 2, AccessRounds: 2, BuildRounds: 2, Kills: 5, Stops: 5, HeldLocks: []int{1_000, 100_000}, Snapshots: 3 * time.Second, HandOvers: 200, Lines: []int{1, 10, 1_000}, FloorBlocks: 8, ToolRounds: 1, ToolLength: 500 * time.Millisecond}
 )

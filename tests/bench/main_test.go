@@ -20,8 +20,8 @@ import (
 var (
 	outFlag   = flag.String("out", "", "folder for runs.json and report.md; without it nothing is measured")
 	quickFlag = flag.Bool("quick", false, "short runs, to see that all of it works")
-	partFlag  = flag.String("part", "", "one part alone: cycles, handover, floor, tool, idle, lag, held, access, failover, seats, one-grant or builds")
-	oldFlag   = flag.String("old", "", "commit of an earlier build, for the parts builds, failover and seats")
+	partFlag  = flag.String("part", "", "one part alone: cycles, handover, floor, tool, idle, lag, held, access, failover, hung, seats, one-grant or builds")
+	oldFlag   = flag.String("old", "", "commit of an earlier build, for the parts builds, failover, hung and seats")
 	etcdFlag  = flag.String("etcd", "etcd", "etcd's binary")
 	redisFlag = flag.String("redis-server", "redis-server", "redis-server's binary")
 )

@@ -27,6 +27,7 @@ type report struct {
 	Idle      idle              `json:"idle"`
 	Old       string            `json:"old_build,omitempty"` // commit of an earlier build that was measured, too
 	Failovers []failover        `json:"failovers"`
+	Hangs     []failover        `json:"hangs"`
 	OneGrant  oneGrant          `json:"one_grant"`
 	NotRun    map[string]string `json:"not_run"` // system to reason
 	Runs      []run             `json:"runs"`    // in the order in which they ran
@@ -91,7 +92,7 @@ func (r *report) missingParts() []string {
 		{"runs beside a follower that lags", len(r.of(wellName, lagWorkers, 0)) + len(r.of(stoppedName, lagWorkers, 0)) + len(r.of(slowName, lagWorkers, 0)), len(lagNames) * r.Scale.Rounds},
 		{"runs of restricted users and over TLS", len(r.of(anyUserName, accessWorkers, 0)) + len(r.of(restrictedName, accessWorkers, 0)) + len(r.of(overTLSName, accessWorkers, 0)), len(accessNames) * r.Scale.AccessRounds},
 		{"acquires beside their floor", len(r.Floor.Acquire), r.Scale.FloorBlocks * floorBlock}, {"idle nodes", len(r.Idle.Processor), 3},
-		{"traced grants", len(r.OneGrant.Common), 1}, {"kinds of failover", len(r.Failovers), len(failovers)},
+		{"traced grants", len(r.OneGrant.Common), 1}, {"kinds of failover", len(r.Failovers), len(failovers)}, {"kinds of hung leader", len(r.Hangs), len(hangs)},
 		{"commands by redis-benchmark", len(r.Tool), r.Scale.ToolRounds * len(toolCommands()) * 2 * 3},
 	} {
 		if part.name == "commands by redis-benchmark" && r.NotRun["redis-benchmark"] != "" {
