@@ -123,8 +123,16 @@ renewals: build ## every wrong way to renew certificates, on three nodes under l
 neighbors: build ## 50 users renew short leases beside each noisy neighbor of docs/teams.md, at 2 and 30 ms between the nodes: TIME=1m each
 	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run NoisyNeighbors -neighbors $(or $(TIME),1m)
 
+.PHONY: gray
+gray: build ## the table of partial faults, about five minutes: ONLY=slow-disk,leader,3; needs Linux, git, and strace as root for the slow disk
+	$(call timed,./tests/process,-timeout 20m -parallel 5 -v -run 'PartialFaults/$(ONLY)' -args -all-partial-faults,standard-verbose)
+
+.PHONY: stable
+stable: build ## no election under four loads, on two cores: TIME=10m each, ONLY=saturation, snapshots, scripts or latency
+	$(if $(shell command -v taskset),taskset -c 0-1) $(GOTEST) -timeout 0 -count=1 -v ./tests/process -run 'TestNoElection$$/$(ONLY)' -stable $(or $(TIME),10m)
+
 .PHONY: nemesis
-nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped and cut off: FAULTS=40, SEED=, IN_FLIGHT=64
+nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped, cut off and impaired: FAULTS=40, SEED=, IN_FLIGHT=64
 	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT))
 
 .PHONY: explore
@@ -356,8 +364,8 @@ ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make 
 	@MAKE='$(MAKE)' tools/gate $(GATE)
 
 .PHONY: ci-full
-ci-full: ## the gate with every topology and 20 kills, and clients-full, sim, explore, server-tls, renewals, balancer, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
-	@KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals balancer race-sim \
+ci-full: ## the gate with every topology and 20 kills, and clients-full, sim, explore, server-tls, renewals, gray, balancer, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
+	@KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals gray balancer race-sim \
 		vet-darwin dashboards console compare packages mutants
 
 .PHONY: soak
@@ -365,6 +373,7 @@ soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages 
 	$(MAKE) process KILLS=200
 	$(MAKE) nemesis FAULTS=200
 	$(MAKE) neighbors
+	$(MAKE) stable
 	$(GOTEST) -timeout 60m -count=1 -parallel 4 -v ./tests/process -run 'MistakesWithDisks|HarmlessEvents|CutOffRestarts|RestartsOnASlowDisk|RemovedNode|LeftOver' -disks -alarms 12
 	$(MAKE) sim RUNS=5000
 	$(MAKE) explore DEPTH=5
