@@ -22,6 +22,17 @@ func TestStallNeedsAQuorum(t *testing.T) {
 	}
 }
 
+// TestStallBesideABlockedFollower checks that the best candidate holds up no election if it can't reach the voters.
+func TestStallBesideABlockedFollower(t *testing.T) {
+	behindFirewall(t, 5, nil, func(f *failover) {
+		for _, n := range f.others[:3] {
+			f.set(drops, n, f.others[3])
+		}
+		f.set(drops, f.leader, f.others...)
+		eventually(f.t, 8*time.Second, "another node leads", func() bool { return leaderOf(f.others) != nil })
+	})
+}
+
 // TestStallsBackOff checks that elections become rare if each leader is slow, as under a load that follows the leader.
 func TestStallsBackOff(t *testing.T) {
 	var slow atomic.Pointer[string]

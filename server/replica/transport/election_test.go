@@ -18,6 +18,7 @@ type followerRaft struct {
 }
 
 func (r followerRaft) LastIndex() uint64        { return 9 }
+func (r followerRaft) Leader() string           { return "n1" }
 func (r followerRaft) IsLeader() bool           { return false }
 func (r followerRaft) Term() uint64             { return r.term }
 func (r followerRaft) Voters() (bool, []string) { return r.voter, nil }
@@ -101,7 +102,7 @@ func TestReplacedLeaderGetsNoPreVote(t *testing.T) {
 		refused   bool
 	}{{"n1", 6, true}, {"n2", 6, false}, {"n1", 5, false}} {
 		trans := followerTransport(t, followerRaft{term: c.term, voter: true})
-		trans.stalled.Store(&leadership{"n1", 5})
+		trans.stalled.Store(&stall{leadership: leadership{"n1", 5}})
 		answer, refused := make(chan raft.RPCResponse, 1), false
 		go trans.receive(raft.RPC{Command: &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{Addr: []byte(c.candidate)}}, RespChan: answer})
 		select {
@@ -112,5 +113,18 @@ func TestReplacedLeaderGetsNoPreVote(t *testing.T) {
 		if refused != c.refused {
 			t.Errorf("%s in term %d was refused: %v", c.candidate, c.term, refused)
 		}
+	}
+}
+
+// TestTrialBeforeTheRoundTripIsKnown checks that it doesn't count against a leader that turns out to be distant.
+func TestTrialBeforeTheRoundTripIsKnown(t *testing.T) {
+	trans, l := followerTransport(t, followerRaft{term: 5, voter: true}), leadership{"n1", 5}
+	trans.probes.join(l, 0)
+	trans.repeatTrials(l, func(roundTrip time.Duration) bool {
+		trans.probes.measure(l, 150*time.Millisecond, time.Second)
+		return roundTrip == 0
+	})
+	if trans.findsStalled(l) {
+		t.Error("the leader counts as stalled")
 	}
 }

@@ -53,11 +53,7 @@ func (t *Transport) RunTrials(stalls func(roundTrip time.Duration) bool, replace
 			continue
 		}
 		began := time.Now()
-		roundTrip, _, _ := t.probes.roundTrips()
-		for stalls(roundTrip) && t.follows(l) {
-			t.stalled.Store(&l)
-			t.stallPollDue.Notify()
-		}
+		t.repeatTrials(l, stalls)
 		if t.stalled.Load() == nil || t.Raft.Term() == l.term {
 			t.stalled.Store(nil)
 			continue
@@ -70,6 +66,26 @@ func (t *Transport) RunTrials(stalls func(roundTrip time.Duration) bool, replace
 		}
 		t.sleep(rest)
 		rested = time.Now()
+	}
+}
+
+// stall is a leader that has failed this node's trials.
+type stall struct {
+	leadership
+	since time.Time
+}
+
+// repeatTrials runs trials until one succeeds, or the leader changes.
+func (t *Transport) repeatTrials(l leadership, stalls func(roundTrip time.Duration) bool) {
+	for {
+		assumed, _, _ := t.probes.roundTrips()
+		if !stalls(assumed) || !t.follows(l) {
+			return
+		}
+		if measured, _, _ := t.probes.roundTrips(); measured <= assumed { // else a new leader has turned out to be more distant
+			t.stalled.CompareAndSwap(nil, &stall{l, time.Now()})
+			t.stallPollDue.Notify()
+		}
 	}
 }
 
@@ -93,11 +109,11 @@ func (t *Transport) RunStallPolls(began func(leader string, term uint64)) {
 
 // opinionOnStall returns this node's answer to a candidate's poll about its trial.
 func (t *Transport) opinionOnStall(l leadership, candidate string) opinion {
-	switch {
+	switch own := t.stalled.Load(); {
 	case !t.findsStalled(l):
 		t.trialDue.Notify()
 		return abstains
-	case t.Node > candidate:
+	case t.Node > candidate && own != nil && time.Since(own.since) < stallPollHeartbeats*t.Heartbeat: // later, its own poll has failed
 		t.stallPollDue.Notify()
 		return objects
 	}
@@ -108,7 +124,7 @@ func (t *Transport) opinionOnStall(l leadership, candidate string) opinion {
 func (t *Transport) findsStalled(l leadership) bool {
 	voter, _ := t.Raft.Voters()
 	stalled := t.stalled.Load()
-	return voter && stalled != nil && *stalled == l && t.Raft.Term() == l.term
+	return voter && stalled != nil && stalled.leadership == l && t.Raft.Term() == l.term
 }
 
 // shuns returns true if a candidate has just been replaced for a stall.
