@@ -97,7 +97,7 @@ func partialFaultRow(t *testing.T, f partialFault, role string, size int) {
 	if role == "follower" {
 		victim = c.Others(victim)[0]
 	}
-	lockThrough(t, c, victim, redis.Options{}, func() func() { return f.inject(t, nw, victim) })
+	lockThrough(t, c, victim, func() func() { return f.inject(t, nw, victim) })
 }
 
 // hungLeaderOfMixedCluster leaves a quorum of one old and one new node.
@@ -112,11 +112,11 @@ func hungLeaderOfMixedCluster(t *testing.T) {
 	}
 	giveLeadership(t, c, c.Nodes[0], false)
 	leader := c.Leader()
-	lockThrough(t, c, leader, redis.Options{}, func() func() { leader.Stop(); return leader.Continue })
+	lockThrough(t, c, leader, func() func() { leader.Stop(); return leader.Continue })
 }
 
 // lockThrough runs clients and holders through a fault of victim, and logs the longest time without a grant of each client.
-func lockThrough(t *testing.T, c *process.Cluster, victim *process.Node, seats redis.Options, inject func() (heal func())) {
+func lockThrough(t *testing.T, c *process.Cluster, victim *process.Node, inject func() (heal func())) {
 	lasts := outageMax + 5*time.Second
 	if *allPartialFaults {
 		lasts = holderLease + 2*time.Second
@@ -124,13 +124,13 @@ func lockThrough(t *testing.T, c *process.Cluster, victim *process.Node, seats r
 	healthy, w := c.Others(victim), newWorkers(t)
 	victimFirst := append([]*process.Node{victim}, healthy...)
 	lockers := []*locker{
-		startLocker(t, w, "redsync", redsyncLock(redsyncOnSeats(t, c, seats))),
+		startLocker(t, w, "redsync", redsyncLock(redsyncOnSeats(t, c))),
 		startLocker(t, w, "Go at the victim", nativeLock(ours(t, victimFirst...))),
 		startLocker(t, w, "new Go clients", newClientLock(victimFirst)),
 		startLocker(t, w, "Go elsewhere", nativeLock(ours(t, append(c.Others(victim), victim)...))),
 	}
 	defer w.cancel()
-	holders := []func(){holdOnSeats(t, w, redsyncOnSeats(t, c, seats))}
+	holders := []func(){holdOnSeats(t, w, redsyncOnSeats(t, c))}
 	for _, n := range healthy {
 		holders = append(holders, holdNative(t, n))
 	}
@@ -220,12 +220,10 @@ func redsyncLock(r *redsync.Redsync) lockFunc {
 }
 
 // redsyncOnSeats uses seat i of the i-th node.
-func redsyncOnSeats(t *testing.T, c *process.Cluster, options redis.Options) *redsync.Redsync {
+func redsyncOnSeats(t *testing.T, c *process.Cluster) *redsync.Redsync {
 	var pools []redsyncredis.Pool
 	for i, n := range c.Nodes {
-		own := options
-		own.Addr = n.Seats[i]
-		conn := redis.NewClient(&own)
+		conn := redis.NewClient(&redis.Options{Addr: n.Seats[i]})
 		t.Cleanup(func() { conn.Close() })
 		pools = append(pools, goredis.NewPool(conn))
 	}
