@@ -7,6 +7,9 @@ const (
 	// WriteTimeMax is the longest time that one write may take before the node ends. A write blocks raft's main loop while
 	// heartbeats go on.
 	WriteTimeMax = 5 * time.Second
+	// truncateTimeMax is that time for a truncation of the log, which takes several fsyncs. A leader that was replaced for its slow disk
+	// must survive one.
+	truncateTimeMax = 4 * WriteTimeMax
 	// segmentBytes is the size of a segment of the log.
 	segmentBytes = 16 << 20
 	// zeroAheadBytes is the number of zeros that are written ahead of the entries in a segment (see logFS).

@@ -30,6 +30,7 @@ type WatchdogConfig struct {
 type diskWrite struct {
 	op    string
 	start time.Duration // by the clock of the watchdog
+	limit time.Duration
 }
 
 // NewWatchdog returns a watchdog for one node.
@@ -48,11 +49,14 @@ func NewWatchdog(conf WatchdogConfig) *Watchdog {
 
 // run runs one write and returns its error, which ends the node. op describes the write in messages. Without a
 // watchdog (nil) run only calls f.
-func (w *Watchdog) run(op string, f func() error) error {
+func (w *Watchdog) run(op string, f func() error) error { return w.runWithin(WriteTimeMax, op, f) }
+
+// runWithin is run with another limit, for an operation of several writes.
+func (w *Watchdog) runWithin(limit time.Duration, op string, f func() error) error {
 	if w == nil {
 		return f()
 	}
-	return w.watch(&diskWrite{op, w.conf.Clock()}, f)
+	return w.watch(&diskWrite{op, w.conf.Clock(), limit}, f)
 }
 
 // watch runs f as a write that has begun.
@@ -78,7 +82,7 @@ func (w *Watchdog) runAppend(op string, f func() error) error {
 		w.appends.Add(1)
 		w.conf.Appended(since, w.conf.Clock())
 	}()
-	return w.watch(&diskWrite{op, since}, f)
+	return w.watch(&diskWrite{op, since, WriteTimeMax}, f)
 }
 
 // injectedFault returns the error that a test injects into an operation, or nil.
@@ -114,9 +118,22 @@ func (w *Watchdog) OldestWrite() (op string, runs time.Duration) {
 	return op, runs
 }
 
-// Check ends the node if a write has taken longer than WriteTimeMax. The node must call it regularly.
+// Check ends the node if a write has taken longer than its limit. The node must call it regularly.
 func (w *Watchdog) Check() {
-	if op, runs := w.OldestWrite(); runs > WriteTimeMax {
+	if op, runs := w.overdue(); runs > 0 {
 		w.conf.Fatal(fmt.Errorf("disk: %s has taken %v and has not ended", op, runs.Round(time.Millisecond)))
 	}
+}
+
+// overdue returns a write that has exceeded its limit, and its duration. It returns zero values if there is none.
+func (w *Watchdog) overdue() (op string, runs time.Duration) {
+	now := w.conf.Clock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for write := range w.writes {
+		if now-write.start > max(write.limit, runs) {
+			op, runs = write.op, now-write.start
+		}
+	}
+	return op, runs
 }
