@@ -1,5 +1,7 @@
 package transport
 
+//lint:file-ignore SA1019 The deprecated field Leader carries a checksum: see checksumPrefix.
+
 import (
 	"bytes"
 	"fmt"
