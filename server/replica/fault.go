@@ -132,7 +132,8 @@ func (n *Node) checkHealth() {
 	}
 	h, d, now := &n.health, n.delays(), n.clock.Elapsed()
 	// A node that the leader doesn't serve is not ready, and gets no work that could wait.
-	waits := max(d.commands, d.commits, n.leaderlessFor()) >= n.slowCommit()-clockTick || n.follower.Silence() > leader.SilenceMax
+	delay := max(d.commands, d.commits, n.follower.ReadDelay(), n.leaderlessFor())
+	waits := delay >= n.slowCommit()-clockTick || n.follower.Silence() > leader.SilenceMax
 	if waits && n.raft.Leader() != "" && now-h.checked >= progressCheckInterval {
 		h.checked = now
 		n.transport.CheckProgress()
@@ -142,6 +143,11 @@ func (n *Node) checkHealth() {
 		h.reported = fault
 		h.faulty.Store(fault != "")
 		n.spawn(n.follower.SendInfo) // it may wait for the disk
+	}
+	if fault == "" && !h.logged && n.longLeaderless.Load() && n.served.Load() {
+		if err := n.Ready(); err != nil {
+			fault = err.Error()
+		}
 	}
 	switch {
 	case fault != "" && !h.logged && n.limiter.Allow("fault", faultLogInterval):

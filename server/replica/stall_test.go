@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -47,6 +48,34 @@ func TestStallsBackOff(t *testing.T) {
 		if elections := earlyElections(nodes); elections < 2 || elections > 7 {
 			t.Errorf("%d elections in three minutes, want 2 to 7", elections)
 		}
+	})
+}
+
+// TestSeparateStalls checks that elections don't back off while they help.
+func TestSeparateStalls(t *testing.T) {
+	behindFirewall(t, 3, nil, func(f *failover) {
+		for range 6 {
+			f.set(drops, f.leader, f.others...)
+			eventually(f.t, 4*time.Second, "another node leads", func() bool { return leaderOf(f.others) != nil })
+			f.set(nil, f.leader, f.others...)
+			<-time.After(20 * time.Second)
+			f.leader, f.others = roles(f.t, append(f.others, f.leader))
+		}
+	})
+}
+
+// TestBrokenLinkIsLogged checks that both ends log a link that is broken in one direction, and that the follower logs its recovery.
+func TestBrokenLinkIsLogged(t *testing.T) {
+	var log logBuffer
+	behindFirewall(t, 3, func(cfg *Config) { cfg.Log = slog.New(slog.NewTextHandler(&log, nil)) }, func(f *failover) {
+		wantLog := func(text string) {
+			eventually(f.t, 10*time.Second, "the log says "+text, func() bool { return strings.Contains(log.String(), text) })
+		}
+		f.set(drops, f.others[0], f.leader)
+		wantLog("this node can't serve")
+		wantLog("the link " + f.leader.cfg.NodeID + " -> " + f.others[0].cfg.NodeID + " is broken")
+		f.set(nil, f.others[0], f.leader)
+		wantLog("this node serves again")
 	})
 }
 

@@ -229,7 +229,7 @@ var mutants = []mutant{
 	},
 	{
 		name: "stalls-do-not-back-off", promise: "P7", file: "server/replica/transport/stall.go",
-		find: "t.sleep(rest)", replace: "t.sleep(0)",
+		find: "time.Since(began) >= backoff", replace: "time.Since(began) >= 0",
 		pkg: "./server/replica", run: "TestStallsBackOff",
 	},
 	{

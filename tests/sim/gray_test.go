@@ -99,6 +99,14 @@ func TestStalledLeaderIsReplaced(t *testing.T) {
 	for name, fault := range map[string]func(*cluster, *node){
 		"MTU":            func(c *cluster, l *node) { c.setMTU(l, smallMTU); _ = l.write(4000, 5*time.Second) },
 		"firewall, idle": func(c *cluster, l *node) { c.firewall(l, true); time.Sleep(7 * time.Second) },
+		"firewall, a read": func(c *cluster, l *node) {
+			c.firewall(l, true)
+			began := time.Now()
+			_, err := c.nodes[1].replica.Do(c.t.Context(), fsm.Client{}, []fsm.Command{{Args: []string{"get", "filler"}}})
+			if err != nil || time.Since(began) > 3*time.Second {
+				c.t.Errorf("the read returned %v after %v", err, time.Since(began))
+			}
+		},
 		"firewall, busy": func(c *cluster, l *node) {
 			defer load(time.Millisecond, c.nodes...)()
 			c.firewall(l, true)

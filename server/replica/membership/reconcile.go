@@ -208,13 +208,17 @@ func (m *Manager) LogSilentMembers(t *leader.Term) {
 				answered = p.Answered
 			}
 			heard[node] = answered
-			switch silence := time.Since(answered); {
+			switch silence, fault := time.Since(answered), t.MemberFault(node); {
+			case fault != "":
+				if m.Limiter.Allow("fault of "+node, logging.RepeatMax) {
+					m.Log.Warn("a member can't serve", "member", node, "reason", fault)
+				}
 			case silence <= aliveWithin && silent[node]:
 				delete(silent, node)
 				m.Log.Info("a member answers again", "member", node)
 			case silence > aliveWithin && m.Limiter.Allow("silent member "+node, logging.RepeatMax):
 				silent[node] = true
-				m.Log.Warn("a member does not answer: start it again; redfence cluster status says what else can be done",
+				m.Log.Warn("a member does not answer: start it again if it is down; redfence cluster status says more",
 					"member", node, "silent", silence.Round(time.Second), "error", m.Progress.Failure(node))
 			}
 		}

@@ -120,7 +120,7 @@ func TestReplacedLeaderGetsNoPreVote(t *testing.T) {
 func TestTrialBeforeTheRoundTripIsKnown(t *testing.T) {
 	trans, l := followerTransport(t, followerRaft{term: 5, voter: true}), leadership{"n1", 5}
 	trans.probes.join(l, 0)
-	trans.repeatTrials(l, func(roundTrip time.Duration) bool {
+	trans.repeatTrials(l, 0, func(roundTrip time.Duration) bool {
 		trans.probes.measure(l, 150*time.Millisecond, time.Second)
 		return roundTrip == 0
 	})

@@ -28,12 +28,13 @@ const (
 	// shunHeartbeats is for how many heartbeat timeouts a voter refuses its pre-vote to the leader that it has helped to replace, whose
 	// log is often the longest. It is short, since no other node may be able to win.
 	shunHeartbeats = 10
-	// If the next leader stalls too, within stallMemory, elections don't seem to help. The voter then runs no trial for restMin, and for
-	// restFactor times as long each further time, up to restMax.
-	stallMemory = 30 * time.Second
-	restMin     = 10 * time.Second
-	restFactor  = 4
-	restMax     = 10 * time.Minute
+	// If the next leader stalls within stallMemory, the election has not helped. Trials must then fail for backoffMin before they count,
+	// and for backoffFactor times as long each further time, up to backoffMax. That starts over after backoffMemory without a stall.
+	stallMemory   = 10 * time.Second
+	backoffMin    = 5 * time.Second
+	backoffFactor = 4
+	backoffMax    = 2 * time.Minute
+	backoffMemory = 10 * time.Minute
 )
 
 // CheckProgress has all voters try whether the leader commits their writes. It returns at once.
@@ -45,27 +46,26 @@ func (t *Transport) CheckProgress() {
 // RunTrials runs this node's trials until the node stops. stalls runs one, and returns true if it fails through the leader's fault.
 // replaced is called if such a leader's term has ended.
 func (t *Transport) RunTrials(stalls func(roundTrip time.Duration) bool, replaced func(leader string)) {
-	var rest time.Duration
-	var rested time.Time
+	var backoff time.Duration
+	var lastElection time.Time
 	for t.await(t.trialDue) {
 		l, ok := t.leadership()
 		if !ok || l.leader == t.Node {
 			continue
 		}
-		began := time.Now()
-		t.repeatTrials(l, stalls)
-		if t.stalled.Load() == nil || t.Raft.Term() == l.term {
-			t.stalled.Store(nil)
-			continue
+		var wait time.Duration
+		if since := time.Since(lastElection); since < stallMemory {
+			wait = min(max(backoffFactor*backoff, backoffMin), backoffMax)
+		} else if since > backoffMemory {
+			backoff = 0
 		}
-		replaced(l.leader)
-		t.sleep(shunHeartbeats * t.Heartbeat)
+		t.repeatTrials(l, wait, stalls)
+		if t.stalled.Load() != nil && t.Raft.Term() > l.term {
+			replaced(l.leader)
+			t.sleep(shunHeartbeats * t.Heartbeat)
+			backoff, lastElection = max(backoff, wait), time.Now()
+		}
 		t.stalled.Store(nil)
-		if rest = min(max(restFactor*rest, restMin), restMax); began.Sub(rested) > stallMemory {
-			rest = 0
-		}
-		t.sleep(rest)
-		rested = time.Now()
 	}
 }
 
@@ -75,16 +75,21 @@ type stall struct {
 	since time.Time
 }
 
-// repeatTrials runs trials until one succeeds, or the leader changes.
-func (t *Transport) repeatTrials(l leadership, stalls func(roundTrip time.Duration) bool) {
-	for {
+// repeatTrials runs trials until one succeeds, or the leader changes. They count once they have failed for backoff.
+func (t *Transport) repeatTrials(l leadership, backoff time.Duration, stalls func(roundTrip time.Duration) bool) {
+	for began, logged := time.Now(), false; ; {
 		assumed, _, _ := t.probes.roundTrips()
 		if !stalls(assumed) || !t.follows(l) {
 			return
 		}
-		if measured, _, _ := t.probes.roundTrips(); measured <= assumed { // else a new leader has turned out to be more distant
+		switch measured, _, _ := t.probes.roundTrips(); {
+		case measured > assumed: // a new leader has turned out to be more distant
+		case time.Since(began) >= backoff:
 			t.stalled.CompareAndSwap(nil, &stall{l, time.Now()})
 			t.stallPollDue.Notify()
+		case !logged:
+			logged = true
+			t.Logger.Warn("the new leader stalls too: the next election backs off", "leader", l.leader, "backoff", backoff)
 		}
 	}
 }
