@@ -108,6 +108,9 @@ func (ps *probes) roundTrips() (fastest, slowest time.Duration, ok bool) {
 func (t *Transport) MeasureLeader() {
 	if l, ok := t.leadership(); ok && l.leader != t.Node && t.probe(l) == objects {
 		t.probe(l)
+		if t.sleep(t.Heartbeat) && t.follows(l) { // a new leader is busy at first
+			t.probe(l)
+		}
 	}
 }
 

@@ -59,6 +59,7 @@ func (t *Transport) RunTrials(stalls func(roundTrip time.Duration) bool, replace
 		} else if since > backoffMemory {
 			backoff = 0
 		}
+		t.startProbe(l) // corrects a round trip that was measured during a fault
 		t.repeatTrials(l, wait, stalls)
 		if t.stalled.Load() != nil && t.Raft.Term() > l.term {
 			replaced(l.leader)
