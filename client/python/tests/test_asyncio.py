@@ -3,8 +3,9 @@ import time
 
 import pytest
 import redis.asyncio
+from helpers import queued
 
-from redfence import LockLost, _request
+from redfence import LockError, LockLost, _dispatcher, _hold, _request
 from redfence.asyncio import Locks
 
 
@@ -41,7 +42,7 @@ def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(run, name
         async with lock.hold() as grant:
             for _ in range(4):
                 tasks.append(asyncio.create_task(token_of(lock)))
-                await until(lambda: info()["waiting"] == len(tasks))
+                await until(lambda: queued(lock) == len(tasks) and info()["waiting"] == 1)
             queue, lease_end = waiters(), time.monotonic() + lock.ttl
             await until(lambda: time.monotonic() > lease_end)
             assert waiters() == queue
@@ -89,7 +90,9 @@ def test_timeouts_of_the_caller_stay_timeouts(run, name, info):
     assert not info()
 
 
-def test_a_cancellation_at_any_step_leaves_nothing(run, name, info):
+def test_a_cancellation_at_any_step_leaves_nothing(run, name, info, monkeypatch):
+    monkeypatch.setattr(_dispatcher, "IDLE_MAX", 0.01)
+
     async def test(locks):
         steps, finished = 0, False
         while not finished:
@@ -133,7 +136,7 @@ def test_a_synchronous_client_is_refused(server):
 @pytest.mark.parametrize("steps", range(4))
 @pytest.mark.parametrize("phase", ["acquire", "release"])
 def test_the_end_of_the_event_loop_leaves_nothing(address, name, info, phase, steps, monkeypatch):
-    monkeypatch.setattr(_request, "CLEANUP_TIMEOUT", 600)
+    monkeypatch.setattr(_hold, "CLEANUP_TIMEOUT", 600)
     tasks = []
 
     async def main():
@@ -156,7 +159,7 @@ def test_the_end_of_the_event_loop_leaves_nothing(address, name, info, phase, st
 def test_waits_share_their_tls_context(address, name):
     async def main():
         driver = Locks(redis.asyncio.Redis(**address, ssl=True))._driver
-        first, second = (driver.new_connection(name)._connection for _ in range(2))
+        first, second = (driver.connection(driver.pool, None)._connection for _ in range(2))
         assert first.ssl_context is second.ssl_context
 
     asyncio.run(main())
@@ -165,3 +168,71 @@ def test_waits_share_their_tls_context(address, name):
 def test_a_single_connection_is_refused(run):
     with pytest.raises(ValueError, match="single_connection_client"):
         run(token_of, single_connection_client=True)
+
+
+@pytest.mark.parametrize("mode", ["single", "sentinel", "cluster"])
+def test_locks_work_in_each_event_loop(address, name, mode):
+    sentinel = redis.asyncio.Sentinel([tuple(address.values())]).master_for("mymaster")
+    locks = Locks({"single": redis.asyncio.Redis(**address), "sentinel": sentinel, "cluster": redis.asyncio.RedisCluster(**address)}[mode])
+
+    async def main():
+        return await asyncio.gather(*(token_of(locks.mutex(f"{name}{i % 20}")) for i in range(40)))
+
+    assert len({*asyncio.run(main()), *asyncio.run(main())}) == 80
+
+
+def test_a_wrong_password_is_an_error_of_cluster_clients(address, name):
+    with pytest.raises(redis.AuthenticationError):
+        asyncio.run(token_of(Locks(redis.asyncio.RedisCluster(**address, username="nobody", password="wrong")).mutex(name)))
+
+
+def test_renewals_survive_the_cancellation_of_all_tasks(run, name):
+    async def test(locks):
+        async with locks.mutex(name, ttl=1) as grant:
+            others, lease_end = asyncio.all_tasks() - {asyncio.current_task()}, time.monotonic() + 1
+            assert all(task.cancel() for task in others)
+            await asyncio.wait(others)
+            await until(lambda: time.monotonic() > lease_end)
+            assert grant.held
+
+    run(test)
+
+
+def test_a_task_releases_only_its_own_grant(run, name):
+    async def test(locks):
+        lock = locks.mutex(name)
+        grant = await asyncio.wait_for(lock.acquire(), 30)
+
+        async def other():
+            with pytest.raises(LockError, match="has not acquired"):
+                await lock.release()
+            return await lock.acquire()
+
+        task = asyncio.create_task(other())
+        await until(lambda: queued(lock))
+        assert grant.held and await lock.locked()
+        await asyncio.shield(lock.release())
+        await lock.release(await task)
+        assert not await lock.locked()
+
+    run(test)
+
+
+def test_a_decorator_covers_a_coroutine_and_refuses_generators(run, name, info):
+    async def job():
+        await asyncio.sleep(0)
+        return info()["token"]
+
+    async def stream():
+        yield
+
+    async def test(locks):
+        hold = locks.mutex(name).hold()
+        assert len(set(await asyncio.gather(hold(job)(), hold(job)(), hold(lambda: job())(), hold(lambda: info()["token"])()))) == 4
+        for generator in stream, lambda: (yield):
+            with pytest.raises(TypeError, match="it is a generator"):
+                hold(generator)
+        with pytest.raises(TypeError, match="after the release"):
+            await hold(lambda: stream())()
+
+    run(test)

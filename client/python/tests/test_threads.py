@@ -1,38 +1,14 @@
 import math
-import os
 import signal
-import subprocess
-import sys
 import threading
 import time
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 
 import pytest
 import redis
+from helpers import Faulty, queued, token_of, until
 
-from redfence import LockHeld, LockLost, Locks, Unavailable, _driver, _request
-
-
-def until(condition):
-    deadline = time.monotonic() + 30
-    while not condition():
-        assert time.monotonic() < deadline, "timeout"
-        time.sleep(0.01)
-
-
-def token_of(lock, wait=None):
-    with lock.hold(wait) as grant:
-        return grant.token
-
-
-class Faulty(redis.Redis):
-    """Calls fault before each command."""
-
-    fault = staticmethod(lambda command: None)
-
-    def execute_command(self, *args, **options):
-        self.fault(args[0])
-        return super().execute_command(*args, **options)
+from redfence import LockHeld, LockLost, Locks, Unavailable, _hold, _request
 
 
 def failing(*commands):
@@ -57,7 +33,7 @@ def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(address, 
             futures = []
             for _ in range(4):
                 futures.append(pool.submit(token_of, lock))
-                until(lambda: len(waiters()) == len(futures))
+                until(lambda: queued(lock) == len(futures) and len(waiters()) == 1)
             queue, lease_end = waiters(), time.monotonic() + lock.ttl
             until(lambda: time.monotonic() > lease_end)
             assert grant.held and waiters() == queue
@@ -74,27 +50,21 @@ def test_contended_waits_reuse_connections_and_nothing_remains(address, server, 
             server.ping()
             count[0] = seen + 1
 
-    before = server.info()["total_connections_received"]
+    before, threads = server.info()["total_connections_received"], set(threading.enumerate())
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(add, range(200)))
     assert count == [200]
     assert server.info()["total_connections_received"] - before < 100
-    until(lambda: all(thread.name != "redfence" for thread in threading.enumerate()))
+    until(lambda: set(threading.enumerate()) <= threads)
 
 
 def test_a_wait_that_the_cluster_has_dropped_joins_the_queue_again(server, name, info, monkeypatch):
     monkeypatch.setattr(_request, "QUEUE_CHECK", 0.1)
-    locks = Locks(server)
-    connection = locks._driver.new_connection(name)
-
-    async def never(seconds):
-        return threading.Event().wait(seconds)
-
-    connection.replied = never
+    monkeypatch.setattr(redis.Connection, "can_read", lambda self, timeout=0: time.sleep(timeout))  # no wait gets its reply
+    lock = Locks(server).mutex(name)
     with ThreadPoolExecutor(1) as pool:
-        with locks.mutex(name).hold():
-            locks._driver._idle[os.getpid()] = [connection]
-            future = pool.submit(token_of, locks.mutex(name), 30)
+        with lock.hold():
+            future = pool.submit(token_of, lock, 30)
             until(lambda: info()["waiting"] == 1)
             server.execute_command("LOCK.CANCEL", name, info()["waiters"][0]["owner"])
             until(lambda: info()["waiting"] == 1)
@@ -140,14 +110,14 @@ def test_a_renewal_that_hangs_delays_no_signal_and_revives_no_lease(address, ser
     with pytest.raises(LockLost, match="not renewed"), Locks(client).mutex(name, ttl=0.5).hold(on_lost=lost.set) as grant:
         server.pexpire(name, 60_000)
         assert checked.wait(30)
-        until(lambda: all(thread.name != "redfence" for thread in threading.enumerate()))
+        Locks(client).mutex(name).locked()  # its reply follows that of the renewal
         assert not grant.held
         with pytest.raises(LockLost):
             grant.check()
 
 
 def test_a_release_without_a_reply_is_an_error(address, name, monkeypatch):
-    monkeypatch.setattr(_request, "CLEANUP_TIMEOUT", 0.1)
+    monkeypatch.setattr(_hold, "CLEANUP_TIMEOUT", 0.1)
     client = Faulty(**address)
     client.fault = failing("LOCK.RELEASE")
     with pytest.raises(LockLost, match="no node confirmed"):
@@ -155,7 +125,7 @@ def test_a_release_without_a_reply_is_an_error(address, name, monkeypatch):
 
 
 def test_a_grant_that_comes_after_the_timeout_is_released(address, name, server, monkeypatch):
-    monkeypatch.setattr(_request, "REPLY_TIMEOUT", 0.1)
+    monkeypatch.setattr(_hold, "REPLY_TIMEOUT", 0.1)
     client, resume, releasing = Faulty(**address), threading.Event(), threading.Event()
     client.fault = lambda command: resume.wait() if command == "LOCK.ACQUIRE" else releasing.set()
     with pytest.raises(Unavailable):
@@ -166,7 +136,7 @@ def test_a_grant_that_comes_after_the_timeout_is_released(address, name, server,
 
 
 def test_unavailable_has_the_error_of_the_driver(address, name, monkeypatch, caplog):
-    monkeypatch.setattr(_request, "REPLY_TIMEOUT", 0.5)
+    monkeypatch.setattr(_hold, "REPLY_TIMEOUT", 0.5)
     client = Faulty(**address)
     client.fault = failing("LOCK.ACQUIRE")
     with pytest.raises(Unavailable, match=": down") as caught:
@@ -227,29 +197,29 @@ def test_an_event_that_is_set_cancels_at_once(address, name):
         pytest.fail("the block ran")
 
 
-def test_a_forked_child_does_not_release_the_lock(address, name):
-    program = f"""
-import os, sys, redis, redfence
-with redfence.Locks(redis.Redis(**{address})).mutex("{name}").hold():
-    if os.fork() == 0:
-        sys.exit()
-    os.wait()
-"""
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=30)
-
-
-def test_a_crowd_leaves_connections_to_renewals(address, name):
-    client, entered, renewals, resume = Faulty(**address), [], [], threading.Event()
-    locks = Locks(client)
+@pytest.mark.parametrize("reply", ["CLUSTERDOWN no leader", "TRYAGAIN later", "MASTERDOWN now", "max number of clients reached for user"])
+def test_replies_without_a_class_are_retried(address, name, reply):
+    client, pending = Faulty(**address), {"LOCK.ACQUIRE", "LOCK.RELEASE"}
 
     def fault(command):
-        (entered if command == "LOCK.ACQUIRE" else renewals).append(command)
-        return command == "LOCK.ACQUIRE" and resume.wait(30)
+        if command in pending:
+            pending.remove(command)
+            raise redis.ResponseError(reply)
 
-    with ThreadPoolExecutor(40) as pool, locks.mutex(name, ttl=2).hold():
-        client.fault = fault
-        crowd = [pool.submit(token_of, locks.mutex(f"{name}{i}")) for i in range(40)]
-        until(lambda: len(entered) >= _driver.CALLS_MAX and "LOCK.CHECK" in renewals)
-        at_once = len(entered)
-        resume.set()
-    assert at_once == _driver.CALLS_MAX and all(future.result() for future in crowd)
+    client.fault = fault
+    assert token_of(Locks(client).mutex(name)) and not pending
+
+
+def test_a_wrong_password_is_an_error_of_sentinel_clients(address, name):
+    nodes, wrong = [tuple(address.values())], {"username": "nobody", "password": "wrong"}
+    for sentinel in redis.Sentinel(nodes, **wrong), redis.Sentinel(nodes, sentinel_kwargs=wrong):
+        with pytest.raises(redis.AuthenticationError):
+            token_of(Locks(sentinel.master_for("mymaster")).mutex(name), 0)
+
+
+def test_bad_names_fail_only_their_own_lock(server, name):
+    locks = Locks(server)
+    with locks.mutex(name):
+        for bad, error in (None, redis.DataError), ("\ud800", UnicodeError), ("x" * 2**21, redis.ResponseError), ("x" * 2**25, ValueError):
+            with pytest.raises(error):
+                token_of(locks.mutex(bad))

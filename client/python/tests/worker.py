@@ -10,7 +10,6 @@ from types import SimpleNamespace
 
 import redis
 import redis.asyncio
-from redis.backoff import NoBackoff
 
 import redfence
 import redfence.asyncio
@@ -22,12 +21,11 @@ OUTCOMES = {redfence.LockLost: "lost", redfence.LockHeld: "held", CancelledError
 
 
 def connect():
-    """Return a client with the settings of docs/python-node.md."""
+    """Return a client with default settings."""
     if mode == "sentinel":
-        ask = {"retry": driver.retry.Retry(NoBackoff(), 0), "socket_timeout": 1}
-        return driver.Sentinel(nodes, sentinel_kwargs=ask, socket_timeout=8).master_for("mymaster")
+        return driver.Sentinel(nodes).master_for("mymaster")
     if mode == "cluster":
-        return driver.RedisCluster(startup_nodes=[driver.cluster.ClusterNode(*node) for node in nodes], socket_timeout=8)
+        return driver.RedisCluster(startup_nodes=[driver.cluster.ClusterNode(*node) for node in nodes])
     return driver.Redis(host=nodes[0][0], port=nodes[0][1])
 
 

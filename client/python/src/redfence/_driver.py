@@ -1,71 +1,73 @@
-"""What a request needs from threads or from asyncio, and the connections that it waits on."""
+"""What the package needs from threads or from asyncio, and what it remembers about a client of redis-py."""
 
-import os
 from abc import ABC, abstractmethod
-from collections.abc import Coroutine
-from contextlib import suppress
+from collections.abc import Callable, Coroutine
+from dataclasses import dataclass, field
+from time import monotonic
 from typing import Any, Protocol
+from weakref import WeakKeyDictionary, WeakValueDictionary
 
-Command = tuple[str | int, ...]
-IDLE_MAX = 1.0  # seconds for which a connection is kept for the next wait
-CALLS_MAX = 16  # at a time, without renewals: a crowd of waiters must not use up the client's pool
-SINGLE_CONNECTION = "single_connection_client is not supported: waits need more connections, which would lack its SELECT or AUTH"
+Command = tuple[bytes | str | int, ...]
+Address = tuple[str, int]
+
+NODE_TIMEOUT = 3.0  # seconds for a connection or a reply, after which another node is tried
+SINGLE_CONNECTION = "single_connection_client is not supported: locks need their own connections, which would lack its SELECT or AUTH"
 
 
-class Event(Protocol):
+class Signal(Protocol):
+    """Wakes one receiver, which then checks its condition."""
+
     def set(self) -> None: ...
-    def is_set(self) -> bool: ...
-    async def wait_for(self, seconds: float) -> bool: ...
+    async def wait_for(self, seconds: float) -> None: ...
 
 
 class Connection(Protocol):
-    """Has the settings of the user's client, but is outside its pool and has no read timeout."""
+    """Has the settings of the user's client, but is outside its pool. It never retries."""
 
-    async def send(self, command: Command) -> None: ...
-    async def replied(self, seconds: float) -> bool: ...
-    async def read(self) -> Any: ...
+    async def open(self) -> None: ...
     async def close(self) -> None: ...
+
+    async def exchange(self, commands: list[Command], waiting: Callable[[], bool] | None = None) -> list[Any]:
+        """Send a pipeline, and return its replies, errors included. While waiting() is true, there is no timeout."""
+
+
+@dataclass
+class Shared:
+    """Belongs to all Locks on one pool or Cluster client. It must not keep that alive."""
+
+    since: float = field(default_factory=monotonic)
+    members: list[Address] = field(default_factory=list)  # from the last CLUSTER SLOTS
+    failures: dict[Address, float] = field(default_factory=dict)  # when each node last failed
+    tls: dict[bool, tuple[float, Any]] = field(default_factory=dict)  # an expiry and an SSL context
+    dispatchers: WeakValueDictionary[tuple[int, int], Any] = field(default_factory=WeakValueDictionary)  # by process and event loop
+
+
+_shared: WeakKeyDictionary[Any, Shared] = WeakKeyDictionary()
 
 
 class Driver(ABC):
-    """Runs requests on the user's client. The coroutines of the driver for threads block, and never suspend."""
+    """The coroutines of the driver for threads block, and never suspend."""
 
-    def __init__(self) -> None:
-        self._idle: dict[int, list[Connection]] = {}  # by process: a forked child must not use its parent's
+    def __init__(self, client: Any, cluster: bool) -> None:
+        self.client, self.pool = client, None if cluster else client.connection_pool
+        self.shared = _shared.setdefault(client if cluster else self.pool, Shared())
+        self.encode: Callable[[Any], bytes] = client.get_encoder().encode
 
     @abstractmethod
-    def spawn(self, job: Coroutine[Any, Any, None]) -> None: ...
-    @abstractmethod
-    def event(self) -> Event: ...
-    @abstractmethod
-    async def call(self, *command: str | int) -> Any: ...
-    @abstractmethod
-    async def call_in_turn(self, *command: str | int) -> Any: ...
-    @abstractmethod
-    def new_connection(self, name: str) -> Connection: ...
+    def loop(self) -> object:
+        """Return the running event loop, or None for threads."""
 
-    async def sleep(self, seconds: float) -> None:
-        await self.event().wait_for(seconds)
+    @abstractmethod
+    def caller(self) -> object:
+        """Return the current thread or task."""
 
-    def borrow(self, name: str) -> Connection:
-        with suppress(KeyError, IndexError):
-            return self._idle[os.getpid()].pop()
-        return self.new_connection(name)
+    @abstractmethod
+    def spawn(self, job: Coroutine[Any, Any, None], then: Callable[[], None]) -> None:
+        """Run job in the background, and call then however it ends."""
 
-    def give_back(self, connection: Connection) -> None:
-        """Keep a connection for a moment. One for each wait would use up the local ports under contention."""
-        first = [connection]
-        idle = self._idle.setdefault(os.getpid(), first)
-        if idle is first:
-            self.spawn(self._close_idle())
-        else:
-            idle.append(connection)
+    @abstractmethod
+    def signal(self) -> Signal: ...
 
-    async def _close_idle(self) -> None:
-        try:
-            await self.sleep(IDLE_MAX)
-        finally:
-            idle = self._idle.pop(os.getpid())
-            with suppress(IndexError):
-                while True:
-                    await idle.pop().close()
+    @abstractmethod
+    def connection(self, pool: Any, address: Address | None) -> Connection:
+        """Return a closed connection with the settings of a pool, or of the Cluster client if that is None."""

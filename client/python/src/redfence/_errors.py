@@ -30,15 +30,15 @@ _TRANSIENT = (
     exceptions.ClusterError,
     exceptions.TryAgainError,
     exceptions.AskError,
-    exceptions.RedisClusterException,
 )
-_TRANSIENT_REPLIES = ("WAITLOST ", "UNBLOCKED force", "outcome unknown", "lease ended before the grant")  # without "ERR "
+_TRANSIENT_REPLIES = (
+    *("CLUSTERDOWN ", "TRYAGAIN ", "MASTERDOWN "),  # redis-py 5 has classes for these only in Cluster mode
+    *("WAITLOST ", "UNBLOCKED force", "outcome unknown", "lease ended before the grant", "max number of clients"),  # without "ERR "
+)
 
 
 def transient(error: BaseException) -> bool:
     """Report whether a retry may succeed, on the same node or another."""
     if isinstance(error, (exceptions.AuthenticationError, exceptions.AuthorizationError)):
         return False
-    if isinstance(error, exceptions.RedisClusterException) and error.__cause__ is not None:
-        return transient(error.__cause__)
     return isinstance(error, _TRANSIENT) or str(error).startswith(_TRANSIENT_REPLIES)

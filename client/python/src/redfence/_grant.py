@@ -55,6 +55,8 @@ class Grant:
         self.name = name
         self.token = token
         """The fencing token. Send it with every access to the resource, beginning with the first read."""
+        self.tokens = {name: token}
+        """The token of each name. With several names, name is the first one and token the highest."""
         self._lease = lease
 
     @property

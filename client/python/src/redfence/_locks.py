@@ -1,13 +1,18 @@
 """The kinds of lock and their options."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from ._driver import Command, Driver
+from ._errors import LockError
+from ._grant import Grant
 
 DEFAULT_TTL = 30.0
 MIN_TTL = 0.1
 MAX_TTL = 10 * 365 * 86400.0  # the server's limit
+MAX_NAMES = 1024  # the server's limit
+MAX_BYTES = 8 << 20  # of names and note. The server closes the connection after a larger command, and other locks share that.
 
 
 @dataclass(frozen=True)
@@ -16,10 +21,41 @@ class BaseLock:
     name: str
     ttl: float
     options: Command
+    _more_names: tuple[str, ...] = field(default=(), repr=False)
+    # The holds of acquire() and of "with lock", each with its thread or task, and with the frame of its with statement.
+    _open: dict[Any, tuple[object, object]] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
         if not isinstance(self.ttl, int | float) or not MIN_TTL <= self.ttl <= MAX_TTL:
             raise ValueError(f"ttl must be a number of seconds between {MIN_TTL} and ten years, not {self.ttl!r}")
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        return self.name, *self._more_names
+
+    def _encoded_names(self) -> list[bytes]:
+        """Return the names as they are sent. Bad input fails here, and not in a pipeline with other locks' commands."""
+        words = [bytes(self.driver.encode(word)) for word in (*self.names, *self.options)]
+        if sum(map(len, words)) > MAX_BYTES:
+            raise ValueError(f"the names and the note of a lock must have at most {MAX_BYTES >> 20} MiB")
+        return words[: len(self.names)]
+
+    def _pop_acquired(self, grant: Grant | None, caller: object) -> Any:
+        """Return the hold of a grant of acquire(), by default the caller's last one."""
+        for hold, (owner, frame) in reversed(self._open.copy().items()):
+            if frame is None and (hold.grant is grant if grant else owner is caller) and self._open.pop(hold, None) is not None:
+                return hold
+        whose = "this grant is not from its acquire()" if grant else "this thread or task has not acquired this object"
+        raise LockError(f"can't release lock {self.name!r}: {whose}, or it is already released")
+
+    def _pop_entered(self, frame: object) -> Any:
+        """Return the hold of a with statement. A generator may leave it in another thread, and an ExitStack in another frame."""
+        blocks, caller = {hold: at for hold, at in self._open.copy().items() if at[1] is not None}, self.driver.caller()
+        found = [hold for hold, at in blocks.items() if at[1] is frame] or [hold for hold, at in blocks.items() if at[0] is caller]
+        if not found and len(blocks) != 1:
+            raise LockError(f"can't tell which block of lock {self.name!r} ends in this thread or task: use hold()")
+        del self._open[hold := (found or list(blocks))[-1]]
+        return hold
 
 
 L = TypeVar("L", bound=BaseLock)
@@ -40,6 +76,14 @@ class BaseLocks(Generic[L]):
     def mutex(self, name: str, *, ttl: float = DEFAULT_TTL, note: str = "") -> L:
         """Return an exclusive lock with a lease of ttl seconds. LOCK.INFO shows the holder's note."""
         return self._kind(self._driver, name, ttl, ("NOTE", note) if note else ())
+
+    def multi(self, names: Iterable[str], *, ttl: float = DEFAULT_TTL) -> L:
+        """Return an exclusive lock on several names. It takes all or none, without deadlocks, and is lost if one of them is."""
+        if isinstance(names, str | bytes):
+            raise TypeError("names must be a list of names, not a string")
+        if not 1 <= len(unique := tuple(dict.fromkeys(names))) <= MAX_NAMES:
+            raise ValueError(f"a lock must have between 1 and {MAX_NAMES} names, not {len(unique)}")
+        return self._kind(self._driver, unique[0], ttl, (), unique[1:])
 
     def rwlock(self, name: str, *, ttl: float = DEFAULT_TTL) -> RWLock[L]:
         """Return a read-write lock. A mutex of the same name is its write lock."""

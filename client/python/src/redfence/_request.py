@@ -1,208 +1,220 @@
-"""One acquisition, from its first command to its release, for threads and asyncio alike.
+"""The commands of one acquisition, from the first to the release, as a job of the dispatcher."""
 
-Background jobs send the commands, and the caller only waits for events. So a hung node can't block
-the caller, and an interrupt can't separate a command from its reply.
-"""
-
-import asyncio
 import logging
 import math
-import os
 import secrets
-import threading
 from concurrent.futures import CancelledError
 from time import monotonic
 from typing import Any
 
-from ._driver import Command, Connection, Event
-from ._errors import LockHeld, LockLost, Unavailable, transient
-from ._grant import RELEASED, TAKEN, Grant, Lease
+from ._dispatcher import Dispatcher, Job, Priority, Steps
+from ._driver import Command
+from ._errors import LockHeld, transient
+from ._grant import TAKEN, Lease
 from ._locks import BaseLock
+from ._nodes import text
+from ._waiting import Waiter
 
 # All times are in seconds.
-REPLY_TIMEOUT = 8.0  # added to the wait, for a failover
-CLEANUP_TIMEOUT = 3.0  # how long a caller that has an error waits for the release
 RETRY_PAUSE = 0.1
-POLL = 0.1  # how often a wait checks whether it was cancelled
+POLL_FIRST, POLL_LAST = 0.05, 0.8  # the pause between two polls doubles
 QUEUE_CHECK = 5.0  # how often a wait checks that the cluster still has it
-WAIT_MAX = 86400.0  # of one command; a longer wait joins the queue again
+RELEASE_MIN = 3.0  # a release is retried for the TTL, and at least so long
 
 log = logging.getLogger("redfence")
 
 
-class Request:
-    """Has one owner for all its commands, which makes their retries idempotent."""
+class Query:
+    """Asks whether a lock is held. The caller sets stopped, and reads the other public fields."""
 
-    def __init__(self, lock: BaseLock, wait: float | None) -> None:
-        if wait is not None and not (isinstance(wait, int | float) and wait >= 0):
-            raise ValueError(f"wait must be None or at least 0 seconds, not {wait!r}")
-        self.lease: Lease | None = None  # set when the caller gets the grant
-        self._driver, self._name, self._ttl = lock.driver, lock.name, lock.ttl
-        self._owner, self._millis = secrets.token_hex(16), math.ceil(lock.ttl * 1000)
-        self._acquire: Command = ("LOCK.ACQUIRE", self._name, self._owner, self._millis, *lock.options)
-        self._deadline = math.inf if wait is None else monotonic() + wait
-        self._stop, self._settled = lock.driver.event(), lock.driver.event()
-        self._result: tuple[int, Lease] | Exception = CancelledError()
-        self._failure: Exception | None = None  # the last error of the driver
-        self._may_hold, self._pid = False, os.getpid()
-        self._confirmed: bool | None = None  # whether the cluster still had the lock at the release
+    def __init__(self, lock: BaseLock, wait: float = 0) -> None:
+        self.lock, self.deadline = lock, monotonic() + wait
+        self.dispatcher, self.changed = Dispatcher.of(lock.driver), lock.driver.signal()
+        self.stopped = False
+        self.result: Any = None  # or an exception
+        self.failure: Exception | None = None  # the last error of the driver
+        self._names = lock._encoded_names()
+        self.job = self._run()
 
-    async def acquire(self, cancel: threading.Event | None = None) -> Grant:
-        """Return the grant. The caller must call finish, also after an error."""
-        cancelled = cancel.is_set if cancel else bool
-        if not cancelled():
-            self._driver.spawn(self._work())
-        while not cancelled() and not await self._settled.wait_for(POLL if cancel else min(self._patience(), WAIT_MAX)):
-            if self._patience() <= 0:
-                why = self._failure or "no reply"
-                raise Unavailable(f"lock {self._name!r}: no node served the request in time: {why}") from self._failure
-        if cancelled():
-            raise CancelledError
-        if isinstance(self._result, Exception):
-            raise self._result
-        token, self.lease = self._result
-        return Grant(self._name, token, self.lease)
-
-    async def finish(self, error: BaseException | None, keep: bool) -> None:
-        """Release the lock. Raise LockLost if it was lost, unless error is an interrupt."""
-        if os.getpid() != self._pid:  # a forked child leaves the block, and its parent still holds the lock
-            return
-        lease, left = self.lease, self.lease.left() if self.lease else 0
-        if lease:
-            lease.end(RELEASED)
-        self._stop.set()
-        if not self._may_hold:
-            return
-        patience = max(CLEANUP_TIMEOUT, left if error is None else 0)
-        try:
-            await self._release_within(0 if isinstance(error, Unavailable) and not lease else patience, keep)
-        except asyncio.CancelledError:  # the end of asyncio.run cancels the release, too
-            await self._release_within(CLEANUP_TIMEOUT, keep)
-            raise
-        if not lease or not isinstance(error, Exception | None):
-            return
-        if lease.reason != RELEASED or self._confirmed is False:
-            reason = TAKEN if lease.reason == RELEASED else lease.reason
-            raise LockLost(f"lock {self._name!r} is lost: {reason}") from self._failure if error is None else error
-        if self._confirmed is None and error is None:
-            raise LockLost(f"lock {self._name!r} may be lost: no node confirmed the release") from self._failure
-
-    async def _release_within(self, seconds: float, keep: bool) -> None:
-        done = self._driver.event()
-        self._driver.spawn(self._release(keep and self.lease is not None, done))
-        await done.wait_for(seconds)
-
-    def _patience(self) -> float:
-        return self._deadline + REPLY_TIMEOUT - monotonic()
+    def _run(self) -> Job:
+        while self.result is None and not self.stopped:
+            try:
+                self.result = any((yield from _send(Priority.OTHER, ("EXISTS", *self._names))))
+            except Exception as error:  # noqa: BLE001 - the caller raises it
+                if transient(error):
+                    self._failed(error)
+                    yield _next(RETRY_PAUSE)
+                else:
+                    self.result = error
+        self.changed.set()
 
     def _failed(self, error: Exception) -> None:
-        if self._failure is None:
-            log.warning("lock %r: %s: %s", self._name, type(error).__name__, error)
-        self._failure = error
+        if self.failure is None:
+            log.warning("lock %r: %s: %s", self.lock.name, type(error).__name__, error)
+        self.failure = error
 
-    async def _work(self) -> None:
+
+class Request(Query):
+    """Has one owner for all its commands, which makes their retries idempotent. Its result is the tokens and the lease."""
+
+    def __init__(self, lock: BaseLock, wait: float) -> None:
+        super().__init__(lock, wait)
+        self.keep = False  # the caller sets it before stopped
+        self.may_hold = self.finished = False
+        self.confirmed: bool | None = None  # whether the cluster still had the lock at the release
+        self._owner, self._millis = secrets.token_hex(16), math.ceil(lock.ttl * 1000)
+        self._acquire: Command = ("LOCK.ACQUIRE", self._names[0], self._owner, self._millis, *lock.options)
+        if len(self._names) > 1:
+            self._acquire = ("LOCK.ACQUIREALL", self._owner, self._millis, len(self._names), *self._names)
+        self._waiting, self._waiter = self.dispatcher.waiting, Waiter(self.job, frozenset(self._names), lock.options == ("SHARED",))
+
+    def _run(self) -> Job:
         try:
-            self._result = await self._obtain()
-        except Exception as error:  # noqa: BLE001 - acquire raises it
-            self._result = error
-        finally:
-            self._settled.set()
-        if isinstance(self._result, tuple):
-            await self._renew(*self._result)
+            self.result = yield from self._obtain()
+        except Exception as error:  # noqa: BLE001 - the caller raises it
+            self.result = error
+        self.changed.set()
+        self._waiting.leave(self._waiter, isinstance(self.result, tuple))
+        if isinstance(self.result, tuple):
+            yield from self._renew(*self.result)
+        # After a loss the work may still run, and the cluster may still have the lock.
+        while isinstance(self.result, tuple) and not self.stopped:
+            yield math.inf
+        if self.may_hold:
+            yield from self._release()
+            self._waiting.wake_first(self._waiter.names)
+        self.finished = True
+        self.changed.set()
 
-    async def _obtain(self) -> tuple[int, Lease]:
+    def _obtain(self) -> Steps[tuple[list[int], Lease]]:
+        waiting, waiter, pause = self._waiting, self._waiter, POLL_FIRST
         while True:
-            may_hold, self._may_hold = self._may_hold, True
-            if self._stop.is_set():  # in this order finish either sees _may_hold, or prevents the request
-                raise CancelledError
+            while waiting.behind(waiter) and not (waiter.may_try or self.stopped) and monotonic() < self.deadline:
+                waiting.join(waiter)
+                yield self.deadline
             try:
-                lease = Lease(self._ttl, monotonic())
-                reply = await self._driver.call_in_turn(*self._acquire)
-                self._failure = None
-                if reply is not None and lease.left():
-                    return int(reply[0]), lease
-                if reply is None and monotonic() >= self._deadline:
-                    self._may_hold = may_hold
-                    raise LockHeld(f"lock {self._name!r} is held")
-                if reply is None and not self._stop.is_set():
-                    await self._wait()  # the next request returns the token, and a lease whose start is known
+                if granted := (yield from self._try()):
+                    self.failure = None
+                    return granted
+                if monotonic() >= self.deadline:
+                    raise LockHeld(f"lock {self.lock.name!r} is held")
+                waiting.join(waiter)
+                waiter.may_try = False
+                if waiting.behind(waiter) or waiting.borrow(waiter) and (yield from self._wait()):
+                    continue  # after a wait, the next try returns the token, and a lease whose start is known
+                if not self.stopped:
+                    yield min(_next(pause), self.deadline)
+                pause = min(pause * 2, POLL_LAST * waiting.slowdown())
             except Exception as error:
                 if not transient(error):
                     raise
                 self._failed(error)
-                await self._stop.wait_for(RETRY_PAUSE)
+                waiter.may_try = True  # it may have the lock that the first waiter waits for
+                yield _next(RETRY_PAUSE)
 
-    async def _wait(self) -> None:
-        """Wait in the lock's queue, on a connection that renewals don't need."""
-        connection = self._driver.borrow(self._name)
-        try:
-            seconds = min(max(self._deadline - monotonic(), 0), WAIT_MAX)
-            await connection.send((*self._acquire, "WAIT", math.ceil(seconds * 1000)))
-            await self._until_reply(connection)
-            await connection.read()
-        except BaseException:
-            await connection.close()
-            raise
-        self._driver.give_back(connection)
+    def _try(self) -> Steps[tuple[list[int], Lease] | None]:
+        while True:
+            may_hold = self._expose()
+            (reply,) = yield Priority.OTHER, [self._acquire]
+            sent = self.dispatcher.sent
+            if reply is None or sent is None:
+                self.may_hold = may_hold
+            if isinstance(reply, Exception):
+                raise reply.with_traceback(None)
+            if reply is None or sent is None:
+                return None
+            if (lease := Lease(self.lock.ttl, sent)).left():
+                return reply[0] if isinstance(reply[0], list) else [reply[0]], lease
 
-    async def _until_reply(self, connection: Connection) -> None:
-        checked, queued = monotonic(), True
-        while not await connection.replied(POLL):
-            if not queued:
-                raise TimeoutError("the node with the wait doesn't reply")
-            if self._stop.is_set():  # repeated, since it can overtake the wait
-                await self._driver.call_in_turn("LOCK.CANCEL", self._name, self._owner)
-            if monotonic() - checked >= QUEUE_CHECK:
-                checked, queued = monotonic(), await self._queued()
+    def _expose(self) -> bool:
+        """Set may_hold before a command that may acquire the lock, and return its former value."""
+        may_hold, self.may_hold = self.may_hold, True
+        if self.stopped:  # in this order the caller either sees may_hold, or prevents the command
+            self.may_hold = may_hold
+            raise CancelledError
+        return may_hold
 
-    async def _queued(self) -> bool:
+    def _wait(self) -> Steps[bool]:
+        """Wait in the cluster's queue. Return False if the connection fails, as it does under a full quota."""
+        self._expose()
+        seconds = min(max(self.deadline - monotonic(), 0), self._waiter.limit)
+        wait = self._waiting.send(self._waiter, (*self._acquire, "WAIT", math.ceil(seconds * 1000)))
+        check = monotonic() + QUEUE_CHECK
+        while not wait.done:
+            if self.stopped:  # repeated, since it can overtake the wait
+                (reply,) = yield Priority.RELEASE, [("LOCK.CANCEL", self._names[0], self._owner)]
+                wait.wanted &= not isinstance(reply, Exception)
+            if monotonic() >= check:
+                wait.wanted, check = (yield from self._queued()), monotonic() + QUEUE_CHECK
+            elif not wait.done:
+                yield _next(RETRY_PAUSE) if self.stopped else check
+        self._waiting.give_back(self._waiter)
+        if wait.error and not transient(wait.error):
+            raise wait.error
+        if wait.error and not self.stopped:
+            self._failed(wait.error)
+        return not wait.error
+
+    def _queued(self) -> Steps[bool]:
         """Return False if the cluster has dropped the wait, as it does when the node hangs."""
-        try:
-            info = _fields(await self._driver.call_in_turn("LOCK.INFO", self._name))
-        except Exception as error:  # noqa: BLE001 - the wait's own node may be well
-            self._failed(error)
-            return True
-        owners = [_text(_fields(waiter)["owner"]) for waiter in info.get("waiters", [])]
+        while isinstance(reply := (yield Priority.OTHER, [("LOCK.INFO", self._names[0])])[0], Exception):
+            self._failed(reply)
+            if not transient(reply) or self.dispatcher.sent is None or self.stopped:
+                return True  # the wait's own connection may be well
+            yield _next(RETRY_PAUSE)
+        info, self.failure = _fields(reply), None
+        owners = [text(_fields(waiter)["owner"]) for waiter in info.get("waiters", [])]
         return self._owner in owners or info.get("waiting", 0) > len(owners)
 
-    async def _renew(self, token: int, lease: Lease) -> None:
-        while not await self._stop.wait_for(max(lease.sent + self._ttl / 3 - monotonic(), 0)) and lease.left():
-            sent = monotonic()
+    def _checks(self, tokens: list[int]) -> list[Command]:
+        return [("LOCK.CHECK", name, token) for name, token in zip(self._names, tokens, strict=True)]
+
+    def _renew(self, tokens: list[int], lease: Lease) -> Job:
+        # LOCK.EXTEND alone also succeeds if a delayed copy of the request has acquired the lock again.
+        commands = [*(("LOCK.EXTEND", name, self._owner, self._millis) for name in self._names), *self._checks(tokens)]
+        while not self.stopped and lease.left():
+            if monotonic() < (due := lease.sent + lease.ttl / 3):
+                yield due
+                continue
             try:
-                # LOCK.EXTEND alone also succeeds if a delayed copy of the request has acquired the lock again.
-                extended = await self._driver.call("LOCK.EXTEND", self._name, self._owner, self._millis)
-                if extended and await self._driver.call("LOCK.CHECK", self._name, token):
-                    self._failure = None
-                    lease.renewed(sent)
+                if all((yield from _send(Priority.RENEW, *commands))):
+                    self.failure = None
+                    lease.renewed(self.dispatcher.sent or due)
                 else:
                     lease.end(TAKEN)
             except Exception as error:  # noqa: BLE001 - retried while the lease lasts
                 self._failed(error)
-                await self._stop.wait_for(min(RETRY_PAUSE, self._ttl / 10))
+                yield _next(min(RETRY_PAUSE, lease.ttl / 10))
 
-    async def _release(self, keep: bool, done: Event) -> None:
-        while not await self._settled.wait_for(WAIT_MAX):  # a release must not overtake the request
-            pass
-        command: Command = ("LOCK.RELEASE", self._name, self._owner)
-        if keep and isinstance(self._result, tuple):
-            command = ("LOCK.CHECK", self._name, self._result[0])
-        until = monotonic() + max(self._ttl, CLEANUP_TIMEOUT)
-        while self._confirmed is None and monotonic() < until:
+    def _release(self) -> Job:
+        commands: list[Command] = [("LOCK.RELEASE", name, self._owner) for name in self._names]
+        if self.keep:
+            commands = self._checks(self.result[0])
+        until, pause = monotonic() + max(self.lock.ttl, RELEASE_MIN), POLL_FIRST
+        while self.confirmed is None and monotonic() < until:
             try:
-                self._confirmed = bool(await self._driver.call(*command))
-            except Exception as error:  # noqa: BLE001 - finish reports it
-                self._failure = error
+                self.confirmed = all((yield from _send(Priority.RELEASE, *commands)))
+            except Exception as error:  # noqa: BLE001 - the caller reports it
+                self.failure = error
                 if not transient(error):
-                    break
-                await self._driver.sleep(RETRY_PAUSE)
-        done.set()
+                    return
+                yield _next(pause := min(pause * 2, POLL_LAST))
 
 
-def _text(value: Any) -> Any:
-    return value.decode(errors="replace") if isinstance(value, bytes) else value
+def _send(priority: Priority, *commands: Command) -> Steps[list[Any]]:
+    replies = yield priority, list(commands)
+    for reply in replies:
+        if isinstance(reply, Exception):
+            raise reply.with_traceback(None)  # all jobs of a pipeline may raise it
+    return replies
+
+
+def _next(interval: float) -> float:
+    """Return the next multiple of interval on the clock, so that the retries of many jobs share a pipeline."""
+    return (monotonic() // interval + 1) * interval
 
 
 def _fields(reply: Any) -> dict[str, Any]:
     """Return a map of RESP3, a flat list of RESP2, or null as a dict."""
     pairs = zip(reply[::2], reply[1::2], strict=True) if isinstance(reply, list) else (reply or {}).items()
-    return {_text(key): value for key, value in pairs}
+    return {text(key): value for key, value in pairs}

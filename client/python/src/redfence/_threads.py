@@ -1,26 +1,69 @@
 """Locks for threads."""
 
-import os
+import functools
+import inspect
+import sys
 import threading
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import contextmanager
-from typing import Any, TypeVar
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from queue import Empty, SimpleQueue
+from typing import Any, TypeVar, cast
 
-from redis import Redis
-from redis.cluster import RedisCluster
+from redis import Redis, ResponseError
+from redis.backoff import NoBackoff
+from redis.cluster import ClusterNode, RedisCluster
+from redis.retry import Retry
 
-from ._driver import CALLS_MAX, SINGLE_CONNECTION, Command, Driver
+from ._driver import NODE_TIMEOUT, SINGLE_CONNECTION, Address, Command, Driver
 from ._grant import RELEASED, Grant, Lease
+from ._hold import POLL, BaseHold, completed, locked, uncovered
 from ._locks import BaseLock, BaseLocks
-from ._request import Request
 
 T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
+
+
+class Hold(BaseHold):
+    """A context manager for one block, or a decorator for a function or a generator."""
+
+    def __init__(
+        self, lock: BaseLock, wait: float | None, keep: bool, on_lost: Callable[[], object] | None, cancel: threading.Event | None
+    ) -> None:
+        super().__init__(lock, wait, keep)
+        self._on_lost, self._cancel = on_lost, cancel
+
+    def __enter__(self) -> Grant:
+        lease = _run(self._acquire(self._cancel))
+        try:
+            if self._on_lost:
+                threading.Thread(target=_watch, args=(lease, self._on_lost), name="redfence", daemon=True).start()
+        except BaseException as error:
+            _run(self._finish(error))
+            raise
+        return self.grant
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        _run(self._finish(error))
+
+    def __call__(self, function: F) -> F:
+        if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
+            raise uncovered(function, "it is async, and needs a lock of redfence.asyncio")
+        hold = functools.partial(Hold, self._lock, self._wait, self._keep, self._on_lost, self._cancel)
+
+        def call(*args: Any, **kwargs: Any) -> Any:
+            with hold():
+                return completed(function, function(*args, **kwargs))
+
+        def generate(*args: Any, **kwargs: Any) -> Any:
+            with hold():
+                return (yield from function(*args, **kwargs))
+
+        return cast(F, functools.wraps(function)(generate if inspect.isgeneratorfunction(function) else call))
 
 
 class Lock(BaseLock):
-    """A lock that threads can share: each hold has its own owner. It is not re-entrant."""
+    """A lock that threads can share: each hold has its own owner. It is not re-entrant. "with lock" is "with lock.hold()"."""
 
-    @contextmanager
     def hold(
         self,
         wait: float | None = None,
@@ -28,7 +71,7 @@ class Lock(BaseLock):
         on_lost: Callable[[], object] | None = None,
         cancel: threading.Event | None = None,
         keep: bool = False,
-    ) -> Iterator[Grant]:
+    ) -> Hold:
         """Acquire the lock, renew it during the block, and release it. Leaving after a loss raises LockLost.
 
         wait: seconds until LockHeld is raised; None waits forever.
@@ -36,16 +79,32 @@ class Lock(BaseLock):
         cancel: setting it ends the wait with concurrent.futures.CancelledError.
         keep: don't release the lock, but let its lease expire.
         """
-        request = Request(self, wait)
-        try:
-            grant = _run(request.acquire(cancel))
-            if on_lost:
-                threading.Thread(target=_watch, args=(request.lease, on_lost), name="redfence", daemon=True).start()
-            yield grant
-        except BaseException as error:
-            _run(request.finish(error, keep))
-            raise
-        _run(request.finish(None, keep))
+        return Hold(self, wait, keep, on_lost, cancel)
+
+    def acquire(
+        self, *, wait: float | None = None, on_lost: Callable[[], object] | None = None, cancel: threading.Event | None = None
+    ) -> Grant:
+        """Acquire the lock, and renew it until release is called. The arguments and errors are those of hold."""
+        return self._enter(self.hold(wait, on_lost=on_lost, cancel=cancel), None)
+
+    def release(self, grant: Grant | None = None) -> None:
+        """Release a grant of acquire, by default this thread's last one. Raise LockLost if it was lost."""
+        self._pop_acquired(grant, self.driver.caller()).__exit__(None, None, None)
+
+    def locked(self) -> bool:
+        """Ask the cluster whether any client holds the lock, in any mode."""
+        return _run(locked(self))
+
+    def __enter__(self) -> Grant:
+        return self._enter(self.hold(), sys._getframe(1))
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._pop_entered(sys._getframe(1)).__exit__(kind, error, traceback)
+
+    def _enter(self, hold: Hold, frame: object) -> Grant:
+        grant = hold.__enter__()
+        self._open[hold] = self.driver.caller(), frame
+        return grant
 
 
 class Locks(BaseLocks[Lock]):
@@ -56,7 +115,7 @@ class Locks(BaseLocks[Lock]):
             raise TypeError(f"want redis.Redis, Sentinel.master_for() or RedisCluster, not {type(client)}; redfence.asyncio is for tasks")
         if isinstance(client, Redis) and client.connection:
             raise ValueError(SINGLE_CONNECTION)
-        super().__init__(_Driver(client), Lock)
+        super().__init__(_Driver(client, isinstance(client, RedisCluster)), Lock)
 
 
 def _watch(lease: Lease, on_lost: Callable[[], object]) -> None:
@@ -76,50 +135,69 @@ def _run(job: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("the coroutine suspended")
 
 
-class _Event(threading.Event):
-    async def wait_for(self, seconds: float) -> bool:
-        return self.wait(seconds)
+class _Signal:
+    """Unlike threading.Event, it can be set in a signal handler or a finalizer."""
+
+    def __init__(self) -> None:
+        self._queue: SimpleQueue[None] = SimpleQueue()
+
+    def set(self) -> None:
+        if self._queue.empty():
+            self._queue.put(None)
+
+    async def wait_for(self, seconds: float) -> None:
+        with suppress(Empty):
+            self._queue.get(timeout=seconds)
 
 
 class _Connection:
-    def __init__(self, pool: Any) -> None:
-        self._connection = pool.connection_class(**pool.connection_kwargs)
+    def __init__(self, connection: Any, address: Address | None) -> None:
+        self._connection, self._address = connection, address
 
-    async def send(self, command: Command) -> None:
-        self._connection.connect()  # send_command alone would not ask Sentinel
-        self._connection.send_command(*command)
+    async def open(self) -> None:
+        if hasattr(self._connection, "connect_to"):  # connect would ask the Sentinels again
+            self._connection.connect_to(self._address)
+        else:
+            self._connection.connect()
 
-    async def replied(self, seconds: float) -> bool:
-        return bool(self._connection.can_read(seconds))
+    async def exchange(self, commands: list[Command], waiting: Callable[[], bool] | None = None) -> list[Any]:
+        self._connection.send_packed_command(self._connection.pack_commands(commands), check_health=False)
+        while waiting and not self._connection.can_read(POLL):
+            if not waiting():
+                raise TimeoutError("the node with the wait doesn't reply")
+        return [self._read() for _ in commands]
 
-    async def read(self) -> Any:
-        return self._connection.read_response()
+    def _read(self) -> Any:
+        try:
+            return self._connection.read_response()
+        except ResponseError as error:
+            return error
 
     async def close(self) -> None:
         self._connection.disconnect()
 
 
 class _Driver(Driver):
-    def __init__(self, client: Any) -> None:
-        super().__init__()
-        self._client = client
-        self._turns: dict[int, threading.Semaphore] = {}  # by process: a forked child lacks the threads that would release them
+    def loop(self) -> None:
+        return None
 
-    def spawn(self, job: Coroutine[Any, Any, None]) -> None:
-        threading.Thread(target=_run, args=(job,), name="redfence", daemon=True).start()
+    def caller(self) -> object:
+        return threading.current_thread()
 
-    def event(self) -> _Event:
-        return _Event()
+    def spawn(self, job: Coroutine[Any, Any, None], then: Callable[[], None]) -> None:
+        def run() -> None:
+            try:
+                _run(job)
+            finally:
+                then()
 
-    async def call(self, *command: str | int) -> Any:
-        return self._client.execute_command(*command)
+        threading.Thread(target=run, name="redfence", daemon=True).start()
 
-    async def call_in_turn(self, *command: str | int) -> Any:
-        with self._turns.setdefault(os.getpid(), threading.Semaphore(CALLS_MAX)):
-            return await self.call(*command)
+    def signal(self) -> _Signal:
+        return _Signal()
 
-    def new_connection(self, name: str) -> _Connection:
-        client = self._client
-        if not isinstance(client, Redis):
-            client = client.get_redis_connection(client.get_node_from_key(name))
-        return _Connection(client.connection_pool)
+    def connection(self, pool: Any, address: Address | None) -> _Connection:
+        if pool is None:
+            pool = self.client.get_redis_connection(cast(Any, ClusterNode)(*address or ())).connection_pool
+        own = {"socket_timeout": NODE_TIMEOUT, "socket_connect_timeout": NODE_TIMEOUT, "retry": Retry(NoBackoff(), 0)}
+        return _Connection(pool.connection_class(**pool.connection_kwargs | own), address)

@@ -1,28 +1,77 @@
 """Locks for asyncio."""
 
 import asyncio
-from collections.abc import AsyncIterator, Coroutine
+import contextvars
+import functools
+import inspect
+import sys
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from time import monotonic
-from typing import Any
+from types import TracebackType
+from typing import Any, TypeVar, cast
 
+from redis import exceptions
 from redis.asyncio import Redis, RedisCluster
+from redis.asyncio.cluster import ClusterNode
+from redis.asyncio.retry import Retry
+from redis.backoff import NoBackoff
 
-from ._driver import CALLS_MAX, SINGLE_CONNECTION, Command, Driver
-from ._grant import EXPIRED, Grant, Lease
+from ._driver import NODE_TIMEOUT, SINGLE_CONNECTION, Address, Command, Driver
+from ._grant import EXPIRED, Grant
+from ._hold import POLL, BaseHold, completed, locked, uncovered
 from ._locks import BaseLock, BaseLocks
-from ._request import Request
 
 __all__ = ["Grant", "Lock", "Locks"]
 
 TLS_AGE_MAX = 60.0  # seconds after which new connections read the certificate files again
 
+F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
+
+
+class Hold(BaseHold):
+    """A context manager for one block, or a decorator for a coroutine function."""
+
+    async def __aenter__(self) -> Grant:
+        lease = await self._acquire()
+        loop, self._scope = asyncio.get_running_loop(), asyncio.timeout(lease.left())
+
+        def reschedule() -> None:
+            if lease.on_change and not self._scope.expired():
+                self._scope.reschedule(loop.time() + lease.left())
+
+        await self._scope.__aenter__()
+        lease.on_change = lambda: loop.is_closed() or loop.call_soon_threadsafe(reschedule)  # any thread may read Grant.held
+        return self.grant
+
+    async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        assert self._lease
+        self._lease.on_change = None
+        try:
+            await self._scope.__aexit__(kind, error, traceback)
+        except TimeoutError:  # the loss has cancelled the block
+            error = None
+        if self._scope.expired():
+            self._lease.end(EXPIRED)
+        await self._finish(error)
+
+    def __call__(self, function: F) -> F:
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise uncovered(function, "it is a generator")
+
+        @functools.wraps(function)
+        async def call(*args: Any, **kwargs: Any) -> Any:
+            async with Hold(self._lock, self._wait, self._keep):
+                result: object = function(*args, **kwargs)
+                return await result if inspect.isawaitable(result) else completed(function, result)
+
+        return cast(F, call)
+
 
 class Lock(BaseLock):
-    """A lock that tasks can share: each hold has its own owner. It is not re-entrant."""
+    """A lock that tasks can share: each hold has its own owner. It is not re-entrant. "async with lock" is "async with lock.hold()"."""
 
-    @asynccontextmanager
-    async def hold(self, wait: float | None = None, *, keep: bool = False) -> AsyncIterator[Grant]:
+    def hold(self, wait: float | None = None, *, keep: bool = False) -> Hold:
         """Acquire the lock, renew it during the block, and release it.
 
         A loss cancels the block, as asyncio.timeout does, before the lease can expire in the cluster. It then raises LockLost.
@@ -31,16 +80,40 @@ class Lock(BaseLock):
         wait: seconds until LockHeld is raised; None waits until the task is cancelled.
         keep: don't release the lock, but let its lease expire.
         """
-        request = Request(self, wait)
-        try:
-            grant = await request.acquire()
-            assert request.lease
-            async with _until_lost(request.lease):
-                yield grant
-        except BaseException as error:
-            await request.finish(error, keep)
-            raise
-        await request.finish(None, keep)
+        return Hold(self, wait, keep)
+
+    def acquire(self, *, wait: float | None = None) -> Coroutine[Any, Any, Grant]:
+        """Acquire the lock, and renew it until release is called. A loss cancels nothing: call Grant.check before each step."""
+        hold, caller = self.hold(wait), self.driver.caller()  # wait_for and shield run the coroutine in another task
+
+        async def acquire() -> Grant:
+            await hold._acquire()
+            self._open[hold] = caller, None
+            return hold.grant
+
+        return acquire()
+
+    def release(self, grant: Grant | None = None) -> Coroutine[Any, Any, None]:
+        """Release a grant of acquire, by default this task's last one. Raise LockLost if it was lost."""
+        caller = self.driver.caller()
+
+        async def release() -> None:
+            await self._pop_acquired(grant, caller)._finish(None)
+
+        return release()
+
+    async def locked(self) -> bool:
+        """Ask the cluster whether any client holds the lock, in any mode."""
+        return await locked(self)
+
+    async def __aenter__(self) -> Grant:
+        hold, frame = self.hold(), sys._getframe(1)
+        grant = await hold.__aenter__()
+        self._open[hold] = self.driver.caller(), frame
+        return grant
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self._pop_entered(sys._getframe(1)).__aexit__(kind, error, traceback)
 
 
 class Locks(BaseLocks[Lock]):
@@ -51,96 +124,93 @@ class Locks(BaseLocks[Lock]):
             raise TypeError(f"want Redis, Sentinel.master_for() or RedisCluster of redis.asyncio, not {type(client)}")
         if isinstance(client, Redis) and client.single_connection_client:
             raise ValueError(SINGLE_CONNECTION)
-        super().__init__(_Driver(client), Lock)
+        super().__init__(_Driver(client, isinstance(client, RedisCluster)), Lock)
 
 
-@asynccontextmanager
-async def _until_lost(lease: Lease) -> AsyncIterator[None]:
-    """Cancel the block when the lease ends."""
-    loop, scope = asyncio.get_running_loop(), asyncio.timeout(lease.left())
-
-    def reschedule() -> None:
-        if lease.on_change and not scope.expired():
-            scope.reschedule(loop.time() + lease.left())
-
-    try:
-        async with scope:
-            lease.on_change = lambda: loop.call_soon_threadsafe(reschedule)  # any thread may read Grant.held
-            yield
-    except TimeoutError:
-        if not scope.expired():
-            raise
-    finally:
-        lease.on_change = None
-        if scope.expired():
-            lease.end(EXPIRED)
-
-
-class _Event(asyncio.Event):
-    async def wait_for(self, seconds: float) -> bool:
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self.wait()
-        return self.is_set()
+class _Signal(asyncio.Event):
+    async def wait_for(self, seconds: float) -> None:
+        timer = asyncio.get_running_loop().call_later(seconds, self.set)
+        try:
+            await self.wait()
+        finally:
+            timer.cancel()
+        self.clear()
 
 
 class _Connection:
-    def __init__(self, connection: Any) -> None:
-        self._connection = connection
-        self._timeout = self._connection.socket_timeout
-        self._reply: asyncio.Task[Any] | None = None
+    def __init__(self, connection: Any, address: Address | None) -> None:
+        self._connection, self._address = connection, address
 
-    async def send(self, command: Command) -> None:
-        self._connection.socket_timeout = self._timeout
-        await self._connection.connect()  # send_command alone would not ask Sentinel
-        await self._connection.send_command(*command)
-        self._connection.socket_timeout = None
-        self._reply = asyncio.create_task(self._connection.read_response())
+    async def open(self) -> None:
+        async with self._timeout():
+            sentinel = hasattr(self._connection, "connect_to")  # connect would ask the Sentinels again
+            await (self._connection.connect_to(self._address) if sentinel else self._connection.connect())
 
-    async def replied(self, seconds: float) -> bool:
-        assert self._reply
-        done, _ = await asyncio.wait([self._reply], timeout=seconds)
-        return bool(done)
+    async def exchange(self, commands: list[Command], waiting: Callable[[], bool] | None = None) -> list[Any]:
+        async with self._timeout(waiting):
+            await self._connection.send_packed_command(self._connection.pack_commands(commands), check_health=False)
+            return [await self._read() for _ in commands]
 
-    async def read(self) -> Any:
-        assert self._reply
-        return await self._reply
+    async def _read(self) -> Any:
+        try:
+            return await self._connection.read_response(disconnect_on_error=False)
+        except exceptions.ResponseError as error:
+            return error
+
+    @asynccontextmanager
+    async def _timeout(self, waiting: Callable[[], bool] | None = None) -> AsyncIterator[None]:
+        loop, scope = asyncio.get_running_loop(), asyncio.timeout(None)
+        timer: asyncio.TimerHandle
+
+        def check() -> None:
+            nonlocal timer
+            if waiting and waiting():
+                timer = loop.call_later(POLL, check)
+            else:
+                scope.reschedule(loop.time() + POLL)  # if the loop was blocked, the reply may have arrived
+
+        timer = loop.call_later(POLL if waiting else NODE_TIMEOUT, check)
+        try:
+            async with scope:
+                yield
+        except TimeoutError:
+            raise exceptions.TimeoutError(f"Timeout waiting for {self._connection._host_error()}") from None
+        except asyncio.CancelledError:
+            await self.close()
+            raise
+        finally:
+            timer.cancel()
 
     async def close(self) -> None:
-        if self._reply:
-            self._reply.cancel()
-            await asyncio.gather(self._reply, return_exceptions=True)
         await self._connection.disconnect(nowait=True)
 
 
 class _Driver(Driver):
-    def __init__(self, client: Any) -> None:
-        super().__init__()
-        self._client = client
-        self._tasks: set[asyncio.Task[None]] = set()  # the event loop has only weak references
-        self._turns = asyncio.Semaphore(CALLS_MAX)
-        self._tls: tuple[float, Any] | None = None  # an expiry and an SSL context
+    def loop(self) -> object:
+        with suppress(RuntimeError):
+            return asyncio.get_running_loop()
+        return None
 
-    def spawn(self, job: Coroutine[Any, Any, None]) -> None:
-        task = asyncio.create_task(job, name="redfence")
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+    def caller(self) -> object:
+        return self.loop() and asyncio.current_task()
 
-    def event(self) -> _Event:
-        return _Event()
+    def spawn(self, job: Coroutine[Any, Any, None], then: Callable[[], None]) -> None:
+        # The loop keeps the task alive, since that always has a timer. It must not keep its first caller's context variables.
+        task: Any = asyncio.create_task(job, name="redfence", context=contextvars.Context())
+        task._log_destroy_pending = False  # a program may close its loop while it holds a lock
+        task.add_done_callback(lambda _: then(), context=contextvars.Context())
 
-    async def call(self, *command: str | int) -> Any:
-        return await self._client.execute_command(*command)
+    def signal(self) -> _Signal:
+        return _Signal()
 
-    async def call_in_turn(self, *command: str | int) -> Any:
-        async with self._turns:
-            return await self.call(*command)
-
-    def new_connection(self, name: str) -> _Connection:
-        pool = self._client.connection_pool if isinstance(self._client, Redis) else self._client.get_node_from_key(name)
-        connection = pool.connection_class(**pool.connection_kwargs)
+    def connection(self, pool: Any, address: Address | None) -> _Connection:
+        source = pool or cast(Any, ClusterNode)(*address or (), **self.client.connection_kwargs)
+        # With a socket_timeout, redis-py on Python 3.11 can swallow a cancellation, and asyncio.run would never return.
+        own = {"socket_timeout": None, "socket_connect_timeout": None, "retry": Retry(NoBackoff(), 0)}
+        connection = source.connection_class(**source.connection_kwargs | own)
         if hasattr(connection, "ssl_context"):  # building one for each wait would block the event loop, and so the renewals
-            if not self._tls or monotonic() > self._tls[0]:
-                self._tls = monotonic() + TLS_AGE_MAX, connection.ssl_context
-            connection.ssl_context = self._tls[1]
-        return _Connection(connection)
+            cached, sentinel = self.shared.tls, pool is not self.pool
+            if sentinel not in cached or monotonic() > cached[sentinel][0]:
+                cached[sentinel] = monotonic() + TLS_AGE_MAX, connection.ssl_context
+            connection.ssl_context = cached[sentinel][1]
+        return _Connection(connection, address)

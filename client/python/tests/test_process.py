@@ -1,0 +1,77 @@
+"""The exit and the forks of a program with locks."""
+
+import signal
+import subprocess
+import sys
+
+import pytest
+
+
+@pytest.fixture
+def program(address, name):
+    start = f"""
+import asyncio, atexit, contextlib, gc, os, signal, sys, threading, time
+import redis, redis.asyncio, redfence, redfence.asyncio
+name, client = {name!r}, redis.Redis(**{address})
+locks = redfence.Locks(client)
+lock, task_lock = locks.mutex(name), redfence.asyncio.Locks(redis.asyncio.Redis(**{address})).mutex(name)
+def rows():
+    with lock.hold():
+        yield
+"""
+
+    def run(code, status=0):
+        done = subprocess.run([sys.executable, "-B", "-c", start + code], capture_output=True, text=True, timeout=25, check=False)
+        assert (done.returncode, done.stderr) == (status, "")
+
+    return run
+
+
+HELD = {
+    "generator": "reader = rows(); next(reader)",
+    "dropped context manager": "lock.hold().__enter__(); gc.collect()",
+    "open wait": """
+lock.acquire()
+threading.Thread(target=lock.acquire, daemon=True).start()
+while "waited-ms" not in str(client.execute_command("LOCK.INFO", name)): pass""",
+    "asyncio.run": "asyncio.run(contextlib.AsyncExitStack().enter_async_context(task_lock.hold()))",
+    "closed loop": "loop = asyncio.new_event_loop(); loop.run_until_complete(task_lock.acquire()); loop.close(); gc.collect()",
+}
+RELEASED = {
+    "atexit": "atexit.register(lock.release, lock.acquire())",
+    "SIGTERM handler": "signal.signal(signal.SIGTERM, lambda *_: sys.exit())\nwith lock: signal.raise_signal(signal.SIGTERM)",
+}
+
+
+@pytest.mark.parametrize("case", HELD | RELEASED)
+def test_the_exit_releases_only_what_the_program_does(program, server, name, case):
+    program((HELD | RELEASED)[case])
+    assert server.exists(name) == (case in HELD)
+
+
+def test_sigterm_leaves_the_lease(program, server, name):
+    program("with lock: signal.raise_signal(signal.SIGTERM)", -signal.SIGTERM)
+    assert server.pttl(name) > 0
+
+
+def test_a_child_has_its_own_locks_and_does_not_release_its_parents(program):
+    program("""
+import warnings; warnings.simplefilter("ignore", DeprecationWarning)  # of a fork with threads
+with lock:
+    if os.fork() == 0:
+        with locks.mutex(name + "child"), contextlib.suppress(redfence.LockHeld):
+            lock.acquire(wait=0.05)
+            sys.exit("the child has its parent's lock")
+        sys.exit()
+    assert os.wait()[1] == 0
+""")
+
+
+def test_a_child_does_not_renew_its_parents_lock(program):
+    program("""
+import warnings; warnings.simplefilter("ignore", DeprecationWarning)
+grant = locks.mutex(name, ttl=0.5).acquire()
+if os.fork() == 0:
+    with lock.hold(10):
+        assert not grant.held
+""")
