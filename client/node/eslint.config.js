@@ -6,5 +6,5 @@ import ts from "typescript-eslint";
 export default defineConfig(
   { ignores: ["dist"] },
   { languageOptions: { globals: globals.node }, extends: [js.configs.recommended] },
-  { files: ["src/**/*.ts"], languageOptions: { parserOptions: { projectService: true } }, extends: [ts.configs.recommendedTypeChecked] },
+  { files: ["src/**/*.cts"], languageOptions: { parserOptions: { projectService: true } }, extends: [ts.configs.recommendedTypeChecked] },
 );

@@ -1,6 +1,6 @@
 // A fence for a row of a table in PostgreSQL.
 
-import { OldTokenError } from "./errors.js";
+import { OldTokenError } from "./errors.cjs";
 
 const PART = String.raw`(?:[\p{L}_][\p{L}\p{N}_]*|"[^"\0]+")`;
 const IDENTIFIER = new RegExp(String.raw`^${PART}(?:\.${PART})*$`, "u");

@@ -2,9 +2,9 @@
 
 import { setMaxListeners } from "node:events";
 import type { Cluster, Redis } from "ioredis";
-import { type Arguments, Driver } from "./driver.js";
-import type { Grant } from "./grant.js";
-import { Request } from "./request.js";
+import { type Arguments, Driver } from "./driver.cjs";
+import type { Grant } from "./grant.cjs";
+import { Request } from "./request.cjs";
 
 const DEFAULT_TTL = 30_000;
 const MIN_TTL = 100;

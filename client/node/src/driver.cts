@@ -1,7 +1,7 @@
 // The user's client, and the connections that requests wait on.
 
 import type { Cluster, Redis } from "ioredis";
-import { LockError } from "./errors.js";
+import { LockError } from "./errors.cjs";
 
 /** Milliseconds for which a connection is kept for the next wait. */
 const IDLE_MAX = 1000;

@@ -1,7 +1,7 @@
 // The holder's view of a lock: its token, and a lease that ends before the cluster's.
 
-import { LockLostError } from "./errors.js";
-import { DELAY_MAX, now } from "./time.js";
+import { LockLostError } from "./errors.cjs";
+import { DELAY_MAX, now } from "./time.cjs";
 
 /** The part of the TTL that a holder relies on. A tenth allows for a clock that NTP slows down, and the rest is its time to stop. */
 const SAFE_PART = 0.85;

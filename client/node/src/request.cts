@@ -1,10 +1,10 @@
 // One acquisition, from its first command to its release. All times are in milliseconds.
 
 import { randomBytes } from "node:crypto";
-import type { Arguments, Driver } from "./driver.js";
-import { LockHeldError, LockLostError, transient, UnavailableError } from "./errors.js";
-import { Lease, RELEASED, TAKEN } from "./grant.js";
-import { now, settles, sleep } from "./time.js";
+import type { Arguments, Driver } from "./driver.cjs";
+import { LockHeldError, LockLostError, transient, UnavailableError } from "./errors.cjs";
+import { Lease, RELEASED, TAKEN } from "./grant.cjs";
+import { now, settles, sleep } from "./time.cjs";
 
 /** Added to the wait, for a failover. */
 const REPLY_TIMEOUT = 8_000;
