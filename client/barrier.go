@@ -109,7 +109,7 @@ func (p *Passage) Leave(ctx context.Context) error {
 
 // rounds returns the round of each participant by its owner, "" before it has begun.
 func (b *Barrier) rounds(ctx context.Context) (map[string]string, error) {
-	v, err := b.c.Do(ctx, "LOCK.INFO", b.names[0])
+	v, err := b.c.do(ctx, limited, "LOCK.INFO", b.names[0])
 	if err != nil || v == nil {
 		return nil, err
 	}

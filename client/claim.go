@@ -122,7 +122,7 @@ func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
 		if final {
 			a = k.ask(ctx)
 		} else {
-			a = k.askAndWait(waiting)
+			a = k.wait(waiting)
 		}
 		k.last = a
 		k.astray(a.strays...)
@@ -142,6 +142,9 @@ func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
 			return nil, k.why(err)
 		case tokens == nil:
 			continue
+		}
+		if k.hold != "" {
+			k.c.queues.wakeOwner(k)
 		}
 		renew := k.renewal(tokens)
 		if sent, held := k.settled(ctx, a.sent, renew); held {
@@ -176,30 +179,17 @@ func (k *claim) settled(ctx context.Context, sent time.Duration, renew call) (ti
 	if k.terms.session != nil || k.c.now()-sent < k.terms.ttl/renewPart {
 		return sent, true
 	}
-	a := k.c.ask(ctx, k.terms.try(), renew)
+	a := k.c.askAs(ctx, urgent, k.terms.try(), renew)
 	return a.sent, a.err == nil && a.value == int64(1)
 }
 
 // ask sends the request, to one node after another until one replies.
 func (k *claim) ask(ctx context.Context) answer {
-	return k.c.askInTurn(ctx, k.c.turns, k.terms.try(), command(k.args(0)...))
+	return k.c.askAs(ctx, limited, k.terms.try(), command(k.args(0)...))
 }
 
 // errWaitOver is the cause with which WithMaxWait ends a wait.
 var errWaitOver = errors.New("the time to wait is over")
-
-// askAndWait is like ask, but the request waits in the lock's queue until ctx is done, for at most waitMax.
-func (k *claim) askAndWait(ctx context.Context) answer {
-	return k.c.retry(ctx, waitMax, func() answer {
-		return k.c.attempt(ctx, waitMax, func(ctx context.Context, n *node) (any, error) {
-			most := waitMax
-			if end, ok := ctx.Deadline(); ok {
-				most = min(most, max(time.Until(end), time.Millisecond))
-			}
-			return n.wait(ctx, most, command(k.args(most)...))
-		})
-	})
-}
 
 var errReply = errors.New("client: the server's answer has an unknown form")
 
@@ -241,8 +231,8 @@ func (k *claim) renewal(tokens []int64) call {
 	for i, name := range k.names {
 		commands = append(commands, []any{"LOCK.CHECK", name, tokens[i]})
 	}
-	return func(ctx context.Context, r *redis.Client) (any, error) {
-		replies := pipeline(ctx, r, commands)
+	return func(ctx context.Context, send sender) (any, error) {
+		replies := send(ctx, commands...)
 		if extensions > 0 {
 			if v, err := k.lowest(replies[:extensions]); v != int64(1) {
 				return v, err
@@ -285,7 +275,7 @@ func (k *claim) send(commands [][]any) call {
 	if len(commands) == 1 {
 		return command(commands[0]...)
 	}
-	return func(ctx context.Context, r *redis.Client) (any, error) { return k.lowest(pipeline(ctx, r, commands)) }
+	return func(ctx context.Context, send sender) (any, error) { return k.lowest(send(ctx, commands...)) }
 }
 
 // lowest returns the lowest reply to the commands of each.
@@ -313,6 +303,7 @@ func (k *claim) unlock(ctx context.Context, l *lease) error {
 	}
 	defer k.c.exit()
 	released := k.c.ask(ctx, k.terms.try(), k.release())
+	k.c.queues.wakeHeads(k.names)
 	if released.err != nil || len(k.strays) > 0 {
 		k.cleanUp(false)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redfence/redfence/internal/uptime"
@@ -52,7 +53,10 @@ type Client struct {
 	opt   Options
 	nodes *nodeList
 	now   func() time.Duration // the clock that leases are counted by
-	turns chan struct{}        // of locks that are asked for: a crowd must not hold up renewals
+
+	queues  *queues
+	turns   [classes]chan struct{} // a semaphore for each class that has a limit
+	failure atomic.Pointer[error]  // of the last failed attempt; nil if a node has answered since
 
 	// lookup and dial are the network. Tests replace them.
 	lookup func(ctx context.Context, host string) ([]string, error)
@@ -83,7 +87,8 @@ func Open(o Options) (*Client, error) {
 	}
 	c := &Client{
 		opt: o, now: uptime.Elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,
-		turns: make(chan struct{}, poolSize), idle: make(chan struct{}),
+		queues: newQueues(), idle: make(chan struct{}),
+		turns: [classes]chan struct{}{limited: make(chan struct{}, requestsMax), blocking: make(chan struct{}, blockingMax)},
 	}
 	if c.dial == nil {
 		c.dial = new(net.Dialer).DialContext
@@ -174,13 +179,19 @@ func (c *Client) untilClosed(ctx context.Context) (context.Context, context.Canc
 // server are returned unchanged.
 //
 // Commands share a pool of connections, which the client closes when they are idle or their node
-// fails. An EPHEMERAL lock ends with its connection, so it needs one of its own.
+// fails. An EPHEMERAL lock ends with its connection, so it needs one of its own. Up to 8 calls
+// of Do are in flight at a time; further ones wait for their turn.
 func (c *Client) Do(ctx context.Context, args ...any) (any, error) {
 	if len(args) == 0 {
 		return nil, errors.New("client: no command was given") // a node answers nothing to it
 	}
+	return c.do(ctx, blocking, args...)
+}
+
+// do is like Do for any class.
+func (c *Client) do(ctx context.Context, class class, args ...any) (any, error) {
 	ctx, cancel := c.untilClosed(ctx)
 	defer cancel()
-	a := c.ask(ctx, tryMax, command(args...))
+	a := c.askAs(ctx, class, tryMax, command(args...))
 	return a.value, a.err
 }

@@ -45,6 +45,28 @@
 // tokens. Package [github.com/redfence/redfence/client/fence] does this for SQL databases
 // and HTTP servers.
 //
+// # Waiting
+//
+// The waiters of one [Client] for one name, or for one set of names, form a local queue in
+// order of arrival. Only the first waits in the cluster's queue. When it is granted the lock,
+// the next joins the end of that queue. So Clients take turns, however many waiters each has,
+// and LOCK.INFO shows one waiter for each Client. Readers directly behind a granted reader
+// try at once. A Try method and a request with [WithOwner] try regardless of the local queue.
+//
+// A Client waits in the cluster for up to 16 names. Twelve keep their place until they are
+// granted. The other names take turns of 2 seconds on the remaining four connections, each
+// time at the end of the cluster's queue, and poll in between: after 50 ms at first, later
+// about once a second, and less often if there are thousands. A poll succeeds only if no
+// other client waits in the cluster's queue. A free name never waits behind a held one.
+//
+// # Connections
+//
+// A Client uses up to 33 connections to a node, whatever the number of waiters and locks:
+// 16 for waits, 8 for its other commands, 8 for [Client.Do], and one for the events of
+// [Latch], [Barrier], [Election.Observe] and [WithAsk]. Commands are pipelined if their
+// connections are busy, renewals first. If a quota or the limit on open files refuses a
+// connection, commands share the open ones and waiters poll.
+//
 // # Retries and errors
 //
 // Every call tries the nodes in turn until one answers or ctx is done. This includes the
@@ -62,7 +84,8 @@
 //
 // A waiter that moves to another node joins the end of the queue. It stays on a node that
 // passes its health checks. Behind a load balancer the client can't compare the nodes, so
-// the load balancer must close the connections to a node that hangs.
+// the load balancer must close the connections to a node that hangs. A local queue moves
+// with its first waiter, whatever the deadlines of the others.
 //
 // The package reads no environment variables and doesn't panic on any reply. It reports
 // failures through errors and [State]. The underlying driver, go-redis, also logs a line
@@ -74,4 +97,4 @@
 // goroutines.
 package client
 
-// To read the code, begin with client.go, then claim.go, lease.go and retry.go.
+// To read the code, begin with client.go, then claim.go, wait.go, lease.go and retry.go.

@@ -46,7 +46,7 @@ type Leader struct {
 
 // Leader returns the current leader, or the zero Leader if there is none.
 func (e *Election) Leader(ctx context.Context) (Leader, error) {
-	v, err := e.c.Do(ctx, "LOCK.INFO", e.names[0])
+	v, err := e.c.do(ctx, limited, "LOCK.INFO", e.names[0])
 	if err != nil || v == nil {
 		return Leader{}, err
 	}

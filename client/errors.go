@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"syscall"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -46,9 +47,23 @@ const (
 
 // notExecuted and uncertain are how errors of a server begin that aren't answers.
 var (
-	notExecuted = []string{"CLUSTERDOWN ", "TRYAGAIN ", "LOADING ", "MASTERDOWN ", "WAITLOST ", "ERR max number of clients reached"}
+	notExecuted = []string{"CLUSTERDOWN ", "TRYAGAIN ", "LOADING ", "MASTERDOWN ", "WAITLOST ", maxClients}
 	uncertain   = []string{"ERR outcome unknown", "ERR lease ended before the grant could be answered"}
 )
+
+// maxClients is how the error of a node begins that has no room for a connection, at all or in the user's quota.
+const maxClients = "ERR max number of clients reached"
+
+// errFull is the error of a connection that the client doesn't try to open.
+var errFull = errors.New("client: no connection is available")
+
+// isFull reports whether a limit on connections or open files has refused a new connection. The open ones still work.
+func isFull(err error) bool {
+	if said, ok := errors.AsType[redis.Error](err); ok {
+		return strings.HasPrefix(said.Error(), maxClients)
+	}
+	return errors.Is(err, errFull) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+}
 
 // unsendable is how the driver's error begins about an argument that it can't send to any node.
 const unsendable = "redis: can't marshal "
@@ -76,7 +91,7 @@ func fateOf(err error) fate {
 // nodeFailed reports whether err casts doubt on a node or on the connection to it. TRYAGAIN is about one command, and context.Canceled
 // about its caller.
 func nodeFailed(err error) bool {
-	return fateOf(err) != answered && !errors.Is(err, context.Canceled) && !strings.HasPrefix(err.Error(), "TRYAGAIN ")
+	return fateOf(err) != answered && !isFull(err) && !errors.Is(err, context.Canceled) && !strings.HasPrefix(err.Error(), "TRYAGAIN ")
 }
 
 func fateOfReply(text string) fate {

@@ -157,8 +157,8 @@ func TestRequestStaysOnASlowCluster(t *testing.T) {
 		time.AfterFunc(2900*time.Millisecond, func() { _ = g.Unlock(t.Context()) })
 		_, err = cl.Mutex("door").Lock(within(t, 3*time.Second))
 		succeeds(t, "Lock", err)
-		if n := c.count("LOCK.ACQUIRE"); n != 2 {
-			t.Errorf("%d requests for 2 calls", n)
+		if n := c.count("LOCK.ACQUIRE"); n != 3 {
+			t.Errorf("%d requests for 2 tries and a wait", n)
 		}
 	})
 }
@@ -170,7 +170,7 @@ func TestCrowdPassesAHungNode(t *testing.T) {
 		cl := nw.named(nil)
 		nw.fail(hung, 0)
 		var all sync.WaitGroup
-		for i := range 4 * poolSize {
+		for i := range 4 * requestsMax {
 			all.Go(func() {
 				if _, err := cl.Mutex(fmt.Sprint(i)).TryLock(within(t, time.Second)); err != nil {
 					t.Error(err)

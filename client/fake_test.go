@@ -147,7 +147,7 @@ func (c *cluster) serve(n *fakeNode, conn net.Conn) {
 	}()
 	go func() {
 		defer close(in)
-		r := bufio.NewReader(conn)
+		r := bufio.NewReaderSize(conn, 64<<10) // takes a whole pipeline, as a socket does
 		for {
 			args, err := readCommand(r)
 			if err != nil {

@@ -104,7 +104,7 @@ func (g *Grant) Confirm(ctx context.Context) error {
 		if !g.lease.check() {
 			break
 		}
-		v, err := g.claim.c.Do(ctx, "LOCK.CHECK", name, g.tokens[i])
+		v, err := g.claim.c.do(ctx, limited, "LOCK.CHECK", name, g.tokens[i])
 		if err != nil {
 			return err
 		}

@@ -133,17 +133,51 @@ func (n *node) probe(down chan struct{}) {
 			n.mu.Unlock()
 		} else if n.silence() >= probeGrace {
 			n.mu.Lock()
-			n.down = nil
+			if n.down == down {
+				n.endWaits()
+			}
 			n.mu.Unlock()
-			close(down)
 			return
 		}
 	}
 }
 
+// endWaits cancels the contexts of whileUp. The caller holds mu.
+func (n *node) endWaits() {
+	if n.down != nil {
+		close(n.down)
+		n.down = nil
+	}
+}
+
+// outage returns why the cluster seems unavailable, or nil, for a caller that gives up before an attempt of its own has failed. last is
+// the attempt that it has cut short. If it never had its turn, the attempts of other callers count.
+func (c *Client) outage(last answer) error {
+	if last.from != nil {
+		if since := c.now() - wellWithin; last.sent < since && !last.from.answeredAfter(since) {
+			return errSilent
+		}
+		return nil
+	}
+	if err := c.failure.Load(); err != nil {
+		return *err
+	}
+	if slices.ContainsFunc(c.nodes.after(nil), (*node).failsWaits) {
+		return errNodeDown
+	}
+	return nil
+}
+
+// failsWaits reports whether the node has waits, and has not passed its last health checks.
+func (n *node) failsWaits() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.waiting > 0 && n.c.now()-n.well > wellWithin
+}
+
 // ask sends the node a command that needs a quorum. It names no key, so the user's key patterns don't matter.
 func (n *node) ask(ctx context.Context, most time.Duration) error {
-	_, err := await(ctx, most, func(ctx context.Context) (any, error) { return n.send(ctx, command("TIME")) })
+	_, err := await(ctx, most, func(ctx context.Context) (any, error) { return n.send(ctx, urgent, command("TIME")) })
 	return err
 }
 
@@ -151,7 +185,7 @@ func (n *node) ask(ctx context.Context, most time.Duration) error {
 func (n *node) unwatched(down chan struct{}) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.waiting > 0 && n.c.life.Err() == nil {
+	if n.down == down && n.waiting > 0 && n.c.life.Err() == nil {
 		return false
 	}
 	if n.down == down {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"strings"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -19,13 +19,16 @@ type lockEvent struct {
 
 // hear calls told for each event of a name until ctx is done. It calls told with the zero
 // event whenever a subscription begins or fails, because events may have been missed.
+// told may be called concurrently, and must not block.
 func (c *Client) hear(ctx context.Context, name string, told func(lockEvent)) {
 	for pause := pauseFirst; ctx.Err() == nil; pause = min(2*pause, pauseLast) {
 		a := c.attempt(ctx, waitMax, func(ctx context.Context, n *node) (any, error) {
-			return nil, n.hear(ctx, name, func(e lockEvent) { pause = pauseFirst; told(e) })
+			return nil, n.hear(ctx, name, told, func() { pause = pauseFirst; told(lockEvent{}) })
 		})
 		if ctx.Err() == nil {
-			c.nodes.leave(a.from)
+			if !isFull(a.err) {
+				c.nodes.leave(a.from)
+			}
 			told(lockEvent{})
 			pause = min(pause, 2*step(ctx, waitMax))
 			rest(ctx, pause/2+rand.N(pause))
@@ -33,48 +36,36 @@ func (c *Client) hear(ctx context.Context, name string, told func(lockEvent)) {
 	}
 }
 
-// hear listens to one node until it fails or ctx ends, and returns the reason.
-func (n *node) hear(ctx context.Context, name string, told func(lockEvent)) error {
+// hear listens to one node until it fails or ctx ends, and returns the reason. It calls begun when the node has confirmed the subscription.
+func (n *node) hear(ctx context.Context, name string, told func(lockEvent), begun func()) error {
 	ctx, stop := n.whileUp(ctx)
 	defer stop()
-	// The connection is closed beneath the driver, which can't close a subscription while it waits for the reply to a handshake.
-	o := n.options(1)
-	o.Dialer = func(_ context.Context, network, addr string) (net.Conn, error) {
-		if ctx.Err() != nil { // the driver dials again after each error
-			return nil, ctx.Err()
-		}
-		bound, cancel := context.WithTimeout(ctx, tryMax)
-		defer cancel()
-		conn, err := n.dial(bound, network, addr)
-		if err == nil {
-			context.AfterFunc(ctx, func() { conn.Close() })
-		}
-		return conn, err
-	}
-	r := redis.NewClient(o)
-	defer r.Close()
-	sub := r.Subscribe(ctx)
-	defer sub.Close()
-	first, cancel := context.WithTimeout(ctx, tryMax)
 	// A flush of the database, which names no lock, is told to this pattern, too.
-	err := sub.PSubscribe(first, fmt.Sprintf("__lock@%d__:%s", n.c.opt.DB, literally(name)))
-	cancel()
-	for err == nil {
-		var got any
-		if got, err = sub.Receive(ctx); err == nil {
-			told(eventOf(got))
+	l := &listener{fmt.Sprintf("__lock@%d__:%s", n.c.opt.DB, literally(name)), told, make(chan error, 1)}
+	s, err := n.subscribe(l)
+	if err != nil {
+		return err
+	}
+	defer s.remove(l)
+	for timeout := time.After(tryMax); ; timeout = nil {
+		select {
+		case err := <-l.reply:
+			if err != nil {
+				return err
+			}
+			begun()
+		case <-timeout:
+			s.end(errSilent)
+		case <-s.life.Done():
+			return context.Cause(s.life)
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
 	}
-	return err
 }
 
-// eventOf parses what a subscription received: a message of four words, or the
-// confirmation of the subscription.
-func eventOf(received any) lockEvent {
-	m, ok := received.(*redis.Message)
-	if !ok {
-		return lockEvent{}
-	}
+// eventOf parses a message of four words.
+func eventOf(m *redis.Message) lockEvent {
 	words := strings.SplitN(m.Payload, " ", 4)
 	if len(words) < 4 {
 		return lockEvent{}

@@ -65,7 +65,7 @@ func (l *Latch) Start(ctx context.Context, n int) (*LatchRun, error) {
 		return nil, errors.New("client: a latch counts down from 1 to " + strconv.Itoa(LatchMax))
 	}
 	run := l.Run(rand.Text())
-	v, err := l.c.Do(ctx, "EVAL", setLatch, 1, l.name, n, run.id, latchHistory)
+	v, err := l.c.do(ctx, limited, "EVAL", setLatch, 1, l.name, n, run.id, latchHistory)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ type latchState struct {
 }
 
 func (l *Latch) state(ctx context.Context) (latchState, error) {
-	v, err := l.c.Do(ctx, "HMGET", l.name, "left", "set", "done")
+	v, err := l.c.do(ctx, limited, "HMGET", l.name, "left", "set", "done")
 	if err != nil {
 		return latchState{}, err
 	}
@@ -160,7 +160,7 @@ func (r *LatchRun) ID() string { return r.id }
 // CountDown decrements the count of the run. A call counts once, even if the client retries it after a lost reply.
 // It does nothing if the run has reached zero or was deleted.
 func (r *LatchRun) CountDown(ctx context.Context) error {
-	_, err := r.latch.c.Do(ctx, "EVAL", countLatch, 1, r.latch.name, r.id, rand.Text(), millis(latchKept))
+	_, err := r.latch.c.do(ctx, limited, "EVAL", countLatch, 1, r.latch.name, r.id, rand.Text(), millis(latchKept))
 	return err
 }
 

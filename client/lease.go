@@ -226,7 +226,7 @@ func (l *lease) keep() {
 		}
 		if renewed == nil && !l.terms.still && l.due(renewPart) && l.c.now() >= retry {
 			renewed = make(chan answer, 1)
-			go func() { renewed <- l.c.ask(l.inner, l.terms.try(), l.renew) }()
+			go func() { renewed <- l.c.askAs(l.inner, urgent, l.terms.try(), l.renew) }()
 		}
 		if l.due(jeopardyPart) {
 			l.become(Jeopardy)
@@ -296,7 +296,7 @@ func (l *lease) extend(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(l.inner, func() { cancel(context.Cause(l.inner)) })()
-	err := l.took(l.c.ask(ctx, l.terms.try(), l.renew))
+	err := l.took(l.c.askAs(ctx, urgent, l.terms.try(), l.renew))
 	if err != nil && l.inner.Err() != nil { // the lease has ended meanwhile
 		return context.Cause(l.inner)
 	}

@@ -76,9 +76,26 @@ const (
 	// closeMax is how long Close waits for what is being released.
 	closeMax = 3 * time.Second
 
-	// poolSize is how many commands to one node are on their way at once, and how many of them
-	// ask for locks; waits in line have connections of their own, of which as many are kept.
-	poolSize = 32
+	// The connections to a node are a pool, up to waitsMax for waits, and one for events. The pool has pipelinesMax for the client's own
+	// commands and blockingMax for those of Client.Do. The package's documentation gives these numbers.
+	pipelinesMax = 8
+	blockingMax  = 8
+	poolSize     = pipelinesMax + blockingMax
+	waitsMax     = 16
+	// Commands that share a pipeline are at most batchMax, with strings of pipelineBytes.
+	pipelineBytes = 32 << 10
+	// requestsMax is how many lock requests and reads are in flight. More would time out in a queue, and blame the node.
+	requestsMax = 128
+	// fullPause is how long the client makes do with its connections after a new one was refused.
+	fullPause = time.Second
+
+	// shortWaitsMax of the waits last for waitShort, and then give way to another name.
+	shortWaitsMax = 4
+	waitShort     = 2 * time.Second
+	// The pause between the polls of a waiter doubles from pollFirst to pollLast. It is at least pollGap for each waiter that polls.
+	pollFirst = 50 * time.Millisecond
+	pollLast  = time.Second
+	pollGap   = time.Millisecond
 
 	// Host names are resolved every lookupEvery while requests are sent, and after a failure, but not within lookupGap of the last time.
 	// A request waits for up to lookupWait if the known addresses are older than idleMax.

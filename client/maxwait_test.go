@@ -117,8 +117,8 @@ func TestMaxWaitReleasesALateGrant(t *testing.T) {
 		}
 		succeeds(t, "Unlock", held.Unlock(t.Context()))
 		time.Sleep(2 * strayMax)
-		if h := c.holder("door"); h != "" || c.count("LOCK.ACQUIRE") != 3 {
-			t.Errorf("held by %q after %d requests, want a free lock after 3", h, c.count("LOCK.ACQUIRE"))
+		if h := c.holder("door"); h != "" || c.count("LOCK.ACQUIRE") != 4 {
+			t.Errorf("held by %q after %d requests, want a free lock after 4", h, c.count("LOCK.ACQUIRE"))
 		}
 	})
 }

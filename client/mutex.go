@@ -13,8 +13,9 @@ func (c *Client) Mutex(name string, options ...Option) *Mutex {
 	return &Mutex{lock{c: c, names: []string{name}, terms: newTerms(options)}}
 }
 
-// Lock blocks until the lock is acquired or ctx is done. Waiters are served in order of
-// arrival. ctx limits only the wait: the Grant outlives it.
+// Lock blocks until the lock is acquired or ctx is done. The waiters of a Client are served
+// in order of arrival, and Clients take turns: see Waiting in the package documentation.
+// ctx limits only the wait: the Grant outlives it.
 func (m *Mutex) Lock(ctx context.Context) (*Grant, error) { return m.acquire(ctx, true) }
 
 // TryLock acquires the lock if it is free, and returns [ErrHeld] otherwise.
@@ -28,7 +29,8 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, g *Grant) er
 }
 
 // An RWMutex is a reader/writer lock. It can be held by one writer or by any number of
-// readers. Readers that arrive after a waiting writer don't overtake it.
+// readers. Readers that arrive after a waiting writer don't overtake it, unless the writer
+// is still in the local queue of another [Client], or polls.
 //
 // Each reader has its own token, so a fence that rejects older tokens doesn't suit read
 // locks.
@@ -54,7 +56,7 @@ func (m *RWMutex) TryLock(ctx context.Context) (*Grant, error) { return m.write.
 func (m *RWMutex) RLock(ctx context.Context) (*Grant, error) { return m.read.acquire(ctx, true) }
 
 // TryRLock acquires the lock for reading without waiting. It returns [ErrHeld] if a
-// writer holds the lock or waits for it.
+// writer holds the lock or waits in the cluster's queue.
 func (m *RWMutex) TryRLock(ctx context.Context) (*Grant, error) { return m.read.acquire(ctx, false) }
 
 // A Semaphore is a lock with a limited number of concurrent holders.

@@ -160,7 +160,7 @@ func (nw *network) relay(raw net.Conn, host string) {
 			}
 		}
 	}()
-	for r := bufio.NewReader(front); ; {
+	for r := bufio.NewReaderSize(front, 64<<10); ; { // takes a whole pipeline, as a socket does
 		args, err := readCommand(r)
 		if err != nil {
 			return

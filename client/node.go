@@ -23,19 +23,23 @@ type node struct {
 	checking atomic.Bool // a health check that check has started is in progress
 
 	mu      sync.Mutex
-	pool    *redis.Client         // for the next command; nil if that needs a new one
-	users   map[*redis.Client]int // commands in progress, on pool and on its predecessors
-	idle    []*redis.Client       // of one connection each, for the next wait
-	retired bool                  // host no longer has this address, so no idle connection is kept
+	pool    *pool           // for the next command; nil if that needs a new one
+	users   map[*pool]int   // commands in progress, on pool and on its predecessors
+	idle    []*redis.Client // of one connection each, for the next wait
+	blocked int             // connections that waits have taken
+	events  *subscription   // the latest; nil if there was none
+	retired bool            // host no longer has this address, so no idle connection is kept
 	closed  bool
 	heard   time.Duration // when it last answered a command of the pool; negative if never
 	waiting int           // waits on this node
 	well    time.Duration // when it last answered for the cluster, while there is a wait
 	down    chan struct{} // closed when the node is given up; nil while there is no wait
+
+	fullUntil time.Duration // a connection was refused, so waits and subscriptions open none before this time
 }
 
 func (c *Client) newNode(addr, host string) *node {
-	return &node{c: c, addr: addr, host: host, users: map[*redis.Client]int{}, heard: -1}
+	return &node{c: c, addr: addr, host: host, users: map[*pool]int{}, heard: -1}
 }
 
 // options returns the driver's options for a pool of size connections. Its own retries are disabled, because the client must know of
@@ -81,27 +85,33 @@ func (n *node) dial(ctx context.Context, network, addr string) (net.Conn, error)
 // send runs f on the node's pool, and replaces the pool if the node has failed. Its other connections may be as dead as this one, or
 // lead through a load balancer to the same bad node, and each would cost an attempt. Also, a pool that has had as many failed dials as
 // it has connections dials only once a second.
-func (n *node) send(ctx context.Context, f call) (any, error) {
+func (n *node) send(ctx context.Context, class class, f call) (any, error) {
 	n.mu.Lock()
 	if n.closed {
 		n.mu.Unlock()
 		return nil, ErrClosed
 	}
 	if n.pool == nil {
-		n.pool = redis.NewClient(n.options(poolSize))
+		n.pool = &pool{Client: redis.NewClient(n.options(poolSize)), now: n.c.now}
 	}
 	r := n.pool
 	n.users[r]++
 	n.mu.Unlock()
 
-	v, err := f(ctx, r)
+	v, err := f(ctx, r.sender(class))
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if fateOf(err) == answered {
 		n.heard = n.c.now()
+		n.c.failure.Store(nil)
 	}
-	if r == n.pool && (n.retired || nodeFailed(err)) {
+	starved := isFull(err) && class != blocking
+	if starved { // the pool has no connection for renewals, so the waits must give up theirs
+		n.fullUntil = n.c.now() + fullPause
+		n.endWaits()
+	}
+	if r == n.pool && (n.retired || starved || nodeFailed(err)) {
 		n.dropConnections()
 	}
 	if n.users[r]--; n.users[r] == 0 {
@@ -115,7 +125,7 @@ func (n *node) send(ctx context.Context, f call) (any, error) {
 // dropConnections closes the idle connections. The last command on the pool closes that. The caller holds mu.
 func (n *node) dropConnections() {
 	if n.pool != nil && n.users[n.pool] == 0 {
-		n.idle = append(n.idle, n.pool)
+		n.idle = append(n.idle, n.pool.Client)
 	}
 	for _, r := range n.idle {
 		go r.Close()
@@ -127,34 +137,31 @@ func (n *node) dropConnections() {
 // must cancel the wait in the cluster, which makes the command return. If it doesn't
 // return, the connection is closed, which ends the wait on the node.
 func (n *node) wait(ctx context.Context, most time.Duration, f call) (any, error) {
+	r := n.connection()
+	if r == nil {
+		return nil, errFull
+	}
+	if n.c.failure.Load() != nil { // the wait has moved here, and won't show for long that this node serves
+		n.check()
+	}
 	ctx, stop := n.whileUp(ctx)
 	defer stop()
-	r := n.connection()
-	over := make(chan error, 1)
-	go func() {
-		select {
-		case err := <-over:
-			n.release(r, err)
-			return
-		case <-ctx.Done():
+	var once sync.Once
+	over := make(chan struct{})
+	release := func(err error) { once.Do(func() { close(over); n.release(r, err) }) }
+	context.AfterFunc(ctx, func() {
+		if !errors.Is(context.Cause(ctx), errNodeDown) { // a request that moves to another node must not wait on both
+			select {
+			case <-time.After(strayMax):
+			case <-over:
+			}
 		}
-		if errors.Is(context.Cause(ctx), errNodeDown) { // the request moves to another node, and must not wait on both
-			n.release(r, errNodeDown)
-			return
-		}
-		bound := time.NewTimer(strayMax)
-		defer bound.Stop()
-		select {
-		case <-bound.C:
-			r.Close()
-		case err := <-over:
-			n.release(r, err)
-		}
-	}()
+		release(errNodeDown)
+	})
 	began := n.c.now()
 	v, err := await(ctx, most+waitSlack, func(ctx context.Context) (any, error) {
-		v, err := f(ctx, r)
-		over <- err
+		v, err := f(ctx, direct(r))
+		release(err)
 		return v, err
 	})
 	if u := (unheard{}); errors.As(err, &u) {
@@ -169,15 +176,21 @@ func (n *node) wait(ctx context.Context, most time.Duration, f call) (any, error
 }
 
 // connection returns an idle or new connection for a wait. A new one for each lock would
-// cost more than the lock, and leave a port in TIME_WAIT for a minute.
+// cost more than the lock, and leave a port in TIME_WAIT for a minute. It returns nil if none may be opened:
+// a canceled wait still has its connection when the next one begins.
 func (n *node) connection() *redis.Client {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if last := len(n.idle) - 1; last >= 0 {
 		r := n.idle[last]
 		n.idle = n.idle[:last]
+		n.blocked++
 		return r
 	}
+	if n.blocked == waitsMax || n.c.now() < n.fullUntil {
+		return nil
+	}
+	n.blocked++
 	return redis.NewClient(n.options(1))
 }
 
@@ -186,10 +199,13 @@ func (n *node) connection() *redis.Client {
 func (n *node) release(r *redis.Client, err error) {
 	n.mu.Lock()
 	drop := []*redis.Client{r}
+	n.blocked--
 	switch {
+	case isFull(err):
+		n.fullUntil = n.c.now() + fullPause
 	case nodeFailed(err):
 		drop, n.idle = append(n.idle, r), nil
-	case len(n.idle) < poolSize && !n.retired && n.c.life.Err() == nil:
+	case !n.retired && n.c.life.Err() == nil:
 		drop, n.idle = nil, append(n.idle, r)
 	}
 	n.mu.Unlock()
@@ -211,10 +227,10 @@ func (n *node) close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.pool != nil && n.users[n.pool] == 0 {
-		n.idle = append(n.idle, n.pool)
+		n.idle = append(n.idle, n.pool.Client)
 	}
 	for r := range n.users {
-		n.idle = append(n.idle, r)
+		n.idle = append(n.idle, r.Client)
 	}
 	var err error
 	for _, r := range n.idle {

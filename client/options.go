@@ -88,7 +88,7 @@ func WithState(f func(State)) Option { return func(t *terms) { t.onState = f } }
 // unlock it in response.
 //
 // Calls are made one at a time, and requests that arrive during a call are merged into
-// one. The option uses one connection for as long as the lock is held, and requests are
+// one. All locks of a Client that have the option share one connection, and requests are
 // lost while no node is reachable. It doesn't apply to [Client.OpenSession].
 func WithAsk(f func(who string)) Option { return func(t *terms) { t.onAsk = f } }
 

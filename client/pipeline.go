@@ -7,6 +7,19 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+// sender sends commands to a node in one round trip. It returns one reply or error for each.
+type sender func(ctx context.Context, commands ...[]any) []*redis.Cmd
+
+// direct returns the sender that takes a connection of r for each call.
+func direct(r *redis.Client) sender {
+	return func(ctx context.Context, commands ...[]any) []*redis.Cmd {
+		if len(commands) == 1 {
+			return []*redis.Cmd{r.Do(ctx, commands[0]...)}
+		}
+		return pipeline(ctx, r, commands)
+	}
+}
+
 // pipeline sends commands in one round trip. It returns one reply or error for each.
 func pipeline(ctx context.Context, r *redis.Client, commands [][]any) []*redis.Cmd {
 	p := r.Pipeline()

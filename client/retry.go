@@ -11,10 +11,10 @@ import (
 )
 
 // call is a command that may be sent again.
-type call func(ctx context.Context, r *redis.Client) (any, error)
+type call func(ctx context.Context, send sender) (any, error)
 
 func command(args ...any) call {
-	return func(ctx context.Context, r *redis.Client) (any, error) { return r.Do(ctx, args...).Result() }
+	return func(ctx context.Context, send sender) (any, error) { return send(ctx, args)[0].Result() }
 }
 
 // answer is the result of a command after all attempts. A null reply is a nil value
@@ -43,13 +43,13 @@ var errSilent = errors.New("client: the node did not answer")
 // timeout of an attempt. It doubles after each round, because a distant node needs
 // several round trips for a new connection.
 func (c *Client) ask(ctx context.Context, try time.Duration, f call) answer {
-	return c.askInTurn(ctx, nil, try, f)
+	return c.askAs(ctx, ordinary, try, f)
 }
 
-// askInTurn is like ask, but each attempt first takes a slot of the semaphore turns, if
-// that isn't nil. The wait for a slot counts toward neither the timeout nor the lease.
-func (c *Client) askInTurn(ctx context.Context, turns chan struct{}, try time.Duration, f call) answer {
-	tries, next := 0, try
+// askAs is like ask for any class. If the class has a limit, each attempt first waits for its turn. That time counts toward neither the
+// timeout nor the lease.
+func (c *Client) askAs(ctx context.Context, class class, try time.Duration, f call) answer {
+	tries, next, turns := 0, try, c.turns[class]
 	return c.retry(ctx, try, func() answer {
 		free := func() {}
 		if turns != nil {
@@ -67,7 +67,7 @@ func (c *Client) askInTurn(ctx context.Context, turns chan struct{}, try time.Du
 		a := c.attempt(ctx, most, func(ctx context.Context, n *node) (any, error) {
 			return await(ctx, most, func(ctx context.Context) (any, error) {
 				defer free()
-				v, err := n.send(ctx, f)
+				v, err := n.send(ctx, class, f)
 				if fateOf(err) == unknown {
 					c.nodes.leave(n) // also when the caller no longer waits for the reply
 				}
@@ -120,7 +120,10 @@ func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() an
 		strays = a.strays
 		if ctx.Err() == nil {
 			before = a.err
+			c.failure.Store(new(a.err))
 			c.nodes.leave(a.from)
+		} else if before == nil {
+			before = c.outage(a)
 		}
 		if tries%c.nodes.count() == 0 {
 			pause = min(pause, 2*step(ctx, try))

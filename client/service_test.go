@@ -23,10 +23,9 @@ import (
 func TestCrowd(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a", "b")
-		cl := c.client("a", "b")
+		cl := distant(c.client("a", "b"), 20*time.Millisecond)
 		defer cl.Close()
-		c.refuse = func(string, []string) string { time.Sleep(10 * time.Millisecond); return "" }
-		const crowd = 50 * poolSize
+		const crowd = 25 * requestsMax
 		var all sync.WaitGroup
 		for i := range crowd {
 			all.Go(func() {

@@ -78,9 +78,9 @@ func (s *Session) copyMembers() map[*lease]member {
 
 // keepAlive is the call that renews the session. It returns 1, or 0 if the session has ended. It asks for the tokens each time, because
 // a cluster can be upgraded while the session lasts.
-func (s *Session) keepAlive(ctx context.Context, r *redis.Client) (any, error) {
+func (s *Session) keepAlive(ctx context.Context, send sender) (any, error) {
 	members := s.copyMembers() // before the command is sent: the reply need not have a later Grant
-	tokens, err := r.Do(ctx, "SESSION.KEEPALIVE", s.id, "TOKENS").Int64Slice()
+	tokens, err := send(ctx, []any{"SESSION.KEEPALIVE", s.id, "TOKENS"})[0].Int64Slice()
 	switch {
 	case err == nil:
 		s.compare(members, tokens)
@@ -90,7 +90,7 @@ func (s *Session) keepAlive(ctx context.Context, r *redis.Client) (any, error) {
 	case fateOf(err) != answered:
 		return nil, err
 	}
-	v, err := r.Do(ctx, "SESSION.KEEPALIVE", s.id).Result()
+	v, err := command("SESSION.KEEPALIVE", s.id)(ctx, send)
 	if v == int64(1) {
 		notify(s.checkDue)
 		notify(s.releaseDue)
@@ -190,8 +190,8 @@ func (b *batch) flush() {
 	}
 	ctx, cancel := b.c.untilClosed(b.ctx)
 	defer cancel()
-	a := b.c.ask(ctx, tryMax, func(ctx context.Context, r *redis.Client) (any, error) {
-		replies := pipeline(ctx, r, commands)
+	a := b.c.ask(ctx, tryMax, func(ctx context.Context, send sender) (any, error) {
+		replies := send(ctx, commands...)
 		return replies, unanswered(replies)
 	})
 	replies, _ := a.value.([]*redis.Cmd)
