@@ -1,82 +1,132 @@
-// The user's client, and the connections that requests wait on.
+// The connections for one client and database: one for all commands, and some for waits. All times are in milliseconds.
 
-import type { Cluster, Redis } from "ioredis";
-import { LockError } from "./errors.cjs";
+import type { RedisOptions } from "ioredis";
+import type { Client } from "./client.cjs";
+import { type Command, Connection, type Priority } from "./connection.cjs";
+import { tooMany } from "./errors.cjs";
+import { Nodes } from "./nodes.cjs";
+import { Queues } from "./queues.cjs";
+import { now, RETRY_PAUSE, sleep } from "./time.cjs";
 
-/** Milliseconds for which a connection is kept for the next wait. */
-const IDLE_MAX = 1000;
+const TICK = 250;
+const MAIN_IDLE_MAX = 5_000;
+/** A new connection for each wait would use up the local ports under contention. */
+const SPARE_IDLE_MAX = 1_000;
+/** No connection is opened for a wait this long after one has failed. */
+const DIAL_PAUSE = 1_000;
 
-export type Arguments = (string | number)[];
+const drivers = new WeakMap<Client, Record<number, Driver>>();
 
 export class Driver {
-  readonly #client: Redis | Cluster;
-  readonly #idle = new Map<Redis, NodeJS.Timeout>();
-  /** ioredis adds its keyPrefix only to the commands that it knows. */
-  readonly #prefix: string;
+  readonly queues = new Queues();
+  readonly #nodes: Nodes;
+  readonly #users = new Set<() => void>();
+  readonly #connections = new Set<Connection>();
+  /** The connections that no wait uses at the moment. */
+  readonly #spare = new Set<Connection>();
+  #main: Connection | undefined;
+  #opening: Promise<Connection> | undefined;
+  readonly #nextDial = { main: 0, wait: 0 };
+  #timer: NodeJS.Timeout | undefined;
 
-  constructor(client: Redis | Cluster) {
-    if (typeof client?.call !== "function" || typeof client.duplicate !== "function") throw new TypeError("not a client of ioredis");
-    this.#client = client;
-    this.#prefix = String(client.options.keyPrefix ?? "");
+  /** Returns the driver of the selected database. A grant stays there after a select(). */
+  static of(client: Client): Driver {
+    if (!drivers.has(client)) drivers.set(client, {});
+    return (drivers.get(client)![client.db] ??= new Driver(client, client.db));
   }
 
-  /** Sends a command about a lock, by default through the user's client. */
-  async call(command: string, name: string, args: Arguments, connection: Redis | Cluster = this.#client): Promise<unknown> {
-    this.throwIfClosed();
-    try {
-      return await connection.call(command, this.#prefix + name, ...args);
-    } catch (cause) {
-      this.throwIfClosed({ cause });
-      throw cause;
-    }
+  private constructor(readonly client: Client, readonly db: number) {
+    this.#nodes = new Nodes(client.redis, (node) => this.#dial(node, 0));
+    client.onEnd.push(() => this.#tick());
   }
 
-  throwIfClosed(options?: ErrorOptions): void {
-    if (this.closed) throw new LockError("the client of ioredis is closed", options);
-  }
-
-  /** Whether the user has closed the client, or it has given up reconnecting. */
-  get closed(): boolean {
-    // After disconnect() between two attempts ioredis 5 never reaches "end", and its queued commands never fail.
-    return this.status === "end" || (/^(re|dis)connecting$/.test(this.status) && Reflect.get(this.#client, "manuallyClosing") === true);
-  }
-
-  /** The state of the user's client, such as "reconnecting". */
-  get status(): string {
-    return this.#client.status;
-  }
-
-  /** Returns a connection with the settings of the user's client, but without timeouts for replies, and without retries. */
-  borrow(): Redis {
-    const model = "nodes" in this.#client ? this.#client.nodes("master")[0] : this.#client;
-    if (!model) throw new Error("the cluster has no known master");
-    const db = model.condition?.select ?? model.options.db; // select() changes only the former
-    for (const [connection, timer] of this.#idle) {
-      clearTimeout(timer);
-      this.#idle.delete(connection);
-      if (connection.status === "ready" && connection.options.db === db) return connection;
-      connection.disconnect();
-    }
-    const connection = model.duplicate({
-      db,
-      lazyConnect: true,
-      enableOfflineQueue: true,
-      enableAutoPipelining: false,
-      commandTimeout: undefined,
-      socketTimeout: undefined,
-      retryStrategy: () => null,
-      sentinelRetryStrategy: () => null,
-      reconnectOnError: null,
-    });
-    return connection.on("error", () => {}); // the command fails, too
-  }
-
-  /** Keeps a connection for a moment. One for each wait would use up the local ports under contention. */
-  giveBack(connection: Redis): void {
-    const close = (): void => {
-      this.#idle.delete(connection);
-      connection.disconnect();
+  /** Keeps the main connection open and the process alive, until the result is called or the client is closed. */
+  use(onClose = (): void => {}): () => void {
+    this.#users.add(onClose);
+    this.#schedule();
+    return () => {
+      this.#users.delete(onClose);
+      this.#schedule();
     };
-    this.#idle.set(connection, setTimeout(close, IDLE_MAX));
+  }
+
+  /** Sends a command that doesn't block. */
+  async call(command: Command, priority?: Priority): Promise<unknown> {
+    this.#throwIfClosed();
+    if (this.#main && !this.#main.error) return this.#main.call(command, priority);
+    this.#opening ??= this.#open().finally(() => (this.#opening = undefined));
+    return (await this.#opening).call(command, priority);
+  }
+
+  /** Returns a connection for a wait, if possible. The main connection must be open, so that no wait takes its part of a quota. */
+  borrow(): Connection | undefined {
+    if (!this.#main || this.#main.error) return undefined;
+    for (const connection of this.#spare) {
+      this.#spare.delete(connection);
+      if (!connection.error && connection.node === this.#main.node) return connection;
+      connection.close();
+    }
+    return now() < this.#nextDial.wait ? undefined : this.#dial(this.#main.node, this.db);
+  }
+
+  giveBack(connection: Connection): void {
+    if (connection.error) this.#nextDial.wait = now() + DIAL_PAUSE;
+    else this.#spare.add(connection);
+  }
+
+  async #open(): Promise<Connection> {
+    if (this.#main) this.#nodes.avoid(this.#main.node);
+    this.#makeRoom(this.#main?.error);
+    this.#main = undefined;
+    if (now() < this.#nextDial.main) await sleep(this.#nextDial.main - now());
+    this.#nextDial.main = now() + RETRY_PAUSE;
+    try {
+      return (this.#main = this.#dial(await this.#nodes.choose(), this.db));
+    } catch (error) {
+      this.#makeRoom(error);
+      throw error;
+    }
+  }
+
+  /** Closes the connection of the newest wait if there was no room for the main connection. */
+  #makeRoom(error: unknown): void {
+    if (tooMany(error)) [...this.#connections].filter((connection) => !connection.error).pop()?.close();
+  }
+
+  #dial(node: RedisOptions, db: number): Connection {
+    this.#throwIfClosed();
+    const connection = new Connection(this.client.model, node, db);
+    this.#connections.add(connection);
+    this.#schedule();
+    return connection;
+  }
+
+  #throwIfClosed(): void {
+    const error = this.client.closed(this.#main?.error);
+    if (error) throw error;
+  }
+
+  #schedule(): void {
+    this.#timer ??= setInterval(() => this.#tick(), TICK);
+    if (this.#users.size > 0) this.#timer.ref();
+    else this.#timer.unref();
+  }
+
+  #tick(): void {
+    const closed = this.client.closed();
+    if (closed || (this.#users.size === 0 && this.#main && this.#main.idle > MAIN_IDLE_MAX)) {
+      this.#main?.close(closed);
+      this.#main = undefined;
+    }
+    for (const connection of this.#connections) {
+      connection.tick(TICK);
+      if (closed || (this.#spare.has(connection) && connection.idle > SPARE_IDLE_MAX)) connection.close(closed);
+      if (connection.error) for (const set of [this.#connections, this.#spare]) set.delete(connection);
+    }
+    if (closed) for (const onClose of this.#users) onClose();
+    if (closed || this.#users.size + this.#connections.size === 0) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    }
   }
 }

@@ -2,25 +2,45 @@
 
 /** The base of the errors of this package. */
 export class LockError extends Error {
-  override name = this.constructor.name;
+  override name = "LockError"; // a minifier renames the class
 }
 
 /** Another client still held the lock at the end of the wait. */
-export class LockHeldError extends LockError {}
+export class LockHeldError extends LockError {
+  override name = "LockHeldError";
+}
 
 /** No node replied in time. The cause is the driver's last error, if there was one. */
-export class UnavailableError extends LockError {}
+export class UnavailableError extends LockError {
+  override name = "UnavailableError";
+}
 
 /** The lock was lost, or may have been. The work may have overlapped with another holder's. */
-export class LockLostError extends LockError {}
+export class LockLostError extends LockError {
+  override name = "LockLostError";
+}
 
 /** A fence rejected the token, or the row doesn't exist. Nothing was read or written. */
-export class OldTokenError extends LockError {}
+export class OldTokenError extends LockError {
+  override name = "OldTokenError";
+}
 
-const TRANSIENT_REPLY =
-  /^(CLUSTERDOWN|TRYAGAIN|LOADING|MASTERDOWN|MOVED|WAITLOST|UNBLOCKED force|ERR (outcome unknown|lease ended before|max number of clients))/;
+const NODE_FAULT = /^(CLUSTERDOWN|LOADING|MASTERDOWN|MOVED|WAITLOST|UNBLOCKED force|ERR (outcome unknown|max number of clients))/;
+
+/** Returns the text of a node's error reply, or "". The class of the error can't tell, since a minifier renames it. */
+function replyOf(error: unknown): string {
+  const { command, message = "" } = Object(error) as { command?: unknown; message?: string };
+  return command && /^[A-Z]+( |$)/.test(message) ? message : "";
+}
+
+/** Reports whether a reply calls for another node. */
+export const nodeFault = (error: unknown): boolean => NODE_FAULT.test(replyOf(error));
+
+/** Reports whether a connection failed because there are too many. */
+export const tooMany = (error: unknown): boolean => /max number of clients|E[MN]FILE/.test(String(error));
 
 /** Reports whether a retry may succeed, on the same node or another. */
 export function transient(error: unknown): boolean {
-  return error instanceof Error && error.name === "ReplyError" ? TRANSIENT_REPLY.test(error.message) : !(error instanceof LockError);
+  const reply = replyOf(error);
+  return reply ? nodeFault(error) || /^(TRYAGAIN|ERR lease ended before)/.test(reply) : !(error instanceof LockError);
 }

@@ -10,10 +10,12 @@ export const RELEASED = "it was released";
 
 /** A held lock. */
 export interface Grant {
-  /** The name of the lock, without the client's keyPrefix. */
+  /** The name of the lock, without the client's keyPrefix. Of several names, the first. */
   readonly name: string;
-  /** The fencing token. Send it with every access to the resource, beginning with the first read. */
+  /** The fencing token. Send it with every access to the resource, beginning with the first read. Of several, the highest. */
   readonly token: number;
+  /** The token of each name. */
+  readonly tokens: Readonly<Record<string, number>>;
   /** Aborted before the lease can expire in the cluster, when a renewal finds the lock gone, and with the caller's signal. */
   readonly signal: AbortSignal;
   /** False once the lock is lost or released. It reads the clock, so it is right after the event loop was blocked. */
@@ -22,14 +24,30 @@ export interface Grant {
   readonly check: () => void;
 }
 
+declare global {
+  /** For projects without the lib esnext.disposable. */
+  interface SymbolConstructor {
+    readonly asyncDispose: unique symbol;
+  }
+}
+
+/** A held lock that the caller must release, by a call or by `await using`. */
+export interface AcquiredGrant extends Grant {
+  /** Releases the lock. Throws LockLostError if it was lost. Later calls wait for the first, and throw nothing. */
+  readonly release: () => Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
 /** Counts a lease from when its request was sent. Once it has ended, no reply revives it. */
 export class Lease implements Grant {
+  readonly token: number;
   /** Why the lease ended. */
   reason: string | undefined;
   readonly #controller = new AbortController();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(readonly name: string, readonly token: number, readonly ttl: number, public sent: number) {
+  constructor(readonly name: string, readonly tokens: Grant["tokens"], readonly ttl: number, public sent: number) {
+    this.token = Math.max(...Object.values(tokens));
     this.#watch();
   }
 
@@ -69,6 +87,6 @@ export class Lease implements Grant {
 
   #watch(): void {
     const left = this.left();
-    if (left > 0) this.#timer = setTimeout(() => this.#watch(), Math.min(left, DELAY_MAX));
+    if (left > 0) this.#timer = setTimeout(() => this.#watch(), Math.min(left, DELAY_MAX)).unref();
   }
 }

@@ -1,10 +1,11 @@
 // The kinds of lock and their options.
 
-import { setMaxListeners } from "node:events";
 import type { Cluster, Redis } from "ioredis";
-import { type Arguments, Driver } from "./driver.cjs";
-import type { Grant } from "./grant.cjs";
-import { Request } from "./request.cjs";
+import { Client } from "./client.cjs";
+import type { Arguments } from "./connection.cjs";
+import { Driver } from "./driver.cjs";
+import type { AcquiredGrant, Grant } from "./grant.cjs";
+import { type Names, Request } from "./request.cjs";
 
 const DEFAULT_TTL = 30_000;
 const MIN_TTL = 100;
@@ -18,11 +19,14 @@ export interface LockOptions {
   note?: string;
 }
 
-export interface RunOptions {
+export interface AcquireOptions {
   /** Milliseconds until LockHeldError is thrown. By default there is no limit. */
   wait?: number;
   /** Ends the wait with its reason. During the work it aborts the signal of the grant, and the lock stays held. */
   signal?: AbortSignal;
+}
+
+export interface RunOptions extends AcquireOptions {
   /** Don't release the lock, but let its lease expire. */
   keep?: boolean;
 }
@@ -36,15 +40,28 @@ function known<T extends object>(options: T | undefined, ...names: (keyof T & st
   return options;
 }
 
-/** A lock that tasks can share: each run has its own owner. It is not re-entrant. */
+/** Throws for a generator and for its function, whose body would run after the release. */
+function refuseGenerator<T>(value: T): T {
+  if (/^\[object (Async)?Generator(Function)?]$/.test(Object.prototype.toString.call(value))) {
+    throw new TypeError("a generator would run without the lock: iterate over it inside the work, or call acquire() in its body");
+  }
+  return value;
+}
+
+/** A lock that tasks can share: each acquire has its own owner. It is not re-entrant. */
 export class Lock {
+  /** Of several names, the first. */
+  readonly name: string;
   readonly #request: () => Request;
 
-  constructor(driver: Driver, readonly name: string, mode: Arguments, options?: LockOptions) {
+  constructor(client: Client, names: Names, mode: Arguments, options?: LockOptions) {
     const { ttl = DEFAULT_TTL, note } = known(options, "ttl", "note");
-    if (typeof name !== "string") throw new TypeError(`the name of a lock must be a string, not ${typeof name}`);
+    for (const name of names) {
+      if (typeof name !== "string") throw new TypeError(`the name of a lock must be a string, not ${typeof name}`);
+    }
     if (!(ttl >= MIN_TTL && ttl <= MAX_TTL)) throw new RangeError(`ttl must be between ${MIN_TTL} ms and ten years, not ${ttl}`);
-    this.#request = () => new Request(driver, name, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode);
+    this.name = names[0];
+    this.#request = () => new Request(Driver.of(client), names, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode);
   }
 
   /**
@@ -52,49 +69,63 @@ export class Lock {
    * After a loss it throws LockLostError, with the error of the work as the cause.
    */
   async run<T>(work: (grant: Grant) => T | Promise<T>, options?: RunOptions): Promise<T> {
-    const { wait = Infinity, signal, keep = false } = known(options, "wait", "signal", "keep");
-    if (typeof work !== "function") throw new TypeError("the first argument must be the work, a function");
-    if (typeof wait !== "number" || !(wait >= 0)) throw new RangeError(`wait must be a number of at least 0, not ${wait}`);
-    signal?.throwIfAborted();
-    if (signal) setMaxListeners(0, signal); // any number of runs may share it
+    const { wait, signal, keep = false } = known(options, "wait", "signal", "keep");
+    if (typeof refuseGenerator(work) !== "function") throw new TypeError("the first argument must be the work, a function");
     const request = this.#request();
     const lease = await request.acquire(wait, signal);
-    const interrupt = (): void => lease.interrupt(signal?.reason);
-    signal?.addEventListener("abort", interrupt);
-    if (signal?.aborted) interrupt();
     let failed: ErrorOptions | undefined;
     try {
-      return await work(lease);
+      return refuseGenerator(await work(lease));
     } catch (cause) {
       failed = { cause };
       throw cause;
     } finally {
-      signal?.removeEventListener("abort", interrupt);
       await request.finish(lease, keep, failed);
     }
+  }
+
+  /** Acquires the lock, and renews it until the grant is released or the client is closed. */
+  async acquire(options?: AcquireOptions): Promise<AcquiredGrant> {
+    const { wait, signal } = known(options, "wait", "signal");
+    const request = this.#request();
+    const lease = await request.acquire(wait, signal);
+    let released: Promise<void> | undefined;
+    const release = (): Promise<void> => released?.catch(() => {}) ?? (released = request.finish(lease, false));
+    return Object.assign(lease, { release, [Symbol.asyncDispose]: release });
+  }
+
+  /** Reports whether any client holds any of the lock's names, in any mode. */
+  locked(): Promise<boolean> {
+    return this.#request().locked();
   }
 }
 
 /** Makes locks on a client of ioredis: single, Sentinel or Cluster. It needs no closing. */
 export class Locks {
-  readonly #driver: Driver;
+  readonly #client: Client;
 
   constructor(client: Redis | Cluster) {
-    this.#driver = new Driver(client);
+    this.#client = Client.of(client);
   }
 
   /** Returns an exclusive lock. */
   mutex(name: string, options?: LockOptions): Lock {
-    return new Lock(this.#driver, name, [], options);
+    return new Lock(this.#client, [name], [], options);
+  }
+
+  /** Returns an exclusive lock on up to 1,024 names. It takes all or none, without deadlocks, and is lost with any of them. */
+  multi(names: readonly string[], options?: Pick<LockOptions, "ttl">): Lock {
+    if (!Array.isArray(names) || names.length === 0) throw new TypeError("the names must be an array of at least one string");
+    return new Lock(this.#client, [...new Set<string>(names)] as Names, [], known(options, "ttl"));
   }
 
   /** Returns a lock for any number of readers or one writer. Readers don't overtake a waiting writer. The mutex of that name is its write lock. */
   rwlock(name: string, options?: LockOptions): { read: Lock; write: Lock } {
-    return { read: new Lock(this.#driver, name, ["SHARED"], options), write: this.mutex(name, options) };
+    return { read: new Lock(this.#client, [name], ["SHARED"], options), write: this.mutex(name, options) };
   }
 
   /** Returns a lock for up to permits holders. All clients must name the same number. */
   semaphore(name: string, permits: number, options?: LockOptions): Lock {
-    return new Lock(this.#driver, name, ["PERMITS", permits], options);
+    return new Lock(this.#client, [name], ["PERMITS", permits], options);
   }
 }

@@ -1,12 +1,16 @@
-// Timers on the monotonic clock. All times are in milliseconds.
+// Timers on the monotonic clock, and signals. All times are in milliseconds.
 
 /** The longest delay that setTimeout supports. */
 export const DELAY_MAX = 2 ** 31 - 1;
+export const RETRY_PAUSE = 100;
 
 export const now = (): number => performance.now();
 
-/** Waits until the promise has settled, the time has passed, or the signal is aborted. Reports whether the promise has settled. */
-export function settles(promise: Promise<unknown> | undefined, ms: number, signal?: AbortSignal): Promise<boolean> {
+/**
+ * Waits until the promise has settled, the time has passed, or the signal is aborted. Reports whether the promise has settled.
+ * Don't call it in a loop: a pending promise keeps the memory of each call.
+ */
+export function settles(promise: Promise<unknown> | undefined, ms: number, signal?: AbortSignal, { ref = true } = {}): Promise<boolean> {
   return new Promise((resolve) => {
     const deadline = now() + ms;
     let timer: NodeJS.Timeout | undefined;
@@ -19,6 +23,7 @@ export function settles(promise: Promise<unknown> | undefined, ms: number, signa
     const arm = (): void => {
       const left = Math.max(deadline - now(), 0);
       timer = left > DELAY_MAX ? setTimeout(arm, DELAY_MAX) : setTimeout(giveUp, left);
+      if (!ref) timer.unref();
     };
     if (signal?.aborted) return giveUp();
     signal?.addEventListener("abort", giveUp);
@@ -27,7 +32,25 @@ export function settles(promise: Promise<unknown> | undefined, ms: number, signa
   });
 }
 
-/** Waits until the time has passed or the signal is aborted. */
-export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  await settles(undefined, ms, signal);
+/** Waits until the time has passed or the signal is aborted. Without ref, the process may exit meanwhile. */
+export async function sleep(ms: number, signal?: AbortSignal, { ref = true } = {}): Promise<void> {
+  await settles(undefined, ms, signal, { ref });
+}
+
+const listeners = new WeakMap<AbortSignal, Set<() => void>>();
+
+function notify(this: AbortSignal): void {
+  listeners.get(this)?.forEach((listener) => listener());
+}
+
+/** Calls listener once the signal is aborted, and returns its remover. All share one event listener, since Node warns of more than ten. */
+export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
+  if (signal?.aborted) listener();
+  if (!signal || signal.aborted) return () => {};
+  const all = listeners.get(signal) ?? new Set();
+  listeners.set(signal, all.add(listener));
+  signal.addEventListener("abort", notify);
+  return () => {
+    if (all.delete(listener) && all.size === 0) signal.removeEventListener("abort", notify);
+  };
 }

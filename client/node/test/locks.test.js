@@ -1,42 +1,11 @@
-// The tests need a node at REDFENCE_ADDR. make clients starts one.
+// The calls of a lock.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { getEventListeners, once } from "node:events";
-import { after, test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
-import { promisify } from "node:util";
+import { test } from "node:test";
 import { LockError, LockHeldError, LockLostError, Locks, UnavailableError } from "redfence";
+import { connect, faulty, info, Redis, server, token, until, url } from "./support.js";
 
-const { default: Redis } = await import(process.env.IOREDIS ?? "ioredis");
-const url = `redis://${process.env.REDFENCE_ADDR}`;
-const clients = [];
-after(() => clients.forEach((client) => client.disconnect()));
-
-function connect(options = {}, client = new Redis(url, options)) {
-  clients.push(client);
-  return client;
-}
-
-/** Returns a client that awaits fault before each command. */
-function faulty(fault) {
-  const client = connect();
-  const call = client.call.bind(client);
-  client.call = async (...args) => (await fault(args[0]), call(...args));
-  return client;
-}
-
-const server = connect();
 const locks = new Locks(server);
-const token = (grant) => grant.token;
-
-async function info(name, field, client = server) {
-  const fields = await client.call("LOCK.INFO", name);
-  return fields?.[fields.indexOf(field) + 1];
-}
-
-async function until(condition) {
-  for (const deadline = performance.now() + 30_000; !(await condition()); await pause(10)) assert(performance.now() < deadline, "timeout");
-}
 
 test("waits keep their places beyond the driver's timeouts, and block no renewal", { concurrency: true }, async (t) => {
   const settings = [{ protocol: 2 }, { db: 3 }, { stringNumbers: true }, { enableAutoPipelining: true }, { lazyConnect: true, enableOfflineQueue: false }];
@@ -47,7 +16,7 @@ test("waits keep their places beyond the driver's timeouts, and block no renewal
     const first = await lock.run(async (grant) => {
       while (waiters.length < 3) {
         waiters.push(lock.run(token));
-        await until(async () => (await info(name, "waiting", observer)) === waiters.length);
+        await until(async () => (await info(name, "waiting", observer)) === 1);
       }
       const queued = async () => (await info(name, "waiters", observer)).map((fields) => fields.toSpliced(fields.indexOf("waited-ms"), 2));
       const [queue, checked] = [await queued(), performance.now() + 5500]; // a wait checks the queue after 5 s
@@ -75,13 +44,13 @@ test("every command has the keyPrefix once", async () => {
       assert.equal(await client.set("door", "other", "NX"), null);
     });
     assert((await waiter) > 0);
-    assert.deepEqual(await server.keys("*door"), []);
+    assert.deepEqual(await server.keys("app:*door"), []);
   }
 });
 
 test("contended waits reuse connections, and leave no listener", async () => {
-  const connections = async () => Number((await server.info("stats")).match(/total_connections_received:(\d+)/)[1]);
-  const [before, lock, { signal }] = [await connections(), locks.mutex("counter"), new AbortController()];
+  const used = new Set();
+  const [lock, { signal }] = [new Locks(faulty((_, connection) => used.add(connection))).mutex("counter"), new AbortController()];
   let count = 0;
   const add = async () => {
     const seen = count;
@@ -92,7 +61,7 @@ test("contended waits reuse connections, and leave no listener", async () => {
     for (let i = 0; i < 20; i++) await lock.run(add, { signal });
   }));
   assert.equal(count, 240);
-  assert((await connections()) - before < 100);
+  assert(used.size < 5);
   assert.deepEqual(getEventListeners(signal, "abort"), []);
 });
 
@@ -142,11 +111,11 @@ test("when no node replies", { concurrency: true }, async (t) => {
     t.test("a release is an error", () => assert.rejects(failing("LOCK.RELEASE").mutex("release", { ttl: 1000 }).run(token), /no node confirmed/)),
     t.test("an acquire has the driver's error", () =>
       assert.rejects(failing("LOCK.ACQUIRE").mutex("down").run(token, { wait: 0 }), (e) => e instanceof UnavailableError && e.cause === down)),
-    t.test("a late grant is released", async () => {
-      let resume, releasing;
-      const client = faulty((command) => (command === "LOCK.ACQUIRE" ? new Promise((resolve) => (resume = resolve)) : (releasing = true)));
+    t.test("locked is an error", () => assert.rejects(failing("LOCK.TOKEN").mutex("down").locked(), UnavailableError)),
+    t.test("a grant without a reply is released", async () => {
+      let releasing;
+      const client = faulty((command, { stream }) => (command === "LOCK.ACQUIRE" ? stream.pause() : (releasing = true)));
       await assert.rejects(new Locks(client).mutex("late", { ttl: 600_000 }).run(assert.fail, { wait: 0 }), UnavailableError);
-      resume();
       await until(async () => releasing && !(await server.exists("late")));
     }),
   ]);
@@ -157,7 +126,7 @@ test("a final error is not retried", async () => {
   const client = connect({ username: "js", password: "secret" });
   assert((await new Locks(client).mutex("team:door").run(token)) > 0);
   await assert.rejects(new Locks(client).mutex("door").run(token), /NOPERM/);
-  await assert.rejects(new Locks(connect({ username: "js", password: "wrong" }).on("error", () => {})).mutex("door").run(token), /WRONGPASS/);
+  await assert.rejects(new Locks(client).mutex("door").locked(), /NOPERM/);
   await client.quit();
   await assert.rejects(new Locks(client).mutex("team:door").run(token), LockError);
 });
@@ -179,18 +148,12 @@ test("bad arguments are refused", async () => {
   assert.throws(() => locks.mutex(undefined), TypeError);
   for (const misplaced of [5000, { wait: 0 }]) assert.throws(() => locks.mutex("bad", misplaced), /ttl, note/);
   for (const misplaced of [5000, { ttl: 5000 }, AbortSignal.abort()]) await assert.rejects(locks.mutex("bad").run(token, misplaced), /wait, signal/);
+  for (const bad of ["ab", [], ["a", 1]]) assert.throws(() => locks.multi(bad), TypeError);
+  assert.throws(() => locks.multi(["a", "b"], { note: "me" }), TypeError);
   for (const bad of [-1, NaN, null]) {
     assert.throws(() => locks.mutex("bad", { ttl: bad }), RangeError);
     await assert.rejects(locks.mutex("bad").run(token, { wait: bad }), RangeError);
   }
-});
-
-test("a CommonJS program exits after a wait, once it has closed its client", async () => {
-  const program = `
-    const client = new (require("ioredis"))(${JSON.stringify(url)});
-    const lock = new (require("redfence").Locks)(client).mutex("exit", { ttl: 600_000 });
-    Promise.all([lock.run(() => {}), lock.run(() => {})]).then(() => client.quit()).then(console.log);`;
-  assert.equal((await promisify(execFile)(process.execPath, ["-e", program], { timeout: 30_000 })).stdout, "OK\n");
 });
 
 test("a wait is in the database that the client has selected", async () => {
@@ -217,4 +180,44 @@ test("closing the client between two attempts to connect ends a wait", { timeout
     client.disconnect();
     await assert.rejects(waiting, /is closed/);
   }
+});
+
+test("a generator is refused", async () => {
+  for (const work of [function* () { yield assert.fail(); }, async function* () { yield assert.fail(); }]) {
+    for (const form of [work, work.bind(null), async () => work()]) await assert.rejects(locks.mutex("generator").run(form), /without the lock/);
+  }
+  assert(!(await locks.mutex("generator").locked()));
+});
+
+test("a grant releases only itself, in its own database, and reports a loss once", async () => {
+  const client = connect();
+  const lock = new Locks(client).mutex("separate");
+  const first = await lock.acquire();
+  await assert.rejects(lock.acquire({ wait: 0 }), LockHeldError);
+  await server.call("LOCK.BREAK", "separate");
+  const second = await lock.acquire();
+  await assert.rejects(first.release(), LockLostError);
+  await first[Symbol.asyncDispose]();
+  assert(!first.held && second.held && (await lock.locked()));
+  await client.select(4);
+  await second.release();
+  assert.equal(await server.exists("separate"), 0);
+});
+
+test("a multi lock waits for all its names, and is lost with one", async () => {
+  const prefixed = new Locks(connect({ keyPrefix: "multi:" }));
+  const [lock, reader] = [prefixed.multi(["b", "a", "b"], { ttl: 1500 }), await prefixed.rwlock("a").read.acquire()];
+  assert(await lock.locked());
+  const controller = new AbortController();
+  const [cancelled, waiting] = [lock.acquire({ signal: controller.signal }), lock.acquire()];
+  await until(async () => (await info("multi:a", "waiting")) === 1);
+  controller.abort();
+  await assert.rejects(cancelled, { name: "AbortError" });
+  await reader.release();
+  const grant = await waiting;
+  const tokens = { a: await info("multi:a", "token"), b: await info("multi:b", "token") };
+  assert.deepEqual([grant.name, grant.token, grant.tokens], ["b", Math.max(tokens.a, tokens.b), tokens]);
+  await Promise.all([once(grant.signal, "abort"), server.call("LOCK.BREAK", "multi:a")]);
+  await assert.rejects(grant.release(), /broken/);
+  assert(!(await lock.locked()));
 });

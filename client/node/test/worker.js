@@ -6,11 +6,10 @@ const { default: Redis } = await import(process.env.IOREDIS ?? "ioredis");
 const [mode, ...addresses] = process.argv.slice(2);
 const nodes = addresses.map((address) => ({ host: address.split(":")[0], port: Number(address.split(":")[1]) }));
 
-// The settings are those of docs/python-node.md.
 const client = {
   single: () => new Redis(nodes[0]),
-  sentinel: () => new Redis({ name: "mymaster", sentinels: nodes, socketTimeout: 8_000 }),
-  cluster: () => new Redis.Cluster(nodes, { redisOptions: { socketTimeout: 8_000 } }),
+  sentinel: () => new Redis({ name: "mymaster", sentinels: nodes }),
+  cluster: () => new Redis.Cluster(nodes),
 }[mode]();
 const locks = new Locks(client.on("error", (error) => console.error(error.message)));
 const [objects, holds] = [{}, {}];

@@ -1,0 +1,86 @@
+// Chooses a node in Sentinel and Cluster mode. With its defaults, ioredis would wait forever for a hung one.
+
+import type { Cluster, Redis, RedisOptions } from "ioredis";
+import { internals } from "./client.cjs";
+import { type Connection, fields, REPLY_TIMEOUT } from "./connection.cjs";
+import { tooMany, transient } from "./errors.cjs";
+import { now, settles } from "./time.cjs";
+
+/** Milliseconds for which a node that has failed is the last choice. */
+const AVOID = 30_000;
+
+const address = ({ host, port }: RedisOptions): string => `${host}:${port}`;
+
+export class Nodes {
+  /** The time of each node's last failure. */
+  readonly #failed = new Map<string, number>();
+  /** The sentinels or Cluster nodes of the last reply. */
+  #learned: RedisOptions[] = [];
+  #startup: RedisOptions[] = [];
+
+  constructor(readonly redis: Redis | Cluster, readonly dial: (node: RedisOptions) => Connection) {}
+
+  avoid(node: RedisOptions): void {
+    this.#failed.set(address(node), now());
+  }
+
+  /** Returns the settings of the leader, or of another node if the leader has failed. */
+  async choose(): Promise<RedisOptions> {
+    if ("nodes" in this.redis) return this.#ofCluster(this.redis);
+    return this.redis.options.sentinels && !this.redis.options.Connector ? this.#ofSentinels(this.redis) : {};
+  }
+
+  async #ofCluster(cluster: Cluster): Promise<RedisOptions> {
+    const known = [...this.#learned, ...cluster.nodes().map(({ options: { host, port } }) => ({ host, port }))];
+    const lookup = internals(cluster).resolveStartupNodeHostnames().then((nodes) => (this.#startup = nodes));
+    await (known.length > 0 ? settles(lookup, REPLY_TIMEOUT) : lookup);
+    const chosen = await this.#ask([...known, ...this.#startup], async (seed) => {
+      const [[, , ...nodes]] = (await seed.call(["CLUSTER", "SLOTS"])) as [unknown[][]];
+      return (this.#learned = nodes.map(([host, port]) => this.#translate(host || seed.node.host, port)));
+    });
+    return { ...chosen, ...this.#startup.find((node) => address(node) === address(chosen)) }; // its URL may have a password
+  }
+
+  async #ofSentinels(redis: Redis): Promise<RedisOptions> {
+    const { name = "", sentinels, sentinelUsername: username, sentinelPassword: password, sentinelTLS, ...options } = redis.options;
+    const seeds = [...this.#learned, ...(internals(redis).connector.sentinelIterator?.sentinels ?? sentinels ?? [])].map(
+      (node) => ({ ...node, port: node.port ?? 26379, username, password, tls: sentinelTLS, sentinels: undefined }),
+    );
+    const chosen = await this.#ask(seeds, async (seed) => {
+      const list = async (kind: string): Promise<RedisOptions[]> => {
+        const nodes = (await seed.call(["SENTINEL", kind, name]).catch(() => [])) as unknown[];
+        return nodes.map(fields).filter(({ flags }) => !/down/.test(String(flags))).map(({ ip, port }) => this.#translate(ip, port));
+      };
+      const asked = seed.call(["SENTINEL", "GET-MASTER-ADDR-BY-NAME", name]);
+      const [master, replicas, peers] = await Promise.all([asked, list("REPLICAS"), list("SENTINELS")]);
+      if (!Array.isArray(master)) throw new Error(`the sentinel knows no master named ${name}`);
+      if (options.updateSentinels && peers.length > 0) this.#learned = [seed.node, ...peers];
+      return [this.#translate(master[0], master[1]), ...replicas];
+    });
+    return { ...chosen, sentinels: undefined, tls: options.enableTLSForSentinelMode ? options.tls : undefined };
+  }
+
+  /** Asks all seeds at once, so that a hung one costs no time. Returns the first node that hasn't failed, or else the first that did. */
+  async #ask(seeds: RedisOptions[], list: (seed: Connection) => Promise<RedisOptions[]>): Promise<RedisOptions> {
+    for (const [node, time] of this.#failed) if (now() - time > AVOID) this.#failed.delete(node);
+    const failed = (node: RedisOptions): number => this.#failed.get(address(node)) ?? 0;
+    const connections = [...new Map(seeds.map((seed) => [address(seed), seed])).values()].map(this.dial);
+    const [named, errors]: [RedisOptions[], unknown[]] = [[], []];
+    await new Promise<unknown>((enough) => {
+      const add = (nodes: RedisOptions[]): void => {
+        named.push(...nodes);
+        if (!nodes.every(failed)) enough(null);
+      };
+      void Promise.all(connections.map((seed) => list(seed).then(add, (error) => errors.push(error)))).then(enough);
+    });
+    for (const connection of connections) connection.close();
+    const [chosen] = named.sort((a, b) => failed(a) - failed(b));
+    if (chosen) return chosen;
+    throw errors.find(tooMany) ?? errors.find((error) => !transient(error)) ?? errors[0];
+  }
+
+  #translate(host: unknown, port: unknown): RedisOptions {
+    const [node, { natMap }] = [{ host: String(host), port: Number(port) }, this.redis.options];
+    return (typeof natMap === "function" ? natMap(address(node)) : natMap?.[address(node)]) ?? node;
+  }
+}
