@@ -1,0 +1,38 @@
+// The names, members and signatures of release e061b41. This file must compile: add to it, but change nothing.
+import type { Cluster, Redis } from "ioredis";
+import * as redfence from "redfence";
+
+type Grant = { readonly name: string; readonly token: number; readonly signal: AbortSignal; readonly held: boolean; readonly check: () => void };
+type LockOptions = { ttl?: number; note?: string };
+type RunOptions = { wait?: number; signal?: AbortSignal; keep?: boolean };
+type RowOptions = { keyColumn?: string; tokenColumn?: string };
+type Queryable = { query: (statement: string, values: unknown[]) => Promise<{ rows: unknown[] }> };
+type Lock = { name: string; run: <T>(work: (grant: Grant) => T | Promise<T>, options?: RunOptions) => Promise<T> };
+
+// Calls, since TypeScript lets a method with narrower parameters pass an assignment.
+export function locks(client: Redis | Cluster, name: string, permits: number, options?: LockOptions): Lock[] {
+  const locks: redfence.Locks = new redfence.Locks(client);
+  const plain: redfence.Lock[] = [locks.mutex(name), locks.rwlock(name).read, locks.semaphore(name, permits)];
+  return [...plain, locks.mutex(name, options), locks.rwlock(name, options).write, locks.semaphore(name, permits, options)];
+}
+
+export function run<T>(lock: redfence.Lock, work: (grant: Grant) => T | Promise<T>, options?: RunOptions): Promise<T>[] {
+  return [lock.run(work), lock.run<T>(work, options), lock.run((grant: redfence.Grant) => work(grant))];
+}
+
+export function row(db: Queryable, table: string, key: unknown, token: number, values: Record<string, unknown>, options?: RowOptions): void {
+  const row: redfence.Row = options ? new redfence.Row(db, table, key, token, options) : new redfence.Row(db, table, key, token);
+  row satisfies { db: Queryable; table: string; key: unknown; token: number; options: RowOptions };
+  row.read().then((columns) => columns satisfies Record<string, unknown>);
+  row.read<{ a: 1 }>(table, table) satisfies Promise<{ a: 1 }>;
+  row.write(values) satisfies Promise<void>;
+}
+
+type Inputs = [redfence.LockOptions, redfence.RunOptions, redfence.RowOptions, redfence.Queryable];
+type Members<T> = { [I in keyof T]: Required<T[I]> };
+export const members = (inputs: Members<Inputs>): Members<[LockOptions, RunOptions, RowOptions, Queryable]> => inputs;
+
+for (const name of ["LockError", "LockHeldError", "LockLostError", "OldTokenError", "UnavailableError"] as const) {
+  const error: Error = new redfence[name]("message", { cause: 1 });
+  if (!(error instanceof redfence.LockError) || error.name !== name) throw new Error(`${name} has changed`);
+}
