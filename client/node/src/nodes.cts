@@ -36,7 +36,9 @@ export class Nodes {
     await (known.length > 0 ? settles(lookup, REPLY_TIMEOUT) : lookup);
     const chosen = await this.#ask([...known, ...this.#startup], async (seed) => {
       const [[, , ...nodes]] = (await seed.call(["CLUSTER", "SLOTS"])) as [unknown[][]];
-      return (this.#learned = nodes.map(([host, port]) => this.#translate(host || seed.node.host, port)));
+      const named = nodes.map(([host, port]) => this.#translate(host || seed.node.host, port));
+      if (named.length > 1) this.#learned = named; // a node that is cut off may name only itself
+      return named;
     });
     return { ...chosen, ...this.#startup.find((node) => address(node) === address(chosen)) }; // its URL may have a password
   }
