@@ -14,14 +14,18 @@ export interface Grant {
   readonly name: string;
   /** The fencing token. Send it with every access to the resource, beginning with the first read. Of several, the highest. */
   readonly token: number;
-  /** The token of each name. */
-  readonly tokens: Readonly<Record<string, number>>;
   /** Aborted before the lease can expire in the cluster, when a renewal finds the lock gone, and with the caller's signal. */
   readonly signal: AbortSignal;
   /** False once the lock is lost or released. It reads the clock, so it is right after the event loop was blocked. */
   readonly held: boolean;
   /** Throws the reason of the signal, if there is one. It reads the clock, and doesn't contact the cluster. */
   readonly check: () => void;
+}
+
+/** The grant of any lock. Grant lacks the field, since programs that mock it must still compile. */
+export interface GrantWithTokens extends Grant {
+  /** The token of each name. */
+  readonly tokens: Readonly<Record<string, number>>;
 }
 
 declare global {
@@ -32,21 +36,21 @@ declare global {
 }
 
 /** A held lock that the caller must release, by a call or by `await using`. */
-export interface AcquiredGrant extends Grant {
+export interface AcquiredGrant extends GrantWithTokens {
   /** Releases the lock. Throws LockLostError if it was lost. Later calls wait for the first, and throw nothing. */
   readonly release: () => Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** Counts a lease from when its request was sent. Once it has ended, no reply revives it. */
-export class Lease implements Grant {
+export class Lease implements GrantWithTokens {
   readonly token: number;
   /** Why the lease ended. */
   reason: string | undefined;
   readonly #controller = new AbortController();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(readonly name: string, readonly tokens: Grant["tokens"], readonly ttl: number, public sent: number) {
+  constructor(readonly name: string, readonly tokens: GrantWithTokens["tokens"], readonly ttl: number, public sent: number) {
     this.token = Math.max(...Object.values(tokens));
     this.#watch();
   }

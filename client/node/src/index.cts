@@ -4,5 +4,5 @@
 
 export { LockError, LockHeldError, LockLostError, OldTokenError, UnavailableError } from "./errors.cjs";
 export { type Queryable, Row, type RowOptions } from "./fence.cjs";
-export type { AcquiredGrant, Grant } from "./grant.cjs";
+export type { AcquiredGrant, Grant, GrantWithTokens } from "./grant.cjs";
 export { type AcquireOptions, type Lock, type LockOptions, Locks, type RunOptions } from "./locks.cjs";

@@ -4,7 +4,7 @@ import type { Cluster, Redis } from "ioredis";
 import { Client } from "./client.cjs";
 import type { Arguments } from "./connection.cjs";
 import { Driver } from "./driver.cjs";
-import type { AcquiredGrant, Grant } from "./grant.cjs";
+import type { AcquiredGrant, GrantWithTokens } from "./grant.cjs";
 import { type Names, Request } from "./request.cjs";
 
 const DEFAULT_TTL = 30_000;
@@ -68,7 +68,7 @@ export class Lock {
    * Acquires the lock, renews it during the work, releases it, and returns the result of the work.
    * After a loss it throws LockLostError, with the error of the work as the cause.
    */
-  async run<T>(work: (grant: Grant) => T | Promise<T>, options?: RunOptions): Promise<T> {
+  async run<T>(work: (grant: GrantWithTokens) => T | Promise<T>, options?: RunOptions): Promise<T> {
     const { wait, signal, keep = false } = known(options, "wait", "signal", "keep");
     if (typeof refuseGenerator(work) !== "function") throw new TypeError("the first argument must be the work, a function");
     const request = this.#request();
