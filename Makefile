@@ -169,12 +169,13 @@ tmp/drivers/installed: tmp/drivers/tools $(wildcard client/python/*.toml client/
 
 .PHONY: clients
 clients: build tmp/drivers/installed ## the Go, Python and Node clients through the same faults, and the tests of the two packages; needs Python and Node
-	$(call timed,./tests/clients,-timeout 15m -v $(CLIENTS_FLAGS),standard-verbose)
+	$(call timed,./tests/clients,-timeout 30m -v $(CLIENTS_FLAGS),standard-verbose)
 
 .PHONY: clients-full
-clients-full: tmp/drivers/installed ## make clients with the slow faults, on the pinned and on the oldest supported drivers; needs Python and Node
+clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs Python and Node
 	$(VENV)/python3 -m pip install -q --disable-pip-version-check --upgrade --target tmp/drivers/oldest redis==5.0.1
-	$(MAKE) clients CLIENTS_FLAGS='-args -slow'
+	$(MAKE) clients CLIENTS_FLAGS='-args -slow -full'
+	IOREDIS=ioredis-5 $(MAKE) clients CLIENTS_FLAGS='-skip TestLoad -args -slow'
 	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
 
 .PHONY: lint-clients

@@ -4,6 +4,7 @@ package clients_test
 
 import (
 	"flag"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,14 +16,26 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-var slow = flag.Bool("slow", false, "also run the scenarios that wait for the drivers' timeouts")
+var (
+	slow = flag.Bool("slow", false, "also run the scenarios that wait for long timeouts")
+	full = flag.Bool("full", false, "run TestLoad at its full sizes")
+)
 
-// workerArgument makes the test binary the worker of the Go client.
-const workerArgument = "worker"
+// These arguments make the test binary a program of the Go client.
+const (
+	workerArgument = "worker"
+	loadArgument   = "load"
+)
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == workerArgument {
 		workInGo(os.Args[3:])
+		return
+	}
+	if len(os.Args) > 1 && os.Args[1] == loadArgument {
+		if err := loadInGo(os.Args[2:]); err != nil {
+			log.Fatal(err)
+		}
 		return
 	}
 	code := m.Run()
@@ -30,12 +43,11 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// TestPackages runs the tests that each package has in its own language.
+// TestPackages runs the tests that each package has in its own language. Their compilers and workers would slow down the scenarios.
 func TestPackages(t *testing.T) {
-	t.Parallel()
 	for dir, command := range map[string][]string{
 		"python": {drivers.Python(t), "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"},
-		"node":   {"node", "--test", "--test-reporter=spec", "test/locks.test.js", "test/fence.test.js"},
+		"node":   {"sh", "-c", "exec node --test --test-reporter=spec --test-concurrency=2 test/*.test.js"},
 	} {
 		t.Run(dir, func(t *testing.T) {
 			t.Parallel()

@@ -12,7 +12,7 @@ import (
 const (
 	shortLease    = 3 * time.Second
 	failoverLease = 10 * time.Second // outlasts the failover of each driver after a kill
-	slowLease     = 30 * time.Second // the default, which outlasts the drivers' timeouts
+	slowLease     = 15 * time.Second // the shortest that docs/python-node.md promises to survive a hung node
 	longLease     = 10 * time.Minute // outlasts the test
 )
 
@@ -30,7 +30,7 @@ var scenarios = []struct {
 	{name: "holder cut off", run: holderCutOff},
 	{name: "wait cancelled", run: waitCancelled},
 	{name: "one object used concurrently", run: oneObject},
-	{name: "own node hangs", slow: true, run: func(s *scene) { ownNodeFails(s, slowLease, (*process.Node).Stop) }},
+	{name: "own node hangs", run: func(s *scene) { ownNodeFails(s, slowLease, (*process.Node).Stop) }},
 	{name: "own node loses its quorum", slow: true, run: func(s *scene) {
 		ownNodeFails(s, slowLease, func(n *process.Node) { s.network.Isolate(n, s.Others(n)) })
 	}},
@@ -68,7 +68,7 @@ func ownNodeFails(s *scene, ttl time.Duration, fail func(*process.Node)) {
 func leaderKilled(s *scene) {
 	workers := s.onObserver()
 	holders := s.holders(workers, failoverLease)
-	first, second := s.waiters(workers, failoverLease, 0), s.waiters(workers, failoverLease, 1)
+	first, second := s.waiters(workers, failoverLease, 0), s.waiters(s.onObserver(), failoverLease, 1)
 	s.Leader().Kill()
 	s.untilRenewed(holders)
 	s.handOver(holders, first)
@@ -148,7 +148,7 @@ func broken(s *scene) {
 
 // majorityLost: holders are told within their lease, no lock is granted, and waiters get theirs when the majority is back.
 func majorityLost(s *scene) {
-	workers := s.onObserver()
+	workers := append(s.withFailover(each(s.Nodes, func(n *process.Node) string { return n.Client })), s.onObserver()...)
 	holders := s.holders(workers, shortLease)
 	waiters := s.waiters(workers, shortLease, 0)
 	for _, n := range s.Others(s.observer) {
@@ -215,7 +215,8 @@ func waitCancelled(s *scene) {
 	}
 }
 
-// oneObject: the holds of all clients, three on each lock object, get one name in their order of arrival, as many at a time as its kind allows.
+// oneObject: the holds of all clients, three on each lock object, get one name, as many at a time as its kind allows. Each client has one
+// place in the queue, and its later holds overtake no other client's first.
 func oneObject(s *scene) {
 	workers := s.onObserver()
 	for kind, atOnce := range map[string]int{"mutex": 1, "semaphore": 2, "read": 3 * len(workers)} {
@@ -223,16 +224,21 @@ func oneObject(s *scene) {
 		var holds []*hold
 		for i, w := range slices.Repeat(workers, 3) {
 			holds = append(holds, w.hold(kind, kind, longLease, forever))
-			s.untilWaiting(kind, int64(i+1))
+			s.untilWaiting(kind, int64(min(i+1, len(workers))))
 		}
 		s.do("LOCK.RELEASE", kind, rival)
 		tokens := map[int64]bool{}
-		for group := range slices.Chunk(holds, atOnce) {
+		for served := 0; served < len(holds); served += atOnce {
+			var group []*hold
+			process.Until(s.t, "the next holds are granted", func() bool {
+				group = slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool { return len(h.events) == 0 })
+				return len(group) >= atOnce
+			})
+			if len(group) > atOnce || served < len(workers) && !slices.Equal(group, holds[served:served+atOnce]) {
+				s.t.Fatalf("%s: after %d holds, it is granted to %v", kind, served, each(group, func(h *hold) string { return h.name }))
+			}
 			for _, h := range group {
 				tokens[h.granted(0).token] = true
-			}
-			s.untilWaiting(kind, int64(len(holds)-len(tokens)))
-			for _, h := range group {
 				h.release()
 			}
 		}

@@ -2,6 +2,8 @@ package clients_test
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -40,13 +42,30 @@ func (s *scene) behindProxies() (workers []*worker, proxies []*proxy) {
 	return workers, proxies
 }
 
-// onLeader starts workers that know all nodes and begin at the leader, in each mode with failover.
-func (s *scene) onLeader() []*worker {
+// onLeader starts workers that know all nodes and begin at the leader, in each mode with failover, and with the leader at each position.
+func (s *scene) onLeader() (workers []*worker) {
 	leader := s.Leader()
-	addrs := each(append([]*process.Node{leader}, s.Others(leader)...), func(n *process.Node) string { return n.Client })
-	workers := []*worker{startWorker(s.t, goClient, cluster, addrs...)}
+	for position := range s.Nodes {
+		addrs := each(slices.Insert(s.Others(leader), position, leader), func(n *process.Node) string { return n.Client })
+		if position == 0 {
+			workers = append(workers, startWorker(s.t, goClient, cluster, addrs...))
+		}
+		for _, w := range s.withFailover(addrs) {
+			w.name += fmt.Sprint("/", position)
+			workers = append(workers, w)
+		}
+	}
+	return workers
+}
+
+// withFailover starts the workers of the packages in Sentinel and in Cluster mode, one at a time: a crowd of them could cause an election.
+func (s *scene) withFailover(addrs []string) (workers []*worker) {
 	for _, client := range clients[1:] {
-		workers = append(workers, startWorker(s.t, client, sentinel, addrs...), startWorker(s.t, client, cluster, addrs...))
+		for _, mode := range []string{sentinel, cluster} {
+			w := startWorker(s.t, client, mode, addrs...)
+			w.mutex(longLease).granted(0).release()
+			workers = append(workers, w)
+		}
 	}
 	return workers
 }

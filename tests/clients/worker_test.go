@@ -51,15 +51,21 @@ const goClient = "Go"
 
 var clients = []string{goClient, "Python", "asyncio", "Node"}
 
-func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
+// program returns the command line of a client's worker or load program.
+func program(t *testing.T, client, name string) []string {
 	t.Helper()
 	python, root := drivers.Python(t), testenv.Root(t)
-	command := map[string][]string{
-		goClient:  {os.Args[0], workerArgument},
-		"Python":  {python, "-B", filepath.Join(root, "client/python/tests/worker.py"), "threads"},
-		"asyncio": {python, "-B", filepath.Join(root, "client/python/tests/worker.py"), "asyncio"},
-		"Node":    {"node", filepath.Join(root, "client/node/test/worker.js")},
+	return map[string][]string{
+		goClient:  {os.Args[0], name},
+		"Python":  {python, "-B", filepath.Join(root, "client/python/tests", name+".py"), "threads"},
+		"asyncio": {python, "-B", filepath.Join(root, "client/python/tests", name+".py"), "asyncio"},
+		"Node":    {"node", "--expose-gc", filepath.Join(root, "client/node/test", name+".js")},
 	}[client]
+}
+
+func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
+	t.Helper()
+	command := program(t, client, workerArgument)
 	w := &worker{name: client + "/" + mode, t: t, cmd: exec.Command(command[0], append(append(command[1:], mode), addrs...)...)}
 	var stderr strings.Builder
 	w.cmd.Stderr, w.cmd.SysProcAttr = &stderr, process.ChildAttr()
