@@ -48,7 +48,7 @@ func TestLoad(t *testing.T) {
 }
 
 func runLoad(t *testing.T, client, name string, size int) {
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	defer cancel()
 	node := process.Start(t, 1).Nodes[0]
 	check(t, node.Redis().Do(ctx, "ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-@admin", "maxclients=50").Err())

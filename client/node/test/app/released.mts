@@ -36,3 +36,5 @@ for (const name of ["LockError", "LockHeldError", "LockLostError", "OldTokenErro
   const error: Error = new redfence[name]("message", { cause: 1 });
   if (!(error instanceof redfence.LockError) || error.name !== name) throw new Error(`${name} has changed`);
 }
+
+export const mock = (grant: Grant): redfence.Grant => grant;
