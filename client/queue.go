@@ -19,6 +19,7 @@ type queues struct {
 	byKey   map[string]*list.List // of *waiter, never empty
 	polling []*waiter             // the heads without a slot, oldest first
 	free    []time.Duration       // slots, as the time that one command may wait, in ascending order
+	byAge   bool                  // whether the last slot went to the oldest head
 }
 
 // waiter is a place in a queue. The mutex of queues guards it.
@@ -92,7 +93,7 @@ func (q *queues) leave(w *waiter, granted bool) {
 	q.vacate(w)
 }
 
-// rotate passes on the short slot of w. It gets a slot again if no other head has had fewer turns.
+// rotate passes on the short slot of w.
 func (q *queues) rotate(w *waiter) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -109,10 +110,14 @@ func (q *queues) vacate(w *waiter) {
 	q.assign()
 }
 
-// assign gives the free slots, long ones first, to the heads that have had the fewest. The caller holds mu.
+// assign gives the free slots, long ones first, alternately to the oldest head, so that none starves, and to the one that has had the
+// fewest, so that a new one needn't wait for all standbys. The caller holds mu.
 func (q *queues) assign() {
 	for len(q.free) > 0 && len(q.polling) > 0 {
-		w := slices.MinFunc(q.polling, func(a, b *waiter) int { return cmp.Compare(a.turns, b.turns) })
+		w := q.polling[0]
+		if q.byAge = !q.byAge; !q.byAge {
+			w = slices.MinFunc(q.polling, func(a, b *waiter) int { return cmp.Compare(a.turns, b.turns) })
+		}
 		i, last := slices.Index(q.polling, w), len(q.free)-1
 		w.slot, q.free, q.polling = q.free[last], q.free[:last], slices.Delete(q.polling, i, i+1)
 		w.turns++

@@ -211,3 +211,20 @@ func TestRoundsAreFlat(t *testing.T) {
 		}
 	})
 }
+
+// TestNewcomersStarveNoWaiter checks that a head that has had a turn gets another, although new heads keep arriving.
+func TestNewcomersStarveNoWaiter(t *testing.T) {
+	q := newQueues()
+	q.free = q.free[:1]
+	join := func(name string) *waiter { return q.join(&claim{names: []string{name}}) }
+	old, newcomer := join("old"), join("new")
+	q.rotate(old)
+	for i := 0; old.slot == 0; i++ {
+		if i == 2 {
+			t.Fatal("new heads take every turn")
+		}
+		next := join(fmt.Sprint(i))
+		q.leave(newcomer, true)
+		newcomer = next
+	}
+}

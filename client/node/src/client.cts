@@ -6,6 +6,7 @@ import { LockError } from "./errors.cjs";
 /** The private members of ioredis that this package uses. */
 interface Internals {
   manuallyClosing?: boolean;
+  prevCondition?: Redis["condition"];
   connector: { sentinelIterator?: { sentinels: RedisOptions[] } };
   connectionPool: { constructor: new (options: RedisOptions) => { findOrCreate(node: RedisOptions): Redis } };
   resolveStartupNodeHostnames(): Promise<RedisOptions[]>;
@@ -43,7 +44,8 @@ export class Client {
   }
 
   get db(): number {
-    return this.model.condition?.select ?? this.model.options.db ?? 0; // select() changes only the former
+    // select() changes only the condition, which ioredis 5 sets aside while it reconnects.
+    return (internals(this.model).prevCondition ?? this.model.condition)?.select ?? this.model.options.db ?? 0;
   }
 
   /** Returns an error if the application has closed the client, or it has given up reconnecting. */

@@ -47,6 +47,7 @@ export class Queues {
   readonly #polling = new Set<Waiter>();
   /** In ascending order. */
   readonly #free = [...SLOTS];
+  #byAge = false;
 
   /** Reports whether another waiter is the head of the waiter's queue. */
   behind(waiter: Waiter): boolean {
@@ -84,14 +85,15 @@ export class Queues {
     return waiter.slot;
   }
 
-  /** Passes the waiter's slot to the head that has had the fewest turns. */
+  /** Passes the waiter's slot alternately to the oldest head, so that none starves, and to the one that has had the fewest turns. */
   passSlot(waiter: Waiter): void {
     const { slot } = waiter;
     if (!slot) return;
     waiter.slot = undefined;
     waiter.turns++;
     let next: Waiter | undefined;
-    for (const head of this.#polling) if (!next || head.turns < next.turns) next = head;
+    this.#byAge = !this.#byAge;
+    for (const head of this.#polling) if (!next || (!this.#byAge && head.turns < next.turns)) next = head;
     if (next) {
       this.#polling.delete(next);
       next.slot = slot;

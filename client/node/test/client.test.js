@@ -86,3 +86,17 @@ test("the connection ends with the client, which can connect again", async () =>
   await client.connect();
   await lock.run(token);
 });
+
+test("the database of select() applies while the client reconnects", async () => {
+  const client = connect();
+  await client.select(2);
+  await client.call("LOCK.ACQUIRE", "reconnecting", "rival", 60_000);
+  for (const state of ["reconnecting", "connecting", "connect", "ready"]) {
+    client.stream.destroy();
+    await once(client, state);
+    await assert.rejects(new Locks(client).mutex("reconnecting").run(token, { wait: 0 }), { name: "LockHeldError" }, state);
+    await client.ping();
+  }
+  await client.select(3);
+  assert(await new Locks(client).mutex("reconnecting").run(token, { wait: 0 }));
+});

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LockHeldError, Locks } from "redfence";
+import { Queues, Waiter } from "../dist/queues.cjs";
 import { connect, connections, faulty, info, server, token, until } from "./support.js";
 
 const take = (name) => server.call("LOCK.ACQUIRE", name, "rival", 600_000);
@@ -62,4 +63,17 @@ test("at the quota, waiters poll and make room for a release", async () => {
   main.stream.destroy();
   await grant.release();
   await end();
+});
+
+test("a head that has had a turn gets another, although new heads keep arriving", () => {
+  const queues = new Queues();
+  const join = (waiter = new Waiter([], false)) => (queues.takeSlot(waiter), waiter);
+  const [old, ...others] = Array.from({ length: 17 }, () => join());
+  queues.passSlot(old);
+  join(old);
+  for (const other of others.slice(0, 2)) {
+    join();
+    queues.leave(other, true);
+  }
+  assert(old.slot);
 });

@@ -232,7 +232,8 @@ def test_a_decorator_covers_a_coroutine_and_refuses_generators(run, name, info):
         for generator in stream, lambda: (yield):
             with pytest.raises(TypeError, match="it is a generator"):
                 hold(generator)
-        with pytest.raises(TypeError, match="after the release"):
-            await hold(lambda: stream())()
+        for function in lambda: stream(), lambda: asyncio.sleep(0, stream()), lambda: asyncio.sleep(0, job()):
+            with pytest.raises(TypeError, match="after the release"):
+                await hold(function)()
 
     run(test)

@@ -85,3 +85,29 @@ def test_clients_that_are_used_once_leave_no_connections(address, server, name, 
     for _ in range(20):
         assert token_of(Locks(redis.Redis(**address, client_name=name)).mutex(name))
     until(lambda: all(client["name"] != name for client in server.client_list()))
+
+
+def test_waits_make_room_for_commands_and_do_not_redial_at_each_poll(address, server, name):
+    server.execute_command("ACL", "SETUSER", name, "on", ">secret", "+@lock", "~*", "maxclients=4")
+    locks, names = Locks(redis.Redis(**address, username=name, password="secret")), [f"{name}{i}" for i in range(60)]
+
+    def connections():
+        return [client["id"] for client in server.client_list() if client["user"] == name]
+
+    with ThreadPoolExecutor(60) as pool, Locks(server).multi(names), locks.mutex(name, ttl=10):
+        (commands,), before, start = connections(), server.info()["total_connections_received"], time.monotonic()
+        futures = [pool.submit(token_of, locks.mutex(one), 30) for one in names]
+        until(lambda: len(connections()) == 4 and time.monotonic() > start + _waiting.DIAL_PAUSE)
+        assert server.info()["total_connections_received"] - before < 16 * (time.monotonic() - start + 2)
+        server.execute_command("ACL", "SETUSER", name, "maxclients=2")
+        server.client_kill_filter(_id=commands)
+    assert all(future.result() for future in futures)
+
+
+def test_new_waiters_do_not_take_every_turn():
+    waiting = _waiting.Waiting(None, None, bool)
+    waiters = [_waiting.Waiter(None, frozenset(), False, turns=int(i == 16)) for i in range(20)]
+    assert sum(map(waiting.borrow, waiters)) == 16
+    for waiter in waiters[:2]:
+        waiting.give_back(waiter)
+    assert waiting.borrow(waiters[16])

@@ -14,7 +14,7 @@ from time import monotonic
 from typing import Any, TypeVar
 
 from ._driver import Command, Driver
-from ._errors import transient
+from ._errors import full, transient
 from ._nodes import Nodes
 from ._waiting import Waiting
 
@@ -140,6 +140,8 @@ class Dispatcher:
             failed = all(isinstance(reply, Exception) and transient(reply) for reply in replies)
         except Exception as error:  # noqa: BLE001 - each job decides about a retry
             replies, failed = [error] * len(commands), True
+            if full(error):
+                self.waiting.make_room()
         except asyncio.CancelledError:
             for job, part in parts:  # all commands are idempotent
                 self._outbox[Priority.RENEW].append((job, commands[part]))

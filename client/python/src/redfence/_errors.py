@@ -42,3 +42,8 @@ def transient(error: BaseException) -> bool:
     if isinstance(error, (exceptions.AuthenticationError, exceptions.AuthorizationError)):
         return False
     return isinstance(error, _TRANSIENT) or str(error).startswith(_TRANSIENT_REPLIES)
+
+
+def full(error: BaseException) -> bool:
+    """Report whether a quota or the limit on open files refused a connection."""
+    return "max number of clients" in str(error) or "Too many open files" in str(error)

@@ -111,10 +111,10 @@ async def _result(query: Query, cancel: threading.Event | None = None) -> Any:
     return query.result
 
 
-def completed(function: Callable[..., object], result: T) -> T:
+def completed(function: Callable[..., object], result: T, awaited: bool = False) -> T:
     """Return the result of a decorated function. Raise TypeError if its body would run later, as under another decorator."""
     inner = inspect.unwrap(function)
-    lazy = inspect.iscoroutinefunction(inner) or inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner)
+    lazy = inspect.iscoroutinefunction(inner) and not awaited or inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner)
     if inspect.iscoroutine(result) or inspect.isgenerator(result) and result.__name__ != "<genexpr>":
         result.close()
     elif not inspect.isasyncgen(result) and not (lazy and isinstance(result, _DEFERRED)):

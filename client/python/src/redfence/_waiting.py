@@ -9,11 +9,13 @@ from time import monotonic
 from typing import Any
 
 from ._driver import Command, Connection, Driver
+from ._errors import full
 from ._nodes import Nodes
 
 # How many connections wait for how many seconds at a time. The short waits rotate: polling alone never gets a lock that others queue for.
 CONNECTIONS = ((12, 86400.0), (4, 2.0))
 IDLE_MAX = 1.0  # seconds for which a connection is kept. One for each wait would use up the local ports under contention.
+DIAL_PAUSE = 1.0  # seconds without a new connection after one was refused
 POLLS_MAX = 500  # waiters that poll at the full rate
 
 
@@ -45,6 +47,8 @@ class Waiting:
         self._polling: dict[Waiter, None] = {}
         self._free = [seconds for count, seconds in CONNECTIONS for _ in range(count)]
         self._idle: deque[tuple[float, Connection]] = deque()
+        self._by_age = False  # whether the last connection went to the oldest waiter
+        self._refused = self._evicted = -math.inf  # when a wait, and when a command, last found no room for its connection
 
     def behind(self, waiter: Waiter) -> bool:
         """Report whether an earlier waiter of this client wants the same lock."""
@@ -73,24 +77,29 @@ class Waiting:
             self._wake(next(iter(queue)).job)
 
     def borrow(self, waiter: Waiter) -> bool:
-        """Report whether the waiter may use a connection. If not, it is woken when it may."""
+        """Report whether the waiter may use a connection. If not, it polls, and is woken when one is passed to it."""
         if not waiter.limit and self._free:
             self._free.sort()
             waiter.limit = self._free.pop()
         if not waiter.limit:
             self._polling[waiter] = None
-        return waiter.limit > 0
+        return waiter.limit > 0 and bool(self._idle or monotonic() > self._refused + DIAL_PAUSE)
 
     def give_back(self, waiter: Waiter) -> None:
         self._polling.pop(waiter, None)
         limit, waiter.limit = waiter.limit, 0
         if limit and self._polling:
-            successor = min(self._polling, key=lambda other: other.turns)
+            self._by_age = not self._by_age  # by age none starves, and by turns a new waiter needn't wait for all standbys
+            successor = next(iter(self._polling)) if self._by_age else min(self._polling, key=lambda other: other.turns)
             del self._polling[successor]
             successor.limit = limit
             self._wake(successor.job)
         elif limit:
             self._free.append(limit)
+
+    def make_room(self) -> None:
+        """End all waits, since renewals need their place in the quota."""
+        self._refused = self._evicted = monotonic()
 
     def slowdown(self) -> int:
         """Return the factor for the longest pause between two polls."""
@@ -110,15 +119,18 @@ class Waiting:
         return wait
 
     async def _block(self, connection: Connection, fresh: bool, command: Command, wait: Wait) -> None:
+        evicted = self._evicted
         try:
             if fresh:
                 await connection.open()
-            (reply,) = await connection.exchange([command], lambda: wait.wanted)
+            (reply,) = await connection.exchange([command], lambda: wait.wanted and self._evicted == evicted)
             if isinstance(reply, Exception):
                 raise reply
             self._idle.append((monotonic(), connection))
         except Exception as error:  # noqa: BLE001 - the waiter raises it
             wait.error = error
+            if full(error):
+                self._refused = monotonic()
             await connection.close()
 
     async def close_idle(self, seconds: float = IDLE_MAX) -> float:

@@ -63,7 +63,7 @@ class Hold(BaseHold):
         async def call(*args: Any, **kwargs: Any) -> Any:
             async with Hold(self._lock, self._wait, self._keep):
                 result: object = function(*args, **kwargs)
-                return await result if inspect.isawaitable(result) else completed(function, result)
+                return completed(function, await result, awaited=True) if inspect.isawaitable(result) else completed(function, result)
 
         return cast(F, call)
 
