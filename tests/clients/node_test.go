@@ -13,6 +13,7 @@ func TestNodeQueuesAfterIdleFailover(t *testing.T) {
 	s := newScene(t)
 	leader := s.Leader()
 	process.Until(t, "the leader lists all nodes", func() bool {
+		//lint:ignore SA1019 ioredis sends CLUSTER SLOTS
 		slots := leader.Redis().ClusterSlots(t.Context()).Val()
 		return len(slots) == 1 && len(slots[0].Nodes) == len(s.Nodes)
 	})
