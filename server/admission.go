@@ -9,6 +9,8 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/catalog"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // What a connection without a slot may do. The node can't tell an operator from a client before the login, and not by the login if both
@@ -34,17 +36,17 @@ var inspections = map[string]bool{
 
 // isAdministration reports whether a command is one that only operators and their tools send.
 func isAdministration(spec *fsm.Spec) bool {
-	return !inspections[spec.Name] && spec.Group != "cluster" && (spec.Has(fsm.Admin) || baseName(spec) == "redfence" || spec.Name == "lock.break")
+	return !inspections[spec.Name] && spec.Group != "cluster" && (spec.Has(fsm.Admin) || catalog.BaseName(spec) == "redfence" || spec.Name == "lock.break")
 }
 
 // source returns where a connection comes from: its IP address, or the unix socket.
-func (c *session) source() string {
+func (c *connection) source() string {
 	host, _, _ := net.SplitHostPort(c.addr)
 	return host
 }
 
 // takeSlot gives the connection a slot of a user, or returns why there is none and makes it wait.
-func (c *session) takeSlot(u *acl.User) shortage {
+func (c *connection) takeSlot(u *acl.User) shortage {
 	if c.sentinel {
 		return noShortage
 	}
@@ -57,7 +59,7 @@ func (c *session) takeSlot(u *acl.User) shortage {
 }
 
 // freeSlot makes the connection wait if it has a slot of a user.
-func (c *session) freeSlot() {
+func (c *connection) freeSlot() {
 	if c.hasSlot && !c.sentinel {
 		c.hasSlot = false
 		c.server.slots.wait(c)
@@ -65,7 +67,7 @@ func (c *session) freeSlot() {
 }
 
 // checkSlot returns the error for a command that a connection without a slot may not run. It takes a slot that has become free.
-func (c *session) checkSlot(spec *fsm.Spec, args []string) reply.Value {
+func (c *connection) checkSlot(spec *fsm.Spec, args []string) reply.Value {
 	u := c.currentUser()
 	if u == nil || !c.authenticated || replacesLogin(spec, args) {
 		return reply.Value{}
@@ -79,7 +81,7 @@ func (c *session) checkSlot(spec *fsm.Spec, args []string) reply.Value {
 		if evicted := s.slots.reserve(c, s.settings.operators); evicted != nil {
 			evicted.turnAway()
 		}
-	case inspections[spec.Name] || baseName(spec) == "command":
+	case inspections[spec.Name] || catalog.BaseName(spec) == "command":
 	case spec.Name == "ping" && why == nodeFull && u.Name != acl.Default:
 	case (spec.Name == "ping" || spec.Group == "server" && !spec.Has(fsm.Write) || spec.Group == "cluster") && s.slots.isReserved(c):
 	default:
@@ -90,15 +92,15 @@ func (c *session) checkSlot(spec *fsm.Spec, args []string) reply.Value {
 
 // refuse returns the error for a connection of a user that gets no slot, and ends the connection. After HELLO it ends with the next
 // command, which gets the same error: drivers take any error of HELLO for an old server, and report that of the AUTH which they send next.
-func (c *session) refuse(u *acl.User, why shortage) reply.Value {
+func (c *connection) refuse(u *acl.User, why shortage) reply.Value {
 	s := c.server
 	s.stats.rejected.Add(1)
 	if why == userFull {
 		c.refusal = reply.Err(fmt.Sprintf("%s for user '%s': its quota is %d on each node; close some of its connections, or raise the quota by ACL SETUSER %s maxclients=N",
-			errMaxClients.Str, u.Name, u.MaxClients(), u.Name))
-		s.warnRateLimited("connections are refused: a user has reached its quota", "user", u.Name, "maxclients", u.MaxClients(), "client", c.addr)
+			errs.MaxClients.Str, u.Name, u.MaxClients(), u.Name))
+		s.log.WarnLimited("connections are refused: a user has reached its quota", "user", u.Name, "maxclients", u.MaxClients(), "client", c.addr)
 	} else {
-		c.refusal = errMaxClients
+		c.refusal = errs.MaxClients
 		s.warnFull()
 	}
 	c.closing = c.lastCommand.Load().Name != "hello"
@@ -111,7 +113,7 @@ func (c *session) refuse(u *acl.User, why shortage) reply.Value {
 // warnFull logs that maxclients is reached, with the user that has the most connections.
 func (s *Server) warnFull() {
 	const text = "connections are refused: maxclients is reached"
-	if !s.isWarningDue(text) {
+	if !s.log.Due(text) {
 		return
 	}
 	top, most := "", 0
@@ -127,7 +129,7 @@ func (s *Server) warnFull() {
 func (s *Server) isFull() bool { return s.slots.used() >= s.settings.maxClients() }
 
 // refuseIfSilent refuses a connection to a full node that sends no command within silenceMax.
-func (c *session) refuseIfSilent() {
+func (c *connection) refuseIfSilent() {
 	if s := c.server; !c.hasSlot && s.isFull() {
 		c.setExpiry(func() {
 			if c.lastCommand.Load() == nil && s.isFull() && s.slots.evict(c) {
@@ -137,8 +139,8 @@ func (c *session) refuseIfSilent() {
 	}
 }
 
-// setExpiry calls f after silenceMax, in place of an earlier function. nil only cancels that, which frees the session's memory.
-func (c *session) setExpiry(f func()) {
+// setExpiry calls f after silenceMax, in place of an earlier function. nil only cancels that, which frees the connection's memory.
+func (c *connection) setExpiry(f func()) {
 	if c.expiry != nil {
 		c.expiry.Stop()
 	}
@@ -163,13 +165,13 @@ func (s *Server) evictSurplus() {
 	}
 }
 
-// turnAway ends an evicted connection from another goroutine, and returns when it is closed. The session has loginGrace to write the error.
-func (c *session) turnAway() {
+// turnAway ends an evicted connection from another goroutine, and returns when it is closed. The connection has loginGrace to write the error.
+func (c *connection) turnAway() {
 	c.server.stats.rejected.Add(1)
 	if c.server.isFull() {
 		c.server.warnFull()
 	} else {
-		c.server.warnRateLimited("connections are closed: too many have not logged in, or are beyond their user's quota", "client", c.addr)
+		c.server.log.WarnLimited("connections are closed: too many have not logged in, or are beyond their user's quota", "client", c.addr)
 	}
 	c.turnedAway.Store(true)
 	c.dropped.Store(true)

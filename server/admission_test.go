@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/secure"
 	"github.com/redfence/redfence/server/secure/securetest"
 )
@@ -89,20 +90,20 @@ func TestLeakCannotFillTheReserve(t *testing.T) {
 	if got := oldest.closed(); got != saidFull && got != "" { // a busy machine may leave no time for it
 		t.Errorf("the oldest connection was told %q", got)
 	}
-	eventually(t, func() bool { return ts.sessionCount() <= 2+ts.settings.waiting })
+	eventually(t, func() bool { return ts.connectionCount() <= 2+ts.settings.waiting })
 	operator.want("CONFIG SET timeout 0", saidOK)
 	for range ts.settings.operators + 1 {
 		dial(t, ts.addr).want("CONFIG SET timeout 0", saidOK)
 	}
 	operator.closed()
-	eventually(t, func() bool { return ts.sessionCount() <= 1+ts.settings.waiting+ts.settings.operators })
+	eventually(t, func() bool { return ts.connectionCount() <= 1+ts.settings.waiting+ts.settings.operators })
 }
 
 // Connections that never log in take no slot.
 func TestConnectionsWithoutLoginTakeNoSlot(t *testing.T) {
 	ts := serveFake(t, Config{MaxClients: 2, Password: "pw"})
 	for range 5 {
-		dial(t, ts.addr).want("AUTH wrong", "-"+errWrongPass.Str+"\r\n")
+		dial(t, ts.addr).want("AUTH wrong", "-"+errs.WrongPass.Str+"\r\n")
 	}
 	p := dialUser(t, ts.addr, "default")
 	p.want("SET k v", saidOK)
@@ -123,7 +124,7 @@ func TestConnectionQuota(t *testing.T) {
 	p := dial(t, ts.addr)
 	p.want("HELLO 3 AUTH app pw", said)
 	p.refused("SET k v", said) // not as the default user
-	eventually(t, func() bool { return ts.sessionCount() == 3 })
+	eventually(t, func() bool { return ts.connectionCount() == 3 })
 	if got := ts.connectionsByUser(); got["app"] != 2 || got["default"] != 1 {
 		t.Errorf("the users have %v", got)
 	}

@@ -70,7 +70,7 @@ func hostPort(e topology.Endpoint) string { return e.Host + " " + strconv.Itoa(e
 // askToRefresh sends the event of refreshChannel to a client of a Sentinel port that listens to all channels. It is also called when such a
 // client subscribes, since it may have missed an announcement: a driver pauses up to 30 s between two attempts to reconnect, and an election
 // takes less than a second. +switch-master can't be repeated for that: ioredis reconnects and subscribes again after each.
-func (c *session) askToRefresh() {
+func (c *connection) askToRefresh() {
 	if c.sentinel {
 		c.subs.AnnounceIfAll(refreshChannel, "")
 	}

@@ -14,12 +14,12 @@ import (
 var reasonWords = map[acl.Reason]string{acl.DeniedCommand: "command", acl.DeniedKey: "key", acl.DeniedChannel: "channel"}
 
 // auditDone records something that the client has done which concerns others. kind is that of package audit.
-func (c *session) auditDone(kind, event, object string) {
+func (c *connection) auditDone(kind, event, object string) {
 	c.server.audit.Done(audit.Source{User: c.user, Addr: c.addr, Client: c.clientListLine()}, event, kind, object, c.db)
 }
 
 // auditRefusal records that the client was refused. user is the name that it has given or has.
-func (c *session) auditRefusal(user, reason, object string) {
+func (c *connection) auditRefusal(user, reason, object string) {
 	context := "toplevel"
 	if c.tx.open || c.inExec {
 		context = "multi"
@@ -36,14 +36,14 @@ func (s *Server) recordRefusal(from audit.Source, reason, object, context string
 }
 
 // auditReply records that the state machine has refused a command: its user has just lost the right.
-func (c *session) auditReply(spec *fsm.Spec, v reply.Value) {
+func (c *connection) auditReply(spec *fsm.Spec, v reply.Value) {
 	if reason := fsm.RefusalOf(v); reason != acl.Permitted {
 		c.auditRefusal(c.user, reasonWords[reason], spec.Name)
 	}
 }
 
 // auditSeats returns an after for addToBatch that records a change of the number of seats.
-func (c *session) auditSeats(number string) func(fsm.Answer) reply.Value {
+func (c *connection) auditSeats(number string) func(fsm.Answer) reply.Value {
 	return func(got fsm.Answer) reply.Value {
 		if !got.Value.IsError() {
 			c.auditDone("settings", "redfence seats", number)

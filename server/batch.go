@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -40,7 +41,7 @@ type pendingReply struct {
 
 // addReply replies to the current command. The reply waits in the batch if others are due
 // before it.
-func (c *session) addReply(v reply.Value) {
+func (c *connection) addReply(v reply.Value) {
 	silent := c.replyOff || c.replySkipped
 	if v.IsError() {
 		c.noteError(v)
@@ -59,7 +60,7 @@ func (c *session) addReply(v reply.Value) {
 }
 
 // submit adds a command for the state machine to the batch.
-func (c *session) submit(spec *fsm.Spec, args []string) {
+func (c *connection) submit(spec *fsm.Spec, args []string) {
 	cmd := fsm.Command{Space: c.space, DB: c.db, Args: args}
 	var after func(fsm.Answer) reply.Value
 	if spec.Group == "pubsub" { // PUBLISH, SPUBLISH
@@ -85,10 +86,10 @@ func (c *session) submit(spec *fsm.Spec, args []string) {
 
 // submitWalk sends a command that visits the whole keyspace in a batch of its own, since other
 // replies would wait for it. A node runs WalksMax of them at once.
-func (c *session) submitWalk(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Answer) reply.Value) {
+func (c *connection) submitWalk(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Answer) reply.Value) {
 	c.flushBatch()
 	if !c.server.acquire(c.server.walkSlots) {
-		c.addReply(errTooBusy)
+		c.addReply(errs.TooBusy)
 		return
 	}
 	c.batch.endWalk = func() { <-c.server.walkSlots }
@@ -98,7 +99,7 @@ func (c *session) submitWalk(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Ans
 
 // addToBatch appends a command to the batch. It flushes the batch first if it would become
 // larger than BatchBytesMax.
-func (c *session) addToBatch(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Answer) reply.Value) {
+func (c *connection) addToBatch(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Answer) reply.Value) {
 	size := cmd.Size()
 	if len(c.batch.cmds) > 0 && c.batch.size+size > BatchBytesMax {
 		c.flushBatch()
@@ -110,7 +111,7 @@ func (c *session) addToBatch(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Ans
 
 // flushBatch sends the batch to the state machine, waits for the answers and writes all
 // replies: first those for which there is memory, then the rest.
-func (c *session) flushBatch() {
+func (c *connection) flushBatch() {
 	b := &c.batch
 	if len(b.replies) == 0 || c.inExec {
 		return
@@ -151,7 +152,7 @@ func (c *session) flushBatch() {
 
 // writeReplies writes the replies up to the first of the last unanswered commands of the batch.
 // It returns the replies that are still pending.
-func (c *session) writeReplies(replies []pendingReply, unanswered int, answers []fsm.Answer, err error, took time.Duration) []pendingReply {
+func (c *connection) writeReplies(replies []pendingReply, unanswered int, answers []fsm.Answer, err error, took time.Duration) []pendingReply {
 	until := len(c.batch.cmds) - unanswered
 	for i := range replies {
 		r := &replies[i]
@@ -182,23 +183,23 @@ func (c *session) writeReplies(replies []pendingReply, unanswered int, answers [
 }
 
 // replyTo returns the reply to a command of the state machine, given the answers from its own on.
-func (c *session) replyTo(r *pendingReply, answers []fsm.Answer, err error) reply.Value {
+func (c *connection) replyTo(r *pendingReply, answers []fsm.Answer, err error) reply.Value {
 	if err != nil {
-		return errorReply(err)
+		return errs.For(err)
 	}
 	if len(answers) == 0 {
-		return errInternal
+		return errs.Internal
 	}
 	got := answers[0]
 	c.server.stats.keyHits.Add(int64(got.Hits))
 	c.server.stats.keyMisses.Add(int64(got.Misses))
 	if c.server.leaseMayHaveEnded(got.Grant, c.batch.readAt) {
 		c.server.stats.lateGrants.Add(1)
-		return errLeaseEnded
+		return errs.LeaseEnded
 	}
 	c.batch.grants = c.batch.grants || got.Grant > 0
 	if r.spec.Name != "exec" && fsm.RefusedAsNew(r.spec, c.batch.cmds[r.cmd].Args, got.Value) {
-		got.Value = errNotUpgraded
+		got.Value = errs.NotUpgraded
 	}
 	if r.after != nil {
 		return r.after(got)
@@ -208,7 +209,7 @@ func (c *session) replyTo(r *pendingReply, answers []fsm.Answer, err error) repl
 
 // releaseReplies frees the memory of the replies that were made. It flushes them first if they
 // count towards the budget: a connection that waits for memory must hold none.
-func (c *session) releaseReplies() {
+func (c *connection) releaseReplies() {
 	if c.replyMemory.Counts() && c.conn.Flush() != nil {
 		c.closing = true
 	}
@@ -217,7 +218,7 @@ func (c *session) releaseReplies() {
 
 // sendBatch sends commands of the batch to the state machine. It returns the answers to the
 // first of them, as many as there is memory for.
-func (c *session) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err error) {
+func (c *connection) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err error) {
 	if c.dropped.Load() && c.mustLeave() { // the rest of a pipeline doesn't wait for a leader again
 		return nil, replica.ErrNoLeader
 	}
@@ -231,7 +232,7 @@ func (c *session) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err error
 
 // resetBatch empties the batch. After a failure the backend may still use the commands, so
 // their memory is not used again.
-func (c *session) resetBatch(failed bool) {
+func (c *connection) resetBatch(failed bool) {
 	b := &c.batch
 	clear(b.replies)
 	b.replies, b.size, b.frontEndBytes, b.mayWait, b.waiting = b.replies[:0], 0, 0, false, nil
@@ -244,14 +245,14 @@ func (c *session) resetBatch(failed bool) {
 }
 
 // do executes one command of the state machine at once, and returns its reply.
-func (c *session) do(db uint8, args ...string) reply.Value {
+func (c *connection) do(db uint8, args ...string) reply.Value {
 	c.flushBatch()
 	answers, err := c.server.backend.Do(c.server.ctx, c.client, []fsm.Command{{Space: c.space, DB: db, Args: args}})
 	switch {
 	case err != nil:
-		return errorReply(err)
+		return errs.For(err)
 	case len(answers) != 1:
-		return errInternal
+		return errs.Internal
 	}
 	return answers[0].Value
 }

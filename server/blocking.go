@@ -7,6 +7,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -20,7 +21,7 @@ var (
 )
 
 // waitState is the state of a connection whose command waits, as other goroutines see and change
-// it. The session's lock guards it.
+// it. The connection's lock guards it.
 type waitState struct {
 	active bool
 	forced *reply.Value // the reply that CLIENT UNBLOCK asked for
@@ -29,14 +30,14 @@ type waitState struct {
 
 // wakeWait makes a command that waits check again whether it may end. It may be called from any
 // goroutine.
-func (c *session) wakeWait() {
+func (c *connection) wakeWait() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.interruptWait()
 }
 
 // interruptWait is wakeWait with the lock held.
-func (c *session) interruptWait() {
+func (c *connection) interruptWait() {
 	if c.waiting.active {
 		c.conn.Interrupt()
 	}
@@ -44,7 +45,7 @@ func (c *session) interruptWait() {
 
 // unblock ends the wait of the connection with a reply, from another goroutine. It returns false
 // if no command waits.
-func (c *session) unblock(answer reply.Value) bool {
+func (c *connection) unblock(answer reply.Value) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.waiting.active || c.waiting.forced != nil {
@@ -56,27 +57,27 @@ func (c *session) unblock(answer reply.Value) bool {
 }
 
 // cutOffWait ends the wait of the connection, if there is one, without an entry in the log.
-func (c *session) cutOffWait() {
+func (c *connection) cutOffWait() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.waiting.cutOff = c.waiting.active
 	c.interruptWait()
 }
 
-func (c *session) isCutOff() bool {
+func (c *connection) isCutOff() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.waiting.cutOff
 }
 
-func (c *session) forcedReply() *reply.Value {
+func (c *connection) forcedReply() *reply.Value {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.waiting.forced
 }
 
 // setBlocked begins or ends waitState.
-func (c *session) setBlocked(yes bool) {
+func (c *connection) setBlocked(yes bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waiting.active == yes {
@@ -92,7 +93,7 @@ func (c *session) setBlocked(yes bool) {
 }
 
 // await waits for the answer to the last command of the batch.
-func (c *session) await() fsm.Answer {
+func (c *connection) await() fsm.Answer {
 	cmd := &c.batch.cmds[len(c.batch.cmds)-1]
 	a := c.awaitAnswer(c.batch.waiting, cmd.Args, waitDeadline(cmd.Args, c.batch.sentAt))
 	if fsm.IsReserved(&a) {
@@ -107,7 +108,7 @@ func (c *session) await() fsm.Answer {
 // reserveAnswer waits until the node has memory for the reply to a command that waited. Many may be
 // served the same large element at once, which is in memory once until their replies are encoded.
 // What was taken can't be given back, so that without memory the outcome is unknown to the client.
-func (c *session) reserveAnswer(a fsm.Answer) fsm.Answer {
+func (c *connection) reserveAnswer(a fsm.Answer) fsm.Answer {
 	size := memory.OfValue(&a.Value)
 	if c.replyMemory.Reserve(size) {
 		return a
@@ -123,7 +124,7 @@ func (c *session) reserveAnswer(a fsm.Answer) fsm.Answer {
 // awaitAnswer waits for the answer to a command until a deadline, zero for none. It writes the
 // replies to earlier commands first. It reads ahead meanwhile, into a bounded buffer, so that the
 // end of the connection is seen.
-func (c *session) awaitAnswer(w replica.Waiting, args []string, deadline time.Time) fsm.Answer {
+func (c *connection) awaitAnswer(w replica.Waiting, args []string, deadline time.Time) fsm.Answer {
 	c.flushReplies()
 	c.replyMemory.Release()
 	if c.track != nil {
@@ -184,7 +185,7 @@ func waitDeadline(args []string, sent time.Time) time.Time {
 }
 
 // abandonWait ends a wait whose client is gone.
-func (c *session) abandonWait(w replica.Waiting) fsm.Answer {
+func (c *connection) abandonWait(w replica.Waiting) fsm.Answer {
 	w.Leave()
 	c.closing = true
 	return fsm.Answer{Value: fsm.ErrUnknownOutcome}
@@ -193,7 +194,7 @@ func (c *session) abandonWait(w replica.Waiting) fsm.Answer {
 // endWaitCutOff ends a wait on a node that is cut off. The client may safely wait for a lock
 // elsewhere: a lock is only reserved for a waiter, and goes to the next one if it isn't taken. An
 // element of a list may be served already, so its outcome is unknown.
-func (c *session) endWaitCutOff(w replica.Waiting, args []string) fsm.Answer {
+func (c *connection) endWaitCutOff(w replica.Waiting, args []string) fsm.Answer {
 	if isLockCommand(args) {
 		w.Leave()
 		return fsm.Answer{Value: errCutOff}
@@ -204,7 +205,7 @@ func (c *session) endWaitCutOff(w replica.Waiting, args []string) fsm.Answer {
 
 // endWait ends a wait by an entry in the log. It returns v if the command was not served before
 // that entry.
-func (c *session) endWait(w replica.Waiting, v reply.Value) fsm.Answer {
+func (c *connection) endWait(w replica.Waiting, v reply.Value) fsm.Answer {
 	c.setBlocked(false)
 	unserved, err := w.End(c.server.ctx)
 	if err == nil && unserved {
@@ -218,19 +219,19 @@ func (c *session) endWait(w replica.Waiting, v reply.Value) fsm.Answer {
 
 // takeReservation takes the lock that is reserved for the command that waited, by an entry in the
 // log that starts the lease. The time until the reply counts from here on.
-func (c *session) takeReservation(cmd *fsm.Command) fsm.Answer {
+func (c *connection) takeReservation(cmd *fsm.Command) fsm.Answer {
 	sent := c.server.elapsed()
 	answers, err := c.server.backend.Do(c.server.ctx, c.client, []fsm.Command{{Space: cmd.Space, DB: cmd.DB, Args: fsm.TakeArgs(cmd.Args)}})
 	switch {
 	case err != nil:
-		return fsm.Answer{Value: errorReply(err)}
+		return fsm.Answer{Value: errs.For(err)}
 	case len(answers) != 1:
-		return fsm.Answer{Value: errInternal}
+		return fsm.Answer{Value: errs.Internal}
 	}
 	a := answers[0]
 	if c.server.leaseMayHaveEnded(a.Grant, sent) {
 		c.server.stats.lateGrants.Add(1)
-		return fsm.Answer{Value: errLeaseEnded}
+		return fsm.Answer{Value: errs.LeaseEnded}
 	}
 	c.batch.grants, a.Grant = a.Grant > 0, 0
 	return a

@@ -23,7 +23,7 @@ func TestFullInputBuffersSpareOtherUsers(t *testing.T) {
 	leaked.write(bulk(append([]string{"DEL"}, slices.Repeat([]string{strings.Repeat("k", 100_000)}, 30)...)...))
 	leaked.read()
 	ts.totals.InputHeld.Add(ts.totals.InputMax())
-	bad.want("WATCH state", "-"+errHeldTooMuch.Str+"\r\n")
+	bad.want("WATCH state", "-"+heldTooMuch(HeldMax).Str+"\r\n")
 	good := dialUser(t, ts.addr, "good")
 	good.write(bulk("SET", "state", strings.Repeat("v", 300_000)))
 	if got := good.read(); got != saidOK {

@@ -31,7 +31,7 @@ func TestCommandsOfAClosedClientRun(t *testing.T) {
 				}
 				socket.Close()
 				close(closed)
-				eventually(t, func() bool { return ts.sessionCount() == 0 })
+				eventually(t, func() bool { return ts.connectionCount() == 0 })
 				dial(t, addr).want("MGET n vote", "*2\r\n$2\r\n10\r\n$-1\r\n")
 			})
 		}
@@ -50,6 +50,6 @@ func TestRepliesToAClosedClientAreBounded(t *testing.T) {
 	socket.SetLinger(0)
 	socket.Close()
 	close(closed)
-	eventually(t, func() bool { return ts.sessionCount() == 0 })
+	eventually(t, func() bool { return ts.connectionCount() == 0 })
 	dial(t, ts.addr).want("EXISTS k last", ":1\r\n")
 }

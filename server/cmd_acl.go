@@ -14,6 +14,7 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/audit"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // genpassMax is the most bits of ACL GENPASS, as in Redis.
@@ -27,12 +28,12 @@ var (
 	errACLLoad  = reply.Err("ERR this node has no --acl-file to load users from")
 )
 
-func aclWhoami(c *session, _ []string) reply.Value { return reply.String(c.user) }
+func aclWhoami(c *connection, _ []string) reply.Value { return reply.String(c.user) }
 
-func aclSave(*session, []string) reply.Value { return errACLSave }
+func aclSave(*connection, []string) reply.Value { return errACLSave }
 
 // changeUsers sends a change to the state machine, and waits until it is in force on this node.
-func (c *session) changeUsers(args ...string) reply.Value {
+func (c *connection) changeUsers(args ...string) reply.Value {
 	v := c.do(c.db, append([]string{"_acl"}, args...)...)
 	switch {
 	case strings.HasPrefix(v.Str, "ERR unknown command"):
@@ -54,15 +55,15 @@ func awaitsUpgrade(refusal string) bool {
 }
 
 // latestUsers returns the users that the cluster has now.
-func (c *session) latestUsers() (*acl.Users, reply.Value) {
+func (c *connection) latestUsers() (*acl.Users, reply.Value) {
 	if err := c.server.catchUpNow(c.server.ctx); err != nil {
-		return nil, errorReply(err)
+		return nil, errs.For(err)
 	}
 	return c.server.backend.Users(), reply.Value{}
 }
 
 // aclSetuser checks the rules here, for errors that repeat them as they were typed: the log gets hashes instead of passwords.
-func aclSetuser(c *session, args []string) reply.Value {
+func aclSetuser(c *connection, args []string) reply.Value {
 	name, rules := args[2], withRedisUnits(args[3:])
 	if !acl.ValidName(name) { // it could be a password in the wrong place, which must not enter the log
 		return errUserName
@@ -76,7 +77,7 @@ func aclSetuser(c *session, args []string) reply.Value {
 		u = acl.NewUser(name)
 	}
 	if _, err := u.With(rules, fsm.ACLCommands); err != nil {
-		return reply.Err(oneLine("ERR " + err.Error()))
+		return errs.Line(err.Error())
 	}
 	v := c.changeUsers(append([]string{"setuser", name}, acl.HidePasswords(rules)...)...)
 	if !v.IsError() {
@@ -85,10 +86,7 @@ func aclSetuser(c *session, args []string) reply.Value {
 	return v
 }
 
-// oneLine replaces the characters that would end an error reply.
-func oneLine(text string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(text) }
-
-func aclDeluser(c *session, args []string) reply.Value {
+func aclDeluser(c *connection, args []string) reply.Value {
 	v := c.changeUsers(append([]string{"deluser"}, args[2:]...)...)
 	if !v.IsError() && v.Int > 0 {
 		c.auditDone("users", "acl deluser", strings.Join(args[2:], " "))
@@ -96,13 +94,13 @@ func aclDeluser(c *session, args []string) reply.Value {
 	return v
 }
 
-func aclLoad(c *session, _ []string) reply.Value {
+func aclLoad(c *connection, _ []string) reply.Value {
 	if c.server.cfg.ACLFile == "" {
 		return errACLLoad
 	}
 	lines, err := ReadACLFile(c.server.cfg.ACLFile)
 	if err != nil {
-		return reply.Err(oneLine("ERR " + err.Error()))
+		return errs.Line(err.Error())
 	}
 	if v := c.changeUsers(append([]string{"load"}, lines...)...); v.IsError() {
 		return v
@@ -111,7 +109,7 @@ func aclLoad(c *session, _ []string) reply.Value {
 	return reply.OK
 }
 
-func aclUsers(c *session, _ []string) reply.Value {
+func aclUsers(c *connection, _ []string) reply.Value {
 	all, refusal := c.latestUsers()
 	if refusal.IsError() {
 		return refusal
@@ -123,7 +121,7 @@ func aclUsers(c *session, _ []string) reply.Value {
 	return reply.Strings(names)
 }
 
-func aclList(c *session, _ []string) reply.Value {
+func aclList(c *connection, _ []string) reply.Value {
 	all, refusal := c.latestUsers()
 	if refusal.IsError() {
 		return refusal
@@ -135,7 +133,7 @@ func aclList(c *session, _ []string) reply.Value {
 	return reply.Strings(lines)
 }
 
-func aclGetuser(c *session, args []string) reply.Value {
+func aclGetuser(c *connection, args []string) reply.Value {
 	all, refusal := c.latestUsers()
 	if refusal.IsError() {
 		return refusal
@@ -166,35 +164,15 @@ func aclGetuser(c *session, args []string) reply.Value {
 	return out
 }
 
-func aclCat(_ *session, args []string) reply.Value {
-	if len(args) == 2 {
-		return reply.Strings(fsm.ACLCommands.Categories())
-	}
-	category := strings.ToLower(args[2])
-	if len(args) > 3 {
-		return subcommandSyntax(args)
-	}
-	if !slices.Contains(fsm.ACLCommands.Categories(), category) {
-		return reply.Err(oneLine("ERR Unknown category '" + args[2][:min(len(args[2]), 128)] + "'"))
-	}
-	var names []string
-	for _, spec := range commands().all {
-		if slices.Contains(spec.Categories(), category) {
-			names = append(names, spec.Name)
-		}
-	}
-	return reply.Strings(names)
-}
-
-func aclGenpass(_ *session, args []string) reply.Value {
+func aclGenpass(_ *connection, args []string) reply.Value {
 	bits := int64(256)
 	if len(args) > 3 {
-		return subcommandSyntax(args)
+		return errs.Subcommand(args)
 	}
 	if len(args) == 3 {
 		n, ok := fsm.ParseInt(args[2])
 		if !ok {
-			return errNotInteger
+			return errs.NotInteger
 		}
 		if bits = n; bits < 1 || bits > genpassMax {
 			return errGenpass
@@ -207,21 +185,21 @@ func aclGenpass(_ *session, args []string) reply.Value {
 }
 
 // aclDryrun tells whether a user could run a command. The text of a refusal is no error, as in Redis.
-func aclDryrun(c *session, args []string) reply.Value {
+func aclDryrun(c *connection, args []string) reply.Value {
 	all, refusal := c.latestUsers()
 	if refusal.IsError() {
 		return refusal
 	}
 	u := all.Find(args[2])
 	if u == nil {
-		return reply.Err(oneLine("ERR User '" + shown(args[2]) + "' not found"))
+		return errs.Line("User '" + errs.Shown(args[2]) + "' not found")
 	}
 	spec, refusal := fsm.Resolve(args[3:])
 	if spec == nil {
 		if strings.HasPrefix(refusal.Str, "ERR wrong number of arguments") {
 			return refusal
 		}
-		return reply.Err(oneLine("ERR Command '" + shown(args[3]) + "' not found"))
+		return errs.Line("Command '" + errs.Shown(args[3]) + "' not found")
 	}
 	reason, object := spec.Permits(u, args[3:])
 	object, _, _ = strings.Cut(object, "\x00") // as C prints it
@@ -243,11 +221,11 @@ const (
 )
 
 // aclLog lists the audit log of all nodes that can be reached, the newest entry first.
-func aclLog(c *session, args []string) reply.Value {
+func aclLog(c *connection, args []string) reply.Value {
 	count := int64(10)
 	switch {
 	case len(args) > 3:
-		return subcommandSyntax(args)
+		return errs.Subcommand(args)
 	case len(args) == 3 && strings.EqualFold(args[2], "reset"):
 		c.server.audit.Reset()
 		_, _ = c.server.backend.Survey(c.server.ctx, auditReset) // a node that can't be reached keeps its own
@@ -255,7 +233,7 @@ func aclLog(c *session, args []string) reply.Value {
 	case len(args) == 3:
 		n, ok := fsm.ParseInt(args[2])
 		if !ok {
-			return errNotInteger
+			return errs.NotInteger
 		}
 		count = max(0, n)
 	}

@@ -1,38 +1,42 @@
 package server
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 )
 
-func clientID(c *session, _ []string) reply.Value { return reply.Integer(c.id) }
+var errNameTooLong = reply.Err(fmt.Sprintf("ERR the name is longer than %d bytes", NameMax))
 
-func clientGetname(c *session, _ []string) reply.Value {
+func clientID(c *connection, _ []string) reply.Value { return reply.Integer(c.id) }
+
+func clientGetname(c *connection, _ []string) reply.Value {
 	if c.name == "" {
 		return reply.Null
 	}
 	return reply.String(c.name)
 }
 
-func clientSetname(c *session, args []string) reply.Value {
+func clientSetname(c *connection, args []string) reply.Value {
 	return c.setName(args[2])
 }
 
 // setName names the connection. The commands before it keep the old name.
-func (c *session) setName(name string) reply.Value {
+func (c *connection) setName(name string) reply.Value {
 	if !validName(name) {
-		return errClientName
+		return errs.ClientName
 	}
 	if len(name) > NameMax {
 		return errNameTooLong
 	}
 	c.flushBatch()
 	name = strings.Clone(name)
-	c.updateInfo(func(s *sessionInfo) { s.name = name })
+	c.updateInfo(func(s *connectionInfo) { s.name = name })
 	c.updateClient()
 	return reply.OK
 }
@@ -50,10 +54,10 @@ func validName(name string) bool {
 
 // clientSetinfo executes CLIENT SETINFO: a library names itself and its version, which are
 // shown with the locks of the connection.
-func clientSetinfo(c *session, args []string) reply.Value {
+func clientSetinfo(c *connection, args []string) reply.Value {
 	field, value := strings.ToLower(args[2]), args[3]
 	if field != "lib-name" && field != "lib-ver" {
-		return reply.Err("ERR Unrecognized option '" + shown(args[2]) + "'")
+		return reply.Err("ERR Unrecognized option '" + errs.Shown(args[2]) + "'")
 	}
 	if !validName(value) {
 		return reply.Err("ERR " + field + " cannot contain spaces, newlines or special characters.")
@@ -63,7 +67,7 @@ func clientSetinfo(c *session, args []string) reply.Value {
 	}
 	c.flushBatch()
 	value = strings.Clone(value)
-	c.updateInfo(func(s *sessionInfo) {
+	c.updateInfo(func(s *connectionInfo) {
 		if field == "lib-name" {
 			s.libName = value
 		} else {
@@ -74,10 +78,10 @@ func clientSetinfo(c *session, args []string) reply.Value {
 	return reply.OK
 }
 
-func clientInfo(c *session, _ []string) reply.Value { return verbatim(c.clientListLine() + "\n") }
+func clientInfo(c *connection, _ []string) reply.Value { return verbatim(c.clientListLine() + "\n") }
 
-func clientList(c *session, args []string) reply.Value {
-	wanted := func(*session) bool { return true }
+func clientList(c *connection, args []string) reply.Value {
+	wanted := func(*connection) bool { return true }
 	switch {
 	case len(args) == 4 && strings.EqualFold(args[2], "type"):
 		kind, ok := clientTypes[strings.ToLower(args[3])]
@@ -94,12 +98,12 @@ func clientList(c *session, args []string) reply.Value {
 			}
 			ids[n] = true
 		}
-		wanted = func(x *session) bool { return ids[x.id] }
+		wanted = func(x *connection) bool { return ids[x.id] }
 	case len(args) != 2:
-		return errSyntax
+		return errs.Syntax
 	}
 	var b strings.Builder
-	for _, x := range c.server.allSessions() {
+	for _, x := range c.server.allConnections() {
 		if wanted(x) {
 			b.WriteString(x.clientListLine() + "\n")
 		}
@@ -108,21 +112,21 @@ func clientList(c *session, args []string) reply.Value {
 }
 
 // clientTypes has the values of TYPE in CLIENT LIST and CLIENT KILL.
-var clientTypes = map[string]func(*session) bool{
-	"normal":  func(x *session) bool { return !x.subs.Active() },
-	"pubsub":  func(x *session) bool { return x.subs.Active() },
-	"master":  func(*session) bool { return false },
-	"replica": func(*session) bool { return false },
-	"slave":   func(*session) bool { return false },
+var clientTypes = map[string]func(*connection) bool{
+	"normal":  func(x *connection) bool { return !x.subs.Active() },
+	"pubsub":  func(x *connection) bool { return x.subs.Active() },
+	"master":  func(*connection) bool { return false },
+	"replica": func(*connection) bool { return false },
+	"slave":   func(*connection) bool { return false },
 }
 
 func unknownType(word string) reply.Value { return reply.Err("ERR Unknown client type '" + word + "'") }
 
 // clientKill closes connections. CLIENT KILL addr:port returns OK or an error, the form with
 // filters the number of closed connections.
-func clientKill(c *session, args []string) reply.Value {
+func clientKill(c *connection, args []string) reply.Value {
 	if len(args) == 3 {
-		for _, x := range c.server.allSessions() {
+		for _, x := range c.server.allConnections() {
 			if x.addr == args[2] {
 				c.killOne(x)
 				return reply.OK
@@ -135,7 +139,7 @@ func clientKill(c *session, args []string) reply.Value {
 		return refusal
 	}
 	killed := 0
-	for _, x := range c.server.allSessions() {
+	for _, x := range c.server.allConnections() {
 		if x == c && skipMe || !all(filters, x) {
 			continue
 		}
@@ -145,7 +149,7 @@ func clientKill(c *session, args []string) reply.Value {
 	return reply.Integer(int64(killed))
 }
 
-func all(filters map[string]func(*session) bool, x *session) bool {
+func all(filters map[string]func(*connection) bool, x *connection) bool {
 	for _, f := range filters {
 		if !f(x) {
 			return false
@@ -155,7 +159,7 @@ func all(filters map[string]func(*session) bool, x *session) bool {
 }
 
 // killOne closes a connection, that of the command itself only after the reply.
-func (c *session) killOne(x *session) {
+func (c *connection) killOne(x *connection) {
 	if x == c {
 		c.closing = true
 		return
@@ -165,11 +169,11 @@ func (c *session) killOne(x *session) {
 
 // killFilters parses the filters of CLIENT KILL. If one is repeated the last counts, as in
 // Redis.
-func killFilters(users *acl.Users, args []string) (filters map[string]func(*session) bool, skipMe bool, refusal reply.Value) {
-	filters, skipMe = map[string]func(*session) bool{}, true
+func killFilters(users *acl.Users, args []string) (filters map[string]func(*connection) bool, skipMe bool, refusal reply.Value) {
+	filters, skipMe = map[string]func(*connection) bool{}, true
 	for i := 0; i < len(args); i += 2 {
 		if i+1 == len(args) {
-			return nil, false, errSyntax
+			return nil, false, errs.Syntax
 		}
 		name, value := strings.ToLower(args[i]), args[i+1]
 		switch name {
@@ -178,11 +182,11 @@ func killFilters(users *acl.Users, args []string) (filters map[string]func(*sess
 			if !ok || id < 1 {
 				return nil, false, reply.Err("ERR client-id should be greater than 0")
 			}
-			filters[name] = func(x *session) bool { return x.id == id }
+			filters[name] = func(x *connection) bool { return x.id == id }
 		case "addr":
-			filters[name] = func(x *session) bool { return x.addr == value }
+			filters[name] = func(x *connection) bool { return x.addr == value }
 		case "laddr":
-			filters[name] = func(x *session) bool { return x.localAddr == value }
+			filters[name] = func(x *connection) bool { return x.localAddr == value }
 		case "type":
 			kind, ok := clientTypes[strings.ToLower(value)]
 			if !ok {
@@ -193,7 +197,7 @@ func killFilters(users *acl.Users, args []string) (filters map[string]func(*sess
 			if users.Find(value) == nil {
 				return nil, false, reply.Err("ERR No such user '" + value + "'")
 			}
-			filters[name] = func(x *session) bool { return x.userName() == value }
+			filters[name] = func(x *connection) bool { return x.userName() == value }
 		case "skipme":
 			switch strings.ToLower(value) {
 			case "yes":
@@ -201,16 +205,16 @@ func killFilters(users *acl.Users, args []string) (filters map[string]func(*sess
 			case "no":
 				skipMe = false
 			default:
-				return nil, false, errSyntax
+				return nil, false, errs.Syntax
 			}
 		default:
-			return nil, false, errSyntax
+			return nil, false, errs.Syntax
 		}
 	}
 	return filters, skipMe, reply.Value{}
 }
 
-func clientReply(c *session, args []string) reply.Value {
+func clientReply(c *connection, args []string) reply.Value {
 	switch strings.ToLower(args[2]) {
 	case "on":
 		c.replyOff, c.replySkipped = false, false
@@ -220,7 +224,7 @@ func clientReply(c *session, args []string) reply.Value {
 	case "skip":
 		c.skipNextReply = !c.replyOff
 	default:
-		return errSyntax
+		return errs.Syntax
 	}
 	return resp.Several()
 }
@@ -236,45 +240,45 @@ func onOff(word string) (on, ok bool) {
 	return false, false
 }
 
-func clientNoEvict(c *session, args []string) reply.Value {
+func clientNoEvict(c *connection, args []string) reply.Value {
 	on, ok := onOff(args[2])
 	if !ok {
-		return errSyntax
+		return errs.Syntax
 	}
-	c.updateInfo(func(s *sessionInfo) { s.noEvict = on })
+	c.updateInfo(func(s *connectionInfo) { s.noEvict = on })
 	return reply.OK
 }
 
-func clientNoTouch(c *session, args []string) reply.Value {
+func clientNoTouch(c *connection, args []string) reply.Value {
 	on, ok := onOff(args[2])
 	if !ok {
-		return errSyntax
+		return errs.Syntax
 	}
-	c.updateInfo(func(s *sessionInfo) { s.noTouch = on })
+	c.updateInfo(func(s *connectionInfo) { s.noTouch = on })
 	return reply.OK
 }
 
-func clientPause(*session, []string) reply.Value {
+func clientPause(*connection, []string) reply.Value {
 	return reply.Err("ERR CLIENT PAUSE is not supported: a node that others rely on does not stop answering on request")
 }
 
 // clientUnblock ends the wait of another connection of this node.
-func clientUnblock(c *session, args []string) reply.Value {
+func clientUnblock(c *connection, args []string) reply.Value {
 	if len(args) > 4 {
-		return subcommandSyntax(args)
+		return errs.Subcommand(args)
 	}
 	if len(args) == 4 && !strings.EqualFold(args[3], "timeout") && !strings.EqualFold(args[3], "error") {
 		return reply.Err("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 	}
 	id, ok := fsm.ParseInt(args[2])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	answer := reply.NullArray
 	if len(args) == 4 && strings.EqualFold(args[3], "error") {
 		answer = errUnblocked
 	}
-	for _, x := range c.server.allSessions() {
+	for _, x := range c.server.allConnections() {
 		if x.id == id {
 			return reply.Truth(x.unblock(answer))
 		}

@@ -5,16 +5,17 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/tracking"
 )
 
 // clientTracking turns client tracking on or off. It refuses what Redfence can't do, since a
 // client that relies on invalidations and gets none reads stale locks: they go out of band in
 // RESP3, or to another connection.
-func clientTracking(c *session, args []string) reply.Value {
+func clientTracking(c *connection, args []string) reply.Value {
 	on, ok := onOff(args[2])
 	if !ok {
-		return errSyntax
+		return errs.Syntax
 	}
 	if c.sentinel { // rueidis asks a Sentinel for it too. The port needs no login, so it must not learn the names of keys.
 		return reply.OK
@@ -24,7 +25,7 @@ func clientTracking(c *session, args []string) reply.Value {
 	case refusal.IsError():
 		return refusal
 	case on && c.inExec: // the commands before it were executed without tracking
-		return errNotAllowedInMulti
+		return errs.NotAllowedInMulti
 	case !on:
 		c.pushInvalidations()
 		c.stopTracking()
@@ -43,7 +44,7 @@ func clientTracking(c *session, args []string) reply.Value {
 	first := c.track == nil
 	c.track, c.caching = &mode, ""
 	c.server.invalidations.Enable(&c.tracked, mode)
-	c.updateInfo(func(s *sessionInfo) { s.tracking, s.redirect = true, mode.Redirect() })
+	c.updateInfo(func(s *connectionInfo) { s.tracking, s.redirect = true, mode.Redirect() })
 	c.conn.StartPushes()
 	if mode.Target != nil {
 		mode.Target.Conn.StartPushes()
@@ -68,20 +69,20 @@ func (s *Server) trackingMode(args []string) (mode tracking.Mode, refusal reply.
 			mode.OptOut = true
 		case "prefix":
 			if i++; i == len(args) {
-				return mode, errSyntax
+				return mode, errs.Syntax
 			}
 			mode.Prefixes = append(mode.Prefixes, strings.Clone(args[i]))
 		case "noloop":
 			mode.NoLoop = true
 		case "redirect":
 			if i++; i == len(args) {
-				return mode, errSyntax
+				return mode, errs.Syntax
 			}
 			if refusal = s.redirectTracking(&mode, args[i]); refusal.IsError() {
 				return mode, refusal
 			}
 		default:
-			return mode, errSyntax
+			return mode, errs.Syntax
 		}
 	}
 	switch {
@@ -102,11 +103,11 @@ func (s *Server) redirectTracking(mode *tracking.Mode, text string) reply.Value 
 	case mode.Target != nil:
 		return reply.Err("ERR A client can only redirect to a single other client")
 	case !ok:
-		return errNotInteger
+		return errs.NotInteger
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	target := s.sessions[id]
+	target := s.conns[id]
 	if target == nil {
 		return reply.Err("ERR The client ID you want redirect to does not exist")
 	}
@@ -116,7 +117,7 @@ func (s *Server) redirectTracking(mode *tracking.Mode, text string) reply.Value 
 
 // pushInvalidations executes the commands that came before, and pushes the invalidations that
 // they cause, before the client gets no more of them.
-func (c *session) pushInvalidations() {
+func (c *connection) pushInvalidations() {
 	c.flushBatch()
 	if c.track != nil {
 		c.flushReplies()
@@ -126,17 +127,17 @@ func (c *session) pushInvalidations() {
 }
 
 // stopTracking turns client tracking off, if it is on.
-func (c *session) stopTracking() {
+func (c *connection) stopTracking() {
 	c.track, c.caching = nil, ""
 	if c.server.invalidations.Disable(&c.tracked) {
-		c.updateInfo(func(s *sessionInfo) { s.tracking, s.redirect = false, -1 })
+		c.updateInfo(func(s *connectionInfo) { s.tracking, s.redirect = false, -1 })
 		c.server.keyEvents.add(-1)
 		c.server.listening.add(-1)
 	}
 }
 
 // clientCaching executes CLIENT CACHING, which is for the next command or a whole MULTI.
-func clientCaching(c *session, args []string) reply.Value {
+func clientCaching(c *connection, args []string) reply.Value {
 	if c.track == nil {
 		return reply.Err("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
 	}
@@ -146,7 +147,7 @@ func clientCaching(c *session, args []string) reply.Value {
 	case word == "no" && !c.track.OptOut:
 		return reply.Err("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
 	case word != "yes" && word != "no":
-		return errSyntax
+		return errs.Syntax
 	default:
 		c.caching = word
 		return reply.OK
@@ -154,20 +155,20 @@ func clientCaching(c *session, args []string) reply.Value {
 }
 
 // endCaching ends the effect of CLIENT CACHING.
-func (c *session) endCaching() {
+func (c *connection) endCaching() {
 	if !c.tx.open {
 		c.caching = ""
 	}
 }
 
-func clientGetredir(c *session, _ []string) reply.Value {
+func clientGetredir(c *connection, _ []string) reply.Value {
 	if c.track == nil {
 		return reply.Integer(-1)
 	}
 	return reply.Integer(c.track.Redirect())
 }
 
-func clientTrackinginfo(c *session, _ []string) reply.Value {
+func clientTrackinginfo(c *connection, _ []string) reply.Value {
 	flags := []string{"off"}
 	redirect := int64(-1)
 	var prefixes []string

@@ -5,23 +5,24 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/topology"
 )
 
 // Clients in cluster mode see one shard with all slots, whose master is the leader. Only a node without a quorum redirects commands.
 
 // inCluster returns the handler of a CLUSTER command. Where answersCluster is false it replies as a Redis without cluster support.
-func inCluster(run func(c *session, args []string) reply.Value) func(*session, []string) reply.Value {
-	return func(c *session, args []string) reply.Value {
+func inCluster(run func(c *connection, args []string) reply.Value) func(*connection, []string) reply.Value {
+	return func(c *connection, args []string) reply.Value {
 		if !c.answersCluster() {
-			return errCluster
+			return errs.Cluster
 		}
 		return run(c, args)
 	}
 }
 
 // view returns the cluster as the client should see it.
-func (c *session) view() *topology.View {
+func (c *connection) view() *topology.View {
 	return c.server.viewAt(c.localAddr)
 }
 
@@ -36,18 +37,18 @@ func (s *Server) viewAt(local string) *topology.View {
 
 // slotMap returns the handler of a command by which drivers learn the master. A node that has lost its quorum can only guess it, so it
 // refuses a driver, which then asks the next node. Operators, and drivers that don't give their name, get the guess.
-func slotMap(write func(v *topology.View, tls bool) reply.Value) func(*session, []string) reply.Value {
-	return func(c *session, _ []string) reply.Value {
+func slotMap(write func(v *topology.View, tls bool) reply.Value) func(*connection, []string) reply.Value {
+	return func(c *connection, _ []string) reply.Value {
 		if c.libName != "" && c.hasOtherNodes() && c.server.directory.HasLostQuorum() {
-			return errNoLeader
+			return errs.NoLeader
 		}
 		return write(c.view(), c.tls)
 	}
 }
 
-func clusterInfo(c *session, _ []string) reply.Value { return verbatim(c.view().Info()) }
+func clusterInfo(c *connection, _ []string) reply.Value { return verbatim(c.view().Info()) }
 
-func clusterKeyslot(_ *session, args []string) reply.Value {
+func clusterKeyslot(_ *connection, args []string) reply.Value {
 	return reply.Integer(int64(fsm.Slot(args[2])))
 }
 
@@ -55,7 +56,7 @@ func clusterNodes(v *topology.View, tls bool) reply.Value {
 	return verbatim(strings.Join(v.NodeLines(tls), "\n") + "\n")
 }
 
-func clusterReplicas(c *session, args []string) reply.Value {
+func clusterReplicas(c *connection, args []string) reply.Value {
 	lines, ok := c.view().ReplicaLines(args[2], c.tls)
 	if !ok {
 		return reply.Err("ERR Unknown node " + args[2][:min(len(args[2]), 128)])
@@ -63,12 +64,12 @@ func clusterReplicas(c *session, args []string) reply.Value {
 	return reply.Strings(lines)
 }
 
-func clusterMyID(c *session, _ []string) reply.Value {
+func clusterMyID(c *connection, _ []string) reply.Value {
 	st := c.server.backend.Status()
 	return reply.String(topology.NodeID(st.Cluster, st.Node, c.space))
 }
 
 // clusterMyShardID returns the id of the only shard.
-func clusterMyShardID(c *session, _ []string) reply.Value {
+func clusterMyShardID(c *connection, _ []string) reply.Value {
 	return reply.String(topology.NodeID(c.server.backend.Status().Cluster, "", 0))
 }

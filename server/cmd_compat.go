@@ -5,25 +5,26 @@ import (
 
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // These commands reply as a Redis does that has no modules, function libraries or
 // further users, since drivers and tools send them.
 
-func ok(*session, []string) reply.Value        { return reply.OK }
-func emptyList(*session, []string) reply.Value { return reply.List() }
+func ok(*connection, []string) reply.Value        { return reply.OK }
+func emptyList(*connection, []string) reply.Value { return reply.List() }
 
 // role executes ROLE. On a port for Sentinel clients it returns the names of the master.
-func role(c *session, _ []string) reply.Value {
+func role(c *connection, _ []string) reply.Value {
 	if c.sentinel {
 		return reply.List(reply.String(redlockcompat.SentinelMode), reply.Strings(c.server.masters.names()))
 	}
 	return c.replication().Role()
 }
 
-func scriptKill(*session, []string) reply.Value { return errNoScriptRuns }
+func scriptKill(*connection, []string) reply.Value { return errs.NoScriptRuns }
 
-func functionList(_ *session, args []string) reply.Value {
+func functionList(_ *connection, args []string) reply.Value {
 	code, library := false, false
 	for i := 2; i < len(args); i++ {
 		switch {
@@ -42,9 +43,9 @@ func functionList(_ *session, args []string) reply.Value {
 }
 
 // functionFlush executes FUNCTION FLUSH, which test suites send to clear a server.
-func functionFlush(_ *session, args []string) reply.Value {
+func functionFlush(_ *connection, args []string) reply.Value {
 	if len(args) > 3 {
-		return subcommandSyntax(args)
+		return errs.Subcommand(args)
 	}
 	if len(args) == 3 && !strings.EqualFold(args[2], "sync") && !strings.EqualFold(args[2], "async") {
 		return reply.Err("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")

@@ -6,12 +6,13 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // configGet returns the parameters that match one of the patterns. An unknown name returns
 // nothing, which tools take for a default. A name is returned in the case in which it was
 // asked for.
-func configGet(c *session, args []string) reply.Value {
+func configGet(c *connection, args []string) reply.Value {
 	out := reply.Pairs()
 	for i := range parameters {
 		p := &parameters[i]
@@ -31,9 +32,9 @@ func configGet(c *session, args []string) reply.Value {
 }
 
 // configSet changes all parameters or, if one value is refused, none.
-func configSet(c *session, args []string) reply.Value {
+func configSet(c *connection, args []string) reply.Value {
 	if len(args)%2 != 0 {
-		return errSyntax
+		return errs.Syntax
 	}
 	type step struct {
 		p   *parameter
@@ -43,11 +44,11 @@ func configSet(c *session, args []string) reply.Value {
 	for i := 2; i < len(args); i += 2 {
 		p := findParameter(args[i])
 		if p == nil {
-			return reply.Err("ERR Unknown option or number of arguments for CONFIG SET - '" + shown(args[i]) + "'")
+			return reply.Err("ERR Unknown option or number of arguments for CONFIG SET - '" + errs.Shown(args[i]) + "'")
 		}
 		for _, s := range steps {
 			if s.p == p {
-				return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + shown(args[i]) + "') - duplicate parameter")
+				return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + errs.Shown(args[i]) + "') - duplicate parameter")
 			}
 		}
 		steps = append(steps, step{p, p.get(c)})
@@ -57,7 +58,7 @@ func configSet(c *session, args []string) reply.Value {
 			for _, done := range steps[:i] {
 				_ = done.p.change(c, done.old) // it was accepted before
 			}
-			return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + shown(args[2*i+2]) + "') - " + err.Error())
+			return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + errs.Shown(args[2*i+2]) + "') - " + err.Error())
 		}
 	}
 	c.auditDone("settings", "config set", strings.Join(args[2:], " "))
@@ -74,7 +75,7 @@ func findParameter(name string) *parameter {
 	return nil
 }
 
-func configResetstat(c *session, _ []string) reply.Value {
+func configResetstat(c *connection, _ []string) reply.Value {
 	s := c.server
 	s.stats.reset()
 	for _, n := range []*atomic.Int64{&s.totals.BytesRead, &s.totals.BytesWritten, &s.broker.Delivered, &s.broker.Dropped} {
@@ -83,6 +84,6 @@ func configResetstat(c *session, _ []string) reply.Value {
 	return reply.OK
 }
 
-func configRewrite(*session, []string) reply.Value {
+func configRewrite(*connection, []string) reply.Value {
 	return reply.Err("ERR The server is running without a config file")
 }

@@ -6,9 +6,10 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
-func ping(c *session, args []string) reply.Value {
+func ping(c *connection, args []string) reply.Value {
 	if len(args) > 2 {
 		return fsm.WrongArity("ping")
 	}
@@ -25,16 +26,16 @@ func ping(c *session, args []string) reply.Value {
 	return reply.Simple("PONG")
 }
 
-func echo(_ *session, args []string) reply.Value { return reply.String(args[1]) }
+func echo(_ *connection, args []string) reply.Value { return reply.String(args[1]) }
 
-func quit(c *session, _ []string) reply.Value {
+func quit(c *connection, _ []string) reply.Value {
 	c.closing = true
 	return reply.OK
 }
 
 // reset executes RESET: it returns the connection to the protocol and the state in which it
 // began.
-func reset(c *session, _ []string) reply.Value {
+func reset(c *connection, _ []string) reply.Value {
 	if c.subs.Active() {
 		c.flushBatch()
 		c.unreserve(c.subs.Size())
@@ -47,30 +48,30 @@ func reset(c *session, _ []string) reply.Value {
 	return reply.Simple("RESET")
 }
 
-func auth(c *session, args []string) reply.Value {
+func auth(c *connection, args []string) reply.Value {
 	if len(args) > 3 {
-		return errSyntax
+		return errs.Syntax
 	}
 	user, password := "default", args[len(args)-1]
 	if len(args) == 3 {
 		user = args[1]
 	} else if c.server.openToAll() && !c.server.isStarting() {
-		return errNoPassword
+		return errs.NoPassword
 	}
 	return c.logIn(user, password)
 }
 
 // hello executes HELLO option by option, as Redis does: a login stays if a later option is
 // refused. The protocol changes last.
-func hello(c *session, args []string) reply.Value {
+func hello(c *connection, args []string) reply.Value {
 	proto := 0
 	if len(args) > 1 {
 		n, ok := fsm.ParseInt(args[1])
 		if !ok {
-			return errProtoVersion
+			return errs.ProtoVersion
 		}
 		if n != 2 && n != 3 {
-			return errNoProto
+			return errs.NoProto
 		}
 		proto = int(n)
 	}
@@ -88,11 +89,11 @@ func hello(c *session, args []string) reply.Value {
 			}
 			i++
 		default:
-			return reply.Err("ERR Syntax error in HELLO option '" + shown(args[i]) + "'")
+			return reply.Err("ERR Syntax error in HELLO option '" + errs.Shown(args[i]) + "'")
 		}
 	}
 	if !c.authenticated && !c.sentinel {
-		return errHelloNoAuth
+		return errs.HelloNoAuth
 	}
 	if proto != 0 {
 		c.flushBatch() // the replies before this one are in the old protocol
@@ -105,7 +106,7 @@ func hello(c *session, args []string) reply.Value {
 }
 
 // greeting returns the reply to HELLO: the fields of Redis, and redfence_version.
-func (c *session) greeting() reply.Value {
+func (c *connection) greeting() reply.Value {
 	if c.sentinel {
 		return reply.Pairs(
 			reply.String("server"), reply.String(redlockcompat.ServerName), reply.String("version"), reply.String(redlockcompat.RedisVersion),
@@ -124,12 +125,12 @@ func (c *session) greeting() reply.Value {
 	)
 }
 
-func selectDatabase(c *session, args []string) reply.Value {
+func selectDatabase(c *connection, args []string) reply.Value {
 	n, refusal := fsm.ParseDatabase(args[1])
 	if refusal.IsError() {
 		return refusal
 	}
-	c.updateInfo(func(s *sessionInfo) { s.db = n })
+	c.updateInfo(func(s *connectionInfo) { s.db = n })
 	return reply.OK
 }
 

@@ -5,9 +5,10 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/catalog"
 )
 
-func latencyLatest(c *session, _ []string) reply.Value {
+func latencyLatest(c *connection, _ []string) reply.Value {
 	out := reply.List()
 	for _, event := range []string{eventWrite, eventRead} {
 		e := c.server.latency.of(event)
@@ -21,7 +22,7 @@ func latencyLatest(c *session, _ []string) reply.Value {
 	return out
 }
 
-func latencyHistory(c *session, args []string) reply.Value {
+func latencyHistory(c *connection, args []string) reply.Value {
 	out := reply.List()
 	for _, s := range c.server.latency.of(args[2]).samples {
 		out.Elems = append(out.Elems, reply.List(reply.Integer(s.at), reply.Integer(s.millis)))
@@ -29,11 +30,11 @@ func latencyHistory(c *session, args []string) reply.Value {
 	return out
 }
 
-func latencyReset(c *session, args []string) reply.Value {
+func latencyReset(c *connection, args []string) reply.Value {
 	return reply.Integer(int64(c.server.latency.reset(args[2:])))
 }
 
-func latencyDoctor(c *session, _ []string) reply.Value {
+func latencyDoctor(c *connection, _ []string) reply.Value {
 	const also = "The time that commands take is in LATENCY HISTOGRAM and in redfence_run_seconds of /metrics, " +
 		"and single slow ones are in SLOWLOG.\n"
 	threshold := c.server.settings.latencyMillis.Load()
@@ -64,19 +65,10 @@ func latencyDoctor(c *session, _ []string) reply.Value {
 
 // latencyHistogram returns how many executions took at most so many microseconds, for all
 // commands or the named ones with their subcommands.
-func latencyHistogram(c *session, args []string) reply.Value {
-	rows := commands().all
-	if len(args) > 2 {
-		named, refusal := commandRows(args[2:])
-		if refusal.IsError() {
-			return refusal
-		}
-		rows = nil
-		for _, spec := range named {
-			if spec != nil {
-				rows = append(append(rows, spec), commands().subs[spec.Name]...)
-			}
-		}
+func latencyHistogram(c *connection, args []string) reply.Value {
+	rows, refusal := catalog.Select(args[2:])
+	if refusal.IsError() {
+		return refusal
 	}
 	out := reply.Pairs()
 	for _, spec := range rows {

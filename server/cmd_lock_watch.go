@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/pubsub"
 )
 
@@ -12,7 +13,7 @@ var errWatchPlace = reply.Err("ERR invalid place: AFTER takes the first word of 
 
 // lockWatch executes LOCK.WATCH: it subscribes to the events of locks, from a place on that the
 // client has seen or from now on.
-func lockWatch(c *session, args []string) reply.Value {
+func lockWatch(c *connection, args []string) reply.Value {
 	if c.space != fsm.SharedSpace {
 		return fsm.ErrLockOnSeat
 	}
@@ -21,7 +22,7 @@ func lockWatch(c *session, args []string) reply.Value {
 		p, ok := pubsub.ParsePlace(args[len(args)-1])
 		switch {
 		case len(args) != 4 || !strings.EqualFold(args[2], "after"):
-			return errSyntax
+			return errs.Syntax
 		case !ok:
 			return errWatchPlace
 		}

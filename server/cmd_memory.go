@@ -10,7 +10,7 @@ import (
 
 // memoryPurge returns unused memory to the system. That stops the process for a moment, and soon
 // after the last time there is little to return: see PurgeEvery.
-func memoryPurge(c *session, _ []string) reply.Value {
+func memoryPurge(c *connection, _ []string) reply.Value {
 	last, now := c.server.purged.Load(), time.Now().UnixNano()
 	if now-last >= int64(PurgeEvery) && c.server.purged.CompareAndSwap(last, now) {
 		debug.FreeOSMemory()
@@ -18,7 +18,7 @@ func memoryPurge(c *session, _ []string) reply.Value {
 	return reply.OK
 }
 
-func memoryDoctor(c *session, _ []string) reply.Value {
+func memoryDoctor(c *connection, _ []string) reply.Value {
 	if c.server.totals.InputHeld.Load() > c.server.totals.InputMax()/2 {
 		return verbatim("Clients have sent large commands and not finished them: CLIENT LIST shows who is idle.\n")
 	}
@@ -37,7 +37,7 @@ func memoryUsed() (heap, resident uint64) {
 	return samples[0].Value.Uint64(), samples[1].Value.Uint64() - samples[2].Value.Uint64()
 }
 
-func memoryStats(c *session, _ []string) reply.Value {
+func memoryStats(c *connection, _ []string) reply.Value {
 	c.awaitOwnWrites()
 	heap, resident := memoryUsed()
 	used := c.server.backend.Status().Memory

@@ -4,32 +4,35 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/pubsub"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/resp"
 )
 
-func subscribe(c *session, args []string) reply.Value  { return c.subscribe(pubsub.Channel, args[1:]) }
-func ssubscribe(c *session, args []string) reply.Value { return c.subscribe(pubsub.Shard, args[1:]) }
+func subscribe(c *connection, args []string) reply.Value {
+	return c.subscribe(pubsub.Channel, args[1:])
+}
+func ssubscribe(c *connection, args []string) reply.Value { return c.subscribe(pubsub.Shard, args[1:]) }
 
-func psubscribe(c *session, args []string) reply.Value {
+func psubscribe(c *connection, args []string) reply.Value {
 	defer c.askToRefresh()
 	return c.subscribe(pubsub.Pattern, args[1:])
 }
 
-func unsubscribe(c *session, args []string) reply.Value {
+func unsubscribe(c *connection, args []string) reply.Value {
 	return c.unsubscribe(pubsub.Channel, args[1:])
 }
 
-func punsubscribe(c *session, args []string) reply.Value {
+func punsubscribe(c *connection, args []string) reply.Value {
 	return c.unsubscribe(pubsub.Pattern, args[1:])
 }
 
-func sunsubscribe(c *session, args []string) reply.Value {
+func sunsubscribe(c *connection, args []string) reply.Value {
 	return c.unsubscribe(pubsub.Shard, args[1:])
 }
 
-func (c *session) subscribe(kind pubsub.Kind, names []string) reply.Value {
+func (c *connection) subscribe(kind pubsub.Kind, names []string) reply.Value {
 	if !c.sentinel { // its messages are this node's own
 		if refusal := c.catchUp(); refusal.IsError() {
 			return refusal
@@ -42,16 +45,16 @@ func (c *session) subscribe(kind pubsub.Kind, names []string) reply.Value {
 	return c.changeSubscriptions(size, func(inPlace bool) ([]reply.Value, bool) { return c.subs.Subscribe(kind, names, inPlace) })
 }
 
-func (c *session) unsubscribe(kind pubsub.Kind, names []string) reply.Value {
+func (c *connection) unsubscribe(kind pubsub.Kind, names []string) reply.Value {
 	return c.changeSubscriptions(0, func(inPlace bool) ([]reply.Value, bool) { return c.subs.Unsubscribe(kind, names, inPlace) })
 }
 
 // listeningUser returns the user of the connection with the rules in force, nil if it was deleted. It may be called from any goroutine.
-func (c *session) listeningUser() *acl.User { return c.server.backend.Users().Find(c.userName()) }
+func (c *connection) listeningUser() *acl.User { return c.server.backend.Users().Find(c.userName()) }
 
 // changeSubscriptions calls change for subscriptions that take up to size more bytes. change
 // pushes its replies behind all earlier ones or, with inPlace, returns them.
-func (c *session) changeSubscriptions(size int, change func(inPlace bool) ([]reply.Value, bool)) reply.Value {
+func (c *connection) changeSubscriptions(size int, change func(inPlace bool) ([]reply.Value, bool)) reply.Value {
 	if !c.reserve(size) {
 		return heldTooMuch(c.heldMax())
 	}
@@ -82,11 +85,11 @@ func (c *session) changeSubscriptions(size int, change func(inPlace bool) ([]rep
 // replays its log or was stopped would deliver old events as new ones, and a node that is cut off
 // would deliver none. Events of the last CatchUpFresh may come. On an error the connection ends,
 // so that the client tries another node.
-func (c *session) catchUp() reply.Value {
+func (c *connection) catchUp() reply.Value {
 	if err := c.server.catchUp(); err != nil {
 		c.dropped.Store(true)
 		c.closing = true
-		return errorReply(err)
+		return errs.For(err)
 	}
 	return reply.Value{}
 }
@@ -115,7 +118,7 @@ func (s *Server) catchUp() error {
 
 // countReceivers returns what makes the reply to PUBLISH or SPUBLISH from the state machine's
 // answer. The state machine has made the message; only this node knows its subscribers.
-func (c *session) countReceivers(spec *fsm.Spec, args []string) func(fsm.Answer) reply.Value {
+func (c *connection) countReceivers(spec *fsm.Spec, args []string) func(fsm.Answer) reply.Value {
 	kind := pubsub.Channel
 	if spec.Name == "spublish" {
 		kind = pubsub.Shard

@@ -10,6 +10,7 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/pubsub"
 )
 
@@ -17,19 +18,21 @@ import (
 // hold a lock by subscribing, and others wait for as many answers as PUBSUB counts. So a count
 // is complete or an error: see subscriberLease.
 
-func pubsubChannels(c *session, args []string) reply.Value { return c.topics(pubsub.Channel, args) }
+func pubsubChannels(c *connection, args []string) reply.Value { return c.topics(pubsub.Channel, args) }
 
-func pubsubShardchannels(c *session, args []string) reply.Value { return c.topics(pubsub.Shard, args) }
+func pubsubShardchannels(c *connection, args []string) reply.Value {
+	return c.topics(pubsub.Shard, args)
+}
 
-func pubsubNumsub(c *session, args []string) reply.Value {
+func pubsubNumsub(c *connection, args []string) reply.Value {
 	return c.subscriberCounts(pubsub.Channel, args)
 }
 
-func pubsubShardnumsub(c *session, args []string) reply.Value {
+func pubsubShardnumsub(c *connection, args []string) reply.Value {
 	return c.subscriberCounts(pubsub.Shard, args)
 }
 
-func pubsubNumpat(c *session, _ []string) reply.Value {
+func pubsubNumpat(c *connection, _ []string) reply.Value {
 	names, refusal := c.askAllNodes(&topicQuery{kind: pubsub.Pattern, space: c.space})
 	if refusal.IsError() {
 		return refusal
@@ -38,9 +41,9 @@ func pubsubNumpat(c *session, _ []string) reply.Value {
 }
 
 // topics lists the channels of the connection's keyspace that have subscribers.
-func (c *session) topics(kind pubsub.Kind, args []string) reply.Value {
+func (c *connection) topics(kind pubsub.Kind, args []string) reply.Value {
 	if len(args) > 3 {
-		return subcommandSyntax(args)
+		return errs.Subcommand(args)
 	}
 	names, refusal := c.askAllNodes(&topicQuery{kind: kind, space: c.space, names: args[2:]})
 	if refusal.IsError() {
@@ -50,7 +53,7 @@ func (c *session) topics(kind pubsub.Kind, args []string) reply.Value {
 }
 
 // hidesChannel reports whether a channel is that of a lock that the user may not read. PUBSUB shows no subscribers of it.
-func (c *session) hidesChannel(name string) bool {
+func (c *connection) hidesChannel(name string) bool {
 	if _, ok := fsm.LockOfChannel(name); !ok {
 		return false
 	}
@@ -59,13 +62,13 @@ func (c *session) hidesChannel(name string) bool {
 }
 
 // subscriberCounts lists channels with the number of their subscribers.
-func (c *session) subscriberCounts(kind pubsub.Kind, args []string) reply.Value {
+func (c *connection) subscriberCounts(kind pubsub.Kind, args []string) reply.Value {
 	if len(args) == 2 {
 		return reply.List()
 	}
 	size := pubsub.EntryOverhead * len(args) // on each node, while it is asked
 	if !c.reserve(size) {
-		return errHeldTooMuch
+		return heldTooMuch(HeldMax)
 	}
 	defer c.unreserve(size)
 	counts, refusal := c.askAllNodes(&topicQuery{kind: kind, space: c.space, count: true, names: args[2:]})
@@ -92,11 +95,11 @@ type topicQuery struct {
 
 // askAllNodes returns the answers of all nodes together: the sums of counts in the order of the
 // query's names, or names in their own order.
-func (c *session) askAllNodes(q *topicQuery) ([]reply.Value, reply.Value) {
+func (c *connection) askAllNodes(q *topicQuery) ([]reply.Value, reply.Value) {
 	c.flushBatch()
 	others, err := c.server.backend.Survey(c.server.ctx, q.encode())
 	if err != nil {
-		return nil, errorReply(err)
+		return nil, errs.For(err)
 	}
 	all := c.server.answerTopics(q)
 	for _, answer := range others {
@@ -104,7 +107,7 @@ func (c *session) askAllNodes(q *topicQuery) ([]reply.Value, reply.Value) {
 		switch {
 		case answer == "": // the node does not serve clients yet
 		case err != nil, q.count && len(v.Elems) != len(all):
-			return nil, errUncounted
+			return nil, errs.Uncounted
 		case !q.count:
 			all = append(all, v.Elems...)
 		default:

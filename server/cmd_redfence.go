@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/secure"
 )
@@ -18,7 +19,7 @@ import (
 // redfenceStatus executes REDFENCE STATUS, which `redfence status` reads: a map of what this
 // node knows, with its members as a list of maps. Numbers that only a leader knows are null on
 // other nodes.
-func redfenceStatus(c *session, _ []string) reply.Value {
+func redfenceStatus(c *connection, _ []string) reply.Value {
 	c.awaitOwnWrites()
 	st := c.server.backend.Status()
 	out := reply.Pairs()
@@ -74,7 +75,7 @@ func membersOf(st *replica.Status, notReady error) []replica.MemberStatus {
 
 // clientAddress returns the address of a member's shared port, with TLS or without like this connection if the member has both. The
 // membership records only the first one.
-func (c *session) clientAddress(m *replica.MemberStatus) string {
+func (c *connection) clientAddress(m *replica.MemberStatus) string {
 	if _, secured := secure.Address(m.Client); secured == c.tls {
 		return m.Client
 	}
@@ -98,7 +99,7 @@ func (s *Server) tellMembers() string {
 }
 
 // redfenceRemove removes a member whose node is gone.
-func redfenceRemove(c *session, args []string) reply.Value {
+func redfenceRemove(c *connection, args []string) reply.Value {
 	c.flushBatch()
 	err := c.server.backend.Remove(c.server.ctx, args[2])
 	var refused *replica.RemovalError
@@ -106,16 +107,16 @@ func redfenceRemove(c *session, args []string) reply.Value {
 	case errors.As(err, &refused):
 		return reply.Err("ERR " + refused.Error())
 	case err != nil:
-		return errorReply(err)
+		return errs.For(err)
 	}
 	c.auditDone("members", "redfence remove", args[2])
 	return reply.OK
 }
 
 // redfenceTransfer makes another node the leader, and returns which.
-func redfenceTransfer(c *session, args []string) reply.Value {
+func redfenceTransfer(c *connection, args []string) reply.Value {
 	if len(args) > 3 {
-		return errSyntax
+		return errs.Syntax
 	}
 	c.flushBatch()
 	node := ""
@@ -128,16 +129,16 @@ func redfenceTransfer(c *session, args []string) reply.Value {
 	case errors.As(err, &refused):
 		return reply.Err("ERR " + refused.Error())
 	case err != nil:
-		return errorReply(err)
+		return errs.For(err)
 	}
 	c.auditDone("members", "redfence transfer", leader)
 	return reply.String(leader)
 }
 
 // redfenceBackup begins a backup and returns its id or, given an id, the next part.
-func redfenceBackup(c *session, args []string) reply.Value {
+func redfenceBackup(c *connection, args []string) reply.Value {
 	if len(args) > 3 {
-		return errSyntax
+		return errs.Syntax
 	}
 	var out []byte
 	var err error
@@ -160,16 +161,16 @@ func redfenceBackup(c *session, args []string) reply.Value {
 // operatorError returns the reply for an error of a backup or a hash check.
 func operatorError(err error) reply.Value {
 	if errors.Is(err, replica.ErrNoLeader) || errors.Is(err, replica.ErrClosed) {
-		return errorReply(err)
+		return errs.For(err)
 	}
 	return reply.Err("ERR " + err.Error())
 }
 
 // redfenceHash returns [index, digest]. It reads all records of this node, so it takes one of
 // the places of walkSlots.
-func redfenceHash(c *session, _ []string) reply.Value {
+func redfenceHash(c *connection, _ []string) reply.Value {
 	if !c.server.acquire(c.server.walkSlots) {
-		return errTooBusy
+		return errs.TooBusy
 	}
 	defer func() { <-c.server.walkSlots }()
 	index, digest := c.server.backend.StateHash()
@@ -184,7 +185,7 @@ type verifier interface {
 var _ verifier = (*replica.Node)(nil)
 
 // redfenceVerify compares the state hashes of all members.
-func redfenceVerify(c *session, _ []string) reply.Value {
+func redfenceVerify(c *connection, _ []string) reply.Value {
 	b, ok := c.server.backend.(verifier)
 	if !ok {
 		return reply.Err("ERR this server has no replicas to compare")

@@ -6,6 +6,8 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/internal/catalog"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/topology"
 )
 
@@ -20,27 +22,27 @@ var sentinelCommands = map[string]bool{
 }
 
 // knows reports whether there is a command on the port of the connection.
-func (c *session) knows(spec *fsm.Spec) bool {
+func (c *connection) knows(spec *fsm.Spec) bool {
 	if c.sentinel {
-		return sentinelCommands[spec.Name] || sentinelCommands[baseName(spec)]
+		return sentinelCommands[spec.Name] || sentinelCommands[catalog.BaseName(spec)]
 	}
 	return spec.Group != "sentinel" || c.answersSentinel()
 }
 
 // asSentinel returns the handler of a SENTINEL command.
-func asSentinel(run func(c *session, s *topology.Sentinel, args []string) reply.Value) func(*session, []string) reply.Value {
-	return func(c *session, args []string) reply.Value {
+func asSentinel(run func(c *connection, s *topology.Sentinel, args []string) reply.Value) func(*connection, []string) reply.Value {
+	return func(c *connection, args []string) reply.Value {
 		return run(c, c.sentinelView(), args)
 	}
 }
 
-func (c *session) sentinelView() *topology.Sentinel {
+func (c *connection) sentinelView() *topology.Sentinel {
 	return &topology.Sentinel{View: c.view(), TLS: c.tls, Port: c.sentinel, DownAfter: c.server.cfg.Heartbeat}
 }
 
 // aboutMaster is asSentinel for a command whose argument is the name of a master.
-func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)) func(*session, []string) reply.Value {
-	return asSentinel(func(c *session, s *topology.Sentinel, args []string) reply.Value {
+func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)) func(*connection, []string) reply.Value {
+	return asSentinel(func(c *connection, s *topology.Sentinel, args []string) reply.Value {
 		if c.server.masters.accept(args[2]) {
 			if v, ok := run(s, args[2]); ok {
 				return v
@@ -50,7 +52,7 @@ func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)
 	})
 }
 
-func sentinelMasterAddress(c *session, s *topology.Sentinel, args []string) reply.Value {
+func sentinelMasterAddress(c *connection, s *topology.Sentinel, args []string) reply.Value {
 	at, ok := s.MasterAddress(c.tls)
 	if !ok && s.View.Master != s.Self && redlockcompat.AsksOneSentinel(c.libName) {
 		at, ok = s.Address(s.View.Master, c.tls) // a guess is better than this node
@@ -63,14 +65,14 @@ func sentinelMasterAddress(c *session, s *topology.Sentinel, args []string) repl
 
 // sentinelMaster executes SENTINEL MASTER. Without a quorum it refuses drivers: node-redis asks the next Sentinel after an error, but not
 // after a master that is down.
-func sentinelMaster(c *session, args []string) reply.Value {
+func sentinelMaster(c *connection, args []string) reply.Value {
 	if c.libName != "" && !redlockcompat.AsksOneSentinel(c.libName) && c.server.directory.HasLostQuorum() {
-		return errNoLeader
+		return errs.NoLeader
 	}
 	return aboutMaster((*topology.Sentinel).Master)(c, args)
 }
 
-func sentinelMasters(c *session, s *topology.Sentinel, _ []string) reply.Value {
+func sentinelMasters(c *connection, s *topology.Sentinel, _ []string) reply.Value {
 	out := reply.List()
 	for _, name := range c.server.masters.names() {
 		if v, ok := s.Master(name); ok {
@@ -80,7 +82,7 @@ func sentinelMasters(c *session, s *topology.Sentinel, _ []string) reply.Value {
 	return out
 }
 
-func sentinelMyID(c *session, s *topology.Sentinel, _ []string) reply.Value {
+func sentinelMyID(c *connection, s *topology.Sentinel, _ []string) reply.Value {
 	return reply.String(topology.NodeID(s.Cluster, s.Self, 0))
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -18,10 +19,10 @@ var (
 
 // wait executes WAIT: it returns how many nodes beside the leader have all writes of the
 // connection.
-func wait(c *session, args []string) reply.Value {
+func wait(c *connection, args []string) reply.Value {
 	wanted, ok := fsm.ParseInt(args[1])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	timeout, refusal := waitTime(args[2])
 	if refusal.IsError() {
@@ -32,17 +33,17 @@ func wait(c *session, args []string) reply.Value {
 
 // waitaof executes WAITAOF. An acknowledged write is on the leader's disk, and a node
 // acknowledges an entry only after it has synced it.
-func waitaof(c *session, args []string) reply.Value {
+func waitaof(c *connection, args []string) reply.Value {
 	local, ok := fsm.ParseInt(args[1])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	if local < 0 || local > 1 {
 		return errLocalRange
 	}
 	wanted, ok := fsm.ParseInt(args[2])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	if wanted < 0 {
 		return errMustBePositive
@@ -75,7 +76,7 @@ func waitTime(text string) (time.Duration, reply.Value) {
 // awaitCopies returns how many nodes beside the leader have the entries that were committed at
 // the call, as soon as that is as many as wanted, or after the timeout. It doesn't wait in a
 // transaction.
-func (c *session) awaitCopies(args []string, wanted int64, timeout time.Duration) reply.Value {
+func (c *connection) awaitCopies(args []string, wanted int64, timeout time.Duration) reply.Value {
 	c.flushBatch()
 	w := copiesWait{backend: c.server.backend, wanted: wanted, index: c.server.backend.Status().CommitIndex}
 	if _, enough := w.Answer(); !enough && !c.inExec {
@@ -90,7 +91,7 @@ func (c *session) awaitCopies(args []string, wanted int64, timeout time.Duration
 }
 
 // wakeOften makes the wait check again, soon at first and then every WaitPoll, until ctx ends.
-func (c *session) wakeOften(ctx context.Context) {
+func (c *connection) wakeOften(ctx context.Context) {
 	poll := time.NewTimer(waitPollFirst)
 	defer poll.Stop()
 	for pause := waitPollFirst; ; poll.Reset(pause) {

@@ -111,7 +111,7 @@ func TestWaitEndsByItsTimeout(t *testing.T) {
 	id := strings.Trim(p.do("CLIENT ID"), ":\r\n")
 	p.write("WAIT 2 0\r\n")
 	dial(t, ts.addr).want("CLIENT KILL ID "+id, ":1\r\n")
-	eventually(t, func() bool { return len(ts.allSessions()) <= 1 })
+	eventually(t, func() bool { return len(ts.allConnections()) <= 1 })
 }
 
 // A run above the threshold is remembered, at most one sample a second and event.

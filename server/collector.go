@@ -77,7 +77,7 @@ var gauges = []plainMetric{
 	{"redfence_disk_busy_seconds", "Duration of the longest write to the log that is still in progress.", func(r *reading) float64 { return r.status.DiskBusy.Seconds() }},
 	{"redfence_queue_commands", "Commands of this node that wait for an answer.", asFloat(func(r *reading) int64 { return r.stats.QueueCommands.Load() })},
 	{"redfence_queue_bytes", "Bytes of the commands that wait.", asFloat(func(r *reading) int64 { return r.stats.QueueBytes.Load() })},
-	{"redfence_connections", "Open client connections.", asFloat(func(r *reading) int { return r.server.sessionCount() })},
+	{"redfence_connections", "Open client connections.", asFloat(func(r *reading) int { return r.server.connectionCount() })},
 	{"redfence_connections_max", "Maximum number of client connections.", asFloat(func(r *reading) int { return r.server.settings.maxClients() })},
 	{"redfence_blocked_connections", "Connections of this node whose command waits.", asFloat(func(r *reading) int64 { return r.server.blocked.Load() })},
 	{"redfence_waiters", "Commands of all nodes that wait for a lock or for an element of a list or sorted set.", asFloat(func(r *reading) int { return r.status.Waiting })},

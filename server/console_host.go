@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -21,7 +22,7 @@ func newConsole(s *Server) *console.Console {
 		Identify: s.identifyVisitor,
 		Events:   s.broker, Clock: s.elapsed, Listening: s.listening.add, Audit: consoleAudit{s}, Totals: s.chartTotals, Usage: s.clusterUsage,
 		Disk:      func() (free, total uint64, err error) { return diskSpace(s.cfg.DataDir) },
-		ErrorText: func(err error) string { return errorReply(err).Str }, Log: s.log,
+		ErrorText: func(err error) string { return errs.For(err).Str }, Log: s.log.Logger,
 	}
 	if b, ok := s.backend.(grantReader); ok {
 		cfg.LeaseTTL, cfg.NewestMemberToken = b.LeaseTTL, b.NewestMemberToken
@@ -59,7 +60,7 @@ func (s *Server) identifyVisitor(r *http.Request) console.Identity {
 		id.User, provisional, refusal = s.admit(cr, func() {
 			s.recordRefusal(audit.Source{User: cr.user, Addr: r.RemoteAddr, Client: "console"}, "auth", "AUTH", "toplevel", 0)
 		})
-		if refusal.Str != errWrongPass.Str {
+		if refusal.Str != errs.WrongPass.Str {
 			id.Unchecked = refusal.Str
 		}
 	} else if id.User == nil && provisional && s.mayNameUser(cr) {

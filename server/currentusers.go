@@ -8,6 +8,8 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/catalog"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -125,12 +127,12 @@ func (s *Server) catchUpForLogin() error {
 // behindReply returns the reply to a command that was not executed because the node has not caught up. err may be nil.
 func (s *Server) behindReply(err error) reply.Value {
 	if errors.Is(err, replica.ErrClosed) || errors.Is(err, replica.ErrNoLeader) || errors.Is(err, context.Canceled) {
-		return errorReply(err)
+		return errs.For(err)
 	}
 	if leader, _ := s.backend.Leader(); leader == "" {
-		return errNoLeader
+		return errs.NoLeader
 	}
-	return errLoading
+	return errs.Loading
 }
 
 // uncheckedReply returns the reply to a login that the node can neither accept nor refuse. A starting node gives the reason of /readyz:
@@ -151,7 +153,7 @@ var diagnostics = map[string]bool{
 }
 
 func isDiagnostic(spec *fsm.Spec) bool {
-	return diagnostics[spec.Name] || baseName(spec) == "command" || spec.Where == fsm.Edge && (spec.Group == "cluster" || spec.Group == "sentinel")
+	return diagnostics[spec.Name] || catalog.BaseName(spec) == "command" || spec.Where == fsm.Edge && (spec.Group == "cluster" || spec.Group == "sentinel")
 }
 
 // endIfRefused has the commands whose refusal ends a connection with a provisional login. After the first three, commands that are on their
@@ -170,5 +172,5 @@ func (s *Server) allowsProvisionally(spec *fsm.Spec) bool {
 		return true
 	}
 	leader, _ := s.backend.Leader()
-	return leader == "" && !s.isStarting() && staysOnNode[baseName(spec)] && spec.Name != "client|tracking"
+	return leader == "" && !s.isStarting() && staysOnNode[catalog.BaseName(spec)] && spec.Name != "client|tracking"
 }

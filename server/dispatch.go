@@ -5,13 +5,15 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/catalog"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 )
 
 // processCommand executes one of the commands that were read together: it replies, queues
 // the command in a MULTI, or adds it to the batch for the state machine. The order of the
 // checks is Redis's, since clients see which error comes first.
-func (c *session) processCommand(req *resp.Request) {
+func (c *connection) processCommand(req *resp.Request) {
 	c.replySkipped, c.skipNextReply = c.skipNextReply, false
 	if req.Refusal != "" {
 		c.rejectCommand(nil, reply.Err(req.Refusal))
@@ -32,7 +34,7 @@ func (c *session) processCommand(req *resp.Request) {
 		c.rejectCommand(spec, v)
 		return
 	}
-	args[0] = baseName(spec)
+	args[0] = catalog.BaseName(spec)
 	c.hasWritten = c.hasWritten || spec.Where == fsm.Machine && !spec.Has(fsm.Read)
 	if spec.Name == "lock.acquire" || spec.Name == "lock.acquireall" || spec.Name == "session.open" {
 		args = c.bindLock(args)
@@ -57,7 +59,7 @@ func (c *session) processCommand(req *resp.Request) {
 
 // checkState returns the error for a command that the connection or the node can't execute
 // in its present state. The first script after a refused SCRIPT DEBUG is such a command, once.
-func (c *session) checkState(spec *fsm.Spec, args []string) (reply.Value, bool) {
+func (c *connection) checkState(spec *fsm.Spec, args []string) (reply.Value, bool) {
 	if v, moved := c.redirection(spec, args); moved {
 		return v, true
 	}
@@ -75,15 +77,15 @@ func (c *session) checkState(spec *fsm.Spec, args []string) (reply.Value, bool) 
 		c.debugRefused = false
 		return errNotDebugged, true
 	case spec.Where == fsm.Machine && spec.Group == "cluster" && !c.answersCluster():
-		return errCluster, true
+		return errs.Cluster, true
 	case !spec.Has(fsm.Loading) && c.server.backend.Loading():
-		return errLoading, true
+		return errs.Loading, true
 	}
 	return reply.Value{}, false
 }
 
 // checkAccess returns the error for a command that the client may not run now.
-func (c *session) checkAccess(spec *fsm.Spec, args []string) (reply.Value, bool) {
+func (c *connection) checkAccess(spec *fsm.Spec, args []string) (reply.Value, bool) {
 	if c.refusal.IsError() {
 		c.closing = true
 		return c.refusal, true
@@ -97,7 +99,7 @@ func (c *session) checkAccess(spec *fsm.Spec, args []string) (reply.Value, bool)
 		}
 	}
 	if c.tx.open && spec.Has(fsm.NoMulti) {
-		return errNotAllowedInMulti, true
+		return errs.NotAllowedInMulti, true
 	}
 	v := c.checkPermission(spec, args)
 	return v, v.IsError()
@@ -105,9 +107,9 @@ func (c *session) checkAccess(spec *fsm.Spec, args []string) (reply.Value, bool)
 
 // rejectUnresolved replies to an unknown command, or to one with the wrong number of arguments. It
 // closes a connection that speaks HTTP without a reply.
-func (c *session) rejectUnresolved(args []string, refusal reply.Value) {
+func (c *connection) rejectUnresolved(args []string, refusal reply.Value) {
 	if isHTTP(args[0]) {
-		c.server.warnRateLimited(httpWarning, "client", c.addr)
+		c.server.log.WarnLimited(httpWarning, "client", c.addr)
 		c.closing = true
 		return
 	}
@@ -117,7 +119,7 @@ func (c *session) rejectUnresolved(args []string, refusal reply.Value) {
 
 // rejectCommand replies to a command that was not executed. If a MULTI is open, its EXEC will fail.
 // spec may be nil.
-func (c *session) rejectCommand(spec *fsm.Spec, v reply.Value) {
+func (c *connection) rejectCommand(spec *fsm.Spec, v reply.Value) {
 	if c.tx.open {
 		c.tx.broken = true
 	}
@@ -135,11 +137,4 @@ func (c *session) rejectCommand(spec *fsm.Spec, v reply.Value) {
 // browser that was made to connect to this port must not get a command through in a request's body.
 func isHTTP(name string) bool {
 	return strings.EqualFold(name, "post") || strings.EqualFold(name, "host:")
-}
-
-// baseName returns the name of a command without its subcommand, as the state machine
-// expects it.
-func baseName(spec *fsm.Spec) string {
-	name, _, _ := strings.Cut(spec.Name, "|")
-	return name
 }

@@ -14,9 +14,9 @@
 //
 // A command takes one way:
 //
-//	resp.Conn -> session.processCommand -> batch -> Backend.DoSome -> resp.Conn
+//	resp.Conn -> connection.processCommand -> batch -> Backend.DoSome -> resp.Conn
 //
-// Read session.go first, then dispatch.go (a command), batch.go (a pipeline) and
+// Read connection.go first, then dispatch.go (a command), batch.go (a pipeline) and
 // transaction.go (MULTI). handlers.go lists the commands that never reach the state machine;
 // frontend.go executes them. events.go delivers events of the state machine to clients, through
 // packages pubsub and tracking. admission.go and slots.go bound the connections.

@@ -19,7 +19,7 @@ type disconnects struct {
 }
 
 // bindLock adds the id of the connection to a command that takes an ephemeral lock.
-func (c *session) bindLock(args []string) []string {
+func (c *connection) bindLock(args []string) []string {
 	if c.binding == 0 {
 		c.binding = rand.Uint64() | 1 // no other connection to any node has it
 	}
@@ -38,7 +38,7 @@ var _ ephemeralBackend = (*replica.Node)(nil)
 
 // mayHoldEphemeral returns false only if it is certain that the connection holds no ephemeral lock or session. A follower answers
 // a grant before it applies it, so it catches up first.
-func (c *session) mayHoldEphemeral() bool {
+func (c *connection) mayHoldEphemeral() bool {
 	if !c.bound {
 		return false
 	}
@@ -49,7 +49,7 @@ func (c *session) mayHoldEphemeral() bool {
 // endEphemeral ends the ephemeral locks of the connection, soon. It does nothing if the node shuts down, has dropped the connection or
 // has lost its quorum, for which a driver or a load balancer closes it: the client is still there, and may take the locks over to another
 // connection before their leases end.
-func (c *session) endEphemeral() {
+func (c *connection) endEphemeral() {
 	if c.bound && !c.server.closing.Load() && !c.dropped.Load() && !c.server.directory.HasLostQuorum() {
 		c.server.disconnected(c.binding)
 	}

@@ -37,7 +37,7 @@ func (s *Server) Events(events []fsm.Event) {
 		}
 	}
 	if s.broker.Overrun() {
-		s.disconnect(slices.DeleteFunc(s.allSessions(), func(c *session) bool { return !c.subs.IsCutOff() }),
+		s.disconnect(slices.DeleteFunc(s.allConnections(), func(c *connection) bool { return !c.subs.IsCutOff() }),
 			"subscribers were disconnected: their messages of one entry took too long to deliver")
 	}
 }
@@ -82,7 +82,7 @@ func (s *Server) EmptyCaches() { s.invalidations.Empty() }
 func (s *Server) CutOff() {
 	s.broker.ForgetLocks()
 	s.disconnect(s.subscribers(), "subscribers were disconnected: this node is out of touch with the cluster")
-	for _, c := range s.allSessions() {
+	for _, c := range s.allConnections() {
 		c.cutOffWait()
 	}
 	s.sendDriversAway()
@@ -92,22 +92,22 @@ func (s *Server) CutOff() {
 // have missed events, and their clients must learn that they did.
 func (s *Server) DropSubscribers() {
 	s.broker.ForgetLocks()
-	s.disconnect(slices.DeleteFunc(s.allSessions(), func(c *session) bool { return !c.getsEvents() }),
+	s.disconnect(slices.DeleteFunc(s.allConnections(), func(c *connection) bool { return !c.getsEvents() }),
 		"connections that listen to channels were closed: events may have been missed")
 }
 
-// subscribers returns the sessions that subscribe to channels.
-func (s *Server) subscribers() []*session {
-	return slices.DeleteFunc(s.allSessions(), func(c *session) bool { return !c.subs.Active() })
+// subscribers returns the connections that subscribe to channels.
+func (s *Server) subscribers() []*connection {
+	return slices.DeleteFunc(s.allConnections(), func(c *connection) bool { return !c.subs.Active() })
 }
 
 // disconnect closes connections and logs the reason. Their ephemeral locks keep their leases.
-func (s *Server) disconnect(sessions []*session, reason string) {
-	for _, c := range sessions {
+func (s *Server) disconnect(conns []*connection, reason string) {
+	for _, c := range conns {
 		c.dropped.Store(true)
 		c.kill()
 	}
-	if len(sessions) > 0 {
-		s.log.Warn(reason, "connections", len(sessions), "first_client", sessions[0].addr, "first_user", sessions[0].userName())
+	if len(conns) > 0 {
+		s.log.Warn(reason, "connections", len(conns), "first_client", conns[0].addr, "first_user", conns[0].userName())
 	}
 }

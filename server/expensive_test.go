@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 	"github.com/redfence/redfence/server/tracking"
 	"github.com/redfence/redfence/tests/bubble"
@@ -23,7 +24,7 @@ func TestNamesOfCommandsAreBounded(t *testing.T) {
 		if got := p.do(command + strings.Repeat(" nosuch", CommandNamesMax)); strings.HasPrefix(got, "-") {
 			t.Errorf("%s of %d: %q", command, CommandNamesMax, got)
 		}
-		p.want(command+strings.Repeat(" client", CommandNamesMax+1), "-"+errTooManyNames.Str+"\r\n")
+		p.want(command+strings.Repeat(" client", CommandNamesMax+1), "-"+"ERR more than 1000 commands are asked for at once"+"\r\n")
 	}
 }
 
@@ -218,7 +219,7 @@ func TestTurns(t *testing.T) {
 		}
 		began := time.Now()
 		go q.Write([]byte("REDFENCE HASH\r\n"))
-		expect(t, q, "-"+errTooBusy.Str+"\r\n")
+		expect(t, q, "-"+errs.TooBusy.Str+"\r\n")
 		if took := time.Since(began); took != TurnWait {
 			t.Errorf("refused after %v", took)
 		}
@@ -238,7 +239,7 @@ func TestHeldIsBounded(t *testing.T) {
 	ts := serveFake(t, Config{})
 	p := dial(t, ts.addr)
 	long := strings.Repeat("k", 1<<20)
-	tooMuch := "-" + errHeldTooMuch.Str + "\r\n"
+	tooMuch := "-" + heldTooMuch(HeldMax).Str + "\r\n"
 	full := func(what string, do func(i int) string) {
 		t.Helper()
 		for i := range 20 {
@@ -281,7 +282,7 @@ func TestHeldIsBounded(t *testing.T) {
 	ts.totals.InputHeld.Add(resp.InputHeldMax)
 	p.want("GET k", tooMuch)
 	p.c.Close()
-	eventually(t, func() bool { return ts.sessionCount() == 0 })
+	eventually(t, func() bool { return ts.connectionCount() == 0 })
 	if held := ts.totals.InputHeld.Load(); held != resp.InputHeldMax {
 		t.Errorf("%d bytes are not given back", held-resp.InputHeldMax)
 	}

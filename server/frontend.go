@@ -5,12 +5,13 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/memory"
 )
 
 // handler executes a command of the front end and returns its reply. It runs on the
 // connection's goroutine. It must not keep args beyond the connection.
-type handler func(c *session, args []string) reply.Value
+type handler func(c *connection, args []string) reply.Value
 
 // frontEndCommand is a command that the node executes itself, without the state machine.
 type frontEndCommand struct {
@@ -32,7 +33,7 @@ type frontEndCommand struct {
 }
 
 // processFrontEnd executes a command of the front end and replies.
-func (c *session) processFrontEnd(spec *fsm.Spec, args []string) {
+func (c *connection) processFrontEnd(spec *fsm.Spec, args []string) {
 	cmd, stat := frontEnd[spec.Name], c.server.stats.of(spec)
 	start := time.Now()
 	v := c.callHandler(cmd, args)
@@ -51,7 +52,7 @@ func (c *session) processFrontEnd(spec *fsm.Spec, args []string) {
 
 // callHandler runs the handler of a command. It runs that of a long reply again until the
 // memory for replies has room for it.
-func (c *session) callHandler(cmd frontEndCommand, args []string) reply.Value {
+func (c *connection) callHandler(cmd frontEndCommand, args []string) reply.Value {
 	if !cmd.longReply {
 		if cmd.inOrder {
 			c.flushBatch()
@@ -67,7 +68,7 @@ func (c *session) callHandler(cmd frontEndCommand, args []string) reply.Value {
 			return v
 		}
 		if err := c.replyMemory.Wait(c.server.ctx, size); err != nil {
-			return errorReply(err)
+			return errs.For(err)
 		}
 	}
 }
@@ -75,7 +76,7 @@ func (c *session) callHandler(cmd frontEndCommand, args []string) reply.Value {
 // callHandlerInExec runs the handler of a command that a MULTI has queued. size is that of the
 // replies of the MULTI's front-end commands so far. Once they are long together, the others
 // get an error each.
-func (c *session) callHandlerInExec(cmd frontEndCommand, args []string, size *int64) reply.Value {
+func (c *connection) callHandlerInExec(cmd frontEndCommand, args []string, size *int64) reply.Value {
 	if *size > memory.Free && (*size > FrontEndExecMax || c.server.backend.Replies().Full()) {
 		return fsm.ErrNoRoom
 	}
@@ -88,13 +89,13 @@ func (c *session) callHandlerInExec(cmd frontEndCommand, args []string, size *in
 
 // callLongHandler runs the handler of a long reply, of which LongRepliesMax run at once. If
 // there is no memory for the reply it returns its size instead.
-func (c *session) callLongHandler(cmd frontEndCommand, args []string) (reply.Value, int64) {
+func (c *connection) callLongHandler(cmd frontEndCommand, args []string) (reply.Value, int64) {
 	slots := c.server.longReplySlots
 	if cmd.asksNodes {
 		slots = c.server.surveySlots
 	}
 	if !c.server.acquire(slots) {
-		return errTooBusy, 0
+		return errs.TooBusy, 0
 	}
 	defer func() { <-slots }()
 	v := cmd.run(c, args)
@@ -118,3 +119,6 @@ func (s *Server) acquire(slots chan struct{}) bool {
 	}
 	return false
 }
+
+// verbatim returns a text for people: a verbatim string under RESP3.
+func verbatim(s string) reply.Value { return reply.Value{Kind: reply.Verbatim, Str: s} }

@@ -116,7 +116,7 @@ func converse(t *testing.T, input []byte, size int) int {
 		answers <- b
 	}()
 	conn := &inputConn{chunks: chunks{Conn: far, rest: input, size: size}}
-	if !s.startSession(conn, endpoint{}) {
+	if !s.startConnection(conn, endpoint{}) {
 		t.Fatal("no session")
 	}
 	var said []byte

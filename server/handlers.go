@@ -1,12 +1,22 @@
 package server
 
-import "github.com/redfence/redfence/server/topology"
+import (
+	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/catalog"
+	"github.com/redfence/redfence/server/topology"
+)
 
 // frontEnd has the commands that the node executes itself, by the names of their rows in the
 // command table (fsm/internal/command/frontend.go). A test checks that each row has a handler.
 var frontEnd map[string]frontEndCommand
 
+// stateless returns the handler of a command whose reply depends only on its arguments.
+func stateless(run func(args []string) reply.Value) handler {
+	return func(_ *connection, args []string) reply.Value { return run(args) }
+}
+
 func init() {
+	help := stateless(catalog.Help)
 	frontEnd = map[string]frontEndCommand{
 		"ping": {run: ping}, "echo": {run: echo}, "select": {run: selectDatabase},
 		"quit": {run: quit, notQueued: true}, "reset": {run: reset, notQueued: true},
@@ -20,9 +30,9 @@ func init() {
 		"client|tracking": {run: clientTracking}, "client|trackinginfo": {run: clientTrackinginfo},
 		"client|unblock": {run: clientUnblock, inOrder: true}, "client|unpause": {run: ok},
 
-		"command": {run: command, longReply: true}, "command|count": {run: commandCount}, "command|docs": {run: commandDocs, longReply: true},
-		"command|getkeys": {run: commandGetkeys, longReply: true}, "command|getkeysandflags": {run: commandGetkeysAndFlags, longReply: true},
-		"command|help": {run: help}, "command|info": {run: commandInfo, longReply: true}, "command|list": {run: commandList, longReply: true},
+		"command": {run: stateless(catalog.Info), longReply: true}, "command|count": {run: stateless(catalog.Count)}, "command|docs": {run: stateless(catalog.Docs), longReply: true},
+		"command|getkeys": {run: stateless(catalog.GetKeys), longReply: true}, "command|getkeysandflags": {run: stateless(catalog.GetKeysAndFlags), longReply: true},
+		"command|help": {run: help}, "command|info": {run: stateless(catalog.Info), longReply: true}, "command|list": {run: stateless(catalog.List), longReply: true},
 
 		"config|get": {run: configGet}, "config|help": {run: help}, "config|rewrite": {run: configRewrite},
 		"config|resetstat": {run: configResetstat, inOrder: true}, "config|set": {run: configSet, inOrder: true},
@@ -65,7 +75,7 @@ func init() {
 
 		"script|kill": {run: scriptKill}, "module|list": {run: emptyList}, "module|help": {run: help},
 		"function|flush": {run: functionFlush}, "function|help": {run: help}, "function|list": {run: functionList},
-		"acl|cat": {run: aclCat, longReply: true}, "acl|deluser": {run: aclDeluser, notSlow: true}, "acl|dryrun": {run: aclDryrun, inOrder: true, notSlow: true},
+		"acl|cat": {run: stateless(catalog.Categories), longReply: true}, "acl|deluser": {run: aclDeluser, notSlow: true}, "acl|dryrun": {run: aclDryrun, inOrder: true, notSlow: true},
 		"acl|genpass": {run: aclGenpass}, "acl|getuser": {run: aclGetuser, inOrder: true}, "acl|help": {run: help}, "acl|list": {run: aclList, longReply: true},
 		"acl|load": {run: aclLoad}, "acl|log": {run: aclLog, longReply: true, asksNodes: true}, "acl|save": {run: aclSave},
 		"acl|setuser": {run: aclSetuser, notSlow: true}, "acl|users": {run: aclUsers, longReply: true}, "acl|whoami": {run: aclWhoami},

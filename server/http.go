@@ -99,6 +99,6 @@ type httpLog struct{ server *Server }
 func (l httpLog) Write(b []byte) (int, error) {
 	words := strings.SplitN(string(b), " ", 4) // "http: TLS handshake error from ..."
 	kind := strings.TrimSpace(strings.Join(words[:min(3, len(words))], " "))
-	l.server.warnRateLimited(kind, "message", strings.TrimSpace(string(b)))
+	l.server.log.WarnLimited(kind, "message", strings.TrimSpace(string(b)))
 	return len(b), nil
 }

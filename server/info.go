@@ -22,9 +22,9 @@ import (
 // every value is true of this server, or one that means "nothing" in Redis.
 type infoText struct {
 	strings.Builder
-	session *session
-	server  *Server
-	status  replica.Status
+	connection *connection
+	server     *Server
+	status     replica.Status
 }
 
 // infoSections are the sections in the order in which INFO shows them; those
@@ -50,7 +50,7 @@ var infoSections = []struct {
 	{"keyspace", "Keyspace", true, infoKeyspace},
 }
 
-func info(c *session, args []string) reply.Value {
+func info(c *connection, args []string) reply.Value {
 	if c.sentinel {
 		return sentinelInfo(c)
 	}
@@ -68,7 +68,7 @@ func info(c *session, args []string) reply.Value {
 	if len(args) == 1 || wanted["memory"] || wanted["redfence"] || wanted["keyspace"] { // drivers poll the others between their locks
 		c.awaitOwnWrites()
 	}
-	b := &infoText{session: c, server: c.server, status: c.server.backend.Status()}
+	b := &infoText{connection: c, server: c.server, status: c.server.backend.Status()}
 	for _, s := range infoSections {
 		if !wanted[s.name] && (len(args) > 1 || !s.byDefault) {
 			continue
@@ -104,20 +104,20 @@ func infoServer(b *infoText) {
 	b.text("redfence_version", s.cfg.Version)
 	b.text("redis_git_sha1", "00000000")
 	b.text("redis_git_dirty", "0")
-	b.text("redis_mode", b.session.serverMode())
+	b.text("redis_mode", b.connection.serverMode())
 	b.text("os", runtime.GOOS+" "+runtime.GOARCH)
 	b.number("arch_bits", strconv.IntSize)
 	b.text("go_version", strings.TrimPrefix(runtime.Version(), "go"))
 	b.number("process_id", int64(os.Getpid()))
-	b.text("run_id", topology.NodeID(b.status.Cluster, b.status.Node, b.session.space))
-	b.text("tcp_port", portOf(b.session.localAddr))
+	b.text("run_id", topology.NodeID(b.status.Cluster, b.status.Node, b.connection.space))
+	b.text("tcp_port", portOf(b.connection.localAddr))
 	b.number("server_time_usec", time.Now().UnixMicro())
 	b.number("uptime_in_seconds", int64(up.Seconds()))
 	b.number("uptime_in_days", int64(up.Hours()/24))
 }
 
 func infoClients(b *infoText) {
-	b.number("connected_clients", int64(b.server.sessionCount()))
+	b.number("connected_clients", int64(b.server.connectionCount()))
 	b.number("cluster_connections", 0)
 	b.number("maxclients", int64(b.server.settings.maxClients()))
 	b.number("blocked_clients", b.server.blocked.Load())
@@ -204,7 +204,7 @@ func infoStats(b *infoText) {
 }
 
 func infoReplication(b *infoText) {
-	for _, field := range b.session.replication().InfoFields() {
+	for _, field := range b.connection.replication().InfoFields() {
 		b.text(field[0], field[1])
 	}
 	b.text("master_failover_state", "no-failover")
@@ -250,7 +250,7 @@ func infoErrorstats(b *infoText) {
 }
 
 // infoCluster says that clients can be in cluster mode, which some ask before they ask for slots.
-func infoCluster(b *infoText) { b.yes("cluster_enabled", b.session.answersCluster()) }
+func infoCluster(b *infoText) { b.yes("cluster_enabled", b.connection.answersCluster()) }
 
 func infoRedfence(b *infoText) {
 	st := &b.status
@@ -261,7 +261,7 @@ func infoRedfence(b *infoText) {
 	b.yes("raft_voter", slices.ContainsFunc(st.Members, func(m replica.MemberStatus) bool { return m.Node == st.Node && m.Voter }))
 	for _, m := range st.Members {
 		if m.Leader {
-			b.text("leader_address", b.session.clientAddress(&m))
+			b.text("leader_address", b.connection.clientAddress(&m))
 		}
 	}
 	b.number("members", int64(len(st.Members)))
@@ -269,7 +269,7 @@ func infoRedfence(b *infoText) {
 	b.number("last_index", int64(st.LastIndex))
 	b.number("commit_index", int64(st.CommitIndex))
 	b.number("applied_index", int64(st.AppliedIndex))
-	b.text("port", redlockcompat.PortName(b.session.space))
+	b.text("port", redlockcompat.PortName(b.connection.space))
 	b.number("seats", int64(st.Seats))
 	b.number("tokens", int64(st.Tokens))
 	total := 0
@@ -288,7 +288,7 @@ func infoRedfence(b *infoText) {
 // infoKeyspace shows the databases of this port's keyspace, as Redis would.
 func infoKeyspace(b *infoText) {
 	for _, n := range b.status.Counts {
-		if n.Space == b.session.space {
+		if n.Space == b.connection.space {
 			b.text("db"+strconv.Itoa(int(n.DB)), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", n.Keys, n.Leased))
 		}
 	}

@@ -8,10 +8,10 @@ import (
 )
 
 // sentinelInfo returns INFO on a port for Sentinel clients. Nobody logs in there, so it tells of the machine and the data nothing.
-func sentinelInfo(c *session) reply.Value {
+func sentinelInfo(c *connection) reply.Value {
 	s := c.sentinelView()
 	names := c.server.masters.names()
-	b := &infoText{session: c, server: c.server}
+	b := &infoText{connection: c, server: c.server}
 	b.WriteString("# Server\r\n")
 	b.text("redis_version", redlockcompat.RedisVersion)
 	b.text("redis_mode", redlockcompat.SentinelMode)

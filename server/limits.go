@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/internal/catalog"
 )
 
 // Limits of the front end. None of them decides what a log entry does: the limits of the state
@@ -75,9 +76,8 @@ const (
 	FrontEndExecMax    = 4 << 20
 	// LongRepliesMax is how many long replies of the front end are made at once.
 	LongRepliesMax = 1
-	// CommandNamesMax is how many commands COMMAND and LATENCY HISTOGRAM describe at once. There
-	// are fewer, but each repetition of a short name would make the reply longer.
-	CommandNamesMax = 1000
+	// CommandNamesMax is how many commands COMMAND and LATENCY HISTOGRAM describe at once.
+	CommandNamesMax = catalog.NamesMax
 )
 
 // Connections.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 	"github.com/redfence/redfence/tests/bubble"
 )
@@ -313,7 +314,7 @@ func TestMaxClients(t *testing.T) {
 	}
 	b.want("QUIT", "+OK\r\n")
 	b.closed()
-	eventually(t, func() bool { return ts.sessionCount() == 1 })
+	eventually(t, func() bool { return ts.connectionCount() == 1 })
 	dial(t, ts.addr).want("PING", "+PONG\r\n")
 }
 
@@ -457,7 +458,7 @@ func TestShutdownDoesNotHang(t *testing.T) {
 	if got := p.closed(); got != "" {
 		t.Errorf("a command without an answer was answered %q", got)
 	}
-	if got := q.closed(); got != "-"+errClosed.Str+"\r\n" {
+	if got := q.closed(); got != "-"+errs.Closed.Str+"\r\n" {
 		t.Errorf("a command that was given up was answered %q", got)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 )
 
@@ -73,7 +74,7 @@ func (s *Server) acceptFrom(ln net.Listener) (net.Conn, error) {
 	}
 }
 
-// acceptClient starts a session, or refuses a Sentinel client for which there is no slot.
+// acceptClient starts a connection, or refuses a Sentinel client for which there is no slot.
 func (s *Server) acceptClient(conn net.Conn, to endpoint) {
 	s.stats.connections.Add(1)
 	if tcp, ok := conn.(*net.TCPConn); ok {
@@ -82,35 +83,17 @@ func (s *Server) acceptClient(conn net.Conn, to endpoint) {
 			Enable: true, Idle: KeepAlive, Interval: KeepAlive / 3, Count: 3,
 		})
 	}
-	if s.startSession(conn, to) {
+	if s.startConnection(conn, to) {
 		s.evictSurplus()
 		return
 	}
 	s.stats.rejected.Add(1)
-	s.warnRateLimited("connections of Sentinel clients are refused: they have their part of maxclients, or it is reached", "maxclients", s.settings.maxClients())
+	s.log.WarnLimited("connections of Sentinel clients are refused: they have their part of maxclients, or it is reached", "maxclients", s.settings.maxClients())
 	if to.tls == nil {
 		conn.SetWriteDeadline(time.Now().Add(time.Second))
-		conn.Write(resp.Append(nil, 2, errMaxClients))
+		conn.Write(resp.Append(nil, 2, errs.MaxClients))
 	}
 	conn.Close()
-}
-
-// warnRateLimited logs a warning that clients can cause, each text at most once a minute.
-func (s *Server) warnRateLimited(text string, about ...any) {
-	if s.isWarningDue(text) {
-		s.log.Warn(text, about...)
-	}
-}
-
-// isWarningDue returns true once a minute for each text.
-func (s *Server) isWarningDue(text string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	due := time.Since(s.warnedAt[text]) > time.Minute
-	if due {
-		s.warnedAt[text] = time.Now()
-	}
-	return due
 }
 
 // httpWarning is what Redis logs when a client speaks HTTP to its port.
@@ -118,13 +101,13 @@ const httpWarning = "Possible SECURITY ATTACK detected. It looks like somebody i
 	"This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Redfence instance. " +
 	"Connection aborted."
 
-func sortedSessions(all map[int64]*session) []*session {
-	out := make([]*session, 0, len(all))
+func sortedConnections(all map[int64]*connection) []*connection {
+	out := make([]*connection, 0, len(all))
 	for _, c := range all {
 		if !c.conn.Closed() {
 			out = append(out, c)
 		}
 	}
-	slices.SortFunc(out, func(a, b *session) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(out, func(a, b *connection) int { return cmp.Compare(a.id, b.id) })
 	return out
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // Who a connection is, and what it may do. This node checks every command before it does anything for it; the state machine checks its own
@@ -17,7 +18,7 @@ func (s *Server) admit(cr credential, record func()) (u *acl.User, provisional b
 	if u = s.identify(s.knownUsers(), cr); u != nil {
 		return u, provisional, refusal
 	}
-	refusal = errWrongPass
+	refusal = errs.WrongPass
 	if err := s.catchUpForLogin(); err == nil {
 		provisional, u = !s.hasCurrentUsers(), s.identify(s.knownUsers(), cr)
 	} else if s.isStarting() || !s.backend.Users().Initial() {
@@ -26,7 +27,7 @@ func (s *Server) admit(cr credential, record func()) (u *acl.User, provisional b
 	if u != nil {
 		return u, provisional, reply.Value{}
 	}
-	if refusal.Str == errWrongPass.Str || s.knownUsers().Find(cr.user) != nil {
+	if refusal.Str == errs.WrongPass.Str || s.knownUsers().Find(cr.user) != nil {
 		s.stats.authFailures.Add(1)
 		record()
 	}
@@ -35,7 +36,7 @@ func (s *Server) admit(cr credential, record func()) (u *acl.User, provisional b
 
 // logIn logs the connection in with a password. After a wrong one the connection is as it was. It ends if there is no slot for the
 // user, unless that is an operator.
-func (c *session) logIn(name, password string) reply.Value {
+func (c *connection) logIn(name, password string) reply.Value {
 	cr := c.credential.withPassword(name, password)
 	u, provisional, refusal := c.server.admit(cr, func() { c.auditRefusal(name, "auth", "AUTH") })
 	if u == nil {
@@ -50,14 +51,14 @@ func (c *session) logIn(name, password string) reply.Value {
 }
 
 // logInWithoutPassword makes the connection that of its certificate's user, or of the default user, or of none.
-func (c *session) logInWithoutPassword() {
+func (c *connection) logInWithoutPassword() {
 	c.credential = credential{certificate: c.conn.Certificate()}
 	c.provisional = !c.server.hasCurrentUsers()
 	c.applyCredential()
 }
 
 // applyCredential gives a connection without a password the user that it has by the known users.
-func (c *session) applyCredential() {
+func (c *connection) applyCredential() {
 	if u := c.server.identify(c.server.knownUsers(), c.credential); u != nil {
 		c.takeSlot(u) // without one, checkSlot decides about the next command: it may be a login
 		c.become(u)
@@ -70,7 +71,7 @@ func (c *session) applyCredential() {
 
 // checkLogin returns the error for a command that the connection's login is not enough for. It checks a provisional login again once the
 // node has the users of the cluster, and waits for them unless the command is allowed before.
-func (c *session) checkLogin(spec *fsm.Spec, args []string) reply.Value {
+func (c *connection) checkLogin(spec *fsm.Spec, args []string) reply.Value {
 	if !c.authenticated && !c.provisional { // the default user may have been opened, or that of the certificate defined
 		c.logInWithoutPassword()
 	}
@@ -83,7 +84,7 @@ func (c *session) checkLogin(spec *fsm.Spec, args []string) reply.Value {
 		}
 	}
 	if !c.authenticated && !spec.Has(fsm.NoAuth) {
-		return errNoAuth
+		return errs.NoAuth
 	}
 	return reply.Value{}
 }
@@ -95,13 +96,13 @@ func replacesLogin(spec *fsm.Spec, args []string) bool {
 
 // confirmLogin checks a provisional login by the users of the cluster. A connection whose password is not valid ends, so that its client
 // logs in again. Commands that were read together wait once.
-func (c *session) confirmLogin(spec *fsm.Spec, unknown bool) reply.Value {
+func (c *connection) confirmLogin(spec *fsm.Spec, unknown bool) reply.Value {
 	s := c.server
 	if c.unconfirmed.IsError() {
 		return c.unconfirmed
 	}
 	if !spec.Has(fsm.Loading) && s.backend.Loading() {
-		return errLoading
+		return errs.Loading
 	}
 	if err := s.awaitCurrentUsers(s.ctx); err != nil {
 		if c.unconfirmed = s.behindReply(err); unknown {
@@ -116,21 +117,21 @@ func (c *session) confirmLogin(spec *fsm.Spec, unknown bool) reply.Value {
 		s.stats.authFailures.Add(1)
 		c.auditRefusal(c.user, "auth", "AUTH")
 		c.closing = true
-		return errWrongPass
+		return errs.WrongPass
 	}
 	return reply.Value{}
 }
 
 // become makes the connection that of a user. Commands before it keep the old one.
-func (c *session) become(u *acl.User) {
+func (c *connection) become(u *acl.User) {
 	c.flushBatch()
-	c.updateInfo(func(s *sessionInfo) { s.user = u.Name })
+	c.updateInfo(func(s *connectionInfo) { s.user = u.Name })
 	c.users, c.acl = nil, nil
 	c.setAuthenticated(true)
 	c.updateClient()
 }
 
-func (c *session) setAuthenticated(yes bool) {
+func (c *connection) setAuthenticated(yes bool) {
 	c.authenticated = yes
 	// The first command of a certificate's user may be long, and may come before the node knows the user.
 	c.conn.SetAuthenticated(yes || c.provisional && c.server.mayNameUser(c.credential))
@@ -140,7 +141,7 @@ func (c *session) setAuthenticated(yes bool) {
 func (s *Server) openToAll() bool { return s.identify(s.knownUsers(), credential{}) != nil }
 
 // currentUser returns the user of the connection with the rules in force, nil if it was deleted.
-func (c *session) currentUser() *acl.User {
+func (c *connection) currentUser() *acl.User {
 	if all := c.server.knownUsers(); all != c.users {
 		c.users, c.acl = all, all.Find(c.user)
 	}
@@ -148,11 +149,11 @@ func (c *session) currentUser() *acl.User {
 }
 
 // checkPermission returns the error for a command that the user of the connection may not run. The connection of a deleted user ends.
-func (c *session) checkPermission(spec *fsm.Spec, args []string) reply.Value {
+func (c *connection) checkPermission(spec *fsm.Spec, args []string) reply.Value {
 	u := c.currentUser()
 	if u == nil {
 		c.closing = true
-		return errNoAuth
+		return errs.NoAuth
 	}
 	switch costly := len(args)*u.Patterns() > PatternsCheckedMax; {
 	case u.Unrestricted():
@@ -160,7 +161,7 @@ func (c *session) checkPermission(spec *fsm.Spec, args []string) reply.Value {
 	case costly && spec.Where == fsm.Machine:
 		return reply.Value{} // the state machine checks the command in any case, and counts what that costs
 	case costly:
-		return errTooManyPatterns
+		return errs.TooManyPatterns
 	}
 	reason, object := spec.Permits(u, args)
 	if reason == acl.Permitted {
@@ -174,7 +175,7 @@ func (c *session) checkPermission(spec *fsm.Spec, args []string) reply.Value {
 }
 
 // isPermitted reports whether the user of the connection may run a command, without a record of a refusal.
-func (c *session) isPermitted(spec *fsm.Spec, args []string) bool {
+func (c *connection) isPermitted(spec *fsm.Spec, args []string) bool {
 	u := c.currentUser()
 	if u == nil {
 		return false
@@ -194,7 +195,7 @@ func (s *Server) UsersChanged() {
 			return // another call has looked at the same users
 		}
 		all := s.knownUsers()
-		for _, c := range s.allSessions() {
+		for _, c := range s.allConnections() {
 			if !c.isStillPermitted(all) {
 				c.kill()
 			}
@@ -203,14 +204,14 @@ func (s *Server) UsersChanged() {
 }
 
 // userName returns the name of the connection's user. It may be called from any goroutine.
-func (c *session) userName() string {
+func (c *connection) userName() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.user
 }
 
 // isStillPermitted reports whether a connection can stay open. It may be called from any goroutine.
-func (c *session) isStillPermitted(all *acl.Users) bool {
+func (c *connection) isStillPermitted(all *acl.Users) bool {
 	u := all.Find(c.userName())
 	return c.sentinel || u != nil && (u.Unrestricted() || c.subs.Permitted(u))
 }

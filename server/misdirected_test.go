@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/internal/ratelog"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
 )
@@ -23,7 +24,7 @@ func TestHintOnceAMinute(t *testing.T) {
 		f.setStatus(replica.Status{Node: "n2", Members: []replica.MemberStatus{
 			{Node: "n1", Client: "a:6", Seats: []string{"a:1", "a:2"}}, {Node: "n2", Client: "b:6", Seats: []string{"b:1", "b:2"}},
 		}})
-		s := &Server{backend: f, log: slog.New(slog.NewTextHandler(&log, nil))}
+		s := &Server{backend: f, log: ratelog.New(slog.New(slog.NewTextHandler(&log, nil)))}
 		ask := func(node string) {
 			s.quorumAsked(&fsm.Event{Kind: fsm.QuorumAsked, Name: "worker 192.0.2.1", Key: "k", Payload: node})
 		}
@@ -53,7 +54,7 @@ func TestHintWithoutAnAddress(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		f := newFake(t)
-		s := &Server{backend: f, log: slog.New(slog.NewTextHandler(&log, nil))}
+		s := &Server{backend: f, log: ratelog.New(slog.New(slog.NewTextHandler(&log, nil)))}
 		members := []replica.MemberStatus{{Node: "n1", Client: "a:6", Seats: []string{"a:1", "a:2"}}, {Node: "n2"}}
 		ask := func() {
 			f.setStatus(replica.Status{Node: "n1", Members: members})
@@ -80,7 +81,7 @@ func TestNoHintForARetry(t *testing.T) {
 		var log bytes.Buffer
 		f := newFake(t)
 		f.setStatus(replica.Status{Node: "n2"})
-		s := &Server{backend: f, log: slog.New(slog.NewTextHandler(&log, nil))}
+		s := &Server{backend: f, log: ratelog.New(slog.New(slog.NewTextHandler(&log, nil)))}
 		for i := range 3 * HintLocksMax {
 			s.quorumAsked(&fsm.Event{Kind: fsm.QuorumAsked, Name: "worker", Key: fmt.Sprint(i), Payload: "n2"})
 		}

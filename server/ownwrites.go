@@ -24,7 +24,7 @@ func (s *Server) catchUpNow(ctx context.Context) error {
 // awaitOwnWrites waits until this node has applied the writes that it has acknowledged to the connection: a follower replies as soon as
 // the leader has. Commands that report the node's own copy of the state call it. Operators need those on a node without a quorum, so it
 // doesn't wait without a leader, nor longer than ownWritesWaitMax.
-func (c *session) awaitOwnWrites() {
+func (c *connection) awaitOwnWrites() {
 	s := c.server
 	if !c.hasWritten {
 		return

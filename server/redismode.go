@@ -30,7 +30,7 @@ func RedisModes() []string {
 
 // redisMode returns the mode of the connection. A seat is a master of its own. The client of a unix socket has only this node, and
 // would refuse to write to a replica.
-func (c *session) redisMode() string {
+func (c *connection) redisMode() string {
 	mode := c.server.cfg.RedisMode
 	if c.space != fsm.SharedSpace || c.unixSocket && mode != RedisModeAuto {
 		return RedisModeStandalone
@@ -39,7 +39,7 @@ func (c *session) redisMode() string {
 }
 
 // serverMode returns redis_mode of INFO and mode of HELLO.
-func (c *session) serverMode() string {
+func (c *connection) serverMode() string {
 	if c.redisMode() == RedisModeCluster {
 		return RedisModeCluster
 	}
@@ -47,7 +47,7 @@ func (c *session) serverMode() string {
 }
 
 // replication returns the role of the node for ROLE, INFO, HELLO and CONFIG.
-func (c *session) replication() topology.Replication {
+func (c *connection) replication() topology.Replication {
 	if !hasRoles(c.redisMode()) {
 		return topology.Replication{}
 	}
@@ -60,25 +60,25 @@ func (c *session) replication() topology.Replication {
 func hasRoles(mode string) bool { return mode == RedisModeReplicated || mode == RedisModeCluster }
 
 // answersCluster reports whether the connection has CLUSTER, READONLY, READWRITE and ASKING.
-func (c *session) answersCluster() bool {
+func (c *connection) answersCluster() bool {
 	mode := c.redisMode()
 	return mode == RedisModeCluster || mode == RedisModeAuto && !c.asksEveryServer()
 }
 
 // answersSentinel reports whether a connection that is not to a port for Sentinel clients has SENTINEL.
-func (c *session) answersSentinel() bool {
+func (c *connection) answersSentinel() bool {
 	mode := c.redisMode()
 	return (mode == RedisModeAuto || mode == RedisModeReplicated) && !c.asksEveryServer()
 }
 
 // asksEveryServer reports whether the driver sends CLUSTER or SENTINEL to learn the kind of server, whatever its user has configured.
-func (c *session) asksEveryServer() bool {
+func (c *connection) asksEveryServer() bool {
 	return c.asksSettings || redlockcompat.AsksEveryServer(c.libName)
 }
 
 // noteGreeting recognises StackExchange.Redis without its library name by a setting that it asks for before SENTINEL and CLUSTER. It
 // must run before the permission check: most users may not run CONFIG.
-func (c *session) noteGreeting(spec *fsm.Spec, args []string) {
+func (c *connection) noteGreeting(spec *fsm.Spec, args []string) {
 	if spec.Name == "config|get" && (strings.EqualFold(args[2], "slave-read-only") || strings.EqualFold(args[2], "replica-read-only")) {
 		c.asksSettings = true
 	}

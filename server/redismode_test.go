@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // appearance is what a connection is told about the kind of its server.
@@ -20,7 +21,7 @@ type appearance struct {
 // wantAppearance checks every command that tells the kind of server.
 func (p *peer) wantAppearance(want appearance) {
 	p.t.Helper()
-	mode, enabled, setting, cluster, sentinel := "standalone", "0", "no", "-"+errCluster.Str, "-ERR unknown command"
+	mode, enabled, setting, cluster, sentinel := "standalone", "0", "no", "-"+errs.Cluster.Str, "-ERR unknown command"
 	if want.cluster {
 		mode, enabled, setting, cluster = "cluster", "1", "yes", "[+:$]"
 	}
@@ -112,7 +113,7 @@ func TestGreetingOfLockUser(t *testing.T) {
 	dial(t, ts.addr).want("ACL SETUSER team on >pw +@lock ~team:*", "+OK\r\n")
 	for _, setting := range []string{"slave-read-only", "replica-read-only"} {
 		as(t, ts.addr, "team", "pw").take([][2]string{
-			{"CLUSTER NODES", "$"}, {"CONFIG GET " + setting, "-NOPERM"}, {"SENTINEL MASTERS", "-ERR unknown command"}, {"CLUSTER NODES", "-" + errCluster.Str},
+			{"CLUSTER NODES", "$"}, {"CONFIG GET " + setting, "-NOPERM"}, {"SENTINEL MASTERS", "-ERR unknown command"}, {"CLUSTER NODES", "-" + errs.Cluster.Str},
 		})
 	}
 }

@@ -11,7 +11,7 @@ import (
 // changes, as Redis Sentinel does with the servers that it reconfigures. The former master closes them first: if version 2.8.58 sees two
 // masters at once, it doesn't use one of them again while that is a master.
 
-// Values of session.knownRole.
+// Values of connection.knownRole.
 const (
 	noKnownRole = iota // the driver has not asked, or doesn't keep the answer
 	knownAsMaster
@@ -19,7 +19,7 @@ const (
 )
 
 // noteRole records the role that the connection is told.
-func (c *session) noteRole(r topology.Replication) {
+func (c *connection) noteRole(r topology.Replication) {
 	switch {
 	case !c.asksSettings && !redlockcompat.RemembersRoles(c.libName):
 	case r.IsReplica:
@@ -57,7 +57,7 @@ func (s *Server) watchRole() {
 
 // closeKnownAs ends the connections that know a role, once the requests that were read are answered. Their ephemeral locks keep their leases.
 func (s *Server) closeKnownAs(role int32) {
-	for _, c := range s.allSessions() {
+	for _, c := range s.allConnections() {
 		if c.knownRole.Load() == role {
 			c.dropped.Store(true)
 			c.conn.Interrupt()

@@ -12,7 +12,7 @@ var errNotDebugged = reply.Err("ERR the script was not run: a script can't be st
 // noteScriptDebug remembers that SCRIPT DEBUG was refused. redis-cli --ldb doesn't look at
 // that reply and sends the script, which Redis would then run in a copy of its data. The
 // script must not run on the real data: see checkState.
-func (c *session) noteScriptDebug(args []string) {
+func (c *connection) noteScriptDebug(args []string) {
 	if len(args) == 3 && strings.EqualFold(args[0], "script") && strings.EqualFold(args[1], "debug") {
 		c.debugRefused = !strings.EqualFold(args[2], "no")
 	}

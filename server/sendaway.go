@@ -9,6 +9,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // A node that has lost its quorum may stand beside a majority that serves, and its clients must get there. Sentinel clients ask for the
@@ -24,12 +25,12 @@ type departure struct {
 }
 
 // hasOtherNodes reports whether the client can go to another node. A seat is one master of several, and a unix socket has one node.
-func (c *session) hasOtherNodes() bool {
+func (c *connection) hasOtherNodes() bool {
 	return c.space == fsm.SharedSpace && !c.sentinel && !c.unixSocket
 }
 
 // mustLeave reports whether the client should go to another node now.
-func (c *session) mustLeave() bool {
+func (c *connection) mustLeave() bool {
 	return c.hasOtherNodes() && (c.server.directory.HasLostQuorum() || c.server.isFailing())
 }
 
@@ -48,10 +49,10 @@ func (s *Server) isUnreadyFollower() bool {
 
 // noteError ends the connection after its pending replies if the node can't serve, and an error says so. Its ephemeral locks keep
 // their leases.
-func (c *session) noteError(v reply.Value) {
+func (c *connection) noteError(v reply.Value) {
 	c.server.stats.words.note(v)
 	failed := strings.HasPrefix(v.Str, "CLUSTERDOWN ") || v.Str == fsm.ErrUnknownOutcome.Str
-	if (failed || v.Str == errLoading.Str) && c.server.isUnreadyFollower() {
+	if (failed || v.Str == errs.Loading.Str) && c.server.isUnreadyFollower() {
 		failed = true
 		c.server.failing.Store(true)
 	}
@@ -61,10 +62,10 @@ func (c *session) noteError(v reply.Value) {
 }
 
 // sendAway ends the connection once the requests that were read are answered. It may be called from any goroutine.
-func (c *session) sendAway() {
+func (c *connection) sendAway() {
 	c.dropped.Store(true)
 	c.conn.Interrupt()
-	c.server.warnRateLimited("this node has no quorum or is not ready: it closes the connections of clients, so that they find another node")
+	c.server.log.WarnLimited("this node has no quorum or is not ready: it closes the connections of clients, so that they find another node")
 }
 
 // sendDriversAway closes the connections of drivers that have used the state machine, even idle ones. A driver replaces a closed
@@ -76,7 +77,7 @@ func (s *Server) sendDriversAway() {
 		time.AfterFunc(left+time.Millisecond, s.sendDriversAway)
 		return
 	}
-	for _, c := range s.allSessions() {
+	for _, c := range s.allConnections() {
 		if c.closesEarly.Load() && c.mustLeave() {
 			c.sendAway()
 		}
@@ -84,14 +85,14 @@ func (s *Server) sendDriversAway() {
 }
 
 // noteDataCommand is called for each command of the state machine.
-func (c *session) noteDataCommand() {
+func (c *connection) noteDataCommand() {
 	if early := c.libName != "" && !c.bound; early != c.closesEarly.Load() {
 		c.closesEarly.Store(early)
 	}
 }
 
 // redirection returns MOVED for a command of a Cluster client that has come back to a node that can't serve, and false for all others.
-func (c *session) redirection(spec *fsm.Spec, args []string) (reply.Value, bool) {
+func (c *connection) redirection(spec *fsm.Spec, args []string) (reply.Value, bool) {
 	if !c.returned || !c.authenticated || spec.Where != fsm.Machine || c.tx.open || !redlockcompat.LeavesOnlyIfMoved(c.libName) || !c.answersCluster() {
 		return reply.Value{}, false
 	}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/internal/ratelog"
 	"github.com/redfence/redfence/server/lobby"
 	"github.com/redfence/redfence/server/pubsub"
 	"github.com/redfence/redfence/server/resp"
@@ -94,20 +95,19 @@ type Config struct {
 // Server is the front end of one node. Its methods may be called from any goroutine.
 type Server struct {
 	mu        sync.Mutex // guards the maps and sentinels
-	sessions  map[int64]*session
-	sentinels int // sessions of ports for Sentinel clients
+	conns     map[int64]*connection
+	sentinels int // connections of ports for Sentinel clients
 	listeners map[net.Listener]endpoint
-	warnedAt  map[string]time.Time // when a warning was last logged
 
 	announcing sync.Mutex // keeps the announcements of LeaderChanged in order
 
-	sweeping     sync.Mutex  // held while UsersChanged looks at all sessions
+	sweeping     sync.Mutex  // held while UsersChanged looks at all connections
 	usersChanged atomic.Bool // since the last look
 	users        usersState
 	audit        *audit.Log
 
 	cfg         Config
-	log         *slog.Logger
+	log         ratelog.Logger
 	backend     Backend
 	elapsed     func() time.Duration
 	lastReading atomic.Pointer[clockReading] // of elapsed: see cachedClock
@@ -119,7 +119,7 @@ type Server struct {
 	failing        atomic.Bool // see isFailing
 	leaving        atomic.Bool // see Leave
 	closing        atomic.Bool
-	done           sync.WaitGroup // of sessions
+	done           sync.WaitGroup // of connections
 	lastID         atomic.Int64
 	totals         resp.Totals  // of all connections
 	blocked        atomic.Int64 // connections whose command waits
@@ -159,13 +159,10 @@ func New(backend Backend, cfg Config) (*Server, error) {
 		return nil, errors.New("redis-mode: unknown mode " + cfg.RedisMode)
 	}
 	s := &Server{
-		cfg: cfg, log: cfg.Log, backend: backend, elapsed: cfg.Elapsed, started: time.Now(),
-		sessions: map[int64]*session{}, listeners: map[net.Listener]endpoint{}, warnedAt: map[string]time.Time{},
+		cfg: cfg, log: ratelog.New(cfg.Log), backend: backend, elapsed: cfg.Elapsed, started: time.Now(),
+		conns: map[int64]*connection{}, listeners: map[net.Listener]endpoint{},
 		walkSlots: make(chan struct{}, WalksMax), longReplySlots: make(chan struct{}, LongRepliesMax), surveySlots: make(chan struct{}, LongRepliesMax),
 		httpLobby: lobby.New(HTTPConnectionsMax), audit: audit.New(cfg.NodeID, cfg.Audit),
-	}
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
 	}
 	if s.elapsed == nil {
 		s.elapsed = bootClock
@@ -176,7 +173,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	s.lastID.Store(int64(rand.Uint32N(1<<20)) << 32) // exact in JavaScript, too
 	s.caughtUp.Store(math.MinInt64)
 	s.lease.backend, _ = backend.(clusterBackend)
-	s.settings.init(&cfg, s.log)
+	s.settings.init(&cfg, s.log.Logger)
 	s.directory = topology.New(topology.Announcement{Node: cfg.NodeID, Clients: cfg.Advertised, Sentinels: cfg.Sentinels}, backend, s.elapsed)
 	s.directory.Heartbeat = cfg.Heartbeat
 	s.masters.fixed = cfg.SentinelNames
@@ -239,16 +236,16 @@ func (s *Server) accept(ln net.Listener, to endpoint) error {
 	return s.acceptLoop(ln, to)
 }
 
-// startSession starts the session of a connection. It returns false for a Sentinel client if there are too many: it has no
+// startConnection starts the connection of a connection. It returns false for a Sentinel client if there are too many: it has no
 // login, so it takes its slot at once.
-func (s *Server) startSession(conn net.Conn, from endpoint) bool {
+func (s *Server) startConnection(conn net.Conn, from endpoint) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing.Load() {
 		conn.Close()
 		return true
 	}
-	c := newSession(s, conn, from)
+	c := newConnection(s, conn, from)
 	if most := s.settings.maxClients(); !c.sentinel {
 		s.slots.wait(c)
 	} else if c.hasSlot = s.sentinels < max(1, most/SentinelClientsPart) && s.slots.take(c, "", 0, most) == noShortage; c.hasSlot {
@@ -256,17 +253,17 @@ func (s *Server) startSession(conn net.Conn, from endpoint) bool {
 	} else {
 		return false
 	}
-	s.sessions[c.id] = c
+	s.conns[c.id] = c
 	s.done.Add(1)
 	go c.serve()
 	return true
 }
 
-// removeSession removes a session that has ended.
-func (s *Server) removeSession(c *session) {
+// removeConnection removes a connection that has ended.
+func (s *Server) removeConnection(c *connection) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.sessions, c.id)
+	delete(s.conns, c.id)
 	s.slots.remove(c)
 	if c.sentinel {
 		s.sentinels--
@@ -274,11 +271,11 @@ func (s *Server) removeSession(c *session) {
 	s.done.Done()
 }
 
-// sessionCount returns the number of sessions.
-func (s *Server) sessionCount() int {
+// connectionCount returns the number of connections.
+func (s *Server) connectionCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.sessions)
+	return len(s.conns)
 }
 
 // portText returns the port of the first listener for the lowest keyspace, for CONFIG GET port
@@ -295,11 +292,11 @@ func (s *Server) portText(secure bool) string {
 	return port
 }
 
-// allSessions returns the present sessions by id, without those whose connection is closed.
-func (s *Server) allSessions() []*session {
+// allConnections returns the present connections by id, without those whose connection is closed.
+func (s *Server) allConnections() []*connection {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return sortedSessions(s.sessions)
+	return sortedConnections(s.conns)
 }
 
 // Leave announces that the node is about to end: /readyz fails from now on, so that load
@@ -323,7 +320,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	select {
 	case <-ended:
 	case <-timer.C:
-		for _, c := range s.allSessions() {
+		for _, c := range s.allConnections() {
 			c.kill()
 		}
 	}
@@ -331,7 +328,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 }
 
 // close stops accepting connections and reading requests. It returns a channel that is closed when
-// all sessions have ended.
+// all connections have ended.
 func (s *Server) close() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -339,7 +336,7 @@ func (s *Server) close() <-chan struct{} {
 	for ln := range s.listeners {
 		ln.Close()
 	}
-	for _, c := range s.sessions {
+	for _, c := range s.conns {
 		c.conn.Interrupt()
 	}
 	ended := make(chan struct{})
@@ -349,3 +346,6 @@ func (s *Server) close() <-chan struct{} {
 	}()
 	return ended
 }
+
+// errClosing is why a node that closes isn't ready.
+var errClosing = errors.New("the server is closing")

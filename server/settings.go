@@ -65,21 +65,21 @@ func (s *Server) setEventFlags(flags uint32) {
 // parameter is one name of CONFIG. Names are Redis's, since drivers and tools ask for them.
 type parameter struct {
 	name string
-	get  func(*session) string
+	get  func(*connection) string
 	set  func(*Server, string) error // nil: it can't be changed
 }
 
 // fixed returns a parameter of Redis that has one value here. Setting it to that value is no
 // error.
 func fixed(name, value string) parameter {
-	return parameter{name: name, get: func(*session) string { return value }}
+	return parameter{name: name, get: func(*connection) string { return value }}
 }
 
 // number returns a parameter that holds a number from min to max.
 func number(name string, min, max int64, field func(*settings) *atomic.Int64) parameter {
 	return parameter{
 		name: name,
-		get:  func(c *session) string { return strconv.FormatInt(field(&c.server.settings).Load(), 10) },
+		get:  func(c *connection) string { return strconv.FormatInt(field(&c.server.settings).Load(), 10) },
 		set: func(s *Server, text string) error {
 			n, err := strconv.ParseInt(text, 10, 64)
 			if err != nil {
@@ -122,7 +122,7 @@ func timeoutParameter() parameter {
 		if err := change(s, text); err != nil {
 			return err
 		}
-		for _, c := range s.allSessions() {
+		for _, c := range s.allConnections() {
 			if c.handshakeDone.Load() { // a deadline in the past would end a handshake
 				c.conn.Interrupt()
 			}
@@ -134,9 +134,9 @@ func timeoutParameter() parameter {
 
 // parameters has the parameters of CONFIG GET and SET, in the order in which they are shown.
 var parameters = []parameter{
-	{name: "maxmemory", get: func(c *session) string { return strconv.FormatUint(c.server.cfg.MemoryMax, 10) }},
+	{name: "maxmemory", get: func(c *connection) string { return strconv.FormatUint(c.server.cfg.MemoryMax, 10) }},
 	fixed("maxmemory-policy", "noeviction"),
-	{name: "script-budget", get: func(c *session) string {
+	{name: "script-budget", get: func(c *connection) string {
 		return strconv.FormatUint(cmp.Or(c.server.cfg.ScriptBudget, fsm.ScriptBudgetDefault), 10)
 	}},
 	maxClientsParameter(),
@@ -145,7 +145,7 @@ var parameters = []parameter{
 	number("slowlog-max-len", 0, SlowLogMax, func(s *settings) *atomic.Int64 { return &s.slowMax }),
 	{
 		name: "notify-keyspace-events",
-		get:  func(c *session) string { return eventFlagsText(c.server.settings.eventFlags.Load()) },
+		get:  func(c *connection) string { return eventFlagsText(c.server.settings.eventFlags.Load()) },
 		set: func(s *Server, text string) error {
 			flags, ok := parseEventFlags(text)
 			if !ok {
@@ -172,14 +172,14 @@ var parameters = []parameter{
 	number("latency-monitor-threshold", 0, math.MaxInt64, func(s *settings) *atomic.Int64 { return &s.latencyMillis }),
 	fixed("enable-debug-command", "no"),
 	fixed("tracking-table-max-keys", strconv.Itoa(tracking.KeysMax)),
-	{name: "port", get: func(c *session) string { return c.server.portText(false) }},
-	{name: "tls-port", get: func(c *session) string { return c.server.portText(true) }},
-	{name: "join-settings", get: func(c *session) string { return c.server.cfg.JoinSettings }},
+	{name: "port", get: func(c *connection) string { return c.server.portText(false) }},
+	{name: "tls-port", get: func(c *connection) string { return c.server.portText(true) }},
+	{name: "join-settings", get: func(c *connection) string { return c.server.cfg.JoinSettings }},
 }
 
-func replicaOf(c *session) string { return c.replication().ReplicaOf() }
+func replicaOf(c *connection) string { return c.replication().ReplicaOf() }
 
-func clusterEnabled(c *session) string {
+func clusterEnabled(c *connection) string {
 	if c.redisMode() == RedisModeCluster {
 		return "yes"
 	}
@@ -189,7 +189,7 @@ func clusterEnabled(c *session) string {
 var outputLimits = fmt.Sprintf("normal 0 0 0 slave 0 0 0 pubsub %d %d %d", resp.UnreadMax, resp.UnreadSoftMax, int(resp.UnreadSoftTime.Seconds()))
 
 // change sets the parameter, or returns why it can't.
-func (p *parameter) change(c *session, text string) error {
+func (p *parameter) change(c *connection, text string) error {
 	if p.set != nil {
 		return p.set(c.server, text)
 	}

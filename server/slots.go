@@ -13,12 +13,12 @@ type slots struct {
 	mu        sync.Mutex
 	taken     int
 	byUser    map[string]int        // of the taken slots, without those of Sentinel clients
-	waiting   map[string]*list.List // of *session by their source, the oldest first
-	unplaced  int                   // sessions in waiting
-	operators []*session            // in the reserve
+	waiting   map[string]*list.List // of *connection by their source, the oldest first
+	unplaced  int                   // connections in waiting
+	operators []*connection         // in the reserve
 }
 
-// slotState is what a session has of slots. slots.mu guards it.
+// slotState is what a connection has of slots. slots.mu guards it.
 type slotState struct {
 	taken   bool
 	user    string        // that the slot counts for
@@ -35,8 +35,8 @@ const (
 	userFull            // the user's quota is
 )
 
-// wait makes a session wait, if it doesn't. It frees its slot.
-func (s *slots) wait(c *session) {
+// wait makes a connection wait, if it doesn't. It frees its slot.
+func (s *slots) wait(c *connection) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.slot.waiting != nil || c.slot.evicted {
@@ -54,9 +54,9 @@ func (s *slots) wait(c *session) {
 	s.unplaced++
 }
 
-// take gives a session one of most slots for a user, "" for none, who may have quota of them, 0 for any number. A session that has a slot
-// keeps it if either limit was lowered. After a shortage the session is as it was.
-func (s *slots) take(c *session, user string, quota, most int) shortage {
+// take gives a connection one of most slots for a user, "" for none, who may have quota of them, 0 for any number. A connection that has a slot
+// keeps it if either limit was lowered. After a shortage the connection is as it was.
+func (s *slots) take(c *connection, user string, quota, most int) shortage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -79,16 +79,16 @@ func (s *slots) take(c *session, user string, quota, most int) shortage {
 	return noShortage
 }
 
-// reserve moves a waiting session into the reserve, which has room for most. If that is full, it evicts and returns the session that has
+// reserve moves a waiting connection into the reserve, which has room for most. If that is full, it evicts and returns the connection that has
 // been idle for longest.
-func (s *slots) reserve(c *session, most int) (evicted *session) {
+func (s *slots) reserve(c *connection, most int) (evicted *connection) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.slot.waiting == nil {
 		return nil
 	}
 	if len(s.operators) >= most {
-		evicted = slices.MinFunc(s.operators, func(a, b *session) int { return int(a.activeAt.Load() - b.activeAt.Load()) })
+		evicted = slices.MinFunc(s.operators, func(a, b *connection) int { return int(a.activeAt.Load() - b.activeAt.Load()) })
 		s.removeLocked(evicted)
 		evicted.slot.evicted = true
 	}
@@ -97,33 +97,33 @@ func (s *slots) reserve(c *session, most int) (evicted *session) {
 	return evicted
 }
 
-// isReserved reports whether a session is in the reserve.
-func (s *slots) isReserved(c *session) bool {
+// isReserved reports whether a connection is in the reserve.
+func (s *slots) isReserved(c *connection) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Contains(s.operators, c)
 }
 
-// surplus returns nil if the waiting sessions fit into the free ones of most slots and extra places. Otherwise it returns the oldest
+// surplus returns nil if the waiting connections fit into the free ones of most slots and extra places. Otherwise it returns the oldest
 // one of the source that has the most.
-func (s *slots) surplus(most, extra int) *session {
+func (s *slots) surplus(most, extra int) *connection {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.unplaced <= max(0, most-s.taken)+extra {
 		return nil
 	}
-	var oldest *session
+	var oldest *connection
 	longest := 0
 	for _, l := range s.waiting {
-		if c := l.Front().Value.(*session); l.Len() > longest || l.Len() == longest && c.id < oldest.id {
+		if c := l.Front().Value.(*connection); l.Len() > longest || l.Len() == longest && c.id < oldest.id {
 			oldest, longest = c, l.Len()
 		}
 	}
 	return oldest
 }
 
-// evict removes a session for good if it still waits, and reports whether it did.
-func (s *slots) evict(c *session) bool {
+// evict removes a connection for good if it still waits, and reports whether it did.
+func (s *slots) evict(c *connection) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.slot.waiting == nil {
@@ -134,14 +134,14 @@ func (s *slots) evict(c *session) bool {
 	return true
 }
 
-// remove frees the place of a session that has ended.
-func (s *slots) remove(c *session) {
+// remove frees the place of a connection that has ended.
+func (s *slots) remove(c *connection) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.removeLocked(c)
 }
 
-func (s *slots) removeLocked(c *session) {
+func (s *slots) removeLocked(c *connection) {
 	switch {
 	case c.slot.taken:
 		s.taken--
@@ -155,7 +155,7 @@ func (s *slots) removeLocked(c *session) {
 			delete(s.waiting, source)
 		}
 	default:
-		s.operators = slices.DeleteFunc(s.operators, func(x *session) bool { return x == c })
+		s.operators = slices.DeleteFunc(s.operators, func(x *connection) bool { return x == c })
 	}
 	c.slot = slotState{evicted: c.slot.evicted}
 }

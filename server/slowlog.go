@@ -8,6 +8,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // slowLog has the last slow commands of the front end, and the last slow batches: their time
@@ -32,7 +33,7 @@ type slowEntry struct {
 func (l *slowLog) init() { l.lastID = -1 }
 
 // note adds a command, or a batch by its first command, if it was slow.
-func (l *slowLog) note(c *session, args []string, took time.Duration) {
+func (l *slowLog) note(c *connection, args []string, took time.Duration) {
 	limit := c.server.settings.slowMicros.Load()
 	if limit < 0 || took.Microseconds() < limit {
 		return
@@ -72,10 +73,10 @@ func slowArgs(out, args []string) []string {
 	return out
 }
 
-func slowlogGet(c *session, args []string) reply.Value {
+func slowlogGet(c *connection, args []string) reply.Value {
 	count := int64(10)
 	if len(args) > 3 {
-		return subcommandSyntax(args)
+		return errs.Subcommand(args)
 	}
 	if len(args) == 3 {
 		n, ok := fsm.ParseInt(args[2])
@@ -100,14 +101,14 @@ func slowlogGet(c *session, args []string) reply.Value {
 	return reply.List(out...)
 }
 
-func slowlogLen(c *session, _ []string) reply.Value {
+func slowlogLen(c *connection, _ []string) reply.Value {
 	l := &c.server.slow
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return reply.Integer(int64(l.length))
 }
 
-func slowlogReset(c *session, _ []string) reply.Value {
+func slowlogReset(c *connection, _ []string) reply.Value {
 	l := &c.server.slow
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -42,7 +42,7 @@ func TestSlowLogKeepsTheNewest(t *testing.T) {
 // Under load each run may be slow: noting one must cost little.
 func TestSlowLogIsCheap(t *testing.T) {
 	ts := serveFake(t, Config{})
-	c := &session{server: ts.Server, addr: "127.0.0.1:1", sessionInfo: sessionInfo{name: "worker"}}
+	c := &connection{server: ts.Server, addr: "127.0.0.1:1", connectionInfo: connectionInfo{name: "worker"}}
 	args := []string{"SET", "lock", "owner", "NX", "PX", "30000"}
 	for range SlowLogMax {
 		c.server.slow.note(c, args, time.Second)

@@ -71,7 +71,7 @@ func (s *Server) closeUncounted() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s.leaseLeft() <= 0 {
-		s.disconnect(slices.DeleteFunc(s.subscribers(), func(c *session) bool { return c.sentinel }),
+		s.disconnect(slices.DeleteFunc(s.subscribers(), func(c *connection) bool { return c.sentinel }),
 			"subscribers were disconnected: this node was paused or out of touch, and other nodes may not have counted them")
 		l.inUse.Store(false)
 	}

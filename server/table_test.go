@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/internal/catalog"
 )
 
 // Each front-end row has a handler and each handler a row. A container's row has none, since its subcommands have.
@@ -15,7 +16,8 @@ func TestFrontEndRowsHaveHandlers(t *testing.T) {
 			continue
 		}
 		rows[spec.Name] = true
-		container := len(commands().subs[spec.Name]) > 0 && !strings.Contains(spec.Name, "|") && spec.Name != "command"
+		family, _ := catalog.Select([]string{spec.Name})
+		container := len(family) > 1 && !strings.Contains(spec.Name, "|") && spec.Name != "command"
 		if (frontEnd[spec.Name].run != nil) == container {
 			t.Errorf("row %q: container %v, handler %v", spec.Name, container, !container)
 		}
@@ -64,29 +66,6 @@ func TestCommandTellsTheTable(t *testing.T) {
 	p.do("HELLO 3")
 	if got := p.do("COMMAND DOCS set"); !strings.HasPrefix(got, "%1\r\n$3\r\nset\r\n%4\r\n") {
 		t.Errorf("COMMAND DOCS set in RESP3: %q", got)
-	}
-}
-
-// redis-cli's help and hints are put together from the arguments: they must come out as the table writes them.
-func TestArgumentsReadLikeTheTable(t *testing.T) {
-	for _, spec := range fsm.Table() {
-		if spec.Args == "" {
-			continue
-		}
-		var shown []string
-		for _, arg := range argumentsOf(spec.Args).Elems {
-			name := arg.Elems[1].Str
-			if len(arg.Elems[5].Elems) > 0 {
-				name = "[" + name + "]"
-			}
-			shown = append(shown, name)
-		}
-		if got := strings.Join(shown, " "); got != spec.Args {
-			t.Errorf("%s: %q, want %q", spec.Name, got, spec.Args)
-		}
-	}
-	if got := argumentsOf("name owner [WAIT ms] [NOTE text]"); len(got.Elems) != 4 {
-		t.Errorf("%d arguments, want 4", len(got.Elems))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/resp"
 )
 
@@ -12,7 +13,7 @@ import (
 // client asked for that. A read behind a write of the same key waits for the write: its
 // invalidation comes behind the write's reply, and only a key that is added after that is
 // invalidated again. A broadcast needs no keys, but its invalidations wait for the reply, too.
-func (c *session) trackKeys(spec *fsm.Spec, args []string) {
+func (c *connection) trackKeys(spec *fsm.Spec, args []string) {
 	if c.track.OptIn && c.caching != "yes" || c.caching == "no" {
 		return
 	}
@@ -23,7 +24,7 @@ func (c *session) trackKeys(spec *fsm.Spec, args []string) {
 		c.server.invalidations.Defer(&c.tracked, nil)
 		return
 	}
-	keys, _, refusal := keysOf(args)
+	keys, _, refusal := catalog.Keys(args)
 	if refusal.IsError() || len(keys) == 0 {
 		return
 	}
@@ -32,7 +33,7 @@ func (c *session) trackKeys(spec *fsm.Spec, args []string) {
 }
 
 // flushWritten flushes the batch if it may write one of the keys.
-func (c *session) flushWritten(keys []string) {
+func (c *connection) flushWritten(keys []string) {
 	if c.writtenKeys[""] || slices.ContainsFunc(keys, func(key string) bool { return c.writtenKeys[key] }) {
 		c.flushBatch()
 		c.forgetWritten()
@@ -41,7 +42,7 @@ func (c *session) flushWritten(keys []string) {
 
 // forgetWritten empties writtenKeys, once all its invalidations are pushed. A map keeps the
 // memory that it once needed.
-func (c *session) forgetWritten() {
+func (c *connection) forgetWritten() {
 	if len(c.writtenKeys) > 1024 {
 		c.writtenKeys = nil
 	}
@@ -52,7 +53,7 @@ func (c *session) forgetWritten() {
 // changes right behind its reply, as Redis does. Other invalidations come behind all replies.
 // Two commands that may change a key which the client caches are not in one batch, since it
 // would not be known which of them changed it.
-func (c *session) invalidateBehind(spec *fsm.Spec, queue []queuedCommand, after func(fsm.Answer) reply.Value) func(fsm.Answer) reply.Value {
+func (c *connection) invalidateBehind(spec *fsm.Spec, queue []queuedCommand, after func(fsm.Answer) reply.Value) func(fsm.Answer) reply.Value {
 	if spec.Has(fsm.Read) && !spec.Has(fsm.Write) && !spec.Has(fsm.Script) {
 		return after
 	}
@@ -93,7 +94,7 @@ func keysOfQueue(queue []queuedCommand) (keys []string, all bool) {
 	for i := range queue {
 		q := &queue[i]
 		all = all || q.spec.Name == "flushall" || q.spec.Name == "flushdb"
-		if own, _, refusal := keysOf(q.args); !refusal.IsError() {
+		if own, _, refusal := catalog.Keys(q.args); !refusal.IsError() {
 			keys = append(keys, own...)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 )
 
@@ -36,7 +37,7 @@ var queuedReply = reply.Simple("QUEUED")
 
 // queue adds a command to the MULTI. It copies the strings, which may share memory with a
 // large pipeline.
-func (c *session) queue(spec *fsm.Spec, args []string) {
+func (c *connection) queue(spec *fsm.Spec, args []string) {
 	size := 0
 	for _, a := range args {
 		size += resp.ArgOverhead + len(a)
@@ -44,7 +45,7 @@ func (c *session) queue(spec *fsm.Spec, args []string) {
 	if !c.reserve(size) {
 		c.unreserve(c.tx.bytes)
 		c.tx.queued, c.tx.bytes, c.tx.broken = nil, 0, true
-		c.addReply(errHeldTooMuch)
+		c.addReply(heldTooMuch(HeldMax))
 		return
 	}
 	c.tx.bytes += size
@@ -60,41 +61,41 @@ func (c *session) queue(spec *fsm.Spec, args []string) {
 }
 
 // showQueue shows the length of the queue to CLIENT LIST.
-func (c *session) showQueue() {
+func (c *connection) showQueue() {
 	n := -1
 	if c.tx.open {
 		n = len(c.tx.queued)
 	}
-	c.updateInfo(func(s *sessionInfo) { s.queued = n })
+	c.updateInfo(func(s *connectionInfo) { s.queued = n })
 }
 
 // leaveTransaction forgets what was queued and what was watched.
-func (c *session) leaveTransaction() {
+func (c *connection) leaveTransaction() {
 	c.unreserve(c.tx.bytes + c.tx.watchedBytes)
 	c.tx = transaction{}
 	c.showQueue()
 }
 
-func multi(c *session, _ []string) reply.Value {
+func multi(c *connection, _ []string) reply.Value {
 	if c.tx.open {
-		return errNestedMulti
+		return errs.NestedMulti
 	}
 	c.tx.open = true
 	c.showQueue()
 	return reply.OK
 }
 
-func discard(c *session, _ []string) reply.Value {
+func discard(c *connection, _ []string) reply.Value {
 	if !c.tx.open {
-		return errDiscardNone
+		return errs.DiscardNone
 	}
 	c.leaveTransaction()
 	return reply.OK
 }
 
-func watch(c *session, args []string) reply.Value {
+func watch(c *connection, args []string) reply.Value {
 	if c.tx.open {
-		return errWatchInMulti
+		return errs.WatchInMulti
 	}
 	v := c.watchKeys(args)
 	c.tx.watchFailed = c.tx.watchFailed || v.IsError()
@@ -102,13 +103,13 @@ func watch(c *session, args []string) reply.Value {
 }
 
 // watchKeys asks the state machine for the versions that EXEC will compare.
-func (c *session) watchKeys(args []string) reply.Value {
+func (c *connection) watchKeys(args []string) reply.Value {
 	v := c.do(c.db, append([]string{"_watch"}, args[1:]...)...)
 	if v.IsError() {
 		return v
 	}
 	if len(v.Elems) != len(args)-1 {
-		return errInternal
+		return errs.Internal
 	}
 	if c.tx.watched == nil {
 		c.tx.watched = map[watchedKey]uint64{}
@@ -116,14 +117,14 @@ func (c *session) watchKeys(args []string) reply.Value {
 	for i, key := range args[1:] {
 		version, err := strconv.ParseUint(v.Elems[i].Str, 10, 64)
 		if err != nil {
-			return errInternal
+			return errs.Internal
 		}
 		k := watchedKey{c.db, strings.Clone(key)}
 		if _, known := c.tx.watched[k]; known {
 			continue
 		}
 		if !c.reserve(entryBytes + len(key)) {
-			return errHeldTooMuch
+			return heldTooMuch(HeldMax)
 		}
 		c.tx.watchedBytes += entryBytes + len(key)
 		c.tx.watched[k] = version
@@ -131,7 +132,7 @@ func (c *session) watchKeys(args []string) reply.Value {
 	return reply.OK
 }
 
-func unwatch(c *session, _ []string) reply.Value {
+func unwatch(c *connection, _ []string) reply.Value {
 	c.unreserve(c.tx.watchedBytes)
 	c.tx.watched, c.tx.watchedBytes, c.tx.watchFailed = nil, 0, false
 	return reply.OK
@@ -139,15 +140,15 @@ func unwatch(c *session, _ []string) reply.Value {
 
 // exec sends the queued commands to the state machine as one. The front end's commands among
 // them are executed once its answer has come, since a changed key may have prevented them all.
-func exec(c *session, _ []string) reply.Value {
+func exec(c *connection, _ []string) reply.Value {
 	tx := c.tx
 	if !tx.open {
-		return errExecNoMulti
+		return errs.ExecNoMulti
 	}
 	c.leaveTransaction()
 	switch {
 	case tx.broken:
-		return errExecAbort
+		return errs.ExecAbort
 	case tx.watchFailed:
 		return reply.NullArray // as if a watched key had changed
 	}
@@ -182,7 +183,7 @@ func exec(c *session, _ []string) reply.Value {
 
 // fillExec adds the commands for the state machine to e, each with the database that is
 // selected by then.
-func (c *session) fillExec(e *fsm.Exec, queue []queuedCommand) {
+func (c *connection) fillExec(e *fsm.Exec, queue []queuedCommand) {
 	db := c.db
 	for i := range queue {
 		q := &queue[i]
@@ -207,7 +208,7 @@ func (c *session) fillExec(e *fsm.Exec, queue []queuedCommand) {
 // mergeExec returns the reply to EXEC: it executes the front end's commands and puts their
 // replies between those of the state machine. Replies before a HELLO are written in the
 // protocol of that moment, as in Redis.
-func (c *session) mergeExec(queue []queuedCommand, fromMachine []reply.Value) reply.Value {
+func (c *connection) mergeExec(queue []queuedCommand, fromMachine []reply.Value) reply.Value {
 	values := make([]reply.Value, 0, len(queue))
 	c.inExec = true
 	defer func() { c.inExec = false }()
@@ -228,10 +229,10 @@ func (c *session) mergeExec(queue []queuedCommand, fromMachine []reply.Value) re
 				protocol = c.conn.Protocol()
 			}
 		case len(fromMachine) == 0:
-			return errInternal
+			return errs.Internal
 		default:
 			if v, fromMachine = fromMachine[0], fromMachine[1:]; fsm.RefusedAsNew(q.spec, q.args, v) {
-				v = errNotUpgraded
+				v = errs.NotUpgraded
 			}
 		}
 		values = append(values, v)

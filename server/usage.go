@@ -83,13 +83,13 @@ func (s *Server) usage(others []string) (out model.Usage) {
 // rolled back, so the memory stays below the limit.
 func (s *Server) warnIfOutOfMemory(refusal reply.Value) {
 	const text = "commands are refused: maxmemory is reached; redfence top shows the users that take most"
-	if strings.Contains(refusal.Str, "used memory > 'maxmemory'") && s.isWarningDue(text) {
+	if strings.Contains(refusal.Str, "used memory > 'maxmemory'") && s.log.Due(text) {
 		s.log.Warn(text, "memory_bytes", s.backend.Status().Memory)
 	}
 }
 
 // redfenceUsage executes REDFENCE USAGE, which `redfence top` reads.
-func redfenceUsage(c *session, _ []string) reply.Value {
+func redfenceUsage(c *connection, _ []string) reply.Value {
 	c.flushBatch()
 	c.awaitOwnWrites()
 	usage := c.server.clusterUsage(c.server.ctx)

@@ -1,24 +1,31 @@
-package server
+// Package catalog describes the command table to clients: COMMAND, HELP and ACL CAT. It has no mutable state.
+package catalog
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 )
 
-// catalogue is the command table as clients see it. It never changes, so the replies about all
+// NamesMax is how many commands one reply describes. There are fewer, but a request can repeat a name, and a description is a thousand
+// times as long as its name.
+const NamesMax = 1000
+
+// table is the command table as clients see it. It never changes, so the replies about all
 // of it are made once.
-type catalogue struct {
+type table struct {
 	all  []*fsm.Spec            // rows that clients can call
 	rows []*fsm.Spec            // those without subcommands
 	subs map[string][]*fsm.Spec // subcommands by the container's name
 }
 
-var commands = sync.OnceValue(func() *catalogue {
-	c := &catalogue{subs: map[string][]*fsm.Spec{}}
+var commands = sync.OnceValue(func() *table {
+	c := &table{subs: map[string][]*fsm.Spec{}}
 	for _, spec := range fsm.Table() {
 		if !callable(spec) {
 			continue
@@ -58,11 +65,10 @@ func commandRow(name string) *fsm.Spec {
 	return spec
 }
 
-// commandRows returns the rows for several names, nil for a name without a row. A description
-// is a thousand times as long as its name, so that there may not be many.
+// commandRows returns the rows for several names, nil for a name without a row.
 func commandRows(names []string) ([]*fsm.Spec, reply.Value) {
-	if len(names) > CommandNamesMax {
-		return nil, errTooManyNames
+	if len(names) > NamesMax {
+		return nil, reply.Err(fmt.Sprintf("ERR more than %d commands are asked for at once", NamesMax))
 	}
 	rows := make([]*fsm.Spec, len(names))
 	for i, name := range names {
@@ -71,13 +77,13 @@ func commandRows(names []string) ([]*fsm.Spec, reply.Value) {
 	return rows, reply.Value{}
 }
 
-func command(*session, []string) reply.Value { return allDescriptions() }
+// Count executes COMMAND COUNT.
+func Count([]string) reply.Value { return reply.Integer(int64(len(commands().rows))) }
 
-func commandCount(*session, []string) reply.Value { return reply.Integer(int64(len(commands().rows))) }
-
-func commandInfo(c *session, args []string) reply.Value {
-	if len(args) == 2 {
-		return command(c, args)
+// Info executes COMMAND and COMMAND INFO.
+func Info(args []string) reply.Value {
+	if len(args) <= 2 {
+		return allDescriptions()
 	}
 	rows, refusal := commandRows(args[2:])
 	if refusal.IsError() {
@@ -172,7 +178,8 @@ func categories(spec *fsm.Spec) []string {
 	return out
 }
 
-func commandDocs(_ *session, args []string) reply.Value {
+// Docs executes COMMAND DOCS.
+func Docs(args []string) reply.Value {
 	if len(args) == 2 {
 		return allDocs()
 	}
@@ -244,12 +251,13 @@ func argumentsOf(text string) reply.Value {
 	return reply.List(out...)
 }
 
-func commandList(_ *session, args []string) reply.Value {
+// List executes COMMAND LIST.
+func List(args []string) reply.Value {
 	keep := func(*fsm.Spec) bool { return true }
 	switch {
 	case len(args) == 2:
 	case len(args) != 5 || !strings.EqualFold(args[2], "filterby"):
-		return errSyntax
+		return errs.Syntax
 	case strings.EqualFold(args[3], "module"):
 		keep = func(*fsm.Spec) bool { return false }
 	case strings.EqualFold(args[3], "aclcat"):
@@ -259,7 +267,7 @@ func commandList(_ *session, args []string) reply.Value {
 	case strings.EqualFold(args[3], "pattern"):
 		keep = func(s *fsm.Spec) bool { return fsm.Match(strings.ToLower(args[4]), s.Name) }
 	default:
-		return errSyntax
+		return errs.Syntax
 	}
 	var names []string
 	for _, spec := range commands().all {
@@ -270,16 +278,18 @@ func commandList(_ *session, args []string) reply.Value {
 	return reply.Strings(names)
 }
 
-func commandGetkeys(_ *session, args []string) reply.Value {
-	keys, _, refusal := keysOf(args[2:])
+// GetKeys executes COMMAND GETKEYS.
+func GetKeys(args []string) reply.Value {
+	keys, _, refusal := Keys(args[2:])
 	if refusal.IsError() {
 		return refusal
 	}
 	return reply.Strings(keys)
 }
 
-func commandGetkeysAndFlags(_ *session, args []string) reply.Value {
-	keys, spec, refusal := keysOf(args[2:])
+// GetKeysAndFlags executes COMMAND GETKEYSANDFLAGS.
+func GetKeysAndFlags(args []string) reply.Value {
+	keys, spec, refusal := Keys(args[2:])
 	if refusal.IsError() {
 		return refusal
 	}
@@ -294,8 +304,8 @@ func commandGetkeysAndFlags(_ *session, args []string) reply.Value {
 	return reply.List(out...)
 }
 
-// keysOf returns the keys among a command's arguments.
-func keysOf(args []string) ([]string, *fsm.Spec, reply.Value) {
+// Keys returns the keys among a command's arguments.
+func Keys(args []string) ([]string, *fsm.Spec, reply.Value) {
 	spec, _ := fsm.Resolve(args)
 	if spec == nil {
 		if commandRow(args[0]) != nil {
@@ -311,4 +321,61 @@ func keysOf(args []string) ([]string, *fsm.Spec, reply.Value) {
 		return nil, nil, reply.Err("ERR The command has no key arguments")
 	}
 	return keys, spec, reply.Value{}
+}
+
+// Help lists the subcommands of a command from the command table.
+func Help(args []string) reply.Value {
+	container := strings.ToLower(args[0])
+	lines := []string{strings.ToUpper(container) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
+	for _, spec := range commands().subs[container] {
+		_, sub, _ := strings.Cut(spec.Name, "|")
+		lines = append(lines, strings.TrimRight(strings.ToUpper(sub)+" "+spec.Args, " "), "    "+spec.Summary)
+	}
+	out := make([]reply.Value, len(lines))
+	for i, l := range lines {
+		out[i] = reply.Simple(l)
+	}
+	return reply.List(out...)
+}
+
+// Categories executes ACL CAT.
+func Categories(args []string) reply.Value {
+	if len(args) == 2 {
+		return reply.Strings(fsm.ACLCommands.Categories())
+	}
+	category := strings.ToLower(args[2])
+	if len(args) > 3 {
+		return errs.Subcommand(args)
+	}
+	if !slices.Contains(fsm.ACLCommands.Categories(), category) {
+		return errs.Line("Unknown category '" + args[2][:min(len(args[2]), 128)] + "'")
+	}
+	var names []string
+	for _, spec := range commands().all {
+		if slices.Contains(spec.Categories(), category) {
+			names = append(names, spec.Name)
+		}
+	}
+	return reply.Strings(names)
+}
+
+// BaseName returns the name of a command without its subcommand, as the state machine
+// expects it.
+func BaseName(spec *fsm.Spec) string {
+	name, _, _ := strings.Cut(spec.Name, "|")
+	return name
+}
+
+// Select returns the named commands with their subcommands, or all commands if there are no names.
+func Select(names []string) (rows []*fsm.Spec, refusal reply.Value) {
+	if len(names) == 0 {
+		return commands().all, refusal
+	}
+	named, refusal := commandRows(names)
+	for _, spec := range named {
+		if spec != nil {
+			rows = append(append(rows, spec), commands().subs[spec.Name]...)
+		}
+	}
+	return rows, refusal
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 )
 
-// sessionInfo is what other sessions see of a session, in CLIENT LIST for example.
-type sessionInfo struct {
+// connectionInfo is what other connections see of a connection, in CLIENT LIST for example.
+type connectionInfo struct {
 	user       string
 	name       string
 	libName    string
@@ -23,15 +23,15 @@ type sessionInfo struct {
 	noTouch    bool
 }
 
-// updateInfo changes sessionInfo. Only the session's own goroutine may call it.
-func (c *session) updateInfo(change func(*sessionInfo)) {
+// updateInfo changes connectionInfo. Only the connection's own goroutine may call it.
+func (c *connection) updateInfo(change func(*connectionInfo)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	change(&c.sessionInfo)
+	change(&c.connectionInfo)
 }
 
 // updateClient sets client after a change of the connection's user, name or library.
-func (c *session) updateClient() {
+func (c *connection) updateClient() {
 	library := c.libName + "/" + c.libVersion
 	if c.libName == "" || c.libVersion == "" {
 		library = c.libName + c.libVersion
@@ -48,16 +48,16 @@ func (c *session) updateClient() {
 func truncate(s string) string { return s[:min(len(s), fsm.ClientTextMax)] }
 
 // getsEvents reports whether the connection subscribes to channels or tracks keys.
-func (c *session) getsEvents() bool {
+func (c *connection) getsEvents() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.tracking || c.subs.Active()
 }
 
 // clientListLine returns the connection's line in CLIENT LIST and CLIENT INFO.
-func (c *session) clientListLine() string {
+func (c *connection) clientListLine() string {
 	c.mu.Lock()
-	s, waits := c.sessionInfo, c.waiting.active
+	s, waits := c.connectionInfo, c.waiting.active
 	c.mu.Unlock()
 	channels, patterns, shards := c.subs.Counts()
 	flags := ""

@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"runtime/debug"
 	"sync"
@@ -11,19 +12,20 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/pubsub"
 	"github.com/redfence/redfence/server/resp"
 	"github.com/redfence/redfence/server/tracking"
 )
 
-// session is the connection of one client. Its own goroutine (serve) reads requests, executes
+// connection is the connection of one client. Its own goroutine (serve) reads requests, executes
 // them and replies. Other goroutines push messages to conn, read what mu guards, and close the
 // connection.
-type session struct {
-	mu          sync.Mutex // guards sessionInfo and waiting; only the own goroutine writes sessionInfo
-	sessionInfo            // embedded: c.name, c.db, ...
-	waiting     waitState
+type connection struct {
+	mu             sync.Mutex // guards connectionInfo and waiting; only the own goroutine writes connectionInfo
+	connectionInfo            // embedded: c.name, c.db, ...
+	waiting        waitState
 	departure
 
 	server        *Server
@@ -78,10 +80,10 @@ type session struct {
 	replyMemory   *memory.Share      // memory of the replies that are not written yet
 }
 
-// newSession makes the session of a client that has connected to an endpoint.
-func newSession(s *Server, conn net.Conn, from endpoint) *session {
+// newConnection makes the connection of a client that has connected to an endpoint.
+func newConnection(s *Server, conn net.Conn, from endpoint) *connection {
 	now := time.Now()
-	c := &session{
+	c := &connection{
 		server: s, id: s.lastID.Add(1), space: from.space, tls: from.tls != nil, sentinel: from.sentinel, connectedAt: now,
 		addr: addressOf(conn.RemoteAddr(), conn.LocalAddr()), localAddr: addressOf(conn.LocalAddr(), conn.LocalAddr()),
 		unixSocket: conn.LocalAddr().Network() == "unix", replyMemory: s.backend.Replies().Share(), ended: make(chan struct{}),
@@ -89,7 +91,7 @@ func newSession(s *Server, conn net.Conn, from endpoint) *session {
 	c.conn = resp.NewConn(conn, resp.Config{
 		Totals: &s.totals, TLS: from.tls, IdleTimeout: c.idleTimeout, KeepIdle: c.mayHoldEphemeral,
 		Closing: func() bool { return s.closing.Load() || c.dropped.Load() }, RepliesFull: s.backend.Replies().Full,
-		Warn: func(text string, args ...any) { s.warnRateLimited(text, append([]any{"client", c.addr}, args...)...) },
+		Warn: func(text string, args ...any) { s.log.WarnLimited(text, append([]any{"client", c.addr}, args...)...) },
 	})
 	channels := c.space
 	if c.sentinel {
@@ -105,7 +107,7 @@ func newSession(s *Server, conn net.Conn, from endpoint) *session {
 }
 
 // resetState sets the state in which a connection begins, and to which RESET returns. The login comes after it.
-func (c *session) resetState() {
+func (c *connection) resetState() {
 	c.conn.SetProtocol(2)
 	c.unreserve(c.tx.bytes + c.tx.watchedBytes)
 	c.tx = transaction{}
@@ -127,15 +129,15 @@ func addressOf(a, local net.Addr) string {
 }
 
 // idleTimeout returns how long the client may be silent, 0 for ever. Subscribers may be.
-func (c *session) idleTimeout() time.Duration {
+func (c *connection) idleTimeout() time.Duration {
 	if c.subs.Active() {
 		return 0
 	}
 	return c.server.settings.idleTimeout()
 }
 
-// serve runs the session until the connection ends.
-func (c *session) serve() {
+// serve runs the connection until the connection ends.
+func (c *connection) serve() {
 	defer c.close()
 	c.returned = c.mustLeave()
 	c.closing = !c.handshake()
@@ -158,11 +160,11 @@ func (c *session) serve() {
 }
 
 // handshake completes the TLS handshake, if there is one. It returns false if the client is refused.
-func (c *session) handshake() bool {
+func (c *connection) handshake() bool {
 	err := c.conn.Handshake()
 	if err != nil && !c.server.closing.Load() && !c.turnedAway.Load() {
 		c.server.stats.protocolErrors.Add(1)
-		c.server.warnRateLimited("a client was refused at the TLS handshake", "client", c.addr, "reason", err)
+		c.server.log.WarnLimited("a client was refused at the TLS handshake", "client", c.addr, "reason", err)
 	}
 	if err == nil {
 		c.logInWithoutPassword()
@@ -172,7 +174,7 @@ func (c *session) handshake() bool {
 
 // processRequests executes the requests that were read together and replies in their order, with
 // one write if the replies fit into one.
-func (c *session) processRequests(reqs []resp.Request) {
+func (c *connection) processRequests(reqs []resp.Request) {
 	now := time.Now()
 	c.activeAt.Store(now.UnixNano())
 	c.unconfirmed = reply.Value{}
@@ -196,7 +198,7 @@ func (c *session) processRequests(reqs []resp.Request) {
 }
 
 // flushReplies writes the replies, and waits for those that were pushed.
-func (c *session) flushReplies() {
+func (c *connection) flushReplies() {
 	flush := c.conn.Flush
 	if c.pushed {
 		c.pushed = false
@@ -208,23 +210,23 @@ func (c *session) flushReplies() {
 }
 
 // writeLastError tells the client why its connection ends, if that is its fault or a lack of slots.
-func (c *session) writeLastError(err error) {
+func (c *connection) writeLastError(err error) {
 	var wrong resp.ProtocolError
 	switch {
 	case errors.As(err, &wrong):
 		c.server.stats.protocolErrors.Add(1)
 		c.conn.Write(reply.Err("ERR " + wrong.Error()))
 	case c.turnedAway.Load():
-		c.conn.Write(errMaxClients)
+		c.conn.Write(errs.MaxClients)
 	default:
 		return
 	}
 	c.conn.Flush()
 }
 
-// close frees what the session holds. After a panic it logs the reason: a bug ends one connection,
+// close frees what the connection holds. After a panic it logs the reason: a bug ends one connection,
 // not the node.
-func (c *session) close() {
+func (c *connection) close() {
 	if r := recover(); r != nil {
 		c.server.log.Error("a connection ended in a bug", "client", c.addr, "panic", r, "stack", string(debug.Stack()))
 	}
@@ -239,18 +241,18 @@ func (c *session) close() {
 	if c.batch.endWalk != nil {
 		c.batch.endWalk()
 	}
-	c.server.removeSession(c)
+	c.server.removeConnection(c)
 }
 
 // kill closes the connection from another goroutine.
-func (c *session) kill() {
+func (c *connection) kill() {
 	c.conn.Close()
 	c.wakeWait()
 }
 
 // reserve counts n more bytes that the node keeps for the connection. It returns false if that
 // would exceed the limit of a connection or that of all.
-func (c *session) reserve(n int) bool {
+func (c *connection) reserve(n int) bool {
 	if c.reserved+n > c.heldMax() || !c.conn.Reserve(n) {
 		return false
 	}
@@ -259,7 +261,7 @@ func (c *session) reserve(n int) bool {
 }
 
 // heldMax returns how many bytes the node keeps for the connection at most.
-func (c *session) heldMax() int {
+func (c *connection) heldMax() int {
 	if c.sentinel {
 		return SentinelHeldMax
 	}
@@ -267,7 +269,11 @@ func (c *session) heldMax() int {
 }
 
 // unreserve frees n bytes of reserve.
-func (c *session) unreserve(n int) {
+func (c *connection) unreserve(n int) {
 	c.reserved -= n
 	c.conn.Unreserve(n)
+}
+
+func heldTooMuch(limit int) reply.Value {
+	return reply.Err(fmt.Sprintf("ERR too much is queued, watched or listened to: the limit is %d bytes a connection, or less while the input buffers of the node are full", limit))
 }

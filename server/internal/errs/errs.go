@@ -1,0 +1,87 @@
+// Package errs has the error replies of the front end. Where Redis has the error, the text is Redis's, since clients match on it.
+package errs
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/replica"
+)
+
+var (
+	Syntax            = reply.Err("ERR syntax error")
+	NotInteger        = reply.Err("ERR value is not an integer or out of range")
+	NoAuth            = reply.Err("NOAUTH Authentication required.")
+	WrongPass         = reply.Err("WRONGPASS invalid username-password pair or user is disabled.")
+	NoPassword        = reply.Err("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
+	HelloNoAuth       = reply.Err("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
+	NoProto           = reply.Err("NOPROTO unsupported protocol version")
+	ProtoVersion      = reply.Err("ERR Protocol version is not an integer or out of range")
+	ClientName        = reply.Err("ERR Client names cannot contain spaces, newlines or special characters.")
+	Cluster           = reply.Err(redlockcompat.ClusterDisabled)
+	NestedMulti       = reply.Err("ERR MULTI calls can not be nested")
+	WatchInMulti      = reply.Err("ERR WATCH inside MULTI is not allowed")
+	ExecNoMulti       = reply.Err("ERR EXEC without MULTI")
+	DiscardNone       = reply.Err("ERR DISCARD without MULTI")
+	ExecAbort         = reply.Err("EXECABORT Transaction discarded because of previous errors.")
+	NotAllowedInMulti = reply.Err("ERR Command not allowed inside a transaction")
+	Loading           = reply.Err("LOADING Redis is loading the dataset in memory")
+	MaxClients        = reply.Err("ERR max number of clients reached")
+	NoScriptRuns      = reply.Err("NOTBUSY No scripts in execution right now.")
+	NotUpgraded       = reply.Err("ERR an option of this command can't be used before all nodes of the cluster are upgraded to this version")
+	LeaseEnded        = reply.Err("ERR lease ended before the grant could be answered")
+	TooManyPatterns   = reply.Err("ERR too many names for one command of a user with so many patterns: send them in several")
+	Internal          = reply.Err("ERR internal error: reply count does not match command count")
+
+	// These errors guarantee that nothing was executed: drivers may send the command again.
+	NoLeader  = reply.Err("CLUSTERDOWN no leader: not executed")
+	Uncounted = reply.Err("CLUSTERDOWN a node does not answer: its subscribers can't be counted")
+	TooBusy   = reply.Err("TRYAGAIN too many commands wait: not executed")
+	TooLarge  = reply.Err("ERR the command is too large for the log: not executed")
+	Closed    = reply.Err("CLUSTERDOWN this node is closing: not executed")
+)
+
+// Shown returns a client's word for an error: up to its first NUL, as Redis prints it.
+func Shown(word string) string {
+	word, _, _ = strings.Cut(word, "\x00")
+	return word
+}
+
+// For returns the reply to a command that got an error instead of an answer. If the command
+// may have been executed, that is an unknown outcome, never a failure.
+func For(err error) reply.Value {
+	var halted *replica.HaltedError
+	switch {
+	case errors.As(err, &halted):
+		return reply.Err("CLUSTERDOWN " + halted.Error())
+	case errors.Is(err, replica.ErrNoLeader):
+		return NoLeader
+	case errors.Is(err, replica.ErrSilentNode):
+		return Uncounted
+	case errors.Is(err, replica.ErrTooBusy):
+		return TooBusy
+	case errors.Is(err, memory.ErrFull):
+		return fsm.ErrNoRoom
+	case errors.Is(err, replica.ErrTooLarge):
+		return TooLarge
+	case errors.Is(err, replica.ErrClosed), errors.Is(err, context.Canceled):
+		return Closed
+	}
+	return fsm.ErrUnknownOutcome
+}
+
+// Subcommand returns Redis's error for a subcommand with the wrong arguments.
+func Subcommand(args []string) reply.Value {
+	return reply.Err("ERR unknown subcommand or wrong number of arguments for '" + Shown(args[1]) + "'. Try " +
+		strings.ToUpper(args[0]) + " HELP.")
+}
+
+// Line returns an ERR reply with a text that may contain a client's line breaks.
+func Line(text string) reply.Value {
+	return reply.Err("ERR " + strings.NewReplacer("\r", " ", "\n", " ").Replace(text))
+}
