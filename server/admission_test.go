@@ -69,7 +69,7 @@ func TestOperatorsOfAFullNode(t *testing.T) {
 	}
 	p := dial(t, socket)
 	p.want("CLIENT KILL USER leaky", ":2\r\n")
-	eventually(t, func() bool { return !ts.isFull() })
+	eventually(t, func() bool { return !ts.admission.IsFull() })
 	p.want("SET k v", saidOK)
 }
 
@@ -81,7 +81,7 @@ func TestLeakCannotFillTheReserve(t *testing.T) {
 	operator.do("CLIENT LIST")
 	oldest := dial(t, ts.addr)
 	oldest.do("HELLO 2")
-	for range ts.settings.waiting {
+	for range ts.admission.PendingMax {
 		for _, line := range []string{"HELLO 2", "INFO server"} {
 			p := dial(t, ts.addr)
 			p.write(line + "\r\n")
@@ -90,13 +90,13 @@ func TestLeakCannotFillTheReserve(t *testing.T) {
 	if got := oldest.closed(); got != saidFull && got != "" { // a busy machine may leave no time for it
 		t.Errorf("the oldest connection was told %q", got)
 	}
-	eventually(t, func() bool { return ts.connectionCount() <= 2+ts.settings.waiting })
+	eventually(t, func() bool { return ts.conns.size() <= 2+ts.admission.PendingMax })
 	operator.want("CONFIG SET timeout 0", saidOK)
-	for range ts.settings.operators + 1 {
+	for range ts.admission.OperatorsMax + 1 {
 		dial(t, ts.addr).want("CONFIG SET timeout 0", saidOK)
 	}
 	operator.closed()
-	eventually(t, func() bool { return ts.connectionCount() <= 1+ts.settings.waiting+ts.settings.operators })
+	eventually(t, func() bool { return ts.conns.size() <= 1+ts.admission.PendingMax+ts.admission.OperatorsMax })
 }
 
 // Connections that never log in take no slot.
@@ -108,8 +108,8 @@ func TestConnectionsWithoutLoginTakeNoSlot(t *testing.T) {
 	p := dialUser(t, ts.addr, "default")
 	p.want("SET k v", saidOK)
 	p.want("RESET", "+RESET\r\n")
-	if n := ts.slots.used(); n != 0 {
-		t.Errorf("%d slots are taken", n)
+	if n := ts.admission.ByUser(); len(n) != 0 {
+		t.Errorf("admitted: %v", n)
 	}
 }
 
@@ -124,8 +124,8 @@ func TestConnectionQuota(t *testing.T) {
 	p := dial(t, ts.addr)
 	p.want("HELLO 3 AUTH app pw", said)
 	p.refused("SET k v", said) // not as the default user
-	eventually(t, func() bool { return ts.connectionCount() == 3 })
-	if got := ts.connectionsByUser(); got["app"] != 2 || got["default"] != 1 {
+	eventually(t, func() bool { return ts.conns.size() == 3 })
+	if got := ts.admission.ByUser(); got["app"] != 2 || got["default"] != 1 {
 		t.Errorf("the users have %v", got)
 	}
 
@@ -134,7 +134,7 @@ func TestConnectionQuota(t *testing.T) {
 	b.want("SET k v", saidOK)
 	a.want("RESET", "+RESET\r\n")
 	b.want("QUIT", saidOK)
-	eventually(t, func() bool { return ts.connectionsByUser()["app"] == 0 })
+	eventually(t, func() bool { return ts.admission.ByUser()["app"] == 0 })
 	a.want("AUTH app pw", saidOK)
 
 	// The quota of the default user keeps neither other users nor the operator out.

@@ -29,9 +29,7 @@ func (c *connection) auditRefusal(user, reason, object string) {
 
 // recordRefusal counts and records that a client was refused.
 func (s *Server) recordRefusal(from audit.Source, reason, object, context string, db uint8) {
-	if n := s.stats.denied(reason); n != nil {
-		n.Add(1)
-	}
+	s.stats.NoteDenied(reason)
 	s.audit.Refused(from, reason, object, context, db)
 }
 

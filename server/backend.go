@@ -61,3 +61,10 @@ type Backend interface {
 }
 
 var _ Backend = (*replica.Node)(nil)
+
+// followerBackend is a Backend that can catch up sooner by a write to the log.
+type followerBackend interface {
+	CatchUpNow(ctx context.Context) error
+}
+
+var _ followerBackend = (*replica.Node)(nil)

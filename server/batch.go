@@ -14,7 +14,7 @@ import (
 // batch gathers the commands of a pipeline that go to the state machine together, and keeps
 // the order of the replies: those of the front end in between wait for their turn.
 type batch struct {
-	readAt  time.Duration // when the commands were read, or a little before: see cachedClock
+	readAt  time.Duration // when the commands were read, or a little before: see clock.Cached
 	cmds    []fsm.Command
 	size    int
 	replies []pendingReply
@@ -42,7 +42,7 @@ type pendingReply struct {
 // addReply replies to the current command. The reply waits in the batch if others are due
 // before it.
 func (c *connection) addReply(v reply.Value) {
-	silent := c.replyOff || c.replySkipped
+	silent := c.replyMode.isSilent()
 	if v.IsError() {
 		c.noteError(v)
 	}
@@ -59,44 +59,6 @@ func (c *connection) addReply(v reply.Value) {
 	c.releaseReplies()
 }
 
-// submit adds a command for the state machine to the batch.
-func (c *connection) submit(spec *fsm.Spec, args []string) {
-	cmd := fsm.Command{Space: c.space, DB: c.db, Args: args}
-	var after func(fsm.Answer) reply.Value
-	if spec.Group == "pubsub" { // PUBLISH, SPUBLISH
-		after = c.countReceivers(spec, args)
-	}
-	if spec.Name == "redfence|seats" && len(args) > 2 {
-		after = c.auditSeats(strings.Clone(args[2]))
-	}
-	if c.track != nil {
-		c.trackKeys(spec, args)
-		after = c.invalidateBehind(spec, []queuedCommand{{spec, args}}, after)
-	}
-	if spec.Has(fsm.Walks) {
-		c.submitWalk(spec, cmd, after)
-		return
-	}
-	c.addToBatch(spec, cmd, after)
-	if fsm.MayWait(spec, args) {
-		c.batch.mayWait = true
-		c.flushBatch()
-	}
-}
-
-// submitWalk sends a command that visits the whole keyspace in a batch of its own, since other
-// replies would wait for it. A node runs WalksMax of them at once.
-func (c *connection) submitWalk(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Answer) reply.Value) {
-	c.flushBatch()
-	if !c.server.acquire(c.server.walkSlots) {
-		c.addReply(errs.TooBusy)
-		return
-	}
-	c.batch.endWalk = func() { <-c.server.walkSlots }
-	c.addToBatch(spec, cmd, after)
-	c.flushBatch()
-}
-
 // addToBatch appends a command to the batch. It flushes the batch first if it would become
 // larger than BatchBytesMax.
 func (c *connection) addToBatch(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Answer) reply.Value) {
@@ -104,7 +66,7 @@ func (c *connection) addToBatch(spec *fsm.Spec, cmd fsm.Command, after func(fsm.
 	if len(c.batch.cmds) > 0 && c.batch.size+size > BatchBytesMax {
 		c.flushBatch()
 	}
-	c.batch.replies = append(c.batch.replies, pendingReply{cmd: len(c.batch.cmds), spec: spec, after: after, silent: c.replyOff || c.replySkipped})
+	c.batch.replies = append(c.batch.replies, pendingReply{cmd: len(c.batch.cmds), spec: spec, after: after, silent: c.replyMode.isSilent()})
 	c.batch.cmds = append(c.batch.cmds, cmd)
 	c.batch.size += size
 }
@@ -123,7 +85,7 @@ func (c *connection) flushBatch() {
 		answers, err := c.sendBatch(cmds)
 		took := time.Since(start)
 		if err == nil && (len(answers) == 0 && len(cmds) > 0 || len(answers) > len(cmds)) {
-			c.server.log.Error("the backend answered another number of commands", "asked", len(cmds), "answered", len(answers))
+			c.server.log.Error("internal error: reply count does not match command count", "asked", len(cmds), "answered", len(answers))
 			answers = nil
 		}
 		done := cmds[:len(answers)]
@@ -135,16 +97,12 @@ func (c *connection) flushBatch() {
 			b.endWalk = nil
 		}
 		replies = c.writeReplies(replies, len(cmds)-len(done), answers, err, took)
-		if b.grants && c.conn.Flush() != nil { // the next commands may take long
-			c.closing = true
+		if b.grants { // the next commands may take long
+			c.flushConn()
 		}
 		b.grants = false
 		cmds = cmds[len(done):]
-		if len(done) > 0 {
-			c.server.slow.note(c, done[0].Args, took)
-		}
-		c.server.latency.note(c.server.settings.latencyMillis.Load(), done, took, start)
-		c.server.metrics.observe(took, len(done))
+		c.server.stats.NoteBatch(done, c.addr, c.name, start, took)
 		c.releaseReplies()
 	}
 	c.resetBatch(failed)
@@ -165,10 +123,10 @@ func (c *connection) writeReplies(replies []pendingReply, unanswered int, answer
 			}
 			r.value = c.replyTo(r, answers, err)
 			answers = answers[min(1, len(answers)):]
-			stat := c.server.stats.of(r.spec)
-			stat.ran(took)
+			stat := c.server.stats.Of(r.spec)
+			stat.Ran(took)
 			if r.value.IsError() {
-				stat.failed.Add(1)
+				stat.Failed.Add(1)
 				c.noteError(r.value)
 				c.auditReply(r.spec, r.value)
 				c.server.warnIfOutOfMemory(r.value)
@@ -191,10 +149,10 @@ func (c *connection) replyTo(r *pendingReply, answers []fsm.Answer, err error) r
 		return errs.Internal
 	}
 	got := answers[0]
-	c.server.stats.keyHits.Add(int64(got.Hits))
-	c.server.stats.keyMisses.Add(int64(got.Misses))
-	if c.server.leaseMayHaveEnded(got.Grant, c.batch.readAt) {
-		c.server.stats.lateGrants.Add(1)
+	c.server.stats.KeyHits.Add(int64(got.Hits))
+	c.server.stats.KeyMisses.Add(int64(got.Misses))
+	if c.server.clock.LeaseMayHaveEnded(got.Grant, c.batch.readAt) {
+		c.server.stats.LateGrants.Add(1)
 		return errs.LeaseEnded
 	}
 	c.batch.grants = c.batch.grants || got.Grant > 0
@@ -210,8 +168,8 @@ func (c *connection) replyTo(r *pendingReply, answers []fsm.Answer, err error) r
 // releaseReplies frees the memory of the replies that were made. It flushes them first if they
 // count towards the budget: a connection that waits for memory must hold none.
 func (c *connection) releaseReplies() {
-	if c.replyMemory.Counts() && c.conn.Flush() != nil {
-		c.closing = true
+	if c.replyMemory.Counts() {
+		c.flushConn()
 	}
 	c.replyMemory.Release()
 }
@@ -219,7 +177,7 @@ func (c *connection) releaseReplies() {
 // sendBatch sends commands of the batch to the state machine. It returns the answers to the
 // first of them, as many as there is memory for.
 func (c *connection) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err error) {
-	if c.dropped.Load() && c.mustLeave() { // the rest of a pipeline doesn't wait for a leader again
+	if c.closing.Dropped() && c.mustLeave() { // the rest of a pipeline doesn't wait for a leader again
 		return nil, replica.ErrNoLeader
 	}
 	if !c.batch.mayWait {
@@ -244,15 +202,29 @@ func (c *connection) resetBatch(failed bool) {
 	b.cmds = b.cmds[:0]
 }
 
-// do executes one command of the state machine at once, and returns its reply.
-func (c *connection) do(db uint8, args ...string) reply.Value {
+// do executes one command of the state machine after the batch, and returns its reply.
+func (c *connection) do(args ...string) reply.Value {
 	c.flushBatch()
-	answers, err := c.server.backend.Do(c.server.ctx, c.client, []fsm.Command{{Space: c.space, DB: db, Args: args}})
+	return c.sendOne(fsm.Command{Space: c.space, DB: c.db, Args: args}).Value
+}
+
+// sendOne executes one command of the state machine at once.
+func (c *connection) sendOne(cmd fsm.Command) fsm.Answer {
+	answers, err := c.server.backend.Do(c.server.ctx, c.client, []fsm.Command{cmd})
 	switch {
 	case err != nil:
-		return errs.For(err)
+		return fsm.Answer{Value: errs.For(err)}
 	case len(answers) != 1:
-		return errs.Internal
+		return fsm.Answer{Value: errs.Internal}
 	}
-	return answers[0].Value
+	return answers[0]
+}
+
+// warnIfOutOfMemory logs, once a minute, that an error reply is a refusal by --maxmemory. The state doesn't show that: a refused command is
+// rolled back, so the memory stays below the limit.
+func (s *Server) warnIfOutOfMemory(refusal reply.Value) {
+	const text = "commands are refused: maxmemory is reached; redfence top shows the users that take most"
+	if strings.Contains(refusal.Str, "used memory > 'maxmemory'") && s.log.Due(text) {
+		s.log.Warn(text, "memory_bytes", s.backend.Status().Memory)
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica"
@@ -19,29 +20,6 @@ var (
 	errCutOff    = reply.Err("WAITLOST this node is out of touch with the cluster: the wait has ended, nothing was taken")
 	errNodeEnds  = reply.Err("WAITLOST the node ends, and the wait with it: nothing was taken")
 )
-
-// waitState is the state of a connection whose command waits, as other goroutines see and change
-// it. The connection's lock guards it.
-type waitState struct {
-	active bool
-	forced *reply.Value // the reply that CLIENT UNBLOCK asked for
-	cutOff bool         // the node is cut off: see Server.CutOff
-}
-
-// wakeWait makes a command that waits check again whether it may end. It may be called from any
-// goroutine.
-func (c *connection) wakeWait() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.interruptWait()
-}
-
-// interruptWait is wakeWait with the lock held.
-func (c *connection) interruptWait() {
-	if c.waiting.active {
-		c.conn.Interrupt()
-	}
-}
 
 // unblock ends the wait of the connection with a reply, from another goroutine. It returns false
 // if no command waits.
@@ -64,18 +42,6 @@ func (c *connection) cutOffWait() {
 	c.interruptWait()
 }
 
-func (c *connection) isCutOff() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.waiting.cutOff
-}
-
-func (c *connection) forcedReply() *reply.Value {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.waiting.forced
-}
-
 // setBlocked begins or ends waitState.
 func (c *connection) setBlocked(yes bool) {
 	c.mu.Lock()
@@ -85,10 +51,10 @@ func (c *connection) setBlocked(yes bool) {
 	}
 	c.waiting = waitState{active: yes}
 	if yes {
-		c.server.blocked.Add(1)
+		c.server.stats.Blocked.Add(1)
 		return
 	}
-	c.server.blocked.Add(-1)
+	c.server.stats.Blocked.Add(-1)
 	c.conn.ClearInterrupt()
 }
 
@@ -100,7 +66,7 @@ func (c *connection) await() fsm.Answer {
 		a = c.takeReservation(cmd)
 	}
 	if isLockCommand(cmd.Args) {
-		c.server.metrics.waitTime.Observe(time.Since(c.batch.sentAt).Seconds())
+		c.server.stats.LockWait.Observe(time.Since(c.batch.sentAt).Seconds())
 	}
 	return c.reserveAnswer(a)
 }
@@ -127,11 +93,11 @@ func (c *connection) reserveAnswer(a fsm.Answer) fsm.Answer {
 func (c *connection) awaitAnswer(w replica.Waiting, args []string, deadline time.Time) fsm.Answer {
 	c.flushReplies()
 	c.replyMemory.Release()
-	if c.track != nil {
-		c.server.invalidations.Replied(&c.tracked)
+	if c.cache.mode != nil {
+		c.server.notifier.Invalidations.Replied(&c.cache.client)
 	}
 	// A lease that a later command takes doesn't run during the wait.
-	defer func() { c.batch.readAt = c.server.cachedClock(time.Now()) }()
+	defer func() { c.batch.readAt = c.server.clock.Cached(time.Now()) }()
 	c.setBlocked(true)
 	defer c.setBlocked(false)
 	if !deadline.IsZero() {
@@ -143,21 +109,23 @@ func (c *connection) awaitAnswer(w replica.Waiting, args []string, deadline time
 		if a, ok := w.Answer(); ok {
 			return a
 		}
-		forced := c.forcedReply()
+		c.mu.Lock()
+		forced, cutOff := c.waiting.forced, c.waiting.cutOff
+		c.mu.Unlock()
 		switch {
-		case c.closing || c.conn.Closed():
-			return c.abandonWait(w)
-		case c.isCutOff():
+		case c.closing.Stopped() || c.conn.Closed():
+			return c.abandonWait(w, c.lostReason())
+		case cutOff:
 			return c.endWaitCutOff(w, args)
 		case forced != nil:
 			return c.endWait(w, *forced)
-		case c.server.closing.Load():
+		case c.server.conns.closed.Load():
 			return c.endWait(w, closingReply(args))
 		case !deadline.IsZero() && !time.Now().Before(deadline):
 			return c.endWait(w, reply.NullArray)
 		}
 		if c.conn.ReadAhead() != nil {
-			return c.abandonWait(w)
+			return c.abandonWait(w, c.lostReason())
 		}
 	}
 }
@@ -184,10 +152,10 @@ func waitDeadline(args []string, sent time.Time) time.Time {
 	return sent.Add(time.Duration(millis) * time.Millisecond)
 }
 
-// abandonWait ends a wait whose client is gone.
-func (c *connection) abandonWait(w replica.Waiting) fsm.Answer {
+// abandonWait ends a wait without an answer, and closes the connection.
+func (c *connection) abandonWait(w replica.Waiting, why *closing.Reason) fsm.Answer {
 	w.Leave()
-	c.closing = true
+	c.Close(why, closing.AfterCommand)
 	return fsm.Answer{Value: fsm.ErrUnknownOutcome}
 }
 
@@ -199,8 +167,7 @@ func (c *connection) endWaitCutOff(w replica.Waiting, args []string) fsm.Answer 
 		w.Leave()
 		return fsm.Answer{Value: errCutOff}
 	}
-	c.dropped.Store(true)
-	return c.abandonWait(w)
+	return c.abandonWait(w, closing.Unavailable)
 }
 
 // endWait ends a wait by an entry in the log. It returns v if the command was not served before
@@ -220,17 +187,10 @@ func (c *connection) endWait(w replica.Waiting, v reply.Value) fsm.Answer {
 // takeReservation takes the lock that is reserved for the command that waited, by an entry in the
 // log that starts the lease. The time until the reply counts from here on.
 func (c *connection) takeReservation(cmd *fsm.Command) fsm.Answer {
-	sent := c.server.elapsed()
-	answers, err := c.server.backend.Do(c.server.ctx, c.client, []fsm.Command{{Space: cmd.Space, DB: cmd.DB, Args: fsm.TakeArgs(cmd.Args)}})
-	switch {
-	case err != nil:
-		return fsm.Answer{Value: errs.For(err)}
-	case len(answers) != 1:
-		return fsm.Answer{Value: errs.Internal}
-	}
-	a := answers[0]
-	if c.server.leaseMayHaveEnded(a.Grant, sent) {
-		c.server.stats.lateGrants.Add(1)
+	sent := c.server.clock.Elapsed()
+	a := c.sendOne(fsm.Command{Space: cmd.Space, DB: cmd.DB, Args: fsm.TakeArgs(cmd.Args)})
+	if c.server.clock.LeaseMayHaveEnded(a.Grant, sent) {
+		c.server.stats.LateGrants.Add(1)
 		return fsm.Answer{Value: errs.LeaseEnded}
 	}
 	c.batch.grants, a.Grant = a.Grant > 0, 0

@@ -22,7 +22,7 @@ func (ts *testServer) waitersAre(t *testing.T, n int) {
 	eventually(t, func() bool {
 		ts.fake.mu.Lock()
 		defer ts.fake.mu.Unlock()
-		return ts.fake.state.Waiting() == n && ts.blocked.Load() == int64(n)
+		return ts.fake.state.Waiting() == n && ts.stats.Blocked.Load() == int64(n)
 	})
 }
 

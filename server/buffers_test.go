@@ -22,7 +22,7 @@ func TestFullInputBuffersSpareOtherUsers(t *testing.T) {
 	leaked.want("MULTI", saidOK)
 	leaked.write(bulk(append([]string{"DEL"}, slices.Repeat([]string{strings.Repeat("k", 100_000)}, 30)...)...))
 	leaked.read()
-	ts.totals.InputHeld.Add(ts.totals.InputMax())
+	ts.stats.Traffic.InputHeld.Add(ts.stats.Traffic.InputMax())
 	bad.want("WATCH state", "-"+heldTooMuch(HeldMax).Str+"\r\n")
 	good := dialUser(t, ts.addr, "good")
 	good.write(bulk("SET", "state", strings.Repeat("v", 300_000)))
@@ -41,9 +41,9 @@ func TestFullOutputBuffersSpareOtherUsers(t *testing.T) {
 	good, bad, publisher := dialUser(t, ts.addr, "good"), dialUser(t, ts.addr, "bad"), dial(t, ts.addr)
 	good.do("SUBSCRIBE good")
 	bad.do("SUBSCRIBE bad")
-	ts.totals.OutputHeld.Add(8 << 20)
+	ts.stats.Traffic.OutputHeld.Add(8 << 20)
 	message := strings.Repeat("m", 100_000)
-	for ts.broker.Dropped.Load() == 0 {
+	for ts.notifier.Broker.Dropped.Load() == 0 {
 		for _, channel := range []string{"bad", "good"} {
 			publisher.write(bulk("PUBLISH", channel, message))
 			publisher.read()

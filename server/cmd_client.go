@@ -7,6 +7,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 )
@@ -103,10 +104,8 @@ func clientList(c *connection, args []string) reply.Value {
 		return errs.Syntax
 	}
 	var b strings.Builder
-	for _, x := range c.server.allConnections() {
-		if wanted(x) {
-			b.WriteString(x.clientListLine() + "\n")
-		}
+	for _, x := range c.server.conns.matching(wanted) {
+		b.WriteString(x.clientListLine() + "\n")
 	}
 	return verbatim(b.String())
 }
@@ -126,7 +125,7 @@ func unknownType(word string) reply.Value { return reply.Err("ERR Unknown client
 // filters the number of closed connections.
 func clientKill(c *connection, args []string) reply.Value {
 	if len(args) == 3 {
-		for _, x := range c.server.allConnections() {
+		for _, x := range c.server.conns.matching(anyConnection) {
 			if x.addr == args[2] {
 				c.killOne(x)
 				return reply.OK
@@ -139,8 +138,8 @@ func clientKill(c *connection, args []string) reply.Value {
 		return refusal
 	}
 	killed := 0
-	for _, x := range c.server.allConnections() {
-		if x == c && skipMe || !all(filters, x) {
+	for _, x := range c.server.conns.matching(anyConnection) {
+		if x == c && skipMe || !matchesAll(filters, x) {
 			continue
 		}
 		c.killOne(x)
@@ -149,7 +148,7 @@ func clientKill(c *connection, args []string) reply.Value {
 	return reply.Integer(int64(killed))
 }
 
-func all(filters map[string]func(*connection) bool, x *connection) bool {
+func matchesAll(filters map[string]func(*connection) bool, x *connection) bool {
 	for _, f := range filters {
 		if !f(x) {
 			return false
@@ -161,10 +160,10 @@ func all(filters map[string]func(*connection) bool, x *connection) bool {
 // killOne closes a connection, that of the command itself only after the reply.
 func (c *connection) killOne(x *connection) {
 	if x == c {
-		c.closing = true
-		return
+		c.Close(closing.Killed, closing.AfterCommand)
+	} else {
+		x.Close(closing.Killed, closing.Now)
 	}
-	x.kill()
 }
 
 // killFilters parses the filters of CLIENT KILL. If one is repeated the last counts, as in
@@ -217,12 +216,12 @@ func killFilters(users *acl.Users, args []string) (filters map[string]func(*conn
 func clientReply(c *connection, args []string) reply.Value {
 	switch strings.ToLower(args[2]) {
 	case "on":
-		c.replyOff, c.replySkipped = false, false
+		c.replyMode.off, c.replyMode.skipThis = false, false
 		return reply.OK
 	case "off":
-		c.replyOff = true
+		c.replyMode.off = true
 	case "skip":
-		c.skipNextReply = !c.replyOff
+		c.replyMode.skipNext = !c.replyMode.off
 	default:
 		return errs.Syntax
 	}
@@ -231,13 +230,8 @@ func clientReply(c *connection, args []string) reply.Value {
 
 // onOff parses ON or OFF.
 func onOff(word string) (on, ok bool) {
-	switch strings.ToLower(word) {
-	case "on":
-		return true, true
-	case "off":
-		return false, true
-	}
-	return false, false
+	word = strings.ToLower(word)
+	return word == "on", word == "on" || word == "off"
 }
 
 func clientNoEvict(c *connection, args []string) reply.Value {
@@ -278,10 +272,9 @@ func clientUnblock(c *connection, args []string) reply.Value {
 	if len(args) == 4 && strings.EqualFold(args[3], "error") {
 		answer = errUnblocked
 	}
-	for _, x := range c.server.allConnections() {
-		if x.id == id {
-			return reply.Truth(x.unblock(answer))
-		}
-	}
-	return reply.Integer(0)
+	x := c.server.conns.find(id)
+	return reply.Truth(x != nil && !x.conn.Closed() && x.unblock(answer))
 }
+
+// verbatim returns a text for people: a verbatim string under RESP3.
+func verbatim(s string) reply.Value { return reply.Value{Kind: reply.Verbatim, Str: s} }

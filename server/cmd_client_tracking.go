@@ -32,18 +32,18 @@ func clientTracking(c *connection, args []string) reply.Value {
 		return reply.OK
 	case c.conn.Protocol() != 3 && mode.Target == nil:
 		return reply.Err("ERR CLIENT TRACKING needs RESP3, or REDIRECT: say HELLO 3 first")
-	case c.track != nil && c.track.Broadcast != mode.Broadcast:
+	case c.cache.mode != nil && c.cache.mode.Broadcast != mode.Broadcast:
 		return reply.Err("ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode.")
-	case c.track != nil && (c.track.OptIn && mode.OptOut || c.track.OptOut && mode.OptIn):
+	case c.cache.mode != nil && (c.cache.mode.OptIn && mode.OptOut || c.cache.mode.OptOut && mode.OptIn):
 		return reply.Err("ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode.")
 	}
-	if refusal := mode.AddPrefixes(c.track); refusal.IsError() {
+	if refusal := mode.AddPrefixes(c.cache.mode); refusal.IsError() {
 		return refusal
 	}
 	c.flushBatch()
-	first := c.track == nil
-	c.track, c.caching = &mode, ""
-	c.server.invalidations.Enable(&c.tracked, mode)
+	first := c.cache.mode == nil
+	c.cache.mode, c.cache.caching = &mode, ""
+	c.server.notifier.Invalidations.Enable(&c.cache.client, mode)
 	c.updateInfo(func(s *connectionInfo) { s.tracking, s.redirect = true, mode.Redirect() })
 	c.conn.StartPushes()
 	if mode.Target != nil {
@@ -51,8 +51,7 @@ func clientTracking(c *connection, args []string) reply.Value {
 	}
 	if first {
 		// Before the first read whose key may be invalidated.
-		c.server.keyEvents.add(1)
-		c.server.listening.add(1)
+		c.server.notifier.AddTrackers(1)
 	}
 	return reply.OK
 }
@@ -105,13 +104,11 @@ func (s *Server) redirectTracking(mode *tracking.Mode, text string) reply.Value 
 	case !ok:
 		return errs.NotInteger
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	target := s.conns[id]
+	target := s.conns.find(id)
 	if target == nil {
 		return reply.Err("ERR The client ID you want redirect to does not exist")
 	}
-	mode.Target = &target.tracked
+	mode.Target = &target.cache.client
 	return reply.Value{}
 }
 
@@ -119,37 +116,36 @@ func (s *Server) redirectTracking(mode *tracking.Mode, text string) reply.Value 
 // they cause, before the client gets no more of them.
 func (c *connection) pushInvalidations() {
 	c.flushBatch()
-	if c.track != nil {
+	if c.cache.mode != nil {
 		c.flushReplies()
-		c.server.invalidations.Replied(&c.tracked)
+		c.server.notifier.Invalidations.Replied(&c.cache.client)
 		c.pushed = true
 	}
 }
 
 // stopTracking turns client tracking off, if it is on.
 func (c *connection) stopTracking() {
-	c.track, c.caching = nil, ""
-	if c.server.invalidations.Disable(&c.tracked) {
+	c.cache.mode, c.cache.caching = nil, ""
+	if c.server.notifier.Invalidations.Disable(&c.cache.client) {
 		c.updateInfo(func(s *connectionInfo) { s.tracking, s.redirect = false, -1 })
-		c.server.keyEvents.add(-1)
-		c.server.listening.add(-1)
+		c.server.notifier.AddTrackers(-1)
 	}
 }
 
 // clientCaching executes CLIENT CACHING, which is for the next command or a whole MULTI.
 func clientCaching(c *connection, args []string) reply.Value {
-	if c.track == nil {
+	if c.cache.mode == nil {
 		return reply.Err("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
 	}
 	switch word := strings.ToLower(args[2]); {
-	case word == "yes" && !c.track.OptIn:
+	case word == "yes" && !c.cache.mode.OptIn:
 		return reply.Err("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
-	case word == "no" && !c.track.OptOut:
+	case word == "no" && !c.cache.mode.OptOut:
 		return reply.Err("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
 	case word != "yes" && word != "no":
 		return errs.Syntax
 	default:
-		c.caching = word
+		c.cache.caching = word
 		return reply.OK
 	}
 }
@@ -157,30 +153,30 @@ func clientCaching(c *connection, args []string) reply.Value {
 // endCaching ends the effect of CLIENT CACHING.
 func (c *connection) endCaching() {
 	if !c.tx.open {
-		c.caching = ""
+		c.cache.caching = ""
 	}
 }
 
 func clientGetredir(c *connection, _ []string) reply.Value {
-	if c.track == nil {
+	if c.cache.mode == nil {
 		return reply.Integer(-1)
 	}
-	return reply.Integer(c.track.Redirect())
+	return reply.Integer(c.cache.mode.Redirect())
 }
 
 func clientTrackinginfo(c *connection, _ []string) reply.Value {
 	flags := []string{"off"}
 	redirect := int64(-1)
 	var prefixes []string
-	if c.track != nil {
-		flags, redirect, prefixes = []string{"on"}, c.track.Redirect(), c.track.Prefixes
+	if c.cache.mode != nil {
+		flags, redirect, prefixes = []string{"on"}, c.cache.mode.Redirect(), c.cache.mode.Prefixes
 		for _, f := range []struct {
 			set  bool
 			word string
 		}{
-			{c.track.Broadcast, "bcast"}, {c.track.OptIn, "optin"}, {c.track.OptOut, "optout"},
-			{c.caching == "yes", "caching-yes"}, {c.caching == "no", "caching-no"}, {c.track.NoLoop, "noloop"},
-			{c.track.Target != nil && c.track.Target.Conn.Closed(), "broken_redirect"},
+			{c.cache.mode.Broadcast, "bcast"}, {c.cache.mode.OptIn, "optin"}, {c.cache.mode.OptOut, "optout"},
+			{c.cache.caching == "yes", "caching-yes"}, {c.cache.caching == "no", "caching-no"}, {c.cache.mode.NoLoop, "noloop"},
+			{c.cache.mode.Target != nil && c.cache.mode.Target.Conn.Closed(), "broken_redirect"},
 		} {
 			if f.set {
 				flags = append(flags, f.word)

@@ -12,7 +12,7 @@ import (
 // Clients in cluster mode see one shard with all slots, whose master is the leader. Only a node without a quorum redirects commands.
 
 // inCluster returns the handler of a CLUSTER command. Where answersCluster is false it replies as a Redis without cluster support.
-func inCluster(run func(c *connection, args []string) reply.Value) func(*connection, []string) reply.Value {
+func inCluster(run func(c *connection, args []string) reply.Value) handler {
 	return func(c *connection, args []string) reply.Value {
 		if !c.answersCluster() {
 			return errs.Cluster
@@ -21,23 +21,9 @@ func inCluster(run func(c *connection, args []string) reply.Value) func(*connect
 	}
 }
 
-// view returns the cluster as the client should see it.
-func (c *connection) view() *topology.View {
-	return c.server.viewAt(c.localAddr)
-}
-
-// viewAt returns the cluster as it is reported to clients that have connected to a local address.
-func (s *Server) viewAt(local string) *topology.View {
-	v := s.directory.View(s.ctx)
-	if s.cfg.ExactAddresses {
-		return v
-	}
-	return v.For(local)
-}
-
 // slotMap returns the handler of a command by which drivers learn the master. A node that has lost its quorum can only guess it, so it
 // refuses a driver, which then asks the next node. Operators, and drivers that don't give their name, get the guess.
-func slotMap(write func(v *topology.View, tls bool) reply.Value) func(*connection, []string) reply.Value {
+func slotMap(write func(v *topology.View, tls bool) reply.Value) handler {
 	return func(c *connection, _ []string) reply.Value {
 		if c.libName != "" && c.hasOtherNodes() && c.server.directory.HasLostQuorum() {
 			return errs.NoLeader

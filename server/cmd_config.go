@@ -2,7 +2,6 @@ package server
 
 import (
 	"strings"
-	"sync/atomic"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
@@ -76,11 +75,9 @@ func findParameter(name string) *parameter {
 }
 
 func configResetstat(c *connection, _ []string) reply.Value {
-	s := c.server
-	s.stats.reset()
-	for _, n := range []*atomic.Int64{&s.totals.BytesRead, &s.totals.BytesWritten, &s.broker.Delivered, &s.broker.Dropped} {
-		n.Store(0)
-	}
+	c.server.stats.Reset()
+	c.server.notifier.Broker.Delivered.Store(0)
+	c.server.notifier.Broker.Dropped.Store(0)
 	return reply.OK
 }
 

@@ -4,8 +4,10 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
 )
 
@@ -29,7 +31,7 @@ func ping(c *connection, args []string) reply.Value {
 func echo(_ *connection, args []string) reply.Value { return reply.String(args[1]) }
 
 func quit(c *connection, _ []string) reply.Value {
-	c.closing = true
+	c.Close(closing.Client, closing.AfterCommand)
 	return reply.OK
 }
 
@@ -48,14 +50,14 @@ func reset(c *connection, _ []string) reply.Value {
 	return reply.Simple("RESET")
 }
 
-func auth(c *connection, args []string) reply.Value {
+func authenticate(c *connection, args []string) reply.Value {
 	if len(args) > 3 {
 		return errs.Syntax
 	}
 	user, password := "default", args[len(args)-1]
 	if len(args) == 3 {
 		user = args[1]
-	} else if c.server.openToAll() && !c.server.isStarting() {
+	} else if c.server.auth.OpenToAll() && !c.server.auth.IsStarting() {
 		return errs.NoPassword
 	}
 	return c.logIn(user, password)
@@ -92,13 +94,13 @@ func hello(c *connection, args []string) reply.Value {
 			return reply.Err("ERR Syntax error in HELLO option '" + errs.Shown(args[i]) + "'")
 		}
 	}
-	if !c.authenticated && !c.sentinel {
+	if !c.login.authenticated && !c.sentinel {
 		return errs.HelloNoAuth
 	}
 	if proto != 0 {
 		c.flushBatch() // the replies before this one are in the old protocol
 		c.conn.SetProtocol(proto)
-		if proto == 2 && c.track != nil && c.track.Target == nil {
+		if proto == 2 && c.cache.mode != nil && c.cache.mode.Target == nil {
 			c.stopTracking() // RESP2 has no out-of-band messages
 		}
 	}
@@ -134,8 +136,13 @@ func selectDatabase(c *connection, args []string) reply.Value {
 	return reply.OK
 }
 
-// databaseOf returns the number of a database as SELECT parses it, false if there is none.
-func databaseOf(text string) (uint8, bool) {
-	n, bad := fsm.ParseDatabase(text)
-	return n, !bad.IsError()
+// resetState sets the state in which a connection begins, and to which RESET returns. The login comes after it.
+func (c *connection) resetState() {
+	c.conn.SetProtocol(2)
+	c.leaveTransaction()
+	c.stopTracking()
+	c.replyMode, c.driver.debugRefused = replyMode{}, false
+	c.updateInfo(func(i *connectionInfo) {
+		*i = connectionInfo{user: acl.Default, libName: i.libName, libVersion: i.libVersion, queued: -1, redirect: -1}
+	})
 }

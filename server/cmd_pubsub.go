@@ -1,12 +1,14 @@
 package server
 
 import (
+	"strings"
+
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/pubsub"
-	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/resp"
 )
 
@@ -61,10 +63,9 @@ func (c *connection) changeSubscriptions(size int, change func(inPlace bool) ([]
 	c.flushBatch()
 	// CLIENT REPLY doesn't silence these replies: in Redis they are messages like those of a
 	// channel. In an EXEC they have their place among its replies, if it has any.
-	inPlace := c.inExec && !c.replyOff && !c.replySkipped
+	inPlace := c.inExec && !c.replyMode.isSilent()
 	if !inPlace {
-		if c.conn.Flush() != nil {
-			c.closing = true
+		if !c.flushConn() {
 			return resp.Several()
 		}
 		c.pushed = true // a connection that never subscribed has no goroutine that writes them
@@ -72,48 +73,13 @@ func (c *connection) changeSubscriptions(size int, change func(inPlace bool) ([]
 	before := c.subs.Size()
 	replies, ok := change(inPlace)
 	if size > 0 && !c.sentinel {
-		c.server.useLease()
+		c.server.notifier.UseLease()
 	}
 	c.unreserve(size - (c.subs.Size() - before))
 	if !ok {
-		c.closing = true
+		c.Close(closing.WriteFailed, closing.AfterCommand)
 	}
 	return resp.Several(replies...)
-}
-
-// catchUp waits before a subscription until this node has caught up with the cluster: a node that
-// replays its log or was stopped would deliver old events as new ones, and a node that is cut off
-// would deliver none. Events of the last CatchUpFresh may come. On an error the connection ends,
-// so that the client tries another node.
-func (c *connection) catchUp() reply.Value {
-	if err := c.server.catchUp(); err != nil {
-		c.dropped.Store(true)
-		c.closing = true
-		return errs.For(err)
-	}
-	return reply.Value{}
-}
-
-// catchUp waits until this node has applied all that was acknowledged CatchUpFresh before the call, and has a lease
-// for subscribers.
-func (s *Server) catchUp() error {
-	for asked := s.elapsed(); s.caughtUp.Load() < int64(asked-CatchUpFresh); {
-		_, err, _ := s.catchingUp.Do("", func() (any, error) {
-			began := s.elapsed()
-			err := s.catchUpNow(s.ctx)
-			if err == nil && s.leaseLeft() < replica.SubscriberLease-leaseRenewal {
-				err = s.renewLease(s.ctx)
-			}
-			if err == nil {
-				s.caughtUp.Store(int64(began))
-			}
-			return nil, err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // countReceivers returns what makes the reply to PUBLISH or SPUBLISH from the state machine's
@@ -127,6 +93,44 @@ func (c *connection) countReceivers(spec *fsm.Spec, args []string) func(fsm.Answ
 		if got.Value.Kind != reply.Int {
 			return got.Value
 		}
-		return reply.Integer(int64(c.server.broker.Receivers(kind, c.space, args[1])))
+		return reply.Integer(int64(c.server.notifier.Broker.Receivers(kind, c.space, args[1])))
 	}
+}
+
+// catchUp waits before a subscription until this node has caught up with the cluster: a node that
+// replays its log or was stopped would deliver old events as new ones, and a node that is cut off
+// would deliver none. Events of the last CatchUpFresh may come. On an error the connection ends,
+// so that the client tries another node.
+func (c *connection) catchUp() reply.Value {
+	if err := c.server.notifier.CatchUp(); err != nil {
+		c.Close(closing.Unavailable, closing.AfterCommand)
+		return errs.For(err)
+	}
+	return reply.Value{}
+}
+
+var errWatchPlace = reply.Err("ERR invalid place: AFTER takes the first word of the last message seen")
+
+// lockWatch executes LOCK.WATCH: it subscribes to the events of locks, from a place on that the
+// client has seen or from now on.
+func lockWatch(c *connection, args []string) reply.Value {
+	if c.space != fsm.SharedSpace {
+		return fsm.ErrLockOnSeat
+	}
+	var seen *fsm.Place
+	if len(args) > 2 {
+		p, ok := pubsub.ParsePlace(args[len(args)-1])
+		switch {
+		case len(args) != 4 || !strings.EqualFold(args[2], "after"):
+			return errs.Syntax
+		case !ok:
+			return errWatchPlace
+		}
+		seen = &p
+	}
+	if refusal := c.catchUp(); refusal.IsError() {
+		return refusal
+	}
+	size := pubsub.EntryOverhead + len("__lock@15__:") + len(args[1]) // at most
+	return c.changeSubscriptions(size, func(inPlace bool) ([]reply.Value, bool) { return c.subs.WatchLocks(c.db, args[1], seen, inPlace) })
 }

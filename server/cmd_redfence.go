@@ -12,6 +12,7 @@ import (
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/internal/errs"
+	"github.com/redfence/redfence/server/internal/stats"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/secure"
 )
@@ -48,7 +49,7 @@ func redfenceStatus(c *connection, _ []string) reply.Value {
 	add("memory_bytes", reply.Integer(st.Memory))
 	add("maxmemory", reply.Integer(int64(c.server.cfg.MemoryMax)))
 	add("lost_time_ms", reply.Integer(st.LostTime.Milliseconds()))
-	add("locks_without_lease", reply.Integer(int64(countUnleased(st.Counts))))
+	add("locks_without_lease", reply.Integer(int64(stats.CountUnleased(st.Counts))))
 	locks := reply.Pairs()
 	for space, n := range st.Keys {
 		locks.Elems = append(locks.Elems, reply.String(redlockcompat.PortName(uint8(space))), reply.Integer(int64(n)))
@@ -166,13 +167,12 @@ func operatorError(err error) reply.Value {
 	return reply.Err("ERR " + err.Error())
 }
 
-// redfenceHash returns [index, digest]. It reads all records of this node, so it takes one of
-// the places of walkSlots.
+// redfenceHash returns [index, digest]. It reads all records of this node, so it counts towards WalksMax.
 func redfenceHash(c *connection, _ []string) reply.Value {
-	if !c.server.acquire(c.server.walkSlots) {
+	if !c.server.walks.acquire(c.server.ctx) {
 		return errs.TooBusy
 	}
-	defer func() { <-c.server.walkSlots }()
+	defer c.server.walks.release()
 	index, digest := c.server.backend.StateHash()
 	return reply.List(reply.Integer(int64(index)), reply.String(hex.EncodeToString(digest[:])))
 }
@@ -196,4 +196,12 @@ func redfenceVerify(c *connection, _ []string) reply.Value {
 		return operatorError(err)
 	}
 	return model.Hashes(index, members)
+}
+
+// redfenceUsage executes REDFENCE USAGE, which `redfence top` reads.
+func redfenceUsage(c *connection, _ []string) reply.Value {
+	c.flushBatch()
+	c.awaitOwnWrites()
+	usage := c.server.reporter.ClusterUsage(c.server.ctx)
+	return usage.Reply()
 }

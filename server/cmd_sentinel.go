@@ -5,7 +5,6 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/topology"
@@ -30,7 +29,7 @@ func (c *connection) knows(spec *fsm.Spec) bool {
 }
 
 // asSentinel returns the handler of a SENTINEL command.
-func asSentinel(run func(c *connection, s *topology.Sentinel, args []string) reply.Value) func(*connection, []string) reply.Value {
+func asSentinel(run func(c *connection, s *topology.Sentinel, args []string) reply.Value) handler {
 	return func(c *connection, args []string) reply.Value {
 		return run(c, c.sentinelView(), args)
 	}
@@ -41,7 +40,7 @@ func (c *connection) sentinelView() *topology.Sentinel {
 }
 
 // aboutMaster is asSentinel for a command whose argument is the name of a master.
-func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)) func(*connection, []string) reply.Value {
+func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)) handler {
 	return asSentinel(func(c *connection, s *topology.Sentinel, args []string) reply.Value {
 		if c.server.masters.accept(args[2]) {
 			if v, ok := run(s, args[2]); ok {
@@ -54,7 +53,7 @@ func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)
 
 func sentinelMasterAddress(c *connection, s *topology.Sentinel, args []string) reply.Value {
 	at, ok := s.MasterAddress(c.tls)
-	if !ok && s.View.Master != s.Self && redlockcompat.AsksOneSentinel(c.libName) {
+	if !ok && s.View.Master != s.Self && c.asksOneSentinel() {
 		at, ok = s.Address(s.View.Master, c.tls) // a guess is better than this node
 	}
 	if !ok || !c.server.masters.accept(args[2]) {
@@ -66,7 +65,7 @@ func sentinelMasterAddress(c *connection, s *topology.Sentinel, args []string) r
 // sentinelMaster executes SENTINEL MASTER. Without a quorum it refuses drivers: node-redis asks the next Sentinel after an error, but not
 // after a master that is down.
 func sentinelMaster(c *connection, args []string) reply.Value {
-	if c.libName != "" && !redlockcompat.AsksOneSentinel(c.libName) && c.server.directory.HasLostQuorum() {
+	if c.libName != "" && !c.asksOneSentinel() && c.server.directory.HasLostQuorum() {
 		return errs.NoLeader
 	}
 	return aboutMaster((*topology.Sentinel).Master)(c, args)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
 )
@@ -62,7 +61,7 @@ func TestWaitIsInterrupted(t *testing.T) {
 	op, p, gone := dial(t, ts.addr), dial(t, ts.addr), dial(t, ts.addr)
 	blocked := func(n int64) {
 		t.Helper()
-		eventually(t, func() bool { return ts.blocked.Load() == n })
+		eventually(t, func() bool { return ts.stats.Blocked.Load() == n })
 	}
 	id := strings.Trim(p.do("CLIENT ID"), ":\r\n")
 	gone.write("WAIT 1 0\r\n")
@@ -111,37 +110,7 @@ func TestWaitEndsByItsTimeout(t *testing.T) {
 	id := strings.Trim(p.do("CLIENT ID"), ":\r\n")
 	p.write("WAIT 2 0\r\n")
 	dial(t, ts.addr).want("CLIENT KILL ID "+id, ":1\r\n")
-	eventually(t, func() bool { return len(ts.allConnections()) <= 1 })
-}
-
-// A run above the threshold is remembered, at most one sample a second and event.
-func TestLatencyEvents(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		var l latencyMonitor
-		write := []fsm.Command{{Args: []string{"set", "k", "v"}}}
-		read := []fsm.Command{{Args: []string{"get", "k"}}}
-		l.note(0, write, time.Hour, time.Now())
-		l.note(100, write, 99*time.Millisecond, time.Now())
-		if e := l.of(eventWrite); len(e.samples) != 0 {
-			t.Fatalf("noted %v", e)
-		}
-		for i := range LatencySamplesMax + 10 {
-			l.note(100, write, time.Duration(100+i)*time.Millisecond, time.Now())
-			l.note(100, write, 100*time.Millisecond, time.Now())
-			time.Sleep(time.Second)
-		}
-		l.note(100, read, time.Second, time.Now())
-		e := l.of(eventWrite)
-		if n := len(e.samples); n != LatencySamplesMax || e.samples[n-1].millis != e.longest || e.longest != 100+LatencySamplesMax+9 {
-			t.Errorf("%d samples, the longest %d", len(e.samples), e.longest)
-		}
-		if n := l.reset([]string{eventRead, "nosuch"}); n != 1 || len(l.of(eventRead).samples) != 0 {
-			t.Errorf("forgot %d events", n)
-		}
-		if n := l.reset(nil); n != 1 {
-			t.Errorf("forgot %d events", n)
-		}
-	})
+	eventually(t, func() bool { return len(ts.conns.matching(anyConnection)) <= 1 })
 }
 
 // LATENCY HISTOGRAM counts every command that was executed.

@@ -1,200 +1,98 @@
 package server
 
 import (
-	"errors"
+	"context"
 	"fmt"
-	"net"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/internal/errs"
+	"github.com/redfence/redfence/server/internal/admission"
+	"github.com/redfence/redfence/server/internal/closing"
+	"github.com/redfence/redfence/server/internal/ephemeral"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/pubsub"
 	"github.com/redfence/redfence/server/resp"
-	"github.com/redfence/redfence/server/tracking"
 )
 
-// connection is the connection of one client. Its own goroutine (serve) reads requests, executes
-// them and replies. Other goroutines push messages to conn, read what mu guards, and close the
-// connection.
+// connection is the connection of one client. Its own goroutine (serve) reads requests, executes them and replies. Other goroutines push
+// messages to conn, read what mu guards, and call Close.
 type connection struct {
-	mu             sync.Mutex // guards connectionInfo and waiting; only the own goroutine writes connectionInfo
-	connectionInfo            // embedded: c.name, c.db, ...
-	waiting        waitState
-	departure
+	mu sync.Mutex // guards connectionInfo and waiting; only the own goroutine writes connectionInfo
+	connectionInfo
+	waiting waitState
 
+	origin
 	server        *Server
-	id            int64
-	space         uint8
-	tls           bool // the client speaks TLS
-	sentinel      bool // of a port for Sentinel clients
-	unixSocket    bool
-	addr          string
-	localAddr     string
-	connectedAt   time.Time
 	conn          *resp.Conn
 	activeAt      atomic.Int64 // unix nanoseconds of the last command
-	handshakeDone atomic.Bool  // the TLS handshake is over, if there is one
-	dropped       atomic.Bool  // the node closes the connection through no fault of the client
 	lastCommand   atomic.Pointer[fsm.Spec]
-	knownRole     atomic.Int32 // of this node, as the driver remembers it: see watchRole
-
-	slot       slotState
-	hasSlot    bool          // slot.taken, for the own goroutine
-	refusal    reply.Value   // why the connection gets no slot, once it was told
-	expiry     *time.Timer   // see setExpiry
-	turnedAway atomic.Bool   // see turnAway
-	ended      chan struct{} // is closed with the connection
-
-	authenticated bool
-	credential    credential         // by which the connection has its user
-	provisional   bool               // the node may have had old users then: see checkLogin
-	unconfirmed   reply.Value        // why that could not be checked for the current requests
-	users         *acl.Users         // as of the last command
-	acl           *acl.User          // the connection's user among them
-	replyOff      bool               // after CLIENT REPLY OFF
-	skipNextReply bool               // after CLIENT REPLY SKIP
-	replySkipped  bool               // the current command is the one after it
-	reserved      int                // bytes that the node keeps for the connection
-	debugRefused  bool               // SCRIPT DEBUG was refused: so is the next script
-	asksSettings  bool               // the driver asks every server what it is: see noteGreeting
-	hasWritten    bool               // this node may not have applied its writes yet: see awaitOwnWrites
-	inExec        bool               // the front end's commands of a MULTI are being executed
-	closing       bool               // the connection ends after the replies that are due
-	pushed        bool               // replies to the current requests were pushed
-	client        fsm.Client         // the connection as the state machine sees it
-	tx            transaction        // MULTI and WATCH
-	subs          *pubsub.Subscriber // channels
-	track         *tracking.Mode     // nil without client tracking
-	tracked       tracking.Client    // the connection in the invalidation table
-	caching       string             // "yes" or "no" after CLIENT CACHING
-	writtenKeys   map[string]bool    // with client tracking: keys that the batch may write; "" for all
-	batch         batch              // commands for the state machine
-	binding       uint64             // id of the connection in ephemeral locks, 0 for none yet
-	bound         bool               // the client has asked for an ephemeral lock
-	replyMemory   *memory.Share      // memory of the replies that are not written yet
+	handshakeDone atomic.Bool // the TLS handshake is over, if there is one
+	closing       closing.State
+	ticket        *admission.Ticket
+	login         login
+	driver        driverState
+	client        fsm.Client // the connection as the state machine sees it
+	binding       ephemeral.Binding
+	subs          *pubsub.Subscriber
+	cache         clientCache
+	tx            transaction
+	batch         batch
+	replyMode     replyMode
+	replyMemory   *memory.Share // memory of the replies that are not written yet
+	reserved      int           // bytes that the node keeps for the connection
+	hasWritten    bool          // this node may not have applied its writes yet: see awaitOwnWrites
+	inExec        bool          // the front end's commands of a MULTI are being executed
+	pushed        bool          // replies to the current requests were pushed
 }
 
-// newConnection makes the connection of a client that has connected to an endpoint.
-func newConnection(s *Server, conn net.Conn, from endpoint) *connection {
-	now := time.Now()
-	c := &connection{
-		server: s, id: s.lastID.Add(1), space: from.space, tls: from.tls != nil, sentinel: from.sentinel, connectedAt: now,
-		addr: addressOf(conn.RemoteAddr(), conn.LocalAddr()), localAddr: addressOf(conn.LocalAddr(), conn.LocalAddr()),
-		unixSocket: conn.LocalAddr().Network() == "unix", replyMemory: s.backend.Replies().Share(), ended: make(chan struct{}),
-	}
-	c.conn = resp.NewConn(conn, resp.Config{
-		Totals: &s.totals, TLS: from.tls, IdleTimeout: c.idleTimeout, KeepIdle: c.mayHoldEphemeral,
-		Closing: func() bool { return s.closing.Load() || c.dropped.Load() }, RepliesFull: s.backend.Replies().Full,
-		Warn: func(text string, args ...any) { s.log.WarnLimited(text, append([]any{"client", c.addr}, args...)...) },
-	})
-	channels := c.space
-	if c.sentinel {
-		channels = pubsub.SentinelSpace
-	}
-	c.subs = s.broker.NewSubscriber(c.conn, channels)
-	c.subs.SetUser(c.listeningUser)
-	c.tracked = tracking.Client{ID: c.id, Conn: c.conn, Subscribed: c.subs.Active, Node: s.cfg.NodeID, Space: c.space, Addr: c.addr}
-	c.activeAt.Store(now.UnixNano())
-	c.resetState()
-	c.updateClient()
-	return c
+// origin says who has connected to which port. It never changes.
+type origin struct {
+	id                        int64
+	addr, localAddr           string
+	space                     uint8
+	tls, sentinel, unixSocket bool
+	connectedAt               time.Time
 }
 
-// resetState sets the state in which a connection begins, and to which RESET returns. The login comes after it.
-func (c *connection) resetState() {
-	c.conn.SetProtocol(2)
-	c.unreserve(c.tx.bytes + c.tx.watchedBytes)
-	c.tx = transaction{}
-	c.stopTracking()
-	c.replyOff, c.replySkipped, c.skipNextReply, c.debugRefused = false, false, false, false
-	c.mu.Lock()
-	c.user = acl.Default
-	c.name, c.db, c.queued, c.redirect, c.noEvict, c.noTouch = "", 0, -1, -1, false, false
-	c.mu.Unlock()
-}
+// replyMode is the state of CLIENT REPLY.
+type replyMode struct{ off, skipNext, skipThis bool }
 
-// addressOf returns the address of one end of a connection as clients see it. The far end of a
-// unix socket has no address: it is shown as the near one with port 0, as in Redis.
-func addressOf(a, local net.Addr) string {
-	if a.Network() == "unix" {
-		return local.String() + ":0"
-	}
-	return a.String()
-}
+func (m replyMode) isSilent() bool { return m.off || m.skipThis }
 
-// idleTimeout returns how long the client may be silent, 0 for ever. Subscribers may be.
-func (c *connection) idleTimeout() time.Duration {
-	if c.subs.Active() {
-		return 0
-	}
-	return c.server.settings.idleTimeout()
-}
-
-// serve runs the connection until the connection ends.
-func (c *connection) serve() {
-	defer c.close()
-	c.returned = c.mustLeave()
-	c.closing = !c.handshake()
-	c.handshakeDone.Store(true)
-	c.refuseIfSilent()
-	var reqs []resp.Request
-	for !c.closing {
-		var err error
-		reqs, err = c.conn.ReadRequests(reqs[:0])
-		if err != nil {
-			c.writeLastError(err)
-			return
-		}
-		c.processRequests(reqs)
-		clear(reqs)
-		if cap(reqs) > 1024 {
-			reqs = nil
-		}
+// Close is the only way in which a connection ends. It may be called more than once; the log and the metric show the first reason.
+func (c *connection) Close(why *closing.Reason, mode closing.Mode) {
+	c.closing.Set(why, mode)
+	switch mode {
+	case closing.AfterPipeline:
+		c.conn.Interrupt()
+	case closing.Now:
+		c.conn.Close()
+		c.wakeWait()
 	}
 }
 
-// handshake completes the TLS handshake, if there is one. It returns false if the client is refused.
-func (c *connection) handshake() bool {
-	err := c.conn.Handshake()
-	if err != nil && !c.server.closing.Load() && !c.turnedAway.Load() {
-		c.server.stats.protocolErrors.Add(1)
-		c.server.log.WarnLimited("a client was refused at the TLS handshake", "client", c.addr, "reason", err)
+// lostReason returns why the socket can't be read any more. Package resp closes it when a write fails or the client reads too slowly.
+func (c *connection) lostReason() *closing.Reason {
+	if c.conn.Closed() {
+		return closing.WriteFailed
 	}
-	if err == nil {
-		c.logInWithoutPassword()
+	return closing.Client
+}
+
+// LastCommand and ActiveAt implement admission.Conn.
+func (c *connection) LastCommand() *fsm.Spec { return c.lastCommand.Load() }
+func (c *connection) ActiveAt() time.Time    { return time.Unix(0, c.activeAt.Load()) }
+
+// flushConn writes the buffered replies. After an error it closes the connection and returns false.
+func (c *connection) flushConn() bool {
+	err := c.conn.Flush()
+	if err != nil {
+		c.Close(closing.WriteFailed, closing.AfterCommand)
 	}
 	return err == nil
-}
-
-// processRequests executes the requests that were read together and replies in their order, with
-// one write if the replies fit into one.
-func (c *connection) processRequests(reqs []resp.Request) {
-	now := time.Now()
-	c.activeAt.Store(now.UnixNano())
-	c.unconfirmed = reply.Value{}
-	c.batch.readAt = c.server.cachedClock(now)
-	if c.subs.Active() {
-		c.server.checkLease()
-		c.closing = c.closing || c.dropped.Load()
-	}
-	for i := range reqs {
-		if c.closing || c.conn.Err() != nil { // the client gets no further replies
-			break
-		}
-		c.processCommand(&reqs[i])
-	}
-	c.flushBatch()
-	c.flushReplies()
-	if c.track != nil {
-		c.server.invalidations.Replied(&c.tracked)
-		c.forgetWritten()
-	}
 }
 
 // flushReplies writes the replies, and waits for those that were pushed.
@@ -205,49 +103,8 @@ func (c *connection) flushReplies() {
 		flush = c.conn.FlushAll
 	}
 	if flush() != nil {
-		c.closing = true
+		c.Close(closing.WriteFailed, closing.AfterCommand)
 	}
-}
-
-// writeLastError tells the client why its connection ends, if that is its fault or a lack of slots.
-func (c *connection) writeLastError(err error) {
-	var wrong resp.ProtocolError
-	switch {
-	case errors.As(err, &wrong):
-		c.server.stats.protocolErrors.Add(1)
-		c.conn.Write(reply.Err("ERR " + wrong.Error()))
-	case c.turnedAway.Load():
-		c.conn.Write(errs.MaxClients)
-	default:
-		return
-	}
-	c.conn.Flush()
-}
-
-// close frees what the connection holds. After a panic it logs the reason: a bug ends one connection,
-// not the node.
-func (c *connection) close() {
-	if r := recover(); r != nil {
-		c.server.log.Error("a connection ended in a bug", "client", c.addr, "panic", r, "stack", string(debug.Stack()))
-	}
-	c.endEphemeral()
-	c.subs.Leave()
-	c.stopTracking()
-	c.unreserve(c.reserved)
-	c.conn.Release()
-	close(c.ended)
-	c.setExpiry(nil)
-	c.replyMemory.Release()
-	if c.batch.endWalk != nil {
-		c.batch.endWalk()
-	}
-	c.server.removeConnection(c)
-}
-
-// kill closes the connection from another goroutine.
-func (c *connection) kill() {
-	c.conn.Close()
-	c.wakeWait()
 }
 
 // reserve counts n more bytes that the node keeps for the connection. It returns false if that
@@ -276,4 +133,53 @@ func (c *connection) unreserve(n int) {
 
 func heldTooMuch(limit int) reply.Value {
 	return reply.Err(fmt.Sprintf("ERR too much is queued, watched or listened to: the limit is %d bytes a connection, or less while the input buffers of the node are full", limit))
+}
+
+// endEphemeral releases the ephemeral locks of the connection. It does nothing if the node shuts down, has dropped the connection or
+// has lost its quorum, for which a driver or a load balancer closes it: the client is still there, and may take the locks over to another
+// connection before their leases expire.
+func (c *connection) endEphemeral() {
+	if c.binding.Used && !c.server.conns.closed.Load() && !c.closing.Dropped() && !c.server.directory.HasLostQuorum() {
+		c.server.releaser.Release(c.binding)
+	}
+	c.binding = ephemeral.Binding{}
+}
+
+// waitState is the state of a connection whose command waits, as other goroutines see and change
+// it. The connection's lock guards it.
+type waitState struct {
+	active bool
+	forced *reply.Value // the reply that CLIENT UNBLOCK asked for
+	cutOff bool         // the node is cut off: see Server.CutOff
+}
+
+// wakeWait makes a command that waits check again whether it may end. It may be called from any
+// goroutine.
+func (c *connection) wakeWait() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.interruptWait()
+}
+
+// interruptWait is wakeWait with the lock held.
+func (c *connection) interruptWait() {
+	if c.waiting.active {
+		c.conn.Interrupt()
+	}
+}
+
+// awaitOwnWrites waits until this node has applied the writes that it has acknowledged to the connection: a follower replies as soon as
+// the leader has. Commands that report the node's own copy of the state call it. Operators need those on a node without a quorum, so it
+// doesn't wait without a leader, nor longer than ownWritesWaitMax.
+func (c *connection) awaitOwnWrites() {
+	s := c.server
+	if !c.hasWritten {
+		return
+	}
+	if leader, _ := s.backend.Leader(); leader == "" || leader == s.cfg.NodeID {
+		return
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, ownWritesWaitMax)
+	defer cancel()
+	c.hasWritten = s.catchUpNow(ctx) != nil
 }

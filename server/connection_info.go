@@ -88,7 +88,7 @@ func (c *connection) clientListLine() string {
 	number("fd", -1)
 	field("name", s.name)
 	number("age", int64(now.Sub(c.connectedAt).Seconds()))
-	number("idle", int64(now.Sub(time.Unix(0, c.activeAt.Load())).Seconds()))
+	number("idle", int64(now.Sub(c.ActiveAt()).Seconds()))
 	field("flags", flags)
 	number("db", int64(s.db))
 	number("sub", int64(channels))
@@ -110,4 +110,11 @@ func (c *connection) clientListLine() string {
 	field("lib-name", s.libName)
 	field("lib-ver", s.libVersion)
 	return b.String()
+}
+
+// userName returns the name of the connection's user. It may be called from any goroutine.
+func (c *connection) userName() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.user
 }

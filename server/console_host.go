@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -20,8 +21,8 @@ func newConsole(s *Server) *console.Console {
 	cfg := console.Config{
 		NodeID: s.cfg.NodeID, Version: s.cfg.Version, Backend: s.backend,
 		Identify: s.identifyVisitor,
-		Events:   s.broker, Clock: s.elapsed, Listening: s.listening.add, Audit: consoleAudit{s}, Totals: s.chartTotals, Usage: s.clusterUsage,
-		Disk:      func() (free, total uint64, err error) { return diskSpace(s.cfg.DataDir) },
+		Events:   s.notifier.Broker, Clock: s.clock.Elapsed, Listening: s.notifier.AddListeners, Audit: consoleAudit{s}, Totals: s.stats.ChartTotals, Usage: s.reporter.ClusterUsage,
+		Disk:      s.reporter.DiskSpace,
 		ErrorText: func(err error) string { return errs.For(err).Str }, Log: s.log.Logger,
 	}
 	if b, ok := s.backend.(grantReader); ok {
@@ -40,41 +41,41 @@ var _ grantReader = (*replica.Node)(nil)
 
 // identifyVisitor returns who sends a request to the console.
 func (s *Server) identifyVisitor(r *http.Request) console.Identity {
-	var cr credential
+	var cr auth.Credential
 	if s.cfg.VerifyClient != nil {
-		if cr.mustProve = r.TLS == nil || !s.cfg.VerifyClient(r.TLS.PeerCertificates); !cr.mustProve {
-			cr.certificate = r.TLS.PeerCertificates[0]
+		if cr.MustProve = r.TLS == nil || !s.cfg.VerifyClient(r.TLS.PeerCertificates); !cr.MustProve {
+			cr.Certificate = r.TLS.PeerCertificates[0]
 		}
 	}
-	if leader, _ := s.backend.Leader(); leader != "" && !s.hasCurrentUsers() {
+	if leader, _ := s.backend.Leader(); leader != "" && !s.auth.HasCurrentUsers() {
 		ctx, cancel := context.WithTimeout(r.Context(), LoginCatchUpMax)
-		_ = s.awaitCurrentUsers(ctx) // after an error the login is provisional
+		_ = s.auth.AwaitCurrentUsers(ctx) // after an error the login is provisional
 		cancel()
 	}
-	provisional := !s.hasCurrentUsers()
-	id := console.Identity{User: s.identify(s.knownUsers(), cr)}
-	open := id.User != nil && cr.certificate == nil
+	provisional := !s.auth.HasCurrentUsers()
+	id := console.Identity{User: s.auth.Identify(s.auth.KnownUsers(), cr)}
+	open := id.User != nil && cr.Certificate == nil
 	if name, password, given := r.BasicAuth(); given {
 		var refusal reply.Value
-		cr = cr.withPassword(cmp.Or(name, acl.Default), password)
-		id.User, provisional, refusal = s.admit(cr, func() {
-			s.recordRefusal(audit.Source{User: cr.user, Addr: r.RemoteAddr, Client: "console"}, "auth", "AUTH", "toplevel", 0)
+		cr = cr.WithPassword(cmp.Or(name, acl.Default), password)
+		id.User, provisional, refusal = s.auth.LogIn(cr, func() {
+			s.recordRefusal(audit.Source{User: cr.User, Addr: r.RemoteAddr, Client: "console"}, "auth", "AUTH", "toplevel", 0)
 		})
 		if refusal.Str != errs.WrongPass.Str {
 			id.Unchecked = refusal.Str
 		}
-	} else if id.User == nil && provisional && s.mayNameUser(cr) {
-		id.Unchecked = s.uncheckedReply(nil).Str
+	} else if id.User == nil && provisional && s.auth.MayNameUser(cr) {
+		id.Unchecked = s.auth.UncheckedReply(nil).Str
 	}
 	id.Anonymous = open && id.User != nil && id.User.Open(s.cfg.Password)
 	if provisional {
-		id.Provisional = errors.New(s.behindReply(nil).Str)
+		id.Provisional = errors.New(s.auth.BehindReply(nil).Str)
 	}
 	return id
 }
 
 // RecordCharts takes the values of the console's charts until the server is shut down.
-func (s *Server) RecordCharts() { s.console.Record(s.ctx) }
+func (s *Server) RecordCharts() { s.web.Console.Record(s.ctx) }
 
 // consoleAudit records what users of the console do, and counts what they are refused.
 type consoleAudit struct{ server *Server }
@@ -86,13 +87,3 @@ func (a consoleAudit) Done(from audit.Source, event, reason, object string, db u
 func (a consoleAudit) Refused(from audit.Source, reason acl.Reason, object string, db uint8) {
 	a.server.recordRefusal(from, reasonWords[reason], object, "toplevel", db)
 }
-
-// chartTotals returns the counters that the console's charts are drawn of.
-func (s *Server) chartTotals() console.Totals {
-	return console.Totals{
-		Grants: s.stats.lockEvents["grant"].Load(), Commands: s.stats.processed(),
-		Requests: s.metrics.runs.Load(), RequestTime: time.Duration(s.metrics.runNanos.Load()),
-	}
-}
-
-var errNoDisk = errors.New("the room on the disk is not known")

@@ -6,6 +6,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/catalog"
+	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 )
@@ -14,7 +15,7 @@ import (
 // the command in a MULTI, or adds it to the batch for the state machine. The order of the
 // checks is Redis's, since clients see which error comes first.
 func (c *connection) processCommand(req *resp.Request) {
-	c.replySkipped, c.skipNextReply = c.skipNextReply, false
+	c.replyMode.skipThis, c.replyMode.skipNext = c.replyMode.skipNext, false
 	if req.Refusal != "" {
 		c.rejectCommand(nil, reply.Err(req.Refusal))
 		return
@@ -37,19 +38,19 @@ func (c *connection) processCommand(req *resp.Request) {
 	args[0] = catalog.BaseName(spec)
 	c.hasWritten = c.hasWritten || spec.Where == fsm.Machine && !spec.Has(fsm.Read)
 	if spec.Name == "lock.acquire" || spec.Name == "lock.acquireall" || spec.Name == "session.open" {
-		args = c.bindLock(args)
+		args = c.binding.Bind(args)
 	}
 	if spec.Where == fsm.Machine {
 		c.noteDataCommand()
 	}
-	if c.track != nil && args[0] != "client" {
+	if c.cache.mode != nil && args[0] != "client" {
 		defer c.endCaching()
 	}
 	if c.tx.open && !frontEnd[spec.Name].notQueued {
 		c.queue(spec, args)
 		return
 	}
-	c.server.stats.of(spec).calls.Add(1)
+	c.server.stats.Of(spec).Calls.Add(1)
 	if spec.Where == fsm.Machine {
 		c.submit(spec, args)
 		return
@@ -65,7 +66,9 @@ func (c *connection) checkState(spec *fsm.Spec, args []string) (reply.Value, boo
 	}
 	if !c.sentinel {
 		if v, refused := c.checkAccess(spec, args); refused {
-			c.closing = c.closing || c.provisional && endIfRefused[spec.Name]
+			if c.login.provisional && endIfRefused[spec.Name] {
+				c.Close(closing.LoginUnconfirmed, closing.AfterCommand)
+			}
 			return v, true
 		}
 	}
@@ -73,8 +76,8 @@ func (c *connection) checkState(spec *fsm.Spec, args []string) (reply.Value, boo
 	case c.subs.Active() && c.conn.Protocol() == 2 && !(spec.Where == fsm.Edge && spec.Has(fsm.PubSub)):
 		return reply.Err("ERR Can't execute '" + spec.Name + "': only (P|S)SUBSCRIBE / " +
 			"(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"), true
-	case c.debugRefused && spec.Has(fsm.Script):
-		c.debugRefused = false
+	case c.driver.debugRefused && spec.Has(fsm.Script):
+		c.driver.debugRefused = false
 		return errNotDebugged, true
 	case spec.Where == fsm.Machine && spec.Group == "cluster" && !c.answersCluster():
 		return errs.Cluster, true
@@ -86,15 +89,15 @@ func (c *connection) checkState(spec *fsm.Spec, args []string) (reply.Value, boo
 
 // checkAccess returns the error for a command that the client may not run now.
 func (c *connection) checkAccess(spec *fsm.Spec, args []string) (reply.Value, bool) {
-	if c.refusal.IsError() {
-		c.closing = true
-		return c.refusal, true
+	if c.ticket.Refusal != nil {
+		c.Close(closing.MaxClients, closing.AfterCommand)
+		return *c.ticket.Refusal, true
 	}
 	if v := c.checkLogin(spec, args); v.IsError() {
 		return v, true
 	}
-	if !c.hasSlot {
-		if v := c.checkSlot(spec, args); v.IsError() {
+	if !c.ticket.Admitted && c.login.authenticated && !replacesLogin(spec, args) && c.currentUser() != nil {
+		if v := c.ticket.Check(c.login.user, spec); v.IsError() {
 			return v, true
 		}
 	}
@@ -110,7 +113,7 @@ func (c *connection) checkAccess(spec *fsm.Spec, args []string) (reply.Value, bo
 func (c *connection) rejectUnresolved(args []string, refusal reply.Value) {
 	if isHTTP(args[0]) {
 		c.server.log.WarnLimited(httpWarning, "client", c.addr)
-		c.closing = true
+		c.Close(closing.ProtocolError, closing.AfterCommand)
 		return
 	}
 	c.noteScriptDebug(args)
@@ -124,7 +127,7 @@ func (c *connection) rejectCommand(spec *fsm.Spec, v reply.Value) {
 		c.tx.broken = true
 	}
 	if spec != nil {
-		c.server.stats.of(spec).rejected.Add(1)
+		c.server.stats.Of(spec).Rejected.Add(1)
 	}
 	if spec != nil && spec.Name == "exec" {
 		c.leaveTransaction()
@@ -137,4 +140,47 @@ func (c *connection) rejectCommand(spec *fsm.Spec, v reply.Value) {
 // browser that was made to connect to this port must not get a command through in a request's body.
 func isHTTP(name string) bool {
 	return strings.EqualFold(name, "post") || strings.EqualFold(name, "host:")
+}
+
+// httpWarning is what Redis logs when a client speaks HTTP to its port.
+const httpWarning = "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Redfence. " +
+	"This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Redfence instance. " +
+	"Connection aborted."
+
+// submit adds a command for the state machine to the batch.
+func (c *connection) submit(spec *fsm.Spec, args []string) {
+	cmd := fsm.Command{Space: c.space, DB: c.db, Args: args}
+	var after func(fsm.Answer) reply.Value
+	if spec.Group == "pubsub" { // PUBLISH, SPUBLISH
+		after = c.countReceivers(spec, args)
+	}
+	if spec.Name == "redfence|seats" && len(args) > 2 {
+		after = c.auditSeats(strings.Clone(args[2]))
+	}
+	if c.cache.mode != nil {
+		c.trackKeys(spec, args)
+		after = c.invalidateBehind(spec, []queuedCommand{{spec, args}}, after)
+	}
+	if spec.Has(fsm.Walks) {
+		c.submitWalk(spec, cmd, after)
+		return
+	}
+	c.addToBatch(spec, cmd, after)
+	if fsm.MayWait(spec, args) {
+		c.batch.mayWait = true
+		c.flushBatch()
+	}
+}
+
+// submitWalk sends a command that visits the whole keyspace in a batch of its own, since other
+// replies would wait for it. A node runs WalksMax of them at once.
+func (c *connection) submitWalk(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Answer) reply.Value) {
+	c.flushBatch()
+	if !c.server.walks.acquire(c.server.ctx) {
+		c.addReply(errs.TooBusy)
+		return
+	}
+	c.batch.endWalk = c.server.walks.release
+	c.addToBatch(spec, cmd, after)
+	c.flushBatch()
 }

@@ -16,9 +16,8 @@
 //
 //	resp.Conn -> connection.processCommand -> batch -> Backend.DoSome -> resp.Conn
 //
-// Read connection.go first, then dispatch.go (a command), batch.go (a pipeline) and
-// transaction.go (MULTI). handlers.go lists the commands that never reach the state machine;
-// frontend.go executes them. events.go delivers events of the state machine to clients, through
-// packages pubsub and tracking. admission.go and slots.go bound the connections.
-// http.go serves monitoring and, with package console, people.
+// Read serve.go first, then dispatch.go (a command), batch.go (a pipeline), blocking.go (a wait) and transaction.go (MULTI). handlers.go
+// lists the commands that never reach the state machine. Every connection ends through connection.Close, and drivers.go has the workarounds
+// for single drivers. State that connections share belongs to the packages under internal, which New puts together: see
+// docs/architecture.md#the-front-end.
 package server

@@ -1,32 +1,32 @@
 package server
 
 import (
-	"slices"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/internal/closing"
 )
 
 // Events takes events of the state machine in the order of the log and delivers them to the
 // clients of this node. It returns soon. The node's backend calls it, from one goroutine at a time.
 func (s *Server) Events(events []fsm.Event) {
-	s.checkLease()
-	s.invalidations.Changed(events)
-	s.broker.StartEvents()
+	s.notifier.CheckLease()
+	s.notifier.Invalidations.Changed(events)
+	s.notifier.Broker.StartEvents()
 	for i := range events {
 		e := &events[i]
 		switch e.Kind {
 		case fsm.Published:
 			if e.Name == "spublish" {
-				s.broker.PublishShard(e.Space, e.Key, e.Payload)
+				s.notifier.Broker.PublishShard(e.Space, e.Key, e.Payload)
 			} else {
-				s.broker.Publish(e.Space, e.Key, e.Payload)
+				s.notifier.Broker.Publish(e.Space, e.Key, e.Payload)
 			}
 		case fsm.KeyChanged:
-			s.notify(e)
+			s.notifier.KeyChanged(e)
 		case fsm.QuorumAsked:
 			if s.isNew(e) {
-				s.quorumAsked(e)
+				s.stats.Misdirected.Note(e, s.backend.Status(), s.log.Logger)
 			}
 		case fsm.LockChanged:
 			s.lockChanged(e)
@@ -36,19 +36,19 @@ func (s *Server) Events(events []fsm.Event) {
 			}
 		}
 	}
-	if s.broker.Overrun() {
-		s.disconnect(slices.DeleteFunc(s.allConnections(), func(c *connection) bool { return !c.subs.IsCutOff() }),
+	if s.notifier.Broker.Overrun() {
+		s.disconnect(closing.MissedEvents, func(c *connection) bool { return c.subs.IsCutOff() },
 			"subscribers were disconnected: their messages of one entry took too long to deliver")
 	}
 }
 
 // EarlyEvents takes events that Events will bring as well, once those before them are here.
 // Caches are invalidated twice rather than late. It is called like Events.
-func (s *Server) EarlyEvents(events []fsm.Event) { s.invalidations.Changed(events) }
+func (s *Server) EarlyEvents(events []fsm.Event) { s.notifier.Invalidations.Changed(events) }
 
 // RepeatedEvents takes this node's own copy of events that Events has had from the leader, and adds their holders and times to the
 // history of locks. It is called like Events.
-func (s *Server) RepeatedEvents(events []fsm.Event) { s.broker.CompleteLocks(events) }
+func (s *Server) RepeatedEvents(events []fsm.Event) { s.notifier.Broker.CompleteLocks(events) }
 
 // isNew reports whether an event about a lock happened since this node started. The node reads
 // older events again in its log: they were counted and logged before.
@@ -60,10 +60,10 @@ func (s *Server) isNew(e *fsm.Event) bool {
 // client broke a lock or removed all of a database logs it.
 func (s *Server) lockChanged(e *fsm.Event) {
 	isNew := s.isNew(e)
-	if n := s.stats.lockEvents[e.Name]; n != nil && isNew {
+	if n := s.stats.LockEvents[e.Name]; n != nil && isNew {
 		n.Add(1)
 	}
-	s.broker.PublishLock(e, s.cachedClock(time.Now()))
+	s.notifier.Broker.PublishLock(e, s.clock.Cached(time.Now()))
 	if isNew && e.Node == s.cfg.NodeID && (e.Name == "break" || e.Name == "flush") {
 		s.auditLock(e)
 		if e.Name == "break" {
@@ -75,14 +75,14 @@ func (s *Server) lockChanged(e *fsm.Event) {
 // EmptyCaches invalidates everything that clients cache: this node is out of touch with the
 // cluster and can't tell them what changes. It returns soon, and may be called from any
 // goroutine.
-func (s *Server) EmptyCaches() { s.invalidations.Empty() }
+func (s *Server) EmptyCaches() { s.notifier.Invalidations.Empty() }
 
 // CutOff closes the connections of subscribers and drivers, and ends all waits: this node has
 // been out of touch with the cluster for too long to serve them. Their clients find another node.
 func (s *Server) CutOff() {
-	s.broker.ForgetLocks()
-	s.disconnect(s.subscribers(), "subscribers were disconnected: this node is out of touch with the cluster")
-	for _, c := range s.allConnections() {
+	s.notifier.Broker.ForgetLocks()
+	s.disconnect(closing.Unavailable, isSubscriber, "subscribers were disconnected: this node is out of touch with the cluster")
+	for _, c := range s.conns.matching(anyConnection) {
 		c.cutOffWait()
 	}
 	s.sendDriversAway()
@@ -91,23 +91,24 @@ func (s *Server) CutOff() {
 // DropSubscribers closes the connections that subscribe to channels or track keys: this node may
 // have missed events, and their clients must learn that they did.
 func (s *Server) DropSubscribers() {
-	s.broker.ForgetLocks()
-	s.disconnect(slices.DeleteFunc(s.allConnections(), func(c *connection) bool { return !c.getsEvents() }),
+	s.notifier.Broker.ForgetLocks()
+	s.disconnect(closing.MissedEvents, func(c *connection) bool { return c.getsEvents() },
 		"connections that listen to channels were closed: events may have been missed")
 }
 
-// subscribers returns the connections that subscribe to channels.
-func (s *Server) subscribers() []*connection {
-	return slices.DeleteFunc(s.allConnections(), func(c *connection) bool { return !c.subs.Active() })
+// closeUncounted closes the subscribers when the node's lease for them has expired.
+func (s *Server) closeUncounted() {
+	s.disconnect(closing.Unavailable, func(c *connection) bool { return isSubscriber(c) && !c.sentinel },
+		"subscribers were disconnected: this node was paused or out of touch, and other nodes may not have counted them")
 }
 
-// disconnect closes connections and logs the reason. Their ephemeral locks keep their leases.
-func (s *Server) disconnect(conns []*connection, reason string) {
+// disconnect closes the connections that match, and logs a warning if there are any.
+func (s *Server) disconnect(why *closing.Reason, match func(*connection) bool, msg string) {
+	conns := s.conns.matching(match)
 	for _, c := range conns {
-		c.dropped.Store(true)
-		c.kill()
+		c.Close(why, closing.Now)
 	}
 	if len(conns) > 0 {
-		s.log.Warn(reason, "connections", len(conns), "first_client", conns[0].addr, "first_user", conns[0].userName())
+		s.log.Warn(msg, "reason", why.Label, "connections", len(conns), "first_client", conns[0].addr, "first_user", conns[0].userName())
 	}
 }

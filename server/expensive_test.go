@@ -24,7 +24,7 @@ func TestNamesOfCommandsAreBounded(t *testing.T) {
 		if got := p.do(command + strings.Repeat(" nosuch", CommandNamesMax)); strings.HasPrefix(got, "-") {
 			t.Errorf("%s of %d: %q", command, CommandNamesMax, got)
 		}
-		p.want(command+strings.Repeat(" client", CommandNamesMax+1), "-"+"ERR more than 1000 commands are asked for at once"+"\r\n")
+		p.want(command+strings.Repeat(" client", CommandNamesMax+1), "-ERR more than 1000 commands are asked for at once\r\n")
 	}
 }
 
@@ -97,7 +97,7 @@ func TestManyKeysOfACache(t *testing.T) {
 		t.Helper()
 		steps := 0
 		for keys := -1; keys != until; {
-			if _, keys = ts.invalidations.Sizes(); keys > 0 && keys < len(names) {
+			if _, keys = ts.notifier.Invalidations.Sizes(); keys > 0 && keys < len(names) {
 				steps++
 			}
 		}
@@ -115,8 +115,9 @@ func TestManyKeysOfACache(t *testing.T) {
 // heap returns the memory of objects in this process.
 func heap() int64 {
 	runtime.GC()
-	used, _ := memoryUsed()
-	return int64(used)
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
 }
 
 // A connection that was given a large command, and had a large reply, keeps
@@ -132,7 +133,7 @@ func TestIdleConnectionsKeepLittle(t *testing.T) {
 		p.read()
 		p.br = nil
 	}
-	eventually(t, func() bool { return ts.totals.InputHeld.Load() == 0 })
+	eventually(t, func() bool { return ts.stats.Traffic.InputHeld.Load() == 0 })
 	if grown := heap() - before; grown > 20*size {
 		t.Errorf("100 idle connections hold %d MiB", grown>>20)
 	}
@@ -215,7 +216,7 @@ func TestTurns(t *testing.T) {
 		expect(t, p, "*0\r\n")
 
 		for range WalksMax {
-			ts.walkSlots <- struct{}{}
+			ts.walks <- struct{}{}
 		}
 		began := time.Now()
 		go q.Write([]byte("REDFENCE HASH\r\n"))
@@ -224,7 +225,7 @@ func TestTurns(t *testing.T) {
 			t.Errorf("refused after %v", took)
 		}
 		for range WalksMax {
-			<-ts.walkSlots
+			<-ts.walks
 		}
 		go q.Write([]byte("REDFENCE HASH\r\n"))
 		expect(t, q, "*2\r\n:")
@@ -256,7 +257,7 @@ func TestHeldIsBounded(t *testing.T) {
 	empty := func(what string) {
 		t.Helper()
 		p.want("PING", "+PONG\r\n")
-		if held := ts.totals.InputHeld.Load(); held != 0 {
+		if held := ts.stats.Traffic.InputHeld.Load(); held != 0 {
 			t.Errorf("%s: %d bytes are held", what, held)
 		}
 	}
@@ -279,14 +280,14 @@ func TestHeldIsBounded(t *testing.T) {
 		p.write(bulk("GET", long))
 		p.read()
 	}
-	ts.totals.InputHeld.Add(resp.InputHeldMax)
+	ts.stats.Traffic.InputHeld.Add(resp.InputHeldMax)
 	p.want("GET k", tooMuch)
 	p.c.Close()
-	eventually(t, func() bool { return ts.connectionCount() == 0 })
-	if held := ts.totals.InputHeld.Load(); held != resp.InputHeldMax {
+	eventually(t, func() bool { return ts.conns.size() == 0 })
+	if held := ts.stats.Traffic.InputHeld.Load(); held != resp.InputHeldMax {
 		t.Errorf("%d bytes are not given back", held-resp.InputHeldMax)
 	}
-	ts.totals.InputHeld.Store(0)
+	ts.stats.Traffic.InputHeld.Store(0)
 	q := dial(t, ts.addr)
 	q.write(bulk("CLIENT", "SETNAME", long))
 	if got := q.read(); got != "-"+errNameTooLong.Str+"\r\n" {

@@ -34,18 +34,18 @@ type frontEndCommand struct {
 
 // processFrontEnd executes a command of the front end and replies.
 func (c *connection) processFrontEnd(spec *fsm.Spec, args []string) {
-	cmd, stat := frontEnd[spec.Name], c.server.stats.of(spec)
+	cmd, stat := frontEnd[spec.Name], c.server.stats.Of(spec)
 	start := time.Now()
 	v := c.callHandler(cmd, args)
 	took := time.Since(start)
 	if !cmd.batched {
-		stat.ran(took)
+		stat.Ran(took)
 		if !cmd.notSlow {
-			c.server.slow.note(c, args, took)
+			c.server.stats.SlowLog.Note(args, c.addr, c.name, took)
 		}
 	}
 	if v.IsError() {
-		stat.failed.Add(1)
+		stat.Failed.Add(1)
 	}
 	c.addReply(v)
 }
@@ -90,14 +90,14 @@ func (c *connection) callHandlerInExec(cmd frontEndCommand, args []string, size 
 // callLongHandler runs the handler of a long reply, of which LongRepliesMax run at once. If
 // there is no memory for the reply it returns its size instead.
 func (c *connection) callLongHandler(cmd frontEndCommand, args []string) (reply.Value, int64) {
-	slots := c.server.longReplySlots
+	turns := c.server.longReplies
 	if cmd.asksNodes {
-		slots = c.server.surveySlots
+		turns = c.server.broadcasts
 	}
-	if !c.server.acquire(slots) {
+	if !turns.acquire(c.server.ctx) {
 		return errs.TooBusy, 0
 	}
-	defer func() { <-slots }()
+	defer turns.release()
 	v := cmd.run(c, args)
 	size := memory.OfValue(&v)
 	if c.replyMemory.Reserve(size) {
@@ -105,20 +105,3 @@ func (c *connection) callLongHandler(cmd frontEndCommand, args []string) (reply.
 	}
 	return reply.Value{}, size
 }
-
-// acquire waits up to TurnWait for one of the places that slots limits. It reports whether it
-// got one; the caller frees it by receiving from slots.
-func (s *Server) acquire(slots chan struct{}) bool {
-	timer := time.NewTimer(TurnWait)
-	defer timer.Stop()
-	select {
-	case slots <- struct{}{}:
-		return true
-	case <-timer.C:
-	case <-s.ctx.Done():
-	}
-	return false
-}
-
-// verbatim returns a text for people: a verbatim string under RESP3.
-func verbatim(s string) reply.Value { return reply.Value{Kind: reply.Verbatim, Str: s} }

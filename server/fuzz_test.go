@@ -116,16 +116,14 @@ func converse(t *testing.T, input []byte, size int) int {
 		answers <- b
 	}()
 	conn := &inputConn{chunks: chunks{Conn: far, rest: input, size: size}}
-	if !s.startConnection(conn, endpoint{}) {
-		t.Fatal("no session")
-	}
+	s.acceptClient(conn, endpoint{})
 	var said []byte
 	select {
 	case said = <-answers:
 	case <-time.After(20 * time.Second):
-		t.Fatal("the session hangs")
+		t.Fatal("the connection hangs")
 	}
-	s.done.Wait()
+	s.conns.running.Wait()
 	n := 0
 	for br := bufio.NewReader(bytes.NewReader(said)); ; n++ {
 		if _, err := readReply(br); err == io.EOF {

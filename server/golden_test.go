@@ -46,7 +46,7 @@ func TestTranscripts(t *testing.T) {
 	for _, pattern := range []string{"testdata/*.txt", "testdata/redis/*.txt", "testdata/redis8/*.txt", "testdata/valkey9/*.txt"} {
 		eachTranscript(t, pattern, func(t *testing.T, tr *transcript) {
 			ts := serveFake(t, Config{Password: tr.password, Version: "0.0.0-test", RedisMode: tr.redisMode})
-			ts.lastID.Store(0) // ids are in what is compared
+			ts.conns.lastID.Store(0) // ids are in what is compared
 			ts.fake.mu.Lock()
 			ts.fake.status = replica.Status{
 				Node: "n1", Role: replica.RoleLeader, Leader: "n1", Cluster: "c", Term: 1, Seats: 3,

@@ -2,6 +2,7 @@ package server
 
 import (
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/topology"
 )
@@ -20,7 +21,7 @@ func init() {
 	frontEnd = map[string]frontEndCommand{
 		"ping": {run: ping}, "echo": {run: echo}, "select": {run: selectDatabase},
 		"quit": {run: quit, notQueued: true}, "reset": {run: reset, notQueued: true},
-		"hello": {run: hello, notSlow: true}, "auth": {run: auth, notSlow: true}, // they bring a password
+		"hello": {run: hello, notSlow: true}, "auth": {run: authenticate, notSlow: true}, // they bring a password
 
 		"client|caching": {run: clientCaching}, "client|getname": {run: clientGetname}, "client|getredir": {run: clientGetredir},
 		"client|help": {run: help}, "client|id": {run: clientID}, "client|info": {run: clientInfo},
@@ -37,7 +38,7 @@ func init() {
 		"config|get": {run: configGet}, "config|help": {run: help}, "config|rewrite": {run: configRewrite},
 		"config|resetstat": {run: configResetstat, inOrder: true}, "config|set": {run: configSet, inOrder: true},
 
-		"info": {run: info, inOrder: true}, "role": {run: role},
+		"info": {run: serverInfo, inOrder: true}, "role": {run: role},
 		"redfence|status": {run: redfenceStatus, inOrder: true}, "redfence|hash": {run: redfenceHash, inOrder: true},
 		"redfence|remove": {run: redfenceRemove}, "redfence|transfer": {run: redfenceTransfer},
 		"redfence|backup": {run: redfenceBackup}, "redfence|usage": {run: redfenceUsage}, "redfence|verify": {run: redfenceVerify}, "redfence|help": {run: help},
@@ -75,9 +76,9 @@ func init() {
 
 		"script|kill": {run: scriptKill}, "module|list": {run: emptyList}, "module|help": {run: help},
 		"function|flush": {run: functionFlush}, "function|help": {run: help}, "function|list": {run: functionList},
-		"acl|cat": {run: stateless(catalog.Categories), longReply: true}, "acl|deluser": {run: aclDeluser, notSlow: true}, "acl|dryrun": {run: aclDryrun, inOrder: true, notSlow: true},
-		"acl|genpass": {run: aclGenpass}, "acl|getuser": {run: aclGetuser, inOrder: true}, "acl|help": {run: help}, "acl|list": {run: aclList, longReply: true},
+		"acl|cat": {run: stateless(catalog.Categories), longReply: true}, "acl|deluser": {run: aclDeluser, notSlow: true}, "acl|dryrun": {run: withUsers((*auth.Authenticator).DryRun), inOrder: true, notSlow: true},
+		"acl|genpass": {run: stateless(auth.GenPass)}, "acl|getuser": {run: withUsers((*auth.Authenticator).GetUser), inOrder: true}, "acl|help": {run: help}, "acl|list": {run: withUsers((*auth.Authenticator).List), longReply: true},
 		"acl|load": {run: aclLoad}, "acl|log": {run: aclLog, longReply: true, asksNodes: true}, "acl|save": {run: aclSave},
-		"acl|setuser": {run: aclSetuser, notSlow: true}, "acl|users": {run: aclUsers, longReply: true}, "acl|whoami": {run: aclWhoami},
+		"acl|setuser": {run: aclSetuser, notSlow: true}, "acl|users": {run: withUsers((*auth.Authenticator).Users), longReply: true}, "acl|whoami": {run: aclWhoami},
 	}
 }

@@ -123,16 +123,12 @@ func TestMetrics(t *testing.T) {
 	if code != http.StatusOK || !strings.Contains(body, "redfence_is_leader 1\n") || !strings.Contains(body, `redfence_locks{port="shared"} 1`) {
 		t.Fatalf("/metrics: %d %s", code, body)
 	}
-	want := []metric{versionMetric, locksMetric, clockOffsetMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric}
-	for _, m := range gauges {
-		want = append(want, metric{name: m.name, kind: "gauge"})
-	}
-	for _, m := range counters {
-		want = append(want, metric{name: m.name, kind: "counter"})
-	}
-	for _, m := range want {
-		if strings.Count(body, "# TYPE "+m.name+" "+m.kind+"\n") != 1 {
-			t.Errorf("%s %s is not there", m.kind, m.name)
+	for _, m := range []string{
+		"build_info gauge", "locks gauge", "member_clock_offset_seconds gauge", "connections gauge", "connections_total counter",
+		"commands_total counter", "command_failures_total counter", "errors_total counter", "misdirected_locks_total counter",
+	} {
+		if strings.Count(body, "# TYPE redfence_"+m+"\n") != 1 {
+			t.Errorf("%s is not there", m)
 		}
 	}
 	if !strings.Contains(body, `redfence_errors_total{word="MY"} 1`) {

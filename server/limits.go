@@ -5,7 +5,14 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/internal/admission"
+	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/catalog"
+	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/server/internal/ephemeral"
+	"github.com/redfence/redfence/server/internal/notify"
+	"github.com/redfence/redfence/server/internal/stats"
+	"github.com/redfence/redfence/server/internal/web"
 )
 
 // Limits of the front end. None of them decides what a log entry does: the limits of the state
@@ -18,13 +25,8 @@ const (
 	WalksMax = 2
 	// TurnWait is how long such a command waits for its turn, or one with a long reply.
 	TurnWait = 5 * time.Second
-	// PurgeEvery is the shortest time between two MEMORY PURGE that do anything.
-	PurgeEvery = 10 * time.Second
 	// BatchBytesMax bounds the commands of a pipeline that are sent to the state machine together.
 	BatchBytesMax = fsm.BatchBytes
-	// ReadingKept is how long a reading of the server's clock serves as the time at which
-	// requests were read.
-	ReadingKept = time.Millisecond
 	// WaitMax is the longest that WAIT waits for nodes, whatever its timeout is: a dead node never
 	// answers. WaitPoll is how often it checks.
 	WaitMax  = time.Minute
@@ -34,24 +36,12 @@ const (
 	// PatternsCheckedMax is how many comparisons of a command's keys with the patterns of its user a node makes before it sends the
 	// command to the state machine.
 	PatternsCheckedMax = 1 << 16
-	// LoginCatchUpMax is how long a wrong login waits for users that were defined on another node.
-	LoginCatchUpMax = time.Second
 	// ownWritesWaitMax is how long INFO on a follower waits for the writes of its connection.
 	ownWritesWaitMax = 500 * time.Millisecond
 	// rolePoll is how often a node checks whether its role has changed. promotionDelay is the time that a new master leaves to the former
 	// one to close its connections.
 	rolePoll       = 50 * time.Millisecond
 	promotionDelay = 300 * time.Millisecond
-	// passwordPause is the time between two attempts to compare the passwords without a leader.
-	passwordPause = 100 * time.Millisecond
-	// seedWaitMax is how long a command waits for the users of a new cluster's ACL file.
-	seedWaitMax = time.Second
-	// CatchUpFresh is for how long one query to the leader serves the subscriptions of all clients
-	// of a node.
-	CatchUpFresh = 100 * time.Millisecond
-	// leaseRenewal is how often a node with subscribers renews its subscriberLease, and leaseRetry the pause after a failure.
-	leaseRenewal = 500 * time.Millisecond
-	leaseRetry   = 50 * time.Millisecond
 )
 
 // Memory. The memory of replies, from when they are made until they are written, is bounded by the
@@ -76,28 +66,15 @@ const (
 	FrontEndExecMax    = 4 << 20
 	// LongRepliesMax is how many long replies of the front end are made at once.
 	LongRepliesMax = 1
-	// CommandNamesMax is how many commands COMMAND and LATENCY HISTOGRAM describe at once.
-	CommandNamesMax = catalog.NamesMax
 )
 
 // Connections.
 const (
 	// KeepAlive is how long a TCP connection may be silent before it is probed.
 	KeepAlive = time.Minute
-	// DefaultMaxClients is Redis's.
-	DefaultMaxClients = 10_000
-	// SentinelClientsPart is which part of --maxclients ports for Sentinel clients can use, where nobody logs in: a half.
-	SentinelClientsPart = 2
 	// FilesKept is how many file descriptors are kept free of Redis clients: for raft, its stores,
 	// listeners, and HTTP.
 	FilesKept = 64 + HTTPConnectionsMax
-	// waitingMax is how many connections beyond maxclients may wait for their login or first command, and operatorsMax how many
-	// more the reserve for operators has. A process that may open few files has fewer of both.
-	waitingMax   = 128
-	operatorsMax = 16
-	// loginGrace is how long a waiting connection stays at least, and silenceMax how long a full node waits for its first command.
-	loginGrace = 100 * time.Millisecond
-	silenceMax = time.Second
 	// AcceptBackoffMin and AcceptBackoffMax are the shortest and the longest pause after a
 	// failed accept.
 	AcceptBackoffMin = 5 * time.Millisecond
@@ -112,59 +89,37 @@ const (
 	// ProbeTimeout is how long an answer of /readyz may take.
 	ProbeTimeout = time.Second
 	// HTTPConnectionsMax bounds the HTTP connections on all addresses together. A new one beyond
-	// it replaces one that has no request. HTTPReadTimeout is how long a request may take to
-	// arrive, HTTPWriteTimeout how long the client may take to read the reply, and
-	// HTTPIdleTimeout how long a connection may be silent between two requests.
+	// it replaces one that has no request.
 	HTTPConnectionsMax = 32
-	HTTPReadTimeout    = 5 * time.Second
-	HTTPWriteTimeout   = 30 * time.Second
-	HTTPIdleTimeout    = 20 * time.Second
 )
 
-// Members of the cluster.
+// Limits that the parts of the front end define and explain.
 const (
-	// PasswordRounds is how many hashes it takes to compute what nodes tell each other of the
-	// password for clients, some 0.3 s of a processor at each start.
-	PasswordRounds = 600_000
-	// MemberSilence is after how long without a word from it a member is called silent.
-	MemberSilence = console.MemberSilence
-	// HintEvery is the shortest time between two warnings that a client lists several nodes as
-	// masters. HintClientsMax is how many such clients are counted by name, and HintLocksMax for
-	// how many locks a failed attempt is remembered.
-	HintEvery      = time.Minute
-	HintClientsMax = 32
-	HintLocksMax   = 1000
-)
-
-// Ephemeral locks.
-const (
-	// DisconnectsMax bounds the closed connections whose ephemeral locks are yet to be ended. Those of older ones end with their leases.
-	DisconnectsMax = 100_000
-	// DisconnectsTogether is the number of connections whose locks are ended by one batch.
-	DisconnectsTogether = 100
-	// DisconnectPause is the time before the next attempt after one that failed.
-	DisconnectPause = 100 * time.Millisecond
-)
-
-// Statistics.
-const (
-	// SlowLogDefault is how many entries the slow log keeps by default, and SlowLogMax how many at
-	// most. SlowLogArgsMax and SlowLogArgMax bound what an entry shows of a command.
-	SlowLogDefault = 128
-	SlowLogMax     = 1024
-	SlowLogArgsMax = 32
-	SlowLogArgMax  = 128
-	// LatencySamplesMax bounds the samples of one kind of latency event.
-	LatencySamplesMax = 160
-	// ErrorWordsMax and ErrorWordMax bound the first words by which errors are counted.
-	ErrorWordsMax = 128
-	ErrorWordMax  = 64
-)
-
-const (
-	// UsersInMetrics is how many users have series of their own in /metrics, and userLabelMax how many bytes of a name their label has.
-	UsersInMetrics = 20
-	userLabelMax   = 256
-	// UsageTimeout is how long REDFENCE USAGE and the console wait for the connections of the other nodes.
-	UsageTimeout = 500 * time.Millisecond
+	ReadingKept         = clock.ReadingKept
+	CommandNamesMax     = catalog.NamesMax
+	DefaultMaxClients   = admission.DefaultMaxClients
+	SentinelClientsPart = admission.SentinelPart
+	LoginCatchUpMax     = auth.CatchUpMax
+	PasswordRounds      = auth.PasswordRounds
+	CatchUpFresh        = notify.CatchUpFresh
+	DisconnectsMax      = ephemeral.QueueMax
+	DisconnectsTogether = ephemeral.BatchMax
+	DisconnectPause     = ephemeral.RetryPause
+	HTTPReadTimeout     = web.ReadTimeout
+	HTTPWriteTimeout    = web.WriteTimeout
+	HTTPIdleTimeout     = web.IdleTimeout
+	MemberSilence       = console.MemberSilence
+	PurgeEvery          = stats.PurgeEvery
+	HintEvery           = stats.HintEvery
+	HintClientsMax      = stats.HintClientsMax
+	HintLocksMax        = stats.HintLocksMax
+	SlowLogDefault      = stats.SlowLogDefault
+	SlowLogMax          = stats.SlowLogMax
+	SlowLogArgsMax      = stats.SlowLogArgsMax
+	SlowLogArgMax       = stats.SlowLogArgMax
+	LatencySamplesMax   = stats.LatencySamplesMax
+	ErrorWordsMax       = stats.ErrorWordsMax
+	ErrorWordMax        = stats.ErrorWordMax
+	UsersInMetrics      = stats.UsersInMetrics
+	UsageTimeout        = stats.UsageTimeout
 )

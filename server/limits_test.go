@@ -226,7 +226,7 @@ func TestPipelineIsWrittenFirst(t *testing.T) {
 		}
 		expect(t, c, strings.Repeat("+PONG\r\n", pings))
 		stop(t, ts)
-		if n := ts.totals.InputHeld.Load(); n != 0 {
+		if n := ts.stats.Traffic.InputHeld.Load(); n != 0 {
 			t.Errorf("%d bytes are still counted", n)
 		}
 	})
@@ -251,7 +251,7 @@ func TestClientThatNeverReads(t *testing.T) {
 			t.Errorf("took %d bytes, closed after %v", sent, time.Since(began))
 		}
 		stop(t, ts)
-		if n := ts.totals.InputHeld.Load(); n != 0 {
+		if n := ts.stats.Traffic.InputHeld.Load(); n != 0 {
 			t.Errorf("%d bytes are still counted", n)
 		}
 	})
@@ -277,13 +277,13 @@ func TestSlowListener(t *testing.T) {
 			ts.Events(message(1))
 			time.Sleep(time.Second)
 		}
-		if len(ts.subscribers()) != 2 {
+		if len(ts.conns.matching(isSubscriber)) != 2 {
 			t.Error("closed before the minute was over")
 		}
 		time.Sleep(11 * time.Second)
 		ts.Events(message(1))
 		synctest.Wait()
-		if n := len(ts.subscribers()); n != 0 {
+		if n := len(ts.conns.matching(isSubscriber)); n != 0 {
 			t.Errorf("%d listeners are left after a minute over the soft limit", n)
 		}
 		// Over the hard limit at once.
@@ -294,7 +294,7 @@ func TestSlowListener(t *testing.T) {
 		synctest.Wait()
 		ts.Events(message(resp.UnreadMax))
 		synctest.Wait()
-		if n := len(ts.subscribers()); n != 0 {
+		if n := len(ts.conns.matching(isSubscriber)); n != 0 {
 			t.Errorf("%d listeners are left over the hard limit", n)
 		}
 		stop(t, ts)
@@ -314,7 +314,7 @@ func TestMaxClients(t *testing.T) {
 	}
 	b.want("QUIT", "+OK\r\n")
 	b.closed()
-	eventually(t, func() bool { return ts.connectionCount() == 1 })
+	eventually(t, func() bool { return ts.conns.size() == 1 })
 	dial(t, ts.addr).want("PING", "+PONG\r\n")
 }
 
@@ -366,19 +366,19 @@ func TestUnfinishedCommandsAreBounded(t *testing.T) {
 	}
 	p := dial(t, ts.addr)
 	p.write("*2\r\n$4\r\nECHO\r\n$10000000\r\n" + strings.Repeat("x", 1<<20))
-	eventually(t, func() bool { return ts.totals.InputHeld.Load() >= 15<<16 }) // all but what an idle connection keeps
-	if held := ts.totals.InputHeld.Load(); held > 4<<20 {
+	eventually(t, func() bool { return ts.stats.Traffic.InputHeld.Load() >= 15<<16 }) // all but what an idle connection keeps
+	if held := ts.stats.Traffic.InputHeld.Load(); held > 4<<20 {
 		t.Errorf("%d bytes are held", held)
 	}
 	p.c.Close()
-	eventually(t, func() bool { return ts.totals.InputHeld.Load() == 0 })
-	ts.totals.InputHeld.Store(resp.InputHeldMax)
+	eventually(t, func() bool { return ts.stats.Traffic.InputHeld.Load() == 0 })
+	ts.stats.Traffic.InputHeld.Store(resp.InputHeldMax)
 	q := dial(t, ts.addr)
 	_, _ = io.WriteString(q.c, "*2\r\n$4\r\nECHO\r\n$10000000\r\n"+strings.Repeat("x", 3<<20)) // which it may not read to the end
 	if got := q.closed(); !strings.Contains(got, "too many unfinished commands") {
 		t.Errorf("beyond the bound the client was told %q", got)
 	}
-	ts.totals.InputHeld.Store(0)
+	ts.stats.Traffic.InputHeld.Store(0)
 }
 
 // A command over the limit is skipped and refused; the connection goes on.
@@ -395,7 +395,7 @@ func TestCommandTooLong(t *testing.T) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}
-	if held := ts.totals.InputHeld.Load(); held > 1<<20 {
+	if held := ts.stats.Traffic.InputHeld.Load(); held > 1<<20 {
 		t.Errorf("%d bytes are held for a command that was refused", held)
 	}
 }

@@ -1,17 +1,17 @@
 package server
 
 import (
-	"cmp"
+	"crypto/tls"
 	"errors"
 	"io/fs"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
 
-	"github.com/redfence/redfence/server/internal/errs"
+	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/resp"
 )
 
@@ -39,14 +39,35 @@ func Listen(addr string) (net.Listener, error) {
 	return net.Listen("unix", path)
 }
 
+// Serve accepts connections for a keyspace (fsm.SharedSpace or a seat's number) until the
+// listener fails. It returns nil after Shutdown. It closes ln.
+func (s *Server) Serve(ln net.Listener, space uint8) error {
+	return s.acceptLoop(ln, endpoint{space: space})
+}
+
+// ServeTLS is Serve for clients that speak TLS.
+func (s *Server) ServeTLS(ln net.Listener, space uint8, config *tls.Config) error {
+	return s.acceptLoop(ln, endpoint{space: space, tls: config})
+}
+
+// ServeSentinel is Serve for clients that look for the master by Redis Sentinel. config is nil for no TLS.
+func (s *Server) ServeSentinel(ln net.Listener, config *tls.Config) error {
+	return s.acceptLoop(ln, endpoint{tls: config, sentinel: true})
+}
+
 // acceptLoop accepts until the listener is closed.
 func (s *Server) acceptLoop(ln net.Listener, to endpoint) error {
+	defer ln.Close()
+	defer s.conns.removeListener(ln)
+	if !s.conns.addListener(ln, to) {
+		return nil
+	}
 	for {
-		conn, err := s.acceptFrom(ln)
+		conn, err := retryListener{ln, s}.Accept()
 		switch {
 		case err == nil:
 			s.acceptClient(conn, to)
-		case s.closing.Load():
+		case s.conns.closed.Load():
 			return nil
 		default:
 			return err
@@ -54,60 +75,47 @@ func (s *Server) acceptLoop(ln net.Listener, to endpoint) error {
 	}
 }
 
-// acceptFrom waits for a connection, or until the listener is closed. No other error ends a node:
-// without a file descriptor or memory it tries again, after a longer pause each time.
-func (s *Server) acceptFrom(ln net.Listener) (net.Conn, error) {
+// retryListener retries with backoff after an error such as a lack of file descriptors, which must not stop the node.
+type retryListener struct {
+	net.Listener
+	server *Server
+}
+
+func (l retryListener) Accept() (net.Conn, error) {
 	for pause := AcceptBackoffMin; ; pause = min(2*pause, AcceptBackoffMax) {
-		conn, err := ln.Accept()
+		conn, err := l.Listener.Accept()
 		if err == nil || errors.Is(err, net.ErrClosed) {
 			return conn, err
 		}
-		s.stats.acceptErrors.Add(1)
-		s.log.Warn("can't accept a connection", "address", ln.Addr().String(), "error", err, "pause", pause)
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-s.ctx.Done():
-			timer.Stop()
+		l.server.stats.AcceptErrors.Add(1)
+		l.server.log.Warn("can't accept a connection", "address", l.Addr().String(), "error", err, "pause", pause)
+		if !clock.Sleep(l.server.ctx, pause) {
 			return nil, err
 		}
 	}
 }
 
-// acceptClient starts a connection, or refuses a Sentinel client for which there is no slot.
+// acceptClient starts to serve a client, or refuses a Sentinel client for which there is no room.
 func (s *Server) acceptClient(conn net.Conn, to endpoint) {
-	s.stats.connections.Add(1)
+	s.stats.Accepted.Add(1)
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		tcp.SetNoDelay(true)
-		tcp.SetKeepAliveConfig(net.KeepAliveConfig{
-			Enable: true, Idle: KeepAlive, Interval: KeepAlive / 3, Count: 3,
-		})
+		tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: KeepAlive, Interval: KeepAlive / 3, Count: 3})
 	}
-	if s.startConnection(conn, to) {
-		s.evictSurplus()
+	c := newConnection(s, conn, to)
+	if !s.conns.insert(c) {
+		conn.Close()
 		return
 	}
-	s.stats.rejected.Add(1)
-	s.log.WarnLimited("connections of Sentinel clients are refused: they have their part of maxclients, or it is reached", "maxclients", s.settings.maxClients())
-	if to.tls == nil {
+	if c.ticket = s.admission.Enter(c, c.id, c.addr, c.sentinel); c.ticket.Refusal == nil {
+		go c.serve()
+		s.admission.EvictSurplus(s.ctx)
+		return
+	}
+	if !c.tls { // a handshake would hold up the listener
 		conn.SetWriteDeadline(time.Now().Add(time.Second))
-		conn.Write(resp.Append(nil, 2, errs.MaxClients))
+		conn.Write(resp.Append(nil, 2, *c.ticket.Refusal))
 	}
-	conn.Close()
-}
-
-// httpWarning is what Redis logs when a client speaks HTTP to its port.
-const httpWarning = "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands to Redfence. " +
-	"This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Redfence instance. " +
-	"Connection aborted."
-
-func sortedConnections(all map[int64]*connection) []*connection {
-	out := make([]*connection, 0, len(all))
-	for _, c := range all {
-		if !c.conn.Closed() {
-			out = append(out, c)
-		}
-	}
-	slices.SortFunc(out, func(a, b *connection) int { return cmp.Compare(a.id, b.id) })
-	return out
+	c.Close(closing.MaxClients, closing.Now)
+	c.release()
 }

@@ -4,86 +4,73 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/auth"
+	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
 )
 
 // Who a connection is, and what it may do. This node checks every command before it does anything for it; the state machine checks its own
 // commands again when it executes them.
 
-// admit returns the user of a credential with a password, or nil and an error. A user that was just created on another node may not be here
-// yet, so the node catches up with the cluster before it refuses. If it can't, the password may be right: WRONGPASS would make the client
-// give up. A failure is recorded unless it only shows that the node is behind, so that nobody can guess passwords unseen.
-func (s *Server) admit(cr credential, record func()) (u *acl.User, provisional bool, refusal reply.Value) {
-	provisional = !s.hasCurrentUsers()
-	if u = s.identify(s.knownUsers(), cr); u != nil {
-		return u, provisional, refusal
-	}
-	refusal = errs.WrongPass
-	if err := s.catchUpForLogin(); err == nil {
-		provisional, u = !s.hasCurrentUsers(), s.identify(s.knownUsers(), cr)
-	} else if s.isStarting() || !s.backend.Users().Initial() {
-		refusal = s.uncheckedReply(err)
-	}
-	if u != nil {
-		return u, provisional, reply.Value{}
-	}
-	if refusal.Str == errs.WrongPass.Str || s.knownUsers().Find(cr.user) != nil {
-		s.stats.authFailures.Add(1)
-		record()
-	}
-	return nil, false, refusal
+// login is the authentication state of a connection.
+type login struct {
+	authenticated bool
+	credential    auth.Credential
+	provisional   bool        // the node may have had stale users: see checkLogin
+	unconfirmed   reply.Value // why that could not be checked for the current requests
+	users         *acl.Users  // as of the last command
+	user          *acl.User   // the connection's user among them
 }
 
-// logIn logs the connection in with a password. After a wrong one the connection is as it was. It ends if there is no slot for the
+// logIn logs the connection in with a password. After a wrong one the connection is as it was. It ends if there is no room for the
 // user, unless that is an operator.
 func (c *connection) logIn(name, password string) reply.Value {
-	cr := c.credential.withPassword(name, password)
-	u, provisional, refusal := c.server.admit(cr, func() { c.auditRefusal(name, "auth", "AUTH") })
+	cr := c.login.credential.WithPassword(name, password)
+	u, provisional, refusal := c.server.auth.LogIn(cr, func() { c.auditRefusal(name, "auth", "AUTH") })
 	if u == nil {
 		return refusal
 	}
-	if why := c.takeSlot(u); why != noShortage && !isOperator(u) {
-		return c.refuse(u, why)
+	if v := c.ticket.LogIn(u); v.IsError() {
+		return v
 	}
-	c.credential, c.provisional = cr, provisional
+	c.login.credential, c.login.provisional = cr, provisional
 	c.become(u)
 	return reply.OK
 }
 
 // logInWithoutPassword makes the connection that of its certificate's user, or of the default user, or of none.
 func (c *connection) logInWithoutPassword() {
-	c.credential = credential{certificate: c.conn.Certificate()}
-	c.provisional = !c.server.hasCurrentUsers()
+	c.login.credential = auth.Credential{Certificate: c.conn.Certificate()}
+	c.login.provisional = !c.server.auth.HasCurrentUsers()
 	c.applyCredential()
 }
 
 // applyCredential gives a connection without a password the user that it has by the known users.
 func (c *connection) applyCredential() {
-	if u := c.server.identify(c.server.knownUsers(), c.credential); u != nil {
-		c.takeSlot(u) // without one, checkSlot decides about the next command: it may be a login
+	u := c.server.auth.Identify(c.server.auth.KnownUsers(), c.login.credential)
+	if c.ticket.SetUser(u); u != nil {
 		c.become(u)
 		return
 	}
-	c.freeSlot()
-	c.become(c.server.knownUsers().Find(acl.Default))
+	c.become(c.server.auth.KnownUsers().Find(acl.Default))
 	c.setAuthenticated(false)
 }
 
 // checkLogin returns the error for a command that the connection's login is not enough for. It checks a provisional login again once the
 // node has the users of the cluster, and waits for them unless the command is allowed before.
 func (c *connection) checkLogin(spec *fsm.Spec, args []string) reply.Value {
-	if !c.authenticated && !c.provisional { // the default user may have been opened, or that of the certificate defined
+	if !c.login.authenticated && !c.login.provisional { // the default user may have been opened, or that of the certificate defined
 		c.logInWithoutPassword()
 	}
-	if c.provisional && !replacesLogin(spec, args) {
-		unknown := !c.authenticated && c.server.mayNameUser(c.credential)
-		if c.server.hasCurrentUsers() || unknown || !c.server.allowsProvisionally(spec) {
+	if c.login.provisional && !replacesLogin(spec, args) {
+		unknown := !c.login.authenticated && c.server.auth.MayNameUser(c.login.credential)
+		if c.server.auth.HasCurrentUsers() || unknown || !c.server.auth.AllowsProvisionally(spec) {
 			if v := c.confirmLogin(spec, unknown); v.IsError() {
 				return v
 			}
 		}
 	}
-	if !c.authenticated && !spec.Has(fsm.NoAuth) {
+	if !c.login.authenticated && !spec.Has(fsm.NoAuth) {
 		return errs.NoAuth
 	}
 	return reply.Value{}
@@ -98,25 +85,24 @@ func replacesLogin(spec *fsm.Spec, args []string) bool {
 // logs in again. Commands that were read together wait once.
 func (c *connection) confirmLogin(spec *fsm.Spec, unknown bool) reply.Value {
 	s := c.server
-	if c.unconfirmed.IsError() {
-		return c.unconfirmed
+	if c.login.unconfirmed.IsError() {
+		return c.login.unconfirmed
 	}
 	if !spec.Has(fsm.Loading) && s.backend.Loading() {
 		return errs.Loading
 	}
-	if err := s.awaitCurrentUsers(s.ctx); err != nil {
-		if c.unconfirmed = s.behindReply(err); unknown {
-			c.unconfirmed = s.uncheckedReply(err)
+	if err := s.auth.AwaitCurrentUsers(s.ctx); err != nil {
+		if c.login.unconfirmed = s.auth.BehindReply(err); unknown {
+			c.login.unconfirmed = s.auth.UncheckedReply(err)
 		}
-		return c.unconfirmed
+		return c.login.unconfirmed
 	}
-	c.provisional = false
-	if c.credential.hash == "" {
+	c.login.provisional = false
+	if !c.login.credential.HasPassword() {
 		c.applyCredential()
-	} else if s.identify(s.backend.Users(), c.credential) == nil {
-		s.stats.authFailures.Add(1)
+	} else if s.auth.Identify(s.backend.Users(), c.login.credential) == nil {
 		c.auditRefusal(c.user, "auth", "AUTH")
-		c.closing = true
+		c.Close(closing.AccessRevoked, closing.AfterCommand)
 		return errs.WrongPass
 	}
 	return reply.Value{}
@@ -126,33 +112,30 @@ func (c *connection) confirmLogin(spec *fsm.Spec, unknown bool) reply.Value {
 func (c *connection) become(u *acl.User) {
 	c.flushBatch()
 	c.updateInfo(func(s *connectionInfo) { s.user = u.Name })
-	c.users, c.acl = nil, nil
+	c.login.users, c.login.user = nil, nil
 	c.setAuthenticated(true)
 	c.updateClient()
 }
 
 func (c *connection) setAuthenticated(yes bool) {
-	c.authenticated = yes
+	c.login.authenticated = yes
 	// The first command of a certificate's user may be long, and may come before the node knows the user.
-	c.conn.SetAuthenticated(yes || c.provisional && c.server.mayNameUser(c.credential))
+	c.conn.SetAuthenticated(yes || c.login.provisional && c.server.auth.MayNameUser(c.login.credential))
 }
-
-// openToAll reports whether clients can be the default user without a password.
-func (s *Server) openToAll() bool { return s.identify(s.knownUsers(), credential{}) != nil }
 
 // currentUser returns the user of the connection with the rules in force, nil if it was deleted.
 func (c *connection) currentUser() *acl.User {
-	if all := c.server.knownUsers(); all != c.users {
-		c.users, c.acl = all, all.Find(c.user)
+	if all := c.server.auth.KnownUsers(); all != c.login.users {
+		c.login.users, c.login.user = all, all.Find(c.user)
 	}
-	return c.acl
+	return c.login.user
 }
 
 // checkPermission returns the error for a command that the user of the connection may not run. The connection of a deleted user ends.
 func (c *connection) checkPermission(spec *fsm.Spec, args []string) reply.Value {
 	u := c.currentUser()
 	if u == nil {
-		c.closing = true
+		c.Close(closing.AccessRevoked, closing.AfterCommand)
 		return errs.NoAuth
 	}
 	switch costly := len(args)*u.Patterns() > PatternsCheckedMax; {
@@ -184,34 +167,8 @@ func (c *connection) isPermitted(spec *fsm.Spec, args []string) bool {
 	return reason == acl.Permitted
 }
 
-// UsersChanged closes the connections of users that were deleted, and of subscribers who lost the right to a channel. It returns at once, and
-// may be called from any goroutine.
-func (s *Server) UsersChanged() {
-	s.usersChanged.Store(true)
-	go func() {
-		s.sweeping.Lock()
-		defer s.sweeping.Unlock()
-		if !s.usersChanged.Swap(false) {
-			return // another call has looked at the same users
-		}
-		all := s.knownUsers()
-		for _, c := range s.allConnections() {
-			if !c.isStillPermitted(all) {
-				c.kill()
-			}
-		}
-	}()
-}
-
-// userName returns the name of the connection's user. It may be called from any goroutine.
-func (c *connection) userName() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.user
-}
-
-// isStillPermitted reports whether a connection can stay open. It may be called from any goroutine.
-func (c *connection) isStillPermitted(all *acl.Users) bool {
-	u := all.Find(c.userName())
-	return c.sentinel || u != nil && (u.Unrestricted() || c.subs.Permitted(u))
+// endIfRefused has the commands whose refusal ends a connection with a provisional login. After the first three, commands that are on their
+// way may be allowed a moment later, and would run outside the transaction or in another database. A subscriber tries another node.
+var endIfRefused = map[string]bool{
+	"multi": true, "watch": true, "select": true, "subscribe": true, "psubscribe": true, "ssubscribe": true, "lock.watch": true,
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
 )
@@ -36,14 +37,14 @@ func TestOtherPasswordIsNoticed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if told := s.Surveyed(passwordAsked); told != "" {
+		if told := s.Surveyed(auth.PasswordQuery); told != "" {
 			t.Errorf("before it has compared it tells %q", told)
 		}
 		s.ComparePasswords(t.Context())
 		if warns := strings.Contains(log.String(), "another password"); warns != (c.warns != "") || !strings.Contains(log.String(), c.warns) {
 			t.Errorf("password %q: %q, want %q", c.password, log.String(), c.warns)
 		}
-		if told := s.Surveyed(passwordAsked); len(told) > 32 {
+		if told := s.Surveyed(auth.PasswordQuery); len(told) > 32 {
 			t.Errorf("it tells %d bytes: %q", len(told), told)
 		}
 		others = append(others, s)
@@ -65,8 +66,8 @@ func (b *leaderlessFake) Survey(context.Context, string) ([]string, error) {
 
 func TestPasswordCheckPausesWithoutALeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		s, began := &Server{backend: &leaderlessFake{newFake(t), 100}}, time.Now()
-		if s.ComparePasswords(t.Context()); time.Since(began) < time.Second {
+		a, began := auth.New(t.Context(), &leaderlessFake{newFake(t), 100}, auth.Config{}), time.Now()
+		if a.ComparePasswords(t.Context(), "c"); time.Since(began) < time.Second {
 			t.Errorf("100 attempts took %v", time.Since(began))
 		}
 	})

@@ -127,10 +127,8 @@ func TestBackendErrors(t *testing.T) {
 	p.want("SET k v", "+OK\r\n")
 	p.do("SELECT 0")
 	p.want("GET k", "$1\r\nv\r\n")
-	for word, n := range ts.stats.words.all() {
-		if n == 0 {
-			t.Errorf("error word %q counts nothing", word)
-		}
+	if got := p.do("INFO errorstats"); !strings.Contains(got, "errorstat_CLUSTERDOWN") || strings.Contains(got, "count=0") {
+		t.Errorf("the errors are counted as %q", got)
 	}
 }
 
@@ -167,7 +165,7 @@ func TestLateGrantIsNotAnswered(t *testing.T) {
 	ts := serveFake(t, Config{Elapsed: func() time.Duration { return time.Duration(clock.Load()) }})
 	ts.fake.before = func([]fsm.Command) {
 		clock.Add(int64(600 * time.Millisecond))
-		ts.lastReading.Store(nil) // so much went by on Go's clock, too
+		eventually(t, func() bool { return ts.clock.Cached(time.Now()) == ts.clock.Elapsed() })
 	}
 	p := dial(t, ts.addr)
 	const late = "-ERR lease ended before the grant could be answered\r\n"
@@ -183,7 +181,7 @@ func TestLateGrantIsNotAnswered(t *testing.T) {
 	if got := p.read(); got != late {
 		t.Errorf("EXEC with a grant that ran out: %q", got)
 	}
-	if n := ts.stats.lateGrants.Load(); n != 3 {
+	if n := ts.stats.LateGrants.Load(); n != 3 {
 		t.Errorf("%d late grants counted, want 3", n)
 	}
 }

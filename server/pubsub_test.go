@@ -170,7 +170,7 @@ func TestClientsSeeOneAnother(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, func() bool { return ts.connectionCount() == 5 })
+	eventually(t, func() bool { return ts.conns.size() == 5 })
 	deadline := time.Now().Add(200 * time.Millisecond)
 	for time.Now().Before(deadline) {
 		if got := p.do("CLIENT LIST"); strings.Count(got, "id=") != 5 {
@@ -182,7 +182,7 @@ func TestClientsSeeOneAnother(t *testing.T) {
 	wg.Wait()
 	p.want("CLIENT KILL TYPE normal", ":4\r\n")
 	p.want("CLIENT KILL 127.0.0.1:1", "-ERR No such client\r\n")
-	eventually(t, func() bool { return ts.connectionCount() == 1 })
+	eventually(t, func() bool { return ts.conns.size() == 1 })
 	p.want("CLIENT KILL TYPE normal SKIPME no", ":1\r\n")
 	p.closed()
 }

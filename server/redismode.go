@@ -1,8 +1,6 @@
 package server
 
 import (
-	"strings"
-
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/topology"
@@ -71,15 +69,16 @@ func (c *connection) answersSentinel() bool {
 	return (mode == RedisModeAuto || mode == RedisModeReplicated) && !c.asksEveryServer()
 }
 
-// asksEveryServer reports whether the driver sends CLUSTER or SENTINEL to learn the kind of server, whatever its user has configured.
-func (c *connection) asksEveryServer() bool {
-	return c.asksSettings || redlockcompat.AsksEveryServer(c.libName)
+// view returns the cluster as the client should see it.
+func (c *connection) view() *topology.View {
+	return c.server.viewAt(c.localAddr)
 }
 
-// noteGreeting recognises StackExchange.Redis without its library name by a setting that it asks for before SENTINEL and CLUSTER. It
-// must run before the permission check: most users may not run CONFIG.
-func (c *connection) noteGreeting(spec *fsm.Spec, args []string) {
-	if spec.Name == "config|get" && (strings.EqualFold(args[2], "slave-read-only") || strings.EqualFold(args[2], "replica-read-only")) {
-		c.asksSettings = true
+// viewAt returns the cluster as it is reported to clients that have connected to a local address.
+func (s *Server) viewAt(local string) *topology.View {
+	v := s.directory.View(s.ctx)
+	if s.cfg.ExactAddresses {
+		return v
 	}
+	return v.For(local)
 }

@@ -124,7 +124,7 @@ func TestLostQuorumKeepsEphemeralLocks(t *testing.T) {
 			p.want("LOCK.ACQUIRE door alice 60000 EPHEMERAL", granted)
 			ts.loseLeader(time.Minute, replica.ErrNoLeader)
 			end(p)
-			eventually(t, func() bool { return ts.connectionCount() == 0 })
+			eventually(t, func() bool { return ts.conns.size() == 0 })
 			ts.findLeader()
 			// Locks end in the order of their connections.
 			later := dial(t, ts.addr)

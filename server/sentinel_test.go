@@ -168,6 +168,6 @@ func TestSentinelPortLeavesRoom(t *testing.T) {
 	dial(t, ts.addr).want("PING", "+PONG\r\n")
 	dial(t, ts.addr).want("PING", "+PONG\r\n")
 	first.want("QUIT", "+OK\r\n")
-	eventually(t, func() bool { return ts.connectionCount() == 3 })
+	eventually(t, func() bool { return ts.conns.size() == 3 })
 	dial(t, sentinel).want("PING", "+PONG\r\n")
 }

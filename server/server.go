@@ -1,31 +1,25 @@
 package server
 
 import (
-	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"io"
 	"log/slog"
-	"math"
-	"math/rand/v2"
-	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/singleflight"
-
 	"github.com/redfence/redfence/server/audit"
-	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/internal/admission"
+	"github.com/redfence/redfence/server/internal/auth"
+	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/server/internal/ephemeral"
+	"github.com/redfence/redfence/server/internal/notify"
 	"github.com/redfence/redfence/server/internal/ratelog"
-	"github.com/redfence/redfence/server/lobby"
-	"github.com/redfence/redfence/server/pubsub"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/stats"
+	"github.com/redfence/redfence/server/internal/web"
 	"github.com/redfence/redfence/server/topology"
-	"github.com/redfence/redfence/server/tracking"
 )
 
 // Config configures a Server. With only NodeID set it serves without a password, with Redis's
@@ -94,258 +88,84 @@ type Config struct {
 
 // Server is the front end of one node. Its methods may be called from any goroutine.
 type Server struct {
-	mu        sync.Mutex // guards the maps and sentinels
-	conns     map[int64]*connection
-	sentinels int // connections of ports for Sentinel clients
-	listeners map[net.Listener]endpoint
+	cfg     Config
+	log     ratelog.Logger
+	backend Backend
+	clock   clock.Clock
+	ctx     context.Context // is cancelled when Shutdown stops waiting
+	cancel  context.CancelFunc
 
-	announcing sync.Mutex // keeps the announcements of LeaderChanged in order
+	conns     registry
+	admission *admission.Table
+	auth      *auth.Authenticator
+	audit     *audit.Log
+	notifier  *notify.Notifier
+	releaser  *ephemeral.Releaser
+	stats     *stats.Stats
+	reporter  *stats.Reporter
+	web       web.Endpoints
+	directory *topology.Directory
+	masters   masterNames
 
-	sweeping     sync.Mutex  // held while UsersChanged looks at all connections
-	usersChanged atomic.Bool // since the last look
-	users        usersState
-	audit        *audit.Log
+	idleSeconds  atomic.Int64 // the setting timeout; 0 for none
+	failing      atomic.Bool  // see isFailing
+	leaving      atomic.Bool  // see Leave
+	announcing   sync.Mutex   // keeps the announcements of LeaderChanged in order
+	sweeping     sync.Mutex   // held while UsersChanged looks at all connections
+	usersChanged atomic.Bool  // since the last look
 
-	cfg         Config
-	log         ratelog.Logger
-	backend     Backend
-	elapsed     func() time.Duration
-	lastReading atomic.Pointer[clockReading] // of elapsed: see cachedClock
-	// passwordMark is what other nodes learn of the password: see ComparePasswords.
-	passwordMark   atomic.Pointer[string]
-	started        time.Time
-	ctx            context.Context // is cancelled when Shutdown stops waiting
-	cancel         context.CancelFunc
-	failing        atomic.Bool // see isFailing
-	leaving        atomic.Bool // see Leave
-	closing        atomic.Bool
-	done           sync.WaitGroup // of connections
-	lastID         atomic.Int64
-	totals         resp.Totals  // of all connections
-	blocked        atomic.Int64 // connections whose command waits
-	purged         atomic.Int64 // unix nanoseconds of the last MEMORY PURGE that did something
-	settings       settings
-	slots          slots
-	directory      *topology.Directory
-	masters        masterNames
-	stats          stats
-	rate           rate
-	broker         *pubsub.Broker
-	invalidations  *tracking.Table
-	keyEvents      keyEventsSwitch
-	listening      listening
-	misdirected    misdirected
-	caughtUp       atomic.Int64 // when the last successful CatchUp began, by elapsed
-	lease          subscriberLease
-	catchingUp     singleflight.Group
-	walkSlots      chan struct{} // places of commands that visit the whole keyspace: see WalksMax
-	longReplySlots chan struct{} // places of long replies of the front end: see LongRepliesMax
-	surveySlots    chan struct{} // the same for commands that query the other nodes
-	slow           slowLog
-	latency        latencyMonitor
-	metrics        *metrics
-	httpLobby      *lobby.Lobby
-	console        *console.Console
-	disconnects    disconnects
+	// These bound the commands that visit the whole keyspace (WalksMax), and long replies without and with a query to the other nodes
+	// (LongRepliesMax).
+	walks, longReplies, broadcasts semaphore
 }
 
-// New returns a Server in front of backend. It serves no clients before Serve.
-func New(backend Backend, cfg Config) (*Server, error) {
-	flags, ok := parseEventFlags(cfg.NotifyKeyspaceEvents)
-	if !ok {
-		return nil, errors.New("notify-keyspace-events: unknown letter in " + cfg.NotifyKeyspaceEvents)
-	}
-	if cfg.RedisMode = cmp.Or(cfg.RedisMode, RedisModeAuto); !slices.Contains(RedisModes(), cfg.RedisMode) {
-		return nil, errors.New("redis-mode: unknown mode " + cfg.RedisMode)
-	}
-	s := &Server{
-		cfg: cfg, log: ratelog.New(cfg.Log), backend: backend, elapsed: cfg.Elapsed, started: time.Now(),
-		conns: map[int64]*connection{}, listeners: map[net.Listener]endpoint{},
-		walkSlots: make(chan struct{}, WalksMax), longReplySlots: make(chan struct{}, LongRepliesMax), surveySlots: make(chan struct{}, LongRepliesMax),
-		httpLobby: lobby.New(HTTPConnectionsMax), audit: audit.New(cfg.NodeID, cfg.Audit),
-	}
-	if s.elapsed == nil {
-		s.elapsed = bootClock
-	}
-	s.users.init(backend, cfg.ACLFile)
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	// A CLIENT KILL that arrives at another node, or after a restart, must find no other client.
-	s.lastID.Store(int64(rand.Uint32N(1<<20)) << 32) // exact in JavaScript, too
-	s.caughtUp.Store(math.MinInt64)
-	s.lease.backend, _ = backend.(clusterBackend)
-	s.settings.init(&cfg, s.log.Logger)
-	s.directory = topology.New(topology.Announcement{Node: cfg.NodeID, Clients: cfg.Advertised, Sentinels: cfg.Sentinels}, backend, s.elapsed)
-	s.directory.Heartbeat = cfg.Heartbeat
-	s.masters.fixed = cfg.SentinelNames
-	s.stats.init()
-	s.broker = pubsub.NewBroker(s.listening.add)
-	s.invalidations = tracking.NewTable()
-	if cfg.BufferMemory > 0 {
-		s.totals.Limit = cfg.BufferMemory
-		s.invalidations.Limit(cfg.BufferMemory)
-	}
-	s.keyEvents.set = backend.SetKeyEvents
-	s.listening.init(backend.SetListens)
-	s.slow.init()
-	s.metrics = newMetrics(s)
-	s.console = newConsole(s)
-	s.setEventFlags(flags)
-	if hasRoles(cfg.RedisMode) {
-		go s.watchRole()
-	}
-	return s, nil
-}
+// semaphore bounds how many commands of a kind run at once.
+type semaphore chan struct{}
 
-// Serve accepts connections for a keyspace (fsm.SharedSpace or a seat's number) until the
-// listener fails. It returns nil after Shutdown. It closes ln.
-func (s *Server) Serve(ln net.Listener, space uint8) error {
-	return s.accept(ln, endpoint{space: space})
-}
-
-// ServeTLS is Serve for clients that speak TLS.
-func (s *Server) ServeTLS(ln net.Listener, space uint8, config *tls.Config) error {
-	return s.accept(ln, endpoint{space: space, tls: config})
-}
-
-// ServeSentinel is Serve for clients that look for the master by Redis Sentinel. config is nil for no TLS.
-func (s *Server) ServeSentinel(ln net.Listener, config *tls.Config) error {
-	return s.accept(ln, endpoint{tls: config, sentinel: true})
-}
-
-// endpoint has what the connections of a listener have in common.
-type endpoint struct {
-	space    uint8
-	tls      *tls.Config // nil for none
-	sentinel bool
-}
-
-func (s *Server) accept(ln net.Listener, to endpoint) error {
-	defer ln.Close()
-	s.mu.Lock()
-	closing := s.closing.Load()
-	s.listeners[ln] = to
-	s.mu.Unlock()
-	if closing {
-		return nil
-	}
-	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.listeners, ln)
-	}()
-	return s.acceptLoop(ln, to)
-}
-
-// startConnection starts the connection of a connection. It returns false for a Sentinel client if there are too many: it has no
-// login, so it takes its slot at once.
-func (s *Server) startConnection(conn net.Conn, from endpoint) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closing.Load() {
-		conn.Close()
-		return true
-	}
-	c := newConnection(s, conn, from)
-	if most := s.settings.maxClients(); !c.sentinel {
-		s.slots.wait(c)
-	} else if c.hasSlot = s.sentinels < max(1, most/SentinelClientsPart) && s.slots.take(c, "", 0, most) == noShortage; c.hasSlot {
-		s.sentinels++
-	} else {
-		return false
-	}
-	s.conns[c.id] = c
-	s.done.Add(1)
-	go c.serve()
-	return true
-}
-
-// removeConnection removes a connection that has ended.
-func (s *Server) removeConnection(c *connection) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.conns, c.id)
-	s.slots.remove(c)
-	if c.sentinel {
-		s.sentinels--
-	}
-	s.done.Done()
-}
-
-// connectionCount returns the number of connections.
-func (s *Server) connectionCount() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.conns)
-}
-
-// portText returns the port of the first listener for the lowest keyspace, for CONFIG GET port
-// and tls-port.
-func (s *Server) portText(secure bool) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	port, lowest := "0", 256
-	for ln, to := range s.listeners {
-		if p := portOf(ln.Addr().String()); p != "0" && !to.sentinel && int(to.space) < lowest && (to.tls != nil) == secure {
-			port, lowest = p, int(to.space)
-		}
-	}
-	return port
-}
-
-// allConnections returns the present connections by id, without those whose connection is closed.
-func (s *Server) allConnections() []*connection {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return sortedConnections(s.conns)
-}
-
-// Leave announces that the node is about to end: /readyz fails from now on, so that load
-// balancers leave it, while clients are still served.
-func (s *Server) Leave() { s.leaving.Store(true) }
-
-// Shutdown stops accepting connections and reading requests, waits for the replies to the
-// requests that were read, and closes all connections. If ctx ends first, it gives up the commands
-// that are still in flight and tells their clients, if they read within FarewellTime.
-func (s *Server) Shutdown(ctx context.Context) error {
-	defer s.cancel()
-	ended := s.close()
+// acquire returns false if it has waited for TurnWait, or ctx ends.
+func (s semaphore) acquire(ctx context.Context) bool {
 	select {
-	case <-ended:
-		return nil
+	case s <- struct{}{}:
+		return true
+	case <-time.After(TurnWait):
 	case <-ctx.Done():
 	}
-	s.cancel()
-	timer := time.NewTimer(FarewellTime)
-	defer timer.Stop()
-	select {
-	case <-ended:
-	case <-timer.C:
-		for _, c := range s.allConnections() {
-			c.kill()
-		}
-	}
-	return ctx.Err()
+	return false
 }
 
-// close stops accepting connections and reading requests. It returns a channel that is closed when
-// all connections have ended.
-func (s *Server) close() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closing.Store(true)
-	for ln := range s.listeners {
-		ln.Close()
-	}
-	for _, c := range s.conns {
-		c.conn.Interrupt()
-	}
-	ended := make(chan struct{})
-	go func() {
-		s.done.Wait()
-		close(ended)
-	}()
-	return ended
-}
+func (s semaphore) release() { <-s }
 
 // errClosing is why a node that closes isn't ready.
 var errClosing = errors.New("the server is closing")
+
+// ready returns why this node can't serve now. A backend that doesn't answer within
+// ProbeTimeout is not ready.
+func (s *Server) ready(ctx context.Context) error {
+	if s.leaving.Load() || s.conns.closed.Load() {
+		return errClosing
+	}
+	if s.backend.Loading() {
+		return errors.New("loading")
+	}
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	answer := make(chan error, 1)
+	go func() { answer <- s.backend.Ready() }()
+	select {
+	case err := <-answer:
+		if err == nil && !s.auth.IsSeeded() {
+			return auth.ErrUnseeded
+		}
+		return err
+	case <-ctx.Done():
+		return errors.New("no answer within a second")
+	}
+}
+
+// catchUpNow is Backend.CatchUp for commands that must not wait for the leader's next entry. It may add one.
+func (s *Server) catchUpNow(ctx context.Context) error {
+	if b, ok := s.backend.(followerBackend); ok {
+		return b.CatchUpNow(ctx)
+	}
+	return s.backend.CatchUp(ctx)
+}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 )
 
 // The newest come first, as many as the setting says, and their numbers go on.
@@ -37,17 +36,4 @@ func TestSlowLogKeepsTheNewest(t *testing.T) {
 	p.want("SLOWLOG LEN", ":1\r\n")
 	p.want("CONFIG SET slowlog-max-len 0", "+OK\r\n") // as in Redis, it keeps none
 	p.want("SLOWLOG LEN", ":0\r\n")
-}
-
-// Under load each run may be slow: noting one must cost little.
-func TestSlowLogIsCheap(t *testing.T) {
-	ts := serveFake(t, Config{})
-	c := &connection{server: ts.Server, addr: "127.0.0.1:1", connectionInfo: connectionInfo{name: "worker"}}
-	args := []string{"SET", "lock", "owner", "NX", "PX", "30000"}
-	for range SlowLogMax {
-		c.server.slow.note(c, args, time.Second)
-	}
-	if n := testing.AllocsPerRun(1000, func() { c.server.slow.note(c, args, time.Second) }); n > float64(len(args)) {
-		t.Errorf("%v allocations for an entry, want one for each argument at most", n)
-	}
 }

@@ -136,7 +136,7 @@ func TestUncountedSubscriberIsClosed(t *testing.T) {
 					go func() {
 						defer func() { done <- true }()
 						got := p.do(command)
-						if left := len(away.front.Load().subscribers()); got != empty || left > 0 || time.Since(began) > 5*time.Second {
+						if left := len(away.front.Load().conns.matching(isSubscriber)); got != empty || left > 0 || time.Since(began) > 5*time.Second {
 							t.Errorf("%s: %q after %v, with %d subscribers on the isolated node", command, got, time.Since(began), left)
 						}
 					}()

@@ -7,21 +7,30 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/tracking"
 )
+
+// clientCache is the state of a connection's client-side caching.
+type clientCache struct {
+	mode        *tracking.Mode  // nil without client tracking
+	client      tracking.Client // the connection in the invalidation table
+	caching     string          // "yes" or "no" after CLIENT CACHING
+	writtenKeys map[string]bool // keys that the batch may write; "" for all
+}
 
 // trackKeys adds the keys that a command is about to read to the invalidation table, if the
 // client asked for that. A read behind a write of the same key waits for the write: its
 // invalidation comes behind the write's reply, and only a key that is added after that is
 // invalidated again. A broadcast needs no keys, but its invalidations wait for the reply, too.
 func (c *connection) trackKeys(spec *fsm.Spec, args []string) {
-	if c.track.OptIn && c.caching != "yes" || c.caching == "no" {
+	if c.cache.mode.OptIn && c.cache.caching != "yes" || c.cache.caching == "no" {
 		return
 	}
 	if !spec.Has(fsm.Read) && !spec.Has(fsm.Script) {
 		return
 	}
-	if c.track.Broadcast {
-		c.server.invalidations.Defer(&c.tracked, nil)
+	if c.cache.mode.Broadcast {
+		c.server.notifier.Invalidations.Defer(&c.cache.client, nil)
 		return
 	}
 	keys, _, refusal := catalog.Keys(args)
@@ -29,12 +38,12 @@ func (c *connection) trackKeys(spec *fsm.Spec, args []string) {
 		return
 	}
 	c.flushWritten(keys)
-	c.server.invalidations.Read(&c.tracked, keys)
+	c.server.notifier.Invalidations.Read(&c.cache.client, keys)
 }
 
 // flushWritten flushes the batch if it may write one of the keys.
 func (c *connection) flushWritten(keys []string) {
-	if c.writtenKeys[""] || slices.ContainsFunc(keys, func(key string) bool { return c.writtenKeys[key] }) {
+	if c.cache.writtenKeys[""] || slices.ContainsFunc(keys, func(key string) bool { return c.cache.writtenKeys[key] }) {
 		c.flushBatch()
 		c.forgetWritten()
 	}
@@ -43,10 +52,10 @@ func (c *connection) flushWritten(keys []string) {
 // forgetWritten empties writtenKeys, once all its invalidations are pushed. A map keeps the
 // memory that it once needed.
 func (c *connection) forgetWritten() {
-	if len(c.writtenKeys) > 1024 {
-		c.writtenKeys = nil
+	if len(c.cache.writtenKeys) > 1024 {
+		c.cache.writtenKeys = nil
 	}
-	clear(c.writtenKeys)
+	clear(c.cache.writtenKeys)
 }
 
 // invalidateBehind returns an after for addToBatch that puts the invalidations of a command's own
@@ -58,19 +67,19 @@ func (c *connection) invalidateBehind(spec *fsm.Spec, queue []queuedCommand, aft
 		return after
 	}
 	keys, all := keysOfQueue(queue)
-	if c.server.invalidations.Defer(&c.tracked, keys) {
+	if c.server.notifier.Invalidations.Defer(&c.cache.client, keys) {
 		c.flushWritten(keys)
 	}
-	if c.writtenKeys == nil {
-		c.writtenKeys = map[string]bool{}
+	if c.cache.writtenKeys == nil {
+		c.cache.writtenKeys = map[string]bool{}
 	}
 	for _, key := range keys {
-		c.writtenKeys[key] = true
+		c.cache.writtenKeys[key] = true
 	}
 	if all {
-		c.writtenKeys[""] = true
+		c.cache.writtenKeys[""] = true
 	}
-	if c.replyOff || c.replySkipped {
+	if c.replyMode.isSilent() {
 		return after
 	}
 	return func(got fsm.Answer) reply.Value {
@@ -81,7 +90,7 @@ func (c *connection) invalidateBehind(spec *fsm.Spec, queue []queuedCommand, aft
 		if v.IsError() { // the caller counts errors, and must see that it is one
 			return v
 		}
-		invalidations := c.server.invalidations.Take(&c.tracked, keys, all)
+		invalidations := c.server.notifier.Invalidations.Take(&c.cache.client, keys, all)
 		if len(invalidations) == 0 {
 			return v
 		}

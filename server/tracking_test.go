@@ -105,7 +105,7 @@ func TestTrackingTellsOfChanges(t *testing.T) {
 	p.do("GET k")
 	q.do("SET k v")
 	p.want("PING", "+PONG\r\n")
-	if _, keys := ts.invalidations.Sizes(); keys != 0 {
+	if _, keys := ts.notifier.Invalidations.Sizes(); keys != 0 {
 		t.Errorf("%d keys are left", keys)
 	}
 }

@@ -104,7 +104,7 @@ func watch(c *connection, args []string) reply.Value {
 
 // watchKeys asks the state machine for the versions that EXEC will compare.
 func (c *connection) watchKeys(args []string) reply.Value {
-	v := c.do(c.db, append([]string{"_watch"}, args[1:]...)...)
+	v := c.do(append([]string{"_watch"}, args[1:]...)...)
 	if v.IsError() {
 		return v
 	}
@@ -171,7 +171,7 @@ func exec(c *connection, _ []string) reply.Value {
 		}
 		return c.mergeExec(tx.queued, got.Value.Elems)
 	}
-	if c.track != nil {
+	if c.cache.mode != nil {
 		after = c.invalidateBehind(spec, tx.queued, after)
 	}
 	c.addToBatch(spec, fsm.Command{Space: c.space, DB: c.db, Args: []string{"exec"}, Exec: e}, after)
@@ -189,16 +189,16 @@ func (c *connection) fillExec(e *fsm.Exec, queue []queuedCommand) {
 		q := &queue[i]
 		if q.spec.Where != fsm.Machine {
 			if q.spec.Name == "select" {
-				if n, ok := databaseOf(q.args[1]); ok && c.isPermitted(q.spec, q.args) {
+				if n, bad := fsm.ParseDatabase(q.args[1]); !bad.IsError() && c.isPermitted(q.spec, q.args) {
 					db = n
 				}
 			}
-			if c.track != nil && q.spec.Name == "client|caching" && strings.EqualFold(q.args[2], "yes") {
-				c.caching = "yes"
+			if c.cache.mode != nil && q.spec.Name == "client|caching" && strings.EqualFold(q.args[2], "yes") {
+				c.cache.caching = "yes"
 			}
 			continue
 		}
-		if c.track != nil {
+		if c.cache.mode != nil {
 			c.trackKeys(q.spec, q.args)
 		}
 		e.Commands = append(e.Commands, fsm.Queued{DB: db, Args: q.args})
@@ -215,7 +215,7 @@ func (c *connection) mergeExec(queue []queuedCommand, fromMachine []reply.Value)
 	protocol, encoded, size := c.conn.Protocol(), 0, int64(0)
 	for i := range queue {
 		q := &queue[i]
-		c.server.stats.of(q.spec).calls.Add(1)
+		c.server.stats.Of(q.spec).Calls.Add(1)
 		var v reply.Value
 		switch {
 		case q.spec.Where != fsm.Machine:

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/internal/stats"
 )
 
 func (f *fake) MemoryByUser() []fsm.UserMemory {
@@ -77,7 +79,9 @@ func TestUsageAddsNodes(t *testing.T) {
 	ts := serveFake(t, Config{})
 	dial(t, ts.addr).want("ACL SETUSER team on >pw +@lock maxclients=10", "+OK\r\n")
 	as(t, ts.addr, "team", "pw")
-	got := ts.usage([]string{"", string(reply.Append(nil, reply.Pairs(reply.String("team"), reply.Integer(7), reply.String("was"), reply.Integer(1))))})
+	others := []string{"", string(reply.Append(nil, reply.Pairs(reply.String("team"), reply.Integer(7), reply.String("was"), reply.Integer(1))))}
+	r := stats.Reporter{Sources: stats.Sources{Backend: answering{ts.fake, others}, Admission: ts.admission}}
+	got := r.ClusterUsage(t.Context())
 	if want := (model.UserUsage{User: "team", Connections: 8, NodeConnections: 7, MaxClients: 10}); got.Nodes != 2 || len(got.Users) != 3 || got.Users[1] != want || !got.Users[2].Deleted {
 		t.Errorf("got %+v", got)
 	}
@@ -95,3 +99,11 @@ func TestMemoryLimitIsLogged(t *testing.T) {
 		}
 	}
 }
+
+// answering is a Backend whose other nodes give fixed answers.
+type answering struct {
+	*fake
+	answers []string
+}
+
+func (b answering) Survey(context.Context, string) ([]string, error) { return b.answers, nil }

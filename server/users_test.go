@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,7 +9,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -200,8 +199,11 @@ func TestNewClusterWaitsForItsUsers(t *testing.T) {
 		t.Error("ACL LOAD did not replace the users")
 	}
 	p.want("ACL SETUSER ops resetpass", "+OK\r\n") // and nobody can log in any more
-	ts.cfg.ACLReplace = true
-	if err := ts.SeedUsers(context.Background()); err != nil {
+	restarted, err := New(ts.fake, Config{NodeID: "n1", ACLFile: path, ACLReplace: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := restarted.SeedUsers(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	as(t, ts.addr, "ops", "pw")
@@ -302,7 +304,7 @@ func TestACLFileDuringAnUpgrade(t *testing.T) {
 	ts.fake.setVersion(6) // the last one without users
 	done := make(chan error, 1)
 	go func() { done <- ts.SeedUsers(t.Context()) }()
-	eventually(t, func() bool { return !ts.isStarting() })
+	eventually(t, func() bool { return !ts.auth.IsStarting() })
 	if status, page := get(t, ts.Handler(), "/readyz"); status != http.StatusOK {
 		t.Errorf("readyz: %d %s", status, page)
 	}
@@ -366,30 +368,19 @@ func TestConsoleNeedsProof(t *testing.T) {
 	}
 }
 
-// TestNamesInACertificate: a URI SAN comes before the common name, and a disabled user doesn't become another one.
-func TestNamesInACertificate(t *testing.T) {
-	s := &Server{cfg: Config{CertificateUsers: true}}
-	all := usersOf([]string{"default off", "ops on", "spiffe://a/on on", "spiffe://a/off off"})
-	for uris, want := range map[string]string{
-		"": "ops", "spiffe://a/unknown": "ops", "spiffe://a/on": "spiffe://a/on", "spiffe://a/off spiffe://a/on": "spiffe://a/on", "spiffe://a/off": "",
-	} {
-		cert := &x509.Certificate{Subject: pkix.Name{CommonName: "ops"}}
-		for _, text := range strings.Fields(uris) {
-			uri, _ := url.Parse(text)
-			cert.URIs = append(cert.URIs, uri)
-		}
-		if got := cmp.Or(s.identify(all, credential{certificate: cert}), &acl.User{}).Name; got != want {
-			t.Errorf("%q: got %q, want %q", uris, got, want)
-		}
-	}
+// lapsing is a backend that has not caught up until it is told.
+type lapsing struct {
+	*fake
+	current atomic.Bool
 }
 
-// lapsing is a backend that has not caught up until it is told.
-type lapsing struct{ current atomic.Bool }
+func (*lapsing) CaughtUp() <-chan struct{} { return nil }
+func (*lapsing) LastKnownUsers() *acl.Users {
+	u, _ := acl.NewUser("limited").With([]string{"on", "nopass", "+ping"}, fsm.ACLCommands)
+	return acl.NewUsers(fsm.ACLCommands).With(u)
+}
 
-func (*lapsing) CaughtUp() <-chan struct{}  { return nil }
-func (*lapsing) LastKnownUsers() *acl.Users { return usersOf([]string{"limited on nopass +ping"}) }
-func (b *lapsing) IsCurrent() bool          { return b.current.Load() }
+func (b *lapsing) IsCurrent() bool { return b.current.Load() }
 
 func (b *lapsing) AwaitCurrent(context.Context) error {
 	if b.IsCurrent() {
@@ -401,10 +392,10 @@ func (b *lapsing) AwaitCurrent(context.Context) error {
 // TestTransactionOfAProvisionalLogin: commands that were meant for a transaction never run outside it when the node catches up.
 func TestTransactionOfAProvisionalLogin(t *testing.T) {
 	const noLeader = "-CLUSTERDOWN no leader: not executed\r\n"
-	ts, node := serveFake(t, Config{}), &lapsing{}
-	ts.mu.Lock() // sessions start under it
-	ts.users.backend = node
-	ts.mu.Unlock()
+	node := &lapsing{fake: newFake(t)}
+	ts, _ := serveBackend(t, node, node.fake, Config{})
+	defer stop(t, ts)
+	ts.addr = ts.listen(t, fsm.SharedSpace)
 	watcher, limited, p := dial(t, ts.addr), as(t, ts.addr, "limited", "any"), dial(t, ts.addr)
 	watcher.want("WATCH a", noLeader)
 	watcher.closed()

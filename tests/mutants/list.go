@@ -163,13 +163,13 @@ var mutants = []mutant{
 		pkg: "./server/replica/producer", run: "TestWithdrawIsCertainOnlyIfNotProposed",
 	},
 	{
-		name: "late-grant-is-answered", promise: "P2", file: "server/clock.go",
+		name: "late-grant-is-answered", promise: "P2", file: "server/internal/clock/clock.go",
 		find: "passed+passed/11 >= grant", replace: "passed >= 1000*grant",
 		pkg: "./server", run: "Test",
 	},
 	{
-		name: "sleep-is-not-counted", promise: "P2", file: "server/clock.go",
-		find: "passed := (s.elapsed() - readAt)", replace: "passed := (s.cachedClock(time.Now()) - readAt)",
+		name: "sleep-is-not-counted", promise: "P2", file: "server/internal/clock/clock.go",
+		find: "passed := (c.Elapsed() - readAt)", replace: "passed := (c.Cached(time.Now()) - readAt)",
 		pkg: "./server", run: "TestGrantThatSleptIsNotAnswered",
 	},
 	{

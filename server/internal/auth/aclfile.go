@@ -1,0 +1,187 @@
+package auth
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/bytesize"
+	"github.com/redfence/redfence/server/audit"
+	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/server/secure"
+)
+
+// ReadACLFile implements server.ReadACLFile.
+func ReadACLFile(path string) ([]string, error) {
+	text, err := secure.ReadText(path)
+	if err != nil {
+		return nil, err
+	}
+	var lines []string
+	known := map[string]int{}
+	for i, line := range strings.Split(strings.ReplaceAll(strings.ReplaceAll(string(text), "\r\n", "\n"), "\r", "\n"), "\n") {
+		words := acl.Fields(line)
+		fail := func(reason string) error { return fmt.Errorf("%s:%d: %s", path, i+1, reason) }
+		switch {
+		case len(words) == 0 || strings.HasPrefix(words[0], "#"):
+			continue
+		case !strings.EqualFold(words[0], "user") || len(words) == 1:
+			return nil, fail("a line must begin with \"user\" and a name")
+		case known[words[1]] > 0:
+			return nil, fail(fmt.Sprintf("user %s has a line already: line %d", words[1], known[words[1]]))
+		case slices.ContainsFunc(words[2:], beginsComment):
+			return nil, fail("a comment needs a line of its own: after a user's name, # begins a password hash of 64 hexadecimal digits")
+		}
+		rules := WithRedisUnits(words[2:])
+		if _, err := acl.NewUser(words[1]).With(rules, fsm.ACLCommands); err != nil {
+			return nil, fail(err.Error())
+		}
+		known[words[1]] = i + 1
+		lines = append(lines, strings.Join(append([]string{words[1]}, acl.HidePasswords(rules)...), " "))
+	}
+	if len(lines) == 0 {
+		return nil, fmt.Errorf("%s has no user", path)
+	}
+	return lines, nil
+}
+
+// WithRedisUnits returns ACL rules in which a memory quota such as maxmemory=1GiB has a unit of redis.conf. The state machine accepts no
+// others, so that nodes of all versions apply an entry alike.
+func WithRedisUnits(rules []string) []string {
+	rules = slices.Clone(rules)
+	for i, rule := range rules {
+		name, value, _ := strings.Cut(rule, "=")
+		if !strings.EqualFold(name, "maxmemory") {
+			continue
+		}
+		var size bytesize.Size
+		if _, ok := bytesize.ParseRedis(value); !ok && size.Set(value) == nil {
+			rules[i] = name + "=" + size.String()
+		}
+	}
+	return rules
+}
+
+// beginsComment reports whether a word begins with # and is no attempt at a password hash. A hash with a typo keeps Redis's error.
+func beginsComment(word string) bool {
+	rest, found := strings.CutPrefix(word, "#")
+	return found && (rest == "" || strings.Trim(rest, "0123456789abcdefABCDEF") != "" && len(rest) < 32)
+}
+
+// LeavesOpen implements server.LeavesOpen.
+func LeavesOpen(lines []string, node string) bool {
+	return usersOf(lines).Find(acl.Default).Open(node)
+}
+
+// usersOf returns the users that the lines of an ACL file give a new cluster.
+func usersOf(lines []string) *acl.Users {
+	var loaded []*acl.User
+	for _, line := range lines {
+		words := acl.Fields(line)
+		if u, err := acl.NewUser(words[0]).With(words[1:], fsm.ACLCommands); err == nil { // ReadACLFile has checked it
+			loaded = append(loaded, u)
+		}
+	}
+	return acl.NewUsers(fsm.ACLCommands).With(loaded...)
+}
+
+// SeedUsers implements server.Server.SeedUsers.
+func (a *Authenticator) SeedUsers(ctx context.Context) error {
+	if a.cfg.ACLFile == "" {
+		return nil
+	}
+	lines, err := ReadACLFile(a.cfg.ACLFile)
+	if err != nil {
+		return err
+	}
+	if b := a.starting; b != nil {
+		select {
+		case <-b.CaughtUp():
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	action := "seed"
+	if a.cfg.ACLReplace {
+		action = "load"
+	}
+	seed := []fsm.Command{{Args: append([]string{"_acl", action}, lines...)}}
+	for logged := false; ; {
+		if !a.cfg.ACLReplace && !a.backend.Users().Initial() { // the node has read them in its log
+			a.finishSeed(lines)
+			return nil
+		}
+		answers, err := a.backend.Do(ctx, fsm.Client{Node: a.cfg.NodeID, User: fsm.System}, seed)
+		if err == nil && len(answers) == 1 && !answers[0].Value.IsError() {
+			if a.cfg.ACLReplace {
+				a.cfg.Audit.Done(audit.Source{}, "acl load", "users", a.cfg.ACLFile, 0)
+			}
+			for a.backend.CatchUp(ctx) != nil {
+				if !clock.Sleep(ctx, retryPause) {
+					return nil
+				}
+			}
+			a.finishSeed(lines)
+			return nil
+		}
+		if err == nil && !logged && len(answers) == 1 {
+			logged = true
+			if reason := answers[0].Value.Str; AwaitsUpgrade(reason) {
+				// In a rolling upgrade each node must be ready before the next restarts.
+				a.endSeed()
+				a.cfg.Log.Warn("the cluster gets the users of --acl-file when all its nodes are upgraded to this version")
+			} else {
+				a.cfg.Log.Warn("the cluster has no users yet, so clients wait", "reason", reason)
+			}
+		}
+		if !clock.Sleep(ctx, retryPause) {
+			return nil
+		}
+	}
+}
+
+// finishSeed lets clients in, now that this node has the users.
+func (a *Authenticator) finishSeed(lines []string) {
+	a.endSeed()
+	a.warnOfUsers(a.backend.Users())
+	if a.cfg.ACLReplace {
+		a.cfg.Log.Warn("the users of the cluster were replaced by those of --acl-file: take --acl-replace away, or the next start does it again")
+	} else if !haveUsers(a.backend.Users(), usersOf(lines)) {
+		a.cfg.Log.Info("the cluster has other users than --acl-file; ACL LOAD replaces them by those of the file", "file", a.cfg.ACLFile)
+	}
+}
+
+// warnOfUsers warns if the users let every client in, or none.
+func (a *Authenticator) warnOfUsers(all *acl.Users) {
+	canLogIn := func(u *acl.User) bool {
+		return u.Enabled && (u.Open(a.cfg.Password) || len(u.Passwords(a.cfg.Password)) > 0)
+	}
+	switch {
+	case a.OpenToAll():
+		a.cfg.Log.Warn("clients need no password for the default user: give --acl-file the line \"user default off\", or set a password")
+	case !slices.ContainsFunc(all.All(), canLogIn) && !a.cfg.CertificateUsers:
+		a.cfg.Log.Warn("nobody can log in: no user is on and has a password; --acl-file and --acl-replace give the cluster other users")
+	}
+	for _, u := range all.All() {
+		if a.cfg.CertificateUsers && u.Name != acl.Default && u.Open("") {
+			a.cfg.Log.Warn("with nopass every client can log in as this user by AUTH, whatever its certificate: the user of a certificate needs no such rule", "user", u.Name)
+		}
+	}
+}
+
+// haveUsers reports whether all has the users of a file and no others. The default one may differ if the file doesn't have it.
+func haveUsers(all, file *acl.Users) bool {
+	return slices.EqualFunc(all.All(), file.All(), func(a, b *acl.User) bool {
+		return a.Name == b.Name && (a.String() == b.String() || b.NodePassword)
+	})
+}
+
+// AwaitsUpgrade reports whether the state machine has refused users, whose rules this node has checked, because a member of the cluster
+// has an older version: it has no users at all, or doesn't know one of the rules.
+func AwaitsUpgrade(refusal string) bool {
+	return strings.HasPrefix(refusal, "ERR unknown command") ||
+		strings.HasSuffix(refusal, "': Unknown command or category name in ACL") || strings.HasSuffix(refusal, "': Syntax error")
+}

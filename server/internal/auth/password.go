@@ -1,0 +1,69 @@
+package auth
+
+import (
+	"context"
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+
+	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/server/replica"
+)
+
+// A node with a different client password may go unnoticed until a failover, so each node compares its own with the others' at its start.
+//
+// Nodes exchange one byte of a hash. One in 256 passwords has the same byte, so an eavesdropper can't learn the password, and one in 256
+// differences goes unnoticed. The byte depends only on the password and the cluster, so repeated queries reveal no more.
+
+// PasswordRounds is the number of PBKDF2 iterations for that byte: about 0.3 s of CPU time at each start.
+const PasswordRounds = 600_000
+
+// PasswordQuery is the broadcast query for a node's id and that byte.
+const PasswordQuery = "password"
+
+// ComparePasswords implements server.Server.ComparePasswords.
+func (a *Authenticator) ComparePasswords(ctx context.Context, cluster string) {
+	own, err := passwordMark(a.cfg.Password, cluster)
+	if err != nil {
+		a.cfg.Log.Warn("the nodes' passwords for clients are not compared", "error", err)
+		return
+	}
+	a.passwordMark.Store(&own)
+	answers, err := a.backend.Survey(ctx, PasswordQuery)
+	for errors.Is(err, replica.ErrNoLeader) && clock.Sleep(ctx, retryPause) {
+		answers, err = a.backend.Survey(ctx, PasswordQuery)
+	}
+	var others []string
+	for _, answer := range answers {
+		v, _, err := reply.Decode([]byte(answer))
+		if err == nil && len(v.Elems) == 2 && v.Elems[1].Str != own { // else it has yet to compare by itself
+			others = append(others, v.Elems[0].Str)
+		}
+	}
+	if len(others) > 0 {
+		a.cfg.Log.Warn("this node asks clients for another password than other nodes do: give all nodes the same", "others", others)
+	}
+}
+
+// passwordMark returns the byte for a password, "none" if there is none.
+func passwordMark(password, cluster string) (string, error) {
+	if password == "" {
+		return "none", nil
+	}
+	key, err := pbkdf2.Key(sha256.New, password, []byte("redfence clients "+cluster), PasswordRounds, sha256.Size)
+	if err != nil {
+		return "", err
+	}
+	return hex.EncodeToString(key[:1]), nil
+}
+
+// AnswerPassword answers PasswordQuery, with nothing before this node has computed its byte.
+func (a *Authenticator) AnswerPassword() string {
+	mark := a.passwordMark.Load()
+	if mark == nil {
+		return ""
+	}
+	return string(reply.Append(nil, reply.List(reply.String(a.cfg.NodeID), reply.String(*mark))))
+}

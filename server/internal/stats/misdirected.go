@@ -1,0 +1,97 @@
+package stats
+
+import (
+	"hash/maphash"
+	"log/slog"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/replica"
+)
+
+const (
+	// HintEvery is the shortest time between two warnings.
+	HintEvery = time.Minute
+	// HintClientsMax is how many clients are counted by name, and HintLocksMax for how many locks a failed attempt is remembered.
+	HintClientsMax, HintLocksMax = 32, 1000
+)
+
+// Misdirected counts locks that clients request from the same port of several nodes, as if
+// those were independent Redlock masters, and logs that once in HintEvery.
+type Misdirected struct {
+	mu       sync.Mutex
+	clients  map[string]int64 // by client, at most HintClientsMax of them
+	last     time.Time
+	partial  bool // the last warning lacked the addresses of a node
+	unlogged int64
+	asked    map[uint64]time.Time // when a client last failed to get a lock, by a hash of both: names may be long
+}
+
+var askedSeed = maphash.MakeSeed()
+
+// again reports whether a client has failed to get a lock within HintEvery before. A client
+// that lists several nodes as masters fails with each attempt, or at the next one; a client
+// that lost a reply asks another node once, and is right to.
+func (m *Misdirected) again(client, lock string, now time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.asked == nil || len(m.asked) >= HintLocksMax {
+		m.asked = map[uint64]time.Time{}
+	}
+	key := maphash.Comparable(askedSeed, [2]string{client, lock})
+	before, known := m.asked[key]
+	m.asked[key] = now
+	return known && now.Sub(before) < HintEvery
+}
+
+// count counts a lock. It returns how many there were since the last warning, 0 if no warning
+// is due. A warning that lacked addresses, as in the first moments of a cluster, doesn't delay
+// the complete one.
+func (m *Misdirected) count(client string, now time.Time, partial bool) int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.clients == nil {
+		m.clients = map[string]int64{}
+	}
+	if _, known := m.clients[client]; !known && len(m.clients) >= HintClientsMax {
+		client = "others"
+	}
+	m.clients[strings.Clone(client)]++
+	m.unlogged++
+	if whole := m.partial && !partial; !whole && !m.last.IsZero() && now.Sub(m.last) < HintEvery {
+		return 0
+	}
+	n := m.unlogged
+	m.last, m.partial, m.unlogged = now, partial, 0
+	return n
+}
+
+func (m *Misdirected) all() map[string]int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.clients)
+}
+
+// Note takes the event that a client, of this node or another, lists several nodes as
+// masters. The node that refused the lock logs it.
+func (m *Misdirected) Note(e *fsm.Event, st replica.Status, log *slog.Logger) {
+	now := time.Now()
+	if !m.again(e.Name, e.Key, now) || e.Payload != st.Node {
+		return
+	}
+	var nodes []redlockcompat.Node
+	partial := false
+	for _, m := range st.Members {
+		nodes = append(nodes, redlockcompat.Node{Name: m.Node, Seats: m.Seats})
+		partial = partial || m.Client == ""
+	}
+	times := m.count(e.Name, now, partial)
+	if times == 0 {
+		return
+	}
+	log.Warn(redlockcompat.Hint(e.Name, e.Space, nodes), "lock", e.Key, "times", times)
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"context"
+
+	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/server/internal/auth"
+	"github.com/redfence/redfence/server/internal/closing"
+)
+
+// ReadACLFile reads the users of an ACL file as Redis has them: a line for each, "user name rule ...". It returns the lines without the first
+// word and with hashes instead of passwords. Blank lines and comments (#) are left out. An error names the line.
+func ReadACLFile(path string) ([]string, error) { return auth.ReadACLFile(path) }
+
+// LeavesOpen reports whether clients of a new cluster with the lines of an ACL file need no password. node is the password in the settings
+// of the node.
+func LeavesOpen(lines []string, node string) bool { return auth.LeavesOpen(lines, node) }
+
+// SeedUsers gives a new cluster the users of Config.ACLFile. Until the cluster has users no client is served, unless it still has members of
+// an older version: then it goes on as before, and gets the users once all are upgraded. SeedUsers returns when the cluster has them, ctx
+// ends, or the file can't be used. It does nothing without a file.
+func (s *Server) SeedUsers(ctx context.Context) error { return s.auth.SeedUsers(ctx) }
+
+// ComparePasswords logs a warning if other nodes ask clients for another password. It is called once the node is ready,
+// and returns when a leader has answered or ctx ends.
+func (s *Server) ComparePasswords(ctx context.Context) {
+	s.auth.ComparePasswords(ctx, s.backend.Status().Cluster)
+}
+
+// UsersChanged closes the connections of users that were deleted, and of subscribers who lost the right to a channel. It returns at once, and
+// may be called from any goroutine.
+func (s *Server) UsersChanged() {
+	s.usersChanged.Store(true)
+	go func() {
+		s.sweeping.Lock()
+		defer s.sweeping.Unlock()
+		if !s.usersChanged.Swap(false) {
+			return // another call has looked at the same users
+		}
+		all := s.auth.KnownUsers()
+		for _, c := range s.conns.matching(anyConnection) {
+			if !c.isStillPermitted(all) {
+				c.Close(closing.AccessRevoked, closing.Now)
+			}
+		}
+	}()
+}
+
+// isStillPermitted reports whether a connection can stay open. It may be called from any goroutine.
+func (c *connection) isStillPermitted(all *acl.Users) bool {
+	u := all.Find(c.userName())
+	return c.sentinel || u != nil && (u.Unrestricted() || c.subs.Permitted(u))
+}
