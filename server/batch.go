@@ -223,7 +223,7 @@ func (c *connection) sendOne(cmd fsm.Command) fsm.Answer {
 // warnIfOutOfMemory logs, once a minute, that an error reply is a refusal by --maxmemory. The state doesn't show that: a refused command is
 // rolled back, so the memory stays below the limit.
 func (s *Server) warnIfOutOfMemory(refusal reply.Value) {
-	const text = "commands are refused: maxmemory is reached; redfence top shows the users that take most"
+	const text = "commands are refused: maxmemory is reached; run redfence top to see the memory of each user"
 	if strings.Contains(refusal.Str, "used memory > 'maxmemory'") && s.log.Due(text) {
 		s.log.Warn(text, "memory_bytes", s.backend.Status().Memory)
 	}

@@ -17,8 +17,8 @@ import (
 var (
 	errUnblocked = reply.Err("UNBLOCKED client unblocked via CLIENT UNBLOCK")
 	errDemoted   = reply.Err("UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)")
-	errCutOff    = reply.Err("WAITLOST this node is out of touch with the cluster: the wait has ended, nothing was taken")
-	errNodeEnds  = reply.Err("WAITLOST the node ends, and the wait with it: nothing was taken")
+	errCutOff    = reply.Err("WAITLOST this node cannot reach the leader: the lock was not acquired, retry on another node")
+	errNodeEnds  = reply.Err("WAITLOST this node is shutting down: the lock was not acquired, retry on another node")
 )
 
 // unblock ends the wait of the connection with a reply, from another goroutine. It returns false

@@ -132,7 +132,7 @@ func (c *connection) unreserve(n int) {
 }
 
 func heldTooMuch(limit int) reply.Value {
-	return reply.Err(fmt.Sprintf("ERR too much is queued, watched or listened to: the limit is %d bytes a connection, or less while the input buffers of the node are full", limit))
+	return reply.Err(fmt.Sprintf("ERR too many queued commands, watched keys or subscriptions: the limit is %d bytes per connection, or less while the node's input buffers are full", limit))
 }
 
 // endEphemeral releases the ephemeral locks of the connection. It does nothing if the node shuts down, has dropped the connection or

@@ -38,7 +38,7 @@ func (s *Server) Events(events []fsm.Event) {
 	}
 	if s.notifier.Broker.Overrun() {
 		s.disconnect(closing.MissedEvents, func(c *connection) bool { return c.subs.IsCutOff() },
-			"subscribers were disconnected: their messages of one entry took too long to deliver")
+			"disconnected subscribers: delivering their messages took too long and delayed other clients")
 	}
 }
 
@@ -67,7 +67,7 @@ func (s *Server) lockChanged(e *fsm.Event) {
 	if isNew && e.Node == s.cfg.NodeID && (e.Name == "break" || e.Name == "flush") {
 		s.auditLock(e)
 		if e.Name == "break" {
-			s.log.Warn("a lock was broken", "lock", e.Key, "database", e.DB, "by", e.Payload)
+			s.log.Warn("lock force-released by LOCK.BREAK", "lock", e.Key, "database", e.DB, "by", e.Payload)
 		}
 	}
 }
@@ -81,7 +81,7 @@ func (s *Server) EmptyCaches() { s.notifier.Invalidations.Empty() }
 // been out of touch with the cluster for too long to serve them. Their clients find another node.
 func (s *Server) CutOff() {
 	s.notifier.Broker.ForgetLocks()
-	s.disconnect(closing.Unavailable, isSubscriber, "subscribers were disconnected: this node is out of touch with the cluster")
+	s.disconnect(closing.Unavailable, isSubscriber, "disconnected subscribers: this node cannot reach the leader")
 	for _, c := range s.conns.matching(anyConnection) {
 		c.cutOffWait()
 	}
@@ -93,13 +93,13 @@ func (s *Server) CutOff() {
 func (s *Server) DropSubscribers() {
 	s.notifier.Broker.ForgetLocks()
 	s.disconnect(closing.MissedEvents, func(c *connection) bool { return c.getsEvents() },
-		"connections that listen to channels were closed: events may have been missed")
+		"disconnected subscribers and tracking clients: this node may have missed events")
 }
 
 // closeUncounted closes the subscribers when the node's lease for them has expired.
 func (s *Server) closeUncounted() {
 	s.disconnect(closing.Unavailable, func(c *connection) bool { return isSubscriber(c) && !c.sentinel },
-		"subscribers were disconnected: this node was paused or out of touch, and other nodes may not have counted them")
+		"disconnected subscribers: this node was paused or partitioned, so PUBSUB on other nodes may not count them")
 }
 
 // disconnect closes the connections that match, and logs a warning if there are any.

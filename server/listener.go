@@ -88,7 +88,7 @@ func (l retryListener) Accept() (net.Conn, error) {
 			return conn, err
 		}
 		l.server.stats.AcceptErrors.Add(1)
-		l.server.log.Warn("can't accept a connection", "address", l.Addr().String(), "error", err, "pause", pause)
+		l.server.log.Warn("failed to accept a connection, retrying", "address", l.Addr().String(), "error", err, "pause", pause)
 		if !clock.Sleep(l.server.ctx, pause) {
 			return nil, err
 		}

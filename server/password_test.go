@@ -41,7 +41,7 @@ func TestOtherPasswordIsNoticed(t *testing.T) {
 			t.Errorf("before it has compared it tells %q", told)
 		}
 		s.ComparePasswords(t.Context())
-		if warns := strings.Contains(log.String(), "another password"); warns != (c.warns != "") || !strings.Contains(log.String(), c.warns) {
+		if warns := strings.Contains(log.String(), "password differs"); warns != (c.warns != "") || !strings.Contains(log.String(), c.warns) {
 			t.Errorf("password %q: %q, want %q", c.password, log.String(), c.warns)
 		}
 		if told := s.Surveyed(auth.PasswordQuery); len(told) > 32 {

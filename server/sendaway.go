@@ -56,7 +56,7 @@ func (c *connection) noteError(v reply.Value) {
 // sendAway ends the connection once the requests that were read are answered. It may be called from any goroutine.
 func (c *connection) sendAway() {
 	c.Close(closing.Unavailable, closing.AfterPipeline)
-	c.server.log.WarnLimited("this node has no quorum or is not ready: it closes the connections of clients, so that they find another node")
+	c.server.log.WarnLimited("node has no quorum or is not ready, closing client connections so that they fail over")
 }
 
 // sendDriversAway closes the connections of drivers that have used the state machine, even idle ones. A driver replaces a closed

@@ -66,7 +66,7 @@ func (c *connection) serve() {
 	if err := c.conn.Handshake(); err != nil {
 		if c.Close(closing.TLSHandshake, closing.AfterCommand); c.closing.Reason() == closing.TLSHandshake {
 			c.server.stats.ProtocolErrors.Add(1)
-			c.server.log.WarnLimited("a client was refused at the TLS handshake", "client", c.addr, "reason", err)
+			c.server.log.WarnLimited("TLS handshake with a client failed", "client", c.addr, "reason", err)
 		}
 		return
 	}

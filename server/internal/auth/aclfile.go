@@ -132,9 +132,9 @@ func (a *Authenticator) SeedUsers(ctx context.Context) error {
 			if reason := answers[0].Value.Str; AwaitsUpgrade(reason) {
 				// In a rolling upgrade each node must be ready before the next restarts.
 				a.endSeed()
-				a.cfg.Log.Warn("the cluster gets the users of --acl-file when all its nodes are upgraded to this version")
+				a.cfg.Log.Warn("--acl-file will be loaded when all nodes are upgraded to this version")
 			} else {
-				a.cfg.Log.Warn("the cluster has no users yet, so clients wait", "reason", reason)
+				a.cfg.Log.Warn("failed to load --acl-file into the cluster, retrying; clients get LOADING meanwhile", "reason", reason)
 			}
 		}
 		if !clock.Sleep(ctx, retryPause) {
@@ -148,9 +148,9 @@ func (a *Authenticator) finishSeed(lines []string) {
 	a.endSeed()
 	a.warnOfUsers(a.backend.Users())
 	if a.cfg.ACLReplace {
-		a.cfg.Log.Warn("the users of the cluster were replaced by those of --acl-file: take --acl-replace away, or the next start does it again")
+		a.cfg.Log.Warn("replaced all ACL users with those of --acl-file; remove --acl-replace, or the next start replaces them again")
 	} else if !haveUsers(a.backend.Users(), usersOf(lines)) {
-		a.cfg.Log.Info("the cluster has other users than --acl-file; ACL LOAD replaces them by those of the file", "file", a.cfg.ACLFile)
+		a.cfg.Log.Info("the cluster's ACL users differ from --acl-file; run ACL LOAD to apply the file", "file", a.cfg.ACLFile)
 	}
 }
 
@@ -161,13 +161,13 @@ func (a *Authenticator) warnOfUsers(all *acl.Users) {
 	}
 	switch {
 	case a.OpenToAll():
-		a.cfg.Log.Warn("clients need no password for the default user: give --acl-file the line \"user default off\", or set a password")
+		a.cfg.Log.Warn("clients need no password for the default user: add \"user default off\" to --acl-file, or set a password")
 	case !slices.ContainsFunc(all.All(), canLogIn) && !a.cfg.CertificateUsers:
-		a.cfg.Log.Warn("nobody can log in: no user is on and has a password; --acl-file and --acl-replace give the cluster other users")
+		a.cfg.Log.Warn("no client can log in: no enabled ACL user has a password; restart with --acl-file and --acl-replace")
 	}
 	for _, u := range all.All() {
 		if a.cfg.CertificateUsers && u.Name != acl.Default && u.Open("") {
-			a.cfg.Log.Warn("with nopass every client can log in as this user by AUTH, whatever its certificate: the user of a certificate needs no such rule", "user", u.Name)
+			a.cfg.Log.Warn("any client can AUTH as this user because it has nopass; remove nopass, which certificate logins do not need", "user", u.Name)
 		}
 	}
 }

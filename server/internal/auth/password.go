@@ -27,7 +27,7 @@ const PasswordQuery = "password"
 func (a *Authenticator) ComparePasswords(ctx context.Context, cluster string) {
 	own, err := passwordMark(a.cfg.Password, cluster)
 	if err != nil {
-		a.cfg.Log.Warn("the nodes' passwords for clients are not compared", "error", err)
+		a.cfg.Log.Warn("failed to check that all nodes have the same client password", "error", err)
 		return
 	}
 	a.passwordMark.Store(&own)
@@ -43,7 +43,7 @@ func (a *Authenticator) ComparePasswords(ctx context.Context, cluster string) {
 		}
 	}
 	if len(others) > 0 {
-		a.cfg.Log.Warn("this node asks clients for another password than other nodes do: give all nodes the same", "others", others)
+		a.cfg.Log.Warn("client password differs from that of other nodes; set the same password on all nodes", "others", others)
 	}
 }
 

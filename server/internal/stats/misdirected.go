@@ -93,5 +93,6 @@ func (m *Misdirected) Note(e *fsm.Event, st replica.Status, log *slog.Logger) {
 	if times == 0 {
 		return
 	}
-	log.Warn(redlockcompat.Hint(e.Name, e.Space, nodes), "lock", e.Key, "times", times)
+	log.Warn("a Redlock client lists the same port of several nodes as masters, and can never get a quorum",
+		"lock", e.Key, "times", times, "hint", redlockcompat.Hint(e.Name, e.Space, nodes))
 }
