@@ -66,7 +66,7 @@ func (c *Console) write(ctx context.Context, w http.ResponseWriter, status int, 
 	p.Refused = problem
 	var out bytes.Buffer
 	if err := p.write(&out); err != nil {
-		c.cfg.Log.Error("the console's page can't be made", "error", err)
+		c.cfg.Log.Error("failed to render a console page", "error", err)
 		writeText(w, http.StatusInternalServerError, "the page can't be made")
 		return
 	}

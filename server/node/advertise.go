@@ -25,12 +25,12 @@ func (c *Config) checkAdvertised() error {
 			plain := address.Plain(addr)
 			switch {
 			case address.Check(plain) != nil || address.IsWildcard(addr) || address.Port(addr) == 0:
-				return fmt.Errorf("--%s %s is no address that clients can reach", flag, addr)
+				return fmt.Errorf("--%s %s is not an address that clients can reach", flag, addr)
 			case flag == "advertise": // released without the checks below, so Warnings has them
 			case len(use.open) == 0:
 				return fmt.Errorf("--%s has an address, but --%s opens no port", flag, use.listenFlag)
 			case owners[plain] != "":
-				return fmt.Errorf("--%s and --%s both have %s: an address leads to one port", owners[plain], flag, plain)
+				return fmt.Errorf("--%s and --%s both have %s: each port needs its own address", owners[plain], flag, plain)
 			}
 			owners[plain] = flag
 		}
@@ -61,7 +61,8 @@ func (c *Config) Warnings() (warnings []string) {
 	if !mapped {
 		return warnings
 	}
-	const text = "--advertise has another port than --listen, but %s is reported with its own port: if that is mapped too, give its outer address in %s"
+	const text = "--advertise has a different port than --listen, but %s is reported with its own port: if that is mapped too, give its " +
+		"external address in %s"
 	if addr := unadvertised(c.Listen, c.Advertise); addr != "" {
 		warnings = append(warnings, fmt.Sprintf(text, "--listen "+addr, "--advertise"))
 	}
@@ -156,6 +157,6 @@ func (c *Config) Advertised(open Addrs) Addrs {
 // warnIfUnreachable logs a warning if the other nodes of a cluster can't reach this one.
 func (c *Config) warnIfUnreachable() {
 	if c.RaftAdvertise == "" && !address.IsExternal(c.RaftListen) && (address.IsExternal(c.raftAddress()) || address.IsExternal(c.Join)) {
-		c.Log.Warn("nodes on other machines can't reach this one: give --raft-listen", "address", c.RaftListen)
+		c.Log.Warn("raft port is unreachable from other machines; set --raft-listen", "address", c.RaftListen)
 	}
 }

@@ -21,7 +21,7 @@ func (c *Config) guard() (err error) {
 	}
 	open := c.unguarded(users)
 	if len(open) > 0 && !c.Insecure && replica.IsGuarded(c.DataDir) {
-		return fmt.Errorf("%s. Or listen on 127.0.0.1; or give --insecure if a network keeps everyone else out", strings.Join(open, ". "))
+		return fmt.Errorf("%s. Or listen on 127.0.0.1; or give --insecure if only trusted hosts can reach the node", strings.Join(open, ". "))
 	}
 	for _, why := range open {
 		c.Log.Warn(why)
@@ -61,8 +61,9 @@ func (c *Config) unguarded(aclLines []string) (open []string) {
 	}
 	hasTLS, hasSecret := c.RaftTLS.Cert != "", len(c.ClusterSecrets) > 0
 	if address.IsExternal(c.RaftListen) && !(hasTLS && !c.RaftTLSOptional) && !(hasSecret && !c.ClusterSecretOptional) {
-		why := ", and whoever reaches it can write to the log: give all nodes the same --cluster-secret-file (openssl rand -hex 32 makes a secret) or certificates"
-		switch optional := ", and accepts nodes that prove nothing: take away "; {
+		why := ", and anyone who can connect can write to the raft log: give all nodes the same --cluster-secret-file (openssl rand -hex 32 " +
+			"makes a secret) or certificates"
+		switch optional := ", and accepts unauthenticated nodes: remove "; {
 		case hasSecret:
 			why = optional + "--cluster-secret-optional"
 		case hasTLS:

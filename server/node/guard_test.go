@@ -31,7 +31,7 @@ func TestUnguardedPorts(t *testing.T) {
 		{Config{Listen: list(":1")}, []string{"ops on nopass"}, []string{"--listen :1"}},
 		{Config{Listen: list("tls://:1"), TLS: secure.Files{Cert: "c", Key: "k"}}, nil, []string{"--listen tls://:1"}},
 		{Config{Listen: list("tls://:1"), TLS: files}, nil, nil},
-		{Config{RaftListen: open, Password: "x"}, nil, []string{"--raft-listen 192.0.2.1:7379 is open to other machines, and whoever reaches it can write to the log: give all nodes the same --cluster-secret-file (openssl rand -hex 32"}},
+		{Config{RaftListen: open, Password: "x"}, nil, []string{"--raft-listen 192.0.2.1:7379 is open to other machines, and anyone who can connect can write to the raft log: give all nodes the same --cluster-secret-file (openssl rand -hex 32"}},
 		{Config{RaftListen: open, ClusterSecrets: secret}, nil, nil},
 		{Config{RaftListen: open, ClusterSecrets: secret, ClusterSecretOptional: true}, nil, []string{"take away --cluster-secret-optional"}},
 		{Config{RaftListen: open, RaftTLS: files}, nil, nil},

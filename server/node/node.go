@@ -71,7 +71,7 @@ func New(cfg Config) (*Node, error) {
 // see WaitReady. ctx applies to the start alone. A Node starts once; for a restart, make a new one with the same Config.
 func (n *Node) Start(ctx context.Context) (err error) {
 	if n.server != nil {
-		return errors.New("the node was started before")
+		return errors.New("the node has already been started")
 	}
 	if n.ports, err = openPorts(&n.cfg); err != nil {
 		return err

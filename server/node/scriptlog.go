@@ -27,7 +27,7 @@ func scriptLog(log *slog.Logger) func(int, string) {
 		}
 		if now := time.Now(); now.Sub(began) >= time.Second {
 			if lines > scriptLinesMax {
-				log.Warn("scripts logged too much: lines are left out", "lines", lines-scriptLinesMax)
+				log.Warn("dropped script log lines over the rate limit", "lines", lines-scriptLinesMax)
 			}
 			began, lines = now, 0
 		}

@@ -94,35 +94,35 @@ func (n *Node) shutdown(transfer bool, timeout time.Duration) {
 	drain, cancelDrain := context.WithTimeout(ctx, drainTimeout)
 	defer cancelDrain()
 	if err := n.server.Shutdown(drain); err != nil {
-		log.Warn("some commands in flight were given up", "error", err)
+		log.Warn("shutdown timed out with commands in flight", "error", err)
 	}
 	_ = n.http.Close() // it fails only for a listener that is closed already
 	n.ports.close()
 	// All acknowledged writes are on disk, and a store that hangs must not delay the shutdown.
 	returned, err := within(ctx, n.replica.Close)
 	if !returned {
-		log.Warn("the data could not be closed in time")
+		log.Warn("timed out closing the log store")
 		return
 	}
 	if err != nil {
-		log.Warn("the data was not closed cleanly", "error", err)
+		log.Warn("failed to close the log store", "error", err)
 	}
-	log.Info("ended")
+	log.Info("node stopped")
 }
 
 // transferLeadership makes another node the leader, if this one leads and is not the only member.
 func (n *Node) transferLeadership(ctx context.Context) {
-	log, steps := n.cfg.Log, "answering what is in flight"
+	log, steps := n.cfg.Log, "finishing commands in flight"
 	if s := n.replica.Status(); s.Role == replica.RoleLeader && len(s.Members) > 1 {
-		steps = "handing leadership over and " + steps
+		steps = "transferring leadership and " + steps
 	}
 	log.Info("shutting down: " + steps)
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	if returned, err := within(ctx, func() error { return n.replica.Handover(ctx) }); !returned {
-		log.Warn("leadership was not handed over in time")
+		log.Warn("leadership transfer timed out during shutdown")
 	} else if err != nil {
-		log.Warn("leadership was not handed over", "error", err)
+		log.Warn("leadership transfer failed during shutdown", "error", err)
 	}
 }
 

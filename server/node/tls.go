@@ -35,9 +35,9 @@ func (c *Config) checkTLS() error {
 	case asked == "" && c.TLS != secure.Files{}:
 		return errors.New("--tls-cert-file, --tls-key-file and --tls-client-ca-file are for addresses that begin with tls://, and there is none")
 	case c.TLSCertificateUsers && c.TLS.CA == "":
-		return errors.New("--tls-certificate-users needs --tls-client-ca-file: without it clients show no certificate")
+		return errors.New("--tls-certificate-users needs --tls-client-ca-file: without it clients send no certificate")
 	case c.RaftTLS != secure.Files{} && (c.RaftTLS.Cert == "" || c.RaftTLS.Key == "" || c.RaftTLS.CA == ""):
-		return errors.New("--raft-tls-cert-file, --raft-tls-key-file and --raft-tls-ca-file need one another")
+		return errors.New("--raft-tls-cert-file, --raft-tls-key-file and --raft-tls-ca-file must be set together")
 	case c.RaftTLSOptional && c.RaftTLS == secure.Files{}:
 		return errors.New("--raft-tls-optional needs --raft-tls-cert-file")
 	}
@@ -62,10 +62,10 @@ func readCertificates(c *Config) (certs certificates, err error) {
 		}
 	}
 	if c.ClusterSecretOptional {
-		c.Log.Warn("the raft port also accepts nodes without the cluster secret: take --cluster-secret-optional away when all nodes have it")
+		c.Log.Warn("raft port accepts nodes without the cluster secret; remove --cluster-secret-optional once all nodes have it")
 	}
 	if c.RaftTLSOptional {
-		c.Log.Warn("the raft port also speaks in the clear: take --raft-tls-optional away when all nodes have certificates")
+		c.Log.Warn("raft port accepts connections without TLS; remove --raft-tls-optional once all nodes have certificates")
 	}
 	return certs, nil
 }

@@ -54,7 +54,7 @@ func (c *Config) checkAddresses() error {
 		return fmt.Errorf("--raft-advertise: %w", err)
 	}
 	if address.IsWildcard(c.raftAddress()) {
-		return fmt.Errorf("--raft-listen %s is no address that other nodes can reach: give --raft-advertise or --cluster", c.RaftListen)
+		return fmt.Errorf("--raft-listen %s is not an address that other nodes can reach: give --raft-advertise or --cluster", c.RaftListen)
 	}
 	return c.checkDistinct()
 }
@@ -74,7 +74,7 @@ func (c *Config) checkDistinct() error {
 				return fmt.Errorf("%s: %w", use.flag, err)
 			}
 			if other := seen[addr]; other != "" && !strings.HasSuffix(addr, ":0") {
-				return fmt.Errorf("%s and %s both want %s", other, use.flag, addr)
+				return fmt.Errorf("%s and %s both listen on %s", other, use.flag, addr)
 			}
 			seen[addr] = use.flag
 		}
@@ -85,7 +85,7 @@ func (c *Config) checkDistinct() error {
 func (c *Config) checkCluster() error {
 	switch {
 	case c.Join != "" && len(c.Cluster) > 0:
-		return errors.New("--join and --cluster exclude each other: a node joins a running cluster, or creates a new one with the others")
+		return errors.New("--join and --cluster are mutually exclusive: a node joins a running cluster, or creates a new one with the others")
 	case c.Join != "" && address.Check(c.Join) != nil:
 		return fmt.Errorf("--join: %w", address.Check(c.Join))
 	case len(c.Cluster) == 0:
@@ -100,7 +100,7 @@ func (c *Config) checkCluster() error {
 			return fmt.Errorf("--cluster names %s=%s twice", p.ID, p.Addr)
 		}
 		if address.Check(p.Addr) != nil || address.IsWildcard(p.Addr) || strings.HasSuffix(p.Addr, ":0") {
-			return fmt.Errorf("--cluster: %s is no address that other nodes can reach", p.Addr)
+			return fmt.Errorf("--cluster: %s is not an address that other nodes can reach", p.Addr)
 		}
 		ids[p.ID], addrs[p.Addr] = true, true
 	}
@@ -151,14 +151,15 @@ func (c *Config) checkCredentials() error {
 		return fmt.Errorf("want at most two cluster secrets, of at least %d characters each", ClusterSecretMin)
 	}
 	if c.ACLReplace && c.ACLFile == "" {
-		return errors.New("--acl-replace needs --acl-file: the users that it puts in the place of the others")
+		return errors.New("--acl-replace needs --acl-file, whose users replace the existing ones")
 	}
 	return nil
 }
 
 func (c *Config) checkKeyEvents() error {
 	if i := strings.IndexFunc(c.NotifyKeyspaceEvents, func(r rune) bool { return !strings.ContainsRune(server.KeyspaceEventLetters, r) }); i >= 0 {
-		return fmt.Errorf("--notify-keyspace-events %q: %q is none of the letters %s", c.NotifyKeyspaceEvents, c.NotifyKeyspaceEvents[i], server.KeyspaceEventLetters)
+		return fmt.Errorf("--notify-keyspace-events %q: %q is not one of the letters %s",
+			c.NotifyKeyspaceEvents, c.NotifyKeyspaceEvents[i], server.KeyspaceEventLetters)
 	}
 	return nil
 }

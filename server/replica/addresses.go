@@ -40,7 +40,7 @@ func (n *Node) writeAddresses() {
 			continue
 		}
 		if err := n.disk.Write(addressesFile, data); err != nil {
-			n.log.Warn("the copy of the members' addresses can't be written: after a start without a quorum this node may not redirect clients", "error", err)
+			n.log.Warn("failed to save member addresses; after a restart without a quorum this node may not redirect clients", "error", err)
 			continue
 		}
 		written = data

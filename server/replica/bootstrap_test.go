@@ -130,9 +130,9 @@ func TestSeatsOfTheFirstNode(t *testing.T) {
 	d.start(1)
 	eventually(t, 5*time.Second, "the other count is refused", func() bool {
 		err := d.nodes[0].Ready()
-		return err != nil && strings.Contains(err.Error(), "it has 3 seats, the first by name has 5")
+		return err != nil && strings.Contains(err.Error(), "it has 3 seats, but the node that bootstraps the cluster has 5")
 	})
 	eventually(t, 5*time.Second, "the other node names the one that knows the reason", func() bool {
-		return strings.Contains(fmt.Sprint(d.nodes[1].Ready()), "waits for node n1 to make the cluster")
+		return strings.Contains(fmt.Sprint(d.nodes[1].Ready()), "waiting for node n1 to bootstrap the cluster")
 	})
 }

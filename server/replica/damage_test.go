@@ -245,7 +245,7 @@ func TestLostSegmentStopsTheNode(t *testing.T) {
 		if err := os.Remove(gone); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Start(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), gone+" is gone") {
+		if _, err := Start(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), gone+" is missing") {
 			t.Errorf("got %v", err)
 		}
 	}
@@ -306,7 +306,7 @@ func TestErrorOfANewSegment(t *testing.T) {
 		_, _ = n.Do(t.Context(), client("x"), []fsm.Command{set}) // a slow disk may answer too late and write all the same
 		return len(fatal) > 0
 	})
-	if err := <-fatal; !strings.Contains(err.Error(), "begin the segment") || !strings.Contains(err.Error(), "file exists") {
+	if err := <-fatal; !strings.Contains(err.Error(), "create the segment") || !strings.Contains(err.Error(), "file exists") {
 		t.Fatalf("got %v", err)
 	}
 }

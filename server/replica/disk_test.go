@@ -78,7 +78,7 @@ func TestDamagedSnapshotIsSetAside(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := os.Stat(newest + ".corrupt"); err != nil {
-				t.Fatal("the damaged file is gone")
+				t.Fatal("the damaged file is missing")
 			}
 		})
 	}
@@ -99,8 +99,8 @@ func TestLostFilesStopTheNode(t *testing.T) {
 		harm func(t *testing.T, dir string)
 		want string
 	}{
-		"log and snapshots gone": {remove(storage.LogName(LogStoreWAL), storage.SnapshotDir), "is gone"},
-		"votes gone":             {remove(storage.StableFile), "whom this node voted for"},
+		"log and snapshots gone": {remove(storage.LogName(LogStoreWAL), storage.SnapshotDir), "is missing"},
+		"votes gone":             {remove(storage.StableFile), "term and vote are lost"},
 		"identity gone":          {remove(peers.IdentityFile), "has lost its identity"},
 		"snapshot gone behind a shortened log": {func(t *testing.T, dir string) {
 			shortenLog(t, dir)
@@ -176,7 +176,7 @@ func TestWrongSettingsForADirectory(t *testing.T) {
 	fill(t, cfg)
 	for want, change := range map[string]func(*Config){
 		"belongs to node":     func(c *Config) { c.NodeID = "n2" },
-		"the log is kept by":  func(c *Config) { c.LogStore = LogStoreBolt },
+		"the log store is":    func(c *Config) { c.LogStore = LogStoreBolt },
 		"this cluster has 3 ": func(c *Config) { c.Seats = 5 },
 	} {
 		wrong := cfg
@@ -279,7 +279,7 @@ func TestLostPeerStore(t *testing.T) {
 		if err == nil {
 			n.Close()
 		}
-		if err == nil || !strings.Contains(err.Error(), peers.File+" is gone") {
+		if err == nil || !strings.Contains(err.Error(), peers.File+" is missing") {
 			t.Errorf("%s: %v", c.cfgs[i].NodeID, err)
 		}
 	}
@@ -301,7 +301,7 @@ func TestLostPeerStoreOfAJoinedNode(t *testing.T) {
 	if err == nil {
 		n.Close()
 	}
-	if err == nil || !strings.Contains(err.Error(), peers.File+" is gone") {
+	if err == nil || !strings.Contains(err.Error(), peers.File+" is missing") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -138,7 +138,7 @@ func testCopiedDirectory(t *testing.T) {
 			}
 		}
 		copied := start(t, cfg)
-		wantHalted(t, copied, "a copied directory can't take part")
+		wantHalted(t, copied, "a copied directory can't join the cluster")
 		if err := c.nodes[i].Ready(); err != nil {
 			t.Errorf("the original node: %v", err)
 		}

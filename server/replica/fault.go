@@ -152,9 +152,9 @@ func (n *Node) checkHealth() {
 	switch {
 	case fault != "" && !h.logged && n.limiter.Allow("fault", faultLogInterval):
 		h.logged = true
-		n.log.Warn("this node can't serve", "reason", fault)
+		n.log.Warn("this node can't serve clients", "reason", fault)
 	case fault == "" && h.logged && n.leaderlessFor() < clockTick:
 		h.logged = false
-		n.log.Info("this node serves again")
+		n.log.Info("this node is serving clients again")
 	}
 }

@@ -71,7 +71,7 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 	b.cfgs[0].RaftListen = freeport.Addrs(t, 1)[0]
 	b.cfgs[0].Cluster = []Peer{{"n1", b.cfgs[0].RaftListen}, {"n2", a.nodes[0].RaftAddr()}}
 	b.start(0)
-	wantHalted(t, b.nodes[0], "is of cluster "+a.nodes[0].Status().Cluster)
+	wantHalted(t, b.nodes[0], "belongs to cluster "+a.nodes[0].Status().Cluster)
 	// Each kind of connection is refused to another cluster, another disk and an unknown node.
 	for _, kind := range []byte{wire.ForRaft, wire.ForCommands} {
 		g := handshakeWith(t, a.nodes[0].RaftAddr(), wire.Handshake{Code: kind, Cluster: b.nodes[0].Status().Cluster, Node: "n2", Disk: "d"})
@@ -96,7 +96,7 @@ func TestJoinWithAnIDInUse(t *testing.T) {
 	leader := c.leader()
 	member := c.another(leader)
 	m := fsm.Member{Node: c.cfgs[member].NodeID, Disk: "another", Raft: "127.0.0.1:1"}
-	if refused := request(t, c.nodes[leader], map[string]any{"Op": "join", "Speaks": wire.Latest, "Member": m}); !strings.Contains(refused, "alive") {
+	if refused := request(t, c.nodes[leader], map[string]any{"Op": "join", "Speaks": wire.Latest, "Member": m}); !strings.Contains(refused, "already running") {
 		t.Fatalf("got %q", refused)
 	}
 	if votes, _ := voter(c.nodes[leader], m.Node); !votes {

@@ -82,7 +82,7 @@ func readUsers(disk storage.Disk, cluster string) (*acl.Users, error) {
 func (n *Node) keepUsers() {
 	for closing := false; ; {
 		if err := writeUsers(n.disk, n.self.Get().Cluster, n.Users()); err != nil {
-			n.log.Warn("the copy of the users can't be written: after a start without a quorum this node would know older users", "error", err)
+			n.log.Warn("failed to save ACL users; after a restart without a quorum this node would use outdated users", "error", err)
 		}
 		if closing {
 			return

@@ -81,7 +81,7 @@ func (n *Node) halt(why error) {
 		return
 	}
 	n.failed.CompareAndSwap(nil, &why)
-	n.log.Error("this node serves nobody", "reason", why)
+	n.log.Error("node halted, rejecting all commands", "reason", why)
 	n.spawn(func() { // raft may be the caller
 		if t := n.leader.Term(); t != nil {
 			t.End()
@@ -106,7 +106,7 @@ func (n *Node) fatal(err error) {
 	}
 	n.failing.Do(func() {
 		n.failed.Store(&err)
-		n.log.Error("the node can't go on", "error", err)
+		n.log.Error("fatal error, stopping the node", "error", err)
 		if n.cfg.Fatal != nil {
 			n.cfg.Fatal(err)
 		}

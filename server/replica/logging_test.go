@@ -28,7 +28,7 @@ func TestLogOfAMissingMember(t *testing.T) {
 		if first -= began; first > 6 || later < minutes-1 || later > minutes+1 {
 			t.Errorf("%d lines in the first minute, %d in the ten after it:\n%s", first, later, &log)
 		}
-		if advice := "a member does not answer: start it again"; strings.Count(log.String(), advice) < minutes {
+		if advice := "member is unreachable; restart it"; strings.Count(log.String(), advice) < minutes {
 			t.Errorf("the log has fewer than %d lines with %q:\n%s", minutes, advice, &log)
 		}
 	})
@@ -44,7 +44,7 @@ func TestNewMemberIsNotCalledSilent(t *testing.T) {
 		if err := leader.raft.AddLearner("n4"); err != nil {
 			t.Fatal(err)
 		}
-		const said = "a member does not answer"
+		const said = "member is unreachable"
 		<-time.After(2 * time.Second)
 		if strings.Contains(log.String(), said) {
 			t.Errorf("reported within two seconds of being let in:\n%s", &log)

@@ -36,7 +36,7 @@ func (n *Node) Ready() error {
 	case !n.raft.HasStarted():
 		return n.members.WhyOutside()
 	case n.Loading():
-		return errors.New("replays its log")
+		return errors.New("replaying the raft log")
 	case fault != "":
 		return errors.New(fault)
 	case leader == "":
@@ -45,7 +45,7 @@ func (n *Node) Ready() error {
 		return fmt.Errorf("the leader, %s, does not serve yet, or can't be reached at %s", leader, strings.Join(n.peers.Addresses(leader), ", "))
 	}
 	if !n.members.HasVote() {
-		return errors.New("has no vote until it has caught up")
+		return errors.New("non-voter until it has caught up")
 	}
 	return n.checkCaughtUp()
 }
@@ -58,12 +58,12 @@ func (n *Node) checkCaughtUp() error {
 	}
 	opened := n.firstID.Load()
 	if opened == 0 {
-		return errors.New("waits for the leader to commit its first entry")
+		return errors.New("waiting for the leader to commit its first entry")
 	}
 	if last := n.raft.LastIndex(); last < opened {
-		return fmt.Errorf("catches up: its log ends at entry %d of %d", last, opened)
+		return fmt.Errorf("catching up: the raft log ends at entry %d of %d", last, opened)
 	}
-	return fmt.Errorf("replays its log: it has applied entry %d of %d", n.state.Applied(), opened)
+	return fmt.Errorf("replaying the raft log: applied entry %d of %d", n.state.Applied(), opened)
 }
 
 // Loading returns true while the node restores a snapshot or applies the log from before its start. Without a leader there is
@@ -76,7 +76,7 @@ func (n *Node) Loading() bool {
 type behindError struct{ applied, wanted uint64 }
 
 func (e *behindError) Error() string {
-	return fmt.Sprintf("this node is behind: it has come to entry %d of %d", e.applied, e.wanted)
+	return fmt.Sprintf("this node is behind: it has applied entry %d of %d", e.applied, e.wanted)
 }
 
 // leaderContact is how long this node has heard from no leader.
@@ -95,7 +95,7 @@ func (n *Node) checkContact(c *leaderContact) {
 	}
 	// Raft notes the end of a leadership as a contact, but a moment after it.
 	if c.ticks++; c.ticks == 2 {
-		n.log.Warn("this node is out of touch with the cluster", "silent", silent.Round(time.Millisecond))
+		n.log.Warn("lost contact with the leader", "silent", silent.Round(time.Millisecond))
 		n.spawn(n.cfg.OnOutOfTouch)
 	}
 	if c.ticks > 2 && !c.cutOff && silent > cutOffAfter {
@@ -138,7 +138,7 @@ func (n *Node) refusal() error {
 // checkDrift logs a warning if the hardware clock is wrong, since leases end early or late then.
 func (n *Node) checkDrift(d *leaseclock.Drift) {
 	if off := d.Check(n.cfg.Mono(), time.Duration(n.cfg.Wall())*time.Microsecond); off != 0 {
-		n.log.Warn("this machine's hardware clock is wrong: leases that it leads end early by this part, late if negative", "part", off)
+		n.log.Warn("hardware clock drift detected; while this node is leader, leases expire early by this fraction (late if negative)", "part", off)
 	}
 }
 

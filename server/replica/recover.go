@@ -47,7 +47,7 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 	id, err := identityIn(d)
 	if storage.IsNotExist(err) && interrupted {
 		if look {
-			return out, fmt.Errorf("the recovery of %s was interrupted: call redfence recover again without --look", cfg.Dir)
+			return out, fmt.Errorf("the recovery of %s was interrupted: run redfence recover again without --look", cfg.Dir)
 		}
 		if id, err = readIdentity(newData); err == nil { // only the move remains
 			out.Node, out.Cluster, out.Former = id.Node, id.Cluster, id.ReplacedClusters[len(id.ReplacedClusters)-1]
@@ -88,7 +88,7 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 func openStopped(dir string, interrupted, readOnly bool) (*storage.Directory, error) {
 	switch _, err := os.Stat(filepath.Join(dir, peers.IdentityFile)); {
 	case os.IsNotExist(err) && !interrupted:
-		return nil, fmt.Errorf("%s is no data directory: it has no %s", dir, peers.IdentityFile)
+		return nil, fmt.Errorf("%s is not a data directory: it has no %s", dir, peers.IdentityFile)
 	case err != nil && !os.IsNotExist(err):
 		return nil, err
 	case readOnly:

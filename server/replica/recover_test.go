@@ -51,7 +51,7 @@ func TestRecover(t *testing.T) {
 		c.start(i)
 	}
 	for _, i := range lost {
-		wantHalted(t, c.nodes[i], "was given up")
+		wantHalted(t, c.nodes[i], "an operator has replaced")
 	}
 }
 

@@ -45,7 +45,7 @@ func TestRemoveAStoppedMember(t *testing.T) {
 	n := c.start(dead)
 	eventually(t, 20*time.Second, "the node reports its removal", func() bool {
 		err := n.Ready()
-		return err != nil && strings.Contains(err.Error(), "taken out of the cluster")
+		return err != nil && strings.Contains(err.Error(), "removed from the cluster")
 	})
 	wantReply(t, do(t, asked, "incr", "c"), reply.Integer(1))
 	if n.Ready() == nil {
@@ -64,7 +64,7 @@ func TestRemovedNodeIsNotReady(t *testing.T) {
 	}
 	eventually(t, 10*time.Second, "the node reports its removal", func() bool {
 		err := c.nodes[removed].Ready()
-		return err != nil && strings.Contains(err.Error(), "taken out of the cluster")
+		return err != nil && strings.Contains(err.Error(), "removed from the cluster")
 	})
 }
 

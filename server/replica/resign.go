@@ -49,7 +49,7 @@ func (n *Node) resignStarved() {
 	if n.leader.Term() == nil {
 		return
 	}
-	n.log.Warn("this node was stopped or starved for more than half of the last seconds: it hands leadership over")
+	n.log.Warn("process was paused or starved of CPU, transferring leadership")
 	n.resign()
 }
 
@@ -60,7 +60,7 @@ func (n *Node) resignDuringReplay() {
 		return
 	}
 	n.resigned.Do(func() {
-		n.log.Info("this node was elected while it replays its log: it hands leadership on")
+		n.log.Info("elected while replaying the log, transferring leadership")
 		n.resign()
 	})
 }

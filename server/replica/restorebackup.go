@@ -60,7 +60,7 @@ func restoreState(state *fsm.State, from string, cfg Config, floor uint64) (Rest
 	out := summary(state)
 	last := out.Tokens
 	if cfg.TokenFloor = max(cfg.TokenFloor, floor); cfg.TokenFloor > TokenFloorMax {
-		return Restored{}, fmt.Errorf("token floor %d: %d is the most", cfg.TokenFloor, uint64(TokenFloorMax))
+		return Restored{}, fmt.Errorf("token floor %d: at most %d", cfg.TokenFloor, uint64(TokenFloorMax))
 	}
 	var err error
 	out.Cluster = peers.RandomID()
@@ -80,7 +80,7 @@ func restoreState(state *fsm.State, from string, cfg Config, floor uint64) (Rest
 	}
 	defer d.Close()
 	if there, some := d.FindData(peers.IdentityFile, peers.File); some {
-		return Restored{}, fmt.Errorf("%s is there already: a backup is restored into a new or an empty directory", there)
+		return Restored{}, fmt.Errorf("%s already exists: a backup is restored into a new or an empty directory", there)
 	}
 	if err := writeCluster(d, state, &cfg); err != nil {
 		return Restored{}, errors.Join(fmt.Errorf("%s can't be written: %w", cfg.Dir, err), d.Discard(peers.IdentityFile, peers.File, usersFile))

@@ -77,7 +77,7 @@ func TestNodeThatNeverJoined(t *testing.T) {
 				c.stop(i)
 			}
 			c.start(1)
-			wantHalted(t, c.nodes[1], "doesn't say otherwise now")
+			wantHalted(t, c.nodes[1], "has not reported a change")
 			c.start(0)
 			c.start(2)
 			ready(t, c.nodes[0])

@@ -57,20 +57,20 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 
 func (n *Node) setRaftRole(leads bool) {
 	if err := n.raft.SetRole(leads, n.cfg.Heartbeat); err != nil {
-		n.log.Error("raft refuses a heartbeat", "error", err)
+		n.log.Error("failed to update the raft heartbeat timeout", "error", err)
 	}
 }
 
 // noteEarlyElection tells the operator why this node has begun an election.
 func (n *Node) noteEarlyElection(leader string, term uint64) {
 	n.counters.EarlyElections.Add(1)
-	n.log.Warn("a majority finds the leader's process down or hung: this node begins an election", "leader", leader, "term", term)
+	n.log.Warn("a quorum reports the leader down or hung, starting an election", "leader", leader, "term", term)
 }
 
 // noteStallElection is noteEarlyElection for a leader that has failed the trials of a majority.
 func (n *Node) noteStallElection(leader string, term uint64) {
 	n.counters.EarlyElections.Add(1)
-	n.log.Warn("a majority can't commit through the leader: this node begins an election", "leader", leader, "term", term)
+	n.log.Warn("a quorum can't commit through the leader, starting an election", "leader", leader, "term", term)
 }
 
 // noteServed is called when a leader begins to serve this node, also if that is this node.
@@ -143,7 +143,7 @@ func (n *Node) resign() {
 		ctx, cancel := context.WithTimeout(n.context, leader.HandOverTimeout)
 		defer cancel()
 		if err := n.leader.Resign(ctx, term); err != nil {
-			n.log.Warn("handover failed", "error", err)
+			n.log.Warn("leadership transfer failed", "error", err)
 		}
 	})
 }

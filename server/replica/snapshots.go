@@ -50,7 +50,7 @@ func (s *snapshots) run(stop <-chan struct{}) {
 			continue
 		}
 		// A change of the membership is in flight, or there is nothing new.
-		s.log.Debug("no snapshot now", "error", err)
+		s.log.Debug("skipped snapshot", "error", err)
 		select {
 		case <-stop:
 			return

@@ -75,7 +75,7 @@ func TestBrokenLinkIsLogged(t *testing.T) {
 		wantLog("this node can't serve")
 		wantLog("the link " + f.leader.cfg.NodeID + " -> " + f.others[0].cfg.NodeID + " is broken")
 		f.set(nil, f.others[0], f.leader)
-		wantLog("this node serves again")
+		wantLog("this node is serving clients again")
 	})
 }
 

@@ -145,7 +145,7 @@ func TestWipedNodeIsNotReadyWithItsFormerVote(t *testing.T) {
 			votes, _ := wiped.raft.Voters()
 			return votes && wiped.servedBy() != "" && wiped.state.Applied() > 1
 		})
-		if err := wiped.Ready(); err == nil || !strings.Contains(err.Error(), "no vote") {
+		if err := wiped.Ready(); err == nil || !strings.Contains(err.Error(), "non-voter") {
 			t.Errorf("with a part of the log Ready returned %v", err)
 		}
 		if votes, _ := voter(leader, cfg.NodeID); votes {

@@ -142,7 +142,7 @@ func (r *stalledReader) stop(err error) {
 	c.requests.deadlineSet = true
 	defer c.replies.returnReader()
 	if err != nil && r.fullSince.Load() != 0 {
-		c.cfg.Warn("a client was closed: it sends more commands than can be kept, and reads no replies",
+		c.cfg.Warn("closed a client connection: its input buffer is full and it is not reading replies",
 			"unread commands, bytes", c.requests.end-c.requests.start)
 	}
 }

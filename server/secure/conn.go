@@ -59,8 +59,8 @@ func under(conn, through net.Conn) *underneath {
 }
 
 var (
-	errNoRoom = errors.New("a connection that closes has no room for its last word")
-	errUnread = errors.New("whoever accepts a connection must read first")
+	errNoRoom = errors.New("send buffer is full while closing the TLS connection")
+	errUnread = errors.New("an accepted connection must be read before it is written")
 )
 
 // Write writes all of b, but tries only once when the connection closes.

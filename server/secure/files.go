@@ -38,7 +38,7 @@ func (f *Files) readPair() (keyPair, error) {
 		return keyPair{}, err
 	}
 	if slices.ContainsFunc(key.blocks, func(b block) bool { return b.Type == encryptedKey }) {
-		return keyPair{}, fmt.Errorf("%s has a passphrase, which nobody could type at a restart: openssl pkey -in %s -out new.key takes it away", f.Key, f.Key)
+		return keyPair{}, fmt.Errorf("%s has a passphrase, which is not supported: remove it with openssl pkey -in %s -out new.key", f.Key, f.Key)
 	}
 	var text []byte
 	for _, c := range chain.certs {
@@ -94,7 +94,7 @@ func Outgoing(f Files) (*tls.Config, error) {
 	warnOfSkipped(slog.Default(), cas)
 	c := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool(cas.certs)}
 	if (f.Cert == "") != (f.Key == "") {
-		return nil, errors.New("a certificate needs its key, and a key its certificate")
+		return nil, errors.New("a certificate and its key must be set together")
 	}
 	if f.Cert == "" {
 		return c, nil
@@ -118,6 +118,6 @@ func Outgoing(f Files) (*tls.Config, error) {
 
 func warnOfSkipped(log *slog.Logger, b bundle) {
 	for _, err := range b.skipped {
-		log.Warn("a part of a certificate file is ignored", "error", err)
+		log.Warn("ignoring part of a certificate file", "error", err)
 	}
 }

@@ -55,7 +55,7 @@ func checkDigest(c *x509.Certificate) error {
 // checkUsableForTLS is OpenSSL's rule for keyUsage.
 func checkUsableForTLS(c *x509.Certificate) error {
 	if c.KeyUsage != 0 && c.KeyUsage&(x509.KeyUsageDigitalSignature|x509.KeyUsageKeyEncipherment|x509.KeyUsageKeyAgreement) == 0 {
-		return errors.New("its key is not made for TLS (keyUsage digitalSignature)")
+		return errors.New("its key is not valid for TLS (keyUsage digitalSignature)")
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func checkMaySign(c *x509.Certificate) error {
 // checkAnyUsage finds an anyExtendedKeyUsage in place of serverAuth, which Go accepts and OpenSSL doesn't.
 func checkAnyUsage(c *x509.Certificate) error {
 	if slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny) && !slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
-		return errors.New("it is not made for servers (extendedKeyUsage serverAuth): anyExtendedKeyUsage is not enough")
+		return errors.New("it is not valid for servers (extendedKeyUsage serverAuth): anyExtendedKeyUsage is not enough")
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func checkNetscapeType(c *x509.Certificate) error {
 		}
 		var types asn1.BitString
 		if _, err := asn1.Unmarshal(extension.Value, &types); err != nil || types.At(serverBit) == 0 {
-			return errors.New("it is not made for servers (nsCertType server)")
+			return errors.New("it is not valid for servers (nsCertType server)")
 		}
 	}
 	return nil

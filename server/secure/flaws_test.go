@@ -39,10 +39,10 @@ func TestFlawsThatClientsRefuse(t *testing.T) {
 	flaws := map[string]struct{ ca, leaf securetest.Change }{
 		"signer: its signature with ECDSA-SHA1": {withSHA1, none},
 		"signer: its RSA key of 1024 bits":      {shortKey, none},
-		"signer: it is not made for servers":    {extendedUsage(x509.ExtKeyUsageAny), none},
+		"signer: it is not valid for servers":   {extendedUsage(x509.ExtKeyUsageAny), none},
 		"its RSA key of 1024 bits":              {none, shortKey},
 		"its signature with ECDSA-SHA1":         {none, withSHA1},
-		"not made for TLS":                      {none, keyUsage(x509.KeyUsageCertSign | x509.KeyUsageCRLSign)},
+		"not valid for TLS":                     {none, keyUsage(x509.KeyUsageCertSign | x509.KeyUsageCRLSign)},
 		"anyExtendedKeyUsage":                   {none, extendedUsage(x509.ExtKeyUsageAny)},
 		"nsCertType":                            {none, netscapeType(0x80)},
 	}

@@ -112,7 +112,7 @@ func (i *Identity) use(m *material) {
 	warnOfSkipped(i.log, m.cas)
 	for _, check := range i.checks() {
 		if err := check(m); err != nil {
-			i.log.Warn("other ends may refuse this certificate: "+err.Error(), "file", i.files.Cert)
+			i.log.Warn("peers may reject this certificate", "file", i.files.Cert, "error", err)
 			break
 		}
 	}
@@ -195,7 +195,7 @@ func (i *Identity) reload() error {
 	if err == nil {
 		clear(i.refusals)
 	} else if i.refusals.due(err.Error()) {
-		i.log.Error("the certificate in force stays: the new files are refused and tried again every second; a restart forces them",
+		i.log.Error("rejected the new certificate files, keeping the current certificate and retrying every second; restart to force them",
 			"error", err, "until", i.now.Load().chain.firstToExpire().NotAfter)
 	}
 	return err
@@ -208,7 +208,7 @@ func (i *Identity) renew(pair keyPair, cas bundle) error {
 		return err
 	}
 	i.use(fresh)
-	i.log.Info("certificate read", "file", i.files.Cert, "subject", pair.leaf().Subject.String(),
+	i.log.Info("loaded certificate", "file", i.files.Cert, "subject", pair.leaf().Subject.String(),
 		"serial", pair.leaf().SerialNumber.Text(16), "until", fresh.chain.firstToExpire().NotAfter, "cas", len(cas.certs))
 	return nil
 }

@@ -57,7 +57,7 @@ func readPEM(name, fromDER string) (*pemFile, error) {
 	case len(data) == 0:
 		return nil, fmt.Errorf("%s is empty", name)
 	}
-	return nil, fmt.Errorf("%s is no PEM file; if it is DER, convert it: openssl %s -inform der -in %s -out new.pem", name, fromDER, name)
+	return nil, fmt.Errorf("%s is not a PEM file; if it is DER, convert it: openssl %s -inform der -in %s -out new.pem", name, fromDER, name)
 }
 
 // indexDER returns the offset of the first certificate in DER, or -1. One begins with two nested sequences of the long form.
@@ -86,7 +86,7 @@ func (f *pemFile) parse(text string) {
 		der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(body), ""))
 		switch {
 		case !ended:
-			f.skip(line, "the %s block is cut short: it has no END line", kind)
+			f.skip(line, "the %s block is truncated: it has no END line", kind)
 		case strings.Contains(kind, "ENCRYPTED") || strings.Contains(body, ",ENCRYPTED"):
 			f.blocks = append(f.blocks, block{pem.Block{Type: encryptedKey}, line})
 		case err != nil:

@@ -24,7 +24,7 @@ func bundleForms(a, b string) map[string][]string {
 			strings.ReplaceAll(a+b, "\n", " \n\t"), "# ----- ours\n" + a + "subject=CN=b\n-----\n" + b + "\x1a",
 			a + b + "# " + strings.ReplaceAll(b, "\n", "\n# "),
 		},
-		"cut short":         {a + b[:len(b)-60], a + b[:len(b)-4], a + b[:28]},
+		"truncated":         {a + b[:len(b)-60], a + b[:len(b)-4], a + b[:28]},
 		"no complete BEGIN": {a + b[:9], a + b[40:], a + b[1:], a + "#" + b},
 		"damaged":           {a + b[:40] + "!" + b[41:], a + strings.ReplaceAll(b, "\n", `\n`)},
 		"can't be read":     {a + b[:93] + b[158:]}, // a line is lost

@@ -124,7 +124,7 @@ func TestDeliberateChanges(t *testing.T) {
 		ca, next := authority(t, t.TempDir(), "ca"), authority(t, t.TempDir(), "next")
 		for reason, fresh := range map[string]secure.Files{
 			"not valid for localhost": must(ca.IssueWith("new", func(c *x509.Certificate) { c.DNSNames = nil })),
-			"another CA":              must(next.IssueWith("new")),
+			"a different CA":          must(next.IssueWith("new")),
 		} {
 			l := openLive(t, forClients, must(ca.Issue("old", 10*time.Second)), "")
 			l.install(fresh)

@@ -199,7 +199,7 @@ func TestUselessFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for file, want := range map[secure.Files]string{good: "", old: "expired at", narrow: "not made for clients"} {
+	for file, want := range map[secure.Files]string{good: "", old: "expired at", narrow: "not valid for clients"} {
 		var log bytes.Buffer
 		if _, err := secure.Open(file, slog.New(slog.NewTextHandler(&log, nil)), x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth); err != nil {
 			t.Error(err)

@@ -78,9 +78,9 @@ func (i *Identity) checkUsage(m *material, usage x509.ExtKeyUsage) error {
 	_, err := verify(m.pair, roots, usage)
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.IncompatibleUsage {
 		if usage == x509.ExtKeyUsageClientAuth {
-			return errors.New("it is not made for clients, which a node is to the others (extendedKeyUsage clientAuth)")
+			return errors.New("it is not valid for clients, which mTLS between nodes requires (extendedKeyUsage clientAuth)")
 		}
-		return errors.New("it is not made for servers (extendedKeyUsage serverAuth)")
+		return errors.New("it is not valid for servers (extendedKeyUsage serverAuth)")
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return fmt.Errorf("no CA in %s has signed it, or an intermediate CA is missing: its issuer is %s", i.files.CA, m.chain.top().Issuer)
@@ -139,7 +139,7 @@ func (p *Policy) checkHosts(old, fresh *x509.Certificate) error {
 	}
 	for _, host := range needed {
 		if fresh.VerifyHostname(host) != nil {
-			return fmt.Errorf("it is not valid for %s, as the certificate in use is (subjectAltName)", host)
+			return fmt.Errorf("it is not valid for %s, unlike the certificate in use (subjectAltName)", host)
 		}
 	}
 	return nil
@@ -166,5 +166,6 @@ func (p *Policy) checkIssuer(old, fresh *material) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("clients may not trust it: it is of another CA than the certificate in use, or an intermediate CA is missing: its issuer is %s", fresh.sent().top().Issuer)
+	return fmt.Errorf("clients may not trust it: it is from a different CA than the certificate in use, or an intermediate CA is "+
+		"missing: its issuer is %s", fresh.sent().top().Issuer)
 }

@@ -104,8 +104,8 @@ func newGrown(t *testing.T, born string) *process.Cluster {
 func noAlarm(t *testing.T, c *process.Cluster) {
 	t.Helper()
 	for _, n := range c.Nodes {
-		if log := n.Log(); strings.Contains(log, "serves nobody") {
-			t.Errorf("%s was told to stop: %s", n.ID, log[strings.Index(log, "serves nobody"):])
+		if log := n.Log(); strings.Contains(log, "node halted") {
+			t.Errorf("%s was told to stop: %s", n.ID, log[strings.Index(log, "node halted"):])
 		}
 	}
 }

@@ -259,7 +259,7 @@ const calm = 2500 * time.Millisecond
 
 // steady returns one text for all that a node says in turn while it can't reach its leader.
 func steady(why string) string {
-	if why == "loading" || why == "replays its log" || strings.HasPrefix(why, "the leader, ") {
+	if why == "loading" || why == "replaying the raft log" || strings.HasPrefix(why, "the leader, ") {
 		return "no way to the leader"
 	}
 	return why
@@ -325,7 +325,7 @@ func (d *diskTrial) mend() {
 			continue
 		}
 		why := readiness(n)
-		if strings.Contains(why, "End any other process") {
+		if strings.Contains(why, "Stop any other process") {
 			for _, m := range d.processes() {
 				if m != n && m.ID == n.ID {
 					m.Kill()
@@ -334,7 +334,7 @@ func (d *diskTrial) mend() {
 		}
 		n.Kill()
 		n.Dir = d.TempDir()
-		if strings.Contains(why, "an id of its own") {
+		if strings.Contains(why, "its own --node-id") {
 			n.ID = "n4"
 		}
 		if d.born == "join" || n.ID == "n4" {

@@ -7,7 +7,7 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-const earlyElection = "a majority finds the leader's process down"
+const earlyElection = "a quorum reports the leader down"
 
 // TestEarlyElectionOverTLS checks that the refusal of a real port is recognized with TLS and a cluster secret. It kills again
 // if a busy machine lets the heartbeat timeout come first.

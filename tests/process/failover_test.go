@@ -114,7 +114,7 @@ func TestLeaderStopped(t *testing.T) {
 }
 
 // silentMembers returns how often a node has logged that a member is silent.
-func silentMembers(n *process.Node) int { return strings.Count(n.Log(), "a member does not answer") }
+func silentMembers(n *process.Node) int { return strings.Count(n.Log(), "member is unreachable") }
 
 // TestForwardedIncrements: promise 6 for what is in flight on a follower.
 func TestForwardedIncrements(t *testing.T) {

@@ -52,7 +52,7 @@ var loginStates = []struct {
 		return false
 	}},
 	{"without quorum", func(l *loginCluster) bool {
-		const line = "out of touch with the cluster"
+		const line = "lost contact with the leader"
 		before := strings.Count(l.node.Log(), line)
 		l.network.Isolate(l.node, l.Others(l.node))
 		l.withdraw()
@@ -308,7 +308,7 @@ func (l *loginCluster) checkDiagnosis(state string, c cell) {
 	said := ""
 	for limit := time.Now().Add(process.Wait); time.Now().Before(limit); {
 		said = c.diagnose()
-		if text := strings.ToLower(said); strings.Contains(text, "no leader") || strings.Contains(text, "into the cluster") {
+		if text := strings.ToLower(said); strings.Contains(text, "no leader") || strings.Contains(text, "join the cluster") {
 			if state != "new disk without quorum" && (strings.HasPrefix(said, "-") || strings.HasPrefix(said, "HTTP 5")) {
 				l.t.Errorf("%s: %s can't log in: %.300q", state, c.name, said)
 			}

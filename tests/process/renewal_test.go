@@ -212,7 +212,7 @@ func (r *renewals) accepted(nodes []*renewedNode, p pems, ports ...string) {
 	r.t.Helper()
 	serial := must(tls.X509KeyPair([]byte(p.cert), []byte(p.key))).Leaf.SerialNumber.Text(16)
 	for _, port := range ports {
-		r.renew(nodes, port, p, "certificate read", serial, fmt.Sprint("cas=", strings.Count(p.ca, "BEGIN CERTIFICATE")))
+		r.renew(nodes, port, p, "loaded certificate", serial, fmt.Sprint("cas=", strings.Count(p.ca, "BEGIN CERTIFICATE")))
 		for _, n := range nodes {
 			process.Until(r.t, n.ID+" refuses nothing", func() bool { return !n.refuses(port) })
 		}

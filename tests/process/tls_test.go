@@ -74,7 +74,7 @@ func TestCertificateIsRenewed(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Hangup()
-	process.Until(t, "the log tells of the broken file", func() bool { return strings.Contains(n.Log(), "certificate in force stays") })
+	process.Until(t, "the log tells of the broken file", func() bool { return strings.Contains(n.Log(), "keeping the current certificate") })
 	if _, err := ca.Issue("client", time.Hour); err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestClusterGetsSecret(t *testing.T) {
 	old.Start()
 	leader := c.Leader()
 	process.Until(t, "the log tells of a node that knows no secret", func() bool {
-		return strings.Contains(leader.Log(), "one of the two has a version that knows no cluster secret: upgrade it")
+		return strings.Contains(leader.Log(), "one of the two has a version without support for a cluster secret: upgrade it")
 	})
 }
 
@@ -182,7 +182,7 @@ func TestOptionalTLSNeedsNoGoodCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := process.Start(t, 3, "--raft-tls-cert-file", files.Cert, "--raft-tls-key-file", files.Key, "--raft-tls-ca-file", files.CA, "--raft-tls-optional")
-	if log := c.Leader().Log(); !strings.Contains(log, "not made for clients") {
+	if log := c.Leader().Log(); !strings.Contains(log, "not valid for clients") {
 		t.Errorf("nobody is told: %s", log)
 	}
 }

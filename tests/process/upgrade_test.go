@@ -119,7 +119,7 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 				return
 			}
 			process.Until(t, "entries get the newer format", func() bool {
-				return strings.Contains(c.Leader().Log(), "an older version can't come back")
+				return strings.Contains(c.Leader().Log(), "downgrading is no longer possible")
 			})
 			if entryVersion < 9 { // members have their own tokens from then on
 				checkMemberTokens(t, c)

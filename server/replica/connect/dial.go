@@ -132,7 +132,7 @@ func (p *Port) dialWith(ctx context.Context, purpose byte, node, addr string, id
 		conn, theirs, err = p.exchange(ctx, purpose, node, addr, id, theirs.Version)
 	}
 	if err != nil {
-		p.logTLSError("no connection to another node", addr, err)
+		p.logTLSError("TLS connection to peer failed", addr, err)
 		var r *Refusal
 		if errors.As(err, &r) && r.Verdict != wire.NotReady {
 			p.Refused(r, purpose)

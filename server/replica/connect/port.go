@@ -138,7 +138,7 @@ func (p *Port) accept(conn net.Conn, guest *lobby.Guest) {
 		verdict, prove, err = p.authenticate(conn, &theirs)
 	}
 	if err != nil {
-		p.logTLSError("refused a connection to the raft port", conn.RemoteAddr().String(), err)
+		p.logTLSError("rejected peer connection: TLS handshake failed", conn.RemoteAddr().String(), err)
 		conn.Close()
 		return
 	}
@@ -242,8 +242,8 @@ func (p *Port) verifyMember(h *wire.Handshake, cluster string) byte {
 
 func (p *Port) countRefused(from string, h *wire.Handshake, verdict byte) {
 	p.Counters.LinksRefused.Add(1)
-	if text := "refused a connection of another node: " + wire.VerdictText(verdict); verdict != wire.NotReady && p.Limiter.Allow(text, logging.RepeatMax) {
-		p.Log.Warn(text, "from", from, "node", h.Node, "disk", h.Disk, "cluster", h.Cluster)
+	if reason := wire.VerdictText(verdict); verdict != wire.NotReady && p.Limiter.Allow(reason, logging.RepeatMax) {
+		p.Log.Warn("rejected peer connection", "reason", reason, "from", from, "node", h.Node, "disk", h.Disk, "cluster", h.Cluster)
 	}
 }
 

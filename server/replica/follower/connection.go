@@ -178,7 +178,7 @@ func (c *connection) sendBatches() {
 				oldest, since = pending, now
 			}
 			if now-since > silenceMax || c.readsOpenFor(now) > silenceMax && now-time.Duration(c.heard.Load()) > silenceMax {
-				c.f.Log.Warn("the leader leaves commands unanswered: the link is made anew", "leader", c.leader)
+				c.f.Log.Warn("forwarded commands timed out, reconnecting to the leader", "leader", c.leader)
 				c.Close()
 			} else if c.isAbandoned(now) {
 				c.Close()

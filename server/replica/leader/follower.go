@@ -67,7 +67,7 @@ func (l *Leader) ServeFollower(conn net.Conn, node string, version wire.Version)
 			err = f.receive(m)
 		}
 		if errors.Is(err, wire.ErrMessage) {
-			l.Log.Warn("a link of another node is closed", "node", node, "error", err)
+			l.Log.Warn("closing follower connection after an invalid message", "node", node, "error", err)
 		}
 		if err != nil {
 			return

@@ -41,15 +41,15 @@ func (l *Leader) handOver(ctx context.Context, to string, leads func() bool) err
 		}
 	}
 	for leads() {
-		if err := l.transfer(ctx, to); err != nil && ctx.Err() == nil && leads() && l.Limiter.Allow("handover failed", HandOverTimeout) {
-			l.Log.Info("handover failed, trying again", "error", err)
+		if err := l.transfer(ctx, to); err != nil && ctx.Err() == nil && leads() && l.Limiter.Allow("leadership transfer failed", HandOverTimeout) {
+			l.Log.Info("leadership transfer failed, retrying", "error", err)
 		}
 		select {
 		case <-time.After(retryWait):
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil && leads() {
-			return fmt.Errorf("handover: %w", ctx.Err())
+			return fmt.Errorf("leadership transfer: %w", ctx.Err())
 		}
 	}
 	return nil
@@ -60,7 +60,7 @@ func (l *Leader) handOver(ctx context.Context, to string, leads func() bool) err
 func (l *Leader) transfer(ctx context.Context, to string) error {
 	successor := l.successor(to)
 	if successor == "" {
-		return errors.New("nobody answers")
+		return errors.New("no voting member is reachable")
 	}
 	l.Progress.AskedToLead(successor, l.Raft.LastIndex())
 	resume := l.Clock.Pause()

@@ -124,7 +124,7 @@ func (l *Leader) serve(t *Term) {
 	}
 	l.liveness.begin(l.Clock.Elapsed())
 	l.serving.Store(t)
-	l.Log.Info("this node leads", "term", t.Number)
+	l.Log.Info("became leader", "term", t.Number)
 	l.Hooks.Serving(t)
 	l.Producer.SetRoute(t)
 	for _, f := range l.followers.list() {
@@ -145,7 +145,7 @@ func (l *Leader) Stop(t *Term) {
 	l.Hooks.Stopped(t)
 	l.recent.Clear()
 	l.Producer.ClearRoute(t)
-	l.Log.Info("this node leads no more", "term", t.Number)
+	l.Log.Info("no longer leader", "term", t.Number)
 	for _, f := range l.followers.list() {
 		f.Send(wire.Stopped{})
 	}

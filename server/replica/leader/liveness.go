@@ -74,9 +74,9 @@ func (l *Leader) endSilentWaits(t *Term) {
 			if o.Node == l.Node || silence <= SilenceMax {
 				continue
 			}
-			l.Log.Warn("a node is out of touch: what waits there ends", "of", o.Node, "silent", silence, "commands", o.Commands)
+			l.Log.Warn("node unreachable, cancelling its blocked commands", "of", o.Node, "silent", silence, "commands", o.Commands)
 			if _, err := t.Propose(fsm.Entry{Kind: fsm.LoseWaits, Lost: o.ID}); err != nil {
-				l.Log.Info("waits of a silent node: trying again", "of", o.Node, "error", err)
+				l.Log.Info("failed to cancel the blocked commands of an unreachable node, retrying", "of", o.Node, "error", err)
 			}
 		}
 	}

@@ -16,7 +16,7 @@ const trialWriteMax = 400 * time.Millisecond
 
 var (
 	errSlowMember = errors.New("its disk or its network is slow")
-	errNotDue     = errors.New("it has become unfit, or has lost its connection")
+	errNotDue     = errors.New("it has become unhealthy or has disconnected")
 )
 
 // MemberPriority returns the priority that a member has last sent to this node, -1 if it has sent none.
@@ -68,18 +68,18 @@ func (t *Term) yield(to string) {
 	l := t.l
 	if err := t.checkSuccessor(to); err != nil {
 		if !t.HasEnded() && l.Limiter.Allow("preferred member "+to, logging.RepeatMax) {
-			l.Log.Warn("a member has a higher priority, but can't take over", "member", to, "reason", err)
+			l.Log.Warn("can't transfer leadership to a member with a higher priority", "member", to, "reason", err)
 		}
 		return
 	}
 	if !l.Raft.IsLeaderIn(t.Number) {
 		return
 	}
-	l.Log.Info("a member has a higher priority: this node hands leadership over", "member", to, "priority", l.MemberPriority(to))
+	l.Log.Info("transferring leadership to a member with a higher priority", "member", to, "priority", l.MemberPriority(to))
 	l.ranking.ask(to)
 	if err := l.transfer(l.Context, to); err != nil && l.Raft.IsLeaderIn(t.Number) {
 		l.NoteLeader(l.Node)
-		l.Log.Warn("handover failed", "member", to, "error", err)
+		l.Log.Warn("leadership transfer failed", "member", to, "error", err)
 	}
 }
 

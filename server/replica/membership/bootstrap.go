@@ -34,7 +34,7 @@ func (m *Manager) Enter() bool {
 		if err != nil {
 			why := strings.ReplaceAll(err.Error(), "\n", "; ")
 			m.obstacle.Store(&why)
-			m.warn("waiting to enter the cluster: " + why)
+			m.warn("waiting to bootstrap or join the cluster", why)
 		}
 		if done {
 			return true
@@ -104,7 +104,7 @@ func (m *Manager) bootstrap() (bool, error) {
 	nodes := sortedKeys(states)
 	for _, node := range nodes {
 		if line := states[node].Configured; len(line) > 0 && !slices.Equal(line, nodes) {
-			return false, fmt.Errorf("node %s has another --cluster line: %v, not %v", node, line, nodes)
+			return false, fmt.Errorf("node %s has a different --cluster list: %v, not %v", node, line, nodes)
 		}
 	}
 	if nodes[0] != id.Node {
@@ -133,7 +133,7 @@ func (m *Manager) enterExisting(id *peers.Identity, a *answer, addr string) (boo
 		return true, nil // the others have begun while this node was away. It had no data yet, so it has lost none
 	}
 	if id.Phase == peers.PhaseAgreed && id.Cluster != a.Cluster {
-		return false, fmt.Errorf("node %s belongs to cluster %s, this node has agreed to be born into %s", a.Node, a.Cluster, id.Cluster)
+		return false, fmt.Errorf("node %s belongs to cluster %s, but this node is bootstrapping cluster %s", a.Node, a.Cluster, id.Cluster)
 	}
 	return m.join(addr)
 }
@@ -146,10 +146,10 @@ func (m *Manager) initiate(nodes []string, states map[string]*answer) (bool, err
 	for _, node := range nodes {
 		a := states[node]
 		if a.Version < m.Version {
-			return false, fmt.Errorf("node %s has an older version of Redfence: a cluster begins with the same on all nodes", node)
+			return false, fmt.Errorf("node %s has an older version of Redfence: bootstrap needs the same version on all nodes", node)
 		}
 		if a.Cluster != "" && r.Cluster != "" && a.Cluster != r.Cluster {
-			return false, fmt.Errorf("node %s has agreed to be born into another cluster, %s", node, a.Cluster)
+			return false, fmt.Errorf("node %s is bootstrapping another cluster, %s", node, a.Cluster)
 		}
 		if a.Cluster != "" {
 			r.Cluster = a.Cluster
@@ -174,7 +174,7 @@ func (m *Manager) initiate(nodes []string, states map[string]*answer) (bool, err
 	}
 	for _, node := range nodes[1:] {
 		if _, err := m.ask(node, addrs[node], &r); err != nil {
-			return false, fmt.Errorf("node %s can't be a founder: %w", node, err)
+			return false, fmt.Errorf("node %s can't be an initial member: %w", node, err)
 		}
 	}
 	m.Log.Info("created a cluster", "cluster", r.Cluster, "nodes", nodes, "seats", r.Seats)
@@ -192,15 +192,15 @@ func (m *Manager) prepare(r *request) error {
 	id := m.Self.Get()
 	switch {
 	case r.Version < m.Version:
-		return errors.New("it has a newer version of Redfence: a cluster begins with the same on all nodes")
+		return errors.New("it has a newer version of Redfence: bootstrap needs the same version on all nodes")
 	case m.Raft.HasStarted() || id.Phase.HasCluster():
 		return errors.New("it has data of cluster " + id.Cluster)
 	case id.Phase == peers.PhaseAgreed && id.Cluster != r.Cluster:
-		return errors.New("it has agreed to be born into another cluster, " + id.Cluster)
+		return errors.New("it is bootstrapping another cluster, " + id.Cluster)
 	case r.InitialMembers[id.Node].Disk != id.Disk:
-		return errors.New("it is not among the founders with its disk")
+		return errors.New("its node id and disk id match no initial member")
 	case m.Seats != 0 && m.Seats != r.Seats:
-		return fmt.Errorf("it has %d seats, the first by name has %d", m.Seats, r.Seats)
+		return fmt.Errorf("it has %d seats, but the node that bootstraps the cluster has %d", m.Seats, r.Seats)
 	}
 	err := m.Self.Update(func(id *peers.Identity) {
 		id.Cluster, id.Phase, id.Seats = r.Cluster, peers.PhaseAgreed, r.Seats
@@ -216,7 +216,7 @@ func (m *Manager) prepare(r *request) error {
 // beginBootstrap makes Enter return: every initial member is prepared.
 func (m *Manager) beginBootstrap(r *request) error {
 	if id := m.Self.Get(); id.Phase != peers.PhaseAgreed || id.Cluster != r.Cluster {
-		return errors.New("it has not agreed to be born into this cluster")
+		return errors.New("it has not agreed to bootstrap this cluster")
 	}
 	m.beginOnce.Do(func() { close(m.begin) })
 	return nil

@@ -187,7 +187,7 @@ func (m *Manager) execute(r *request) error {
 	case opReached:
 		return m.Confirm(m.Context)
 	}
-	return fmt.Errorf("unknown question %q", r.Op)
+	return fmt.Errorf("unknown request %q", r.Op)
 }
 
 // noteAddress records the address that a member gives itself.

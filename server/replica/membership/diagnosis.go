@@ -57,11 +57,11 @@ func (d *diagnosis) absentNodes(needed string) string {
 
 // WhyOutside returns the reason why this node has no cluster yet.
 func (m *Manager) WhyOutside() error {
-	const waits = "waits to be born or let into the cluster"
+	const waits = "waiting to bootstrap or join the cluster"
 	if first := m.initiator.Load(); first != nil {
-		return fmt.Errorf("waits for node %s to make the cluster: the log there says what is in the way", *first)
+		return fmt.Errorf("waiting for node %s to bootstrap the cluster: see that node's log", *first)
 	}
-	if absent := m.absentNodes(": a cluster begins when all nodes of its line run"); absent != "" {
+	if absent := m.absentNodes(": bootstrap needs all nodes of --cluster to be running"); absent != "" {
 		return errors.New(waits + absent + m.lastRefusal())
 	}
 	if why := m.obstacle.Load(); why != nil {
@@ -84,6 +84,6 @@ func (m *Manager) WhyLeaderless() error {
 
 // removal returns the reason why a node that was removed can't serve, and what to do.
 func (m *Manager) removal() error {
-	return fmt.Errorf("it was taken out of the cluster: stop it for good; or empty %s and start it with --join and the raft address of a member, and it is let in anew",
+	return fmt.Errorf("it was removed from the cluster: shut it down; or, to rejoin, empty %s and start it with --join and the raft address of a member",
 		m.Disk.Path(""))
 }

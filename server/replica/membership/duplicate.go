@@ -33,10 +33,10 @@ const (
 	aloneTimeout = 3 * time.Second
 )
 
-const emptyIt = "End any other process that runs as this node, empty the directory, and start the node with its usual flags and " +
-	"--join or --cluster: it gets what the others have"
+const emptyIt = "Stop any other process that runs as this node, empty the directory, and start the node with its usual flags and --join " +
+	"or --cluster: it will resync from the leader"
 
-var errAlive = errors.New("it is a copy of a node that runs: the leader has a connection to that one; a copied directory can't take part")
+var errAlive = errors.New("it is a copy of a running node that is connected to the leader; a copied directory can't join the cluster")
 
 // knowledge is what a node knows of the node that asks it.
 type knowledge struct {
@@ -111,8 +111,8 @@ func (m *Manager) CheckStart() error {
 		return errors.Join(replaced.err, m.keepRival(replaced.addr, replaced.err))
 	}
 	if !resolved {
-		return fmt.Errorf("%s; that was so when this node ended, and %s doesn't say otherwise now. If that cluster is gone for good, make a new one "+
-			"of this directory with redfence recover", id.Rival.Why, id.Rival.Addr)
+		return fmt.Errorf("%s; this was detected before the node last stopped, and %s has not reported a change. If that cluster is "+
+			"permanently lost, create a new one from this directory with redfence recover", id.Rival.Why, id.Rival.Addr)
 	}
 	if id.Rival != nil {
 		if err := m.Self.Update(func(id *peers.Identity) { id.Rival = nil }); err != nil {
@@ -208,16 +208,17 @@ func (m *Manager) mustStop(a *answer, addr string, starting bool) error {
 	case a.Node == id.Node && a.Disk == id.Disk && a.You.Halted:
 		return nil // a copy that was stopped must not stop the original
 	case a.Node == id.Node && a.Disk == id.Disk:
-		return fmt.Errorf("%s is a copy of the directory of %s, which runs: a copied directory can't take part. Empty it, and give the node an id of its own",
+		return fmt.Errorf("%s is a copy of the directory of %s, which is running: a copied directory can't join the cluster. Empty it, and "+
+			"give the node its own --node-id",
 			dir, who)
 	case a.Cluster != id.Cluster && a.You.Halted:
 		return nil
 	case a.Cluster != id.Cluster:
 		return m.isRival(&id, a, addr, starting)
 	case a.Members[id.Node].Index > m.Peers.All()[id.Node].Index && a.Members[id.Node].Disk != id.Disk:
-		return fmt.Errorf("%s is a former disk of this node: %s knows a newer one. %s", dir, who, emptyIt)
+		return fmt.Errorf("%s is a former disk of this node: %s has recorded a newer one. %s", dir, who, emptyIt)
 	case a.You.Epoch > id.Epoch:
-		return fmt.Errorf("%s is an old copy: %s knows of %d starts with it, and it has had %d. %s", dir, who, a.You.Epoch, id.Epoch, emptyIt)
+		return fmt.Errorf("%s is an old copy: %s has recorded %d starts of this node, but the directory only %d. %s", dir, who, a.You.Epoch, id.Epoch, emptyIt)
 	case starting && a.You.Alive:
 		return errAlive
 	}
@@ -239,7 +240,8 @@ func (m *Manager) lacksEntries(a *answer, who string, starting bool) error {
 		had = max(had, a.Applied)
 	}
 	if had > last {
-		return fmt.Errorf("%s is an old copy: it ends at entry %d, and had come to entry %d, as %s knows. %s", m.Disk.Path(""), last, had, who, emptyIt)
+		return fmt.Errorf("%s is an old copy: it ends at entry %d, but this node had reached entry %d according to %s. %s",
+			m.Disk.Path(""), last, had, who, emptyIt)
 	}
 	return nil
 }
@@ -247,7 +249,7 @@ func (m *Manager) lacksEntries(a *answer, who string, starting bool) error {
 // Refused takes a refusal between this node and another one. If one of the two seems to have lost its record of the other, it
 // makes the other one check whether it may serve.
 func (m *Manager) Refused(r *connect.Refusal, purpose byte) {
-	m.warn(r.Error())
+	m.warn("peer handshake rejected", r.Error())
 	m.noteRefusal(r)
 	isForgotten := r.Verdict == wire.OtherCluster || r.Verdict == wire.OtherDisk || r.Verdict == wire.UnknownNode
 	if purpose == wire.ForControl || !isForgotten || !m.Limiter.Allow("protest to "+r.Node+r.Addr, time.Second) {
@@ -290,7 +292,7 @@ func (m *Manager) CheckEpoch() {
 	recorded, disk := uint64(0), m.Self.Get().Disk
 	m.State.View(func(s *fsm.State) { recorded = s.Epoch(m.Record.Node, disk) })
 	if id := m.Self.Get(); recorded > id.Epoch {
-		m.Halt(fmt.Errorf("%s is older than a copy of it that has run since: the cluster knows of %d starts, and it has had %d. %s",
+		m.Halt(fmt.Errorf("%s is older than a copy of it that has run since: the cluster has recorded %d starts of this node, but the directory %d. %s",
 			m.Disk.Path(""), recorded, id.Epoch, emptyIt))
 	}
 }

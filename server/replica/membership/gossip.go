@@ -35,7 +35,7 @@ func (m *Manager) Gossip() {
 		}
 		m.askMembers()
 		if m.Raft.Leader() == "" && m.Raft.HasStarted() && m.isRemoved() {
-			m.warn("this node can't serve: " + m.removal().Error())
+			m.warn("this node can't serve clients", m.removal().Error())
 		}
 		if unknown { // no more often than the ticker
 			select {

@@ -36,7 +36,7 @@ func (m *Manager) join(addr string) (bool, error) {
 		}
 	}
 	if err != nil && a != nil && a.Leader == "" {
-		return false, fmt.Errorf("node %s knows no leader: a node without data is let in while a majority of the cluster's nodes has theirs and runs", a.Node)
+		return false, fmt.Errorf("node %s knows no leader: a new node can join only while a quorum of the members is running with its data", a.Node)
 	}
 	if err != nil {
 		return false, err
@@ -51,7 +51,7 @@ func (m *Manager) join(addr string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	m.Log.Info("let into a cluster", "cluster", a.Cluster, "by", a.Node)
+	m.Log.Info("joined a cluster", "cluster", a.Cluster, "by", a.Node)
 	return true, nil
 }
 
@@ -59,13 +59,13 @@ func (m *Manager) join(addr string) (bool, error) {
 func (m *Manager) add(r *request) error {
 	t := m.Leader.Term()
 	if t == nil {
-		return errors.New("it does not lead")
+		return errors.New("it is not the leader")
 	}
 	if id := m.Self.Get(); r.Cluster != "" && r.Cluster != id.Cluster {
 		return fmt.Errorf("it belongs to cluster %s, not to %s", id.Cluster, r.Cluster)
 	}
 	if node := r.Member.Node; node == "" || r.Member.Disk == "" || node == m.Record.Node {
-		return fmt.Errorf("node id %q can't join: it is this node's own or empty, or the request has no disk", node)
+		return fmt.Errorf("node id %q can't join: it is empty or the leader's own, or the request has no disk id", node)
 	}
 	if max(r.Version, wire.Oldest).EntryVersion() < m.State.EntryVersion() {
 		return errors.New("its version of Redfence can't read the cluster's log: upgrade it first")
@@ -74,7 +74,7 @@ func (m *Manager) add(r *request) error {
 	case m.changing <- struct{}{}:
 		defer func() { <-m.changing }()
 	default:
-		return errors.New("another node is being let in")
+		return errors.New("another node is joining")
 	}
 	return m.addMember(t, &r.Member)
 }
@@ -88,14 +88,14 @@ func (m *Manager) addMember(t *leader.Term, r *fsm.Member) error {
 	}
 	switch {
 	case isMember && m.isAlive(t, r.Node):
-		return fmt.Errorf("a node %s with another disk is alive: give this one another --node-id", r.Node)
+		return fmt.Errorf("a node %s is already running with a different data directory: give this one another --node-id", r.Node)
 	case isMember && time.Since(t.Began) < aliveWithin:
 		return fmt.Errorf("it has not led long enough to know whether another node %s is alive", r.Node)
 	}
 	if member.Voter {
-		m.Log.Warn("a member came back without its data: it has no vote until it has caught up", "member", r.Node)
+		m.Log.Warn("member rejoined without its data, demoting it to non-voter until it has caught up", "member", r.Node)
 		if err := m.Raft.DemoteVoter(r.Node); err != nil {
-			return fmt.Errorf("take the vote of %s: %w", r.Node, err)
+			return fmt.Errorf("demote %s to non-voter: %w", r.Node, err)
 		}
 	}
 	if err := propose(t, fsm.Entry{Kind: fsm.RecordMember, Member: *r}); err != nil {
@@ -103,7 +103,7 @@ func (m *Manager) addMember(t *leader.Term, r *fsm.Member) error {
 	}
 	if !isMember {
 		if err := m.Raft.AddLearner(r.Node); err != nil {
-			return fmt.Errorf("let %s in: %w", r.Node, err)
+			return fmt.Errorf("add %s as non-voter: %w", r.Node, err)
 		}
 	}
 	// If another change of the membership came between the two, such as another node's vote, the state machine has dropped the
@@ -113,7 +113,7 @@ func (m *Manager) addMember(t *leader.Term, r *fsm.Member) error {
 			return fmt.Errorf("record %s: %w", r.Node, err)
 		}
 	}
-	m.Log.Info("a node is let in, without a vote until it has caught up", "member", r.Node)
+	m.Log.Info("added member as non-voter", "member", r.Node)
 	m.due.Notify()
 	return nil
 }

@@ -114,7 +114,7 @@ func (m *Manager) LogIgnoredSettings() {
 	members := m.Peers.All()
 	for node := range m.Configured {
 		if _, ok := members[node]; !ok && len(members) > 0 {
-			m.Log.Warn("the --cluster line names a node that is not a member; the recorded membership decides",
+			m.Log.Warn("ignoring a node in --cluster that is not a member of the cluster",
 				"named", node, "cluster", id.Cluster)
 		}
 	}
@@ -148,10 +148,10 @@ func (m *Manager) isRemoved() bool {
 	return m.removed.Load() || len(members) > 0 && !slices.ContainsFunc(members, func(x consensus.Member) bool { return x.ID == m.Record.Node })
 }
 
-// warn logs a warning that may come often, once in logging.RepeatMax.
-func (m *Manager) warn(text string) {
-	if m.Limiter.Allow(text, logging.RepeatMax) {
-		m.Log.Warn(text)
+// warn logs a warning, with the same reason at most once in logging.RepeatMax.
+func (m *Manager) warn(msg, reason string) {
+	if m.Limiter.Allow(msg+reason, logging.RepeatMax) {
+		m.Log.Warn(msg, "reason", reason)
 	}
 }
 

@@ -44,7 +44,7 @@ func (m *Manager) Reconcile(t *leader.Term) {
 	for {
 		err := m.reconcile(t)
 		if err != nil && !leader.IsEnded(err) {
-			m.Log.Info("membership duties: trying again", "error", err)
+			m.Log.Info("failed to reconcile membership, retrying", "error", err)
 		}
 		var again <-chan time.Time
 		if err != nil || m.hasLearners() {
@@ -135,9 +135,9 @@ func (m *Manager) Promote(t *leader.Term) error {
 			continue
 		}
 		if err := m.Raft.AddVoter(member.ID); err != nil {
-			return fmt.Errorf("vote for %s: %w", member.ID, err)
+			return fmt.Errorf("promote %s to voter: %w", member.ID, err)
 		}
-		m.Log.Info("a member has caught up and has a vote now", "member", member.ID)
+		m.Log.Info("promoted member to voter", "member", member.ID)
 	}
 	return nil
 }
@@ -211,14 +211,14 @@ func (m *Manager) LogSilentMembers(t *leader.Term) {
 			switch silence, fault := time.Since(answered), t.MemberFault(node); {
 			case fault != "":
 				if m.Limiter.Allow("fault of "+node, logging.RepeatMax) {
-					m.Log.Warn("a member can't serve", "member", node, "reason", fault)
+					m.Log.Warn("a member can't serve clients", "member", node, "reason", fault)
 				}
 			case silence <= aliveWithin && silent[node]:
 				delete(silent, node)
-				m.Log.Info("a member answers again", "member", node)
+				m.Log.Info("member is reachable again", "member", node)
 			case silence > aliveWithin && m.Limiter.Allow("silent member "+node, logging.RepeatMax):
 				silent[node] = true
-				m.Log.Warn("a member does not answer: start it again if it is down; redfence cluster status says more",
+				m.Log.Warn("member is unreachable; restart it if it is down, or see redfence cluster status",
 					"member", node, "silent", silence.Round(time.Second), "error", m.Progress.Failure(node))
 			}
 		}

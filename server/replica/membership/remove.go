@@ -43,7 +43,7 @@ func (m *Manager) remove(node string) error {
 	case m.changing <- struct{}{}:
 		defer func() { <-m.changing }()
 	default:
-		return &RemovalError{"a node is being let in: ask again in a moment"}
+		return &RemovalError{"a node is joining: try again in a moment"}
 	}
 	if _, isMember := m.Raft.Member(node); !isMember {
 		return &RemovalError{fmt.Sprintf("%q is no member of this cluster", node)}

@@ -19,7 +19,7 @@ import (
 const rivalInterval = time.Second
 
 // errUnsettled is returned while another cluster, for which this node would stop, may begin to serve in a moment.
-var errUnsettled = errors.New("another cluster starts at the same time")
+var errUnsettled = errors.New("another cluster is starting at the same time")
 
 // replacedError is returned for the data of a cluster that an operator gave up. It counts only if no other member of that cluster
 // runs.
@@ -49,7 +49,7 @@ func (m *Manager) isRival(id *peers.Identity, a *answer, addr string, starting b
 		if starting || yields {
 			return why
 		}
-		m.warn("another cluster serves beside this one: " + why.Error())
+		m.warn("split brain: another cluster is also serving clients", why.Error())
 		return nil
 	case !starting || !yields && !hasReplaced:
 		return nil
@@ -83,17 +83,17 @@ func (m *Manager) rivalError(id *peers.Identity, a *answer, addr string) error {
 	_, isMember := a.Members[id.Node]
 	switch {
 	case slices.Contains(a.ReplacedClusters, id.Cluster):
-		return fmt.Errorf("%s has data of cluster %s, which was given up: %s is of the one that an operator made in its place, %s. %s",
+		return fmt.Errorf("%s has data of cluster %s, which an operator has replaced: %s belongs to the new cluster %s. %s",
 			dir, id.Cluster, who, a.Cluster, emptyIt)
 	case slices.Contains(id.ReplacedClusters, a.Cluster):
-		return fmt.Errorf("%s was recovered from cluster %s, which still serves, as %s knows: %s", dir, a.Cluster, who, keepOne)
+		return fmt.Errorf("%s was recovered from cluster %s, which still serves clients according to %s: %s", dir, a.Cluster, who, keepOne)
 	case id.Phase == peers.PhaseRestored:
 		return fmt.Errorf("%s was restored from a backup, and %s has data of cluster %s: %s", dir, who, a.Cluster, keepOne)
 	case isMember:
-		return fmt.Errorf("%s makes this node a cluster of its own, %s, and it is a member of cluster %s, as %s knows: both would grant the same locks. %s",
+		return fmt.Errorf("%s makes this node a cluster of its own, %s, but it is a member of cluster %s according to %s: both would grant the same locks. %s",
 			dir, id.Cluster, a.Cluster, who, emptyIt)
 	}
-	return fmt.Errorf("%s makes this node a cluster of its own, %s, and %s is of cluster %s: %s; or leave them out of --cluster and --join",
+	return fmt.Errorf("%s makes this node a cluster of its own, %s, and %s belongs to cluster %s: %s; or leave them out of --cluster and --join",
 		dir, id.Cluster, who, a.Cluster, keepOne)
 }
 

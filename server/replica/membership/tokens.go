@@ -52,8 +52,8 @@ func TokenFloor(wall int64, configured uint64) (uint64, error) {
 		return min(max(byClock, configured+byClock-from), fsm.TokenFloorMax), nil
 	}
 	if configured < from {
-		return 0, fmt.Errorf("this machine's clock says %s: set it, or name with --token-floor a number above all fencing tokens that any resource has seen, "+
-			"and of at least %d", time.UnixMicro(wall).UTC().Format(time.DateTime), from)
+		return 0, fmt.Errorf("this machine's clock says %s: correct it, or set --token-floor above all fencing tokens that any resource has "+
+			"seen, and to at least %d", time.UnixMicro(wall).UTC().Format(time.DateTime), from)
 	}
 	return configured, nil
 }

@@ -109,11 +109,11 @@ func CreateSelf(d storage.Disk, id Identity) error {
 func (s *Self) create(set Settings) error {
 	if dir, ok := s.disk.(*storage.Directory); ok {
 		if _, err := os.Stat(dir.Path(RecoveryDir)); err == nil {
-			return fmt.Errorf("%s is there: the recovery of this directory was interrupted; call redfence recover again", dir.Path(RecoveryDir))
+			return fmt.Errorf("%s exists: the recovery of this directory was interrupted; run redfence recover again", dir.Path(RecoveryDir))
 		}
 		if file, found := dir.FindData(); found {
-			return fmt.Errorf("%s is missing though %s is there: this directory has lost its identity; "+
-				"restore the file, or empty the directory to join the cluster anew", dir.Path(IdentityFile), file)
+			return fmt.Errorf("%s is missing though %s exists: this directory has lost its identity; restore the file, or empty the directory "+
+				"to rejoin the cluster", dir.Path(IdentityFile), file)
 		}
 	}
 	s.id = Identity{Format: IdentityFormat, Node: set.Node, Disk: RandomID(), LogStore: set.LogStore, Guarded: true}
@@ -128,7 +128,7 @@ func (id *Identity) fits(d storage.Disk, set Settings) error {
 	case id.Node != set.Node:
 		return fmt.Errorf("%s belongs to node %q, not to %q: give --node-id %s or another directory", d.Path(IdentityFile), id.Node, set.Node, id.Node)
 	case id.LogStore != set.LogStore:
-		return fmt.Errorf("%s says that the log is kept by %q, not by %q", d.Path(IdentityFile), id.LogStore, set.LogStore)
+		return fmt.Errorf("%s says that the log store is %q, not %q: check --log-store", d.Path(IdentityFile), id.LogStore, set.LogStore)
 	case id.Cluster != "" && set.Seats != 0 && set.Seats != id.Seats:
 		return fmt.Errorf("this cluster has %d seats, not %d (if REDFENCE SEATS changed that while the node was down, start it once with --seats none)", id.Seats, set.Seats)
 	}

@@ -87,7 +87,7 @@ func (s *Store) Check(stores *storage.Stores, id Identity) error {
 	if changed == 1 && len(id.InitialMembers) > 0 {
 		return nil
 	}
-	return fmt.Errorf("%s is gone, and with it who the other members are; %s", s.disk.Path(File), storage.RejoinAdvice)
+	return fmt.Errorf("%s is missing: the member list is lost; %s", s.disk.Path(File), storage.RejoinAdvice)
 }
 
 // Match is the result of a comparison of a node with the members on record.

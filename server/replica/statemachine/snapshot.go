@@ -33,7 +33,7 @@ const (
 	pauseMax  = 5 * time.Millisecond
 )
 
-var errStopped = errors.New("the node closes")
+var errStopped = errors.New("the node is shutting down")
 
 // pace is how much of the log has been applied since the last snapshot. The machine's lock guards it.
 type pace struct {

@@ -34,7 +34,7 @@ func (b *boltFile) begunFile(written uint64) bool {
 func openBoltLog(path string, mark *highWaterMark, readOnly bool) (logStore, entryFiles, error) {
 	switch _, _, begun := mark.get(); {
 	case begun && !exists(path):
-		return nil, nil, fmt.Errorf("%s is gone, and with it this node's log; %s", path, RejoinAdvice)
+		return nil, nil, fmt.Errorf("%s is missing: this node's raft log is lost; %s", path, RejoinAdvice)
 	case !begun && readOnly:
 		return newEmptyLog(), &boltFile{path: path}, nil
 	case !begun: // a crash may have left an incomplete file

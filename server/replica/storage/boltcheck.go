@@ -50,7 +50,7 @@ func checkBolt(path string) error {
 		return err
 	}
 	if c.pageCount > uint64(info.Size())/c.pageSize {
-		return fmt.Errorf("it is cut short: %d bytes, at least %d pages of %d bytes wanted", info.Size(), c.pageCount, c.pageSize)
+		return fmt.Errorf("it is truncated: %d bytes, expected at least %d pages of %d bytes", info.Size(), c.pageCount, c.pageSize)
 	}
 	return c.checkPage(root, nil, nil, 0)
 }
@@ -76,7 +76,7 @@ func (c *boltChecker) readMeta() (root uint64, err error) {
 		c.pageCount = binary.LittleEndian.Uint64(b[40:])
 	}
 	if !found || c.pageSize == 0 {
-		return 0, errors.New("neither of its meta pages is whole")
+		return 0, errors.New("both of its meta pages are damaged")
 	}
 	return root, nil
 }

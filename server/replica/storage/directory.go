@@ -117,7 +117,7 @@ func (d *Directory) Read(name string) ([]byte, error) {
 	}
 	at := len(data) - checksumLineBytes
 	if at < 0 || string(data[at:]) != fmt.Sprintf(checksumLine, crc32.Checksum(data[:at], castagnoli)) {
-		return nil, fmt.Errorf("%s is damaged or cut short; %s", d.Path(name), RejoinAdvice)
+		return nil, fmt.Errorf("%s is damaged or truncated; %s", d.Path(name), RejoinAdvice)
 	}
 	return data[:at], nil
 }

@@ -45,7 +45,7 @@ const (
 func createHighWaterMark(path string) (*highWaterMark, error) {
 	f, err := os.OpenFile(path+tempSuffix, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("log end: %w", err)
+		return nil, fmt.Errorf("log high-water mark: %w", err)
 	}
 	m := &highWaterMark{path: path, file: f}
 	err = errors.Join(f.Truncate(2*highWaterSlotBytes), m.write(), m.fsync())
@@ -53,7 +53,7 @@ func createHighWaterMark(path string) (*highWaterMark, error) {
 		err = os.Rename(path+tempSuffix, path)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("log end %s: %w", path, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("log high-water mark %s: %w", path, err), f.Close())
 	}
 	return m, nil
 }
@@ -66,7 +66,7 @@ func loadHighWaterMark(path string, readOnly bool) (*highWaterMark, error) {
 	}
 	f, err := os.OpenFile(path, flag, 0)
 	if err != nil {
-		return nil, fmt.Errorf("log end: %w", err)
+		return nil, fmt.Errorf("log high-water mark: %w", err)
 	}
 	m := &highWaterMark{path: path, file: f}
 	whole := false
@@ -82,7 +82,7 @@ func loadHighWaterMark(path string, readOnly bool) (*highWaterMark, error) {
 		}
 	}
 	if !whole {
-		return nil, errors.Join(fmt.Errorf("%s is damaged, and with it how far the log had come; %s", path, RejoinAdvice), f.Close())
+		return nil, errors.Join(fmt.Errorf("%s is damaged: the raft log can't be checked for lost entries; %s", path, RejoinAdvice), f.Close())
 	}
 	if readOnly {
 		m.file = nil
@@ -92,7 +92,7 @@ func loadHighWaterMark(path string, readOnly bool) (*highWaterMark, error) {
 		err = errors.Join(m.write(), m.fsync()) // for the reason that rewriteAndSync gives
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("log end %s: %w", path, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("log high-water mark %s: %w", path, err), f.Close())
 	}
 	return m, nil
 }

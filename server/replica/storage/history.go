@@ -35,15 +35,15 @@ func (s *Stores) Check(hasBegun bool) (History, error) {
 	highWater := s.Log.highWaterIndex()
 	switch {
 	case end == 0 && (hasBegun || len(h.corrupt) > 0):
-		return h, fmt.Errorf("%s: this node's log and snapshots are gone%s; %s", s.disk.Path(""), lost, RejoinAdvice)
+		return h, fmt.Errorf("%s: this node's log and snapshots are missing%s; %s", s.disk.Path(""), lost, RejoinAdvice)
 	case highWater > end:
-		return h, fmt.Errorf("%s: log and snapshots end at entry %d, and had come to entry %d: what is between is gone%s; %s",
+		return h, fmt.Errorf("%s: log and snapshots end at entry %d, but had reached entry %d: the entries in between are lost%s; %s",
 			s.Log.path, end, highWater, lost, RejoinAdvice)
 	case h.LastIndex > 0 && h.FirstIndex > h.SnapshotIndex+1:
-		return h, fmt.Errorf("%s: the log begins at entry %d and the newest whole snapshot ends at %d: what is between is gone%s; %s",
+		return h, fmt.Errorf("%s: the log begins at entry %d and the newest intact snapshot ends at %d: the entries in between are lost%s; %s",
 			s.disk.Path(""), h.FirstIndex, h.SnapshotIndex, lost, RejoinAdvice)
 	case end > 0 && h.Term == 0 && !s.readOnly:
-		return h, fmt.Errorf("%s is gone or empty, and with it whom this node voted for; %s", s.disk.Path(StableFile), RejoinAdvice)
+		return h, fmt.Errorf("%s is missing or empty: this node's raft term and vote are lost; %s", s.disk.Path(StableFile), RejoinAdvice)
 	case h.LastIndex > 0 && (h.LastIndex < h.SnapshotIndex || h.stale):
 		// Raft would append behind the old log with a gap, or go on with entries that were never committed.
 		return h, s.dropLog(&h)

@@ -50,7 +50,7 @@ func (d *Directory) openHighWaterMark() (*highWaterMark, error) {
 		return mark, err
 	}
 	if file, found := d.FindData(); found {
-		return nil, fmt.Errorf("%s is missing though %s is there: nobody knows how far the log had come; %s",
+		return nil, fmt.Errorf("%s is missing though %s exists: the raft log can't be checked for lost entries; %s",
 			d.Path(highWaterFile), file, RejoinAdvice)
 	}
 	if d.readOnly {

@@ -101,7 +101,7 @@ func (s *segmentScanner) commit(sum uint32) (more bool, err error) {
 	s.sum = 0
 	switch {
 	case valid && s.corruptEnd > 0:
-		return false, fmt.Errorf("a batch that ends at byte %d is corrupt, and whole ones follow", s.corruptEnd)
+		return false, fmt.Errorf("a batch that ends at byte %d is corrupt, and intact batches follow", s.corruptEnd)
 	case valid:
 		s.found.entries, s.found.committedEnd, s.found.indexStart = s.entries, s.offset, s.indexStart
 	case s.corruptEnd == 0:

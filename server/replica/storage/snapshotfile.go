@@ -90,7 +90,7 @@ func readSnapshotMeta(path string) (*raft.SnapshotMeta, error) {
 	return meta, nil
 }
 
-var errSnapshotDamaged = errors.New("the file is cut short or damaged")
+var errSnapshotDamaged = errors.New("the file is truncated or damaged")
 
 // readSnapshotHeader returns the metadata and the offset at which the bytes of the state machine start.
 func readSnapshotHeader(f *os.File) (meta *raft.SnapshotMeta, start int64, err error) {

@@ -91,11 +91,11 @@ func (s *fileSnapshotStore) Check() (corrupt []string, err error) {
 			continue
 		}
 		if s.readOnly {
-			s.log.Warn("corrupt snapshot, skipped", "file", path, "error", err)
+			s.log.Warn("skipped a corrupt snapshot", "file", path, "error", err)
 			corrupt, s.skipped = append(corrupt, path), append(s.skipped, name)
 			continue
 		}
-		s.log.Error("corrupt snapshot, set aside", "file", path, "error", err)
+		s.log.Error("moved a corrupt snapshot aside", "file", path, "error", err)
 		corrupt = append(corrupt, path+corruptSuffix)
 		if err := os.Rename(path, path+corruptSuffix); err != nil {
 			return corrupt, fmt.Errorf("snapshots: %w", err)
@@ -133,7 +133,7 @@ func (s *fileSnapshotStore) Create(version raft.SnapshotVersion, index, term uin
 	confIndex uint64, _ raft.Transport,
 ) (raft.SnapshotSink, error) {
 	if version != 1 {
-		return nil, fmt.Errorf("snapshots: version %d of raft's meta data is unknown", version)
+		return nil, fmt.Errorf("snapshots: unknown raft metadata version %d", version)
 	}
 	// The number of digits is fixed, so that names are in the order of index and term.
 	id := fmt.Sprintf("%020d-%020d", index, term)

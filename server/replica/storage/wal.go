@@ -76,7 +76,7 @@ func (b *walBackend) Load(string) (state types.PersistentState, err error) {
 	data, err := b.dir.Read(segmentListFile)
 	if IsNotExist(err) {
 		if _, _, begun := b.mark.get(); begun {
-			return state, fmt.Errorf("%s is gone, and with it this node's log; %s", b.dir.Path(segmentListFile), RejoinAdvice)
+			return state, fmt.Errorf("%s is missing: this node's raft log is lost; %s", b.dir.Path(segmentListFile), RejoinAdvice)
 		}
 		return state, nil
 	}
@@ -136,7 +136,7 @@ func (b *walBackend) segmentPath(info *types.SegmentInfo) string {
 func (b *walBackend) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
 	w, err := b.Filer.Create(info)
 	if err != nil {
-		return nil, b.recordError(fmt.Errorf("begin the segment %s: %w", b.segmentPath(&info), err))
+		return nil, b.recordError(fmt.Errorf("create the segment %s: %w", b.segmentPath(&info), err))
 	}
 	b.newSegment.Store(true)
 	return w, nil
@@ -164,7 +164,7 @@ func (b *walBackend) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, e
 // damaged returns the error for a segment that is missing or damaged.
 func (b *walBackend) damaged(info *types.SegmentInfo, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is gone, and with it a part of this node's log; %s", b.segmentPath(info), RejoinAdvice)
+		return fmt.Errorf("%s is missing: part of this node's raft log is lost; %s", b.segmentPath(info), RejoinAdvice)
 	}
 	return fmt.Errorf("%s is damaged (%w); %s", b.segmentPath(info), err, RejoinAdvice)
 }
@@ -203,7 +203,7 @@ func (b *walBackend) repairTail() error {
 	case err != nil:
 		return b.damaged(tail, err)
 	case found.entries == 0 && last >= tail.BaseIndex, tail.BaseIndex+found.entries-1 < last && found.entries > 0:
-		return b.damaged(tail, fmt.Errorf("whole entries up to %d, there were some up to %d",
+		return b.damaged(tail, fmt.Errorf("intact entries end at %d, expected %d",
 			tail.BaseIndex+found.entries-1, last))
 	case found.committedEnd > 0 && (found.base != tail.BaseIndex || found.id != tail.ID):
 		return b.damaged(tail, errors.New("it is the file of another segment"))

@@ -121,7 +121,7 @@ func (w *Watchdog) OldestWrite() (op string, runs time.Duration) {
 // Check ends the node if a write has taken longer than its limit. The node must call it regularly.
 func (w *Watchdog) Check() {
 	if op, runs := w.overdue(); runs > 0 {
-		w.conf.Fatal(fmt.Errorf("disk: %s has taken %v and has not ended", op, runs.Round(time.Millisecond)))
+		w.conf.Fatal(fmt.Errorf("disk: %s has taken %v and has not completed", op, runs.Round(time.Millisecond)))
 	}
 }
 

@@ -40,7 +40,7 @@ type watchedSnapshotStore struct {
 func (s *watchedSnapshotStore) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration,
 	confIndex uint64, trans raft.Transport,
 ) (sink raft.SnapshotSink, err error) {
-	err = s.watchdog.run("begin a snapshot in "+s.path, func() error {
+	err = s.watchdog.run("create a snapshot in "+s.path, func() error {
 		sink, err = s.SnapshotStore.Create(version, index, term, conf, confIndex, trans)
 		return err
 	})

@@ -41,7 +41,7 @@ import (
 //     caches the replies of 64, up to 16 MiB.
 
 // errBehind ends a pipeline to a member that lacks more than a message carries.
-var errBehind = errors.New("the member is behind: it gets one message after the other until it isn't")
+var errBehind = errors.New("the member is behind: pipelining is off until it has caught up")
 
 // pipeline is raft's pipeline to one member.
 type pipeline struct {

@@ -34,17 +34,17 @@ const Challenge byte = 255
 
 var verdicts = map[byte]string{
 	OtherCluster: "it belongs to another cluster: the directory of one of the two must be emptied",
-	OtherNode:    "it is another node",
-	OtherDisk:    "the node is known with another disk",
+	OtherNode:    "the address belongs to a different node id",
+	OtherDisk:    "the node id is registered with a different data directory",
 	UnknownNode:  "the node is not a member",
-	NotReady:     "it has no data yet, or has not begun",
+	NotReady:     "it has no data yet, or is still starting",
 	OtherArch:    "it runs on another CPU architecture",
-	OtherVersion: "one of the two has a version that can't be in one cluster with the other's: upgrade the older one",
+	OtherVersion: "the two have incompatible versions: upgrade the older one",
 	OtherSecret:  "the two have different cluster secrets: give both the same --cluster-secret-file",
-	NoSecret: "one of the two has no cluster secret: give both the same --cluster-secret-file. While a running cluster changes over, " +
+	NoSecret: "one of the two has no cluster secret: give both the same --cluster-secret-file. While adding a secret to a running cluster, " +
 		"give --cluster-secret-optional to the nodes that have one",
-	SecretTooNew: "one of the two has a version that knows no cluster secret: upgrade it. Until all nodes are upgraded, " +
-		"give --cluster-secret-optional to the newer ones",
+	SecretTooNew: "one of the two has a version without support for a cluster secret: upgrade it. Until all nodes are upgraded, give " +
+		"--cluster-secret-optional to the newer ones",
 }
 
 // VerdictText returns the reason of a refusal.
@@ -73,7 +73,7 @@ const (
 	handshakeMax = 4 << 10
 )
 
-var errHandshake = errors.New("not a greeting of a Redfence node")
+var errHandshake = errors.New("not a Redfence peer handshake")
 
 // Append appends the handshake to b. Texts are cut to 255 bytes.
 func (h *Handshake) Append(b []byte) []byte {

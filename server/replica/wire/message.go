@@ -99,7 +99,7 @@ const AliveInterval = 500 * time.Millisecond
 const SubmitMax = 48 << 20
 
 // ErrMessage is returned for a message that can't be read, or that the other end should not have sent.
-var ErrMessage = errors.New("a frame of a link can't be read")
+var ErrMessage = errors.New("malformed peer message")
 
 func (OpenProducer) kind() byte   { return 1 }
 func (Submit) kind() byte         { return 2 }

@@ -34,7 +34,7 @@ const (
 func cgroupLimit(log *slog.Logger) int64 {
 	limit, err := memlimit.FromCgroup()
 	if err != nil && !errors.Is(err, memlimit.ErrNoLimit) {
-		log.Debug("the memory limit of the cgroup is unknown", "error", err)
+		log.Debug("failed to read the cgroup memory limit", "error", err)
 	}
 	if err != nil || limit > math.MaxInt64/2 {
 		return 0
@@ -66,7 +66,7 @@ func fitMemory(c *node.Config, limit int64, given func(flag string) bool) {
 		c.MaxClients = int(min(int64(c.MaxClients), max(1, limit/bytesPerClient)))
 	}
 	size := func(n int64) string { return bytesize.Size(n).String() }
-	c.Log.Info("the cgroup limits the memory", "limit", size(limit), "maxmemory", size(c.MaxMemory), "reply_memory", size(c.ReplyMemory),
+	c.Log.Info("detected a cgroup memory limit", "limit", size(limit), "maxmemory", size(c.MaxMemory), "reply_memory", size(c.ReplyMemory),
 		"buffers", size(c.BufferMemory), "maxclients", c.MaxClients)
 	if c.MaxMemory == 0 || c.MaxMemory > part(recordsPartMin) {
 		c.Log.Warn("--maxmemory doesn't fit the memory limit of the cgroup: the kernel may kill the node before it answers OOM. Lower it, or raise the limit",

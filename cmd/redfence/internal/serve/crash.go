@@ -10,7 +10,7 @@ import (
 // contain the values of locks, passwords and private keys.
 func abortOnCrash(log *slog.Logger) {
 	if err := disableCoreDumps(); err != nil {
-		log.Warn("core dumps can't be disabled: one would contain values and secrets", "error", err)
+		log.Warn("failed to disable core dumps; a dump would contain values and secrets", "error", err)
 	}
 	debug.SetTraceback("crash")
 }

@@ -65,10 +65,10 @@ func checkHealth(ctx context.Context, listen string) error {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	resp, err := client.Do(req)
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("no node works here: connection refused by %s. Start it, or name its own address by --http-listen", addr)
+		return fmt.Errorf("no node is running here: connection refused by %s. Start it, or give its address with --http-listen", addr)
 	}
 	if err != nil {
-		return fmt.Errorf("no node works here: %w", err)
+		return fmt.Errorf("health check failed: %w", err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {

@@ -23,7 +23,7 @@ func openLog(c *settings.Serve, w io.Writer) *logqueue.Queue {
 		return slog.New(slog.NewTextHandler(w, options))
 	}
 	q := logqueue.New(w, func(missing int) {
-		to(w).Warn("lines of the log are missing here: its reader did not keep up", "lines", missing)
+		to(w).Warn("dropped log lines because the log output is too slow", "lines", missing)
 	})
 	c.Log = to(q)
 	return q
@@ -62,7 +62,7 @@ func (a *auditLog) open(path string, stdout, stderr io.Writer) error {
 		to = writerFunc(a.writeFile)
 	}
 	a.Queue = logqueue.New(to, func(missing int) {
-		a.log.Error("lines of the audit log are missing: its disk did not keep up", "lines", missing)
+		a.log.Error("dropped audit log lines because the disk is too slow", "lines", missing)
 	})
 	return nil
 }
@@ -90,7 +90,7 @@ func (a *auditLog) writeFile(lines []byte) (int, error) {
 	defer a.mu.Unlock()
 	n, err := a.file.Write(lines)
 	if err != nil {
-		a.log.Error("the audit log can't be written", "file", a.path, "error", err)
+		a.log.Error("failed to write the audit log", "file", a.path, "error", err)
 	}
 	return n, err
 }

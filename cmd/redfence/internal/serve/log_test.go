@@ -56,7 +56,7 @@ func TestLogWaitsForNobody(t *testing.T) {
 		if !strings.Contains(got[0], "first") || !strings.Contains(got[len(got)-1], "last") || written == 0 || written == lines {
 			t.Errorf("%d lines of %d, from %.100q to %.100q", written, lines, got[0], got[len(got)-1])
 		}
-		if want := fmt.Sprintf("did not keep up\" lines=%d\n", lines-written); !strings.Contains(w.String(), want) {
+		if want := fmt.Sprintf("is too slow\" lines=%d\n", lines-written); !strings.Contains(w.String(), want) {
 			t.Errorf("%d lines are missing, and it doesn't say so", lines-written)
 		}
 	})

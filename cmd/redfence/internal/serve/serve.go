@@ -71,7 +71,7 @@ SIGABRT.`,
 		logWarnings(c.Log, append(c.Warnings(), warnings...))
 		if *printOnly { // unreadable secret files don't prevent it
 			if err != nil {
-				c.Log.Warn(err.Error())
+				c.Log.Warn("failed to read secrets", "error", err)
 			}
 			fitMemory(&c.Config, cgroupLimit(c.Log), cmd.Flags().Changed)
 			return settings.Print(cmd.Flags(), cmd.OutOrStdout())
@@ -168,7 +168,7 @@ func waitForEnd(ctx context.Context, n *node.Node, hangups <-chan os.Signal, aud
 		}
 		n.ReloadCertificates()
 		if err := audit.reopen(); err != nil {
-			audit.log.Error("the audit log continues in the old file: the new one can't be opened", "error", err)
+			audit.log.Error("failed to reopen the audit log, still writing to the old file", "error", err)
 		}
 	}
 }

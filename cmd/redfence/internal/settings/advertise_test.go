@@ -52,8 +52,8 @@ func TestAmbiguousAdvertisedAddressesAreRefused(t *testing.T) {
 	for args, want := range map[string]string{
 		"--sentinel-advertise=a:1":                               "--sentinel-listen opens no port",
 		"--http-listen=none --http-advertise=a:1":                "--http-listen opens no port",
-		sentinel + "--sentinel-advertise=[::]:1":                 "no address that clients can reach",
-		sentinel + "--sentinel-advertise=a:00":                   "no address that clients can reach",
+		sentinel + "--sentinel-advertise=[::]:1":                 "not an address that clients can reach",
+		sentinel + "--sentinel-advertise=a:00":                   "not an address that clients can reach",
 		sentinel + "--sentinel-advertise=a:1,b:1":                "b:1 would never be reported",
 		sentinel + "--sentinel-advertise=a:1,tls://a:1":          "both have a:1",
 		sentinel + "--sentinel-advertise=a:1 --advertise=a:1":    "--advertise and --sentinel-advertise both have a:1",
