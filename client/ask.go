@@ -2,7 +2,7 @@ package client
 
 // hearAsks calls the function of WithAsk until the lease ends. Requests that arrive while
 // it runs are merged into one.
-func (k *claim) hearAsks(l *lease) {
+func (k *lockRequest) hearAsks(l *lease) {
 	asked := make(chan string, 1)
 	for _, name := range k.names {
 		go k.c.hear(l.inner, name, func(e lockEvent) {

@@ -70,7 +70,7 @@ func TestDriverSendsOnce(t *testing.T) {
 					return reply, reply != ""
 				})
 				defer cl.Close()
-				if _, err := cl.nodes.all[0].send(context.Background(), ordinary, cl.newClaim(terms{}, names...).release()); err == nil {
+				if _, err := cl.nodes.all[0].send(context.Background(), ordinary, cl.newLockRequest(terms{}, names...).release()); err == nil {
 					t.Errorf("%q is no error", reply)
 				}
 				synctest.Wait()
@@ -190,7 +190,7 @@ func TestRefusedTransactionIsDropped(t *testing.T) {
 		release := func() (any, error) {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
-			return cl.newClaim(terms{}, "door", "gate").release()(ctx, direct(r))
+			return cl.newLockRequest(terms{}, "door", "gate").release()(ctx, direct(r))
 		}
 		if _, err := release(); err == nil {
 			t.Error("the refusal is no error")

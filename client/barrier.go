@@ -95,7 +95,7 @@ func (p *Passage) Leave(ctx context.Context) error {
 	if err := p.Unlock(ctx); err != nil && !errors.Is(err, ErrReleased) {
 		return err
 	}
-	b := &Barrier{lock{c: p.claim.c, names: p.claim.names}}
+	b := &Barrier{lock{c: p.request.c, names: p.request.names}}
 	return b.c.until(ctx, b.names[0], func(ctx context.Context) (bool, error) {
 		rounds, err := b.rounds(ctx)
 		for _, round := range rounds {

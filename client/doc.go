@@ -97,4 +97,4 @@
 // goroutines.
 package client
 
-// To read the code, begin with client.go, then claim.go, wait.go, lease.go and retry.go.
+// To read the code, begin with client.go, then lockrequest.go, wait.go, lease.go and retry.go.

@@ -15,15 +15,15 @@ import (
 //
 // A Grant is safe for concurrent use by multiple goroutines.
 type Grant struct {
-	lease  *lease
-	claim  *claim
-	tokens []int64
-	ctx    *leaseContext
-	once   sync.Once
+	lease   *lease
+	request *lockRequest
+	tokens  []int64
+	ctx     *leaseContext
+	once    sync.Once
 }
 
-func newGrant(k *claim, l *lease, tokens []int64) *Grant {
-	return &Grant{lease: l, claim: k, tokens: tokens, ctx: &leaseContext{Context: l.inner, lease: l}}
+func newGrant(k *lockRequest, l *lease, tokens []int64) *Grant {
+	return &Grant{lease: l, request: k, tokens: tokens, ctx: &leaseContext{Context: l.inner, lease: l}}
 }
 
 // endWith makes the Grant's context end with the caller's as well. Renewal continues,
@@ -52,11 +52,11 @@ func (g *Grant) Token() int64 { return slices.Max(g.tokens) }
 func (g *Grant) Tokens() []int64 { return append([]int64(nil), g.tokens...) }
 
 // Names returns the names of the locks: one, or those of a [MultiLock] in their order.
-func (g *Grant) Names() []string { return append([]string(nil), g.claim.names...) }
+func (g *Grant) Names() []string { return append([]string(nil), g.request.names...) }
 
 // Owner returns the string that identifies the holder to the cluster. It is random unless
 // [WithOwner] was used.
-func (g *Grant) Owner() string { return g.claim.owner }
+func (g *Grant) Owner() string { return g.request.owner }
 
 // Left returns how long the Grant stays valid without another renewal. It returns 0 once
 // the Grant's context is done.
@@ -100,11 +100,11 @@ func (g *Grant) Extend(ctx context.Context) error { return g.lease.extend(ctx) }
 // If the Grant's context is already done, Confirm returns its cause, regardless of which
 // client holds the lock.
 func (g *Grant) Confirm(ctx context.Context) error {
-	for i, name := range g.claim.names {
+	for i, name := range g.request.names {
 		if !g.lease.check() {
 			break
 		}
-		v, err := g.claim.c.do(ctx, limited, "LOCK.CHECK", name, g.tokens[i])
+		v, err := g.request.c.do(ctx, limited, "LOCK.CHECK", name, g.tokens[i])
 		if err != nil {
 			return err
 		}
@@ -126,7 +126,7 @@ func (g *Grant) Confirm(ctx context.Context) error {
 // have overlapped with another holder's. Calls after the first return [ErrReleased].
 func (g *Grant) Unlock(ctx context.Context) error {
 	err := ErrReleased
-	g.once.Do(func() { err = g.claim.unlock(ctx, g.lease) })
+	g.once.Do(func() { err = g.request.unlock(ctx, g.lease) })
 	return err
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // lock holds the names and options that all kinds of lock share. It is immutable: each
-// acquisition is a separate claim.
+// acquisition is a separate lock request.
 type lock struct {
 	c       *Client
 	names   []string
@@ -20,7 +20,7 @@ type lock struct {
 	together int
 }
 
-func (l *lock) claim() (*claim, error) {
+func (l *lock) newRequest() (*lockRequest, error) {
 	if err := checkNames(l.names...); err != nil {
 		return nil, err
 	}
@@ -35,14 +35,14 @@ func (l *lock) claim() (*claim, error) {
 			return nil, err
 		}
 	}
-	k := l.c.newClaim(l.terms, l.names...)
+	k := l.c.newLockRequest(l.terms, l.names...)
 	k.shared, k.permits, k.all, k.together = l.shared, l.permits, l.all, l.together
 	return k, nil
 }
 
 // acquire acquires the lock. The Grant outlives ctx and keeps its values.
 func (l *lock) acquire(ctx context.Context, wait bool) (*Grant, error) {
-	k, err := l.claim()
+	k, err := l.newRequest()
 	if err != nil {
 		return nil, err
 	}

@@ -117,11 +117,11 @@ func TestLossIsLearned(t *testing.T) {
 
 // lose takes a name from its holder. It reports false if the command doesn't apply to this type of lock.
 func lose(ctx context.Context, g *Grant, name, how string) bool {
-	cl := g.claim.c
+	cl := g.request.c
 	switch how {
 	case "again": // as a late copy of the request does: the same owner, hold and session get another token
 		must(cl.Do(ctx, "LOCK.BREAK", name))
-		return must(cl.Do(ctx, g.claim.args(0)...)) != nil
+		return must(cl.Do(ctx, g.request.args(0)...)) != nil
 	case "PEXPIRE":
 		_, err := cl.Do(ctx, "PEXPIRE", name, 1)
 		rest(ctx, 2*time.Millisecond)

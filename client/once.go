@@ -58,16 +58,16 @@ func (o *Once) Do(ctx context.Context, f func(ctx context.Context, g *Grant) err
 // UnlockAfter returns the same errors as [Grant.Unlock]. It is equivalent to Unlock if d
 // is less than a millisecond, or if the lock uses [WithSession] or [WithOwner].
 func (g *Grant) UnlockAfter(ctx context.Context, d time.Duration) error {
-	if d < time.Millisecond || g.claim.terms.session != nil || g.claim.hold != "" {
+	if d < time.Millisecond || g.request.terms.session != nil || g.request.hold != "" {
 		return g.Unlock(ctx)
 	}
 	err := ErrReleased
-	g.once.Do(func() { err = g.claim.unlockAfter(ctx, g.lease, d) })
+	g.once.Do(func() { err = g.request.unlockAfter(ctx, g.lease, d) })
 	return err
 }
 
 // unlockAfter ends the lease for its holder, and sets its end for the cluster.
-func (k *claim) unlockAfter(ctx context.Context, l *lease, d time.Duration) error {
+func (k *lockRequest) unlockAfter(ctx context.Context, l *lease, d time.Duration) error {
 	ctx, cancel := l.finish(ctx)
 	defer cancel()
 	if !k.c.enter() {

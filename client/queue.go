@@ -24,7 +24,7 @@ type queues struct {
 
 // waiter is a place in a queue. The mutex of queues guards it.
 type waiter struct {
-	k     *claim
+	k     *lockRequest
 	key   string
 	place *list.Element
 	wake  chan struct{} // tells it to send a request now
@@ -54,7 +54,7 @@ func (q *queues) has(names []string) bool {
 }
 
 // join adds a waiter to the end of its queue.
-func (q *queues) join(k *claim) *waiter {
+func (q *queues) join(k *lockRequest) *waiter {
 	w := &waiter{k: k, key: queueKey(k.names...), wake: make(chan struct{}, 1)}
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -133,7 +133,7 @@ func (q *queues) state(w *waiter) (head bool, slot time.Duration, polling int) {
 }
 
 // wakeOwner wakes the waiters that have the owner of k, which now holds the lock.
-func (q *queues) wakeOwner(k *claim) {
+func (q *queues) wakeOwner(k *lockRequest) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if queue := q.byKey[queueKey(k.names...)]; queue != nil {

@@ -216,7 +216,7 @@ func TestRoundsAreFlat(t *testing.T) {
 func TestNewcomersStarveNoWaiter(t *testing.T) {
 	q := newQueues()
 	q.free = q.free[:1]
-	join := func(name string) *waiter { return q.join(&claim{names: []string{name}}) }
+	join := func(name string) *waiter { return q.join(&lockRequest{names: []string{name}}) }
 	old, newcomer := join("old"), join("new")
 	q.rotate(old)
 	for i := 0; old.slot == 0; i++ {

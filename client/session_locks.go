@@ -44,7 +44,7 @@ type orphan struct {
 var errOrphans = fmt.Errorf("%w: the session has more than %d requests with an unknown outcome", ErrLost, orphansMax)
 
 // join makes the keep-alives verify a Grant until its lease ends.
-func (s *Session) join(k *claim, l *lease, token int64) {
+func (s *Session) join(k *lockRequest, l *lease, token int64) {
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
 	s.locks.members[l] = member{k.c, k.names[0], token}

@@ -7,7 +7,7 @@ import (
 )
 
 // wait repeats the request until it is granted or fails, or ctx is done. See queues.
-func (k *claim) wait(ctx context.Context) (a answer) {
+func (k *lockRequest) wait(ctx context.Context) (a answer) {
 	q := k.c.queues
 	if !q.has(k.names) {
 		if a = k.ask(ctx); k.decided(a) {
@@ -39,7 +39,7 @@ func (k *claim) wait(ctx context.Context) (a answer) {
 }
 
 // decided records the strays of a request, and reports whether its answer ends the wait.
-func (k *claim) decided(a answer) bool {
+func (k *lockRequest) decided(a answer) bool {
 	k.astray(a.strays...)
 	return a.value != nil || a.err != nil
 }
@@ -47,7 +47,7 @@ func (k *claim) decided(a answer) bool {
 // sleep blocks until w is woken, or for about pause if it polls. It returns false when ctx is done.
 //
 // A waiter with a stray polls even if it isn't the head. The stray may acquire the lock, and a session would keep it from the head forever.
-func (k *claim) sleep(ctx context.Context, w *waiter, pause time.Duration) bool {
+func (k *lockRequest) sleep(ctx context.Context, w *waiter, pause time.Duration) bool {
 	var poll <-chan time.Time
 	if head, _, polling := k.c.queues.state(w); head || len(k.strays) > 0 {
 		pause = max(pause, time.Duration(polling)*pollGap)
@@ -63,7 +63,7 @@ func (k *claim) sleep(ctx context.Context, w *waiter, pause time.Duration) bool 
 
 // askAndWait is like ask, but the request waits in the cluster's queue until ctx is done, for at most most. If there is no connection for
 // that, waited is false and the answer is null.
-func (k *claim) askAndWait(ctx context.Context, most time.Duration) (a answer, waited bool) {
+func (k *lockRequest) askAndWait(ctx context.Context, most time.Duration) (a answer, waited bool) {
 	a = k.c.retry(ctx, waitMax, func() answer {
 		return k.c.attempt(ctx, waitMax, func(ctx context.Context, n *node) (any, error) {
 			if end, ok := ctx.Deadline(); ok {

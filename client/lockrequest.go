@@ -14,14 +14,14 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// claim is a lock request of one owner for one or more names, from the first attempt
+// lockRequest is the request of one owner for one or more names, from the first attempt
 // until the release. Retries use the same owner, which makes them idempotent.
-type claim struct {
+type lockRequest struct {
 	c       *Client
 	terms   terms
 	names   []string
 	owner   string
-	hold    string // id of this claim among those of the same owner; "" if the owner is its own
+	hold    string // id of this request among those of the same owner; "" if the owner is its own
 	all     bool   // by LOCK.ACQUIREALL
 	shared  bool
 	permits int
@@ -33,8 +33,8 @@ type claim struct {
 	last   answer // of the last request, whose caller may not have waited for it
 }
 
-func (c *Client) newClaim(t terms, names ...string) *claim {
-	k := &claim{c: c, terms: t, names: names, owner: rand.Text()}
+func (c *Client) newLockRequest(t terms, names ...string) *lockRequest {
+	k := &lockRequest{c: c, terms: t, names: names, owner: rand.Text()}
 	if t.owner != "" {
 		k.owner, k.hold = t.owner, k.owner
 	}
@@ -45,7 +45,7 @@ func (c *Client) newClaim(t terms, names ...string) *claim {
 func millis(d time.Duration) int64 { return int64(d / time.Millisecond) }
 
 // args returns the command that acquires the lock.
-func (k *claim) args(wait time.Duration) []any {
+func (k *lockRequest) args(wait time.Duration) []any {
 	var args []any
 	if k.all {
 		args = []any{"LOCK.ACQUIREALL", k.owner, millis(k.terms.ttl), len(k.names)}
@@ -96,7 +96,7 @@ func withWait(args []any, wait time.Duration) []any {
 
 // acquire retries until the lock is granted. If wait is false, or the time of WithMaxWait
 // has passed, it returns ErrHeld when another owner holds the lock.
-func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
+func (k *lockRequest) acquire(ctx context.Context, wait bool) (*Grant, error) {
 	if err := k.terms.settle(); err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func (k *claim) acquire(ctx context.Context, wait bool) (*Grant, error) {
 }
 
 // why returns the end of the session, if it has ended, in place of err.
-func (k *claim) why(err error) error {
+func (k *lockRequest) why(err error) error {
 	if s := k.terms.session; s != nil && !s.lease.check() {
 		return fmt.Errorf("client: the session has ended: %w", sessionError(context.Cause(s.lease.inner)))
 	}
@@ -175,7 +175,7 @@ func (k *claim) why(err error) error {
 // settled returns the time from which the lease is counted. After a long wait the time of
 // the request is too early, so it renews the lease first. It returns false if the lock
 // was lost meanwhile.
-func (k *claim) settled(ctx context.Context, sent time.Duration, renew call) (time.Duration, bool) {
+func (k *lockRequest) settled(ctx context.Context, sent time.Duration, renew call) (time.Duration, bool) {
 	if k.terms.session != nil || k.c.now()-sent < k.terms.ttl/renewPart {
 		return sent, true
 	}
@@ -184,7 +184,7 @@ func (k *claim) settled(ctx context.Context, sent time.Duration, renew call) (ti
 }
 
 // ask sends the request, to one node after another until one replies.
-func (k *claim) ask(ctx context.Context) answer {
+func (k *lockRequest) ask(ctx context.Context) answer {
 	return k.c.askAs(ctx, limited, k.terms.try(), command(k.args(0)...))
 }
 
@@ -194,7 +194,7 @@ var errWaitOver = errors.New("the time to wait is over")
 var errReply = errors.New("client: the server's answer has an unknown form")
 
 // granted returns the tokens in a reply, or nil if the lock was not granted.
-func (k *claim) granted(a answer) ([]int64, error) {
+func (k *lockRequest) granted(a answer) ([]int64, error) {
 	if a.err != nil || a.value == nil {
 		return nil, a.err
 	}
@@ -222,7 +222,7 @@ func (k *claim) granted(a answer) ([]int64, error) {
 
 // renewal returns the call that renews all names and verifies their tokens. It returns 1 if all are held under these tokens. LOCK.EXTEND
 // alone would also succeed if a late copy of the request had acquired a name again after it was lost. A lock in a session is only verified.
-func (k *claim) renewal(tokens []int64) call {
+func (k *lockRequest) renewal(tokens []int64) call {
 	var commands [][]any
 	if k.terms.session == nil {
 		commands = k.each("LOCK.EXTEND", millis(k.terms.ttl))
@@ -250,16 +250,18 @@ func (k *claim) renewal(tokens []int64) call {
 }
 
 // extension returns the call that makes the lease end ttl from now. It returns 1 if all names are held.
-func (k *claim) extension(ttl time.Duration) call { return k.send(k.each("LOCK.EXTEND", millis(ttl))) }
+func (k *lockRequest) extension(ttl time.Duration) call {
+	return k.send(k.each("LOCK.EXTEND", millis(ttl)))
+}
 
 // release returns the call that releases all names. It returns 1 if all were held.
-func (k *claim) release() call { return k.send(k.each("LOCK.RELEASE")) }
+func (k *lockRequest) release() call { return k.send(k.each("LOCK.RELEASE")) }
 
 // each returns one command for each name, in a MULTI if there are several.
 //
 // It doesn't use TxPipelined: after a refused MULTI that returns without the other replies, and the next transaction on the
 // connection would read them.
-func (k *claim) each(verb string, more ...any) [][]any {
+func (k *lockRequest) each(verb string, more ...any) [][]any {
 	var commands [][]any
 	for _, name := range k.names {
 		commands = append(commands, withHold(k.hold, append([]any{verb, name, k.owner}, more...)...))
@@ -271,7 +273,7 @@ func (k *claim) each(verb string, more ...any) [][]any {
 }
 
 // send returns the call that sends the commands of each.
-func (k *claim) send(commands [][]any) call {
+func (k *lockRequest) send(commands [][]any) call {
 	if len(commands) == 1 {
 		return command(commands[0]...)
 	}
@@ -279,7 +281,7 @@ func (k *claim) send(commands [][]any) call {
 }
 
 // lowest returns the lowest reply to the commands of each.
-func (k *claim) lowest(replies []*redis.Cmd) (any, error) {
+func (k *lockRequest) lowest(replies []*redis.Cmd) (any, error) {
 	if err := firstError(replies); err != nil {
 		return nil, err
 	}
@@ -295,7 +297,7 @@ func (k *claim) lowest(replies []*redis.Cmd) (any, error) {
 }
 
 // unlock ends the lease and releases the lock.
-func (k *claim) unlock(ctx context.Context, l *lease) error {
+func (k *lockRequest) unlock(ctx context.Context, l *lease) error {
 	ctx, cancel := l.finish(ctx)
 	defer cancel()
 	if !k.c.enter() {
@@ -318,7 +320,7 @@ func (k *claim) unlock(ctx context.Context, l *lease) error {
 
 // tooLong releases a lock in a session once WithAtMost has ended its Grant and the margin
 // has passed. The session would otherwise keep it.
-func (k *claim) tooLong(l *lease) {
+func (k *lockRequest) tooLong(l *lease) {
 	if !errors.Is(context.Cause(l.inner), ErrTooLong) || !k.c.enter() {
 		return
 	}
@@ -329,7 +331,7 @@ func (k *claim) tooLong(l *lease) {
 
 // abandon cleans up after a caller that has given up. Its last request may have been
 // granted, or may still wait in the queue.
-func (k *claim) abandon(waited bool) {
+func (k *lockRequest) abandon(waited bool) {
 	if len(k.strays) > 0 || k.last.late != nil {
 		k.cleanUp(waited)
 	}
@@ -338,7 +340,7 @@ func (k *claim) abandon(waited bool) {
 // cleanUp releases the lock in the background, and repeats that while a request without a
 // reply is likely to be executed. This only frees the lock sooner: a request that is
 // later still gets a lease that expires, or is released by its session.
-func (k *claim) cleanUp(waited bool) {
+func (k *lockRequest) cleanUp(waited bool) {
 	k.c.background(func(ctx context.Context) {
 		began, pause := k.c.now(), lateFirst
 		if waited && !errors.Is(k.last.err, context.DeadlineExceeded) {
@@ -370,7 +372,7 @@ func (k *claim) cleanUp(waited bool) {
 
 // orphan leaves the request to its session, if it has one. The session would otherwise keep the lock alive for good, whereas a lease
 // of its own expires.
-func (k *claim) orphan() {
+func (k *lockRequest) orphan() {
 	if s := k.terms.session; s != nil {
 		s.adopt(orphan{k.c, k.names[0], k.owner, k.hold})
 	}
@@ -378,7 +380,7 @@ func (k *claim) orphan() {
 
 // open reports whether the request may hold the lock now or later. It waits up to pause
 // for the reply that the caller didn't wait for, which usually comes at once.
-func (k *claim) open(pause time.Duration) bool {
+func (k *lockRequest) open(pause time.Duration) bool {
 	if k.last.late == nil {
 		return true
 	}
@@ -399,7 +401,7 @@ func (k *claim) open(pause time.Duration) bool {
 
 // silent reports whether a node with a stray request is unresponsive. When that node
 // resumes or rejoins the cluster, it executes the requests that it has read, however old.
-func (k *claim) silent(ctx context.Context) bool {
+func (k *lockRequest) silent(ctx context.Context) bool {
 	for _, n := range k.strays {
 		err := n.ask(k.c.life, tryMax)
 		if fateOf(err) != answered && !errors.Is(err, syscall.ECONNREFUSED) {
@@ -410,7 +412,7 @@ func (k *claim) silent(ctx context.Context) bool {
 }
 
 // astray records nodes on which the outcome of the request is unknown.
-func (k *claim) astray(nodes ...*node) {
+func (k *lockRequest) astray(nodes ...*node) {
 	for _, n := range nodes {
 		if !slices.Contains(k.strays, n) {
 			k.strays = append(k.strays, n)
