@@ -107,7 +107,7 @@ func (s *fileStableStore) GetUint64(key []byte) (uint64, error) {
 // Term returns raft's current term, or 0 if there is none.
 func (s *Stores) Term() (uint64, error) {
 	term, err := s.Stable.GetUint64([]byte(currentTermKey))
-	if err != nil && err.Error() != errKeyNotFound.Error() {
+	if err != nil && !errors.Is(err, errKeyNotFound) {
 		return 0, err
 	}
 	return term, nil
