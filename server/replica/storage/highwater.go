@@ -18,7 +18,7 @@ import (
 // The file is fsynced with the first append to a segment, at least every 16 MiB, before the log is shortened, when a snapshot replaces
 // the log, and when the process exits. A node whose log and snapshots end before the mark has lost data, and refuses to start.
 //
-// The file has two slots, at bytes 0 and 512. They are written in turn, so one is always intact, and the intact slot with more writes is
+// The file has two sectors, at bytes 0 and 512. They are written in turn, so one is always intact, and the intact one with more writes is
 // valid. Numbers are big-endian:
 //
 //	magic      8 bytes  "RFEND1", a line feed and a zero byte
@@ -30,14 +30,14 @@ type highWaterMark struct {
 	mu        sync.Mutex
 	path      string
 	file      *os.File // nil in a read-only directory
-	writes    uint64   // the newer slot has the higher number
+	writes    uint64   // the newer sector has the higher number
 	index     uint64   // of the last entry in the log or in a snapshot
 	lastIndex uint64   // of the log, 0 after a snapshot replaced all of it
 }
 
 const (
 	highWaterMagic       = "RFEND1\n\x00"
-	highWaterSlotBytes   = 512 // a sector, so that a torn write damages one slot
+	highWaterSectorBytes = 512 // a torn write damages only one sector
 	highWaterRecordBytes = 36  // magic, writes, index, lastIndex, checksum
 )
 
@@ -48,7 +48,7 @@ func createHighWaterMark(path string) (*highWaterMark, error) {
 		return nil, fmt.Errorf("log high-water mark: %w", err)
 	}
 	m := &highWaterMark{path: path, file: f}
-	err = errors.Join(f.Truncate(2*highWaterSlotBytes), m.write(), m.fsync())
+	err = errors.Join(f.Truncate(2*highWaterSectorBytes), m.write(), m.fsync())
 	if err == nil {
 		err = os.Rename(path+tempSuffix, path)
 	}
@@ -58,7 +58,7 @@ func createHighWaterMark(path string) (*highWaterMark, error) {
 	return m, nil
 }
 
-// loadHighWaterMark opens the file and reads the newer of its whole slots.
+// loadHighWaterMark opens the file and reads the newer of its whole sectors.
 func loadHighWaterMark(path string, readOnly bool) (*highWaterMark, error) {
 	flag := os.O_RDWR
 	if readOnly {
@@ -70,9 +70,9 @@ func loadHighWaterMark(path string, readOnly bool) (*highWaterMark, error) {
 	}
 	m := &highWaterMark{path: path, file: f}
 	whole := false
-	for slot := range int64(2) {
+	for sector := range int64(2) {
 		var b [highWaterRecordBytes]byte
-		if _, err := f.ReadAt(b[:], slot*highWaterSlotBytes); err != nil || string(b[:8]) != highWaterMagic ||
+		if _, err := f.ReadAt(b[:], sector*highWaterSectorBytes); err != nil || string(b[:8]) != highWaterMagic ||
 			binary.BigEndian.Uint32(b[32:]) != crc32.Checksum(b[:32], castagnoli) {
 			continue
 		}
@@ -105,7 +105,7 @@ func (m *highWaterMark) write() error {
 	binary.BigEndian.PutUint64(b[16:], m.index)
 	binary.BigEndian.PutUint64(b[24:], m.lastIndex)
 	binary.BigEndian.PutUint32(b[32:], crc32.Checksum(b[:32], castagnoli))
-	at := int64(m.writes%2) * highWaterSlotBytes
+	at := int64(m.writes%2) * highWaterSectorBytes
 	_, err := m.file.WriteAt(b[:], at)
 	return errors.Join(err, afterFileOp(opWrite, m.path, at, b[:]))
 }
