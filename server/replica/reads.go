@@ -8,6 +8,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/membership"
 	"github.com/redfence/redfence/server/replica/readindex"
 	"github.com/redfence/redfence/server/replica/statemachine"
@@ -155,9 +156,7 @@ func (n *Node) catchUp(ctx context.Context, mayWrite bool) error {
 		return &behindError{n.state.Applied(), index}
 	}
 	for !n.events.HasDelivered(index) {
-		select {
-		case <-time.After(retryWait):
-		case <-ctx.Done():
+		if !sleep.For(retryWait, ctx.Done()) {
 			return ctx.Err()
 		}
 	}
@@ -201,9 +200,7 @@ func (n *Node) reachedByWriting(ctx context.Context) (uint64, error) {
 		if reached {
 			return n.state.Applied(), nil
 		}
-		select {
-		case <-time.After(retryWait):
-		case <-ctx.Done():
+		if !sleep.For(retryWait, ctx.Done()) {
 			return 0, ctx.Err()
 		}
 		if now, number := n.producer.LastBatch(); now != id { // a new id comes after all batches of the old one

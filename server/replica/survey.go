@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/leader"
 )
 
@@ -37,10 +38,7 @@ func (n *Node) Survey(ctx context.Context, question string) ([]string, error) {
 		case limit.Err() != nil, n.refusal() != nil, served == "" && time.Since(began) > n.cfg.NoLeaderWait:
 			return nil, ErrNoLeader
 		}
-		select {
-		case <-limit.Done():
-		case <-time.After(retryWait):
-		}
+		sleep.For(retryWait, limit.Done())
 	}
 }
 
@@ -71,10 +69,8 @@ func (n *Node) ConfirmContact(ctx context.Context) error {
 		if _, err := n.readOnce(ctx, time.Now(), &client, []fsm.Command{{Args: []string{"exists", ""}}}, share); err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(retryWait, ctx.Done()) {
 			return ErrNoLeader
-		case <-time.After(retryWait):
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 )
 
 // A trial shows whether the leader commits this node's writes. transport/stall.go replaces a leader that fails the trials of a quorum.
@@ -44,10 +46,7 @@ func (n *Node) measureOwnDelay(ctx context.Context) (delay time.Duration) {
 	for ctx.Err() == nil {
 		began, inflow, appends, applied := time.Now(), n.transport.Inflow(), n.watchdog.Appends(), n.state.Applied()
 		backlog := applied < n.raft.AppliedIndex()
-		select {
-		case <-ctx.Done():
-		case <-time.After(trialSample):
-		}
+		sleep.For(trialSample, ctx.Done())
 		appending := n.watchdog.Appends() == appends && (appends%2 == 1 || n.transport.Inflow() != inflow)
 		applying := backlog && (n.state.Applied() == applied || n.state.IsReplaying())
 		if took := time.Since(began); appending || applying || n.replies.Exhausted() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 )
 
 // HandOverTimeout is how long a transfer of leadership usually may take.
@@ -44,10 +45,7 @@ func (l *Leader) handOver(ctx context.Context, to string, leads func() bool) err
 		if err := l.transfer(ctx, to); err != nil && ctx.Err() == nil && leads() && l.Limiter.Allow("leadership transfer failed", HandOverTimeout) {
 			l.Log.Info("leadership transfer failed, retrying", "error", err)
 		}
-		select {
-		case <-time.After(retryWait):
-		case <-ctx.Done():
-		}
+		sleep.For(retryWait, ctx.Done())
 		if ctx.Err() != nil && leads() {
 			return fmt.Errorf("leadership transfer: %w", ctx.Err())
 		}

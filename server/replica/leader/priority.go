@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/logging"
 )
 
@@ -106,9 +107,7 @@ func (t *Term) checkSuccessor(to string) error {
 		if time.Since(began) > trialWriteMax {
 			return errSlowMember
 		}
-		select {
-		case <-time.After(retryWait):
-		case <-t.end:
+		if !sleep.For(retryWait, t.end) {
 			return errEnded
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/readindex"
 	"github.com/redfence/redfence/server/replica/wire"
 )
@@ -79,10 +80,7 @@ func (l *Leader) queryNode(ctx context.Context, t *Term, node, question string, 
 		if ctx.Err() != nil || t.HasEnded() {
 			return nil, errSilentNode
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryWait):
-		}
+		sleep.For(retryWait, ctx.Done())
 	}
 	return nil, nil
 }

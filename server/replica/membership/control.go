@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/internal/hashcheck"
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/producer"
@@ -132,7 +133,7 @@ func (m *Manager) askLeader(ctx context.Context, r *request) (*answer, error) {
 				return nil, producer.ErrUnknownOutcome
 			}
 		}
-		pause(ctx, retryWait)
+		sleep.For(retryWait, ctx.Done())
 		if ctx.Err() != nil {
 			return nil, producer.ErrNoLeader
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/connect"
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/wire"
 )
@@ -180,9 +181,7 @@ func (m *Manager) check(addr string, starting bool) (a *answer, err error) {
 		case err != errUnsettled && (!errors.Is(err, errAlive) || waited > aliveWithin):
 			return a, err
 		}
-		select {
-		case <-time.After(retryWait):
-		case <-m.Context.Done():
+		if !sleep.For(retryWait, m.Context.Done()) {
 			return a, nil
 		}
 	}

@@ -154,11 +154,3 @@ func (m *Manager) warn(msg, reason string) {
 		m.Log.Warn(msg, "reason", reason)
 	}
 }
-
-// pause waits for a while, or until ctx ends.
-func pause(ctx context.Context, wait time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(wait):
-	}
-}

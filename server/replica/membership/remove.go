@@ -3,9 +3,9 @@ package membership
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/readindex"
 )
@@ -49,9 +49,7 @@ func (m *Manager) remove(node string) error {
 		return &RemovalError{fmt.Sprintf("%q is no member of this cluster", node)}
 	}
 	began := m.Reads.Next()
-	select {
-	case <-time.After(aliveWithin):
-	case <-t.Ended():
+	if !sleep.For(aliveWithin, t.Ended()) {
 		return readindex.ErrNotLeader
 	}
 	if node == m.Record.Node || m.Reads.HasAnswered(node, began) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/readindex"
@@ -30,7 +31,7 @@ func (m *Manager) TransferLeadership(ctx context.Context, node string) (leader s
 		return node, nil // it led already
 	}
 	for leader = m.ServedBy(); leader == "" || leader == a.Node; leader = m.ServedBy() {
-		pause(ctx, retryWait)
+		sleep.For(retryWait, ctx.Done())
 		if ctx.Err() != nil {
 			return "", &TransferError{a.Node + " handed leadership over, and no other node serves yet: the status shows who leads"}
 		}

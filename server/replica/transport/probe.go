@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 )
 
 // A probe asks the leader whether it leads. The leader answers beside raft's main loop and the state machine, so a slow disk or a long
@@ -108,7 +110,7 @@ func (ps *probes) roundTrips() (fastest, slowest time.Duration, ok bool) {
 func (t *Transport) MeasureLeader() {
 	if l, ok := t.leadership(); ok && l.leader != t.Node && t.probe(l) == objects {
 		t.probe(l)
-		if t.sleep(t.Heartbeat) && t.follows(l) { // a new leader is busy at first
+		if sleep.For(t.Heartbeat, t.Stop) && t.follows(l) { // a new leader is busy at first
 			t.probe(l)
 		}
 	}
@@ -185,7 +187,7 @@ func (t *Transport) askLeader(l leadership) opinion {
 		if !brokeOff(err) {
 			return o
 		}
-		if !t.sleep(probePause << try) {
+		if !sleep.For(probePause<<try, t.Stop) {
 			break
 		}
 	}
@@ -195,14 +197,4 @@ func (t *Transport) askLeader(l leadership) opinion {
 // brokeOff returns true if the other end has closed or reset the connection. That proves nothing: a proxy or a busy port does it, too.
 func brokeOff(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-}
-
-// sleep returns false if the node stops first.
-func (t *Transport) sleep(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-t.Stop:
-		return false
-	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
@@ -63,7 +64,7 @@ func (t *Transport) RunTrials(stalls func(roundTrip time.Duration) bool, replace
 		t.repeatTrials(l, wait, stalls)
 		if t.stalled.Load() != nil && t.Raft.Term() > l.term {
 			replaced(l.leader)
-			t.sleep(shunHeartbeats * t.Heartbeat)
+			sleep.For(shunHeartbeats*t.Heartbeat, t.Stop)
 			backoff, lastElection = max(backoff, wait), time.Now()
 		}
 		t.stalled.Store(nil)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/redfence/redfence/server/replica/internal/sleep"
 )
 
 const (
@@ -79,7 +81,7 @@ func (c *Checker) collect(index uint64, took time.Duration) Round {
 	for i, m := range members {
 		asked.Go(func() {
 			a := c.ask(m.ID, Request{Index: index})
-			for wait := pollMin; a.Pending && pause(ctx, wait); wait = min(2*wait, pollMax) {
+			for wait := pollMin; a.Pending && sleep.For(wait, ctx.Done()); wait = min(2*wait, pollMax) {
 				a = c.ask(m.ID, Request{Index: index})
 			}
 			r.Members[i] = Member{Node: m.ID, Voter: m.Voter, Answer: a}
@@ -115,18 +117,8 @@ func (c *Checker) Verify(ctx context.Context) (Round, error) {
 			}
 			waited += pollMin
 		}
-		if !pause(ctx, pollMin) {
+		if !sleep.For(pollMin, ctx.Done()) {
 			return Round{}, ctx.Err()
 		}
-	}
-}
-
-// pause waits for a time. It returns false if ctx ends first.
-func pause(ctx context.Context, wait time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(wait):
-		return true
 	}
 }
