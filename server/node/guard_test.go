@@ -33,9 +33,9 @@ func TestUnguardedPorts(t *testing.T) {
 		{Config{Listen: list("tls://:1"), TLS: files}, nil, nil},
 		{Config{RaftListen: open, Password: "x"}, nil, []string{"--raft-listen 192.0.2.1:7379 is open to other machines, and anyone who can connect can write to the raft log: give all nodes the same --cluster-secret-file (openssl rand -hex 32"}},
 		{Config{RaftListen: open, ClusterSecrets: secret}, nil, nil},
-		{Config{RaftListen: open, ClusterSecrets: secret, ClusterSecretOptional: true}, nil, []string{"take away --cluster-secret-optional"}},
+		{Config{RaftListen: open, ClusterSecrets: secret, ClusterSecretOptional: true}, nil, []string{"remove --cluster-secret-optional"}},
 		{Config{RaftListen: open, RaftTLS: files}, nil, nil},
-		{Config{RaftListen: open, RaftTLS: files, RaftTLSOptional: true}, nil, []string{"take away --raft-tls-optional"}},
+		{Config{RaftListen: open, RaftTLS: files, RaftTLSOptional: true}, nil, []string{"remove --raft-tls-optional"}},
 		{Config{RaftListen: open, RaftTLS: files, RaftTLSOptional: true, ClusterSecrets: secret}, nil, nil},
 		{Config{RaftListen: open, RaftTLS: files, ClusterSecrets: secret, ClusterSecretOptional: true}, nil, nil},
 	} {

@@ -85,7 +85,7 @@ func startDamaged(t *testing.T, cfg Config, damage string) (refusal error) {
 	cfg.Fatal = func(err error) { t.Errorf("%s: fatal: %v", damage, err) }
 	_, lookErr := Recover(Config{Dir: cfg.Dir}, 0, true)
 	n, err := Start(t.Context(), cfg)
-	unneeded := err != nil && regexp.MustCompile(`(stable|members)\.json is (gone|damaged)`).MatchString(err.Error())
+	unneeded := err != nil && regexp.MustCompile(`(stable|members)\.json is (missing|damaged)`).MatchString(err.Error())
 	if (err == nil || unneeded) != (lookErr == nil) {
 		t.Errorf("%s: Start returned %v, but Recover %v", damage, err, lookErr)
 	}
