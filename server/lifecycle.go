@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redfence/redfence/internal/uptime"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/internal/admission"
 	"github.com/redfence/redfence/server/internal/auth"
@@ -34,7 +35,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 		return nil, errors.New("redis-mode: unknown mode " + cfg.RedisMode)
 	}
 	if cfg.Elapsed == nil {
-		cfg.Elapsed = bootClock
+		cfg.Elapsed = uptime.Boot
 	}
 	s := &Server{
 		cfg: cfg, log: ratelog.New(cfg.Log), backend: backend, clock: clock.Clock{Elapsed: cfg.Elapsed}, stats: stats.New(),

@@ -9,3 +9,6 @@ import "time"
 func Elapsed() time.Duration { return time.Since(processStart) }
 
 var processStart = time.Now()
+
+// Boot is Elapsed here. Where that stops while the machine is suspended, a suspension looks like a jump of the wall clock.
+func Boot() time.Duration { return Elapsed() }

@@ -14,7 +14,7 @@ import (
 	gometrics "github.com/hashicorp/go-metrics"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/internal/wallclock"
+	"github.com/redfence/redfence/internal/uptime"
 	"github.com/redfence/redfence/server/replica/leaseclock"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/storage"
@@ -201,7 +201,7 @@ func (c *Config) setDefaults() {
 		}
 	}
 	if c.Mono == nil {
-		c.Mono, c.uptime = leaseclock.Steady, wallclock.Uptime
+		c.Mono, c.uptime = leaseclock.Steady, uptime.Boot
 	} else if c.uptime == nil {
 		c.uptime = c.Mono
 	}

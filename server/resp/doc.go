@@ -9,7 +9,7 @@
 // returned, so callers may keep them.
 //
 // Package server makes a Conn for each client. It decides what a request means: resp knows
-// neither commands nor sessions. A Conn belongs to one goroutine; its methods say which of
+// neither commands nor their state. A Conn belongs to one goroutine; its methods say which of
 // them other goroutines may call.
 //
 // Data flows one way in, one way out:

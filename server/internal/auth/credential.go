@@ -32,7 +32,7 @@ func (cr Credential) HasPassword() bool { return cr.hash != "" }
 func (a *Authenticator) Identify(all *acl.Users, cr Credential) *acl.User {
 	isOpen := func(u *acl.User) bool { return u.Open(a.cfg.Password) && !cr.MustProve }
 	if cr.hash != "" {
-		if u := all.Find(cr.User); u != nil && u.Enabled && (a.hasPassword(u, cr.hash) || isOpen(u)) {
+		if u := all.Find(cr.User); u != nil && u.Enabled && (a.matchesPassword(u, cr.hash) || isOpen(u)) {
 			return u
 		}
 		return nil
@@ -53,8 +53,8 @@ func (a *Authenticator) MayNameUser(cr Credential) bool {
 	return cr.Certificate != nil && a.cfg.CertificateUsers
 }
 
-// hasPassword reports whether a user has the password of a hash. It takes as long for a wrong one as for a right one.
-func (a *Authenticator) hasPassword(u *acl.User, hash string) bool {
+// matchesPassword reports whether a user has the password of a hash. It takes as long for a wrong one as for a right one.
+func (a *Authenticator) matchesPassword(u *acl.User, hash string) bool {
 	right := 0
 	for _, own := range u.Passwords(a.cfg.Password) {
 		right |= subtle.ConstantTimeCompare([]byte(hash), []byte(own))

@@ -24,7 +24,7 @@ type reading struct {
 }
 
 // Cached returns the clock as it was read last, at most ReadingKept ago by Go's
-// clock. Go's clock stands still while the computer sleeps, so the reading may be older. That
+// clock. Go's clock stops while the machine is suspended, so the reading may be older. That
 // is safe: a command that seems to have been read earlier than it was only makes its grant
 // look as if it had waited longer.
 func (c *Clock) Cached(now time.Time) time.Duration {
@@ -36,7 +36,7 @@ func (c *Clock) Cached(now time.Time) time.Duration {
 	return r.elapsed
 }
 
-// LeaseMayHaveEnded reports whether a lease of grant microseconds may have ended since the
+// LeaseMayHaveEnded reports whether a lease of grant microseconds may have expired since the
 // command was read; the client must not get the lock then. An NTP client can slow this clock
 // down by up to a twelfth for a while, which counts as passed.
 func (c *Clock) LeaseMayHaveEnded(grant int64, readAt time.Duration) bool {

@@ -10,7 +10,7 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
-// A count of subscribers leaves out a node from which the leader has long heard nothing. A program that holds a lock by subscribing
+// A count of subscribers leaves out a node that the leader has lost contact with. A program that holds a lock by subscribing
 // must have lost its connection by then. So a node serves subscribers only under a lease, which expires before the leader stops waiting
 // for the node. The lease counts from before its request, by a clock that keeps running while the process is paused.
 

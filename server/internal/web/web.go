@@ -79,7 +79,7 @@ func writeText(w http.ResponseWriter, status int, text string) {
 // Server returns an http.Server with timeouts, for listeners of Listener.
 func (e *Endpoints) Server() *http.Server {
 	return &http.Server{
-		Handler:           attended(e.Handler()),
+		Handler:           keepWhileBusy(e.Handler()),
 		ConnContext:       withGuest,
 		ReadHeaderTimeout: ReadTimeout,
 		ReadTimeout:       ReadTimeout,
@@ -114,7 +114,7 @@ type httpListener struct {
 	lobby *lobby.Lobby
 }
 
-// Accept waits for a connection, and until one may be closed for it if all have a request.
+// Accept returns the next connection. At the limit it waits until another one is idle.
 func (l *httpListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
@@ -137,7 +137,7 @@ func (c *httpConn) Close() error {
 
 type guestKey struct{}
 
-// withGuest adds the connection's guest of the lobby to the context of its requests.
+// withGuest adds the connection's lobby.Guest to the context of its requests.
 func withGuest(ctx context.Context, conn net.Conn) context.Context {
 	if secured, ok := conn.(*tls.Conn); ok {
 		conn = secured.NetConn()
@@ -148,8 +148,8 @@ func withGuest(ctx context.Context, conn net.Conn) context.Context {
 	return ctx
 }
 
-// attended keeps a connection open while it has a request.
-func attended(h http.Handler) http.Handler {
+// keepWhileBusy keeps a connection open while it has a request.
+func keepWhileBusy(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if guest, ok := r.Context().Value(guestKey{}).(*lobby.Guest); ok {
 			guest.Attend()

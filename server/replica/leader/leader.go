@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/uptime"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/server/replica/counters"
@@ -95,7 +96,7 @@ type Leader struct {
 // New returns a leader without a term.
 func New(c Config) *Leader {
 	if c.WallClock == nil && c.Wall != nil {
-		c.WallClock = wallclock.New(wallclock.Uptime, c.Wall)
+		c.WallClock = wallclock.New(uptime.Boot, c.Wall)
 	}
 	l := &Leader{Config: c, followers: newFollowers(), sampled: wake.New()}
 	l.ranking.update(c.Node, func(s *standing) { s.priority = c.Priority })
