@@ -114,3 +114,27 @@ func TestCloseReasons(t *testing.T) {
 		})
 	}
 }
+
+// A client that hangs up after a refused HELLO was closed for the limit.
+func TestRefusedHelloCountsAsMaxClients(t *testing.T) {
+	ts := serveFake(t, Config{})
+	dial(t, ts.addr).want("ACL SETUSER full on >pw maxclients=1", saidOK)
+	as(t, ts.addr, "full", "pw")
+	p := dial(t, ts.addr)
+	p.do("HELLO 3 AUTH full pw")
+	p.c.Close()
+	eventually(t, func() bool { return ts.stats.Closed[closing.MaxClients].Load() == 1 })
+}
+
+// A refused Sentinel client is never among the clients.
+func TestRefusedSentinelClientIsNotListed(t *testing.T) {
+	ts := serveFake(t, Config{MaxClients: 1})
+	dial(t, ts.addr).want("PING", "+PONG\r\n")
+	near, far := net.Pipe()
+	defer near.Close()
+	go ts.acceptClient(far, endpoint{sentinel: true})
+	expect(t, near, "-ERR max") // the rest of the error is still being written
+	if n := ts.conns.size(); n != 1 {
+		t.Errorf("%d clients are connected", n)
+	}
+}

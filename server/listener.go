@@ -103,19 +103,20 @@ func (s *Server) acceptClient(conn net.Conn, to endpoint) {
 		tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: KeepAlive, Interval: KeepAlive / 3, Count: 3})
 	}
 	c := newConnection(s, conn, to)
-	if !s.conns.insert(c) {
-		conn.Close()
-		return
-	}
-	if c.ticket = s.admission.Enter(c, c.id, c.addr, c.sentinel); c.ticket.Refusal == nil {
+	c.ticket = s.admission.Enter(c, c.id, c.addr, c.sentinel)
+	switch {
+	case c.ticket.Refusal != nil:
+		if !c.tls { // a handshake would hold up the listener
+			conn.SetWriteDeadline(time.Now().Add(time.Second))
+			conn.Write(resp.Append(nil, 2, *c.ticket.Refusal))
+		}
+		c.Close(closing.MaxClients, closing.Now)
+		c.release()
+	case !s.conns.insert(c):
+		c.Close(closing.Shutdown, closing.Now)
+		c.release()
+	default:
 		go c.serve()
 		s.admission.EvictSurplus(s.ctx)
-		return
 	}
-	if !c.tls { // a handshake would hold up the listener
-		conn.SetWriteDeadline(time.Now().Add(time.Second))
-		conn.Write(resp.Append(nil, 2, *c.ticket.Refusal))
-	}
-	c.Close(closing.MaxClients, closing.Now)
-	c.release()
 }

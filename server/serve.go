@@ -61,6 +61,7 @@ func (c *connection) idleTimeout() time.Duration {
 
 // serve executes the client's requests until the connection is closed.
 func (c *connection) serve() {
+	defer c.server.conns.remove(c)
 	defer c.release()
 	c.driver.returned = c.mustLeave()
 	if err := c.conn.Handshake(); err != nil {
@@ -127,6 +128,8 @@ func (c *connection) readFailed(err error) {
 	case c.closing.Reason() == closing.Evicted:
 		c.conn.Write(errs.MaxClients)
 		c.conn.Flush()
+	case c.ticket.Refusal != nil:
+		why = closing.MaxClients
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		why = closing.IdleTimeout
 	}
@@ -152,5 +155,4 @@ func (c *connection) release() {
 	if c.batch.endWalk != nil {
 		c.batch.endWalk()
 	}
-	s.conns.remove(c)
 }

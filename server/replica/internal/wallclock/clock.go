@@ -37,7 +37,7 @@ type Clock struct {
 	settled int64 // monotonic time until which jumps are accepted
 }
 
-// New returns a clock that reads a monotonic clock such as Uptime, and a wall clock in microseconds since 1970.
+// New returns a clock that reads a monotonic clock such as uptime.Boot, and a wall clock in microseconds since 1970.
 func New(mono func() time.Duration, wall func() int64) *Clock {
 	c := &Clock{mono: mono, wall: wall}
 	c.own.updated, c.own.origin = c.read()
