@@ -41,7 +41,7 @@ func TestURLs(t *testing.T) {
 		{exit.Failed, "watch --addr redis://ops:hunter@" + l.Addr, "WRONGPASS"},
 		{exit.Usage, "locks --user dev --addr " + good, "different users"},
 		{exit.Usage, "locks --db 0 --addr " + good, "database 2, but --db is 0"},
-		{exit.Usage, "locks --addr " + good + "0", "database 20: want"},
+		{exit.Usage, "locks --addr " + good + "0", "database 20: expected"},
 		{exit.Usage, "locks --addr " + good + ",redis://" + l.Addr, "differ in the user"},
 		{exit.Usage, "locks --addr redis://ops:hunter,hunter@" + l.Addr, "percent-encode"},
 		{exit.Usage, "locks --addr redis://hunter@" + l.Addr, "a user but no password"},

@@ -66,7 +66,7 @@ func TestRedisDirectives(t *testing.T) {
 		inFile(name+" hunter: 2\n", "looks like a redis.conf", want)
 	}
 	inFile("\ufeff# Redis\r\nbind 127.0.0.1 -::1\r\n\r\nREQUIREPASS \"hunter\"\r\ntimeout 0\r\nmaxmemory 1gb\r\nhz 10\r\nsave 1 1\r\nsave 2 2\r\n",
-		"line 2, bind: use --listen", "line 4, requirepass: use --password-file", "--timeout, with a unit", "use --maxmemory", "without a counterpart: hz")
+		"line 2, bind: use --listen", "line 4, requirepass: use --password-file", "--timeout, with a unit", "use --maxmemory", "no equivalent: hz")
 	refused("serve "+file, "--config")
 	t.Setenv("REDFENCE_APPENDONLY", "yes")
 	expect(t, exit.OK, "serve --print-config", "appendonly is a directive of redis.conf")

@@ -262,7 +262,7 @@ func TestExplanations(t *testing.T) {
 		"read":     {"read is read-locked by 2 clients", "  a\n", "  b\n"},
 		"again":    {"again is held by a.", "2: it is re-entrant"},
 		"brief":    {"brief is held by a.", "when the connection that took it closes"},
-		"late":     {"Nobody holds late, and nobody gets it for another"},
+		"late":     {"Nobody holds late, and it can't be acquired for another"},
 	} {
 		got := retryOutput(t, want[0], "explain", name)
 		for _, part := range want {

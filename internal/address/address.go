@@ -18,7 +18,7 @@ func Check(text string) error {
 		return fmt.Errorf("%q is not host:port", text)
 	}
 	if i := strings.IndexAny(host, " \t\r\n\"'$(){}<>*,;=@/"); i >= 0 {
-		return fmt.Errorf("%q: a host has no %q in its name", text, host[i])
+		return fmt.Errorf("%q: invalid character %q in the host name", text, host[i])
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		return fmt.Errorf("%q: the port is not a number from 0 to 65535", text)

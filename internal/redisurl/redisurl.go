@@ -68,7 +68,7 @@ func Parse(list []string) (Cluster, error) {
 			firstURL, c.Login = i, n.Login
 		}
 		if part := c.difference(n.Login); part != "" {
-			return Cluster{}, fmt.Errorf("addresses %d and %d differ in the %s: all URLs must have the same", firstURL+1, i+1, part)
+			return Cluster{}, fmt.Errorf("addresses %d and %d differ in the %s: it must be the same in all URLs", firstURL+1, i+1, part)
 		}
 		c.HasDB = c.HasDB || n.HasDB
 	}
@@ -120,7 +120,7 @@ func parseNode(text string) (n node, err error) {
 	case hasScheme && strings.EqualFold(scheme, "tls"):
 		n.tls, text = true, rest
 	case hasScheme:
-		return n, errors.New("unknown scheme: want redis://, rediss://, tls:// or unix:")
+		return n, errors.New("unknown scheme: expected redis://, rediss://, tls:// or unix:")
 	}
 	n.addr, err = hostPort(text)
 	return n, err
@@ -129,7 +129,7 @@ func parseNode(text string) (n node, err error) {
 func parseURL(text string) (n node, err error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Fragment != "" { // the errors of net/url quote the URL
-		return n, errors.New("want redis://[user:password@]host[:port][/database]")
+		return n, errors.New("expected redis://[user:password@]host[:port][/database]")
 	}
 	if u.Hostname() == "" {
 		return n, errors.New("the host is missing")
@@ -176,7 +176,7 @@ func hostPort(text string) (string, error) {
 	}
 	host, port, err := net.SplitHostPort(text)
 	if err != nil || strings.ContainsAny(host, " \t\r\n\"'$(){}<>*,;=@/?#") {
-		return "", errors.New("want host, host:port or a redis:// URL")
+		return "", errors.New("expected host, host:port or a redis:// URL")
 	}
 	number, err := net.LookupPort("tcp", port)
 	if err != nil || port == "" {

@@ -92,7 +92,7 @@ func TestRedact(t *testing.T) {
 	if got := Redact(`unknown command "rediss://ops:a@b,c@h:1" for "redfence"`); got != `unknown command "rediss://xxxxx@h:1" for "redfence"` {
 		t.Error(got)
 	}
-	for _, message := range []string{"tls://h:1: NOPERM for the key a@b", "want redis://[user:password@]host"} {
+	for _, message := range []string{"tls://h:1: NOPERM for the key a@b", "expected redis://[user:password@]host"} {
 		if got := Redact(message); got != message {
 			t.Error(got)
 		}

@@ -55,7 +55,7 @@ type fault struct {
 	make            func(ctx context.Context, sc *scene) error
 }
 
-var errCannot = errors.New("can't be made here")
+var errCannot = errors.New("fault can't be injected here")
 
 func cannot(why string) error { return fmt.Errorf("%s: %w", why, errCannot) }
 
@@ -127,11 +127,11 @@ func (sc *scene) holdBy(ctx context.Context, c *client, twoVotes bool) (*redsync
 	}
 	m := c.mutex(sc.name, sc.lease)
 	if err := m.LockContext(ctx); err != nil {
-		return nil, fmt.Errorf("the lock isn't had: %w", err)
+		return nil, fmt.Errorf("failed to acquire the lock: %w", err)
 	}
 	sc.resource.enter(m.Until())
 	for _, conn := range c.conns {
-		err := until(ctx, sc.lease, "the vote in the way runs out", func() bool {
+		err := until(ctx, sc.lease, "the conflicting key expires", func() bool {
 			v, err := conn.Get(ctx, sc.name).Result()
 			return err == redis.Nil || v == m.Value()
 		})

@@ -60,7 +60,7 @@ func stallFault(ctx context.Context, sc *scene) error {
 		return err
 	}
 	next := b.mutex(sc.name, sc.lease)
-	err = until(ctx, 3*sc.lease, "the next gets the lock", func() bool { return next.TryLockContext(ctx) == nil })
+	err = until(ctx, 3*sc.lease, "the next client acquires the lock", func() bool { return next.TryLockContext(ctx) == nil })
 	if err != nil {
 		return err
 	}

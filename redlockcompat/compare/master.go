@@ -24,7 +24,7 @@ type master struct {
 type jumper func(d time.Duration) error
 
 func (m *master) waitReady(ctx context.Context) error {
-	if err := until(ctx, startWait, m.name+" serves", m.ready); err != nil {
+	if err := until(ctx, startWait, m.name+" is ready", m.ready); err != nil {
 		return fmt.Errorf("%w\n%s", err, m.tail())
 	}
 	return nil

@@ -167,7 +167,7 @@ func (p *process) signal(sig syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cmd == nil {
-		return fmt.Errorf("%s doesn't run", p.name)
+		return fmt.Errorf("%s is not running", p.name)
 	}
 	return p.cmd.Process.Signal(sig)
 }
@@ -195,7 +195,7 @@ func until(ctx context.Context, within time.Duration, what string, cond func() b
 	for !cond() {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("not within %v: %s: %w", within, what, context.Cause(ctx))
+			return fmt.Errorf("waiting up to %v until %s: %w", within, what, context.Cause(ctx))
 		case <-tick.C:
 		}
 	}

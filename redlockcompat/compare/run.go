@@ -72,7 +72,7 @@ func (o *Options) plan() plan {
 // ends it stops, and nothing that it started is left.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	if o.RedisServer == "" {
-		return nil, errors.New("no redis-server was found: install it (Debian, Ubuntu: apt install redis-server), or name it by --redis-server")
+		return nil, errors.New("redis-server not found: install it (Debian, Ubuntu: apt install redis-server), or set --redis-server to its path")
 	}
 	// Looked at before minutes of work.
 	if err := os.MkdirAll(o.Out, 0o755); err != nil {

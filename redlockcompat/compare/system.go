@@ -83,7 +83,7 @@ func (r *reach) heal(m *master) {
 	delete(r.gone, m)
 }
 
-var errCutOff = errors.New("compare: cut off")
+var errCutOff = errors.New("compare: simulated network partition")
 
 func (r *reach) dial(ctx context.Context, to route) (net.Conn, error) {
 	r.mu.Lock()

@@ -49,7 +49,7 @@ redfence restore creates a new cluster from a backup.`,
 			file := args[0]
 			if cmd.Flags().Changed("keep") {
 				if keep < 1 || file == "-" {
-					return exit.Usagef("--keep needs a number of at least 1, and a directory")
+					return exit.Usagef("--keep requires a number of at least 1, and a directory as FILE")
 				}
 				var err error
 				if file, err = datedFile(file, time.Now()); err != nil {
@@ -137,7 +137,7 @@ func stream(ctx context.Context, o *operator.Target, to, got io.Writer) error {
 		return err
 	}
 	if !sum.IsValid() {
-		return errors.New("the backup is damaged: it was corrupted in transit")
+		return errors.New("the backup was corrupted in transit: run the command again")
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func fetch(ctx context.Context, o *operator.Target, client *redis.Client, to io.
 	}
 	switch {
 	case ctx.Err() != nil:
-		return 0, fmt.Errorf("no backup: %w", context.Cause(ctx))
+		return 0, fmt.Errorf("backup failed: %w", context.Cause(ctx))
 	case err != nil:
 		return 0, o.Explain(err)
 	}

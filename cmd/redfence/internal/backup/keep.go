@@ -57,7 +57,7 @@ func prune(file string, keep int) error {
 	}
 	for _, name := range append(abandoned, older[:max(len(older)-(keep-1), 0)]...) {
 		if err := os.Remove(filepath.Join(dir, name)); err != nil && !os.IsNotExist(err) {
-			return fmt.Errorf("%s is complete, but an old backup stays: %w", file, err)
+			return fmt.Errorf("%s is complete, but an old backup could not be removed: %w", file, err)
 		}
 	}
 	return nil

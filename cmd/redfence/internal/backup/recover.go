@@ -60,13 +60,13 @@ they join.`,
 // recoveryText describes the contents of a directory and the result of its recovery.
 func recoveryText(dir string, r *replica.Recovered) string {
 	if r.Index == 0 {
-		return fmt.Sprintf("%s: the recovery that was interrupted is complete; the former data is in %s\n", dir, r.Kept)
+		return fmt.Sprintf("%s: completed the interrupted recovery; the former data is in %s\n", dir, r.Kept)
 	}
 	has := fmt.Sprintf("%s: node %s has %s of cluster %s, up to entry %d of %s\n"+
 		"later writes that the other nodes acknowledged without it are missing\n", dir, r.Node, terminal.Plural(int64(r.Keys), "key"), r.Former, r.Index, r.Last.UTC().Format(time.RFC3339))
 	if r.Kept == "" {
 		return has
 	}
-	return has + fmt.Sprintf("it is the new cluster %s now; fencing tokens continue above %d; the former data is in %s\n"+
+	return has + fmt.Sprintf("created the new cluster %s; fencing tokens continue above %d; the former data is in %s\n"+
 		"start this node with its usual flags, then the others with empty directories\n", r.Cluster, r.Tokens, r.Kept)
 }

@@ -51,15 +51,15 @@ Otherwise --token-floor must be above every token that a resource has seen.`,
 			printIfRounded(cmd.ErrOrStderr(), r.Tokens)
 			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{
 				"data_dir": c.DataDir, "node": c.NodeID, "cluster": r.Cluster, "keys": r.Keys, "former_cluster": r.Former, "entry": r.Index, "tokens_above": r.Tokens,
-			}, fmt.Sprintf("%s: node %s of the new cluster %s, with %s that cluster %s had at entry %d\n"+
+			}, fmt.Sprintf("%s: node %s of the new cluster %s, restored with %s from cluster %s at entry %d\n"+
 				"fencing tokens continue above %d\nstart this node first; the others join it with empty directories\n",
 				c.DataDir, c.NodeID, r.Cluster, terminal.Plural(int64(r.Keys), "key"), r.Former, r.Index, r.Tokens))
 		},
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "name of the node")
-	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "its data directory, new or empty")
-	fs.Var(settings.Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "format of its Raft log: wal or bolt")
+	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "data directory of the node, new or empty")
+	fs.Var(settings.Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "format of the Raft log: wal or bolt")
 	fs.Uint64Var(&floor, "token-floor", 0, "number above which fencing tokens continue, if the clock was ever wrong"+settings.RoundedHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	settings.UseVariables(cmd)

@@ -19,6 +19,6 @@ func newVersion(version string) *cobra.Command {
 			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, object, cmd.Root().Version+"\n")
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print it as JSON")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the version as JSON")
 	return cmd
 }

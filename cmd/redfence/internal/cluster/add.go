@@ -38,7 +38,7 @@ func (g *guide) add(ctx context.Context, addr string) error {
 		return exit.Usagef("%w", err)
 	}
 	if address.IsWildcard(addr) || address.Port(addr) == 0 {
-		return exit.Usagef("%s: other nodes can't connect to that; want a host and a port", addr)
+		return exit.Usagef("%s: other nodes can't connect to this address; expected host:port", addr)
 	}
 	began := false
 	st, err := g.whenSafe(ctx, func(st *Status) error {
@@ -47,9 +47,9 @@ func (g *guide) add(ctx context.Context, addr string) error {
 			case m.Node == g.node && m.Raft == addr:
 				began = true
 			case m.Node == g.node:
-				return fmt.Errorf("%s is a member already, at %s: give the new node another id, or see redfence cluster replace", m.Node, terminal.Safe(m.Raft))
+				return fmt.Errorf("%s is already a member, at %s: give the new node another id, or see redfence cluster replace", m.Node, terminal.Safe(m.Raft))
 			case m.Raft == addr:
-				return fmt.Errorf("%s is the address of %s", addr, terminal.Safe(m.Node))
+				return fmt.Errorf("%s is already the address of %s", addr, terminal.Safe(m.Node))
 			}
 		}
 		return nil

@@ -37,7 +37,7 @@ func checkNode(ctx context.Context, t operator.Target, asJSON bool) error {
 	}
 	o := t.Member(t.Addr)
 	if strings.Contains(o.Addr, ",") {
-		return exit.Usagef("--check is about one node, and --addr names several: %s", o.Addr)
+		return exit.Usagef("--check takes one node, but --addr lists several: %s", o.Addr)
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

@@ -92,7 +92,7 @@ func writeCluster(w io.Writer, st *Status, o *operator.Target) error {
 		return err
 	}
 	if st.Member(st.Node) == nil {
-		fmt.Fprintf(w, "\n%s is not a member of a cluster. It says: %s\n", terminal.Safe(st.Node), terminal.Safe(st.NotReady))
+		fmt.Fprintf(w, "\n%s is not a member of a cluster: %s\n", terminal.Safe(st.Node), terminal.Safe(st.NotReady))
 	}
 	for _, m := range st.Members {
 		if remedy := m.remedy(st, o); remedy != "" {

@@ -47,10 +47,10 @@ func (g *guide) bind(cmd *cobra.Command) {
 // run checks the node id and calls do, with a context that ends at a signal.
 func (g *guide) run(cmd *cobra.Command, id string, do func(context.Context) error) error {
 	if !node.IsValidID(id) {
-		return exit.Usagef("%q is not a node id: want 1 to 64 of A-Z a-z 0-9 . _ -", id)
+		return exit.Usagef("invalid node id %q: expected 1 to 64 characters of A-Z a-z 0-9 . _ -", id)
 	}
 	if g.wait < 0 {
-		return exit.Usagef("--wait is negative")
+		return exit.Usagef("--wait must not be negative")
 	}
 	g.node, g.out = id, cmd.OutOrStdout()
 	ctx, stop := exit.OnSignal(cmd.Context())
@@ -90,9 +90,9 @@ func (g *guide) status(ctx context.Context) (*Status, error) {
 	case err != nil:
 		return nil, err
 	case st.Leader == "":
-		return nil, temporary{fmt.Errorf("not now: there is no leader; %s says: %s", terminal.Safe(st.Node), terminal.Safe(st.NotReady))}
+		return nil, temporary{fmt.Errorf("can't add a node now: there is no leader; %s reports: %s", terminal.Safe(st.Node), terminal.Safe(st.NotReady))}
 	case st.leader() == nil:
-		return nil, temporary{errors.New("not now: the leader has changed")}
+		return nil, temporary{errors.New("can't add a node now: the leader has changed; try again")}
 	}
 	return st, nil
 }
@@ -104,13 +104,13 @@ func (g *guide) checkOthers(st *Status) error {
 		switch name := terminal.Safe(m.Node); {
 		case m.Node == g.node:
 		case m.IsAway() && m.State != stateUnknown:
-			return fmt.Errorf("not now: %s is %s, and two nodes would be missing: redfence cluster status says what to do", name, m.State)
+			return fmt.Errorf("can't add a node now: %s is %s, so two nodes would be unavailable; see redfence cluster status", name, m.State)
 		case !m.Voter:
-			return fmt.Errorf("not now: %s has no vote yet, and two nodes would be missing: wait until it has caught up", name)
+			return fmt.Errorf("can't add a node now: %s is not a voter yet, so two nodes would be unavailable; wait until it has caught up", name)
 		case m.Lag < 0:
-			return temporary{fmt.Errorf("not now: only the leader knows how far %s is, and can't be reached from here: give the leader's address as --addr", name)}
+			return temporary{fmt.Errorf("can't add a node now: the lag of %s is unknown, because the leader is unreachable from here; set --addr to the leader's address", name)}
 		case m.Lag > replica.CaughtUpWithin:
-			return temporary{fmt.Errorf("not now: %s is %d entries behind: wait until it has caught up", name, m.Lag)}
+			return temporary{fmt.Errorf("can't add a node now: %s is %d entries behind; wait until it has caught up", name, m.Lag)}
 		}
 	}
 	return nil
@@ -176,12 +176,12 @@ func (g *guide) await(ctx context.Context) error {
 		case err != nil:
 			return err
 		case last.State == stepAbsent:
-			return fmt.Errorf("%s has not joined within %v: its log says why", g.node, g.wait)
+			return fmt.Errorf("%s has not joined within %v: check its log", g.node, g.wait)
 		default:
-			return fmt.Errorf("%s has no vote after %v: it lacks %s", g.node, g.wait, terminal.Plural(last.Lag, "entry"))
+			return fmt.Errorf("%s is not a voter after %v: it is %s behind", g.node, g.wait, terminal.Plural(last.Lag, "entry"))
 		}
 		if err := operator.Pause(ctx); err != nil {
-			return fmt.Errorf("%s has no vote yet: %w", g.node, err)
+			return fmt.Errorf("%s is not a voter yet: %w", g.node, err)
 		}
 	}
 }
@@ -210,9 +210,9 @@ func (g *guide) printStep(s *step) error {
 	case stepAbsent:
 		_, err = fmt.Fprintf(g.out, "waiting for %s to join\n", s.Node)
 	case stepCatches:
-		_, err = fmt.Fprintf(g.out, "%s has joined and lacks %s\n", s.Node, terminal.Plural(s.Lag, "entry"))
+		_, err = fmt.Fprintf(g.out, "%s has joined and is %s behind\n", s.Node, terminal.Plural(s.Lag, "entry"))
 	case stepVotes:
-		_, err = fmt.Fprintf(g.out, "%s has its vote: %d nodes vote, and %d of them may fail\n", s.Node, s.Votes, s.Spare)
+		_, err = fmt.Fprintf(g.out, "%s is now a voter: the cluster has %d voters, and %d of them may fail\n", s.Node, s.Votes, s.Spare)
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func (g *guide) replace(ctx context.Context) error {
 			return fmt.Errorf("%s is not a member of this cluster: see redfence cluster add", g.node)
 		}
 		if old.State != stateDown && old.State != stateHalted {
-			return temporary{fmt.Errorf("%s runs: stop it first, and replace it only if its data is lost", g.node)}
+			return temporary{fmt.Errorf("%s is still running: stop it first, and replace it only if its data is lost", g.node)}
 		}
 		return nil
 	})

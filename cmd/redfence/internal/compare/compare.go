@@ -45,7 +45,7 @@ when it exits, also after Ctrl-C.`,
 	fs.Uint64Var(&o.Seed, "seed", 0, "random seed, to repeat an earlier run; 0 for a new one")
 	fs.StringVar(&o.RedisServer, "redis-server", "", "path of redis-server; empty to search for it")
 	fs.BoolVar(&asJSON, "json", false, "print the names of the files as JSON; report.json has the results")
-	cmd.AddCommand(serve.NewChild(compare.NodeCommand[1], "Run one node of a comparison, with the faults that come on standard input", version, attachFaults))
+	cmd.AddCommand(serve.NewChild(compare.NodeCommand[1], "Run one node of a comparison, and inject the faults read from standard input", version, attachFaults))
 	return cmd
 }
 

@@ -20,7 +20,7 @@ import (
 func attachFaults(stdin io.Reader, c *node.Config) (wait func(), err error) {
 	values, b := json.NewDecoder(stdin), &faultInjector{conns: map[net.Conn]bool{}}
 	if err := b.next(values); err != nil {
-		return nil, exit.Usagef("only redfence compare starts this command: no faults on standard input: %w", err)
+		return nil, exit.Usagef("this command is internal to redfence compare: can't read faults from standard input: %w", err)
 	}
 	c.ConfigureReplica = b.inject
 	return func() {

@@ -88,7 +88,7 @@ func createUsers(ctx context.Context, addr string) error {
 	defer func() { _ = c.Close() }()
 	for _, user := range []string{warehouse, shop, billing} {
 		if err := c.ACLSetUser(ctx, user, "on", ">"+password, "~*", "&*", "+@all").Err(); err != nil {
-			return fmt.Errorf("create the user %s: %w", user, err)
+			return fmt.Errorf("can't create user %s: %w", user, err)
 		}
 	}
 	return nil

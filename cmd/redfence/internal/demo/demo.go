@@ -47,16 +47,16 @@ func New(version string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Start three nodes with some clients, to try things out",
-		Long: `Start three nodes on this machine, and say what to try: the web console, redis-cli, a
-leader that is killed. Its clients use mutexes, a semaphore, sessions, and Redlock on seats.
+		Long: `Start three nodes on this machine, and suggest what to try: the web console, redis-cli,
+killing the leader. Its clients use mutexes, a semaphore, sessions, and Redlock on seats.
 One of them lets its lease expire.
 
-The nodes listen on free ports of 127.0.0.1, and have their data in a temporary directory.
-One that you kill starts again after a while. Ctrl-C stops all and removes the data.`,
+The nodes listen on free ports of 127.0.0.1, and keep their data in a temporary directory.
+A node that you kill restarts after ten seconds. Ctrl-C stops all nodes and removes the data.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if d.port < 1 || d.port > 65535 {
-				return exit.Usagef("--port %d: want 1 to 65535", d.port)
+				return exit.Usagef("--port %d: expected 1 to 65535", d.port)
 			}
 			ctx, stop := exit.OnSignal(cmd.Context(), syscall.SIGHUP)
 			defer stop()
@@ -68,8 +68,8 @@ One that you kill starts again after a while. Ctrl-C stops all and removes the d
 			return err
 		},
 	}
-	cmd.Flags().IntVar(&d.port, "port", firstPort, "where the search for free ports begins")
-	cmd.Flags().BoolVar(&d.asJSON, "json", false, "print the addresses and process ids of the nodes as an object")
+	cmd.Flags().IntVar(&d.port, "port", firstPort, "first port to try when searching for free ports")
+	cmd.Flags().BoolVar(&d.asJSON, "json", false, "print the addresses and process ids of the nodes as JSON")
 	cmd.AddCommand(serve.NewChild("node", "Run one node of a demo, as long as standard input is open", version, func(stdin io.Reader, _ *node.Config) (func(), error) {
 		return func() { _, _ = io.Copy(io.Discard, stdin) }, nil
 	}))
@@ -191,15 +191,15 @@ Try in another terminal:
 
   export REDFENCE_ADDR=%s
 
-1. Who has the door, who waits, and until when?
+1. Show the holder, the queue and the expiry of the lock "door":
      %s explain door
-2. Get in line for it. The first number of the answer is your fencing token:
+2. Join its queue. The first number of the reply is your fencing token:
      %s LOCK.ACQUIRE door me 10000 WAIT 60000
-3. Kill %s, which leads, and see that the locks stay. It starts again after ten seconds:
+3. Kill %s, the leader, and see that the locks survive. It restarts after ten seconds:
      kill -9 %d
      %s top
 
-Ctrl-C stops all and removes the data.
+Ctrl-C stops all nodes and removes the data.
 `, other.http, cli, strings.Join(d.masters(), " "), strings.Join(d.addrs(), ","), self, cli, leader.id, leader.cmd.Process.Pid, self)
 	return err
 }
@@ -215,13 +215,13 @@ func (d *demo) supervise(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case n := <-exited:
-			fmt.Fprintf(d.err, "%s has ended (%v), and starts again in %v\n", n.id, n.cmd.ProcessState, restartDelay)
+			fmt.Fprintf(d.err, "%s exited (%v), restarting in %v\n", n.id, n.cmd.ProcessState, restartDelay)
 			time.AfterFunc(restartDelay, func() { due <- n })
 		case n := <-due:
 			if err := n.start(d.line); err != nil {
 				return err
 			}
-			fmt.Fprintf(d.err, "%s runs again, as process %d\n", n.id, n.cmd.Process.Pid)
+			fmt.Fprintf(d.err, "%s restarted as process %d\n", n.id, n.cmd.Process.Pid)
 			go n.notifyExit(exited)
 		}
 	}

@@ -87,7 +87,7 @@ func (n *process) waitReady(ctx context.Context) error {
 		select {
 		case <-n.exited:
 			log, _ := os.ReadFile(n.logFile())
-			return fmt.Errorf("%s has ended (%v). Its log:\n%s", n.id, n.cmd.ProcessState, log)
+			return fmt.Errorf("%s exited (%v). Its log:\n%s", n.id, n.cmd.ProcessState, log)
 		default:
 		}
 		if time.Since(began) > startMax {
@@ -105,7 +105,7 @@ func freePorts(first, n int) ([]string, error) {
 	var addrs []string
 	for port := first; len(addrs) < n; port++ {
 		if port > 65535 {
-			return nil, fmt.Errorf("there are no %d free ports from %d on: give another --port", n, first)
+			return nil, fmt.Errorf("can't find %d free ports starting at %d: choose another --port", n, first)
 		}
 		ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil {

@@ -71,7 +71,7 @@ func NewBreak() *cobra.Command {
 	var b breaker
 	cmd := &cobra.Command{
 		Use:   "break NAME",
-		Short: "Take a lock away from its holder",
+		Short: "Force the release of a lock",
 		Long: `Show the holder of a lock, ask for confirmation, and break the lock. Only the grant that was shown
 is broken: if another client has acquired the lock meanwhile, nothing happens. Without a terminal,
 give --token or --yes.
@@ -94,7 +94,7 @@ Exit status:
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("token") && b.token < 1 {
-				return exit.Usagef("--token %d: want a fencing token, which is positive", b.token)
+				return exit.Usagef("--token %d: expected a positive fencing token", b.token)
 			}
 			defer b.Close()
 			return b.run(cmd, args[0])

@@ -32,7 +32,7 @@ const (
 )
 
 // errMissed means that a node doesn't know all events after a place.
-var errMissed = errors.New("events may be missing here: the node doesn't know all since the last one")
+var errMissed = errors.New("events may be missing here: the node doesn't have the history to resume from")
 
 // eventStream is a connection that receives the events of locks. It uses LOCK.WATCH, which resumes from a place, so that no event is
 // missed. go-redis can't send it.
@@ -107,7 +107,7 @@ func (s *eventStream) next() (lockEvent, error) {
 		// Peek takes nothing, so that the deadline can't pass within a message.
 		if _, err := s.in.Peek(1); errors.Is(err, os.ErrDeadlineExceeded) {
 			if pinged {
-				return lockEvent{}, errors.New("the node doesn't answer")
+				return lockEvent{}, errors.New("the node is not responding")
 			}
 			pinged = true
 			if err := s.send("ping"); err != nil {

@@ -113,7 +113,7 @@ func (x *explanation) remedies() []remedy {
 	case model.Reserved:
 		return []remedy{{"break", "Offer it to the next client:", take.command}}
 	case model.Undecided:
-		return []remedy{{"break", "Take the seats away at once:", take.command}}
+		return []remedy{{"break", "Release the seats now:", take.command}}
 	case model.Delayed:
 		return []remedy{{"break", "End the delay, if the former holder has certainly stopped:", take.command}}
 	case model.Value:

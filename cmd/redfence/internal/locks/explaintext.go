@@ -21,7 +21,7 @@ func (x *explanation) headline() string {
 	case model.Free:
 		return fmt.Sprintf("%s is free: nobody holds it, and nobody waits for it.\n", name)
 	case model.Delayed:
-		return fmt.Sprintf("Nobody holds %s, and nobody gets it for another %s: a lease expired without a release, and what its holder sent last may still arrive.\n",
+		return fmt.Sprintf("Nobody holds %s, and it can't be acquired for another %s: a lease expired without a release, and its holder's last requests may still arrive.\n",
 			name, terminal.Span(l.DelayLeft))
 	case model.Reserved:
 		return fmt.Sprintf("%s is free and reserved for %s, the first client that waited for it.\n", name, clientName(l.Holders[0].Client))
@@ -46,7 +46,7 @@ func (x *explanation) headline() string {
 		return fmt.Sprintf("%s is held by %s, a Redlock client, on %d seats.\n", name, clientName(l.Client), len(l.Votes))
 	}
 	if l.Left < 0 && l.Session == 0 {
-		return fmt.Sprintf("%s has the value %s without a lease. It is a lock that ends only by a release, or an ordinary value.\n", name, printable.Name(l.Owner))
+		return fmt.Sprintf("%s has the value %s without a lease. It is a lock that never expires, or an ordinary value.\n", name, printable.Name(l.Owner))
 	}
 	return fmt.Sprintf("%s is held by %s.\n", name, clientName(l.Client))
 }
@@ -124,7 +124,7 @@ func (x *explanation) grant(b *strings.Builder, indent string, h model.Grant) {
 
 func (x *explanation) lease(h model.Grant) string {
 	if h.Left < 0 {
-		return "none: it ends only by a release"
+		return "none: it is held until released"
 	}
 	text := fmt.Sprintf("until %s, another %s, unless it is renewed", x.now.Add(h.Left).Format(time.DateTime), terminal.Span(h.Left))
 	if h.Session != 0 {
@@ -180,7 +180,7 @@ func (x *explanation) end() string {
 	}
 	text := fmt.Sprintf("Without a renewal it is free at %s at the latest, in %s", x.now.Add(left+delay).Format(time.DateTime), terminal.Span(left+delay))
 	if delay > 0 {
-		text += fmt.Sprintf(", of which %s are the delay after a lease", terminal.Span(delay))
+		text += fmt.Sprintf(", of which %s are the delay after expiry", terminal.Span(delay))
 	}
 	return text + ".\n"
 }

@@ -85,7 +85,7 @@ reading them takes at most a tenth of the time.`,
 
 func (l *lister) check() error {
 	if l.limit < 0 {
-		return exit.Usagef("--limit %d: want a number of locks, or 0 for all", l.limit)
+		return exit.Usagef("--limit %d: expected a number of locks, or 0 for all", l.limit)
 	}
 	return checkInterval(l.interval)
 }
@@ -135,7 +135,7 @@ func (l *lister) watch(ctx context.Context, out io.Writer) error {
 		if err := lockTable(rows).Write(w, columns); err != nil || hidden == 0 {
 			return err
 		}
-		_, err = fmt.Fprintf(w, "and %s more: PATTERN, --holder and --waiting select some\n", terminal.Count(int64(hidden)))
+		_, err = fmt.Fprintf(w, "and %s more: filter with PATTERN, --holder or --waiting\n", terminal.Count(int64(hidden)))
 		return err
 	})
 }
@@ -199,7 +199,7 @@ func (l *lister) nothing(ctx context.Context) string {
 		if name != l.pattern {
 			return fmt.Sprintf("nobody holds %s. To see all names: %s", name, l.CommandLine("locks"))
 		}
-		return fmt.Sprintf("nobody holds %s. For a part of a name: %s", name, l.CommandLine("locks", "*"+name+"*"))
+		return fmt.Sprintf("nobody holds %s. To search for a substring: %s", name, l.CommandLine("locks", "*"+name+"*"))
 	}
 	if others := l.otherDatabases(ctx); others != "" {
 		return fmt.Sprintf("%s in database %d. Other databases have keys: %s", l.none(), l.DB, others)

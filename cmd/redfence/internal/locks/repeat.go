@@ -33,7 +33,7 @@ func (r *repeater) pause(took time.Duration) time.Duration {
 
 func checkInterval(interval time.Duration) error {
 	if interval < intervalMin {
-		return exit.Usagef("--interval %v: at least %v", interval, intervalMin)
+		return exit.Usagef("--interval %v: must be at least %v", interval, intervalMin)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ lag.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if again.count < 0 {
-				return exit.Usagef("--count %d: want a number of samples, or 0 for no limit", again.count)
+				return exit.Usagef("--count %d: expected a number of samples, or 0 for no limit", again.count)
 			}
 			if err := checkInterval(again.interval); err != nil {
 				return err
@@ -150,7 +150,7 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 		}
 	}
 	if len(away) > 0 {
-		fmt.Fprintf(w, "%s: redfence cluster status says what to do\n", strings.Join(away, ", "))
+		fmt.Fprintf(w, "%s: see redfence cluster status\n", strings.Join(away, ", "))
 	}
 	fmt.Fprintln(w)
 	if s.failed != nil {

@@ -21,17 +21,17 @@ func NewWatch() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [PATTERN]",
 		Short: "Print the events of locks as they happen",
-		Long: `Print the events of the locks whose names match, a line each, until Ctrl-C: when it was
-received, what happened, the fencing token, the name, and the owner or the client.
+		Long: `Print the events of the locks whose names match, one per line, until Ctrl-C: the time of
+arrival, the event, the fencing token, the name, and the owner or the client.
 
-  grant    an owner got the lock            free     the delay after a lease is over
-  release  it was released or deleted       break    an operator took it away
+  grant    an owner got the lock            free     the delay after expiry ended
+  release  it was released or deleted       break    an operator broke it
   expire   its lease or session ended       ask      a client asks for it
-                                            flush    all names of the database are gone
+                                            flush    the database was flushed
 
-If the connection breaks, it goes on at the first node of --addr that answers, with the
-events that it has missed. With --json each line is an object. Its place goes to --after
-to continue there later; a node knows the last 10,000 events.`,
+If the connection breaks, the command reconnects to the first available node of --addr, and
+prints the missed events. With --json each line is an object. Pass its "place" field to --after
+to resume from there later; a node keeps the last 10,000 events.`,
 		Example: `  redfence watch 'order:*'
   redfence watch --json | jq -r 'select(.event == "expire").name'`,
 		Args: cobra.MaximumNArgs(1),
@@ -50,22 +50,22 @@ to continue there later; a node knows the last 10,000 events.`,
 			return follow(ctx, o, pattern, after, func(e lockEvent) error {
 				if lost = false; e.Event == "watch" && !asJSON {
 					if columns, _ := terminal.Size(cmd.ErrOrStderr()); columns > 0 {
-						fmt.Fprintf(cmd.ErrOrStderr(), "watching %s; Ctrl-C ends it\n", printable.Name(pattern))
+						fmt.Fprintf(cmd.ErrOrStderr(), "watching %s; press Ctrl-C to exit\n", printable.Name(pattern))
 					}
 					return nil
 				}
 				return write(cmd.OutOrStdout(), &e)
 			}, func(err error) {
 				if !lost {
-					fmt.Fprintf(cmd.ErrOrStderr(), "redfence: %s; going on\n", printable.Lines(err.Error()))
+					fmt.Fprintf(cmd.ErrOrStderr(), "redfence: %s; reconnecting\n", printable.Lines(err.Error()))
 				}
 				lost = true
 			})
 		},
 	}
 	o.BindLocks(cmd)
-	cmd.Flags().StringVar(&after, "after", "", "first print the events after this place, which --json shows")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print an object a line")
+	cmd.Flags().StringVar(&after, "after", "", `resume after this position: the "place" field of an event in --json output`)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print each event as a line of JSON")
 	return cmd
 }
 

@@ -51,7 +51,7 @@ func CantServe(err error) bool {
 }
 
 // LoginHint is the remedy for a refused login.
-const LoginHint = "Give --user, if it isn't the default one, and the password by " + settings.PasswordVariable + " or --password-file"
+const LoginHint = "Set --user, unless it is the default user, and pass the password in " + settings.PasswordVariable + " or --password-file"
 
 // IsLoginRefused reports whether a node wants another user or password.
 func IsLoginRefused(err error) bool {
@@ -78,11 +78,11 @@ func (t *Target) explain(err error, timeout time.Duration) error {
 	case errors.Is(err, io.EOF):
 		err = errors.New("the connection was closed without a reply: the port may require TLS (rediss://), or is not a client port")
 	case errors.Is(err, syscall.ECONNREFUSED):
-		err = errors.New("connection refused: no node runs there. Start it, or name another by --addr or " + settings.AddrVariable)
+		err = errors.New("connection refused: no node is listening there. Start it, or set --addr or " + settings.AddrVariable)
 	case IsRedis(err):
 		err = ErrRedis
 	case strings.Contains(err.Error(), "HTTP/1."):
-		err = errors.New("this is the HTTP port: give the client port")
+		err = errors.New("this is the HTTP port: use the client port")
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("timeout after %v: the command may still be executed", timeout)
 	case IsLoginRefused(err):
@@ -94,7 +94,7 @@ func (t *Target) explain(err error, timeout time.Duration) error {
 	case strings.HasSuffix(err.Error(), "is no member of this cluster"):
 		err = fmt.Errorf("%w: redfence cluster status lists the members", err)
 	case strings.Contains(err.Error(), "invalid place"):
-		err = errors.New("invalid place: --after takes the place that redfence watch --json shows")
+		err = errors.New(`invalid place: --after takes the "place" field of an event from redfence watch --json`)
 	case strings.HasPrefix(err.Error(), "CLUSTERDOWN no leader"):
 		err = fmt.Errorf("%w: redfence cluster status shows which nodes are missing", err)
 	}

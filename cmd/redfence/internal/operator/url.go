@@ -53,7 +53,7 @@ func (t *Target) applyFlags(fs *pflag.FlagSet) error {
 		if c.HasDB {
 			source = "--addr: database"
 		}
-		return exit.Usagef("%s %d: want a database from 0 to %d", source, t.DB, fsm.Databases-1)
+		return exit.Usagef("%s %d: expected a database from 0 to %d", source, t.DB, fsm.Databases-1)
 	}
 	t.urlInEnv = strings.Contains(t.Addr, "@") && strings.Contains(os.Getenv(settings.AddrVariable), t.Addr)
 	t.urlHasUser = c.User != ""

@@ -110,7 +110,7 @@ func (o *options) validate() error {
 		return exit.Usagef("--permits, --wait, --at-least and --grace must not be negative")
 	}
 	if o.conflict < 0 || o.conflict > 255 {
-		return exit.Usagef("--conflict-exit-code: %d is not an exit status", o.conflict)
+		return exit.Usagef("--conflict-exit-code %d: expected an exit status from 0 to 255", o.conflict)
 	}
 	// The lease lasts as long, so that the lock also stays held when this machine dies.
 	o.ttl = max(o.ttl, o.atLeast)
@@ -118,7 +118,7 @@ func (o *options) validate() error {
 		o.grace = min(o.ttl/gracePart, graceMax)
 	}
 	if o.ttl < client.MinTTL || o.margin() > o.ttl/2 {
-		return exit.Usagef("--ttl %v is too short: at least %v, and 2.2 times the --grace of %v", o.ttl, client.MinTTL, o.grace)
+		return exit.Usagef("--ttl %v is too short: it must be at least %v, and 2.2 times the --grace of %v", o.ttl, client.MinTTL, o.grace)
 	}
 	if o.ttl%time.Millisecond != 0 {
 		return exit.Usagef("--ttl and --at-least: %v is not a whole number of milliseconds", o.ttl)
@@ -129,7 +129,7 @@ func (o *options) validate() error {
 		}
 	}
 	if len(o.note) > client.NoteMax {
-		return exit.Usagef("--note: %d bytes are more than %d", len(o.note), client.NoteMax)
+		return exit.Usagef("--note is too long: %d bytes, the limit is %d", len(o.note), client.NoteMax)
 	}
 	if o.includeDaemons {
 		if err := supervisor.TrackDaemons(); err != nil {
@@ -207,9 +207,9 @@ func jobError(result supervisor.Result, err, lost error) error {
 	case err != nil:
 		return err
 	case result.Survivors:
-		return fmt.Errorf("the command could not be ended, and may run beside the next holder: %w", lost)
+		return fmt.Errorf("the command could not be terminated, and may run concurrently with the next holder: %w", lost)
 	case result.Lost:
-		return fmt.Errorf("the command was ended: %w", lost)
+		return fmt.Errorf("the command was terminated: %w", lost)
 	case result.Interrupted:
 		return exit.Error{Status: exit.Interrupted}
 	case result.Status != exit.OK:
@@ -265,7 +265,7 @@ func (o *options) release(g *client.Grant, keepUntil time.Time) error {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseMax)
 	defer cancel()
 	if err := g.UnlockAfter(ctx, max(0, time.Until(keepUntil))); err != nil {
-		return fmt.Errorf("the release of the lock: %w", err)
+		return fmt.Errorf("failed to release the lock: %w", err)
 	}
 	return nil
 }

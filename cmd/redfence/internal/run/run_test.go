@@ -13,7 +13,7 @@ import (
 func TestOutcome(t *testing.T) {
 	lost := fmt.Errorf("release: %w", client.ErrLost)
 	silent := errors.New("release: no answer")
-	ended := fmt.Errorf("the command was ended: %w", client.ErrExpired)
+	ended := fmt.Errorf("the command was terminated: %w", client.ErrExpired)
 	for _, tt := range []struct {
 		ended, released error
 		code            int

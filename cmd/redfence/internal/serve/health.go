@@ -43,7 +43,7 @@ For a readiness probe, use redfence cluster status --check.`,
 			return checkHealth(cmd.Context(), listen[0])
 		},
 	}
-	cmd.Flags().Var(&listen, "http-listen", "the node's own setting; its first address is checked (environment: "+settings.VariableOf("http-listen")+")")
+	cmd.Flags().Var(&listen, "http-listen", "the node's --http-listen; its first address is checked (environment: "+settings.VariableOf("http-listen")+")")
 	settings.UseVariables(cmd)
 	return cmd
 }
@@ -65,7 +65,7 @@ func checkHealth(ctx context.Context, listen string) error {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	resp, err := client.Do(req)
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("no node is running here: connection refused by %s. Start it, or give its address with --http-listen", addr)
+		return fmt.Errorf("health check failed: connection refused by %s. Start the node, or set --http-listen to its address", addr)
 	}
 	if err != nil {
 		return fmt.Errorf("health check failed: %w", err)
@@ -73,7 +73,7 @@ func checkHealth(ctx context.Context, listen string) error {
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
-		return fmt.Errorf("%s answers %s: %s", addr, resp.Status, terminal.Safe(strings.TrimSpace(string(text))))
+		return fmt.Errorf("health check failed: %s returned %s: %s", addr, resp.Status, terminal.Safe(strings.TrimSpace(string(text))))
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func CheckArguments(root *cobra.Command, args []string) error {
 		}
 		other, _, _ := strings.Cut(next, "=")
 		if other, isFlag := strings.CutPrefix(other, "--"); isFlag && (other == "" || other == "help" || cmd.Flags().Lookup(other) != nil) {
-			return fmt.Errorf("--%s has no value, and would take --%s for one: give the value, or join them by = if that is meant", name, other)
+			return fmt.Errorf("--%[1]s has no value: it is followed by --%[2]s. If that is the value, write --%[1]s=--%[2]s", name, other)
 		}
 		i++
 	}

@@ -33,7 +33,7 @@ func (p *priority) Set(text string) (err error) {
 			return fmt.Errorf("node %q is listed twice", id)
 		}
 		if p.byNode[id], err = priorityOf(number); err != nil || id == "" || p.byNode[id] < 0 || p.byNode[id] > replica.LeaderPriorityMax {
-			return fmt.Errorf("%q: want id=number, with a number of 0 to %d", item, replica.LeaderPriorityMax)
+			return fmt.Errorf("%q: expected id=number, with a number from 0 to %d", item, replica.LeaderPriorityMax)
 		}
 	}
 	return nil
@@ -43,7 +43,7 @@ func priorityOf(written string) (int, error) {
 	text, _, _ := readNumber(written)
 	n, err := strconv.ParseInt(text, 0, 32)
 	if err != nil {
-		return 0, errors.New("want a number, or a list such as n1=2,n2=1")
+		return 0, errors.New("expected a number, or a list such as n1=2,n2=1")
 	}
 	return int(n), nil
 }

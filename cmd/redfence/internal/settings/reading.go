@@ -85,7 +85,7 @@ func (v *readValue) Set(written string) error {
 	switch {
 	case !isList(v) || before == v.String() || before == "" || before == "none":
 	case v.given:
-		warning = fmt.Sprintf("given twice, so %s is not used: separate the items of a list by commas", before)
+		warning = fmt.Sprintf("given twice, so %s is ignored: separate the items of a list by commas", before)
 	case bare(written) == "":
 		warning = fmt.Sprintf("empty, which means none and not the default %s: write none, or leave the setting out", before)
 	}
@@ -152,7 +152,7 @@ func readBool(written string) (text, warning string, err error) {
 	case isWord(text, "false", "f", "0", "no", "off"):
 		return "false", "", nil
 	}
-	return "", "", errors.New("want true or false")
+	return "", "", errors.New("expected true or false")
 }
 
 var leadingZeros = regexp.MustCompile(`^([+-]?)0[0_]*([0-9])`)
@@ -168,7 +168,7 @@ func readNames(written string) (text, warning string, err error) {
 	case isOff(text) || text == "*":
 		return "", "", nil
 	case strings.ContainsAny(text, `"'[]*;$`) || text == "-":
-		return text, fmt.Sprintf("%q is taken literally: want plain names with commas between them", text), nil
+		return text, fmt.Sprintf("%q is taken literally: expected plain names separated by commas", text), nil
 	}
 	return text, "", nil
 }
@@ -176,7 +176,7 @@ func readNames(written string) (text, warning string, err error) {
 // readUser leaves the name of a user as it is: an ACL allows quotes in it.
 func readUser(written string) (text, warning string, err error) {
 	if written != bare(written) {
-		warning = fmt.Sprintf("%q is taken literally, with the blanks or quotes around it", written)
+		warning = fmt.Sprintf("%q is taken literally, with the spaces or quotes around it", written)
 	}
 	return written, warning, nil
 }
@@ -209,18 +209,18 @@ func meantPath(written string) (string, error) {
 	text := bare(written)
 	switch {
 	case isOff(text) || isWord(text, "true", "yes", "on", "enable", "enabled", "-", "stdin", "stdout", "stderr", ":memory:"):
-		return "", fmt.Errorf("want a path; write ./%s for one of that name", text)
+		return "", fmt.Errorf("expected a path; write ./%s for a file of that name", text)
 	case unexpanded.MatchString(text):
-		return "", errors.New("want a path: variables in it are not expanded")
+		return "", errors.New("expected a path: variables in it are not expanded")
 	case strings.Contains(text, "://"):
-		return "", errors.New("want a path, not a URL")
+		return "", errors.New("expected a path, not a URL")
 	case strings.Contains(text, " #") || strings.ContainsAny(text, "\r\n") || strings.Trim(text, `"'`) != text:
-		return "", errors.New("want a path, without a comment, a line break or a stray quote")
+		return "", errors.New("expected a path, without a comment, a line break or a stray quote")
 	case text == "~" || strings.HasPrefix(text, "~/"):
 		home, err := os.UserHomeDir()
 		return home + text[1:], err
 	case strings.HasPrefix(text, "~"):
-		return "", errors.New("want a full path: only ~/ is expanded")
+		return "", errors.New("expected a full path: only ~/ is expanded")
 	}
 	return text, nil
 }

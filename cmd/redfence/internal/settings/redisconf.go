@@ -145,7 +145,7 @@ func redisConfError(fs *pflag.FlagSet, file, text string) error {
 		return nil
 	}
 	if len(others) > 0 {
-		lines = append(lines, "  without a counterpart: "+strings.Join(others, ", "))
+		lines = append(lines, "  no equivalent: "+strings.Join(others, ", "))
 	}
 	return fmt.Errorf("%s looks like a redis.conf, but --config takes YAML: lines of the form \"name: value\", with the names of the flags\n%s",
 		file, strings.Join(lines, "\n"))

@@ -57,16 +57,16 @@ func readClusterSecrets(c *Serve, lookup func(string) (string, bool)) ([]string,
 			secrets = append(secrets, line)
 		}
 	}
-	const remedy = "openssl rand -hex 32 makes one, the same for all nodes"
+	const remedy = "generate one with openssl rand -hex 32, and use it on all nodes"
 	switch {
 	case len(secrets) == 0:
 		return nil, exit.Usagef("%s has no secret: %s", source, remedy)
 	case len(secrets) > 2:
-		return nil, exit.Usagef("%s has %d lines: want the secret, and at most one more that other nodes may still have", source, len(secrets))
+		return nil, exit.Usagef("%s has %d lines: expected the secret, and at most a second one for rotation", source, len(secrets))
 	}
 	for _, secret := range secrets {
 		if n := utf8.RuneCountInString(secret); n < node.ClusterSecretMin {
-			return nil, exit.Usagef("%s has a secret of %d characters, want at least %d: %s", source, n, node.ClusterSecretMin, remedy)
+			return nil, exit.Usagef("%s has a secret of %d characters, expected at least %d: %s", source, n, node.ClusterSecretMin, remedy)
 		}
 	}
 	return secrets, nil
@@ -154,7 +154,7 @@ func invisible(r rune) string {
 	case r == '\ufeff':
 		return "a byte-order mark"
 	case unicode.IsSpace(r):
-		return "a blank"
+		return "whitespace"
 	case unicode.In(r, unicode.Cc, unicode.Cf):
 		return "an invisible character"
 	}

@@ -45,7 +45,7 @@ func NewServe(fs *pflag.FlagSet) *Serve {
 }
 
 func (c *Serve) nodeFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "name of this node, the same at every start; 1 to 64 of A-Z a-z 0-9 . _ -")
+	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "name of this node, the same at every start; 1 to 64 characters of A-Z a-z 0-9 . _ -")
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "data directory, created if missing; only one process can use it at a time")
 }
 
@@ -59,7 +59,7 @@ func (c *Serve) clientFlags(fs *pflag.FlagSet) {
 	fs.Var((*AddrList)(&c.SentinelListen), "sentinel-listen", "addresses of a port that answers as a Redis Sentinel, without authentication, or none; with --redis-mode auto or replicated the shared port answers as one, too")
 	fs.Var((*AddrList)(&c.SentinelAdvertise), "sentinel-advertise", "addresses at which clients reach --sentinel-listen, one plain and one with tls://; none for its own ports, on the host of --advertise if that is set")
 	fs.Var((*nameList)(&c.SentinelNames), "sentinel-name", "master names that Sentinel clients may ask for; empty for any name")
-	fs.StringVar(&c.NotifyKeyspaceEvents, "notify-keyspace-events", c.NotifyKeyspaceEvents, "keyspace notifications that this node publishes, with the letters of Redis; empty for none")
+	fs.StringVar(&c.NotifyKeyspaceEvents, "notify-keyspace-events", c.NotifyKeyspaceEvents, "keyspace notifications that this node publishes, with the same flag characters as in Redis; empty for none")
 }
 
 func (c *Serve) clusterFlags(fs *pflag.FlagSet) {
@@ -127,13 +127,13 @@ func (c *Serve) Validate() error {
 		return exit.Usagef("%w", err)
 	}
 	if c.HashCheckInterval == 0 {
-		return exit.Usagef("--hash-check-interval 0: the check can't be turned off; for a rare one, give a time such as 24h")
+		return exit.Usagef("--hash-check-interval 0: the check can't be turned off; to run it rarely, use an interval such as 24h")
 	}
 	if c.ScriptBudget == 0 { // the default for package node, but "no limit" in other flags
-		return exit.Usagef("--script-budget 0: scripts can't be unlimited; want 1000000 to 50000000 instructions")
+		return exit.Usagef("--script-budget 0: scripts can't be unlimited; expected 1000000 to 50000000 instructions")
 	}
 	if c.Join != "" && !c.flags.Changed("node-id") {
-		return exit.Usagef("--join needs --node-id: the default n1 is a member already")
+		return exit.Usagef("--join needs --node-id: the default n1 is already a member")
 	}
 	return nil
 }

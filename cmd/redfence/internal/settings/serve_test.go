@@ -151,7 +151,7 @@ func TestOneDocument(t *testing.T) {
 	if c, _, err := parse(t, nil, nil, "---\nmaxclients: 7\n---\n"); err != nil || c.MaxClients != 7 {
 		t.Errorf("one document: %d, %v", c.MaxClients, err)
 	}
-	if _, _, err := parse(t, nil, nil, "maxclients: 7\n---\nmaxclients: 8\n"); err == nil || !strings.Contains(err.Error(), "one document") {
+	if _, _, err := parse(t, nil, nil, "maxclients: 7\n---\nmaxclients: 8\n"); err == nil || !strings.Contains(err.Error(), "one YAML document") {
 		t.Errorf("two documents: %v", err)
 	}
 }
@@ -232,8 +232,8 @@ func TestClusterSecret(t *testing.T) {
 		{"", one, []string{one}, ""},
 		{"", "", nil, ""},
 		{one, two, nil, "both --cluster-secret-file and REDFENCE_CLUSTER_SECRET are set"},
-		{"\n \n", "", nil, "has no secret: openssl rand -hex 32"},
-		{"", "secret", nil, "REDFENCE_CLUSTER_SECRET has a secret of 6 characters, want at least 16: openssl rand -hex 32"},
+		{"\n \n", "", nil, "has no secret: generate one with openssl rand -hex 32"},
+		{"", "secret", nil, "REDFENCE_CLUSTER_SECRET has a secret of 6 characters, expected at least 16: generate one with openssl rand -hex 32"},
 		{one + "\nshort", "", nil, "has a secret of 5 characters"},
 		{one + "\n" + two + "\n" + one, "", nil, "has 3 lines"},
 	} {

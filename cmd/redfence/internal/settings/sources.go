@@ -124,7 +124,7 @@ func parseLayer(fs *pflag.FlagSet, file string, data []byte) (l layer, err error
 	}
 	var more any
 	if err := text.Decode(&more); !errors.Is(err, io.EOF) && (err != nil || more != nil) {
-		return nil, exit.Usagef("%s: want one document, without a line of three dashes between settings", file)
+		return nil, exit.Usagef("%s: expected one YAML document: remove the --- between settings", file)
 	}
 	for written, node := range keys {
 		name := strings.ToLower(written)
@@ -133,7 +133,7 @@ func parseLayer(fs *pflag.FlagSet, file string, data []byte) (l layer, err error
 			return nil, exit.Usagef("%s:%d: %s", file, node.Line, advice)
 		}
 		if flag == nil || !isSetting(flag) {
-			return nil, exit.Usagef("%s:%d: there is no setting %q; the nearest is %s", file, node.Line, written, nearestSetting(fs, name))
+			return nil, exit.Usagef("%s:%d: unknown setting %q (did you mean %s?)", file, node.Line, written, nearestSetting(fs, name))
 		}
 		if _, ok := l[name]; ok {
 			return nil, exit.Usagef("%s:%d: %s is set twice", file, node.Line, name)
@@ -164,7 +164,7 @@ func plainly(err error) error {
 	case !errors.As(err, &wrong):
 		return err
 	case strings.Contains(wrong.Errors[0], "cannot unmarshal"):
-		return errors.New(`want lines of the form "name: value", with a space after the colon`)
+		return errors.New(`expected lines of the form "name: value", with a space after the colon`)
 	}
 	return errors.New(wrong.Errors[0]) // a key that is there twice
 }
@@ -178,17 +178,17 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 			return "", nil
 		}
 		if !strings.HasPrefix(node.Tag, "!!") || node.Tag == "!!binary" {
-			return "", fmt.Errorf("want a plain value, without the tag %s", node.Tag)
+			return "", fmt.Errorf("expected a plain value, without the tag %s", node.Tag)
 		}
 		return node.Value, nil
 	case yaml.SequenceNode:
 		if !isList(flag.Value) {
-			return "", errors.New("want a plain value, not a list")
+			return "", errors.New("expected a plain value, not a list")
 		}
 		items := make([]string, len(node.Content))
 		for i, item := range node.Content {
 			if item.Kind != yaml.ScalarNode {
-				return "", errors.New("want a list of plain values")
+				return "", errors.New("expected a list of plain values")
 			}
 			var err error
 			if items[i], err = valueOf(flag, item); err != nil {
@@ -200,7 +200,7 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 		}
 		return strings.Join(items, ","), nil
 	}
-	return "", errors.New("want a plain value or a list")
+	return "", errors.New("expected a plain value or a list")
 }
 
 // Print writes the settings in force as a file for --config.

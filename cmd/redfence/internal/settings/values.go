@@ -27,7 +27,7 @@ func (a *AddrList) Set(text string) error {
 				return err
 			}
 			if strings.HasPrefix(plain, "unix:") {
-				return fmt.Errorf("%q is not host:port: a socket is given by --unix-socket", addr)
+				return fmt.Errorf("%q is not host:port: use --unix-socket for a socket", addr)
 			}
 			list = append(list, addr)
 		}
@@ -49,7 +49,7 @@ func (l *nameList) Set(text string) error {
 	var list nameList
 	for _, name := range strings.Split(text, ",") {
 		if name = strings.TrimSpace(name); strings.ContainsAny(name, " \t") || len(name) > server.SentinelNameMax {
-			return fmt.Errorf("%q: want names of up to %d bytes without blanks", name, server.SentinelNameMax)
+			return fmt.Errorf("%q: expected names of up to %d bytes without spaces", name, server.SentinelNameMax)
 		}
 		if name != "" && !slices.Contains(list, name) {
 			list = append(list, name)
@@ -85,7 +85,7 @@ func (c choice) Set(text string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q: want %s", text, strings.Join(c.words, " or "))
+	return fmt.Errorf("%q: expected %s", text, strings.Join(c.words, " or "))
 }
 
 func (c choice) String() string { return *c.value }

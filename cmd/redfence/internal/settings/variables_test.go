@@ -92,14 +92,14 @@ func TestOddSecrets(t *testing.T) {
 		{s + " " + s, false, s + " " + s, "", ""},
 		{s + "\n", false, s + "\n", "ends with a newline", ""},
 		{s + "\r", false, s + "\r", "ends with a carriage return", ""},
-		{"\t" + s, false, "\t" + s, "begins with a blank", ""},
+		{"\t" + s, false, "\t" + s, "begins with whitespace", ""},
 		{s + "\u200b", false, s + "\u200b", "ends with an invisible", "ends with an invisible"},
 		{"\ufeff" + s, false, "\ufeff" + s, "begins with a byte-order mark", "begins with a byte-order mark"},
 		{s + "\n" + s, false, s + "\n" + s, "has several lines", ""},
 		{`"` + s + `"`, false, `"` + s + `"`, "has quotes", "has quotes"},
 		{"$(" + s + ")", false, "$(" + s + ")", "not expanded", "not expanded"},
 		{"\ufeff" + s + "\r\n", true, s, "", ""},
-		{s + " \n", true, s + " ", "ends with a blank", ""},
+		{s + " \n", true, s + " ", "ends with whitespace", ""},
 		{"'" + s + "'\n", true, "'" + s + "'", "has quotes", "has quotes"},
 	} {
 		file, source := "", variablePrefix

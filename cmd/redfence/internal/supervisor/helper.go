@@ -101,7 +101,7 @@ type helper struct {
 func spawn(role string) (*helper, error) {
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", role, err)
+		return nil, fmt.Errorf("can't start %s: %w", role, err)
 	}
 	// The helper inherits its end under the same number. A fixed number could replace a descriptor that is meant for the command.
 	defer func() { _ = syscall.Close(ends[1]) }()
@@ -111,7 +111,7 @@ func spawn(role string) (*helper, error) {
 	h.pid, err = syscall.ForkExec(executable(), argv, &syscall.ProcAttr{Env: os.Environ(), Files: standardFiles})
 	if err != nil {
 		_ = h.socket.Close()
-		return nil, fmt.Errorf("start %s: %w", role, err)
+		return nil, fmt.Errorf("can't start %s: %w", role, err)
 	}
 	return h, nil
 }

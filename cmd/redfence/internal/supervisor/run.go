@@ -106,7 +106,7 @@ func collect(dog *helper, job Job, unrelated []int) (Result, error) {
 	if !result.Started && died.Signaled() && Aborts(died.Signal()) { // such as a Ctrl-C while the watchdog started
 		return Result{Status: statusOf(died)}, nil
 	}
-	return result, fmt.Errorf("the command was ended: its watchdog process exited with status %d", statusOf(died))
+	return result, fmt.Errorf("the command was terminated: its watchdog process exited with status %d", statusOf(died))
 }
 
 // deadlinesOf returns the times at which the job gets TERM and KILL unless the lease is renewed.
