@@ -386,8 +386,12 @@ func (c *call) acquireShared(a *acquisition, l lock) (lock, reply.Value) {
 		return lock{}, errOtherMode
 	case a.permits != h.permits && holds && (a.reserve || x.reserved):
 		return lock{}, errOtherMode
+	case a.permits != h.permits && h.permits == 0:
+		return lock{}, errHeldAsShared
+	case a.permits != h.permits && c.s.has(rule.PermitsReported):
+		return lock{}, limited("%s: it has %d", errHeldAsPermits.Str, h.permits)
 	case a.permits != h.permits:
-		return lock{}, otherPermits(h)
+		return lock{}, errHeldAsPermits
 	case holds && a.reserve:
 		return l, reply.Value{}
 	case holds && x.reserved:
@@ -410,13 +414,6 @@ func (c *call) acquireShared(a *acquisition, l lock) (lock, reply.Value) {
 		return lock{}, errHoldersMax
 	}
 	return c.join(l, a.name, a.newHolder(c)), reply.Value{}
-}
-
-func otherPermits(h *holders) reply.Value {
-	if h.permits == 0 {
-		return errHeldAsShared
-	}
-	return errHeldAsPermits
 }
 
 func runLockExtend(c *call) reply.Value {

@@ -92,4 +92,6 @@ const (
 	BudgetReplicated Rule = 13
 	// HashesCompared: REDFENCE VERIFY exists, for scripts and for the rules of users.
 	HashesCompared Rule = 13
+	// PermitsReported: the error for a wrong PERMITS has the semaphore's number. Scripts can store it, and snapshots cache it.
+	PermitsReported Rule = 13
 )
