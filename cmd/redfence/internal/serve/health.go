@@ -58,7 +58,7 @@ func checkHealth(ctx context.Context, listen string) error {
 	self, addr := model.Member{HTTP: listen}, address.Plain(listen)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, self.ConsoleURL()+"healthz", nil)
 	if err != nil {
-		return exit.Usagef("%w", err)
+		return exit.Usagef("--http-listen %q: expected a host name or an IP address before the port", listen)
 	}
 	// The certificate names the host that browsers use, not the loopback address. Nothing secret is sent. There is no proxy
 	// between a node and its own machine.

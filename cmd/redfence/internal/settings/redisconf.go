@@ -77,12 +77,12 @@ func counterpart(name string) string {
 	return ""
 }
 
-// FlagError adds the counterpart to the error about an unknown flag that redis-server or redis-cli has. It is for
+// FlagError explains an invalid value, and names the counterpart of an unknown flag that redis-server or redis-cli has. It is for
 // cobra.Command.SetFlagErrorFunc.
 func FlagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
-		return err
+		return valueError(err)
 	}
 	name, advice := unknown.GetSpecifiedName(), ""
 	if unknown.GetSpecifiedShortnames() != "" {

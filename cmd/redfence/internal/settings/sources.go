@@ -56,7 +56,7 @@ func Load(fs *pflag.FlagSet, file string, lookup func(string) (string, bool)) er
 		}
 		if !f.Changed {
 			if err = fs.Set(f.Name, value); err != nil {
-				err = exit.Usagef("%s: %v", source, err)
+				err = exit.Usagef("%s: %v", source, valueError(err))
 			}
 		}
 	})
@@ -159,14 +159,13 @@ func nearestSetting(fs *pflag.FlagSet, key string) string {
 
 // plainly returns an error of the YAML decoder in one line, without the types of this program.
 func plainly(err error) error {
-	var wrong *yaml.TypeError
-	switch {
-	case !errors.As(err, &wrong):
-		return err
-	case strings.Contains(wrong.Errors[0], "cannot unmarshal"):
+	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
+		err = errors.New(wrong.Errors[0])
+	}
+	if text := err.Error(); strings.Contains(text, "cannot unmarshal") || strings.Contains(text, "unhashable type") {
 		return errors.New(`expected lines of the form "name: value", with a space after the colon`)
 	}
-	return errors.New(wrong.Errors[0]) // a key that is there twice
+	return err // a syntax error, or a duplicate key
 }
 
 // valueOf returns a value of the file as the text that the flag takes. A list becomes its items with commas

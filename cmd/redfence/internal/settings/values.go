@@ -1,8 +1,11 @@
 package settings
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -11,6 +14,25 @@ import (
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/replica"
 )
+
+// expectedByType describes the values of pflag's own types, whose errors name Go functions.
+var expectedByType = map[string]string{
+	"bool": "expected true or false", "int": "expected an integer", "int64": "expected an integer", "uint64": "expected a non-negative integer",
+	"duration": "expected a duration with a unit, such as 500ms, 30s or 2h",
+}
+
+// valueError rewrites pflag's error about an invalid value to say what is expected. It returns other errors unchanged.
+func valueError(err error) error {
+	invalid, ok := errors.AsType[*pflag.InvalidValueError](err)
+	if !ok {
+		return err
+	}
+	reason := cmp.Or(expectedByType[invalid.GetFlag().Value.Type()], invalid.Unwrap().Error())
+	if errors.Is(err, strconv.ErrRange) {
+		reason = "out of range: " + reason + " that fits in 64 bits"
+	}
+	return fmt.Errorf("invalid value %q for --%s: %s", invalid.GetValue(), invalid.GetFlag().Name, reason)
+}
 
 // AddrList is a flag for addresses with commas between them. Each may begin with tls://; an empty list
 // is shown as "none".
@@ -85,7 +107,7 @@ func (c choice) Set(text string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q: expected %s", text, strings.Join(c.words, " or "))
+	return fmt.Errorf("expected %s", strings.Join(c.words, " or "))
 }
 
 func (c choice) String() string { return *c.value }
