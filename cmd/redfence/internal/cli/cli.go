@@ -46,13 +46,10 @@ func Run(ctx context.Context, version string, args []string, stdin io.Reader, st
 	if err == nil {
 		return exit.OK
 	}
-	if !started && !strings.HasPrefix(err.Error(), "usage:") {
-		err = fmt.Errorf("%w; see %s --help", oneLine(err), cmd.CommandPath())
+	if !started && exit.StatusOf(err) != exit.Usage {
+		err = exit.Usagef("%w; see %s --help", oneLine(err), cmd.CommandPath())
 	}
 	status := exit.StatusOf(err)
-	if !started {
-		status = exit.Usage
-	}
 	if err != error(exit.Error{Status: status}) {
 		printError(stderr, err)
 	}

@@ -75,7 +75,7 @@ Daemons, which are orphans in their own session, are exempt unless --include-dae
   redfence run migrate --wait 0s --addr redis://locks.internal -- ./migrate`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
-				return errors.New("usage: redfence run NAME [flags] -- command [argument ...]")
+				return exit.Usagef("usage: redfence run NAME [flags] -- command [argument ...]")
 			}
 			return nil
 		},
