@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/internal/errtext"
 )
 
 var (
@@ -47,12 +50,9 @@ const (
 
 // notExecuted and uncertain are how errors of a server begin that aren't answers.
 var (
-	notExecuted = []string{"CLUSTERDOWN ", "TRYAGAIN ", "LOADING ", "MASTERDOWN ", "WAITLOST ", maxClients}
-	uncertain   = []string{"ERR outcome unknown", "ERR lease ended before the grant could be answered"}
+	notExecuted = []string{errtext.ClusterDown, errtext.TryAgain, errtext.Loading, errtext.MasterDown, errtext.WaitLost, errtext.MaxClients}
+	uncertain   = []string{errtext.OutcomeUnknown, errtext.LeaseEnded}
 )
-
-// maxClients is how the error of a node begins that has no room for a connection, at all or in the user's quota.
-const maxClients = "ERR max number of clients reached"
 
 // errFull is the error of a connection that the client doesn't try to open.
 var errFull = errors.New("client: no connection is available")
@@ -60,7 +60,7 @@ var errFull = errors.New("client: no connection is available")
 // isFull reports whether a limit on connections or open files has refused a new connection. The open ones still work.
 func isFull(err error) bool {
 	if said, ok := errors.AsType[redis.Error](err); ok {
-		return strings.HasPrefix(said.Error(), maxClients)
+		return strings.HasPrefix(said.Error(), errtext.MaxClients)
 	}
 	return errors.Is(err, errFull) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
@@ -91,19 +91,16 @@ func fateOf(err error) fate {
 // nodeFailed reports whether err casts doubt on a node or on the connection to it. TRYAGAIN is about one command, and context.Canceled
 // about its caller.
 func nodeFailed(err error) bool {
-	return fateOf(err) != answered && !isFull(err) && !errors.Is(err, context.Canceled) && !strings.HasPrefix(err.Error(), "TRYAGAIN ")
+	return fateOf(err) != answered && !isFull(err) && !errors.Is(err, context.Canceled) && !strings.HasPrefix(err.Error(), errtext.TryAgain)
 }
 
 func fateOfReply(text string) fate {
-	for _, p := range notExecuted {
-		if strings.HasPrefix(text, p) {
-			return refused
-		}
-	}
-	for _, p := range uncertain {
-		if strings.HasPrefix(text, p) {
-			return unknown
-		}
+	matches := func(prefix string) bool { return strings.HasPrefix(text, prefix) }
+	switch {
+	case slices.ContainsFunc(notExecuted, matches):
+		return refused
+	case slices.ContainsFunc(uncertain, matches):
+		return unknown
 	}
 	return answered
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -46,7 +47,7 @@ func checkNode(ctx context.Context, t operator.Target, asJSON bool) error {
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("%s: timeout after %v", o.Addr, checkTimeout)
-		case err != nil && (strings.Contains(err.Error(), errFull) || isFull(ctx, o)):
+		case err != nil && (strings.Contains(err.Error(), errtext.MaxClients) || isFull(ctx, o)):
 			return nil
 		case err != nil:
 			return err
@@ -64,9 +65,6 @@ func checkNode(ctx context.Context, t operator.Target, asJSON bool) error {
 	}
 }
 
-// errFull begins the reply of a node that has no room for a connection.
-const errFull = "ERR max number of clients"
-
 // isFull reports whether the node refuses connections because it has reached its limit. A restart would disconnect all its
 // clients. A node of an older version answers and closes before it reads, so a client that writes first may miss the answer. A port with TLS
 // closes without an answer.
@@ -81,5 +79,5 @@ func isFull(ctx context.Context, o *operator.Target) bool {
 		return false
 	}
 	line, _ := bufio.NewReader(conn).ReadString('\n')
-	return strings.HasPrefix(line, "-"+errFull)
+	return strings.HasPrefix(line, "-"+errtext.MaxClients)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/internal/errtext"
 )
 
 // lockEvent is an event of a lock, as LOCK.WATCH sends it.
@@ -80,7 +81,7 @@ func (s *eventStream) begin(o *operator.Target, pattern, place string) error {
 			return err
 		}
 		if _, err := s.read(); err != nil {
-			if strings.Contains(err.Error(), "can't resume") {
+			if strings.Contains(err.Error(), errtext.CantResume) {
 				return errMissed
 			}
 			return err

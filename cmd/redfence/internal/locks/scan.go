@@ -7,6 +7,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/internal/errtext"
 )
 
 // errNoRedfence is the error for a reply that no node sends.
@@ -39,7 +40,7 @@ func (s *lockScan) next(ctx context.Context) ([]*lock, error) {
 		}
 		v, err := s.Do(ctx, args...)
 		if err != nil {
-			if s.count > 1 && strings.Contains(err.Error(), "reply exceeds") {
+			if s.count > 1 && strings.Contains(err.Error(), errtext.ReplyTooLong) {
 				s.count = max(1, s.count/8)
 				continue
 			}
@@ -74,7 +75,7 @@ func each(ctx context.Context, l *operator.Conn, pattern string, use func(*lock)
 	}
 	// A name can have the characters of a pattern, as order[7] has. The right to read a lock of this name isn't needed for the search.
 	v, err := l.Do(ctx, "lock.info", pattern)
-	if err != nil && !strings.Contains(err.Error(), "NOPERM") {
+	if err != nil && !strings.Contains(err.Error(), errtext.NoPerm) {
 		return err
 	}
 	exact := parseLock(v)

@@ -10,6 +10,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/bytesize"
+	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/printable"
 )
@@ -24,7 +25,7 @@ func (s *sampler) readUsers(ctx context.Context) []model.UserUsage {
 	}
 	v, err := s.Do(ctx, "redfence", "usage")
 	if err != nil {
-		s.usersRefused = strings.Contains(err.Error(), "NOPERM")
+		s.usersRefused = strings.Contains(err.Error(), errtext.NoPerm)
 		return nil
 	}
 	usage := model.ParseUsage(operator.Value(v))

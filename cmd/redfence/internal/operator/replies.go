@@ -16,6 +16,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/errtext"
 )
 
 // Value converts a reply of go-redis for package model.
@@ -46,7 +47,7 @@ func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
 
 // CantServe reports whether a node has refused a command that another node may execute.
 func CantServe(err error) bool {
-	return slices.ContainsFunc([]string{"CLUSTERDOWN", "LOADING", "TRYAGAIN", "ERR outcome unknown", "ERR max number of clients"},
+	return slices.ContainsFunc([]string{errtext.ClusterDown, errtext.Loading, errtext.TryAgain, errtext.OutcomeUnknown, errtext.MaxClients},
 		func(prefix string) bool { return strings.HasPrefix(err.Error(), prefix) })
 }
 
@@ -55,14 +56,14 @@ const LoginHint = "Set --user, unless it is the default user, and pass the passw
 
 // IsLoginRefused reports whether a node wants another user or password.
 func IsLoginRefused(err error) bool {
-	return strings.HasPrefix(err.Error(), "NOAUTH") || strings.HasPrefix(err.Error(), "WRONGPASS")
+	return strings.HasPrefix(err.Error(), errtext.NoAuth) || strings.HasPrefix(err.Error(), errtext.WrongPass)
 }
 
 // ErrRedis replaces an error for which IsRedis is true.
 var ErrRedis = errors.New("this is Redis, a compatible server or a Sentinel port, not the client port of Redfence: set --addr or " + settings.AddrVariable)
 
 // unknownOwnCommand matches the reply of Redis to a command that every version of Redfence has.
-var unknownOwnCommand = regexp.MustCompile("(?i)^ERR unknown command ['`](redfence|lock\\.[a-z]+)['`]")
+var unknownOwnCommand = regexp.MustCompile("(?i)^" + errtext.UnknownCommand + "['`](redfence|lock\\.[a-z]+)['`]")
 
 // IsRedis reports whether err shows that the server lacks the commands of Redfence.
 func IsRedis(err error) bool { return unknownOwnCommand.MatchString(err.Error()) }
@@ -87,15 +88,15 @@ func (t *Target) explain(err error, timeout time.Duration) error {
 		err = fmt.Errorf("timeout after %v: the command may still be executed", timeout)
 	case IsLoginRefused(err):
 		err = fmt.Errorf("%w %s", err, LoginHint)
-	case strings.HasPrefix(err.Error(), "NOPERM"):
+	case strings.HasPrefix(err.Error(), errtext.NoPerm):
 		err = fmt.Errorf("%w: log in as another --user, or grant the permission with ACL SETUSER", err)
-	case strings.Contains(err.Error(), "without any password configured"):
+	case strings.Contains(err.Error(), errtext.NoPassword):
 		err = fmt.Errorf("the node requires no password: remove it from %s, --password-file or the URL", settings.PasswordVariable)
-	case strings.HasSuffix(err.Error(), "is no member of this cluster"):
+	case strings.HasSuffix(err.Error(), errtext.NotMember):
 		err = fmt.Errorf("%w: redfence cluster status lists the members", err)
-	case strings.Contains(err.Error(), "invalid place"):
+	case strings.Contains(err.Error(), errtext.InvalidPlace):
 		err = errors.New(`invalid place: --after takes the "place" field of an event from redfence watch --json`)
-	case strings.HasPrefix(err.Error(), "CLUSTERDOWN no leader"):
+	case strings.HasPrefix(err.Error(), errtext.NoLeader):
 		err = fmt.Errorf("%w: redfence cluster status shows which nodes are missing", err)
 	}
 	return fmt.Errorf("%s: %w", t.Addr, err)

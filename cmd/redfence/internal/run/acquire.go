@@ -16,6 +16,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
+	"github.com/redfence/redfence/internal/errtext"
 )
 
 const (
@@ -90,7 +91,7 @@ func (o *options) acquire(ctx context.Context, c *client.Client, name string, si
 // reports it only as a detail of its timeout.
 func refusalOr(err error) error {
 	var refusal redis.Error
-	if errors.As(err, &refusal) && strings.HasPrefix(refusal.Error(), "ERR max number of clients reached") {
+	if errors.As(err, &refusal) && strings.HasPrefix(refusal.Error(), errtext.MaxClients) {
 		return refusal
 	}
 	return err

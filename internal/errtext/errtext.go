@@ -1,0 +1,31 @@
+// Package errtext names the parts of the server's error replies that released clients (Go, Python, Node) and the CLI match. They are part
+// of the protocol and must not change. The rest of a reply may.
+package errtext
+
+// Prefixes of replies.
+const (
+	ClusterDown    = "CLUSTERDOWN "
+	NoLeader       = "CLUSTERDOWN no leader"
+	TryAgain       = "TRYAGAIN "
+	Loading        = "LOADING "
+	MasterDown     = "MASTERDOWN " // only Redis sends it
+	Moved          = "MOVED "
+	WaitLost       = "WAITLOST "
+	Unblocked      = "UNBLOCKED force"
+	NoAuth         = "NOAUTH"
+	WrongPass      = "WRONGPASS"
+	NoPerm         = "NOPERM"
+	MaxClients     = "ERR max number of clients reached" // the node's limit, or the user's quota
+	OutcomeUnknown = "ERR outcome unknown"
+	LeaseEnded     = "ERR lease ended before the grant could be answered"
+	UnknownCommand = "ERR unknown command " // the name follows in quotes
+)
+
+// Substrings of replies.
+const (
+	NoPassword   = "without any password configured"
+	InvalidPlace = "invalid place"
+	CantResume   = "can't resume"
+	ReplyTooLong = "reply exceeds"
+	NotMember    = "is no member of this cluster" // must end the reply
+)
