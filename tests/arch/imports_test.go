@@ -94,7 +94,7 @@ var mayImport = map[string][]string{
 	cmd + "demo":       {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "serve", cmd + "settings", cmd + "terminal", "client", "server/node"},
 	cmd + "compare":    {cmd + "exit", cmd + "serve", cmd + "settings", cmd + "terminal", "redlockcompat/compare", "server/node", "server/replica"},
 	cmd + "serve":      {cmd + "exit", cmd + "logqueue", cmd + "settings", cmd + "terminal", "internal/address", "internal/bytesize", "internal/model", "server/node", "server/procs"},
-	cmd + "run":        {cmd + "exit", cmd + "logqueue", cmd + "operator", cmd + "settings", cmd + "supervisor", cmd + "terminal", "client", "internal/address", "internal/errtext"},
+	cmd + "run":        {cmd + "exit", cmd + "logqueue", cmd + "operator", cmd + "settings", cmd + "supervisor", cmd + "terminal", "client", "internal/errtext"},
 	cmd + "locks":      {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "fsm/acl", "internal/bytesize", "internal/errtext", "internal/model", "server/printable"},
 	cmd + "cluster":    {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "internal/address", "internal/errtext", "internal/model", "server/node", "server/replica"},
 	cmd + "backup":     {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "internal/model", "server/node", "server/replica"},

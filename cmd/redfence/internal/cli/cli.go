@@ -92,7 +92,7 @@ func NewRoot(version string) *cobra.Command {
 	root.SetFlagErrorFunc(settings.FlagError)
 	settings.EachCommand(root, nameArguments)
 	addCompletion(root)
-	settings.EachCommand(root, settings.AddReaders)
+	settings.EachCommand(root, func(cmd *cobra.Command) { settings.AddReaders(cmd.Flags()) })
 	return root
 }
 

@@ -13,16 +13,14 @@ import (
 // flag that takes one of a few, and files only where a command takes a file or another program.
 func addCompletion(root *cobra.Command) {
 	root.InitDefaultCompletionCmd()
-	for _, cmd := range root.Commands() {
-		if cmd.Name() == "completion" && cmd.RunE == nil {
-			// Without a function of its own it would print its help for an unknown shell, and succeed.
-			cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
-		}
-	}
 	settings.EachCommand(root, complete)
 }
 
 func complete(cmd *cobra.Command) {
+	if cmd.Name() == "completion" {
+		// Without a function of its own it would print its help for an unknown shell, and succeed.
+		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	}
 	if !strings.Contains(cmd.Use, "FILE") && !strings.Contains(cmd.Use, "command") && cmd.ValidArgsFunction == nil {
 		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}

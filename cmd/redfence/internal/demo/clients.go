@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/client"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 )
 
 // The clients of redfence demo take some twenty locks a second: enough to see something, and little for a laptop.
@@ -105,7 +106,7 @@ func startJobs(ctx context.Context, addrs []string) error {
 			defer func() { _ = c.Close() }()
 			for ctx.Err() == nil {
 				j.turn(&j, ctx, c)
-				sleep(ctx, about(j.pause))
+				operator.Sleep(ctx, about(j.pause))
 			}
 		}()
 	}
@@ -115,7 +116,7 @@ func startJobs(ctx context.Context, addrs []string) error {
 // holdAndRelease acquires the lock, holds it and releases it.
 func (j *job) holdAndRelease(ctx context.Context, c *client.Client) {
 	if grant, err := j.lock(ctx, c, client.WithTTL(lease), client.WithNote(j.note)); err == nil {
-		sleep(grant.Context(), about(j.hold))
+		operator.Sleep(grant.Context(), about(j.hold))
 		_ = grant.Unlock(ctx) // otherwise the lease expires
 	}
 }
@@ -127,7 +128,7 @@ func (j *job) holdInSession(ctx context.Context, c *client.Client) {
 		return
 	}
 	if grant, err := j.lock(ctx, c, client.WithSession(session), client.WithNote(j.note)); err == nil {
-		sleep(grant.Context(), about(j.hold))
+		operator.Sleep(grant.Context(), about(j.hold))
 	}
 	_ = session.Close(ctx) // otherwise the session expires
 }
@@ -135,17 +136,9 @@ func (j *job) holdInSession(ctx context.Context, c *client.Client) {
 // abandon acquires the lock and lets its lease expire, as a client does that hangs.
 func (j *job) abandon(ctx context.Context, c *client.Client) {
 	if _, err := j.lock(ctx, c, client.WithTTL(abandonedLease), client.WithoutRenewal(), client.WithNote(j.note)); err == nil {
-		sleep(ctx, abandonedLease)
+		operator.Sleep(ctx, abandonedLease)
 	}
 }
 
 // about returns a random time around d.
 func about(d time.Duration) time.Duration { return d/2 + rand.N(d+time.Millisecond) }
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}

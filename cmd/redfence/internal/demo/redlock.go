@@ -8,6 +8,8 @@ import (
 	redsyncredis "github.com/go-redsync/redsync/v4/redis"
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 )
 
 // runRedlock takes a lock with redsync, an unchanged Redlock library, until ctx ends. masters has one address of each seat.
@@ -21,9 +23,9 @@ func runRedlock(ctx context.Context, masters []string) {
 	m := redsync.New(pools...).NewMutex("invoices", redsync.WithExpiry(lease))
 	for ctx.Err() == nil {
 		if m.LockContext(ctx) == nil {
-			sleep(ctx, about(lease/2))
+			operator.Sleep(ctx, about(lease/2))
 			_, _ = m.UnlockContext(ctx) // otherwise the lease expires
 		}
-		sleep(ctx, about(time.Second/2))
+		operator.Sleep(ctx, about(time.Second/2))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/server/printable"
 )
@@ -73,10 +74,8 @@ func (r *repeater) show(ctx context.Context, out io.Writer, write func(w io.Writ
 		if err != nil || n == r.count {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if operator.Sleep(ctx, pause); ctx.Err() != nil {
 			return nil
-		case <-time.After(pause):
 		}
 	}
 }

@@ -115,16 +115,10 @@ func (t *Target) ReadCredentials() error {
 	return nil
 }
 
-// Nodes returns the addresses of --addr. Either all or none have tls://.
-func (t *Target) Nodes() ([]string, error) {
-	c, err := parseAddr(t.Addr)
-	return c.Addrs, err
-}
-
 // Connect dials the first node that serves, or else the first that answers, and keeps its address. A host name stands for all of its IP
 // addresses. The caller closes the client.
 func (t *Target) Connect(ctx context.Context) (*redis.Client, error) {
-	nodes, err := t.Nodes()
+	nodes, err := parseAddr(t.Addr)
 	if err != nil {
 		return nil, err
 	}
@@ -132,9 +126,9 @@ func (t *Target) Connect(ctx context.Context) (*redis.Client, error) {
 		return nil, err
 	}
 	var answering []Target
-	for _, t.Addr = range nodes {
+	for _, t.Addr = range nodes.Addrs {
 		endpoints := t.endpoints(ctx)
-		if len(nodes) == 1 && len(endpoints) == 1 {
+		if len(nodes.Addrs) == 1 && len(endpoints) == 1 {
 			break
 		}
 		for _, t.endpoint = range endpoints {
@@ -274,10 +268,14 @@ func (t *Target) Dial(ctx context.Context) (net.Conn, error) {
 
 // Pause waits for the time between two requests. It returns an error if ctx ends.
 func Pause(ctx context.Context) error {
+	Sleep(ctx, pollInterval)
+	return context.Cause(ctx)
+}
+
+// Sleep waits for d, or until ctx ends.
+func Sleep(ctx context.Context, d time.Duration) {
 	select {
-	case <-time.After(pollInterval):
-		return nil
+	case <-time.After(d):
 	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }

@@ -72,9 +72,8 @@ func IsRedis(err error) bool { return unknownOwnCommand.MatchString(err.Error())
 func (t *Target) Explain(err error) error { return t.explain(err, Timeout) }
 
 func (t *Target) explain(err error, timeout time.Duration) error {
-	var noTLS tls.RecordHeaderError
 	switch {
-	case errors.As(err, &noTLS):
+	case errors.As(err, new(tls.RecordHeaderError)):
 		err = errors.New("this port doesn't use TLS: use redis:// or host:port, or give the TLS port")
 	case errors.Is(err, io.EOF):
 		err = errors.New("the connection was closed without a reply: the port may require TLS (rediss://), or is not a client port")

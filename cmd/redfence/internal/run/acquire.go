@@ -90,8 +90,7 @@ func (o *options) acquire(ctx context.Context, c *client.Client, name string, si
 // refusalOr returns the reply of a node that has refused the connection for its limit, else err. The client retries after that reply, and
 // reports it only as a detail of its timeout.
 func refusalOr(err error) error {
-	var refusal redis.Error
-	if errors.As(err, &refusal) && strings.HasPrefix(refusal.Error(), errtext.MaxClients) {
+	if refusal, ok := errors.AsType[redis.Error](err); ok && strings.HasPrefix(refusal.Error(), errtext.MaxClients) {
 		return refusal
 	}
 	return err

@@ -26,7 +26,6 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
-	"github.com/redfence/redfence/internal/address"
 )
 
 // options has the settings of `redfence run`.
@@ -41,7 +40,6 @@ type options struct {
 	onAsk                     syscall.Signal // 0 for none
 	asked                     chan syscall.Signal
 	messages                  io.Writer // standard error, without blocking
-	addresses                 []string  // of the nodes, as the client takes them
 }
 
 const (
@@ -136,13 +134,6 @@ func (o *options) validate() error {
 			return exit.Usagef("--include-daemons is not supported on this system: %v", err)
 		}
 	}
-	nodes, err := o.Nodes()
-	if err != nil {
-		return err
-	}
-	for _, addr := range nodes {
-		o.addresses = append(o.addresses, address.Plain(addr))
-	}
 	return o.ReadCredentials()
 }
 
@@ -163,7 +154,7 @@ func (o *options) run(cmd *cobra.Command, name string, argv []string) error {
 	o.messages, o.asked = messages, make(chan syscall.Signal, 1)
 
 	operator.MuteRedis()
-	c, err := client.Open(client.Options{Addresses: o.addresses, TLS: o.TLS, Username: o.User, Password: o.Password, DB: o.DB, Name: "redfence-run"})
+	c, err := client.Open(client.Options{Addresses: strings.Split(o.Addr, ","), TLS: o.TLS, Username: o.User, Password: o.Password, DB: o.DB, Name: "redfence-run"})
 	if err != nil {
 		return err
 	}

@@ -39,10 +39,9 @@ var (
 // ForJoin returns the node's Join as JSON.
 func (c *Serve) ForJoin() string {
 	s := Join{Node: c.NodeID, Flags: map[string]string{}, Own: map[string]string{}}
-	defaults := NewServe(pflag.NewFlagSet("", pflag.ContinueOnError)).flags // AddReaders changes those of a command for its help
 	c.flags.VisitAll(func(f *pflag.Flag) {
 		value := f.Value.String()
-		if !isSetting(f) || value == defaults.Lookup(f.Name).DefValue || slices.Contains(identityFlags, f.Name) {
+		if !isSetting(f) || value == f.DefValue || slices.Contains(identityFlags, f.Name) {
 			return
 		}
 		if slices.Contains(AddressFlags, f.Name) || slices.Contains(StartFlags, f.Name) || f.Name == PriorityFlag {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
@@ -49,8 +48,8 @@ type readValue struct {
 	warnings []string
 }
 
-// addReaders puts its reader in front of each flag that has none yet.
-func addReaders(fs *pflag.FlagSet) {
+// AddReaders puts its reader in front of each flag that has none yet.
+func AddReaders(fs *pflag.FlagSet) {
 	fs.VisitAll(func(f *pflag.Flag) {
 		read := readersByType[f.Value.Type()]
 		if f.Value.Type() == "string" {
@@ -58,16 +57,6 @@ func addReaders(fs *pflag.FlagSet) {
 		}
 		if _, has := f.Value.(*readValue); read != nil && !has {
 			f.Value = &readValue{Value: f.Value, read: read}
-		}
-	})
-}
-
-// AddReaders makes the flags of a command read values as people write them.
-func AddReaders(cmd *cobra.Command) {
-	addReaders(cmd.Flags())
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if f.DefValue == "0s" {
-			f.DefValue = "0" // help leaves a default of zero out, and knows 0s only for pflag's own type
 		}
 	})
 }

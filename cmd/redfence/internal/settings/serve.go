@@ -40,7 +40,7 @@ func NewServe(fs *pflag.FlagSet) *Serve {
 	InGroup(fs, groupLimits, c.limitFlags)
 	InGroup(fs, groupStorage, c.storageFlags)
 	InGroup(fs, groupMonitor, c.monitorFlags)
-	addReaders(fs)
+	AddReaders(fs)
 	return c
 }
 

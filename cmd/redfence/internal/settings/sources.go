@@ -2,6 +2,7 @@ package settings
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -107,11 +108,9 @@ func fileLayer(fs *pflag.FlagSet, file string) (layer, error) {
 	}
 	l, err := parseLayer(fs, file, data)
 	if err != nil {
-		if redis := redisConfError(fs, file, string(data)); redis != nil {
-			return nil, exit.Usagef("%w", redis)
-		}
+		return nil, exit.Usagef("%w", cmp.Or(redisConfError(fs, file, string(data)), err))
 	}
-	return l, err
+	return l, nil
 }
 
 // parseLayer parses the contents of a YAML file of settings.
