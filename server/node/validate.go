@@ -32,7 +32,7 @@ func (c *Config) Validate() error {
 
 func (c *Config) checkIdentity() error {
 	if !IsValidID(c.NodeID) {
-		return fmt.Errorf("--node-id %q: want 1 to 64 of A-Z a-z 0-9 . _ -", c.NodeID)
+		return fmt.Errorf("--node-id %q: expected 1 to 64 of A-Z a-z 0-9 . _ -", c.NodeID)
 	}
 	if c.DataDir == "" {
 		return errors.New("--data-dir must not be empty")
@@ -94,7 +94,7 @@ func (c *Config) checkCluster() error {
 	ids, addrs := map[string]bool{}, map[string]bool{}
 	for _, p := range c.Cluster {
 		if !IsValidID(p.ID) {
-			return fmt.Errorf("--cluster: node id %q: want 1 to 64 of A-Z a-z 0-9 . _ -", p.ID)
+			return fmt.Errorf("--cluster: node id %q: expected 1 to 64 of A-Z a-z 0-9 . _ -", p.ID)
 		}
 		if ids[p.ID] || addrs[p.Addr] {
 			return fmt.Errorf("--cluster names %s=%s twice", p.ID, p.Addr)
@@ -113,33 +113,33 @@ func (c *Config) checkCluster() error {
 func (c *Config) checkLimits() error {
 	switch {
 	case c.LogStore != replica.LogStoreWAL && c.LogStore != replica.LogStoreBolt:
-		return fmt.Errorf("--log-store %q: want wal or bolt", c.LogStore)
+		return fmt.Errorf("--log-store %q: expected wal or bolt", c.LogStore)
 	case !slices.Contains(server.RedisModes(), c.RedisMode):
-		return fmt.Errorf("--redis-mode %q: want %s", c.RedisMode, strings.Join(server.RedisModes(), " or "))
+		return fmt.Errorf("--redis-mode %q: expected %s", c.RedisMode, strings.Join(server.RedisModes(), " or "))
 	case c.TokenFloor > replica.TokenFloorMax:
 		return fmt.Errorf("--token-floor %d: at most %d", c.TokenFloor, uint64(replica.TokenFloorMax))
 	case c.SnapshotBytes != 0 && c.SnapshotBytes < 1<<20:
 		return fmt.Errorf("--snapshot-bytes %s: at least 1mb, or 0", bytesize.Size(c.SnapshotBytes))
 	case c.NoLeaderWait < time.Millisecond || c.NoLeaderWait > time.Minute:
-		return fmt.Errorf("--no-leader-wait %s: want 1ms to 60s", c.NoLeaderWait)
+		return fmt.Errorf("--no-leader-wait %s: expected 1ms to 60s", c.NoLeaderWait)
 	case c.EntriesInFlight < 1 || c.EntriesInFlight > replica.EntriesInFlightMax:
-		return fmt.Errorf("--entries-in-flight %d: want 1 to %d", c.EntriesInFlight, replica.EntriesInFlightMax)
+		return fmt.Errorf("--entries-in-flight %d: expected 1 to %d", c.EntriesInFlight, replica.EntriesInFlightMax)
 	case c.LeaderPriority < 0 || c.LeaderPriority > replica.LeaderPriorityMax:
-		return fmt.Errorf("--leader-priority %d: want 0 to %d; the highest leads, so raise it on the nodes that should", c.LeaderPriority, replica.LeaderPriorityMax)
+		return fmt.Errorf("--leader-priority %d: expected 0 to %d; the highest leads, so raise it on the nodes that should", c.LeaderPriority, replica.LeaderPriorityMax)
 	case c.Heartbeat < replica.HeartbeatMin || c.Heartbeat > replica.HeartbeatMax:
-		return fmt.Errorf("--heartbeat %s: want %s to %s", c.Heartbeat, replica.HeartbeatMin, replica.HeartbeatMax)
+		return fmt.Errorf("--heartbeat %s: expected %s to %s", c.Heartbeat, replica.HeartbeatMin, replica.HeartbeatMax)
 	case c.MaxClients < 1 || c.MaxClients > 1_000_000:
-		return fmt.Errorf("--maxclients %d: want 1 to 1000000", c.MaxClients)
+		return fmt.Errorf("--maxclients %d: expected 1 to 1000000", c.MaxClients)
 	case c.Timeout < 0 || c.Timeout > 0 && c.Timeout < time.Second:
-		return fmt.Errorf("--timeout %s: want 0 for never, or at least 1s", c.Timeout)
+		return fmt.Errorf("--timeout %s: expected 0 for never, or at least 1s", c.Timeout)
 	case c.MaxMemory != 0 && c.MaxMemory < 1<<20:
-		return fmt.Errorf("--maxmemory %s: want 0 for no limit, or at least 1mb", bytesize.Size(c.MaxMemory))
+		return fmt.Errorf("--maxmemory %s: expected 0 for no limit, or at least 1mb", bytesize.Size(c.MaxMemory))
 	case c.HashCheckInterval != 0 && c.HashCheckInterval < replica.HashCheckIntervalMin:
-		return fmt.Errorf("--hash-check-interval %s: want at least %s", c.HashCheckInterval, replica.HashCheckIntervalMin)
+		return fmt.Errorf("--hash-check-interval %s: expected at least %s", c.HashCheckInterval, replica.HashCheckIntervalMin)
 	case c.ScriptBudget != 0 && (c.ScriptBudget < fsm.ScriptBudgetMin || c.ScriptBudget > fsm.ScriptBudgetMax):
-		return fmt.Errorf("--script-budget %d: want %d to %d instructions", c.ScriptBudget, fsm.ScriptBudgetMin, fsm.ScriptBudgetMax)
+		return fmt.Errorf("--script-budget %d: expected %d to %d instructions", c.ScriptBudget, fsm.ScriptBudgetMin, fsm.ScriptBudgetMax)
 	case c.BufferMemory != 0 && c.BufferMemory < BufferMemoryMin:
-		return fmt.Errorf("BufferMemory %s: want 0, or at least 16mb", bytesize.Size(c.BufferMemory))
+		return fmt.Errorf("BufferMemory %s: expected 0, or at least 16mb", bytesize.Size(c.BufferMemory))
 	case c.ReplyMemory < BufferMemoryMin:
 		return fmt.Errorf("--reply-memory %s: at least 16mb", bytesize.Size(c.ReplyMemory))
 	}
@@ -148,7 +148,7 @@ func (c *Config) checkLimits() error {
 
 func (c *Config) checkCredentials() error {
 	if len(c.ClusterSecrets) > 2 || slices.ContainsFunc(c.ClusterSecrets, func(s string) bool { return utf8.RuneCountInString(s) < ClusterSecretMin }) {
-		return fmt.Errorf("want at most two cluster secrets, of at least %d characters each", ClusterSecretMin)
+		return fmt.Errorf("expected at most two cluster secrets, of at least %d characters each", ClusterSecretMin)
 	}
 	if c.ACLReplace && c.ACLFile == "" {
 		return errors.New("--acl-replace needs --acl-file, whose users replace the existing ones")

@@ -224,25 +224,25 @@ func setDefault[T comparable](field *T, value T) {
 func (c *Config) Validate() error {
 	switch {
 	case c.NodeID == "" || len(c.NodeID) > 128 || strings.ContainsAny(c.NodeID, " \t\r\n,=/"):
-		return fmt.Errorf("node id %q: want 1 to 128 characters without spaces, commas, slashes and equals signs", c.NodeID)
+		return fmt.Errorf("node id %q: expected 1 to 128 characters without spaces, commas, slashes and equals signs", c.NodeID)
 	case c.Dir == "" && c.Held == nil:
 		return errors.New("no data directory given")
 	case c.Join != "" && len(c.Cluster) > 0:
 		return errors.New("--join and --cluster are mutually exclusive")
 	case c.LogStore != LogStoreWAL && c.LogStore != LogStoreBolt:
-		return fmt.Errorf("log store %q: want %q or %q", c.LogStore, LogStoreWAL, LogStoreBolt)
+		return fmt.Errorf("log store %q: expected %q or %q", c.LogStore, LogStoreWAL, LogStoreBolt)
 	case c.SnapshotBytes < 0 || c.ReplyMemory < 0 || c.QueueBytes < 0 || c.QueueCommands < 0 || c.NoLeaderWait < 0 || c.AnswerWait < 0:
 		return errors.New("sizes and durations must not be negative")
 	case c.Heartbeat < HeartbeatMin || c.Heartbeat > HeartbeatMax:
-		return fmt.Errorf("heartbeat %v: want %v to %v", c.Heartbeat, HeartbeatMin, HeartbeatMax)
+		return fmt.Errorf("heartbeat %v: expected %v to %v", c.Heartbeat, HeartbeatMin, HeartbeatMax)
 	case c.HashCheckInterval < HashCheckIntervalMin:
 		return fmt.Errorf("hash check interval %v: at least %v", c.HashCheckInterval, HashCheckIntervalMin)
 	case c.LeaderPriority < 0 || c.LeaderPriority > LeaderPriorityMax:
-		return fmt.Errorf("leader priority %d: want 0 to %d", c.LeaderPriority, LeaderPriorityMax)
+		return fmt.Errorf("leader priority %d: expected 0 to %d", c.LeaderPriority, LeaderPriorityMax)
 	case c.EntriesInFlight < 1 || c.EntriesInFlight > EntriesInFlightMax:
-		return fmt.Errorf("%d entries in flight: want 1 to %d", c.EntriesInFlight, EntriesInFlightMax)
+		return fmt.Errorf("%d entries in flight: expected 1 to %d", c.EntriesInFlight, EntriesInFlightMax)
 	case c.BatchesInFlight < 1 || c.BatchesInFlight > fsm.CachedBatches:
-		return fmt.Errorf("%d batches in flight: want 1 to %d", c.BatchesInFlight, fsm.CachedBatches)
+		return fmt.Errorf("%d batches in flight: expected 1 to %d", c.BatchesInFlight, fsm.CachedBatches)
 	case c.TokenFloor > TokenFloorMax:
 		return fmt.Errorf("token floor %d: at most %d", c.TokenFloor, uint64(TokenFloorMax))
 	case c.Seats > fsm.SeatsMax:

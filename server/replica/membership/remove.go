@@ -53,7 +53,7 @@ func (m *Manager) remove(node string) error {
 		return readindex.ErrNotLeader
 	}
 	if node == m.Record.Node || m.Reads.HasAnswered(node, began) {
-		return &RemovalError{fmt.Sprintf("%s runs: stop it first", node)}
+		return &RemovalError{fmt.Sprintf("%s is running: stop it first", node)}
 	}
 	switch err := m.Raft.RemoveMember(node); {
 	case consensus.IsNotProposed(err):

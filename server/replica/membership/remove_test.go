@@ -15,7 +15,7 @@ func TestUnknownOutcomeIsNoRemovalError(t *testing.T) {
 		t.Errorf("an unknown outcome is returned as %T: %v", err, err)
 	}
 	var refused *RemovalError
-	if err := returned(&RemovalError{"n3 runs: stop it first"}); !errors.As(err, &refused) {
+	if err := returned(&RemovalError{"n3 is running: stop it first"}); !errors.As(err, &refused) {
 		t.Errorf("a refusal is returned as %T: %v", err, err)
 	}
 }

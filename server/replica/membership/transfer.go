@@ -62,7 +62,7 @@ func (m *Manager) transfer(node string) error {
 	_, others := m.Raft.Voters()
 	switch {
 	case len(others) == 0:
-		return &TransferError{"no other node has a vote"}
+		return &TransferError{"there is no other voting member"}
 	case node != "" && !slices.Contains(others, node):
 		return &TransferError{fmt.Sprintf("%q is not a voting member", node)}
 	case node != "" && !m.isAlive(t, node):
