@@ -3,6 +3,7 @@ package audit
 import (
 	"encoding/json"
 	"io"
+	"slices"
 	"sync"
 	"time"
 )
@@ -76,7 +77,7 @@ func (l *Log) add(e Entry) {
 	line := e
 	if i := l.findSame(&e); i >= 0 {
 		e.Count, e.First, e.ID = l.entries[i].Count+1, l.entries[i].First, l.entries[i].ID
-		l.entries = append(l.entries[:i], l.entries[i+1:]...)
+		l.entries = slices.Delete(l.entries, i, i+1)
 	} else {
 		l.lastID++
 		e.First, e.ID = e.Time, l.lastID
@@ -135,10 +136,8 @@ func (l *Log) write(e *Entry) {
 func (l *Log) Entries() []Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	out := make([]Entry, len(l.entries))
-	for i, e := range l.entries {
-		out[len(out)-1-i] = e
-	}
+	out := append([]Entry{}, l.entries...)
+	slices.Reverse(out)
 	return out
 }
 

@@ -65,8 +65,7 @@ func (c *Console) doCommand(ctx context.Context, cmd fsm.Command, use func(v *re
 func (c *Console) findLock(ctx context.Context, db uint8, name string, limit int) (l *lockView, err error) {
 	err = c.do(ctx, db, func(v *reply.Value) {
 		if !v.IsNull() {
-			found := c.viewLock(model.ParseLock(*v), db, limit)
-			l = &found
+			l = new(c.viewLock(model.ParseLock(*v), db, limit))
 		}
 	}, "lock.info", name)
 	return l, err

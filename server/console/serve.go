@@ -3,18 +3,15 @@ package console
 import (
 	"bytes"
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
 
 // Paths are those of the console's pages.
-func Paths() (paths []string) {
-	for path := range views {
-		paths = append(paths, path)
-	}
-	return paths
-}
+func Paths() []string { return slices.Collect(maps.Keys(views)) }
 
 // ServeHTTP writes a page, sends an open one its updates, or does what a form on one asks for. It reads locks like any client, and waits
 // for no longer than PageTimeout.

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,10 +24,8 @@ func (c *Config) checkTLS() error {
 		flag  string
 		addrs []string
 	}{{"--http-listen", c.HTTPListen}, {"--sentinel-listen", c.SentinelListen}, {"--seats", c.Seats}, {"--listen", c.Listen}} {
-		for _, addr := range use.addrs {
-			if address.HasTLS(addr) {
-				asked = use.flag
-			}
+		if slices.ContainsFunc(use.addrs, address.HasTLS) {
+			asked = use.flag
 		}
 	}
 	switch {

@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -40,10 +41,7 @@ func lockChannel(db uint8, name string) string {
 // lockMessage returns the message of an event: its place in the log, its name, the fencing token
 // or 0, and the owner or whoever caused it.
 func lockMessage(e *fsm.Event) string {
-	by := e.Owner
-	if e.Payload != "" {
-		by = e.Payload
-	}
+	by := cmp.Or(e.Payload, e.Owner)
 	return placeText(e.Place) + " " + e.Name + " " + strconv.FormatUint(e.Token, 10) + " " + by
 }
 

@@ -1,5 +1,7 @@
 package resp
 
+import "encoding/hex"
+
 // splitInline splits an inline command into arguments as Redis does: by spaces, with
 // "..." that knows \n, \r, \t, \b, \a, \xHH and \", and '...' that knows \'. It returns
 // false for unbalanced quotes.
@@ -39,7 +41,7 @@ func splitNext(line []byte, i int) (arg []byte, next int, ok bool) {
 			}
 			return arg, i + 1, true
 		case quote == '"' && c == '\\' && i+3 < len(line) && line[i+1] == 'x' && isHex(line[i+2]) && isHex(line[i+3]):
-			arg = append(arg, hexDigit(line[i+2])<<4|hexDigit(line[i+3]))
+			arg, _ = hex.AppendDecode(arg, line[i+2:i+4]) // both are digits
 			i += 3
 		case quote == '"' && c == '\\' && i+1 < len(line):
 			i++
@@ -75,14 +77,4 @@ func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
 
 func isHex(c byte) bool {
 	return c >= '0' && c <= '9' || c >= 'a' && c <= 'f' || c >= 'A' && c <= 'F'
-}
-
-func hexDigit(c byte) byte {
-	switch {
-	case c >= 'a':
-		return c - 'a' + 10
-	case c >= 'A':
-		return c - 'A' + 10
-	}
-	return c - '0'
 }

@@ -184,11 +184,9 @@ func (d *Directory) await(ctx context.Context) {
 	if !isStale {
 		return
 	}
-	timer := time.NewTimer(surveyWait)
-	defer timer.Stop()
 	select {
 	case <-running:
-	case <-timer.C:
+	case <-time.After(surveyWait):
 	case <-ctx.Done():
 	}
 }
