@@ -133,8 +133,7 @@ func (p *Port) dialWith(ctx context.Context, purpose byte, node, addr string, id
 	}
 	if err != nil {
 		p.logTLSError("TLS connection to peer failed", addr, err)
-		var r *Refusal
-		if errors.As(err, &r) && r.Verdict != wire.NotReady {
+		if r, ok := errors.AsType[*Refusal](err); ok && r.Verdict != wire.NotReady {
 			p.Refused(r, purpose)
 		}
 		return nil, nil, fmt.Errorf("%s: %w", NodeAt(node, addr), err)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -297,10 +298,8 @@ func (p *Port) Disconnect(nodes []string) {
 	p.mu.Lock()
 	var ended []net.Conn
 	for conn, at := range p.conns {
-		for _, node := range nodes {
-			if at.node == node && p.Peers.Match(at.node, at.disk) != peers.SameDisk {
-				ended = append(ended, conn)
-			}
+		if slices.Contains(nodes, at.node) && p.Peers.Match(at.node, at.disk) != peers.SameDisk {
+			ended = append(ended, conn)
 		}
 	}
 	p.mu.Unlock()

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/redfence/redfence/server/replica/wire"
@@ -44,8 +45,7 @@ func (r *Recent) keep(m wire.Events, size int) {
 		return
 	}
 	if len(r.last) == recentMax {
-		copy(r.last, r.last[1:])
-		r.last = r.last[:recentMax-1]
+		r.last = slices.Delete(r.last, 0, 1)
 	}
 	r.last = append(r.last, m)
 }

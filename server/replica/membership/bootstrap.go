@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -63,17 +64,10 @@ func (m *Manager) bootstrapAlone() error {
 		return err
 	}
 	return m.Self.Update(func(id *peers.Identity) {
-		id.Cluster, id.Phase, id.Seats = peers.RandomID(), peers.PhaseAgreed, seatsOrDefault(m.Seats)
+		id.Cluster, id.Phase, id.Seats = peers.RandomID(), peers.PhaseAgreed, cmp.Or(m.Seats, defaultSeats)
 		id.InitialMembers = map[string]peers.Record{id.Node: {Disk: id.Disk, Raft: m.Record.Raft}}
 		id.TokenFloor = floor
 	})
-}
-
-func seatsOrDefault(seats uint8) uint8 {
-	if seats == 0 {
-		return defaultSeats
-	}
-	return seats
 }
 
 // bootstrap asks every node of the --cluster line for its state. If one of them has data, the cluster exists, and this node asks
@@ -164,7 +158,7 @@ func (m *Manager) initiate(nodes []string, states map[string]*answer) (bool, err
 		_, err := m.tokenFloor()
 		return false, err
 	}
-	r.Seats = seatsOrDefault(r.Seats)
+	r.Seats = cmp.Or(r.Seats, defaultSeats)
 	if r.Cluster == "" {
 		r.Cluster = peers.RandomID()
 	}

@@ -106,9 +106,7 @@ func (m *Manager) record(t *leader.Term, r *fsm.Member) error {
 // hasRecord returns true if the state machine has the same record of a member.
 func (m *Manager) hasRecord(r *fsm.Member) (has bool) {
 	m.State.View(func(s *fsm.State) {
-		for _, x := range s.Members() {
-			has = has || x.Node == r.Node && isSame(&x, r)
-		}
+		has = slices.ContainsFunc(s.Members(), func(x fsm.Member) bool { return x.Node == r.Node && isSame(&x, r) })
 	})
 	return has
 }

@@ -57,9 +57,7 @@ func (s *SnapshotWriter) Write(p []byte) (int, error) {
 
 // Finish writes the trailer and flushes all bytes to the destination.
 func (s *SnapshotWriter) Finish() error {
-	var tail [8]byte
-	binary.BigEndian.PutUint64(tail[:], s.size)
-	_, err := s.buf.Write(tail[:])
+	_, err := s.buf.Write(binary.BigEndian.AppendUint64(nil, s.size))
 	if err == nil {
 		err = s.buf.Flush()
 	}
@@ -71,8 +69,7 @@ func (s *SnapshotWriter) Finish() error {
 
 func encodeSnapshotHeader(meta *raft.SnapshotMeta) []byte {
 	text, _ := json.Marshal(meta) // it can't fail: the fields are strings and numbers
-	b := append([]byte(snapshotMagic), 0, 0, 0, 0)
-	binary.BigEndian.PutUint32(b[len(snapshotMagic):], uint32(len(text)))
+	b := binary.BigEndian.AppendUint32([]byte(snapshotMagic), uint32(len(text)))
 	return append(b, text...)
 }
 
