@@ -39,14 +39,7 @@ func (c *currency) init(now time.Duration) {
 // CaughtUp returns a channel that is closed once this node has applied all entries that were committed before its start.
 func (n *Node) CaughtUp() <-chan struct{} { return n.caughtUp }
 
-func (n *Node) hasCaughtUp() bool {
-	select {
-	case <-n.caughtUp:
-		return true
-	default:
-		return false
-	}
-}
+func (n *Node) hasCaughtUp() bool { return isDone(n.caughtUp) }
 
 // IsCurrent reports whether this node has caught up since its start, and since it was last paused or without a leader for a second.
 func (n *Node) IsCurrent() bool {

@@ -43,12 +43,15 @@ func (l *lifetime) end() {
 }
 
 // isClosed returns true if the node has begun to close or can't serve.
-func (l *lifetime) isClosed() bool {
+func (l *lifetime) isClosed() bool { return isDone(l.stop) || l.failed.Load() != nil }
+
+// isDone returns true if c is closed.
+func isDone(c <-chan struct{}) bool {
 	select {
-	case <-l.stop:
+	case <-c:
 		return true
 	default:
-		return l.failed.Load() != nil
+		return false
 	}
 }
 
@@ -97,12 +100,8 @@ func (n *Node) halt(why error) {
 // fatal logs the first error and passes it to Config.Fatal. If that doesn't return, as in a process that ends, no call of fatal
 // returns, and the goroutines that have met an error do nothing more.
 func (n *Node) fatal(err error) {
-	select {
-	case <-n.stop:
-		if n.failed.Load() == nil {
-			return // Close closes the files while goroutines may still write
-		}
-	default:
+	if isDone(n.stop) && n.failed.Load() == nil {
+		return // Close closes the files while goroutines may still write
 	}
 	n.failing.Do(func() {
 		n.failed.Store(&err)
