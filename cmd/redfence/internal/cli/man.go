@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -55,11 +56,8 @@ func manualPage(cmd *cobra.Command, version string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, ".TH %s 1 \"\" %q Redfence\n", strings.ToUpper(roff(pageName(cmd))), "redfence "+roff(version))
 	fmt.Fprintf(&b, ".SH NAME\n%s \\- %s\n", roff(pageName(cmd)), roff(cmd.Short))
-	below, text := subcommands(cmd), cmd.Long
+	below, text := subcommands(cmd), cmp.Or(cmd.Long, cmd.Short+".")
 	fmt.Fprintf(&b, ".SH SYNOPSIS\n.nf\n%s\n.fi\n", roff(synopsis(cmd)))
-	if text == "" {
-		text = cmd.Short + "."
-	}
 	b.WriteString(".SH DESCRIPTION\n" + roffText(text))
 	if cmd.Example != "" {
 		b.WriteString(".SH EXAMPLES\n.nf\n" + roff(cmd.Example) + "\n.fi\n")

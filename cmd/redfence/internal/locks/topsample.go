@@ -3,6 +3,7 @@ package locks
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -174,11 +175,7 @@ func (s *sampler) search(ctx context.Context, limit time.Duration) error {
 
 // keepFirst forgets the locks behind the first topLocks.
 func (s *sampler) keepFirst() {
-	var all []*busyLock
-	for _, b := range s.found {
-		all = append(all, b)
-	}
-	slices.SortFunc(all, order(s.column))
+	all := slices.SortedFunc(maps.Values(s.found), order(s.column))
 	for _, b := range all[min(len(all), topLocks):] {
 		delete(s.found, b.name)
 	}

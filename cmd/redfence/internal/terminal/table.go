@@ -3,6 +3,7 @@ package terminal
 import (
 	"bufio"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -77,7 +78,7 @@ func (t *Table) fit(width int) (columns, widths []int) {
 			t.shrinkAll(columns, widths)
 			break
 		}
-		columns = append(columns[:least], columns[least+1:]...)
+		columns = slices.Delete(columns, least, least+1)
 	}
 	return columns, widths
 }
