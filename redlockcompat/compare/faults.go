@@ -12,6 +12,8 @@ import (
 
 	"github.com/go-redsync/redsync/v4"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // FaultRun is one fault made on one system, and what the resource counted.
@@ -158,7 +160,7 @@ func (sc *scene) rival(ctx context.Context, c *client, first *redsync.Mutex) err
 		if taken := (*redsync.ErrTaken)(nil); errors.As(err, &taken) {
 			sc.out.Denied++
 		}
-		rest(ctx, retryEvery)
+		sleep.For(retryEvery, ctx.Done())
 	}
 	if sc.out.Denied == 0 {
 		return cannot("the machine was so busy that nobody answered while the lease ran")

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // Faults by which a master doesn't answer, measured by the longest time in which
@@ -47,7 +49,7 @@ func (sc *scene) startService(ctx context.Context) *service {
 func (s *service) own(ctx context.Context, c *client, name string) {
 	m := c.mutex(name, s.sc.lease)
 	if m.LockContext(ctx) != nil {
-		rest(ctx, retryEvery)
+		sleep.For(retryEvery, ctx.Done())
 		return
 	}
 	s.mu.Lock()
@@ -67,7 +69,7 @@ func (sc *scene) contend(ctx context.Context, c *client) {
 		return
 	}
 	h := sc.resource.enter(m.Until())
-	rest(ctx, retryEvery)
+	sleep.For(retryEvery, ctx.Done())
 	sc.resource.leave(h)
 	_, _ = m.UnlockContext(ctx)
 }
@@ -84,15 +86,15 @@ func (sc *scene) through(ctx context.Context, begin func(*service, *master) erro
 	victim := sc.victim(ctx, sc.rng)
 	s := sc.startService(ctx)
 	defer s.end()
-	rest(ctx, sc.calm)
+	sleep.For(sc.calm, ctx.Done())
 	if err := begin(s, victim); err != nil {
 		return err
 	}
-	rest(ctx, sc.outage)
+	sleep.For(sc.outage, ctx.Done())
 	if err := end(s, victim); err != nil {
 		return err
 	}
-	rest(ctx, sc.calm)
+	sleep.For(sc.calm, ctx.Done())
 	return nil
 }
 
@@ -149,7 +151,7 @@ func partitionFault(ctx context.Context, sc *scene) error {
 			defer c.close()
 			for alone.Err() == nil {
 				sc.contend(alone, c)
-				rest(alone, retryEvery)
+				sleep.For(retryEvery, alone.Done())
 			}
 		})
 		return nil

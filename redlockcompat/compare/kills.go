@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/go-redsync/redsync/v4"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // KillRun counts the calls on one system around one kill -9 of a master, or of the leader where there is one. A call is not retried.
@@ -45,11 +47,11 @@ func killOnce(ctx context.Context, systems []*system, p pace, prefix string, rng
 			})
 		}
 	}
-	rest(ctx, p.calm/2)
+	sleep.For(p.calm/2, ctx.Done())
 	for m := range victims {
 		m.kill()
 	}
-	rest(ctx, p.outage)
+	sleep.For(p.outage, ctx.Done())
 	stop()
 	workers.Wait()
 	if ctx.Err() != nil {
@@ -78,7 +80,7 @@ type killCalls struct {
 func (k *killCalls) cycle(ctx context.Context, c *client, name string) {
 	m := c.NewMutex(name, redsync.WithExpiry(workLease), redsync.WithTries(1), redsync.WithTimeoutFactor(1))
 	held := k.call(ctx, &k.run.Acquires, &k.run.FailedAcquires, func(ctx context.Context) bool { return m.LockContext(ctx) == nil })
-	rest(ctx, retryEvery)
+	sleep.For(retryEvery, ctx.Done())
 	if !held {
 		return
 	}

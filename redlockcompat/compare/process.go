@@ -201,13 +201,3 @@ func until(ctx context.Context, within time.Duration, what string, cond func() b
 	}
 	return nil
 }
-
-// rest lets time pass, less of it when ctx ends.
-func rest(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
-}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // Totals are counters since the start of the node.
@@ -55,9 +57,7 @@ func (c *Console) Record(ctx context.Context) {
 			keys = st.Keys[0] + slices.Max(append(st.Keys[1:], 0)) // a lock of the seats is on most of them
 		}
 		c.history.add(time.Now(), c.cfg.Totals(), gauges{keys, st.Waiting, st.Memory})
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !sleep.Until(tick.C, ctx.Done()) {
 			return
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"html/template"
 	"net/http"
 	"time"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // update is what an open page gets.
@@ -60,18 +62,13 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, q *query) {
 
 // await waits for an event, and for refreshMax without one, but at least for pause. It returns false if ctx ends.
 func await(ctx context.Context, event <-chan struct{}, pause time.Duration) bool {
-	least := time.NewTimer(pause)
-	defer least.Stop()
-	most := time.NewTimer(max(pause, refreshMax))
-	defer most.Stop()
-	select {
-	case <-least.C:
-	case <-ctx.Done():
+	most := time.After(max(pause, refreshMax))
+	if !sleep.For(pause, ctx.Done()) {
 		return false
 	}
 	select {
 	case <-event:
-	case <-most.C:
+	case <-most:
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil

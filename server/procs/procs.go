@@ -4,6 +4,8 @@ import (
 	"context"
 	"runtime"
 	"time"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // Adapt sets GOMAXPROCS by the load until ctx ends, and to the runtime's default then. It begins with all processors, since a node
@@ -15,8 +17,6 @@ func Adapt(ctx context.Context) {
 
 // adapt calls measure once a period, with the time at which the call was due. It calls useOne and useAll in turns.
 func adapt(ctx context.Context, measure func(due time.Time) load, useOne, useAll func()) {
-	ticker := time.NewTicker(period)
-	defer ticker.Stop()
 	quiet := 0 // periods in a row
 	endQuiet := func() {
 		if quiet >= quietPeriods {
@@ -25,13 +25,7 @@ func adapt(ctx context.Context, measure func(due time.Time) load, useOne, useAll
 		quiet = 0
 	}
 	defer endQuiet()
-	for {
-		var due time.Time
-		select {
-		case due = <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
+	for due := range sleep.Every(period, ctx.Done()) {
 		if !measure(due).isQuiet() {
 			endQuiet()
 		} else if quiet++; quiet == quietPeriods {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"sync/atomic"
 
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/wake"
 )
 
@@ -29,12 +30,8 @@ func (n *Node) KeepAddresses(data []byte) {
 
 // writeAddresses writes the file whenever its content changes, until the node closes.
 func (n *Node) writeAddresses() {
-	for written := n.addresses.atStart; ; {
-		select {
-		case <-n.addresses.due:
-		case <-n.stop:
-			return
-		}
+	written := n.addresses.atStart
+	for sleep.Until(n.addresses.due, n.stop) {
 		data := *n.addresses.latest.Load()
 		if bytes.Equal(data, written) {
 			continue

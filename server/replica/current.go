@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/server/replica/wake"
 )
@@ -75,9 +76,7 @@ func (n *Node) stayCurrent() {
 		close(n.change)
 		n.change = make(chan struct{})
 		n.changeMu.Unlock()
-		select {
-		case <-n.catchUpDue:
-		case <-n.stop:
+		if !sleep.Until(n.catchUpDue, n.stop) {
 			return
 		}
 		if lapses := n.lapses.Load(); lapses != n.settled.Load() && n.CatchUp(n.context) == nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/storage"
 )
@@ -87,11 +88,7 @@ func (n *Node) keepUsers() {
 		if closing {
 			return
 		}
-		select {
-		case <-n.usersDue:
-		case <-n.stop:
-			closing = true
-		}
+		closing = !sleep.Until(n.usersDue, n.stop)
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/memory"
-	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/membership"
 	"github.com/redfence/redfence/server/replica/readindex"
 	"github.com/redfence/redfence/server/replica/statemachine"

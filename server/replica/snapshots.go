@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/server/replica/statemachine"
 	"github.com/redfence/redfence/server/replica/transport"
@@ -39,24 +40,17 @@ func newSnapshots(r *consensus.Raft, state *statemachine.Machine, p *transport.P
 
 // run takes a snapshot whenever one is due, until stop is closed.
 func (s *snapshots) run(stop <-chan struct{}) {
-	for {
-		select {
-		case <-stop:
-			return
-		case <-s.due:
-		}
+	for sleep.Until(s.due, stop) {
 		err := s.take()
 		if err == nil {
 			continue
 		}
 		// A change of the membership is in flight, or there is nothing new.
 		s.log.Debug("skipped snapshot", "error", err)
-		select {
-		case <-stop:
+		if !sleep.For(snapshotRetry, stop) {
 			return
-		case <-time.After(snapshotRetry):
-			s.due.Notify()
 		}
+		s.due.Notify()
 	}
 }
 

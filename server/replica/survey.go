@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/internal/sleep"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/leader"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/redfence/redfence/server/replica/internal/sleep"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // A trial shows whether the leader commits this node's writes. transport/stall.go replaces a leader that fails the trials of a quorum.

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // stallConn bounds how long a client may take to read what is written to it. It lies
@@ -108,9 +110,7 @@ func (r *stalledReader) run() {
 			continue
 		}
 		r.fullSince.CompareAndSwap(0, time.Now().UnixNano())
-		select {
-		case <-time.After(stallTime):
-		case <-r.quit:
+		if !sleep.For(stallTime, r.quit) {
 			return
 		}
 	}

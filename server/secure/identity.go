@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 const (
@@ -124,17 +126,10 @@ func (i *Identity) Watch(ctx context.Context, peers *Peers) {
 	w := &watcher{ctx, peers}
 	i.watcher.Store(w)
 	defer i.watcher.CompareAndSwap(w, nil)
-	tick := time.NewTicker(checkEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			i.reading.Lock()
-			i.check()
-			i.reading.Unlock()
-		}
+	for range sleep.Every(checkEvery, ctx.Done()) {
+		i.reading.Lock()
+		i.check()
+		i.reading.Unlock()
 	}
 }
 

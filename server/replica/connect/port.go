@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/lobby"
 	"github.com/redfence/redfence/server/replica/counters"
 	"github.com/redfence/redfence/server/replica/logging"
@@ -115,9 +116,7 @@ func (p *Port) Serve() {
 				return
 			}
 			p.Log.Warn("raft port: accept failed", "error", err)
-			select {
-			case <-time.After(acceptRetry):
-			case <-p.Context.Done():
+			if !sleep.For(acceptRetry, p.Context.Done()) {
 				return
 			}
 			continue

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/internal/wallclock"
 	"github.com/redfence/redfence/server/replica/logging"
 	"github.com/redfence/redfence/server/replica/wire"
@@ -89,16 +90,9 @@ func (f *follower) queryClocks() {
 // followClocks corrects the cluster time and logs its steps and the offsets that remain, while the term lasts.
 func (t *Term) followClocks() {
 	l := t.l
-	tick := time.NewTicker(wire.AliveInterval)
-	defer tick.Stop()
 	before, _ := t.shownTime()
 	ticked := time.Now()
-	for {
-		select {
-		case <-t.end:
-			return
-		case <-tick.C:
-		}
+	for range sleep.Every(wire.AliveInterval, t.end) {
 		l.agreeOnTime(false)
 		for _, f := range l.followers.list() {
 			f.queryClocks() // at once, or the next leader could undo the correction

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/internal/sleep"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // HandOverTimeout is how long a transfer of leadership usually may take.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
@@ -59,14 +60,7 @@ func (l *Leader) IsConnected(node string, within time.Duration) bool {
 // endSilentWaits ends the waits of nodes that have sent nothing for SilenceMax, while the term lasts. Their clients may be gone,
 // and must not get a lock or an element in the place of clients of other nodes.
 func (l *Leader) endSilentWaits(t *Term) {
-	tick := time.NewTicker(wire.AliveInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-t.end:
-			return
-		case <-tick.C:
-		}
+	for range sleep.Every(wire.AliveInterval, t.end) {
 		var waiting []fsm.WaitingProducer
 		l.State.View(func(s *fsm.State) { waiting = s.WaitingProducers() })
 		for _, o := range waiting {

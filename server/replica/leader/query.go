@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/redfence/redfence/server/replica/internal/sleep"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/readindex"
 	"github.com/redfence/redfence/server/replica/wire"
 )

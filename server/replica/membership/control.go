@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/internal/hashcheck"
-	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/producer"

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/peers"
 )
 
@@ -37,12 +38,8 @@ func (m *Manager) Gossip() {
 		if m.Raft.Leader() == "" && m.Raft.HasStarted() && m.isRemoved() {
 			m.warn("this node can't serve clients", m.removal().Error())
 		}
-		if unknown { // no more often than the ticker
-			select {
-			case <-m.Context.Done():
-				return
-			case <-ticker.C:
-			}
+		if unknown && !sleep.Until(ticker.C, m.Context.Done()) { // no more often than the ticker
+			return
 		}
 	}
 }

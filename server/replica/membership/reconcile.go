@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/logging"
 	"github.com/redfence/redfence/server/replica/peers"
@@ -179,12 +180,8 @@ func (m *Manager) LogSilentMembers(t *leader.Term) {
 	for _, member := range m.Raft.Members() {
 		heard[member.ID] = t.Began
 	}
-	for last := time.Now(); ; {
-		select {
-		case <-t.Ended():
-			return
-		case <-tick.C:
-		}
+	last := time.Now()
+	for sleep.Until(tick.C, t.Ended()) {
 		late := time.Since(last) > aliveWithin*5/4
 		last = time.Now()
 		if late { // this process was stopped, and has yet to read what the members have sent

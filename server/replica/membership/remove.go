@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/consensus"
-	"github.com/redfence/redfence/server/replica/internal/sleep"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/readindex"
 )

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/connect"
 	"github.com/redfence/redfence/server/replica/peers"
 )
@@ -100,14 +101,7 @@ func (m *Manager) rivalError(id *peers.Identity, a *answer, addr string) error {
 // WatchOtherClusters asks the nodes of the settings that are no members, again and again, whether they serve another cluster. If all
 // nodes start at once, neither of two clusters serves yet while they ask each other. It runs until the node closes.
 func (m *Manager) WatchOtherClusters() {
-	ticker := time.NewTicker(rivalInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-m.Context.Done():
-			return
-		case <-ticker.C:
-		}
+	for range sleep.Every(rivalInterval, m.Context.Done()) {
 		if m.IsHalted() || !m.HasLeader() {
 			continue
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/internal/sleep"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/readindex"

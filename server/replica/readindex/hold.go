@@ -1,6 +1,10 @@
 package readindex
 
-import "time"
+import (
+	"time"
+
+	"github.com/redfence/redfence/internal/sleep"
+)
 
 // Raft sends each round of heartbeats to all members, but a read needs the answers of a majority only. So a member that
 // the last round did not need gets its heartbeat later. If a round takes long, it gets the heartbeat at once, since one
@@ -27,12 +31,7 @@ func (h *hold) reset() {
 func (b *Barrier) HoldBack(member string, stop <-chan struct{}) {
 	for {
 		wait := b.holdFor(member)
-		if wait <= 0 {
-			return
-		}
-		select {
-		case <-time.After(wait):
-		case <-stop:
+		if wait <= 0 || !sleep.For(wait, stop) {
 			return
 		}
 	}

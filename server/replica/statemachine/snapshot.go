@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 const (
@@ -142,10 +143,7 @@ func PausingWriter(to io.Writer, stop <-chan struct{}) io.Writer {
 func (w *pausingWriter) Write(p []byte) (int, error) {
 	n, err := w.to.Write(p)
 	if worked := time.Since(w.since); worked >= writeTurn {
-		select {
-		case <-time.After(min(worked, pauseMax)):
-		case <-w.stop:
-		}
+		sleep.For(min(worked, pauseMax), w.stop)
 		w.since = time.Now()
 	}
 	return n, err

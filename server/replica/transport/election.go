@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redfence/redfence/server/replica/wake"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // When the leader crashes or hangs, raft would wait until a quorum has missed the heartbeats. Instead, a voter probes the leader (probe.go)
@@ -82,21 +82,11 @@ func (t *Transport) suspect(l leadership) {
 // RunElections does the work of CheckLeader until the node stops. timeout limits a probe and a poll. began is called for each early
 // election that this node begins, with the leader that is down and its term.
 func (t *Transport) RunElections(timeout time.Duration, began func(leader string, term uint64)) {
-	for t.await(t.checkDue) {
+	for sleep.Until(t.checkDue, t.Stop) {
 		l := *t.suspected.Load()
 		if voter, _ := t.Raft.Voters(); voter && t.Raft.Term() == l.term && t.poll(l, timeout) && t.elect(l) {
 			began(l.leader, l.term)
 		}
-	}
-}
-
-// await waits for a signal. It returns false if the node stops first.
-func (t *Transport) await(s wake.Signal) bool {
-	select {
-	case <-s:
-		return true
-	case <-t.Stop:
-		return false
 	}
 }
 

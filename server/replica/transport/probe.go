@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redfence/redfence/server/replica/internal/sleep"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // A probe asks the leader whether it leads. The leader answers beside raft's main loop and the state machine, so a slow disk or a long

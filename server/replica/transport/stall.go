@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redfence/redfence/server/replica/internal/sleep"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
@@ -49,7 +49,7 @@ func (t *Transport) CheckProgress() {
 func (t *Transport) RunTrials(stalls func(roundTrip time.Duration) bool, replaced func(leader string)) {
 	var backoff time.Duration
 	var lastElection time.Time
-	for t.await(t.trialDue) {
+	for sleep.Until(t.trialDue, t.Stop) {
 		l, ok := t.leadership()
 		if !ok || l.leader == t.Node {
 			continue
@@ -98,7 +98,7 @@ func (t *Transport) repeatTrials(l leadership, backoff time.Duration, stalls fun
 
 // RunStallPolls polls the voters about their trials until the node stops. began is as for RunElections.
 func (t *Transport) RunStallPolls(began func(leader string, term uint64)) {
-	for t.await(t.stallPollDue) {
+	for sleep.Until(t.stallPollDue, t.Stop) {
 		l, ok := t.leadership()
 		if !ok {
 			continue

@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/client"
-	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // The clients of redfence demo take some twenty locks a second: enough to see something, and little for a laptop.
@@ -106,7 +106,7 @@ func startJobs(ctx context.Context, addrs []string) error {
 			defer func() { _ = c.Close() }()
 			for ctx.Err() == nil {
 				j.turn(&j, ctx, c)
-				operator.Sleep(ctx, about(j.pause))
+				sleep.For(about(j.pause), ctx.Done())
 			}
 		}()
 	}
@@ -116,7 +116,7 @@ func startJobs(ctx context.Context, addrs []string) error {
 // holdAndRelease acquires the lock, holds it and releases it.
 func (j *job) holdAndRelease(ctx context.Context, c *client.Client) {
 	if grant, err := j.lock(ctx, c, client.WithTTL(lease), client.WithNote(j.note)); err == nil {
-		operator.Sleep(grant.Context(), about(j.hold))
+		sleep.For(about(j.hold), grant.Context().Done())
 		_ = grant.Unlock(ctx) // otherwise the lease expires
 	}
 }
@@ -128,7 +128,7 @@ func (j *job) holdInSession(ctx context.Context, c *client.Client) {
 		return
 	}
 	if grant, err := j.lock(ctx, c, client.WithSession(session), client.WithNote(j.note)); err == nil {
-		operator.Sleep(grant.Context(), about(j.hold))
+		sleep.For(about(j.hold), grant.Context().Done())
 	}
 	_ = session.Close(ctx) // otherwise the session expires
 }
@@ -136,7 +136,7 @@ func (j *job) holdInSession(ctx context.Context, c *client.Client) {
 // abandon acquires the lock and lets its lease expire, as a client does that hangs.
 func (j *job) abandon(ctx context.Context, c *client.Client) {
 	if _, err := j.lock(ctx, c, client.WithTTL(abandonedLease), client.WithoutRenewal(), client.WithNote(j.note)); err == nil {
-		operator.Sleep(ctx, abandonedLease)
+		sleep.For(abandonedLease, ctx.Done())
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // runRedlock takes a lock with redsync, an unchanged Redlock library, until ctx ends. masters has one address of each seat.
@@ -23,9 +23,9 @@ func runRedlock(ctx context.Context, masters []string) {
 	m := redsync.New(pools...).NewMutex("invoices", redsync.WithExpiry(lease))
 	for ctx.Err() == nil {
 		if m.LockContext(ctx) == nil {
-			operator.Sleep(ctx, about(lease/2))
+			sleep.For(about(lease/2), ctx.Done())
 			_, _ = m.UnlockContext(ctx) // otherwise the lease expires
 		}
-		operator.Sleep(ctx, about(time.Second/2))
+		sleep.For(about(time.Second/2), ctx.Done())
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
-	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/printable"
 )
 
@@ -74,7 +74,7 @@ func (r *repeater) show(ctx context.Context, out io.Writer, write func(w io.Writ
 		if err != nil || n == r.count {
 			return err
 		}
-		if operator.Sleep(ctx, pause); ctx.Err() != nil {
+		if sleep.For(pause, ctx.Done()); ctx.Err() != nil {
 			return nil
 		}
 	}

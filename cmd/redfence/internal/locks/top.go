@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
-	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/bytesize"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/printable"
 )
 
@@ -71,7 +71,7 @@ func (s *sampler) show(ctx context.Context, out io.Writer, again *repeater) erro
 	first := true
 	return again.show(ctx, out, func(w io.Writer, columns, lines int) error {
 		if first {
-			operator.Sleep(ctx, min(again.interval, time.Second)) // grants are counted for some time before there is a rate
+			sleep.For(min(again.interval, time.Second), ctx.Done()) // grants are counted for some time before there is a rate
 		}
 		now, err := s.take(ctx, again.interval)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // grantEventsMax is the number of events that a grantCounter receives for one sample. Rates are then those of the time until the last one.
@@ -34,10 +35,7 @@ func newGrantCounter() *grantCounter {
 func (g *grantCounter) run(ctx context.Context, t operator.Target) {
 	for ctx.Err() == nil {
 		g.end(follow(ctx, t, "*", "", g.add, func(error) {}))
-		select {
-		case <-ctx.Done():
-		case <-g.resume:
-		}
+		sleep.Until(g.resume, ctx.Done())
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/address"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/secure"
 )
 
@@ -268,14 +269,6 @@ func (t *Target) Dial(ctx context.Context) (net.Conn, error) {
 
 // Pause waits for the time between two requests. It returns an error if ctx ends.
 func Pause(ctx context.Context) error {
-	Sleep(ctx, pollInterval)
+	sleep.For(pollInterval, ctx.Done())
 	return context.Cause(ctx)
-}
-
-// Sleep waits for d, or until ctx ends.
-func Sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // options has the settings of `redfence run`.
@@ -217,15 +218,8 @@ func signalOf(name string) syscall.Signal {
 // confirm asks the cluster regularly whether the lock is still held. After LOCK.BREAK another client may
 // have it at once, and renewal alone would notice that late.
 func confirm(g *client.Grant) {
-	tick := time.NewTicker(confirmEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-g.Context().Done():
-			return
-		case <-tick.C:
-			_ = g.Confirm(g.Context()) // the end of the context reports a lost lock; renewal covers a cluster that doesn't answer
-		}
+	for range sleep.Every(confirmEvery, g.Context().Done()) {
+		_ = g.Confirm(g.Context()) // the end of the context reports a lost lock; renewal covers a cluster that doesn't answer
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 const (
@@ -35,16 +37,9 @@ func StartProgress(out io.Writer, text func() string) *Progress {
 }
 
 func (p *Progress) run(began time.Time) {
-	tick := time.NewTicker(progressEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-p.end:
-			return
-		case now := <-tick.C:
-			if took := now.Sub(began); took >= progressAfter {
-				p.show(fmt.Sprintf("%s, %s", p.text(), Span(took)))
-			}
+	for now := range sleep.Every(progressEvery, p.end) {
+		if took := now.Sub(began); took >= progressAfter {
+			p.show(fmt.Sprintf("%s, %s", p.text(), Span(took)))
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redfence/redfence/server/replica/internal/sleep"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 const (
