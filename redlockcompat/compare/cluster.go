@@ -42,27 +42,14 @@ func redfenceCluster(ctx context.Context, c *children, path string, n int) ([]*m
 		}
 		line = append(line, fmt.Sprintf("n%d=%s", i+1, addrs[i][4]))
 	}
-	var all []*master
-	for i := range n {
-		m, err := redfenceNode(c, path, i+1, addrs[i], strings.Join(line, ","))
-		if err != nil {
-			return nil, err
-		}
-		if err := m.start(); err != nil {
-			return nil, err
-		}
-		all = append(all, m)
-	}
-	for _, m := range all {
-		if err := m.waitReady(ctx); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
+	return startMasters(ctx, n, func(i int) (*master, error) {
+		return redfenceNode(c, path, i+1, addrs[i], strings.Join(line, ","))
+	})
 }
 
 func redfenceNode(c *children, path string, number int, addrs []string, line string) (*master, error) {
-	dir, err := c.folder(fmt.Sprintf("redfence-%d-%s", number, portOf(addrs[0])))
+	_, port, _ := net.SplitHostPort(addrs[0])
+	dir, err := c.folder(fmt.Sprintf("redfence-%d-%s", number, port))
 	if err != nil {
 		return nil, err
 	}
@@ -100,14 +87,4 @@ func isReady(httpAddr string) bool {
 	}
 	resp.Body.Close()
 	return resp.StatusCode == http.StatusOK
-}
-
-func splitAddr(addr string) (host, port string) {
-	host, port, _ = net.SplitHostPort(addr)
-	return host, port
-}
-
-func portOf(addr string) string {
-	_, port := splitAddr(addr)
-	return port
 }

@@ -103,17 +103,7 @@ func (f *fault) run(ctx context.Context, s *system, p pace, seed uint64) (*Fault
 	case err != nil:
 		return nil, fmt.Errorf("%s on %s: %w", f.id, s.name, err)
 	}
-	return out, sc.settle(ctx)
-}
-
-// settle waits until every master serves again.
-func (s *system) settle(ctx context.Context) error {
-	for _, m := range s.masters {
-		if err := m.waitReady(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+	return out, settle(ctx, sc.masters)
 }
 
 // holdBy takes the lock with just two of three votes, or with all, and goes into

@@ -63,7 +63,7 @@ func killOnce(ctx context.Context, systems []*system, p pace, prefix string, rng
 		}
 	}
 	for _, s := range systems {
-		if err := s.settle(ctx); err != nil {
+		if err := settle(ctx, s.masters); err != nil {
 			return nil, err
 		}
 	}

@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -30,12 +31,21 @@ func (m *master) waitReady(ctx context.Context) error {
 	return nil
 }
 
-// redisMasters starts n redis-servers that know nothing of one another. With lib,
-// libfaketime's path, their wall clocks can be set, and they are slower by it.
-func redisMasters(ctx context.Context, c *children, path string, n int, durable bool, lib string) ([]*master, error) {
+// settle waits until every master serves.
+func settle(ctx context.Context, masters []*master) error {
+	for _, m := range masters {
+		if err := m.waitReady(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// startMasters creates and starts n masters, and waits until they serve.
+func startMasters(ctx context.Context, n int, create func(i int) (*master, error)) ([]*master, error) {
 	var all []*master
 	for i := range n {
-		m, err := redisMaster(c, path, fmt.Sprintf("redis-server %d of %d", i+1, n), lib, durable)
+		m, err := create(i)
 		if err != nil {
 			return nil, err
 		}
@@ -44,12 +54,15 @@ func redisMasters(ctx context.Context, c *children, path string, n int, durable 
 		}
 		all = append(all, m)
 	}
-	for _, m := range all {
-		if err := m.waitReady(ctx); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
+	return all, settle(ctx, all)
+}
+
+// redisMasters starts n redis-servers that know nothing of one another. With lib,
+// libfaketime's path, their wall clocks can be set, and they are slower by it.
+func redisMasters(ctx context.Context, c *children, path string, n int, durable bool, lib string) ([]*master, error) {
+	return startMasters(ctx, n, func(i int) (*master, error) {
+		return redisMaster(c, path, fmt.Sprintf("redis-server %d of %d", i+1, n), lib, durable)
+	})
 }
 
 func redisMaster(c *children, path, name, lib string, durable bool) (*master, error) {
@@ -57,7 +70,7 @@ func redisMaster(c *children, path, name, lib string, durable bool) (*master, er
 	if err != nil {
 		return nil, err
 	}
-	host, port := splitAddr(addr)
+	host, port, _ := net.SplitHostPort(addr)
 	dir, err := c.folder("redis-" + port)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -36,10 +37,7 @@ func newChildren(env []string) (*children, error) {
 // close ends every process and removes their data.
 func (c *children) close() {
 	c.mu.Lock()
-	var all []*process
-	for p := range c.procs {
-		all = append(all, p)
-	}
+	all := slices.Collect(maps.Keys(c.procs))
 	c.mu.Unlock()
 	for _, p := range all {
 		p.kill()
