@@ -85,7 +85,7 @@ func writeCluster(w io.Writer, st *Status, o *operator.Target) error {
 		if m.Voter {
 			vote = "yes"
 		}
-		t.Add(terminal.Safe(m.Node), m.State, vote, lagText(&m), terminal.Safe(m.Version), terminal.Safe(m.Client), terminal.Safe(m.Raft))
+		t.Add(terminal.Safe(m.Node), m.State, vote, knownText(m.Lag), terminal.Safe(m.Version), terminal.Safe(m.Client), terminal.Safe(m.Raft))
 	}
 	columns, _ := terminal.Size(w)
 	if err := t.Write(w, columns); err != nil {

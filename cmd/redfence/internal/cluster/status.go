@@ -90,9 +90,9 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 		if m.Heard >= 0 {
 			heard = m.Heard.String()
 		}
-		row := []string{terminal.Safe(m.Node), role, lagText(&m), heard, terminal.Safe(m.Client), terminal.Safe(strings.Join(m.Seats, ",")), terminal.Safe(m.Raft), terminal.Safe(m.HTTP), terminal.Safe(m.Version)}
+		row := []string{terminal.Safe(m.Node), role, knownText(m.Lag), heard, terminal.Safe(m.Client), terminal.Safe(strings.Join(m.Seats, ",")), terminal.Safe(m.Raft), terminal.Safe(m.HTTP), terminal.Safe(m.Version)}
 		if ranked {
-			row = slices.Insert(row, 2, priorityText(&m))
+			row = slices.Insert(row, 2, knownText(int64(m.Priority)))
 		}
 		t.Add(row...)
 	}
@@ -138,18 +138,12 @@ func readiness(st *Status) string {
 	return "not ready"
 }
 
-func lagText(m *Member) string {
-	if m.Lag < 0 {
+// knownText returns n, or a dash if it is negative, which means unknown.
+func knownText(n int64) string {
+	if n < 0 {
 		return "-"
 	}
-	return fmt.Sprint(m.Lag)
-}
-
-func priorityText(m *Member) string {
-	if m.Priority < 0 {
-		return "-"
-	}
-	return fmt.Sprint(m.Priority)
+	return fmt.Sprint(n)
 }
 
 // lockCounts returns the number of locks of the shared port and of each seat as text.
