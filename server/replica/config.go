@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -147,40 +148,30 @@ type Config struct {
 }
 
 func (c *Config) setDefaults() {
-	setDefault(&c.LogStore, LogStoreWAL)
-	setDefault(&c.testVersion, wire.Latest)
-	setDefault(&c.RaftListen, "127.0.0.1:0")
+	c.LogStore = cmp.Or(c.LogStore, LogStoreWAL)
+	c.testVersion = cmp.Or(c.testVersion, wire.Latest)
+	c.RaftListen = cmp.Or(c.RaftListen, "127.0.0.1:0")
 	c.snapshotsBySize = c.SnapshotBytes == 0
-	setDefault(&c.SnapshotBytes, defaultSnapshotBytes)
-	setDefault(&c.ReplyMemory, RepliesMax)
-	setDefault(&c.Heartbeat, DefaultHeartbeat)
-	setDefault(&c.HashCheckInterval, DefaultHashCheckInterval)
-	setDefault(&c.NoLeaderWait, DefaultNoLeaderWait)
-	setDefault(&c.AnswerWait, defaultAnswerWait)
-	setDefault(&c.EntriesInFlight, defaultEntriesInFlight)
-	setDefault(&c.BatchesInFlight, min(c.EntriesInFlight+spareBatches, producer.SeatBatchesMax))
-	setDefault(&c.QueueBytes, QueueBytesMax)
-	setDefault(&c.QueueCommands, defaultQueueCommands)
+	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, defaultSnapshotBytes)
+	c.ReplyMemory = cmp.Or(c.ReplyMemory, RepliesMax)
+	c.Heartbeat = cmp.Or(c.Heartbeat, DefaultHeartbeat)
+	c.HashCheckInterval = cmp.Or(c.HashCheckInterval, DefaultHashCheckInterval)
+	c.NoLeaderWait = cmp.Or(c.NoLeaderWait, DefaultNoLeaderWait)
+	c.AnswerWait = cmp.Or(c.AnswerWait, defaultAnswerWait)
+	c.EntriesInFlight = cmp.Or(c.EntriesInFlight, defaultEntriesInFlight)
+	c.BatchesInFlight = cmp.Or(c.BatchesInFlight, min(c.EntriesInFlight+spareBatches, producer.SeatBatchesMax))
+	c.QueueBytes = cmp.Or(c.QueueBytes, QueueBytesMax)
+	c.QueueCommands = cmp.Or(c.QueueCommands, defaultQueueCommands)
 	if c.OnEvents == nil {
 		c.OnEvents = func([]fsm.Event) {}
-	}
-	if c.OnMissedEvents == nil {
-		c.OnMissedEvents = func() {}
 	}
 	if c.OnEarlyEvents == nil {
 		c.OnEarlyEvents = func([]fsm.Event) {}
 	}
-	if c.OnOutOfTouch == nil {
-		c.OnOutOfTouch = func() {}
-	}
-	if c.OnCutOff == nil {
-		c.OnCutOff = func() {}
-	}
-	if c.OnLeader == nil {
-		c.OnLeader = func() {}
-	}
-	if c.OnUsersChanged == nil {
-		c.OnUsersChanged = func() {}
+	for _, hook := range []*func(){&c.OnMissedEvents, &c.OnOutOfTouch, &c.OnCutOff, &c.OnLeader, &c.OnUsersChanged} {
+		if *hook == nil {
+			*hook = func() {}
+		}
 	}
 	if c.CountsSubscribers == nil {
 		c.CountsSubscribers = func(string) bool { return false }
@@ -210,13 +201,6 @@ func (c *Config) setDefaults() {
 	}
 	if c.Seed == nil {
 		c.Seed = cryptoSeed
-	}
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
 	}
 }
 
