@@ -24,8 +24,6 @@ var (
 
 func aclWhoami(c *connection, _ []string) reply.Value { return reply.String(c.user) }
 
-func aclSave(*connection, []string) reply.Value { return errACLSave }
-
 // changeUsers sends a change to the state machine, and waits until it is in force on this node.
 func (c *connection) changeUsers(args ...string) reply.Value {
 	v := c.do(append([]string{"_acl"}, args...)...)

@@ -45,12 +45,7 @@ func (c *connection) setName(name string) reply.Value {
 // validName reports whether a name has only printable characters and no spaces, so that CLIENT
 // LIST stays readable.
 func validName(name string) bool {
-	for i := range len(name) {
-		if name[i] < '!' || name[i] > '~' {
-			return false
-		}
-	}
-	return true
+	return !strings.ContainsFunc(name, func(r rune) bool { return r < '!' || r > '~' })
 }
 
 // clientSetinfo executes CLIENT SETINFO: a library names itself and its version, which are
@@ -82,7 +77,7 @@ func clientSetinfo(c *connection, args []string) reply.Value {
 func clientInfo(c *connection, _ []string) reply.Value { return verbatim(c.clientListLine() + "\n") }
 
 func clientList(c *connection, args []string) reply.Value {
-	wanted := func(*connection) bool { return true }
+	wanted := anyConnection
 	switch {
 	case len(args) == 4 && strings.EqualFold(args[2], "type"):
 		kind, ok := clientTypes[strings.ToLower(args[3])]
@@ -113,7 +108,7 @@ func clientList(c *connection, args []string) reply.Value {
 // clientTypes has the values of TYPE in CLIENT LIST and CLIENT KILL.
 var clientTypes = map[string]func(*connection) bool{
 	"normal":  func(x *connection) bool { return !x.subs.Active() },
-	"pubsub":  func(x *connection) bool { return x.subs.Active() },
+	"pubsub":  isSubscriber,
 	"master":  func(*connection) bool { return false },
 	"replica": func(*connection) bool { return false },
 	"slave":   func(*connection) bool { return false },
@@ -137,15 +132,11 @@ func clientKill(c *connection, args []string) reply.Value {
 	if refusal.IsError() {
 		return refusal
 	}
-	killed := 0
-	for _, x := range c.server.conns.matching(anyConnection) {
-		if x == c && skipMe || !matchesAll(filters, x) {
-			continue
-		}
+	killed := c.server.conns.matching(func(x *connection) bool { return (x != c || !skipMe) && matchesAll(filters, x) })
+	for _, x := range killed {
 		c.killOne(x)
-		killed++
 	}
-	return reply.Integer(int64(killed))
+	return reply.Integer(int64(len(killed)))
 }
 
 func matchesAll(filters map[string]func(*connection) bool, x *connection) bool {
@@ -198,12 +189,7 @@ func killFilters(users *acl.Users, args []string) (filters map[string]func(*conn
 			}
 			filters[name] = func(x *connection) bool { return x.userName() == value }
 		case "skipme":
-			switch strings.ToLower(value) {
-			case "yes":
-				skipMe = true
-			case "no":
-				skipMe = false
-			default:
+			if skipMe = strings.ToLower(value) == "yes"; !skipMe && strings.ToLower(value) != "no" {
 				return nil, false, errs.Syntax
 			}
 		default:
@@ -250,10 +236,6 @@ func clientNoTouch(c *connection, args []string) reply.Value {
 	}
 	c.updateInfo(func(s *connectionInfo) { s.noTouch = on })
 	return reply.OK
-}
-
-func clientPause(*connection, []string) reply.Value {
-	return reply.Err("ERR CLIENT PAUSE is not supported: a node that others rely on does not stop answering on request")
 }
 
 // clientUnblock ends the wait of another connection of this node.

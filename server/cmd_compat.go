@@ -11,8 +11,13 @@ import (
 // These commands reply as a Redis does that has no modules, function libraries or
 // further users, since drivers and tools send them.
 
-func ok(*connection, []string) reply.Value        { return reply.OK }
-func emptyList(*connection, []string) reply.Value { return reply.List() }
+var (
+	errNoPause      = reply.Err("ERR CLIENT PAUSE is not supported: a node that others rely on does not stop answering on request")
+	errNoConfigFile = reply.Err("ERR The server is running without a config file")
+)
+
+// constant returns the handler of a command that always has the same reply.
+func constant(v reply.Value) handler { return func(*connection, []string) reply.Value { return v } }
 
 // role executes ROLE. On a port for Sentinel clients it returns the names of the master.
 func role(c *connection, _ []string) reply.Value {
@@ -21,8 +26,6 @@ func role(c *connection, _ []string) reply.Value {
 	}
 	return c.replication().Role()
 }
-
-func scriptKill(*connection, []string) reply.Value { return errs.NoScriptRuns }
 
 func functionList(_ *connection, args []string) reply.Value {
 	code, library := false, false

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/redfence/redfence/fsm"
@@ -35,43 +36,32 @@ func configSet(c *connection, args []string) reply.Value {
 	if len(args)%2 != 0 {
 		return errs.Syntax
 	}
-	type step struct {
-		p   *parameter
-		old string
+	failed := func(name, why string) reply.Value {
+		return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + errs.Shown(name) + "') - " + why)
 	}
-	var steps []step
-	for i := 2; i < len(args); i += 2 {
-		p := findParameter(args[i])
-		if p == nil {
-			return reply.Err("ERR Unknown option or number of arguments for CONFIG SET - '" + errs.Shown(args[i]) + "'")
+	var named []*parameter
+	var old []string
+	for pair := range slices.Chunk(args[2:], 2) {
+		name := strings.ToLower(pair[0])
+		i := slices.IndexFunc(parameters, func(p parameter) bool { return p.name == name })
+		if i < 0 {
+			return reply.Err("ERR Unknown option or number of arguments for CONFIG SET - '" + errs.Shown(pair[0]) + "'")
 		}
-		for _, s := range steps {
-			if s.p == p {
-				return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + errs.Shown(args[i]) + "') - duplicate parameter")
-			}
+		if slices.Contains(named, &parameters[i]) {
+			return failed(pair[0], "duplicate parameter")
 		}
-		steps = append(steps, step{p, p.get(c)})
+		named, old = append(named, &parameters[i]), append(old, parameters[i].get(c))
 	}
-	for i, s := range steps {
-		if err := s.p.change(c, args[2*i+3]); err != nil {
-			for _, done := range steps[:i] {
-				_ = done.p.change(c, done.old) // it was accepted before
+	for i, p := range named {
+		if err := p.change(c, args[2*i+3]); err != nil {
+			for j, done := range named[:i] {
+				_ = done.change(c, old[j]) // it was accepted before
 			}
-			return reply.Err("ERR CONFIG SET failed (possibly related to argument '" + errs.Shown(args[2*i+2]) + "') - " + err.Error())
+			return failed(args[2*i+2], err.Error())
 		}
 	}
 	c.auditDone("settings", "config set", strings.Join(args[2:], " "))
 	return reply.OK
-}
-
-func findParameter(name string) *parameter {
-	name = strings.ToLower(name)
-	for i := range parameters {
-		if parameters[i].name == name {
-			return &parameters[i]
-		}
-	}
-	return nil
 }
 
 func configResetstat(c *connection, _ []string) reply.Value {
@@ -79,8 +69,4 @@ func configResetstat(c *connection, _ []string) reply.Value {
 	c.server.notifier.Broker.Delivered.Store(0)
 	c.server.notifier.Broker.Dropped.Store(0)
 	return reply.OK
-}
-
-func configRewrite(*connection, []string) reply.Value {
-	return reply.Err("ERR The server is running without a config file")
 }

@@ -38,12 +38,11 @@ func quit(c *connection, _ []string) reply.Value {
 // reset executes RESET: it returns the connection to the protocol and the state in which it
 // began.
 func reset(c *connection, _ []string) reply.Value {
+	c.flushBatch()
 	if c.subs.Active() {
-		c.flushBatch()
 		c.unreserve(c.subs.Size())
 		c.subs.Leave() // RESET has one reply, and no confirmations
 	}
-	c.flushBatch()
 	c.endEphemeral()
 	c.resetState()
 	c.logInWithoutPassword()
@@ -109,22 +108,16 @@ func hello(c *connection, args []string) reply.Value {
 
 // greeting returns the reply to HELLO: the fields of Redis, and redfence_version.
 func (c *connection) greeting() reply.Value {
-	if c.sentinel {
-		return reply.Pairs(
-			reply.String("server"), reply.String(redlockcompat.ServerName), reply.String("version"), reply.String(redlockcompat.RedisVersion),
-			reply.String("proto"), reply.Integer(int64(c.conn.Protocol())), reply.String("id"), reply.Integer(c.id),
-			reply.String("mode"), reply.String(redlockcompat.SentinelMode), reply.String("modules"), reply.List())
+	fields := []reply.Value{
+		reply.String("server"), reply.String(redlockcompat.ServerName), reply.String("version"), reply.String(redlockcompat.RedisVersion),
+		reply.String("proto"), reply.Integer(int64(c.conn.Protocol())), reply.String("id"), reply.Integer(c.id),
 	}
-	return reply.Pairs(
-		reply.String("server"), reply.String(redlockcompat.ServerName),
-		reply.String("version"), reply.String(redlockcompat.RedisVersion),
-		reply.String("proto"), reply.Integer(int64(c.conn.Protocol())),
-		reply.String("id"), reply.Integer(c.id),
-		reply.String("mode"), reply.String(c.serverMode()),
-		reply.String("role"), reply.String(c.replication().HelloRole()),
-		reply.String("modules"), reply.List(),
-		reply.String("redfence_version"), reply.String(c.server.cfg.Version),
-	)
+	if c.sentinel {
+		return reply.Pairs(append(fields, reply.String("mode"), reply.String(redlockcompat.SentinelMode), reply.String("modules"), reply.List())...)
+	}
+	return reply.Pairs(append(fields,
+		reply.String("mode"), reply.String(c.serverMode()), reply.String("role"), reply.String(c.replication().HelloRole()),
+		reply.String("modules"), reply.List(), reply.String("redfence_version"), reply.String(c.server.cfg.Version))...)
 }
 
 func selectDatabase(c *connection, args []string) reply.Value {

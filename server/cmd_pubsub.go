@@ -12,43 +12,29 @@ import (
 	"github.com/redfence/redfence/server/resp"
 )
 
-func subscribe(c *connection, args []string) reply.Value {
-	return c.subscribe(pubsub.Channel, args[1:])
-}
-func ssubscribe(c *connection, args []string) reply.Value { return c.subscribe(pubsub.Shard, args[1:]) }
-
-func psubscribe(c *connection, args []string) reply.Value {
-	defer c.askToRefresh()
-	return c.subscribe(pubsub.Pattern, args[1:])
+// ofKind returns the handler of a command that exists for channels, patterns or shard channels.
+func ofKind(kind pubsub.Kind, run func(*connection, pubsub.Kind, []string) reply.Value) handler {
+	return func(c *connection, args []string) reply.Value { return run(c, kind, args) }
 }
 
-func unsubscribe(c *connection, args []string) reply.Value {
-	return c.unsubscribe(pubsub.Channel, args[1:])
-}
-
-func punsubscribe(c *connection, args []string) reply.Value {
-	return c.unsubscribe(pubsub.Pattern, args[1:])
-}
-
-func sunsubscribe(c *connection, args []string) reply.Value {
-	return c.unsubscribe(pubsub.Shard, args[1:])
-}
-
-func (c *connection) subscribe(kind pubsub.Kind, names []string) reply.Value {
+func subscribe(c *connection, kind pubsub.Kind, args []string) reply.Value {
+	if kind == pubsub.Pattern {
+		defer c.askToRefresh()
+	}
 	if !c.sentinel { // its messages are this node's own
 		if refusal := c.catchUp(); refusal.IsError() {
 			return refusal
 		}
 	}
 	size := 0
-	for _, name := range names {
+	for _, name := range args[1:] {
 		size += pubsub.EntryOverhead + len(name)
 	}
-	return c.changeSubscriptions(size, func(inPlace bool) ([]reply.Value, bool) { return c.subs.Subscribe(kind, names, inPlace) })
+	return c.changeSubscriptions(size, func(inPlace bool) ([]reply.Value, bool) { return c.subs.Subscribe(kind, args[1:], inPlace) })
 }
 
-func (c *connection) unsubscribe(kind pubsub.Kind, names []string) reply.Value {
-	return c.changeSubscriptions(0, func(inPlace bool) ([]reply.Value, bool) { return c.subs.Unsubscribe(kind, names, inPlace) })
+func unsubscribe(c *connection, kind pubsub.Kind, args []string) reply.Value {
+	return c.changeSubscriptions(0, func(inPlace bool) ([]reply.Value, bool) { return c.subs.Unsubscribe(kind, args[1:], inPlace) })
 }
 
 // listeningUser returns the user of the connection with the rules in force, nil if it was deleted. It may be called from any goroutine.

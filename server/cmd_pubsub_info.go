@@ -15,20 +15,6 @@ import (
 // hold a lock by subscribing, and others wait for as many answers as PUBSUB counts. So a count
 // is complete or an error: see package notify.
 
-func pubsubChannels(c *connection, args []string) reply.Value { return c.topics(pubsub.Channel, args) }
-
-func pubsubShardchannels(c *connection, args []string) reply.Value {
-	return c.topics(pubsub.Shard, args)
-}
-
-func pubsubNumsub(c *connection, args []string) reply.Value {
-	return c.subscriberCounts(pubsub.Channel, args)
-}
-
-func pubsubShardnumsub(c *connection, args []string) reply.Value {
-	return c.subscriberCounts(pubsub.Shard, args)
-}
-
 func pubsubNumpat(c *connection, _ []string) reply.Value {
 	names, refusal := c.askAllNodes(&notify.Query{Kind: pubsub.Pattern, Space: c.space})
 	if refusal.IsError() {
@@ -38,7 +24,7 @@ func pubsubNumpat(c *connection, _ []string) reply.Value {
 }
 
 // topics lists the channels of the connection's keyspace that have subscribers.
-func (c *connection) topics(kind pubsub.Kind, args []string) reply.Value {
+func topics(c *connection, kind pubsub.Kind, args []string) reply.Value {
 	if len(args) > 3 {
 		return errs.Subcommand(args)
 	}
@@ -59,7 +45,7 @@ func (c *connection) hidesChannel(name string) bool {
 }
 
 // subscriberCounts lists channels with the number of their subscribers.
-func (c *connection) subscriberCounts(kind pubsub.Kind, args []string) reply.Value {
+func subscriberCounts(c *connection, kind pubsub.Kind, args []string) reply.Value {
 	if len(args) == 2 {
 		return reply.List()
 	}

@@ -102,12 +102,7 @@ func (s *Server) tellMembers() string {
 // redfenceRemove removes a member whose node is gone.
 func redfenceRemove(c *connection, args []string) reply.Value {
 	c.flushBatch()
-	err := c.server.backend.Remove(c.server.ctx, args[2])
-	var refused *replica.RemovalError
-	switch {
-	case errors.As(err, &refused):
-		return reply.Err("ERR " + refused.Error())
-	case err != nil:
+	if err := c.server.backend.Remove(c.server.ctx, args[2]); err != nil {
 		return errs.For(err)
 	}
 	c.auditDone("members", "redfence remove", args[2])
@@ -125,11 +120,7 @@ func redfenceTransfer(c *connection, args []string) reply.Value {
 		node = args[2]
 	}
 	leader, err := c.server.backend.TransferLeadership(c.server.ctx, node)
-	var refused *replica.TransferError
-	switch {
-	case errors.As(err, &refused):
-		return reply.Err("ERR " + refused.Error())
-	case err != nil:
+	if err != nil {
 		return errs.For(err)
 	}
 	c.auditDone("members", "redfence transfer", leader)

@@ -28,30 +28,24 @@ func (c *connection) knows(spec *fsm.Spec) bool {
 	return spec.Group != "sentinel" || c.answersSentinel()
 }
 
-// asSentinel returns the handler of a SENTINEL command.
-func asSentinel(run func(c *connection, s *topology.Sentinel, args []string) reply.Value) handler {
-	return func(c *connection, args []string) reply.Value {
-		return run(c, c.sentinelView(), args)
-	}
-}
-
 func (c *connection) sentinelView() *topology.Sentinel {
 	return &topology.Sentinel{View: c.view(), TLS: c.tls, Port: c.sentinel, DownAfter: c.server.cfg.Heartbeat}
 }
 
-// aboutMaster is asSentinel for a command whose argument is the name of a master.
+// aboutMaster returns the handler of a command whose argument is the name of a master.
 func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)) handler {
-	return asSentinel(func(c *connection, s *topology.Sentinel, args []string) reply.Value {
+	return func(c *connection, args []string) reply.Value {
 		if c.server.masters.accept(args[2]) {
-			if v, ok := run(s, args[2]); ok {
+			if v, ok := run(c.sentinelView(), args[2]); ok {
 				return v
 			}
 		}
 		return reply.Err("ERR No such master with that name")
-	})
+	}
 }
 
-func sentinelMasterAddress(c *connection, s *topology.Sentinel, args []string) reply.Value {
+func sentinelMasterAddress(c *connection, args []string) reply.Value {
+	s := c.sentinelView()
 	at, ok := s.MasterAddress(c.tls)
 	if !ok && s.View.Master != s.Self && c.asksOneSentinel() {
 		at, ok = s.Address(s.View.Master, c.tls) // a guess is better than this node
@@ -71,18 +65,14 @@ func sentinelMaster(c *connection, args []string) reply.Value {
 	return aboutMaster((*topology.Sentinel).Master)(c, args)
 }
 
-func sentinelMasters(c *connection, s *topology.Sentinel, _ []string) reply.Value {
-	out := reply.List()
+func sentinelMasters(c *connection, _ []string) reply.Value {
+	s, out := c.sentinelView(), reply.List()
 	for _, name := range c.server.masters.names() {
 		if v, ok := s.Master(name); ok {
 			out.Elems = append(out.Elems, v)
 		}
 	}
 	return out
-}
-
-func sentinelMyID(c *connection, s *topology.Sentinel, _ []string) reply.Value {
-	return reply.String(topology.NodeID(s.Cluster, s.Self, 0))
 }
 
 // always makes a handler for aboutMaster of a reply that there always is.

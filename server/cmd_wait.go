@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -92,16 +93,8 @@ func (c *connection) awaitCopies(args []string, wanted int64, timeout time.Durat
 
 // wakeOften makes the wait check again, soon at first and then every WaitPoll, until ctx ends.
 func (c *connection) wakeOften(ctx context.Context) {
-	poll := time.NewTimer(waitPollFirst)
-	defer poll.Stop()
-	for pause := waitPollFirst; ; poll.Reset(pause) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-poll.C:
-			c.wakeWait()
-			pause = min(2*pause, WaitPoll)
-		}
+	for pause := waitPollFirst; sleep.For(pause, ctx.Done()); pause = min(2*pause, WaitPoll) {
+		c.wakeWait()
 	}
 }
 

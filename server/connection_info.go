@@ -1,8 +1,8 @@
 package server
 
 import (
-	"bytes"
-	"strconv"
+	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -71,45 +71,17 @@ func (c *connection) clientListLine() string {
 			flags += f.letter
 		}
 	}
-	if flags == "" {
-		flags = "N"
-	}
 	cmd := "NULL"
 	if spec := c.lastCommand.Load(); spec != nil {
 		cmd = spec.Name
 	}
-	now := time.Now()
-	var b bytes.Buffer
-	field := func(name, value string) { b.WriteString(" " + name + "=" + value) }
-	number := func(name string, n int64) { field(name, strconv.FormatInt(n, 10)) }
-	b.WriteString("id=" + strconv.FormatInt(c.id, 10))
-	field("addr", c.addr)
-	field("laddr", c.localAddr)
-	number("fd", -1)
-	field("name", s.name)
-	number("age", int64(now.Sub(c.connectedAt).Seconds()))
-	number("idle", int64(now.Sub(c.ActiveAt()).Seconds()))
-	field("flags", flags)
-	number("db", int64(s.db))
-	number("sub", int64(channels))
-	number("psub", int64(patterns))
-	number("ssub", int64(shards))
-	number("multi", int64(s.queued))
-	unread := int64(c.conn.Unread())
 	// Some drivers refuse a line that has other fields than Redis's, or lacks one.
-	for _, buffer := range [...]string{"qbuf", "qbuf-free", "argv-mem", "multi-mem", "rbs", "rbp", "obl", "oll"} {
-		number(buffer, 0)
-	}
-	number("omem", unread)
-	number("tot-mem", unread)
-	field("events", "r")
-	field("cmd", cmd)
-	field("user", s.user)
-	number("redir", s.redirect)
-	number("resp", int64(c.conn.Protocol()))
-	field("lib-name", s.libName)
-	field("lib-ver", s.libVersion)
-	return b.String()
+	const format = "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d " +
+		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d events=r " +
+		"cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s"
+	age, idle, unread := time.Since(c.connectedAt)/time.Second, time.Since(c.ActiveAt())/time.Second, c.conn.Unread()
+	return fmt.Sprintf(format, c.id, c.addr, c.localAddr, s.name, age, idle, cmp.Or(flags, "N"), s.db, channels, patterns, shards, s.queued,
+		unread, unread, cmd, s.user, s.redirect, c.conn.Protocol(), s.libName, s.libVersion)
 }
 
 // userName returns the name of the connection's user. It may be called from any goroutine.

@@ -21,7 +21,7 @@ func newConsole(s *Server) *console.Console {
 	cfg := console.Config{
 		NodeID: s.cfg.NodeID, Version: s.cfg.Version, Backend: s.backend,
 		Identify: s.identifyVisitor,
-		Events:   s.notifier.Broker, Clock: s.clock.Elapsed, Listening: s.notifier.AddListeners, Audit: consoleAudit{s}, Totals: s.stats.ChartTotals, Usage: s.reporter.ClusterUsage,
+		Events:   s.notifier.Broker, Clock: s.clock.Elapsed, Listening: s.notifier.AddListeners, Audit: consoleAudit{s.audit, s}, Totals: s.stats.ChartTotals, Usage: s.reporter.ClusterUsage,
 		Disk:      s.reporter.DiskSpace,
 		ErrorText: func(err error) string { return errs.For(err).Str }, Log: s.log.Logger,
 	}
@@ -78,10 +78,9 @@ func (s *Server) identifyVisitor(r *http.Request) console.Identity {
 func (s *Server) RecordCharts() { s.web.Console.Record(s.ctx) }
 
 // consoleAudit records what users of the console do, and counts what they are refused.
-type consoleAudit struct{ server *Server }
-
-func (a consoleAudit) Done(from audit.Source, event, reason, object string, db uint8) {
-	a.server.audit.Done(from, event, reason, object, db)
+type consoleAudit struct {
+	*audit.Log
+	server *Server
 }
 
 func (a consoleAudit) Refused(from audit.Source, reason acl.Reason, object string, db uint8) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/redlockcompat"
-	"github.com/redfence/redfence/server/internal/clock"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/topology"
 )
@@ -63,7 +63,7 @@ func (c *connection) noteRole(r topology.Replication) {
 // watchRole closes the connections that know an outdated role of this node, until the server shuts down.
 func (s *Server) watchRole() {
 	var promoted time.Time // when this node began to lead; zero once the connections are closed
-	for last := ""; clock.Sleep(s.ctx, rolePoll); {
+	for last := ""; sleep.For(rolePoll, s.ctx.Done()); {
 		leader, _ := s.backend.Leader()
 		switch {
 		case leader != last && leader == s.cfg.NodeID:
@@ -81,10 +81,8 @@ func (s *Server) watchRole() {
 
 // closeKnownAs ends the connections that know a role, once the requests that were read are answered. Their ephemeral locks keep their leases.
 func (s *Server) closeKnownAs(role int32) {
-	for _, c := range s.conns.matching(anyConnection) {
-		if c.driver.knownRole.Load() == role {
-			c.Close(closing.RoleChanged, closing.AfterPipeline)
-		}
+	for _, c := range s.conns.matching(func(c *connection) bool { return c.driver.knownRole.Load() == role }) {
+		c.Close(closing.RoleChanged, closing.AfterPipeline)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/catalog"
+	"github.com/redfence/redfence/server/internal/errs"
+	"github.com/redfence/redfence/server/pubsub"
 	"github.com/redfence/redfence/server/topology"
 )
 
@@ -17,7 +19,7 @@ func stateless(run func(args []string) reply.Value) handler {
 }
 
 func init() {
-	help := stateless(catalog.Help)
+	help, ok, emptyList := stateless(catalog.Help), constant(reply.OK), constant(reply.List())
 	frontEnd = map[string]frontEndCommand{
 		"ping": {run: ping}, "echo": {run: echo}, "select": {run: selectDatabase},
 		"quit": {run: quit, notQueued: true}, "reset": {run: reset, notQueued: true},
@@ -26,7 +28,7 @@ func init() {
 		"client|caching": {run: clientCaching}, "client|getname": {run: clientGetname}, "client|getredir": {run: clientGetredir},
 		"client|help": {run: help}, "client|id": {run: clientID}, "client|info": {run: clientInfo},
 		"client|kill": {run: clientKill, inOrder: true}, "client|list": {run: clientList, longReply: true},
-		"client|no-evict": {run: clientNoEvict}, "client|no-touch": {run: clientNoTouch}, "client|pause": {run: clientPause},
+		"client|no-evict": {run: clientNoEvict}, "client|no-touch": {run: clientNoTouch}, "client|pause": {run: constant(errNoPause)},
 		"client|reply": {run: clientReply}, "client|setinfo": {run: clientSetinfo}, "client|setname": {run: clientSetname},
 		"client|tracking": {run: clientTracking}, "client|trackinginfo": {run: clientTrackinginfo},
 		"client|unblock": {run: clientUnblock, inOrder: true}, "client|unpause": {run: ok},
@@ -35,7 +37,7 @@ func init() {
 		"command|getkeys": {run: stateless(catalog.GetKeys), longReply: true}, "command|getkeysandflags": {run: stateless(catalog.GetKeysAndFlags), longReply: true},
 		"command|help": {run: help}, "command|info": {run: stateless(catalog.Info), longReply: true}, "command|list": {run: stateless(catalog.List), longReply: true},
 
-		"config|get": {run: configGet}, "config|help": {run: help}, "config|rewrite": {run: configRewrite},
+		"config|get": {run: configGet}, "config|help": {run: help}, "config|rewrite": {run: constant(errNoConfigFile)},
 		"config|resetstat": {run: configResetstat, inOrder: true}, "config|set": {run: configSet, inOrder: true},
 
 		"info": {run: serverInfo, inOrder: true}, "role": {run: role},
@@ -50,20 +52,22 @@ func init() {
 		"readonly": {run: inCluster(ok)}, "readwrite": {run: inCluster(ok)}, "asking": {run: inCluster(ok)},
 
 		"sentinel|ckquorum":                {run: aboutMaster(always((*topology.Sentinel).CheckQuorum))},
-		"sentinel|get-master-addr-by-name": {run: asSentinel(sentinelMasterAddress)}, "sentinel|help": {run: help},
-		"sentinel|master": {run: sentinelMaster}, "sentinel|masters": {run: asSentinel(sentinelMasters)},
-		"sentinel|myid": {run: asSentinel(sentinelMyID)}, "sentinel|replicas": {run: aboutMaster(always((*topology.Sentinel).Replicas))},
+		"sentinel|get-master-addr-by-name": {run: sentinelMasterAddress}, "sentinel|help": {run: help},
+		"sentinel|master": {run: sentinelMaster}, "sentinel|masters": {run: sentinelMasters},
+		"sentinel|myid": {run: clusterMyID}, "sentinel|replicas": {run: aboutMaster(always((*topology.Sentinel).Replicas))},
 		"sentinel|sentinels": {run: aboutMaster(always((*topology.Sentinel).Sentinels))}, "sentinel|slaves": {run: aboutMaster(always((*topology.Sentinel).Replicas))},
 
 		"multi": {run: multi, notQueued: true}, "discard": {run: discard, notQueued: true},
 		"exec":  {run: exec, notQueued: true, batched: true},
 		"watch": {run: watch, notQueued: true}, "unwatch": {run: unwatch},
 
-		"subscribe": {run: subscribe}, "psubscribe": {run: psubscribe}, "ssubscribe": {run: ssubscribe},
-		"unsubscribe": {run: unsubscribe}, "punsubscribe": {run: punsubscribe}, "sunsubscribe": {run: sunsubscribe},
-		"pubsub|channels": {run: pubsubChannels, longReply: true, asksNodes: true}, "pubsub|shardchannels": {run: pubsubShardchannels, longReply: true, asksNodes: true},
-		"pubsub|numpat": {run: pubsubNumpat}, "pubsub|numsub": {run: pubsubNumsub}, "pubsub|shardnumsub": {run: pubsubShardnumsub},
-		"pubsub|help": {run: help}, "lock.watch": {run: lockWatch},
+		"subscribe": {run: ofKind(pubsub.Channel, subscribe)}, "unsubscribe": {run: ofKind(pubsub.Channel, unsubscribe)},
+		"psubscribe": {run: ofKind(pubsub.Pattern, subscribe)}, "punsubscribe": {run: ofKind(pubsub.Pattern, unsubscribe)},
+		"ssubscribe": {run: ofKind(pubsub.Shard, subscribe)}, "sunsubscribe": {run: ofKind(pubsub.Shard, unsubscribe)},
+		"pubsub|channels":      {run: ofKind(pubsub.Channel, topics), longReply: true, asksNodes: true},
+		"pubsub|shardchannels": {run: ofKind(pubsub.Shard, topics), longReply: true, asksNodes: true},
+		"pubsub|numsub":        {run: ofKind(pubsub.Channel, subscriberCounts)}, "pubsub|shardnumsub": {run: ofKind(pubsub.Shard, subscriberCounts)},
+		"pubsub|numpat": {run: pubsubNumpat}, "pubsub|help": {run: help}, "lock.watch": {run: lockWatch},
 
 		"wait": {run: wait, notSlow: true}, "waitaof": {run: waitaof, notSlow: true}, // they are told to take long
 
@@ -74,11 +78,11 @@ func init() {
 		"slowlog|reset": {run: slowlogReset, inOrder: true},
 		"memory|doctor": {run: memoryDoctor}, "memory|help": {run: help}, "memory|purge": {run: memoryPurge}, "memory|stats": {run: memoryStats, inOrder: true},
 
-		"script|kill": {run: scriptKill}, "module|list": {run: emptyList}, "module|help": {run: help},
+		"script|kill": {run: constant(errs.NoScriptRuns)}, "module|list": {run: emptyList}, "module|help": {run: help},
 		"function|flush": {run: functionFlush}, "function|help": {run: help}, "function|list": {run: functionList},
 		"acl|cat": {run: stateless(catalog.Categories), longReply: true}, "acl|deluser": {run: aclDeluser, notSlow: true}, "acl|dryrun": {run: withUsers((*auth.Authenticator).DryRun), inOrder: true, notSlow: true},
 		"acl|genpass": {run: stateless(auth.GenPass)}, "acl|getuser": {run: withUsers((*auth.Authenticator).GetUser), inOrder: true}, "acl|help": {run: help}, "acl|list": {run: withUsers((*auth.Authenticator).List), longReply: true},
-		"acl|load": {run: aclLoad}, "acl|log": {run: aclLog, longReply: true, asksNodes: true}, "acl|save": {run: aclSave},
+		"acl|load": {run: aclLoad}, "acl|log": {run: aclLog, longReply: true, asksNodes: true}, "acl|save": {run: constant(errACLSave)},
 		"acl|setuser": {run: aclSetuser, notSlow: true}, "acl|users": {run: withUsers((*auth.Authenticator).Users), longReply: true}, "acl|whoami": {run: aclWhoami},
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/internal/uptime"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/internal/admission"
@@ -85,15 +85,11 @@ func (s *Server) Leave() { s.leaving.Store(true) }
 func (s *Server) Shutdown(ctx context.Context) error {
 	defer s.cancel()
 	ended := s.conns.closeAll()
-	select {
-	case <-ended:
+	if sleep.Until(ended, ctx.Done()) {
 		return nil
-	case <-ctx.Done():
 	}
 	s.cancel()
-	select {
-	case <-ended:
-	case <-time.After(FarewellTime):
+	if sleep.For(FarewellTime, ended) {
 		for _, c := range s.conns.matching(anyConnection) {
 			c.Close(closing.Shutdown, closing.Now)
 		}

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/resp"
 )
@@ -89,7 +89,7 @@ func (l retryListener) Accept() (net.Conn, error) {
 		}
 		l.server.stats.AcceptErrors.Add(1)
 		l.server.log.Warn("failed to accept a connection, retrying", "address", l.Addr().String(), "error", err, "pause", pause)
-		if !clock.Sleep(l.server.ctx, pause) {
+		if !sleep.For(pause, l.server.ctx.Done()) {
 			return nil, err
 		}
 	}

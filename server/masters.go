@@ -30,9 +30,7 @@ func (m *masterNames) accept(name string) bool {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if i := slices.Index(m.asked, name); i >= 0 {
-		m.asked = slices.Delete(m.asked, i, i+1)
-	}
+	m.asked = slices.DeleteFunc(m.asked, func(old string) bool { return old == name })
 	if len(m.asked) == SentinelNamesMax {
 		m.asked = slices.Delete(m.asked, 0, 1)
 	}

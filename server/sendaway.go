@@ -68,10 +68,8 @@ func (s *Server) sendDriversAway() {
 		time.AfterFunc(left+time.Millisecond, s.sendDriversAway)
 		return
 	}
-	for _, c := range s.conns.matching(anyConnection) {
-		if c.driver.closesEarly.Load() && c.mustLeave() {
-			c.sendAway()
-		}
+	for _, c := range s.conns.matching(func(c *connection) bool { return c.driver.closesEarly.Load() && c.mustLeave() }) {
+		c.sendAway()
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
@@ -205,9 +206,7 @@ func (k *Ticket) closeEvicted() {
 		k.table.log.WarnLimited("closing connections: too many are unauthenticated or over their user's quota", "client", k.addr)
 	}
 	k.conn.Close(closing.Evicted, closing.AfterPipeline)
-	select {
-	case <-k.left:
-	case <-time.After(loginGrace):
+	if sleep.For(loginGrace, k.left) {
 		k.conn.Close(closing.Evicted, closing.Now)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/bytesize"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/audit"
-	"github.com/redfence/redfence/server/internal/clock"
 	"github.com/redfence/redfence/server/secure"
 )
 
@@ -97,12 +97,8 @@ func (a *Authenticator) SeedUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if b := a.starting; b != nil {
-		select {
-		case <-b.CaughtUp():
-		case <-ctx.Done():
-			return nil
-		}
+	if a.starting != nil && !sleep.Until(a.starting.CaughtUp(), ctx.Done()) {
+		return nil
 	}
 	action := "seed"
 	if a.cfg.ACLReplace {
@@ -120,7 +116,7 @@ func (a *Authenticator) SeedUsers(ctx context.Context) error {
 				a.cfg.Audit.Done(audit.Source{}, "acl load", "users", a.cfg.ACLFile, 0)
 			}
 			for a.backend.CatchUp(ctx) != nil {
-				if !clock.Sleep(ctx, retryPause) {
+				if !sleep.For(retryPause, ctx.Done()) {
 					return nil
 				}
 			}
@@ -137,7 +133,7 @@ func (a *Authenticator) SeedUsers(ctx context.Context) error {
 				a.cfg.Log.Warn("failed to load --acl-file into the cluster, retrying; clients get LOADING meanwhile", "reason", reason)
 			}
 		}
-		if !clock.Sleep(ctx, retryPause) {
+		if !sleep.For(retryPause, ctx.Done()) {
 			return nil
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/internal/errs"
@@ -141,12 +142,10 @@ func (a *Authenticator) AwaitCurrentUsers(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, seedWaitMax)
 	defer cancel()
-	select {
-	case <-a.seeded:
-		return nil
-	case <-ctx.Done():
+	if !sleep.Until(a.seeded, ctx.Done()) {
 		return ErrUnseeded
 	}
+	return nil
 }
 
 // catchUpForLogin waits until the node has the users that the cluster had when it was called, up to twice CatchUpMax. One query serves

@@ -8,7 +8,7 @@ import (
 	"errors"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -32,7 +32,7 @@ func (a *Authenticator) ComparePasswords(ctx context.Context, cluster string) {
 	}
 	a.passwordMark.Store(&own)
 	answers, err := a.backend.Survey(ctx, PasswordQuery)
-	for errors.Is(err, replica.ErrNoLeader) && clock.Sleep(ctx, retryPause) {
+	for errors.Is(err, replica.ErrNoLeader) && sleep.For(retryPause, ctx.Done()) {
 		answers, err = a.backend.Survey(ctx, PasswordQuery)
 	}
 	var others []string

@@ -41,14 +41,8 @@ var commands = sync.OnceValue(func() *table {
 })
 
 var (
-	allDescriptions = sync.OnceValue(func() reply.Value {
-		var out []reply.Value
-		for _, spec := range commands().rows {
-			out = append(out, describeCommand(spec))
-		}
-		return reply.List(out...)
-	})
-	allDocs = sync.OnceValue(func() reply.Value { return docsOf(commands().rows) })
+	allDescriptions = sync.OnceValue(func() reply.Value { return describeAll(commands().rows) })
+	allDocs         = sync.OnceValue(func() reply.Value { return docsOf(commands().rows) })
 )
 
 func callable(spec *fsm.Spec) bool {
@@ -89,6 +83,10 @@ func Info(args []string) reply.Value {
 	if refusal.IsError() {
 		return refusal
 	}
+	return describeAll(rows)
+}
+
+func describeAll(rows []*fsm.Spec) reply.Value {
 	out := make([]reply.Value, len(rows))
 	for i, spec := range rows {
 		if out[i] = reply.Null; spec != nil {
@@ -100,17 +98,14 @@ func Info(args []string) reply.Value {
 
 // describeCommand returns a row as COMMAND shows it.
 func describeCommand(spec *fsm.Spec) reply.Value {
-	var subs, keySpecs []reply.Value
-	for _, sub := range commands().subs[spec.Name] {
-		subs = append(subs, describeCommand(sub))
-	}
+	var keySpecs []reply.Value
 	if spec.First > 0 {
 		keySpecs = append(keySpecs, describeKeys(spec))
 	}
 	return reply.List(
 		reply.String(spec.Name), reply.Integer(int64(spec.Arity)), words(flagWords(spec)),
 		reply.Integer(int64(spec.First)), reply.Integer(int64(spec.Last)), reply.Integer(int64(spec.Step)),
-		words(categories(spec)), reply.SetOf(), reply.SetOf(keySpecs...), reply.List(subs...),
+		words(categories(spec)), reply.SetOf(), reply.SetOf(keySpecs...), describeAll(commands().subs[spec.Name]),
 	)
 }
 
@@ -331,11 +326,7 @@ func Help(args []string) reply.Value {
 		_, sub, _ := strings.Cut(spec.Name, "|")
 		lines = append(lines, strings.TrimRight(strings.ToUpper(sub)+" "+spec.Args, " "), "    "+spec.Summary)
 	}
-	out := make([]reply.Value, len(lines))
-	for i, l := range lines {
-		out[i] = reply.Simple(l)
-	}
-	return reply.List(out...)
+	return reply.List(words(lines).Elems...)
 }
 
 // Categories executes ACL CAT.
@@ -350,13 +341,7 @@ func Categories(args []string) reply.Value {
 	if !slices.Contains(fsm.ACLCommands.Categories(), category) {
 		return errs.Line("Unknown category '" + args[2][:min(len(args[2]), 128)] + "'")
 	}
-	var names []string
-	for _, spec := range commands().all {
-		if slices.Contains(spec.Categories(), category) {
-			names = append(names, spec.Name)
-		}
-	}
-	return reply.Strings(names)
+	return List([]string{"command", "list", "filterby", "aclcat", category})
 }
 
 // BaseName returns the name of a command without its subcommand, as the state machine

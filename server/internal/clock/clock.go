@@ -2,7 +2,6 @@
 package clock
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
 )
@@ -45,14 +44,4 @@ func (c *Clock) LeaseMayHaveEnded(grant int64, readAt time.Duration) bool {
 	}
 	passed := (c.Elapsed() - readAt).Microseconds()
 	return passed+passed/11 >= grant
-}
-
-// Sleep waits, and returns false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -87,7 +87,7 @@ func (r *Releaser) Release(b Binding) {
 func (r *Releaser) run() {
 	for ids := r.next(); len(ids) > 0; ids = r.next() {
 		for !r.release(ids) {
-			if !clock.Sleep(r.ctx, RetryPause) {
+			if !sleep.For(RetryPause, r.ctx.Done()) {
 				return
 			}
 		}

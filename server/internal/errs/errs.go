@@ -56,7 +56,13 @@ func Shown(word string) string {
 // may have been executed, that is an unknown outcome, never a failure.
 func For(err error) reply.Value {
 	var halted *replica.HaltedError
+	var removal *replica.RemovalError
+	var transfer *replica.TransferError
 	switch {
+	case errors.As(err, &removal):
+		return reply.Err("ERR " + removal.Error())
+	case errors.As(err, &transfer):
+		return reply.Err("ERR " + transfer.Error())
 	case errors.As(err, &halted):
 		return reply.Err("CLUSTERDOWN " + halted.Error())
 	case errors.Is(err, replica.ErrNoLeader):

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redfence/redfence/server/internal/clock"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -104,7 +104,7 @@ func (n *Notifier) UseLease() {
 
 // keepLease renews the lease while there are subscribers, until the node stops.
 func (n *Notifier) keepLease() {
-	for clock.Sleep(n.ctx, max(n.leaseLeft()-replica.SubscriberLease+leaseRenewal, leaseRetry)) {
+	for sleep.For(max(n.leaseLeft()-replica.SubscriberLease+leaseRenewal, leaseRetry), n.ctx.Done()) {
 		if n.CheckLease(); !n.needsLease() {
 			return
 		}

@@ -64,21 +64,15 @@ type View struct {
 func (r *Reporter) Info(view View, args []string) reply.Value {
 	wanted := map[string]bool{}
 	for _, a := range args[1:] {
-		switch a = strings.ToLower(a); a {
-		case "all", "everything", "default":
-			for _, s := range infoSections {
-				wanted[s.name] = wanted[s.name] || s.byDefault || a != "default"
-			}
-		default:
-			wanted[a] = true
-		}
+		wanted[strings.ToLower(a)] = true
 	}
-	if len(args) == 1 || wanted["memory"] || wanted["redfence"] || wanted["keyspace"] { // drivers poll the others between their locks
+	all, defaults := wanted["all"] || wanted["everything"], wanted["default"] || len(args) == 1
+	if all || defaults || wanted["memory"] || wanted["redfence"] || wanted["keyspace"] { // drivers poll the others between their locks
 		view.AwaitWrites()
 	}
 	b := &infoText{Reporter: r, view: view, status: r.Backend.Status()}
 	for _, s := range infoSections {
-		if !wanted[s.name] && (len(args) > 1 || !s.byDefault) {
+		if !all && !wanted[s.name] && !(defaults && s.byDefault) {
 			continue
 		}
 		if b.Len() > 0 {
@@ -93,6 +87,11 @@ func (r *Reporter) Info(view View, args []string) reply.Value {
 func (b *infoText) text(name, value string) { b.WriteString(name + ":" + value + "\r\n") }
 
 func (b *infoText) number(name string, n int64) { b.text(name, strconv.FormatInt(n, 10)) }
+
+func (b *infoText) size(name string, n uint64) {
+	b.number(name, int64(n))
+	b.text(name+"_human", human(n))
+}
 
 func (b *infoText) yes(name string, yes bool) { b.number(name, reply.Truth(yes).Int) }
 
@@ -127,23 +126,17 @@ func infoClients(b *infoText) {
 func infoMemory(b *infoText) {
 	heap, resident := memoryUsed()
 	used := uint64(b.status.Memory) // alerts compare used_memory with maxmemory, so both count the same
-	b.number("used_memory", int64(used))
-	b.text("used_memory_human", human(used))
-	b.number("used_memory_heap", int64(heap))
-	b.text("used_memory_heap_human", human(heap))
-	b.number("used_memory_rss", int64(resident))
-	b.text("used_memory_rss_human", human(resident))
-	peak := b.peak(used)
-	b.number("used_memory_peak", int64(peak))
-	b.text("used_memory_peak_human", human(peak))
+	b.size("used_memory", used)
+	b.size("used_memory_heap", heap)
+	b.size("used_memory_rss", resident)
+	b.size("used_memory_peak", b.peak(used))
 	// Relative to the data, the ratio of a healthy node with few locks would be in the thousands.
 	b.text("mem_fragmentation_ratio", strconv.FormatFloat(float64(resident)/float64(heap), 'f', 2, 64))
 	b.number("used_memory_dataset", b.status.Memory)
 	b.number("used_memory_scripts_eval", int64(b.status.ScriptBytes))
 	b.number("number_of_cached_scripts", int64(b.status.Scripts))
 	b.number("mem_clients_normal", b.Stats.Traffic.InputHeld.Load()+b.Stats.Traffic.OutputHeld.Load())
-	b.number("maxmemory", int64(b.MemoryMax))
-	b.text("maxmemory_human", human(b.MemoryMax))
+	b.size("maxmemory", b.MemoryMax)
 	b.text("maxmemory_policy", "noeviction")
 	b.text("mem_allocator", "go")
 }

@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -118,10 +119,8 @@ func (l *Latency) Doctor(_ []string) reply.Value {
 			sum += s.millis
 		}
 		n := int64(len(e.samples))
-		b.WriteString(event + ": " + strconv.FormatInt(n, 10) + " seconds with a command above " +
-			strconv.FormatInt(threshold, 10) + " ms, " + strconv.FormatInt(sum/n, 10) + " ms on average, " +
-			strconv.FormatInt(e.longest, 10) + " ms at most. A command waits for the disks of a majority: " +
-			"look at redfence_run_seconds on each node, and at the disks of the slowest.\n")
+		fmt.Fprintf(&b, "%s: %d seconds with a command above %d ms, %d ms on average, %d ms at most. A command waits for the disks of a majority: "+
+			"look at redfence_run_seconds on each node, and at the disks of the slowest.\n", event, n, threshold, sum/n, e.longest)
 	}
 	if b.Len() == 0 {
 		return verbatim("No command took " + strconv.FormatInt(threshold, 10) + " ms or more. " + also)
