@@ -101,11 +101,11 @@ func (n *Node) shutdown(transfer bool, timeout time.Duration) {
 	// All acknowledged writes are on disk, and a store that hangs must not delay the shutdown.
 	returned, err := within(ctx, n.replica.Close)
 	if !returned {
-		log.Warn("timed out closing the log store")
+		log.Warn("timed out closing the raft log store; acknowledged writes are already on disk")
 		return
 	}
 	if err != nil {
-		log.Warn("failed to close the log store", "error", err)
+		log.Warn("failed to close the raft log store", "error", err)
 	}
 	log.Info("node stopped")
 }

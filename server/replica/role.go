@@ -57,7 +57,7 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 
 func (n *Node) setRaftRole(leads bool) {
 	if err := n.raft.SetRole(leads, n.cfg.Heartbeat); err != nil {
-		n.log.Error("failed to update the raft heartbeat timeout", "error", err)
+		n.log.Error("internal error: failed to apply --heartbeat after a leader change; please report it", "error", err)
 	}
 }
 
@@ -70,7 +70,7 @@ func (n *Node) noteEarlyElection(leader string, term uint64) {
 // noteStallElection is noteEarlyElection for a leader that has failed the trials of a majority.
 func (n *Node) noteStallElection(leader string, term uint64) {
 	n.counters.EarlyElections.Add(1)
-	n.log.Warn("a quorum can't commit through the leader, starting an election", "leader", leader, "term", term)
+	n.log.Warn("a quorum reports that the leader is stalled and commits no writes, starting an election", "leader", leader, "term", term)
 }
 
 // noteServed is called when a leader begins to serve this node, also if that is this node.

@@ -37,6 +37,9 @@ type servedSystem struct {
 // workers, perf shows a third of the nodes' time in client connections, a fifth in applying entries, a sixth in Go's scheduler, and an
 // eighth each in forwarding and in the log. Pacing the followers' batches, one CPU for each node, and a smaller heap each change the
 // throughput by no more than the noise. One worker takes 2.01 entries a cycle.
+//
+// The connections' third is, by --pprof: 15 % of all CPU time in socket calls, 5 % in handing commands to the replica, and no other step
+// above 3 %. A build with that profile (go build -pgo) has 0.94 to 1.03 of the throughput at 1 to 256 workers, so there is no default.pgo.
 func measureSeats(t *testing.T, r *report, size scale) {
 	all := seatSystems(startBuild(t, ""), "")
 	if *oldFlag != "" {

@@ -203,7 +203,7 @@ func (k *Ticket) closeEvicted() {
 	if k.table.IsFull() {
 		k.table.warnFull()
 	} else {
-		k.table.log.WarnLimited("closing connections: too many are unauthenticated or over their user's quota", "client", k.addr)
+		k.table.log.WarnLimited("too many connections are unauthenticated or over their user's maxclients, closing the oldest; see CLIENT LIST", "client", k.addr)
 	}
 	k.conn.Close(closing.Evicted, closing.AfterPipeline)
 	if sleep.For(loginGrace, k.left) {

@@ -99,7 +99,7 @@ func (l httpLog) Write(b []byte) (int, error) {
 	words := strings.SplitN(string(b), " ", 4) // "http: TLS handshake error from ..."
 	kind := strings.TrimSpace(strings.Join(words[:min(3, len(words))], " "))
 	if l.log.Due(kind) {
-		l.log.Warn("HTTP server error", "message", strings.TrimSpace(string(b)))
+		l.log.Warn("failed to serve an HTTP connection", "message", strings.TrimSpace(string(b)))
 	}
 	return len(b), nil
 }

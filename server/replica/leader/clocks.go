@@ -99,7 +99,7 @@ func (t *Term) followClocks() {
 		}
 		shown, _ := t.shownTime()
 		if step := time.UnixMicro(shown).Sub(time.UnixMicro(before).Add(time.Since(ticked))); step.Abs() > wallclock.Tolerance {
-			l.Log.Warn("cluster time stepped", "by", step.Round(time.Millisecond))
+			l.Log.Warn("cluster time stepped: TIME jumped to match the members' wall clocks", "by", step.Round(time.Millisecond))
 		}
 		before, ticked = shown, time.Now()
 		for _, m := range l.Raft.Members() {

@@ -68,9 +68,9 @@ func (l *Leader) endSilentWaits(t *Term) {
 			if o.Node == l.Node || silence <= SilenceMax {
 				continue
 			}
-			l.Log.Warn("node unreachable, cancelling its blocked commands", "of", o.Node, "silent", silence, "commands", o.Commands)
+			l.Log.Warn("node unreachable, cancelling its clients' blocked commands (lock waits, BLPOP)", "of", o.Node, "silent", silence, "commands", o.Commands)
 			if _, err := t.Propose(fsm.Entry{Kind: fsm.LoseWaits, Lost: o.ID}); err != nil {
-				l.Log.Info("failed to cancel the blocked commands of an unreachable node, retrying", "of", o.Node, "error", err)
+				l.Log.Info("failed to cancel the blocked commands (lock waits, BLPOP) of an unreachable node's clients, retrying", "of", o.Node, "error", err)
 			}
 		}
 	}

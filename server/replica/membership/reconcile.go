@@ -45,7 +45,7 @@ func (m *Manager) Reconcile(t *leader.Term) {
 	for {
 		err := m.reconcile(t)
 		if err != nil && !leader.IsEnded(err) {
-			m.Log.Info("failed to reconcile membership, retrying", "error", err)
+			m.Log.Info("failed to update the cluster membership, retrying", "error", err)
 		}
 		var again <-chan time.Time
 		if err != nil || m.hasLearners() {

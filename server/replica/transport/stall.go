@@ -91,7 +91,7 @@ func (t *Transport) repeatTrials(l leadership, backoff time.Duration, stalls fun
 			t.stallPollDue.Notify()
 		case !logged:
 			logged = true
-			t.Logger.Warn("new leader is also stalled, delaying the next election", "leader", l.leader, "backoff", backoff)
+			t.Logger.Warn("new leader is also stalled and commits no writes, delaying the next election", "leader", l.leader, "backoff", backoff)
 		}
 	}
 }

@@ -71,7 +71,7 @@ SIGABRT.`,
 		logWarnings(c.Log, append(c.Warnings(), warnings...))
 		if *printOnly { // unreadable secret files don't prevent it
 			if err != nil {
-				c.Log.Warn("failed to read secrets", "error", err)
+				c.Log.Warn("failed to read a password or cluster secret", "error", err)
 			}
 			fitMemory(&c.Config, cgroupLimit(c.Log), cmd.Flags().Changed)
 			return settings.Print(cmd.Flags(), cmd.OutOrStdout())
