@@ -93,6 +93,6 @@ func (m *Misdirected) Note(e *fsm.Event, st replica.Status, log *slog.Logger) {
 	if times == 0 {
 		return
 	}
-	log.Warn("a Redlock client lists the same port of several nodes as masters, and can never get a quorum",
+	log.Warn("a Redlock client lists replicas of one keyspace as independent masters, and can never get a quorum; hint has the addresses to use",
 		"lock", e.Key, "times", times, "hint", redlockcompat.Hint(e.Name, e.Space, nodes))
 }
