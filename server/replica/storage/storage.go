@@ -48,8 +48,8 @@ func LogName(kind string) string {
 }
 
 // RejoinAdvice is the advice in each error about lost data. It doesn't tell the operator of a single node to delete the only copy.
-const RejoinAdvice = "if the other nodes have a quorum, empty the whole directory so that this node rejoins; in a single-node cluster " +
-	"this is the only copy: keep it"
+const RejoinAdvice = "where a majority of other nodes runs, empty the whole directory to let it join anew; " +
+	"of a cluster of one node this is the only copy: keep it"
 
 // Stores are the three stores that raft requires.
 type Stores struct {
