@@ -48,8 +48,12 @@ func TestTimesOfHoldersAndWaiters(t *testing.T) {
 	if got := retry(func() (string, bool) { got := output(t, "explain", "door"); return got, waited.MatchString(got) }); !waited.MatchString(got) {
 		t.Fatalf("explain: %s", got)
 	}
-	l.do(t, "lock.acquire pool bob 3600000 permits 3")
-	l.do(t, "lock.acquire pool amy 36000000 permits 3")
+	together := waiter.TxPipeline() // both have held the lock equally long, and bob got it first
+	together.Do(t.Context(), "lock.acquire", "pool", "bob", 3600000, "permits", 3)
+	together.Do(t.Context(), "lock.acquire", "pool", "amy", 36000000, "permits", 3)
+	if _, err := together.Exec(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	l.do(t, "lock.release pool alice")
 	bob := `(?m)^pool .* bob \+1 +\S+ +[0-2]s +(59m\d\ds|1h00m)`
 	for _, c := range []struct{ line, want string }{

@@ -25,7 +25,7 @@ func parseLock(v any) *lock {
 	if m == nil {
 		return nil
 	}
-	slices.SortStableFunc(m.Holders, func(a, b model.Grant) int { return cmp.Compare(b.Held, a.Held) })
+	slices.SortStableFunc(m.Holders, func(a, b model.Grant) int { return cmp.Or(cmp.Compare(b.Held, a.Held), cmp.Compare(a.Token, b.Token)) })
 	fields, _ := v.(map[any]any)
 	return &lock{m, fields}
 }
