@@ -37,43 +37,44 @@ type Request struct {
 	Channels []Channel
 }
 
-// Check returns whether the user may run a command, or why not. object is the key or the channel that was refused. match is the glob
-// matching of Redis, bounded.
+// Check returns whether the user may run a command, or why not. object is the key or the channel that was refused: of those that
+// different selectors refuse, the last in the command, as in Redis. match is the glob matching of Redis, bounded.
 func (u *User) Check(r *Request, match func(pattern, text string) bool) (reason Reason, object string) {
 	if u.unrestricted {
 		return Permitted, ""
 	}
+	last := 0
 	for i := range u.selectors {
-		why, what := u.selectors[i].check(r, match)
+		why, at, what := u.selectors[i].check(r, match)
 		if why == Permitted {
 			return Permitted, ""
 		}
-		if why >= reason {
-			reason, object = why, what
+		if why > reason || why == reason && at > last {
+			reason, last, object = why, at, what
 		}
 	}
 	return reason, object
 }
 
-func (s *selector) check(r *Request, match func(pattern, text string) bool) (Reason, string) {
+func (s *selector) check(r *Request, match func(pattern, text string) bool) (reason Reason, index int, object string) {
 	if !s.allowed.has(r.Command) && !slices.ContainsFunc(s.firstArgs[r.Command], func(arg string) bool { return strings.EqualFold(arg, r.FirstArg) }) {
-		return DeniedCommand, ""
+		return DeniedCommand, 0, ""
 	}
 	if !s.allKeys {
 		for i := range r.Keys {
 			if !s.permitsKey(&r.Keys[i], match) {
-				return DeniedKey, r.Keys[i].Name
+				return DeniedKey, i, r.Keys[i].Name
 			}
 		}
 	}
 	if !s.allChannels {
 		for i := range r.Channels {
 			if !s.permitsChannel(&r.Channels[i], match) {
-				return DeniedChannel, r.Channels[i].Name
+				return DeniedChannel, i, r.Channels[i].Name
 			}
 		}
 	}
-	return Permitted, ""
+	return Permitted, 0, ""
 }
 
 func (s *selector) permitsKey(key *Key, match func(pattern, text string) bool) bool {

@@ -60,3 +60,24 @@ func checkRulesOf(t *testing.T, theirs *conn) {
 		}
 	}
 }
+
+// TestSelectorsRefuseDifferentArguments checks which key or channel a refusal names.
+func TestSelectorsRefuseDifferentArguments(t *testing.T) {
+	at, _ := startRedfence(t)
+	theirs, ours := startRedis(t).dial(t), at.dial(t)
+	for n, rules := range []string{"+@all ~a &a (+@all ~b &b)", "+@all ~b &b (+@all ~a &a)", "+@all ~a ~b (+@all) (+get)"} {
+		commands := [][]string{strings.Fields("acl setuser u reset " + rules)}
+		for _, command := range []string{"rename a b", "rename b a", "del a b c", "zunionstore a 2 b c", "subscribe a b", "subscribe b a"} {
+			commands = append(commands, strings.Fields("acl dryrun u "+command))
+		}
+		want, err := theirs.pipeline(commands)
+		if err != nil || want[0].isError() {
+			t.Fatal(want, err)
+		}
+		got, err := ours.pipeline(commands)
+		if err != nil {
+			t.Fatal(err)
+		}
+		(&tally{rows: map[string]int{}, ruled: map[string]int{}}).compare(t, n, commands, want, got)
+	}
+}
