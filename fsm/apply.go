@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/entry"
@@ -24,6 +25,8 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 		return Result{}, err
 	}
 	res := Result{Index: index, Term: term}
+	previous, previousWall := s.applied, s.clock.wall
+	s.observer.reset()
 	s.applied, s.entry, s.format = index, data[0], max(s.format, data[0])
 	s.seed, s.memoryMax, s.budget = e.Seed, e.MemoryMax, s.budgetOf(e)
 	// The events of the last entry belong to its Result. This entry will have about as many.
@@ -60,6 +63,12 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	setWall(s.events, e.Stamp.Wall)
 	res.Events, res.Woken, res.Faults, res.Steps = s.events, s.woken, s.faults, s.spent
 	res.StoppedScripts = s.budget.stopped
+	if s.Observes {
+		res.Observed = Observed{
+			List: s.observer.list, Cluster: s.cluster.Cluster, Majority: s.majority(),
+			Previous: previous, PreviousWall: previousWall, Wall: cmp.Or(e.Stamp.Wall, s.clock.wall), Now: s.clock.now,
+		}
+	}
 	return res, nil
 }
 

@@ -35,6 +35,7 @@ type call struct {
 	shownBytes int         // bytes of names and owners shown so far
 	refusal    reply.Value // the error with which the command must fail and be rolled back: see refusedByOther and refuse
 	last       lookup
+	conflict   string // the last key that NX has refused
 	// SETNX and MSETNX made the keys whose fencing tokens are above wonAbove and up to won.
 	wonAbove, won uint64
 	data          datatype.Call // see datatypeCall; it is stored here to save an allocation
@@ -153,6 +154,9 @@ func (c *call) put(rec *record) {
 	rec.client = c.grantee(old, rec)
 	rec.grant = c.s.grantFor(c.db, rec)
 	c.s.put(c.db, rec)
+	if known != nil && old == nil && c.db.space == SharedSpace {
+		c.s.observeExpiredRecord(c.db.num, known, known.token)
+	}
 	c.s.voteLost(c.db, known, ended(old == nil))
 	c.s.grantEvent(c.db, rec)
 }
@@ -177,10 +181,23 @@ func (c *call) renew(old *record, deadline int64) {
 
 // drop removes a record of this keyspace.
 func (c *call) drop(r *record) {
-	if !c.refusedByLock(r) {
-		c.s.drop(c.db, r)
-		c.s.endEvent(c.db, r, "release")
+	if c.refusedByLock(r) {
+		return
 	}
+	c.s.drop(c.db, r)
+	n := len(c.s.events)
+	if c.s.endEvent(c.db, r, "release"); len(c.s.events) > n && c.isStranger(r) {
+		c.s.events[n].By = c.sender()
+	}
+}
+
+// sender returns the command's client as an event may keep it.
+func (c *call) sender() *Client {
+	if last := c.s.observer.sender; last == nil || *last != *c.client { // one command may delete many keys
+		own := cloneClient(c.client)
+		c.s.observer.sender = &own
+	}
+	return c.s.observer.sender
 }
 
 // refusedByLock reports whether a record is a lock that only LOCK commands and FLUSH may change: one that is shared, reserved or delayed.

@@ -203,7 +203,7 @@ func (c *call) flush() {
 	}
 	if len(records) > 0 {
 		c.s.events = append(c.s.events, Event{
-			Kind: LockChanged, Space: SharedSpace, DB: c.db.num, Name: "flush",
+			Kind: LockChanged, Space: SharedSpace, DB: c.db.num, Name: "flush", By: c.sender(),
 			Owner: sourceOf(c.client), Payload: describeClient(c.client), Node: strings.Clone(c.client.Node),
 		})
 	}

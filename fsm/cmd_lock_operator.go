@@ -25,7 +25,7 @@ var operatorRows = []row{
 // runLockBreak frees a lock on both kinds of port. As after a release, no delay follows.
 func runLockBreak(c *call) reply.Value {
 	name, found := c.args[1], false
-	e := Event{Name: "break"}
+	e := Event{Name: "break", By: c.sender()}
 	for space := range c.s.cluster.Seats + 1 {
 		d := c.s.db(space, c.db.num)
 		found = c.s.get(d, name) != nil || found

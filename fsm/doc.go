@@ -56,6 +56,7 @@
 //   - keyspace_view.go: the interface through which the commands of Redis's data types reach the keyspace
 //   - script_run.go: how scripts run
 //   - waiter.go and serve.go: blocking commands
+//   - observe.go: what a node learns about refused and late commands, outside the state
 //   - snapshot.go and restore.go: how the state is written and read; snapshot_format.go: the layout
 //
 // # Internal packages

@@ -171,15 +171,16 @@ type change struct {
 
 // savepoint is a point to which rollback can return. It has what a command may change beside the records.
 type savepoint struct {
-	changes int
-	events  int
-	tokens  uint64
-	ready   int // length of waiters.ready
-	ended   int // length of waiters.ended
+	changes  int
+	events   int
+	tokens   uint64
+	ready    int // length of waiters.ready
+	ended    int // length of waiters.ended
+	observed int // length of observer.list
 }
 
 func (s *State) savepoint() savepoint {
-	return savepoint{len(s.undo), len(s.events), s.tokens, len(s.waiters.ready), len(s.waiters.ended)}
+	return savepoint{len(s.undo), len(s.events), s.tokens, len(s.waiters.ready), len(s.waiters.ended), len(s.observer.list)}
 }
 
 // rollback takes back all changes since p, the newest first. Versions and the versions of removed keys stay as they are: a version
@@ -204,6 +205,8 @@ func (s *State) rollback(p savepoint) {
 		s.reindex(c.db, hash, current, c.old, c.holders.reversed())
 	}
 	s.events = s.events[:p.events]
+	clear(s.observer.list[p.observed:])
+	s.observer.list = s.observer.list[:p.observed]
 	s.tokens = p.tokens
 	s.waiters.unnote(p.ready)
 	s.waiters.ended = s.waiters.ended[:p.ended]

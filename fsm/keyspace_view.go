@@ -55,8 +55,12 @@ func (k keyspaceView) FindAny(key string) datatype.Value { return valueView{k.c.
 func (k keyspaceView) Reserved(key string) bool          { return k.c.awaited(key) }
 
 func (k keyspaceView) Notify(class byte, event, key string) { k.c.event(class, event, key) }
-func (k keyspaceView) NoteConflict(key, value string)       { k.c.noteQuorumAsked(k.record(key), value) }
 func (k keyspaceView) Random() uint64                       { return k.c.s.draw() }
+
+func (k keyspaceView) NoteConflict(key, value string) {
+	k.c.conflict = key
+	k.c.noteQuorumAsked(k.record(key), value)
+}
 
 func (k keyspaceView) Deadline(key string) int64 {
 	r := k.record(key)

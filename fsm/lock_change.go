@@ -180,6 +180,9 @@ func (s *State) endHolders(d *database, l lock, ending []*holder, expired bool) 
 			s.keyEvent(d, lockClass, "lock.free", l.record.key)
 		} else {
 			s.tellHolder(d.num, ended(expired), l.record.key, x)
+			if expired {
+				s.observeExpiry(d.num, l.record.key, x, h.permits == 0, x.owner)
+			}
 			s.keyEvent(d, lockClass, "lock."+ended(expired), l.record.key)
 		}
 	}

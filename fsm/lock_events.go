@@ -20,6 +20,9 @@ func (s *State) tellHolder(num uint8, what, key string, x *holder) *Event {
 // tellRecord is tellHolder for a record with one owner, whose grant has the given token.
 func (s *State) tellRecord(num uint8, what string, r *record, token uint64) {
 	s.tellHolder(num, what, r.key, &holder{owner: r.str, token: token, since: r.since, client: r.client})
+	if what == "expire" {
+		s.observeExpiredRecord(num, r, token)
+	}
 }
 
 // grantEvent tells of the grant that comes with a new record, if any. On the shared port each record is one. On a seat it may be the vote

@@ -161,7 +161,7 @@ func (s *State) readWaiters(sr *snapshotReader) {
 			sr.fail("a command that waits for nobody or nowhere")
 			return
 		}
-		w := &waiter{arrival: arrival, producer: origin, requestID: ticket, db: s.databases[db], args: args, client: client}
+		w := &waiter{arrival: arrival, producer: origin, requestID: ticket, db: s.databases[db], args: args, client: client, since: s.clock.now}
 		spec, bad := (*row)(nil), reply.Null
 		if len(args) > 0 {
 			spec = byName[args[0]]

@@ -61,6 +61,8 @@ type Result struct {
 	StoppedScripts []StoppedScript
 	// HashCheck reports whether the entry is the one of that name.
 	HashCheck bool
+	// Observed is set if State.Observes is.
+	Observed Observed
 }
 
 // Woken has the reply to a command that waited.

@@ -13,10 +13,11 @@ import (
 // scriptRun is one script while it runs: the script.Host that its redis.call
 // reaches. What SELECT chooses holds for this script only.
 type scriptRun struct {
-	inner    call    // the command that the script is calling
-	found    *record // by the last EXISTS
-	version  uint64  // State.version when the script began
-	noMemory bool    // State.isFull was true when the script began
+	inner    call     // the command that the script is calling
+	args     []string // ARGV
+	found    *record  // by the last EXISTS
+	version  uint64   // State.version when the script began
+	noMemory bool     // State.isFull was true when the script began
 	allowOOM bool
 	wrote    bool // and so may go on writing, as in Redis
 	denied   bool // a command was refused to its user
@@ -37,7 +38,7 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	}
 	run := &c.s.script // one at a time, and nothing is kept of it
 	defer func() { *run = scriptRun{} }()
-	run.noMemory, run.allowOOM, run.version = noMemory, p.Flags.AllowOOM, c.s.version
+	run.noMemory, run.allowOOM, run.version, run.args = noMemory, p.Flags.AllowOOM, c.s.version, args
 	run.inner.reset(c.s, c.db, c.client)
 	start := c.s.savepoint()
 	limits := c.scriptLimits()
@@ -60,6 +61,9 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	// them; their first argument is the lock's value. Who extends a lock writes.
 	if len(args) > 0 && !run.wrote {
 		run.inner.noteQuorumAsked(run.found, args[0])
+	}
+	if c.s.Observes && !readOnly && !run.denied {
+		c.observeScript(p, keys, args, c.s.undo[start.changes:])
 	}
 	if g := run.inner.grant; g != 0 && (c.grant == 0 || g < c.grant) {
 		c.grant = g

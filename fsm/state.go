@@ -57,10 +57,13 @@ type State struct {
 	engine    *script.Engine
 	script    scriptRun
 	issuer    issuer // for the key that a command edits
+	observer  observer
 
 	// KeyEvents asks for KeyChanged events. It concerns this node alone and no
 	// answer depends on it.
 	KeyEvents bool
+	// Observes asks for Result.Observed. No answer depends on it either.
+	Observes bool
 	// ScriptLog receives redis.log lines, if not nil.
 	ScriptLog func(level int, text string)
 }

@@ -45,7 +45,8 @@ type waiter struct {
 	args      []string
 	client    Client
 	want      want
-	// since is the lease clock at its arrival, if timed is set. A snapshot has neither, so no entry's effect or reply may depend on them.
+	// since is the lease clock at its arrival, if timed is set, and else that of the snapshot. A snapshot stores neither, so no entry's
+	// effect or reply may depend on them.
 	since int64
 	timed bool
 }

@@ -69,6 +69,8 @@ func init() {
 		"pubsub|numsub":        {run: ofKind(pubsub.Channel, subscriberCounts)}, "pubsub|shardnumsub": {run: ofKind(pubsub.Shard, subscriberCounts)},
 		"pubsub|numpat": {run: pubsubNumpat}, "pubsub|help": {run: help}, "lock.watch": {run: lockWatch},
 
+		"lock.history": {run: lockHistory, longReply: true, asksNodes: true}, "lock.contention": {run: lockContention, longReply: true, asksNodes: true},
+
 		"wait": {run: wait, notSlow: true}, "waitaof": {run: waitaof, notSlow: true}, // they are told to take long
 
 		"latency|doctor": {run: latencyDoctor}, "latency|help": {run: help}, "latency|histogram": {run: latencyHistogram, longReply: true},

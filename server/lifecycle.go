@@ -18,6 +18,7 @@ import (
 	"github.com/redfence/redfence/server/internal/clock"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/ephemeral"
+	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/internal/notify"
 	"github.com/redfence/redfence/server/internal/ratelog"
 	"github.com/redfence/redfence/server/internal/stats"
@@ -36,6 +37,9 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	}
 	if cfg.Elapsed == nil {
 		cfg.Elapsed = uptime.Boot
+	}
+	if cfg.Incidents == nil {
+		cfg.Incidents = incident.New(incident.Config{})
 	}
 	s := &Server{
 		cfg: cfg, log: ratelog.New(cfg.Log), backend: backend, clock: clock.Clock{Elapsed: cfg.Elapsed}, stats: stats.New(),
@@ -65,6 +69,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 		Version: cfg.Version, DataDir: cfg.DataDir, MemoryMax: cfg.MemoryMax, Backend: backend, Stats: s.stats, Admission: s.admission,
 		Notifier: s.notifier, Connections: s.conns.size, Subscribers: func() int { return len(s.conns.matching(isSubscriber)) }, Ready: s.ready,
 	})
+	s.reporter.Registry.MustRegister(incident.Collector{Recorder: cfg.Incidents, Queues: s.lockQueues})
 	s.web = web.Endpoints{
 		Ready: s.ready, IsFull: s.admission.IsFull, Registry: s.reporter.Registry, Console: newConsole(s), Profiles: cfg.Profiles,
 		Lobby: lobby.New(HTTPConnectionsMax), Log: s.log,

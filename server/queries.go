@@ -36,5 +36,8 @@ func (s *Server) Surveyed(question string) string {
 	if answer, ok := s.directory.Exchange(question); ok {
 		return answer
 	}
+	if answer, ok := s.cfg.Incidents.Answer(question, s.backend.Users()); ok {
+		return answer
+	}
 	return s.notifier.Answer(question)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/clock"
 	"github.com/redfence/redfence/server/internal/ephemeral"
+	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/internal/notify"
 	"github.com/redfence/redfence/server/internal/ratelog"
 	"github.com/redfence/redfence/server/internal/stats"
@@ -72,6 +73,9 @@ type Config struct {
 
 	// DataDir is the directory of the node's data. The console shows how much room its disk has; empty is unknown.
 	DataDir string
+
+	// Incidents is set by package node, which feeds it the applied entries. With nil the lock history stays empty.
+	Incidents *incident.Recorder
 
 	// JoinSettings is the value of CONFIG GET join-settings: the settings that a new member needs, without secrets.
 	JoinSettings string

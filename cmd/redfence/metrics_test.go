@@ -31,6 +31,7 @@ func TestMetricsPage(t *testing.T) {
 	}
 	c := redfencetest.Start(t, 1, func(cfg *node.Config) { // only a node with TLS has the metrics of certificates
 		cfg.RaftMetrics, cfg.TLS, cfg.HTTPListen = true, secure.Files{Cert: files.Cert, Key: files.Key}, append(cfg.HTTPListen, "tls://127.0.0.1:0")
+		cfg.MetricsPrefixes = []string{"job:"}
 	})
 	resp, err := http.Get("http://" + c.Nodes[0].HTTP + "/metrics")
 	if err != nil {

@@ -3,6 +3,7 @@ package script
 import (
 	"crypto/sha1"
 	"encoding/hex"
+	"slices"
 	"strings"
 )
 
@@ -33,6 +34,16 @@ type Program struct {
 
 // Size is about how many bytes keeping p takes, the same on every replica.
 func (p *Program) Size() int { return p.size }
+
+// HasString reports whether a string literal of the program matches.
+func (p *Program) HasString(match func(string) bool) bool {
+	return p.main.ref.(*closure).p.hasString(match)
+}
+
+func (p *proto) hasString(match func(string) bool) bool {
+	return slices.ContainsFunc(p.consts, func(v value) bool { return v.kind == kString && match(v.ref.(string)) }) ||
+		slices.ContainsFunc(p.protos, func(inner *proto) bool { return inner.hasString(match) })
+}
 
 // Error is why a text was refused. Its text is an error reply, first word included.
 type Error struct{ Reply string }

@@ -64,6 +64,9 @@ type Config struct {
 	ReplyMemory          int64         // bytes of replies that are not written yet
 	NotifyKeyspaceEvents string        // as in Redis
 
+	MetricsPrefixes []string // of the lock names that get metrics of their own
+	StandbyPrefixes []string // of the lock names that the metrics of the oldest wait leave out
+
 	Pprof    bool // serve /debug/pprof on HTTPListen
 	Insecure bool // start though other machines can use a port without credentials
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server"
+	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/replica/raftmetrics"
 )
@@ -96,6 +98,11 @@ func (n *Node) assemble(ctx context.Context) (err error) {
 	}
 	var front atomic.Pointer[server.Server]
 	forwardEvents(&settings, &front)
+	frontSettings := n.cfg.serverConfig(advertised, n.certs.clients)
+	frontSettings.Incidents = incident.New(incident.Config{
+		Dir: filepath.Join(n.cfg.DataDir, "history"), MetricsPrefixes: n.cfg.MetricsPrefixes, StandbyPrefixes: n.cfg.StandbyPrefixes, Log: n.cfg.Log,
+	})
+	settings.OnApplied = frontSettings.Incidents.Applied
 	raftMetrics := prometheus.NewRegistry() // raft counts before the server and its registry exist
 	if n.cfg.RaftMetrics {
 		if settings.Metrics, err = raftmetrics.NewSink(raftMetrics); err != nil {
@@ -108,7 +115,7 @@ func (n *Node) assemble(ctx context.Context) (err error) {
 	if n.replica, err = replica.Start(ctx, settings); err != nil {
 		return err
 	}
-	if n.server, err = server.New(n.replica, n.cfg.serverConfig(advertised, n.certs.clients)); err != nil {
+	if n.server, err = server.New(n.replica, frontSettings); err != nil {
 		return errors.Join(err, n.replica.Close())
 	}
 	front.Store(n.server)

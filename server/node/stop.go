@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -72,6 +73,11 @@ func (n *Node) run() {
 	}()
 	go n.certs.watch(ctx)
 	go n.announce(ctx)
+	saved := make(chan struct{})
+	go func() {
+		defer close(saved)
+		n.server.SaveHistory(ctx.Done()) // the next start replays the entries that follow
+	}()
 	transfer, timeout := false, shutdownTimeout
 	select {
 	case transfer = <-n.stop:
@@ -79,10 +85,10 @@ func (n *Node) run() {
 		timeout = failedTimeout
 	}
 	cancel()
-	n.shutdown(transfer, timeout)
+	n.shutdown(transfer, timeout, saved)
 }
 
-func (n *Node) shutdown(transfer bool, timeout time.Duration) {
+func (n *Node) shutdown(transfer bool, timeout time.Duration, historySaved <-chan struct{}) {
 	log := n.cfg.Log
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -98,6 +104,7 @@ func (n *Node) shutdown(transfer bool, timeout time.Duration) {
 	}
 	_ = n.http.Close() // it fails only for a listener that is closed already
 	n.ports.close()
+	sleep.Until(historySaved, drain.Done())
 	// All acknowledged writes are on disk, and a store that hangs must not delay the shutdown.
 	returned, err := within(ctx, n.replica.Close)
 	if !returned {

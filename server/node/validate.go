@@ -14,6 +14,7 @@ import (
 	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/server"
+	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -27,7 +28,20 @@ func IsValidID(id string) bool { return nodeIDForm.MatchString(id) }
 
 // Validate returns an error if a setting can't be used. It reads no file.
 func (c *Config) Validate() error {
-	return cmp.Or(c.checkIdentity(), c.checkAddresses(), c.checkAdvertised(), c.checkTLS(), c.checkCluster(), c.checkLimits(), c.checkCredentials(), c.checkKeyEvents())
+	return cmp.Or(c.checkIdentity(), c.checkAddresses(), c.checkAdvertised(), c.checkTLS(), c.checkCluster(), c.checkLimits(), c.checkCredentials(), c.checkKeyEvents(),
+		checkPrefixes("--metrics-prefixes", c.MetricsPrefixes), checkPrefixes("--standby-prefixes", c.StandbyPrefixes))
+}
+
+func checkPrefixes(flag string, prefixes []string) error {
+	if len(prefixes) > incident.PrefixesMax {
+		return fmt.Errorf("%s has %d prefixes, at most %d", flag, len(prefixes), incident.PrefixesMax)
+	}
+	for _, p := range prefixes {
+		if p == "" || !utf8.ValidString(p) || strings.Contains(p, "*") {
+			return fmt.Errorf("%s %q: expected the beginning of a name in UTF-8, not a pattern", flag, p)
+		}
+	}
+	return nil
 }
 
 func (c *Config) checkIdentity() error {

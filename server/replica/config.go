@@ -113,6 +113,9 @@ type Config struct {
 	// OnRepeatedEvents receives the events of this node's state machine if OnEvents has had the leader's copy, which lacks
 	// fsm.Event.Holder. It may be nil.
 	OnRepeatedEvents func([]fsm.Event)
+	// OnApplied, if not nil, receives the result of each entry with its observations, before any reply. replayed says that the entry was
+	// in the log at the start. It must return soon, not keep the result, and not call the Node.
+	OnApplied func(res *fsm.Result, replayed bool)
 	// OnLeader is called after a leader has begun to serve this node, or this node to lead: see Leader.
 	OnLeader func()
 	// OnUsersChanged is called after Users returns other users. It must return soon.

@@ -92,6 +92,17 @@ func (n *Node) LeaseTTL(db uint8, name string, token uint64) (ttl time.Duration)
 	return ttl
 }
 
+// EachLockQueue calls fsm.State.EachLockQueue on this node's state. No entry is applied meanwhile.
+func (n *Node) EachLockQueue(visit func(db uint8, name string, waiters int, since int64)) {
+	n.state.View(func(m *fsm.State) { m.EachLockQueue(visit) })
+}
+
+// WallTime returns this node's estimate of the cluster's wall time.
+func (n *Node) WallTime() time.Time {
+	wall, _ := n.wall.Now()
+	return time.UnixMicro(wall)
+}
+
 // Status returns the status of this node. It blocks only for other readers of the state machine.
 func (n *Node) Status() Status {
 	id := n.self.Get()

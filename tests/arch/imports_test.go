@@ -36,6 +36,7 @@ var mayImport = map[string][]string{
 	"server/internal/closing":               {},
 	"server/internal/ephemeral":             {"fsm", "internal/sleep", "server/replica"},
 	"server/internal/errs":                  {"fsm", "fsm/reply", "redlockcompat", "server/memory", "server/replica"},
+	"server/internal/incident":              {"fsm", "fsm/acl", "internal/model", "internal/sleep", "server/internal/ratelog", "server/replica/counters"},
 	"server/internal/notify":                {"fsm", "fsm/reply", "internal/sleep", "server/internal/errs", "server/pubsub", "server/replica", "server/tracking"},
 	"server/internal/ratelog":               {"server/replica/logging"},
 	"server/internal/stats":                 {"fsm", "fsm/acl", "fsm/reply", "internal/model", "redlockcompat", "server/console", "server/internal/admission", "server/internal/catalog", "server/internal/closing", "server/internal/errs", "server/internal/notify", "server/memory", "server/printable", "server/replica", "server/resp", "server/topology"},
@@ -86,7 +87,7 @@ var mayImport = map[string][]string{
 	"internal/address":                      {"server/secure"},
 	"internal/bytesize":                     {},
 	"internal/model":                        {"fsm/reply", "internal/address", "server/replica"},
-	"server/node":                           {"fsm", "internal/address", "internal/bytesize", "internal/model", "server", "server/replica", "server/replica/raftmetrics", "server/secure"},
+	"server/node":                           {"fsm", "internal/address", "internal/bytesize", "internal/model", "server", "server/internal/incident", "internal/sleep", "server/replica", "server/replica/raftmetrics", "server/secure"},
 	"server/redfencetest":                   {"fsm", "fsm/reply", "internal/address", "internal/model", "server/node", "server/replica"},
 
 	"cmd/redfence":     {cmd + "cli", cmd + "exit", cmd + "supervisor"},

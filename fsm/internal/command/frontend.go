@@ -99,6 +99,13 @@ var frontEndRows = []Spec{
 		Summary: "Makes EXEC run nothing if one of the keys has changed."},
 	{Name: "unwatch", Arity: 1, Flags: NoScript | Loading | Fast, Group: "transactions", Since: "2.2.0",
 		Summary: "Forgets the watched keys."},
+	{Name: "lock.contention", Arity: -1, Flags: NoScript | NoMulti, Group: "lock", Since: "redfence", Added: rule.IncidentsListed, Text: UnknownInScript,
+		Args:    "[NAME name | PREFIX prefix] [COUNT n]",
+		Summary: "Lists the locks that have waiters or have refused clients in the last minute, the most contended first. COUNT is 100 by default"},
+	{Name: "lock.history", Arity: -1, Flags: NoScript | NoMulti, Group: "lock", Since: "redfence", Added: rule.IncidentsListed, Text: UnknownInScript,
+		Args:    "[NAME name | PREFIX prefix] [SINCE ms-ago] [COUNT n]",
+		Summary: "Returns the last COUNT (100) overruns, expiries, breaks and deletes by strangers each, from all nodes, and the gaps in that history"},
+
 	{Name: "lock.watch", Arity: -2, Flags: NoScript | NoMulti | Loading | PubSub, Group: "lock", Since: "redfence", Args: "pattern [AFTER place]",
 		Summary: "Subscribes to the events of the locks of this database whose names match; with AFTER, first sends the events since that place."},
 	{Name: "subscribe", Arity: -2, Flags: NoScript | Loading | PubSub, Group: "pubsub", Since: "2.0.0", Args: "channel [channel ...]",

@@ -94,4 +94,6 @@ const (
 	HashesCompared Rule = 13
 	// PermitsReported: the error for a wrong PERMITS has the semaphore's number. Scripts can store it, and snapshots cache it.
 	PermitsReported Rule = 13
+	// IncidentsListed: LOCK.HISTORY and LOCK.CONTENTION exist, for scripts and for the rules of users.
+	IncidentsListed Rule = 13
 )

@@ -18,6 +18,7 @@ import (
 // Config has the settings of a Machine, and what it needs of its node.
 type Config struct {
 	KeyEvents bool // make KeyChanged events
+	Observes  bool // set Result.Observed
 	ScriptLog func(level int, text string)
 	// ReplayBytes is how much of the log a starting node has read and not yet applied; 0 is 128 MiB.
 	ReplayBytes int
@@ -107,7 +108,7 @@ func New(c Config) *Machine {
 
 // install makes s the state, with the settings of this node.
 func (m *Machine) install(s *fsm.State, keyEvents bool) {
-	s.KeyEvents, s.ScriptLog = keyEvents, m.ScriptLog
+	s.KeyEvents, s.ScriptLog, s.Observes = keyEvents, m.ScriptLog, m.Observes
 	m.state = s
 	m.users.Store(s.Users())
 	m.version.Store(uint32(s.Format()))

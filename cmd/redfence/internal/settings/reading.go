@@ -26,7 +26,7 @@ type reader func(written string) (text, warning string, err error)
 // readersByType has the readers by the Type of a flag's value. A flag of type string is in readersByName instead.
 var readersByType = map[string]reader{
 	"bool": readBool, "int": readNumber, "int64": readNumber, "uint64": readNumber, "duration": readPlain, "bytes": readPlain,
-	"addresses": readOptional, "id=address,...": readOptional, "names": readNames, "priority": readPlain,
+	"addresses": readOptional, "id=address,...": readOptional, "names": readNames, "prefixes": readPrefixes, "priority": readPlain,
 }
 
 // readersByName has the readers of flags of type string. Flags with free text, such as --note, have none.
@@ -86,7 +86,7 @@ func (v *readValue) Set(written string) error {
 
 // isList reports whether a flag takes items with commas between them.
 func isList(v pflag.Value) bool {
-	return slices.Contains([]string{"addresses", "id=address,...", "names"}, v.Type())
+	return slices.Contains([]string{"addresses", "id=address,...", "names", "prefixes"}, v.Type())
 }
 
 // valueWarnings returns the warnings about the values that the flags were set to.
@@ -160,6 +160,14 @@ func readNames(written string) (text, warning string, err error) {
 		return text, fmt.Sprintf("%q is taken literally: expected plain names separated by commas", text), nil
 	}
 	return text, "", nil
+}
+
+// readPrefixes is readNames for a list that is empty for none. Validation refuses patterns.
+func readPrefixes(written string) (text, warning string, err error) {
+	if text = bare(written); strings.Contains(text, "*") {
+		return text, "", nil
+	}
+	return readNames(written)
 }
 
 // readUser leaves the name of a user as it is: an ACL allows quotes in it.

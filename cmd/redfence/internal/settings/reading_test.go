@@ -63,6 +63,7 @@ var (
 var kinds = map[string]kind{
 	"bool": switches, "int": numbers, "int64": numbers, "uint64": numbers, "priority": numbers, "duration": durations, "bytes": sizes, "addresses": addresses,
 	"id=address,...": {"n1=a:1,n2=b:2", turnedOff("", map[string]string{"n1 = a:1, n2 = b:2": "n1=a:1,n2=b:2", "a:1": refused, "n1=${A}:1": refused})},
+	"prefixes":       {"a,b", turnedOff("", map[string]string{"a:, b:,": "a:,b:", "[a,b]": warned + "[a,b]"})},
 	"names":          {"a,b", turnedOff("", map[string]string{"*": "", "a b": refused, "[a,b]": warned + "[a,b]"})},
 
 	"node-id": {plain: "n7"}, "raft-listen": {plain: "a:1"}, "addr": {plain: "a:1"}, "raft-advertise": optionalAddress, "join": optionalAddress,

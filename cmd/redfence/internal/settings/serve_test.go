@@ -74,6 +74,8 @@ func TestBadSettings(t *testing.T) {
 		"sentinel-advertise":      {"host", "host:26379"},
 		"seats-advertise":         {"host", "host:6381"},
 		"http-advertise":          {"host", ":8379", "a:1,b:1"},
+		"metrics-prefixes":        {"job:*", "\xff", strings.Repeat("a,", 101)},
+		"standby-prefixes":        {"*"},
 		"sentinel-name":           {"a b", strings.Repeat("x", 257)},
 		"http-listen":             {"8379", "127.0.0.1:7379"},
 		"cluster":                 {"n1", "n1=host", "n2=127.0.0.1:1", "n1=127.0.0.1:1,n1=127.0.0.1:2", "n1=127.0.0.1:1,n2=127.0.0.1:1", "n1=127.0.0.1:0", "n1=:1"},

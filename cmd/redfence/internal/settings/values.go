@@ -86,6 +86,24 @@ func (l *nameList) String() string { return strings.Join(*l, ",") }
 // Type names the kind of value in --help.
 func (l *nameList) Type() string { return "names" }
 
+// prefixList is a list of prefixes of lock names, separated by commas.
+type prefixList []string
+
+func (l *prefixList) Set(text string) error {
+	*l = nil
+	for prefix := range strings.SplitSeq(text, ",") {
+		if prefix = strings.TrimSpace(prefix); prefix != "" {
+			*l = append(*l, prefix)
+		}
+	}
+	return nil
+}
+
+func (l *prefixList) String() string { return strings.Join(*l, ",") }
+
+// Type names the kind of value in --help.
+func (l *prefixList) Type() string { return "prefixes" }
+
 type choice struct {
 	value *string
 	words []string

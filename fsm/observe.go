@@ -1,0 +1,269 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/redfence/redfence/fsm/internal/ascii"
+	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/script"
+)
+
+// Observations tell a node what commands have tried to do with locks. They are not part of the state, and may differ between replicas.
+// So the code in this file changes no record and charges no steps. These limits bound its work for one command or expiry.
+const (
+	observedKeys    = 64
+	observedOwners  = 64
+	observedChanges = 256
+	observedScripts = 4096
+)
+
+// Outcome is the kind of an Observation.
+type Outcome uint8
+
+const (
+	// KeyUsed: a command changed the key, or tried to acquire it and was not refused.
+	KeyUsed Outcome = iota
+	// AcquireRefused: a command tried to acquire the key, which was taken.
+	AcquireRefused
+	// OwnerMissed: a command that may be a release or an extend left the key unchanged.
+	OwnerMissed
+	// SessionMissed: a command tried to renew or close a session that doesn't exist.
+	SessionMissed
+	// LeaseExpired: a grant expired.
+	LeaseExpired
+)
+
+// Observation is a command's effect on one key, or an expiry.
+type Observation struct {
+	Outcome   Outcome
+	Space, DB uint8
+	Reader    bool // of an expiry: other SHARED holders don't conflict with this one
+	Events    int  // how many of Result.Events came before
+	Key       string
+	Command   string
+	Owners    []string // of an expired grant, or the arguments of a command that may be owners
+	Client    *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed
+	Session   uint64
+	// Of an expiry: the token, and the microseconds since the grant and of its last lease (0 if unknown).
+	Token       uint64
+	Held, Lease int64
+}
+
+// Observed has the observations of an entry. It is valid until the next Apply.
+type Observed struct {
+	List     []Observation
+	Cluster  string
+	Majority int // of the seats
+	// Previous is the index of the entry before, and PreviousWall the wall time after it.
+	Previous                uint64
+	PreviousWall, Wall, Now int64
+}
+
+// observer collects the observations of an entry in buffers that it reuses.
+type observer struct {
+	list    []Observation
+	owners  []string
+	clients []Client
+	sender  *Client                // see call.sender
+	scripts map[string]*scriptRole // by SHA1
+}
+
+// scriptRole is what a node has learned about a script. A refused acquire and a late release look alike: both name the key and an owner,
+// and change nothing. But only the script that acquires ever creates the key.
+type scriptRole struct {
+	acquires uint64 // bit i: it has created KEYS[i+1], or NX has kept it from that
+	changed  bool   // it has changed a key
+	writes   bool   // it names a command that writes
+}
+
+func (o *observer) reset() {
+	o.list, o.owners, o.clients = emptied(o.list), emptied(o.owners), emptied(o.clients)
+}
+
+// emptied returns a buffer for reuse, or nil if it has grown large.
+func emptied[T any](buffer []T) []T {
+	if cap(buffer) > 16*usualEvents {
+		return nil
+	}
+	clear(buffer)
+	return buffer[:0]
+}
+
+// keep copies arguments, which are valid only during Apply.
+func (o *observer) keep(args []string) []string {
+	from := len(o.owners)
+	o.owners = append(o.owners, args[:min(len(args), observedOwners)]...)
+	return o.owners[from:]
+}
+
+func (o *observer) roleOf(p *script.Program) *scriptRole {
+	role := o.scripts[p.SHA1]
+	if role != nil {
+		return role
+	}
+	if o.scripts == nil || len(o.scripts) == observedScripts {
+		o.scripts = map[string]*scriptRole{}
+	}
+	role = &scriptRole{writes: p.HasString(func(name string) bool {
+		spec := byName[ascii.Lower(name)]
+		return spec != nil && spec.Has(Write)
+	})}
+	o.scripts[p.SHA1] = role
+	return role
+}
+
+// observe adds an observation of the command at hand, and returns it. owners is a result of keep.
+func (c *call) observe(outcome Outcome, key string, owners []string) *Observation {
+	o := &c.s.observer
+	o.list = append(o.list, Observation{
+		Outcome: outcome, Space: c.db.space, DB: c.db.num, Events: len(c.s.events), Key: key, Command: c.spec.Name, Owners: owners,
+	})
+	x := &o.list[len(o.list)-1]
+	if outcome != KeyUsed {
+		o.clients = append(o.clients, *c.client)
+		x.Client = &o.clients[len(o.clients)-1]
+	}
+	return x
+}
+
+// observeCommand observes a write that is no script and has succeeded. changed says whether it changed anything, and null whether its
+// reply is null.
+func (c *call) observeCommand(changed, null bool) {
+	args, outcome := c.args, KeyUsed
+	switch name := c.spec.Name; {
+	case name == "lock.acquireall":
+		names, _ := c.spec.Keys(args)
+		owner := c.s.observer.keep(args[1:2])
+		for _, key := range names {
+			if outcome = KeyUsed; null && c.isTaken(key) {
+				outcome = AcquireRefused
+			}
+			c.observe(outcome, key, owner)
+		}
+		return
+	case !changed && (name == "session.keepalive" || name == "session.close"):
+		id, _ := ParseInt(args[1])
+		c.observe(SessionMissed, "", nil).Session = uint64(id)
+		return
+	case c.spec.First != 1 || len(args) < 3:
+		return
+	case name == "lock.acquire" && null:
+		outcome = AcquireRefused
+	case changed:
+	case name == "setnx", name == "set" && optionAt(args, 3, "nx") > 0:
+		outcome = AcquireRefused
+	case name == "lock.release", name == "lock.extend", name == "delifeq", name == "zrem", name == "hdel":
+		outcome, args = OwnerMissed, args[:3]
+	case name == "set", name == "delex":
+		if i := optionAt(args, 2, "ifeq"); i > 0 && i+1 < len(args) {
+			c.observe(OwnerMissed, args[1], c.s.observer.keep(args[i+1:i+2]))
+		}
+		return
+	}
+	c.observe(outcome, args[1], c.s.observer.keep(args[2:]))
+}
+
+// optionAt returns the index of an option in args[from:], or 0.
+func optionAt(args []string, from int, option string) int {
+	if i := slices.IndexFunc(args[from:], func(a string) bool { return ascii.Is(a, option) }); i >= 0 {
+		return from + i
+	}
+	return 0
+}
+
+// isTaken is call.taken without its cost.
+func (c *call) isTaken(key string) bool {
+	return c.s.get(c.db, key) != nil || c.awaited(key) || c.s.other(c.db, key) != nil
+}
+
+// observeScript observes a script that has made the given changes.
+func (c *call) observeScript(p *script.Program, keys, args []string, changes []change) {
+	run, role := &c.s.script, c.s.observer.roleOf(p)
+	if !role.writes && !run.wrote {
+		return
+	}
+	owners, decided := c.s.observer.keep(args), false
+	// Until a script has changed a key, one that stops after EXISTS has found a key counts as an acquire.
+	probed := !role.changed && !run.wrote && run.found != nil
+	for i, key := range keys[:min(len(keys), observedKeys)] {
+		at := slices.IndexFunc(changes[:min(len(changes), observedChanges)], func(x change) bool { return x.db != nil && x.key == key })
+		if at >= 0 && changes[at].old == nil || run.inner.conflict == key {
+			role.acquires |= 1 << i
+		}
+		outcome := KeyUsed
+		switch {
+		case at >= 0 || len(changes) > observedChanges:
+			role.changed, decided = true, true
+		case role.acquires&(1<<i) == 0 && !probed:
+			outcome = OwnerMissed
+		case !decided && c.isTaken(key): // later keys are often the lock's queue or counter
+			outcome, decided = AcquireRefused, true
+		}
+		c.observe(outcome, key, owners)
+	}
+}
+
+// observeExpiry observes the expiry of a grant.
+func (s *State) observeExpiry(num uint8, key string, x *holder, reader bool, owners ...string) {
+	if s.Observes {
+		s.observer.list = append(s.observer.list, Observation{
+			Outcome: LeaseExpired, DB: num, Reader: reader, Events: len(s.events), Key: key, Owners: s.observer.keep(owners),
+			Client: &x.client.Client, Session: x.options.sessionID(), Token: x.token, Held: s.clock.now - x.since,
+			Lease: s.ttlOf(x.ttl, x.options) * 1000,
+		})
+	}
+}
+
+// observeExpiredRecord is observeExpiry for a record, if it can be a lock.
+func (s *State) observeExpiredRecord(num uint8, r *record, token uint64) {
+	if owners := r.owners(); len(owners) > 0 {
+		s.observeExpiry(num, r.key, &holder{token: token, since: r.since, client: r.client, options: r.options, ttl: r.ttl}, false, owners...)
+	}
+}
+
+// owners returns the value of a string, or the members of a small hash or sorted set. Any other record is not a library's lock.
+func (r *record) owners() (owners []string) {
+	if isString(r) && len(r.str) <= OwnerMax {
+		return []string{r.str}
+	}
+	if r.obj == nil || r.obj.Len() > observedOwners {
+		return nil
+	}
+	add := func(name string, _ uint64) bool { owners = append(owners, name); return true }
+	switch v := r.obj.(type) {
+	case *collection.Hash:
+		v.EachToken(add)
+	case *collection.SortedSet:
+		v.EachToken(add)
+	}
+	return owners
+}
+
+// isStranger reports whether the command at hand deletes the lock r of another user or client name. Within a user, a command that names
+// the owner is the holder's: applications pass locks between processes.
+func (c *call) isStranger(r *record) bool {
+	if c.client.User == r.client.User && c.client.Name == r.client.Name || c.client.User == System {
+		return false
+	}
+	args, inScript := c.args[min(2, len(c.args)):], c == &c.s.script.inner
+	if inScript {
+		args = c.s.script.args
+	}
+	// A collection knows only the client that created it. The last of its holders may remove itself, and then the key.
+	if !isString(r) && (!r.leased() || inScript && r.version > c.s.script.version) {
+		return false
+	}
+	owners := r.owners()
+	named := slices.ContainsFunc(args[:min(len(args), observedOwners)], func(a string) bool { return slices.Contains(owners, a) })
+	return len(owners) > 0 && (!named || isString(r) && c.client.User != r.client.User)
+}
+
+// EachLockQueue calls visit for each lock with waiters, in no order. since is the lease time at which the first one arrived, or that of the
+// snapshot that had it. It may run beside Read.
+func (s *State) EachLockQueue(visit func(db uint8, name string, waiters int, since int64)) {
+	for id, q := range s.waiters.queues {
+		if _, w, ok := q.Min(); ok && id.kind == lockQueue {
+			visit(uint8(id.db), id.key, q.Len(), w.since)
+		}
+	}
+}

@@ -1,0 +1,220 @@
+package incident
+
+import (
+	"cmp"
+	"hash/maphash"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/model"
+)
+
+// Refusals are counted for a window of lease time, which moves a bucket at a time.
+const (
+	window  = int64(time.Minute / time.Microsecond)
+	buckets = 12
+	bucket  = window / buckets
+	ways    = 8
+)
+
+// contention counts the refusals of recent names. Each name has a set of a few places, and takes that with the fewest refusals. So a
+// flood of names that are refused once doesn't push out the contended ones.
+type contention struct {
+	ids   [contendedMax]uint64
+	names [contendedMax]*contended
+}
+
+type contended struct {
+	db       uint8
+	name     string
+	counts   [buckets]int64
+	seats    [fsm.SeatsMax + 1]int64 // refusals that have not made a majority yet
+	last     int64                   // lease time of the last refusal
+	since    int64                   // of the first refusal or the last grant, whichever is later
+	pollers  []poller
+	overflow int64 // when a poller was last left out
+}
+
+type poller struct {
+	id     uint64
+	client *fsm.Client
+	last   int64
+}
+
+// setOf returns the first place of a name's set.
+func setOf(id uint64) int { return int(id % (contendedMax / ways) * ways) }
+
+func (t *contention) find(id uint64) *contended {
+	first := setOf(id)
+	if i := slices.Index(t.ids[first:first+ways], id); i >= 0 {
+		return t.names[first+i]
+	}
+	return nil
+}
+
+func (t *contention) insert(id uint64, o *fsm.Observation, now int64) *contended {
+	least := setOf(id)
+	for i, end := least+1, least+ways; i < end && t.names[least] != nil; i++ {
+		a, b := t.names[i], t.names[least]
+		if a == nil || cmp.Or(cmp.Compare(a.weight(now), b.weight(now)), cmp.Compare(a.last, b.last)) < 0 {
+			least = i
+		}
+	}
+	t.ids[least] = id
+	t.names[least] = &contended{db: o.DB, name: strings.Clone(o.Key[:min(len(o.Key), NameMax+1)]), last: now, since: now}
+	return t.names[least]
+}
+
+// weight is at least 1, so that a name whose other seats have yet to refuse doesn't lose its place first.
+func (c *contended) weight(now int64) int64 { return max(1, c.refusals(now)) }
+
+// refusals returns the number of refusals in the window.
+func (c *contended) refusals(now int64) (n int64) {
+	for b := max(0, max(now, c.last)/bucket-buckets+1); b <= c.last/bucket; b++ {
+		n += c.counts[b%buckets]
+	}
+	return n
+}
+
+func (t *contention) granted(id uint64, now int64) {
+	if c := t.find(id); c != nil {
+		c.since = now
+	}
+}
+
+// refused notes a refusal, and reports whether it counts. An attempt on the seats counts once, when a majority has refused it.
+func (t *contention) refused(id uint64, o *fsm.Observation, e *entry) bool {
+	now, c := e.lease, t.find(id)
+	if c == nil {
+		c = t.insert(id, o, now)
+	}
+	if now-c.last > window {
+		c.since = now
+	}
+	for b := max(c.last/bucket, now/bucket-buckets) + 1; b <= now/bucket; b++ {
+		c.counts[b%buckets] = 0
+	}
+	if now-c.last > bucket {
+		clear(c.seats[:])
+	}
+	c.last = now
+	if o.Space != fsm.SharedSpace && !c.completesMajority(o.Space, e.majority) {
+		return false
+	}
+	c.counts[now/bucket%buckets]++
+	c.notePoller(o, now)
+	return true
+}
+
+// completesMajority counts a seat's refusal. A majority takes one from every seat, so those that have yet to refuse go below zero. A seat
+// that is down owes at most owedMax.
+func (c *contended) completesMajority(seat uint8, majority int) bool {
+	const owedMax = 64
+	c.seats[seat]++
+	for _, n := range c.seats {
+		if n > 0 {
+			majority--
+		}
+	}
+	if majority > 0 {
+		return false
+	}
+	for i, n := range c.seats {
+		c.seats[i] = max(n-1, -owedMax)
+	}
+	return true
+}
+
+// notePoller identifies a client by its user, its host and its name. Without a name each connection of the shared port counts as one.
+func (c *contended) notePoller(o *fsm.Observation, now int64) {
+	addr := o.Client.Addr
+	if o.Client.Name != "" || o.Space != fsm.SharedSpace {
+		addr = addr[:strings.LastIndexByte(addr, ':')+1]
+	}
+	id, oldest := maphash.Comparable(seed, [...]string{o.Client.User, o.Client.Name, addr}), 0
+	for i := range c.pollers {
+		if c.pollers[i].id == id {
+			c.pollers[i].last = now
+			return
+		}
+		if c.pollers[i].last < c.pollers[oldest].last {
+			oldest = i
+		}
+	}
+	switch {
+	case len(c.pollers) < pollersMax:
+		c.pollers = append(c.pollers, poller{id, cloneClient(o.Client), now})
+	case now-c.pollers[oldest].last > bucket:
+		c.overflow = max(c.overflow, c.pollers[oldest].last)
+		c.pollers[oldest] = poller{id, cloneClient(o.Client), now}
+	default:
+		c.overflow = now
+	}
+}
+
+// Queues visits the locks with waiters, as fsm.State.EachLockQueue does. Entries wait for it.
+type Queues func(visit func(db uint8, name string, waiters int, since int64))
+
+// Contention returns the selected locks that have waiters or were refused in the last minute, the most contended first.
+func (r *Recorder) Contention(sel model.Selection, user *acl.User, queues Queues) []model.Contention {
+	polled, now := r.polled(&sel)
+	locks, places := []model.Contention{}, map[string]int{}
+	for i := range polled {
+		places[polled[i].name] = i
+		locks = append(locks, polled[i].describe(now))
+	}
+	queues(func(db uint8, name string, waiters int, since int64) {
+		if !selects(&sel, db, name) {
+			return
+		}
+		i, known := places[name]
+		if !known {
+			i, locks = len(locks), append(locks, model.Contention{Name: name})
+		}
+		locks[i].Waiting, locks[i].Waited = int64(waiters), micros(max(0, now-since))
+	})
+	locks = slices.DeleteFunc(locks, func(c model.Contention) bool { return len(c.Name) > NameMax || !MayRead(user, c.Name) })
+	slices.SortFunc(locks, func(a, b model.Contention) int {
+		return cmp.Or(cmp.Compare(b.Refusals+b.Waiting, a.Refusals+a.Waiting), cmp.Compare(b.Waited, a.Waited), cmp.Compare(a.Name, b.Name))
+	})
+	return locks[:min(len(locks), sel.Count)]
+}
+
+// polled returns copies of the selected names with refusals, and the lease time.
+func (r *Recorder) polled(sel *model.Selection) (list []contended, now int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now = r.leaseNow()
+	for _, c := range &r.contention.names {
+		if c != nil && selects(sel, c.db, c.name) && c.refusals(now) > 0 {
+			list = append(list, *c)
+			list[len(list)-1].pollers = slices.Clone(c.pollers)
+		}
+	}
+	return list, now
+}
+
+func (c *contended) describe(now int64) model.Contention {
+	out := model.Contention{
+		Name: c.name, Refusals: c.refusals(now), LastRefusal: micros(now - c.last), MoreClients: c.overflow > 0 && now-c.overflow < window,
+	}
+	slices.SortStableFunc(c.pollers, func(a, b poller) int { return cmp.Compare(b.last, a.last) })
+	for _, p := range c.pollers {
+		if now-p.last < window {
+			out.Clients = append(out.Clients, *clientOf(p.client))
+		}
+	}
+	return out
+}
+
+func selects(sel *model.Selection, db uint8, name string) bool {
+	return db == sel.DB && (name == sel.Name || !sel.Exact && strings.HasPrefix(name, sel.Name))
+}
+
+// MayRead reports whether a user, which may be nil, may see the records of a lock.
+func MayRead(user *acl.User, name string) bool {
+	return user != nil && user.PermitsKey(acl.Key{Name: name, Access: acl.Read}, fsm.Match)
+}

@@ -1,0 +1,36 @@
+// Package incident records what goes wrong with locks: overruns, expiries, deletes by strangers, breaks, and contention.
+//
+// A Recorder reads the result of every entry that its node applies. So each node sees the whole cluster, nothing is sent between nodes
+// until somebody asks, and replaying the log restores the records that a crash kept from the disk. A node misses only the entries that it
+// skips by a snapshot. Each journal therefore knows which parts of the log it covers, and a history merges the journals of all nodes.
+//
+// Nothing here affects the replicated state or waits for the disk while an entry is applied. Every table is bounded, and owners are
+// stored only as hashes in memory.
+//
+//	recorder.go    turns results into counts and records
+//	expiries.go    the recently expired grants, in which overruns are found
+//	contention.go  refused acquires and queues
+//	journal.go     the records of one kind; files.go saves them; history.go merges those of all nodes
+//	metrics.go     the counters
+package incident
+
+import "time"
+
+// Limits. docs/incidents.md lists them for users.
+const (
+	// RecordsMax and recordBytesMax bound the records of each journal.
+	RecordsMax     = 10_000
+	recordBytesMax = 4 << 20
+	// NameMax is the length of the longest name that is recorded. Longer names are only counted.
+	NameMax = 4 << 10
+	// PrefixesMax bounds each list of prefixes in Config.
+	PrefixesMax = 100
+
+	// An overrun is found among the last expiriesKept expiries, and among contestedKept older ones whose lock was acquired again.
+	expiriesKept, contestedKept = 32 << 10, 16 << 10
+	expiriesPerName             = 32 // and per session
+	expiryAgeMax                = 24 * time.Hour
+
+	contendedMax, pollersMax = 1024, 32 // names, and clients of each
+	logsPerMinute            = 20
+)

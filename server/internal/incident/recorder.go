@@ -1,0 +1,235 @@
+package incident
+
+import (
+	"cmp"
+	"hash/maphash"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/internal/ratelog"
+)
+
+// Config configures a Recorder.
+type Config struct {
+	Dir             string   // of the journals; "" keeps them in memory
+	MetricsPrefixes []string // of the names that get metrics of their own
+	StandbyPrefixes []string // of the names whose waits may last for ever
+	Log             *slog.Logger
+}
+
+// Recorder is safe for concurrent use.
+type Recorder struct {
+	cfg Config
+	log ratelog.Logger
+
+	mu         sync.Mutex
+	journals   [len(journalEvents)]journal
+	expiries   expiries
+	contention contention
+	counts     counts
+	entry      entry
+	logged     struct {
+		since         time.Time
+		lines, missed int
+	}
+}
+
+// entry describes the last entry that was applied.
+type entry struct {
+	instant
+	index     uint64
+	appliedAt time.Time
+	majority  int
+	replayed  bool // it was counted and logged before the node restarted
+}
+
+// instant is a time on both clocks, in microseconds.
+type instant struct{ lease, wall int64 }
+
+// since returns the longer of the two intervals. The lease clock stops while there is no leader, but clients go on working.
+func (t instant) since(earlier instant) time.Duration {
+	return micros(max(t.lease-earlier.lease, t.wall-earlier.wall))
+}
+
+func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
+
+// New returns a Recorder with the saved journals. It logs and ignores those that it can't read.
+func New(cfg Config) *Recorder {
+	r := &Recorder{cfg: cfg, log: ratelog.New(cfg.Log), counts: newCounts(cfg.MetricsPrefixes)}
+	r.expiries.byID = map[uint64][]*expiry{}
+	r.entry.appliedAt = time.Now()
+	if cfg.Dir != "" {
+		r.load()
+	}
+	return r
+}
+
+var seed = maphash.MakeSeed()
+
+// nameID identifies a lock.
+func nameID(db uint8, name string) uint64 { return maphash.String(seed, name) + uint64(db) }
+
+// Applied takes the result of each entry, in log order. replayed says that the entry was in the log when the node started.
+func (r *Recorder) Applied(res *fsm.Result, replayed bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	seen := &res.Observed
+	r.entry = entry{instant{seen.Now, seen.Wall}, res.Index, time.Now(), seen.Majority, replayed}
+	for i := range r.journals {
+		r.journals[i].cover(seen.Cluster, span{position{seen.Previous, seen.PreviousWall}, position{res.Index, seen.Wall}})
+	}
+	done := 0
+	for i := range seen.List {
+		o := &seen.List[i]
+		r.events(res.Events[done:o.Events])
+		done = o.Events
+		r.observation(o)
+	}
+	r.events(res.Events[done:])
+}
+
+func (r *Recorder) events(events []fsm.Event) {
+	for i := range events {
+		e := &events[i]
+		if e.Kind != fsm.LockChanged {
+			continue
+		}
+		id := nameID(e.DB, e.Key)
+		switch e.Name {
+		case "grant":
+			r.expiries.granted(id, e, r.entry.instant)
+			r.contention.granted(id, r.entry.lease)
+			r.count(acquires, e.Key)
+		case "release", "expire":
+			r.expiries.ended(id, e, r.entry.instant)
+			if p := r.counts.prefixOf(e.Key); p != nil && !r.entry.replayed {
+				p.held.Observe(micros(e.Held))
+			}
+			if e.By != nil {
+				r.count(foreignDeletes, e.Key)
+				r.recordEvent(deleteJournal, model.Delete, e)
+			}
+		case model.Break, model.Flush:
+			r.recordEvent(breakJournal, e.Name, e)
+		}
+	}
+}
+
+func (r *Recorder) recordEvent(to int, event string, e *fsm.Event) {
+	x := r.newRecord(event, e.DB, e.Key)
+	x.Token, x.Holder, x.Held, x.By = e.Token, clientOf(e.Holder), micros(e.Held), clientOf(e.By)
+	r.journals[to].put(x)
+}
+
+func (r *Recorder) newRecord(event string, db uint8, name string) *model.Incident {
+	return &model.Incident{Event: event, Index: r.entry.index, Time: time.UnixMicro(r.entry.wall), DB: db, Name: strings.Clone(name)}
+}
+
+func (r *Recorder) observation(o *fsm.Observation) {
+	id := nameID(o.DB, o.Key)
+	switch o.Outcome {
+	case fsm.KeyUsed:
+		r.expiries.forget(id, o.Owners)
+	case fsm.AcquireRefused:
+		r.expiries.forget(id, o.Owners)
+		if !r.entry.replayed && r.contention.refused(id, o, &r.entry) {
+			r.count(refusals, o.Key)
+		}
+	case fsm.LeaseExpired:
+		r.expiries.add(id, o, r.entry.instant)
+		x := r.newRecord(model.Expire, o.DB, o.Key)
+		x.Token, x.Holder, x.Held, x.Lease = o.Token, clientOf(o.Client), micros(o.Held), micros(o.Lease)
+		r.journals[expireJournal].put(x)
+	case fsm.OwnerMissed:
+		if x := r.expiries.find(id, o.Owners); x != nil {
+			r.overrun(x, o.Key, o)
+		}
+	case fsm.SessionMissed:
+		for _, x := range r.expiries.byID[o.Session] {
+			if x.holder.User == o.Client.User {
+				r.overrun(x, x.name, o)
+			}
+		}
+	}
+}
+
+// overrun records a late command for an expired grant. Later commands update the record of the first.
+func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
+	now := r.entry.instant
+	if micros(now.lease-x.at.lease) > expiryAgeMax || !x.isLateOnMajority(o.Space, r.entry.majority) {
+		return
+	}
+	rec := r.newRecord(model.Overrun, x.db, name)
+	first, overlaps := x.reported.Index == 0, x.next != nil && !x.overlapped
+	if first {
+		x.reported = position{r.entry.index, now.wall}
+		r.count(overruns, name)
+	}
+	rec.Index, rec.Time = x.reported.Index, time.UnixMicro(x.reported.Wall)
+	rec.Token, rec.Holder, rec.Held, rec.Lease = x.token, clientOf(x.holder), micros(x.held), micros(x.lease)
+	if len(x.owners) > 1 { // the key knows only the client that created it
+		rec.Holder = clientOf(cloneClient(o.Client))
+	}
+	rec.Command, rec.Late = o.Command, now.since(x.at)
+	if n := x.next; n != nil {
+		rec.Next, rec.NextToken, rec.Grants, rec.Overlap = clientOf(n.client), n.token, n.grants, cmp.Or(n.released, now).since(n.granted)
+	}
+	if overlaps {
+		x.overlapped = true
+		r.count(overlapping, name)
+	}
+	r.journals[overrunJournal].put(rec)
+	if (first || overlaps) && !r.entry.replayed {
+		r.logOverrun(rec)
+	}
+}
+
+// logOverrun logs up to logsPerMinute warnings.
+func (r *Recorder) logOverrun(x *model.Incident) {
+	l := &r.logged
+	if now := r.entry.appliedAt; now.Sub(l.since) >= time.Minute {
+		l.since, l.lines = now, 0
+	}
+	if l.lines++; l.lines > logsPerMinute {
+		l.missed++
+		return
+	}
+	fields := []any{
+		"lock", x.Name[:min(len(x.Name), NameMax)], "database", x.DB, "client", x.Holder.Name, "addr", x.Holder.Addr, "user", x.Holder.User,
+		"lease", x.Lease, "late", x.Late.Round(time.Millisecond),
+	}
+	if x.Next != nil {
+		fields = append(fields, "next_client", x.Next.Name, "next_addr", x.Next.Addr, "possible_overlap", x.Overlap.Round(time.Millisecond))
+	}
+	if l.missed > 0 {
+		fields, l.missed = append(fields, "suppressed", l.missed), 0
+	}
+	r.log.Warn("lock overrun: a client released or extended a lock after its lease had expired; see redfence history", fields...)
+}
+
+// leaseNow estimates the lease clock, which advances only with entries. The lock is held.
+func (r *Recorder) leaseNow() int64 {
+	return r.entry.lease + time.Since(r.entry.appliedAt).Microseconds()
+}
+
+// clientOf converts a client, which may be nil.
+func clientOf(c *fsm.Client) *model.Client {
+	if c == nil {
+		return nil
+	}
+	return &model.Client{Name: c.Name, Addr: c.Addr, Library: c.Library, Node: c.Node, User: cmp.Or(c.User, acl.Default)}
+}
+
+// cloneClient copies the sender of a command, whose strings would keep the whole entry in memory.
+func cloneClient(c *fsm.Client) *fsm.Client {
+	own := *c
+	for _, s := range []*string{&own.Name, &own.Addr, &own.Library, &own.Node, &own.User} {
+		*s = strings.Clone(*s)
+	}
+	return &own
+}
