@@ -96,9 +96,9 @@ func (t *contention) refused(id uint64, o *fsm.Observation, e *entry) bool {
 	}
 	for b := max(c.last/bucket, now/bucket-buckets) + 1; b <= now/bucket; b++ {
 		c.counts[b%buckets] = 0
-	}
-	if now-c.last > bucket {
-		clear(c.seats[:])
+		for seat, n := range c.seats { // a seat that was down, or had a stale vote, starts afresh
+			c.seats[seat] = min(max(n, 0), 1)
+		}
 	}
 	c.last = now
 	if o.Space != fsm.SharedSpace && !c.completesMajority(o.Space, e.majority) {
@@ -109,10 +109,8 @@ func (t *contention) refused(id uint64, o *fsm.Observation, e *entry) bool {
 	return true
 }
 
-// completesMajority counts a seat's refusal. A majority takes one from every seat, so those that have yet to refuse go below zero. A seat
-// that is down owes at most owedMax.
+// completesMajority counts a seat's refusal. A majority takes one from every seat, so those that have yet to refuse go below zero.
 func (c *contended) completesMajority(seat uint8, majority int) bool {
-	const owedMax = 64
 	c.seats[seat]++
 	for _, n := range c.seats {
 		if n > 0 {
@@ -122,8 +120,8 @@ func (c *contended) completesMajority(seat uint8, majority int) bool {
 	if majority > 0 {
 		return false
 	}
-	for i, n := range c.seats {
-		c.seats[i] = max(n-1, -owedMax)
+	for i := range c.seats {
+		c.seats[i]--
 	}
 	return true
 }
