@@ -81,14 +81,19 @@ func (n *Node) withTimeout(ctx context.Context, began time.Time) (context.Contex
 
 // readHere answers reads on this node if it leads, as many as there is room for.
 func (n *Node) readHere(ctx context.Context, client *fsm.Client, cmds []fsm.Command, share *memory.Share) ([]fsm.Answer, error) {
-	if err := n.confirm(ctx); err != nil {
-		return nil, err
-	}
 	t := n.leader.Term()
 	if t == nil {
 		return nil, readindex.ErrNotLeader
 	}
-	answers, err := n.state.Read(ctx, client, cmds, t.Now(), share)
+	// The quorum confirms only that this node led when the read arrived. A later time could be ahead of the next leader's TIME.
+	at := t.Now()
+	if err := n.confirm(ctx); err != nil {
+		return nil, err
+	}
+	if n.leader.Term() != t {
+		return nil, readindex.ErrNotLeader
+	}
+	answers, err := n.state.Read(ctx, client, cmds, at, share)
 	n.counters.ReadsLocal.Add(uint64(len(answers)))
 	return answers, err
 }

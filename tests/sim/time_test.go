@@ -152,6 +152,25 @@ func TestOneWrongClockMovesNothing(t *testing.T) {
 	}
 }
 
+// The followers can elect another leader as soon as they have confirmed a read. If its clock is behind, its TIME stands still. So the
+// reply must not include the time that the confirmation takes to reach the old leader.
+func TestTimeIsReadBeforeConfirmation(t *testing.T) {
+	const delay = 40 * time.Millisecond
+	withLock(t, 3, func(c *cluster) {
+		leader := c.leader()
+		conn := c.redis("10.0.1.1", leader)
+		defer conn.Close()
+		for _, n := range c.nodes {
+			c.net.Delay(n.host, leader.host, delay)
+		}
+		got, err := conn.Time(c.t.Context()).Result()
+		confirmed := trueTime().Add(-delay)
+		if late := got.Sub(confirmed); err != nil || late > delay/10 { // the monotonic clocks drift
+			c.t.Errorf("TIME is %v after the followers' confirmation, error: %v", late, err)
+		}
+	})
+}
+
 // After a full stop, two nodes can't tell which of their clocks is wrong. TIME may lag then, but must not run ahead.
 func TestFullStopWithTwoClocksThatDiffer(t *testing.T) {
 	for wrong, want := range map[time.Duration]time.Duration{years: 0, -30 * time.Second: -30 * time.Second} {
