@@ -20,6 +20,11 @@ export class LockLostError extends LockError {
   override name = "LockLostError";
 }
 
+/** The lock was held for longer than its atMost, so its renewal has stopped. */
+export class HeldTooLongError extends LockLostError {
+  override name = "HeldTooLongError";
+}
+
 /** A fence rejected the token, or the row doesn't exist. Nothing was read or written. */
 export class OldTokenError extends LockError {
   override name = "OldTokenError";

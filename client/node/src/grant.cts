@@ -1,12 +1,18 @@
 // The holder's view of a lock: its token, and a lease that ends before the cluster's.
 
-import { LockLostError } from "./errors.cjs";
+import { HeldTooLongError, LockLostError } from "./errors.cjs";
 import { DELAY_MAX, now } from "./time.cjs";
 
 /** The part of the TTL that a holder relies on. A tenth allows for a clock that NTP slows down, and the rest is its time to stop. */
 const SAFE_PART = 0.85;
 export const TAKEN = "it was broken, deleted or expired";
 export const RELEASED = "it was released";
+const TOO_LONG = "it was held for longer than atMost";
+
+/** Returns the error for a lease that has ended. */
+export function lost(label: string, reason: string | undefined, options?: ErrorOptions): LockLostError {
+  return new (reason === TOO_LONG ? HeldTooLongError : LockLostError)(`${label} is lost: ${reason}`, options);
+}
 
 /** A held lock. */
 export interface Grant {
@@ -14,7 +20,7 @@ export interface Grant {
   readonly name: string;
   /** The fencing token. Send it with every access to the resource, beginning with the first read. Of several, the highest. */
   readonly token: number;
-  /** Aborted before the lease can expire in the cluster, when a renewal finds the lock gone, and with the caller's signal. */
+  /** Aborted before the lease can expire in the cluster, when a renewal finds the lock gone, after atMost, and with the caller's signal. */
   readonly signal: AbortSignal;
   /** False once the lock is lost or released. It reads the clock, so it is right after the event loop was blocked. */
   readonly held: boolean;
@@ -49,6 +55,8 @@ export class Lease implements GrantWithTokens {
   reason: string | undefined;
   readonly #controller = new AbortController();
   #timer: NodeJS.Timeout | undefined;
+  /** When the lease ends despite renewals. */
+  #limit = Infinity;
 
   constructor(readonly name: string, readonly tokens: GrantWithTokens["tokens"], readonly ttl: number, public sent: number) {
     this.token = Math.max(...Object.values(tokens));
@@ -68,9 +76,17 @@ export class Lease implements GrantWithTokens {
 
   /** Returns the milliseconds that remain, or 0. */
   left(): number {
-    const left = this.sent + this.ttl * SAFE_PART - now();
-    if (left <= 0) this.end("the lease was not renewed in time");
+    const safeUntil = this.sent + this.ttl * SAFE_PART;
+    const left = Math.min(safeUntil, this.#limit) - now();
+    if (left <= 0) this.end(this.#limit <= safeUntil ? TOO_LONG : "the lease was not renewed in time");
     return this.reason ? 0 : left;
+  }
+
+  /** Ends the lease in ms milliseconds at the latest. */
+  limit(ms: number): void {
+    this.#limit = now() + ms;
+    clearTimeout(this.#timer);
+    this.#watch();
   }
 
   renewed(sent: number): void {
@@ -86,7 +102,7 @@ export class Lease implements GrantWithTokens {
     if (this.reason) return;
     this.reason = reason;
     clearTimeout(this.#timer);
-    this.interrupt(new LockLostError(`lock ${JSON.stringify(this.name)} is lost: ${reason}`));
+    this.interrupt(lost(`lock ${JSON.stringify(this.name)}`, reason));
   }
 
   #watch(): void {

@@ -17,6 +17,8 @@ export interface LockOptions {
   ttl?: number;
   /** What LOCK.INFO shows about the holder. */
   note?: string;
+  /** Milliseconds after the grant at which renewal stops and the lock counts as lost, with HeldTooLongError. By default there is no limit. */
+  atMost?: number;
 }
 
 export interface AcquireOptions {
@@ -55,13 +57,16 @@ export class Lock {
   readonly #request: () => Request;
 
   constructor(client: Client, names: Names, mode: Arguments, options?: LockOptions) {
-    const { ttl = DEFAULT_TTL, note } = known(options, "ttl", "note");
+    const { ttl = DEFAULT_TTL, note, atMost } = known(options, "ttl", "note", "atMost");
     for (const name of names) {
       if (typeof name !== "string") throw new TypeError(`the name of a lock must be a string, not ${typeof name}`);
     }
     if (!(ttl >= MIN_TTL && ttl <= MAX_TTL)) throw new RangeError(`ttl must be between ${MIN_TTL} ms and ten years, not ${ttl}`);
+    if (atMost !== undefined && !(typeof atMost === "number" && atMost > 0)) {
+      throw new RangeError(`atMost must be a number of milliseconds above 0, not the ${typeof atMost} ${atMost}`);
+    }
     this.name = names[0];
-    this.#request = () => new Request(Driver.of(client), names, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode);
+    this.#request = () => new Request(Driver.of(client), names, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode, atMost);
   }
 
   /**
@@ -114,9 +119,9 @@ export class Locks {
   }
 
   /** Returns an exclusive lock on up to 1,024 names. It takes all or none, without deadlocks, and is lost with any of them. */
-  multi(names: readonly string[], options?: Pick<LockOptions, "ttl">): Lock {
+  multi(names: readonly string[], options?: Pick<LockOptions, "ttl" | "atMost">): Lock {
     if (!Array.isArray(names) || names.length === 0) throw new TypeError("the names must be an array of at least one string");
-    return new Lock(this.#client, [...new Set<string>(names)] as Names, [], known(options, "ttl"));
+    return new Lock(this.#client, [...new Set<string>(names)] as Names, [], known(options, "ttl", "atMost"));
   }
 
   /** Returns a lock for any number of readers or one writer. Readers don't overtake a waiting writer. The mutex of that name is its write lock. */

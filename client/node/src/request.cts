@@ -3,7 +3,7 @@
 import { type Arguments, type Command, type Connection, fields, type Priority } from "./connection.cjs";
 import type { Driver } from "./driver.cjs";
 import { LockHeldError, LockLostError, transient, UnavailableError } from "./errors.cjs";
-import { Lease, RELEASED, TAKEN } from "./grant.cjs";
+import { Lease, lost, RELEASED, TAKEN } from "./grant.cjs";
 import { Waiter } from "./queues.cjs";
 import { now, onAbort, RETRY_PAUSE, settles, sleep } from "./time.cjs";
 
@@ -29,7 +29,7 @@ export class Request {
   /** The number of acquire commands that weren't refused. */
   #mayHold = 0;
 
-  constructor(readonly driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments) {
+  constructor(readonly driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments, readonly atMost?: number) {
     this.#label = `lock ${JSON.stringify(names.length > 1 ? names : names[0])}`;
     this.#keys = names.map((name) => driver.client.prefix + name) as Names;
     this.#command = names.length > 1
@@ -53,6 +53,7 @@ export class Request {
       const lease = settled && (await obtained);
       signal?.throwIfAborted();
       if (!lease) throw this.#unavailable();
+      if (this.atMost) lease.limit(this.atMost);
       void this.#renew(lease).finally(this.driver.use()).finally(onAbort(signal, () => lease.interrupt(signal?.reason)));
       return lease;
     } catch (error) {
@@ -75,8 +76,8 @@ export class Request {
     const reply = this.#confirm(() => (keep ? this.#check(lease, "release") : this.#release()));
     const confirmed = (await settles(reply, Math.max(CLEANUP_TIMEOUT, failed ? 0 : left))) ? await reply : undefined;
     const cause = failed ?? { cause: this.#failure };
-    if (lease.reason !== RELEASED) throw new LockLostError(`${this.#label} is lost: ${lease.reason}`, cause);
-    if (confirmed === false) throw new LockLostError(`${this.#label} is lost: ${TAKEN}`, cause);
+    if (lease.reason !== RELEASED) throw lost(this.#label, lease.reason, cause);
+    if (confirmed === false) throw lost(this.#label, TAKEN, cause);
     if (!confirmed && !failed) throw new LockLostError(`${this.#label} may be lost: no node confirmed the release`, cause);
   }
 

@@ -19,6 +19,10 @@ class LockLost(LockError):
     """The lock was lost, or may have been. The work may have overlapped with another holder's."""
 
 
+class HeldTooLong(LockLost):
+    """The lock was held for longer than its at_most, so its renewal has stopped."""
+
+
 class OldToken(LockError):
     """A fence rejected the token, or the row doesn't exist. Nothing was read or written."""
 

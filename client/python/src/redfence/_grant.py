@@ -1,16 +1,23 @@
 """The holder's view of a lock: its token, and a lease that ends before the cluster's."""
 
+import math
 import threading
 from collections.abc import Callable
 from time import monotonic
 
-from ._errors import LockLost
+from ._errors import HeldTooLong, LockLost
 
 # The part of the TTL that a holder relies on. A tenth allows for a clock that NTP slows down, and the rest is its time to stop.
 SAFE_PART = 0.85
 EXPIRED = "the lease was not renewed in time"
 TAKEN = "it was broken, deleted or expired"
 RELEASED = "it was released"
+TOO_LONG = "it was held for longer than at_most"
+
+
+def lost(name: str, reason: str | None) -> LockLost:
+    """Return the error for a lease that has ended."""
+    return (HeldTooLong if reason == TOO_LONG else LockLost)(f"lock {name!r} is lost: {reason}")
 
 
 class Lease:
@@ -18,6 +25,7 @@ class Lease:
 
     def __init__(self, ttl: float, sent: float) -> None:
         self.ttl, self.sent = ttl, sent
+        self.limit = math.inf  # when it ends despite renewals
         self.reason: str | None = None  # why it ended
         self.ended = threading.Event()
         self.on_change: Callable[[], object] | None = None
@@ -25,10 +33,17 @@ class Lease:
 
     def left(self) -> float:
         """Return the seconds that remain, or 0. It reads the clock, so it is right after a pause."""
-        left = self.sent + self.ttl * SAFE_PART - monotonic()
+        left = min(self._safe_until(), self.limit) - monotonic()
         if left <= 0:
-            self.end(EXPIRED)
+            self.expire()
         return 0 if self.reason else left
+
+    def expire(self) -> None:
+        """End the lease with the reason of its earlier deadline."""
+        self.end(TOO_LONG if self.limit <= self._safe_until() else EXPIRED)
+
+    def _safe_until(self) -> float:
+        return self.sent + self.ttl * SAFE_PART
 
     def renewed(self, sent: float) -> None:
         if self.left():
@@ -67,4 +82,4 @@ class Grant:
     def check(self) -> None:
         """Raise LockLost unless the lock is held. It doesn't contact the cluster."""
         if not self.held:
-            raise LockLost(f"lock {self.name!r} is lost: {self._lease.reason}")
+            raise lost(self.name, self._lease.reason)

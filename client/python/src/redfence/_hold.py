@@ -13,7 +13,7 @@ from time import monotonic
 from typing import Any, TypeVar
 
 from ._errors import LockError, LockLost, Unavailable
-from ._grant import RELEASED, TAKEN, Grant, Lease
+from ._grant import RELEASED, TAKEN, Grant, Lease, lost
 from ._locks import BaseLock
 from ._request import Query, Request
 
@@ -77,7 +77,7 @@ class BaseHold:
             return
         if lease.reason != RELEASED or request.confirmed is False:
             reason = TAKEN if lease.reason == RELEASED else lease.reason
-            raise LockLost(f"lock {self._lock.name!r} is lost: {reason}") from request.failure if error is None else error
+            raise lost(self._lock.name, reason) from request.failure if error is None else error
         if request.confirmed is None and error is None:
             raise LockLost(f"lock {self._lock.name!r} may be lost: no node confirmed the release") from request.failure
 

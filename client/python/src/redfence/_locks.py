@@ -22,12 +22,15 @@ class BaseLock:
     ttl: float
     options: Command
     _more_names: tuple[str, ...] = field(default=(), repr=False)
+    at_most: float | None = field(default=None, kw_only=True)
     # The holds of acquire() and of "with lock", each with its thread or task, and with the frame of its with statement.
     _open: dict[Any, tuple[object, object]] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
         if not isinstance(self.ttl, int | float) or not MIN_TTL <= self.ttl <= MAX_TTL:
             raise ValueError(f"ttl must be a number of seconds between {MIN_TTL} and ten years, not {self.ttl!r}")
+        if (most := self.at_most) is not None and (isinstance(most, bool) or not (isinstance(most, int | float) and most > 0)):
+            raise ValueError(f"at_most must be None or a number of seconds above 0, not {most!r}")
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -73,22 +76,25 @@ class BaseLocks(Generic[L]):
     def __init__(self, driver: Driver, kind: type[L]) -> None:
         self._driver, self._kind = driver, kind
 
-    def mutex(self, name: str, *, ttl: float = DEFAULT_TTL, note: str = "") -> L:
-        """Return an exclusive lock with a lease of ttl seconds. LOCK.INFO shows the holder's note."""
-        return self._kind(self._driver, name, ttl, ("NOTE", note) if note else ())
+    def mutex(self, name: str, *, ttl: float = DEFAULT_TTL, note: str = "", at_most: float | None = None) -> L:
+        """Return an exclusive lock with a lease of ttl seconds. LOCK.INFO shows the holder's note.
 
-    def multi(self, names: Iterable[str], *, ttl: float = DEFAULT_TTL) -> L:
+        at_most: seconds after the grant at which renewal stops and the lock counts as lost, with HeldTooLong. None sets no limit.
+        """
+        return self._kind(self._driver, name, ttl, ("NOTE", note) if note else (), at_most=at_most)
+
+    def multi(self, names: Iterable[str], *, ttl: float = DEFAULT_TTL, at_most: float | None = None) -> L:
         """Return an exclusive lock on several names. It takes all or none, without deadlocks, and is lost if one of them is."""
         if isinstance(names, str | bytes):
             raise TypeError("names must be a list of names, not a string")
         if not 1 <= len(unique := tuple(dict.fromkeys(names))) <= MAX_NAMES:
             raise ValueError(f"a lock must have between 1 and {MAX_NAMES} names, not {len(unique)}")
-        return self._kind(self._driver, unique[0], ttl, (), unique[1:])
+        return self._kind(self._driver, unique[0], ttl, (), unique[1:], at_most=at_most)
 
-    def rwlock(self, name: str, *, ttl: float = DEFAULT_TTL) -> RWLock[L]:
+    def rwlock(self, name: str, *, ttl: float = DEFAULT_TTL, at_most: float | None = None) -> RWLock[L]:
         """Return a read-write lock. A mutex of the same name is its write lock."""
-        return RWLock(self._kind(self._driver, name, ttl, ("SHARED",)), self.mutex(name, ttl=ttl))
+        return RWLock(self._kind(self._driver, name, ttl, ("SHARED",), at_most=at_most), self.mutex(name, ttl=ttl, at_most=at_most))
 
-    def semaphore(self, name: str, permits: int, *, ttl: float = DEFAULT_TTL) -> L:
+    def semaphore(self, name: str, permits: int, *, ttl: float = DEFAULT_TTL, at_most: float | None = None) -> L:
         """Return a lock for up to permits holders. All clients must name the same number."""
-        return self._kind(self._driver, name, ttl, ("PERMITS", permits))
+        return self._kind(self._driver, name, ttl, ("PERMITS", permits), at_most=at_most)

@@ -124,6 +124,7 @@ class Request(Query):
             if reply is None or sent is None:
                 return None
             if (lease := Lease(self.lock.ttl, sent)).left():
+                lease.limit = monotonic() + (self.lock.at_most or math.inf)
                 return reply[0] if isinstance(reply[0], list) else [reply[0]], lease
 
     def _expose(self) -> bool:

@@ -18,7 +18,7 @@ from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
 from ._driver import NODE_TIMEOUT, SINGLE_CONNECTION, Address, Command, Driver
-from ._grant import EXPIRED, Grant
+from ._grant import Grant
 from ._hold import POLL, BaseHold, completed, locked, uncovered
 from ._locks import BaseLock, BaseLocks
 
@@ -52,7 +52,7 @@ class Hold(BaseHold):
         except TimeoutError:  # the loss has cancelled the block
             error = None
         if self._scope.expired():
-            self._lease.end(EXPIRED)
+            self._lease.expire()
         await self._finish(error)
 
     def __call__(self, function: F) -> F:
