@@ -122,7 +122,9 @@ func probe(ctx context.Context, c *client.Client, name string, most time.Duratio
 
 // lock requests the lock. It returns client.ErrHeld only if the cluster refuses it at the end of --wait.
 func (o *options) lock(ctx context.Context, c *client.Client, name string) (*client.Grant, error) {
-	opts := []client.Option{client.WithTTL(o.ttl), client.WithMargin(o.margin()), client.WithNote(o.note), client.WithMaxWait(o.wait)}
+	opts := []client.Option{
+		client.WithTTL(o.ttl), client.WithMargin(o.margin()), client.WithNote(o.note), client.WithMaxWait(o.wait), client.WithAtMost(o.atMost),
+	}
 	if o.onAsk != 0 {
 		opts = append(opts, client.WithAsk(o.forwardAsk))
 	}

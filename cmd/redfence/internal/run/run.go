@@ -33,6 +33,7 @@ import (
 type options struct {
 	operator.Target
 	ttl, wait, atLeast, grace time.Duration
+	atMost                    time.Duration // 0 for no limit
 	shared, includeDaemons    bool
 	permits                   int
 	note                      string
@@ -92,7 +93,8 @@ Daemons, which are orphans in their own session, are exempt unless --include-dae
 	f.BoolVar(&o.shared, "shared", false, "take a read lock, which any number of clients can hold")
 	f.IntVar(&o.permits, "permits", 0, "take one of this number of permits of a semaphore; all clients must give the same number")
 	f.DurationVar(&o.atLeast, "at-least", 0, "keep the lock for at least this time after the start, even if the command exits earlier")
-	f.DurationVar(&o.grace, "grace", 0, "time between TERM and KILL when the lock is lost (default a sixth of the lease, at most 5s)")
+	f.DurationVar(&o.atMost, "at-most", 0, "terminate the command and stop renewing the lock this long after it was acquired (default: no limit)")
+	f.DurationVar(&o.grace, "grace", 0, "time between TERM and KILL when the lock is lost or --at-most has passed (default a sixth of the lease, at most 5s)")
 	f.BoolVar(&o.includeDaemons, "include-daemons", false, "wait for and signal every descendant of the command, daemons too (Linux only)")
 	f.StringVar(&o.note, "note", "", "note that LOCK.INFO shows")
 	f.StringVar(&o.askSignal, "on-ask", "", "signal for the command, such as TERM, when another client asks for the lock by LOCK.ASK")
@@ -107,6 +109,9 @@ func (o *options) validate() error {
 	}
 	if o.permits < 0 || o.atLeast < 0 || o.wait < 0 || o.grace < 0 {
 		return exit.Usagef("--permits, --wait, --at-least and --grace must not be negative")
+	}
+	if o.atMost < 0 {
+		return exit.Usagef("--at-most must not be negative")
 	}
 	if o.conflict < 0 || o.conflict > 255 {
 		return exit.Usagef("--conflict-exit-code %d: expected an exit status from 0 to 255", o.conflict)
@@ -193,6 +198,9 @@ func jobEnvironment(name string, g *client.Grant) []string {
 // jobError returns the error of this program for the results of supervisor.Run. lost is the cause of a lost lock, if the client has one.
 func jobError(result supervisor.Result, err, lost error) error {
 	lost = cmp.Or(lost, client.ErrExpired) // the watchdog may have missed a renewal that came at the last moment
+	if errors.Is(lost, client.ErrTooLong) {
+		lost = errors.New("the lock was held for longer than --at-most")
+	}
 	switch {
 	case errors.As(err, new(*fs.PathError)):
 		return notStarted(err)
