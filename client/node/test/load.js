@@ -50,10 +50,10 @@ async function held() {
   return `none of 1000 locks lost, beside ${commands} commands`;
 }
 
-/** Returns the least of several samples, which leaves out commands in flight. */
-async function usage() {
+/** Returns the least of several samples, which leaves out commands in flight. It takes up to 300 while all have too many handles. */
+async function usage(handlesMax = Infinity) {
   const samples = [];
-  while (samples.length < 5) {
+  while (samples.length < 5 || (samples.length < 300 && samples.every(([, handles]) => handles > handlesMax))) {
     await pause(10);
     globalThis.gc();
     samples.push([process.memoryUsage().heapUsed >> 10, process.getActiveResourcesInfo().length, files()]);
@@ -61,14 +61,18 @@ async function usage() {
   return times(3, (i) => Math.min(...samples.map((sample) => sample[i])));
 }
 
-/** Requires that n steps take no resources, once the code is compiled. */
-async function flat(steps) {
+/**
+ * Requires that n steps take no resources, once the code is compiled.
+ * Each wait that is still running has one more timer between two commands. That count falls again, unlike a leak's.
+ */
+async function flat(steps, { running = false } = {}) {
   await steps(Math.min(n, 3000));
   const before = await usage();
+  const limits = [768, 4, 8].map((slack, i) => before[i] + slack);
   await steps(n);
-  const after = await usage();
+  const after = await usage(running ? limits[1] : Infinity);
   const figures = ["heap KiB", "handles", "files"].map((what, i) => `${what} ${before[i]} -> ${after[i]}`).join(", ");
-  assert([768, 4, 8].every((slack, i) => after[i] <= before[i] + slack), figures);
+  assert(limits.every((limit, i) => after[i] <= limit), figures);
   return figures;
 }
 
@@ -92,7 +96,7 @@ async function rounds() {
   };
   const waits = keys.map((key) => locks.mutex(key).run(() => {}));
   const least = () => Math.min(...Object.values(counts));
-  const figures = await flat((count, goal = least() + count) => until(() => least() >= goal));
+  const figures = await flat((count, goal = least() + count) => until(() => least() >= goal), { running: true });
   globalThis.setTimeout = setTimeout;
   await Promise.all([...waits, ...keys.map(free)]);
   return figures;
