@@ -28,7 +28,8 @@ type Options struct {
 	// resolved again after a failure, and every 10 seconds while the client sends requests. While
 	// the resolver is slow or fails, the last addresses stay in use.
 	Addresses []string
-	// Name identifies the client in LOCK.INFO and CLIENT LIST. It may be empty.
+	// Name identifies the client in LOCK.INFO and CLIENT LIST. The default is "host:pid".
+	// The client has no name if its user may not run CLIENT SETNAME.
 	Name string
 	// Username and Password authenticate each connection. If Password is empty, Username is
 	// ignored, and the client acts as the user of its TLS certificate or as the default
@@ -57,6 +58,8 @@ type Client struct {
 	queues  *queues
 	turns   [classes]chan struct{} // a semaphore for each class that has a limit
 	failure atomic.Pointer[error]  // of the last failed attempt; nil if a node has answered since
+
+	nameRefused atomic.Bool // the ACL forbids CLIENT SETNAME; each further attempt would be logged
 
 	// lookup and dial are the network. Tests replace them.
 	lookup func(ctx context.Context, host string) ([]string, error)

@@ -106,7 +106,10 @@ func (s *subscription) read() error {
 		}
 		return conn, err
 	}
-	o.OnConnect = func(context.Context, *redis.Conn) error {
+	o.OnConnect = func(ctx context.Context, opened *redis.Conn) error {
+		if err := s.n.c.setName(ctx, opened); err != nil {
+			return err
+		}
 		connected = true
 		go func() { s.end(s.write(conn)) }()
 		return nil

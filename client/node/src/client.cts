@@ -14,6 +14,17 @@ interface Internals {
 
 export const internals = (redis: Redis | Cluster): Internals => redis as unknown as Internals;
 
+/** Returns "host:pid", without the characters that CLIENT SETNAME refuses. */
+function defaultName(): string {
+  let host = process.env.HOSTNAME;
+  try {
+    host = process.getBuiltinModule("node:os").hostname(); // an ESM bundle has no require
+  } catch {
+    // Node 21 to 22.2 lack getBuiltinModule.
+  }
+  return `${(host || "unknown").replace(/[^!-~]/gu, "_")}:${process.pid}`;
+}
+
 const clients = new WeakMap<Redis | Cluster, Client>();
 
 export class Client {
@@ -25,6 +36,8 @@ export class Client {
   readonly model: Redis;
   /** ioredis 5 can keep manuallyClosing from before a connect(). */
   #staleFlag: boolean | undefined;
+  /** The ACL forbids CLIENT SETNAME. Each further attempt would be logged. */
+  #nameRefused = false;
 
   static of(redis: Redis | Cluster): Client {
     if (typeof redis?.call !== "function" || typeof redis.duplicate !== "function") throw new TypeError("not a client of ioredis");
@@ -46,6 +59,12 @@ export class Client {
   get db(): number {
     // select() changes only the condition, which ioredis 5 sets aside while it reconnects.
     return (internals(this.model).prevCondition ?? this.model.condition)?.select ?? this.model.options.db ?? 0;
+  }
+
+  /** Names a connection of this package, unless its settings have a name. It never rejects. */
+  async setName(connection: Redis): Promise<void> {
+    if (connection.options.connectionName || this.#nameRefused) return;
+    await connection.client("SETNAME", defaultName()).catch((error: Error) => (this.#nameRefused ||= error.message.startsWith("NOPERM")));
   }
 
   /** Returns an error if the application has closed the client, or it has given up reconnecting. */

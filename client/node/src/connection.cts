@@ -41,7 +41,7 @@ export class Connection {
   #inFlight = 0;
   #silence = 0;
 
-  constructor(model: Redis, readonly node: RedisOptions, db: number) {
+  constructor(model: Redis, readonly node: RedisOptions, db: number, readonly setName?: (redis: Redis) => Promise<void>) {
     this.#redis = model.duplicate<object>({ ...node, ...SETTINGS });
     this.ready = this.#schedule(() => this.#connect(db), "other");
     this.ready.catch((error: Error) => this.close(error));
@@ -79,7 +79,7 @@ export class Connection {
     });
     await redis.connect();
     // ioredis 5 doesn't wait for the reply to AUTH. After a refusal, commands would run as the default user.
-    await (db ? redis.select(db) : redis.ping().catch(() => {}));
+    await Promise.all([db ? redis.select(db) : redis.ping().catch(() => {}), this.setName?.(redis)]);
   }
 
   #schedule(request: () => Promise<unknown>, priority: Priority): Promise<unknown> {

@@ -36,7 +36,7 @@ export class Driver {
   }
 
   private constructor(readonly client: Client, readonly db: number) {
-    this.#nodes = new Nodes(client.redis, (node) => this.#dial(node, 0));
+    this.#nodes = new Nodes(client.redis, (node) => this.#dial(node, 0, { named: false }));
     client.onEnd.push(() => this.#tick());
   }
 
@@ -93,9 +93,10 @@ export class Driver {
     if (tooMany(error)) [...this.#connections].filter((connection) => !connection.error).pop()?.close();
   }
 
-  #dial(node: RedisOptions, db: number): Connection {
+  /** Opens a connection. One for discovery gets no name: it takes no lock, and may have another user or none. */
+  #dial(node: RedisOptions, db: number, { named = true } = {}): Connection {
     this.#throwIfClosed();
-    const connection = new Connection(this.client.model, node, db);
+    const connection = new Connection(this.client.model, node, db, named ? (redis) => this.client.setName(redis) : undefined);
     this.#connections.add(connection);
     this.#schedule();
     return connection;

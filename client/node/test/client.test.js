@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
+import os from "node:os";
 import { test } from "node:test";
 import tls from "node:tls";
 import { Locks } from "redfence";
@@ -35,6 +36,31 @@ for (const [mode, make] of Object.entries(modes)) {
     await grant.release();
     assert.equal(await next, mode);
   });
+
+  for (const [connectionName, rule, want] of [[undefined, "+", `caf__1:${process.pid}`], ["billing", "+", "billing"], [undefined, "-", ""]]) {
+    test(`${mode}: commands and waits have the client name "${want}", also after a reconnect`, async (t) => {
+      t.mock.method(os, "hostname", () => "caf\u00e9 1");
+      const username = crypto.randomUUID();
+      await server.call("ACL", "SETUSER", username, "on", ">secret", "~*", "+@all", `${rule}client|setname`);
+      const client = connect({}, make({ username, password: "secret", connectionName, lazyConnect: true }, [node]));
+      const lock = new Locks(client).mutex(username);
+      const [grant, next, killed] = [await lock.acquire(), lock.run(token), new Set()];
+      const list = async () => [...(await server.client("LIST")).matchAll(/^id=(\d+) .* name=(\S*) .* cmd=lock\..* user=(\S+)/gm)]
+        .filter(([, id, , user]) => user === username && !killed.has(id));
+      for (const round of ["connect", "reconnect"]) {
+        await until(async () => (await list()).length === 2);
+        for (const [, id, name] of await list()) {
+          assert.equal(name, want, round);
+          killed.add(id);
+          await server.client("KILL", "ID", id);
+        }
+      }
+      await Promise.all([grant.release(), next]);
+      const refusals = (await server.call("ACL", "LOG")).filter((entry) => entry.includes(username));
+      assert.deepEqual(refusals.map((entry) => entry[entry.indexOf("count") + 1]), want ? [] : [1]);
+      assert.equal(await client.client("GETNAME"), connectionName ?? null);
+    });
+  }
 
   test(`${mode}: a wrong password is an error`, { timeout: 30_000 }, async () => {
     await assert.rejects(new Locks(connect({}, make({ username: "nobody", password: "wrong" }, [node]))).mutex(mode).run(token), /WRONGPASS/);

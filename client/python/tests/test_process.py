@@ -75,3 +75,15 @@ if os.fork() == 0:
     with lock.hold(10):
         assert not grant.held
 """)
+
+
+def test_a_child_has_its_own_client_name(program):
+    program("""
+import warnings; warnings.simplefilter("ignore", DeprecationWarning)
+with lock:
+    if os.fork() == 0:
+        with locks.mutex(name + "child"):
+            assert f":{os.getpid()}'" in str(client.execute_command("LOCK.INFO", name + "child"))
+        sys.exit()
+    assert os.wait()[1] == 0
+""")

@@ -24,6 +24,8 @@ class Signal(Protocol):
 class Connection(Protocol):
     """Has the settings of the user's client, but is outside its pool. It never retries."""
 
+    named: bool  # whether these settings have a client_name
+
     async def open(self) -> None: ...
     async def close(self) -> None: ...
 
@@ -39,6 +41,7 @@ class Shared:
     members: list[Address] = field(default_factory=list)  # from the last CLUSTER SLOTS
     failures: dict[Address, float] = field(default_factory=dict)  # when each node last failed
     tls: dict[bool, tuple[float, Any]] = field(default_factory=dict)  # an expiry and an SSL context
+    name_refused: bool = False  # the ACL forbids CLIENT SETNAME; each further attempt would be logged
     dispatchers: WeakValueDictionary[tuple[int, int], Any] = field(default_factory=WeakValueDictionary)  # by process and event loop
 
 

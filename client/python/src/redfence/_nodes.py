@@ -1,8 +1,12 @@
 """Finds a node and sends commands to it. redis-py's own failover waits for a hung node, by default for minutes or forever."""
 
+import os
+import re
+import socket
 from time import monotonic
 from typing import Any
 
+from redis.exceptions import NoPermissionError
 from redis.sentinel import MasterNotFoundError
 
 from ._driver import Address, Command, Connection, Driver
@@ -23,12 +27,24 @@ class Nodes:
         """Return a closed connection to the current node."""
         return self._driver.connection(self._driver.pool, self._address)
 
+    async def open(self, connection: Connection) -> None:
+        """Open a result of new_connection, and name it. With client_name, redis-py would fail if the name is refused."""
+        await connection.open()
+        if connection.named or self._shared.name_refused:
+            return
+        host = re.sub("[^!-~]", "_", socket.gethostname()) or "unknown"
+        (reply,) = await connection.exchange([("CLIENT", "SETNAME", f"{host}:{os.getpid()}")])
+        if isinstance(reply, NoPermissionError):
+            self._shared.name_refused = True
+        elif isinstance(reply, Exception) and transient(reply):
+            raise reply
+
     async def connect(self) -> Connection:
         if not self.connection:
             if self._sentinel or self._driver.pool is None:
                 self._seed, self._address = await self._discover()
             self.connection = self.new_connection()
-            await self.connection.open()
+            await self.open(self.connection)
         return self.connection
 
     async def disconnect(self, failed: bool) -> None:

@@ -153,6 +153,7 @@ class _Signal:
 class _Connection:
     def __init__(self, connection: Any, address: Address | None) -> None:
         self._connection, self._address = connection, address
+        self.named = bool(connection.client_name)
 
     async def open(self) -> None:
         if hasattr(self._connection, "connect_to"):  # connect would ask the Sentinels again

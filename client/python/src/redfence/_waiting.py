@@ -122,7 +122,7 @@ class Waiting:
         evicted = self._evicted
         try:
             if fresh:
-                await connection.open()
+                await self._nodes.open(connection)
             (reply,) = await connection.exchange([command], lambda: wait.wanted and self._evicted == evicted)
             if isinstance(reply, Exception):
                 raise reply

@@ -140,6 +140,7 @@ class _Signal(asyncio.Event):
 class _Connection:
     def __init__(self, connection: Any, address: Address | None) -> None:
         self._connection, self._address = connection, address
+        self.named = bool(connection.client_name)
 
     async def open(self) -> None:
         async with self._timeout():

@@ -26,6 +26,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/cmd/redfence/internal/supervisor"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/clientname"
 	"github.com/redfence/redfence/internal/sleep"
 )
 
@@ -160,7 +161,10 @@ func (o *options) run(cmd *cobra.Command, name string, argv []string) error {
 	o.messages, o.asked = messages, make(chan syscall.Signal, 1)
 
 	operator.MuteRedis()
-	c, err := client.Open(client.Options{Addresses: strings.Split(o.Addr, ","), TLS: o.TLS, Username: o.User, Password: o.Password, DB: o.DB, Name: "redfence-run"})
+	c, err := client.Open(client.Options{
+		Addresses: strings.Split(o.Addr, ","), TLS: o.TLS, Username: o.User, Password: o.Password, DB: o.DB,
+		Name: "redfence-run@" + clientname.Default(),
+	})
 	if err != nil {
 		return err
 	}
