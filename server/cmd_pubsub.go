@@ -104,10 +104,15 @@ func lockWatch(c *connection, args []string) reply.Value {
 		return fsm.ErrLockOnSeat
 	}
 	var seen *fsm.Place
-	if len(args) > 2 {
-		p, ok := pubsub.ParsePlace(args[len(args)-1])
+	options := args[2:]
+	detailed := len(options)%2 == 1 && strings.EqualFold(args[len(args)-1], "details")
+	if detailed {
+		options = options[:len(options)-1]
+	}
+	if len(options) > 0 {
+		p, ok := pubsub.ParsePlace(options[len(options)-1])
 		switch {
-		case len(args) != 4 || !strings.EqualFold(args[2], "after"):
+		case len(options) != 2 || !strings.EqualFold(options[0], "after"):
 			return errs.Syntax
 		case !ok:
 			return errWatchPlace
@@ -118,5 +123,7 @@ func lockWatch(c *connection, args []string) reply.Value {
 		return refusal
 	}
 	size := pubsub.EntryOverhead + len("__lock@15__:") + len(args[1]) // at most
-	return c.changeSubscriptions(size, func(inPlace bool) ([]reply.Value, bool) { return c.subs.WatchLocks(c.db, args[1], seen, inPlace) })
+	return c.changeSubscriptions(size, func(inPlace bool) ([]reply.Value, bool) {
+		return c.subs.WatchLocks(c.db, args[1], seen, detailed, inPlace)
+	})
 }

@@ -36,6 +36,11 @@ func (s *Server) Events(events []fsm.Event) {
 			}
 		}
 	}
+	s.closeCutOff()
+}
+
+// closeCutOff closes the subscribers that the broker has cut off since StartEvents.
+func (s *Server) closeCutOff() {
 	if s.notifier.Broker.Overrun() {
 		s.disconnect(closing.MissedEvents, func(c *connection) bool { return c.subs.IsCutOff() },
 			"disconnected subscribers: delivering their messages took too long and delayed other clients")
@@ -47,8 +52,12 @@ func (s *Server) Events(events []fsm.Event) {
 func (s *Server) EarlyEvents(events []fsm.Event) { s.notifier.Invalidations.Changed(events) }
 
 // RepeatedEvents takes this node's own copy of events that Events has had from the leader, and adds their holders and times to the
-// history of locks. It is called like Events.
-func (s *Server) RepeatedEvents(events []fsm.Event) { s.notifier.Broker.CompleteLocks(events) }
+// history of locks. It delivers them to LOCK.WATCH ... DETAILS. It is called like Events.
+func (s *Server) RepeatedEvents(events []fsm.Event) {
+	s.notifier.Broker.StartEvents()
+	s.notifier.Broker.CompleteLocks(events)
+	s.closeCutOff()
+}
 
 // isNew reports whether an event about a lock happened since this node started. The node reads
 // older events again in its log: they were counted and logged before.

@@ -119,3 +119,54 @@ func TestLockWatchResumes(t *testing.T) {
 	fresh := dial(t, ts.addr)
 	fresh.want(fmt.Sprintf("LOCK.WATCH * AFTER %d-1", 1000+pubsub.LockEventsKept-1), missed)
 }
+
+// TestLockWatchDetails checks that a follower sends each event once, in order and with details, whenever the subscription begins, and that
+// other subscribers of the same pattern get the leader's copy at once.
+func TestLockWatchDetails(t *testing.T) {
+	ts := serveFake(t, Config{})
+	event := func(index uint64, name string) []fsm.Event {
+		return []fsm.Event{{Kind: fsm.LockChanged, Name: name, Key: "door", Owner: "a b", Token: index, Place: fsm.Place{Index: index, Number: 1}}}
+	}
+	own := func(index uint64) []fsm.Event {
+		events := event(index, "release")
+		events[0].Wall, events[0].By = 7000, &fsm.Client{Name: "x &\xff"}
+		return events
+	}
+	const details = "by.client-addr=&by.client-library=&by.client-name=x+%26%FF&by.node=&by.user=default&time-ms=7 "
+	want := func(p *peer, first, last int, details string) {
+		t.Helper()
+		for i := first; i <= last; i++ {
+			wantTold(t, p, fmt.Sprintf("__lock@0__:door release %d %sa b", i, details))
+		}
+	}
+	plain, early := watching(t, ts.addr, "LOCK.WATCH d*"), watching(t, ts.addr, "LOCK.WATCH d* DETAILS")
+	ts.Events(own(1))
+	for i := range uint64(3) {
+		ts.Events(event(2+i, "release"))
+	}
+	wantTold(t, plain, "__lock@0__: watch 0 ")
+	want(plain, 1, 4, "")
+	ts.RepeatedEvents(own(2))
+	behind, ahead := watching(t, ts.addr, "LOCK.WATCH d* AFTER 1-1 DETAILS"), watching(t, ts.addr, "LOCK.WATCH d* AFTER 3-1 details")
+	late := watching(t, ts.addr, "LOCK.WATCH d* DETAILS")
+	ts.RepeatedEvents(own(3))
+	ts.RepeatedEvents(own(4))
+	ts.Events(own(5))
+	want(plain, 5, 5, "")
+	wantTold(t, early, "__lock@0__: watch 0  ")
+	wantTold(t, late, "__lock@0__: watch 0  ")
+	ts.Events([]fsm.Event{{Kind: fsm.LockChanged, Name: "flush", Payload: "ops", Wall: 8000, Place: fsm.Place{Index: 6, Number: 1}}})
+	for p, first := range map[*peer]int{early: 1, behind: 2, ahead: 4, late: 5} {
+		want(p, first, 5, details)
+		wantTold(t, p, "__lock@0__: flush 0 time-ms=8 ops")
+	}
+
+	// The option ends with the subscription, and with a LOCK.WATCH that lacks it.
+	early.do("PUNSUBSCRIBE")
+	early.do("PSUBSCRIBE __lock@0__:d*")
+	late.do("LOCK.WATCH d* AFTER 6-1")
+	ts.Events(own(7))
+	want(early, 7, 7, "")
+	want(late, 7, 7, "")
+	want(ahead, 7, 7, details)
+}

@@ -35,8 +35,9 @@ type topic struct {
 	topicName
 	kind      Kind
 	subs      map[*Subscriber]bool
-	cost      meter  // of matching the pattern
-	suspended uint64 // the entry in which all its subscribers are suspended
+	detailed  map[*Subscriber]fsm.Place // those of subs that get lock events with details, and after which place
+	cost      meter                     // of matching the pattern
+	suspended uint64                    // the entry in which all its subscribers are suspended
 }
 
 // Broker knows the subscriptions of a node's connections and pushes messages to them.
@@ -49,6 +50,8 @@ type Broker struct {
 	topics [kinds]map[topicName]*topic
 	// patterns has all patterns, lockPatterns and lockChannels the topics that are about locks.
 	patterns, lockPatterns, lockChannels index
+	// detailedPatterns has those of lockPatterns that have detailed subscribers.
+	detailedPatterns index
 
 	locks    lockHistory
 	nextLock chan struct{} // see NextLockEvent; nil if nobody waits
@@ -60,7 +63,7 @@ type Broker struct {
 // number of subscriptions changes, before the change is confirmed to the client. changed must
 // return soon.
 func NewBroker(changed func(n int)) *Broker {
-	b := &Broker{changed: changed, patterns: newIndex(), lockPatterns: newIndex(), lockChannels: newIndex()}
+	b := &Broker{changed: changed, patterns: newIndex(), lockPatterns: newIndex(), lockChannels: newIndex(), detailedPatterns: newIndex()}
 	for kind := range b.topics {
 		b.topics[kind] = map[topicName]*topic{}
 	}
@@ -163,6 +166,10 @@ func (b *Broker) push(to audience, t *topic, words ...string) {
 	}
 	var encoded encodings
 	for s := range t.subs {
+		if !t.wants(s, to) {
+			b.spend(&s.cost, 1)
+			continue
+		}
 		ok, steps := true, 0
 		if to.limited {
 			ok, steps = s.mayRead(to.lock)
@@ -300,6 +307,7 @@ func (b *Broker) remove(kind Kind, name string, s *Subscriber) {
 		return
 	}
 	delete(t.subs, s)
+	b.removeDetailed(t, s)
 	b.changed(-1)
 	if len(t.subs) == 0 {
 		delete(b.topics[kind], t.topicName)

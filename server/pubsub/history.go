@@ -34,8 +34,10 @@ func (h *lockHistory) at(i int) *LockEvent { return &h.ring[(h.first+i)%len(h.ri
 // eventSize returns what an event is taken to cost in the history.
 func eventSize(e *fsm.Event) int {
 	size := EntryOverhead + len(e.Key) + len(e.Owner) + len(e.Payload)
-	if c := e.Holder; c != nil {
-		size += len(c.Name) + len(c.Addr) + len(c.Library) + len(c.Node) + len(c.User)
+	for _, c := range [...]*fsm.Client{e.Holder, e.By} {
+		if c != nil {
+			size += len(c.Name) + len(c.Addr) + len(c.Library) + len(c.Node) + len(c.User)
+		}
 	}
 	return size
 }
@@ -58,12 +60,12 @@ func (h *lockHistory) add(e *fsm.Event, now time.Duration) {
 // complete copies the fields that the node protocol lacks from e to the kept event at the same place. It reports whether that lacked them.
 func (h *lockHistory) complete(e *fsm.Event) bool {
 	i := sort.Search(h.count, func(i int) bool { return !h.at(i).Place.Before(e.Place) })
-	if i == h.count || h.at(i).Place != e.Place || h.at(i).Holder != nil || h.at(i).Wall != 0 {
+	if i == h.count || h.at(i).Place != e.Place || hasDetails(&h.at(i).Event) {
 		return false
 	}
 	kept := &h.at(i).Event
 	h.bytes -= eventSize(kept)
-	kept.Holder, kept.Held, kept.Shared, kept.Wall = e.Holder, e.Held, e.Shared, e.Wall
+	kept.Holder, kept.By, kept.Held, kept.Shared, kept.Wall = e.Holder, e.By, e.Held, e.Shared, e.Wall
 	for h.bytes += eventSize(kept); h.bytes > lockEventBytesMax && h.count > 1; {
 		h.dropOldest()
 	}

@@ -26,19 +26,19 @@ func TestLockHistoryIsBounded(t *testing.T) {
 	}
 }
 
-// TestCompletedHistoryIsBounded checks that a holder that is added to a kept event counts towards the bound.
+// TestCompletedHistoryIsBounded checks that the clients that are added to a kept event count towards the bound.
 func TestCompletedHistoryIsBounded(t *testing.T) {
 	var h lockHistory
 	holder := &fsm.Client{Name: strings.Repeat("n", 4<<10)}
 	for i := range LockEventsKept {
 		e := fsm.Event{Kind: fsm.LockChanged, Key: "k", Place: fsm.Place{Index: uint64(i), Number: 1}}
 		h.add(&e, 0)
-		e.Holder = holder
-		if !h.complete(&e) || h.complete(&e) || h.at(h.count-1).Holder != holder {
+		e.Holder, e.By = holder, holder
+		if !h.complete(&e) || h.complete(&e) || h.at(h.count-1).Holder != holder || h.at(h.count-1).By != holder {
 			t.Fatalf("event %d is not completed exactly once", i)
 		}
 	}
-	if h.count*len(holder.Name) > lockEventBytesMax {
+	if 2*h.count*len(holder.Name) > lockEventBytesMax {
 		t.Errorf("%d events are kept", h.count)
 	}
 }

@@ -19,8 +19,10 @@ var (
 
 // audience says which subscribers may get a message: all, or if it is limited those that may read a lock.
 type audience struct {
-	lock    string
-	limited bool
+	lock     string
+	limited  bool
+	event    *fsm.Event // nil for a published message
+	detailed bool       // the message has the details of event
 }
 
 // audienceOf returns the audience of a message that a client has published.
@@ -30,7 +32,9 @@ func audienceOf(channel string) audience {
 }
 
 // eventAudience returns the audience of an event. A flush names no lock, and concerns every subscriber.
-func eventAudience(e *fsm.Event) audience { return audience{lock: e.Key, limited: e.Name != "flush"} }
+func eventAudience(e *fsm.Event, detailed bool) audience {
+	return audience{lock: e.Key, limited: e.Name != "flush", event: e, detailed: detailed}
+}
 
 // lockChannel returns the channel of a lock's events. A pattern that doesn't begin with its prefix gets none of them: a client that
 // subscribes to all channels didn't ask for all locks.
@@ -39,9 +43,12 @@ func lockChannel(db uint8, name string) string {
 }
 
 // lockMessage returns the message of an event: its place in the log, its name, the fencing token
-// or 0, and the owner or whoever caused it.
-func lockMessage(e *fsm.Event) string {
+// or 0, the details if they are wanted, and the owner or whoever caused it.
+func lockMessage(e *fsm.Event, detailed bool) string {
 	by := cmp.Or(e.Payload, e.Owner)
+	if detailed {
+		by = detailsText(e) + " " + by
+	}
 	return placeText(e.Place) + " " + e.Name + " " + strconv.FormatUint(e.Token, 10) + " " + by
 }
 
@@ -71,30 +78,34 @@ func (b *Broker) PublishLock(e *fsm.Event, now time.Duration) {
 	defer b.mu.Unlock()
 	b.locks.add(e, now)
 	b.notifyNextLock()
-	if b.lockPatterns.empty() && b.lockChannels.empty() {
+	b.pushToPatterns(b.lockPatterns, e, false)
+	if hasDetails(e) {
+		b.pushToPatterns(b.detailedPatterns, e, true)
+	}
+	if b.lockChannels.empty() {
 		return
 	}
-	channel, to := lockChannel(e.DB, e.Key), eventAudience(e)
-	b.lockPatterns.candidates(e.Space, channel, func(t *topic) {
-		if !isFlushOf(t.name, e, channel) && b.matches(t, channel) {
-			b.push(to, t, "pmessage", t.name, channel, lockMessage(e))
-		}
-	})
+	channel, to := lockChannel(e.DB, e.Key), eventAudience(e, false)
 	if e.Name == "flush" {
-		b.publishFlush(e, channel)
+		for _, t := range b.lockChannels.under(e.Space, channel) {
+			b.push(to, t, "message", t.name, lockMessage(e, false))
+		}
 	} else if t := b.topics[Channel][topicName{e.Space, channel}]; t != nil {
-		b.push(to, t, "message", channel, lockMessage(e))
+		b.push(to, t, "message", channel, lockMessage(e, false))
 	}
 }
 
-// CompleteLocks adds the holders and times in events to the kept events at the same places, which came from the leader without them. It
-// pushes nothing to subscribers.
+// CompleteLocks adds the clients and times in events to the kept events at the same places, which came from the leader without them. It
+// pushes the events to the subscribers that want details.
 func (b *Broker) CompleteLocks(events []fsm.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range events {
-		if e := &events[i]; e.Kind == fsm.LockChanged && b.locks.complete(e) {
-			b.notifyNextLock()
+		if e := &events[i]; e.Kind == fsm.LockChanged {
+			if b.locks.complete(e) {
+				b.notifyNextLock()
+			}
+			b.pushToPatterns(b.detailedPatterns, e, true)
 		}
 	}
 }
@@ -107,16 +118,29 @@ func (b *Broker) notifyNextLock() {
 	}
 }
 
-// publishFlush pushes a flush to the subscribers of all locks of its database. The lock is held.
-func (b *Broker) publishFlush(e *fsm.Event, channel string) {
-	to, text := eventAudience(e), lockMessage(e)
-	for _, t := range b.lockPatterns.under(e.Space, channel) {
-		if isFlushOf(t.name, e, channel) {
-			b.push(to, t, "pmessage", t.name, channel, text)
-		}
+// pushToPatterns pushes an event to the patterns that match, and a flush to all those of its database. The lock is held.
+func (b *Broker) pushToPatterns(patterns index, e *fsm.Event, detailed bool) {
+	if patterns.empty() {
+		return
 	}
-	for _, t := range b.lockChannels.under(e.Space, channel) {
-		b.push(to, t, "message", t.name, text)
+	channel, text := lockChannel(e.DB, e.Key), ""
+	push := func(t *topic) {
+		if text == "" {
+			text = lockMessage(e, detailed)
+		}
+		b.push(eventAudience(e, detailed), t, "pmessage", t.name, channel, text)
+	}
+	patterns.candidates(e.Space, channel, func(t *topic) {
+		if !isFlushOf(t.name, e, channel) && b.matches(t, channel) {
+			push(t)
+		}
+	})
+	if e.Name == "flush" {
+		for _, t := range patterns.under(e.Space, channel) {
+			if isFlushOf(t.name, e, channel) {
+				push(t)
+			}
+		}
 	}
 }
 
@@ -152,12 +176,12 @@ func (b *Broker) ForgetLocks() {
 // WatchLocks subscribes to the events of the locks whose names match a pattern, as LOCK.WATCH. The
 // first messages are the events after a place that the client has seen or, if seen is nil, one
 // that tells the place at which the subscription begins. Nothing can come between them and the
-// next events. If the node doesn't know all events after seen, the reply is an error.
-func (s *Subscriber) WatchLocks(db uint8, name string, seen *fsm.Place, inPlace bool) ([]reply.Value, bool) {
+// next events. If the node doesn't know all events after seen, the reply is an error. detailed is the option DETAILS.
+func (s *Subscriber) WatchLocks(db uint8, name string, seen *fsm.Place, detailed, inPlace bool) ([]reply.Value, bool) {
 	pattern := lockChannel(db, name)
 	s.conn.StartPushes()
 	return s.change(nil, inPlace, func([]string) []reply.Value {
-		first, refusal := s.broker.locksSince(db, pattern, seen)
+		first, refusal := s.broker.locksSince(db, pattern, seen, detailed)
 		if refusal.IsError() {
 			return []reply.Value{refusal}
 		}
@@ -165,6 +189,15 @@ func (s *Subscriber) WatchLocks(db uint8, name string, seen *fsm.Place, inPlace 
 			return []reply.Value{fsm.NoPermission(nil, acl.DeniedKey)}
 		}
 		s.add(Pattern, pattern)
+		switch t := s.broker.topics[Pattern][topicName{s.space, pattern}]; {
+		case s.IsCutOff(): // it was not added
+		case !detailed:
+			s.broker.removeDetailed(t, s)
+		case seen == nil:
+			s.broker.addDetailed(t, s, s.broker.locks.last())
+		default:
+			s.broker.addDetailed(t, s, *seen)
+		}
 		return append([]reply.Value{s.confirmation(Pattern, "subscribe", reply.String(pattern))}, first...)
 	})
 }
@@ -179,10 +212,10 @@ func (s *Subscriber) mayWatch(pattern string) bool {
 }
 
 // locksSince returns the first messages for WatchLocks. The lock is held.
-func (b *Broker) locksSince(db uint8, pattern string, seen *fsm.Place) ([]reply.Value, reply.Value) {
+func (b *Broker) locksSince(db uint8, pattern string, seen *fsm.Place, detailed bool) ([]reply.Value, reply.Value) {
 	last := b.locks.last()
 	if seen == nil {
-		return []reply.Value{message("pmessage", pattern, lockChannel(db, ""), placeText(last)+" watch 0 ")}, reply.Value{}
+		return []reply.Value{message("pmessage", pattern, lockChannel(db, ""), lockMessage(&fsm.Event{Name: "watch", Place: last}, detailed))}, reply.Value{}
 	}
 	if last.Before(*seen) && last != (fsm.Place{}) {
 		return nil, errWatchAhead
@@ -194,13 +227,16 @@ func (b *Broker) locksSince(db uint8, pattern string, seen *fsm.Place) ([]reply.
 	var missed []reply.Value
 	left := resumeStepsMax
 	for e := range events {
+		if detailed && !hasDetails(e) {
+			continue // CompleteLocks will push it
+		}
 		channel := lockChannel(e.DB, e.Key)
 		matched, steps := match(pattern, channel)
 		if left -= steps; left < 0 {
 			return nil, errWatchMissed
 		}
 		if matched || isFlushOf(pattern, e, channel) {
-			missed = append(missed, message("pmessage", pattern, channel, lockMessage(e)))
+			missed = append(missed, message("pmessage", pattern, channel, lockMessage(e, detailed)))
 		}
 	}
 	return missed, reply.Value{}

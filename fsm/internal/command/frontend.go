@@ -106,7 +106,8 @@ var frontEndRows = []Spec{
 		Args:    "[NAME name | PREFIX prefix] [SINCE ms-ago] [COUNT n]",
 		Summary: "Returns the last COUNT (100) overruns, expiries, breaks and deletes by strangers each, from all nodes, and the gaps in that history"},
 
-	{Name: "lock.watch", Arity: -2, Flags: NoScript | NoMulti | Loading | PubSub, Group: "lock", Since: "redfence", Args: "pattern [AFTER place]",
+	{Name: "lock.watch", Arity: -2, Flags: NoScript | NoMulti | Loading | PubSub, Group: "lock", Since: "redfence",
+		Args:    "pattern [AFTER place] [DETAILS]",
 		Summary: "Subscribes to the events of the locks of this database whose names match; with AFTER, first sends the events since that place."},
 	{Name: "subscribe", Arity: -2, Flags: NoScript | Loading | PubSub, Group: "pubsub", Since: "2.0.0", Args: "channel [channel ...]",
 		Summary: "Listens to channels of this port's keyspace."},
