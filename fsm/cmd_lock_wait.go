@@ -274,6 +274,9 @@ func (c *call) waitersInfo(name string) []reply.Value {
 			if c.outsideLog { // an entry must reply as on nodes of older releases
 				info = append(info, reply.String("user"), reply.String(userName(w.client.User)))
 			}
+			if c.outsideLog && w.want.session != 0 {
+				info = append(info, reply.String("session"), reply.Integer(int64(w.want.session)))
+			}
 			if c.outsideLog && w.timed {
 				info = append(info, reply.String("waited-ms"), reply.Integer((c.now-w.since)/1000))
 			}

@@ -12,18 +12,20 @@ func TestWaitedTimeStaysOutOfEntries(t *testing.T) {
 	m := newMachine(t, 0)
 	m.do("set door alice px 60000")
 	m.pass(time.Second)
-	b := m.batch("lock.acquire door bob 1000 wait 60000")
+	session := spelled(m.do("session.open 60000"))
+	b := m.batch("lock.acquire door bob 0 wait 60000 session " + session)
 	b.Commands[0].RequestID = 1
 	m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
 	m.pass(3 * time.Second)
 	read := func(s *State) string {
 		return spelled(s.Read(&Command{Args: []string{"lock.info", "door"}}, &Client{}, At{Now: m.now}).Value)
 	}
-	if got := read(m.state); !strings.Contains(got, `"user", "default", "waited-ms", 3000`) {
+	if got := read(m.state); !strings.Contains(got, `"user", "default", "session", `+session+`, "waited-ms", 3000`) {
 		t.Errorf("a read: %s", got)
 	}
-	if _, waiters, _ := strings.Cut(spelled(m.do("lock.info door")), "bob"); strings.Contains(waiters, `"user"`) {
-		t.Errorf("an entry names the waiter's user, which older releases don't: %s", waiters)
+	if _, waiters, _ := strings.Cut(spelled(m.do("lock.info door")), "bob"); strings.Contains(waiters, `"user"`) ||
+		strings.Contains(waiters, `"session"`) {
+		t.Errorf("an entry names the waiter's user or session, which older releases don't: %s", waiters)
 	}
 	for _, got := range []string{spelled(m.do("lock.info door")), read(restored(t, m.state))} {
 		if !strings.Contains(got, "bob") || strings.Contains(got, "waited-ms") {

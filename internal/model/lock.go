@@ -32,6 +32,7 @@ const (
 type Client struct {
 	Owner, Name, Addr, Library, Node, User string
 
+	Session   int64         // 0 for none
 	Waited    time.Duration // in the queue, if HasWaited is set
 	HasWaited bool          // false for a holder, and for a waiter that the leader knows only from a snapshot
 }
@@ -44,7 +45,6 @@ type Grant struct {
 	Held      time.Duration // since the grant
 	Left      time.Duration // of the lease; negative without one
 	Delay     time.Duration // after an expiry
-	Session   int64         // 0 for none
 	Note      string
 	Holds     int // of a re-entrant lock, else 0
 	Seat      int64
@@ -101,7 +101,7 @@ func ParseSession(v reply.Value) Session {
 func parseGrant(v reply.Value) Grant {
 	return Grant{
 		Client: parseClient(v), HasOwner: !field(v, "owner").IsNull(), Token: field(v, "token").Int, Held: millis(field(v, "held-ms")),
-		Left: millis(field(v, "pttl")), Delay: millis(field(v, "delay-ms")), Session: field(v, "session").Int, Note: field(v, "note").Str,
+		Left: millis(field(v, "pttl")), Delay: millis(field(v, "delay-ms")), Note: field(v, "note").Str,
 		Holds: len(field(v, "holds").Elems), Seat: field(v, "seat").Int, Ephemeral: field(v, "ephemeral").Int == 1, Reserved: field(v, "offered").Int == 1,
 	}
 }
@@ -110,7 +110,7 @@ func parseClient(v reply.Value) Client {
 	return Client{
 		Owner: field(v, "owner").Str, Name: field(v, "client-name").Str, Addr: field(v, "client-addr").Str,
 		Library: field(v, "client-library").Str, Node: field(v, "node").Str, User: field(v, "user").Str,
-		Waited: millis(field(v, "waited-ms")), HasWaited: !field(v, "waited-ms").IsNull(),
+		Waited: millis(field(v, "waited-ms")), HasWaited: !field(v, "waited-ms").IsNull(), Session: field(v, "session").Int,
 	}
 }
 
