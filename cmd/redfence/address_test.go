@@ -93,7 +93,7 @@ func TestAgainstRedis(t *testing.T) {
 		}, nil, nil)
 	}()
 	t.Setenv(settings.AddrVariable, ln.Addr().String())
-	for _, line := range []string{"status", "cluster status", "cluster remove n1", "locks", "explain a", "break a", "watch", "top --interval 100ms", "backup -"} {
+	for _, line := range []string{"status", "cluster status", "cluster remove n1", "locks", "explain a", "history", "break a", "watch", "top --interval 100ms", "backup -"} {
 		expect(t, exit.Failed, line, "this is Redis")
 	}
 }

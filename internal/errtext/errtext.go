@@ -18,6 +18,7 @@ const (
 	MaxClients     = "ERR max number of clients reached" // the node's limit, or the user's quota
 	OutcomeUnknown = "ERR outcome unknown"
 	LeaseEnded     = "ERR lease ended before the grant could be answered"
+	Syntax         = "ERR syntax error"
 	UnknownCommand = "ERR unknown command " // the name follows in quotes
 )
 

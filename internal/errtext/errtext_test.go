@@ -54,6 +54,7 @@ func TestRefusedCommands(t *testing.T) {
 	c := dial(t, addr)
 	c.want("LOCK.NOTHING", strings.HasPrefix, errtext.UnknownCommand+"'LOCK.NOTHING'")
 	c.want("AUTH secret", strings.Contains, errtext.NoPassword)
+	c.want("LOCK.WATCH * UNKNOWN", strings.HasPrefix, errtext.Syntax)
 	c.want("LOCK.WATCH * AFTER x", strings.Contains, errtext.InvalidPlace)
 	c.want("LOCK.WATCH * AFTER 1-1", strings.Contains, errtext.CantResume)
 	c.want("REDFENCE REMOVE n9", strings.HasSuffix, errtext.NotMember)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/internal/errtext"
+	"github.com/redfence/redfence/internal/model"
 )
 
 // lockEvent is an event of a lock, as LOCK.WATCH sends it.
@@ -23,6 +25,34 @@ type lockEvent struct {
 	Name   string
 	Token  uint64
 	Client string // the owner, or the client that caused it
+
+	// The details are zero if they are unknown or don't apply.
+	Time       time.Time
+	Holder, By *model.Client
+}
+
+// parseDetails takes the details from the beginning of Client.
+func (e *lockEvent) parseDetails() {
+	details, who, _ := strings.Cut(e.Client, " ")
+	query, _ := url.ParseQuery(details)
+	if ms, err := strconv.ParseInt(query.Get("time-ms"), 10, 64); err == nil {
+		e.Time = time.UnixMilli(ms)
+	}
+	client := func(role string) *model.Client {
+		get := func(field string) string { return query.Get(role + "." + field) }
+		if get("user") == "" {
+			return nil
+		}
+		return &model.Client{Name: get("client-name"), Addr: get("client-addr"), Library: get("client-library"), Node: get("node"), User: get("user")}
+	}
+	e.Client, e.Holder, e.By = who, client("holder"), client("by")
+}
+
+// subscription has the arguments of LOCK.WATCH.
+type subscription struct {
+	pattern string
+	place   string // "" for the events from now on
+	details bool
 }
 
 const (
@@ -38,27 +68,32 @@ var errMissed = errors.New("events may be missing here: the node doesn't have th
 // eventStream is a connection that receives the events of locks. It uses LOCK.WATCH, which resumes from a place, so that no event is
 // missed. go-redis can't send it.
 type eventStream struct {
-	conn   net.Conn
-	in     *bufio.Reader
-	prefix string // of the channels, before the name
+	conn    net.Conn
+	in      *bufio.Reader
+	prefix  string // of the channels, before the name
+	details bool
 }
 
-// openStream opens a stream of the events after a place, or from now on if place is "". The caller closes it.
-func openStream(ctx context.Context, o *operator.Target, pattern, place string) (*eventStream, error) {
+// openStream opens a stream of events, without details if the node is too old for them. The caller closes it.
+func openStream(ctx context.Context, o *operator.Target, sub subscription) (*eventStream, error) {
 	conn, err := o.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s := &eventStream{conn: conn, in: bufio.NewReader(conn), prefix: fmt.Sprintf("__lock@%d__:", o.DB)}
-	if err := s.begin(o, pattern, place); err != nil {
+	s := &eventStream{conn: conn, in: bufio.NewReader(conn), prefix: fmt.Sprintf("__lock@%d__:", o.DB), details: sub.details}
+	if err := s.begin(o, sub); err != nil {
 		conn.Close()
+		if sub.details && strings.HasPrefix(err.Error(), errtext.Syntax) {
+			sub.details = false
+			return openStream(ctx, o, sub)
+		}
 		return nil, o.Explain(err)
 	}
 	return s, nil
 }
 
 // begin logs in and subscribes.
-func (s *eventStream) begin(o *operator.Target, pattern, place string) error {
+func (s *eventStream) begin(o *operator.Target, sub subscription) error {
 	var commands [][]string
 	switch {
 	case o.User != "":
@@ -69,9 +104,12 @@ func (s *eventStream) begin(o *operator.Target, pattern, place string) error {
 	if o.DB != 0 {
 		commands = append(commands, []string{"select", strconv.Itoa(o.DB)})
 	}
-	watch := []string{"lock.watch", pattern}
-	if place != "" {
-		watch = append(watch, "after", place)
+	watch := []string{"lock.watch", sub.pattern}
+	if sub.place != "" {
+		watch = append(watch, "after", sub.place)
+	}
+	if sub.details {
+		watch = append(watch, "details")
 	}
 	for _, words := range append(commands, watch) {
 		if err := s.conn.SetDeadline(time.Now().Add(operator.Timeout)); err != nil {
@@ -140,24 +178,28 @@ func (s *eventStream) event(words []string) (e lockEvent, ok bool) {
 		return e, false
 	}
 	token, _ := strconv.ParseUint(parts[2], 10, 64)
-	return lockEvent{Place: parts[0], Event: parts[1], Name: strings.TrimPrefix(words[2], s.prefix), Token: token, Client: parts[3]}, true
+	e = lockEvent{Place: parts[0], Event: parts[1], Name: strings.TrimPrefix(words[2], s.prefix), Token: token, Client: parts[3]}
+	if s.details {
+		e.parseDetails()
+	}
+	return e, true
 }
 
 func (s *eventStream) close() { s.conn.Close() }
 
 // follow calls use for each event after a place, or from now on, until ctx ends or use returns an error. If the connection breaks it resumes at
 // the first node that serves, after the last event. onLost gets the reason, and errMissed if events may be missing.
-func follow(ctx context.Context, o operator.Target, pattern, place string, use func(lockEvent) error, onLost func(error)) error {
+func follow(ctx context.Context, o operator.Target, sub subscription, use func(lockEvent) error, onLost func(error)) error {
 	for began := false; ; {
 		at := o
-		s, err := openStream(ctx, &at, pattern, place)
+		s, err := openStream(ctx, &at, sub)
 		if err == nil {
 			began = true
 			stop := context.AfterFunc(ctx, s.close)
 			for err == nil {
 				var e lockEvent
 				if e, err = s.next(); err == nil {
-					place = e.Place
+					sub.place = e.Place
 					if err := use(e); err != nil {
 						s.close()
 						return err
@@ -175,7 +217,7 @@ func follow(ctx context.Context, o operator.Target, pattern, place string, use f
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, errMissed):
-			place = ""
+			sub.place = ""
 		case !began || isRefusal(err):
 			return err
 		}

@@ -26,11 +26,12 @@ func NewExplain() *cobra.Command {
 		Use:   "explain NAME",
 		Short: "Describe a lock: holders, queue, expiry, and what to do",
 		Long: `Describe a lock in words: who holds it, since when and from where, which clients are in its queue
-and for how long, when it is free at the latest, and what an operator can do.
+and for how long, when it is free at the latest, and what an operator can do. It also shows the
+clients that were refused in the last minute, and a possible deadlock among native locks.
 
 With --json the output has the fields of LOCK.INFO, the state (free, held, offered, delayed,
-undecided, or value for a key that is not a lock), the suggested commands, and the URL of the lock
-in the web console.`,
+undecided, or value for a key that is not a lock), "contention" and "deadlock" (null if none is
+known), the suggested commands, and the URL of the lock in the web console.`,
 		Example: `  redfence explain order:17`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -40,6 +41,7 @@ in the web console.`,
 				return err
 			}
 			x := &explanation{name: args[0], lock: parseLock(v), node: &l.Node, page: consolePage(cmd.Context(), &l, args[0]), now: time.Now()}
+			x.readContention(cmd.Context(), &l)
 			if asJSON {
 				return terminal.WriteJSON(cmd.OutOrStdout(), x.object())
 			}
@@ -62,6 +64,10 @@ type explanation struct {
 	page  string // of the console, "" if unknown
 	now   time.Time
 	short bool // names only some of many clients
+
+	contention       model.Contention
+	contentionFields any       // its reply, for --json
+	deadlock         *deadlock // nil if none was found
 }
 
 func (x *explanation) state() model.State {
@@ -86,6 +92,7 @@ func (x *explanation) object() any {
 		out = x.lock.fields
 	}
 	out["state"], out["console"] = x.state(), x.page
+	out["contention"], out["deadlock"] = x.contentionFields, x.deadlock.object()
 	commands := map[any]any{}
 	for _, do := range x.remedies() {
 		commands[do.key] = do.command
@@ -129,8 +136,9 @@ func (x *explanation) text() string {
 		parts = append(parts, x.holders())
 	}
 	if x.lock != nil {
-		parts = append(parts, x.waiters(), x.end())
+		parts = append(parts, x.waiters())
 	}
+	parts = append(parts, x.pollers(), x.deadlock.text(), x.end())
 	for _, do := range x.remedies() {
 		parts = append(parts, do.effect+"\n  "+do.command+"\n")
 	}

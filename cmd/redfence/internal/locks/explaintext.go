@@ -19,6 +19,13 @@ func (x *explanation) headline() string {
 	name, l := printable.Name(x.name), x.lock
 	switch x.state() {
 	case model.Free:
+		if n := x.contention.Waiting; n > 0 {
+			return fmt.Sprintf("Nobody holds %s, but its queue has %s. The first may wait for other locks too, with LOCK.ACQUIREALL.\n",
+				name, terminal.Plural(n, "client"))
+		}
+		if x.contention.Refusals > 0 {
+			return fmt.Sprintf("%s is free at this moment, but was contended.\n", name)
+		}
 		return fmt.Sprintf("%s is free: nobody holds it, and nobody waits for it.\n", name)
 	case model.Delayed:
 		return fmt.Sprintf("Nobody holds %s, and it can't be acquired for another %s: a lease expired without a release, and its holder's last requests may still arrive.\n",
@@ -137,7 +144,7 @@ func (x *explanation) lease(h model.Grant) string {
 func (x *explanation) waiters() string {
 	n := x.lock.Waiting
 	if n == 0 {
-		if x.state() == model.Held {
+		if x.state() == model.Held && x.contention.Refusals == 0 {
 			return "Nobody waits for it.\n"
 		}
 		return ""

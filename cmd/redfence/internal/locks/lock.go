@@ -63,6 +63,23 @@ func clientName(c model.Client) string {
 	return "-"
 }
 
+// clientText returns the name of a client and its origin, as far as they are known.
+func clientText(c *model.Client) string {
+	from := cmp.Or(origin(*c), "unknown address")
+	if c.Name == "" {
+		return from
+	}
+	return printable.Name(c.Name) + " (" + from + ")"
+}
+
+// clientObject returns a client for programs, with the fields of LOCK.HISTORY. c may be nil.
+func clientObject(c *model.Client) any {
+	if c == nil {
+		return nil
+	}
+	return map[any]any{"client-name": c.Name, "client-addr": c.Addr, "client-library": c.Library, "node": c.Node, "user": c.User}
+}
+
 // leftText returns what a lease has left, "none" if there is no lease.
 func leftText(left time.Duration) string {
 	if left < 0 {

@@ -23,7 +23,8 @@ func TestWatchGoesOn(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	from := func(place string) {
-		_ = follow(ctx, operator.Target{Addr: addr}, "*", place, func(e lockEvent) error { events <- e; return nil }, func(err error) { lost <- err })
+		_ = follow(ctx, operator.Target{Addr: addr}, subscription{pattern: "*", place: place},
+			func(e lockEvent) error { events <- e; return nil }, func(err error) { lost <- err })
 	}
 	go from("")
 	first := <-events

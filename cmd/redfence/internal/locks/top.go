@@ -27,13 +27,14 @@ func NewTop() *cobra.Command {
 		Use:   "top",
 		Short: "Monitor cluster health and the most contended locks",
 		Long: `Show the leader, the number of nodes that are up, the grants per second, and how much of --maxmemory
-is in use. Below are the locks of a database that have the most waiters, or that --sort puts first.
+is in use. Below are the locks of a database that have the most waiters and refusals, or that
+--sort puts first. REFUSED counts the failed acquires of the last minute, as of clients that poll.
 With permission for REDFENCE USAGE it also shows the users that use the most memory and connections,
 or the most of their quotas.
 
 In a terminal it refreshes until q or Ctrl-C. Otherwise it prints one sample, or --count samples.
 
-Its load on the cluster is bounded. A sample computes rates from at most 5,000 events, and reads 100
+Its load on the cluster is bounded. A sample computes rates from at most 5,000 events, and reads 150
 locks. The search for contended locks takes a tenth of the time. With millions of locks, results may
 lag.`,
 		Args: cobra.NoArgs,
@@ -58,7 +59,7 @@ lag.`,
 	}
 	s.BindLocks(cmd)
 	f := cmd.Flags()
-	f.Var(settings.Choice(&s.column, sortWaiting, sortGrants, sortHeld, sortName), "sort", "sort order: waiting, grants, held or name")
+	f.Var(settings.Choice(&s.column, sortWaiting, sortGrants, sortHeld, sortName), "sort", "sort order: waiting (plus refusals), grants, held or name")
 	f.DurationVar(&again.interval, "interval", intervalDefault, "refresh interval")
 	f.IntVar(&again.count, "count", 0, "exit after this number of samples; 0 for no limit (the default in a terminal)")
 	f.BoolVar(&again.lines, "json", false, "print each sample as a line of JSON")
@@ -92,7 +93,7 @@ func (s *sample) object() any {
 	all, up, _ := s.status.Votes()
 	locks := make([]any, len(s.locks))
 	for i, b := range s.locks {
-		o := map[any]any{"name": b.name, "grants_per_second": rounded(b.rate), "waiting": b.waited, "held_ms": b.held,
+		o := map[any]any{"name": b.name, "grants_per_second": rounded(b.rate), "waiting": b.waited, "refusals": b.refusals, "held_ms": b.held,
 			"mode": nil, "owner": nil, "client_name": nil, "client_addr": nil, "holders": 0, "token": nil}
 		if b.lock != nil {
 			o["mode"], o["holders"], o["token"] = b.lock.mode(), b.lock.Holding, b.lock.fields["token"]
@@ -166,6 +167,7 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 	t := terminal.Table{Columns: []terminal.Column{
 		{Title: "NAME", Min: 16}, {Title: "GRANTS/S", Right: true}, {Title: "WAITING", Right: true}, {Title: "WAITED", Right: true, Drop: 3},
 		{Title: "HOLDER", Min: 8}, {Title: "ADDRESS", Drop: 2}, {Title: "HELD", Right: true}, {Title: "LEFT", Right: true, Drop: 1},
+		{Title: "REFUSED", Right: true},
 	}}
 	shownLocks := s.locks
 	if lines > 0 {
@@ -177,7 +179,7 @@ func (s *sample) write(w io.Writer, columns, lines int) error {
 			row := lockRow(b.lock)
 			holder, address, held, left, waited = row[2], row[3], row[4], row[5], row[8]
 		}
-		t.Add(printable.Name(b.name), rateText(b.rate), terminal.Count(b.waited), waited, holder, address, held, left)
+		t.Add(printable.Name(b.name), rateText(b.rate), terminal.Count(b.waited), waited, holder, address, held, left, terminal.Count(b.refusals))
 	}
 	if err := t.Write(w, columns); err != nil || s.whole {
 		return err

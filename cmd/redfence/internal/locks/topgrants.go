@@ -34,7 +34,7 @@ func newGrantCounter() *grantCounter {
 // run counts until ctx ends. A connection that fails is tried again for the next sample.
 func (g *grantCounter) run(ctx context.Context, t operator.Target) {
 	for ctx.Err() == nil {
-		g.end(follow(ctx, t, "*", "", g.add, func(error) {}))
+		g.end(follow(ctx, t, subscription{pattern: "*"}, g.add, func(error) {}))
 		sleep.Until(g.resume, ctx.Done())
 	}
 }

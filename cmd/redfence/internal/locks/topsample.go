@@ -25,11 +25,12 @@ const (
 
 // busyLock is a lock in a sample.
 type busyLock struct {
-	name   string
-	rate   float64 // grants a second
-	lock   *lock   // nil if it was free
-	waited int64   // clients that wait
-	held   int64   // ms
+	name     string
+	rate     float64 // grants a second
+	lock     *lock   // nil if it was free
+	waited   int64   // clients that wait
+	held     int64   // ms
+	refusals int64   // in the last minute
 }
 
 func (b *busyLock) update(l *lock) {
@@ -50,7 +51,8 @@ const (
 // order compares locks by a column, and by the others where that is equal.
 func order(column string) func(a, b *busyLock) int {
 	return func(a, b *busyLock) int {
-		waited, rate, held, name := cmp.Compare(b.waited, a.waited), cmp.Compare(b.rate, a.rate), cmp.Compare(b.held, a.held), strings.Compare(a.name, b.name)
+		waited := cmp.Compare(b.waited+b.refusals, a.waited+a.refusals) // as LOCK.CONTENTION ranks them
+		rate, held, name := cmp.Compare(b.rate, a.rate), cmp.Compare(b.held, a.held), strings.Compare(a.name, b.name)
 		switch column {
 		case sortGrants:
 			return cmp.Or(rate, waited, held, name)
@@ -76,12 +78,13 @@ type sample struct {
 // sampler takes samples of a cluster. The load is bounded: see grantEventsMax, topLocks and searchShare.
 type sampler struct {
 	operator.Conn
-	counter      *grantCounter
-	column       string // that locks are sorted by
-	scan         *lockScan
-	found        map[string]*busyLock // by the searches so far
-	whole        bool
-	usersRefused bool // see readUsers
+	counter           *grantCounter
+	column            string // that locks are sorted by
+	scan              *lockScan
+	found             map[string]*busyLock // by the searches so far
+	whole             bool
+	usersRefused      bool // see readUsers
+	contentionRefused bool // see readContended
 }
 
 // take returns a sample of the time since the last one. If the locks can't be read, as without a leader, it has the error in their place.
@@ -113,18 +116,24 @@ func (s *sampler) read(ctx context.Context, out *sample, interval time.Duration)
 	if err := s.search(ctx, interval/searchShare); err != nil {
 		return err
 	}
-	all := busiest(grants)
-	for name, b := range s.found {
-		if !slices.ContainsFunc(all, func(other *busyLock) bool { return other.name == name }) {
+	all, refusals := busiest(grants), s.readContended(ctx)
+	add := func(b *busyLock) {
+		if !slices.ContainsFunc(all, func(other *busyLock) bool { return other.name == b.name }) {
 			all = append(all, b)
 		}
+	}
+	for _, b := range s.found {
+		add(b)
+	}
+	for name := range refusals {
+		add(&busyLock{name: name})
 	}
 	if err := s.inspect(ctx, all); err != nil {
 		return err
 	}
 	for _, b := range all {
-		b.rate = perSecond(grants[b.name])
-		if b.lock != nil || b.rate > 0 {
+		b.rate, b.refusals = perSecond(grants[b.name]), refusals[b.name]
+		if b.lock != nil || b.rate > 0 || b.refusals > 0 {
 			out.locks = append(out.locks, b)
 		}
 	}
