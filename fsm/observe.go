@@ -44,9 +44,9 @@ type Observation struct {
 	Owners    []string // of an expired grant, or the arguments of a command that may be owners
 	Client    *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed
 	Session   uint64
-	// Of an expiry: the token, and the microseconds since the grant and of its last lease (0 if unknown).
-	Token       uint64
-	Held, Lease int64
+	// Of an expiry: the token, and the microseconds from the grant to its deadline, since then, and of its last lease (0 if unknown).
+	Token                uint64
+	Held, Overdue, Lease int64
 }
 
 // Observed has the observations of an entry. It is valid until the next Apply.
@@ -206,9 +206,10 @@ func (c *call) observeScript(p *script.Program, keys, args []string, changes []c
 // observeExpiry observes the expiry of a grant.
 func (s *State) observeExpiry(num uint8, key string, x *holder, reader bool, owners ...string) {
 	if s.Observes {
+		end := min(s.clock.now, max(x.since, s.endOfHolder(x)))
 		s.observer.list = append(s.observer.list, Observation{
 			Outcome: LeaseExpired, DB: num, Reader: reader, Events: len(s.events), Key: key, Owners: s.observer.keep(owners),
-			Client: &x.client.Client, Session: x.options.sessionID(), Token: x.token, Held: s.clock.now - x.since,
+			Client: &x.client.Client, Session: x.options.sessionID(), Token: x.token, Held: end - x.since, Overdue: s.clock.now - end,
 			Lease: s.ttlOf(x.ttl, x.options) * 1000,
 		})
 	}
@@ -217,7 +218,8 @@ func (s *State) observeExpiry(num uint8, key string, x *holder, reader bool, own
 // observeExpiredRecord is observeExpiry for a record, if it can be a lock.
 func (s *State) observeExpiredRecord(num uint8, r *record, token uint64) {
 	if owners := r.owners(); len(owners) > 0 {
-		s.observeExpiry(num, r.key, &holder{token: token, since: r.since, client: r.client, options: r.options, ttl: r.ttl}, false, owners...)
+		x := holder{token: token, since: r.since, deadline: r.deadline, client: r.client, options: r.options, ttl: r.ttl}
+		s.observeExpiry(num, r.key, &x, false, owners...)
 	}
 }
 

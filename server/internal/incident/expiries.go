@@ -50,8 +50,8 @@ type expiries struct {
 	recent, contested []*expiry            // oldest first
 }
 
-func (t *expiries) add(id uint64, o *fsm.Observation, now instant) {
-	x := &expiry{id: id, holder: o.Client, token: o.Token, held: o.Held, lease: o.Lease, at: now, db: o.DB, reader: o.Reader}
+func (t *expiries) add(id uint64, o *fsm.Observation, at instant) {
+	x := &expiry{id: id, holder: o.Client, token: o.Token, held: o.Held, lease: o.Lease, at: at, db: o.DB, reader: o.Reader}
 	for _, owner := range o.Owners {
 		if !isCounter(owner) {
 			x.owners = append(x.owners, maphash.String(seed, owner))

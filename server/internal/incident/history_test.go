@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 func roomyDisk() Disk {
@@ -106,7 +108,7 @@ func TestDamagedFileIsAGap(t *testing.T) {
 }
 
 func TestDiskHangsOrIsFull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w, stop, hang := newWorld(t, Config{Dir: t.TempDir()}), make(chan struct{}), make(chan struct{})
 		var free atomic.Uint64
 		go w.nodes[0].Save(Disk{func() uint64 { return 0 }, func() (uint64, uint64, error) { <-hang; return free.Load(), 0, nil }}, stop)

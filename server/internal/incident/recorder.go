@@ -141,7 +141,7 @@ func (r *Recorder) observation(o *fsm.Observation) {
 			r.count(refusals, o.Key)
 		}
 	case fsm.LeaseExpired:
-		r.expiries.add(id, o, r.entry.instant)
+		r.expiries.add(id, o, instant{r.entry.lease - o.Overdue, r.entry.wall - o.Overdue})
 		x := r.newRecord(model.Expire, o.DB, o.Key)
 		x.Token, x.Holder, x.Held, x.Lease = o.Token, clientOf(o.Client), micros(o.Held), micros(o.Lease)
 		r.journals[expireJournal].put(x)

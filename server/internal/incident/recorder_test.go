@@ -6,12 +6,12 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 const (
@@ -30,6 +30,7 @@ func TestIncidents(t *testing.T) {
 		"DELEX":                {takenOver + "a delex k IFEQ A", overlap},
 		"DELIFEQ":              {takenOver + "a delifeq k A", overlap},
 		"SET IFEQ":             {takenOver + "a set k A px 5 IFEQ A", overlap},
+		"the entry is late":    {"a nxlock k A; 3s; a unlock k A", "a 2s late"},
 		"no rival":             {expired + "1s; a unlock k A", "a 1s late"},
 		"extend, then release": {expired + "a renew k A; 1s; b set k B; 2s; a unlock k A", overlap},
 		"the rival has left":   {takenOver + "b unlock k B; c set k C; 1s; a unlock k A", "a 4s late, 2s with b"},
@@ -90,7 +91,7 @@ func TestOverlapIncludesTimeWithoutALeader(t *testing.T) {
 }
 
 func TestLogIsBoundedAndHasNoOwner(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, Config{})
 		w.flood(500, true)
 		time.Sleep(time.Minute)
@@ -138,7 +139,7 @@ func TestContention(t *testing.T) {
 		"a set k A; b setnx k B; 1m; c setnx k C; 1m":                                 "",
 		"a mset j A k A; b setnx j B; b lock.acquire k B 5 wait 9; c set k C nx px 5": "k: 1 by 1, 1 queued; j: 1 by 1, 0 queued",
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, Config{})
 			if w.play(steps); w.contention() != want {
 				t.Errorf("%s: got %q, want %q", steps, w.contention(), want)
@@ -156,7 +157,7 @@ func TestContendedNameSurvivesAFlood(t *testing.T) {
 }
 
 func TestMetrics(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, Config{MetricsPrefixes: []string{"j", "job:", "j"}, StandbyPrefixes: []string{"leader"}})
 		w.play("a mset leader A k A job:1 A; b lock.acquire leader B 5 wait 9; b setnx leader B; 10s; b lock.acquire k B 5 wait 9; 10s;" +
 			"b lock.acquire job:1 B 5 wait 9; c setnx job:1 C; a nxlock job:2 A; 5s; a unlock job:2 A; c setnx job:1 C; b setnx leader B")
