@@ -59,67 +59,69 @@ func TestLayers(t *testing.T) {
 	}
 }
 
+// badSettings has values that each flag refuses.
+var badSettings = map[string][]string{
+	"node-id":                 {"", "a b", strings.Repeat("x", 65)},
+	"data-dir":                {""},
+	"listen":                  {"tls://127.0.0.1:6379", "tls://127.0.0.1", "6379", "127.0.0.1:x", "127.0.0.1:70000", "none"},
+	"seats":                   {"127.0.0.1", "127.0.0.1:6379", strings.Repeat("127.0.0.1:0,", 15) + "127.0.0.1:0"},
+	"raft-listen":             {"", "7379", ":7379", "0.0.0.0:7379", "127.0.0.1:6379"},
+	"raft-advertise":          {"host", "0.0.0.0:1"},
+	"advertise":               {"host", "0.0.0.0:6379", "host:0"},
+	"sentinel-listen":         {"26379", "127.0.0.1:6379", "tls://127.0.0.1:26379"},
+	"sentinel-advertise":      {"host", "host:26379"},
+	"seats-advertise":         {"host", "host:6381"},
+	"http-advertise":          {"host", ":8379", "a:1,b:1"},
+	"metrics-prefixes":        {"job:*", "\xff", strings.Repeat("a,", 101)},
+	"standby-prefixes":        {"*"},
+	"sentinel-name":           {"a b", strings.Repeat("x", 257)},
+	"http-listen":             {"8379", "127.0.0.1:7379"},
+	"cluster":                 {"n1", "n1=host", "n2=127.0.0.1:1", "n1=127.0.0.1:1,n1=127.0.0.1:2", "n1=127.0.0.1:1,n2=127.0.0.1:1", "n1=127.0.0.1:0", "n1=:1"},
+	"entries-in-flight":       {"0", "65", "many"},
+	"leader-priority":         {"-1", "101", "high", "1.5", "n1=", "=1", "n1=1,2", "n2=101", "n1=1,n1=2"},
+	"redis-mode":              {"", "sentinel"},
+	"log-store":               {"", "memory"},
+	"snapshot-bytes":          {"-1", "64 apples", "1", "99999999999gb"},
+	"no-leader-wait":          {"3", "-1s", "0", "2m"},
+	"heartbeat":               {"1ms", "2m", "200"},
+	"join":                    {"127.0.0.1:7379"},
+	"maxclients":              {"0", "-1", "many", "1000001"},
+	"timeout":                 {"-1s", "10ms", "300"},
+	"token-floor":             {"-1", "many", "4503599627370497"},
+	"maxmemory":               {"1kb", "-5", "lots"},
+	"reply-memory":            {"0", "1mb", "-5", "lots"},
+	"hash-check-interval":     {"0", "-1s", "99ms", "60"},
+	"script-budget":           {"0", "999999", "50000001", "-5", "lots"},
+	"notify-keyspace-events":  {"Ky"},
+	"pprof":                   {"maybe"},
+	"tls-cert-file":           {"in-vain.crt"},
+	"tls-key-file":            {"in-vain.key"},
+	"tls-client-ca-file":      {"in-vain.crt"},
+	"acl-replace":             {"maybe", "true"},
+	"tls-certificate-users":   {"maybe", "true"},
+	"raft-tls-cert-file":      {"alone.crt"},
+	"raft-tls-key-file":       {"alone.key"},
+	"raft-tls-ca-file":        {"alone.crt"},
+	"raft-tls-optional":       {"maybe", "true"},
+	"cluster-secret-optional": {"maybe"},
+	"insecure":                {"maybe"},
+	"log-format":              {"xml"},
+	"log-level":               {"trace"},
+}
+
 // TestBadSettings: each setting has a value that is refused, with a text that
 // names it.
 func TestBadSettings(t *testing.T) {
-	bad := map[string][]string{
-		"node-id":                 {"", "a b", strings.Repeat("x", 65)},
-		"data-dir":                {""},
-		"listen":                  {"tls://127.0.0.1:6379", "tls://127.0.0.1", "6379", "127.0.0.1:x", "127.0.0.1:70000", "none"},
-		"seats":                   {"127.0.0.1", "127.0.0.1:6379", strings.Repeat("127.0.0.1:0,", 15) + "127.0.0.1:0"},
-		"raft-listen":             {"", "7379", ":7379", "0.0.0.0:7379", "127.0.0.1:6379"},
-		"raft-advertise":          {"host", "0.0.0.0:1"},
-		"advertise":               {"host", "0.0.0.0:6379", "host:0"},
-		"sentinel-listen":         {"26379", "127.0.0.1:6379", "tls://127.0.0.1:26379"},
-		"sentinel-advertise":      {"host", "host:26379"},
-		"seats-advertise":         {"host", "host:6381"},
-		"http-advertise":          {"host", ":8379", "a:1,b:1"},
-		"metrics-prefixes":        {"job:*", "\xff", strings.Repeat("a,", 101)},
-		"standby-prefixes":        {"*"},
-		"sentinel-name":           {"a b", strings.Repeat("x", 257)},
-		"http-listen":             {"8379", "127.0.0.1:7379"},
-		"cluster":                 {"n1", "n1=host", "n2=127.0.0.1:1", "n1=127.0.0.1:1,n1=127.0.0.1:2", "n1=127.0.0.1:1,n2=127.0.0.1:1", "n1=127.0.0.1:0", "n1=:1"},
-		"entries-in-flight":       {"0", "65", "many"},
-		"leader-priority":         {"-1", "101", "high", "1.5", "n1=", "=1", "n1=1,2", "n2=101", "n1=1,n1=2"},
-		"redis-mode":              {"", "sentinel"},
-		"log-store":               {"", "memory"},
-		"snapshot-bytes":          {"-1", "64 apples", "1", "99999999999gb"},
-		"no-leader-wait":          {"3", "-1s", "0", "2m"},
-		"heartbeat":               {"1ms", "2m", "200"},
-		"join":                    {"127.0.0.1:7379"},
-		"maxclients":              {"0", "-1", "many", "1000001"},
-		"timeout":                 {"-1s", "10ms", "300"},
-		"token-floor":             {"-1", "many", "4503599627370497"},
-		"maxmemory":               {"1kb", "-5", "lots"},
-		"reply-memory":            {"0", "1mb", "-5", "lots"},
-		"hash-check-interval":     {"0", "-1s", "99ms", "60"},
-		"script-budget":           {"0", "999999", "50000001", "-5", "lots"},
-		"notify-keyspace-events":  {"Ky"},
-		"pprof":                   {"maybe"},
-		"tls-cert-file":           {"in-vain.crt"},
-		"tls-key-file":            {"in-vain.key"},
-		"tls-client-ca-file":      {"in-vain.crt"},
-		"acl-replace":             {"maybe", "true"},
-		"tls-certificate-users":   {"maybe", "true"},
-		"raft-tls-cert-file":      {"alone.crt"},
-		"raft-tls-key-file":       {"alone.key"},
-		"raft-tls-ca-file":        {"alone.crt"},
-		"raft-tls-optional":       {"maybe", "true"},
-		"cluster-secret-optional": {"maybe"},
-		"insecure":                {"maybe"},
-		"log-format":              {"xml"},
-		"log-level":               {"trace"},
-	}
 	good := map[string]bool{"unix-socket": true, "password-file": true, "cluster-secret-file": true, "acl-file": true, "audit-log": true} // any path may be meant
 	serveFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Usage == "" {
 			t.Errorf("--%s has no text", f.Name)
 		}
-		if len(bad[f.Name]) == 0 && !good[f.Name] {
+		if len(badSettings[f.Name]) == 0 && !good[f.Name] {
 			t.Errorf("--%s has no bad value in this test", f.Name)
 		}
 	})
-	for name, values := range bad {
+	for name, values := range badSettings {
 		for _, value := range values {
 			if _, _, err := parse(t, []string{"--" + name + "=" + value}, nil, ""); err == nil || !strings.Contains(err.Error(), name) {
 				t.Errorf("--%s=%s: got error %v, want one that names it", name, value, err)
