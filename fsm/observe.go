@@ -38,6 +38,7 @@ type Observation struct {
 	Outcome   Outcome
 	Space, DB uint8
 	Reader    bool // of an expiry: other SHARED holders don't conflict with this one
+	Release   bool // of OwnerMissed: the command is known to be a release, not an extend
 	Events    int  // how many of Result.Events came before
 	Key       string
 	Command   string
@@ -72,8 +73,9 @@ type observer struct {
 // and change nothing. But only the script that acquires ever creates the key.
 type scriptRole struct {
 	acquires uint64 // bit i: it has created KEYS[i+1], or NX has kept it from that
-	changed  bool   // it has changed a key
-	writes   bool   // it names a command that writes
+	releases bool   // it has removed KEYS[1]
+	// It names a command that writes, and one that can create a key.
+	writes, creates bool
 }
 
 func (o *observer) reset() {
@@ -104,10 +106,15 @@ func (o *observer) roleOf(p *script.Program) *scriptRole {
 	if o.scripts == nil || len(o.scripts) == observedScripts {
 		o.scripts = map[string]*scriptRole{}
 	}
-	role = &scriptRole{writes: p.HasString(func(name string) bool {
-		spec := byName[ascii.Lower(name)]
-		return spec != nil && spec.Has(Write)
-	})}
+	role, named := &scriptRole{}, map[string]bool{}
+	p.EachString(func(name string) {
+		if spec := byName[ascii.Lower(name)]; spec != nil && spec.Has(Write) {
+			named[spec.Name], role.writes, role.creates = true, true, role.creates || spec.Has(DenyOOM)
+		}
+	})
+	if named["hincrby"] && !named["del"] && !named["unlink"] && !named["hdel"] {
+		role.acquires = 1 // a re-entrant lock, which this script may only ever enter again
+	}
 	o.scripts[p.SHA1] = role
 	return role
 }
@@ -153,10 +160,11 @@ func (c *call) observeCommand(changed, null bool) {
 	case name == "setnx", name == "set" && optionAt(args, 3, "nx") > 0:
 		outcome = AcquireRefused
 	case name == "lock.release", name == "lock.extend", name == "delifeq", name == "zrem", name == "hdel":
-		outcome, args = OwnerMissed, args[:3]
+		c.observe(OwnerMissed, args[1], c.s.observer.keep(args[2:3])).Release = name != "lock.extend"
+		return
 	case name == "set", name == "delex":
 		if i := optionAt(args, 2, "ifeq"); i > 0 && i+1 < len(args) {
-			c.observe(OwnerMissed, args[1], c.s.observer.keep(args[i+1:i+2]))
+			c.observe(OwnerMissed, args[1], c.s.observer.keep(args[i+1:i+2])).Release = name == "delex"
 		}
 		return
 	}
@@ -183,23 +191,24 @@ func (c *call) observeScript(p *script.Program, keys, args []string, changes []c
 		return
 	}
 	owners, decided := c.s.observer.keep(args), false
-	// Until a script has changed a key, one that stops after EXISTS has found a key counts as an acquire.
-	probed := !role.changed && !run.wrote && run.found != nil
+	// Until a script has released a key, one that stops after EXISTS has found a key counts as an acquire.
+	probed := role.creates && !role.releases && !run.wrote && run.found != nil
 	for i, key := range keys[:min(len(keys), observedKeys)] {
 		at := slices.IndexFunc(changes[:min(len(changes), observedChanges)], func(x change) bool { return x.db != nil && x.key == key })
-		if at >= 0 && changes[at].old == nil || run.inner.conflict == key {
+		if at >= 0 && changes[at].old == nil || run.inner.conflict == key && key != "" {
 			role.acquires |= 1 << i
 		}
 		outcome := KeyUsed
 		switch {
 		case at >= 0 || len(changes) > observedChanges:
-			role.changed, decided = true, true
+			decided = true
+			role.releases = role.releases || i == 0 && role.acquires&1 == 0 && c.db.keys.Get(key) == nil
 		case role.acquires&(1<<i) == 0 && !probed:
 			outcome = OwnerMissed
 		case !decided && c.isTaken(key): // later keys are often the lock's queue or counter
 			outcome, decided = AcquireRefused, true
 		}
-		c.observe(outcome, key, owners)
+		c.observe(outcome, key, owners).Release = role.releases
 	}
 }
 

@@ -3,7 +3,6 @@ package script
 import (
 	"crypto/sha1"
 	"encoding/hex"
-	"slices"
 	"strings"
 )
 
@@ -35,14 +34,18 @@ type Program struct {
 // Size is about how many bytes keeping p takes, the same on every replica.
 func (p *Program) Size() int { return p.size }
 
-// HasString reports whether a string literal of the program matches.
-func (p *Program) HasString(match func(string) bool) bool {
-	return p.main.ref.(*closure).p.hasString(match)
-}
+// EachString visits the string constants of the program.
+func (p *Program) EachString(visit func(string)) { p.main.ref.(*closure).p.eachString(visit) }
 
-func (p *proto) hasString(match func(string) bool) bool {
-	return slices.ContainsFunc(p.consts, func(v value) bool { return v.kind == kString && match(v.ref.(string)) }) ||
-		slices.ContainsFunc(p.protos, func(inner *proto) bool { return inner.hasString(match) })
+func (p *proto) eachString(visit func(string)) {
+	for _, v := range p.consts {
+		if text, ok := v.ref.(string); ok {
+			visit(text)
+		}
+	}
+	for _, inner := range p.protos {
+		inner.eachString(visit)
+	}
 }
 
 // Error is why a text was refused. Its text is an error reply, first word included.

@@ -24,6 +24,8 @@ var scripts = map[string]string{
 	"nxlock":  `return redis.call('set', KEYS[1], ARGV[1], 'nx', 'px', 1000)`,
 	"probe":   `if redis.call('exists', KEYS[1]) == 1 then return 0 end return redis.call('set', KEYS[1], ARGV[1], 'px', 1000)`,
 	"hlock":   `if redis.call('hlen', KEYS[1]) > 0 then return 0 end redis.call('hset', KEYS[1], ARGV[1], 1) return redis.call('pexpire', KEYS[1], 1000)`,
+	"reenter": `if redis.call('hexists', KEYS[1], ARGV[1]) == 1 then return redis.call('hincrby', KEYS[1], ARGV[1], 1) end`,
+	"careful": `if redis.call('exists', KEYS[1]) == 1 and redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end`,
 	"hunlock": `if redis.call('hdel', KEYS[1], ARGV[1]) == 1 and redis.call('hlen', KEYS[1]) == 1 then redis.call('del', KEYS[1]) end`,
 }
 

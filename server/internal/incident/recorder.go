@@ -158,7 +158,7 @@ func (r *Recorder) observation(o *fsm.Observation) {
 	}
 }
 
-// overrun records a late command for an expired grant. Later commands update the record of the first.
+// overrun records a late command for an expired grant. Later commands update the record of the first, until a release.
 func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
 	now := r.entry.instant
 	if micros(now.lease-x.at.lease) > expiryAgeMax || !x.isLateOnMajority(o.Space, r.entry.majority) {
@@ -184,6 +184,9 @@ func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
 		r.count(overlapping, name)
 	}
 	r.journals[overrunJournal].put(rec)
+	if o.Release {
+		r.expiries.remove(x)
+	}
 	if (first || overlaps) && !r.entry.replayed {
 		r.logOverrun(rec)
 	}

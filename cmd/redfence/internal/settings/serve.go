@@ -112,7 +112,7 @@ func (c *Serve) storageFlags(fs *pflag.FlagSet) {
 func (c *Serve) monitorFlags(fs *pflag.FlagSet) {
 	fs.Var((*AddrList)(&c.HTTPListen), "http-listen", "addresses for the console, /metrics, /healthz and /readyz, or none")
 	fs.Var((*AddrList)(&c.HTTPAdvertise), "http-advertise", "address at which browsers reach --http-listen, for links to the console; none for the first address of --http-listen")
-	fs.Var((*prefixList)(&c.MetricsPrefixes), "metrics-prefixes", "prefixes of lock names that get metrics of their own, as in order:,job:. They appear in /metrics, which needs no login")
+	fs.Var((*prefixList)(&c.MetricsPrefixes), "metrics-prefixes", "prefixes of lock names that get metrics of their own, as in order:,job: (quoted in YAML). They appear in /metrics, which needs no login")
 	fs.Var((*prefixList)(&c.StandbyPrefixes), "standby-prefixes", "prefixes of lock names whose clients wait for ever by design, as in a leader election; the metrics of the oldest wait leave them out")
 	fs.BoolVar(&c.Pprof, "pprof", c.Pprof, "serve /debug/pprof on --http-listen, without authentication: it exposes the internals of the process and can use much CPU")
 	fs.Var(Choice(&c.LogFormat, "text", "json"), "log-format", "format of the log on standard error: text or json")

@@ -186,7 +186,7 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 		items := make([]string, len(node.Content))
 		for i, item := range node.Content {
 			if item.Kind != yaml.ScalarNode {
-				return "", errors.New("expected a list of plain values")
+				return "", errors.New("expected a list of plain values; quote those that end with a colon")
 			}
 			var err error
 			if items[i], err = valueOf(flag, item); err != nil {
