@@ -9,6 +9,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/internal/auth"
@@ -22,7 +23,8 @@ func newConsole(s *Server) *console.Console {
 		NodeID: s.cfg.NodeID, Version: s.cfg.Version, Backend: s.backend,
 		Identify: s.identifyVisitor,
 		Events:   s.notifier.Broker, Clock: s.clock.Elapsed, Listening: s.notifier.AddListeners, Audit: consoleAudit{s.audit, s}, Totals: s.stats.ChartTotals, Usage: s.reporter.ClusterUsage,
-		Disk:      s.reporter.DiskSpace,
+		Disk:    s.reporter.DiskSpace,
+		History: func(sel model.Selection) model.History { return s.history(s.ctx, sel) }, Contention: s.contention,
 		ErrorText: func(err error) string { return errs.For(err).Str }, Log: s.log.Logger,
 	}
 	if b, ok := s.backend.(grantReader); ok {

@@ -67,6 +67,10 @@ type Config struct {
 	// NewestMemberToken returns the highest fencing token among the current members of a hash or a sorted set. It may be nil, and a break
 	// then checks only the token of the key.
 	NewestMemberToken func(ctx context.Context, db uint8, name string) (uint64, error)
+	// History and Contention return the results of LOCK.HISTORY and LOCK.CONTENTION. History must return within a few seconds, even
+	// if a node is silent. Both may be nil.
+	History    func(model.Selection) model.History
+	Contention func(model.Selection) []model.Contention
 	// ErrorText returns what a client is told of an error of the backend.
 	ErrorText func(error) string
 	Log       *slog.Logger
@@ -80,6 +84,7 @@ type Console struct {
 	// each request.
 	nodeQueries, clusterQueries, streams, requests chan struct{}
 	history                                        *history
+	incidents                                      *historyCache
 }
 
 // visitor is the person or program behind a request.
@@ -97,6 +102,7 @@ func New(cfg Config) *Console {
 	return &Console{
 		cfg: cfg, nodeQueries: make(chan struct{}, QueriesMax), clusterQueries: make(chan struct{}, QueriesMax),
 		streams: make(chan struct{}, StreamsMax), requests: make(chan struct{}, RequestsMax), history: &history{},
+		incidents: &historyCache{load: cfg.History, queries: map[model.Selection]*historyQuery{}},
 	}
 }
 
@@ -132,13 +138,12 @@ func (c *Console) refuses(db uint8, args ...string) bool {
 }
 
 // mayRead reports whether the visitor may see a lock in a list.
-func (c *Console) mayRead(lock string) bool {
+func (c *Console) mayRead(lock string) bool { return c.may("lock.list") && c.mayReadKey(lock) }
+
+// mayReadKey reports whether the visitor's key patterns permit reading a lock.
+func (c *Console) mayReadKey(lock string) bool {
 	u := c.visitor.User
-	if u == nil {
-		return true
-	}
-	reason, _ := fsm.Find("lock.list").Permits(u, []string{"lock.list"})
-	return reason == acl.Permitted && u.PermitsKey(acl.Key{Name: lock, Access: acl.Read}, fsm.Match)
+	return u == nil || u.PermitsKey(acl.Key{Name: lock, Access: acl.Read}, fsm.Match)
 }
 
 // client returns the client that the visitor's commands come from.

@@ -17,6 +17,7 @@ type eventView struct {
 	What, Name, Link, Token string
 	Holder                  *clientView // of a grant or its end, else nil
 	By                      string      // the client that sent a break, an ask or a flush
+	Deleter                 *clientView // of a release by another user or client name than the holder's, else nil
 	DB                      uint8
 	Gap                     bool // later events may be missing
 }
@@ -58,6 +59,9 @@ func (c eventClock) moment(at time.Duration) momentView {
 	}
 	return momentView{duration(age) + " ago", then.Format(layout) + " UTC"}
 }
+
+// wallMoment returns the view of a wall time.
+func (c eventClock) wallMoment(t time.Time) momentView { return c.moment(c.now - c.wall.Sub(t)) }
 
 // readEvents fills in the last events of locks whose names match.
 func (c *Console) readEvents(_ context.Context, p *page) {
@@ -110,9 +114,20 @@ func viewEvents(events []lockEvent, clock eventClock) (views []eventView) {
 		if e.Name == "grant" || e.Name == "release" || e.Name == "expire" {
 			v.Holder = new(viewHolder(e.Holder, e.Owner))
 		}
+		if v.Deleter = viewDeleter(e); v.Deleter != nil {
+			v.What = model.Delete
+		}
 		views = append(views, v)
 	}
 	return views
+}
+
+// viewDeleter returns the client that deleted another client's lock, or nil for any other event.
+func viewDeleter(e *lockEvent) *clientView {
+	if e.Name != "release" || e.By == nil {
+		return nil
+	}
+	return new(viewHolder(e.By, ""))
 }
 
 // viewHolder returns the view of an event's holder. c is nil on a follower that has not yet applied the event's entry.

@@ -55,6 +55,16 @@ const (
 	// timelineWidth is the width of the timeline in SVG units, and timelineBarMin that of the shortest bar, which must stay visible.
 	timelineWidth  = 1000
 	timelineBarMin = 6
+	// overviewMax is how many contended locks and how many incidents the overview shows, and incidentsMax how many incidents of each
+	// kind the page of a lock shows.
+	overviewMax  = 5
+	incidentsMax = 10
+	// historyRefresh is the least time between two broadcast queries for the incidents of a page, and historyWait how long pages wait for
+	// one. After that they show the previous result, unless it is older than historyKept. historiesMax bounds the cached results.
+	historyRefresh = time.Second
+	historyWait    = 200 * time.Millisecond
+	historyKept    = 15 * time.Second
+	historiesMax   = 64
 	// membersTimeout is how long a follower waits for what only its leader knows of the members.
 	membersTimeout = 200 * time.Millisecond
 	// usersMax is how many users a page names, and nearlyFull the part of a quota from which it marks one.

@@ -21,7 +21,10 @@ type view struct {
 
 // views has the pages by their paths.
 var views = map[string]*view{
-	"/":         {Title: "Locks", parts: []string{"header", "trouble", "health", "search", "list"}, read: (*Console).readLocks},
+	"/": {
+		Title: "Locks", parts: []string{"header", "trouble", "health", "search", "incidents", "contended", "list"},
+		read: (*Console).readOverview,
+	},
 	"/cluster":  {Title: "Cluster", parts: []string{"header", "trouble", "members", "users", "charts", "seats"}, read: (*Console).readCluster},
 	"/sessions": {Title: "Sessions", parts: []string{"header", "trouble", "sessions"}, read: (*Console).readSessions},
 	"/events":   {Title: "Events", parts: []string{"header", "trouble", "filter", "events"}, read: (*Console).readEvents},
@@ -29,7 +32,10 @@ var views = map[string]*view{
 
 // lockPage is the page of one lock, and confirmPage asks whether to do something with it.
 var (
-	lockPage    = view{parts: []string{"header", "trouble", "lock", "timeline", "actions", "events"}, read: (*Console).readLock}
+	lockPage = view{
+		parts: []string{"header", "trouble", "lock", "polling", "timeline", "actions", "incidents", "events"},
+		read:  (*Console).readLockWithIncidents,
+	}
 	confirmPage = view{parts: []string{"header", "trouble", "confirm"}, read: (*Console).readLock, still: true}
 )
 
@@ -57,6 +63,10 @@ type page struct {
 	Refused  string // why a form had no effect
 	Timeline timelineView
 	Hidden   bool // the visitor may not see the events of the lock
+
+	// Of both.
+	Contended []contentionView
+	Incidents *incidentList // nil if the visitor may not see them
 
 	Usage    usageView
 	Charts   []chartView

@@ -66,6 +66,14 @@ func duration(d time.Duration) string {
 	}
 }
 
+// fineDuration is like duration, but has milliseconds below one second.
+func fineDuration(d time.Duration) string {
+	if d < time.Second {
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	}
+	return duration(d)
+}
+
 // grouped returns a number with commas between its thousands.
 func grouped[T int | int64 | uint64](n T) string {
 	s := fmt.Sprint(n)

@@ -11,6 +11,7 @@ type outcome struct{ Text, Class string }
 
 var (
 	stillHeld = outcome{"holding", "held"}
+	deleted   = outcome{"deleted", "lost"}
 	// endUnknown is the outcome of a grant whose end this node has not received.
 	endUnknown = outcome{"end unknown", "unknown"}
 	// endedBy has the outcomes by the name of the event that ends a tenure.
@@ -30,7 +31,8 @@ type tenure struct {
 	measured   bool // held is known
 	outcome    outcome
 	by         string // the client that broke or flushed the lock
-	afterwards int    // index of the first event after the grant
+	deleter    *clientView
+	afterwards int // index of the first event after the grant
 }
 
 // tenures finds the tenures of one lock in its events.
@@ -104,6 +106,9 @@ func (ts *tenures) hasGap(t *tenure, index int) bool {
 // end ends t with e. If exact is set, e.Held is the length of t.
 func (ts *tenures) end(t *tenure, e *lockEvent, exact bool) {
 	t.outcome, t.by = endedBy[e.Name], optional(e.Payload)
+	if t.deleter = viewDeleter(e); t.deleter != nil {
+		t.outcome = deleted
+	}
 	at, known := ts.clock.happened(e)
 	switch {
 	case exact:
@@ -168,6 +173,7 @@ type tenureView struct {
 	clientView
 	Outcome         outcome
 	Token, Held, By string
+	Deleter         *clientView
 	Granted         momentView
 	X, Width        int
 }
@@ -188,7 +194,9 @@ func viewTimeline(list []*tenure, clock eventClock) timelineView {
 	v.Since = duration(span) + " ago"
 	scale := func(d time.Duration) int { return int(timelineWidth * d.Seconds() / span.Seconds()) }
 	for _, t := range list {
-		row := tenureView{clientView: t.holder, Outcome: t.outcome, Token: tokenText(t.token), By: t.by, Granted: momentView{Ago: "unknown"}}
+		row := tenureView{
+			clientView: t.holder, Outcome: t.outcome, Token: tokenText(t.token), By: t.by, Deleter: t.deleter, Granted: momentView{Ago: "unknown"},
+		}
 		if t.measured {
 			row.Held = duration(t.held)
 		}

@@ -68,6 +68,7 @@ func fill(t *testing.T, cluster *process.Cluster) {
 		voter.Close()
 	}
 	fillHistory(t, client)
+	fillIncidents(t, cluster.Nodes[0], "payroll")
 	waiting := redis.NewClient(&redis.Options{Addr: cluster.Nodes[1].Client, ReadTimeout: -1, MaxRetries: -1})
 	t.Cleanup(func() { waiting.Close() })
 	// It gets nothing until the test ends.

@@ -76,7 +76,7 @@ func TestDemo(t *testing.T) {
 	b.says("scheduler", "indexer-1", "user billing")
 	b.picture("demo-sessions")
 	b.open("/")
-	b.says("Redlock on seats", "invoicer", "user warehouse")
+	b.says("Redlock on seats", "invoicer", "user warehouse", "Most contended locks", "with next-export")
 	b.picture("demo-locks")
 	b.open(lockPage("door"))
 	b.says("lease expired")
