@@ -86,6 +86,29 @@ groups:
         annotations:
           summary: One client in ten of those in line for a lock waits {{ $value | humanizeDuration }} and more.
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencelongwaits
+      # RedfenceLongWaits counts a wait only when it ends. --standby-prefixes excludes the locks of elections.
+      - alert: RedfenceLockStuck
+        expr: max by (cluster) (redfence_lock_oldest_wait_seconds) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A client has waited {{ $value | humanizeDuration }} for a lock; if it is a standby, set --standby-prefixes.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencelockstuck
+      # Each node counts the overruns of the whole cluster, so the others report one that a restarted node misses.
+      - alert: RedfenceLockOverrun
+        expr: max by (cluster) (increase(redfence_lock_overruns_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A client released or extended a lock after its lease had expired; two clients may have worked at once.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencelockoverrun
+      - alert: RedfenceHistoryWritesFail
+        expr: |
+          increase(redfence_history_write_errors_total[10m]) > 0
+          or redfence_history_write_errors_total > 0 and on (cluster, instance) time() - process_start_time_seconds < 600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can't write its history of incidents, and loses the unsaved records if it restarts."
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencehistorywritesfail
       # More than ten locks, and more than a tenth of all. Each node counts the locks of the whole cluster.
       - alert: RedfenceLeasesRunOut
         expr: |

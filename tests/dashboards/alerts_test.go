@@ -93,6 +93,23 @@ var trials = []struct {
 			`redfence_lock_wait_seconds_bucket{le="+Inf"}`: "0+10x90",
 		},
 	},
+	{"RedfenceLockStuck", series{`redfence_lock_oldest_wait_seconds`: "0x82 0+60x7"}, series{`redfence_lock_oldest_wait_seconds`: "0x85 0+60x4"}},
+	{"RedfenceLockStuck", nil, series{`redfence_lock_oldest_poll_seconds`: "0+60x90"}}, // a throttle key
+	{ // one alert for all nodes
+		"RedfenceLockOverrun",
+		series{`redfence_lock_overruns_total{instance="n1"}`: "0x85 1x5", `redfence_lock_overruns_total{instance="n2"}`: "0x85 1x5"},
+		series{`redfence_lock_overruns_total`: "0x70 1x20"},
+	},
+	{
+		"RedfenceHistoryWritesFail",
+		series{`redfence_history_write_errors_total`: "0x85 1x5"},
+		series{`redfence_history_write_errors_total`: "7x90", `redfence_history_unsaved_records`: "3x90"},
+	},
+	{
+		"RedfenceHistoryWritesFail",
+		restarted("redfence_history_write_errors_total", "_x87 1x3"),
+		restarted("redfence_history_write_errors_total", "_x87 0x3"),
+	},
 	{ // each node counts the locks of the whole cluster
 		"RedfenceLeasesRunOut",
 		series{

@@ -34,6 +34,11 @@ func quantiles(histogram, selected string) []query {
 	return []query{{of("0.5"), "median"}, {of("0.9"), "90 %"}, {of("0.99"), "99 %"}}
 }
 
+// clusterRate returns the query for the rate of a counter in which each node counts the whole cluster.
+func clusterRate(counter, name string) query {
+	return query{"sum(max by (cluster) (rate(" + counter + "{$cluster}[$__rate_interval])))", name}
+}
+
 const (
 	statWidth  = 6
 	graphWidth = 12
@@ -121,6 +126,31 @@ var rows = []row{
 				`sum(max by (cluster) (rate(redfence_lock_events_total{event="expire",$cluster}[$__rate_interval])))`,
 				"expired",
 			}},
+		},
+	}},
+	{"Incidents", []panel{
+		{
+			title: "Overruns and deletes",
+			about: "Locks a second that were used after their lease, or deleted by another client. redfence history names them.",
+			page:  "operations.md#redfencelockoverrun", unit: "ops", width: thirdWidth,
+			queries: []query{
+				clusterRate("redfence_lock_overruns_total", "overruns"),
+				clusterRate("redfence_lock_overlaps_total", "overruns with an overlap"),
+				clusterRate("redfence_lock_foreign_deletes_total", "deleted by another client"),
+			},
+		},
+		{
+			title: "Contention", about: "Acquires a second. Clients that poll cause refusals. redfence top ranks the locks.",
+			page: "incidents.md", unit: "ops", width: thirdWidth,
+			queries: []query{clusterRate("redfence_lock_acquires_total", "granted"), clusterRate("redfence_lock_refusals_total", "refused")},
+		},
+		{
+			title: "Oldest wait", about: "Of the clients that still wait, except for the locks of --standby-prefixes.",
+			page: "operations.md#redfencelockstuck", unit: "s", width: thirdWidth, warn: 60, alarm: 300,
+			queries: []query{
+				{`max(redfence_lock_oldest_wait_seconds{$cluster})`, "in a queue"},
+				{`max(redfence_lock_oldest_poll_seconds{$cluster})`, "polling"},
+			},
 		},
 	}},
 	{"Latency", []panel{

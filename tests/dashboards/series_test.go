@@ -80,6 +80,27 @@ func TestCountersBeginAtZero(t *testing.T) {
 	}
 }
 
+// TestOverrunFiresAlert checks that one late release on a real node fires the alert.
+func TestOverrunFiresAlert(t *testing.T) {
+	nodes := process.Start(t, 1).Nodes
+	p, client := startPrometheus(t, testenv.Program(t, "prometheus"), nodes), nodes[0].Redis()
+	await := func(expr string) {
+		process.Until(t, expr, func() bool {
+			found, err := p.query(expr)
+			return err == nil && len(found) > 0
+		})
+	}
+	await("redfence_lock_overruns_total == 0")
+	for _, command := range [][]any{
+		{"LOCK.ACQUIRE", "job", "slow", 1000}, {"LOCK.ACQUIRE", "job", "next", 60_000, "WAIT", 60_000}, {"LOCK.RELEASE", "job", "slow"},
+	} {
+		if err := client.Do(t.Context(), command...).Err(); err != nil {
+			t.Fatalf("%v: %v", command, err)
+		}
+	}
+	await(`ALERTS{alertname="RedfenceLockOverrun",alertstate="firing"}`)
+}
+
 // useLocks starts clients that use locks until end is called, and changes the leader once.
 func useLocks(t *testing.T, c *process.Cluster) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
