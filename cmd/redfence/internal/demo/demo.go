@@ -13,11 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redfence/redfence/client"
 	"github.com/redfence/redfence/cmd/redfence/internal/cluster"
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/serve"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/democlients"
 	"github.com/redfence/redfence/server/node"
 )
 
@@ -49,7 +51,8 @@ func New(version string) *cobra.Command {
 		Short: "Start three nodes with some clients, to try things out",
 		Long: `Start three nodes on this machine, and suggest what to try: the web console, redis-cli,
 killing the leader. Its clients use mutexes, a semaphore, sessions, and Redlock on seats.
-One of them lets its lease expire.
+One of them lets its lease expire. On the locks named "incident:...", other clients cause an
+overrun, an expiry, a break, a delete of another client's lock, polling and a deadlock.
 
 The nodes listen on free ports of 127.0.0.1, and keep their data in a temporary directory.
 A node that you kill restarts after ten seconds. Ctrl-C stops all nodes and removes the data.`,
@@ -103,13 +106,13 @@ func (d *demo) run(ctx context.Context) error {
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	if err := createUsers(ctx, d.nodes[0].client); err != nil {
+	clients := democlients.Nodes{Addrs: d.addrs(), Masters: d.masters(), Open: client.Open}
+	if err := clients.StartWellBehaved(ctx); err != nil {
 		return err
 	}
-	if err := startJobs(ctx, d.addrs()); err != nil {
+	if err := clients.StartIncidents(ctx); err != nil {
 		return err
 	}
-	go runRedlock(ctx, d.masters())
 	if err := d.printGuide(ctx); err != nil {
 		return err
 	}
@@ -195,12 +198,17 @@ Try in another terminal:
      %s explain door
 2. Join its queue. The first number of the reply is your fencing token:
      %s LOCK.ACQUIRE door me 10000 WAIT 60000
-3. Kill %s, the leader, and see that the locks survive. It restarts after ten seconds:
+3. See what went wrong: an overrun, an expiry, a break and a delete; clients that poll; a deadlock:
+     %s history --prefix %s
+     %s explain %s
+     %s explain %s
+4. Kill %s, the leader, and see that the locks survive. It restarts after ten seconds:
      kill -9 %d
      %s top
 
 Ctrl-C stops all nodes and removes the data.
-`, other.http, cli, strings.Join(d.masters(), " "), strings.Join(d.addrs(), ","), self, cli, leader.id, leader.cmd.Process.Pid, self)
+`, other.http, cli, strings.Join(d.masters(), " "), strings.Join(d.addrs(), ","), self, cli,
+		self, democlients.IncidentPrefix, self, democlients.PolledLock, self, democlients.DeadlockA, leader.id, leader.cmd.Process.Pid, self)
 	return err
 }
 

@@ -1,4 +1,4 @@
-package demo
+package democlients
 
 import (
 	"context"
@@ -7,16 +7,15 @@ import (
 	"github.com/go-redsync/redsync/v4"
 	redsyncredis "github.com/go-redsync/redsync/v4/redis"
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
-	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/internal/sleep"
 )
 
-// runRedlock takes a lock with redsync, an unchanged Redlock library, until ctx ends. masters has one address of each seat.
-func runRedlock(ctx context.Context, masters []string) {
+// runRedlock takes a lock with redsync, an unchanged Redlock library, until ctx ends.
+func (n Nodes) runRedlock(ctx context.Context) {
 	var pools []redsyncredis.Pool
-	for _, addr := range masters {
-		c := redis.NewClient(&redis.Options{Addr: addr, ClientName: "invoicer", Username: billing, Password: password})
+	for _, addr := range n.Masters {
+		c := n.redis(addr, "invoicer", billing)
 		defer func() { _ = c.Close() }()
 		pools = append(pools, goredis.NewPool(c))
 	}

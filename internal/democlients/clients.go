@@ -1,9 +1,10 @@
-package demo
+package democlients
 
 import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -83,9 +84,31 @@ func allJobs() []job {
 	return jobs
 }
 
+// Nodes says how the clients reach the nodes.
+type Nodes struct {
+	Addrs   []string // of the shared ports
+	Masters []string // one address of each seat
+	// Open is client.Open and Dial is nil, except in tests.
+	Open func(client.Options) (*client.Client, error)
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+func (n Nodes) redis(addr, name, user string) *redis.Client {
+	return redis.NewClient(&redis.Options{Addr: addr, ClientName: name, Username: user, Password: password, Dialer: n.Dial})
+}
+
+// StartWellBehaved creates the users, and starts the clients that never use a lock after its lease. They run until ctx ends.
+func (n Nodes) StartWellBehaved(ctx context.Context) error {
+	if err := n.createUsers(ctx); err != nil {
+		return err
+	}
+	go n.runRedlock(ctx)
+	return n.startJobs(ctx, allJobs())
+}
+
 // createUsers creates the ACL users of the clients.
-func createUsers(ctx context.Context, addr string) error {
-	c := redis.NewClient(&redis.Options{Addr: addr})
+func (n Nodes) createUsers(ctx context.Context) error {
+	c := redis.NewClient(&redis.Options{Addr: n.Addrs[0], Dialer: n.Dial})
 	defer func() { _ = c.Close() }()
 	for _, user := range []string{warehouse, shop, billing} {
 		if err := c.ACLSetUser(ctx, user, "on", ">"+password, "~*", "&*", "+@all").Err(); err != nil {
@@ -96,9 +119,9 @@ func createUsers(ctx context.Context, addr string) error {
 }
 
 // startJobs starts clients that take locks until ctx ends. They continue after an error: users of the demo kill nodes.
-func startJobs(ctx context.Context, addrs []string) error {
-	for _, j := range allJobs() {
-		c, err := client.Open(client.Options{Addresses: addrs, Name: j.name, Username: j.user, Password: password})
+func (n Nodes) startJobs(ctx context.Context, jobs []job) error {
+	for _, j := range jobs {
+		c, err := n.Open(client.Options{Addresses: n.Addrs, Name: j.name, Username: j.user, Password: password, Dial: n.Dial})
 		if err != nil {
 			return err
 		}
