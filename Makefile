@@ -241,6 +241,11 @@ compat-restarts: build ## four lock libraries through kills and rolling restarts
 	@$(NEEDS) redis python node
 	$(GOTEST) -timeout 30m -count=1 -v ./tests/compat -run TestRestarts -restarts $(or $(RESTARTS),8)
 
+.PHONY: compat-overrun
+compat-overrun: build ## the history names the paused holders of four lock libraries after full load and a kill of the leader: TIME=1m; needs Java, Maven, Python and Node
+	@$(NEEDS) java python node
+	$(GOTEST) -timeout 0 -count=1 -v ./tests/compat -run TestPausedHolders -load $(or $(TIME),1m)
+
 .PHONY: compat-one
 compat-one: ## every lock library in one topology
 	@$(MAKE) compat TOPOLOGY='follower of three'

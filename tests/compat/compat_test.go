@@ -132,6 +132,7 @@ func notRun(t *testing.T, chain *toolchain, err error) {
 
 // runProgram runs a library's program and holds it to every case.
 func runProgram(t *testing.T, l *library, top topology, addresses string, run runner, ran *results) {
+	o := newObserver(t, top, addresses)
 	if top.restricted {
 		addresses = l.logIn(t, addresses)
 	}
@@ -149,6 +150,9 @@ func runProgram(t *testing.T, l *library, top topology, addresses string, run ru
 		r.add(line)
 	}
 	r.end(err, stderr.String())
+	if err == nil {
+		o.check(&r)
+	}
 }
 
 // runWithin runs a command that is killed when ctx ends.

@@ -71,6 +71,7 @@ func defineFinders(t *testing.T, n *process.Node) {
 			}
 		}
 	}
+	defineObserver(t, n)
 	// A driver that doesn't log in can lock nothing.
 	setUser(t, n, acl.Default, []any{"resetkeys", "-@all"})
 }

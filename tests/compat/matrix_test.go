@@ -19,10 +19,11 @@ type languageTable struct {
 func matrixPage(t *testing.T, r *results) string {
 	t.Helper()
 	page := struct {
-		Counts    counts
-		Programs  []string
-		Languages []languageTable
-	}{Counts: countRows(r), Programs: programRows()}
+		Counts             counts
+		Programs           []string
+		Languages          []languageTable
+		Overruns, Refusals []string
+	}{Counts: countRows(r), Programs: programRows(), Overruns: unseenReleases.rows(), Refusals: unseenRefusals.rows()}
 	for _, name := range languages {
 		table := languageTable{Name: name}
 		// Libraries that ran come before replays.

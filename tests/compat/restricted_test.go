@@ -74,6 +74,7 @@ func trustStore(t *testing.T, authority string) string {
 // defineUsers gives every library a user of its own. The default user comes last, since this connection is its own: it is off, or has the
 // rights of the libraries whose drivers send no user name.
 func defineUsers(t *testing.T, n *process.Node) {
+	defineObserver(t, n)
 	byDefault := []any{"reset"}
 	for _, chain := range toolchains {
 		for i := range chain.libraries {

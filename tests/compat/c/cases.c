@@ -103,6 +103,12 @@ static bool foreign(struct run *r, struct locker *a, struct locker *b)
 static bool expiry(struct run *r, struct locker *a, struct locker *b)
 {
 	a->millis = SHORT_LEASE_MS;
+	char second[sizeof r->name + sizeof "-release"];
+	snprintf(second, sizeof second, "%s-release", r->name);
+	struct locker late = *a, rival = *b; /* on the same connections */
+	late.name = rival.name = second;
+	if (!late.library->try_lock(&late))
+		return fail(r, "not taken");
 	long long began = now_ms();
 	if (!a->library->try_lock(a))
 		return fail(r, "not taken");
@@ -114,6 +120,9 @@ static bool expiry(struct run *r, struct locker *a, struct locker *b)
 		return fail(r, "taken from its holder too early");
 	if (took > FREE_WITHIN_MS)
 		return fail(r, "free too late");
+	if (!rival.library->try_lock(&rival))
+		return fail(r, "not taken after the expiry");
+	late.library->unlock(&late);
 	return !a->library->extend || !a->library->extend(a) || fail(r, "extended after it had ended");
 }
 

@@ -161,6 +161,10 @@ func (r *runner) foreign(ctx context.Context, name string) error {
 
 // expiry: a lease that isn't renewed ends, and not before its time.
 func (r *runner) expiry(ctx context.Context, name string) error {
+	late, err := r.take(ctx, name+"-release", shortLease)
+	if err != nil {
+		return err
+	}
 	sent := time.Now()
 	a, err := r.take(ctx, name, shortLease)
 	if err != nil {
@@ -182,6 +186,10 @@ func (r *runner) expiry(ctx context.Context, name string) error {
 	case took > freeWithin:
 		return fmt.Errorf("free only after %v", took)
 	}
+	if _, err := r.take(ctx, name+"-release", lease); err != nil {
+		return err
+	}
+	_, _ = late.unlock(ctx) // some libraries return an error for a lost lock
 	if !canExtend(a) || flawsOf(a).extendsAny {
 		return nil
 	}

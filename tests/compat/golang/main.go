@@ -119,6 +119,13 @@ func main() {
 		runLoop(strings.Split(os.Args[2], ","), strings.Split(os.Args[3], ","))
 		return
 	}
+	if len(os.Args) == 5 && os.Args[4] == "steps" {
+		if err := runSteps(os.Args[1], strings.Split(os.Args[2], ","), os.Args[3]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	if len(os.Args) == 6 && os.Args[2] == "failover" {
 		if err := runFailover(os.Args[1], os.Args[3], strings.Split(os.Args[4], ","), os.Args[5] == "tuned"); err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -81,11 +81,14 @@ async function briefly(run, name) {
 }
 
 async function expiry(run, name) {
+  const late = await briefly(run, `${name}-release`);
   const { locker, since } = await briefly(run, name);
   const next = run.locker(name, lease);
   check(await until(() => ask(next)), `not free after ${patience} ms`);
   const took = performance.now() - since;
   check(took >= shortLease * 0.99, `taken from its holder after ${took} of ${shortLease} ms`);
+  await take(run, `${name}-release`);
+  await late.locker.unlock();
   if (!locker.extend) return;
   check((await locker.extend()) !== true, "extended after it had ended");
   check(await run.probe.holds(next.key, lease / 2), "the former holder changed its successor's lease");

@@ -9,6 +9,7 @@ import { find } from "./finding.mjs";
 import { libraries } from "./libraries.mjs";
 import { loop } from "./loop.mjs";
 import { Probe } from "./probe.mjs";
+import { steps } from "./steps.mjs";
 
 const caseLimit = 60_000; // ms
 
@@ -53,6 +54,10 @@ async function main([name, addressList, prefix, mode, nodes]) {
   const [library, driver] = await Promise.all([import(entry.library), import(entry.driver)]);
   if (mode === "loop") {
     await loop(library, driver, addresses, prefix.split(","));
+    return 0;
+  }
+  if (mode === "steps") {
+    await steps(await entry.open(library, driver, addresses), prefix);
     return 0;
   }
   console.log("version", await version(entry));

@@ -114,6 +114,7 @@ sub case_foreign {
 
 sub case_expiry {
     my ($self, $name) = @_;
+    my $late = $self->take("$name-release", SHORT_LEASE);
     my $began = time;
     my $former = $self->take($name, SHORT_LEASE);
     my $other = $self->locker($name, $self->{library}->WAIT_LEASE);
@@ -121,6 +122,8 @@ sub case_expiry {
     my $took = time - $began;
     must($took >= SHORT_LEASE * 0.99, "taken from its holder after $took of ${\SHORT_LEASE} s");
     must($took < FREE_WITHIN, "free only after $took s");
+    my $rival = $self->take("$name-release");
+    $late->unlock;
     must(!$self->{library}->EXTENSION_CHECKS || !$former->extend, 'extended after it had ended');
 }
 

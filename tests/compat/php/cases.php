@@ -161,6 +161,8 @@ final class Cases
     private function expiry(string $name): void
     {
         $lease = $this->library::SHORTEST;
+        $oneKey = $this->library->key("$name-release") === $this->library->key($name);
+        $late = $oneKey ? null : $this->take("$name-release", $lease);
         $began = hrtime(true);
         $former = $this->take($name, $lease);
         $holder = $this->library->locker($name, self::LEASE);
@@ -170,6 +172,8 @@ final class Cases
         $took = (hrtime(true) - $began) / 1e9;
         $this->must($took >= $lease * 0.99, "taken from its holder after $took of $lease s");
         $this->must($took < self::FREE_WITHIN, "free only after $took s");
+        $rival = $oneKey ? null : $this->take("$name-release"); // kept, because some libraries release in a destructor
+        ($late ?? $former)->unlock();
         $this->must(!$this->library::EXTENDS || !$former->extend(), 'extended after it had ended');
     }
 

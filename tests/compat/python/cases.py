@@ -96,11 +96,15 @@ class Cases:
 
     def expiry(self):
         name = self._name("expiry")
+        late, _ = self._briefly(f"{name}-release")
         former, since = self._briefly(name)
         successor = self._locker(name, LEASE)
         check(until(successor.try_lock), f"not free after {PATIENCE} s")
         took = time.monotonic() - since
         check(took >= self._shortest * 0.99, f"taken from its holder after {took} of {self._shortest} s")
+        rival = self._locker(f"{name}-release", LEASE)
+        check(until(rival.try_lock), f"not free after {PATIENCE} s")
+        late.unlock()
         if "extend" in self._none:
             return
         check(not former.extend(), "extended after it had ended")

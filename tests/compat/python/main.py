@@ -12,6 +12,7 @@ from failover import failover
 from libraries import LIBRARIES
 from loop import loop
 from probe import Probe
+from steps import steps
 from subscription_cases import SubscriptionCases
 
 PROGRAM_LIMIT = 150  # seconds; then it ends and tells where each thread was
@@ -38,6 +39,9 @@ def main(args):
     logging.disable(logging.CRITICAL)
     if args[3:] == ["loop"]:
         loop(args[0], args[1].split(","), args[2].split(","))
+        return 0
+    if args[3:] == ["steps"]:
+        steps(LIBRARIES[args[0]].open(args[1].split(",")), args[2])
         return 0
     if args[1:2] == ["failover"]:
         failover(lambda: LIBRARIES[args[0]].find(args[2], args[3].split(","), tuned=args[4] == "tuned"))

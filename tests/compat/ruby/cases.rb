@@ -95,6 +95,7 @@ class Cases
   end
 
   def case_expiry(name)
+    late = take("#{name}-release", SHORT_LEASE)
     began = now
     former = take(name, SHORT_LEASE)
     other = locker(name)
@@ -104,6 +105,8 @@ class Cases
     took = now - began
     must(took >= SHORT_LEASE * 0.99, "taken from its holder after #{took} of #{SHORT_LEASE} s")
     must(took < FREE_WITHIN, "free only after #{took} s")
+    take("#{name}-release")
+    late.unlock
     must(!former.extend_lease, "extended after it had ended")
   end
 

@@ -112,6 +112,8 @@ impl Cases {
 
     /// A lease that isn't renewed ends, and not before its time.
     async fn expiry(&self, key: &str) -> Outcome {
+        let second = format!("{key}-release");
+        let mut late = self.take(&second, SHORT_LEASE).await?;
         let sent = Instant::now();
         let mut former = self.take(key, SHORT_LEASE).await?;
         let mut next = self.holder(key, LEASE);
@@ -126,6 +128,8 @@ impl Cases {
             took >= SHORT_LEASE * 99 / 100,
             format!("taken from its holder after {took:?}"),
         )?;
+        let _rival = self.take(&second, LEASE).await?;
+        late.unlock().await?;
         check(!former.extend().await?, "extended after it had ended")
     }
 

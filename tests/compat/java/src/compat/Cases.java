@@ -56,6 +56,10 @@ final class Cases {
 
     /** A held lock is refused. */
     private void contended(String name) throws Exception {
+        if (library.shared()) {
+            // A node counts the refusals of the writer's script only after that script has acquired a lock.
+            take(library.rival(name, LEASE)).unlock();
+        }
         take(library.locker(name, LEASE));
         check(!library.rival(name, LEASE).tryLock(), "taken twice");
         if (library.shared()) {
@@ -95,6 +99,8 @@ final class Cases {
 
     /** A lease that isn't renewed ends, and not before its time. */
     private void expiry(String name) throws Exception {
+        String second = name + "-release";
+        Locker late = take(library.locker(second, library.renews() ? LEASE : SHORT_LEASE));
         long sent = System.nanoTime();
         Locker former = take(library.locker(name, SHORT_LEASE));
         former.die();
@@ -105,6 +111,11 @@ final class Cases {
             taken = next.tryLock();
         }
         check(took.toMillis() >= SHORT_LEASE.toMillis() * 99 / 100, "taken from its holder after " + took);
+        if (library.renews()) {
+            endLease(second, late);
+        }
+        await(library.rival(second, LEASE)::tryLock);
+        late.unlock();
         if (!library.none().contains("extend") && library.extendsOwnOnly()) {
             check(!extended(former), "extended after it had ended");
         }

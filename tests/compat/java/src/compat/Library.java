@@ -52,6 +52,11 @@ interface Library {
         return true;
     }
 
+    /** Whether a live client renews its leases by itself. */
+    default boolean renews() {
+        return false;
+    }
+
     /** Whether a key shows the lease of a held lock. */
     default boolean leases() {
         return true;

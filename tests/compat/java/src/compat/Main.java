@@ -20,6 +20,10 @@ public final class Main {
             Failover.run(() -> Nodes.of(args[2], args[3], args[4].equals("tuned")).open(args[0]));
             System.exit(0);
         }
+        if (args.length == 4 && args[3].equals("steps")) {
+            Steps.run(Libraries.open(args[0], args[1]), args[2]);
+            System.exit(0);
+        }
         boolean finds = args.length == 5;
         if (args.length != 3 && !finds || !Libraries.known(args[0])) {
             System.err.println("usage: java compat.Main LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]");

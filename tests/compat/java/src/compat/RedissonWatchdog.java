@@ -26,6 +26,11 @@ final class RedissonWatchdog implements Library {
         return List.of(RedissonClients.MAPPER.map(name));
     }
 
+    @Override
+    public boolean renews() {
+        return true;
+    }
+
     /** Below half a lease, and longer than the third of it after which it is renewed. */
     @Override
     public Duration cut() {
