@@ -124,6 +124,6 @@ func lockWatch(c *connection, args []string) reply.Value {
 	}
 	size := pubsub.EntryOverhead + len("__lock@15__:") + len(args[1]) // at most
 	return c.changeSubscriptions(size, func(inPlace bool) ([]reply.Value, bool) {
-		return c.subs.WatchLocks(c.db, args[1], seen, detailed, inPlace)
+		return c.subs.WatchLocksWith(c.db, args[1], seen, detailed, inPlace)
 	})
 }

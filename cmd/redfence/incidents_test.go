@@ -81,7 +81,7 @@ func TestExplainedDeadlock(t *testing.T) {
 	l.do(t, "lock.acquire gate bob 600000")
 	go c.Do(t.Context(), "lock.acquire", "gate", "another", 0, "session", session, "wait", 600000)
 	go c.Do(t.Context(), "lock.acquire", "door", "bob", 600000, "wait", 600000)
-	awaitOutput(t, "explain door", `deadlock:\n  alice holds door and waits for gate \(same session\)\n.* waits for door \(same owner\)`)
+	awaitOutput(t, "explain door", `deadlock:\n  alice holds door and waits for gate \(matched by session\)\n.* waits for door \(matched by owner\)`)
 	awaitOutput(t, "explain gate --json", `(?s)"cycle".*"holds": "gate".*"holds": "door".*"path": \[\]`)
 	l.do(t, "lock.cancel door bob")
 	awaitOutput(t, "explain door --json", `"deadlock": null`)

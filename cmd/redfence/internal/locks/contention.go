@@ -33,7 +33,7 @@ func (x *explanation) pollers() string {
 		return ""
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s to acquire it in the last minute, the last one %s ago.\nThese clients poll, or have given up:\n",
+	fmt.Fprintf(&b, "%s to acquire it in the last minute, the last one %s ago.\nRefused clients:\n",
 		terminal.Plural(c.Refusals, "refused attempt"), terminal.Span(c.LastRefusal))
 	for _, client := range c.Clients {
 		fmt.Fprintf(&b, "  %s\n", clientText(&client))

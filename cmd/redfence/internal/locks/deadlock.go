@@ -139,7 +139,7 @@ func (d *deadlock) text() string {
 	var b strings.Builder
 	b.WriteString("Possible deadlock:\n")
 	for _, w := range slices.Concat(d.path, d.cycle) {
-		fmt.Fprintf(&b, "  %s holds %s and waits for %s (same %s)\n",
+		fmt.Fprintf(&b, "  %s holds %s and waits for %s (matched by %s)\n",
 			clientName(*w.holder), printable.Name(w.holds.Key), printable.Name(w.wants.Key), strings.ReplaceAll(w.match, "-", " "))
 	}
 	fmt.Fprintf(&b, "Threads can share a name or a session, so check that it persists. It ends when a wait times out,\n"+

@@ -47,6 +47,7 @@ With --json the output has the fields of LOCK.HISTORY.`,
 			case len(args) > 0:
 				q.Name, q.Exact = args[0], true
 			}
+			q.DB = uint8(c.DB)
 			defer c.Close()
 			v, err := readHistory(cmd.Context(), &c, q)
 			if err != nil {

@@ -26,7 +26,7 @@ func TestHistoryText(t *testing.T) {
   holder   web1:7 (10.0.0.1:5)
   held     for 2s, with token 4
   lease    1s
-  late     the holder sent EVALSHA 1.234s after the lease had expired
+  late     the holder tried to release or extend it (EVALSHA) 1.234s after the lease had expired
   next     10.0.0.2:6, user jobs, with token 5
   overlap  both clients may have run at once for 87ms
   grants   3 while the holder was late, so more clients may have overlapped with it

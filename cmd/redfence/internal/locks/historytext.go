@@ -26,7 +26,7 @@ func historyText(h model.History, q model.Selection) string {
 		writeGap(&b, g)
 	}
 	if len(h.Incidents) == 0 {
-		b.WriteString("No overrun, expiry, break or delete by another client was found.\n")
+		fmt.Fprintf(&b, "No overrun, expiry, break or delete by another client was found in database %d.\n", q.DB)
 		if prefix, _, found := strings.Cut(q.Name, "*"); found && printable.Name(q.Name) == q.Name {
 			fmt.Fprintf(&b, "A * is taken literally. For all names with a prefix, use %s\n", terminal.ShellLine([]string{"--prefix", prefix}))
 		}
@@ -72,7 +72,7 @@ func writeIncident(b *strings.Builder, x *model.Incident) {
 		line("by", "%s", clientText(x.By))
 	}
 	if x.Event == model.Overrun {
-		line("late", "the holder sent %s %v after the lease had expired", printable.Name(strings.ToUpper(x.Command)), x.Late)
+		line("late", "the holder tried to release or extend it (%s) %v after the lease had expired", printable.Name(strings.ToUpper(x.Command)), x.Late)
 		if x.Next == nil {
 			line("overlap", "none: no other client acquired the lock in that time")
 		} else {
