@@ -130,7 +130,7 @@ func updates(t *testing.T, cluster *process.Cluster) {
 	value[bool](b, `document.querySelector("#match").setSelectionRange(1, 2), window.untouched = true`)
 	send(t, client, "SET update:door alice NX PX 60000")
 	b.says("update:door", "alice")
-	send(t, client, "DEL update:door")
+	send(t, client, "DELIFEQ update:door alice")
 	b.silent("update:door")
 	b.keys("X")
 	if got := value[string](b, `document.activeElement.id + " " + document.activeElement.value`); got != "match iXv" {
