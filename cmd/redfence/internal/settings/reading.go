@@ -25,7 +25,7 @@ type reader func(written string) (text, warning string, err error)
 
 // readersByType has the readers by the Type of a flag's value. A flag of type string is in readersByName instead.
 var readersByType = map[string]reader{
-	"bool": readBool, "int": readNumber, "int64": readNumber, "uint64": readNumber, "duration": readPlain, "bytes": readPlain,
+	"bool": readBool, "int": readNumber, "int64": readNumber, "uint64": readNumber, "duration": readPlain, "age": readPlain, "bytes": readPlain,
 	"addresses": readOptional, "id=address,...": readOptional, "names": readNames, "prefixes": readPrefixes, "priority": readPlain,
 }
 

@@ -63,6 +63,7 @@ var (
 var kinds = map[string]kind{
 	"bool": switches, "int": numbers, "int64": numbers, "uint64": numbers, "priority": numbers, "duration": durations, "bytes": sizes, "addresses": addresses,
 	"id=address,...": {"n1=a:1,n2=b:2", turnedOff("", map[string]string{"n1 = a:1, n2 = b:2": "n1=a:1,n2=b:2", "a:1": refused, "n1=${A}:1": refused})},
+	"age":            {"2s", map[string]string{"1d": "24h0m0s", "30": refused, "": refused}},
 	"prefixes":       {"a,b", turnedOff("", map[string]string{"a:, b:,": "a:,b:", "[a,b]": warned + "[a,b]"})},
 	"names":          {"a,b", turnedOff("", map[string]string{"*": "", "a b": refused, "[a,b]": warned + "[a,b]"})},
 
@@ -85,7 +86,7 @@ var kinds = map[string]kind{
 }
 
 // literalFlags take any text as it is, or check it themselves.
-var literalFlags = []string{"user", "note", "holder", "after", "on-ask"}
+var literalFlags = []string{"user", "note", "holder", "after", "on-ask", "prefix"}
 
 // meaningsOf returns what texts mean for a flag. It fails the test for a flag of no known kind.
 func meaningsOf(t *testing.T, f *pflag.Flag) map[string]string {
