@@ -41,7 +41,7 @@ func (h *historyCache) get(ctx context.Context, sel model.Selection) *model.Hist
 	return q.result
 }
 
-// refresh returns the query for a selection, and starts a new one if that is due. It returns nil if historiesMax others are running.
+// refresh returns the query for a selection, and starts a new one if that is due. It returns nil if the cache is full.
 func (h *historyCache) refresh(sel model.Selection) *historyQuery {
 	h.mu.Lock()
 	defer h.mu.Unlock()

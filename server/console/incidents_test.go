@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redfence/redfence/internal/model"
@@ -23,6 +24,7 @@ func TestHistoryQueries(t *testing.T) {
 				return model.History{}
 			}}).incidents
 			for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(70 * time.Millisecond) {
+				synctest.Wait() // for an answer that is due at this instant
 				began := time.Now()
 				h := cache.get(t.Context(), model.Selection{})
 				if took := time.Since(began); took > historyWait || (h == nil) != (time.Since(start) < latency) {
