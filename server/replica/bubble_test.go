@@ -73,6 +73,12 @@ func (l *pipeListener) Addr() net.Addr { return connect.NodeID(l.addr) }
 // connect puts a node on the network.
 func (p *pipes) connect(cfg *Config) { cfg.Listen, cfg.Dial = p.Listen, p.Dial }
 
+// inVirtualTime runs a test whose nodes are connected by pipes. A stalled machine causes no timeouts there.
+func inVirtualTime(t *testing.T, test func(*testing.T)) {
+	bubble.Parallel(t)
+	bubble.Test(t, test)
+}
+
 // inBubble runs f with a cluster in virtual time, with disks in memory.
 func inBubble(t *testing.T, size int, change func(*Config), f func(t *testing.T, nodes []*Node)) {
 	bubble.Test(t, func(t *testing.T) {

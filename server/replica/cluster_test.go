@@ -177,7 +177,7 @@ func (c *cluster) wipe(i int) {
 func (c *cluster) join(id string) {
 	c.t.Helper()
 	cfg := testConfig(c.t, id, c.t.TempDir())
-	cfg.Join = c.cfgs[0].RaftListen
+	cfg.Join, cfg.Listen, cfg.Dial = c.cfgs[0].RaftListen, c.cfgs[0].Listen, c.cfgs[0].Dial
 	cfg.Heartbeat = 200 * time.Millisecond
 	c.cfgs = append(c.cfgs, cfg)
 	c.nodes = append(c.nodes, nil)

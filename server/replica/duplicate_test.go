@@ -9,14 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/tests/bubble"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
 // newGrowingCluster returns a cluster of one node, which other nodes can join. The settings of the first one never name them.
-func newGrowingCluster(t *testing.T) *cluster {
+func newGrowingCluster(t *testing.T, change ...func(*Config)) *cluster {
 	t.Helper()
-	c := newCluster(t, 1, func(cfg *Config) { cfg.Cluster = nil })
+	c := newCluster(t, 1, append(change, func(cfg *Config) { cfg.Cluster = nil })...)
 	c.stop(0)
 	c.cfgs[0].RaftListen = freeport.Addrs(t, 1)[0]
 	ready(t, c.start(0))
@@ -40,9 +39,10 @@ func (c *cluster) copyData(i int) (dir string) {
 
 // TestEmptyDiskOfTheFirstNode checks that the first node of a cluster halts if it lost its disk and is started as usual. It
 // would bootstrap another cluster, which grants the lock that alice holds (promise 1).
-func TestEmptyDiskOfTheFirstNode(t *testing.T) {
-	t.Parallel()
-	c := newGrowingCluster(t)
+func TestEmptyDiskOfTheFirstNode(t *testing.T) { inVirtualTime(t, testEmptyDiskOfTheFirstNode) }
+
+func testEmptyDiskOfTheFirstNode(t *testing.T) {
+	c := newGrowingCluster(t, newPipes().connect)
 	c.join("n2")
 	c.join("n3")
 	do(t, c.nodes[1], "set", "lock", "alice", "nx", "px", "600000")
@@ -70,10 +70,11 @@ func TestEmptyDiskOfTheFirstNode(t *testing.T) {
 
 // TestOldDiskOfAClusterOfOne checks that a node halts with a copy of its disk from the time before other nodes joined its
 // cluster (promise 1).
-func TestOldDiskOfAClusterOfOne(t *testing.T) {
-	t.Parallel()
+func TestOldDiskOfAClusterOfOne(t *testing.T) { inVirtualTime(t, testOldDiskOfAClusterOfOne) }
+
+func testOldDiskOfAClusterOfOne(t *testing.T) {
 	for _, named := range []bool{true, false} {
-		c := newGrowingCluster(t)
+		c := newGrowingCluster(t, newPipes().connect)
 		old := c.copyData(0)
 		c.join("n2")
 		c.join("n3")
@@ -91,10 +92,11 @@ func TestOldDiskOfAClusterOfOne(t *testing.T) {
 
 // TestOldDiskOfAMember checks that a member halts with an old copy of its directory. The copy lacks acknowledged entries, and
 // its vote could elect a leader that lacks them, too.
-func TestOldDiskOfAMember(t *testing.T) {
-	t.Parallel()
+func TestOldDiskOfAMember(t *testing.T) { inVirtualTime(t, testOldDiskOfAMember) }
+
+func testOldDiskOfAMember(t *testing.T) {
 	for _, restarted := range []bool{true, false} {
-		c := newCluster(t, 3)
+		c := newCluster(t, 3, newPipes().connect)
 		i := c.another(c.leader())
 		old := c.copyData(i)
 		do(t, c.nodes[c.leader()], "set", "lock", "alice", "nx", "px", "600000")
@@ -116,10 +118,7 @@ func TestOldDiskOfAMember(t *testing.T) {
 
 // TestCopiedDirectory checks that a copy of a running node's directory halts, wherever it runs. It needs virtual time: a node
 // starts if no other answers its check within a second, as on a machine that stalls.
-func TestCopiedDirectory(t *testing.T) {
-	bubble.Parallel(t)
-	bubble.Test(t, testCopiedDirectory)
-}
+func TestCopiedDirectory(t *testing.T) { inVirtualTime(t, testCopiedDirectory) }
 
 func testCopiedDirectory(t *testing.T) {
 	for _, named := range []bool{true, false} {
@@ -153,9 +152,10 @@ func testCopiedDirectory(t *testing.T) {
 }
 
 // TestCopyThatHasRun checks that a node halts if a copy of its directory has run in its place. The log shows that.
-func TestCopyThatHasRun(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3)
+func TestCopyThatHasRun(t *testing.T) { inVirtualTime(t, testCopyThatHasRun) }
+
+func testCopyThatHasRun(t *testing.T) {
+	c := newCluster(t, 3, newPipes().connect)
 	i := c.another(c.leader())
 	image := c.copyData(i)
 	c.stop(i)
@@ -171,9 +171,10 @@ func TestCopyThatHasRun(t *testing.T) {
 
 // TestOldDirectoryOfAMovedNode checks that the old directory of a node that was moved with its data halts when it starts
 // again, and that the moved node goes on.
-func TestOldDirectoryOfAMovedNode(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3)
+func TestOldDirectoryOfAMovedNode(t *testing.T) { inVirtualTime(t, testOldDirectoryOfAMovedNode) }
+
+func testOldDirectoryOfAMovedNode(t *testing.T) {
+	c := newCluster(t, 3, newPipes().connect)
 	i := c.another(c.leader())
 	moved := c.cfgs[i]
 	moved.Dir, moved.RaftListen = c.copyData(i), freeport.Addrs(t, 1)[0]
@@ -190,9 +191,10 @@ func TestOldDirectoryOfAMovedNode(t *testing.T) {
 }
 
 // TestReplacedDisk checks that a node halts with a disk that was replaced by another one.
-func TestReplacedDisk(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3)
+func TestReplacedDisk(t *testing.T) { inVirtualTime(t, testReplacedDisk) }
+
+func testReplacedDisk(t *testing.T) {
+	c := newCluster(t, 3, newPipes().connect)
 	i := c.another(c.leader())
 	former := c.cfgs[i].Dir
 	c.stop(i)
