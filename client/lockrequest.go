@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -31,6 +32,8 @@ type lockRequest struct {
 	// at any time, even after a release.
 	strays []*node
 	last   answer // of the last request, whose caller may not have waited for it
+	// surrendered is set before tooLong releases the lock. The cluster answers a repeated release with 1, which would hide the loss.
+	surrendered atomic.Bool
 }
 
 func (c *Client) newLockRequest(t terms, names ...string) *lockRequest {
@@ -298,6 +301,7 @@ func (k *lockRequest) lowest(replies []*redis.Cmd) (any, error) {
 
 // unlock ends the lease and releases the lock.
 func (k *lockRequest) unlock(ctx context.Context, l *lease) error {
+	surrendered := k.surrendered.Load()
 	ctx, cancel := l.finish(ctx)
 	defer cancel()
 	if !k.c.enter() {
@@ -312,7 +316,7 @@ func (k *lockRequest) unlock(ctx context.Context, l *lease) error {
 	switch {
 	case released.err != nil:
 		return released.err
-	case released.value != int64(1), l.lost():
+	case released.value != int64(1), l.lost(), surrendered:
 		return ErrLost
 	}
 	return nil
@@ -326,6 +330,7 @@ func (k *lockRequest) tooLong(l *lease) {
 	}
 	defer k.c.exit()
 	rest(k.c.life, k.terms.session.lease.terms.margin)
+	k.surrendered.Store(true)
 	k.cleanUp(false)
 }
 

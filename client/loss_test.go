@@ -289,3 +289,24 @@ func TestOrphansAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// TestUnlockAfterAtMost checks that Unlock reports a loss exactly if a rival could take the lock. The cluster answers a repeated release
+// with 1, so its reply doesn't show that the client has released a session's lock before.
+func TestUnlockAfterAtMost(t *testing.T) {
+	withEachServer(t, func(t *testing.T, _ *served, cl *Client) {
+		ctx := t.Context()
+		session := must(cl.OpenSession(ctx, WithTTL(time.Minute)))
+		for name, lease := range map[string]Option{"session": WithSession(session), "own lease": WithTTL(3 * time.Second)} {
+			for _, want := range []error{nil, ErrLost} {
+				g := must(cl.Mutex(name, lease, WithAtMost(time.Second)).TryLock(ctx))
+				<-g.Context().Done()
+				if want != nil {
+					defer must(cl.Mutex(name).Lock(ctx)).Unlock(ctx)
+				}
+				if err := g.Unlock(ctx); !errors.Is(err, want) {
+					t.Errorf("%s: Unlock returned %v, want %v", name, err, want)
+				}
+			}
+		}
+	})
+}

@@ -38,7 +38,7 @@ func WithMargin(d time.Duration) Option { return func(t *terms) { t.margin = d }
 
 // WithAtMost limits how long a Grant is held and renewed, for work that might hang. After
 // d its context is canceled with [ErrTooLong]. By default there is no limit. A lock in a
-// [Session] is released after the margin, even if the work goes on.
+// [Session] is released after the margin, even if the work goes on. Unlock then returns [ErrLost].
 func WithAtMost(d time.Duration) Option { return func(t *terms) { t.atMost = d } }
 
 // WithMaxWait limits the wait of Lock, RLock, Acquire, Campaign and the Do of a lock to d. The
