@@ -82,18 +82,21 @@ func TestURLWithTLS(t *testing.T) {
 
 // TestAgainstRedis checks that each command says so if the server is a Redis.
 func TestAgainstRedis(t *testing.T) {
+	useFakeServer(t, func(conn redcon.Conn, cmd redcon.Command) {
+		conn.WriteError("ERR unknown command '" + string(cmd.Args[0]) + "', with args beginning with: ")
+	})
+	for _, line := range []string{"status", "cluster status", "cluster remove n1", "locks", "explain a", "history", "break a", "watch", "top --interval 100ms", "backup -"} {
+		expect(t, exit.Failed, line, "this is Redis")
+	}
+}
+
+// useFakeServer starts a server with a handler, and makes it the default address.
+func useFakeServer(t *testing.T, handler func(redcon.Conn, redcon.Command)) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ln.Close() })
-	go func() {
-		_ = redcon.Serve(ln, func(conn redcon.Conn, cmd redcon.Command) {
-			conn.WriteError("ERR unknown command '" + string(cmd.Args[0]) + "', with args beginning with: ")
-		}, nil, nil)
-	}()
+	go func() { _ = redcon.Serve(ln, handler, nil, nil) }()
 	t.Setenv(settings.AddrVariable, ln.Addr().String())
-	for _, line := range []string{"status", "cluster status", "cluster remove n1", "locks", "explain a", "history", "break a", "watch", "top --interval 100ms", "backup -"} {
-		expect(t, exit.Failed, line, "this is Redis")
-	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net"
 	"regexp"
 	"strings"
 	"testing"
@@ -104,27 +103,19 @@ func TestWatchNamesTheDeleter(t *testing.T) {
 
 // TestNodeWithoutHistory checks the commands against a release that lacks LOCK.HISTORY, LOCK.CONTENTION and DETAILS.
 func TestNodeWithoutHistory(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = ln.Close() })
-	go func() {
-		_ = redcon.Serve(ln, func(conn redcon.Conn, cmd redcon.Command) {
-			switch name := string(cmd.Args[0]); {
-			case name == "redfence" || name == "lock.info":
-				conn.WriteNull()
-			case name != "lock.watch":
-				conn.WriteError("ERR unknown command '" + name + "', with args beginning with: ")
-			case len(cmd.Args) > 2:
-				conn.WriteError("ERR syntax error")
-			default:
-				conn.WriteAny([]string{"psubscribe", "__lock@0__:*", "1"})
-				conn.WriteAny([]string{"pmessage", "__lock@0__:*", "__lock@0__:door", "5-1 grant 7 an owner"})
-			}
-		}, nil, nil)
-	}()
-	t.Setenv(settings.AddrVariable, ln.Addr().String())
+	useFakeServer(t, func(conn redcon.Conn, cmd redcon.Command) {
+		switch name := string(cmd.Args[0]); {
+		case name == "redfence" || name == "lock.info":
+			conn.WriteNull()
+		case name != "lock.watch":
+			conn.WriteError("ERR unknown command '" + name + "', with args beginning with: ")
+		case len(cmd.Args) > 2:
+			conn.WriteError("ERR syntax error")
+		default:
+			conn.WriteAny([]string{"psubscribe", "__lock@0__:*", "1"})
+			conn.WriteAny([]string{"pmessage", "__lock@0__:*", "__lock@0__:door", "5-1 grant 7 an owner"})
+		}
+	})
 	expect(t, exit.Failed, "history", "keeps no history")
 	awaitOutput(t, "explain door", "door is free")
 	r := runInTerminal(t, 80, 24, "watch", "--json")
