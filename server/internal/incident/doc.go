@@ -1,7 +1,7 @@
 // Package incident records what goes wrong with locks: overruns, expiries, deletes by strangers, breaks, and contention.
 //
-// A Recorder reads the result of every entry that its node applies. So each node sees the whole cluster, nothing is sent between nodes
-// until somebody asks, and replaying the log restores the records that a crash kept from the disk. A node misses only the entries that it
+// A Recorder reads the result of every entry that its node applies. So each node sees the whole cluster, nodes exchange records
+// only for a query, and replaying the log restores the records that a crash kept from the disk. A node misses only the entries that it
 // skips by a snapshot. Each journal therefore knows which parts of the log it covers, and a history merges the journals of all nodes.
 //
 // Nothing here affects the replicated state or waits for the disk while an entry is applied. Every table is bounded, and owners are
