@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -69,9 +70,14 @@ func TestCommandsOfACutOffLeader(t *testing.T) {
 
 // TestLostAnswersAreUnknown checks that the outcome of a command is unknown if its entry has reached the other nodes and
 // their answers are lost. One of them commits it as the next leader.
-func TestLostAnswersAreUnknown(t *testing.T) {
-	t.Parallel()
-	c, s := newFaultyCluster(t, 400*time.Millisecond)
+func TestLostAnswersAreUnknown(t *testing.T) { inVirtualTime(t, testLostAnswersAreUnknown) }
+
+func testLostAnswersAreUnknown(t *testing.T) {
+	s, network := newFaultyNetwork(), newPipes()
+	c := newCluster(t, 3, func(cfg *Config) {
+		cfg.Listen, cfg.Dial = network.Listen, s.wrap(cfg.RaftListen, network.Dial)
+		cfg.NoLeaderWait, cfg.AnswerWait = 400*time.Millisecond, 600*time.Millisecond
+	})
 	l := c.leader()
 	leader, addr := c.nodes[l], c.cfgs[l].RaftListen
 	var total outcomes
@@ -82,6 +88,8 @@ func TestLostAnswersAreUnknown(t *testing.T) {
 		}
 	}
 	arrived(leader.raft.LastIndex()) // also on the slowest node
+	// No answer may be in flight: the leader would wait for it, and not send the next entry to that node.
+	synctest.Wait()
 	s.loseReplies(addr)
 	before := leader.raft.LastIndex()
 	wg := total.incrConcurrently(t, leader, "c", 4, 1)
