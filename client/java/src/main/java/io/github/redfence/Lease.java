@@ -1,0 +1,118 @@
+package io.github.redfence;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+
+/** Renews a lock, and counts its lease from when the last renewal was sent. Once it has ended, no reply revives it. */
+final class Lease {
+    /** The part of the TTL that a holder relies on. A tenth allows for a clock that NTP slows down, and the rest is its time to stop. */
+    static final double SAFE_PART = 0.85;
+
+    enum End {
+        RELEASED("it was released"),
+        TAKEN("it was broken, deleted or expired"),
+        NOT_RENEWED("the lease was not renewed in time"),
+        TOO_LONG("its longest hold time has passed"),
+        CLOSED("the client is closed");
+
+        final String text;
+
+        End(String text) {
+            this.text = text;
+        }
+    }
+
+    final Owner owner;
+    final long token;
+    /** Completed under this object's monitor, so its dependents must not block. */
+    final CompletableFuture<End> ended = new CompletableFuture<>();
+    private final Driver driver;
+    private final long ttl;
+    private long safeUntil;
+    private long renewAt;
+    private long limit;
+    private CompletableFuture<?> renewal = CompletableFuture.completedFuture(null);
+    private Future<?> timer = renewal;
+    private CompletableFuture<Boolean> released;
+
+    Lease(Owner owner, long token, long sent) {
+        this.owner = owner;
+        this.token = token;
+        driver = owner.lock.locks.driver;
+        ttl = owner.lock.ttl;
+        limit = Time.now() + owner.lock.atMost;
+        countFrom(sent);
+        driver.leases.add(this);
+        advance();
+    }
+
+    /** Returns the time that remains, or 0. */
+    synchronized long left() {
+        long left = Math.min(safeUntil, limit) - Time.now();
+        if (left <= 0) {
+            end(limit <= safeUntil ? End.TOO_LONG : End.NOT_RENEWED);
+        }
+        return ended.isDone() ? 0 : left;
+    }
+
+    synchronized void end(End end) {
+        timer.cancel(false);
+        driver.leases.remove(this);
+        ended.complete(end);
+    }
+
+    /** Reports whether the cluster still had the lock. Later calls return the first one's result. */
+    synchronized CompletableFuture<Boolean> release() {
+        end(End.RELEASED);
+        if (released == null) {
+            released = owner.releaseAfter(renewal);
+        }
+        return released;
+    }
+
+    /** Sets new hold times, and returns a renewal that has them. */
+    synchronized CompletableFuture<?> holdFor(long atLeast, long atMost) {
+        if (left() == 0) {
+            return ended;
+        }
+        owner.keepUntil = Time.now() + atLeast;
+        limit = Time.now() + atMost;
+        renewAt = 0;
+        advance();
+        return renewal;
+    }
+
+    /** Sends a renewal that is due, and sets the timer for the next renewal or the end. */
+    private synchronized void advance() {
+        long left = left();
+        long now = Time.now();
+        if (left == 0) {
+            return;
+        }
+        if (now >= renewAt) {
+            renewAt = Time.FOREVER;
+            renewal = renewal.thenCompose(none -> owner.extend(token))
+                .handleAsync((held, error) -> renewed(now, held), task -> driver.after(0, task));
+        }
+        timer.cancel(false);
+        timer = driver.after(Math.min(left, renewAt - now), this::advance);
+    }
+
+    /** Takes the reply to a renewal, which is null after an error. */
+    private synchronized Void renewed(long sent, Boolean held) {
+        if (held == null) {
+            renewAt = Time.now() + Math.min(Time.RETRY_PAUSE, ttl / 10);
+        } else if (!held) {
+            end(End.TAKEN);
+        } else if (left() > 0) {
+            countFrom(sent);
+        }
+        advance();
+        return null;
+    }
+
+    private void countFrom(long sent) {
+        safeUntil = sent + (long) (ttl * SAFE_PART);
+        renewAt = sent + ttl / 3;
+    }
+}

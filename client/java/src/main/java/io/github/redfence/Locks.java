@@ -1,0 +1,52 @@
+package io.github.redfence;
+
+import io.lettuce.core.AbstractRedisClient;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+
+/** Makes locks on a Redfence cluster. Create one for the application: it is thread-safe, and has up to 17 connections. */
+public final class Locks implements AutoCloseable {
+    final Driver driver;
+    final Queues queues;
+    final Map<FencedLock.Key, FencedLock.Hold> holds = new ConcurrentHashMap<>();
+
+    /** Takes the addresses, credentials and TLS settings of a RedisClient or RedisClusterClient. It connects at the first acquire. */
+    public Locks(AbstractRedisClient client) {
+        this(client, Queues.Intervals.DEFAULT);
+    }
+
+    Locks(AbstractRedisClient client, Queues.Intervals intervals) {
+        driver = new Driver(Objects.requireNonNull(client, "client"));
+        queues = new Queues(intervals);
+    }
+
+    /** Returns an exclusive lock. */
+    public NamedLock mutex(String name) {
+        return new NamedLock(this, name, NamedLock.EXCLUSIVE);
+    }
+
+    /** Returns a lock for any number of readers. They don't overtake a waiting writer. */
+    public NamedLock readLock(String name) {
+        return new NamedLock(this, name, NamedLock.SHARED);
+    }
+
+    /** Returns the lock that excludes the readers of a name, which is its mutex. */
+    public NamedLock writeLock(String name) {
+        return mutex(name);
+    }
+
+    /** Returns a lock for up to permits holders. All clients must name the same number. */
+    public NamedLock semaphore(String name, int permits) {
+        return new NamedLock(this, name, List.of("PERMITS", permits));
+    }
+
+    /** Ends all waits and renewals. It releases nothing, since work may still run: grants are lost, and their leases expire. */
+    @Override
+    public void close() {
+        Future<Void> closed = driver.close();
+        Time.uninterruptibly(() -> Time.await(closed, Time.now() + Time.REPLY_TIMEOUT));
+    }
+}

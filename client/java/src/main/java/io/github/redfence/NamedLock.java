@@ -1,0 +1,90 @@
+package io.github.redfence;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * A lock's name, kind and options. It is immutable, and threads can share it. Each acquire has its own owner, so it isn't re-entrant.
+ * An acquire throws {@link UnavailableException} if no node answers within its wait and 8 s more.
+ */
+public final class NamedLock {
+    static final List<Object> EXCLUSIVE = List.of();
+    static final List<Object> SHARED = List.of("SHARED");
+    static final long DEFAULT_TTL = 30_000;
+    private static final long MIN_TTL = 100;
+    /** The server's limit. */
+    private static final long MAX_TTL = Duration.ofDays(10 * 365).toMillis();
+
+    final Locks locks;
+    final String name;
+    final List<Object> mode;
+    final long ttl;
+    final long atMost;
+    final String note;
+
+    NamedLock(Locks locks, String name, List<Object> mode) {
+        this(locks, name, mode, DEFAULT_TTL, Time.FOREVER, "");
+    }
+
+    NamedLock(Locks locks, String name, List<Object> mode, long ttl, long atMost, String note) {
+        this.locks = locks;
+        this.name = Objects.requireNonNull(name, "name");
+        this.mode = mode;
+        this.ttl = ttl;
+        this.atMost = atMost;
+        this.note = Objects.requireNonNull(note, "note");
+    }
+
+    /** Returns a copy with another length of the lease, which is 30 s by default. */
+    public NamedLock withTtl(Duration time) {
+        if (Time.millis(time) < MIN_TTL || Time.millis(time) > MAX_TTL) {
+            throw new IllegalArgumentException("the TTL must be between " + MIN_TTL + " ms and ten years, not " + time);
+        }
+        return new NamedLock(locks, name, mode, Time.millis(time), atMost, note);
+    }
+
+    /** Returns a copy with a longest hold time. After it, renewal stops and the grant is lost, with {@link HeldTooLongException}. */
+    public NamedLock withAtMost(Duration time) {
+        if (Time.millis(time) == 0) {
+            throw new IllegalArgumentException("the longest hold time must be above 0, not " + time);
+        }
+        return new NamedLock(locks, name, mode, ttl, Time.millis(time), note);
+    }
+
+    /** Returns a copy with a note that LOCK.INFO shows about the holder. */
+    public NamedLock withNote(String text) {
+        return new NamedLock(locks, name, mode, ttl, atMost, text);
+    }
+
+    /** Waits for the lock without a limit, also through an outage. */
+    public Grant acquire() throws InterruptedException {
+        return acquire(Duration.ofMillis(Time.FOREVER));
+    }
+
+    /** Waits for the lock, and throws {@link LockHeldException} at the timeout. */
+    public Grant acquire(Duration timeout) throws InterruptedException {
+        return tryAcquire(timeout).orElseThrow(() -> new LockHeldException(this + " is held", null));
+    }
+
+    /** Takes the lock if it is free, also on an interrupted thread. */
+    public Optional<Grant> tryAcquire() {
+        return Time.uninterruptibly(() -> tryAcquire(Duration.ZERO));
+    }
+
+    /** Waits for the lock, and returns no grant at the timeout. */
+    public Optional<Grant> tryAcquire(Duration timeout) throws InterruptedException {
+        return new Request(this, Time.millis(timeout), 0).acquire();
+    }
+
+    /** Returns this lock as a {@link java.util.concurrent.locks.Lock} that belongs to a thread. */
+    public FencedLock reentrant() {
+        return new FencedLock(this);
+    }
+
+    @Override
+    public String toString() {
+        return "lock \"" + name.replaceAll("[\\p{Cc}\\p{Zl}\\p{Zp}]", "?") + "\"";
+    }
+}

@@ -1,0 +1,130 @@
+package io.github.redfence;
+
+import io.lettuce.core.RedisCommandTimeoutException;
+import io.lettuce.core.RedisConnectionException;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.output.NestedMultiOutput;
+import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.ProtocolKeyword;
+import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.stream.Stream;
+
+/** A pipelined connection to one node. It never reconnects or resends: a fault fails all its commands. Only the driver's loop uses it. */
+final class NodeConnection {
+    /** Lettuce times the handshake. This also covers DNS, and class loading in a new JVM. */
+    private static final long DIAL_TIMEOUT = 10_000;
+
+    final RedisURI node;
+    /** Completed when Lettuce has closed the socket. */
+    final CompletableFuture<Void> gone = new CompletableFuture<>();
+    private final Executor loop;
+    private final CompletableFuture<StatefulRedisConnection<String, String>> opened;
+    private final Set<CompletableFuture<List<Object>>> pending = new HashSet<>();
+    private Throwable error;
+    private long silence;
+    private long blocks;
+
+    NodeConnection(RedisURI node, CompletableFuture<StatefulRedisConnection<String, String>> dialing, Executor loop) {
+        this.node = node;
+        this.loop = loop;
+        opened = dialing.whenCompleteAsync((connection, failure) -> {
+            silence = 0;
+            if (failure != null) {
+                close(failure);
+            }
+        }, loop);
+    }
+
+    /** Sends a command that the server may block for blockTime. A reply that is no array becomes a list of one element. */
+    CompletableFuture<List<Object>> call(long blockTime, Object... command) {
+        if (error != null) {
+            return CompletableFuture.failedFuture(error);
+        }
+        var result = new CompletableFuture<List<Object>>();
+        silence = pending.isEmpty() ? 0 : silence;
+        blocks = blockTime;
+        pending.add(result);
+        opened.thenCompose(connection -> result.isDone() ? result : dispatch(connection, command)).whenCompleteAsync((reply, failure) -> {
+            silence = 0;
+            if (failure == null) {
+                result.complete(reply);
+            } else if (Errors.nodeFault(failure)) {
+                close(failure);
+            } else {
+                result.completeExceptionally(failure);
+            }
+            pending.remove(result);
+        }, loop);
+        return result;
+    }
+
+    /** Returns why the connection was closed, or null. */
+    Throwable error() {
+        return error;
+    }
+
+    long idle() {
+        return pending.isEmpty() ? silence : 0;
+    }
+
+    /** Advances the timeout. With a clock, a GC pause would look like a hung node. */
+    void tick(long elapsed) {
+        silence += elapsed;
+        if (!pending.isEmpty() && silence > (opened.isDone() ? blocks + Time.REPLY_TIMEOUT : DIAL_TIMEOUT)) {
+            close(new RedisCommandTimeoutException("timed out waiting for the node's reply"));
+        } else if (error == null && pending.isEmpty() && opened.isDone() && !opened.join().isOpen()) {
+            close();
+        }
+    }
+
+    void close() {
+        close(new RedisConnectionException("the connection was closed"));
+    }
+
+    private void close(Throwable cause) {
+        if (error == null) {
+            error = cause;
+            opened.thenCompose(StatefulRedisConnection::closeAsync).whenComplete((none, failure) -> gone.complete(null));
+            List.copyOf(pending).forEach(result -> result.completeExceptionally(cause));
+        }
+    }
+
+    static CompletableFuture<List<Object>> dispatch(StatefulRedisConnection<String, String> connection, Object... command) {
+        var arguments = new CommandArgs<>(StringCodec.UTF8);
+        Stream.of(command).skip(1).forEach(argument -> arguments.add(argument.toString().getBytes(StandardCharsets.UTF_8)));
+        var keyword = new Keyword(command[0].toString());
+        return connection.async().dispatch(keyword, new NestedMultiOutput<>(StringCodec.UTF8), arguments).toCompletableFuture();
+    }
+
+    /** Returns a field of a reply that alternates names and values, or null. */
+    static Object field(Object reply, String name) {
+        List<?> list = (List<?>) reply;
+        for (int i = 1; i < list.size(); i += 2) {
+            if (name.equals(list.get(i - 1))) {
+                return list.get(i);
+            }
+        }
+        return null;
+    }
+
+    /** Lettuce's metrics use it as a key, so it needs equals. */
+    @SuppressWarnings("deprecation") // Lettuce 6.3 needs name()
+    private record Keyword(String name) implements ProtocolKeyword {
+        @Override
+        public byte[] getBytes() {
+            return name.getBytes(StandardCharsets.US_ASCII);
+        }
+
+        @Override
+        public String toString() {
+            return name;
+        }
+    }
+}

@@ -1,0 +1,124 @@
+package io.github.redfence;
+
+import io.lettuce.core.AbstractRedisClient;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisConnectionException;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.cluster.RedisClusterClient;
+import java.lang.reflect.Field;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/** Chooses a node in Sentinel and Cluster mode, where Lettuce would wait a minute for a hung one. Only the driver's loop uses it. */
+final class Nodes {
+    /** A node that has failed is the last choice for this long. */
+    private static final long AVOID = 30_000;
+
+    private final boolean cluster;
+    /** Has the credentials, database and TLS settings of all nodes. */
+    private final RedisURI model;
+    private final List<RedisURI> seeds;
+    private final Map<String, Long> failedAt = new HashMap<>();
+    private List<RedisURI> learned = List.of();
+
+    Nodes(AbstractRedisClient client) {
+        cluster = client instanceof RedisClusterClient;
+        List<RedisURI> uris = urisOf(client);
+        model = uris.get(0);
+        seeds = cluster ? uris : model.getSentinels();
+        if (seeds.isEmpty() && model.getHost() == null && model.getSocket() == null) {
+            throw new IllegalArgumentException("the client has no address: create it with a RedisURI");
+        }
+    }
+
+    /** Lettuce has no getter for a client's addresses. */
+    private List<RedisURI> urisOf(AbstractRedisClient client) {
+        try {
+            Field field =
+                cluster ? RedisClusterClient.class.getDeclaredField("initialUris") : RedisClient.class.getDeclaredField("redisURI");
+            field.setAccessible(true);
+            Object value = field.get(client);
+            return value instanceof List<?> list ? list.stream().map(RedisURI.class::cast).toList() : List.of((RedisURI) value);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalArgumentException("can't read the client's addresses in this version of Lettuce", e);
+        }
+    }
+
+    void avoid(RedisURI node) {
+        failedAt.put(address(node), Time.now());
+    }
+
+    /** Returns the leader, or another node if that has failed. It asks all seeds at once, so that a hung one costs no time. */
+    CompletableFuture<RedisURI> choose(Function<RedisURI, NodeConnection> dial) {
+        if (seeds.isEmpty()) {
+            return CompletableFuture.completedFuture(model);
+        }
+        failedAt.values().removeIf(time -> Time.now() - time > AVOID);
+        Map<String, NodeConnection> asked = new HashMap<>();
+        Stream.concat(seeds.stream(), learned.stream()).forEach(seed -> asked.computeIfAbsent(address(seed), key -> dial.apply(seed)));
+        List<RedisURI> named = new ArrayList<>();
+        List<Throwable> errors = new ArrayList<>();
+        var enough = new CompletableFuture<Void>();
+        var unanswered = new AtomicInteger(asked.size());
+        asked.values().forEach(seed -> (cluster ? ofCluster(seed) : ofSentinel(seed)).whenComplete((nodes, error) -> {
+            if (error == null) {
+                named.addAll(nodes);
+            } else {
+                errors.add(Errors.tooManyConnections(error) || !Errors.retryable(error) ? 0 : errors.size(), error);
+            }
+            if (unanswered.decrementAndGet() == 0 || named.stream().anyMatch(node -> !failedAt.containsKey(address(node)))) {
+                enough.complete(null);
+            }
+        }));
+        return enough.thenApply(none -> {
+            asked.values().forEach(NodeConnection::close);
+            return named.stream().min(Comparator.comparing(node -> failedAt.getOrDefault(address(node), -1L)))
+                .orElseThrow(() -> new CompletionException(Errors.unwrap(errors.get(0))));
+        });
+    }
+
+    private CompletableFuture<List<RedisURI>> ofCluster(NodeConnection seed) {
+        return seed.call(0, "CLUSTER", "SLOTS").thenApply(slots -> {
+            List<RedisURI> nodes = ((List<?>) slots.get(0)).stream().skip(2).map(node -> (List<?>) node)
+                .map(node -> at(model, "".equals(node.get(0)) ? seed.node.getHost() : node.get(0), node.get(1))).toList();
+            learned = nodes.size() > 1 ? nodes : learned; // a node that is cut off may name only itself
+            return nodes;
+        });
+    }
+
+    private CompletableFuture<List<RedisURI>> ofSentinel(NodeConnection seed) {
+        var others = list(seed, "REPLICAS", model).thenCombine(list(seed, "SENTINELS", seed.node), (replicas, peers) -> {
+            learned = peers.isEmpty() ? learned : Stream.concat(Stream.of(seed.node), peers.stream()).toList();
+            return replicas;
+        });
+        return seed.call(0, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", model.getSentinelMasterId()).thenCombine(others, (master, replicas) -> {
+            if (master.size() < 2) {
+                throw new RedisConnectionException("the sentinel knows no master named " + model.getSentinelMasterId());
+            }
+            return Stream.concat(Stream.of(at(model, master.get(0), master.get(1))), replicas.stream()).toList();
+        });
+    }
+
+    private CompletableFuture<List<RedisURI>> list(NodeConnection seed, String kind, RedisURI settings) {
+        return seed.call(0, "SENTINEL", kind, model.getSentinelMasterId()).thenApply(nodes -> nodes.stream()
+            .filter(node -> !String.valueOf(NodeConnection.field(node, "flags")).contains("down"))
+            .map(node -> at(settings, NodeConnection.field(node, "ip"), NodeConnection.field(node, "port"))).toList())
+            .exceptionally(error -> List.of());
+    }
+
+    private static RedisURI at(RedisURI settings, Object host, Object port) {
+        return RedisURI.builder(settings).withHost(host.toString()).withPort(Integer.parseInt(port.toString())).build();
+    }
+
+    private static String address(RedisURI node) {
+        return node.getHost() + ":" + node.getPort();
+    }
+}

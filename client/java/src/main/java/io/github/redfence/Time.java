@@ -1,0 +1,61 @@
+package io.github.redfence;
+
+import java.time.Duration;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** The monotonic clock. Every long of this package that is a time is in milliseconds. */
+final class Time {
+    static final long FOREVER = Duration.ofDays(100 * 365).toMillis();
+    static final long RETRY_PAUSE = 100;
+    /** A node that is silent for this long counts as hung. */
+    static final long REPLY_TIMEOUT = 3_000;
+    private static final long ORIGIN = System.nanoTime();
+
+    private Time() { }
+
+    static long now() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - ORIGIN);
+    }
+
+    /** Rounds a duration up, to between 0 and FOREVER. */
+    static long millis(Duration duration) {
+        long nanos = TimeUnit.NANOSECONDS.convert(duration);
+        return nanos <= 0 ? 0 : Math.min(TimeUnit.NANOSECONDS.toMillis(nanos - 1) + 1, FOREVER);
+    }
+
+    /** Waits for a future, and reports whether it has succeeded or failed by the deadline. */
+    static boolean await(Future<?> future, long deadline) throws InterruptedException {
+        try {
+            future.get(deadline - now(), TimeUnit.MILLISECONDS);
+            return true;
+        } catch (ExecutionException | CancellationException | TimeoutException e) {
+            return future.isDone();
+        }
+    }
+
+    interface Blocking<T> {
+        T call() throws InterruptedException;
+    }
+
+    /** Repeats a call that is interrupted, and then restores the thread's interrupt status. */
+    static <T> T uninterruptibly(Blocking<T> blocking) {
+        boolean interrupted = false;
+        try {
+            while (true) {
+                try {
+                    return blocking.call();
+                } catch (InterruptedException e) {
+                    interrupted = true;
+                }
+            }
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+}

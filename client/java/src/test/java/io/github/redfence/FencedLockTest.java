@@ -1,0 +1,88 @@
+package io.github.redfence;
+
+import static io.github.redfence.Support.failureOf;
+import static io.github.redfence.Support.spawn;
+import static io.github.redfence.Support.until;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.UUID;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class FencedLockTest {
+    private final String name = UUID.randomUUID().toString();
+    private final Locks locks = new Locks(Support.Node.CLIENT);
+    private final FencedLock lock = locks.mutex(name).reentrant();
+
+    @AfterEach
+    void close() {
+        locks.close();
+    }
+
+    @Test
+    void isReentrantForOneThreadAcrossObjects() throws Exception {
+        FencedLock same = locks.mutex(name).reentrant();
+        lock.lock();
+        assertTrue(same.tryLock());
+        assertEquals(2, lock.getHoldCount());
+        assertFalse(spawn(() -> lock.tryLock(20, TimeUnit.MILLISECONDS)).get());
+        assertInstanceOf(IllegalMonitorStateException.class, failureOf(spawn(Executors.callable(lock::unlock))));
+        lock.unlock();
+        assertEquals(same.token(), Support.info(name, "token"));
+        same.unlock();
+        assertFalse(Support.exists(name) || lock.isHeldByCurrentThread());
+        assertThrows(IllegalMonitorStateException.class, lock::token);
+    }
+
+    @Test
+    void lossUnwindsEveryHold() {
+        locks.mutex(name).withTtl(Duration.ofSeconds(3)).reentrant().lock();
+        lock.lock();
+        long token = lock.token();
+        Support.call("LOCK.BREAK", name);
+        until(() -> !lock.grant().isHeld());
+        assertThrows(LockLostException.class, lock::lock);
+        assertThrows(LockLostException.class, lock::token);
+        assertThrows(LockLostException.class, lock::unlock);
+        assertThrows(LockLostException.class, lock::unlock);
+        lock.lock();
+        assertTrue(lock.token() > token);
+    }
+
+    @Test
+    void lockOutlastsAnInterrupt() throws Exception {
+        lock.lock();
+        var wait = spawn(() -> {
+            lock.lock();
+            lock.unlock();
+            return Thread.interrupted();
+        });
+        until(() -> Support.info(name, "waiting").equals(1L));
+        wait.thread().interrupt();
+        Thread.currentThread().interrupt();
+        assertThrows(InterruptedException.class, lock::lockInterruptibly);
+        lock.unlock();
+        assertTrue(wait.get());
+    }
+
+    @Test
+    void writerMayReadButReaderMayNotWrite() {
+        FencedLock read = locks.readLock(name).reentrant();
+        read.lock();
+        assertThrows(IllegalMonitorStateException.class, lock::lock);
+        read.unlock();
+        lock.lock();
+        read.lock();
+        lock.unlock();
+        assertTrue(Support.exists(name));
+        read.unlock();
+        assertFalse(Support.exists(name));
+    }
+}

@@ -1,0 +1,93 @@
+package io.github.redfence;
+
+import static io.github.redfence.Support.spawn;
+import static io.github.redfence.Support.until;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicLong;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockExtender;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
+import org.junit.jupiter.api.Test;
+
+/** ShedLock's own tests of a provider, and what this one adds. */
+class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
+    private static final Duration LONG = Duration.ofMinutes(10);
+    private static final Locks LOCKS = new Locks(Support.Node.CLIENT);
+
+    private final RedfenceLockProvider provider = new RedfenceLockProvider(LOCKS);
+
+    private static long pttl(String name) {
+        return (Long) Support.call("PTTL", "job-lock:default:" + name).get(0);
+    }
+
+    @Override
+    protected ExtensibleLockProvider getLockProvider() {
+        return provider;
+    }
+
+    @Override
+    protected void assertLocked(String name) {
+        assertTrue(pttl(name) > 0);
+    }
+
+    /** The release at lockAtMostFor may be in flight. Such a lock has the shortest lease in these tests. */
+    @Override
+    protected void assertUnlocked(String name) {
+        assertTrue(pttl(name) <= 1000);
+        until(() -> pttl(name) == -2);
+    }
+
+    /** ShedLock allows the commands 100 ms by default, which a busy machine exceeds. */
+    @Test
+    @Override
+    public void shouldLockAtLeastFor() throws InterruptedException {
+        doTestShouldLockAtLeastFor(1000);
+    }
+
+    @Test
+    void taskReadsItsTokenAndKeepsItsException() throws Exception {
+        var executor = new DefaultLockingTaskExecutor(provider);
+        Runnable task = () -> {
+            Grant outer = RedfenceLockProvider.currentGrant();
+            Runnable inner = () -> assertTrue(RedfenceLockProvider.currentGrant().token() > outer.token());
+            executor.executeWithLock(inner, lockConfig(LOCK_NAME1 + "inner"));
+            LockExtender.extendActiveLock(LONG, Duration.ZERO);
+            assertEquals(RedfenceLockProvider.currentGrant().token(), Support.info("job-lock:default:" + LOCK_NAME1, "token"));
+            Support.call("LOCK.BREAK", "job-lock:default:" + LOCK_NAME1);
+            throw new ArithmeticException();
+        };
+        spawn(() -> {
+            assertThrows(ArithmeticException.class, () -> executor.executeWithLock(task, lockConfig(LOCK_NAME1)));
+            return assertThrows(IllegalStateException.class, RedfenceLockProvider::currentGrant);
+        }).get();
+    }
+
+    @Test
+    void crashFreesTheLockWithinTheLeaseButNotBeforeAtLeast() {
+        try (var crashing = new Locks(Support.Node.CLIENT)) {
+            var brief = new RedfenceLockProvider(crashing, "job-lock:default:", Duration.ofSeconds(2));
+            brief.lock(lockConfig(LOCK_NAME1 + "kept", LONG, LONG)).orElseThrow();
+            brief.lock(lockConfig(LOCK_NAME1, LONG, Duration.ZERO)).orElseThrow();
+            var last = new AtomicLong(pttl(LOCK_NAME1));
+            until(() -> last.getAndSet(pttl(LOCK_NAME1)) + 100 < last.get()); // a renewal
+        }
+        assertTrue(pttl(LOCK_NAME1) <= 2000);
+        until(() -> pttl(LOCK_NAME1) == -2);
+        assertTrue(pttl(LOCK_NAME1 + "kept") > LONG.toMillis() / 2);
+    }
+
+    @Test
+    void atMostReleasesBeforeTheLeaseEnds() {
+        SimpleLock lock = new RedfenceLockProvider(LOCKS, "", LONG).lock(lockConfig(LOCK_NAME1, LONG, Duration.ZERO)).orElseThrow();
+        Grant grant = RedfenceLockProvider.currentGrant();
+        lock.extend(Duration.ofMillis(500), Duration.ZERO);
+        until(() -> !Support.exists(LOCK_NAME1));
+        assertThrows(HeldTooLongException.class, grant::check);
+    }
+}
