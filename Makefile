@@ -158,7 +158,7 @@ tmp/drivers/tools: tests/internal/drivers/requirements.txt client/node/package-l
 	cd client/node && npm ci --loglevel=error --no-audit --no-fund --ignore-scripts
 	@touch $@
 
-tmp/drivers/installed: tmp/drivers/tools $(wildcard client/python/*.toml client/python/src/redfence/*.py client/node/*.json client/node/src/*)
+tmp/drivers/installed: tmp/drivers/tools tmp/drivers/jars $(wildcard client/python/*.toml client/python/src/redfence/*.py client/node/*.json client/node/src/*)
 	rm -rf tmp/drivers/dist tmp/drivers/node client/node/dist && mkdir tmp/drivers/dist tmp/drivers/node
 	$(VENV)/python3 -m pip wheel -q --disable-pip-version-check --no-deps --no-build-isolation -w tmp/drivers/dist ./client/python
 	$(VENV)/python3 -m pip install -q --disable-pip-version-check --no-deps --force-reinstall tmp/drivers/dist/*.whl
@@ -167,25 +167,37 @@ tmp/drivers/installed: tmp/drivers/tools $(wildcard client/python/*.toml client/
 		ioredis@5.11.1 redlock@5.0.0-beta.2 pg@8.23.1
 	@touch $@
 
+# The jar of client/java, that of its tests, and their dependencies. Short runs of Maven are faster without the JVM's second compiler.
+export MAVEN_OPTS ?= -XX:TieredStopAtLevel=1
+MVN := mvn -B -q -f client/java
+tmp/drivers/jars: client/java/pom.xml $(shell find client/java/src -name '*.java') tmp/drivers/tools
+	@$(NEEDS) java
+	rm -rf $@ client/java/target
+	$(MVN) package jar:test-jar dependency:copy-dependencies -DskipTests -Dmaven.compiler.failOnWarning
+	cp client/java/target/*.jar client/java/target/dependency && mv client/java/target/dependency $@
+
 .PHONY: clients
-clients: build tmp/drivers/installed ## the Go, Python and Node clients through the same faults, and the tests of the two packages; needs Python and Node
+clients: build tmp/drivers/installed ## the Go, Python, Node and Java clients through the same faults, and the tests of the packages; needs Python, Node, Java and Maven
 	$(call timed,./tests/clients,-timeout 30m -v $(CLIENTS_FLAGS),standard-verbose)
 
 .PHONY: clients-full
-clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs Python and Node
+clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs Python, Node, Java and Maven
+	$(MVN) dependency:copy-dependencies -DoutputDirectory='$(DRIVERS)/jars/oldest' -Dlettuce.version=6.3.2.RELEASE -Dshedlock.version=5.16.0
+	cp tmp/drivers/jars/redfence-*.jar tmp/drivers/jars/oldest
 	$(VENV)/python3 -m pip install -q --disable-pip-version-check --upgrade --target tmp/drivers/oldest redis==5.0.1
 	$(MAKE) clients CLIENTS_FLAGS='-args -slow -full'
 	IOREDIS=ioredis-5 $(MAKE) clients CLIENTS_FLAGS='-skip TestLoad -args -slow'
-	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
+	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest JARS=oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
 
 .PHONY: lint-clients
-lint-clients: tmp/drivers/installed ## ruff, mypy --strict, eslint and tsc --strict on client/python and client/node
+lint-clients: tmp/drivers/installed ## ruff, mypy --strict, eslint, tsc --strict and Checkstyle on the packages in client
 	$(VENV)/ruff check --no-cache client/python
 	$(VENV)/python3 -m mypy --strict --cache-dir tmp/drivers/mypy client/python/src
 	cd client/node && npx tsc --strict --noEmit && npx eslint --max-warnings 0
+	$(MVN) checkstyle:check
 
 .PHONY: fence
-fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md, with holders that are paused; needs PostgreSQL, a C compiler, Python and Node
+fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md, with holders that are paused; needs PostgreSQL, a C compiler, Python, Node, Java and Maven
 	@$(NEEDS) postgresql cc
 	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call timed,.,-parallel 8 -timeout 10m -v,standard-verbose)
 
@@ -203,10 +215,10 @@ screenshot: build ## docs/console.png, from the console of redfence demo; needs 
 	cd tests/console && $(GOTEST) -count=1 -run TestDemo . -rewrite
 
 .PHONY: recipes
-recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, security.md and tls.md in docs; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, java.md, security.md and tls.md in docs; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
 	@$(NEEDS) redis openssl java cc
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
-	$(call timed,./tests/recipes,-timeout 10m -v,standard-verbose)
+	$(call timed,./tests/recipes,-timeout 15m -v $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)
 
 .PHONY: chart
 chart: ## helm lint, the values that the chart refuses, and its generated files; needs Helm
@@ -393,4 +405,4 @@ soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages 
 
 .PHONY: clean
 clean: ## remove what the targets made
-	rm -rf bin tmp client/node/dist client/node/node_modules
+	rm -rf bin tmp client/node/dist client/node/node_modules client/java/target

@@ -37,7 +37,7 @@ func TestLoad(t *testing.T) {
 					continue // TestRoundsAreFlat of package client, which can shorten the intervals
 				}
 				t.Run(client, func(t *testing.T) {
-					if load.name != "held" { // four times the renewals would saturate two cores
+					if load.name != "held" { // five times the renewals would saturate two cores
 						t.Parallel()
 					}
 					runLoad(t, client, load.name, size)

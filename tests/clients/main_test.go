@@ -1,5 +1,5 @@
-// Package clients_test runs one list of scenarios for the Go, Python and Node clients, on
-// three real nodes. It also runs the tests of client/python and client/node, which need a node.
+// Package clients_test runs one list of scenarios for the Go, Python, Node and Java clients, on
+// three real nodes. It also runs the tests of the packages, which need a node.
 package clients_test
 
 import (
@@ -47,6 +47,7 @@ func TestMain(m *testing.M) {
 func TestPackages(t *testing.T) {
 	for dir, command := range map[string][]string{
 		"python": {drivers.Python(t), "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"},
+		"java":   append([]string{"java"}, drivers.JUnit(t, ".*Test")...),
 		"node":   {"sh", "-c", "exec node --test --test-reporter=spec --test-concurrency=2 test/*.test.js"},
 	} {
 		t.Run(dir, func(t *testing.T) {

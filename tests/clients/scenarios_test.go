@@ -232,9 +232,10 @@ func oneObject(s *scene) {
 			var group []*hold
 			process.Until(s.t, "the next holds are granted", func() bool {
 				group = slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool { return len(h.events) == 0 })
-				return len(group) >= atOnce
+				return len(group) >= min(atOnce, len(holds)-served)
 			})
-			if len(group) > atOnce || served < len(workers) && !slices.Equal(group, holds[served:served+atOnce]) {
+			firsts := min(atOnce, max(len(workers)-served, 0))
+			if len(group) > atOnce || !slices.Equal(group[:firsts], holds[served:served+firsts]) {
 				s.t.Fatalf("%s: after %d holds, it is granted to %v", kind, served, each(group, func(h *hold) string { return h.name }))
 			}
 			for _, h := range group {

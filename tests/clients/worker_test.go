@@ -47,19 +47,23 @@ const (
 	cluster  = "cluster"
 )
 
-const goClient = "Go"
+const (
+	goClient   = "Go"
+	javaClient = "Java"
+)
 
-var clients = []string{goClient, "Python", "asyncio", "Node"}
+var clients = []string{goClient, "Python", "asyncio", "Node", javaClient}
 
 // program returns the command line of a client's worker or load program.
 func program(t *testing.T, client, name string) []string {
 	t.Helper()
 	python, root := drivers.Python(t), testenv.Root(t)
 	return map[string][]string{
-		goClient:  {os.Args[0], name},
-		"Python":  {python, "-B", filepath.Join(root, "client/python/tests", name+".py"), "threads"},
-		"asyncio": {python, "-B", filepath.Join(root, "client/python/tests", name+".py"), "asyncio"},
-		"Node":    {"node", "--expose-gc", filepath.Join(root, "client/node/test", name+".js")},
+		goClient:   {os.Args[0], name},
+		"Python":   {python, "-B", filepath.Join(root, "client/python/tests", name+".py"), "threads"},
+		"asyncio":  {python, "-B", filepath.Join(root, "client/python/tests", name+".py"), "asyncio"},
+		"Node":     {"node", "--expose-gc", filepath.Join(root, "client/node/test", name+".js")},
+		javaClient: append([]string{"java"}, drivers.JVM(drivers.Jars(t), "io.github.redfence."+strings.ToUpper(name[:1])+name[1:])...),
 	}[client]
 }
 
@@ -83,6 +87,9 @@ func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
 		}
 	})
 	go w.listen(out)
+	if client == javaClient { // it loads its classes before any short lease begins
+		w.hold("read", "warm-up", longLease, forever).granted(0).release()
+	}
 	return w
 }
 

@@ -21,6 +21,7 @@ const (
 	goClient     = "Go client"
 	pythonClient = "Python package"
 	nodeClient   = "Node package"
+	javaClient   = "Java package"
 )
 
 // A recipe is the code of docs/fencing.md, or a control that breaks one of its rules.
@@ -34,7 +35,7 @@ type recipe struct {
 
 // hasToken reports whether a client that pauses after step continues with its own token.
 func hasToken(library, step string) bool {
-	return step != afterAcquire || slices.Contains([]string{goClient, pythonClient, nodeClient}, library)
+	return step != afterAcquire || slices.Contains([]string{goClient, pythonClient, nodeClient, javaClient}, library)
 }
 
 var (
@@ -44,6 +45,7 @@ var (
 
 	plainReadPythonPackage = [2]string{`account\.read\(.*\)`, `db.execute("SELECT balance FROM account WHERE id = %s", [id]).fetchone()`}
 	plainReadJSPackage     = [2]string{`await account\.read\(.*\)`, `(await db.query("SELECT balance FROM account WHERE id = $$1", [id])).rows[0]`}
+	plainReadJava          = [2]string{`\(Long\) account\.read.*\)`, `Worker.plainRead(db)`}
 )
 
 var recipes = []recipe{
@@ -55,6 +57,7 @@ var recipes = []recipe{
 
 		"python package": {plainReadPythonPackage, {`account\.write\(.*\)`, `db.execute("UPDATE account SET balance = %s WHERE id = %s", [balance + amount, id])`}},
 		"js package":     {plainReadJSPackage, {`account\.write\(\{ balance: (.*) \}\)`, `db.query("UPDATE account SET balance = $$2 WHERE id = $$1", [id, $1])`}},
+		"java":           {plainReadJava, {`account\.write\(.*\)`, `db.createStatement().execute("UPDATE account SET balance = " + (balance + amount))`}},
 	}},
 	{name: "onlyWriteRaisesFence", loses: hasToken, edits: edits{
 		"python": {plainReadPython, {` WHERE id = %\(id\)s AND token =`, `, token = %(token)s WHERE id = %(id)s AND coalesce(token, 0) <=`}},
@@ -63,6 +66,7 @@ var recipes = []recipe{
 
 		"python package": {plainReadPythonPackage},
 		"js package":     {plainReadJSPackage},
+		"java":           {plainReadJava},
 	}},
 	{name: "tokenWithoutOwner", loses: func(library, step string) bool { return !hasToken(library, step) }, edits: edits{
 		"python": {{`, lock\.local\.token`, ``}},
@@ -80,7 +84,7 @@ const (
 	afterWrite  moment = "after the rival's write"
 )
 
-// TestBank: six libraries deposit into one account. Each is stopped past its lease after
+// TestBank: seven libraries deposit into one account. Each is stopped past its lease after
 // each step, and resumes at each moment of a rival's deposit, while leaders are killed.
 // With the page's code the balance has every accepted deposit. Each control loses exactly
 // the deposits that its broken rule protects.

@@ -35,6 +35,7 @@ var instrumented = edits{
 	"js":             append(stepCalls("//", `await step("%s");`), [2]string{`const lease`, `let lease`}),
 	"python package": stepCalls("#", `step("%s")`),
 	"js package":     append(stepCalls("//", `await step("%s");`), [2]string{`const lease`, `let lease`}),
+	"java":           append(stepCalls("//", `Worker.step("%s");`), [2]string{`final Duration`, `Duration`}),
 	"go": append(stepCalls("//", `step("%s")`), [2]string{`const lease`, `var lease`},
 		[2]string{`"(node\d:\d+)"`, `os.Getenv("$1")`}, [2]string{`import \(`, `import ("os"`}),
 }
@@ -117,14 +118,27 @@ func buildGoWorker(t *testing.T, recipes []recipe) string {
 	return bin
 }
 
+// buildJavaWorker compiles the page's code, and returns the arguments of java for it.
+func buildJavaWorker(t *testing.T, code string) []string {
+	t.Helper()
+	dir := t.TempDir()
+	build := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-Xlint:all", "-Werror", "-cp", drivers.Jars(t), "-d", dir,
+		writeFile(t, dir, "Bank.java", code), "testdata/Worker.java")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("the Java code of docs/fencing.md: %v\n%s", err, out)
+	}
+	return drivers.JVM(dir+":"+drivers.Jars(t), "Worker")
+}
+
 // postgresEnv returns this process's environment with the variables that name d.
 func postgresEnv(d database) []string {
-	env := os.Environ()
+	env, settings := os.Environ(), map[string]string{}
 	for _, setting := range strings.Fields(d.source) {
 		key, value, _ := strings.Cut(setting, "=")
 		env = append(env, "PG"+strings.ToUpper(strings.Replace(key, "dbname", "database", 1))+"="+value)
+		settings[key] = value
 	}
-	return env
+	return append(env, os.Expand("JDBC_URL=jdbc:postgresql://$host:$port/$dbname?user=$user", func(key string) string { return settings[key] }))
 }
 
 // startWorkers starts the recipe's code for each library, with the addresses of cl and d.
@@ -135,7 +149,8 @@ func startWorkers(t *testing.T, r recipe, goWorker string, cl *process.Cluster, 
 		env = append(env, fmt.Sprintf("node%d:6379=%s", i+1, n.Client), fmt.Sprintf("node%d:%d=%s", i+1, 6381+i, n.Seats[i]))
 	}
 	host, port, _ := net.SplitHostPort(cl.Nodes[0].Client)
-	addresses := strings.NewReplacer(`host="node1", port=6379`, fmt.Sprintf("host=%q, port=%s", host, port), `node2:6379`, cl.Nodes[1].Client)
+	addresses := strings.NewReplacer(`host="node1", port=6379`, fmt.Sprintf("host=%q, port=%s", host, port),
+		`node1:6379`, cl.Nodes[0].Client, `node2:6379`, cl.Nodes[1].Client, `node3:6379`, cl.Nodes[2].Client)
 	script := func(language, name string) string {
 		code := addresses.Replace(pageCode(t, language, r.edits, instrumented))
 		return writeFile(t, drivers.NodeDir(t), name, code+readFile(t, "testdata/"+name))
@@ -147,6 +162,7 @@ func startWorkers(t *testing.T, r recipe, goWorker string, cl *process.Cluster, 
 		startWorker(t, goClient, env, goWorker, r.name, "client"),
 		startWorker(t, pythonClient, env, drivers.Python(t), script("python package", "worker.py")),
 		startWorker(t, nodeClient, env, "node", script("js package", "worker.mjs")),
+		startWorker(t, javaClient, env, "java", buildJavaWorker(t, addresses.Replace(pageCode(t, "java", r.edits, instrumented)))...),
 	}
 }
 
@@ -163,6 +179,16 @@ func TestAsyncRow(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil || balance(t, d.open(t)) != 120 {
 			t.Errorf("%s: the balance is %d, want 120: %v\n%s", cmd, balance(t, d.open(t)), err, out)
 		}
+	}
+}
+
+// TestJavaRow runs the tests of Java's Row on PostgreSQL.
+func TestJavaRow(t *testing.T) {
+	t.Parallel()
+	cmd := exec.Command("java", drivers.JUnit(t, ".*RowTest")...)
+	cmd.Env = postgresEnv(postgres(t))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 

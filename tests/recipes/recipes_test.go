@@ -1,4 +1,4 @@
-// Package recipes_test runs the code of README.md and of recipes.md, python-node.md, security.md and tls.md in docs against real nodes.
+// Package recipes_test runs the code of README.md and of recipes.md, python-node.md, java.md, security.md and tls.md in docs on real nodes.
 // In recipes.md the blocks of a language, in their order, are one program, and check.* calls what they define. In security.md and tls.md
 // each section is a program, and on the other pages each block.
 package recipes_test
