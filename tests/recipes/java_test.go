@@ -23,7 +23,7 @@ var kills = flag.Int("kills", 2, "the number of leaders that are killed under th
 
 const (
 	javaPage  = "docs/java.md"
-	jobPeriod = 3 * time.Second
+	jobPeriod = 5 * time.Second
 )
 
 // testVersion keeps the artifact that a developer has installed.
@@ -40,7 +40,7 @@ func TestJavaPage(t *testing.T) {
 
 	c := process.Start(t, 3)
 	edit := strings.NewReplacer("127.0.0.1:6379", c.Nodes[0].Client, "127.0.0.1:6479", c.Nodes[1].Client, "127.0.0.1:6579", c.Nodes[2].Client,
-		`"0 * * * * *"`, fmt.Sprintf(`"*/%d * * * * *"`, jobPeriod/time.Second), `"30s"`, fmt.Sprintf(`"%dms"`, jobPeriod.Milliseconds()*2/3),
+		`"0 * * * * *"`, fmt.Sprintf(`"*/%d * * * * *"`, jobPeriod/time.Second), `"30s"`, fmt.Sprintf(`"%dms"`, jobPeriod.Milliseconds()*3/5),
 		`grant.token());`, `grant.token() + " " + System.currentTimeMillis());`)
 	plain, spring := t.TempDir(), t.TempDir()
 	var programs []string
@@ -134,7 +134,7 @@ func startInstances(t *testing.T, dir, classpath string) func() string {
 // scheduleThroughKills requires that the job runs at most once a period, and again after each kill.
 func scheduleThroughKills(t *testing.T, c *process.Cluster, dir, classpath string) {
 	output := startInstances(t, dir, classpath)
-	// A JVM that is starting can be late by more than this short lockAtLeastFor.
+	// In a JVM that is starting, Spring can be late by more than this short lockAtLeastFor.
 	process.UntilWithin(t, 3*time.Minute, "each instance has asked for the lock", func() bool {
 		var list string
 		for _, n := range c.Nodes {
@@ -153,8 +153,9 @@ func scheduleThroughKills(t *testing.T, c *process.Cluster, dir, classpath strin
 	untilRun()
 	for i := range *kills {
 		// The kill comes under the lock, or as the instances ask for it, or shortly before that.
-		leader, phase := c.Leader(), []time.Duration{jobPeriod / 6, 2 * time.Millisecond, jobPeriod * 9 / 10}[i%3]
-		time.Sleep(time.Until(time.Now().Add(-phase).Truncate(jobPeriod).Add(jobPeriod + phase)))
+		leader, phase := c.Leader(), []time.Duration{jobPeriod / 6, 0, jobPeriod * 9 / 10}[i%3]
+		moment := time.Now().Add(-phase).Truncate(jobPeriod).Add(jobPeriod + phase)
+		process.Until(t, "the schedule reaches the phase", func() bool { return time.Now().After(moment) })
 		leader.Kill()
 		c.Leader()
 		untilRun()

@@ -28,11 +28,12 @@ final class Driver {
     /** No connection is opened for a wait this long after one has failed. */
     private static final long DIAL_PAUSE = 1_000;
 
-    /** Runs what may block: dialing, and the application's callbacks. */
+    /** Runs what may block: dialing, logging, and the application's callbacks. */
     final Executor pool =
         new ThreadPoolExecutor(0, Integer.MAX_VALUE, SPARE_IDLE_MAX, TimeUnit.MILLISECONDS, new SynchronousQueue<>(), Driver::daemon);
     /** They keep the main connection open, and end when the driver closes. */
     final Set<Lease> leases = ConcurrentHashMap.newKeySet();
+    volatile boolean closed;
     private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, Driver::daemon);
     private final Dialer dialer;
     private final Nodes nodes;
@@ -44,7 +45,6 @@ final class Driver {
     private long nextWaitDial;
     private boolean ticking;
     private boolean failing;
-    private volatile boolean closed;
 
     Driver(AbstractRedisClient client) {
         nodes = new Nodes(client);
@@ -114,11 +114,11 @@ final class Driver {
     private CompletableFuture<NodeConnection> connect() {
         requireOpen();
         if (opening.isDone() && (main == null || main.error() != null)) {
-            if (main != null) {
+            if (main != null && main.failedCommands()) {
                 nodes.avoid(main.node);
                 makeRoom(main.error());
-                main = null;
             }
+            main = null;
             opening = pause(nextMainDial - Time.now()).thenCompose(none -> {
                 nextMainDial = Time.now() + Time.RETRY_PAUSE;
                 return nodes.choose(seed -> dial(seed, false));
@@ -185,10 +185,10 @@ final class Driver {
     private void log(List<Object> reply, Throwable error) {
         if (error == null && failing) {
             failing = false;
-            Errors.LOG.log(System.Logger.Level.INFO, "reconnected to Redfence");
+            pool.execute(() -> Errors.logger().info("reconnected to Redfence"));
         } else if (error != null && !failing && !closed && Errors.nodeFault(error) && Errors.retryable(error)) {
             failing = true;
-            Errors.LOG.log(System.Logger.Level.WARNING, "connection to Redfence failed, retrying: " + Errors.message(error));
+            pool.execute(() -> Errors.logger().warn("connection to Redfence failed, retrying: " + Errors.message(error)));
         }
     }
 

@@ -1,6 +1,8 @@
 package io.github.redfence;
 
 import io.lettuce.core.RedisCommandExecutionException;
+import io.netty.util.internal.logging.InternalLogger;
+import io.netty.util.internal.logging.InternalLoggerFactory;
 import java.security.cert.CertificateException;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
@@ -9,12 +11,17 @@ import java.util.stream.Stream;
 
 /** Classifies Lettuce's errors, however they are wrapped. */
 final class Errors {
-    static final System.Logger LOG = System.getLogger(Locks.class.getName());
     private static final Pattern NODE_FAULT =
         Pattern.compile("CLUSTERDOWN|LOADING|MASTERDOWN|MOVED|WAITLOST|UNBLOCKED force|ERR (outcome unknown|max number of clients)");
     private static final Pattern TRY_AGAIN = Pattern.compile("TRYAGAIN|ERR lease ended before");
+    private static final Pattern CERTIFICATE_REJECTED = Pattern.compile("fatal alert: (\\w*certificate|unknown_ca)");
 
     private Errors() { }
+
+    /** Logs where Lettuce does, and may block. System.Logger falls silent during a graceful shutdown. */
+    static InternalLogger logger() {
+        return InternalLoggerFactory.getInstance(Locks.class);
+    }
 
     /** Reports whether an error calls for another connection. */
     static boolean nodeFault(Throwable error) {
@@ -24,7 +31,7 @@ final class Errors {
     /** Reports whether a retry may succeed, on the same node or another. */
     static boolean retryable(Throwable error) {
         return causes(error).noneMatch(cause -> cause instanceof LockException || cause instanceof CertificateException)
-            && (nodeFault(error) || TRY_AGAIN.matcher(message(error)).lookingAt());
+            && !CERTIFICATE_REJECTED.matcher(message(error)).find() && (nodeFault(error) || TRY_AGAIN.matcher(message(error)).lookingAt());
     }
 
     static boolean tooManyConnections(Throwable error) {

@@ -1,6 +1,8 @@
 package io.github.redfence;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -17,7 +19,8 @@ public final class FencedLock implements Lock {
 
     record Key(Thread thread, String name) { }
 
-    record Hold(Grant grant, int count) { }
+    /** modes has an element for each unlock that is due. */
+    record Hold(Grant grant, List<List<Object>> modes) { }
 
     FencedLock(NamedLock lock) {
         this.lock = lock;
@@ -25,7 +28,9 @@ public final class FencedLock implements Lock {
 
     @Override
     public void lock() {
-        Time.uninterruptibly(() -> tryLock(Time.FOREVER, TimeUnit.MILLISECONDS));
+        if (!reenter()) {
+            enter(lock.request(Time.FOREVER).acquireUninterruptibly());
+        }
     }
 
     @Override
@@ -35,7 +40,7 @@ public final class FencedLock implements Lock {
 
     @Override
     public boolean tryLock() {
-        return Time.uninterruptibly(() -> tryLock(0, TimeUnit.MILLISECONDS));
+        return reenter() || enter(lock.tryAcquire());
     }
 
     @Override
@@ -43,16 +48,13 @@ public final class FencedLock implements Lock {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        int count = getHoldCount();
-        Optional<Grant> grant = count > 0 ? Optional.of(reenter()) : lock.tryAcquire(Duration.ofNanos(unit.toNanos(time)));
-        grant.ifPresent(granted -> lock.locks.holds.put(key(), new Hold(granted, count + 1)));
-        return grant.isPresent();
+        return reenter() || enter(lock.tryAcquire(Duration.ofNanos(unit.toNanos(time))));
     }
 
     @Override
     public void unlock() {
         Grant grant = grant();
-        if (lock.locks.holds.compute(key(), (key, hold) -> hold.count > 1 ? new Hold(grant, hold.count - 1) : null) == null) {
+        if (lock.locks.holds.compute(key(), (key, hold) -> hold.modes.remove(lock.mode) && hold.modes.isEmpty() ? null : hold) == null) {
             grant.close();
         } else {
             grant.check();
@@ -73,11 +75,10 @@ public final class FencedLock implements Lock {
 
     /** Returns this thread's grant, for its loss signal, or throws IllegalMonitorStateException. Don't close it: call unlock. */
     public Grant grant() {
-        Hold hold = lock.locks.holds.get(key());
-        if (hold == null) {
+        if (!isHeldByCurrentThread()) {
             throw new IllegalMonitorStateException("this thread doesn't hold " + lock);
         }
-        return hold.grant;
+        return lock.locks.holds.get(key()).grant;
     }
 
     /** Reports whether this thread must still unlock, which it must after a loss, too. {@link Grant#isHeld} tells of a loss. */
@@ -88,16 +89,26 @@ public final class FencedLock implements Lock {
     /** Returns how often this thread must still unlock. */
     public int getHoldCount() {
         Hold hold = lock.locks.holds.get(key());
-        return hold == null ? 0 : hold.count;
+        return hold == null ? 0 : Collections.frequency(hold.modes, lock.mode);
     }
 
-    private Grant reenter() {
-        List<Object> held = grant().lease.owner.lock.mode;
+    private boolean enter(Optional<Grant> grant) {
+        grant.ifPresent(granted -> lock.locks.holds.put(key(), new Hold(granted, new ArrayList<>(List.of(lock.mode)))));
+        return grant.isPresent();
+    }
+
+    /** Adds a nested hold, or returns false if this thread doesn't hold the name. */
+    private boolean reenter() {
+        Hold hold = lock.locks.holds.get(key());
+        if (hold == null) {
+            return false;
+        }
+        List<Object> held = hold.grant.lease.owner.lock.mode;
         if (!held.equals(lock.mode) && !(held.equals(NamedLock.EXCLUSIVE) && lock.mode.equals(NamedLock.SHARED))) {
             throw new IllegalMonitorStateException("this thread holds " + lock + " in another mode, and would deadlock");
         }
-        grant().check();
-        return grant();
+        hold.grant.check();
+        return hold.modes.add(lock.mode);
     }
 
     private Key key() {

@@ -27,22 +27,28 @@ final class Lease {
     /** Completed under this object's monitor, so its dependents must not block. */
     final CompletableFuture<End> ended = new CompletableFuture<>();
     private final Driver driver;
-    private final long ttl;
+    /** The shortest TTL of a renewal without a reply, which a hung node may still run. */
+    private long delayedTtl = Time.FOREVER;
     private long safeUntil;
+    /** FOREVER during a renewal. */
     private long renewAt;
     private long limit;
     private CompletableFuture<?> renewal = CompletableFuture.completedFuture(null);
+    /** Completed when a renewal has had the current hold times, or at the end. */
+    private CompletableFuture<?> confirmed = renewal;
     private Future<?> timer = renewal;
     private CompletableFuture<Boolean> released;
 
-    Lease(Owner owner, long token, long sent) {
+    Lease(Owner owner, long token, long sent, long ttl) {
         this.owner = owner;
         this.token = token;
         driver = owner.lock.locks.driver;
-        ttl = owner.lock.ttl;
         limit = Time.now() + owner.lock.atMost;
-        countFrom(sent);
+        countFrom(sent, ttl);
         driver.leases.add(this);
+        if (driver.closed) {
+            end(End.CLOSED);
+        }
         advance();
     }
 
@@ -59,6 +65,7 @@ final class Lease {
         timer.cancel(false);
         driver.leases.remove(this);
         ended.complete(end);
+        confirmed.complete(null);
     }
 
     /** Reports whether the cluster still had the lock. Later calls return the first one's result. */
@@ -70,48 +77,54 @@ final class Lease {
         return released;
     }
 
-    /** Sets new hold times, and returns a renewal that has them. */
+    /** Sets new hold times, and returns a future of their confirmation or the end. */
     synchronized CompletableFuture<?> holdFor(long atLeast, long atMost) {
         if (left() == 0) {
             return ended;
         }
         owner.keepUntil = Time.now() + atLeast;
         limit = Time.now() + atMost;
-        renewAt = 0;
+        owner.freeAt = limit;
+        confirmed = new CompletableFuture<>();
+        renewAt = renewAt == Time.FOREVER ? renewAt : 0;
         advance();
-        return renewal;
+        return confirmed;
     }
 
     /** Sends a renewal that is due, and sets the timer for the next renewal or the end. */
     private synchronized void advance() {
-        long left = left();
         long now = Time.now();
-        if (left == 0) {
+        if (left() == 0) {
             return;
         }
         if (now >= renewAt) {
             renewAt = Time.FOREVER;
-            renewal = renewal.thenCompose(none -> owner.extend(token))
-                .handleAsync((held, error) -> renewed(now, held), task -> driver.after(0, task));
+            long ttl = owner.ttl();
+            CompletableFuture<?> times = confirmed;
+            safeUntil = Math.min(safeUntil, now + (long) (ttl * SAFE_PART));
+            renewal = owner.extend(token, ttl)
+                .whenCompleteAsync((held, error) -> renewed(now, ttl, times, held), task -> driver.after(0, task));
         }
         timer.cancel(false);
-        timer = driver.after(Math.min(left, renewAt - now), this::advance);
+        timer = driver.after(Math.min(left(), renewAt - now), this::advance);
     }
 
     /** Takes the reply to a renewal, which is null after an error. */
-    private synchronized Void renewed(long sent, Boolean held) {
+    private synchronized void renewed(long sent, long ttl, CompletableFuture<?> times, Boolean held) {
         if (held == null) {
+            delayedTtl = Math.min(delayedTtl, ttl);
             renewAt = Time.now() + Math.min(Time.RETRY_PAUSE, ttl / 10);
         } else if (!held) {
             end(End.TAKEN);
         } else if (left() > 0) {
-            countFrom(sent);
+            countFrom(sent, Math.min(ttl, delayedTtl));
+            times.complete(null);
+            renewAt = confirmed.isDone() ? renewAt : 0;
         }
         advance();
-        return null;
     }
 
-    private void countFrom(long sent) {
+    private void countFrom(long sent, long ttl) {
         safeUntil = sent + (long) (ttl * SAFE_PART);
         renewAt = sent + ttl / 3;
     }

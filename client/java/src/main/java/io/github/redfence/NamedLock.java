@@ -1,5 +1,6 @@
 package io.github.redfence;
 
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -16,6 +17,8 @@ public final class NamedLock {
     private static final long MIN_TTL = 100;
     /** The server's limit. */
     private static final long MAX_TTL = Duration.ofDays(10 * 365).toMillis();
+    /** In characters. A huge command would delay the renewals behind it. */
+    private static final int MAX_TEXT = 65_536;
 
     final Locks locks;
     final String name;
@@ -30,11 +33,11 @@ public final class NamedLock {
 
     NamedLock(Locks locks, String name, List<Object> mode, long ttl, long atMost, String note) {
         this.locks = locks;
-        this.name = Objects.requireNonNull(name, "name");
+        this.name = text("name", name);
         this.mode = mode;
         this.ttl = ttl;
         this.atMost = atMost;
-        this.note = Objects.requireNonNull(note, "note");
+        this.note = text("note", note);
     }
 
     /** Returns a copy with another length of the lease, which is 30 s by default. */
@@ -70,17 +73,28 @@ public final class NamedLock {
 
     /** Takes the lock if it is free, also on an interrupted thread. */
     public Optional<Grant> tryAcquire() {
-        return Time.uninterruptibly(() -> tryAcquire(Duration.ZERO));
+        return request(0).acquireUninterruptibly();
     }
 
     /** Waits for the lock, and returns no grant at the timeout. */
     public Optional<Grant> tryAcquire(Duration timeout) throws InterruptedException {
-        return new Request(this, Time.millis(timeout), 0).acquire();
+        return request(Time.millis(timeout)).acquire();
     }
 
     /** Returns this lock as a {@link java.util.concurrent.locks.Lock} that belongs to a thread. */
     public FencedLock reentrant() {
         return new FencedLock(this);
+    }
+
+    Request request(long wait) {
+        return new Request(new Owner(this), wait, Request.FAILOVER_TIMEOUT);
+    }
+
+    private static String text(String what, String text) {
+        if (Objects.requireNonNull(text, what).length() > MAX_TEXT || !StandardCharsets.UTF_8.newEncoder().canEncode(text)) {
+            throw new IllegalArgumentException("the " + what + " must be valid Unicode of at most " + MAX_TEXT + " characters");
+        }
+        return text;
     }
 
     @Override

@@ -28,6 +28,7 @@ final class NodeConnection {
     private final CompletableFuture<StatefulRedisConnection<String, String>> opened;
     private final Set<CompletableFuture<List<Object>>> pending = new HashSet<>();
     private Throwable error;
+    private boolean failedCommands;
     private long silence;
     private long blocks;
 
@@ -70,6 +71,11 @@ final class NodeConnection {
         return error;
     }
 
+    /** Reports whether the close failed any command. A healthy node may close an idle connection. */
+    boolean failedCommands() {
+        return failedCommands;
+    }
+
     long idle() {
         return pending.isEmpty() ? silence : 0;
     }
@@ -91,6 +97,7 @@ final class NodeConnection {
     private void close(Throwable cause) {
         if (error == null) {
             error = cause;
+            failedCommands = !pending.isEmpty();
             opened.thenCompose(StatefulRedisConnection::closeAsync).whenComplete((none, failure) -> gone.complete(null));
             List.copyOf(pending).forEach(result -> result.completeExceptionally(cause));
         }

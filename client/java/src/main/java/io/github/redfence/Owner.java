@@ -9,10 +9,14 @@ import java.util.stream.Stream;
 final class Owner {
     /** The cluster remembers a release for this long. */
     private static final long RELEASE_RETRY_MAX = 60_000;
+    /** How long a lease may outlast freeAt, since it must outlast a round trip. */
+    private static final long GRACE = 1_000;
 
     final NamedLock lock;
     /** The lock stays taken until then, through a release or a crash. */
     volatile long keepUntil;
+    /** The lock expires soon after this, also after a crash. */
+    volatile long freeAt = Time.FOREVER;
     /** The driver's last error. */
     volatile Throwable failure;
     private final String id = UUID.randomUUID().toString().replace("-", "");
@@ -23,9 +27,15 @@ final class Owner {
         driver = lock.locks.driver;
     }
 
-    Object[] acquireCommand(Object... options) {
+    /** Returns the length of the next lease. */
+    long ttl() {
+        return Math.min(lock.ttl, Math.max(freeAt - Time.now(), 0) + GRACE);
+    }
+
+    /** Ignores keepUntil: a hung node may run the command after its sender has given up. */
+    Object[] acquireCommand(long ttl, Object... options) {
         List<Object> note = lock.note.isEmpty() ? List.of() : List.of("NOTE", lock.note);
-        return Stream.of(List.of("LOCK.ACQUIRE", lock.name, id, ttl()), lock.mode, note, List.of(options)).flatMap(List::stream).toArray();
+        return Stream.of(List.of("LOCK.ACQUIRE", lock.name, id, ttl), lock.mode, note, List.of(options)).flatMap(List::stream).toArray();
     }
 
     /** Reports whether the cluster's queue has this owner, or is too long to tell. */
@@ -39,9 +49,9 @@ final class Owner {
         return confirm("LOCK.CANCEL", lock.name, id);
     }
 
-    CompletableFuture<Boolean> extend(long token) {
+    CompletableFuture<Boolean> extend(long token, long ttl) {
         // LOCK.EXTEND alone also succeeds if a delayed copy of the request has acquired the lock again.
-        return confirm("LOCK.EXTEND", lock.name, id, ttl())
+        return confirm("LOCK.EXTEND", lock.name, id, Math.max(ttl, keepUntil - Time.now()))
             .thenCompose(held -> held ? confirm("LOCK.CHECK", lock.name, token) : CompletableFuture.completedFuture(false));
     }
 
@@ -57,10 +67,6 @@ final class Owner {
         var reply = keep > 0 ? confirm("LOCK.EXTEND", lock.name, id, keep) : confirm("LOCK.RELEASE", lock.name, id);
         return reply.exceptionallyCompose(error -> Errors.retryable(error) && Time.now() < deadline
             ? driver.pause(Time.RETRY_PAUSE).thenCompose(none -> release(deadline)) : reply);
-    }
-
-    private long ttl() {
-        return Math.max(lock.ttl, keepUntil - Time.now());
     }
 
     private CompletableFuture<Boolean> confirm(Object... command) {

@@ -41,9 +41,9 @@ final class Queues {
     static final class Waiter {
         /** Whether it may try before its turn, until it is refused. */
         volatile boolean invited;
+        final Semaphore woken = new Semaphore(0);
         private final String name;
         private final boolean reader;
-        private final Semaphore woken = new Semaphore(0);
         private Long slot;
         private long turns;
         private long backoff;
@@ -51,12 +51,6 @@ final class Queues {
         Waiter(String name, boolean reader) {
             this.name = name;
             this.reader = reader;
-        }
-
-        void sleep(long time) throws InterruptedException {
-            if (woken.tryAcquire(time, TimeUnit.MILLISECONDS)) {
-                woken.drainPermits();
-            }
         }
     }
 

@@ -3,7 +3,6 @@ package io.github.redfence;
 import java.time.Duration;
 import java.util.Deque;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
@@ -12,8 +11,8 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 
 /** A LockProvider for ShedLock that renews a short lease until lockAtMostFor. No other class needs ShedLock. */
 public final class RedfenceLockProvider implements ExtensibleLockProvider {
-    /** A shorter lockAtMostFor doesn't shorten the lease, which must outlast a round trip. */
-    private static final long MIN_TTL = 1_000;
+    /** A shorter lockAtLeastFor doesn't limit the time of the acquire, or a new JVM would skip its first run. */
+    private static final long AT_LEAST_MIN = 3_000;
     private static final ThreadLocal<Deque<Grant>> GRANTS = ThreadLocal.withInitial(ConcurrentLinkedDeque::new);
 
     /** Its name is the prefix. */
@@ -39,19 +38,34 @@ public final class RedfenceLockProvider implements ExtensibleLockProvider {
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
         long atMost = Time.millis(configuration.getLockAtMostFor());
         long atLeast = Time.millis(configuration.getLockAtLeastFor());
-        long ttl = Math.min(model.ttl, Math.max(atMost, MIN_TTL));
-        var lock = new NamedLock(model.locks, model.name + configuration.getName(), NamedLock.EXCLUSIVE, ttl, atMost, "");
-        return Time.uninterruptibly(() -> new Request(lock, 0, atLeast).acquire()).map(grant -> {
-            grant.onLost(() -> {
-                Lease.End end = grant.lease.ended.join();
-                if (end == Lease.End.TOO_LONG) {
-                    grant.lease.release(); // ShedLock requires a free lock after lockAtMostFor
-                }
-                Errors.LOG.log(System.Logger.Level.WARNING, lock + " was lost while its task ran: " + end.text);
-            });
-            GRANTS.get().push(grant);
+        var owner = new Owner(new NamedLock(model.locks, model.name + configuration.getName(), model.mode, model.ttl, atMost, ""));
+        long began = Time.now();
+        owner.freeAt = began + atMost;
+        // A later grant might follow a whole run of another instance. The other half allows for clock skew.
+        long timeout = atLeast < AT_LEAST_MIN ? Time.FOREVER : atLeast / 2;
+        return new Request(owner, 0, Math.min(timeout, Request.FAILOVER_TIMEOUT)).acquireUninterruptibly().map(grant -> {
+            long took = Time.now() - began;
+            owner.keepUntil = began + atLeast;
+            if (took > timeout || atLeast > model.ttl && !holdFor(grant, atLeast - took, atMost - took)) {
+                owner.keepUntil = 0;
+                grant.lease.release();
+                throw new UnavailableException(owner.lock + ": no node confirmed the lock in time", owner.failure);
+            }
+            GRANTS.get().push(grant.onLost(() -> lost(grant.lease)));
             return new TaskLock(configuration, grant, GRANTS.get());
         });
+    }
+
+    private static boolean holdFor(Grant grant, long atLeast, long atMost) {
+        grant.lease.holdFor(atLeast, atMost).join();
+        return grant.isHeld();
+    }
+
+    private static void lost(Lease lease) {
+        if (lease.ended.join() == Lease.End.TOO_LONG) {
+            lease.release(); // ShedLock requires a free lock after lockAtMostFor
+        }
+        Errors.logger().warn(lease.owner.lock + " was lost while its task ran: " + lease.ended.join().text);
     }
 
     private static final class TaskLock extends AbstractSimpleLock {
@@ -72,15 +86,13 @@ public final class RedfenceLockProvider implements ExtensibleLockProvider {
                 grant.close();
             } catch (LockLostException e) {
                 // ShedLock unlocks in a finally block, where an exception would replace the task's.
-                Errors.LOG.log(System.Logger.Level.WARNING, "task ended, but " + e.getMessage());
+                Errors.logger().warn("task ended, but " + e.getMessage());
             }
         }
 
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration next) {
-            var renewal = grant.lease.holdFor(Time.millis(next.getLockAtLeastFor()), Time.millis(next.getLockAtMostFor()));
-            CompletableFuture.anyOf(renewal, grant.lease.ended).join();
-            if (grant.isHeld()) {
+            if (holdFor(grant, Time.millis(next.getLockAtLeastFor()), Time.millis(next.getLockAtMostFor()))) {
                 return Optional.of(new TaskLock(next, grant, grants));
             }
             doUnlock(); // ShedLock refuses to unlock after this

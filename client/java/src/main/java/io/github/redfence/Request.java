@@ -10,35 +10,37 @@ import java.util.concurrent.TimeUnit;
 
 /** One attempt to get a lock, on the caller's thread. If it fails, it leaves neither a lock nor a place in a queue. */
 final class Request {
-    /** Added to the wait. */
-    private static final long FAILOVER_TIMEOUT = 8_000;
+    static final long FAILOVER_TIMEOUT = 8_000;
 
     private final NamedLock lock;
     private final Driver driver;
     private final Queues queues;
     private final Queues.Waiter waiter;
     private final Owner owner;
-    private final long began = Time.now();
     private final long deadline;
-    private final long atLeast;
-    private long giveUp;
+    private final long giveUp;
+    private boolean interruptible = true;
     /** The last acquire command. */
     private CompletableFuture<List<Object>> reply;
     private boolean blocked;
     /** The number of acquire commands that weren't refused. */
     private long mayHold;
 
-    /** With atLeast above 0, the lock stays taken for that long. */
-    Request(NamedLock lock, long wait, long atLeast) {
-        this.lock = lock;
-        this.atLeast = atLeast;
+    /** The request fails if no node answers within the wait and the timeout. */
+    Request(Owner owner, long wait, long timeout) {
+        this.owner = owner;
+        lock = owner.lock;
         driver = lock.locks.driver;
         queues = lock.locks.queues;
         waiter = new Queues.Waiter(lock.name, lock.mode.equals(NamedLock.SHARED));
-        owner = new Owner(lock);
-        owner.keepUntil = began + atLeast;
-        deadline = began + wait;
-        giveUp = deadline + FAILOVER_TIMEOUT;
+        deadline = Time.now() + wait;
+        giveUp = deadline + timeout;
+    }
+
+    /** Like acquire, but an interrupt changes neither its place nor its deadline. */
+    Optional<Grant> acquireUninterruptibly() {
+        interruptible = false;
+        return Time.uninterruptibly(this::acquire);
     }
 
     /** Returns a grant that is being renewed, or none if the lock is still held at the deadline. */
@@ -60,7 +62,7 @@ final class Request {
         for (boolean granted = false; ; ) {
             // At its deadline each waiter tries once, which tells a held lock from an outage.
             while (Time.now() < deadline && !queues.mayTry(waiter)) {
-                waiter.sleep(deadline - Time.now());
+                sleepUntil(deadline);
             }
             try {
                 // After a wait, this returns a lease whose start is known.
@@ -75,34 +77,32 @@ final class Request {
                 if (!Errors.retryable(e)) {
                     throw new LockException(lock + ": " + Errors.message(e), e.getCause());
                 }
-                if (atLeast > 0) {
-                    // A later grant might follow a whole hold of another client. The other half allows for clock skew.
-                    giveUp = Math.min(giveUp, began + atLeast / 2);
-                }
                 waiter.invited = true; // it may hold the lock that the head waits for
-                Thread.sleep(Time.RETRY_PAUSE);
+                sleepUntil(Time.now() + Time.RETRY_PAUSE);
             }
         }
     }
 
     /** Returns null if the lock is held. An urgent command doesn't queue behind those of other threads. */
     private Grant tryOnce(boolean urgent) throws InterruptedException {
-        requireInTime(Time.now() < giveUp && (urgent || queues.inFlight.tryAcquire(giveUp - Time.now(), TimeUnit.MILLISECONDS)));
+        requireInTime(Time.now() < giveUp);
+        requireInTime(urgent || block(() -> queues.inFlight.tryAcquire(giveUp - Time.now(), TimeUnit.MILLISECONDS)));
+        long ttl = owner.ttl();
         long sent = Time.now();
         mayHold++;
-        reply = driver.call(owner.acquireCommand()).whenComplete((result, error) -> queues.inFlight.release(urgent ? 0 : 1));
-        requireInTime(Time.await(reply, giveUp));
+        reply = driver.call(owner.acquireCommand(ttl)).whenComplete((result, error) -> queues.inFlight.release(urgent ? 0 : 1));
+        requireInTime(await(reply, giveUp));
         if (refused()) {
             return null;
         }
         long took = Time.now() - sent;
-        if (!urgent && took > lock.ttl / 3) {
+        if (!urgent && took > ttl / 3) {
             return tryOnce(true);
         }
-        if (took >= lock.ttl * Lease.SAFE_PART) {
+        if (took >= ttl * Lease.SAFE_PART) {
             throw new CompletionException(new RedisCommandTimeoutException("the lease ended before the reply arrived"));
         }
-        return new Grant(new Lease(owner, (Long) reply.join().get(0), sent));
+        return new Grant(new Lease(owner, (Long) reply.join().get(0), sent, ttl));
     }
 
     /** Waits in the cluster's queue or, without a connection, until the next poll. Reports whether the lock was granted. */
@@ -111,7 +111,7 @@ final class Request {
         if (slot != null) {
             long time = Math.min(Math.max(deadline - Time.now(), 1), slot);
             mayHold++;
-            reply = driver.block(time, owner.acquireCommand("WAIT", time));
+            reply = driver.block(time, owner.acquireCommand(owner.ttl(), "WAIT", time));
             watch(reply);
             // After a fault of this connection, the main one decides whether that is an error.
             if (reply.handle((result, error) -> error == null || !Errors.retryable(error)).join()) {
@@ -119,14 +119,14 @@ final class Request {
                 return !refused();
             }
         }
-        waiter.sleep(Math.min(queues.pause(waiter), deadline - Time.now()));
+        sleepUntil(Math.min(Time.now() + queues.pause(waiter), deadline));
         return false;
     }
 
     /** Returns when a wait has ended. It cancels one that the cluster has dropped, as it does when the node hangs. */
     private void watch(CompletableFuture<?> wait) throws InterruptedException {
         blocked = true;
-        for (Future<?> check = null; !Time.await(wait, Math.min(Time.now() + queues.intervals.check(), giveUp)); ) {
+        for (Future<?> check = null; !await(wait, Math.min(Time.now() + queues.intervals.check(), giveUp)); ) {
             requireInTime(Time.now() < giveUp);
             if (check == null || check.isDone()) {
                 check = owner.isQueued().thenAccept(queued -> {
@@ -148,8 +148,20 @@ final class Request {
             }
             Time.await(reply, Time.now() + Time.RETRY_PAUSE);
         }
-        owner.keepUntil = 0;
         return Time.await(owner.releaseAfter(reply), until);
+    }
+
+    private void sleepUntil(long time) throws InterruptedException {
+        block(() -> waiter.woken.tryAcquire(time - Time.now(), TimeUnit.MILLISECONDS));
+        waiter.woken.drainPermits();
+    }
+
+    private boolean await(Future<?> future, long until) throws InterruptedException {
+        return block(() -> Time.await(future, until));
+    }
+
+    private boolean block(Time.Blocking<Boolean> blocking) throws InterruptedException {
+        return interruptible ? blocking.call() : Time.uninterruptibly(blocking);
     }
 
     private boolean refused() {

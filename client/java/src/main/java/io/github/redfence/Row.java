@@ -56,7 +56,7 @@ public final class Row {
         // If the fence of the earlier reads is gone, they are stale, but the token may be valid.
         require(reads.containsValue(true) && update(Map.of(), true) || update(Map.of(), false));
         // Not every database has RETURNING. The condition shows that no later holder came between the two statements.
-        String sql = "SELECT " + String.join(", ", names) + " FROM " + table + where(true);
+        String sql = names.stream().map(this::qualified).collect(Collectors.joining(", ", "SELECT ", " FROM " + table)) + where(true);
         try (PreparedStatement statement = db.prepareStatement(sql)) {
             ResultSet row = bind(statement, Stream.of(key, token)).executeQuery();
             require(row.next());
@@ -89,7 +89,12 @@ public final class Row {
     }
 
     private String where(boolean raised) {
-        return " WHERE " + keyColumn + " = ? AND " + (raised ? tokenColumn + " = ?" : "COALESCE(" + tokenColumn + ", 0) <= ?");
+        return " WHERE " + qualified(keyColumn) + " = ? AND " + (raised ? tokenColumn + " = ?" : "COALESCE(" + tokenColumn + ", 0) <= ?");
+    }
+
+    /** Without the table, a column such as user would be SQL's function. */
+    private String qualified(String column) {
+        return table + "." + column;
     }
 
     private void require(boolean accepted) {

@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -57,19 +58,21 @@ class FencedLockTest {
     }
 
     @Test
-    void lockOutlastsAnInterrupt() throws Exception {
+    void lockKeepsItsPlaceThroughAnInterrupt() throws Exception {
         lock.lock();
         var wait = spawn(() -> {
             lock.lock();
-            lock.unlock();
             return Thread.interrupted();
         });
         until(() -> Support.info(name, "waiting").equals(1L));
+        Object owner = NodeConnection.field(((List<?>) Support.info(name, "waiters")).get(0), "owner");
         wait.thread().interrupt();
+        until(() -> !wait.thread().isInterrupted());
         Thread.currentThread().interrupt();
         assertThrows(InterruptedException.class, lock::lockInterruptibly);
         lock.unlock();
         assertTrue(wait.get());
+        assertEquals(owner, Support.info(name, "owner"));
     }
 
     @Test
@@ -77,8 +80,10 @@ class FencedLockTest {
         FencedLock read = locks.readLock(name).reentrant();
         read.lock();
         assertThrows(IllegalMonitorStateException.class, lock::lock);
+        assertFalse(lock.isHeldByCurrentThread());
         read.unlock();
         lock.lock();
+        assertThrows(IllegalMonitorStateException.class, read::unlock);
         read.lock();
         lock.unlock();
         assertTrue(Support.exists(name));

@@ -54,6 +54,8 @@ class LocksTest {
 
     @Test
     void badArgumentsAreRefused() {
+        assertThrows(IllegalArgumentException.class, () -> locks.mutex("x\ud800"));
+        assertThrows(IllegalArgumentException.class, () -> mutex.withNote("x".repeat(65_537)));
         assertThrows(IllegalArgumentException.class, () -> mutex.withTtl(Duration.ofMillis(99)));
         assertThrows(IllegalArgumentException.class, () -> mutex.withTtl(Duration.ofDays(3651)));
         assertThrows(IllegalArgumentException.class, () -> mutex.withAtMost(Duration.ZERO));
@@ -142,6 +144,8 @@ class LocksTest {
             until(() -> !grant.isHeld());
             assertThrows(LockLostException.class, grant::close);
             assertTrue(Support.exists(lock.name));
+            until(() -> lock.locks.driver.closed);
+            assertEquals(0, new Lease(new Owner(lock), 1, Time.now(), lock.ttl).left()); // a grant that raced with the close
             client.close();
         }
     }

@@ -70,6 +70,7 @@ class RowTest {
         assertThrows(IllegalArgumentException.class, () -> row(1).write(Map.of("balance = 0, id", 1)));
         assertThrows(IllegalArgumentException.class, () -> new Row(db, "account\n", 1, 1));
         assertThrows(IllegalArgumentException.class, () -> row(0));
+        assertThrows(SQLException.class, () -> row(1).read("user"));
         assertThrows(OldTokenException.class, () -> new Row(db, "account", 2, 1).read());
     }
 }

@@ -2,7 +2,6 @@ package io.github.redfence;
 
 import static io.github.redfence.Support.failureOf;
 import static io.github.redfence.Support.spawn;
-import static io.github.redfence.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -14,14 +13,11 @@ import io.lettuce.core.RedisURI;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
-import net.javacrumbs.shedlock.core.LockConfiguration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -84,21 +80,6 @@ class SettingsTest {
         try (var silent = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
             Locks locks = locks("single", "127.0.0.1:" + silent.getLocalPort())) {
             assertInstanceOf(UnavailableException.class, failureOf(spawn(locks.mutex(user)::tryAcquire)));
-        }
-    }
-
-    /** If it retried, another instance might have run the whole task meanwhile. */
-    @Test
-    void shedLockSkipsARunThatAFaultHasDelayed() throws Exception {
-        try (Locks locks = login("single", "secret", "maxclients=1")) {
-            Locks occupant = login("single", "secret");
-            occupant.mutex(user + "other").acquire();
-            var provider = new RedfenceLockProvider(locks, "", Duration.ofSeconds(30));
-            var run = spawn(() -> provider.lock(new LockConfiguration(Instant.now(), user, Duration.ofMinutes(1), Duration.ofMillis(2))));
-            // The request sleeps only after a fault.
-            until(() -> run.result().isDone() || Arrays.toString(run.thread().getStackTrace()).contains("Thread.sleep"));
-            occupant.close();
-            assertInstanceOf(UnavailableException.class, failureOf(run));
         }
     }
 }

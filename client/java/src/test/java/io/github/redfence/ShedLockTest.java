@@ -36,7 +36,7 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
         assertTrue(pttl(name) > 0);
     }
 
-    /** The release at lockAtMostFor may be in flight. Such a lock has the shortest lease in these tests. */
+    /** The release at lockAtMostFor may be in flight. The lease then has a second left at most. */
     @Override
     protected void assertUnlocked(String name) {
         assertTrue(pttl(name) <= 1000);
@@ -80,6 +80,16 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
         assertTrue(pttl(LOCK_NAME1) <= 2000);
         until(() -> pttl(LOCK_NAME1) == -2);
         assertTrue(pttl(LOCK_NAME1 + "kept") > LONG.toMillis() / 2);
+    }
+
+    @Test
+    void leaseFollowsAtMost() {
+        SimpleLock lock = provider.lock(lockConfig(LOCK_NAME1, Duration.ofSeconds(5), Duration.ZERO)).orElseThrow();
+        assertTrue(pttl(LOCK_NAME1) <= 6000);
+        lock = lock.extend(LONG, Duration.ZERO).orElseThrow();
+        assertTrue(pttl(LOCK_NAME1) > 6000);
+        lock.extend(Duration.ofSeconds(5), Duration.ZERO).orElseThrow();
+        assertTrue(pttl(LOCK_NAME1) <= 6000);
     }
 
     @Test
