@@ -119,12 +119,12 @@ func (s *served) client() *Client {
 type lossy struct {
 	net.Conn
 	s    *served
-	lost bool
+	lost atomic.Bool // a subscription writes while it reads
 }
 
 func (c *lossy) Write(b []byte) (int, error) {
 	c.s.mu.Lock()
-	c.lost = c.s.lose != nil && c.s.lose(string(b))
+	c.lost.Store(c.s.lose != nil && c.s.lose(string(b)))
 	kept := c.s.keep != nil && c.s.keep(string(b))
 	c.s.mu.Unlock()
 	if kept {
@@ -138,7 +138,7 @@ func (c *lossy) Write(b []byte) (int, error) {
 
 func (c *lossy) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if c.lost {
+	if c.lost.Load() {
 		c.Close()
 		return 0, io.EOF
 	}
