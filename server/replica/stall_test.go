@@ -39,14 +39,17 @@ func TestStallsBackOff(t *testing.T) {
 	var slow atomic.Pointer[string]
 	inBubble(t, 3, slowDisks(&slow, time.Second), func(t *testing.T, nodes []*Node) {
 		do(t, nodes[0], "set", "lease", "v", "px", "600000")
+		changes := 0 // a split vote is one change, but an early election on two nodes
 		for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); <-time.After(clockTick) {
 			if l := leaderOf(nodes); l != nil {
 				ids := " " + l.cfg.NodeID + " "
-				slow.Store(&ids)
+				if old := slow.Swap(&ids); old != nil && *old != ids {
+					changes++
+				}
 			}
 		}
-		if elections := earlyElections(nodes); elections < 2 || elections > 7 {
-			t.Errorf("%d elections in three minutes, want 2 to 7", elections)
+		if elections := earlyElections(nodes); elections < 2 || elections > 2*7 || changes > 7 {
+			t.Errorf("%d early elections and %d changes of leader in three minutes, want 2 to 14 and at most 7", elections, changes)
 		}
 	})
 }
