@@ -13,8 +13,9 @@ import (
 
 // TestNewAddresses checks that the nodes find each other if all have new addresses in the --cluster line, and then if one has
 // an address that the others' lines lack.
-func TestNewAddresses(t *testing.T) {
-	t.Parallel()
+func TestNewAddresses(t *testing.T) { inVirtualTime(t, testNewAddresses) }
+
+func testNewAddresses(t *testing.T) {
 	c := newCluster(t, 3)
 	do(t, c.nodes[0], "set", "k", "v")
 	var line []Peer
@@ -48,8 +49,9 @@ func TestNewAddresses(t *testing.T) {
 
 // TestOldAddressIsSilent checks that a node with a new address is found though its old one refuses no connection. The address
 // of a machine that is gone often drops all packets.
-func TestOldAddressIsSilent(t *testing.T) {
-	t.Parallel()
+func TestOldAddressIsSilent(t *testing.T) { inVirtualTime(t, testOldAddressIsSilent) }
+
+func testOldAddressIsSilent(t *testing.T) {
 	var silent atomic.Pointer[string]
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
@@ -57,7 +59,7 @@ func TestOldAddressIsSilent(t *testing.T) {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+			return dial(ctx, t, addr)
 		}
 	})
 	l := c.leader()

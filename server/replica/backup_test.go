@@ -44,8 +44,9 @@ func saveBackup(t *testing.T, n *Node) string {
 
 // TestRestoreBackup checks that the backup of a follower has the last acknowledged writes, and becomes a cluster that the
 // other nodes join with empty disks. A command that waited for a lock is gone: the next one gets the lock.
-func TestRestoreBackup(t *testing.T) {
-	t.Parallel()
+func TestRestoreBackup(t *testing.T) { inVirtualTime(t, testRestoreBackup) }
+
+func testRestoreBackup(t *testing.T) {
 	c := newCluster(t, 3)
 	l := c.leader()
 	follower := c.another(l)
@@ -88,8 +89,9 @@ func TestRestoreBackup(t *testing.T) {
 
 // TestRestoreFromADirectory checks that the directory of one node has all acknowledged entries, with and without a snapshot,
 // and can become a new cluster after a majority has lost its disks.
-func TestRestoreFromADirectory(t *testing.T) {
-	t.Parallel()
+func TestRestoreFromADirectory(t *testing.T) { inVirtualTime(t, testRestoreFromADirectory) }
+
+func testRestoreFromADirectory(t *testing.T) {
 	for _, kind := range []string{LogStoreWAL, LogStoreBolt} {
 		c := newCluster(t, 3, func(cfg *Config) { cfg.LogStore = kind })
 		left := c.leader()
@@ -126,8 +128,9 @@ func TestRestoreFromADirectory(t *testing.T) {
 
 // TestUnreadBackup checks that a backup that is not read is given up, so that the next one can begin, and that Close doesn't
 // wait for it.
-func TestUnreadBackup(t *testing.T) {
-	t.Parallel()
+func TestUnreadBackup(t *testing.T) { inVirtualTime(t, testUnreadBackup) }
+
+func testUnreadBackup(t *testing.T) {
 	n := start(t, testConfig(t, "n1", t.TempDir()))
 	ready(t, n)
 	for range 50 { // more than is written before the first part is read

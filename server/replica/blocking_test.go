@@ -76,7 +76,10 @@ func areWaiting(c *cluster, n int) func() bool {
 // TestWaitingCommandsAreServedInOrder checks that commands that wait on all nodes are served in the order of their arrival,
 // by a push on any other node, and that the state machine drops the delivered replies.
 func TestWaitingCommandsAreServedInOrder(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testWaitingCommandsAreServedInOrder)
+}
+
+func testWaitingCommandsAreServedInOrder(t *testing.T) {
 	c := newCluster(t, 3)
 	var line []*blocked
 	for i := range 9 {
@@ -102,7 +105,10 @@ func TestWaitingCommandsAreServedInOrder(t *testing.T) {
 // TestWaitingCommandsOutliveTheLeader checks that a command that waits on a surviving node is answered once, whatever happens
 // to the leader between the wait and the push (promise 6).
 func TestWaitingCommandsOutliveTheLeader(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testWaitingCommandsOutliveTheLeader)
+}
+
+func testWaitingCommandsOutliveTheLeader(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	survivor := c.another(leader)
@@ -116,29 +122,29 @@ func TestWaitingCommandsOutliveTheLeader(t *testing.T) {
 }
 
 // TestLargeReplyOfAWaitingCommand checks that a reply that is too large for the leader to send arrives without another write.
-func TestLargeReplyOfAWaitingCommand(t *testing.T) {
-	t.Parallel()
+func TestLargeReplyOfAWaitingCommand(t *testing.T) { inVirtualTime(t, testLargeReplyOfAWaitingCommand) }
+
+func testLargeReplyOfAWaitingCommand(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	large := strings.Repeat("x", 128<<10)
-	best := time.Hour
 	for range 3 {
 		line := block(t, c.nodes[c.another(leader)], "blpop", "l", "0")
 		eventually(t, 5*time.Second, "the command waits", areWaiting(c, 1))
 		began := time.Now()
 		do(t, c.nodes[leader], "rpush", "l", large)
 		line.wantAnswer(t, popped("l", large))
-		best = min(best, time.Since(began))
-	}
-	if best > consensus.CommitTimeout*4/5 {
-		t.Errorf("the reply arrived after %v", best)
+		if took := time.Since(began); took > consensus.CommitTimeout*4/5 {
+			t.Errorf("the reply arrived after %v", took)
+		}
 	}
 }
 
 // TestWaitsOfADeadNodeEnd checks that the waits of a node that is gone end within a few seconds, and that those of the others
 // keep their order.
-func TestWaitsOfADeadNodeEnd(t *testing.T) {
-	t.Parallel()
+func TestWaitsOfADeadNodeEnd(t *testing.T) { inVirtualTime(t, testWaitsOfADeadNodeEnd) }
+
+func testWaitsOfADeadNodeEnd(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	dies := c.another(leader)
@@ -153,8 +159,9 @@ func TestWaitsOfADeadNodeEnd(t *testing.T) {
 
 // TestEndOfAWait checks that a command whose wait has ended is never served, and that the wait of a served command can't be
 // ended.
-func TestEndOfAWait(t *testing.T) {
-	t.Parallel()
+func TestEndOfAWait(t *testing.T) { inVirtualTime(t, testEndOfAWait) }
+
+func testEndOfAWait(t *testing.T) {
 	c := newCluster(t, 3)
 	n := c.nodes[c.another(c.leader())]
 	first, second, third := block(t, n, "blpop", "l", "0"), block(t, n, "blpop", "l", "0"), block(t, n, "blpop", "l", "0")
@@ -172,8 +179,9 @@ func TestEndOfAWait(t *testing.T) {
 }
 
 // TestBlockWithoutAWait checks that Block returns the answer of a command that can be served at once, and of a wrong one.
-func TestBlockWithoutAWait(t *testing.T) {
-	t.Parallel()
+func TestBlockWithoutAWait(t *testing.T) { inVirtualTime(t, testBlockWithoutAWait) }
+
+func testBlockWithoutAWait(t *testing.T) {
 	n := newCluster(t, 1).nodes[0]
 	do(t, n, "rpush", "l", "x")
 	onAnswer := func() { t.Error("onAnswer was called") }
@@ -190,8 +198,9 @@ func TestBlockWithoutAWait(t *testing.T) {
 
 // TestWaitsAfterASnapshot checks that a node finds the replies of its waiting commands in a snapshot that replaces the
 // entries in which they were served.
-func TestWaitsAfterASnapshot(t *testing.T) {
-	t.Parallel()
+func TestWaitsAfterASnapshot(t *testing.T) { inVirtualTime(t, testWaitsAfterASnapshot) }
+
+func testWaitsAfterASnapshot(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	served, lost, still := block(t, n, "blpop", "l", "0"), block(t, n, "blpop", "m", "0"), block(t, n, "blpop", "k", "0")

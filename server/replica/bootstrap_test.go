@@ -14,8 +14,9 @@ import (
 
 // TestInterruptedBootstrap checks that a bootstrap that was interrupted after some nodes had agreed goes on with the same
 // cluster id.
-func TestInterruptedBootstrap(t *testing.T) {
-	t.Parallel()
+func TestInterruptedBootstrap(t *testing.T) { inVirtualTime(t, testInterruptedBootstrap) }
+
+func testInterruptedBootstrap(t *testing.T) {
 	c := planCluster(t, 3)
 	n := c.start(0)
 	members := map[string]peers.Record{}
@@ -40,8 +41,9 @@ func TestInterruptedBootstrap(t *testing.T) {
 }
 
 // TestCrashDuringBootstrap checks that a bootstrap goes on after a crash during the first writes to the log.
-func TestCrashDuringBootstrap(t *testing.T) {
-	t.Parallel()
+func TestCrashDuringBootstrap(t *testing.T) { inVirtualTime(t, testCrashDuringBootstrap) }
+
+func testCrashDuringBootstrap(t *testing.T) {
 	cfg := testConfig(t, "n1", t.TempDir())
 	d, err := storage.OpenDirectory(cfg.Dir)
 	if err != nil {
@@ -73,8 +75,9 @@ func TestCrashDuringBootstrap(t *testing.T) {
 
 // TestEmptyMajority checks that two empty nodes make no second cluster if the third node of their --cluster line has data.
 // They wait for a leader, and none comes.
-func TestEmptyMajority(t *testing.T) {
-	t.Parallel()
+func TestEmptyMajority(t *testing.T) { inVirtualTime(t, testEmptyMajority) }
+
+func testEmptyMajority(t *testing.T) {
 	c := newCluster(t, 3)
 	do(t, c.nodes[0], "set", "k", "v")
 	cluster := c.nodes[0].Status().Cluster
@@ -113,8 +116,9 @@ func TestEmptyMajority(t *testing.T) {
 	}
 }
 
-func TestSeatsOfTheFirstNode(t *testing.T) {
-	t.Parallel()
+func TestSeatsOfTheFirstNode(t *testing.T) { inVirtualTime(t, testSeatsOfTheFirstNode) }
+
+func testSeatsOfTheFirstNode(t *testing.T) {
 	c := planCluster(t, 3)
 	c.cfgs[0].Seats, c.cfgs[1].Seats, c.cfgs[2].Seats = 5, 0, 5
 	for i := range c.nodes {

@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv/simnet"
 	"github.com/redfence/redfence/server/replica/connect"
 	"github.com/redfence/redfence/server/replica/storage"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
-// pipes is a network in a bubble of virtual time.
+// pipes is a network in virtual time without latency or buffers: a write waits for its reader.
 type pipes struct {
 	mu     sync.Mutex
 	listen map[string]*pipeListener
@@ -73,10 +74,45 @@ func (l *pipeListener) Addr() net.Addr { return connect.NodeID(l.addr) }
 // connect puts a node on the network.
 func (p *pipes) connect(cfg *Config) { cfg.Listen, cfg.Dial = p.Listen, p.Dial }
 
-// inVirtualTime runs a test whose nodes are connected by pipes. A stalled machine causes no timeouts there.
+// networks has the *simnet.Network of each *testing.T that runs in virtual time.
+var networks sync.Map
+
+// inVirtualTime runs a test in virtual time, where a stalled machine causes no timeouts. Its nodes have real disks. Their network has
+// latency, so that time passes under load, and a fault meets commands in flight.
+//
+// Virtual time stands still while a goroutine waits for a mutex. So a test that blocks the state machine runs in real time.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	bubble.Parallel(t)
-	bubble.Test(t, test)
+	bubble.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.UnixMicro(testWall()))) // Recover and Restore refuse the year 2000
+		networks.Store(t, simnet.New())
+		t.Cleanup(func() {
+			time.Sleep(time.Minute) // for goroutines of the closed nodes that wait for a timer
+			networks.Delete(t)
+		})
+		test(t)
+	})
+}
+
+// runInVirtualTime is inVirtualTime for a subtest.
+func runInVirtualTime(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { inVirtualTime(t, test) })
+}
+
+// dial connects on the test's network, which is the loopback in real time.
+func dial(ctx context.Context, t *testing.T, addr string) (net.Conn, error) {
+	if network, ok := networks.Load(t); ok {
+		return network.(*simnet.Network).Dial("127.0.0.1", addr, 0)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+// listen listens on the test's network.
+func listen(t *testing.T, addr string) (net.Listener, error) {
+	if network, ok := networks.Load(t); ok {
+		return network.(*simnet.Network).Listen(addr)
+	}
+	return net.Listen("tcp", addr)
 }
 
 // inBubble runs f with a cluster in virtual time, with disks in memory.

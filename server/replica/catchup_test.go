@@ -8,26 +8,22 @@ import (
 )
 
 // TestCatchUpAfterTheLastWrite checks that a follower catches up without waiting for raft's commit timeout. Each SUBSCRIBE waits for that.
-func TestCatchUpAfterTheLastWrite(t *testing.T) {
-	t.Parallel()
+func TestCatchUpAfterTheLastWrite(t *testing.T) { inVirtualTime(t, testCatchUpAfterTheLastWrite) }
+
+func testCatchUpAfterTheLastWrite(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	follower := c.nodes[c.another(leader)]
-	const rounds = 9
-	slow := 0
-	for range rounds {
+	for range 9 {
 		do(t, c.nodes[leader], "incr", "n")
 		written := c.nodes[leader].state.Applied()
 		began := time.Now()
 		if err := follower.CatchUpNow(t.Context()); err != nil || follower.state.Applied() < written {
 			t.Fatalf("applied %d of %d: %v", follower.state.Applied(), written, err)
 		}
-		if time.Since(began) > consensus.CommitTimeout*4/5 {
-			slow++
+		if took := time.Since(began); took > consensus.CommitTimeout*4/5 {
+			t.Errorf("a catch-up took %v: it waited for the commit timeout", took)
 		}
-	}
-	if slow > rounds/2 {
-		t.Errorf("%d of %d catch-ups waited for the commit timeout", slow, rounds)
 	}
 }
 

@@ -12,8 +12,9 @@ import (
 	"github.com/redfence/redfence/fsm"
 )
 
-func TestErrClosed(t *testing.T) {
-	t.Parallel()
+func TestErrClosed(t *testing.T) { inVirtualTime(t, testErrClosed) }
+
+func testErrClosed(t *testing.T) {
 	n := start(t, testConfig(t, "n1", t.TempDir()))
 	ready(t, n)
 	n.Close()
@@ -84,13 +85,15 @@ func TestNoGoroutineStartsAfterClose(t *testing.T) {
 // Library assumption (promise 8): hashicorp/raft leaves a future without a result if it shuts down between the commit and the state
 // machine, in runFSM (fsm.go).
 func TestCloseDuringAMembershipChange(t *testing.T) {
+	t.Parallel()
 	for _, promotes := range []bool{false, true} {
 		t.Run(fmt.Sprintf("a member gets its vote: %v", promotes), func(t *testing.T) { closeWhileEntriesWait(t, promotes) })
 	}
 }
 
 func closeWhileEntriesWait(t *testing.T, promotes bool) {
-	c := planCluster(t, 3)
+	t.Parallel()
+	c := planCluster(t, 3, func(cfg *Config) { cfg.Heartbeat = time.Second }) // no busy machine costs the leader its term
 	for i := range c.nodes {
 		n, err := Start(t.Context(), c.cfgs[i])
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// cluster has nodes in one process, connected by TCP over the loopback.
+// cluster has nodes in one process, on the test's network.
 type cluster struct {
 	t     *testing.T
 	cfgs  []Config
@@ -41,7 +41,7 @@ func planCluster(t *testing.T, size int, change ...func(*Config)) *cluster {
 	for i := range c.cfgs {
 		cfg := &c.cfgs[i]
 		cfg.Cluster = line
-		cfg.Heartbeat = 200 * time.Millisecond // a busy machine holds a node up for 100 ms
+		cfg.Heartbeat = 200 * time.Millisecond
 		for _, f := range change {
 			f(cfg)
 		}
@@ -108,8 +108,9 @@ next:
 	return -1
 }
 
-func TestEveryNodeServes(t *testing.T) {
-	t.Parallel()
+func TestEveryNodeServes(t *testing.T) { inVirtualTime(t, testEveryNodeServes) }
+
+func testEveryNodeServes(t *testing.T) {
 	c := newCluster(t, 3)
 	for i, n := range c.nodes {
 		key := fmt.Sprint("k", i)
@@ -127,8 +128,9 @@ func TestEveryNodeServes(t *testing.T) {
 	})
 }
 
-func TestClusterWithoutItsLeader(t *testing.T) {
-	t.Parallel()
+func TestClusterWithoutItsLeader(t *testing.T) { inVirtualTime(t, testClusterWithoutItsLeader) }
+
+func testClusterWithoutItsLeader(t *testing.T) {
 	c := newCluster(t, 3)
 	first := c.leader()
 	do(t, c.nodes[first], "set", "k", "v", "px", "60000")
@@ -141,8 +143,9 @@ func TestClusterWithoutItsLeader(t *testing.T) {
 	wantReply(t, do(t, c.nodes[first], "incr", "c"), reply.Integer(2))
 }
 
-func TestErrNoLeaderInTime(t *testing.T) {
-	t.Parallel()
+func TestErrNoLeaderInTime(t *testing.T) { inVirtualTime(t, testErrNoLeaderInTime) }
+
+func testErrNoLeaderInTime(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.NoLeaderWait = 700 * time.Millisecond })
 	l := c.leader()
 	for i := range c.nodes {
@@ -177,7 +180,7 @@ func (c *cluster) wipe(i int) {
 func (c *cluster) join(id string) {
 	c.t.Helper()
 	cfg := testConfig(c.t, id, c.t.TempDir())
-	cfg.Join, cfg.Listen, cfg.Dial = c.cfgs[0].RaftListen, c.cfgs[0].Listen, c.cfgs[0].Dial
+	cfg.Join = c.cfgs[0].RaftListen
 	cfg.Heartbeat = 200 * time.Millisecond
 	c.cfgs = append(c.cfgs, cfg)
 	c.nodes = append(c.nodes, nil)

@@ -107,8 +107,9 @@ func startDamaged(t *testing.T, cfg Config, damage string) (refusal error) {
 }
 
 // TestFlippedBits checks that a node whose data has a flipped bit has all acknowledged entries, or names the damaged file.
-func TestFlippedBits(t *testing.T) {
-	t.Parallel()
+func TestFlippedBits(t *testing.T) { inVirtualTime(t, testFlippedBits) }
+
+func testFlippedBits(t *testing.T) {
 	flips := 25 // of each directory, at least; FLIPS sets another number
 	if testing.Short() {
 		flips = 5
@@ -171,8 +172,9 @@ func pickFile(t *testing.T, rng *rand.Rand, dir string) string {
 }
 
 // TestLostLogStopsTheNode checks that a node doesn't start without its log or a part of it, also if it has a snapshot.
-func TestLostLogStopsTheNode(t *testing.T) {
-	t.Parallel()
+func TestLostLogStopsTheNode(t *testing.T) { inVirtualTime(t, testLostLogStopsTheNode) }
+
+func testLostLogStopsTheNode(t *testing.T) {
 	each := func(pattern string, f func(path string) error) func(dir string) error {
 		return func(dir string) (err error) {
 			names, _ := filepath.Glob(filepath.Join(dir, pattern))
@@ -225,8 +227,9 @@ func TestLostLogStopsTheNode(t *testing.T) {
 
 // TestLostSegmentStopsTheNode checks that a node doesn't start without a segment, also if the newest one is missing and no
 // other file needs it.
-func TestLostSegmentStopsTheNode(t *testing.T) {
-	t.Parallel()
+func TestLostSegmentStopsTheNode(t *testing.T) { inVirtualTime(t, testLostSegmentStopsTheNode) }
+
+func testLostSegmentStopsTheNode(t *testing.T) {
 	cfg := testConfig(t, "n1", t.TempDir())
 	n := start(t, cfg)
 	ready(t, n)
@@ -252,8 +255,9 @@ func TestLostSegmentStopsTheNode(t *testing.T) {
 }
 
 // TestTornWriteIsDropped checks that the rest of a torn write behind the last complete batch is no damage.
-func TestTornWriteIsDropped(t *testing.T) {
-	t.Parallel()
+func TestTornWriteIsDropped(t *testing.T) { inVirtualTime(t, testTornWriteIsDropped) }
+
+func testTornWriteIsDropped(t *testing.T) {
 	killed, _, cfg := fillKeys(t, LogStoreWAL)
 	names, _ := filepath.Glob(filepath.Join(killed, storage.LogName(LogStoreWAL), "*.wal"))
 	whole, err := os.ReadFile(names[0])
@@ -286,8 +290,9 @@ func TestTornWriteIsDropped(t *testing.T) {
 //
 // Library assumption (promise 4): raft-wal refuses appends after a failed rotation. runRotate only logs the error (wal.go), and Append
 // returns ErrSealed (segment/writer.go).
-func TestErrorOfANewSegment(t *testing.T) {
-	t.Parallel()
+func TestErrorOfANewSegment(t *testing.T) { inVirtualTime(t, testErrorOfANewSegment) }
+
+func testErrorOfANewSegment(t *testing.T) {
 	fatal := make(chan error, 1)
 	cfg := testConfig(t, "n1", t.TempDir())
 	cfg.Fatal = func(err error) { fatal <- err }
@@ -312,8 +317,9 @@ func TestErrorOfANewSegment(t *testing.T) {
 }
 
 // TestDamagedEntryEndsTheNode checks that a node ends when it reads an entry in which a bit has flipped since its start.
-func TestDamagedEntryEndsTheNode(t *testing.T) {
-	t.Parallel()
+func TestDamagedEntryEndsTheNode(t *testing.T) { inVirtualTime(t, testDamagedEntryEndsTheNode) }
+
+func testDamagedEntryEndsTheNode(t *testing.T) {
 	for _, kind := range []string{LogStoreWAL, LogStoreBolt} {
 		fatal := make(chan error, 1)
 		cfg := testConfig(t, "n1", t.TempDir())
@@ -385,10 +391,11 @@ func flip(t *testing.T, file, text string) {
 }
 
 // TestDamagedEntryEndsTheLeader checks that a leader that reads a damaged entry for a follower ends, and can be closed.
-func TestDamagedEntryEndsTheLeader(t *testing.T) {
-	t.Parallel()
+func TestDamagedEntryEndsTheLeader(t *testing.T) { inVirtualTime(t, testDamagedEntryEndsTheLeader) }
+
+func testDamagedEntryEndsTheLeader(t *testing.T) {
 	fatal := make(chan error, 3)
-	// On a busy machine another node would lead before the damaged entry is read.
+	// With a short timeout another node would lead before the damaged entry is read.
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.Fatal, cfg.Heartbeat, cfg.NoLeaderWait = func(err error) { fatal <- err }, 2*time.Second, 20*time.Second
 	})

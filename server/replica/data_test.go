@@ -16,6 +16,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/replica/storage"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // tree returns mode, time and content of everything in a directory, by path.
@@ -195,15 +196,14 @@ func wantRecoveryOnly(t *testing.T, cfg Config, keys int) {
 // TestRecoverReadsWhatStarts checks that Recover accepts a damaged directory if a node starts from it, and no other but one that
 // has lost what a new cluster doesn't need.
 func TestRecoverReadsWhatStarts(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
 	for _, store := range []string{LogStoreWAL, LogStoreBolt} {
 		whole := twoSnapshots(t, store)
 		for _, d := range damages() {
 			if d.store != "" && d.store != store {
 				continue
 			}
-			t.Run(store+"/"+d.name, func(t *testing.T) {
-				t.Parallel()
+			runInVirtualTime(t, store+"/"+d.name, func(t *testing.T) {
 				cfg := testConfig(t, "n1", copyDir(t, whole.Dir))
 				cfg.LogStore = store
 				d.apply(t, cfg.Dir)
@@ -219,8 +219,9 @@ func TestRecoverReadsWhatStarts(t *testing.T) {
 
 // TestRecoverDropsAReplacedLog checks that Recover, like a start, ignores the log of a node that crashed while it installed a
 // snapshot of another term.
-func TestRecoverDropsAReplacedLog(t *testing.T) {
-	t.Parallel()
+func TestRecoverDropsAReplacedLog(t *testing.T) { inVirtualTime(t, testRecoverDropsAReplacedLog) }
+
+func testRecoverDropsAReplacedLog(t *testing.T) {
 	cfg := twoSnapshots(t, LogStoreWAL)
 	cfg.setDefaults()
 	d, err := storage.OpenDirectory(cfg.Dir)
@@ -248,8 +249,9 @@ func TestRecoverDropsAReplacedLog(t *testing.T) {
 }
 
 // TestLookAtReleasedData checks that a look at the data of each release writes nothing, and finds what a recovery finds.
-func TestLookAtReleasedData(t *testing.T) {
-	t.Parallel()
+func TestLookAtReleasedData(t *testing.T) { inVirtualTime(t, testLookAtReleasedData) }
+
+func testLookAtReleasedData(t *testing.T) {
 	for _, name := range []string{"cf53a89-log", "cf53a89-snapshot", "3b3ef40-log", "3b3ef40-snapshot", "e061b41-log", "e061b41-snapshot"} {
 		dir := unpack(t, filepath.Join("testdata", "released", name+".tar.gz"))
 		seen, lookErr := lookAt(t, dir)
@@ -261,8 +263,9 @@ func TestLookAtReleasedData(t *testing.T) {
 }
 
 // TestRecoverWithoutData checks the error for a node that never had a cluster.
-func TestRecoverWithoutData(t *testing.T) {
-	t.Parallel()
+func TestRecoverWithoutData(t *testing.T) { inVirtualTime(t, testRecoverWithoutData) }
+
+func testRecoverWithoutData(t *testing.T) {
 	cfg := testConfig(t, "n2", t.TempDir())
 	cfg.Join = cfg.RaftListen // nobody else answers there
 	if err := start(t, cfg).Close(); err != nil {

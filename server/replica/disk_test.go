@@ -14,6 +14,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/storage"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // fill creates the data of a node, with two snapshots and some log behind them.
@@ -44,7 +45,7 @@ func snapshotsIn(t *testing.T, dir string) []string {
 
 // TestDamagedSnapshotIsSetAside checks that a node sets a damaged snapshot aside and starts with its whole state.
 func TestDamagedSnapshotIsSetAside(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
 	damages := map[string]func(path string, data []byte) error{
 		"cut to nothing": func(path string, _ []byte) error { return os.Truncate(path, 0) },
 		"cut short":      func(path string, data []byte) error { return os.Truncate(path, int64(len(data)-5)) },
@@ -55,7 +56,7 @@ func TestDamagedSnapshotIsSetAside(t *testing.T) {
 		},
 	}
 	for name, damage := range damages {
-		t.Run(name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			cfg := testConfig(t, "n1", t.TempDir())
 			fill(t, cfg)
 			files := snapshotsIn(t, cfg.Dir)
@@ -85,7 +86,7 @@ func TestDamagedSnapshotIsSetAside(t *testing.T) {
 }
 
 func TestLostFilesStopTheNode(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
 	remove := func(names ...string) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
 			for _, name := range names {
@@ -115,7 +116,7 @@ func TestLostFilesStopTheNode(t *testing.T) {
 		}, "is corrupt"},
 	}
 	for name, c := range cases {
-		t.Run(name, func(t *testing.T) {
+		runInVirtualTime(t, name, func(t *testing.T) {
 			cfg := testConfig(t, "n1", t.TempDir())
 			fill(t, cfg)
 			c.harm(t, cfg.Dir)
@@ -138,8 +139,9 @@ func shortenLog(t *testing.T, dir string) {
 	})
 }
 
-func TestDiskErrorEndsTheNode(t *testing.T) {
-	t.Parallel()
+func TestDiskErrorEndsTheNode(t *testing.T) { inVirtualTime(t, testDiskErrorEndsTheNode) }
+
+func testDiskErrorEndsTheNode(t *testing.T) {
 	var broken atomic.Bool
 	fatal := make(chan error, 1)
 	cfg := testConfig(t, "n1", t.TempDir())
@@ -170,8 +172,9 @@ func TestDiskErrorEndsTheNode(t *testing.T) {
 	}
 }
 
-func TestWrongSettingsForADirectory(t *testing.T) {
-	t.Parallel()
+func TestWrongSettingsForADirectory(t *testing.T) { inVirtualTime(t, testWrongSettingsForADirectory) }
+
+func testWrongSettingsForADirectory(t *testing.T) {
 	cfg := testConfig(t, "n1", t.TempDir())
 	fill(t, cfg)
 	for want, change := range map[string]func(*Config){
@@ -208,9 +211,9 @@ func editStores(t *testing.T, dir, kind string, f func(*storage.Stores) error) {
 // deletion of the log that it replaces. The log ends before the snapshot then, and the next entries of the leader begin
 // behind it.
 func TestLogEndsBeforeTheSnapshot(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
 	for _, kind := range []string{LogStoreWAL, LogStoreBolt} {
-		t.Run(kind, func(t *testing.T) {
+		runInVirtualTime(t, kind, func(t *testing.T) {
 			cfg := testConfig(t, "n1", t.TempDir())
 			cfg.LogStore = kind
 			fill(t, cfg)
@@ -231,8 +234,9 @@ func TestLogEndsBeforeTheSnapshot(t *testing.T) {
 
 // TestDamagedSnapshotOverAGap checks that a node doesn't start if the damaged snapshot is the only one that covers a gap in
 // the log. With bolt there is a gap after a snapshot was installed.
-func TestDamagedSnapshotOverAGap(t *testing.T) {
-	t.Parallel()
+func TestDamagedSnapshotOverAGap(t *testing.T) { inVirtualTime(t, testDamagedSnapshotOverAGap) }
+
+func testDamagedSnapshotOverAGap(t *testing.T) {
 	cfg := testConfig(t, "n1", t.TempDir())
 	cfg.LogStore = LogStoreBolt
 	fill(t, cfg)
@@ -253,8 +257,9 @@ func TestDamagedSnapshotOverAGap(t *testing.T) {
 
 // TestLostPeerStore checks that the initial members replace a lost peer store, until a member has another disk. Then the node
 // would refuse all others, and fails to start with the name of the missing file.
-func TestLostPeerStore(t *testing.T) {
-	t.Parallel()
+func TestLostPeerStore(t *testing.T) { inVirtualTime(t, testLostPeerStore) }
+
+func testLostPeerStore(t *testing.T) {
 	c := newCluster(t, 3)
 	wiped := c.another(c.leader())
 	initial := c.another(c.leader(), wiped)
@@ -287,8 +292,9 @@ func TestLostPeerStore(t *testing.T) {
 
 // TestLostPeerStoreOfAJoinedNode checks that a node that has joined a cluster doesn't start without its peer store, also if
 // it lacks the entry that added it: it has no initial members on record.
-func TestLostPeerStoreOfAJoinedNode(t *testing.T) {
-	t.Parallel()
+func TestLostPeerStoreOfAJoinedNode(t *testing.T) { inVirtualTime(t, testLostPeerStoreOfAJoinedNode) }
+
+func testLostPeerStoreOfAJoinedNode(t *testing.T) {
 	c := newCluster(t, 1)
 	if err := c.nodes[0].self.Update(func(id *peers.Identity) { id.Phase, id.InitialMembers = peers.PhaseJoined, nil }); err != nil {
 		t.Fatal(err)

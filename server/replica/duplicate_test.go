@@ -42,7 +42,7 @@ func (c *cluster) copyData(i int) (dir string) {
 func TestEmptyDiskOfTheFirstNode(t *testing.T) { inVirtualTime(t, testEmptyDiskOfTheFirstNode) }
 
 func testEmptyDiskOfTheFirstNode(t *testing.T) {
-	c := newGrowingCluster(t, newPipes().connect)
+	c := newGrowingCluster(t)
 	c.join("n2")
 	c.join("n3")
 	do(t, c.nodes[1], "set", "lock", "alice", "nx", "px", "600000")
@@ -74,7 +74,7 @@ func TestOldDiskOfAClusterOfOne(t *testing.T) { inVirtualTime(t, testOldDiskOfAC
 
 func testOldDiskOfAClusterOfOne(t *testing.T) {
 	for _, named := range []bool{true, false} {
-		c := newGrowingCluster(t, newPipes().connect)
+		c := newGrowingCluster(t)
 		old := c.copyData(0)
 		c.join("n2")
 		c.join("n3")
@@ -96,7 +96,7 @@ func TestOldDiskOfAMember(t *testing.T) { inVirtualTime(t, testOldDiskOfAMember)
 
 func testOldDiskOfAMember(t *testing.T) {
 	for _, restarted := range []bool{true, false} {
-		c := newCluster(t, 3, newPipes().connect)
+		c := newCluster(t, 3)
 		i := c.another(c.leader())
 		old := c.copyData(i)
 		do(t, c.nodes[c.leader()], "set", "lock", "alice", "nx", "px", "600000")
@@ -122,8 +122,7 @@ func TestCopiedDirectory(t *testing.T) { inVirtualTime(t, testCopiedDirectory) }
 
 func testCopiedDirectory(t *testing.T) {
 	for _, named := range []bool{true, false} {
-		network := newPipes()
-		c := newCluster(t, 3, network.connect)
+		c := newCluster(t, 3)
 		i := c.another(c.leader())
 		cfg := c.cfgs[i]
 		cfg.Dir, cfg.RaftListen = c.copyData(i), freeport.Addrs(t, 1)[0]
@@ -133,7 +132,7 @@ func testCopiedDirectory(t *testing.T) {
 				if addr == c.cfgs[i].RaftListen {
 					return nil, errors.New("no route")
 				}
-				return network.Dial(ctx, addr)
+				return dial(ctx, t, addr)
 			}
 		}
 		copied := start(t, cfg)
@@ -155,7 +154,7 @@ func testCopiedDirectory(t *testing.T) {
 func TestCopyThatHasRun(t *testing.T) { inVirtualTime(t, testCopyThatHasRun) }
 
 func testCopyThatHasRun(t *testing.T) {
-	c := newCluster(t, 3, newPipes().connect)
+	c := newCluster(t, 3)
 	i := c.another(c.leader())
 	image := c.copyData(i)
 	c.stop(i)
@@ -174,7 +173,7 @@ func testCopyThatHasRun(t *testing.T) {
 func TestOldDirectoryOfAMovedNode(t *testing.T) { inVirtualTime(t, testOldDirectoryOfAMovedNode) }
 
 func testOldDirectoryOfAMovedNode(t *testing.T) {
-	c := newCluster(t, 3, newPipes().connect)
+	c := newCluster(t, 3)
 	i := c.another(c.leader())
 	moved := c.cfgs[i]
 	moved.Dir, moved.RaftListen = c.copyData(i), freeport.Addrs(t, 1)[0]
@@ -194,7 +193,7 @@ func testOldDirectoryOfAMovedNode(t *testing.T) {
 func TestReplacedDisk(t *testing.T) { inVirtualTime(t, testReplacedDisk) }
 
 func testReplacedDisk(t *testing.T) {
-	c := newCluster(t, 3, newPipes().connect)
+	c := newCluster(t, 3)
 	i := c.another(c.leader())
 	former := c.cfgs[i].Dir
 	c.stop(i)

@@ -12,8 +12,9 @@ import (
 )
 
 // TestEventsArriveOnceAndInOrder checks that each node's subscribers get events once and in order, also through an election.
-func TestEventsArriveOnceAndInOrder(t *testing.T) {
-	t.Parallel()
+func TestEventsArriveOnceAndInOrder(t *testing.T) { inVirtualTime(t, testEventsArriveOnceAndInOrder) }
+
+func testEventsArriveOnceAndInOrder(t *testing.T) {
 	var mu sync.Mutex
 	received := map[string][]string{}
 	c := planCluster(t, 3)
@@ -66,8 +67,9 @@ func TestEventsArriveOnceAndInOrder(t *testing.T) {
 
 // TestEventArrivesBeforeTheReply checks that the subscribers of a node get an event before its publisher gets the reply, also
 // if they have just subscribed and other commands never stop. Without subscribers no events are sent.
-func TestEventArrivesBeforeTheReply(t *testing.T) {
-	t.Parallel()
+func TestEventArrivesBeforeTheReply(t *testing.T) { inVirtualTime(t, testEventArrivesBeforeTheReply) }
+
+func testEventArrivesBeforeTheReply(t *testing.T) {
 	var received sync.Map // node id and payload of each event
 	c := newCluster(t, 3, func(cfg *Config) {
 		node := cfg.NodeID

@@ -55,8 +55,9 @@ func (c *outcomes) check(t *testing.T, got int64) {
 
 // TestCommandsRunOnceAfterAKill checks that the commands in flight on a surviving node run once, whatever happens to the
 // leader (promise 6).
-func TestCommandsRunOnceAfterAKill(t *testing.T) {
-	t.Parallel()
+func TestCommandsRunOnceAfterAKill(t *testing.T) { inVirtualTime(t, testCommandsRunOnceAfterAKill) }
+
+func testCommandsRunOnceAfterAKill(t *testing.T) {
 	rounds := 5
 	if testing.Short() {
 		rounds = 2
@@ -82,7 +83,10 @@ func TestCommandsRunOnceAfterAKill(t *testing.T) {
 
 // TestCommandsRunOnceAfterAHandover checks the same for the commands of a leader that hands over.
 func TestCommandsRunOnceAfterAHandover(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testCommandsRunOnceAfterAHandover)
+}
+
+func testCommandsRunOnceAfterAHandover(t *testing.T) {
 	c := newCluster(t, 3)
 	var total outcomes
 	for range 3 {

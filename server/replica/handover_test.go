@@ -47,8 +47,9 @@ func TestLeaderAfterAFailedHandover(t *testing.T) {
 	})
 }
 
-func TestHandover(t *testing.T) {
-	t.Parallel()
+func TestHandover(t *testing.T) { inVirtualTime(t, testHandover) }
+
+func testHandover(t *testing.T) {
 	c := newCluster(t, 3)
 	first := c.leader()
 	began := time.Now()
@@ -126,15 +127,16 @@ func (l hangingListener) Accept() (net.Conn, error) {
 
 // TestHandoverSkipsAHungMember checks that a leader doesn't hand over to a member that hangs. In an idle cluster such a
 // member seems to have the whole log.
-func TestHandoverSkipsAHungMember(t *testing.T) {
-	t.Parallel()
+func TestHandoverSkipsAHungMember(t *testing.T) { inVirtualTime(t, testHandoverSkipsAHungMember) }
+
+func testHandoverSkipsAHungMember(t *testing.T) {
 	hangs := map[string]chan struct{}{}
 	ends := make(chan struct{})
 	c := newCluster(t, 3, func(cfg *Config) {
 		stops := make(chan struct{})
 		hangs[cfg.NodeID] = stops
 		cfg.Listen = func(addr string) (net.Listener, error) {
-			l, err := net.Listen("tcp", addr)
+			l, err := listen(t, addr)
 			return hangingListener{l, stops, ends}, err
 		}
 	})
@@ -232,8 +234,9 @@ func TestLateHandover(t *testing.T) {
 
 // TestTransferLeadership checks that any node can transfer leadership to another one, and that the call returns when that one
 // serves.
-func TestTransferLeadership(t *testing.T) {
-	t.Parallel()
+func TestTransferLeadership(t *testing.T) { inVirtualTime(t, testTransferLeadership) }
+
+func testTransferLeadership(t *testing.T) {
 	c := newCluster(t, 3)
 	for i := range c.nodes {
 		asked, wanted := c.nodes[i], c.cfgs[(i+1)%3].NodeID
@@ -249,8 +252,9 @@ func TestTransferLeadership(t *testing.T) {
 }
 
 // TestTransferToAStoppedMember checks that a transfer to a member that can't lead is refused, and that the leader goes on.
-func TestTransferToAStoppedMember(t *testing.T) {
-	t.Parallel()
+func TestTransferToAStoppedMember(t *testing.T) { inVirtualTime(t, testTransferToAStoppedMember) }
+
+func testTransferToAStoppedMember(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	dead := c.another(leader)

@@ -17,8 +17,9 @@ import (
 	"github.com/redfence/redfence/tests/freeport"
 )
 
-func TestJoinByAddress(t *testing.T) {
-	t.Parallel()
+func TestJoinByAddress(t *testing.T) { inVirtualTime(t, testJoinByAddress) }
+
+func testJoinByAddress(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.Cluster = nil })
 	do(t, c.nodes[0], "set", "k", "v")
 	for _, id := range []string{"n2", "n3"} {
@@ -62,8 +63,9 @@ func TestJoinByAddress(t *testing.T) {
 // TestNodeOfAnotherCluster checks that a node of another cluster is refused with the reason, though its id is the one of a
 // member. A node also halts beside the cluster whose member it is by its --cluster line: clients that list both would get one
 // lock from each.
-func TestNodeOfAnotherCluster(t *testing.T) {
-	t.Parallel()
+func TestNodeOfAnotherCluster(t *testing.T) { inVirtualTime(t, testNodeOfAnotherCluster) }
+
+func testNodeOfAnotherCluster(t *testing.T) {
 	a := newCluster(t, 1, func(cfg *Config) { cfg.NodeID, cfg.Cluster = "n2", nil })
 	b := newCluster(t, 1, func(cfg *Config) { cfg.Cluster = nil })
 	// b's node is started again with a line that names a's as a member.
@@ -90,8 +92,9 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 }
 
 // TestJoinWithAnIDInUse checks that a node can't join with the id of a member that is alive.
-func TestJoinWithAnIDInUse(t *testing.T) {
-	t.Parallel()
+func TestJoinWithAnIDInUse(t *testing.T) { inVirtualTime(t, testJoinWithAnIDInUse) }
+
+func testJoinWithAnIDInUse(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	member := c.another(leader)
@@ -106,8 +109,9 @@ func TestJoinWithAnIDInUse(t *testing.T) {
 
 // TestUnknownLeader checks that a node that was stopped while another one joined learns of that from the members that it
 // knows, also if the new member leads.
-func TestUnknownLeader(t *testing.T) {
-	t.Parallel()
+func TestUnknownLeader(t *testing.T) { inVirtualTime(t, testUnknownLeader) }
+
+func testUnknownLeader(t *testing.T) {
 	c := newCluster(t, 3)
 	away := c.another(c.leader())
 	c.stop(away)
@@ -137,9 +141,10 @@ func TestUnknownLeader(t *testing.T) {
 
 // TestJoinDuringAMembershipChange checks that the cluster knows the disk of a node that joins while another one gets its
 // vote, whichever change comes first. That happens if two nodes start with empty disks at once.
-func TestJoinDuringAMembershipChange(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, func(cfg *Config) { cfg.Heartbeat = time.Second }) // no busy machine costs the leader its term
+func TestJoinDuringAMembershipChange(t *testing.T) { inVirtualTime(t, testJoinDuringAMembershipChange) }
+
+func testJoinDuringAMembershipChange(t *testing.T) {
+	c := newCluster(t, 3)
 	l := c.leader()
 	n, other := c.nodes[l], raft.ServerID(c.cfgs[c.another(l)].NodeID)
 	stop := make(chan struct{})

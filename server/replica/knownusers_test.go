@@ -10,8 +10,9 @@ import (
 )
 
 // TestLastKnownUsers checks that a node knows the users of its last run before it applies its log, and repairs a damaged copy of them.
-func TestLastKnownUsers(t *testing.T) {
-	t.Parallel()
+func TestLastKnownUsers(t *testing.T) { inVirtualTime(t, testLastKnownUsers) }
+
+func testLastKnownUsers(t *testing.T) {
 	cfg := testConfig(t, "n1", t.TempDir())
 	run := func(command ...string) (knew bool) {
 		n := start(t, cfg)
@@ -41,7 +42,10 @@ func TestLastKnownUsers(t *testing.T) {
 
 // TestNewClusterOfOldDataIsGuarded checks that a restore refuses open ports as a new node does, and a recovery if the node did.
 func TestNewClusterOfOldDataIsGuarded(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testNewClusterOfOldDataIsGuarded)
+}
+
+func testNewClusterOfOldDataIsGuarded(t *testing.T) {
 	for _, guarded := range []bool{true, false} {
 		dir := twoSnapshots(t, LogStoreWAL).Dir
 		id, err := readIdentity(dir)

@@ -65,8 +65,9 @@ func TestSilentLeaderGetsNoCommands(t *testing.T) {
 }
 
 // TestLeaderlessSinceTheStart checks that the time without a leader also counts on a node that has never heard from one.
-func TestLeaderlessSinceTheStart(t *testing.T) {
-	t.Parallel()
+func TestLeaderlessSinceTheStart(t *testing.T) { inVirtualTime(t, testLeaderlessSinceTheStart) }
+
+func testLeaderlessSinceTheStart(t *testing.T) {
 	n := planCluster(t, 3).start(0)
 	eventually(t, 10*time.Second, "the node reports a time without a leader", func() bool {
 		leader, silent := n.Leader()

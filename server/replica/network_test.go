@@ -16,12 +16,6 @@ type faultyNetwork struct {
 	conns        map[net.Conn][2]string
 }
 
-func (s *faultyNetwork) dialer(from string) func(context.Context, string) (net.Conn, error) {
-	return s.wrap(from, func(ctx context.Context, addr string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", addr)
-	})
-}
-
 // wrap returns a dialer that dials with another one.
 func (s *faultyNetwork) wrap(from string, dial func(context.Context, string) (net.Conn, error)) func(context.Context, string) (net.Conn, error) {
 	noRoute := errors.New("no route")
@@ -125,12 +119,15 @@ func (v *pausableNetwork) waitFor(open *bool) {
 	}
 }
 
-func (v *pausableNetwork) dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
+func (v *pausableNetwork) inject(cfg *Config) {
+	dial := cfg.Dial
+	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		return &pausableConn{conn, v}, nil
 	}
-	return &pausableConn{conn, v}, nil
 }
 
 func newPausableNetwork() *pausableNetwork {

@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"slices"
 	"sync"
@@ -55,6 +57,9 @@ func testConfig(t *testing.T, id, dir string) Config {
 		Fatal: func(err error) { t.Errorf("node %s: fatal: %v", id, err) },
 		Mono:  func() time.Duration { return time.Since(testStart) }, // virtual in a bubble
 		Wall:  testWall,
+
+		Listen: func(addr string) (net.Listener, error) { return listen(t, addr) },
+		Dial:   func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, t, addr) },
 	}
 }
 

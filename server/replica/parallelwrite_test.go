@@ -13,7 +13,10 @@ import (
 //
 // Library assumption (promise 4): hashicorp/raft counts the leader's copy only after StoreLogs has returned, in dispatchLogs (raft.go).
 func TestFollowersWriteBeforeTheLeader(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testFollowersWriteBeforeTheLeader)
+}
+
+func testFollowersWriteBeforeTheLeader(t *testing.T) {
 	var slow atomic.Pointer[chan struct{}] // closed when the leader's slow write ends
 	var leader atomic.Pointer[string]
 	c := planCluster(t, 3)

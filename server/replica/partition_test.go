@@ -17,7 +17,7 @@ import (
 func newFaultyCluster(t *testing.T, wait time.Duration) (*cluster, *faultyNetwork) {
 	s := newFaultyNetwork()
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Dial = s.dialer(cfg.RaftListen)
+		cfg.Dial = s.wrap(cfg.RaftListen, cfg.Dial)
 		cfg.NoLeaderWait, cfg.AnswerWait = wait, wait+wait/2
 	})
 	return c, s
@@ -25,8 +25,9 @@ func newFaultyCluster(t *testing.T, wait time.Duration) (*cluster, *faultyNetwor
 
 // TestCommandsOfACutOffLeader checks that commands that a leader has appended have an unknown outcome if it is cut off: they
 // have not failed. They run at most once, and not after the client has its answer and they were cancelled.
-func TestCommandsOfACutOffLeader(t *testing.T) {
-	t.Parallel()
+func TestCommandsOfACutOffLeader(t *testing.T) { inVirtualTime(t, testCommandsOfACutOffLeader) }
+
+func testCommandsOfACutOffLeader(t *testing.T) {
 	c, s := newFaultyCluster(t, 400*time.Millisecond)
 	var total outcomes
 	for range 3 {
@@ -112,8 +113,9 @@ func testLostAnswersAreUnknown(t *testing.T) {
 
 // TestCommandsOfACutOffFollower checks that the commands in flight on a follower that is cut off get their answers if it
 // comes back in time.
-func TestCommandsOfACutOffFollower(t *testing.T) {
-	t.Parallel()
+func TestCommandsOfACutOffFollower(t *testing.T) { inVirtualTime(t, testCommandsOfACutOffFollower) }
+
+func testCommandsOfACutOffFollower(t *testing.T) {
 	c, s := newFaultyCluster(t, 5*time.Second)
 	l := c.leader()
 	f := c.another(l)
@@ -134,8 +136,9 @@ func TestCommandsOfACutOffFollower(t *testing.T) {
 }
 
 // TestContextEndsAWait checks that a command whose context has ended leaves the queue.
-func TestContextEndsAWait(t *testing.T) {
-	t.Parallel()
+func TestContextEndsAWait(t *testing.T) { inVirtualTime(t, testContextEndsAWait) }
+
+func testContextEndsAWait(t *testing.T) {
 	c, s := newFaultyCluster(t, 400*time.Millisecond)
 	l := c.leader()
 	s.cut(c.cfgs[l].RaftListen)

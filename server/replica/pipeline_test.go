@@ -12,7 +12,6 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/memory"
-	"github.com/redfence/redfence/tests/bubble"
 )
 
 // pushList appends a number of texts to the list l.
@@ -28,8 +27,9 @@ func pushList(t *testing.T, n *Node, texts int) {
 // pushLargeList makes a list whose reply has some 1.3 MB.
 func pushLargeList(t *testing.T, n *Node) { pushList(t, n, 20_000) }
 
-func TestPipelineIsAnsweredInOrder(t *testing.T) {
-	t.Parallel()
+func TestPipelineIsAnsweredInOrder(t *testing.T) { inVirtualTime(t, testPipelineIsAnsweredInOrder) }
+
+func testPipelineIsAnsweredInOrder(t *testing.T) {
 	n := start(t, testConfig(t, "n1", t.TempDir()))
 	ready(t, n)
 	var cmds []fsm.Command
@@ -47,8 +47,9 @@ func TestPipelineIsAnsweredInOrder(t *testing.T) {
 
 // TestPipelineWithLargeReplies checks that a pipeline is answered as far as there is memory for replies, on the leader and on
 // a follower, with reads alone and behind a write. All memory is released (promise 8).
-func TestPipelineWithLargeReplies(t *testing.T) {
-	t.Parallel()
+func TestPipelineWithLargeReplies(t *testing.T) { inVirtualTime(t, testPipelineWithLargeReplies) }
+
+func testPipelineWithLargeReplies(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	pushLargeList(t, c.nodes[leader])
@@ -87,14 +88,10 @@ func TestPipelineWithLargeReplies(t *testing.T) {
 
 // TestWithoutMemoryForReplies checks that large replies are refused while clients don't read theirs, both for reads and for
 // commands in the log, and that a refused command changes nothing. Small replies and writes are served (promises 8 and 9).
-// It needs virtual time: after an election on a machine that stalls, the error would be ErrNoLeader.
-func TestWithoutMemoryForReplies(t *testing.T) {
-	bubble.Parallel(t)
-	bubble.Test(t, testWithoutMemoryForReplies)
-}
+func TestWithoutMemoryForReplies(t *testing.T) { inVirtualTime(t, testWithoutMemoryForReplies) }
 
 func testWithoutMemoryForReplies(t *testing.T) {
-	c := newCluster(t, 3, newPipes().connect, func(cfg *Config) { cfg.NoLeaderWait, cfg.AnswerWait = time.Second, time.Second })
+	c := newCluster(t, 3, func(cfg *Config) { cfg.NoLeaderWait, cfg.AnswerWait = time.Second, time.Second })
 	leader := c.leader()
 	pushLargeList(t, c.nodes[leader])
 	for _, n := range []*Node{c.nodes[leader], c.nodes[c.another(leader)]} {
@@ -127,8 +124,9 @@ func testWithoutMemoryForReplies(t *testing.T) {
 
 // TestExpensivePipeline checks that a pipeline of expensive commands takes several entries, so that other commands run in
 // between, and that each of its commands runs once and in order (promises 6 and 8).
-func TestExpensivePipeline(t *testing.T) {
-	t.Parallel()
+func TestExpensivePipeline(t *testing.T) { inVirtualTime(t, testExpensivePipeline) }
+
+func testExpensivePipeline(t *testing.T) {
 	c := newCluster(t, 3)
 	node := c.nodes[c.another(c.leader())]
 	pushList(t, node, 50_000)
@@ -161,8 +159,9 @@ func TestExpensivePipeline(t *testing.T) {
 
 // TestScriptThatReturnsErrPutOff checks that a script that returns the answer of a deferred command runs once: it was
 // executed, and is not sent again (promise 6).
-func TestScriptThatReturnsErrPutOff(t *testing.T) {
-	t.Parallel()
+func TestScriptThatReturnsErrPutOff(t *testing.T) { inVirtualTime(t, testScriptThatReturnsErrPutOff) }
+
+func testScriptThatReturnsErrPutOff(t *testing.T) {
 	n := newCluster(t, 1).nodes[0]
 	const script = `redis.call('incr', KEYS[1]) return redis.error_reply(ARGV[1])`
 	got := do(t, n, "eval", script, "1", "runs", fsm.ErrDeferred.Str)
@@ -173,7 +172,10 @@ func TestScriptThatReturnsErrPutOff(t *testing.T) {
 // TestDeferredCommandWithoutMemoryForReplies checks that a deferred command is executed also while clients read their replies
 // slowly. DoSome answers at least one command, or returns an error.
 func TestDeferredCommandWithoutMemoryForReplies(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testDeferredCommandWithoutMemoryForReplies)
+}
+
+func testDeferredCommandWithoutMemoryForReplies(t *testing.T) {
 	n := newCluster(t, 1).nodes[0]
 	do(t, n, "set", "big", strings.Repeat("x", 6<<20))
 	full := n.Replies().Share()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"net"
 	"runtime"
 	"testing"
 	"time"
@@ -16,7 +15,7 @@ import (
 // handshakeWith sends a handshake to addr and returns the answer.
 func handshakeWith(t *testing.T, addr string, h wire.Handshake) wire.Handshake {
 	t.Helper()
-	conn, err := net.Dial("tcp", addr)
+	conn, err := dial(t.Context(), t, addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +35,7 @@ func handshakeWith(t *testing.T, addr string, h wire.Handshake) wire.Handshake {
 // request sends a control request to a node, as another node does, and returns the error in the answer.
 func request(t *testing.T, n *Node, r map[string]any) (refused string) {
 	t.Helper()
-	conn, err := net.Dial("tcp", n.RaftAddr())
+	conn, err := dial(t.Context(), t, n.RaftAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,8 +56,9 @@ func request(t *testing.T, n *Node, r map[string]any) (refused string) {
 }
 
 // TestInvalidBytesOnThePort checks that invalid bytes on the raft port neither stop a node nor fill its memory.
-func TestInvalidBytesOnThePort(t *testing.T) {
-	t.Parallel()
+func TestInvalidBytesOnThePort(t *testing.T) { inVirtualTime(t, testInvalidBytesOnThePort) }
+
+func testInvalidBytesOnThePort(t *testing.T) {
 	const submit, info = 2, 4 // kinds of messages
 	n := start(t, testConfig(t, "n1", t.TempDir()))
 	ready(t, n)
@@ -76,7 +76,7 @@ func TestInvalidBytesOnThePort(t *testing.T) {
 		append(commands[:len(commands):len(commands)], []byte{0, 0, 0, 2, info, '{', '}'}...),
 		append(control[:len(control):len(control)], []byte{0, 0, 0, 2, 1, '{', '}'}...),
 	} {
-		conn, err := net.Dial("tcp", n.RaftAddr())
+		conn, err := dial(t.Context(), t, n.RaftAddr())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,11 +9,12 @@ import (
 
 // TestOldAnswersDoNotConfirmReads checks that a leader that was stopped and continued doesn't confirm a read by the answers
 // to older heartbeats, which are still in its sockets.
-func TestOldAnswersDoNotConfirmReads(t *testing.T) {
-	t.Parallel()
+func TestOldAnswersDoNotConfirmReads(t *testing.T) { inVirtualTime(t, testOldAnswersDoNotConfirmReads) }
+
+func testOldAnswersDoNotConfirmReads(t *testing.T) {
 	v := newPausableNetwork()
 	// With this timeout no other node is elected while the leader is paused.
-	c := newCluster(t, 3, func(cfg *Config) { cfg.Heartbeat, cfg.Dial = 3*time.Second, v.dial })
+	c := newCluster(t, 3, v.inject, func(cfg *Config) { cfg.Heartbeat = 3 * time.Second })
 	leader := c.nodes[c.leader()]
 	do(t, leader, "set", "k", "v")
 	defer v.set(true, true)

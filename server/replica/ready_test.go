@@ -18,8 +18,9 @@ type heldEntries struct {
 }
 
 func (h *heldEntries) inject(cfg *Config) {
+	dial := cfg.Dial
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		conn, err := dial(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
@@ -42,8 +43,9 @@ func (c *heldEntriesConn) Write(p []byte) (int, error) {
 
 // TestNotReadyUntilCaughtUp checks that a restarted node isn't ready while it lacks the entries that it missed, although it forwards
 // commands. A rolling restart would stop the next node, and nothing would be committed until this one has caught up.
-func TestNotReadyUntilCaughtUp(t *testing.T) {
-	t.Parallel()
+func TestNotReadyUntilCaughtUp(t *testing.T) { inVirtualTime(t, testNotReadyUntilCaughtUp) }
+
+func testNotReadyUntilCaughtUp(t *testing.T) {
 	held := &heldEntries{text: "written while it was down", release: make(chan struct{})}
 	release := sync.OnceFunc(func() { close(held.release) })
 	defer release()
@@ -73,8 +75,9 @@ func TestNotReadyUntilCaughtUp(t *testing.T) {
 
 // TestNotReadyWhileReplaying checks that a restarted node isn't ready before it has applied its log. A rolling restart would stop the
 // leader, and the next one could serve no command until it has finished its replay.
-func TestNotReadyWhileReplaying(t *testing.T) {
-	t.Parallel()
+func TestNotReadyWhileReplaying(t *testing.T) { inVirtualTime(t, testNotReadyWhileReplaying) }
+
+func testNotReadyWhileReplaying(t *testing.T) {
 	c := newCluster(t, 3)
 	late := c.another(c.leader())
 	if err := c.nodes[late].raft.Snapshot(1000); err != nil {

@@ -13,8 +13,9 @@ import (
 
 // TestRecover checks that the last of three disks becomes a new cluster, which the other nodes join with empty disks. Nodes
 // of the old cluster that come back are halted, also if they are a majority.
-func TestRecover(t *testing.T) {
-	t.Parallel()
+func TestRecover(t *testing.T) { inVirtualTime(t, testRecover) }
+
+func testRecover(t *testing.T) {
 	c := newCluster(t, 3)
 	left := c.another(c.leader())
 	wantReply(t, do(t, c.nodes[left], "lock.acquire", "door", "alice", "600000").Elems[1], reply.Integer(600000))
@@ -57,8 +58,9 @@ func TestRecover(t *testing.T) {
 
 // TestInterruptedRecovery checks that an interrupted recovery goes on when Recover is called again, and that no node starts
 // in between.
-func TestInterruptedRecovery(t *testing.T) {
-	t.Parallel()
+func TestInterruptedRecovery(t *testing.T) { inVirtualTime(t, testInterruptedRecovery) }
+
+func testInterruptedRecovery(t *testing.T) {
 	c := newCluster(t, 1)
 	do(t, c.nodes[0], "set", "k", "v")
 	c.stop(0)
@@ -105,8 +107,9 @@ func TestInterruptedRecovery(t *testing.T) {
 }
 
 // TestOutdatedRecovery checks that Recover starts over if an earlier call replaced nothing and the node has run since.
-func TestOutdatedRecovery(t *testing.T) {
-	t.Parallel()
+func TestOutdatedRecovery(t *testing.T) { inVirtualTime(t, testOutdatedRecovery) }
+
+func testOutdatedRecovery(t *testing.T) {
 	c := newCluster(t, 1)
 	c.stop(0)
 	cfg := Config{Dir: c.cfgs[0].Dir, testFault: func(string) error { return errors.New("power failure") }}

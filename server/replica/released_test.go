@@ -12,12 +12,13 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // TestReleasedDataOpens checks that the whole data of a released version can be read, and that its tokens continue. Each
 // archive is the data directory of a stopped node, named after the commit that wrote it.
 func TestReleasedDataOpens(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
 	for archive, want := range map[string]map[string]reply.Value{
 		"cf53a89-log": {
 			"lock.token door": reply.Integer(1), "lock.token native": reply.Integer(8), "lock.token insession": reply.Integer(14),
@@ -54,7 +55,7 @@ func TestReleasedDataOpens(t *testing.T) {
 			"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
 		},
 	} {
-		t.Run(archive, func(t *testing.T) {
+		runInVirtualTime(t, archive, func(t *testing.T) {
 			n := start(t, testConfig(t, "n1", unpack(t, filepath.Join("testdata", "released", archive+".tar.gz"))))
 			ready(t, n)
 			highest := int64(0)

@@ -12,8 +12,9 @@ import (
 
 // TestRemoveAStoppedMember checks that any node can remove a stopped member, and that the member doesn't disturb the others
 // if it comes back.
-func TestRemoveAStoppedMember(t *testing.T) {
-	t.Parallel()
+func TestRemoveAStoppedMember(t *testing.T) { inVirtualTime(t, testRemoveAStoppedMember) }
+
+func testRemoveAStoppedMember(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	dead := c.another(leader)
@@ -54,8 +55,9 @@ func TestRemoveAStoppedMember(t *testing.T) {
 }
 
 // TestRemovedNodeIsNotReady checks that a node reports its removal. Without a leader it would wait in vain.
-func TestRemovedNodeIsNotReady(t *testing.T) {
-	t.Parallel()
+func TestRemovedNodeIsNotReady(t *testing.T) { inVirtualTime(t, testRemovedNodeIsNotReady) }
+
+func testRemovedNodeIsNotReady(t *testing.T) {
 	c := newCluster(t, 3)
 	l := c.leader()
 	removed := c.another(l)
@@ -70,8 +72,9 @@ func TestRemovedNodeIsNotReady(t *testing.T) {
 
 // TestSlowRemoval checks that a removal has an unknown outcome if it takes longer than the node that asks waits. A second
 // request would be refused because of the first one.
-func TestSlowRemoval(t *testing.T) {
-	t.Parallel()
+func TestSlowRemoval(t *testing.T) { inVirtualTime(t, testSlowRemoval) }
+
+func testSlowRemoval(t *testing.T) {
 	var slow atomic.Bool
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.testFault = func(op string) error {

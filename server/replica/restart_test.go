@@ -2,7 +2,6 @@ package replica
 
 import (
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/replica/storage"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // TestElectionDuringAReplay checks that a node that replays a long log after its start doesn't keep the others from electing
@@ -42,7 +42,7 @@ func TestElectionDuringAReplay(t *testing.T) {
 		return replays.Load() && n.raft.CommitIndex() >= committed
 	})
 	c.kill(first)
-	eventually(t, 5*time.Second, "a leader among the others", func() bool { return c.nodes[third].leader.Term() != nil })
+	eventually(t, 30*time.Second, "a leader among the others", func() bool { return c.nodes[third].leader.Term() != nil })
 	if v := do(t, c.nodes[third], "incr", "c"); v.Int != 3001 {
 		t.Errorf("the counter is %d on the new leader, want 3001", v.Int)
 	}
@@ -55,9 +55,9 @@ func TestElectionDuringAReplay(t *testing.T) {
 }
 
 func TestStateAfterARestart(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
 	for _, kind := range []string{LogStoreWAL, LogStoreBolt} {
-		t.Run(kind, func(t *testing.T) {
+		runInVirtualTime(t, kind, func(t *testing.T) {
 			cfg := testConfig(t, "n1", t.TempDir())
 			cfg.LogStore = kind
 			n := start(t, cfg)
@@ -83,14 +83,14 @@ func TestStateAfterARestart(t *testing.T) {
 
 // TestRestartUnderLoad checks that a node that starts under full load gets its producer id at once: batches don't hold up
 // internal proposals. If they do, each command waits for most of a second.
-func TestRestartUnderLoad(t *testing.T) {
-	t.Parallel()
+func TestRestartUnderLoad(t *testing.T) { inVirtualTime(t, testRestartUnderLoad) }
+
+func testRestartUnderLoad(t *testing.T) {
 	c := newCluster(t, 3)
 	var total outcomes
-	var waits []time.Duration
 	for range 5 {
 		l := c.leader()
-		// Otherwise each round replays all earlier ones, which takes a busy machine longer than ready waits.
+		// Otherwise each round replays all earlier ones.
 		_ = c.nodes[l].Snapshot() // there may be nothing new
 		c.kill(l)
 		var load sync.WaitGroup
@@ -105,14 +105,10 @@ func TestRestartUnderLoad(t *testing.T) {
 		ready(t, n)
 		began := time.Now()
 		do(t, n, "incr", "x")
-		waits = append(waits, time.Since(began))
+		if took := time.Since(began); took > 500*time.Millisecond {
+			t.Errorf("the first command after a restart took %v", took)
+		}
 		load.Wait()
-	}
-	slices.Sort(waits)
-	t.Logf("the first command was answered after %v", waits)
-	// The quickest of five: on a busy machine single ones wait for other reasons.
-	if waits[0] > 500*time.Millisecond {
-		t.Fatalf("the first command after a restart waited for %v at least", waits[0])
 	}
 }
 

@@ -26,8 +26,9 @@ func releasedBackup(t *testing.T, release string) []byte {
 }
 
 // TestReleasedBackupsRestore checks that a backup of each release is restored from a stream. That of cf53a89 is a snapshot file.
-func TestReleasedBackupsRestore(t *testing.T) {
-	t.Parallel()
+func TestReleasedBackupsRestore(t *testing.T) { inVirtualTime(t, testReleasedBackupsRestore) }
+
+func testReleasedBackupsRestore(t *testing.T) {
 	files, _ := filepath.Glob(filepath.Join(unpack(t, "testdata/released/cf53a89-snapshot.tar.gz"), "snapshots", "*.snap"))
 	snapshot, err := os.ReadFile(files[len(files)-1])
 	if err != nil {

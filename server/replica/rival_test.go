@@ -12,6 +12,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/tests/bubble"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -56,10 +57,9 @@ func (c *cluster) setClusterLine() {
 // TestNodeThatNeverJoined checks that a node that was started without --join halts once all nodes have the same --cluster
 // line. The cluster with more members serves, whichever node starts first (promise 1).
 func TestNodeThatNeverJoined(t *testing.T) {
-	t.Parallel()
+	bubble.Parallel(t)
 	for _, order := range [][]int{{0, 1, 2}, {1, 2, 0}} {
-		t.Run(fmt.Sprint(order), func(t *testing.T) {
-			t.Parallel()
+		runInVirtualTime(t, fmt.Sprint(order), func(t *testing.T) {
 			c := newSeparateNodes(t, 3, 2)
 			do(t, c.nodes[0], "set", "lock", "alice", "nx")
 			for i := range c.nodes {
@@ -91,8 +91,9 @@ func TestNodeThatNeverJoined(t *testing.T) {
 
 // TestTwoClustersOfOne checks that of two clusters of one node each, which start while the network is cut, only the older one
 // serves when it is whole again (promise 1).
-func TestTwoClustersOfOne(t *testing.T) {
-	t.Parallel()
+func TestTwoClustersOfOne(t *testing.T) { inVirtualTime(t, testTwoClustersOfOne) }
+
+func testTwoClustersOfOne(t *testing.T) {
 	for _, change := range []func(*cluster){
 		func(*cluster) {},
 		func(c *cluster) { // both nodes were recovered from one cluster
@@ -115,7 +116,7 @@ func TestTwoClustersOfOne(t *testing.T) {
 				if cut.Load() {
 					return nil, errors.New("the network is cut")
 				}
-				return new(net.Dialer).DialContext(ctx, "tcp", addr)
+				return dial(ctx, t, addr)
 			}
 		}
 		cut.Store(true)
@@ -129,8 +130,9 @@ func TestTwoClustersOfOne(t *testing.T) {
 
 // TestRecoveryByMistake checks that a node halts if it was recovered though the others serve, also if its settings name no
 // other node. The others go on (promise 1).
-func TestRecoveryByMistake(t *testing.T) {
-	t.Parallel()
+func TestRecoveryByMistake(t *testing.T) { inVirtualTime(t, testRecoveryByMistake) }
+
+func testRecoveryByMistake(t *testing.T) {
 	for _, named := range []bool{true, false} {
 		c := newCluster(t, 3)
 		i := c.another(c.leader())
@@ -167,7 +169,10 @@ func TestRecoveryByMistake(t *testing.T) {
 // TestRecoveryByMistakeDuringAnElection checks the same if the others have no leader for a moment, or one of them restarts,
 // while the recovered node starts (promise 1).
 func TestRecoveryByMistakeDuringAnElection(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRecoveryByMistakeDuringAnElection)
+}
+
+func testRecoveryByMistakeDuringAnElection(t *testing.T) {
 	for _, named := range []bool{true, false} {
 		c := newCluster(t, 3)
 		leader := c.leader()
@@ -194,8 +199,9 @@ func TestRecoveryByMistakeDuringAnElection(t *testing.T) {
 
 // TestClusterSettingsThatCameLate checks that a node that was first started without --cluster and --join, and so has a
 // cluster of its own, halts when it is started with them. Both clusters would grant the same locks.
-func TestClusterSettingsThatCameLate(t *testing.T) {
-	t.Parallel()
+func TestClusterSettingsThatCameLate(t *testing.T) { inVirtualTime(t, testClusterSettingsThatCameLate) }
+
+func testClusterSettingsThatCameLate(t *testing.T) {
 	c := newCluster(t, 3)
 	alone := testConfig(t, "n4", t.TempDir())
 	alone.RaftListen = freeport.Addrs(t, 1)[0]
@@ -216,7 +222,10 @@ func TestClusterSettingsThatCameLate(t *testing.T) {
 // TestRestoredNodeMeetsAnotherCluster checks that a restored node halts if other nodes have data, of the old cluster or of
 // the same backup, whether --cluster or --join names them. Two clusters would grant the same locks.
 func TestRestoredNodeMeetsAnotherCluster(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testRestoredNodeMeetsAnotherCluster)
+}
+
+func testRestoredNodeMeetsAnotherCluster(t *testing.T) {
 	c := newCluster(t, 3)
 	file := saveBackup(t, c.nodes[0])
 	c.stop(0)

@@ -12,8 +12,9 @@ import (
 
 // TestClusterSecretChanges checks that a running cluster gets a secret, changes it, and gives it up, node by node, and that all
 // nodes serve after each step. It begins with the version before cluster secrets.
-func TestClusterSecretChanges(t *testing.T) {
-	t.Parallel()
+func TestClusterSecretChanges(t *testing.T) { inVirtualTime(t, testClusterSecretChanges) }
+
+func testClusterSecretChanges(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.testVersion = 8 })
 	want := int64(0)
 	for _, round := range []struct {
@@ -46,8 +47,9 @@ func TestClusterSecretChanges(t *testing.T) {
 
 // TestOtherClusterSecret checks that a node with another secret takes no part, that the log on both sides and its own state say
 // why, and that the others go on.
-func TestOtherClusterSecret(t *testing.T) {
-	t.Parallel()
+func TestOtherClusterSecret(t *testing.T) { inVirtualTime(t, testOtherClusterSecret) }
+
+func testOtherClusterSecret(t *testing.T) {
 	logs := map[string]*logBuffer{}
 	c := newCluster(t, 3, func(cfg *Config) {
 		logs[cfg.NodeID] = new(logBuffer)

@@ -18,8 +18,9 @@ import (
 
 // TestSnapshotsBySize checks that the log is truncated by its size, and that a node that was away gets a snapshot
 // (promise 10).
-func TestSnapshotsBySize(t *testing.T) {
-	t.Parallel()
+func TestSnapshotsBySize(t *testing.T) { inVirtualTime(t, testSnapshotsBySize) }
+
+func testSnapshotsBySize(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.SnapshotBytes = 4 << 20 })
 	leader := c.leader()
 	late := c.another(leader)
@@ -62,8 +63,9 @@ func TestSnapshotsBySize(t *testing.T) {
 
 // TestSnapshotsByScriptCost checks that the cost of scripts counts towards the next snapshot like log, so that a restart
 // doesn't repeat them all (promises 8 and 10).
-func TestSnapshotsByScriptCost(t *testing.T) {
-	t.Parallel()
+func TestSnapshotsByScriptCost(t *testing.T) { inVirtualTime(t, testSnapshotsByScriptCost) }
+
+func testSnapshotsByScriptCost(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotBytes = 1 << 20 })
 	for range 20 { // 40,000,000 instructions, in some 10 kB of log
 		do(t, c.nodes[0], "eval", "while true do end", "0")
@@ -87,8 +89,9 @@ func TestSnapshotsByAge(t *testing.T) {
 
 // TestSnapshotsByCommandCost checks that short commands count towards the next snapshot by the time that they take, which
 // limits the replay after a restart.
-func TestSnapshotsByCommandCost(t *testing.T) {
-	t.Parallel()
+func TestSnapshotsByCommandCost(t *testing.T) { inVirtualTime(t, testSnapshotsByCommandCost) }
+
+func testSnapshotsByCommandCost(t *testing.T) {
 	n := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotBytes = 1 << 20 }).nodes[0]
 	do(t, n, "rpush", "l", "a", "b")
 	const commands = 60_000
@@ -132,14 +135,15 @@ func (c throttledConn) Write(p []byte) (written int, err error) {
 
 // TestLogBehindASnapshotInFlight checks that the leader keeps the log behind a snapshot while it sends that over a slow
 // connection, though it takes several more. The member then needs no other snapshot (promise 10).
-func TestLogBehindASnapshotInFlight(t *testing.T) {
-	t.Parallel()
+func TestLogBehindASnapshotInFlight(t *testing.T) { inVirtualTime(t, testLogBehindASnapshotInFlight) }
+
+func testLogBehindASnapshotInFlight(t *testing.T) {
 	var slow atomic.Bool
 	var late string
 	c := planCluster(t, 3, func(cfg *Config) {
 		cfg.SnapshotBytes = 4 << 20
 		cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			conn, err := dial(ctx, t, addr)
 			if err != nil || addr != late {
 				return conn, err
 			}

@@ -44,7 +44,7 @@ func TestFaultsOfEveryKind(t *testing.T) {
 	t.Parallel()
 	s := &soak{network: newFaultyNetwork(), rng: rand.New(rand.NewPCG(seed.New(t, *soakSeed), 0))}
 	s.cluster = newCluster(t, 3, func(cfg *Config) {
-		cfg.Dial = s.network.dialer(cfg.RaftListen)
+		cfg.Dial = s.network.wrap(cfg.RaftListen, cfg.Dial)
 		cfg.NoLeaderWait, cfg.AnswerWait, cfg.SnapshotBytes = time.Second, 2*time.Second, 200_000
 	})
 	for i := range 24 {

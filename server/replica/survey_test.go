@@ -11,8 +11,9 @@ import (
 
 // TestSurvey checks that a node gets the answers of all others, and doesn't wait for one that is stopped. Without a leader it
 // doesn't know the members, and returns an error.
-func TestSurvey(t *testing.T) {
-	t.Parallel()
+func TestSurvey(t *testing.T) { inVirtualTime(t, testSurvey) }
+
+func testSurvey(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) {
 		node := cfg.NodeID
 		cfg.OnSurvey = func(question string) string { return node + " " + question }

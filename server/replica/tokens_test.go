@@ -9,8 +9,9 @@ import (
 
 // TestTokensOfLaterClusters checks that the tokens of a later cluster are higher, so that those of two clusters can be told
 // apart.
-func TestTokensOfLaterClusters(t *testing.T) {
-	t.Parallel()
+func TestTokensOfLaterClusters(t *testing.T) { inVirtualTime(t, testTokensOfLaterClusters) }
+
+func testTokensOfLaterClusters(t *testing.T) {
 	const tokensPerSecond = 1 << 15 // see membership.TokenFloor
 	wall := int64(1_800_000_000_000_000)
 	for _, size := range []int{1, 3} {
@@ -38,8 +39,9 @@ func TestTokensOfLaterClusters(t *testing.T) {
 
 // TestTokensOfAnOldDisk checks that an old disk of a cluster of one, which serves because it reaches no other node, grants
 // higher tokens than its cluster has granted since. So a resource can tell them apart.
-func TestTokensOfAnOldDisk(t *testing.T) {
-	t.Parallel()
+func TestTokensOfAnOldDisk(t *testing.T) { inVirtualTime(t, testTokensOfAnOldDisk) }
+
+func testTokensOfAnOldDisk(t *testing.T) {
 	c := newGrowingCluster(t)
 	old := c.copyData(0)
 	c.join("n2")
@@ -58,7 +60,10 @@ func TestTokensOfAnOldDisk(t *testing.T) {
 // TestTokensOfAMajorityWithOldDisks checks that a majority of old disks that lack a lock grants the lock again with a higher
 // token.
 func TestTokensOfAMajorityWithOldDisks(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testTokensOfAMajorityWithOldDisks)
+}
+
+func testTokensOfAMajorityWithOldDisks(t *testing.T) {
 	c := newCluster(t, 3)
 	var old []string
 	for i := range c.nodes {

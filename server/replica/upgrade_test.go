@@ -14,8 +14,9 @@ import (
 
 // TestRollingUpgrade checks that all nodes serve while they are upgraded one by one. Entries get the newer format when the
 // last node can read it, not before. After that a node with the older version is refused.
-func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
+func TestRollingUpgrade(t *testing.T) { inVirtualTime(t, testRollingUpgrade) }
+
+func testRollingUpgrade(t *testing.T) {
 	const older = wire.Latest - 1
 	c := newCluster(t, 3, func(cfg *Config) { cfg.testVersion = older })
 	want := int64(0)
@@ -68,8 +69,9 @@ func TestRollingUpgrade(t *testing.T) {
 
 // TestUnreadableEntryEndsTheNode checks that an entry that this version can't read ends the node with its index and kind, and
 // that no later entry is applied.
-func TestUnreadableEntryEndsTheNode(t *testing.T) {
-	t.Parallel()
+func TestUnreadableEntryEndsTheNode(t *testing.T) { inVirtualTime(t, testUnreadableEntryEndsTheNode) }
+
+func testUnreadableEntryEndsTheNode(t *testing.T) {
 	fatal := make(chan error, 1)
 	cfg := testConfig(t, "n1", t.TempDir())
 	cfg.Fatal = func(err error) { fatal <- err }

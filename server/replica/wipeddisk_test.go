@@ -13,8 +13,9 @@ import (
 
 // TestWipedVoterDoesNotVote checks that a wiped voter doesn't help to elect a leader that lacks acknowledged entries, while
 // the only node that has them is stopped.
-func TestWipedVoterDoesNotVote(t *testing.T) {
-	t.Parallel()
+func TestWipedVoterDoesNotVote(t *testing.T) { inVirtualTime(t, testWipedVoterDoesNotVote) }
+
+func testWipedVoterDoesNotVote(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	cut := c.another(leader)
@@ -47,8 +48,9 @@ func TestWipedVoterDoesNotVote(t *testing.T) {
 
 // TestWipedNodeJoinsAnIdleCluster checks that an idle cluster adds a wiped node again within ten seconds, without a command
 // of a client, and that its vote then counts.
-func TestWipedNodeJoinsAnIdleCluster(t *testing.T) {
-	t.Parallel()
+func TestWipedNodeJoinsAnIdleCluster(t *testing.T) { inVirtualTime(t, testWipedNodeJoinsAnIdleCluster) }
+
+func testWipedNodeJoinsAnIdleCluster(t *testing.T) {
 	c := newCluster(t, 3)
 	leader := c.leader()
 	do(t, c.nodes[leader], "set", "l", "tok", "px", "600000")
@@ -75,7 +77,10 @@ func TestWipedNodeJoinsAnIdleCluster(t *testing.T) {
 // TestWipedNodeHasNoVoteBeforeItHasTheLog checks that a wiped node has no vote, and shows its lag, until its new disk has the
 // log. Entries that it acknowledged with the old disk don't count.
 func TestWipedNodeHasNoVoteBeforeItHasTheLog(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, testWipedNodeHasNoVoteBeforeItHasTheLog)
+}
+
+func testWipedNodeHasNoVoteBeforeItHasTheLog(t *testing.T) {
 	c := newCluster(t, 3)
 	l := c.leader()
 	leader, wiped := c.nodes[l], c.another(l)

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv/simnet"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/replica/storage"
@@ -26,7 +27,7 @@ var hashChecks atomic.Uint64
 // and clocks of its own.
 type cluster struct {
 	t     *testing.T
-	net   *Network
+	net   *simnet.Network
 	nodes []*node
 
 	// Set before start.
@@ -58,7 +59,7 @@ type node struct {
 }
 
 func newCluster(t *testing.T, rng *rand.Rand) *cluster {
-	c := &cluster{t: t, net: NewNetwork(), roundTrip: time.Millisecond}
+	c := &cluster{t: t, net: simnet.New(), roundTrip: time.Millisecond}
 	for i := range 3 {
 		id, host := fmt.Sprintf("n%d", i+1), fmt.Sprintf("10.0.0.%d", i+1)
 		c.nodes = append(c.nodes, &node{

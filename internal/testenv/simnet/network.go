@@ -1,4 +1,4 @@
-package sim
+package simnet
 
 import (
 	"errors"
@@ -32,8 +32,8 @@ type linkState struct {
 	delay   time.Duration
 }
 
-// NewNetwork is a network in which every link has the same delay.
-func NewNetwork() *Network {
+// New returns a network in which every link has the same delay.
+func New() *Network {
 	return &Network{listeners: map[string]*listener{}, links: map[link]*linkState{}, conns: map[*conn]bool{}}
 }
 
@@ -158,7 +158,7 @@ func (n *Network) Dial(from, addr string, timeout time.Duration) (net.Conn, erro
 		refused := l == nil || n.state(link{from, l.host}).rejects
 		n.mu.Unlock()
 		if refused {
-			time.Sleep(time.Millisecond)
+			<-time.After(time.Millisecond)
 			return nil, fmt.Errorf("%s: %w", addr, syscall.ECONNREFUSED)
 		}
 		if there := n.stateOf(link{from, l.host}); !there.cut && !there.blocked && !n.stateOf(link{l.host, from}).cut {
@@ -167,12 +167,12 @@ func (n *Network) Dial(from, addr string, timeout time.Duration) (net.Conn, erro
 		if !time.Now().Before(deadline) {
 			return nil, os.ErrDeadlineExceeded
 		}
-		time.Sleep(min(20*time.Millisecond, time.Until(deadline)))
+		<-time.After(min(20*time.Millisecond, time.Until(deadline)))
 	}
 }
 
 func (n *Network) connect(from string, l *listener) (net.Conn, error) {
-	time.Sleep(n.stateOf(link{from, l.host}).delay)
+	<-time.After(n.stateOf(link{from, l.host}).delay)
 	n.mu.Lock()
 	n.port++
 	there := newStream(n, link{from, l.host}, link{from, l.host})
