@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-var depthFlag = goflag.Int("depth", 0, "number of steps that TestSmallWorlds looks ahead (make explore); 0 is at most 3, or see -deep")
+var depthFlag = goflag.Int("depth", 0, "number of steps that TestSmallWorlds looks ahead (make explore); 0 is at most 3, or see -deep and -short")
 
 var deepFlag = goflag.Bool("deep", false, "TestSmallWorlds searches each world to its own depth, which takes a minute (make explore)")
 
@@ -29,6 +29,9 @@ func TestSmallWorlds(t *testing.T) {
 			if depth == 0 {
 				if depth = rules.depth; !*deepFlag {
 					depth = min(depth, 3)
+				}
+				if testing.Short() {
+					depth = min(depth, 2)
 				}
 			}
 			began := time.Now()

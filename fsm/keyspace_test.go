@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/redfence/redfence/fsm/internal/nametree"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // The order is that of the files that are there.
@@ -67,11 +68,11 @@ func TestKeysIsBounded(t *testing.T) {
 	for range 20 {
 		m.do("mset " + strings.Repeat("a", 500_000) + m.do("incr n").Str + "x" + string(rune('a'+m.number%26)) + " v")
 	}
-	start := time.Now()
+	spent := testenv.Stopwatch()
 	if got := m.do("keys *" + strings.Repeat("a?", 5000) + "b"); got.Str != errPatternCost.Str {
 		t.Errorf("%+v", got)
 	}
-	if took := time.Since(start); took > 20*time.Second {
+	if took := spent(); took > 20*time.Second {
 		t.Errorf("took %v", took)
 	}
 }

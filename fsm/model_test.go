@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/redfence/redfence/fsm/internal/datatype"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // model is what a keyspace must do, as plainly as can be said.
@@ -160,12 +161,12 @@ func TestScriptWalksAreBounded(t *testing.T) {
 		"for i = 1, 1000000 do redis.call('append', 's', string.rep('x', 1000)) end return 1",
 		"for i = 1, 100000 do redis.call('lock.info', 'k1-1') end return 1",
 	} {
-		start := time.Now()
+		spent := testenv.Stopwatch()
 		got := m.one([]string{"eval", text, "0"})
 		if len(got) < 40 || got[:40] != "error: ERR script exceeded its budget of" {
 			t.Errorf("%s: %.200s", text, got)
 		}
-		if took := time.Since(start); took > 20*time.Second {
+		if took := spent(); took > 20*time.Second {
 			t.Errorf("%s: took %v", text, took)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // TestScriptsPayForTexts: P8. A script that names a long text again and again, which costs it
@@ -22,9 +24,9 @@ func TestScriptsPayForTexts(t *testing.T) {
 		b := Batch{Producer: m.origin, Sequence: m.number, Clients: []Client{{}}, Commands: []Command{{Args: []string{"eval", script, "0"}}}}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		began := time.Now()
+		spent := testenv.Stopwatch()
 		res := m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
-		took := time.Since(began)
+		took := spent()
 		runtime.ReadMemStats(&after)
 		if v := res.Batches[0].Answers[0].Value; !strings.Contains(v.Str, "exceeded its budget") {
 			t.Errorf("%s: %.80q %d", call, v.Str, v.Int)
@@ -39,14 +41,14 @@ func TestScriptsPayForTexts(t *testing.T) {
 func TestNumbersCostLittle(t *testing.T) {
 	for _, n := range []string{"1e-4940", "-1e-4940", "1e4930", "0." + strings.Repeat("7", 5000), strings.Repeat("7", 4900)} {
 		m := newMachine(t, 3)
-		began := time.Now()
+		spent := testenv.Stopwatch()
 		for range 500 {
 			m.do("set k 0")
 			if v := m.do("incrbyfloat k " + n); v.IsError() {
 				t.Fatal(v)
 			}
 		}
-		if took := time.Since(began); took > 3*time.Second {
+		if took := spent(); took > 3*time.Second {
 			t.Errorf("500 times %.10s took %v", n, took)
 		}
 	}

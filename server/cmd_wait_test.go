@@ -80,14 +80,17 @@ func TestWaitIsInterrupted(t *testing.T) {
 	blocked(1)
 }
 
-func TestWaitEndsByItsTimeout(t *testing.T) {
-	ts := serveFake(t, Config{})
+func TestWaitEndsByItsTimeout(t *testing.T) { bubble.Test(t, testWaitEndsByItsTimeout) }
+
+func testWaitEndsByItsTimeout(t *testing.T) {
+	ts, ln := servePipes(t, Config{})
+	defer stop(t, ts)
 	ts.fake.mu.Lock()
 	ts.fake.status = replica.Status{Role: replica.RoleLeader, LastIndex: 7, CommitIndex: 7, Members: []replica.MemberStatus{
 		{Node: "n1", Voter: true, Leader: true}, {Node: "n2", Voter: true}, {Node: "n3", Voter: true, Lag: -1},
 	}}
 	ts.fake.mu.Unlock()
-	p := dial(t, ts.addr)
+	p := pipePeer(t, ln)
 	for _, tt := range []struct{ command, want string }{
 		{"WAIT 0 0", ":1"}, {"WAIT 1 0", ":1"}, {"WAIT -1 0", ":1"}, {"WAIT 2 30", ":1"}, {"WAITAOF 1 1 0", "*2\r\n:1\r\n:1"},
 		{"WAITAOF 1 2 30", "*2\r\n:1\r\n:1"},
@@ -99,7 +102,7 @@ func TestWaitEndsByItsTimeout(t *testing.T) {
 		if got := strings.TrimSuffix(p.do(tt.command), "\r\n"); got != tt.want {
 			t.Errorf("%s answered %q, want %q", tt.command, got, tt.want)
 		}
-		if took := time.Since(start); (tt.command == "WAIT 2 30") != (took >= 30*time.Millisecond) && tt.command != "WAITAOF 1 2 30" {
+		if took := time.Since(start); strings.HasSuffix(tt.command, " 30") != (took >= 30*time.Millisecond) {
 			t.Errorf("%s took %v", tt.command, took)
 		}
 	}
@@ -109,7 +112,7 @@ func TestWaitEndsByItsTimeout(t *testing.T) {
 	p.want("EXEC", "*1\r\n:1\r\n")
 	id := strings.Trim(p.do("CLIENT ID"), ":\r\n")
 	p.write("WAIT 2 0\r\n")
-	dial(t, ts.addr).want("CLIENT KILL ID "+id, ":1\r\n")
+	pipePeer(t, ln).want("CLIENT KILL ID "+id, ":1\r\n")
 	eventually(t, func() bool { return len(ts.conns.matching(anyConnection)) <= 1 })
 }
 

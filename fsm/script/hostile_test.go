@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // run compiles and runs a script on an engine.
@@ -160,17 +161,10 @@ func TestHostile(t *testing.T) {
 		t.Run(h.name, func(t *testing.T) {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			start := time.Now()
+			spent := testenv.Stopwatch()
 			r := run(t, e, h.text)
-			took := time.Since(start)
+			took := spent()
 			runtime.ReadMemStats(&after)
-			for range 4 { // a busy machine takes longer now and then, a script that costs too much always
-				if took > time.Second {
-					start = time.Now()
-					run(t, e, h.text)
-					took = min(took, time.Since(start))
-				}
-			}
 			if !strings.Contains(r.Value.Str, h.want) || h.want != "" && !r.Value.IsError() {
 				t.Errorf("answered %.200q, want an error with %q", r.Value.Str, h.want)
 			}
@@ -251,12 +245,12 @@ func hostileTexts() map[string]string {
 func TestHostileTexts(t *testing.T) {
 	for name, text := range hostileTexts() {
 		t.Run(name, func(t *testing.T) {
-			start := time.Now()
+			spent := testenv.Stopwatch()
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			_, err := Compile(text, DefaultLimits())
 			runtime.ReadMemStats(&after)
-			if took := time.Since(start); took > 200*time.Millisecond && !raceEnabled {
+			if took := spent(); took > 200*time.Millisecond && !raceEnabled {
 				t.Errorf("took %v", took)
 			}
 			if grown := after.TotalAlloc - before.TotalAlloc; grown > 100<<20 {
@@ -305,11 +299,11 @@ func TestLargeTexts(t *testing.T) {
 		"nested some": "return #" + rep("{", 90) + rep("}", 90),
 	} {
 		t.Run(name, func(t *testing.T) {
-			start := time.Now()
+			spent := testenv.Stopwatch()
 			if r := run(t, New(), text); r.Value.Kind != reply.Int {
 				t.Errorf("answered %+v", r.Value)
 			}
-			if took := time.Since(start); took > 300*time.Millisecond && !raceEnabled {
+			if took := spent(); took > 300*time.Millisecond && !raceEnabled {
 				t.Errorf("took %v", took)
 			}
 		})

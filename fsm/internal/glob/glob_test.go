@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 func TestMatch(t *testing.T) {
@@ -57,12 +59,12 @@ func TestMatchIsBounded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("measures time")
 	}
-	start := time.Now()
+	spent := testenv.Stopwatch()
 	text := strings.Repeat("a", 1<<20)
 	if Match(strings.Repeat("a*", 60)+"b", text) || Match("*"+strings.Repeat("a?", 5000)+"b", text) {
 		t.Error("matched")
 	}
-	if took := time.Since(start); took > 20*time.Second {
+	if took := spent(); took > 20*time.Second {
 		t.Errorf("took %v", took)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 type record struct{ key string }
@@ -78,12 +80,12 @@ func TestNamesThatCostMuch(t *testing.T) {
 	for i := range names {
 		tree.Insert(1, &record{key: fmt.Sprintf("%06d", i)})
 	}
-	began, walked := time.Now(), 0
+	spent, walked := testenv.Stopwatch(), 0
 	for r := tree.From(0); r != nil; r = tree.after(1, r.key) {
 		walked++
 	}
 	// Each step from the first name on would take a minute.
-	if took := time.Since(began); walked != names || took > 5*time.Second {
+	if took := spent(); walked != names || took > 5*time.Second {
 		t.Errorf("to go over %d names of one hash took %v", walked, took)
 	}
 }
