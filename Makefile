@@ -27,45 +27,23 @@ NEEDS := $(WITH_CACHE) tools/deps check
 # gotestsum lists skipped tests with their reasons.
 GOTESTSUM := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' gotestsum
 
-# Tests of real clocks, disks and processes mostly wait: four of a package run at a time. One that fails runs again by
-# itself, up to twice. If it passes then, it doesn't fail the run, and `make ci` names it at its end. Fix it.
-# $(call timed,packages,flags of go test,gotestsum's format)
-RERUNS := $(CURDIR)/tmp/reruns
-timed = mkdir -p '$(RERUNS)' && $(GOTESTSUM) --format $(or $(3),standard-quiet) \
-	--rerun-fails=2 --rerun-fails-max-failures=3 --rerun-fails-report="$$(mktemp '$(RERUNS)/$@-XXXXXX')" \
-	--packages='$(1)' -- -tags $(TAGS) -count=1 -parallel 4 $(2)
+# $(call tests,packages,flags of go test,gotestsum's format) runs each test once. Many mostly wait, so four of a package run at a time.
+tests = $(GOTESTSUM) --format $(or $(3),standard-quiet) -- -tags $(TAGS) -count=1 -parallel 4 $(1) $(2)
 
-.PHONY: help
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+export REDFENCE_BIN := $(CURDIR)/bin/redfence
+
+# The packages of make test, the slowest first. The other tests of the whole stack have targets of their own.
+SLOW := $(addprefix github.com/redfence/redfence/,cmd/redfence server/replica fsm server tests/sim tests/smoke client)
+UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -tags $(TAGS) ./... | \
+	grep -vE '/tests/(process|run|compat|compare|differential|recipes|clients|chart|kubernetes)'))
+# With their small heaps, these tests would spend a third of their CPU time in the garbage collector.
+LESS_GC := GOGC=400
+
+##@ Daily
 
 .PHONY: build
 build: ## bin/redfence
 	$(GO) build -tags $(TAGS) -ldflags '$(LDFLAGS)' -o bin/redfence ./cmd/redfence
-
-# Docker or podman: ENGINE=podman.
-ENGINE ?= docker
-ARCH   ?= $(shell $(GO) env GOARCH)
-.PHONY: image
-image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64
-	rm -rf tmp/image && mkdir -p tmp/image/data && touch tmp/image/redfence.yaml
-	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
-	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
-		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image
-
-.PHONY: pages
-pages: build ## the manual pages and completions of packages, in ./tmp/pages
-	rm -rf tmp/pages && env -i ./bin/redfence man tmp/pages
-	for shell in bash:redfence.bash zsh:_redfence fish:redfence.fish; do \
-		env -i ./bin/redfence completion "$${shell%:*}" >"tmp/pages/$${shell#*:}"; done
-	gzip -9nc CHANGELOG.md >tmp/pages/CHANGELOG.md.gz
-	gzip -9n tmp/pages/*.1
-
-.PHONY: release
-release: ## archives, Debian packages, images and the chart of the tag that is checked out, in ./tmp/release: ENGINE=podman, PUBLISH=1
-	@$(NEEDS) goreleaser helm
-	ENGINE='$(ENGINE)' '$(GORELEASER)' release --clean $(if $(PUBLISH),,--skip=publish)
-	cp tmp/assets/* tmp/release
 
 .PHONY: run
 run: build ## one node on 127.0.0.1:6379, data in ./redfence-data
@@ -75,77 +53,232 @@ run: build ## one node on 127.0.0.1:6379, data in ./redfence-data
 cluster: build ## three local nodes, data in ./tmp/cluster; Ctrl-C stops all
 	exec ./deploy/local-cluster ./bin/redfence ./tmp/cluster
 
+.PHONY: test unit
+test: unit ## the tests that need only Go and make, about three minutes on two cores
+	@echo "make test passed. make test-long runs what -short skipped; make help lists the tests that need more tools."
+unit: build
+	@$(LESS_GC) $(call tests,$(UNIT),-short -p 4 -timeout 15m)
+	$(GO) test ./server/replica/raftmetrics # as go install builds it, without the tag
+
+.PHONY: check
+check: lint test ## before a commit: make lint and make test
+
+.PHONY: generate
+generate: ## the pages of docs and the dashboard that come from the code, and the manifest that comes from the chart
+	$(GOTEST) -count=1 ./cmd/redfence -run Page -rewrite
+	$(GOTEST) -count=1 ./tests/compat -run Page -rewrite
+	$(GOTEST) -count=1 ./tests/redistests -run Page -rewrite
+	cd tests/dashboards && $(GO) test -count=1 . -run DashboardFile -rewrite
+	$(GOTEST) -count=1 ./tests/chart -run Generated -rewrite
+
+.PHONY: help
+help: ## this list
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", groups++ ? "\n" : "", substr($$0, 5) } \
+		/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+##@ Before a change lands
+
 .PHONY: deps
 deps: ## install the system packages of make ci, on Debian, as root or by sudo: FULL=1 for those of make ci-full and make bench
 	$(WITH_CACHE) tools/deps install $(if $(FULL),full)
 
-# The tests of each package, a short simulation and tests/smoke. The other tests of the whole stack have targets of their own.
-UNIT = $(shell $(GO) list -tags $(TAGS) ./... 2>/dev/null | grep -v -e /tests/process -e /tests/run -e /tests/compa -e /tests/differential -e /tests/recipes -e /tests/clients -e /tests/chart -e /tests/kubernetes)
-# Those whose tests depend on real clocks, disks, processes or the scheduler, the longest first.
-TIMED := $(addprefix github.com/redfence/redfence/,server/replica cmd/redfence tests/sim tests/smoke server client server/node server/redfencetest \
-	$(addprefix cmd/redfence/internal/,cluster operator locks))
+# The README's `make test` comes first.
+GATE := test lint lint-shell test-long chart differential process test-run lint-clients clients recipes race compat-one fence vuln-online
 
-.PHONY: test
-test: unit ## the tests that need only Go and make, about six minutes on two cores
-	@echo; echo "make test passed. The other tests, whose tools make deps installs:"
-	@awk -F ':.*## |; needs ' 'NF == 3 && /^[a-z-]+:/ { printf "  make %-13s needs %s\n", $$1, $$3 }' $(MAKEFILE_LIST)
+.PHONY: ci
+ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
+	@MAKE='$(MAKE)' tools/gate $(GATE)
 
-.PHONY: unit
-unit: build
-	@$(GOTESTSUM) --format standard-quiet -- -tags $(TAGS) -timeout 15m $(filter-out $(TIMED),$(UNIT))
-	$(GO) test ./server/replica/raftmetrics # as go install builds it, without the tag
-	@$(call timed,$(TIMED),-p 3 -timeout 15m)
+.PHONY: ci-full
+ci-full: ## the gate with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
+	@KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals gray balancer race-sim \
+		vet-darwin dashboards console compare packages mutants
 
-.PHONY: server-tls
-server-tls: ## the tests of package server, with every connection over TLS
-	$(call timed,./server,-timeout 5m -args -over-tls)
+.PHONY: soak
+soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
+	$(MAKE) process KILLS=200
+	$(MAKE) nemesis FAULTS=200
+	$(MAKE) neighbors
+	$(MAKE) stable
+	$(GOTEST) -timeout 60m -count=1 -parallel 4 -v ./tests/process -run 'MistakesWithDisks|HarmlessEvents|CutOffRestarts|RestartsOnASlowDisk|RemovedNode|LeftOver' -disks -alarms 12
+	$(MAKE) sim RUNS=5000
+	$(MAKE) explore DEPTH=5
+	$(GO) run -tags $(TAGS) ./tests/mutants -search
+	$(MAKE) slew
+	$(GOTEST) -timeout 30m -count=1 ./server/replica/storage -run TestPowerCuts -cuts 3000
+	$(GOTEST) -timeout 30m -count=1 ./server/replica -run FaultsOfEveryKind -soak=10m
+	$(GOTEST) -timeout 10m -count=1 ./fsm -run NamesLeaveNothing -names 1000000
+	$(MAKE) race race-sim ALL=1
+	$(MAKE) fuzz FUZZTIME=5m
 
-export REDFENCE_BIN := $(CURDIR)/bin/redfence
+.PHONY: flaky
+flaky: ## repeat a target beside busy processes, and count the failures: TARGET=test, RUNS=20, BUSY=one per core
+	@MAKE='$(MAKE)' tools/flaky '$(or $(TARGET),test)' '$(or $(RUNS),20)' "$(or $(BUSY),$$(getconf _NPROCESSORS_ONLN))"
 
-.PHONY: process
-process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=10; needs git, and root for the disk faults
-	$(call timed,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
+##@ Linters
 
-# Its tests start dozens of processes at once, so no other stage of the gate runs beside it.
-.PHONY: test-run
-test-run: build ## redfence run against flock, every kind of job through every end of its lock, and docs/run.md; needs Linux, util-linux, and root for jobs of other users
-	$(call timed,./tests/run,-timeout 10m)
+STATICCHECK := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' staticcheck
+.PHONY: lint
+lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and apidiff against the releases; needs git
+	@$(NEEDS) git
+	@files=$$(git ls-files '*.go'); unformatted=$$(gofmt -l $$files); [ -z "$$unformatted" ] || { echo "gofmt: $$unformatted" >&2; exit 1; }
+	$(GO) mod tidy -diff
+	$(GO) vet -tags $(TAGS),slew ./...
+	$(STATICCHECK) -tags $(TAGS),slew ./...
+	$(GOTEST) ./tests/arch
+	cd tests/api && $(GO) vet . && $(STATICCHECK) . && $(GO) test -count=1 .
 
-.PHONY: balancer
-balancer: build ## three nodes behind the HAProxy configuration of docs/cluster.md; needs haproxy, of make deps FULL=1
-	$(call timed,./tests/process,-timeout 10m -run BehindHAProxy -args -haproxy)
+.PHONY: lint-shell
+lint-shell: ## shellcheck on the scripts, and actionlint on the workflow; needs shellcheck
+	@$(NEEDS) shellcheck
+	shellcheck -x .ci/run tools/deps tools/flaky tools/gate deploy/release-assets deploy/debian/postrm tests/packages/release tests/kubernetes/testdata/kubectl
+	$(GO) tool -modfile=tools/go.mod actionlint
 
-.PHONY: renewals
-renewals: build ## every wrong way to renew certificates, on three nodes under load
-	$(call timed,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
+.PHONY: lint-clients
+lint-clients: tmp/drivers/installed ## ruff, mypy --strict, eslint, tsc --strict and Checkstyle on the packages in client
+	$(VENV)/ruff check --no-cache client/python
+	$(VENV)/python3 -m mypy --strict --cache-dir tmp/drivers/mypy client/python/src
+	cd client/node && npx tsc --strict --noEmit && npx eslint --max-warnings 0
+	$(MVN) checkstyle:check
 
-.PHONY: neighbors
-neighbors: build ## 50 users renew short leases beside each noisy neighbor of docs/teams.md, at 2 and 30 ms between the nodes: TIME=1m each
-	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run NoisyNeighbors -neighbors $(or $(TIME),1m)
+VULNDB := https://vuln.go.dev
+.PHONY: vuln
+vuln: ## govulncheck: known vulnerabilities in what redfence and the Go client call (asks vuln.go.dev)
+	$(GO) tool -modfile=tools/go.mod govulncheck -db $(VULNDB) -tags $(TAGS) ./client/... ./cmd/...
 
-.PHONY: gray
-gray: build ## the table of partial faults, about five minutes: ONLY=slow-disk,leader,3; needs Linux, git, and strace as root for the slow disk
-	$(call timed,./tests/process,-timeout 20m -parallel 5 -v -run 'PartialFaults/$(ONLY)' -args -all-partial-faults,standard-verbose)
+.PHONY: vuln-online
+vuln-online:
+	@$(NEEDS) curl
+	@if why=$$(curl -fsS -m 20 -o /dev/null $(VULNDB)/index/db.json 2>&1); then $(MAKE) vuln; \
+	else echo "NOT RUN: make vuln, since its database is unreachable: $$why"; fi
 
-.PHONY: stable
-stable: build ## no election under four loads, on two cores: TIME=10m each, ONLY=saturation, snapshots, scripts or latency
-	$(if $(shell command -v taskset),taskset -c 0-1) $(GOTEST) -timeout 0 -count=1 -v ./tests/process -run 'TestNoElection$$/$(ONLY)' -stable $(or $(TIME),10m)
+.PHONY: vet-darwin
+vet-darwin:
+	GOOS=darwin GOARCH=arm64 $(GO) vet -tags $(TAGS) ./...
 
-.PHONY: nemesis
-nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped, cut off and impaired: FAULTS=40, SEED=, IN_FLIGHT=64
-	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT))
+##@ State machine and replication
+
+.PHONY: test-long
+test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands
+	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' 'testing.Short()' fsm tests/sim server client cmd internal redlockcompat | \
+		sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
+
+.PHONY: sim
+sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
+	$(call tests,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
 
 .PHONY: explore
 explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5
 	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
 
+# server/replica takes longest, so it starts first.
+.PHONY: race
+race: ## what runs in parallel, under the race detector; needs a C compiler
+	@$(NEEDS) cc
+	export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/replica ./server/... ./client/...),-race -short -timeout 30m)
+
+.PHONY: race-sim
+race-sim: ## some seeds of the simulation under the race detector; needs a C compiler
+	@$(NEEDS) cc
+	export CGO_ENABLED=1; $(call tests,./tests/sim,-race -timeout 20m -args -runs 10)
+
+.PHONY: server-tls
+server-tls: ## the tests of package server, with every connection over TLS
+	$(call tests,./server,-timeout 5m -args -over-tls)
+
+# A count, not a time: a fuzzer that is stopped by the clock while it starts an
+# input reports that as a failure.
+FUZZTIME ?= 5000x
+
+.PHONY: fuzz
+fuzz: ## every fuzz target for FUZZTIME=5000x inputs, or a time such as 5m
+	@for pkg in $(UNIT); do \
+		for target in $$($(GOTEST) -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
+			echo "$$pkg $$target"; \
+			$(GOTEST) -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 3x $$pkg; \
+		done; \
+	done
+
+.PHONY: mutants
+mutants: ## break one promise at a time and see that a test notices; needs only Go
+	$(GO) run -tags $(TAGS) ./tests/mutants
+
+##@ Real nodes under faults
+
+.PHONY: process
+process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=10; needs git, and root for the disk faults
+	$(call tests,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
+
+.PHONY: nemesis
+nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped, cut off and impaired: FAULTS=40, SEED=, IN_FLIGHT=64
+	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT))
+
+.PHONY: gray
+gray: build ## the table of partial faults, about five minutes: ONLY=slow-disk,leader,3; needs Linux, git, and strace as root for the slow disk
+	$(call tests,./tests/process,-timeout 20m -parallel 5 -v -run 'PartialFaults/$(ONLY)' -args -all-partial-faults,standard-verbose)
+
+.PHONY: stable
+stable: build ## no election under four loads, on two cores: TIME=10m each, ONLY=saturation, snapshots, scripts or latency
+	$(if $(shell command -v taskset),taskset -c 0-1) $(GOTEST) -timeout 0 -count=1 -v ./tests/process -run 'TestNoElection$$/$(ONLY)' -stable $(or $(TIME),10m)
+
+.PHONY: neighbors
+neighbors: build ## 50 users renew short leases beside each noisy neighbor of docs/teams.md, at 2 and 30 ms between the nodes: TIME=1m each
+	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run NoisyNeighbors -neighbors $(or $(TIME),1m)
+
+.PHONY: renewals
+renewals: build ## every wrong way to renew certificates, on three nodes under load
+	$(call tests,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
+
+.PHONY: balancer
+balancer: build ## three nodes behind the HAProxy configuration of docs/cluster.md; needs haproxy, of make deps FULL=1
+	$(call tests,./tests/process,-timeout 10m -run BehindHAProxy -args -haproxy)
+
 .PHONY: slew
 slew: build ## leases while this machine's clock is slewed as NTP clients do it (needs root, and sets the clock right again)
 	$(GO) test -tags $(TAGS),slew -count=1 -v ./tests/slew
 
-.PHONY: flaky
-flaky: build ## the tests that depend on timing, RUNS=20 times on busy processors: how often each failed
-	$(GO) run ./tests/flaky $(if $(RUNS),-runs $(RUNS))
+##@ Compatibility with Redis and lock libraries
+
+.PHONY: differential
+differential: build ## the same commands to Redis and to Redfence: SEED=; needs Redis 7.0, and for newer commands Redis 8 and Valkey 9
+	@$(NEEDS) redis
+	$(call tests,./tests/differential,-timeout 20m -v -args $(if $(SEED),-seed $(SEED)),standard-verbose)
+
+.PHONY: redis-tests
+redis-tests: build ## Redis's own tests, where their source is: SOURCE=folder of Redis 7.0.15, ONLY=zset, RECORD=1
+	@test -n "$(SOURCE)" || { echo "say SOURCE=folder of the source of Redis 7.0.15" >&2; exit 1; }
+	$(GOTEST) -timeout 60m -count=1 -parallel 2 -v ./tests/redistests -source '$(abspath $(SOURCE))' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record)
+
+.PHONY: compat
+compat: build ## real lock libraries in every topology: ONLY=redsync, TOPOLOGY=seats, RECORD=1; needs each library's language
+	$(call tests,./tests/compat,-timeout 30m -v -args -topology='$(TOPOLOGY)' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record),standard-verbose)
+	@$(if $(TOPOLOGY),,$(MAKE) compat-failover)
+
+.PHONY: compat-one
+compat-one: ## every lock library in one topology
+	@$(MAKE) compat TOPOLOGY='follower of three'
+
+.PHONY: compat-failover
+compat-failover: build ## Sentinel, Cluster and Go clients through faults of their node: ONLY=Jedis, FAULT=partition, REDIS=1, BIN=another binary, RECORD=1; needs Linux, redis-server, Java, Python and Node
+	$(if $(BIN),REDFENCE_BIN='$(abspath $(BIN))') $(GOTEST) -timeout 60m -count=1 -v ./tests/compat -run 'TestFailover$$$(if $(RECORD),|TestPage$$)' -failover \
+		-only '$(ONLY)' -fault '$(FAULT)' $(if $(REDIS),-redis) $(if $(RECORD),-record)
+
+.PHONY: compat-restarts
+compat-restarts: build ## four lock libraries through kills and rolling restarts, on seats and on Redis: RESTARTS=8; needs redis-server, Python and Node
+	@$(NEEDS) redis python node
+	$(GOTEST) -timeout 30m -count=1 -v ./tests/compat -run TestRestarts -restarts $(or $(RESTARTS),8)
+
+.PHONY: compat-overrun
+compat-overrun: build ## the history names the paused holders of four lock libraries after full load and a kill of the leader: TIME=1m; needs Java, Maven, Python and Node
+	@$(NEEDS) java python node
+	$(GOTEST) -timeout 0 -count=1 -v ./tests/compat -run TestPausedHolders -load $(or $(TIME),1m)
+
+.PHONY: compare
+compare: build ## redfence compare --quick, and what its report must say; needs redis-server and libfaketime
+	@$(NEEDS) redis faketime
+	$(call tests,./tests/compare,-timeout 20m -v,standard-verbose)
+
+##@ Clients, and the code of the manual
 
 # The Python and Node packages that tests use, with ours as users get them: a wheel and a tarball. tests/internal/drivers finds them.
 export DRIVERS := $(CURDIR)/tmp/drivers
@@ -178,7 +311,7 @@ tmp/drivers/jars: client/java/pom.xml $(shell find client/java/src -name '*.java
 
 .PHONY: clients
 clients: build tmp/drivers/installed ## the Go, Python, Node and Java clients through the same faults, and the tests of the packages; needs Python, Node, Java and Maven
-	$(call timed,./tests/clients,-timeout 30m -v $(CLIENTS_FLAGS),standard-verbose)
+	$(call tests,./tests/clients,-timeout 30m -v $(CLIENTS_FLAGS),standard-verbose)
 
 .PHONY: clients-full
 clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs Python, Node, Java and Maven
@@ -189,17 +322,23 @@ clients-full: tmp/drivers/installed ## make clients with the slow faults and the
 	IOREDIS=ioredis-5 $(MAKE) clients CLIENTS_FLAGS='-skip TestLoad -args -slow'
 	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest JARS=oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
 
-.PHONY: lint-clients
-lint-clients: tmp/drivers/installed ## ruff, mypy --strict, eslint, tsc --strict and Checkstyle on the packages in client
-	$(VENV)/ruff check --no-cache client/python
-	$(VENV)/python3 -m mypy --strict --cache-dir tmp/drivers/mypy client/python/src
-	cd client/node && npx tsc --strict --noEmit && npx eslint --max-warnings 0
-	$(MVN) checkstyle:check
+# Its tests start dozens of processes at once, so no other stage of the gate runs beside it.
+.PHONY: test-run
+test-run: build ## redfence run against flock, every kind of job through every end of its lock, and docs/run.md; needs Linux, util-linux, and root for jobs of other users
+	$(call tests,./tests/run,-timeout 10m)
 
 .PHONY: fence
 fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md, with holders that are paused; needs PostgreSQL, a C compiler, Python, Node, Java and Maven
 	@$(NEEDS) postgresql cc
-	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call timed,.,-parallel 8 -timeout 10m -v,standard-verbose)
+	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call tests,.,-parallel 8 -timeout 10m -v,standard-verbose)
+
+.PHONY: recipes
+recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, java.md, security.md and tls.md in docs; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+	@$(NEEDS) redis openssl java cc
+	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
+	$(call tests,./tests/recipes,-timeout 15m -v $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)
+
+##@ Console and deployment
 
 # axe-core looks for accessibility barriers in pages.
 AXE := 4.14.1
@@ -207,18 +346,17 @@ AXE := 4.14.1
 console: build ## the web console in a browser, directly and behind a proxy, with pictures of its pages in tmp/console; needs Chromium, npm, and nginx of make deps FULL=1
 	@$(NEEDS) chromium node nginx
 	@grep -qs '"version": "$(AXE)"' tmp/axe/node_modules/axe-core/package.json || npm install --silent --no-save --prefix tmp/axe axe-core@$(AXE)
-	$(WITH_CACHE) cd tests/console && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
+	$(WITH_CACHE) cd tests/console && $(GO) vet . && $(call tests,.,-timeout 10m -v,standard-verbose)
 
 .PHONY: screenshot
 screenshot: build ## docs/console.png, from the console of redfence demo; needs Chromium
 	@$(NEEDS) chromium
 	cd tests/console && $(GOTEST) -count=1 -run TestDemo . -rewrite
 
-.PHONY: recipes
-recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, java.md, security.md and tls.md in docs; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
-	@$(NEEDS) redis openssl java cc
-	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
-	$(call timed,./tests/recipes,-timeout 15m -v $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)
+.PHONY: dashboards
+dashboards: build ## deploy/alerts.yaml and deploy/grafana.json on a real cluster; needs Prometheus
+	@$(NEEDS) prometheus
+	$(WITH_CACHE) cd tests/dashboards && $(GO) vet . && $(call tests,.,-timeout 10m -v,standard-verbose)
 
 .PHONY: chart
 chart: ## helm lint, the values that the chart refuses, and its generated files; needs Helm
@@ -238,68 +376,7 @@ kubernetes: build ## docs/kubernetes.md on a real control plane, with the pods u
 packages: build kubernetes ## a release from a tag: install and start its archive, Debian package, image and chart, and the compose file; needs root on Debian, micromamba, and make deps FULL=1
 	tests/packages/run
 
-.PHONY: compat
-compat: build ## real lock libraries in every topology: ONLY=redsync, TOPOLOGY=seats, RECORD=1; needs each library's language
-	$(call timed,./tests/compat,-timeout 30m -v -args -topology='$(TOPOLOGY)' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record),standard-verbose)
-	@$(if $(TOPOLOGY),,$(MAKE) compat-failover)
-
-.PHONY: compat-failover
-compat-failover: build ## Sentinel, Cluster and Go clients through faults of their node: ONLY=Jedis, FAULT=partition, REDIS=1, BIN=another binary, RECORD=1; needs Linux, redis-server, Java, Python and Node
-	$(if $(BIN),REDFENCE_BIN='$(abspath $(BIN))') $(GOTEST) -timeout 60m -count=1 -v ./tests/compat -run 'TestFailover$$$(if $(RECORD),|TestPage$$)' -failover \
-		-only '$(ONLY)' -fault '$(FAULT)' $(if $(REDIS),-redis) $(if $(RECORD),-record)
-
-.PHONY: compat-restarts
-compat-restarts: build ## four lock libraries through kills and rolling restarts, on seats and on Redis: RESTARTS=8; needs redis-server, Python and Node
-	@$(NEEDS) redis python node
-	$(GOTEST) -timeout 30m -count=1 -v ./tests/compat -run TestRestarts -restarts $(or $(RESTARTS),8)
-
-.PHONY: compat-overrun
-compat-overrun: build ## the history names the paused holders of four lock libraries after full load and a kill of the leader: TIME=1m; needs Java, Maven, Python and Node
-	@$(NEEDS) java python node
-	$(GOTEST) -timeout 0 -count=1 -v ./tests/compat -run TestPausedHolders -load $(or $(TIME),1m)
-
-.PHONY: compat-one
-compat-one: ## every lock library in one topology
-	@$(MAKE) compat TOPOLOGY='follower of three'
-
-.PHONY: differential
-differential: build ## the same commands to Redis and to Redfence: SEED=; needs Redis 7.0, and for newer commands Redis 8 and Valkey 9
-	@$(NEEDS) redis
-	$(call timed,./tests/differential,-timeout 20m -v -args $(if $(SEED),-seed $(SEED)),standard-verbose)
-
-.PHONY: redis-tests
-redis-tests: build ## Redis's own tests, where their source is: SOURCE=folder of Redis 7.0.15, ONLY=zset, RECORD=1
-	@test -n "$(SOURCE)" || { echo "say SOURCE=folder of the source of Redis 7.0.15" >&2; exit 1; }
-	$(GOTEST) -timeout 60m -count=1 -parallel 2 -v ./tests/redistests -source '$(abspath $(SOURCE))' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record)
-
-.PHONY: compare
-compare: build ## redfence compare --quick, and what its report must say; needs redis-server and libfaketime
-	@$(NEEDS) redis faketime
-	$(call timed,./tests/compare,-timeout 20m -v,standard-verbose)
-
-.PHONY: dashboards
-dashboards: build ## deploy/alerts.yaml and deploy/grafana.json on a real cluster; needs Prometheus
-	@$(NEEDS) prometheus
-	$(WITH_CACHE) cd tests/dashboards && $(GO) vet . && $(call timed,.,-timeout 10m -v,standard-verbose)
-
-.PHONY: sim
-sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
-	$(call timed,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
-
-# server/replica takes longest, so it starts first.
-.PHONY: race
-race: ## what runs in parallel, under the race detector; needs a C compiler
-	@$(NEEDS) cc
-	export CGO_ENABLED=1; $(call timed,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/replica ./server/... ./client/...),-race -short -timeout 30m)
-
-.PHONY: race-sim
-race-sim: ## some seeds of the simulation under the race detector; needs a C compiler
-	@$(NEEDS) cc
-	export CGO_ENABLED=1; $(call timed,./tests/sim,-race -timeout 20m -args -runs 10)
-
-.PHONY: mutants
-mutants: ## break one promise at a time and see that a test notices; needs only Go
-	$(GO) run -tags $(TAGS) ./tests/mutants
+##@ Benchmarks
 
 .PHONY: bench
 bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 35 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=commit
@@ -318,90 +395,31 @@ bench-micro: ## what a script, a batch and a read cost
 bench-guard: ## what a command allocates on its whole way, against the baseline: RECORD=1 writes a new one
 	$(GOTEST) -count=1 -v ./tests/guard $(if $(RECORD),-record)
 
-# A count, not a time: a fuzzer that is stopped by the clock while it starts an
-# input reports that as a failure.
-FUZZTIME ?= 5000x
+##@ Release and clean-up
 
-.PHONY: fuzz
-fuzz: ## every fuzz target for FUZZTIME=5000x inputs, or a time such as 5m
-	@for pkg in $(UNIT); do \
-		for target in $$($(GOTEST) -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
-			echo "$$pkg $$target"; \
-			$(GOTEST) -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 3x $$pkg; \
-		done; \
-	done
+# Docker or podman: ENGINE=podman.
+ENGINE ?= docker
+ARCH   ?= $(shell $(GO) env GOARCH)
+.PHONY: image
+image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64
+	rm -rf tmp/image && mkdir -p tmp/image/data && touch tmp/image/redfence.yaml
+	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
+	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
+		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image
 
-STATICCHECK := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' staticcheck -checks 'inherit,-ST*'
-.PHONY: lint
-lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and apidiff against the releases; needs git
-	@$(NEEDS) git
-	@files=$$(git ls-files '*.go'); unformatted=$$(gofmt -l $$files); [ -z "$$unformatted" ] || { echo "gofmt: $$unformatted" >&2; exit 1; }
-	$(GO) mod tidy -diff
-	$(GO) vet -tags $(TAGS),slew ./...
-	$(STATICCHECK) -tags $(TAGS),slew ./...
-	$(GOTEST) ./tests/arch
-	cd tests/api && $(GO) vet . && $(STATICCHECK) . && $(GO) test -count=1 .
+.PHONY: pages
+pages: build ## the manual pages and completions of packages, in ./tmp/pages
+	rm -rf tmp/pages && env -i ./bin/redfence man tmp/pages
+	for shell in bash:redfence.bash zsh:_redfence fish:redfence.fish; do \
+		env -i ./bin/redfence completion "$${shell%:*}" >"tmp/pages/$${shell#*:}"; done
+	gzip -9nc CHANGELOG.md >tmp/pages/CHANGELOG.md.gz
+	gzip -9n tmp/pages/*.1
 
-.PHONY: lint-shell
-lint-shell:
-	@$(NEEDS) shellcheck
-	shellcheck -x .ci/run tools/deps tools/gate deploy/release-assets deploy/debian/postrm tests/packages/release tests/kubernetes/testdata/kubectl
-
-VULNDB := https://vuln.go.dev
-.PHONY: vuln
-vuln: ## govulncheck: known vulnerabilities in what redfence and the Go client call (asks vuln.go.dev)
-	$(GO) tool -modfile=tools/go.mod govulncheck -db $(VULNDB) -tags $(TAGS) ./client/... ./cmd/...
-
-.PHONY: vuln-online
-vuln-online:
-	@$(NEEDS) curl
-	@if why=$$(curl -fsS -m 20 -o /dev/null $(VULNDB)/index/db.json 2>&1); then $(MAKE) vuln; \
-	else echo "NOT RUN: make vuln, since its database is unreachable: $$why"; fi
-
-.PHONY: vet-darwin
-vet-darwin:
-	GOOS=darwin GOARCH=arm64 $(GO) vet -tags $(TAGS) ./...
-
-.PHONY: generate
-generate: ## the pages of docs and the dashboard that come from the code, and the manifest that comes from the chart
-	$(GOTEST) -count=1 ./cmd/redfence -run Page -rewrite
-	$(GOTEST) -count=1 ./tests/compat -run Page -rewrite
-	$(GOTEST) -count=1 ./tests/redistests -run Page -rewrite
-	cd tests/dashboards && $(GO) test -count=1 . -run DashboardFile -rewrite
-	$(GOTEST) -count=1 ./tests/chart -run Generated -rewrite
-
-.PHONY: check
-check: lint ## what to run before a commit
-	$(GOTEST) -short $(filter-out %/tests/sim %/tests/smoke,$(UNIT))
-
-# The README's `make test` comes first.
-GATE := test lint lint-shell chart differential process test-run lint-clients clients recipes race compat-one fence vuln-online
-
-.PHONY: ci
-ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
-	@MAKE='$(MAKE)' tools/gate $(GATE)
-
-.PHONY: ci-full
-ci-full: ## the gate with every topology and 20 kills, and clients-full, sim, explore, server-tls, renewals, gray, balancer, race-sim, vet-darwin, dashboards, console, compare, packages and mutants; needs make deps FULL=1
-	@KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals gray balancer race-sim \
-		vet-darwin dashboards console compare packages mutants
-
-.PHONY: soak
-soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
-	$(MAKE) process KILLS=200
-	$(MAKE) nemesis FAULTS=200
-	$(MAKE) neighbors
-	$(MAKE) stable
-	$(GOTEST) -timeout 60m -count=1 -parallel 4 -v ./tests/process -run 'MistakesWithDisks|HarmlessEvents|CutOffRestarts|RestartsOnASlowDisk|RemovedNode|LeftOver' -disks -alarms 12
-	$(MAKE) sim RUNS=5000
-	$(MAKE) explore DEPTH=5
-	$(GO) run -tags $(TAGS) ./tests/mutants -search
-	$(MAKE) slew
-	$(GOTEST) -timeout 30m -count=1 ./server/replica/storage -run TestPowerCuts -cuts 3000
-	$(GOTEST) -timeout 30m -count=1 ./server/replica -run FaultsOfEveryKind -soak=10m
-	$(GOTEST) -timeout 10m -count=1 ./fsm -run NamesLeaveNothing -names 1000000
-	$(MAKE) race race-sim ALL=1
-	$(MAKE) fuzz FUZZTIME=5m
+.PHONY: release
+release: ## archives, Debian packages, images and the chart of the tag that is checked out, in ./tmp/release: ENGINE=podman, PUBLISH=1
+	@$(NEEDS) goreleaser helm
+	ENGINE='$(ENGINE)' '$(GORELEASER)' release --clean $(if $(PUBLISH),,--skip=publish)
+	cp tmp/assets/* tmp/release
 
 .PHONY: clean
 clean: ## remove what the targets made
