@@ -1,6 +1,9 @@
 // Package client provides distributed locks, leader election, barriers and latches on a
 // Redfence cluster. It connects to the cluster's Redis port.
 //
+// Start with [New], or with [Open] for TLS and other [Options]. [Client.Mutex] names a lock,
+// and [Mutex.Do] holds it while a function runs:
+//
 //	c, err := client.New("10.0.0.1:6379", "10.0.0.2:6379", "10.0.0.3:6379")
 //	if err != nil {
 //		return err

@@ -1,5 +1,7 @@
 // Package fence protects a resource from a client that has lost its lock.
 //
+// Start with [Row] or [Table] for an SQL database, and with [Handler] for an HTTP server.
+//
 // A client that pauses for longer than its lease may resume while another client holds
 // the lock. Each grant has a fencing token that is higher than those of earlier
 // grants. A fence records the highest token that has accessed the resource, and rejects

@@ -1,5 +1,7 @@
 // Package node runs a node of Redfence inside a Go program: the replica, the server in front of it, and their ports. `redfence serve` is
-// a thin layer over it. For tests, package redfencetest is shorter.
+// a thin layer over it. For tests, [github.com/redfence/redfence/server/redfencetest] is shorter.
+//
+// Pass a [Config] from [DefaultConfig] to [Start], then call [Node.WaitReady], and finally [Node.Stop]:
 //
 //	cfg := node.DefaultConfig()
 //	cfg.DataDir = "/var/lib/locks"

@@ -1,5 +1,8 @@
 // Package redfencetest starts real nodes of Redfence inside a Go test, as net/http/httptest starts servers.
 //
+// [Start] returns a [Cluster]. Connect to [Cluster.Addr] or [Cluster.Seats], and inject faults with [Cluster.StopLeader] and
+// [Cluster.ExpireLease].
+//
 //	c := redfencetest.Start(t, 3)
 //	rdb := redis.NewClient(&redis.Options{Addr: c.Addr()})
 //

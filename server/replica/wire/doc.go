@@ -1,5 +1,9 @@
 // Package wire encodes what nodes send each other, apart from raft's own messages.
 //
+// This package is part of the server's implementation, and is importable only for compatibility. Programs use
+// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
+// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
+//
 // It guarantees that nodes of different versions understand each other as long as both speak a common Version, that bytes from an unknown
 // sender take no memory that has not been received, and that no part of a message is taken for the whole.
 //

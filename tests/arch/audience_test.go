@@ -1,0 +1,94 @@
+package arch
+
+import (
+	"go/ast"
+	"go/doc"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// userPackages are the packages that docs/go-api.md recommends.
+var userPackages = []string{"client", "client/fence", "server/redfencetest", "server/node"}
+
+// implementationNotice is the second paragraph of the comment of every other importable package.
+const implementationNotice = "This package is part of the server's implementation, and is importable only for compatibility. Programs use\n" +
+	"[" + module + "/client], [" + module + "/client/fence],\n" +
+	"[" + module + "/server/redfencetest] or [" + module + "/server/node]."
+
+var (
+	docLink        = regexp.MustCompile(`\[([A-Z][\w.]*)\]`)
+	recommendedRow = regexp.MustCompile("(?m)^\\|[^|\n]+\\| `([a-z/]+)` \\| (.+) \\|$")
+)
+
+// importablePackages returns the documentation of each package that the compatibility promise covers, by directory.
+func importablePackages(t *testing.T) map[string]*doc.Package {
+	t.Helper()
+	tr := repo(t)
+	files := map[string][]*ast.File{}
+	for _, s := range tr.sources {
+		if !s.test && !s.apart && !under(s.pkg, "tests") && s.ast.Name.Name != "main" && !strings.Contains("/"+s.pkg+"/", "/internal/") {
+			files[s.pkg] = append(files[s.pkg], s.ast)
+		}
+	}
+	packages := map[string]*doc.Package{}
+	for dir := range files {
+		// Without both modes go/doc edits the syntax trees, which all tests share.
+		p, err := doc.NewFromFiles(tr.fset, files[dir], module+"/"+dir, doc.AllDecls|doc.PreserveAST)
+		if err != nil {
+			t.Fatal(err)
+		}
+		packages[dir] = p
+	}
+	return packages
+}
+
+// exports reports whether p exports name, which has the form Name or Type.Method.
+func exports(p *doc.Package, name string) bool {
+	receiver, symbol, isMethod := strings.Cut(name, ".")
+	if !isMethod {
+		receiver, symbol = "", name
+	}
+	return ast.IsExported(symbol) && p.Parser().LookupSym(receiver, symbol)
+}
+
+// TestPackagesNameTheirAudience checks that the second paragraph of a package comment links the entry points, or the packages for users.
+func TestPackagesNameTheirAudience(t *testing.T) {
+	for dir, p := range importablePackages(t) {
+		_, rest, _ := strings.Cut(strings.TrimSpace(p.Doc), "\n\n")
+		second, _, _ := strings.Cut(rest, "\n\n")
+		if !slices.Contains(userPackages, dir) {
+			if second != implementationNotice {
+				t.Errorf("%s: make a new package internal; the second paragraph of a released one's comment must be:\n%s", dir, implementationNotice)
+			}
+			continue
+		}
+		if !docLink.MatchString(second) {
+			t.Errorf("%s: the second paragraph of the package comment links no entry point", dir)
+		}
+		for _, m := range docLink.FindAllStringSubmatch(p.Doc, -1) {
+			if !exports(p, m[1]) {
+				t.Errorf("%s: the package comment links %s, which doesn't exist", dir, m[0])
+			}
+		}
+	}
+}
+
+// TestRecommendedNamesExist checks the first table of docs/go-api.md.
+func TestRecommendedNamesExist(t *testing.T) {
+	packages := importablePackages(t)
+	var listed []string
+	for _, row := range recommendedRow.FindAllStringSubmatch(repo(t).others["docs/go-api.md"], -1) {
+		dir := row[1]
+		listed = append(listed, dir)
+		for name := range strings.SplitSeq(row[2], ", ") {
+			if p := packages[dir]; p == nil || !exports(p, strings.Trim(name, "`")) {
+				t.Errorf("docs/go-api.md recommends %s of %s, which doesn't exist", name, dir)
+			}
+		}
+	}
+	if listed = slices.Compact(listed); !slices.Equal(listed, userPackages) {
+		t.Errorf("docs/go-api.md recommends the packages %v, want %v", listed, userPackages)
+	}
+}
