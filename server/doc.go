@@ -22,6 +22,25 @@
 //
 // Read serve.go first, then dispatch.go (a command), batch.go (a pipeline), blocking.go (a wait) and transaction.go (MULTI). handlers.go
 // lists the commands that never reach the state machine. Every connection ends through connection.Close, and drivers.go has the workarounds
-// for single drivers. State that connections share belongs to the packages under internal, which New puts together: see
-// docs/architecture.md#the-front-end.
+// for single drivers. State that connections share belongs to the packages under internal, which New puts together.
+//
+// # Internal packages
+//
+// Each declares the methods that it needs of the backend.
+//
+//	auth       the node's view of the users, logins, and the ACL file
+//	admission  maxclients, connection quotas, and the reserve for operators
+//	notify     subscriptions, the invalidation table, keyspace notifications, and the subscribers' lease
+//	ephemeral  the closed connections whose locks are to be released
+//	incident   overruns, contention and the lock history
+//	stats      counters, the slow log, INFO and metrics
+//	web        HTTP routes and their connection limit
+//	catalog    the table of COMMAND
+//	errs       error replies
+//	closing    the reasons to close a connection
+//	clock      the clock that detects late grants
+//	ratelog    the rate limit of warnings
+//
+// Pipelines, transactions, blocking and client tracking stay in this package. Each flushes the same batch and changes the order of its
+// replies, so an interface between them would expose most of a connection. So would one for CLIENT, CONFIG or the driver workarounds.
 package server
