@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/internal/testenv/resptest"
 )
 
 func init() { redis.SetLogger(silence{}) }
@@ -177,31 +179,12 @@ func (c *cluster) serve(n *fakeNode, conn net.Conn) {
 	}
 }
 
-func readCommand(r *bufio.Reader) ([]string, error) {
-	number := func() (int, error) {
-		line, err := r.ReadString('\n')
-		if err != nil {
-			return 0, err
-		}
-		return strconv.Atoi(strings.TrimSpace(line[1:]))
+func readCommand(r *bufio.Reader) (args []string, err error) {
+	command, err := resptest.Read(r)
+	for _, arg := range command.Elems {
+		args = append(args, arg.Text)
 	}
-	n, err := number()
-	if err != nil {
-		return nil, err
-	}
-	args := make([]string, n)
-	for i := range args {
-		size, err := number()
-		if err != nil {
-			return nil, err
-		}
-		b := make([]byte, size+2)
-		if _, err := io.ReadFull(r, b); err != nil {
-			return nil, err
-		}
-		args[i] = string(b[:size])
-	}
-	return args, nil
+	return args, err
 }
 
 // run executes a command: "" if the connection is to be closed.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/server/resp"
 )
 
@@ -126,7 +127,7 @@ func converse(t *testing.T, input []byte, size int) int {
 	s.conns.running.Wait()
 	n := 0
 	for br := bufio.NewReader(bytes.NewReader(said)); ; n++ {
-		if _, err := readReply(br); err == io.EOF {
+		if _, err := resptest.Read(br); err == io.EOF {
 			return n
 		} else if err != nil {
 			t.Fatalf("half a reply at the end of %q", said)

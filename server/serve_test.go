@@ -11,8 +11,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/internal/testenv/resptest"
 )
 
 // testServer serves a fake on a loopback port for one test.
@@ -101,18 +100,16 @@ func (p *peer) write(s string) {
 }
 
 // bulk returns a command as clients send it.
-func bulk(args ...string) string {
-	return string(resp.Append(nil, 2, reply.Strings(args)))
-}
+var bulk = resptest.Command
 
 // read reads one reply, with what is in it, as the bytes that came.
 func (p *peer) read() string {
 	p.t.Helper()
-	s, err := readReply(p.br)
+	r, err := resptest.Read(p.br)
 	if err != nil {
-		p.t.Fatalf("read: %v after %q", err, s)
+		p.t.Fatalf("read: %v after %q", err, r.Raw)
 	}
-	return s
+	return r.Raw
 }
 
 // do sends an inline command and reads one reply.
@@ -138,37 +135,6 @@ func (p *peer) closed() string {
 		p.t.Fatal("not closed:", err)
 	}
 	return string(b)
-}
-
-// readReply reads one RESP element of either protocol.
-func readReply(br *bufio.Reader) (string, error) {
-	line, err := br.ReadString('\n')
-	if err != nil {
-		return line, err
-	}
-	switch line[0] {
-	case '$', '=':
-		n, ok := fsm.ParseInt(line[1 : len(line)-2])
-		if !ok || n < 0 {
-			return line, nil
-		}
-		b := make([]byte, n+2)
-		_, err := io.ReadFull(br, b)
-		return line + string(b), err
-	case '*', '%', '~', '>':
-		n, _ := fsm.ParseInt(line[1 : len(line)-2])
-		if line[0] == '%' {
-			n *= 2
-		}
-		for range n {
-			elem, err := readReply(br)
-			line += elem
-			if err != nil {
-				return line, err
-			}
-		}
-	}
-	return line, nil
 }
 
 func TestFirstCommands(t *testing.T) {

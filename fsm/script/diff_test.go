@@ -7,12 +7,12 @@ import (
 	"net"
 	"os/exec"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/internal/testenv/resptest"
 )
 
 // realRedis is a redis-server of the test's own.
@@ -53,49 +53,14 @@ func startRedis(t *testing.T) *realRedis {
 // do sends a command and answers the reply's bytes.
 func (r *realRedis) do(t *testing.T, args ...string) string {
 	t.Helper()
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(args))
-	for _, a := range args {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(a), a)
-	}
-	if _, err := io.WriteString(r.conn, b.String()); err != nil {
+	if _, err := io.WriteString(r.conn, resptest.Command(args...)); err != nil {
 		t.Fatal(err)
 	}
-	s, err := r.read()
+	got, err := resptest.Read(r.r)
 	if err != nil {
 		t.Fatalf("redis-server broke the connection at %q: %v", args, err)
 	}
-	return s
-}
-
-func (r *realRedis) read() (string, error) {
-	line, err := r.r.ReadString('\n')
-	if err != nil {
-		return "", err
-	}
-	n, _ := strconv.Atoi(strings.TrimSpace(line[1:]))
-	switch line[0] {
-	case '$', '=':
-		if n < 0 {
-			return line, nil
-		}
-		buf := make([]byte, n+2)
-		_, err := io.ReadFull(r.r, buf)
-		return line + string(buf), err
-	case '*', '~':
-	case '%':
-		n *= 2
-	default:
-		return line, nil
-	}
-	for i := 0; i < n; i++ {
-		s, err := r.read()
-		if err != nil {
-			return "", err
-		}
-		line += s
-	}
-	return line, nil
+	return got.Raw
 }
 
 // encode spells a Value in RESP2 or RESP3, as the server does.

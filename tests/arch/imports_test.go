@@ -136,8 +136,8 @@ var onlyIn = map[string][]string{
 	"github.com/armon/go-metrics":      {},
 }
 
-// tested allows tests of a package to reach for what drives it from outside.
-func isTests(pkg string) bool { return under(pkg, "tests") || pkg == "internal/testenv" }
+// isTests reports whether a package is for tests only. Such a package needs no row in the matrix, and the product must not import it.
+func isTests(pkg string) bool { return under(pkg, "tests") || under(pkg, "internal/testenv") }
 
 // TestImportMatrix: one direction, bytes to command to entry to reply and back.
 func TestImportMatrix(t *testing.T) {

@@ -33,30 +33,30 @@ func checkRulesOf(t *testing.T, theirs *conn) {
 	}
 	var permit, forbid strings.Builder
 	for prefix, list := range map[string]string{"": "command list", "@": "acl cat"} {
-		names := ask(theirs, list).elems
+		names := ask(theirs, list).Elems
 		if len(names) < 20 {
 			t.Fatalf("%s has %d names", list, len(names))
 		}
 		for _, name := range names {
-			permit.WriteString(" +" + prefix + name.text)
-			forbid.WriteString(" -" + prefix + name.text)
+			permit.WriteString(" +" + prefix + name.Text)
+			forbid.WriteString(" -" + prefix + name.Text)
 		}
 	}
 	for _, rules := range append([]string{permit.String(), "+@all" + forbid.String(), "+select|0 +debug|sleep +xadd|a"}, commonUsers...) {
 		for _, c := range []*conn{theirs, ours} {
-			if got := ask(c, "acl setuser u reset "+rules); got.isError() {
-				t.Errorf("%.40s: %s", rules, got.text)
+			if got := ask(c, "acl setuser u reset "+rules); got.IsError() {
+				t.Errorf("%.40s: %s", rules, got.Text)
 			}
 		}
-		for _, line := range ask(theirs, "acl list").elems { // as ACL SAVE writes them
-			if got := ask(ours, "acl setuser saved reset "+strings.SplitN(line.text, " ", 3)[2]); got.isError() {
-				t.Errorf("%.40s: %s", line.text, got.text)
+		for _, line := range ask(theirs, "acl list").Elems { // as ACL SAVE writes them
+			if got := ask(ours, "acl setuser saved reset "+strings.SplitN(line.Text, " ", 3)[2]); got.IsError() {
+				t.Errorf("%.40s: %s", line.Text, got.Text)
 			}
 		}
 	}
 	for _, rule := range strings.Fields("-shutdwn +xinfo|straem -debug|sleep +@jsn") {
-		if want, got := ask(theirs, "acl setuser u "+rule), ask(ours, "acl setuser u "+rule); !want.isError() || got.raw != want.raw {
-			t.Errorf("%s: %q, want %q", rule, got.raw, want.raw)
+		if want, got := ask(theirs, "acl setuser u "+rule), ask(ours, "acl setuser u "+rule); !want.IsError() || got.Raw != want.Raw {
+			t.Errorf("%s: %q, want %q", rule, got.Raw, want.Raw)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestSelectorsRefuseDifferentArguments(t *testing.T) {
 			commands = append(commands, strings.Fields("acl dryrun u "+command))
 		}
 		want, err := theirs.pipeline(commands)
-		if err != nil || want[0].isError() {
+		if err != nil || want[0].IsError() {
 			t.Fatal(want, err)
 		}
 		got, err := ours.pipeline(commands)

@@ -64,15 +64,15 @@ func (c *tally) caches(t *testing.T, seed uint64, redis, redfence *conn) {
 // told runs commands and lists all that comes back but for HELLO's map.
 func (c *conn) told(t *testing.T, commands [][]string, atOnce bool) (all []string) {
 	t.Helper()
-	end := func(a answer) bool { return a.text == "the end" }
+	end := func(a answer) bool { return a.Text == "the end" }
 	keep := func(answers []answer, err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, shown(commands))
 		}
 		for _, a := range answers {
-			if !strings.Contains(a.raw, "$6\r\nserver\r\n") {
-				all = append(all, a.raw)
+			if !strings.Contains(a.Raw, "$6\r\nserver\r\n") {
+				all = append(all, a.Raw)
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func (c *conn) told(t *testing.T, commands [][]string, atOnce bool) (all []strin
 			t.Fatal(err)
 		}
 		// Messages have no reply's place: each command's own reply ends its turn.
-		keep(c.until(func(a answer) bool { return a.kind != '>' }))
+		keep(c.until(func(a answer) bool { return a.Kind != '>' }))
 	}
 	return all
 }

@@ -38,7 +38,7 @@ func (c *tally) dialogues(t *testing.T, seed uint64, redis, redfence address) {
 			same := c.next(&txs[who], args, &got[0], &got[1])
 			if !same {
 				c.failed++
-				t.Errorf("dialogue %d: %s\nconnection %d: %q\nredis:    %.400q\nredfence: %.400q", n, told.String(), who, args, got[0].raw, got[1].raw)
+				t.Errorf("dialogue %d: %s\nconnection %d: %q\nredis:    %.400q\nredfence: %.400q", n, told.String(), who, args, got[0].Raw, got[1].Raw)
 			}
 			told.WriteString("\n  " + string(rune('A'+who)) + shown([][]string{args})[3:])
 			return same

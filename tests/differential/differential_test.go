@@ -94,14 +94,14 @@ func (c *tally) compare(t *testing.T, n int, commands [][]string, redis, redfenc
 	var tx transaction
 	for i, args := range commands {
 		if *onlyFlag >= 0 {
-			t.Logf("%q -> %q %q", args, redis[i].raw, redfence[i].raw)
+			t.Logf("%q -> %q %q", args, redis[i].Raw, redfence[i].Raw)
 		}
 		if c.next(&tx, args, &redis[i], &redfence[i]) {
 			continue
 		}
 		c.failed++
 		t.Errorf("sequence %d, command %d: %q\nredis:    %.400q\nredfence: %.400q\nafter: %s",
-			n, i, args, redis[i].raw, redfence[i].raw, shown(commands[:i]))
+			n, i, args, redis[i].Raw, redfence[i].Raw, shown(commands[:i]))
 		return // what follows differs because of it
 	}
 }
@@ -111,15 +111,15 @@ type transaction struct{ queued [][]string }
 
 // next compares the answers to a connection's next command.
 func (c *tally) next(tx *transaction, args []string, redis, redfence *answer) (same bool) {
-	if len(tx.queued) > 0 && strings.EqualFold(args[0], "exec") && len(redis.elems) == len(tx.queued) {
-		same = c.sameAll(tx.queued, redis.elems, redfence.elems)
+	if len(tx.queued) > 0 && strings.EqualFold(args[0], "exec") && len(redis.Elems) == len(tx.queued) {
+		same = c.sameAll(tx.queued, redis.Elems, redfence.Elems)
 	} else {
 		same = c.same(args, redis, redfence)
 	}
 	switch {
-	case redis.raw == "+QUEUED\r\n":
+	case redis.Raw == "+QUEUED\r\n":
 		tx.queued = append(tx.queued, args)
-	case !redis.isError():
+	case !redis.IsError():
 		tx.queued = nil
 	}
 	return same
@@ -148,7 +148,7 @@ func (c *tally) sameAll(commands [][]string, redis, redfence []answer) bool {
 // same compares the answers to one command, and counts it.
 func (c *tally) same(args []string, redis, redfence *answer) bool {
 	name := c.count(args)
-	if redis.raw == redfence.raw || ownLimits(redis) == redfence.raw {
+	if redis.Raw == redfence.Raw || ownLimits(redis) == redfence.Raw {
 		return true
 	}
 	r, ok := c.rules[name]

@@ -71,7 +71,7 @@ func (a audience) events(t *testing.T, commands [][]string, expected int) []stri
 	soFar, done := saying("so far"), false
 	_, err := a.subscriber.until(func(x answer) bool {
 		if isMessage(&x) {
-			heard = append(heard, x.raw)
+			heard = append(heard, x.Raw)
 		}
 		done = done || soFar(x)
 		return done && len(heard) >= expected

@@ -51,7 +51,7 @@ func one(t *testing.T, c *conn, args []string) string {
 	if err != nil {
 		t.Fatalf("%q: %v", args, err)
 	}
-	return fmt.Sprintf("%s: %s", args[0], answers[0].raw)
+	return fmt.Sprintf("%s: %s", args[0], answers[0].Raw)
 }
 
 // waitGone polls until a key is gone.

@@ -24,7 +24,7 @@ func TestSameRepliesThroughFollower(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(answers[0].text, "raft_role:follower") {
+		if strings.Contains(answers[0].Text, "raft_role:follower") {
 			shared, seat = c, address{"tcp", node.Seats[2]}.dial(t)
 		}
 	}

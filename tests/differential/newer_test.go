@@ -178,8 +178,8 @@ func digests(t *testing.T, redis *conn) []string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !answers[1].isError() {
-			out = append(out, answers[1].text)
+		if !answers[1].IsError() {
+			out = append(out, answers[1].Text)
 		}
 	}
 	return out
@@ -299,7 +299,7 @@ func hsetexArgs(d *draw) []string {
 
 // unorderedHash is the rule for fields of a hash: Redis moves those with a lease to the front.
 var unorderedHash = rule{"Redis lists fields with a lease first", func(_ []string, redis, redfence *answer) bool {
-	return redis.kind == redfence.kind && slices.Equal(sorted(redis), sorted(redfence))
+	return redis.Kind == redfence.Kind && slices.Equal(sorted(redis), sorted(redfence))
 }}
 
 // newerRules are the rules that only the comparison with newer servers has.
@@ -312,8 +312,8 @@ var newerRules = map[string]rule{
 func closeEach(unit int64) rule {
 	near := closeTo(unit)
 	return rule{"times that run, within the tolerance", func(args []string, redis, redfence *answer) bool {
-		return redis.kind == '*' && slices.EqualFunc(redis.elems, redfence.elems, func(a, b answer) bool {
-			return a.raw == b.raw || near(args, &a, &b)
+		return redis.Kind == '*' && slices.EqualFunc(redis.Elems, redfence.Elems, func(a, b answer) bool {
+			return a.Raw == b.Raw || near(args, &a, &b)
 		})
 	}}
 }

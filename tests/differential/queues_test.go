@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/tests/seed"
 )
 
@@ -37,7 +38,7 @@ func newQueueBench(t *testing.T, at address) *queueBench {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.ids[i] = a[0].text
+		b.ids[i] = a[0].Text
 	}
 	return b
 }
@@ -50,7 +51,7 @@ func (b *queueBench) do(t *testing.T, commands ...[]string) (all []string) {
 		t.Fatal(err)
 	}
 	for i := range answers {
-		all = append(all, answers[i].raw)
+		all = append(all, answers[i].Raw)
 	}
 	return all
 }
@@ -94,11 +95,11 @@ func (b *queueBench) ask(t *testing.T, who int, args []string) string {
 func (b *queueBench) read(t *testing.T, who int) string {
 	t.Helper()
 	b.waiters[who].c.SetReadDeadline(time.Now().Add(replyMax))
-	a, err := readAnswer(b.waiters[who].r)
+	a, err := resptest.Read(b.waiters[who].r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return a.raw
+	return a.Raw
 }
 
 // served reads the answers of those who don't wait any more. A connection of

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv/resptest"
 )
 
 // toleranceMillis is by how much what a lease has left may differ: both servers
@@ -28,7 +29,7 @@ var own = rule{"what a server tells of itself: the same kind of reply", sameKind
 // clientLine is the rule for what is told of connections.
 var clientLine = rule{"the same fields, and since Redis 7.2 the library's", func(args []string, redis, redfence *answer) bool {
 	fields := func(a *answer) (names []string) {
-		line, _, _ := strings.Cut(strings.TrimPrefix(a.text, "txt:"), "\n")
+		line, _, _ := strings.Cut(strings.TrimPrefix(a.Text, "txt:"), "\n")
 		for _, field := range strings.Fields(line) {
 			if name, _, _ := strings.Cut(field, "="); !strings.HasPrefix(name, "lib-") {
 				names = append(names, name)
@@ -44,7 +45,7 @@ var ruleText = rule{"Redis 7.0 shows other rules for the same commands", sameKin
 
 // storedUsers is the rule for the commands about a file of users.
 var storedUsers = rule{"the cluster stores users: each says why it uses no file", func(_ []string, redis, redfence *answer) bool {
-	return redis.isError() && redfence.isError()
+	return redis.IsError() && redfence.IsError()
 }}
 
 // help is the rule for the texts that list subcommands.
@@ -52,7 +53,7 @@ var help = rule{"each lists the subcommands that it has", sameKind}
 
 // unordered is the rule for members of sets.
 var unordered = rule{"a set has no order", func(_ []string, redis, redfence *answer) bool {
-	return redis.kind == redfence.kind && slices.Equal(sorted(redis), sorted(redfence))
+	return redis.Kind == redfence.Kind && slices.Equal(sorted(redis), sorted(redfence))
 }}
 
 // drawn is the rule for elements drawn at random.
@@ -61,12 +62,12 @@ var drawn = rule{"drawn at random: as many of the same form", func(_ []string, r
 }}
 
 func sameForm(a, b *answer) bool {
-	return a.kind == b.kind && slices.EqualFunc(a.elems, b.elems, func(x, y answer) bool { return sameForm(&x, &y) })
+	return a.Kind == b.Kind && slices.EqualFunc(a.Elems, b.Elems, func(x, y answer) bool { return sameForm(&x, &y) })
 }
 
 // scripted is the rule for what scripts return.
 var scripted = rule{"errors raised inside Lua: first word and class; a map in a Lua table has no order", func(args []string, redis, redfence *answer) bool {
-	return sameClass(args, redis, redfence) || returnsMap(args) && redis.kind == redfence.kind && (redis.kind == '*' || redis.kind == '%') &&
+	return sameClass(args, redis, redfence) || returnsMap(args) && redis.Kind == redfence.Kind && (redis.Kind == '*' || redis.Kind == '%') &&
 		slices.Equal(mapFields(redis), mapFields(redfence))
 }}
 
@@ -75,7 +76,7 @@ func TestMapOfAScriptHasNoOrder(t *testing.T) {
 	args := []string{"eval", mapScript, "1", "k", "hgetall", "k"}
 	for _, head := range []string{"*4", "%2"} {
 		parse := func(elems string) *answer {
-			a, err := readAnswer(bufio.NewReader(strings.NewReader(strings.ReplaceAll(head+" "+elems+" ", " ", "\r\n"))))
+			a, err := resptest.Read(bufio.NewReader(strings.NewReader(strings.ReplaceAll(head+" "+elems+" ", " ", "\r\n"))))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -98,8 +99,8 @@ func returnsMap(args []string) bool {
 // mapFields returns the fields of a map with their values, sorted.
 func mapFields(a *answer) []string {
 	var out []string
-	for pair := range slices.Chunk(a.elems, 2) {
-		out = append(out, pair[0].raw+pair[len(pair)-1].raw)
+	for pair := range slices.Chunk(a.Elems, 2) {
+		out = append(out, pair[0].Raw+pair[len(pair)-1].Raw)
 	}
 	slices.Sort(out)
 	return out
@@ -134,7 +135,7 @@ var rules = map[string]rule{
 		sameKind},
 	"object|refcount": {"Redis shares small integers", sameKind},
 	"object|idletime": {"access times are not kept: an error where Redis has a number", func(_ []string, redis, redfence *answer) bool {
-		return redis.kind == ':' && redfence.isError()
+		return redis.Kind == ':' && redfence.IsError()
 	}},
 	"memory|usage": {"each counts bytes its own way: a number where the other has one", sameKind},
 	"eval":         scripted, "evalsha": scripted, "eval_ro": scripted, "evalsha_ro": scripted,
@@ -148,8 +149,8 @@ const longestMillis = 9_200_000_000_000_000
 // closeTo compares times in a unit of so many milliseconds.
 func closeTo(unit int64) func([]string, *answer, *answer) bool {
 	return func(_ []string, redis, redfence *answer) bool {
-		a, ok1 := redis.number()
-		b, ok2 := redfence.number()
+		a, ok1 := redis.Int()
+		b, ok2 := redfence.Int()
 		near := max(a-b, b-a) <= toleranceMillis/unit || min(a, b) > longestMillis/unit
 		return ok1 && ok2 && a > 0 && b > 0 && near
 	}
@@ -157,56 +158,56 @@ func closeTo(unit int64) func([]string, *answer, *answer) bool {
 
 func sorted(a *answer) []string {
 	var out []string
-	for _, e := range a.elems {
-		out = append(out, e.raw)
+	for _, e := range a.Elems {
+		out = append(out, e.Raw)
 	}
 	slices.Sort(out)
 	return out
 }
 
 func sameElements(_ []string, redis, redfence *answer) bool {
-	return redis.kind == '*' && redfence.kind == '*' && slices.Equal(sorted(redis), sorted(redfence))
+	return redis.Kind == '*' && redfence.Kind == '*' && slices.Equal(sorted(redis), sorted(redfence))
 }
 
 // sameScan compares what a whole scan found. From a number that no SCAN gave
 // only the form of the answer is the same.
 func sameScan(args []string, redis, redfence *answer) bool {
 	if strings.Trim(args[1], "0") != "" {
-		return redis.kind == '*' && redfence.kind == '*'
+		return redis.Kind == '*' && redfence.Kind == '*'
 	}
-	return len(redis.elems) == 2 && len(redfence.elems) == 2 && redis.elems[0].raw == redfence.elems[0].raw &&
-		sameElements(nil, &redis.elems[1], &redfence.elems[1])
+	return len(redis.Elems) == 2 && len(redfence.Elems) == 2 && redis.Elems[0].Raw == redfence.Elems[0].Raw &&
+		sameElements(nil, &redis.Elems[1], &redfence.Elems[1])
 }
 
 func sameKind(_ []string, redis, redfence *answer) bool {
-	return redis.kind == redfence.kind && !redis.isError() && (redis.raw == "$-1\r\n") == (redfence.raw == "$-1\r\n")
+	return redis.Kind == redfence.Kind && !redis.IsError() && (redis.Raw == "$-1\r\n") == (redfence.Raw == "$-1\r\n")
 }
 
 func sameTime(_ []string, redis, redfence *answer) bool {
-	return len(redis.elems) == 2 && len(redfence.elems) == 2 && redis.elems[0].kind == '$' && redfence.elems[1].kind == '$'
+	return len(redis.Elems) == 2 && len(redfence.Elems) == 2 && redis.Elems[0].Kind == '$' && redfence.Elems[1].Kind == '$'
 }
 
 // sameKeys compares the first of each pair. What is wrong with a command may be
 // told in another order.
 func sameKeys(_ []string, redis, redfence *answer) bool {
-	if redis.isError() {
-		return redfence.isError()
+	if redis.IsError() {
+		return redfence.IsError()
 	}
-	return slices.EqualFunc(redis.elems, redfence.elems, func(a, b answer) bool {
-		return len(a.elems) > 0 && len(b.elems) > 0 && a.elems[0].raw == b.elems[0].raw
+	return slices.EqualFunc(redis.Elems, redfence.Elems, func(a, b answer) bool {
+		return len(a.Elems) > 0 && len(b.Elems) > 0 && a.Elems[0].Raw == b.Elems[0].Raw
 	})
 }
 
 func sameFailure(_ []string, redis, redfence *answer) bool {
-	a, _, _ := strings.Cut(redis.text, " - ")
-	b, _, _ := strings.Cut(redfence.text, " - ")
-	return redis.isError() && redfence.isError() && a == b
+	a, _, _ := strings.Cut(redis.Text, " - ")
+	b, _, _ := strings.Cut(redfence.Text, " - ")
+	return redis.IsError() && redfence.IsError() && a == b
 }
 
 // sameClass compares errors by their first word and by what they are about: the
 // compiler, a line of the script, a command that it called.
 func sameClass(_ []string, redis, redfence *answer) bool {
-	return redis.isError() && redfence.isError() && class(redis.text) == class(redfence.text)
+	return redis.IsError() && redfence.IsError() && class(redis.Text) == class(redfence.Text)
 }
 
 func class(text string) string {
@@ -224,16 +225,16 @@ func class(text string) string {
 // string: Redis says the setting, Redfence the bytes. Both have it at 8 MiB here.
 func ownLimits(a *answer) string {
 	const setting, bytes = "(proto-max-bulk-len)", "(8388608 bytes)"
-	if len(a.elems) == 0 {
-		if a.kind != '$' || !strings.HasSuffix(a.text, setting) {
-			return strings.Replace(a.raw, setting, bytes, 1)
+	if len(a.Elems) == 0 {
+		if a.Kind != '$' || !strings.HasSuffix(a.Text, setting) {
+			return strings.Replace(a.Raw, setting, bytes, 1)
 		}
-		text := strings.Replace(a.text, setting, bytes, 1)
+		text := strings.Replace(a.Text, setting, bytes, 1)
 		return fmt.Sprintf("$%d\r\n%s\r\n", len(text), text)
 	}
-	raw := a.raw[:strings.IndexByte(a.raw, '\n')+1]
-	for i := range a.elems {
-		raw += ownLimits(&a.elems[i])
+	raw := a.Raw[:strings.IndexByte(a.Raw, '\n')+1]
+	for i := range a.Elems {
+		raw += ownLimits(&a.Elems[i])
 	}
 	return raw
 }

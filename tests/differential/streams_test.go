@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/internal/testenv/resptest"
 )
 
 // How many of each kind there are beside the sequences.
@@ -93,12 +95,12 @@ func (a audience) hear(t *testing.T, commands, messages [][]string, expected int
 			x := &answers[i]
 			switch {
 			case isMessage(x):
-				told = append(told, x.raw)
-			case len(x.elems) == 3 && strings.HasSuffix(x.elems[0].text, "unsubscribe"):
+				told = append(told, x.Raw)
+			case len(x.Elems) == 3 && strings.HasSuffix(x.Elems[0].Text, "unsubscribe"):
 				// The names apart from the counts: see sortRuns.
-				told, all = append(told, leaves+x.elems[1].raw), append(all, leaves+x.elems[2].raw)
-			case !strings.Contains(x.raw, "redis"): // HELLO
-				all = append(all, x.raw)
+				told, all = append(told, leaves+x.Elems[1].Raw), append(all, leaves+x.Elems[2].Raw)
+			case !strings.Contains(x.Raw, "redis"): // HELLO
+				all = append(all, x.Raw)
 			}
 		}
 	}
@@ -119,7 +121,7 @@ func (a audience) hear(t *testing.T, commands, messages [][]string, expected int
 	fail(err)
 	sort(answers)
 	for heard < expected { // it may come after the reply to a later command
-		x, err := readAnswer(a.subscriber.r)
+		x, err := resptest.Read(a.subscriber.r)
 		fail(err)
 		sort([]answer{x})
 		heard++
@@ -155,13 +157,13 @@ func sortRuns(all []string) {
 }
 
 func isMessage(a *answer) bool {
-	return len(a.elems) > 2 && slices.Contains([]string{"message", "pmessage", "smessage"}, a.elems[0].text)
+	return len(a.Elems) > 2 && slices.Contains([]string{"message", "pmessage", "smessage"}, a.Elems[0].Text)
 }
 
 // saying stops at the answer to PING with a text, in both of its forms.
 func saying(text string) func(answer) bool {
 	return func(a answer) bool {
-		return a.text == text || a.kind == '*' && len(a.elems) == 2 && a.elems[1].text == text
+		return a.Text == text || a.Kind == '*' && len(a.Elems) == 2 && a.Elems[1].Text == text
 	}
 }
 
@@ -185,13 +187,13 @@ func (c *tally) silences(t *testing.T, seed uint64, redis, redfence *conn) {
 			if err := conn.send(commands...); err != nil {
 				t.Fatal(err)
 			}
-			answers, err := conn.until(func(a answer) bool { return a.text == "the end" })
+			answers, err := conn.until(func(a answer) bool { return a.Text == "the end" })
 			if err != nil {
 				t.Fatalf("%v\n%s", err, shown(commands))
 			}
 			for _, a := range answers {
-				if a.kind != '%' { // HELLO
-					all[i] = append(all[i], a.raw)
+				if a.Kind != '%' { // HELLO
+					all[i] = append(all[i], a.Raw)
 				}
 			}
 		}

@@ -59,18 +59,18 @@ func sameRow(t *testing.T, redis *conn, s *fsm.Spec) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	info := answers[0].elems[0].elems
+	info := answers[0].Elems[0].Elems
 	if len(info) < 6 {
 		return false // newer than this server, or Redfence's own
 	}
 	numbers := []int{s.Arity, s.First, s.Last, s.Step}
 	for i, at := range []int{1, 3, 4, 5} {
-		if n, _ := info[at].number(); int(n) != numbers[i] {
+		if n, _ := info[at].Int(); int(n) != numbers[i] {
 			t.Errorf("%s: arity and keys %v, the server says %d at place %d", s.Name, numbers, n, i)
 		}
 	}
 	for word, flag := range flagWords {
-		has := slices.ContainsFunc(info[2].elems, func(f answer) bool { return f.text == word })
+		has := slices.ContainsFunc(info[2].Elems, func(f answer) bool { return f.Text == word })
 		if has != s.Has(flag) {
 			t.Errorf("%s: %s is %v on the server", s.Name, word, has)
 		}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -81,14 +81,7 @@ func node(t *testing.T) net.Conn {
 	return conn
 }
 
-func resp(args ...string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(args))
-	for _, a := range args {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(a), a)
-	}
-	return b.String()
-}
+var resp = resptest.Command
 
 // count is what each of so many exchanges allocates, on both sides of the log. What
 // is sent and expected is there beforehand.

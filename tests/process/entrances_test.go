@@ -9,10 +9,10 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -86,31 +86,27 @@ func (v *portVisit) send(command string) string {
 		}
 		return err.Error()
 	}
-	said := readReply(v.replies)
+	r, err := resptest.Read(v.replies)
+	if err != nil {
+		return r.Raw + err.Error()
+	}
+	said := replyText(r)
 	v.noLeader = strings.HasPrefix(said, "-CLUSTERDOWN")
 	return said
 }
 
-// readReply returns the text in a reply of RESP2.
-func readReply(r *bufio.Reader) string {
-	line, err := r.ReadString('\n')
-	if err != nil {
-		return err.Error()
-	}
-	line = strings.TrimSpace(line)
-	n, _ := strconv.Atoi(line[1:])
+// replyText returns the text in a reply of RESP2.
+func replyText(r resptest.Reply) (text string) {
 	switch {
-	case line[0] == '$' && n >= 0:
-		text := make([]byte, n+2)
-		_, _ = io.ReadFull(r, text) // what is missing fails the test
-		return string(text[:n])
-	case line[0] == '*':
-		line = ""
-		for range n {
-			line += readReply(r) + " "
+	case r.Kind == '$' && r.Raw != "$-1\r\n":
+		return r.Text
+	case r.Kind == '*':
+		for _, elem := range r.Elems {
+			text += replyText(elem) + " "
 		}
+		return text
 	}
-	return line
+	return strings.TrimSpace(r.Raw)
 }
 
 // consoleVisit is a browser.

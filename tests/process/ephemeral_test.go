@@ -7,9 +7,9 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"strings"
 	"testing"
 
+	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -51,15 +51,14 @@ func holdAt(t *testing.T, n *process.Node) *holder {
 // take takes a lock and returns its token as it is on the wire.
 func (h *holder) take(name string, millis int) string {
 	h.t.Helper()
-	var lines [3]string
-	_, err := fmt.Fprintf(h, "LOCK.ACQUIRE %s me %d EPHEMERAL\r\n", name, millis)
-	for i := 0; i < len(lines) && err == nil; i++ {
-		lines[i], err = h.replies.ReadString('\n')
+	if _, err := fmt.Fprintf(h, "LOCK.ACQUIRE %s me %d EPHEMERAL\r\n", name, millis); err != nil {
+		h.t.Fatal(err)
 	}
-	if err != nil || !strings.HasPrefix(lines[0], "*2") {
-		h.t.Fatalf("%s: %q %v", name, lines, err)
+	r, err := resptest.Read(h.replies)
+	if err != nil || r.Kind != '*' || len(r.Elems) != 2 {
+		h.t.Fatalf("%s: %q %v", name, r.Raw, err)
 	}
-	return lines[1]
+	return r.Elems[0].Raw
 }
 
 func isFree(n *process.Node, name string) func() bool {

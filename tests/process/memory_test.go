@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -65,14 +66,7 @@ type greed struct {
 	seconds int // for how long they stay
 }
 
-func resp(words ...string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(words))
-	for _, w := range words {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), w)
-	}
-	return b.String()
-}
+var resp = resptest.Command
 
 func greeds() []greed {
 	hgetall := resp("HGETALL", "h")

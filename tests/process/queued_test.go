@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -65,18 +65,15 @@ func (q *queuedReads) check(t *testing.T, want string) {
 		if err := conn.SetReadDeadline(time.Now().Add(process.Wait)); err != nil {
 			t.Fatal(err)
 		}
-		r := bufio.NewReader(conn)
-		line, err := r.ReadString('\n')
+		r, err := resptest.Read(bufio.NewReader(conn))
 		switch {
 		case err != nil:
 			t.Errorf("a read that lay in the stopped node's socket: %v", err)
-		case strings.HasPrefix(line, "-"):
-		case strings.HasPrefix(line, "$"):
-			if value, _ := r.ReadString('\n'); strings.TrimSpace(value) != want {
-				t.Errorf("a stale answer: %q, want %q", value, want)
-			}
-		default:
-			t.Errorf("a read was answered %q", line)
+		case r.IsError():
+		case r.Kind != '$':
+			t.Errorf("a read was answered %q", r.Raw)
+		case r.Text != want:
+			t.Errorf("a stale answer: %q, want %q", r.Raw, want)
 		}
 		conn.Close()
 	}
