@@ -17,6 +17,7 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/tidwall/redcon"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -103,7 +104,7 @@ func startBare(t *testing.T) *bareRaft {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d %s %s", bareEnv, i, addrs, dir))
 		cmd.Stderr = os.Stderr
-		cmd.SysProcAttr = process.ChildAttr()
+		cmd.SysProcAttr = testenv.ChildAttr()
 		in, w, err := os.Pipe()
 		if err != nil {
 			t.Fatal(err)

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
-	"github.com/redfence/redfence/tests/internal/process"
 )
 
 // This file has the least that three processes do before they may answer a command: each
@@ -122,7 +122,7 @@ func startBareCopies(t *testing.T) net.Conn {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %s", bareCopiesEnv, t.TempDir(), spec))
 		cmd.Stderr = os.Stderr
-		cmd.SysProcAttr = process.ChildAttr()
+		cmd.SysProcAttr = testenv.ChildAttr()
 		out, err := cmd.StdoutPipe()
 		if err == nil {
 			err = cmd.Start()

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tidwall/redcon"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -168,7 +169,7 @@ func startBareLocks(t *testing.T) bareLocks {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d %s %s %s", bareLocksEnv, i, strings.Join(addrs, ","), dir, clients[i]))
 		cmd.Stderr = os.Stderr
-		cmd.SysProcAttr = process.ChildAttr()
+		cmd.SysProcAttr = testenv.ChildAttr()
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -25,7 +26,7 @@ func startPeer(t *testing.T, name, path string, args ...string) {
 	cmd := exec.Command(path, args...)
 	cmd.Stdout, cmd.Stderr = log, log
 	// An interrupted test runs no cleanup.
-	cmd.SysProcAttr = process.ChildAttr()
+	cmd.SysProcAttr = testenv.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -54,7 +55,7 @@ func runLoad(t *testing.T, client, name string, size int) {
 	check(t, node.Redis().Do(ctx, "ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-@admin", "maxclients=50").Err())
 	limited := []string{"-c", `ulimit -n 256 && exec "$@"`, "sh"}
 	cmd := exec.CommandContext(ctx, "sh", slices.Concat(limited, program(t, client, loadArgument), []string{node.Client, name, strconv.Itoa(size)})...)
-	cmd.SysProcAttr = process.ChildAttr()
+	cmd.SysProcAttr = testenv.ChildAttr()
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s, %s %d: %s", client, name, size, out)
 	check(t, err)

@@ -53,7 +53,7 @@ func TestPackages(t *testing.T) {
 		t.Run(dir, func(t *testing.T) {
 			t.Parallel()
 			cmd := exec.Command(command[0], command[1:]...)
-			cmd.Dir, cmd.SysProcAttr = filepath.Join(testenv.Root(t), "client", dir), process.ChildAttr()
+			cmd.Dir, cmd.SysProcAttr = filepath.Join(testenv.Root(t), "client", dir), testenv.ChildAttr()
 			cmd.Env = append(os.Environ(), "REDFENCE_ADDR="+process.Start(t, 1).Nodes[0].Client)
 			out, err := cmd.CombinedOutput()
 			if t.Log(strings.TrimSpace(string(out))); err != nil {

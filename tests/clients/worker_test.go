@@ -72,7 +72,7 @@ func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
 	command := program(t, client, workerArgument)
 	w := &worker{name: client + "/" + mode, t: t, cmd: exec.Command(command[0], append(append(command[1:], mode), addrs...)...)}
 	var stderr strings.Builder
-	w.cmd.Stderr, w.cmd.SysProcAttr = &stderr, process.ChildAttr()
+	w.cmd.Stderr, w.cmd.SysProcAttr = &stderr, testenv.ChildAttr()
 	var err error
 	w.in, err = w.cmd.StdinPipe()
 	check(t, err)

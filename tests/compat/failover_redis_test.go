@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 	"github.com/redfence/redfence/tests/internal/relay"
 )
@@ -173,7 +174,7 @@ func (s *redisServers) restart(machines ...int) {
 	for _, i := range machines {
 		for _, p := range s.procs[i] {
 			cmd := exec.Command("redis-server", p.args...)
-			cmd.SysProcAttr = process.ChildAttr()
+			cmd.SysProcAttr = testenv.ChildAttr()
 			if err := cmd.Start(); err != nil {
 				s.t.Fatal(err)
 			}

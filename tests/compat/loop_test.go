@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/tests/internal/process"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 const (
@@ -55,7 +55,7 @@ func startLoop(t *testing.T, run runner, library, system, addresses string) *loo
 	names := prefix + newNames + "," + prefix + sameName
 	l := &loop{t: t, name: library + " on " + system, cmd: run(library, addresses, names, "loop"), done: make(chan struct{})}
 	l.reset()
-	l.cmd.Stderr, l.cmd.SysProcAttr = &l.stderr, process.ChildAttr()
+	l.cmd.Stderr, l.cmd.SysProcAttr = &l.stderr, testenv.ChildAttr()
 	output, err := l.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

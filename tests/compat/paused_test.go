@@ -192,7 +192,7 @@ type stepper struct {
 
 func startStepper(t *testing.T, cmd *exec.Cmd) stepper {
 	var stderr bytes.Buffer
-	cmd.Stderr, cmd.SysProcAttr = &stderr, process.ChildAttr()
+	cmd.Stderr, cmd.SysProcAttr = &stderr, testenv.ChildAttr()
 	input, inputErr := cmd.StdinPipe()
 	output, outputErr := cmd.StdoutPipe()
 	if err := errors.Join(inputErr, outputErr, cmd.Start()); err != nil {

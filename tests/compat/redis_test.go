@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -32,7 +33,7 @@ func startRedis(t *testing.T, n int) (masters []*redisMaster) {
 func (m *redisMaster) Start() {
 	host, port, _ := net.SplitHostPort(m.addr)
 	cmd := exec.Command("redis-server", "--bind", host, "--port", port, "--dir", m.dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always")
-	cmd.SysProcAttr = process.ChildAttr()
+	cmd.SysProcAttr = testenv.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)
 	}

@@ -179,7 +179,7 @@ func (s *sideBySide) restart(name string, server restartable) {
 func burn(t *testing.T) {
 	for range burnersPerCPU * runtime.NumCPU() {
 		cmd := exec.Command("sh", "-c", "while :; do :; done")
-		cmd.SysProcAttr = process.ChildAttr()
+		cmd.SysProcAttr = testenv.ChildAttr()
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

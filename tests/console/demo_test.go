@@ -19,6 +19,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -37,7 +38,7 @@ func startDemo(t *testing.T) string {
 	t.Helper()
 	_, port, _ := net.SplitHostPort(freeport.Addrs(t, 1)[0])
 	cmd := exec.Command(process.Binary(t), "demo", "--json", "--port", port)
-	cmd.Env, cmd.Stderr, cmd.SysProcAttr = append(os.Environ(), "TMPDIR="+t.TempDir()), os.Stderr, process.ChildAttr()
+	cmd.Env, cmd.Stderr, cmd.SysProcAttr = append(os.Environ(), "TMPDIR="+t.TempDir()), os.Stderr, testenv.ChildAttr()
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

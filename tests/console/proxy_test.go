@@ -73,7 +73,7 @@ func startNginx(t *testing.T, node *process.Node) string {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(testenv.Program(t, "nginx"), "-p", dir, "-c", "nginx.conf")
-	cmd.Stderr, cmd.SysProcAttr = os.Stderr, process.ChildAttr()
+	cmd.Stderr, cmd.SysProcAttr = os.Stderr, testenv.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

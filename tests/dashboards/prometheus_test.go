@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -48,7 +49,7 @@ scrape_configs:
 	}
 	p := &prometheusServer{freeport.Addrs(t, 1)[0]}
 	cmd := exec.Command(program, "--config.file="+dir+"/prometheus.yaml", "--storage.tsdb.path="+dir+"/data", "--web.listen-address="+p.address)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, process.ChildAttr()
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, testenv.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	_ "github.com/lib/pq"
 	_ "github.com/mattn/go-sqlite3"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -83,7 +84,7 @@ func startPostgres(t *testing.T) {
 		t.Fatal(err)
 	}
 	postgresServer.dir = dir
-	attr := process.ChildAttr()
+	attr := testenv.ChildAttr()
 	if os.Geteuid() == 0 {
 		u, err := user.Lookup("postgres")
 		if err != nil {

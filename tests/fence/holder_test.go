@@ -19,6 +19,7 @@ import (
 
 	"github.com/redfence/redfence/client"
 	"github.com/redfence/redfence/client/fence"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -229,7 +230,7 @@ func startHolder(t *testing.T, j task) (*exec.Cmd, *bufio.Scanner) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), holderVariable+"="+string(told))
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = process.ChildAttr()
+	cmd.SysProcAttr = testenv.ChildAttr()
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -35,7 +36,7 @@ func startWorker(t *testing.T, library string, env []string, program string, arg
 	out, stdout := pipe(t)
 	defer stdout.Close() // so that out ends when the worker exits
 	var stderr strings.Builder
-	cmd.Env, cmd.SysProcAttr = env, process.ChildAttr()
+	cmd.Env, cmd.SysProcAttr = env, testenv.ChildAttr()
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, &stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -52,7 +52,7 @@ func startBalancer(t *testing.T, c *process.Cluster) *balancer {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(testenv.Program(t, "haproxy"), "-db", "-f", file)
-	cmd.Stderr, cmd.SysProcAttr = t.Output(), process.ChildAttr()
+	cmd.Stderr, cmd.SysProcAttr = t.Output(), testenv.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -113,7 +114,7 @@ func (m *manual) serve(machine int, command string) {
 	cmd := m.prepare(machine, command)
 	log := new(strings.Builder)
 	cmd.Stderr = log
-	cmd.SysProcAttr = process.ChildAttr()
+	cmd.SysProcAttr = testenv.ChildAttr()
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)
 	}

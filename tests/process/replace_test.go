@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/secure/securetest"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -22,7 +23,7 @@ func shellIn(t *testing.T, line string, env ...string) *exec.Cmd {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", "exec "+line)
-	cmd.Dir, cmd.SysProcAttr = dir, process.ChildAttr()
+	cmd.Dir, cmd.SysProcAttr = dir, testenv.ChildAttr()
 	cmd.Env = append(append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH")), env...)
 	return cmd
 }

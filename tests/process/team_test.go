@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/client"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -175,7 +176,7 @@ func (m *team) run(t *testing.T) {
 	command := func(line string) *exec.Cmd {
 		args := []string{"run", "--addr", m.nodes[0].Client, "--user", "billing", "--password-file", password}
 		cmd := exec.CommandContext(m.ctx, process.Binary(t), append(args, strings.Fields(line)...)...)
-		cmd.SysProcAttr = process.ChildAttr()
+		cmd.SysProcAttr = testenv.ChildAttr()
 		return cmd
 	}
 	for _, flags := range []string{

@@ -117,7 +117,7 @@ func startInstances(t *testing.T, dir, classpath string) func() string {
 	})
 	for range 3 {
 		cmd := exec.CommandContext(t.Context(), "java", drivers.JVM(classpath, "example.Reports")...)
-		cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = dir, log, log, process.ChildAttr()
+		cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = dir, log, log, testenv.ChildAttr()
 		cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, process.Wait
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)

@@ -130,7 +130,7 @@ func (n *Node) DelaySyncs(tb testing.TB, d time.Duration) (heal func()) {
 	tb.Helper()
 	cmd := exec.Command("strace", "-f", "-o", os.DevNull, "-p", fmt.Sprint(n.PID()), "-e", "trace=fsync,fdatasync",
 		"-e", fmt.Sprint("inject=fsync,fdatasync:delay_enter=", d.Microseconds()))
-	cmd.SysProcAttr = ChildAttr()
+	cmd.SysProcAttr = testenv.ChildAttr()
 	stderr, err := cmd.StderrPipe()
 	if err != nil {
 		tb.Fatal(err)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -184,7 +185,7 @@ func (n *Node) Start() {
 	if n.Stderr != nil {
 		n.cmd.Stderr = n.Stderr
 	}
-	n.cmd.SysProcAttr = ChildAttr()
+	n.cmd.SysProcAttr = testenv.ChildAttr()
 	if err := n.cmd.Start(); err != nil {
 		n.tb.Fatal(err)
 	}
