@@ -19,9 +19,7 @@ const allObjects = "backup.claimName=a,monitoring.podMonitor=true,monitoring.ale
 
 func valuesFile(t *testing.T, values string) string {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "values.yaml")
-	check(t, os.WriteFile(file, []byte(values), 0o600))
-	return file
+	return testenv.WriteFile(t, t.TempDir(), "values.yaml", values)
 }
 
 func readYAML(t *testing.T, file string) (m map[string]any) {

@@ -15,6 +15,7 @@ import (
 	// The page's Go code imports it, so go.mod must keep it.
 	_ "github.com/go-redsync/redsync/v4/redis/goredis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/drivers"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -47,24 +48,6 @@ func stepCalls(comment, call string) (out [][2]string) {
 	return out
 }
 
-func readFile(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}
-
-func writeFile(t *testing.T, dir, name, text string) string {
-	t.Helper()
-	path := filepath.Join(dir, name)
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 // ownPackage matches the code that uses client/python or client/node.
 var ownPackage = regexp.MustCompile(`from "?redfence`)
 
@@ -73,7 +56,8 @@ var ownPackage = regexp.MustCompile(`from "?redfence`)
 func pageCode(t *testing.T, language string, changes ...edits) string {
 	t.Helper()
 	tag, own := strings.CutSuffix(language, " package")
-	found := regexp.MustCompile("(?ms)^```"+tag+"\n(.*?)^```$").FindAllStringSubmatch(readFile(t, "../../docs/fencing.md"), -1)
+	page := testenv.ReadFile(t, "../../docs/fencing.md")
+	found := regexp.MustCompile("(?ms)^```"+tag+"\n(.*?)^```$").FindAllStringSubmatch(page, -1)
 	found = slices.DeleteFunc(found, func(m []string) bool { return ownPackage.MatchString(m[1]) != own })
 	if len(found) != 1 {
 		t.Fatalf("docs/fencing.md has %d blocks of %s, want 1", len(found), language)
@@ -98,12 +82,12 @@ func buildGoWorker(t *testing.T, recipes []recipe) string {
 	dir, files := t.TempDir(), map[string]string{}
 	var imports, calls string
 	for _, r := range recipes {
-		code := pageCode(t, "go", r.edits, instrumented) + readFile(t, "testdata/worker.go.txt")
-		files["testdata/worker/"+r.name+"/bank.go"] = writeFile(t, dir, r.name+".go", code)
+		code := pageCode(t, "go", r.edits, instrumented) + testenv.ReadFile(t, "testdata/worker.go.txt")
+		files["testdata/worker/"+r.name+"/bank.go"] = testenv.WriteFile(t, dir, r.name+".go", code)
 		imports += fmt.Sprintf("import %s \"github.com/redfence/redfence/tests/fence/testdata/worker/%[1]s\"\n", r.name)
 		calls += fmt.Sprintf("case %q: %[1]s.Work(os.Args[2])\n", r.name)
 	}
-	files["testdata/worker/main.go"] = writeFile(t, dir, "main.go",
+	files["testdata/worker/main.go"] = testenv.WriteFile(t, dir, "main.go",
 		"package main\nimport \"os\"\n"+imports+"func main() { switch os.Args[1] {\n"+calls+"} }\n")
 	overlay, err := json.Marshal(map[string]any{"Replace": files})
 	if err != nil {
@@ -111,7 +95,7 @@ func buildGoWorker(t *testing.T, recipes []recipe) string {
 	}
 	bin := filepath.Join(dir, "worker")
 	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", bin,
-		"-overlay", writeFile(t, dir, "overlay.json", string(overlay)), "./testdata/worker")
+		"-overlay", testenv.WriteFile(t, dir, "overlay.json", string(overlay)), "./testdata/worker")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("the Go code of docs/fencing.md: %v\n%s", err, out)
 	}
@@ -123,7 +107,7 @@ func buildJavaWorker(t *testing.T, code string) []string {
 	t.Helper()
 	dir := t.TempDir()
 	build := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-Xlint:all", "-Werror", "-cp", drivers.Jars(t), "-d", dir,
-		writeFile(t, dir, "Bank.java", code), "testdata/Worker.java")
+		testenv.WriteFile(t, dir, "Bank.java", code), "testdata/Worker.java")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("the Java code of docs/fencing.md: %v\n%s", err, out)
 	}
@@ -153,7 +137,7 @@ func startWorkers(t *testing.T, r recipe, goWorker string, cl *process.Cluster, 
 		`node1:6379`, cl.Nodes[0].Client, `node2:6379`, cl.Nodes[1].Client, `node3:6379`, cl.Nodes[2].Client)
 	script := func(language, name string) string {
 		code := addresses.Replace(pageCode(t, language, r.edits, instrumented))
-		return writeFile(t, drivers.NodeDir(t), name, code+readFile(t, "testdata/"+name))
+		return testenv.WriteFile(t, drivers.NodeDir(t), name, code+testenv.ReadFile(t, "testdata/"+name))
 	}
 	return []*worker{
 		startWorker(t, "redsync", env, goWorker, r.name, "redsync"),
@@ -171,7 +155,7 @@ func TestAsyncRow(t *testing.T) {
 	t.Parallel()
 	for _, cmd := range []*exec.Cmd{
 		exec.Command(drivers.Python(t), "-B", "../../client/python/tests/on_postgres.py"),
-		exec.Command("node", writeFile(t, drivers.NodeDir(t), "row.mjs", readFile(t, "testdata/row.mjs"))),
+		exec.Command("node", testenv.WriteFile(t, drivers.NodeDir(t), "row.mjs", testenv.ReadFile(t, "testdata/row.mjs"))),
 	} {
 		d := postgres(t)
 		execute(t, d.open(t), pageCode(t, "sql"))

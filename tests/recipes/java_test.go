@@ -1,7 +1,6 @@
 package recipes_test
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -35,7 +34,7 @@ func TestJavaPage(t *testing.T) {
 	drivers.Jars(t)
 	clone := t.TempDir()
 	runScript(t, testenv.Root(t), "tar -c client/java/src | tar -x -C "+quoted(clone))
-	save(t, filepath.Join(clone, "client/java/pom.xml"), testVersion.Replace(readPage(t, "client/java/pom.xml")))
+	testenv.WriteFile(t, clone, "client/java/pom.xml", testVersion.Replace(readPage(t, "client/java/pom.xml")))
 	runScript(t, clone, strings.ReplaceAll(pageCommands(t, javaPage, "mvn")[0], "/path/to/clone", quoted(clone)))
 
 	c := process.Start(t, 3)
@@ -49,7 +48,7 @@ func TestJavaPage(t *testing.T) {
 		if !strings.Contains(code, "@SpringBootApplication") {
 			dir, programs = plain, append(programs, name)
 		}
-		save(t, filepath.Join(dir, "src/main/java", name+".java"), edit.Replace(code))
+		testenv.WriteFile(t, dir, "src/main/java/"+name+".java", edit.Replace(code))
 	}
 	classpath := buildMaven(t, plain)
 	if strings.Contains(classpath, "shedlock") {
@@ -58,33 +57,17 @@ func TestJavaPage(t *testing.T) {
 	for _, name := range programs {
 		run(t, "", plain, "java", drivers.JVM(classpath, name)...)
 	}
-	save(t, filepath.Join(spring, "application.properties"), edit.Replace(blocks(t, javaPage, "properties")))
+	testenv.WriteFile(t, spring, "application.properties", edit.Replace(blocks(t, javaPage, "properties")))
 	scheduleThroughKills(t, c, spring, buildMaven(t, spring))
-}
-
-func save(t *testing.T, path, text string) {
-	t.Helper()
-	if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func load(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }
 
 // buildMaven compiles the sources in dir with the page's dependency, and returns their class path.
 func buildMaven(t *testing.T, dir string) string {
 	t.Helper()
 	dependency := testVersion.Replace(blocks(t, javaPage, "xml"))
-	save(t, filepath.Join(dir, "pom.xml"), strings.Replace(load(t, "testdata/pom.xml.txt"), "DEPENDENCY", dependency, 1))
+	testenv.WriteFile(t, dir, "pom.xml", strings.Replace(testenv.ReadFile(t, "testdata/pom.xml.txt"), "DEPENDENCY", dependency, 1))
 	runScript(t, dir, "mvn -B -q compile dependency:build-classpath")
-	return "target/classes:" + load(t, filepath.Join(dir, "classpath"))
+	return "target/classes:" + testenv.ReadFile(t, filepath.Join(dir, "classpath"))
 }
 
 // A jobRun is a line of the job's output.
@@ -109,7 +92,7 @@ func startInstances(t *testing.T, dir, classpath string) func() string {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	output := func() string { return load(t, log.Name()) }
+	output := func() string { return testenv.ReadFile(t, log.Name()) }
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(output())

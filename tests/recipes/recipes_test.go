@@ -26,11 +26,7 @@ var block = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
 
 func readPage(t *testing.T, file string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../" + file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(page)
+	return testenv.ReadFile(t, "../../"+file)
 }
 
 // eachBlock returns the blocks of one language on a page, in order.

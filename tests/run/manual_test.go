@@ -16,9 +16,7 @@ import (
 
 func manual(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(testenv.Root(t), "docs", "run.md"))
-	check(t, err)
-	return string(page)
+	return testenv.ReadFile(t, filepath.Join(testenv.Root(t), "docs", "run.md"))
 }
 
 // find returns the first group of the first match.
