@@ -14,6 +14,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
 	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/topology"
@@ -87,7 +88,7 @@ func TestTranscriptsOfNewer(t *testing.T) {
 				testenv.Missing(t, name+" at the path in "+variable)
 			}
 			eachTranscript(t, "testdata/"+name+"/*.txt", func(t *testing.T, tr *transcript) {
-				tr.addr = startRedis(t, path, "--requirepass", tr.password)
+				tr.addr = redisserver.Start(t, path, "--requirepass", tr.password).Addr
 				tr.play()
 			})
 		})

@@ -2,11 +2,12 @@ package server
 
 import (
 	"net"
-	"os"
-	osexec "os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
+	"github.com/redfence/redfence/tests/freeport"
 )
 
 // startRedisIn runs a redis-server in the mode of a transcript.
@@ -14,7 +15,8 @@ func startRedisIn(t *testing.T, mode, password string) string {
 	t.Helper()
 	switch mode {
 	case "cluster":
-		addr := startRedis(t, redisServer, "--cluster-enabled", "yes", "--cluster-announce-ip", "127.0.0.1")
+		bus := portOf(freeport.Addrs(t, 1)[0]) // the default, 10,000 above the port, may belong to another test
+		addr := redisserver.Start(t, redisServer, "--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-announce-ip", "127.0.0.1").Addr
 		p := dialAs(t, addr, func(c net.Conn) net.Conn { return c })
 		p.write(bulk("CLUSTER", "ADDSLOTSRANGE", "0", "16383"))
 		p.read()
@@ -24,13 +26,10 @@ func startRedisIn(t *testing.T, mode, password string) string {
 		})
 		return addr
 	case "sentinel":
-		file := filepath.Join(t.TempDir(), "sentinel.conf")
-		master := startRedis(t, redisServer)
+		master := redisserver.Start(t, redisServer).Addr
 		config := "sentinel monitor " + defaultMaster + " 127.0.0.1 " + portOf(master) + " 1\n"
-		if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		addr := startRedis(t, redisServer, file, "--sentinel")
+		file := testenv.WriteFile(t, t.TempDir(), "sentinel.conf", config)
+		addr := redisserver.Start(t, redisServer, file, "--sentinel").Addr
 		p := dialAs(t, addr, func(c net.Conn) net.Conn { return c })
 		eventually(t, func() bool { // it asks the master for its id
 			p.write(bulk("SENTINEL", "MASTER", defaultMaster))
@@ -38,38 +37,8 @@ func startRedisIn(t *testing.T, mode, password string) string {
 		})
 		return addr
 	}
-	return startRedis(t, redisServer, "--requirepass", password)
+	return redisserver.Start(t, redisServer, "--requirepass", password).Addr
 }
 
 // redisServer is the program of the reference.
 const redisServer = "redis-server"
-
-// startRedis runs a server until the test ends. program is redis-server or one like it.
-func startRedis(t *testing.T, program string, settings ...string) string {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := ln.Addr().String()
-	ln.Close()
-	if len(settings) == 0 || strings.HasPrefix(settings[0], "--") {
-		settings = append(settings, "--save", "")
-	}
-	cmd := osexec.Command(program, append(settings, "--port", portOf(addr), "--bind", "127.0.0.1", "--dir", t.TempDir())...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
-	eventually(t, func() bool {
-		c, err := net.Dial("tcp", addr)
-		if err == nil {
-			c.Close()
-		}
-		return err == nil
-	})
-	return addr
-}

@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os/exec"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
 	"github.com/redfence/redfence/internal/testenv/resptest"
 )
 
@@ -25,29 +23,13 @@ type realRedis struct {
 // is skipped, but not in CI.
 func startRedis(t *testing.T) *realRedis {
 	t.Helper()
-	path := testenv.Program(t, "redis-server")
-	sock := t.TempDir() + "/redis.sock"
-	cmd := exec.Command(path, "--port", "0", "--unixsocket", sock, "--save", "", "--dir", t.TempDir())
-	if err := cmd.Start(); err != nil {
+	s := redisserver.StartUnix(t, "redis-server")
+	conn, err := net.Dial(s.Network, s.Addr)
+	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
-	deadline := time.Now().Add(10 * time.Second)
-	for {
-		conn, err := net.Dial("unix", sock)
-		if err == nil {
-			r := &realRedis{conn: conn, r: bufio.NewReader(conn)}
-			t.Cleanup(func() { conn.Close() })
-			return r
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("redis-server doesn't answer: %v", err)
-		}
-		<-time.After(10 * time.Millisecond)
-	}
+	t.Cleanup(func() { conn.Close() })
+	return &realRedis{conn: conn, r: bufio.NewReader(conn)}
 }
 
 // do sends a command and answers the reply's bytes.

@@ -1,8 +1,6 @@
 package bench_test
 
 import (
-	"context"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,8 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/internal/testenv"
-	"github.com/redfence/redfence/tests/freeport"
-	"github.com/redfence/redfence/tests/internal/process"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
 )
 
 // startPeer starts a server that isn't ours; it ends with the test. What it printed
@@ -44,19 +41,12 @@ func startPeer(t *testing.T, name, path string, args ...string) {
 // their addresses. Durable ones fsync before each reply, the others keep nothing.
 func startRedis(t *testing.T, path string, n int, durable bool) []string {
 	t.Helper()
-	addrs := freeport.Addrs(t, n)
-	for _, addr := range addrs {
-		host, port, _ := net.SplitHostPort(addr)
-		args := []string{"--bind", host, "--port", port, "--dir", t.TempDir(), "--save", ""}
-		if durable {
-			args = append(args, "--appendonly", "yes", "--appendfsync", "always")
-		}
-		startPeer(t, "redis-server "+port, path, args...)
+	var args, addrs []string
+	if durable {
+		args = redisserver.Durable
 	}
-	for _, addr := range addrs {
-		c := process.NewClient(addr)
-		process.Until(t, "redis-server "+addr+" answers", func() bool { return c.Ping(context.Background()).Err() == nil })
-		c.Close()
+	for range n {
+		addrs = append(addrs, redisserver.Start(t, path, args...).Addr)
 	}
 	return addrs
 }

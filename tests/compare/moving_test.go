@@ -2,8 +2,6 @@ package compare_test
 
 import (
 	"context"
-	"net"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -12,31 +10,9 @@ import (
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redfence/redfence/internal/testenv"
-	"github.com/redfence/redfence/tests/freeport"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
 	"github.com/redfence/redfence/tests/internal/process"
 )
-
-// redisMaster starts a redis-server that keeps nothing, and answers what ends it.
-func redisMaster(t *testing.T, addr string) (kill func()) {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(testenv.Program(t, "redis-server"), "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	kill = func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	}
-	t.Cleanup(kill)
-	c := process.NewClient(addr)
-	defer c.Close()
-	process.Until(t, "redis-server serves", func() bool { return c.Ping(context.Background()).Err() == nil })
-	return kill
-}
 
 // library is a program's Redlock library with its list of masters.
 func library(t *testing.T, addrs []string) *redsync.Redsync {
@@ -53,10 +29,11 @@ func library(t *testing.T, addrs []string) *redsync.Redsync {
 // becomes a seat at the same address, while programs that know nothing of it hold locks.
 func TestMovingAFleet(t *testing.T) {
 	const lease = 2 * time.Second
-	masters := freeport.Addrs(t, 3)
+	var masters []string
 	var kills []func()
-	for _, a := range masters {
-		kills = append(kills, redisMaster(t, a))
+	for range 3 {
+		m := redisserver.Start(t, "redis-server")
+		masters, kills = append(masters, m.Addr), append(kills, m.Kill)
 	}
 	c := process.Start(t, 3)
 	one, other := library(t, masters), library(t, masters)

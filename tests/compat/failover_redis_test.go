@@ -2,18 +2,14 @@ package compat_test
 
 import (
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
 	"github.com/redfence/redfence/tests/internal/process"
 	"github.com/redfence/redfence/tests/internal/relay"
 )
@@ -32,10 +28,8 @@ type redisServers struct {
 
 // redisProcess is a redis-server or a Sentinel.
 type redisProcess struct {
-	port   relay.Port
-	args   []string
+	*redisserver.Server
 	client *redis.Client
-	cmd    *exec.Cmd
 }
 
 // sourceOf returns the IP address that the connections of a machine's servers come from.
@@ -57,17 +51,12 @@ func startRedisFor(t *testing.T, mode string, mapped bool) servers {
 
 // add prepares a process on a machine. config has lines of redis.conf.
 func (s *redisServers) add(machine int, port relay.Port, config string, args ...string) *redisProcess {
-	dir := s.t.TempDir()
-	host, number, _ := net.SplitHostPort(port.Inner)
-	config = fmt.Sprintf("bind %s\nport %s\nbind-source-addr %s\nprotected-mode no\ndir %s\n%s", host, number, sourceOf(machine), dir, config)
+	config = fmt.Sprintf("bind-source-addr %s\nprotected-mode no\n%s", sourceOf(machine), config)
 	for _, l := range failoverLibraries() {
 		config += fmt.Sprintf("user %s on >%s ~* &* +@all\n", l.slug(), l.password())
 	}
-	file := filepath.Join(dir, "redis.conf")
-	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
-		s.t.Fatal(err)
-	}
-	p := &redisProcess{port: port, args: append([]string{file}, args...), client: process.NewClient(port.Inner)}
+	args = append([]string{testenv.WriteFile(s.t, s.t.TempDir(), "redis.conf", config)}, args...)
+	p := &redisProcess{redisserver.New(s.t, "redis-server", port.Inner, args...), process.NewClient(port.Inner)}
 	s.t.Cleanup(func() { p.client.Close() })
 	s.procs[machine] = append(s.procs[machine], p)
 	return p
@@ -162,23 +151,14 @@ func (s *redisServers) kill(machine int) {
 		s.fronts[machine].Close()
 	}
 	for _, p := range s.procs[machine] {
-		if p.cmd != nil {
-			p.cmd.Process.Kill()
-			p.cmd.Wait()
-			p.cmd = nil
-		}
+		p.Kill()
 	}
 }
 
 func (s *redisServers) restart(machines ...int) {
 	for _, i := range machines {
 		for _, p := range s.procs[i] {
-			cmd := exec.Command("redis-server", p.args...)
-			cmd.SysProcAttr = testenv.ChildAttr()
-			if err := cmd.Start(); err != nil {
-				s.t.Fatal(err)
-			}
-			p.cmd = cmd
+			p.Start()
 		}
 		openPorts(s.t, s.fronts[i])
 	}
@@ -197,7 +177,7 @@ func (s *redisServers) isolate(machine int) {
 
 func (s *redisServers) silence(machine int) {
 	for _, p := range s.procs[machine] {
-		p.cmd.Process.Signal(syscall.SIGSTOP)
+		p.Stop()
 	}
 	if err := s.fronts[machine].Silence(); err != nil {
 		s.t.Fatal(err)

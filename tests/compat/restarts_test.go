@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -66,7 +67,7 @@ func TestRestarts(t *testing.T) {
 type sideBySide struct {
 	t       *testing.T
 	cluster *process.Cluster
-	masters []*redisMaster
+	masters []*redisserver.Server
 	pairs   []loopPair
 }
 
@@ -77,10 +78,11 @@ type loopPair struct {
 }
 
 func startSideBySide(t *testing.T, runners map[*toolchain]runner) *sideBySide {
-	s := &sideBySide{t: t, cluster: process.Start(t, 3), masters: startRedis(t, 3)}
+	s := &sideBySide{t: t, cluster: process.Start(t, 3)}
 	var addrs []string
-	for _, m := range s.masters {
-		addrs = append(addrs, m.addr)
+	for range 3 {
+		m := redisserver.Start(t, "redis-server", redisserver.Durable...)
+		s.masters, addrs = append(s.masters, m), append(addrs, m.Addr)
 	}
 	for _, l := range looping {
 		s.pairs = append(s.pairs, loopPair{
@@ -136,7 +138,7 @@ func (s *sideBySide) repeat(times int, fault func(s *sideBySide, round int)) {
 // kill kills the leader and a Redis master at the same time, and starts both again when every loop has gone on without them.
 func (s *sideBySide) kill(round int) {
 	leader, master := s.cluster.Leader(), s.masters[round%len(s.masters)]
-	logAt(s.t, "killing %s and %s", leader.ID, master.addr)
+	logAt(s.t, "killing %s and %s", leader.ID, master.Addr)
 	leader.Kill()
 	master.Kill()
 	s.await(outageCalls)
@@ -153,7 +155,7 @@ func (s *sideBySide) roll(int) {
 		s.restart(n.ID, n)
 	}
 	for _, m := range s.masters {
-		s.restart(m.addr, m)
+		s.restart(m.Addr, m)
 	}
 }
 

@@ -3,13 +3,12 @@ package differential
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -43,43 +42,11 @@ func startRedis(t *testing.T) address {
 // serve starts a redis-server or valkey-server.
 func serve(t *testing.T, path string) address {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "differential")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	socket := filepath.Join(dir, "redis.sock")
 	// It looks for waits that are over hz times a second, 10 by itself. A hash keeps the order of its fields only as a listpack,
 	// and HINCRBYFLOAT can write a number of 5,000 digits.
-	cmd := exec.Command(path, "--hz", "500", "--port", "0", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--dir", dir,
+	s := redisserver.StartUnix(t, path, "--hz", "500", "--appendonly", "no",
 		"--proto-max-bulk-len", "8388608", "--notify-keyspace-events", "", "--hash-max-listpack-value", "8192")
-	var out strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	if err := answers("unix", socket, 10*time.Second); err != nil {
-		cmd.Process.Kill()
-		cmd.Wait()
-		t.Fatalf("redis-server doesn't answer: %v\n%s", err, out.String())
-	}
-	return address{"unix", socket}
-}
-
-// answers waits until somebody listens.
-func answers(network, addr string, within time.Duration) error {
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(within); ; <-tick.C {
-		c, err := dial(network, addr)
-		if err == nil {
-			return c.c.Close()
-		}
-		if time.Now().After(deadline) {
-			return err
-		}
-	}
+	return address{s.Network, s.Addr}
 }
 
 // startRedfence starts one node as its users do: its shared port and a seat's.
