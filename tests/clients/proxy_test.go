@@ -2,12 +2,11 @@ package clients_test
 
 import (
 	"bytes"
-	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 
-	"github.com/redfence/redfence/tests/freeport"
+	"github.com/redfence/redfence/tests/internal/relay"
 )
 
 // A proxy forwards the connections of one worker to a node, and drops traffic on request.
@@ -21,15 +20,8 @@ type proxy struct {
 
 func startProxy(t *testing.T, target string) *proxy {
 	t.Helper()
-	l, err := net.Listen("tcp", freeport.Addrs(t, 1)[0])
-	check(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	p := &proxy{addr: l.Addr().String()}
-	go func() {
-		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-			go p.carry(client, target)
-		}
-	}()
+	p := &proxy{}
+	p.addr = relay.Start(t, target, p.hooks).Addr()
 	return p
 }
 
@@ -59,35 +51,26 @@ func (p *proxy) dooms(request []byte) bool {
 	return false
 }
 
-func (p *proxy) carry(client net.Conn, target string) {
-	server, err := net.Dial("tcp", target)
-	if err != nil {
-		_ = client.Close()
-		return
-	}
+func (p *proxy) hooks() (request, reply relay.Hook) {
 	var doomed atomic.Bool
-	go p.copy(client, server, func([]byte) bool { return !doomed.Load() })
-	p.copy(server, client, func(request []byte) bool {
-		if p.dooms(request) {
+	request = func(data []byte) relay.Action {
+		if p.dooms(data) {
 			doomed.Store(true)
 		}
-		return true
-	})
+		return p.forwardUnlessSilent()
+	}
+	reply = func([]byte) relay.Action {
+		if doomed.Load() {
+			return relay.Disconnect
+		}
+		return p.forwardUnlessSilent()
+	}
+	return request, reply
 }
 
-// copy forwards bytes until an error, or until pass refuses them. It then closes both connections.
-func (p *proxy) copy(to, from net.Conn, pass func([]byte) bool) {
-	defer func() { _, _ = to.Close(), from.Close() }()
-	for buffer := make([]byte, 64<<10); ; {
-		n, err := from.Read(buffer)
-		if err != nil || !pass(buffer[:n]) {
-			return
-		}
-		if p.silent.Load() {
-			continue
-		}
-		if _, err := to.Write(buffer[:n]); err != nil {
-			return
-		}
+func (p *proxy) forwardUnlessSilent() relay.Action {
+	if p.silent.Load() {
+		return relay.Discard
 	}
+	return relay.Forward
 }

@@ -3,8 +3,6 @@ package recipes_test
 import (
 	"bytes"
 	"context"
-	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,9 +12,9 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/testenv"
-	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/drivers"
 	"github.com/redfence/redfence/tests/internal/process"
+	"github.com/redfence/redfence/tests/internal/relay"
 )
 
 // readmeProgram writes the README's program in a language to file, and returns file. addrs replace the shared port, or the three seats.
@@ -143,34 +141,11 @@ func TestReadmeAfterAPause(t *testing.T) {
 // intercept returns the address of a proxy of target, which calls before ahead of each request that contains command.
 func intercept(t *testing.T, target, command string, before func()) string {
 	t.Helper()
-	l, err := net.Listen("tcp", freeport.Addrs(t, 1)[0])
-	if err != nil {
-		t.Fatal(err)
+	hook := func(request []byte) relay.Action {
+		if bytes.Contains(request, []byte(command)) {
+			before()
+		}
+		return relay.Forward
 	}
-	t.Cleanup(func() { l.Close() })
-	forward := func(client net.Conn) {
-		defer client.Close()
-		server, err := net.Dial("tcp", target)
-		if err != nil {
-			return
-		}
-		defer server.Close()
-		go func() { _, _ = io.Copy(client, server) }()
-		for request := make([]byte, 64<<10); err == nil; {
-			var n int
-			if n, err = client.Read(request); err != nil {
-				return
-			}
-			if bytes.Contains(request[:n], []byte(command)) {
-				before()
-			}
-			_, err = server.Write(request[:n])
-		}
-	}
-	go func() {
-		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-			go forward(client)
-		}
-	}()
-	return l.Addr().String()
+	return relay.Start(t, target, func() (request, reply relay.Hook) { return hook, nil }).Addr()
 }

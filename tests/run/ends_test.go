@@ -13,7 +13,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/internal/testenv"
-	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 	"github.com/redfence/redfence/tests/internal/relay"
 )
@@ -125,10 +124,8 @@ type holder struct {
 // hold starts redfence run, after the words of prefix, for a job that is to end by e.
 func (s *scene) hold(e end, prefix, command string) *holder {
 	s.t.Helper()
-	addr := freeport.Addrs(s.t, 1)[0]
-	h := &holder{relay: relay.New(relay.Port{Outer: addr, Inner: s.node.Client})}
-	check(s.t, h.relay.Open())
-	s.t.Cleanup(h.relay.Close)
+	h := &holder{relay: relay.Start(s.t, s.node.Client, nil)}
+	addr := h.relay.Addr()
 	if !e.obeysTerm {
 		s.env = append(s.env, "ON_TERM=ignore")
 	}

@@ -2,7 +2,6 @@ package process
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"io"
 	"maps"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/tests/freeport"
+	"github.com/redfence/redfence/tests/internal/relay"
 )
 
 // Network carries what the nodes of a cluster say to one another, through a relay in
@@ -140,10 +140,7 @@ func (nw *Network) leave(conns ...net.Conn) {
 // relay listens in front of a node and answers the address.
 func (nw *Network) relay(tb testing.TB, node *Node, addr string) string {
 	tb.Helper()
-	// A keep-alive probe would pass a fault, and Multipath TCP sockets take no filter.
-	config := net.ListenConfig{KeepAlive: -1}
-	config.SetMultipathTCP(false)
-	l, err := config.Listen(context.Background(), "tcp", addr)
+	l, err := relay.Listen(addr, func(conn *net.TCPConn) { nw.carry(conn, node) })
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -151,15 +148,6 @@ func (nw *Network) relay(tb testing.TB, node *Node, addr string) string {
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
 	nw.relays[node] = l
-	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go nw.carry(conn, node)
-		}
-	}()
 	return l.Addr().String()
 }
 

@@ -1,5 +1,5 @@
 // Package relay puts the TCP ports of a simulated machine in front of its servers. A test can close the ports, drop their packets,
-// refuse some senders, and see what clients sent. It needs no privileges. Only tests may import it.
+// refuse some senders, and see or intercept their traffic. It needs no privileges. Only tests may import it.
 package relay
 
 import (
@@ -11,7 +11,10 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+	"testing"
 	"time"
+
+	"github.com/redfence/redfence/tests/freeport"
 )
 
 // Port is an address that clients connect to, and the address of the server behind it.
@@ -22,6 +25,7 @@ type Port struct {
 // Machine relays connections to the ports of one machine. It is safe for concurrent use.
 type Machine struct {
 	ports []Port
+	hooks Hooks // may be nil
 
 	mu        sync.Mutex
 	listeners []*net.TCPListener
@@ -43,24 +47,56 @@ func New(ports ...Port) *Machine {
 	return &Machine{ports: ports, conns: map[*net.TCPConn]bool{}}
 }
 
+// Start relays a free loopback address to target until the test ends. hooks may be nil.
+func Start(tb testing.TB, target string, hooks Hooks) *Machine {
+	tb.Helper()
+	m := New(Port{Outer: freeport.Addrs(tb, 1)[0], Inner: target})
+	m.hooks = hooks
+	if err := m.Open(); err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(m.Close)
+	return m
+}
+
+// Listen calls serve in a new goroutine for each connection to addr, until the listener is closed. Its sockets can take a Filter.
+func Listen(addr string, serve func(*net.TCPConn)) (*net.TCPListener, error) {
+	// A keep-alive probe would break the silence, and Multipath TCP sockets take no filter.
+	config := net.ListenConfig{KeepAlive: -1}
+	config.SetMultipathTCP(false)
+	l, err := config.Listen(context.Background(), "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go serve(conn.(*net.TCPConn))
+		}
+	}()
+	return l.(*net.TCPListener), nil
+}
+
+// Addr returns the outer address of the first port.
+func (m *Machine) Addr() string { return m.ports[0].Outer }
+
 // Ports returns the ports of the machine.
 func (m *Machine) Ports() []Port { return m.ports }
 
 // Open listens on all ports.
 func (m *Machine) Open() error {
-	// A keep-alive probe would break the silence, and Multipath TCP sockets take no filter.
-	config := net.ListenConfig{KeepAlive: -1}
-	config.SetMultipathTCP(false)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.silent = false
 	for _, p := range m.ports {
-		l, err := config.Listen(context.Background(), "tcp", p.Outer)
+		l, err := Listen(p.Outer, func(conn *net.TCPConn) {
+			if delay, ok := m.admit(conn); ok {
+				time.AfterFunc(delay, func() { m.carry(conn, p.Inner) })
+			}
+		})
 		if err != nil {
 			return err
 		}
-		m.listeners = append(m.listeners, l.(*net.TCPListener))
-		go m.accept(l.(*net.TCPListener), p.Inner)
+		m.listeners = append(m.listeners, l)
 	}
 	return nil
 }
@@ -132,18 +168,6 @@ func (m *Machine) LastReceived(text string) time.Time {
 
 func sender(conn net.Conn) string { return conn.RemoteAddr().(*net.TCPAddr).IP.String() }
 
-func (m *Machine) accept(l *net.TCPListener, inner string) {
-	for {
-		conn, err := l.AcceptTCP()
-		if err != nil {
-			return
-		}
-		if delay, ok := m.admit(conn); ok {
-			time.AfterFunc(delay, func() { m.carry(conn, inner) })
-		}
-	}
-}
-
 // admit registers a new connection, and reports when and whether it is to be relayed.
 func (m *Machine) admit(conn *net.TCPConn) (delay time.Duration, ok bool) {
 	m.mu.Lock()
@@ -176,11 +200,15 @@ func (m *Machine) carry(client *net.TCPConn, inner string) {
 		return
 	}
 	defer server.Close()
+	var request, reply Hook
+	if m.hooks != nil {
+		request, reply = m.hooks()
+	}
 	go func() {
-		io.Copy(client, server)
+		reply.copy(client, server)
 		m.release(client)
 	}()
-	io.Copy(server, io.TeeReader(client, recorder{m}))
+	request.copy(server, io.TeeReader(client, recorder{m}))
 }
 
 // recorder keeps what clients send.
