@@ -98,6 +98,7 @@ func testTwoClustersOfOne(t *testing.T) {
 		func(*cluster) {},
 		func(c *cluster) { // both nodes were recovered from one cluster
 			for i := range c.nodes {
+				time.Sleep(time.Second) // the first is older
 				if _, err := Recover(Config{Dir: c.cfgs[i].Dir}, 0, false); err != nil {
 					t.Fatal(err)
 				}
