@@ -36,8 +36,8 @@ export REDFENCE_BIN := $(CURDIR)/bin/redfence
 SLOW := $(addprefix github.com/redfence/redfence/,cmd/redfence server/replica fsm server tests/sim tests/smoke client)
 UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -tags $(TAGS) ./... | \
 	grep -vE '/tests/(process|run|compat|compare|differential|recipes|clients|chart|kubernetes)'))
-# With their small heaps, these tests would spend a third of their CPU time in the garbage collector.
-LESS_GC := GOGC=400
+# With their small heaps, these tests would spend much of their CPU time in the garbage collector.
+LESS_GC := GOGC=400 GOMEMLIMIT=1GiB
 
 ##@ Daily
 
