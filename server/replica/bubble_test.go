@@ -99,18 +99,28 @@ func runInVirtualTime(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { inVirtualTime(t, test) })
 }
 
+// localhost is the host of all nodes.
+const localhost = "127.0.0.1"
+
+// networkOf returns the virtual network of a test, or nil in real time.
+func networkOf(t *testing.T) *simnet.Network {
+	stored, _ := networks.Load(t)
+	network, _ := stored.(*simnet.Network)
+	return network
+}
+
 // dial connects on the test's network, which is the loopback in real time.
 func dial(ctx context.Context, t *testing.T, addr string) (net.Conn, error) {
-	if network, ok := networks.Load(t); ok {
-		return network.(*simnet.Network).Dial("127.0.0.1", addr, 0)
+	if network := networkOf(t); network != nil {
+		return network.Dial(localhost, addr, 0)
 	}
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
 // listen listens on the test's network.
 func listen(t *testing.T, addr string) (net.Listener, error) {
-	if network, ok := networks.Load(t); ok {
-		return network.(*simnet.Network).Listen(addr)
+	if network := networkOf(t); network != nil {
+		return network.Listen(addr)
 	}
 	return net.Listen("tcp", addr)
 }

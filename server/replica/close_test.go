@@ -93,38 +93,35 @@ func TestCloseDuringAMembershipChange(t *testing.T) {
 
 func closeWhileEntriesWait(t *testing.T, promotes bool) {
 	t.Parallel()
-	c := planCluster(t, 3, func(cfg *Config) { cfg.Heartbeat = time.Second }) // no busy machine costs the leader its term
-	for i := range c.nodes {
-		n, err := Start(t.Context(), c.cfgs[i])
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.nodes[i] = n
-	}
-	c.ready()
+	c := newCluster(t, 3, outlastStalls)
 	l := c.leader()
 	leader, learner := c.nodes[l], c.nodes[c.another(l)]
 	term, r := leader.leader.Term(), leader.raft
 
-	release, held := make(chan struct{}), make(chan struct{})
-	go leader.state.View(func(*fsm.State) { close(held); <-release }) // as during a long command
+	holding, release := context.WithCancel(t.Context())
+	defer release()
+	held := make(chan struct{})
+	go leader.state.View(func(*fsm.State) { close(held); <-holding.Done() }) // as during a long command
 	<-held
 	leader.spawn(func() { _ = r.DemoteVoter(learner.cfg.NodeID) })
+	allVote := func() bool { _, others := r.Voters(); return len(others) == 2 }
+	eventually(t, 30*time.Second, "the member has lost its vote", func() bool { return !allVote() })
 	for range 10 { // more entries wait behind it
 		r.Apply(fsm.AppendEntryAs(nil, leader.state.EntryVersion(), &fsm.Entry{Kind: fsm.Batches}))
 		<-time.After(20 * time.Millisecond)
 	}
 	if promotes {
-		leader.spawn(func() { _ = leader.members.Promote(term) }) // as Reconcile does
-		eventually(t, 5*time.Second, "the vote is committed", func() bool {
-			_, others := leader.raft.Voters()
-			return len(others) == 2 && r.CommitIndex() == r.LastIndex()
+		leader.spawn(func() { // as Reconcile does: Promote skips a member that has not answered lately
+			for holding.Err() == nil && leader.members.Promote(term) == nil {
+				<-time.After(5 * time.Millisecond)
+			}
 		})
+		eventually(t, 30*time.Second, "the vote is committed", func() bool { return allVote() && r.CommitIndex() == r.LastIndex() })
 	}
 	closed := make(chan error, 1)
 	go func() { closed <- leader.Close() }()
 	<-time.After(200 * time.Millisecond)
-	close(release)
+	release()
 	select {
 	case err := <-closed:
 		if err != nil {
@@ -132,10 +129,5 @@ func closeWhileEntriesWait(t *testing.T, promotes bool) {
 		}
 	case <-time.After(15 * time.Second):
 		t.Error("Close hangs")
-	}
-	for _, n := range c.nodes {
-		if n != leader {
-			n.Close()
-		}
 	}
 }

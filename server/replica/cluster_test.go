@@ -49,6 +49,11 @@ func planCluster(t *testing.T, size int, change ...func(*Config)) *cluster {
 	return c
 }
 
+// outlastStalls is for tests in real time: a stalled machine causes no election, and fails no command.
+func outlastStalls(cfg *Config) {
+	cfg.Heartbeat, cfg.NoLeaderWait, cfg.AnswerWait = 1500*time.Millisecond, time.Minute, time.Minute
+}
+
 func (c *cluster) start(i int) *Node {
 	c.t.Helper()
 	c.nodes[i] = start(c.t, c.cfgs[i])

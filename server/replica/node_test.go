@@ -97,6 +97,11 @@ func eventually(t *testing.T, within time.Duration, condition string, ok func() 
 func ready(t *testing.T, n *Node) {
 	t.Helper()
 	var err error
+	defer func() {
+		if err != nil {
+			t.Logf("%s: %v", n.cfg.NodeID, err)
+		}
+	}()
 	eventually(t, 10*time.Second, "ready", func() bool { err = n.Ready(); return err == nil })
 }
 

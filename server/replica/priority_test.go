@@ -305,7 +305,7 @@ func TestPreferredNodeBehindABrokenLink(t *testing.T) {
 // TestReplayingNodeIsPassedOver checks that a preferred node that has the whole log doesn't get the leadership before it has applied it.
 func TestReplayingNodeIsPassedOver(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, func(cfg *Config) { cfg.Held, cfg.Heartbeat = storage.NewMemory(), time.Second })
+	c := newCluster(t, 3, outlastStalls, func(cfg *Config) { cfg.Held = storage.NewMemory() })
 	first := c.leader()
 	late := c.another(first)
 	leader, id := c.nodes[first], c.cfgs[late].NodeID

@@ -19,7 +19,7 @@ import (
 // a leader, and doesn't stay the leader while it can't serve. In the end it has the same state.
 func TestElectionDuringAReplay(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, func(cfg *Config) { cfg.Held = storage.NewMemory() })
+	c := newCluster(t, 3, outlastStalls, func(cfg *Config) { cfg.Held = storage.NewMemory() })
 	first := c.leader()
 	late := c.another(first)
 	third := c.another(first, late)

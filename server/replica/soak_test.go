@@ -19,12 +19,12 @@ import (
 
 var (
 	soakSeed = flag.Uint64("seed", 0, "of the faults of TestFaultsOfEveryKind; 0 picks one")
-	soakTime = flag.Duration("soak", 4*time.Second, "how long TestFaultsOfEveryKind goes on")
+	soakTime = flag.Duration("soak", 0, "run TestFaultsOfEveryKind for this long, in real time and on real sockets")
 )
 
 const soakCounters = 8
 
-// soak is a cluster on real disks and sockets under load while faults happen.
+// soak is a cluster on real disks under load while faults happen.
 type soak struct {
 	*cluster
 	network *faultyNetwork
@@ -41,12 +41,23 @@ type soak struct {
 //
 //	go test -tags hashicorpmetrics -run FaultsOfEveryKind ./server/replica -seed=7 -soak=1m
 func TestFaultsOfEveryKind(t *testing.T) {
-	t.Parallel()
+	if *soakTime > 0 {
+		runSoak(t, *soakTime)
+		return
+	}
+	inVirtualTime(t, func(t *testing.T) {
+		networkOf(t).Delay(localhost, localhost, 5*time.Millisecond) // limits the load, and so the CPU time
+		runSoak(t, 4*time.Second)
+	})
+}
+
+func runSoak(t *testing.T, duration time.Duration) {
 	s := &soak{network: newFaultyNetwork(), rng: rand.New(rand.NewPCG(seed.New(t, *soakSeed), 0))}
 	s.cluster = newCluster(t, 3, func(cfg *Config) {
 		cfg.Dial = s.network.wrap(cfg.RaftListen, cfg.Dial)
 		cfg.NoLeaderWait, cfg.AnswerWait, cfg.SnapshotBytes = time.Second, 2*time.Second, 200_000
 	})
+	defer s.stop.Store(true) // after a failure
 	for i := range 24 {
 		s.workers.Add(1)
 		go s.write(i)
@@ -55,7 +66,7 @@ func TestFaultsOfEveryKind(t *testing.T) {
 		s.workers.Add(1)
 		go s.read(i)
 	}
-	for end := time.Now().Add(*soakTime); time.Now().Before(end) && !t.Failed(); {
+	for end := time.Now().Add(duration); time.Now().Before(end) && !t.Failed(); {
 		s.fault()
 		s.wait(700)
 	}
@@ -164,6 +175,7 @@ func (s *soak) read(worker int) {
 		least := max(s.counts[k].acked.Load(), seen[k])
 		answers, err := n.Do(context.Background(), fsm.Client{}, cmds("get", fmt.Sprint("c", k)))
 		if err != nil {
+			<-time.After(time.Millisecond)
 			continue
 		}
 		seen[k], _ = strconv.ParseInt(answers[0].Value.Str, 10, 64)
