@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redfence/redfence/internal/clientname"
@@ -39,6 +40,7 @@ func TestName(t *testing.T) {
 			go cl.Mutex("door").Lock(t.Context())
 			for range 2 {
 				rest(t.Context(), time.Minute)
+				synctest.Wait() // for a connection that logs in at this instant
 				list, named := do("CLIENT", "LIST"), 0
 				for line := range strings.Lines(list) {
 					if strings.Contains(line, " user=app ") && strings.Contains(line, " name="+tt.want+" ") {
