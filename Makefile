@@ -83,7 +83,7 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 	$(WITH_CACHE) tools/deps install $(if $(FULL),full)
 
 # The README's `make test` comes first.
-GATE := test lint lint-shell test-long chart differential process test-run lint-clients clients recipes race compat-one fence vuln-online
+GATE := test lint lint-shell test-long+lint-clients chart differential process test-run clients recipes race compat-one fence vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
@@ -171,11 +171,13 @@ sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN
 explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5
 	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
 
-# server/replica takes longest, so it starts first.
+# server/replica takes longest, so it starts first. The tests that only measure the heap would take another minute; make test runs them.
+HEAP_TESTS := ^Test(ConnectionsForget|IdleConnectionsKeepLittle|MemoryIsFlat|RoundsAreFlat)$$
 .PHONY: race
 race: ## what runs in parallel, under the race detector; needs a C compiler
 	@$(NEEDS) cc
-	export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/replica ./server/... ./client/...),-race -short -timeout 30m)
+	export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/replica ./server/... ./client/...),-race -short -p 3 -timeout 30m \
+		$(if $(ALL),,-skip '$(HEAP_TESTS)'))
 
 .PHONY: race-sim
 race-sim: ## some seeds of the simulation under the race detector; needs a C compiler
