@@ -19,7 +19,12 @@ func TestPercentFor(t *testing.T) {
 
 func TestAfterEachCollection(t *testing.T) {
 	calls := make(chan struct{}, 100)
-	afterEachCollection(func() { calls <- struct{}{} })
+	afterEachCollection(func() {
+		select {
+		case calls <- struct{}{}:
+		default: // the calls go on after the test, and must not block the other finalizers
+		}
+	})
 	for i := range 3 {
 		end := time.After(10 * time.Second)
 		for done := false; !done; {
