@@ -103,6 +103,10 @@ func ready(t *testing.T, n *Node) {
 		}
 	}()
 	eventually(t, 10*time.Second, "ready", func() bool { err = n.Ready(); return err == nil })
+	// A single node's commands take no virtual time. Its fencing tokens could get ahead of the clock, which Recover and Restore refuse.
+	if networkOf(t) != nil && len(n.cfg.Cluster) <= 1 {
+		<-time.After(10 * time.Millisecond)
+	}
 }
 
 func command(args ...string) fsm.Command { return fsm.Command{Args: args} }
