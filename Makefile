@@ -208,7 +208,7 @@ mutants: ## break one promise at a time and see that a test notices; needs only 
 ##@ Real nodes under faults
 
 .PHONY: process
-process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=10; needs git, and root for the disk faults
+process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=10; needs git, and root for disk faults and dropped packets
 	$(call tests,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
 
 .PHONY: nemesis
@@ -216,7 +216,7 @@ nemesis: build ## native locks, plain ones and Redlock on real nodes that are ki
 	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT))
 
 .PHONY: gray
-gray: build ## the table of partial faults, about five minutes: ONLY=slow-disk,leader,3; needs Linux, git, and strace as root for the slow disk
+gray: build ## the table of partial faults, about five minutes: ONLY=slow-disk,leader,3; needs root on Linux, git, and strace for the slow disk
 	$(call tests,./tests/process,-timeout 20m -parallel 5 -v -run 'PartialFaults/$(ONLY)' -args -all-partial-faults,standard-verbose)
 
 .PHONY: stable
@@ -261,7 +261,7 @@ compat-one: ## every lock library in one topology
 	@$(MAKE) compat TOPOLOGY='follower of three'
 
 .PHONY: compat-failover
-compat-failover: build ## Sentinel, Cluster and Go clients through faults of their node: ONLY=Jedis, FAULT=partition, REDIS=1, BIN=another binary, RECORD=1; needs Linux, redis-server, Java, Python and Node
+compat-failover: build ## Sentinel, Cluster and Go clients through faults of their node: ONLY=Jedis, FAULT=partition, REDIS=1, BIN=another binary, RECORD=1; needs root on Linux, redis-server, Java, Python and Node
 	$(if $(BIN),REDFENCE_BIN='$(abspath $(BIN))') $(GOTEST) -timeout 60m -count=1 -v ./tests/compat -run 'TestFailover$$$(if $(RECORD),|TestPage$$)' -failover \
 		-only '$(ONLY)' -fault '$(FAULT)' $(if $(REDIS),-redis) $(if $(RECORD),-record)
 

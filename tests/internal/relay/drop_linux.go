@@ -2,6 +2,8 @@ package relay
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"math"
 	"syscall"
 
@@ -31,5 +33,8 @@ func (f Filter) Attach(socket syscall.Conn) error {
 		program := unix.SockFprog{Len: uint16(len(code)), Filter: &code[0]}
 		attached = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &program)
 	})
+	if errors.Is(attached, unix.EPERM) {
+		return fmt.Errorf("a filter on a TCP socket needs root (CAP_NET_ADMIN) on this kernel: %w", attached)
+	}
 	return cmp.Or(err, attached)
 }

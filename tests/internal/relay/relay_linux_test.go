@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -30,7 +31,11 @@ func TestSilence(t *testing.T) {
 	_, err = server.Read(make([]byte, 1))
 	must(t, err)
 
-	must(t, m.Silence())
+	err = m.Silence()
+	if errors.Is(err, os.ErrPermission) {
+		testenv.Missing(t, "root (CAP_NET_ADMIN), to drop packets on this kernel")
+	}
+	must(t, err)
 	_, err = io.WriteString(client, "b")
 	must(t, err)
 	server.Close()
