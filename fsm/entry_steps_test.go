@@ -35,7 +35,7 @@ func bigValues(m *machine) {
 // and sent by others in the same entry is executed.
 func TestEntryIsBounded(t *testing.T) {
 	if testing.Short() {
-		t.Skip("one goroutine that works for long")
+		t.Skip("make test-long runs it: it is slow")
 	}
 	m := newMachine(t, 0)
 	bigValues(m)

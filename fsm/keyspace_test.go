@@ -62,7 +62,7 @@ func TestScanShowsOnceWhatStays(t *testing.T) {
 // TestKeysIsBounded: P8. Without the bound this takes minutes, with it about a second.
 func TestKeysIsBounded(t *testing.T) {
 	if testing.Short() {
-		t.Skip("measures time")
+		t.Skip("make test-long runs it: it measures time")
 	}
 	m := newMachine(t, 0)
 	for range 20 {

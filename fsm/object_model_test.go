@@ -253,7 +253,7 @@ func TestLimitsOfElements(t *testing.T) {
 // must not hold up every replica.
 func TestElementWalksAreBounded(t *testing.T) {
 	if testing.Short() {
-		t.Skip("one goroutine that works for long")
+		t.Skip("make test-long runs it: it is slow")
 	}
 	m := newMachine(t, 0)
 	args := []string{"zadd", "z"}

@@ -16,7 +16,7 @@ import (
 // scripts and serve the same waiting commands where an entry of version 3 comes to a limit.
 func TestReleaseAgreesAtLimits(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds the first release")
+		t.Skip("make test-long runs it: it builds the first release")
 	}
 	p := startPlayer(t, firstReleased.commit)
 	// The release differs from itself: if a new shared lock replaces one whose session is overdue, its index of sessions keeps the old holder,

@@ -58,7 +58,7 @@ object help; script help; spublish K V; evalsha_ro x 0
 // for byte. Otherwise a lock could be forgotten or granted twice by a failover during an upgrade.
 func TestReleaseAgrees(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds releases")
+		t.Skip("make test-long runs it: it builds releases")
 	}
 	drawn := seed.New(t, 0)
 	for _, r := range earlier {

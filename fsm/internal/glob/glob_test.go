@@ -57,7 +57,7 @@ func TestMatchIsTheRecursiveDefinition(t *testing.T) {
 // takes any matcher the product of the lengths.
 func TestMatchIsBounded(t *testing.T) {
 	if testing.Short() {
-		t.Skip("measures time")
+		t.Skip("make test-long runs it: it measures time")
 	}
 	spent := testenv.Stopwatch()
 	text := strings.Repeat("a", 1<<20)
