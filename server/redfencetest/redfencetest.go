@@ -66,7 +66,7 @@ func Start(tb testing.TB, nodes int, configure ...func(*node.Config)) *Cluster {
 	var peers []replica.Peer
 	var listeners []net.Listener
 	for i := range nodes {
-		ln, err := net.Listen("tcp", anyPort)
+		ln, err := net.Listen("tcp", c.reserve(anyPort))
 		c.must(err)
 		tb.Cleanup(func() { _ = ln.Close() }) // its node has closed it, unless the start failed
 		listeners, peers = append(listeners, ln), append(peers, replica.Peer{ID: fmt.Sprintf("n%d", i+1), Addr: ln.Addr().String()})
@@ -77,6 +77,12 @@ func Start(tb testing.TB, nodes int, configure ...func(*node.Config)) *Cluster {
 		cfg.Listen, cfg.Seats, cfg.HTTPListen = []string{anyPort}, []string{anyPort, anyPort, anyPort}, []string{anyPort}
 		for _, f := range configure {
 			f(&cfg)
+		}
+		for _, addrs := range []*[]string{&cfg.Listen, &cfg.Seats, &cfg.SentinelListen, &cfg.HTTPListen} {
+			*addrs = slices.Clone(*addrs) // configure may give one slice to all nodes
+			for j, addr := range *addrs {
+				(*addrs)[j] = c.reserve(addr)
+			}
 		}
 		n := &Node{ID: cfg.NodeID, cluster: c, cfg: cfg}
 		tb.Cleanup(n.Stop)
@@ -172,8 +178,8 @@ func (n *Node) Stop() {
 	n.running = nil
 }
 
-// Restart starts the node again with its data, after a Stop if it runs. If a quorum runs then, it waits until that serves. A stopped
-// node doesn't hold its ports, so the restart fails if another listener has been given one of them meanwhile.
+// Restart starts the node again with its data, after a Stop if it runs. If a quorum runs then, it waits until that serves. On Linux,
+// a stopped node keeps the ports that it got for 127.0.0.1:0, the default. Otherwise the restart fails if another socket has taken one.
 func (n *Node) Restart() {
 	n.cluster.tb.Helper()
 	n.Stop()
