@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/server/replica"
+	"github.com/redfence/redfence/tests/freeport"
 )
 
 // onFreePorts returns the settings of a cluster of one node.
@@ -48,11 +49,10 @@ func gcPercent() int {
 // TestStopLeavesNothing checks that a node changes no setting of the process, and releases its goroutines, ports and directory.
 func TestStopLeavesNothing(t *testing.T) {
 	goroutines, procs, percent := runtime.NumGoroutine(), runtime.GOMAXPROCS(0), gcPercent()
-	c := onFreePorts(t)
+	c, a := onFreePorts(t), freeport.Addrs(t, 5) // the kernel assigns these to no other socket between two starts
+	c.Listen, c.Seats, c.SentinelListen, c.HTTPListen, c.RaftListen = a[:1], a[1:2], a[2:3], a[3:4], a[4]
 	for _, stop := range []func(*Node) error{(*Node).Stop, (*Node).Close, (*Node).Stop} {
 		n := start(t, c)
-		a := n.Addrs()
-		c.Listen, c.Seats, c.SentinelListen, c.HTTPListen, c.RaftListen = a.Shared, a.Seats, a.Sentinel, a.HTTP, a.Raft
 		if runtime.GOMAXPROCS(0) != procs || gcPercent() != percent {
 			t.Errorf("GOMAXPROCS is %d and the GC percentage %d, were %d and %d", runtime.GOMAXPROCS(0), gcPercent(), procs, percent)
 		}
@@ -76,6 +76,7 @@ func TestStopLeavesNothing(t *testing.T) {
 // TestFailureStopsTheNode checks that a node that fails closes its ports by itself, and that the process continues.
 func TestFailureStopsTheNode(t *testing.T) {
 	c, broken := onFreePorts(t), errors.New("disk: broken")
+	c.Listen = freeport.Addrs(t, 1)
 	var fatal func(error)
 	c.ConfigureReplica = func(r *replica.Config) { fatal = r.Fatal }
 	n := start(t, c)
