@@ -57,7 +57,7 @@ cluster: build ## three local nodes, data in ./tmp/cluster; Ctrl-C stops all
 test: unit ## the tests that need only Go and make, about three minutes on two cores
 	@echo "make test passed. make test-long runs what -short skipped; make help lists the tests that need more tools."
 unit: build
-	@$(LESS_GC) $(call tests,$(UNIT),-short -p 4 -timeout 15m)
+	@$(LESS_GC) $(call tests,$(UNIT),-short -p 4 -vet=off -timeout 15m) # make lint runs go vet
 	$(GO) test ./server/replica/raftmetrics # as go install builds it, without the tag
 
 .PHONY: check

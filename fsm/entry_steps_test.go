@@ -87,6 +87,9 @@ func checkEntry(t *testing.T, m *machine, args []string) {
 // TestMultiKeepsNoHugePast: P8. What a MULTI replaces is kept until it ends, so
 // that many large values in turn are too much.
 func TestMultiKeepsNoHugePast(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs it: it is slow")
+	}
 	m := newMachine(t, 0)
 	m.one([]string{"set", "big", strings.Repeat("x", ValueMax-2048)})
 	exec := &Exec{}

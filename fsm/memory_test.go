@@ -85,6 +85,9 @@ func TestManyKeysCostLittleMemory(t *testing.T) {
 
 // Promise 10: the script cache has a bound for what its scripts take, not for their texts alone.
 func TestScriptCacheIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs it: it is slow")
+	}
 	m := newMachine(t, 0)
 	text := "local a " + strings.Repeat("a() ", 15_000)
 	for i := range 250 {

@@ -255,6 +255,9 @@ func checkWaiters(t *rapid.T, s *State) {
 // TestWaitersAreBounded: P8, P10. What is over a bound is refused, and a queue
 // that is empty is gone.
 func TestWaitersAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs it: it is slow")
+	}
 	m := newMachine(t, 0)
 	ticket := uint64(0)
 	wait := func(n int, args ...string) (last reply.Value) {

@@ -162,7 +162,7 @@ func testJoinDuringAMembershipChange(t *testing.T) {
 			}
 		}
 	})
-	for i := range 50 {
+	for i := range repeats(50, 10) {
 		m := fsm.Member{Node: fmt.Sprint("new", i), Disk: "disk"}
 		if refused := request(t, n, map[string]any{"Op": "join", "Speaks": wire.Latest, "Member": m}); refused != "" {
 			t.Fatal(refused)

@@ -140,3 +140,11 @@ func TestSecondProcessOnADirectoryIsRefused(t *testing.T) {
 func client(addr string) fsm.Client { return fsm.Client{Addr: addr} }
 
 func cmds(args ...string) []fsm.Command { return []fsm.Command{command(args...)} }
+
+// repeats returns the size of a test in make test-long, or in make test.
+func repeats(long, short int) int {
+	if testing.Short() {
+		return short
+	}
+	return long
+}

@@ -88,7 +88,7 @@ func TestRestartUnderLoad(t *testing.T) { inVirtualTime(t, testRestartUnderLoad)
 func testRestartUnderLoad(t *testing.T) {
 	c := newCluster(t, 3)
 	var total outcomes
-	for range 5 {
+	for range repeats(5, 1) {
 		l := c.leader()
 		// Otherwise each round replays all earlier ones.
 		_ = c.nodes[l].Snapshot() // there may be nothing new

@@ -21,7 +21,7 @@ import (
 
 var (
 	seed = flag.Uint64("seed", 1, "seed of the first run")
-	runs = flag.Int("runs", 0, "how many runs, each with the next seed; 0 is 40, or 8 with -short")
+	runs = flag.Int("runs", 0, "how many runs, each with the next seed; 0 is 40, or 4 with -short")
 
 	entriesInFlight = flag.Int("entries-in-flight", 0, "the setting of all nodes; 0 lets each seed choose")
 )
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	if *runs == 0 {
 		if *runs = 40; testing.Short() {
-			*runs = 8
+			*runs = 4
 		}
 	}
 	// What the driver logs about nodes that a fault has taken away is no news.
