@@ -34,10 +34,12 @@ export REDFENCE_BIN := $(CURDIR)/bin/redfence
 
 # The packages of make test, the slowest first. The other tests of the whole stack have targets of their own.
 SLOW := $(addprefix github.com/redfence/redfence/,cmd/redfence server/replica fsm server tests/sim tests/smoke client)
-UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -tags $(TAGS) ./... | \
+UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -tags $(TAGS) -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | \
 	grep -vE '/tests/(process|run|compat|compare|differential|recipes|clients|chart|kubernetes)'))
 # With their small heaps, these tests would spend much of their CPU time in the garbage collector.
 LESS_GC := GOGC=400 GOMEMLIMIT=1GiB
+# Go doesn't cache test binaries, and linking them takes a quarter of make test. In one directory, they need packages with distinct names.
+KEEP_BINARIES := -ldflags '-s -w' -o tmp/test/
 
 ##@ Daily
 
@@ -57,7 +59,7 @@ cluster: build ## three local nodes, data in ./tmp/cluster; Ctrl-C stops all
 test: unit ## the tests that need only Go and make, about three minutes on two cores
 	@echo "make test passed. make test-long runs what -short skipped; make help lists the tests that need more tools."
 unit: build
-	@$(LESS_GC) $(call tests,$(UNIT),-short -p 4 -vet=off -timeout 15m) # make lint runs go vet
+	@$(LESS_GC) $(call tests,$(UNIT),-short -p 4 -vet=off -timeout 15m $(KEEP_BINARIES)) # make lint runs go vet
 	$(GO) test ./server/replica/raftmetrics # as go install builds it, without the tag
 
 .PHONY: check
