@@ -162,8 +162,8 @@ vet-darwin:
 
 .PHONY: test-long
 test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands
-	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' 'testing.Short()' fsm tests/sim server client cmd internal redlockcompat | \
-		sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
+	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' -e 'testing.Short()' -e 'testenv.Long(t)' \
+		fsm tests/sim server client cmd internal redlockcompat | sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
 
 .PHONY: sim
 sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
@@ -173,13 +173,11 @@ sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN
 explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5
 	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
 
-# server/replica takes longest, so it starts first. The tests that only measure the heap would take another minute; make test runs them.
-HEAP_TESTS := ^Test(ConnectionsForget|IdleConnectionsKeepLittle|MemoryIsFlat|RoundsAreFlat)$$
+# server/replica takes longest, so it starts first.
 .PHONY: race
 race: ## what runs in parallel, under the race detector; needs a C compiler
 	@$(NEEDS) cc
-	export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/replica ./server/... ./client/...),-race -short -p 3 -timeout 30m \
-		$(if $(ALL),,-skip '$(HEAP_TESTS)'))
+	export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/replica ./server/... ./client/...),-race -short -p 3 -timeout 30m)
 
 .PHONY: race-sim
 race-sim: ## some seeds of the simulation under the race detector; needs a C compiler

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -188,6 +189,7 @@ func TestAbandonedWaitsLeaveNothing(t *testing.T) {
 
 // TestRoundsAreFlat checks that open waits need no more resources after over 10,000 each of health checks, polls and short waits.
 func TestRoundsAreFlat(t *testing.T) {
+	testenv.Long(t)
 	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a")
 		cl := c.client("a")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/cost"
 	"github.com/redfence/redfence/fsm/script"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // loopScript is cheap or costly as its argument says.
@@ -34,9 +35,7 @@ func bigValues(m *machine) {
 // ends soon; what it has no time for is put off and changed nothing; what is small
 // and sent by others in the same entry is executed.
 func TestEntryIsBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it is slow")
-	}
+	testenv.Long(t)
 	m := newMachine(t, 0)
 	bigValues(m)
 	for _, words := range []string{
@@ -87,9 +86,7 @@ func checkEntry(t *testing.T, m *machine, args []string) {
 // TestMultiKeepsNoHugePast: P8. What a MULTI replaces is kept until it ends, so
 // that many large values in turn are too much.
 func TestMultiKeepsNoHugePast(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it is slow")
-	}
+	testenv.Long(t)
 	m := newMachine(t, 0)
 	m.one([]string{"set", "big", strings.Repeat("x", ValueMax-2048)})
 	exec := &Exec{}

@@ -61,9 +61,7 @@ func TestScanShowsOnceWhatStays(t *testing.T) {
 
 // TestKeysIsBounded: P8. Without the bound this takes minutes, with it about a second.
 func TestKeysIsBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it measures time")
-	}
+	testenv.Long(t)
 	m := newMachine(t, 0)
 	for range 20 {
 		m.do("mset " + strings.Repeat("a", 500_000) + m.do("incr n").Str + "x" + string(rune('a'+m.number%26)) + " v")

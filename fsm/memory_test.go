@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"weak"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // Promise 10: what one command removed is not kept in memory.
@@ -85,9 +87,7 @@ func TestManyKeysCostLittleMemory(t *testing.T) {
 
 // Promise 10: the script cache has a bound for what its scripts take, not for their texts alone.
 func TestScriptCacheIsBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it is slow")
-	}
+	testenv.Long(t)
 	m := newMachine(t, 0)
 	text := "local a " + strings.Repeat("a() ", 15_000)
 	for i := range 250 {

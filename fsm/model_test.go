@@ -142,9 +142,7 @@ func (m *machine) one(args []string) string {
 
 // TestScriptWalksAreBounded: P8. A script pays for every key that a command of it visits.
 func TestScriptWalksAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it measures time")
-	}
+	testenv.Long(t)
 	m := newMachine(t, 0)
 	for i := range 200 {
 		args := []string{"mset"}

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/redfence/redfence/fsm/internal/datatype"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // elementModel is one value with elements, as plainly as can be said: texts in
@@ -252,9 +253,7 @@ func TestLimitsOfElements(t *testing.T) {
 // TestElementWalksAreBounded: P8. A few bytes that name a large value many times
 // must not hold up every replica.
 func TestElementWalksAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it is slow")
-	}
+	testenv.Long(t)
 	m := newMachine(t, 0)
 	args := []string{"zadd", "z"}
 	for i := range 100_000 {

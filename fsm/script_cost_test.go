@@ -12,9 +12,7 @@ import (
 // TestScriptsPayForTexts: P8. A script that names a long text again and again, which costs it
 // nothing to make, is stopped before the commands that look at it or copy it take the node's time and memory.
 func TestScriptsPayForTexts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it is slow")
-	}
+	testenv.Long(t)
 	m := newMachine(t, 3)
 	m.do("ping")
 	m.do("set long " + strings.Repeat("x", 1e6))

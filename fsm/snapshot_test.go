@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 var snapshotWords = []string{
@@ -79,6 +81,7 @@ func TestSnapshotIsAMoment(t *testing.T) {
 }
 
 func TestDamagedSnapshotIsRefused(t *testing.T) {
+	testenv.Long(t)
 	m := newMachine(t, 1)
 	m.do("set k v px 5000")
 	m.do("script load return(1)")

@@ -9,15 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/seed"
 )
 
 // TestReleaseAgreesAtLimits: P1, P8. Nodes of the first release and of this one put off the same commands, keep the same
 // scripts and serve the same waiting commands where an entry of version 3 comes to a limit.
 func TestReleaseAgreesAtLimits(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it builds the first release")
-	}
+	testenv.Long(t)
 	p := startPlayer(t, firstReleased.commit)
 	// The release differs from itself: if a new shared lock replaces one whose session is overdue, its index of sessions keeps the old holder,
 	// and the session ends a later lease of that name. A snapshot repairs the index, so that state is the one to agree with.

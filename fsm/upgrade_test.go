@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/internal/rule"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/seed"
 )
 
@@ -57,9 +58,7 @@ object help; script help; spublish K V; evalsha_ro x 0
 // TestReleaseAgrees: P1, P6. Nodes of a release and of this one that apply the same entries of its version come to the same state, byte
 // for byte. Otherwise a lock could be forgotten or granted twice by a failover during an upgrade.
 func TestReleaseAgrees(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it builds releases")
-	}
+	testenv.Long(t)
 	drawn := seed.New(t, 0)
 	for _, r := range earlier {
 		t.Run(r.commit, func(t *testing.T) { r.agrees(t, drawn) })

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // lineModel is lists and who waits for them, as a stranger would describe it:
@@ -255,9 +256,7 @@ func checkWaiters(t *rapid.T, s *State) {
 // TestWaitersAreBounded: P8, P10. What is over a bound is refused, and a queue
 // that is empty is gone.
 func TestWaitersAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it is slow")
-	}
+	testenv.Long(t)
 	m := newMachine(t, 0)
 	ticket := uint64(0)
 	wait := func(n int, args ...string) (last reply.Value) {

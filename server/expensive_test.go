@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 	"github.com/redfence/redfence/server/tracking"
@@ -123,6 +124,7 @@ func heap() int64 {
 // A connection that was given a large command, and had a large reply, keeps
 // neither once it is idle.
 func TestIdleConnectionsKeepLittle(t *testing.T) {
+	testenv.Long(t)
 	ts := serveFake(t, Config{})
 	before := heap()
 	const size = 1 << 20
@@ -141,6 +143,7 @@ func TestIdleConnectionsKeepLittle(t *testing.T) {
 
 // A connection that had many subscriptions or cached keys keeps no memory for them.
 func TestConnectionsForget(t *testing.T) {
+	testenv.Long(t)
 	ts := serveFake(t, Config{})
 	names := numbered("%05d", 20_000)
 	many := func(words ...string) string { return bulk(slices.Concat(words, names)...) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/cli"
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // expect runs a command without a terminal, checks its exit status and that it prints each of the parts, and returns all that it prints.
@@ -85,6 +86,7 @@ func TestBreakHashByItsNewestToken(t *testing.T) {
 
 // TestBreakKeepsALaterDelay lets another holder's delay begin while the command waits for its confirmation.
 func TestBreakKeepsALaterDelay(t *testing.T) {
+	testenv.Long(t)
 	l := nodeFor(t)
 	delay := func(ms int) {
 		l.do(t, fmt.Sprint("lock.acquire late a 1000 delay ", ms))

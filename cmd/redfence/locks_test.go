@@ -16,6 +16,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
 	"github.com/redfence/redfence/tests/freeport"
@@ -310,6 +311,7 @@ func TestTopRefreshes(t *testing.T) {
 
 // TestProgress checks that a terminal shows that a command waits, and that nothing of it is left behind its other lines.
 func TestProgress(t *testing.T) {
+	testenv.Long(t)
 	nodeFor(t)
 	r := runInTerminal(t, 80, 24, "cluster", "add", "n2", freeport.Addrs(t, 1)[0], "--wait", "3s")
 	r.waitFor("waiting for n2 to join")

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // TestQuitKey checks that q exits a command that refreshes, without Enter, and that the terminal echoes again after q and after Ctrl-C.
@@ -38,6 +39,7 @@ func TestQuitKey(t *testing.T) {
 
 // TestTimesOfHoldersAndWaiters checks that a row has the time, lease and token of the holder that it names, and the time of the first waiter.
 func TestTimesOfHoldersAndWaiters(t *testing.T) {
+	testenv.Long(t)
 	l := nodeFor(t)
 	l.do(t, "lock.acquire pool alice 600000 permits 3")
 	l.do(t, "set door alice px 600000")

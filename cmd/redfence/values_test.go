@@ -14,6 +14,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/cli"
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 var (
@@ -24,6 +25,7 @@ var (
 // TestInvalidValues gives each flag of each command empty, wrong and out-of-range values, as an argument, a variable and a line of the
 // file. An error must say what is expected, without Go's terms.
 func TestInvalidValues(t *testing.T) {
+	testenv.Long(t)
 	file := filepath.Join(t.TempDir(), "settings.yaml")
 	write := func(text string) string {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -20,6 +20,14 @@ func Missing(tb testing.TB, tool string) {
 	tb.Skipf("NOT RUN: needs %s", tool)
 }
 
+// Long skips a slow test under -short, as in make test and make race.
+func Long(tb testing.TB) {
+	tb.Helper()
+	if testing.Short() {
+		tb.Skip("slow: make test-long runs it")
+	}
+}
+
 // Program returns the path of a program on PATH. It calls Missing if there is none.
 func Program(tb testing.TB, name string) string {
 	tb.Helper()

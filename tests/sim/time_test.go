@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/bubble"
 	"github.com/redfence/redfence/tests/internal/belief"
 )
@@ -189,6 +190,7 @@ func TestFullStopWithTwoClocksThatDiffer(t *testing.T) {
 }
 
 func TestAllClocksAreWrong(t *testing.T) {
+	testenv.Long(t)
 	for name, scenario := range map[string]func(*cluster){
 		"a jump is resisted until a rolling restart": func(c *cluster) {
 			setClocks(time.Hour, 50*time.Second, c.nodes...)
@@ -253,8 +255,7 @@ func TestAllClocksAreWrong(t *testing.T) {
 			c.wantTime("after the next key", time.Hour)
 		},
 	} {
-		for _, size := range []int{1, 3} {
-			t.Run(fmt.Sprint(name, "/", size), func(t *testing.T) { withLock(t, size, scenario) })
-		}
+		t.Run(name+"/1", func(t *testing.T) { withLock(t, 1, scenario) })
+		t.Run(name+"/3", func(t *testing.T) { withLock(t, 3, scenario) })
 	}
 }

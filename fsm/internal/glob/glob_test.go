@@ -56,9 +56,7 @@ func TestMatchIsTheRecursiveDefinition(t *testing.T) {
 // TestMatchIsBounded: P8. What takes a recursive matcher for ever, and what
 // takes any matcher the product of the lengths.
 func TestMatchIsBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-long runs it: it measures time")
-	}
+	testenv.Long(t)
 	spent := testenv.Stopwatch()
 	text := strings.Repeat("a", 1<<20)
 	if Match(strings.Repeat("a*", 60)+"b", text) || Match("*"+strings.Repeat("a?", 5000)+"b", text) {

@@ -16,6 +16,7 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/democlients"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/replica"
@@ -27,6 +28,7 @@ var demoTime = flag.Duration("demo-time", 2*time.Minute, "virtual time of TestDe
 
 // TestDemoHasNoFalseOverrun runs the demo's well-behaved clients on three nodes without faults. One lets its leases expire on purpose.
 func TestDemoHasNoFalseOverrun(t *testing.T) {
+	testenv.Long(t)
 	bubble.Test(t, func(t *testing.T) {
 		clients, nodes := startDemoCluster(t)
 		if err := clients.StartWellBehaved(t.Context()); err != nil {

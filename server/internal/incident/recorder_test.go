@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -179,6 +180,7 @@ func TestMetrics(t *testing.T) {
 var names = flag.Int("names", 200_000, "distinct names of TestMemoryIsFlat")
 
 func TestMemoryIsFlat(t *testing.T) {
+	testenv.Long(t)
 	heap := func() float64 {
 		var m runtime.MemStats
 		runtime.GC()
