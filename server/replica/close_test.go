@@ -103,9 +103,11 @@ func closeWhileEntriesWait(t *testing.T, promotes bool) {
 	held := make(chan struct{})
 	go leader.state.View(func(*fsm.State) { close(held); <-holding.Done() }) // as during a long command
 	<-held
+	before := r.LastIndex()
 	leader.spawn(func() { _ = r.DemoteVoter(learner.cfg.NodeID) })
 	allVote := func() bool { _, others := r.Voters(); return len(others) == 2 }
-	eventually(t, 30*time.Second, "the member has lost its vote", func() bool { return !allVote() })
+	// Reconcile may promote the member between two polls, with a second entry.
+	eventually(t, 30*time.Second, "the member has lost its vote", func() bool { return !allVote() || r.LastIndex() >= before+2 })
 	for range 10 { // more entries wait behind it
 		r.Apply(fsm.AppendEntryAs(nil, leader.state.EntryVersion(), &fsm.Entry{Kind: fsm.Batches}))
 		<-time.After(20 * time.Millisecond)
