@@ -35,7 +35,7 @@ export REDFENCE_BIN := $(CURDIR)/bin/redfence
 # The packages of make test, the slowest first. The other tests of the whole stack have targets of their own.
 SLOW := $(addprefix github.com/redfence/redfence/,cmd/redfence server/replica fsm server tests/sim tests/smoke client)
 UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -tags $(TAGS) -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | \
-	grep -vE '/tests/(process|run|compat|compare|differential|recipes|clients|chart|kubernetes)'))
+	grep -vE '/tests/(process|run|compat|compare|differential|recipes|clients|chart|kubernetes)(/|$$)'))
 # With their small heaps, these tests would spend much of their CPU time in the garbage collector.
 LESS_GC := GOGC=400 GOMEMLIMIT=1GiB
 # Go doesn't cache test binaries, and linking them takes a quarter of make test. In one directory, they need packages with distinct names.
@@ -56,21 +56,24 @@ cluster: build ## three local nodes, data in ./tmp/cluster; Ctrl-C stops all
 	exec ./deploy/local-cluster ./bin/redfence ./tmp/cluster
 
 .PHONY: test unit
-test: unit ## the tests that need only Go and make, about three minutes on two cores
+test: unit ## the tests that need only Go and make, about 90 s on two cores after the first build
 	@echo "make test passed. make test-long runs what -short skipped; make help lists the tests that need more tools."
 unit: build
+	@rm tmp/test/complete 2>/dev/null || rm -rf tmp/test # Go would reuse a binary that a kill has truncated
 	@$(LESS_GC) $(call tests,$(UNIT),-short -p 4 -vet=off -timeout 15m $(KEEP_BINARIES)) # make lint runs go vet
-	$(GO) test ./server/replica/raftmetrics # as go install builds it, without the tag
+	@touch tmp/test/complete
+	$(GO) test -count=1 ./server/replica/raftmetrics # as go install builds it, without the tag
 
 .PHONY: check
 check: lint test ## before a commit: make lint and make test
 
 .PHONY: generate
-generate: ## the pages of docs and the dashboard that come from the code, and the manifest that comes from the chart
+generate: ## the pages of docs and the dashboard that come from the code, and the manifest that comes from the chart; needs Helm for that
 	$(GOTEST) -count=1 ./cmd/redfence -run Page -rewrite
 	$(GOTEST) -count=1 ./tests/compat -run Page -rewrite
 	$(GOTEST) -count=1 ./tests/redistests -run Page -rewrite
 	cd tests/dashboards && $(GO) test -count=1 . -run DashboardFile -rewrite
+	@$(NEEDS) helm
 	$(GOTEST) -count=1 ./tests/chart -run Generated -rewrite
 
 .PHONY: help
@@ -131,13 +134,13 @@ lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and a
 	cd tests/api && $(GO) vet . && $(STATICCHECK) . && $(GO) test -count=1 .
 
 .PHONY: lint-shell
-lint-shell: ## shellcheck on the scripts, and actionlint on the workflow; needs shellcheck
+lint-shell: ## shellcheck on the scripts of CI and releases, and actionlint on the workflow; needs shellcheck
 	@$(NEEDS) shellcheck
 	shellcheck -x .ci/run tools/deps tools/flaky tools/gate deploy/release-assets deploy/debian/postrm tests/packages/release tests/kubernetes/testdata/kubectl
 	$(GO) tool -modfile=tools/go.mod actionlint
 
 .PHONY: lint-clients
-lint-clients: tmp/drivers/installed ## ruff, mypy --strict, eslint, tsc --strict and Checkstyle on the packages in client
+lint-clients: tmp/drivers/installed ## ruff, mypy --strict, eslint, tsc --strict and Checkstyle on the packages in client; needs Python, Node, Java and Maven
 	$(VENV)/ruff check --no-cache client/python
 	$(VENV)/python3 -m mypy --strict --cache-dir tmp/drivers/mypy client/python/src
 	cd client/node && npx tsc --strict --noEmit && npx eslint --max-warnings 0
@@ -149,21 +152,21 @@ vuln: ## govulncheck: known vulnerabilities in what redfence and the Go client c
 	$(GO) tool -modfile=tools/go.mod govulncheck -db $(VULNDB) -tags $(TAGS) ./client/... ./cmd/...
 
 .PHONY: vuln-online
-vuln-online:
+vuln-online: ## make vuln, if its database is reachable
 	@$(NEEDS) curl
 	@if why=$$(curl -fsS -m 20 -o /dev/null $(VULNDB)/index/db.json 2>&1); then $(MAKE) vuln; \
 	else echo "NOT RUN: make vuln, since its database is unreachable: $$why"; fi
 
 .PHONY: vet-darwin
-vet-darwin:
+vet-darwin: ## go vet for macOS
 	GOOS=darwin GOARCH=arm64 $(GO) vet -tags $(TAGS) ./...
 
 ##@ State machine and replication
 
 .PHONY: test-long
 test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands
-	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' -e 'testing.Short()' -e 'testenv.Long(t)' \
-		fsm tests/sim server client cmd internal redlockcompat | sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
+	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' -e 'testing.Short()' -e 'testenv.Long(' \
+		fsm tests/sim tests/smoke server client cmd internal redlockcompat | sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
 
 .PHONY: sim
 sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
@@ -424,5 +427,5 @@ release: ## archives, Debian packages, images and the chart of the tag that is c
 	cp tmp/assets/* tmp/release
 
 .PHONY: clean
-clean: ## remove what the targets made
+clean: ## remove what the targets made, with the data of make cluster; ./redfence-data stays
 	rm -rf bin tmp client/node/dist client/node/node_modules client/java/target

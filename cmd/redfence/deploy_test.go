@@ -55,7 +55,7 @@ func TestAlertsAskForWhatThereIs(t *testing.T) {
 func TestLocalClusterOutlivesANode(t *testing.T) {
 	dir := t.TempDir()
 	binary := dir + "/node" // serve --node-id ID --data-dir FOLDER ...
-	stub := "#!/bin/sh\ntrap 'exit 1' USR1\nmkdir -p $5\necho $$ >$5/pid.new\nmv $5/pid.new $5/pid\nwhile :; do sleep 0.05; done\n"
+	stub := "#!/bin/sh\ntrap 'exit 1' USR1\nmkdir -p \"$5\" && cd \"$5\"\necho $$ >pid.new\nmv pid.new pid\nwhile :; do sleep 0.05; done\n"
 	if err := os.WriteFile(binary, []byte(stub), 0o700); err != nil {
 		t.Fatal(err)
 	}
