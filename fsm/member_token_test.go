@@ -28,42 +28,45 @@ type memberTokens struct {
 	m      *machine
 	held   map[string]int64 // by key and member
 	issued []int64
+	moved  map[int64]bool // tokens of the keys that RENAME or COPY made. Their members keep them through a ZINTERSTORE
 }
 
 func (g *memberTokens) read(space uint8, args ...string) reply.Value {
 	return g.m.state.Read(&Command{Space: space, Args: args}, &Client{}, At{Now: g.m.state.Now()}).Value
 }
 
-// holds reports whether a member is in a key on the shared port or on a majority of seats, and whether RENAME or COPY made such a key.
-func (g *memberTokens) holds(key, member string) (holds, moved bool) {
+// holds reports whether a member is in a key on the shared port or on a majority of seats. It records the tokens of moved keys.
+func (g *memberTokens) holds(key, member string) (holds bool) {
 	s, votes := g.m.state, 0
 	for space := range s.cluster.Seats + 1 {
 		r := s.get(s.db(space, 0), key)
 		if r == nil {
 			continue
 		}
-		moved = moved || r.moved
+		if r.moved {
+			g.moved[int64(r.token)] = true
+		}
 		score := g.read(space, "zscore", key, member)
 		if g.read(space, "hexists", key, member).Int == 1 || !score.IsNull() && !score.IsError() {
 			votes++
 			holds = holds || space == SharedSpace
 		}
 	}
-	return holds || votes > int(s.cluster.Seats)/2, moved
+	return holds || votes > int(s.cluster.Seats)/2
 }
 
 // look checks the tokens of a key's members after a step, before which no token was above before.
-func (g *memberTokens) look(key string, before uint64, wasMoved bool) {
+func (g *memberTokens) look(key string, before uint64) {
 	var standing []int64
 	for _, member := range []string{"x", "y", "z"} {
-		holds, moved := g.holds(key, member)
+		holds := g.holds(key, member)
 		token, was := g.read(SharedSpace, "lock.token", key, member), g.held[key+member]
 		switch {
 		case holds == token.IsNull(), g.read(1, "lock.token", key, member).Int != token.Int:
 			g.t.Fatalf("%s of %s: holds is %v, and the token %s", member, key, holds, spelled(token))
 		case holds && was == 0 && token.Int <= int64(before):
 			g.t.Fatalf("%s of %s is new and has the token %d, not above %d", member, key, token.Int, before)
-		case holds && was != 0 && token.Int != was && !((moved || wasMoved) && token.Int > was):
+		case holds && was != 0 && token.Int != was && !(g.moved[token.Int] && token.Int > was):
 			g.t.Fatalf("%s of %s stayed, and its token went from %d to %d", member, key, was, token.Int)
 		}
 		if g.held[key+member] = token.Int; holds {
@@ -83,14 +86,12 @@ func (g *memberTokens) look(key string, before uint64, wasMoved bool) {
 // step runs f, and checks both keys.
 func (g *memberTokens) step(f func()) {
 	before := g.m.state.Tokens()
-	_, movedA := g.holds("a", "x")
-	_, movedB := g.holds("b", "x")
 	f()
 	if after := g.m.state.Tokens(); after > before+1 {
 		g.t.Fatalf("one command took %d tokens", after-before)
 	}
-	g.look("a", before, movedA)
-	g.look("b", before, movedB)
+	g.look("a", before)
+	g.look("b", before)
 }
 
 func drawMemberCommand(rng *rand.Rand) []string {
@@ -117,7 +118,7 @@ func TestMemberTokens(t *testing.T) {
 		onSeats := rapid.Bool().Draw(rt, "on seats")
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 0))
 		m := newMachine(t, uint8(seats))
-		g := &memberTokens{t: rt, m: m, held: map[string]int64{}}
+		g := &memberTokens{t: rt, m: m, held: map[string]int64{}, moved: map[int64]bool{}}
 		for round := range 40 {
 			m.pass(time.Duration(rng.IntN(40)) * time.Millisecond)
 			g.step(func() { m.apply(&Entry{Kind: Batches}) })
