@@ -165,7 +165,7 @@ vet-darwin: ## go vet for macOS
 
 .PHONY: test-long
 test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands
-	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' -e 'testing.Short()' -e 'testenv.Long(' \
+	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' -e 'testing.Short()' -e testenv.Long \
 		fsm tests/sim tests/smoke server client cmd internal redlockcompat | sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
 
 .PHONY: sim
