@@ -45,7 +45,7 @@ func startPlayer(t *testing.T, commit string) *player {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(t.TempDir(), "player")
-	build := exec.Command("go", "build", "-C", source, "-trimpath", "-o", binary, program)
+	build := exec.Command("go", "build", "-C", source, "-o", binary, program)
 	build.Env = append(os.Environ(), "GOWORK=off")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

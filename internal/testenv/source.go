@@ -13,7 +13,7 @@ import (
 // Source returns a directory below tmp with the source of an earlier commit. It skips the test without git or that commit, as in a
 // shallow clone. Concurrent tests and processes may call it.
 //
-// Build there with -trimpath: the compiler's cache then serves every clone.
+// Build there without -trimpath, which would compile the standard library and all dependencies a second time.
 func Source(tb testing.TB, commit string) string {
 	tb.Helper()
 	root := Root(tb)
