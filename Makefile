@@ -176,15 +176,21 @@ sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN
 explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5
 	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
 
-# server/replica takes longest, so it starts first.
+# Under the race detector, tests in virtual time run one by one on one CPU (see tests/bubble), and server/replica takes four minutes.
+# So make race runs only those of its tests in which operations overlap.
+OVERLAPPING := During|UnderLoad|FaultsOfEveryKind|RollingUpgrade
+RACE = $(filter-out %/server/replica github.com/redfence/redfence/tests/%,$(if $(ALL),$(UNIT),$(shell $(GO) list -tags $(TAGS) ./server/... ./client/...)))
+
 .PHONY: race
-race: ## what runs in parallel, under the race detector; needs a C compiler
+race: ## server and client under the race detector: ALL=1 for the other packages too; needs a C compiler
 	@$(NEEDS) cc
-	export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(if $(ALL),$(filter-out %/tests/%,$(UNIT)),./server/replica ./server/... ./client/...),-race -short -p 3 -timeout 30m)
+	@export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(RACE),-race -short -p 3 -timeout 30m)
+	export CGO_ENABLED=1; $(LESS_GC) $(call tests,./server/replica,-race -short -run '$(OVERLAPPING)')
 
 .PHONY: race-sim
-race-sim: ## some seeds of the simulation under the race detector; needs a C compiler
+race-sim: ## all of server/replica, and some seeds of the simulation, under the race detector; needs a C compiler
 	@$(NEEDS) cc
+	export CGO_ENABLED=1; $(LESS_GC) $(call tests,./server/replica,-race -short -timeout 30m)
 	export CGO_ENABLED=1; $(call tests,./tests/sim,-race -timeout 20m -args -runs 10)
 
 .PHONY: server-tls
