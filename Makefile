@@ -134,9 +134,9 @@ lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and a
 	cd tests/api && $(GO) vet . && $(STATICCHECK) . && $(GO) test -count=1 .
 
 .PHONY: lint-shell
-lint-shell: ## shellcheck on the scripts of CI and releases, and actionlint on the workflow; needs shellcheck
-	@$(NEEDS) shellcheck
-	shellcheck -x .ci/run tools/deps tools/flaky tools/gate deploy/release-assets deploy/debian/postrm tests/packages/release tests/kubernetes/testdata/kubectl
+lint-shell: ## shellcheck on all scripts, and actionlint on the workflow; needs shellcheck
+	@$(NEEDS) git shellcheck
+	shellcheck -x $$(git grep -lE '^#!.*[/ ](ba)?sh$$' -- ':!*.go' ':!*.md' ':!*.txt*')
 	$(GO) tool -modfile=tools/go.mod actionlint
 
 .PHONY: lint-clients
