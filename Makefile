@@ -88,14 +88,15 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 	$(WITH_CACHE) tools/deps install $(if $(FULL),full)
 
 # The README's `make test` comes first.
-GATE := test lint lint-shell test-long+lint-clients chart differential process test-run clients recipes race compat-one fence vuln-online
+GATE := test lint lint-shell test-long+lint-clients+differential chart process test-run clients recipes race compat-one fence vuln-online
 
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
-	@MAKE='$(MAKE)' tools/gate $(GATE)
+	@QUICK=1 MAKE='$(MAKE)' tools/gate $(GATE)
+	@echo "make ci passed. make ci-full also runs what QUICK=1 left out of test-long, process, clients and race."
 
 .PHONY: ci-full
-ci-full: ## the gate with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
+ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
 	@KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals gray balancer race-sim \
 		vet-darwin dashboards console compare packages mutants
 
@@ -164,9 +165,9 @@ vet-darwin: ## go vet for macOS
 ##@ State machine and replication
 
 .PHONY: test-long
-test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands
+test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands; QUICK=1 for fsm only
 	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' -e 'testing.Short()' -e testenv.Long \
-		fsm tests/sim tests/smoke server client cmd internal redlockcompat | sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
+		fsm $(if $(QUICK),,tests/sim tests/smoke server client cmd internal redlockcompat) | sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
 
 .PHONY: sim
 sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
@@ -177,20 +178,17 @@ explore: ## every sequence of steps in small worlds of the state machine, the fu
 	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
 
 # Under the race detector, tests in virtual time run one by one on one CPU (see tests/bubble), and server/replica takes four minutes.
-# So make race runs only those of its tests in which operations overlap.
-OVERLAPPING := During|UnderLoad|FaultsOfEveryKind|RollingUpgrade
+# So it starts first, and QUICK=1 runs only those of its tests in which operations overlap.
 RACE = $(filter-out %/server/replica github.com/redfence/redfence/tests/%,$(if $(ALL),$(UNIT),$(shell $(GO) list -tags $(TAGS) ./server/... ./client/...)))
-
 .PHONY: race
-race: ## server and client under the race detector: ALL=1 for the other packages too; needs a C compiler
+race: ## what runs in parallel, under the race detector: QUICK=1; needs a C compiler
 	@$(NEEDS) cc
-	@export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(RACE),-race -short -p 3 -timeout 30m)
-	export CGO_ENABLED=1; $(LESS_GC) $(call tests,./server/replica,-race -short -run '$(OVERLAPPING)')
+	@export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(if $(QUICK),,./server/replica) $(RACE),-race -short -p 3 -timeout 30m)
+	$(if $(QUICK),CGO_ENABLED=1 $(LESS_GC) $(call tests,./server/replica,-race -short -run 'During|UnderLoad|FaultsOfEveryKind|RollingUpgrade'))
 
 .PHONY: race-sim
-race-sim: ## all of server/replica, and some seeds of the simulation, under the race detector; needs a C compiler
+race-sim: ## some seeds of the simulation under the race detector; needs a C compiler
 	@$(NEEDS) cc
-	export CGO_ENABLED=1; $(LESS_GC) $(call tests,./server/replica,-race -short -timeout 30m)
 	export CGO_ENABLED=1; $(call tests,./tests/sim,-race -timeout 20m -args -runs 10)
 
 .PHONY: server-tls
@@ -217,8 +215,8 @@ mutants: ## break one promise at a time and see that a test notices; needs only 
 ##@ Real nodes under faults
 
 .PHONY: process
-process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=10; needs git, and root for disk faults and dropped packets
-	$(call tests,./tests/process,-timeout 20m $(if $(KILLS),-args -kills $(KILLS)))
+process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=10, QUICK=1 for 4 kills and no long overload; needs git, and root for disk faults and dropped packets
+	$(call tests,./tests/process,-timeout 20m $(if $(QUICK),-skip 'GreedyClients|NoisyNeighbors' -kills 4) $(if $(KILLS),-args -kills $(KILLS)))
 
 .PHONY: nemesis
 nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped, cut off and impaired: FAULTS=40, SEED=, IN_FLIGHT=64
@@ -321,8 +319,8 @@ tmp/drivers/jars: client/java/pom.xml $(shell find client/java/src -name '*.java
 	cp client/java/target/*.jar client/java/target/dependency && mv client/java/target/dependency $@
 
 .PHONY: clients
-clients: build tmp/drivers/installed ## the Go, Python, Node and Java clients through the same faults, and the tests of the packages; needs Python, Node, Java and Maven
-	$(call tests,./tests/clients,-timeout 30m -v $(CLIENTS_FLAGS),standard-verbose)
+clients: build tmp/drivers/installed ## the Go, Python, Node and Java clients through the same faults, and the tests of the packages: QUICK=1 without the load tests; needs Python, Node, Java and Maven
+	$(call tests,./tests/clients,-timeout 30m -v $(if $(QUICK),-skip TestLoad) $(CLIENTS_FLAGS),standard-verbose)
 
 .PHONY: clients-full
 clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs Python, Node, Java and Maven
