@@ -41,6 +41,7 @@ func numbered(format string, n int) []string {
 // No command, whatever its words, keeps the node busy for long (promise 8). None of these
 // ended within a client's time-out once.
 func TestCommandsThatCompareMuch(t *testing.T) {
+	testenv.Long(t) // the race detector alone would use up the connection's deadline
 	ts := serveFake(t, Config{})
 	p, q := dial(t, ts.addr), dial(t, ts.addr)
 	p.do("HELLO 3")
