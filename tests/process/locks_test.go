@@ -19,6 +19,8 @@ import (
 
 // door is a resource that a lock guards. It writes down who came in.
 type door struct {
+	permits chan struct{} // a holder keeps the lock until it gets one
+
 	mu   sync.Mutex
 	came []visit
 }
@@ -29,10 +31,21 @@ type visit struct {
 	moved bool // its connection broke while it waited, so it lined up anew
 }
 
-func (d *door) enter(v visit) {
+func (d *door) enter(ctx context.Context, v visit) {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.came = append(d.came, v)
+	d.mu.Unlock()
+	select {
+	case <-d.permits:
+	case <-ctx.Done():
+	}
+}
+
+// permit lets n more holders release the lock.
+func (d *door) permit(n int) {
+	for range n {
+		d.permits <- struct{}{}
+	}
 }
 
 func (d *door) visits() []visit {
@@ -49,7 +62,7 @@ func (d *door) lineUp(ctx context.Context, c *process.Cluster, at, owner int) {
 		answer, err := conn.Do(ctx, "LOCK.ACQUIRE", "door", owner, 60_000, "WAIT", 120_000).Int64Slice()
 		if err == nil {
 			v.token = answer[0]
-			d.enter(v)
+			d.enter(ctx, v)
 			d.leave(ctx, c, at, owner)
 			conn.Close()
 			return
@@ -81,7 +94,7 @@ func TestLocksInLineThroughFailovers(t *testing.T) {
 	c := process.Start(t, 3)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	const count, kills = 200, 3
-	var d door
+	d := door{permits: make(chan struct{}, count)}
 	var waiters sync.WaitGroup
 	defer waiters.Wait()
 	defer cancel()
@@ -97,15 +110,20 @@ func TestLocksInLineThroughFailovers(t *testing.T) {
 	if err := c.Nodes[1].Redis().Do(ctx, "LOCK.RELEASE", "door", "first").Err(); err != nil {
 		t.Fatal(err)
 	}
+	// Each round has its share of the waiters, so that a slow restart can't drain the queue before the last kill.
+	const beforeKill, afterKill = 40, 20
 	for round := range kills {
-		process.Until(t, "more are granted the lock", func() bool { return len(d.visits()) >= count/5*(round+1) })
 		leader := c.Leader()
+		d.permit(beforeKill)
+		process.Until(t, "more are granted the lock", func() bool { return len(d.visits()) >= round*(beforeKill+afterKill)+beforeKill/2 })
 		leader.Kill()
 		before := len(d.visits())
+		d.permit(afterKill)
 		process.Until(t, "the lock is granted after a kill", func() bool { return len(d.visits()) > before })
 		leader.Start()
 		leader.Ready()
 	}
+	d.permit(count - kills*(beforeKill+afterKill))
 	process.Until(t, "all were granted the lock", func() bool { return len(d.visits()) >= count })
 	waiters.Wait()
 	d.check(t, count)
