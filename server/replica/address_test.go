@@ -3,11 +3,14 @@ package replica
 import (
 	"context"
 	"net"
+	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -45,6 +48,25 @@ func testNewAddresses(t *testing.T) {
 		}
 		return false
 	})
+}
+
+// TestFollowersLearnAddresses checks that the followers of an idle cluster get a member's address without waiting for raft's commit
+// timeout. redfence cluster status finds the leader by it.
+func TestFollowersLearnAddresses(t *testing.T) { inVirtualTime(t, testFollowersLearnAddresses) }
+
+func testFollowersLearnAddresses(t *testing.T) {
+	c := newCluster(t, 3)
+	leader := c.nodes[c.leader()]
+	for port := range 9 {
+		record := leader.members.OwnRecord()
+		record.Client = "leader:" + strconv.Itoa(port)
+		leader.members.MemberInfo(record)
+		for _, n := range c.nodes {
+			eventually(t, consensus.CommitTimeout/2, "the node knows the leader's address", func() bool {
+				return slices.ContainsFunc(n.Status().Members, func(m MemberStatus) bool { return m.Client == record.Client })
+			})
+		}
+	}
 }
 
 // TestOldAddressIsSilent checks that a node with a new address is found though its old one refuses no connection. The address

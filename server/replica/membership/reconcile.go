@@ -101,7 +101,10 @@ func (m *Manager) record(t *leader.Term, r *fsm.Member) error {
 	if r.Node != m.Record.Node && m.Peers.Match(r.Node, r.Disk) != peers.SameDisk {
 		return nil // it has been replaced meanwhile
 	}
-	return propose(t, fsm.Entry{Kind: fsm.RecordMember, Member: *r})
+	if err := propose(t, fsm.Entry{Kind: fsm.RecordMember, Member: *r}); err != nil {
+		return err
+	}
+	return propose(t, fsm.Entry{Kind: fsm.Batches}) // tells the followers of the commit, which otherwise takes up to a second
 }
 
 // hasRecord returns true if the state machine has the same record of a member.
