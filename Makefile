@@ -91,7 +91,7 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 GATE := test lint lint-shell test-long+lint-clients+differential chart process test-run clients recipes race compat-one fence vuln-online
 
 .PHONY: ci
-ci: ## the gate, under 25 minutes on two cores, which .ci/run calls; needs make deps
+ci: ## the gate, under 25 minutes on two cores with warm caches, which .ci/run calls; needs make deps
 	@QUICK=1 MAKE='$(MAKE)' tools/gate $(GATE)
 	@echo "make ci passed. make ci-full also runs what QUICK=1 left out of test-long, process, clients and race."
 
