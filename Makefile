@@ -34,8 +34,8 @@ export REDFENCE_BIN := $(CURDIR)/bin/redfence
 
 # The packages of make test, the slowest first. The other tests of the whole stack have targets of their own.
 SLOW := $(addprefix github.com/redfence/redfence/,cmd/redfence server/replica fsm server tests/sim tests/smoke client)
-UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -tags $(TAGS) -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | \
-	grep -vE '/tests/(process|run|compat|compare|differential|recipes|clients|chart|kubernetes)(/|$$)'))
+UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -tags $(TAGS) -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./... | \
+	grep -vE '/tests/(process|run|compat|compare|differential|recipes|clients|chart|kubernetes)$$'))
 # With their small heaps, these tests would spend much of their CPU time in the garbage collector.
 LESS_GC := GOGC=400 GOMEMLIMIT=1GiB
 # Go doesn't cache test binaries, and linking them takes a quarter of make test. In one directory, they need packages with distinct names.
@@ -97,8 +97,8 @@ ci: ## the gate, under 25 minutes on two cores with warm caches, which .ci/run c
 
 .PHONY: ci-full
 ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
-	@KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals gray balancer race-sim \
-		vet-darwin dashboards console compare packages mutants
+	@QUICK= KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals gray balancer race-sim \
+		vet-darwin bench-test dashboards console compare packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
@@ -164,10 +164,10 @@ vet-darwin: ## go vet for macOS
 
 ##@ State machine and replication
 
+LONG = $(filter $(if $(QUICK),./fsm ./fsm/%,%),$(UNIT:github.com/redfence/redfence%=.%))
 .PHONY: test-long
 test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands; QUICK=1 for fsm only
-	@$(LESS_GC) $(call tests,$$(grep -rlF --include='*_test.go' -e 'testing.Short()' -e testenv.Long \
-		fsm $(if $(QUICK),,tests/sim tests/smoke server client cmd internal redlockcompat) | sed 's|^|./|; s|/[^/]*$$||' | sort -u),-p 3 -timeout 20m)
+	@$(LESS_GC) $(call tests,$$(grep -lF -e 'testing.Short()' -e testenv.Long $(LONG:=/*_test.go) | sed 's|/[^/]*$$||' | uniq),-p 3 -timeout 20m)
 
 .PHONY: sim
 sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
@@ -254,8 +254,8 @@ differential: build ## the same commands to Redis and to Redfence: SEED=; needs 
 	$(call tests,./tests/differential,-timeout 20m -v -args $(if $(SEED),-seed $(SEED)),standard-verbose)
 
 .PHONY: redis-tests
-redis-tests: build ## Redis's own tests, where their source is: SOURCE=folder of Redis 7.0.15, ONLY=zset, RECORD=1
-	@test -n "$(SOURCE)" || { echo "say SOURCE=folder of the source of Redis 7.0.15" >&2; exit 1; }
+redis-tests: build ## Redis's own tests, where their source is: SOURCE=directory of Redis 7.0.15, ONLY=zset, RECORD=1
+	@test -n "$(SOURCE)" || { echo "set SOURCE to the source directory of Redis 7.0.15" >&2; exit 1; }
 	$(GOTEST) -timeout 60m -count=1 -parallel 2 -v ./tests/redistests -source '$(abspath $(SOURCE))' $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record)
 
 .PHONY: compat
@@ -395,6 +395,10 @@ bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 35 minut
 	$(WITH_CACHE) cd tests/bench && $(GO) vet -tags $(TAGS) . && $(GOTEST) -timeout 90m -count=1 -v . \
 		-out '$(abspath $(or $(OUT),tmp/bench))' $(if $(QUICK),-quick) $(if $(PART),-part $(PART)) \
 		$(if $(OLD),-old "$$(git rev-parse --short '$(OLD)')")
+
+.PHONY: bench-test
+bench-test: ## the tests of make bench's load generator and report, without measuring
+	cd tests/bench && $(GO) vet -tags $(TAGS) . && $(call tests,.,-skip TestLockCycles)
 
 .PHONY: bench-micro
 bench-micro: ## what a script, a batch and a read cost
