@@ -193,7 +193,7 @@ func (l *lister) find(ctx context.Context, use func(*lock) error) error {
 func (l *lister) nothing(ctx context.Context) string {
 	switch {
 	case l.waiting || l.holder != "":
-		return "no such lock is held"
+		return "no held lock matches the filters"
 	case !isPattern(l.pattern):
 		name := printable.Name(l.pattern)
 		if name != l.pattern {
