@@ -87,7 +87,7 @@ func TestLocalClusterOutlivesANode(t *testing.T) {
 	}
 
 	syscall.Kill(pids[0], syscall.SIGKILL)
-	again := "n1 has ended. To start it again: " + binary + " serve --node-id n1 "
+	again := "n1 has stopped. To start it again: " + binary + " serve --node-id n1 "
 	if text := retry(func() (string, bool) { return said(), strings.Contains(said(), "ended") }); !strings.Contains(text, again) {
 		t.Errorf("after n1 was killed: %s", text)
 	}
