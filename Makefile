@@ -93,7 +93,7 @@ GATE := test lint lint-shell test-long+lint-clients+differential chart process t
 .PHONY: ci
 ci: ## the gate, under 25 minutes on two cores with warm caches, which .ci/run calls; needs make deps
 	@QUICK=1 MAKE='$(MAKE)' tools/gate $(GATE)
-	@echo "make ci passed. make ci-full also runs what QUICK=1 left out of test-long, process, clients and race."
+	@echo "make ci passed. make ci-full also runs what QUICK=1 left out of test-long, process, clients, recipes and race."
 
 .PHONY: ci-full
 ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
@@ -342,10 +342,10 @@ fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md
 	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call tests,.,-parallel 8 -timeout 10m -v,standard-verbose)
 
 .PHONY: recipes
-recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, java.md, security.md and tls.md in docs; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, java.md, security.md and tls.md in docs: QUICK=1 without the Maven projects of java.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
 	@$(NEEDS) redis openssl java cc
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
-	$(call tests,./tests/recipes,-timeout 15m -v $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)
+	$(call tests,./tests/recipes,-timeout 15m -v $(if $(QUICK),-skip JavaPage) $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)
 
 ##@ Console and deployment
 
