@@ -88,7 +88,7 @@ func (c *call) loadUsers(lines []string) reply.Value {
 		if err != nil {
 			return command.ErrorLine("ERR user " + words[0] + ": " + err.Error())
 		}
-		if len(u.String()) > UserRulesMax {
+		if len(u.RedisString()) > UserRulesMax {
 			return errUserRules
 		}
 		loaded = append(loaded, u)
@@ -102,7 +102,7 @@ func (c *call) loadUsers(lines []string) reply.Value {
 // replaceUsers puts all in the place of the users, unless that exceeds a limit. changed is the user whose rules have changed, or nil.
 func (c *call) replaceUsers(all *acl.Users, changed *acl.User) reply.Value {
 	switch {
-	case changed != nil && len(changed.String()) > UserRulesMax:
+	case changed != nil && len(changed.RedisString()) > UserRulesMax:
 		return errUserRules
 	case len(all.All()) > UsersMax || all.Size() > UsersBytesMax:
 		return errUsersMax
@@ -229,7 +229,11 @@ func (s *State) writeUsers(sw *snapshotWriter) {
 	for _, u := range all {
 		sw.text(u.Name)
 		sw.flag(u.NodePassword)
-		sw.text(u.String())
+		if sw.forHash && !rule.StarsKept.In(sw.format) {
+			sw.text(u.RedisString())
+		} else {
+			sw.text(u.String())
+		}
 	}
 }
 
@@ -237,7 +241,7 @@ func (s *State) readUsers(sr *snapshotReader) {
 	var all []*acl.User
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		name, own, rules := sr.text(), sr.uint() == 1, sr.text()
-		u, err := acl.NewUser(name).With(acl.Fields(rules), table.StoredACL)
+		u, err := acl.ParseStored(name, rules, table.StoredACL)
 		if err != nil {
 			sr.fail("rules of a user that can't be read")
 			return

@@ -37,7 +37,7 @@ var goldenEntries = map[string]*Entry{
 	"batch": {
 		Kind: Batches, Stamp: Stamp{Term: 9, Now: 1 << 40, Wall: 1, Agreed: true}, Seed: 77, MemoryMax: 1 << 30, ScriptBudget: 3_000_000, Throttled: true,
 		Batches: []Batch{
-			{Producer: 5, Sequence: 300, Acked: 299, Clients: []Client{{Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9", Node: "n1", User: "billing"}}, Commands: []Command{
+			{Producer: 5, Sequence: 300, Acked: 299, Nonce: 1 << 63, Clients: []Client{{Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9", Node: "n1", User: "billing"}}, Commands: []Command{
 				{Space: 2, DB: 15, Args: []string{"set", "k\x00", "", "nx"}},
 				{Args: []string{"exec"}, Exec: &Exec{
 					Watched:  []Watched{{DB: 1, Key: "w", Version: 1 << 63}},
@@ -81,9 +81,7 @@ func TestGoldenEntryBytes(t *testing.T) {
 			if version < entry.PromotionVersion {
 				want.Promotions = nil
 			}
-			if version < entry.UserVersion {
-				want.Batches = withoutUsers(want.Batches)
-			}
+			want.Batches = batchesIn(version, want.Batches)
 			back, err := entry.Decode(data, new(entry.Arena))
 			if err != nil || !reflect.DeepEqual(back, &want) {
 				t.Errorf("%s of version %d decodes as %+v (%v), want %+v", name, version, back, err, want)
@@ -92,10 +90,16 @@ func TestGoldenEntryBytes(t *testing.T) {
 	}
 }
 
-// withoutUsers returns batches as an older version of entries has them.
-func withoutUsers(batches []Batch) []Batch {
+// batchesIn returns batches as a version of entries has them.
+func batchesIn(version byte, batches []Batch) []Batch {
 	batches = slices.Clone(batches)
 	for i := range batches {
+		if version < entry.NonceVersion {
+			batches[i].Nonce = 0
+		}
+		if version >= entry.UserVersion {
+			continue
+		}
 		batches[i].Clients = slices.Clone(batches[i].Clients)
 		for j := range batches[i].Clients {
 			batches[i].Clients[j].User = ""

@@ -43,6 +43,7 @@ func goldenStory(t *testing.T, version byte) *machine {
 	votes.Commands[0].Space, votes.Commands[1].Space, votes.Commands[1].DB = 1, 2, 0
 	m.apply(&Entry{Kind: Batches, Seed: 7, Batches: []Batch{votes}})
 	waits := m.batch("blpop nothing 0", "lock.acquire native o2 7000 wait 60000")
+	waits.Nonce = 1 << 60
 	waits.Commands[0].RequestID, waits.Commands[1].RequestID = 1, 2
 	m.apply(&Entry{Kind: Batches, Seed: 8, Batches: []Batch{waits}})
 	m.do("rpush nothing reply-that-is-kept")
@@ -61,6 +62,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level6.bin":                         10,
 		"v4-level7.bin":                         11,
 		"v4-level8.bin":                         12,
+		"v4-level9.bin":                         13,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

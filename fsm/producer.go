@@ -32,6 +32,7 @@ func newProducer(id uint64, node, disk string, epoch uint64) *producer {
 // cachedReplies are the result of a batch, for the case that its producer sends it again.
 type cachedReplies struct {
 	status  BatchStatus
+	nonce   uint64
 	answers []Answer
 	size    int
 }
@@ -81,34 +82,34 @@ func (s *State) runBatch(b *Batch, n int, c *call, pr *promoter, late bool) Batc
 	}
 	switch {
 	case b.Sequence <= p.lastNumber:
-		res.Status, res.Answers = p.cachedResult(b.Sequence)
+		k := p.cachedResult(b.Sequence)
+		res.Status, res.Answers, res.Nonce = k.status, k.answers, k.nonce
 	case b.Sequence > p.lastNumber+1:
 		res.Status = Refused
 	case b.Cancel:
-		res.Status = Cancelled
-		p.cache(cachedReplies{status: Cancelled})
+		res.Status, res.Nonce = Cancelled, b.Nonce
+		p.cache(cachedReplies{status: Cancelled, nonce: b.Nonce})
 	default:
-		res.Answers = s.runCommands(b, n, c, pr)
-		p.cache(newCachedReplies(res.Answers))
+		res.Answers, res.Nonce = s.runCommands(b, n, c, pr), b.Nonce
+		p.cache(newCachedReplies(res.Answers, b.Nonce))
 	}
 	p.acknowledge(b.Acked)
 	return res
 }
 
 // cachedResult returns the result of an earlier batch, Forgotten if it is no longer cached.
-func (p *producer) cachedResult(number uint64) (BatchStatus, []Answer) {
+func (p *producer) cachedResult(number uint64) cachedReplies {
 	oldest := p.lastNumber - uint64(len(p.cached)) + 1
 	if number < oldest {
-		return Forgotten, nil
+		return cachedReplies{status: Forgotten}
 	}
-	k := &p.cached[number-oldest]
-	return k.status, k.answers
+	return p.cached[number-oldest]
 }
 
 // newCachedReplies returns the answers as they are cached. A reply above CachedReplyMax is replaced by "outcome unknown", which is
 // the truth for a client that asks again.
-func newCachedReplies(answers []Answer) cachedReplies {
-	k := cachedReplies{status: Done, answers: answers}
+func newCachedReplies(answers []Answer, nonce uint64) cachedReplies {
+	k := cachedReplies{status: Done, nonce: nonce, answers: answers}
 	for i := range answers {
 		size := answers[i].Value.Size()
 		if size > CachedReplyMax {

@@ -42,7 +42,7 @@ func Restore(r io.Reader) (*State, error) {
 	}
 	s := New()
 	s.format = formatOf(versions[1])
-	sr.fieldLeases = s.format >= byte(rule.FieldsLeased)
+	sr.format = s.format
 	s.readHead(sr)
 	s.readProducers(sr)
 	s.readScripts(sr)
@@ -195,6 +195,9 @@ func (s *State) readPlaces(sr *snapshotReader, known map[place]bool) (out []plac
 
 func (sr *snapshotReader) cachedReplies() cachedReplies {
 	k := cachedReplies{status: BatchStatus(sr.uint())}
+	if sr.format >= entry.NonceVersion {
+		k.nonce = sr.uint()
+	}
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		a := sr.answer()
 		k.answers = append(k.answers, a)

@@ -22,6 +22,8 @@ type BatchResult struct {
 	Status   BatchStatus
 	// Answers has one Answer for each command, in order. It is nil unless Status is Done.
 	Answers []Answer
+	// Nonce is that of the batch which has used the sequence number, or 0 if it is unknown. The result belongs to no batch with another nonce.
+	Nonce uint64
 }
 
 // BatchStatus tells whether a batch was executed.

@@ -94,14 +94,21 @@ func (s *State) Hash() [32]byte { return s.Snapshot().Hash() }
 // Hash returns a digest of the snapshot: that of the state when it was made.
 func (sn *Snapshot) Hash() [32]byte {
 	h := sha256.New()
-	// A hash accepts every write.
-	_, _ = sn.WriteTo(h)
+	_, _ = sn.WriteForHash(h) // a hash accepts every write
 	return [32]byte(h.Sum(nil))
 }
 
+// WriteForHash writes the bytes whose SHA-256 is Hash. They are those of WriteTo, except before rule.StarsKept: there the rules of users
+// are spelled as older binaries do it, so that the hashes agree during a rolling upgrade.
+func (sn *Snapshot) WriteForHash(w io.Writer) (int64, error) {
+	return sn.write(&snapshotWriter{w: w, forHash: true})
+}
+
 // WriteTo writes the snapshot with a checksum at its end.
-func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
-	sw := &snapshotWriter{w: w, format: sn.state.format, clients: map[clientKey]uint64{}}
+func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) { return sn.write(&snapshotWriter{w: w}) }
+
+func (sn *Snapshot) write(sw *snapshotWriter) (int64, error) {
+	sw.format, sw.clients = sn.state.format, map[clientKey]uint64{}
 	sw.raw(snapshotMagic)
 	sw.uint(SnapshotVersion)
 	sw.uint(sn.level())
@@ -155,6 +162,9 @@ func (sn *Snapshot) writeProducers(sw *snapshotWriter) {
 		sw.uint(uint64(len(o.cached)))
 		for _, k := range o.cached {
 			sw.uint(uint64(k.status))
+			if sw.format >= entry.NonceVersion {
+				sw.uint(k.nonce)
+			}
 			sw.uint(uint64(len(k.answers)))
 			for i := range k.answers {
 				sw.answer(&k.answers[i])

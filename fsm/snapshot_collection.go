@@ -80,7 +80,7 @@ func (sw *snapshotWriter) writeFieldLeases(h *collection.Hash) {
 
 // readFieldLeases reads what writeFieldLeases wrote.
 func (sr *snapshotReader) readFieldLeases(h *collection.Hash) {
-	if !sr.fieldLeases {
+	if !rule.FieldsLeased.In(sr.format) {
 		return
 	}
 	next := uint64(0)

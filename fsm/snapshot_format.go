@@ -2,8 +2,9 @@ package fsm
 
 // This file describes the layout of a snapshot, in the notation of package entry. Snapshot.WriteTo writes it, and Restore reads it.
 //
-// Every order is fixed, so two replicas that agree write the same bytes. The SHA-256 of a snapshot is the hash of the state. Restore
-// returns a state only after it has verified the checksum. An error of Restore stops the node.
+// Every order is fixed, so two replicas that agree write the same bytes. The SHA-256 of a snapshot is the hash of the state, with the
+// exception that Snapshot.WriteForHash gives. Restore returns a state only after it has verified the checksum. An error of Restore stops
+// the node, so it doesn't check the limits of commands again: a value that has passed them by mistake must still come back.
 //
 // "Level" is the feature level. It is 1 until an entry of version 6 has been applied, and from then on the newest entry version less 4. A
 // deadline of 2^63-1 means none. A database index is keyspace * 16 + database number.
@@ -11,7 +12,7 @@ package fsm
 // # Parts
 //
 //	magic       the 8 bytes "REDFENCE"
-//	versions    three uints: snapshot (4), feature level (9), script engine (1)
+//	versions    three uints: snapshot (4), feature level (10), script engine (1)
 //	head        index of the last entry uint, lease clock int, wall clock int, last fencing token uint, last key version uint,
 //	            cluster id string, number of seats uint
 //	membership  index uint, voters strings, non-voters strings
@@ -32,7 +33,7 @@ package fsm
 //
 //	producer      id uint, node string, disk id string, epoch uint, last sequence number uint, list of cached batch,
 //	              list of cached wait
-//	cached batch  status uint (a BatchStatus), list of answer
+//	cached batch  status uint (a BatchStatus); since level 10, nonce uint; list of answer
 //	cached wait   request id uint, answer
 //	answer        grant int (-1 for a deferred command), cost int, the output of reply.Append as a string
 //	script        loaded flag, source string; since level 8, user string ("several users" for more than one)
@@ -42,7 +43,7 @@ package fsm
 //	waiter        arrival uint, producer uint, request id uint, database index uint,
 //	              client strings (name, address, library, node, and the user unless it is the default one), command strings
 //	place         database index uint, key string
-//	user          name string, flag (1 if the password in a node's settings is valid for it), rules string as ACL LIST shows them
+//	user          name string, flag (1 if the password in a node's settings is valid for it), rules string (see acl.ParseStored)
 //
 // Releases are sorted by database, length of the name, name and owner. Those with a hold id follow all others: see releaseID.
 //

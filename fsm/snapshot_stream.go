@@ -17,12 +17,13 @@ const snapshotBuffer = 64 << 10
 
 // snapshotWriter writes and sums. After the first error it does nothing more.
 type snapshotWriter struct {
-	w      io.Writer
-	format byte // newest version of the entries before the snapshot: an older binary must be able to read what it knows
-	buf    []byte
-	crc    uint32
-	n      int64
-	err    error
+	w       io.Writer
+	format  byte // newest version of the entries before the snapshot: an older binary must be able to read what it knows
+	forHash bool // see Snapshot.WriteForHash
+	buf     []byte
+	crc     uint32
+	n       int64
+	err     error
 	// clients has the numbers of the clients that were written.
 	clients map[clientKey]uint64
 }
@@ -101,7 +102,7 @@ type snapshotReader struct {
 	err     error
 	clients []*clientInfo
 
-	fieldLeases bool // as for the writer
+	format byte // as for the writer
 }
 
 func newSnapshotReader(r io.Reader) *snapshotReader {

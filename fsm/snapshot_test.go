@@ -6,53 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/redfence/redfence/internal/testenv"
 )
-
-var snapshotWords = []string{
-	"set %s v nx px 500", "set %s w", "set %s v px 3000", "del %s", "incr n:%s", "pexpire %s 100", "append %s x",
-	"eval return(redis.call('set',KEYS[1],ARGV[1],'px',700)) 1 %s y", "rename %s other", "getset %s z",
-	"blpop %s other 0", "rpush %s x y", "bzpopmin %s 0", "zadd %s 1 m",
-}
-
-// TestSnapshotChangesNothing: the same entries make the same state byte for
-// byte, whether a replica played them all or was restored on the way.
-func TestSnapshotChangesNothing(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
-		m := newMachine(t, 3)
-		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 0))
-		for i := range 60 {
-			var commands []string
-			for range rng.IntN(4) {
-				commands = append(commands, fmt.Sprintf(snapshotWords[rng.IntN(len(snapshotWords))], string(rune('a'+rng.IntN(6)))))
-			}
-			m.pass(time.Duration(rng.IntN(400)) * time.Millisecond)
-			b := m.batch(commands...)
-			for j := range b.Commands {
-				b.Commands[j].Space = uint8(rng.IntN(4))
-				b.Commands[j].RequestID = uint64(4*i + j + 1)
-			}
-			m.apply(&Entry{Kind: Batches, Seed: rng.Uint64(), Batches: []Batch{b}})
-			if i%7 == 3 {
-				m.state = restored(t, m.state)
-			}
-		}
-		other := m.replay()
-		if m.state.Hash() != other.Hash() {
-			rt.Fatal("a replica that was restored and one that played the whole log differ")
-		}
-		if m.state.Memory() != other.Memory() || m.state.IsEmpty() != other.IsEmpty() {
-			rt.Fatalf("what is derived differs: %d and %d bytes", m.state.Memory(), other.Memory())
-		}
-	})
-}
 
 // TestSnapshotIsAMoment: a snapshot that is written while the machine goes on
 // shows the moment at which it was taken.

@@ -52,6 +52,7 @@ _acl setuser K on ~* +cluster|nodes +cluster|nosuch; _acl setuser K -cluster|nod
 eval "return {redis.pcall('_disconnect', 5), redis.pcall('cluster', 'nodes'), redis.pcall('sentinel', 'masters'), redis.pcall('digest', 'x')}" 0
 del K J; hset K x 1; hset K V 1; lock.token K V; hdel K x; lock.check K 1; rename K J; set K V; lock.token K
 del K; zadd K 1 x; zadd K 2 V; eval "return redis.call('lock.token',KEYS[1],ARGV[1])" 1 K V; zinterstore K 1 K; copy K J replace; lock.token J
+del K; set K x; lock.acquire K V 90 wait 9; del K; _take K V 90; lock.acquireall y 90 1 K wait 9; del K; _takeall y 90 1 K
 object help; script help; spublish K V; evalsha_ro x 0
 `
 
@@ -132,11 +133,18 @@ type upgrade struct {
 	memoryMax uint64
 	changed   [][][]string
 	traced    [][]string
+	generator *generator // of most commands, unless it is nil
+	repeated  bool       // the last batch had the number of the one before
 }
 
 // commands draws one command or a few that belong together.
 func (u *upgrade) commands() (drawn [][]string) {
 	switch kind := u.rng.IntN(3); {
+	case u.generator != nil && u.rng.IntN(6) > 0:
+		drawn = [][]string{u.generator.command()}
+		if kind == 0 && u.rng.IntN(4) == 0 {
+			drawn[0] = append([]string{"eval", "return redis.call(unpack(ARGV))", "0"}, drawn[0]...)
+		}
 	case kind == 0:
 		drawn = u.filled(u.changed[u.rng.IntN(len(u.changed))])
 	case kind == 1 && len(u.traced) > 0:
@@ -171,7 +179,7 @@ func (u *upgrade) filled(line [][]string) (commands [][]string) {
 }
 
 // step applies one entry.
-func (u *upgrade) step() {
+func (u *upgrade) step() Result {
 	u.pass(time.Duration(u.rng.IntN(60)) * time.Millisecond)
 	e := &Entry{Kind: Batches, Seed: u.rng.Uint64(), MemoryMax: u.memoryMax}
 	e.Stamp = Stamp{Term: u.term, Now: u.now, Wall: 1_800_000_000_000_000 + u.now}
@@ -181,8 +189,9 @@ func (u *upgrade) step() {
 	case 1:
 		u.boot++
 		e.Kind, e.Open = OpenProducer, Open{Node: "n1", Disk: "d1", Epoch: u.boot}
-		u.origin, u.number = u.applyStamped(e, u.term).Producer, 0
-		return
+		res := u.applyStamped(e, u.term)
+		u.origin = res.Producer
+		return res
 	case 2:
 		u.term++
 		e.Kind = TermStart
@@ -194,13 +203,20 @@ func (u *upgrade) step() {
 	if e.Kind == Batches {
 		e.Batches = []Batch{u.drawnBatch()}
 	}
-	u.applyStamped(e, u.term)
+	return u.applyStamped(e, u.term)
 }
 
 func (u *upgrade) drawnBatch() Batch {
+	u.number = u.state.producersByID[u.origin].lastNumber
 	b := Batch{Producer: u.origin, Sequence: u.number + 1, Cancel: u.rng.IntN(50) == 0, Clients: []Client{{Name: "a", Node: "n1"}, {Name: "b", Node: "n2"}}}
-	if u.rng.IntN(50) > 0 { // else the next batch has the same number
-		u.number++
+	b.Nonce = u.rng.Uint64()
+	if u.repeated = u.rng.IntN(50) == 0; u.repeated {
+		b.Sequence--
+	} else if u.rng.IntN(100) == 0 {
+		b.Sequence++
+	}
+	if users := u.state.users.All(); len(users) > 1 {
+		b.Clients[1].User = users[u.rng.IntN(len(users))].Name
 	}
 	if u.rng.IntN(4) == 0 {
 		b.AckedRequests = []uint64{u.rng.Uint64N(40)}

@@ -222,13 +222,13 @@ func (s *selector) commandRules() string {
 }
 
 // keyRules describes the keys that the selector permits, channelRules the channels.
-func (s *selector) keyRules() string {
+func (s *selector) keyRules(spell func(keyPattern) string) string {
 	if s.allKeys {
 		return "~*"
 	}
 	texts := make([]string, len(s.keys))
 	for i, p := range s.keys {
-		texts[i] = p.String()
+		texts[i] = spell(p)
 	}
 	return strings.Join(texts, " ")
 }
@@ -247,10 +247,10 @@ func (s *selector) channelRules() string {
 	return b.String()
 }
 
-// String returns the rules that make the selector.
-func (s *selector) String() string {
+// describe returns the rules of the selector.
+func (s *selector) describe(spell func(keyPattern) string) string {
 	var parts []string
-	if keys := s.keyRules(); keys != "" {
+	if keys := s.keyRules(spell); keys != "" {
 		parts = append(parts, keys)
 	}
 	if !s.allChannels {

@@ -26,7 +26,7 @@ type User struct {
 	maxMemory    int64
 	maxClients   int
 	unrestricted bool   // see Unrestricted
-	rules        string // see String
+	rules        string // see RedisString
 }
 
 // The errors of rules, with Redis's texts.
@@ -98,7 +98,7 @@ func (u *User) With(rules []string, commands *Commands) (*User, error) {
 
 // settle sets what follows from the rules, once they are complete.
 func (u *User) settle() {
-	u.rules = u.Describe("")
+	u.rules = u.describe("", keyPattern.String)
 	u.unrestricted = slices.ContainsFunc(u.selectors, func(s selector) bool {
 		return s.all && len(s.rules) == 0 && s.allKeys && s.allChannels
 	})
@@ -257,22 +257,30 @@ func (u *User) Selectors() []Selector {
 	out := make([]Selector, len(u.selectors))
 	for i := range u.selectors {
 		s := &u.selectors[i]
-		out[i] = Selector{s.commandRules(), s.keyRules(), s.channelRules()}
+		out[i] = Selector{s.commandRules(), s.keyRules(keyPattern.String), s.channelRules()}
 	}
 	return out
 }
 
 // String returns the rules that make the user, in Redis's order, without NodePassword.
-func (u *User) String() string { return u.rules }
+func (u *User) String() string { return u.describe("", keyPattern.rule) }
 
-// Describe is String with the password of a node's settings, if it counts for the user.
+// RedisString is String as Redis would show it, which may not make the same user: see stored.go. Limits count its bytes.
+func (u *User) RedisString() string { return u.rules }
+
+// Describe returns the rules for ACL LIST, with the password of a node's settings if it counts for the user. They differ from Redis's
+// only where an ACL file with those would be refused or lose patterns.
 func (u *User) Describe(node string) string {
+	return strings.Join(splitDescription(u.describe(node, keyPattern.String)), " ")
+}
+
+func (u *User) describe(node string, spell func(keyPattern) string) string {
 	parts := u.Flags(node)
 	for _, hash := range u.Passwords(node) {
 		parts = append(parts, "#"+hash)
 	}
 	for i := range u.selectors {
-		if text := u.selectors[i].String(); i == 0 {
+		if text := u.selectors[i].describe(spell); i == 0 {
 			parts = append(parts, text)
 		} else {
 			parts = append(parts, "("+text+")")

@@ -34,7 +34,7 @@ var mutants = []mutant{
 	},
 	{
 		name: "cancel-is-forgotten", promise: "P6", file: "fsm/producer.go",
-		find: "p.cache(cachedReplies{status: Cancelled})", replace: "p.cachedSize += 0",
+		find: "p.cache(cachedReplies{status: Cancelled, nonce: b.Nonce})", replace: "p.cachedSize += 0",
 		pkg: "./fsm", run: "TestCancelledBatchNeverRuns",
 	},
 	{

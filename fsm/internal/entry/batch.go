@@ -81,4 +81,7 @@ type Batch struct {
 	AckedRequests []uint64
 	Clients       []Client
 	Commands      []Command
+	// Nonce is equal in all copies of a batch, and 0 for none. It distinguishes two batches with one sequence number, which a producer
+	// sends if its VM is rolled back with its memory.
+	Nonce uint64
 }

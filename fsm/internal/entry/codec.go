@@ -10,7 +10,7 @@ import (
 // Version is the newest version of the entry format, which a cluster writes when all of its members
 // read it. This binary reads and writes all versions from VersionMin on. The package comment has the layout.
 const (
-	Version    = 13
+	Version    = 14
 	VersionMin = 3
 	// FloorVersion is the first version whose Bootstrap says where fencing tokens begin.
 	FloorVersion = 6
@@ -20,6 +20,8 @@ const (
 	PromotionVersion = 10
 	// AgreedVersion is the first version whose entries have Stamp.Agreed, ScriptBudget and Throttled.
 	AgreedVersion = 13
+	// NonceVersion is the first version whose batches have a nonce.
+	NonceVersion = 14
 )
 
 // ErrCorrupt is returned for bytes that no encoder of ours made.
@@ -85,6 +87,9 @@ func AppendBatch(b []byte, version byte, x *Batch) []byte {
 	b = binary.AppendUvarint(b, x.Sequence)
 	b = binary.AppendUvarint(b, x.Acked)
 	b = append(b, Flag(x.Cancel))
+	if version >= NonceVersion {
+		b = binary.AppendUvarint(b, x.Nonce)
+	}
 	b = binary.AppendUvarint(b, uint64(len(x.AckedRequests)))
 	for _, id := range x.AckedRequests {
 		b = binary.AppendUvarint(b, id)
@@ -331,6 +336,9 @@ func (d *decoder) uints() []uint64 {
 
 func (d *decoder) batch(x *Batch) {
 	x.Producer, x.Sequence, x.Acked, x.Cancel = d.uint(), d.uint(), d.uint(), d.flag()
+	if d.version >= NonceVersion {
+		x.Nonce = d.uint()
+	}
 	x.AckedRequests = d.uints()
 	x.Clients = d.arena.clients.take(d.count(4), 0)
 	for i := range x.Clients {

@@ -18,7 +18,7 @@
 //
 // # Entry
 //
-//	version       byte  13
+//	version       byte  14
 //	kind          byte  see below
 //	stamp term    uint  the term in which the leader made the stamp
 //	stamp now     int   the lease clock
@@ -51,6 +51,7 @@
 //	sequence number     uint  1, 2, 3, ... for each producer
 //	acknowledged        uint  the producer has the replies up to this sequence number
 //	cancel              flag  return the cached replies of this sequence number, or make sure that it never runs
+//	nonce               uint  since version 14: distinguishes batches that reuse a sequence number; 0 for none
 //	acknowledged waits  list  request ids as uint: the producer has the reply, or no client waits for it
 //	clients             list  four strings: name, address, library, node; since version 7, user string (empty for the default user)
 //	commands            list  see below

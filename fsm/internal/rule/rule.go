@@ -3,9 +3,9 @@
 // Entries of older versions keep their effects: while a cluster is upgraded, nodes of an older release apply the same entries, and all
 // replicas must reach the same state. A new command needs a rule, too: older nodes reply that they don't know it.
 //
-// Versions 6 and 10 have no rule, since they only add fields: see entry.FloorVersion and entry.PromotionVersion. Versions 7 and 13 also
-// add fields (entry.UserVersion, entry.AgreedVersion). The other versions change the effect of entries, but not their layout.
-// fsm/snapshot_format.go lists the fields that each version adds to snapshots.
+// Versions 6 and 10 have no rule, since they only add fields: see entry.FloorVersion and entry.PromotionVersion. Versions 7, 13 and 14
+// also add fields (entry.UserVersion, entry.AgreedVersion, entry.NonceVersion). The other versions change the effect of entries, but not
+// their layout. fsm/snapshot_format.go lists the fields that each version adds to snapshots.
 package rule
 
 // Rule is a change in the effect of entries. Its value is the first version of an entry that has it.
@@ -96,4 +96,8 @@ const (
 	PermitsReported Rule = 13
 	// IncidentsListed: LOCK.HISTORY and LOCK.CONTENTION exist, for scripts and for the rules of users.
 	IncidentsListed Rule = 13
+
+	// StarsKept: every member keeps the key pattern "%RW~*" apart from allkeys, and so does the state hash. The first such entry removes
+	// the differences that older members have left: see acl.Users.WithTrailingStarsAsAllKeys.
+	StarsKept Rule = 14
 )

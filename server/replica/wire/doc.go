@@ -50,7 +50,7 @@
 //	16 Serving         term uint
 //	17 Stopped         empty
 //	18 ProducerOpened  epoch uint, producer uint (0 if OpenProducer failed)
-//	19 Result          producer uint, sequence number uint, status byte, list of answer
+//	19 Result          producer uint, sequence number uint, status byte; since version 16, nonce uint; list of answer
 //	20 Lost            producer uint, sequence number uint, flag (1: the batch was not proposed; 0: its outcome is unknown)
 //	21 ReadResult      id uint, flag (0 if the node did not lead), list of answer
 //	22 Events          index of the previous entry with events uint, index uint, flag (1 if keyspace events are included),

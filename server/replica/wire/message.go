@@ -234,11 +234,17 @@ func (m Result) appendTo(b []byte, v Version) []byte {
 	b = binary.AppendUvarint(b, m.Producer)
 	b = binary.AppendUvarint(b, m.Sequence)
 	b = append(b, byte(m.Status))
+	if v.hasNonce() {
+		b = binary.AppendUvarint(b, m.Nonce)
+	}
 	return appendAnswers(b, m.Answers, v)
 }
 
 func decodeResult(f *fields, v Version) Message {
 	r := &fsm.BatchResult{Producer: f.uint(), Sequence: f.uint(), Status: fsm.BatchStatus(f.byte())}
+	if v.hasNonce() {
+		r.Nonce = f.uint()
+	}
 	r.Answers = f.answers(v)
 	return Result{r}
 }

@@ -14,7 +14,7 @@ const (
 	// Clocks is the first version whose nodes answer a ClockQuery.
 	Clocks Version = 15
 	// Latest is the newest version.
-	Latest Version = 15
+	Latest Version = 16
 )
 
 // EntryVersion returns the newest version of entries that a node with this protocol reads. So far each version of entries
@@ -23,6 +23,9 @@ func (v Version) EntryVersion() byte { return byte(v) - 2 }
 
 // HasSecrets returns true if nodes with this version can prove that they have the cluster secret.
 func (v Version) HasSecrets() bool { return v >= 9 }
+
+// hasNonce returns true if the result of a batch is sent with its nonce.
+func (v Version) hasNonce() bool { return v >= 16 }
 
 // hasOwner returns true if an event of a kind is sent with the owner of its lock.
 func (v Version) hasOwner(kind fsm.EventKind) bool { return v > Oldest || kind == fsm.LockChanged }
