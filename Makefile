@@ -97,7 +97,7 @@ ci: ## the gate, under 25 minutes on two cores with warm caches, which .ci/run c
 
 .PHONY: ci-full
 ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
-	@QUICK= KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore server-tls renewals gray balancer race-sim \
+	@QUICK= KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore round-trip server-tls renewals gray balancer race-sim \
 		vet-darwin bench-test dashboards console compare packages mutants
 
 .PHONY: soak
@@ -172,6 +172,10 @@ test-long: ## in full, the packages whose tests make test shortens: more seeds, 
 .PHONY: sim
 sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
 	$(call tests,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
+
+.PHONY: round-trip
+round-trip: ## random commands of the whole table, on a replica that keeps restarting from its snapshot and on one that doesn't: COMMANDS=1000000
+	$(LESS_GC) $(GOTEST) -timeout 0 -count=1 -v ./fsm -run TestSnapshotChangesNothing -commands $(or $(COMMANDS),1000000)
 
 .PHONY: explore
 explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5

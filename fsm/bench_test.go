@@ -16,7 +16,7 @@ const benchRelease = `if redis.call("get",KEYS[1]) == ARGV[1] then return redis.
 func BenchmarkLockCycle(b *testing.B) {
 	const batch = 64
 	m := newMachine(b, 3)
-	m.one([]string{"script", "load", benchRelease})
+	m.doArgs([]string{"script", "load", benchRelease})
 	entry := func(args func(i int) []string) []byte {
 		m.number++
 		x := Batch{Producer: m.origin, Sequence: m.number, Acked: m.number - 1}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -237,17 +238,20 @@ func (s *State) writeUsers(sw *snapshotWriter) {
 	}
 }
 
+// readUsers reads what writeUsers wrote. An unreadable user is disabled, not left out: a missing default user would have all permissions.
 func (s *State) readUsers(sr *snapshotReader) {
 	var all []*acl.User
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		name, own, rules := sr.text(), sr.uint() == 1, sr.text()
 		u, err := acl.ParseStored(name, rules, table.StoredACL)
 		if err != nil {
-			sr.fail("rules of a user that can't be read")
-			return
+			sr.reject(fmt.Sprintf("its rules don't parse: %.400q", err))
+			sr.disabled = append(sr.disabled, acl.NewUser(name))
 		}
-		u.NodePassword = own
-		all = append(all, u)
+		if sr.endRecord(func() string { return fmt.Sprintf("user %.200q", name) }) {
+			u.NodePassword = own
+			all = append(all, u)
+		}
 	}
-	s.users = s.users.With(all...)
+	s.users = s.users.With(append(all, sr.disabled...)...)
 }

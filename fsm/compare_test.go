@@ -28,7 +28,7 @@ func TestOlderEntriesCompareLess(t *testing.T) {
 		{"_acl setuser team +digest", "ERR Error in ACL SETUSER modifier '+digest': Unknown command"},
 		{"_acl setuser team +@lock", "OK"},
 	} {
-		wantText(t, m.do(c.command), c.begins)
+		wantText(t, m.try(c.command), c.begins)
 	}
 	if v := m.do("delex k ifeq v"); v.Int != 1 {
 		t.Errorf("DELEX with IFEQ gave %+v", v)
@@ -49,13 +49,13 @@ func TestOlderEntriesCompareLess(t *testing.T) {
 func TestOlderRulesNameFirstArguments(t *testing.T) {
 	m := newMachineOf(t, 0, byte(rule.NodesListed)-1)
 	wantText(t, m.do("_acl setuser watcher on +cluster|nodes +cluster|nosuch"), "OK")
-	wantText(t, m.do("_acl setuser watcher -cluster|nodes"), "ERR Error in ACL SETUSER modifier")
+	wantText(t, m.try("_acl setuser watcher -cluster|nodes"), "ERR Error in ACL SETUSER modifier")
 	old := m.state.Snapshot().Hash()
 	if back := restored(t, m.state); back.Hash() != old {
 		t.Error("the snapshot gives another state")
 	}
 	m.version = EntryVersion
-	wantText(t, m.do("_acl setuser other +cluster|nosuch"), "ERR Error in ACL SETUSER modifier")
+	wantText(t, m.try("_acl setuser other +cluster|nosuch"), "ERR Error in ACL SETUSER modifier")
 	m.do("_acl setuser watcher +cluster|slots +digest")
 	for name, s := range map[string]*State{"applied": m.state, "replayed": m.replay(), "restored": restored(t, m.state)} {
 		for sub, want := range map[string]acl.Reason{"nodes": acl.Permitted, "slots": acl.Permitted, "info": acl.DeniedCommand} {

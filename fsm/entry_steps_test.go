@@ -27,7 +27,7 @@ func bigValues(m *machine) {
 		keys = append(keys, "key:"+text, "")
 	}
 	for _, args := range [][]string{lists, sets, zsets, hashes, keys, {"set", "big", strings.Repeat("x", ValueMax-2048)}, {"script", "load", loopScript}} {
-		m.one(args)
+		m.doArgs(args)
 	}
 }
 
@@ -88,7 +88,7 @@ func checkEntry(t *testing.T, m *machine, args []string) {
 func TestMultiKeepsNoHugePast(t *testing.T) {
 	testenv.Long(t)
 	m := newMachine(t, 0)
-	m.one([]string{"set", "big", strings.Repeat("x", ValueMax-2048)})
+	m.doArgs([]string{"set", "big", strings.Repeat("x", ValueMax-2048)})
 	exec := &Exec{}
 	for range 1000 {
 		exec.Commands = append(exec.Commands, Queued{Args: []string{"append", "big", "x"}})
@@ -108,7 +108,7 @@ func TestMultiKeepsNoHugePast(t *testing.T) {
 // so that many large ones take several entries; small ones of others go on.
 func TestEntryRepliesAreBounded(t *testing.T) {
 	m := newMachine(t, 0)
-	m.one([]string{"set", "large", strings.Repeat("x", 1<<20)})
+	m.doArgs([]string{"set", "large", strings.Repeat("x", 1<<20)})
 	m.number++
 	b := Batch{Producer: m.origin, Sequence: m.number, Acked: m.number - 1, Clients: []Client{{Name: "greedy"}, {Name: "small"}}}
 	for range 100 {
@@ -155,7 +155,7 @@ func TestLongElementsCost(t *testing.T) {
 		for _, args := range [][]string{
 			words("sadd s", false, "a"), words("sadd s2", false, "b"), words("zadd z", true, "a"), words("zadd z2", true, "b"), words("rpush l", false, "a"),
 		} {
-			m.one(args)
+			m.doArgs(args)
 		}
 		args := strings.Fields(strings.ReplaceAll(command, "TEXT", begin+"none"))
 		m.number++
@@ -173,8 +173,8 @@ func TestHoldersWithSessionsCost(t *testing.T) {
 	m := newMachine(t, 0)
 	session := m.one([]string{"session.open", "60000"})
 	for i := range n {
-		m.one([]string{"lock.acquire", "l", strconv.Itoa(i), "0", "shared", "session", session})
-		m.one([]string{"session.open", "90000"})
+		m.doArgs([]string{"lock.acquire", "l", strconv.Itoa(i), "0", "shared", "session", session})
+		m.doArgs([]string{"session.open", "90000"})
 	}
 	for command, least := range map[string]int64{"pttl l": n, "lock.info l": n, "set l x keepttl": n} {
 		if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(command)}}).Steps; got < least {
@@ -190,7 +190,7 @@ func TestHoldersWithSessionsCost(t *testing.T) {
 // who waits for all of them can have them.
 func TestLookAtAllNamesCosts(t *testing.T) {
 	m := newMachine(t, 0)
-	m.one([]string{"lock.acquire", "held", "x", "60000"})
+	m.doArgs([]string{"lock.acquire", "held", "x", "60000"})
 	args := []string{"lock.acquireall", "y", "1000", strconv.Itoa(LockNamesMax)}
 	for i := range LockNamesMax - 1 {
 		args = append(args, strconv.Itoa(i))
@@ -198,7 +198,7 @@ func TestLookAtAllNamesCosts(t *testing.T) {
 	b := m.batch("lock.acquire held first 1000 wait 1000")
 	b.Commands[0].RequestID = 1
 	b.Commands = append(b.Commands, Command{Args: append(args, "held", "wait", "1000"), RequestID: 2})
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 	if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch("set 1 x", "del 1")}}).Steps; got < LockNamesMax {
 		t.Errorf("it costs %d steps", got)
 	}
@@ -222,7 +222,7 @@ func TestHoldersEndAtACost(t *testing.T) {
 	smallBudget(t)
 	m := newMachine(t, 0)
 	for i := range scriptLimits.Instructions {
-		m.one([]string{"lock.acquire", "l", strconv.FormatInt(i, 10), "60000", "shared"})
+		m.doArgs([]string{"lock.acquire", "l", strconv.FormatInt(i, 10), "60000", "shared"})
 	}
 	for _, call := range []string{"redis.call('lock.break', 'l')", "redis.call('flushall')", "redis.call('flushdb')"} {
 		if got := m.one([]string{"eval", call, "0"}); !strings.Contains(got, "budget") {
@@ -248,12 +248,12 @@ func TestLongNumbersCost(t *testing.T) {
 // it copies no bytes, and on the seats what is longer than any owner is not compared to find a majority.
 func TestLongValuesAreNotLookedAt(t *testing.T) {
 	m := newMachine(t, 3)
-	m.one([]string{"set", "big", strings.Repeat("x", ValueMax)})
-	m.one([]string{"lock.acquire", "l", "x", "1000"})
-	m.one([]string{"lock.release", "l", "x"}) // which is remembered by its owner
+	m.doArgs([]string{"set", "big", strings.Repeat("x", ValueMax)})
+	m.doArgs([]string{"lock.acquire", "l", "x", "1000"})
+	m.doArgs([]string{"lock.release", "l", "x"}) // which is remembered by its owner
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	m.one([]string{"copy", "big", "other"})
+	m.doArgs([]string{"copy", "big", "other"})
 	runtime.ReadMemStats(&after)
 	if grown := after.TotalAlloc - before.TotalAlloc; grown > ValueMax/2 {
 		t.Errorf("COPY allocated %d bytes", grown)
@@ -261,7 +261,7 @@ func TestLongValuesAreNotLookedAt(t *testing.T) {
 	for _, size := range []int{OwnerMax, OwnerMax + 1} {
 		for seat := uint8(1); seat <= 3; seat++ {
 			m.number++
-			m.apply(&Entry{Kind: Batches, Batches: []Batch{{Producer: m.origin, Sequence: m.number, Clients: []Client{{}}, Commands: []Command{
+			m.setUp(&Entry{Kind: Batches, Batches: []Batch{{Producer: m.origin, Sequence: m.number, Clients: []Client{{}}, Commands: []Command{
 				{Space: seat, Args: []string{"set", "k", strings.Repeat("x", size)}},
 			}}}})
 		}
@@ -283,7 +283,7 @@ func TestOverdueHoldersCost(t *testing.T) {
 	for i := range n {
 		commands = append(commands, "lock.acquire l "+strconv.Itoa(i)+" 1001 shared")
 	}
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
 	m.pass(2 * time.Second)
 	if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch("exists l")}}).Steps; got < n {
 		t.Errorf("it costs %d steps", got)
@@ -296,7 +296,7 @@ func TestSeatsAreComparedAtACost(t *testing.T) {
 	for seat := uint8(1); seat <= SeatsMax; seat++ {
 		b := m.batch("set k " + strconv.Itoa(int(seat)))
 		b.Commands[0].Space = seat
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 	}
 	const n = 100
 	if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch("exists" + strings.Repeat(" k", n))}}).Steps; got < n*SeatsMax*SeatsMax {
@@ -309,7 +309,7 @@ func TestLockListCosts(t *testing.T) {
 	const n = 1000
 	m := newMachine(t, 0)
 	for i := range n {
-		m.one([]string{"set", strconv.Itoa(i), "x"})
+		m.doArgs([]string{"set", strconv.Itoa(i), "x"})
 	}
 	if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch("lock.list count 1000")}}).Steps; got < n*infoVisits*cost.ElementSteps {
 		t.Errorf("it costs %d steps", got)

@@ -25,7 +25,7 @@ func TestForeignRules(t *testing.T) {
 	m, older := newMachine(t, 0), newMachineOf(t, 0, byte(rule.ForeignNamed)-1)
 	for _, change := range rules {
 		base := map[byte]string{'+': "-@all", '-': "+@all"}[change[0]]
-		wantText(t, older.do("_acl setuser u "+change), "ERR Error in ACL SETUSER modifier")
+		wantText(t, older.try("_acl setuser u "+change), "ERR Error in ACL SETUSER modifier")
 		wantText(t, m.do("_acl setuser u ~* &* "+base+" "+strings.ToUpper(change)), "OK")
 		u := m.state.Users().Find("u")
 		if want := "off ~* &* " + base + " " + change; u.String() != want {
@@ -54,6 +54,6 @@ func TestMisspeltRules(t *testing.T) {
 	m := newMachine(t, 0)
 	for _, rule := range strings.Fields("-shutdwn +psnyc +@jsn +xinfo|straem -xinfo|straem +config|gte -debug|sleep +debug| +debug|a|b " +
 		"+xinfo|stream|a +@json|a +json + - +| +@ db=0 resetdbs") {
-		wantText(t, m.do("_acl setuser u "+rule), "ERR Error in ACL SETUSER modifier '"+rule+"'")
+		wantText(t, m.try("_acl setuser u "+rule), "ERR Error in ACL SETUSER modifier '"+rule+"'")
 	}
 }

@@ -41,11 +41,11 @@ func goldenStory(t *testing.T, version byte) *machine {
 	}
 	votes := m.batch("set vote v nx px 4000", "set vote v nx px 4000")
 	votes.Commands[0].Space, votes.Commands[1].Space, votes.Commands[1].DB = 1, 2, 0
-	m.apply(&Entry{Kind: Batches, Seed: 7, Batches: []Batch{votes}})
+	m.setUp(&Entry{Kind: Batches, Seed: 7, Batches: []Batch{votes}})
 	waits := m.batch("blpop nothing 0", "lock.acquire native o2 7000 wait 60000")
 	waits.Nonce = 1 << 60
 	waits.Commands[0].RequestID, waits.Commands[1].RequestID = 1, 2
-	m.apply(&Entry{Kind: Batches, Seed: 8, Batches: []Batch{waits}})
+	m.setUp(&Entry{Kind: Batches, Seed: 8, Batches: []Batch{waits}})
 	m.do("rpush nothing reply-that-is-kept")
 	return m
 }

@@ -115,10 +115,10 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 	for i := range fields {
 		args = append(args, strconv.Itoa(i), "v")
 	}
-	m.one(args)
+	m.doArgs(args)
 	args[1], args[3] = "all", "999" // a hash without other fields ends at once
-	m.one(args)
-	m.one([]string{"hset", "k", "stays", "v"})
+	m.doArgs(args)
+	m.doArgs([]string{"hset", "k", "stays", "v"})
 	m.pass(time.Second)
 	db := m.state.db(SharedSpace, 0)
 	watched := m.state.watchVersion(db, "k")

@@ -67,7 +67,7 @@ func TestKeysIsBounded(t *testing.T) {
 		m.do("mset " + strings.Repeat("a", 500_000) + m.do("incr n").Str + "x" + string(rune('a'+m.number%26)) + " v")
 	}
 	spent := testenv.Stopwatch()
-	if got := m.do("keys *" + strings.Repeat("a?", 5000) + "b"); got.Str != errPatternCost.Str {
+	if got := m.try("keys *" + strings.Repeat("a?", 5000) + "b"); got.Str != errPatternCost.Str {
 		t.Errorf("%+v", got)
 	}
 	if took := spent(); took > 20*time.Second {

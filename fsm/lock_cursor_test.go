@@ -58,10 +58,10 @@ func TestOlderEntriesKeepTheirAccess(t *testing.T) {
 		if cursor := m.as("team", "lock.list count 1").Elems[0].Str; (cursor[0] == 'h') != isNew {
 			t.Errorf("version %d: cursor %s", version, cursor)
 		}
-		if v := m.as("team", "lock.list cursor h1"); v.IsError() == isNew {
+		if v := m.tryAs("team", "lock.list cursor h1"); v.IsError() == isNew {
 			t.Errorf("version %d: %+v", version, v)
 		}
-		if v := m.as("team", "publish __lock@0__:a x"); v.IsError() != isNew {
+		if v := m.tryAs("team", "publish __lock@0__:a x"); v.IsError() != isNew {
 			t.Errorf("version %d: PUBLISH gives %+v", version, v)
 		}
 	}

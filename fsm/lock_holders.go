@@ -125,13 +125,13 @@ func (s *State) readHolders(sr *snapshotReader) *holders {
 	permits := sr.uint()
 	h.permits, h.exclusive, h.delayedUntil = int64(min(permits, math.MaxInt32)), sr.uint() == 1, sr.int()
 	n := sr.uint()
-	if sr.err == nil && (permits > PermitsMax || n > HoldersMax || n == 0 && h.delayedUntil == 0) {
-		sr.fail("a lock with holders or permits over their limits, or without any")
+	if n == 0 && h.delayedUntil == 0 {
+		sr.reject("the lock has neither holders nor a delay")
 	}
 	for ; n > 0 && sr.err == nil; n-- {
 		x := &holder{owner: sr.text(), reserved: sr.uint() == 1, token: sr.uint(), since: sr.int(), deadline: sr.int()}
 		x.options, x.client = s.readLockOptions(sr), sr.client()
-		if sr.err == nil {
+		if sr.stores() {
 			h.put(x)
 		}
 	}

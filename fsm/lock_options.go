@@ -1,6 +1,11 @@
 package fsm
 
-import "github.com/redfence/redfence/fsm/internal/rule"
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
+)
 
 // lockOptions are the options of LOCK.ACQUIRE that stay with its holder. They never change once a record or a
 // holder has them. Nil stands for no options.
@@ -104,13 +109,11 @@ func (s *State) readLockOptions(sr *snapshotReader) *lockOptions {
 	if s.format >= byte(rule.HoldsNamed) {
 		o.holds, o.connection = sr.texts(), sr.uint()
 	}
-	if o.session != 0 {
-		if _, ok := s.sessions.find(o.session); !ok {
-			sr.fail("a lock of a session that is not there")
-		}
+	if _, found := slices.BinarySearch(sr.sessions, o.session); o.session != 0 && !found {
+		sr.reject(fmt.Sprintf("its session %d does not exist", o.session))
 	}
-	if o.delay < 0 || o.delay > LockDelayMax*1000 || len(o.note) > NoteMax || len(o.holds) > HoldsMax {
-		sr.fail("a lock with options over their limits")
+	if o.delay < 0 {
+		sr.reject("its delay is negative")
 	}
 	return o
 }

@@ -173,7 +173,7 @@ func BenchmarkHandOver(b *testing.B) {
 			wait := func() {
 				ticket++
 				m.number++
-				m.apply(&Entry{Kind: Batches, Batches: []Batch{{
+				m.setUp(&Entry{Kind: Batches, Batches: []Batch{{
 					Producer: m.origin, Sequence: m.number, Acked: m.number - 1, AckedRequests: []uint64{uint64(max(1, ticket-n-2))}, Clients: []Client{{}},
 					Commands: []Command{{Args: []string{"lock.acquire", "k", fmt.Sprint(ticket), "60000", "wait", "9"}, RequestID: uint64(ticket)}},
 				}}})

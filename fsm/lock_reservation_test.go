@@ -23,7 +23,7 @@ func TestReleaseOfAReservation(t *testing.T) {
 	m.do("lock.acquire k holder 60000")
 	for i, owner := range []string{"first", "second"} {
 		m.number++
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{{
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{{
 			Producer: m.origin, Sequence: m.number, Clients: []Client{{}},
 			Commands: []Command{{Args: strings.Fields("lock.acquire k " + owner + " 60000 wait 60000"), RequestID: uint64(i + 1)}},
 		}}})

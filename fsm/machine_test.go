@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -79,14 +80,45 @@ func (m *machine) batch(commands ...string) Batch {
 	return b
 }
 
-// do applies one command in an entry of its own.
+// setUp is apply for commands that must succeed. It fails the test if a batch is not executed, or a reply has an error.
+func (m *machine) setUp(e *Entry) Result {
+	m.tb.Helper()
+	res := m.apply(e)
+	for i, b := range res.Batches {
+		if b.Status != Done {
+			m.tb.Fatalf("batch %d: status %v", b.Sequence, b.Status)
+		}
+		for j, a := range b.Answers {
+			if a.Value.IsError() || slices.ContainsFunc(a.Value.Elems, reply.Value.IsError) {
+				m.tb.Fatalf("unexpected error: %.100s: %.200s", strings.Join(e.Batches[i].Commands[j].Args, " "), spelled(a.Value))
+			}
+		}
+	}
+	return res
+}
+
+// do applies one command in an entry of its own. An error reply fails the test.
 func (m *machine) do(command string) reply.Value {
 	m.tb.Helper()
-	res := m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(command)}})
-	if res.Batches[0].Status != Done {
-		m.tb.Fatalf("%s: status %v", command, res.Batches[0].Status)
-	}
-	return res.Batches[0].Answers[0].Value
+	return m.doArgs(strings.Fields(command))
+}
+
+// doArgs is do for arguments that may have spaces.
+func (m *machine) doArgs(args []string) reply.Value {
+	m.tb.Helper()
+	b := m.batch()
+	b.Commands = []Command{{Args: args}}
+	return m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}}).Batches[0].Answers[0].Value
+}
+
+// try is do for a command whose reply may be an error.
+func (m *machine) try(command string) reply.Value { return m.tryAs("", command) }
+
+// tryAs is try for a user.
+func (m *machine) tryAs(user, command string) reply.Value {
+	b := m.batch(command)
+	b.Clients[0].User = user
+	return m.apply(&Entry{Kind: Batches, Batches: []Batch{b}}).Batches[0].Answers[0].Value
 }
 
 // replay plays the log into a fresh State.

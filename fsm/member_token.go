@@ -178,17 +178,17 @@ func (r *record) writeTokens(sw *snapshotWriter) {
 }
 
 // readTokens reads what writeTokens wrote.
-func (s *State) readTokens(sr *snapshotReader, r *record) {
+func (s *State) readTokens(sr *snapshotReader, r *record, members uint64) {
 	m, ok := r.obj.(collection.Fenced)
 	if !ok || s.format < byte(rule.MembersFenced) {
 		return
 	}
 	r.moved = sr.uint() == 1
-	for rank := 0; rank < m.Len() && sr.err == nil; rank++ {
+	for rank := 0; uint64(rank) < members && sr.err == nil; rank++ {
 		switch token := r.token + uint64(sr.int()); {
 		case token == collection.KeyToken || token > s.tokens:
-			sr.fail("a member with a token that was never issued")
-		case token != r.token:
+			sr.reject("a member has a fencing token that was never issued")
+		case token != r.token && sr.stores():
 			m.SetTokenAt(rank, token)
 		}
 	}

@@ -148,7 +148,7 @@ func TestStoredMembersTakeTheKeysToken(t *testing.T) {
 	onSeat := func(seat uint8, command string) {
 		b := m.batch(command)
 		b.Commands[0].Space = seat
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 	}
 	for _, command := range []string{"hset h a 1", "hset h b 1", "zadd z 1 a", "zadd z 1 b"} {
 		m.do(command)
@@ -186,7 +186,7 @@ func TestMembersCostWhatIsCounted(t *testing.T) {
 		for i := range n {
 			args = append(args, fmt.Sprintf("%016d", i*7919%n), fmt.Sprintf("%016d", i*7919%n))
 		}
-		m.one(args)
+		m.doArgs(args)
 		snapshot := snapshotOf(t, m.state)
 		before := heap()
 		back := restored(t, m.state)

@@ -77,8 +77,8 @@ func TestManyKeysCostLittleMemory(t *testing.T) {
 	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	m.one(set)
-	m.one(del)
+	m.doArgs(set)
+	m.doArgs(del)
 	runtime.ReadMemStats(&after)
 	if each := (after.TotalAlloc - before.TotalAlloc) / keys; each > 2000 {
 		t.Errorf("%d bytes are allocated for each key", each)
@@ -91,7 +91,7 @@ func TestScriptCacheIsBounded(t *testing.T) {
 	m := newMachine(t, 0)
 	text := "local a " + strings.Repeat("a() ", 15_000)
 	for i := range 250 {
-		m.one([]string{"script", "load", text + fmt.Sprint("return ", i)})
+		m.doArgs([]string{"script", "load", text + fmt.Sprint("return ", i)})
 		m.log = nil
 	}
 	var now runtime.MemStats

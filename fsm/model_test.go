@@ -149,7 +149,7 @@ func TestScriptWalksAreBounded(t *testing.T) {
 		for j := range 1000 {
 			args = append(args, fmt.Sprintf("k%d-%d", i, j), "v")
 		}
-		m.one(args)
+		m.doArgs(args)
 	}
 	for _, text := range []string{
 		"for i = 1, 100 do redis.call('keys', 'x*') end return 1",
@@ -177,7 +177,7 @@ func TestScriptWalksAreBounded(t *testing.T) {
 // fills a node's memory when it is spelled or sent on.
 func TestReplyIsBounded(t *testing.T) {
 	m := newMachine(t, 0)
-	m.one([]string{"set", "big", strings.Repeat("x", ValueMax)})
+	m.doArgs([]string{"set", "big", strings.Repeat("x", ValueMax)})
 	keys := strings.Fields(strings.Repeat("big ", 9))
 	want := "error: " + errReplyTooLong.Str
 	for _, args := range [][]string{
@@ -222,8 +222,8 @@ func TestLimitsOfKeysAndValues(t *testing.T) {
 				t.Errorf("%s with a key of %d bytes over the limit: %s", args[0], extra, got)
 			}
 		}
-		m.one([]string{"set", "a", "v"})
-		m.one([]string{"flushall"})
+		m.doArgs([]string{"set", "a", "v"})
+		m.doArgs([]string{"flushall"})
 	}
 	for extra, want := range map[int]string{-1: "OK", 0: "OK", 1: "error: " + datatype.ErrValueTooLong.Str} {
 		if got := m.one([]string{"set", "k", strings.Repeat("v", ValueMax+extra)}); got != want {

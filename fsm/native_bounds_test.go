@@ -36,8 +36,7 @@ func liveHeap() uint64 {
 // run out leave neither memory nor bytes of a snapshot.
 func TestNamesLeaveNothing(t *testing.T) {
 	m := newMachine(t, 3)
-	m.do("ping")
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch("lock.break x")}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch("lock.break x")}})
 	before, bytesBefore, heapBefore := m.state.Memory(), snapshotSize(t, m.state), liveHeap()
 	session := 0
 	for i := range *names {
@@ -53,7 +52,7 @@ func TestNamesLeaveNothing(t *testing.T) {
 		)
 		b.Acked = m.number
 		m.pass(time.Millisecond)
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 		m.log = nil
 	}
 	if kept := m.state.released.byName.Len(); kept > ReleasesMax || kept == 0 {
@@ -63,7 +62,7 @@ func TestNamesLeaveNothing(t *testing.T) {
 		m.pass(10 * time.Second)
 		b := m.batch("lock.break x")
 		b.Acked = m.number
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 	}
 	// Numbers have become longer: the clock, the tokens, the buckets of WATCH.
 	if after := m.state.Memory(); after != before {
@@ -89,7 +88,7 @@ func TestReleasesAreBounded(t *testing.T) {
 		for j := range 100 {
 			commands = append(commands, fmt.Sprintf("lock.acquire n%d o 1000", i*100+j), fmt.Sprintf("lock.release n%d o", i*100+j))
 		}
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
 		m.log = nil
 	}
 	if n := m.state.released.byName.Len(); n != ReleasesMax {
@@ -116,7 +115,7 @@ func TestOverdueCountsAsEnded(t *testing.T) {
 		"lock.acquire z1 x 1100 delay 5000", "lock.acquire z2 x 1100 shared delay 5000", "lock.acquire z3 x 1100 permits 1", "lock.acquire z4 x 1100",
 		fmt.Sprintf("lock.acquire z5 x 0 session %d", session), fmt.Sprintf("lock.acquire z6 x 0 session %d shared", session),
 		fmt.Sprintf("lock.acquire z7 x 0 session %d delay 5000", session), fmt.Sprintf("lock.acquire z8 x 0 session %d permits 2 delay 5000", session))
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
 	m.pass(2 * time.Second)
 	for _, c := range []struct{ command, want string }{
 		{"dbsize", "4"},
@@ -183,8 +182,8 @@ func TestHoldsAreBounded(t *testing.T) {
 	for i := range SessionLocksMax {
 		locks = append(locks, fmt.Sprintf("lock.acquire n%d o 60000 ephemeral 7", i))
 	}
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(holds...)}})
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(locks...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(holds...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(locks...)}})
 	for _, tt := range []struct {
 		command string
 		refused reply.Value
@@ -198,7 +197,7 @@ func TestHoldsAreBounded(t *testing.T) {
 		{"lock.acquireall o 60000 2 n5 n6 ephemeral 7", reply.Value{}},
 		{"lock.acquireall o 60000 2 n5 free ephemeral 7", errEphemeralMax},
 	} {
-		if got := m.do(tt.command); got.IsError() != tt.refused.IsError() || got.IsError() && got.Str != tt.refused.Str {
+		if got := m.try(tt.command); got.IsError() != tt.refused.IsError() || got.IsError() && got.Str != tt.refused.Str {
 			t.Errorf("%s: %+v", tt.command, got)
 		}
 	}
@@ -212,13 +211,12 @@ func TestHoldsAreBounded(t *testing.T) {
 func TestHoldersShown(t *testing.T) {
 	const names, holders = PageMax/HoldersShown + 2, HoldersShown + 1
 	m := newMachine(t, 3)
-	m.do("ping")
 	for i := range names {
 		var cmds []string
 		for k := range holders {
 			cmds = append(cmds, fmt.Sprintf("lock.acquire l%d o%d 60000 shared", i, k))
 		}
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(cmds...)}})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(cmds...)}})
 	}
 	field := func(info reply.Value, name string) reply.Value {
 		for i := 0; i < len(info.Elems); i += 2 {
@@ -247,7 +245,6 @@ func TestHoldersShown(t *testing.T) {
 func TestLargeValuesInALockList(t *testing.T) {
 	const names, shared = 12, 2
 	m := newMachine(t, 3)
-	m.do("ping")
 	long, large := strings.Repeat("o", OwnerMax), strings.Repeat("v", ValueMax)
 	for i := range names {
 		m.do(fmt.Sprintf("set v%d %s", i, large))
@@ -276,12 +273,11 @@ func TestLargeValuesInALockList(t *testing.T) {
 func TestManyHoldersEnd(t *testing.T) {
 	const holders = 20_000
 	m := newMachine(t, 3)
-	m.do("ping")
 	var cmds []string
 	for k := range holders {
 		cmds = append(cmds, fmt.Sprintf("lock.acquire door o%d 1000 shared", k))
 	}
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(cmds...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(cmds...)}})
 	m.pass(2 * time.Second)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -310,7 +306,7 @@ func TestOverdueHoldersAreGone(t *testing.T) {
 		"lock.acquire a x 500 shared delay 700", "lock.acquire a y "+inSession,
 		// One has a lease that runs, the other an offer for longer, but its session has ended.
 		"lock.acquire b x 60000")
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
 	m.ticketed(1, strings.Fields("lock.acquire b y 1900 shared wait 9"))
 	m.ticketed(2, strings.Fields("lock.acquire b z "+inSession+" wait 9"))
 	m.do("lock.release b x")

@@ -224,7 +224,7 @@ func TestLimitsOfElements(t *testing.T) {
 		for range ElementsMax / 32 {
 			args = append(args, strconv.Itoa(i))
 		}
-		m.one(args)
+		m.doArgs(args)
 	}
 	if got := m.one([]string{"llen", "l"}); got != strconv.Itoa(ElementsMax) {
 		t.Fatal(got)
@@ -235,7 +235,7 @@ func TestLimitsOfElements(t *testing.T) {
 			t.Errorf("%q: %s", args, got)
 		}
 	}
-	m.one([]string{"rpush", "other", "x"})
+	m.doArgs([]string{"rpush", "other", "x"})
 	if got := m.one([]string{"lmove", "other", "l", "left", "left"}); got != want {
 		t.Error(got)
 	}
@@ -259,7 +259,7 @@ func TestElementWalksAreBounded(t *testing.T) {
 	for i := range 100_000 {
 		args = append(args, "1", strconv.Itoa(i))
 	}
-	m.one(args)
+	m.doArgs(args)
 	keys := slices.Repeat([]string{"z"}, 1000)
 	want := "error: " + errTooFar.Str
 	for _, args := range [][]string{

@@ -50,7 +50,7 @@ func TestCancelledBatchNeverRuns(t *testing.T) {
 		t.Error("a cancelled batch was executed")
 	}
 	done := m.batch("incr n")
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{done}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{done}})
 	cancel.Sequence = done.Sequence
 	if got := m.apply(&Entry{Kind: Batches, Batches: []Batch{cancel}}).Batches[0]; got.Status != Done || got.Answers[0].Value.Int != 1 {
 		t.Errorf("the cancel of an executed batch: %+v, want its replies", got)
@@ -95,7 +95,7 @@ func TestKeptRepliesAreBounded(t *testing.T) {
 	}
 	acked := m.batch("incr n")
 	acked.Acked = acked.Sequence - 1
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{acked}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{acked}})
 	if n := len(m.state.producers["n1"].cached); n != 1 {
 		t.Errorf("%d replies are kept after all but one arrived", n)
 	}

@@ -142,7 +142,7 @@ func TestSmallWorldsOfPromotions(t *testing.T) {
 // TestPromotionKeepsDeferral: P6. A promoted command is deferred if the one that its client sent before it is.
 func TestPromotionKeepsDeferral(t *testing.T) {
 	m := newMachine(t, 0)
-	m.one([]string{"set", "large", strings.Repeat("x", 1<<20)})
+	m.doArgs([]string{"set", "large", strings.Repeat("x", 1<<20)})
 	greedy := m.batch(append(slices.Repeat([]string{"get large"}, 40), "set k v")...)
 	other := m.batch("get large", "set j v")
 	last := Position{Batch: 0, Command: 40}

@@ -35,13 +35,13 @@ func TestQuotaRules(t *testing.T) {
 		"maxclients=-1": "The connection", "maxclients=1k": "The connection", "maxclients=2147483648": "The connection",
 		"(maxclients=1)": "A quota", "maxmem=1mb": "Syntax error",
 	} {
-		wantText(t, m.do("_acl setuser u "+bad), "ERR Error in ACL SETUSER modifier '"+bad+"': "+cause)
+		wantText(t, m.try("_acl setuser u "+bad), "ERR Error in ACL SETUSER modifier '"+bad+"': "+cause)
 	}
 	if m.do("_acl setuser default maxclients=5"); m.state.Users().Initial() {
 		t.Error("an ACL file would replace the users of a cluster whose default user has a quota")
 	}
 	older := newMachineOf(t, 0, byte(rule.QuotasDefined)-1)
 	for _, quota := range []string{"maxmemory=1mb", "maxclients=1", "(maxclients=1)"} {
-		wantText(t, older.do("_acl setuser u "+quota), "ERR Error in ACL SETUSER modifier '"+quota+"': Syntax error")
+		wantText(t, older.try("_acl setuser u "+quota), "ERR Error in ACL SETUSER modifier '"+quota+"': Syntax error")
 	}
 }

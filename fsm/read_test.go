@@ -12,9 +12,9 @@ import (
 func TestReadsRunTogether(t *testing.T) {
 	m := newMachine(t, 3)
 	for i := range 300 {
-		m.one([]string{"set", "k" + strings.Repeat("x", i), "v", "px", "10000"})
+		m.doArgs([]string{"set", "k" + strings.Repeat("x", i), "v", "px", "10000"})
 	}
-	m.one([]string{"script", "load", benchRelease})
+	m.doArgs([]string{"script", "load", benchRelease})
 	m.pass(5 * time.Second)
 	reads := []string{
 		"get k", "mget k kx nosuch", "exists k", "pttl k", "pexpiretime k", "keys k*x", "dbsize", "lock.info k", "lock.check k 1",

@@ -143,13 +143,11 @@ func (s *State) readReleased(sr *snapshotReader) {
 			x.hold = sr.text()
 		}
 		x.until = sr.int()
-		if sr.err != nil {
-			return
+		if db >= uint64(len(s.databases)) {
+			sr.reject("its database does not exist")
 		}
-		if db >= uint64(len(s.databases)) || s.released.find(x.db, x.key, x.owner, x.hold, 0) {
-			sr.fail("a release of no database, or one that is there twice")
-			return
+		if sr.endRecord(func() string { return "the recent release of " + describeKey(db, x.key) }) {
+			s.released.add(x)
 		}
-		s.released.add(x)
 	}
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -19,9 +20,25 @@ var ErrSnapshot = errors.New("fsm: damaged snapshot")
 
 // Restore reads a snapshot and makes a State of it. It returns a State only
 // after the checksum at the end was right. One of another format, or one that needs
-// what a newer binary knows, gives a VersionError.
-func Restore(r io.Reader) (*State, error) {
-	sr := newSnapshotReader(r)
+// what a newer binary knows, gives a VersionError. For unreadable records the error wraps the first UnreadableError.
+func Restore(r io.Reader) (*State, error) { return newSnapshotReader(r).wholeState() }
+
+// wholeState reads a snapshot that must have no unreadable record.
+func (sr *snapshotReader) wholeState() (*State, error) {
+	var first *UnreadableError
+	count := 0
+	sr.skipped = func(e *UnreadableError) { first, count = cmp.Or(first, e), count+1 }
+	switch s, err := sr.state(); {
+	case err != nil || count == 0:
+		return s, err
+	case count == 1:
+		return nil, first
+	}
+	return nil, fmt.Errorf("%w (the first of %d unreadable records)", first, count)
+}
+
+// state reads a snapshot, and leaves out its unreadable records.
+func (sr *snapshotReader) state() (*State, error) {
 	if magic := sr.raw(len(snapshotMagic)); sr.err == nil && magic != snapshotMagic {
 		return nil, fmt.Errorf("%w: it does not begin as a snapshot", ErrSnapshot)
 	}
@@ -60,7 +77,7 @@ func Restore(r io.Reader) (*State, error) {
 		return nil, fmt.Errorf("%w: its checksum does not fit its content", ErrSnapshot)
 	}
 	if sr.err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSnapshot, sr.err)
+		return nil, fmt.Errorf("%w: %s: %w", ErrSnapshot, cmp.Or(sr.failedAt, "outside of a record"), sr.err)
 	}
 	return s, nil
 }
@@ -86,22 +103,28 @@ func (s *State) readHead(sr *snapshotReader) {
 
 func (s *State) readProducers(sr *snapshotReader) {
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
-		o := newProducer(sr.uint(), sr.text(), sr.text(), sr.uint())
-		o.lastNumber = sr.uint()
+		p := newProducer(sr.uint(), sr.text(), sr.text(), sr.uint())
+		p.lastNumber = sr.uint()
+		batches := sr.uint()
+		if batches > p.lastNumber {
+			sr.reject("it has more replies than there were batches")
+		}
+		for ; batches > 0 && sr.err == nil; batches-- {
+			if k := sr.cachedReplies(); sr.stores() {
+				p.cached, p.cachedSize = append(p.cached, k), p.cachedSize+k.size
+			}
+		}
 		for k := sr.uint(); k > 0 && sr.err == nil; k-- {
-			o.cached = append(o.cached, sr.cachedReplies())
-			o.cachedSize += o.cached[len(o.cached)-1].size
+			if requestID, a := sr.uint(), sr.answer(); sr.stores() {
+				p.woken.Set(requestID, a)
+				p.wokenSize += a.Value.Size()
+			}
 		}
-		if uint64(len(o.cached)) > o.lastNumber {
-			sr.fail("an origin keeps more replies than it had batches")
+		if !sr.endRecord(func() string { return fmt.Sprintf("the reply cache of node %.200q", p.node) }) {
+			p.cached, p.cachedSize = nil, 0 // the producer stays, or its later batches would not run
 		}
-		for k := sr.uint(); k > 0 && sr.err == nil; k-- {
-			ticket, a := sr.uint(), sr.answer()
-			o.woken.Set(ticket, a)
-			o.wokenSize += a.Value.Size()
-		}
-		s.producers[o.node] = o
-		s.producersByID[o.id] = o
+		s.producers[p.node] = p
+		s.producersByID[p.id] = p
 	}
 }
 
@@ -109,21 +132,22 @@ func (s *State) readScripts(sr *snapshotReader) {
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		loaded := sr.uint() == 1
 		c := compileScript(sr.text())
-		if sr.err == nil && c.Fault != "" {
-			sr.fail("a script that does not compile")
-			return
+		if c.Fault != "" {
+			sr.reject("it does not compile")
 		}
 		c.Loaded = loaded
 		if rule.ScriptsGrouped.In(s.format) {
 			c.User = sr.text()
 		}
-		s.scripts.Add(c)
+		if sr.endRecord(func() string { return "script " + c.SHA }) {
+			s.scripts.Add(c)
+		}
 	}
 }
 
 func (s *State) readRecords(sr *snapshotReader) {
 	if n := sr.uint(); sr.err == nil && n != uint64(len(s.databases)) {
-		sr.fail("a number of databases that does not fit the seats")
+		sr.fail("the number of databases does not match the seats")
 	}
 	for _, d := range s.databases {
 		for n := sr.uint(); n > 0 && sr.err == nil; n-- {
@@ -134,34 +158,42 @@ func (s *State) readRecords(sr *snapshotReader) {
 			r.client, r.options = sr.client(), s.readLockOptions(sr)
 			switch {
 			case r.kind.Name() == "":
-				sr.fail("a record of an unknown kind")
+				sr.fail("its type is unknown")
 			case r.kind == lockKind:
 				r.obj = s.readHolders(sr)
 			case r.kind != stringKind:
-				r.obj = sr.readCollection(r.kind)
-				s.readTokens(sr, r)
+				elements := sr.uint()
+				r.obj = sr.readCollection(r.kind, elements)
+				s.readTokens(sr, r, elements)
 			}
-			if sr.err != nil {
-				return
+			if sr.endRecord(func() string { return describeKey(uint64(d.order), r.key) }) {
+				s.put(d, r)
+				r.ttl = 0 // snapshots don't have it
+				s.commit()
 			}
-			s.put(d, r)
-			r.ttl = 0 // snapshots don't have it
-			s.commit()
 		}
 	}
+}
+
+// describeKey names a key for an operator. db is the index of its database.
+func describeKey(db uint64, key string) string {
+	name := fmt.Sprintf("key %.200q in database %d", key, db%Databases)
+	if seat := db / Databases; seat != SharedSpace {
+		name += fmt.Sprintf(" of seat %d", seat)
+	}
+	return name
 }
 
 func (s *State) readWaiters(sr *snapshotReader) {
 	s.waiters.arrivals = sr.uint()
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
-		arrival, origin, ticket, db, texts, args := sr.uint(), sr.uint(), sr.uint(), sr.uint(), sr.texts(), sr.texts()
-		o := s.producersByID[origin]
+		arrival, producer, requestID, db, texts, args := sr.uint(), sr.uint(), sr.uint(), sr.uint(), sr.texts(), sr.texts()
+		p := s.producersByID[producer]
 		client, ok := clientOf(texts)
-		if sr.err != nil || o == nil || db >= uint64(len(s.databases)) || !ok || arrival > s.waiters.arrivals {
-			sr.fail("a command that waits for nobody or nowhere")
-			return
+		if p == nil || db >= uint64(len(s.databases)) || !ok || arrival > s.waiters.arrivals {
+			sr.reject("its node, client, database or position in the queue is unknown")
 		}
-		w := &waiter{arrival: arrival, producer: origin, requestID: ticket, db: s.databases[db], args: args, client: client, since: s.clock.now}
+		w := &waiter{arrival: arrival, producer: producer, requestID: requestID, args: args, client: client, since: s.clock.now}
 		spec, bad := (*row)(nil), reply.Null
 		if len(args) > 0 {
 			spec = byName[args[0]]
@@ -170,25 +202,27 @@ func (s *State) readWaiters(sr *snapshotReader) {
 			w.want, bad = spec.want(args)
 		}
 		if len(w.want.keys) == 0 || bad.IsError() {
-			sr.fail("a command that waits and can't")
-			return
+			sr.reject("it is not a valid blocking command")
 		}
-		s.waiters.add(w)
-		o.waiting.Set(ticket, w)
+		if sr.endRecord(func() string { return fmt.Sprintf("the waiting command %.200q", args[:min(len(args), 2)]) }) {
+			w.db = s.databases[db]
+			s.waiters.add(w)
+			p.waiting.Set(requestID, w)
+		}
 	}
 }
 
-// readPlaces reads places, none of them twice, which known then has.
+// readPlaces reads places, and adds them to known.
 func (s *State) readPlaces(sr *snapshotReader, known map[place]bool) (out []place) {
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		db, key := sr.uint(), sr.text()
-		p := place{uint16(db), key}
-		if db >= uint64(len(s.databases)) || known[p] {
-			sr.fail("a key that waits to be looked at twice, or in no database")
-			return nil
+		if db >= uint64(len(s.databases)) {
+			sr.reject("its database does not exist")
 		}
-		known[p] = true
-		out = append(out, p)
+		if sr.endRecord(func() string { return "the pending wake-up for " + describeKey(db, key) }) {
+			p := place{uint16(db), key}
+			known[p], out = true, append(out, p)
+		}
 	}
 	return out
 }
@@ -209,8 +243,8 @@ func (sr *snapshotReader) cachedReplies() cachedReplies {
 func (sr *snapshotReader) answer() Answer {
 	a := Answer{Grant: sr.int(), Cost: sr.int()}
 	v, rest, err := reply.Decode([]byte(sr.text()))
-	if sr.err == nil && (err != nil || len(rest) > 0) {
-		sr.fail("a kept reply that can't be read")
+	if err != nil || len(rest) > 0 {
+		sr.reject("a reply is malformed")
 	}
 	a.Value = v
 	return a

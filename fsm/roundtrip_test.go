@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
-"hash/crc32"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -128,6 +128,9 @@ func (r *roundTrip) restart() {
 	var err error
 	if r.twin, err = Restore(bytes.NewReader(data)); err != nil {
 		r.t.Fatalf("version %d: %v", r.version, err)
+	}
+	if err := CheckSnapshot(bytes.NewReader(data)); err != nil {
+		r.t.Fatalf("version %d: a backup would be rejected: %v", r.version, err)
 	}
 	a, b := derived(r.state), derived(r.twin)
 	if r.twin.Hash() != r.state.Hash() || !slices.Equal(a, b) {

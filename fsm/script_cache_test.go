@@ -18,7 +18,7 @@ func (m *tenants) flood(user, format string, n int) {
 			command := fmt.Sprintf(format, i)
 			b.Commands, size = append(b.Commands, Command{Args: strings.Fields(command)}), size+len(command)
 		}
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 	}
 	m.log = nil
 }
@@ -29,7 +29,7 @@ func TestFloodEvictsItsOwnScripts(t *testing.T) {
 	for format, n := range map[string]int{
 		"script load return(%d)": ScriptCacheEntries + 10,
 		"eval return(%d) 0":      ScriptCacheEntries + 10,
-		"eval return(%d)--" + strings.Repeat("x", 200_000) + " 0": ScriptTextsMax/200_000 + 10,
+		"eval return(%d)--" + strings.Repeat("x", 60_000) + " 0": ScriptTextsMax/60_000 + 10,
 	} {
 		m := newTenants(t, EntryVersion)
 		m.accepts("b", "eval return'both' 0", "script load return'both-loaded'")

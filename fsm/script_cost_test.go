@@ -14,7 +14,6 @@ import (
 func TestScriptsPayForTexts(t *testing.T) {
 	testenv.Long(t)
 	m := newMachine(t, 3)
-	m.do("ping")
 	m.do("set long " + strings.Repeat("x", 1e6))
 	for _, call := range []string{
 		"'publish','channel',t", "'publish',t,'message'", "'spublish',t,t", "'set',t,i", "'incr',t", "'lock.ask',t", "'rpush','list',t",

@@ -15,7 +15,7 @@ func TestOverdueVotesAreToldOf(t *testing.T) {
 	for i := range ExpirePerEntry {
 		commands = append(commands, fmt.Sprintf("set k%05d v px 1000", i))
 	}
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
 	vote := func(seat uint8, owner string) []Event {
 		b := m.batch("set lock " + owner + " nx px 1100")
 		b.Commands[0].Space = seat

@@ -11,12 +11,13 @@ import (
 
 // ticketed applies commands that may wait, with the tickets from first on.
 func (m *machine) ticketed(first uint64, commands ...[]string) Result {
+	m.tb.Helper()
 	m.number++
 	b := Batch{Producer: m.origin, Sequence: m.number, Acked: m.number - 1, Clients: []Client{{}}}
 	for i, args := range commands {
 		b.Commands = append(b.Commands, Command{Args: args, RequestID: first + uint64(i)})
 	}
-	return m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+	return m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 }
 
 func tickets(woken []Woken) (out []uint64) {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/tidwall/btree"
@@ -227,10 +228,13 @@ func (s *State) readSessions(sr *snapshotReader) {
 		if s.format >= byte(rule.HoldsNamed) {
 			x.connection = sr.uint()
 		}
-		if _, twice := s.sessions.find(x.id); sr.err == nil && (twice || x.id == 0) {
-			sr.fail("a session that is there twice or has no id")
+		if x.id == 0 || len(sr.sessions) > 0 && x.id <= sr.sessions[len(sr.sessions)-1] {
+			sr.reject("its id is 0 or out of order")
 		}
-		if sr.err == nil {
+		if sr.fault == "" {
+			sr.sessions = append(sr.sessions, x.id)
+		}
+		if sr.endRecord(func() string { return fmt.Sprintf("session %d", x.id) }) {
 			s.swapSession(nil, x)
 		}
 	}

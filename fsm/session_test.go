@@ -17,7 +17,7 @@ func TestSessionTokensAreBounded(t *testing.T) {
 	for i := range SessionLocksMax {
 		commands = append(commands, fmt.Sprintf("lock.acquire %d%s %[2]s 0 session %d", i, long, session))
 		if len(commands) == 500 {
-			m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
+			m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
 			commands = nil
 		}
 	}
@@ -32,7 +32,7 @@ func TestSessionTokensInOlderEntries(t *testing.T) {
 	m := newMachineOf(t, 0, byte(rule.SessionLocksListed)-1)
 	session := m.do("session.open 1000").Int
 	for _, option := range []string{"tokens", "other", "tokens tokens"} {
-		if v := m.do(fmt.Sprintf("session.keepalive %d %s", session, option)); v.Str != WrongArity("session.keepalive").Str {
+		if v := m.try(fmt.Sprintf("session.keepalive %d %s", session, option)); v.Str != WrongArity("session.keepalive").Str {
 			t.Errorf("%s: %s", option, spelled(v))
 		}
 	}

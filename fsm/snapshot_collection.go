@@ -33,35 +33,45 @@ func (sw *snapshotWriter) writeValue(v collection.Collection) {
 	}
 }
 
-// readCollection reads what writeValue wrote for a hash, list, set or sorted set.
-func (sr *snapshotReader) readCollection(kind valueKind) collection.Collection {
-	n := sr.uint()
-	if sr.err == nil && (n == 0 || n > ElementsMax) {
-		sr.fail("a value without elements or with too many")
-	}
-	each := func(read func()) {
-		for ; n > 0 && sr.err == nil; n-- {
-			read()
-		}
-	}
+// readCollection reads the n elements that writeValue wrote for a hash, list, set or sorted set.
+func (sr *snapshotReader) readCollection(kind valueKind, n uint64) collection.Collection {
+	var c collection.Collection
+	var add func(element, value string, score float64)
 	switch kind {
 	case hashKind:
 		h := collection.NewHash()
-		each(func() { h.Set(sr.text(), sr.text(), never, nil) })
-		sr.readFieldLeases(h)
-		return h
+		c, add = h, func(field, value string, _ float64) { h.Set(field, value, never, nil) }
 	case listKind:
 		l := collection.NewList()
-		each(func() { l.PushOwned(sr.text(), false) })
-		return l
+		c, add = l, func(element, _ string, _ float64) { l.PushOwned(element, false) }
 	case setKind:
 		s := collection.NewSet()
-		each(func() { s.Add(sr.text()) })
-		return s
+		c, add = s, func(member, _ string, _ float64) { s.Add(member) }
+	default:
+		z := collection.NewSortedSet()
+		c, add = z, func(member, _ string, score float64) { z.Set(member, score, nil) }
 	}
-	z := collection.NewSortedSet()
-	each(func() { z.Set(sr.text(), sr.float(), nil) })
-	return z
+	for i := uint64(0); i < n && sr.err == nil; i++ {
+		element, value, score := sr.text(), "", 0.0
+		switch kind {
+		case hashKind:
+			value = sr.text()
+		case zsetKind:
+			score = sr.float()
+		}
+		if sr.stores() {
+			add(element, value, score)
+		}
+	}
+	if n == 0 {
+		sr.reject("it has no elements")
+	} else if sr.stores() && uint64(c.Len()) != n { // only in damaged bytes: writeValue can't repeat an element
+		sr.reject("it has an element twice")
+	}
+	if h, ok := c.(*collection.Hash); ok {
+		sr.readFieldLeases(h, n)
+	}
+	return c
 }
 
 // writeFieldLeases writes the leases of a hash's fields. Snapshots of older feature levels have none.
@@ -79,17 +89,17 @@ func (sw *snapshotWriter) writeFieldLeases(h *collection.Hash) {
 }
 
 // readFieldLeases reads what writeFieldLeases wrote.
-func (sr *snapshotReader) readFieldLeases(h *collection.Hash) {
+func (sr *snapshotReader) readFieldLeases(h *collection.Hash, fields uint64) {
 	if !rule.FieldsLeased.In(sr.format) {
 		return
 	}
 	next := uint64(0)
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		rank, deadline := sr.uint(), sr.int()
-		if sr.err == nil && (rank < next || rank >= uint64(h.Len()) || deadline <= 0 || deadline == never) {
-			sr.fail("a lease of a field that isn't there")
+		if rank < next || rank >= fields || deadline <= 0 || deadline == never {
+			sr.reject("the TTL of a field is invalid")
 		}
-		if sr.err == nil {
+		if sr.stores() {
 			name, _ := h.At(int(rank))
 			h.SetDeadline(name, deadline)
 		}

@@ -1,12 +1,14 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"io"
 	"math"
 
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/entry"
 )
 
@@ -94,15 +96,23 @@ func (sw *snapshotWriter) texts(ss []string) {
 // snapshotReader reads and sums. After the first error every read gives zero
 // values.
 type snapshotReader struct {
-	r       io.Reader
-	buf     []byte // what was read last
-	at      int    // the first byte of it that is not used yet
-	summed  int    // how many of its bytes are in the sum
-	crc     uint32
-	err     error
-	clients []*clientInfo
+	r      io.Reader
+	buf    []byte // what was read last
+	at     int    // the first byte of it that is not used yet
+	summed int    // how many of its bytes are in the sum
+	crc    uint32
+	err    error
 
-	format byte // as for the writer
+	format    byte // as for the writer
+	checkOnly bool // records are checked and dropped
+	skipped   func(*UnreadableError)
+	fault     string // why the record at hand is unreadable
+	failedAt  string // the record in which err occurred
+
+	clients     []*clientInfo // empty with checkOnly
+	clientCount uint64
+	sessions    []uint64    // ids of the readable ones, sorted
+	disabled    []*acl.User // replace the unreadable users
 }
 
 func newSnapshotReader(r io.Reader) *snapshotReader {
@@ -130,25 +140,51 @@ func (sr *snapshotReader) left() []byte {
 	return sr.buf[sr.at:]
 }
 
-// client reads what the writer's holder wrote.
+// client reads what snapshotWriter.client wrote. It returns nil unless the record is stored.
 func (sr *snapshotReader) client() *clientInfo {
 	number := sr.uint()
-	if number == uint64(len(sr.clients)) {
-		if k, ok := clientKeyOf(sr.texts()); ok {
+	if number == sr.clientCount {
+		k, ok := clientKeyOf(sr.texts())
+		if !ok {
+			sr.reject("its client is malformed")
+		}
+		if sr.clientCount++; !sr.checkOnly {
 			sr.clients = append(sr.clients, &clientInfo{clientKey: k})
 		}
 	}
-	if number >= uint64(len(sr.clients)) {
-		sr.fail("an unknown holder")
+	if number >= sr.clientCount {
+		sr.reject("its client is unknown")
+	}
+	if !sr.stores() {
 		return nil
 	}
 	return sr.clients[number]
 }
 
-func (sr *snapshotReader) fail(what string) {
+// fail stops the reader, since the end of the record at hand is unknown.
+func (sr *snapshotReader) fail(why string) {
 	if sr.err == nil {
-		sr.err = errors.New(what)
+		sr.err = errors.New(why)
 	}
+}
+
+// reject marks the record at hand as unreadable. The caller must still read it to its end.
+func (sr *snapshotReader) reject(why string) { sr.fault = cmp.Or(sr.fault, why) }
+
+// stores reports whether the record at hand, as far as it was read, goes into the state.
+func (sr *snapshotReader) stores() bool { return !sr.checkOnly && sr.fault == "" && sr.err == nil }
+
+// endRecord reports whether the record that was just read goes into the state. name describes it for an error.
+func (sr *snapshotReader) endRecord(name func() string) bool {
+	stores := sr.stores()
+	switch {
+	case sr.err != nil:
+		sr.failedAt = cmp.Or(sr.failedAt, name())
+	case sr.fault != "":
+		sr.skipped(&UnreadableError{name(), sr.fault})
+	}
+	sr.fault = ""
+	return stores
 }
 
 // ReadByte makes the reader fit binary.ReadUvarint.
@@ -189,7 +225,7 @@ func (sr *snapshotReader) float() float64 {
 	}
 	f := math.Float64frombits(binary.BigEndian.Uint64([]byte(b)))
 	if f != f {
-		sr.fail("a score that is no number")
+		sr.reject("a score is NaN")
 	}
 	return f
 }
@@ -197,7 +233,7 @@ func (sr *snapshotReader) float() float64 {
 func (sr *snapshotReader) text() string {
 	n := sr.uint()
 	if n > CommandMax {
-		sr.fail("a text over the limit")
+		sr.fail("a string is longer than any command")
 		return ""
 	}
 	return sr.raw(int(n))

@@ -106,7 +106,7 @@ func TestExpiryIsBounded(t *testing.T) {
 	for i := range leases {
 		commands = append(commands, fmt.Sprintf("set k%05d v px 1000", i))
 	}
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(commands...)}})
 	m.pass(2 * time.Second)
 	m.apply(&Entry{Kind: Batches})
 	if got := m.state.Keys(SharedSpace); got != 500 {

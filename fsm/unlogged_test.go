@@ -15,7 +15,7 @@ func TestWaitedTimeStaysOutOfEntries(t *testing.T) {
 	session := spelled(m.do("session.open 60000"))
 	b := m.batch("lock.acquire door bob 0 wait 60000 session " + session)
 	b.Commands[0].RequestID = 1
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 	m.pass(3 * time.Second)
 	read := func(s *State) string {
 		return spelled(s.Read(&Command{Args: []string{"lock.info", "door"}}, &Client{}, At{Now: m.now}).Value)
@@ -39,7 +39,7 @@ func TestDebugInScriptKeepsItsError(t *testing.T) {
 	m := newMachine(t, 0)
 	b := m.batch("eval script 0")
 	b.Commands[0].Args[1] = "return redis.call('set', 'k', redis.pcall('debug', 'sleep').err)"
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 	if got := m.do("get k").Str; !strings.Contains(got, "enable-debug-command") {
 		t.Errorf("the script has stored %q", got)
 	}

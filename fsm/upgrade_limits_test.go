@@ -66,7 +66,7 @@ func fullEntries(m *machine, rng *rand.Rand) {
 // manyScripts fills the script cache.
 func manyScripts(m *machine, _ *rand.Rand) {
 	for i := range ScriptCacheBytes/16/60_000 + 2 {
-		m.one([]string{"eval", "return 1 --" + strconv.Itoa(i) + strings.Repeat("x", 60_000), "0"})
+		m.doArgs([]string{"eval", "return 1 --" + strconv.Itoa(i) + strings.Repeat("x", 60_000), "0"})
 	}
 }
 
@@ -77,8 +77,8 @@ func longOwners(m *machine, _ *rand.Rand) {
 		for i := range TextsShown/OwnerMax + 2 {
 			locks = append(locks, fmt.Sprintf("lock.acquire %d%s %d%s 1000", 10+i, strings.Repeat("n", OwnerMax-length), 10+i, strings.Repeat("o", length)))
 		}
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(locks...)}})
-		m.one([]string{"eval", "local page = redis.call('lock.list') return {page[1], #page[2]}", "0"})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(locks...)}})
+		m.doArgs([]string{"eval", "local page = redis.call('lock.list') return {page[1], #page[2]}", "0"})
 		m.do("flushall")
 	}
 }
@@ -90,7 +90,7 @@ func overdueLeases(m *machine, rng *rand.Rand) {
 		leases = append(leases, fmt.Sprintf("set k%05d v px 1000", i))
 	}
 	for round := range uint64(4) {
-		m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(leases...)}})
+		m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(leases...)}})
 		session := m.do("session.open 1100").Int
 		shared := fmt.Sprintf("0 session %d shared", session)
 		// The lease of one holder of a runs out first, and leaves a delay; b is offered to one with a lease and one with a session.
@@ -127,7 +127,7 @@ func manyOffers(m *machine, _ *rand.Rand) {
 		locks = append(locks, fmt.Sprintf("lock.acquire %d x 0 session %d", i, session))
 		waits = append(waits, strings.Fields(fmt.Sprintf("lock.acquireall y 100 1 %d wait 9", i)))
 	}
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch(locks...)}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{m.batch(locks...)}})
 	m.ticketed(1, waits...)
 	m.do(fmt.Sprintf("session.close %d", session))
 }

@@ -215,7 +215,7 @@ func (u *upgrade) drawnBatch() Batch {
 	} else if u.rng.IntN(100) == 0 {
 		b.Sequence++
 	}
-	if users := u.state.users.All(); len(users) > 1 {
+	if users := u.state.users.All(); u.generator != nil && len(users) > 1 {
 		b.Clients[1].User = users[u.rng.IntN(len(users))].Name
 	}
 	if u.rng.IntN(4) == 0 {
@@ -263,7 +263,7 @@ func TestOlderScriptsSeeNoNodes(t *testing.T) {
 	} {
 		for i, version := range []byte{byte(rule.NodesListed) - 1, byte(rule.NodesListed)} {
 			m := newMachineOf(t, 0, version)
-			if v := m.do("eval return(redis.pcall('" + command + "')) 0"); !strings.HasPrefix(v.Str, errors[i]) {
+			if v := m.try("eval return(redis.pcall('" + command + "')) 0"); !strings.HasPrefix(v.Str, errors[i]) {
 				t.Errorf("version %d: %s: %q, want %q", version, command, v.Str, errors[i])
 			}
 		}

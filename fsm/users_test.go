@@ -13,13 +13,13 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// as applies commands of a user, each in a batch of its own, and returns the last reply.
+// as applies commands of a user, each in a batch of its own, and returns the last reply. An error reply fails the test.
 func (m *machine) as(user string, commands ...string) (v reply.Value) {
 	m.tb.Helper()
 	for _, command := range commands {
 		b := m.batch(command)
 		b.Clients[0].User = user
-		v = m.apply(&Entry{Kind: Batches, Batches: []Batch{b}}).Batches[0].Answers[0].Value
+		v = m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}}).Batches[0].Answers[0].Value
 	}
 	return v
 }
@@ -37,10 +37,10 @@ func TestRightsEndWithTheirEntry(t *testing.T) {
 	m := newMachine(t, 0)
 	m.do("_acl setuser team on ~team:* +set +get +eval")
 	wantText(t, m.as("team", "set team:a 1"), "OK")
-	wantText(t, m.as("team", "set other 1"), "NOPERM this user has no permissions to access one of the keys")
-	wantText(t, m.as("team", "del team:a"), "NOPERM this user has no permissions to run the 'del' command")
+	wantText(t, m.tryAs("team", "set other 1"), "NOPERM this user has no permissions to access one of the keys")
+	wantText(t, m.tryAs("team", "del team:a"), "NOPERM this user has no permissions to run the 'del' command")
 	m.do("_acl setuser team -set")
-	wantText(t, m.as("team", "set team:a 2"), "NOPERM")
+	wantText(t, m.tryAs("team", "set team:a 2"), "NOPERM")
 	tx := m.batch("exec")
 	tx.Clients[0].User, tx.Commands[0].Exec = "team", &Exec{Commands: []Queued{{Args: []string{"set", "team:a", "2"}}, {Args: []string{"get", "team:a"}}}}
 	got := m.apply(&Entry{Kind: Batches, Batches: []Batch{tx}}).Batches[0].Answers[0].Value
@@ -55,7 +55,7 @@ func TestRightsEndWithTheirEntry(t *testing.T) {
 	}
 	m.do("_acl deluser team")
 	wantText(t, read("team"), "NOPERM")
-	wantText(t, m.as("team", "get team:a"), "NOPERM")
+	wantText(t, m.tryAs("team", "get team:a"), "NOPERM")
 	if v := read(System); v.Str != "1" {
 		t.Errorf("the node itself is refused: %+v", v)
 	}
@@ -64,7 +64,7 @@ func TestRightsEndWithTheirEntry(t *testing.T) {
 // TestOlderEntriesHaveNoUsers: while nodes of an older release are members, all replicas must do the same.
 func TestOlderEntriesHaveNoUsers(t *testing.T) {
 	m := newMachineOf(t, 0, byte(rule.UsersDefined)-1)
-	wantText(t, m.do("_acl setuser team on"), "ERR unknown command '_acl', with args beginning with: 'setuser'")
+	wantText(t, m.try("_acl setuser team on"), "ERR unknown command '_acl', with args beginning with: 'setuser'")
 	wantText(t, m.as("team", "set a 1"), "OK")
 	info := m.do("lock.info a")
 	for _, e := range info.Elems {
@@ -82,7 +82,7 @@ func TestSessionsBelongToUsers(t *testing.T) {
 	m.do("_acl setuser ops on ~* +@lock +@lockadmin")
 	id := m.as("a", "session.open 5000").Int
 	for _, command := range []string{"session.keepalive %d", "session.keepalive %d tokens", "session.close %d", "lock.acquire door o 0 session %d"} {
-		wantText(t, m.as("b", fmt.Sprintf(command, id)), "NOPERM this session was opened by another user")
+		wantText(t, m.tryAs("b", fmt.Sprintf(command, id)), "NOPERM this session was opened by another user")
 	}
 	if v := m.as("a", fmt.Sprintf("session.keepalive %d", id)); v.Int != 1 {
 		t.Errorf("its own user: %+v", v)
@@ -142,7 +142,7 @@ func TestUsersAreBounded(t *testing.T) {
 	for i := range UserRulesMax/1000 + 1 {
 		rules += fmt.Sprintf(" ~%d%s", i, long)
 	}
-	wantText(t, m.do("_acl setuser "+rules), "ERR the rules of a user exceed the limit")
+	wantText(t, m.try("_acl setuser "+rules), "ERR the rules of a user exceed the limit")
 	if m.state.Users().Find("u") != nil {
 		t.Error("the user exists")
 	}
@@ -205,8 +205,8 @@ func TestCategoryReadHasNoSessions(t *testing.T) {
 	m := newMachine(t, 0)
 	m.do("_acl setuser team on ~team:* +@lock +@read")
 	id := m.do("session.open 5000").Int
-	wantText(t, m.as("team", "session.list"), "NOPERM")
-	wantText(t, m.as("team", fmt.Sprintf("session.close %d", id)), "NOPERM this session was opened by another user")
+	wantText(t, m.tryAs("team", "session.list"), "NOPERM")
+	wantText(t, m.tryAs("team", fmt.Sprintf("session.close %d", id)), "NOPERM this session was opened by another user")
 }
 
 // TestRightsEndForThoseWhoWait: a command that waits isn't served once its user has lost the right, and the next one is.
@@ -235,7 +235,7 @@ func TestRightsEndForThoseWhoWait(t *testing.T) {
 				t.Errorf("%s: %s went to %+v", change, name, v)
 			}
 		}
-		wantText(t, m.as("team", "_take team:lock mine 5000"), "NOPERM")
+		wantText(t, m.tryAs("team", "_take team:lock mine 5000"), "NOPERM")
 	}
 }
 
@@ -245,7 +245,7 @@ func TestWaitsOfUsersSurvive(t *testing.T) {
 	m.do("_acl setuser team on ~* +blpop")
 	wait := m.batch("blpop queue 0")
 	wait.Clients[0].User, wait.Commands[0].RequestID = "team", 1
-	m.apply(&Entry{Kind: Batches, Batches: []Batch{wait}})
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{wait}})
 	m.state = restored(t, m.state)
 	m.do("_acl setuser team -blpop")
 	m.do("rpush queue a")

@@ -1,0 +1,83 @@
+package fsm
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/fsm/internal/rule"
+	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/tests/seed"
+)
+
+// starRules give users the key pattern * beside others, which releases store as allkeys.
+var starRules = []string{"%R~* ~billing:* %W~*", "~a %RW~*", "%R~a %RW~* ~ %W~b)", "~* (%RW~* ~(a +get) (~a %WR~* +set) (~* +del)"}
+
+// TestUsersOfReleases checks that the snapshot of a release gives the users that it had, that the hashes agree, and that ACL LIST
+// shows valid rules.
+func TestUsersOfReleases(t *testing.T) {
+	testenv.Long(t)
+	for _, r := range earlier {
+		if !rule.UsersDefined.In(r.entries) {
+			continue
+		}
+		p := startPlayer(t, r.commit)
+		p.restore = 0
+		for _, rules := range starRules {
+			m := newMachineOf(t, 0, r.entries)
+			m.do("_acl setuser u on +@lock " + rules)
+			stored := p.play(t, m.log)
+			s, err := Restore(bytes.NewReader(stored))
+			if err != nil || !slices.Equal(derived(s), derived(m.state)) || s.Hash() != sha256.Sum256(stored) {
+				t.Fatalf("%s, %s: the restored state differs: %v", r.commit, rules, err)
+			}
+			u := s.users.Find("u")
+			if listed, err := acl.NewUser("u").With(acl.Fields(u.Describe("")), ACLCommands); err != nil || listed.String() != u.String() {
+				t.Errorf("ACL LIST shows %s as %s: %v", u, u.Describe(""), err)
+			}
+		}
+	}
+}
+
+// TestHashOfLastRelease checks with commands of the whole table that the snapshots of the last release open, and that a mixed cluster has
+// one hash.
+func TestHashOfLastRelease(t *testing.T) {
+	testenv.Long(t)
+	last, rng := earlier[len(earlier)-1], rand.New(rand.NewPCG(seed.New(t, 0), 0))
+	p := startPlayer(t, last.commit)
+	p.restore = 0
+	for n := range 40 {
+		m := newMachineOf(t, 0, last.entries)
+		u := &upgrade{machine: m, rng: rng, changed: changedCommands(t), generator: newGenerator(m, rng)}
+		for range CachedBatches {
+			u.step()
+		}
+		stored := p.play(t, m.log)
+		if s, err := Restore(bytes.NewReader(stored)); err != nil || s.Hash() != m.state.Hash() || s.Hash() != sha256.Sum256(stored) {
+			t.Fatalf("history %d: the hashes differ: %v", n, err)
+		}
+	}
+}
+
+// TestUpgradeReconcilesStars checks that replicas agree after the upgrade, whether or not an older binary has read their snapshot.
+func TestUpgradeReconcilesStars(t *testing.T) {
+	for given, misread := range map[string]string{"%RW~*": "~*", "~a %R~* %W~*": "~*", "~b (~a %RW~* +get)": "~b (~* +get)"} {
+		var hashes [][32]byte
+		for _, rules := range []string{given, misread} {
+			m := newMachineOf(t, 0, byte(rule.StarsKept)-1)
+			m.do("_acl setuser u " + rules)
+			m.do("_acl setuser other %RW~* ~a")
+			m.version++
+			m.do("_acl setuser other ~b")
+			m.do("_acl setuser later %RW~*")
+			m.do("_acl setuser later ~a")
+			hashes = append(hashes, m.state.Hash())
+		}
+		if hashes[0] != hashes[1] {
+			t.Errorf("%s: the replicas differ", given)
+		}
+	}
+}
