@@ -26,7 +26,8 @@
 // a client gets CLUSTERDOWN only if its command certainly did not run, and "ERR outcome unknown" if that can't be known in time.
 //
 // The outcome is also unknown if a cached reply was dropped, or was too large to cache. If a node dies, its clients lose their
-// connections and don't know the outcome of the commands in flight, as with any server.
+// connections and don't know the outcome of the commands in flight, as with any server. rollback.go covers a node that reuses
+// sequence numbers.
 //
 // # Queueing
 //

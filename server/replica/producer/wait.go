@@ -22,6 +22,7 @@ type Wait struct {
 
 	// The producer's lock guards the rest.
 	answer   fsm.Answer
+	sent     bool   // in a batch; an earlier answer is that of another command: see rollback.go
 	id       uint64 // of the producer when the command began to wait, 0 before
 	number   uint64 // of its batch
 	restores uint64 // see waits.restores
@@ -141,10 +142,17 @@ func (p *Producer) Woken(x *fsm.Woken) {
 	}
 }
 
+// noteSent records that a command is in a batch. requestID is 0 if it can't wait.
+func (ws *waits) noteSent(requestID uint64) {
+	if w := ws.open[requestID]; w != nil {
+		w.sent = true
+	}
+}
+
 // finish gives a wait its answer. It returns the wait, whose onAnswer is to be called without the lock, or nil.
 func (ws *waits) finish(requestID uint64, a fsm.Answer) *Wait {
 	w := ws.open[requestID]
-	if w == nil {
+	if w == nil || !w.sent {
 		return nil
 	}
 	delete(ws.open, requestID)

@@ -83,9 +83,18 @@ func TestGoldenProof(t *testing.T) {
 
 func is(_ string, ok bool) bool { return ok }
 
+// TestResultWithoutNonce checks the bytes of a result for a node of protocol 15.
+func TestResultWithoutNonce(t *testing.T) {
+	got := appendMessage(nil, Result{&fsm.BatchResult{Producer: 7, Sequence: 8, Status: fsm.Cancelled, Nonce: 9}}, 15)
+	back, err := Receive(bufio.NewReader(bytes.NewReader(got)), 15)
+	if hex.EncodeToString(got) != "0000000413"+"07080300" || err != nil || back.(Result).Nonce != 0 {
+		t.Errorf("%x is read as %+v: %v", got, back, err)
+	}
+}
+
 // TestGoldenMessages checks the bytes of each message. Nodes of other versions read them.
 func TestGoldenMessages(t *testing.T) {
-	result := &fsm.BatchResult{Producer: 7, Sequence: 300, Status: fsm.Done, Answers: []fsm.Answer{
+	result := &fsm.BatchResult{Producer: 7, Sequence: 300, Nonce: 9, Status: fsm.Done, Answers: []fsm.Answer{
 		{Value: reply.OK, Grant: 5_000_000}, {Value: reply.Integer(-1), Cost: 9, Hits: 300, Misses: 1},
 	}}
 	events := &Events{Prev: 3, Index: 9, KeyEvents: true, Events: []fsm.Event{
@@ -102,13 +111,13 @@ func TestGoldenMessages(t *testing.T) {
 	}{
 		{"open", OpenProducer{"d", 300}, "0000000401" + "0164" + "ac02"},
 		{"read", &Read{ID: 5, Client: fsm.Client{Addr: "a", User: "u"}, Commands: []fsm.Command{{DB: 1, Args: []string{"get", "k"}}}},
-			"0000001a03" + "05" + "0000000000" + "01" + "0001610000" + "0175" + "01" + "000100" + "00" + "02" + "03676574" + "016b"},
+			"0000001b03" + "05" + "000000000000" + "01" + "0001610000" + "0175" + "01" + "000100" + "00" + "02" + "03676574" + "016b"},
 		{"alive", Alive{}, "0000000005"},
 		{"serving", Serving{300}, "0000000210" + "ac02"},
 		{"stopped", Stopped{}, "0000000011"},
 		{"opened", ProducerOpened{300, 7}, "0000000312" + "ac02" + "07"},
 		{"result", Result{result},
-			"0000001713" + "07" + "ac02" + "00" + "02" + "80ade204" + "00" + "00" + "00" + "02024f4b" + "00" + "12" + "ac02" + "01" + "0401"},
+			"0000001813" + "07" + "ac02" + "00" + "09" + "02" + "80ade204" + "00" + "00" + "00" + "02024f4b" + "00" + "12" + "ac02" + "01" + "0401"},
 		{"lost", Lost{7, 8, true}, "0000000314" + "07" + "08" + "01"},
 		{"read result", &ReadResult{ID: 5, OK: true, Answers: []fsm.Answer{{Value: reply.Null}}},
 			"0000000815" + "05" + "01" + "01" + "00" + "00" + "00" + "00" + "00"},
