@@ -46,6 +46,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"redis": redisCmd, "get": getCmd, "higher": higherCmd, "sigterm": sigtermCmd, "askfor": askForCmd, "logged": loggedCmd,
+			"rewrite": rewriteCmd, "servebackup": serveBackupCmd,
 		},
 	})
 }

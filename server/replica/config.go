@@ -66,6 +66,9 @@ type Config struct {
 	// TokenFloor is a number above which the fencing tokens begin if this node bootstraps a cluster. See
 	// membership.TokenFloor.
 	TokenFloor uint64
+	// SkipUnreadable makes RestoreBackup and Recover leave out and log the unreadable records of a snapshot: see fsm.Salvage. A node
+	// ignores it, since its state would diverge.
+	SkipUnreadable bool
 	// Seats is the number of this node's seat ports. 0 means none, which fits any cluster.
 	Seats     uint8
 	Addresses Addresses

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 
 	"github.com/hashicorp/go-hclog"
@@ -57,18 +56,18 @@ func openStores(disk storage.Disk, id *peers.Identity, log *slog.Logger, raftLog
 // stateIn returns the state of a stopped node after all entries of its log. The last entries may not be committed: that can no
 // longer be known, and their clients have not received an error.
 // A new cluster needs neither the node's vote nor its former members, so their files may be damaged.
-func stateIn(dir *storage.Directory, id *peers.Identity, log *slog.Logger) (*fsm.State, error) {
+func stateIn(dir *storage.Directory, id *peers.Identity, cfg *Config) (*fsm.State, error) {
 	disk := dir.ReadOnly()
 	if _, err := peers.OpenSelf(disk, peers.Settings{Node: id.Node, LogStore: id.LogStore}); err != nil {
 		return nil, err
 	}
-	stores, _, err := openStores(disk, id, log, hclog.NewNullLogger())
+	stores, _, err := openStores(disk, id, cfg.Log, hclog.NewNullLogger())
 	if err != nil {
 		return nil, err
 	}
-	state, err := replay(stores)
+	state, err := replay(stores, cfg)
 	if err = errors.Join(err, stores.Close()); err != nil {
-		return nil, fmt.Errorf("%s: %w", disk.Path(""), err)
+		return nil, fmt.Errorf("%s: %w", disk.Path(""), withNextStep(err, stepForRestore))
 	}
 	if state.Cluster().Cluster == "" {
 		return nil, fmt.Errorf("%s has no data: node %s stopped before it received any from a cluster", disk.Path(""), id.Node)
@@ -77,25 +76,30 @@ func stateIn(dir *storage.Directory, id *peers.Identity, log *slog.Logger) (*fsm
 }
 
 // replay returns the state of the newest snapshot, with the entries of the log applied.
-func replay(s *storage.Stores) (*fsm.State, error) {
-	state, next := fsm.New(), uint64(1)
+func replay(s *storage.Stores, cfg *Config) (*fsm.State, error) {
 	metas, err := s.Snapshots.List()
-	if err == nil && len(metas) > 0 {
-		next = metas[0].Index + 1
-		var body io.ReadCloser
-		if _, body, err = s.Snapshots.Open(metas[0].ID); err == nil {
-			state, err = fsm.Restore(body)
-			err = errors.Join(err, body.Close())
-		}
-	}
 	if err != nil {
 		return nil, err
 	}
+	if len(metas) == 0 {
+		state := fsm.New()
+		return state, applyLog(s, state, 1)
+	}
+	_, body, err := s.Snapshots.Open(metas[0].ID)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	return cfg.readState(body, func(state *fsm.State) error { return applyLog(s, state, metas[0].Index+1) })
+}
+
+// applyLog applies the entries of the log from the index next on.
+func applyLog(s *storage.Stores, state *fsm.State, next uint64) error {
 	last, err := s.Log.LastIndex()
 	for ; err == nil && next <= last; next++ {
 		var l raft.Log
 		if err := s.Log.GetLog(next, &l); err != nil {
-			return nil, fmt.Errorf("entry %d: %w", next, err)
+			return fmt.Errorf("entry %d: %w", next, err)
 		}
 		switch l.Type {
 		case raft.LogCommand:
@@ -104,5 +108,5 @@ func replay(s *storage.Stores) (*fsm.State, error) {
 			state.SetMembership(statemachine.Membership(raft.DecodeConfiguration(l.Data), l.Index))
 		}
 	}
-	return state, err
+	return err
 }

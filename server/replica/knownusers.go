@@ -3,6 +3,8 @@ package replica
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
@@ -27,6 +29,8 @@ type storedUser struct {
 	Name         string `json:"name"`
 	Rules        string `json:"rules"`
 	NodePassword bool   `json:"node_password,omitempty"`
+	// Raw has the name, a space and the rules, if they are not valid UTF-8: a JSON string would change them.
+	Raw []byte `json:"raw,omitempty"`
 }
 
 // LastKnownUsers returns the users that this node had before its start: those of its copy, else those of its state. They may be out of
@@ -69,7 +73,10 @@ func readUsers(disk storage.Disk, cluster string) (*acl.Users, error) {
 	}
 	var users []*acl.User
 	for _, s := range stored.Users {
-		u, err := acl.NewUser(s.Name).With(acl.Fields(s.Rules), fsm.ACLCommands)
+		if s.Raw != nil {
+			s.Name, s.Rules, _ = strings.Cut(string(s.Raw), " ")
+		}
+		u, err := acl.ParseStored(s.Name, s.Rules, fsm.ACLCommands)
 		if err != nil {
 			u = acl.NewUser(s.Name) // it can't log in until the node has caught up
 		}
@@ -96,7 +103,11 @@ func (n *Node) keepUsers() {
 func writeUsers(disk storage.Disk, cluster string, all *acl.Users) error {
 	stored := storedUsers{Cluster: cluster}
 	for _, u := range all.All() {
-		stored.Users = append(stored.Users, storedUser{u.Name, u.String(), u.NodePassword})
+		s := storedUser{Name: u.Name, Rules: u.String(), NodePassword: u.NodePassword}
+		if raw := []byte(s.Name + " " + s.Rules); !utf8.Valid(raw) {
+			s.Raw = raw
+		}
+		stored.Users = append(stored.Users, s)
 	}
 	data, err := json.Marshal(stored)
 	if err != nil {

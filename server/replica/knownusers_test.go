@@ -28,7 +28,7 @@ func testLastKnownUsers(t *testing.T) {
 	if _, err := os.Stat(file); !os.IsNotExist(err) {
 		t.Errorf("a cluster without users has a copy: %v", err)
 	}
-	run("_acl", "setuser", "ops", "on", "nopass", "~a*", "+@lock", "-shutdown", "(~b +get)")
+	run("_acl", "setuser", "ops", "on", "nopass", "%RW~*", "~a*", "&[^\xff]*", "+@lock", "-shutdown", "(~b +get)")
 	if !run("get", "a") {
 		t.Error("the node doesn't know its users at the start")
 	}

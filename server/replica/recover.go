@@ -29,8 +29,8 @@ const (
 
 // Recover makes a surviving node's directory the data of a new cluster with this one member, after a majority was lost for
 // good. Lost nodes that come back are refused with the reason. With look, Recover writes nothing. No node starts while it
-// replaces the data; if it is interrupted then, the next call goes on. It uses Dir, Wall and Log of cfg; floor is the one of
-// RestoreBackup.
+// replaces the data; if it is interrupted then, the next call goes on. It uses Dir, Wall, Log and SkipUnreadable of cfg; floor is
+// the one of RestoreBackup.
 //
 // Recover checks the directory as a starting node does, and falls back from a corrupt snapshot to an older one and the log. It accepts
 // a damaged stable.json or members.json, which a new cluster doesn't need.
@@ -61,7 +61,7 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 	if id.Phase == peers.PhaseRestored && id.Rival == nil && !look {
 		return out, fmt.Errorf("%s is the new cluster %s already, and has not run since: start the node", cfg.Dir, id.Cluster)
 	}
-	state, err := stateIn(d, &id, cfg.Log)
+	state, err := stateIn(d, &id, &cfg)
 	if err != nil {
 		return out, err
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -25,13 +24,13 @@ type Restored struct {
 }
 
 // RestoreBackup creates the data of a new cluster from a backup. The node of cfg is the only member; other nodes can join it.
-// from is a file, a pipe, or the data directory of a stopped node. Of cfg, RestoreBackup uses NodeID, LogStore, Wall, Log and Dir,
-// which must be new or empty. New fencing tokens are above floor and above 2^15 times the seconds since 1970 (see
-// membership.TokenFloor). After an error Dir is as it was before.
+// from is a file, a pipe, or the data directory of a stopped node. Of cfg, RestoreBackup uses NodeID, LogStore, Wall, Log,
+// SkipUnreadable and Dir, which must be new or empty. New fencing tokens are above floor and above 2^15 times the seconds since 1970
+// (see membership.TokenFloor). After an error Dir is as it was before.
 func RestoreBackup(from string, cfg Config, floor uint64) (Restored, error) {
 	cfg.setDefaults()
 	if info, err := os.Stat(from); err == nil && info.IsDir() {
-		state, err := readStopped(from, cfg.Log)
+		state, err := readStopped(from, &cfg)
 		if err != nil {
 			return Restored{}, err
 		}
@@ -48,7 +47,7 @@ func RestoreBackup(from string, cfg Config, floor uint64) (Restored, error) {
 // RestoreBackupFrom is RestoreBackup for a stream, which it reads to its end. Errors call the backup name.
 func RestoreBackupFrom(from io.Reader, name string, cfg Config, floor uint64) (Restored, error) {
 	cfg.setDefaults()
-	state, err := readBackup(from, name)
+	state, err := readBackup(from, name, &cfg)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -97,7 +96,7 @@ func summary(state *fsm.State) Restored {
 	return out
 }
 
-// CheckBackup returns an error if a backup is damaged or incomplete.
+// CheckBackup returns an error if a backup is damaged or incomplete. It verifies only the checksum: see CheckBackupFrom.
 func CheckBackup(file string) error {
 	_, body, err := storage.OpenSnapshot(file)
 	if err != nil {
@@ -106,20 +105,30 @@ func CheckBackup(file string) error {
 	return body.Close()
 }
 
+// CheckBackupFrom returns an error if RestoreBackupFrom would refuse a backup, without keeping its keys in memory. newer reports that the
+// records were not checked, because their format is newer than this binary's.
+func CheckBackupFrom(from io.Reader) (newer bool, err error) {
+	err = storage.ReadBackup(from, fsm.CheckSnapshot)
+	if v := new(fsm.VersionError); errors.As(err, &v) && v.Got > v.Max || errors.Is(err, storage.ErrNewerFormat) {
+		return true, nil
+	}
+	return false, withNextStep(err, stepForBackup)
+}
+
 // readBackup returns the state in a backup.
-func readBackup(from io.Reader, name string) (state *fsm.State, err error) {
+func readBackup(from io.Reader, name string, cfg *Config) (state *fsm.State, err error) {
 	err = storage.ReadBackup(from, func(body io.Reader) error {
-		state, err = fsm.Restore(body)
+		state, err = cfg.readState(body, func(*fsm.State) error { return nil })
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("backup %s: %w", name, err)
+		return nil, fmt.Errorf("backup %s: %w", name, withNextStep(err, stepForRestore))
 	}
 	return state, nil
 }
 
 // readStopped returns the state of a stopped node. It writes nothing.
-func readStopped(dir string, log *slog.Logger) (*fsm.State, error) {
+func readStopped(dir string, cfg *Config) (*fsm.State, error) {
 	if _, err := os.Stat(filepath.Join(dir, peers.IdentityFile)); os.IsNotExist(err) {
 		return nil, fmt.Errorf("%s is a directory without %s: name a backup file, or the data directory of a node", dir, peers.IdentityFile)
 	}
@@ -132,7 +141,7 @@ func readStopped(dir string, log *slog.Logger) (*fsm.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	return stateIn(d, &id, log)
+	return stateIn(d, &id, cfg)
 }
 
 // writeCluster writes the data that a node finds at its start, as if the cluster had been bootstrapped with the state. It

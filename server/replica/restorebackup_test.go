@@ -95,7 +95,7 @@ func TestRestoreNoticesFlips(t *testing.T) {
 	data := releasedBackup(t, "3b3ef40")
 	for at := 0; at < len(data); at += 1 + at/32 {
 		data[at] ^= 0x40
-		if _, err := readBackup(bytes.NewReader(data), "file"); err == nil || at >= 8 && !strings.Contains(err.Error(), "truncated or damaged") {
+		if _, err := readBackup(bytes.NewReader(data), "file", &Config{}); err == nil || at >= 8 && !strings.Contains(err.Error(), "truncated or damaged") {
 			t.Fatalf("byte %d: got %v", at, err)
 		}
 		data[at] ^= 0x40

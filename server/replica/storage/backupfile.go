@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// ErrNewerFormat is the error of ReadBackup for a file with a later layout.
+var ErrNewerFormat = errors.New("it has a newer format than this binary reads: upgrade the binary")
+
 // ReadBackup reads a snapshot file from a stream, and calls decode with a reader that begins at the state machine's bytes. These are
 // verified only at the end: the caller must drop what it has decoded if ReadBackup returns an error. The error of decode is returned
 // only for an intact file.
@@ -71,7 +74,7 @@ func checkFormat(head string) error {
 	case strings.HasPrefix(head, snapshotMagic), strings.HasPrefix(snapshotMagic, head):
 		return nil
 	case newerMagic.MatchString(head):
-		return errors.New("it has a newer format than this binary reads: upgrade the binary")
+		return ErrNewerFormat
 	case strings.HasPrefix(head, "PK\x03\x04"), strings.HasPrefix(head[min(len(head), tarMagicAt):], tarMagic):
 		return errors.New("it is an archive: unpack it first")
 	case strings.HasPrefix(head, "REDIS"):

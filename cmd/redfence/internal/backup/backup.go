@@ -2,6 +2,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,6 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
-	"github.com/redfence/redfence/server/replica"
 )
 
 // NewBackup returns `redfence backup`.
@@ -33,8 +33,12 @@ the last fencing token. Any node can serve the backup, which includes every ackn
 appears only when it is complete. With - as FILE the backup goes to standard output, and only exit
 status 0 shows that it is complete.
 
+The command reads every record as redfence restore would. If that fails, it exits with status 1,
+leaves FILE as it was, and keeps the new backup as FILE.rejected.
+
 With --keep, FILE is a directory. Each backup is named after its time in UTC, and the oldest ones
-are removed once it is complete. Give each cluster its own directory.
+are removed once it has passed that check. Of the rejected files, only the latest is kept. Give each
+cluster its own directory.
 
 redfence restore creates a new cluster from a backup.`,
 		Example: `  redfence backup redfence.backup
@@ -59,13 +63,16 @@ redfence restore creates a new cluster from a backup.`,
 			var got progressWriter
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "backup: " + terminal.Bytes(got.size.Load()) })
 			defer progress.End()
+			stderr := aboveProgress{cmd.ErrOrStderr(), progress}
 			if file == "-" {
-				return stream(ctx, &o, cmd.OutOrStdout(), &got)
+				return stream(ctx, &o, io.MultiWriter(cmd.OutOrStdout(), &got), stderr)
 			}
-			size, err := save(ctx, &o, file, &got)
+			size, err := save(ctx, &o, file, &got, stderr)
 			progress.End()
 			if err == nil && keep > 0 {
-				err = prune(file, keep)
+				err = prune(file, "", keep)
+			} else if errors.Is(err, errRejected) && keep > 0 { // a job that retries would fill the volume
+				err = errors.Join(err, prune(file+rejectedSuffix, rejectedSuffix, 1))
 			}
 			if err != nil {
 				return err
@@ -88,7 +95,7 @@ func (w *progressWriter) Write(b []byte) (int, error) {
 }
 
 // save writes a backup beside the file, and gives it the file's name when it is whole.
-func save(ctx context.Context, o *operator.Target, file string, got io.Writer) (size int64, err error) {
+func save(ctx context.Context, o *operator.Target, file string, got, warnings io.Writer) (size int64, err error) {
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
 		return 0, fmt.Errorf("%s exists and is not a regular file", file)
 	}
@@ -119,27 +126,26 @@ func save(ctx context.Context, o *operator.Target, file string, got io.Writer) (
 	if err := f.Sync(); err != nil {
 		return 0, err
 	}
-	if err := replica.CheckBackup(f.Name()); err != nil {
-		return 0, err
-	}
-	return size, os.Rename(f.Name(), file)
+	return size, publish(f, size, file, warnings)
 }
 
-// stream writes a backup to a writer that can't be read again.
-func stream(ctx context.Context, o *operator.Target, to, got io.Writer) error {
+// stream writes a backup to a writer that can't be read again, and checks it on the way. A rejected one is written whole, too.
+func stream(ctx context.Context, o *operator.Target, to, warnings io.Writer) error {
 	client, err := o.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	sum := new(replica.BackupSum)
-	if _, err := fetch(ctx, o, client, io.MultiWriter(to, sum, got)); err != nil {
-		return err
-	}
-	if !sum.IsValid() {
-		return errors.New("the backup was corrupted in transit: run the command again")
-	}
-	return nil
+	r, w := io.Pipe()
+	checked := make(chan error)
+	go func() {
+		err := check(r, warnings)
+		_, _ = io.Copy(io.Discard, r) // fetch has the error
+		checked <- err
+	}()
+	_, err = fetch(ctx, o, client, io.MultiWriter(to, w))
+	w.CloseWithError(err)
+	return cmp.Or(err, <-checked)
 }
 
 // fetch writes the parts of a new backup and returns their total size in bytes.

@@ -35,8 +35,8 @@ func isAbandoned(name string) bool {
 	return hidden && dated && time.Since(at) > abandonedAfter
 }
 
-// prune removes the oldest dated files beside a new one until keep are left. The new one stays, whatever the clock was.
-func prune(file string, keep int) error {
+// prune removes the oldest dated files with a suffix beside a new one, until keep are left. The new one stays, whatever the clock was.
+func prune(file, suffix string, keep int) error {
 	dir := filepath.Dir(file)
 	if err := syncDirectory(dir); err != nil { // a crash must not keep the removals and lose the new name
 		return err
@@ -47,9 +47,10 @@ func prune(file string, keep int) error {
 	}
 	var older, abandoned []string
 	for _, e := range entries {
-		switch _, dated := dateOf(e.Name()); {
+		name, hasSuffix := strings.CutSuffix(e.Name(), suffix)
+		switch _, dated := dateOf(name); {
 		case !e.Type().IsRegular() || e.Name() == filepath.Base(file):
-		case dated:
+		case dated && hasSuffix:
 			older = append(older, e.Name())
 		case isAbandoned(e.Name()):
 			abandoned = append(abandoned, e.Name())

@@ -16,12 +16,13 @@ import (
 func NewRecover() *cobra.Command {
 	c := node.DefaultConfig()
 	var floor uint64
-	var look, asJSON bool
+	var look, skip, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Recover from quorum loss with one surviving node",
 		Long: `Turn the data directory of a surviving node into a new single-node cluster. Use this only if a
-majority of the nodes has permanently lost its data.
+majority of the nodes has permanently lost its data, or with --skip-unreadable if no node can read
+its snapshot.
 
 First stop all nodes and clients, and wait until the longest lease that a client may still rely on
 has expired. If several nodes survive, choose the one with the highest log index: --look shows it
@@ -36,7 +37,7 @@ they join.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + terminal.Safe(c.DataDir) })
-			r, err := replica.Recover(replica.Config{Dir: c.DataDir, Log: warnings(cmd.ErrOrStderr(), progress)}, floor, look)
+			r, err := replica.Recover(replica.Config{Dir: c.DataDir, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}, floor, look)
 			progress.End()
 			if err != nil {
 				return err
@@ -52,6 +53,7 @@ they join.`,
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "the node's data directory")
 	fs.BoolVar(&look, "look", false, "only show the node's state (dry run)")
 	fs.Uint64Var(&floor, "token-floor", 0, "number above which fencing tokens continue, if the clock was ever wrong"+settings.RoundedHelp)
+	fs.BoolVar(&skip, "skip-unreadable", false, skipHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	settings.UseVariables(cmd)
 	return cmd

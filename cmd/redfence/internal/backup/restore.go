@@ -15,11 +15,13 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
+const skipHelp = "list and drop the records that this binary can't read; such a user is disabled"
+
 // NewRestore returns `redfence restore`.
 func NewRestore() *cobra.Command {
 	c := node.DefaultConfig()
 	var floor uint64
-	var asJSON bool
+	var skip, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Create a new single-node cluster from a backup",
@@ -42,7 +44,7 @@ Otherwise --token-floor must be above every token that a resource has seen.`,
 				return exit.Usagef("%w", err)
 			}
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "restoring " + terminal.Safe(args[0]) })
-			into := replica.Config{NodeID: c.NodeID, Dir: c.DataDir, LogStore: c.LogStore, Log: warnings(cmd.ErrOrStderr(), progress)}
+			into := replica.Config{NodeID: c.NodeID, Dir: c.DataDir, LogStore: c.LogStore, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}
 			r, err := restore(args[0], cmd.InOrStdin(), into, floor)
 			progress.End()
 			if err != nil {
@@ -61,6 +63,7 @@ Otherwise --token-floor must be above every token that a resource has seen.`,
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "data directory of the node, new or empty")
 	fs.Var(settings.Choice(&c.LogStore, replica.LogStoreWAL, replica.LogStoreBolt), "log-store", "format of the Raft log: wal or bolt")
 	fs.Uint64Var(&floor, "token-floor", 0, "number above which fencing tokens continue, if the clock was ever wrong"+settings.RoundedHelp)
+	fs.BoolVar(&skip, "skip-unreadable", false, skipHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	settings.UseVariables(cmd)
 	return cmd

@@ -1,0 +1,43 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/redfence/redfence/fsm"
+)
+
+// readState returns the state for a new cluster: that of a snapshot, to which replay has applied the later entries.
+func (c *Config) readState(snapshot io.Reader, replay func(*fsm.State) error) (*fsm.State, error) {
+	if c.SkipUnreadable {
+		return fsm.Salvage(snapshot, func(e *fsm.UnreadableError) {
+			c.Log.Warn("skipped an unreadable record", "record", e.Record, "reason", e.Reason)
+		}, replay)
+	}
+	state, err := fsm.Restore(snapshot)
+	if err != nil {
+		return nil, err
+	}
+	return state, replay(state)
+}
+
+// withNextStep adds the operator's next step to an error about the content of a snapshot. ifSkippable is the step for a record that
+// Config.SkipUnreadable leaves out.
+func withNextStep(err error, ifSkippable string) error {
+	const page = "see docs/recovery.md#an-unreadable-snapshot"
+	switch {
+	case errors.As(err, new(*fsm.UnreadableError)):
+		return fmt.Errorf("%w; %s: %s", err, ifSkippable, page)
+	case errors.Is(err, fsm.ErrSnapshot):
+		return fmt.Errorf("%w; keep this data, and use that of another node or an older backup: %s", err, page)
+	}
+	return err
+}
+
+// The next steps for an unreadable record, by the command that has found it.
+const (
+	stepForServe   = "keep this data directory and restart no other node; if none serves, run redfence recover --skip-unreadable"
+	stepForRestore = "to go on without unreadable records, add --skip-unreadable"
+	stepForBackup  = "a node may fail to restart while the cluster has this record, so delete or replace it"
+)
