@@ -1,4 +1,4 @@
-// The names, members and signatures of release e061b41. This file must compile: add to it, but change nothing.
+// The names, members and signatures of releases e061b41 and fadba25e. This file must compile: add to it, but change nothing.
 import type { Cluster, Redis } from "ioredis";
 import * as redfence from "redfence";
 
@@ -38,3 +38,29 @@ for (const name of ["LockError", "LockHeldError", "LockLostError", "OldTokenErro
 }
 
 export const mock = (grant: Grant): redfence.Grant => grant;
+
+// Since fadba25e.
+type GrantWithTokens = Grant & { readonly tokens: Readonly<Record<string, number>> };
+type AcquiredGrant = GrantWithTokens & { readonly release: () => Promise<void>; [Symbol.asyncDispose]: () => Promise<void> };
+type AcquireOptions = { wait?: number; signal?: AbortSignal };
+type MultiOptions = { ttl?: number; atMost?: number };
+
+export function multi(locks: redfence.Locks, names: readonly string[], ttl: number, atMost: number, options?: MultiOptions): Lock[] {
+  return [locks.multi(names), locks.multi(names, options), locks.multi(names, { ttl, atMost })];
+}
+
+export function limited(locks: redfence.Locks, name: string, atMost: number): Lock[] {
+  return [locks.mutex(name, { atMost }), locks.rwlock(name, { atMost }).read, locks.semaphore(name, 2, { atMost })];
+}
+
+export function acquire(lock: redfence.Lock, options?: AcquireOptions): Promise<AcquiredGrant>[] {
+  lock.locked() satisfies Promise<boolean>;
+  lock.run((grant) => grant satisfies GrantWithTokens);
+  return [lock.acquire(), lock.acquire(options)];
+}
+
+export const addedMembers = (inputs: Members<[redfence.LockOptions, redfence.AcquireOptions]>): Members<[MultiOptions, AcquireOptions]> => inputs;
+export const mocks = (grants: [GrantWithTokens, AcquiredGrant]): [redfence.GrantWithTokens, redfence.AcquiredGrant] => grants;
+
+const tooLong: Error = new redfence.HeldTooLongError("message", { cause: 1 });
+if (!(tooLong instanceof redfence.LockLostError) || tooLong.name !== "HeldTooLongError") throw new Error("HeldTooLongError has changed");
