@@ -252,7 +252,10 @@ func testRecoverDropsAReplacedLog(t *testing.T) {
 func TestLookAtReleasedData(t *testing.T) { inVirtualTime(t, testLookAtReleasedData) }
 
 func testLookAtReleasedData(t *testing.T) {
-	for _, name := range []string{"cf53a89-log", "cf53a89-snapshot", "3b3ef40-log", "3b3ef40-snapshot", "e061b41-log", "e061b41-snapshot"} {
+	for _, name := range []string{
+		"cf53a89-log", "cf53a89-snapshot", "3b3ef40-log", "3b3ef40-snapshot", "e061b41-log", "e061b41-snapshot",
+		"fadba25e-log", "fadba25e-snapshot",
+	} {
 		dir := unpack(t, filepath.Join("testdata", "released", name+".tar.gz"))
 		seen, lookErr := lookAt(t, dir)
 		made, err := Recover(Config{Dir: dir}, 0, false)

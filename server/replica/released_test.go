@@ -15,46 +15,61 @@ import (
 	"github.com/redfence/redfence/tests/bubble"
 )
 
+// releasedReplies has commands and their replies for archives in testdata/released.
+var releasedReplies = map[string]map[string]reply.Value{
+	"cf53a89-log": {
+		"lock.token door": reply.Integer(1), "lock.token native": reply.Integer(8), "lock.token insession": reply.Integer(14),
+		"session.keepalive 13": reply.Integer(1),
+	},
+	"cf53a89-snapshot": {
+		"lock.token door": reply.Integer(2), "get door": reply.String("alice"), "pttl door": reply.Integer(86_400_000),
+		"lock.token native": reply.Integer(3), "lock.token readers": reply.Integer(5), "lock.token insession": reply.Integer(12),
+		"hget hash g": reply.String("2"), "lindex list 2": reply.String("c"), "scard set": reply.Integer(3),
+		"zcount zset 1.5 1.5": reply.Integer(1), "session.keepalive 11": reply.Integer(1),
+		"evalsha fd758d1589d044dd850a6f05d52f2eefd27f033f 1 door": reply.String("alice"),
+		// These are in the log behind the snapshot.
+		"get later": reply.String("carol"), "lock.token later": reply.Integer(17), "get count": reply.String("2"),
+	},
+	"3b3ef40-snapshot": {
+		"lock.token door alice": reply.Integer(58923402451712), "lock.token native": reply.Integer(58923402451717),
+		"lock.token insession": reply.Integer(58923402451718), "session.keepalive 58923402451711": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58923402451725),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+		// Stored members have the token of their key.
+		"lock.token h f2": reply.Integer(58923402451713), "lock.token z b": reply.Integer(58923402451716),
+		"lock.token leased a": reply.Integer(58923402451722),
+	},
+	"e061b41-log": {
+		"lock.token door alice": reply.Integer(58929300418214), "lock.token native": reply.Integer(58929300418219),
+		"lock.token insession": reply.Integer(58929300418220), "session.keepalive 58929300418213": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58929300418228), "lock.token h f3": reply.Integer(58929300418225),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
+	"e061b41-snapshot": {
+		"lock.token door alice": reply.Integer(58929300499757), "lock.token native": reply.Integer(58929300499762),
+		"lock.token insession": reply.Integer(58929300499763), "session.keepalive 58929300499756": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58929300499771), "lock.token h f3": reply.Integer(58929300499768),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
+	"fadba25e-log": {
+		"lock.token door alice": reply.Integer(58939140790733), "lock.token native": reply.Integer(58939140790738),
+		"lock.token insession": reply.Integer(58939140790739), "session.keepalive 58939140790732": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58939140790747), "lock.token h f3": reply.Integer(58939140790744),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
+	"fadba25e-snapshot": {
+		"lock.token door alice": reply.Integer(58939140829679), "lock.token native": reply.Integer(58939140829684),
+		"lock.token insession": reply.Integer(58939140829685), "session.keepalive 58939140829678": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58939140829693), "lock.token h f3": reply.Integer(58939140829690),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
+}
+
 // TestReleasedDataOpens checks that the whole data of a released version can be read, and that its tokens continue. Each
 // archive is the data directory of a stopped node, named after the commit that wrote it.
 func TestReleasedDataOpens(t *testing.T) {
 	bubble.Parallel(t)
-	for archive, want := range map[string]map[string]reply.Value{
-		"cf53a89-log": {
-			"lock.token door": reply.Integer(1), "lock.token native": reply.Integer(8), "lock.token insession": reply.Integer(14),
-			"session.keepalive 13": reply.Integer(1),
-		},
-		"cf53a89-snapshot": {
-			"lock.token door": reply.Integer(2), "get door": reply.String("alice"), "pttl door": reply.Integer(86_400_000),
-			"lock.token native": reply.Integer(3), "lock.token readers": reply.Integer(5), "lock.token insession": reply.Integer(12),
-			"hget hash g": reply.String("2"), "lindex list 2": reply.String("c"), "scard set": reply.Integer(3),
-			"zcount zset 1.5 1.5": reply.Integer(1), "session.keepalive 11": reply.Integer(1),
-			"evalsha fd758d1589d044dd850a6f05d52f2eefd27f033f 1 door": reply.String("alice"),
-			// These are in the log behind the snapshot.
-			"get later": reply.String("carol"), "lock.token later": reply.Integer(17), "get count": reply.String("2"),
-		},
-		"3b3ef40-snapshot": {
-			"lock.token door alice": reply.Integer(58923402451712), "lock.token native": reply.Integer(58923402451717),
-			"lock.token insession": reply.Integer(58923402451718), "session.keepalive 58923402451711": reply.Integer(1),
-			"lock.token seatlock": reply.Integer(58923402451725),
-			"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
-			// Stored members have the token of their key.
-			"lock.token h f2": reply.Integer(58923402451713), "lock.token z b": reply.Integer(58923402451716),
-			"lock.token leased a": reply.Integer(58923402451722),
-		},
-		"e061b41-log": {
-			"lock.token door alice": reply.Integer(58929300418214), "lock.token native": reply.Integer(58929300418219),
-			"lock.token insession": reply.Integer(58929300418220), "session.keepalive 58929300418213": reply.Integer(1),
-			"lock.token seatlock": reply.Integer(58929300418228), "lock.token h f3": reply.Integer(58929300418225),
-			"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
-		},
-		"e061b41-snapshot": {
-			"lock.token door alice": reply.Integer(58929300499757), "lock.token native": reply.Integer(58929300499762),
-			"lock.token insession": reply.Integer(58929300499763), "session.keepalive 58929300499756": reply.Integer(1),
-			"lock.token seatlock": reply.Integer(58929300499771), "lock.token h f3": reply.Integer(58929300499768),
-			"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
-		},
-	} {
+	for archive, want := range releasedReplies {
 		runInVirtualTime(t, archive, func(t *testing.T) {
 			n := start(t, testConfig(t, "n1", unpack(t, filepath.Join("testdata", "released", archive+".tar.gz"))))
 			ready(t, n)

@@ -34,7 +34,11 @@ func testReleasedBackupsRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for release, data := range map[string][]byte{"cf53a89": snapshot, "3b3ef40": releasedBackup(t, "3b3ef40"), "e061b41": releasedBackup(t, "e061b41")} {
+	backups := map[string][]byte{"cf53a89": snapshot}
+	for _, release := range []string{"3b3ef40", "e061b41", "fadba25e"} {
+		backups[release] = releasedBackup(t, release)
+	}
+	for release, data := range backups {
 		cfg := testConfig(t, "n1", t.TempDir())
 		if _, err := RestoreBackupFrom(iotest.OneByteReader(bytes.NewReader(data)), release, cfg, 0); err != nil {
 			t.Fatal(err)

@@ -57,7 +57,9 @@ func TestReleasedLinksResolve(t *testing.T) {
 			redfencewithoutleader redfencenodewithoutleader redfencenodegone redfenceleaderchanges redfencenodelags
 			redfencelosestime redfenceslowcommits redfencelongwaits redfenceleasesrunout redfenceunknownoutcomes
 			redfencerefusescommands redfencemisdirectedlocks redfencecertificateexpires redfencefault redfencecertificaterefused
-			redfenceconnectionslow redfencedisklow redfencememorylow redfenceuserconnectionslow redfenceusermemorylow`,
+			redfenceconnectionslow redfencedisklow redfencememorylow redfenceuserconnectionslow redfenceusermemorylow
+			redfenceclockoffset redfencehistorywritesfail redfencelockoverrun redfencelockstuck redfencenonodeready
+			redfencereplicasdiverged`,
 	} {
 		for heading := range strings.FieldsSeq(headings) {
 			if !hasHeading(repo(t).others[page], heading) {

@@ -106,15 +106,17 @@ func TestNullAndEmptyAreTheDefault(t *testing.T) {
 	}
 }
 
-// TestReleasedDefaults renders the templates with the values.yaml of a release, as helm upgrade --reuse-values does.
+// TestReleasedDefaults renders the templates with the values.yaml of each release, as helm upgrade --reuse-values does.
 func TestReleasedDefaults(t *testing.T) {
 	t.Parallel()
-	released, err := os.ReadFile(testenv.Source(t, "e061b41") + "/deploy/helm/values.yaml")
-	dir := t.TempDir()
-	check(t, errors.Join(err, os.CopyFS(dir, os.DirFS(chart)), os.WriteFile(dir+"/values.yaml", released, 0o600)))
-	const values = "{openShift: true, resources: {limits: {cpu: 500m}}}"
-	if got, want := objects(t, dir, values, "--set", allObjects), objects(t, chart, values, "--set", allObjects); got != want {
-		t.Errorf("%s\nwant\n%s", got, want)
+	for _, commit := range []string{"e061b41", "fadba25e"} {
+		released, err := os.ReadFile(testenv.Source(t, commit) + "/deploy/helm/values.yaml")
+		dir := t.TempDir()
+		check(t, errors.Join(err, os.CopyFS(dir, os.DirFS(chart)), os.WriteFile(dir+"/values.yaml", released, 0o600)))
+		const values = "{openShift: true, resources: {limits: {cpu: 500m}}}"
+		if got, want := objects(t, dir, values, "--set", allObjects), objects(t, chart, values, "--set", allObjects); got != want {
+			t.Errorf("%s:\n%s\nwant\n%s", commit, got, want)
+		}
 	}
 }
 

@@ -9,16 +9,16 @@ import (
 	"github.com/redfence/redfence/internal/testenv"
 )
 
-// copyReleased puts the chart of the last release into the directory released.
-func (u *user) copyReleased() {
+// copyReleased puts the chart of a release into the directory released.
+func (u *user) copyReleased(commit string) {
 	u.Helper()
-	u.sh("cp -r '" + testenv.Source(u, "e061b41") + "/deploy/helm' released")
+	u.sh("cp -r '" + testenv.Source(u, commit) + "/deploy/helm' released")
 }
 
 // TestFromTheReleasedChart keeps a lock through an upgrade that also changes the user id, as OpenShift would.
 func TestFromTheReleasedChart(t *testing.T) {
 	u := newUser(t, "released")
-	u.copyReleased()
+	u.copyReleased("e061b41") // it lacks openShift and commonLabels
 	u.sh(strings.Replace(u.manual("--from-literal=password"), "deploy/helm", "released --set preStopSeconds=2", 1))
 	stillHeld := u.hold(u.asDefault(), "door")
 	u.sh(`helm upgrade redfence deploy/helm --reuse-values --wait --set resources.limits.cpu=500m,commonLabels.team=7,openShift=true \
@@ -32,8 +32,15 @@ func TestFromTheReleasedChart(t *testing.T) {
 
 // TestEachWayToUpgrade has the API server check the immutable fields. The nodeSelector keeps the pods from running.
 func TestEachWayToUpgrade(t *testing.T) {
-	u := newUser(t, "ways")
-	u.copyReleased()
+	t.Parallel()
+	for _, commit := range []string{"e061b41", "fadba25e"} {
+		t.Run(commit, func(t *testing.T) { upgradeEachWay(t, commit) })
+	}
+}
+
+func upgradeEachWay(t *testing.T, commit string) {
+	u := newUser(t, "ways-"+commit)
+	u.copyReleased(commit)
 	u.sh(`values="--set nodeSelector.host=none,storage.size=1.5Gi,storage.className=a,backup.claimName=a" n=0
 		for pair in HELM3:HELM3 HELM3:HELM HELM:HELM; do
 			old=${pair%:*} new=${pair#*:} n=$((n + 1))
@@ -51,7 +58,7 @@ func TestEachWayToUpgrade(t *testing.T) {
 // TestTwoAliases: a second cluster of a release is not mistaken for a new name of the first.
 func TestTwoAliases(t *testing.T) {
 	u := newUser(t, "aliases")
-	u.copyReleased()
+	u.copyReleased("e061b41")
 	u.sh(`mkdir -p shop/charts && mv released shop/charts/redfence
 		echo '{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: redfence, version: 0.0.0, alias: a},
 			{name: redfence, version: 0.0.0, alias: b, condition: second}]}' >shop/Chart.yaml

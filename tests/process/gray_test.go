@@ -100,7 +100,8 @@ func partialFaultRow(t *testing.T, f partialFault, role string, size int) {
 	lockThrough(t, c, victim, func() func() { return f.inject(t, nw, victim) })
 }
 
-// hungLeaderOfMixedCluster leaves a quorum of one old and one new node.
+// hungLeaderOfMixedCluster leaves a quorum of one new node and one of the last release that doesn't help to replace a
+// stalled leader.
 func hungLeaderOfMixedCluster(t *testing.T) {
 	t.Parallel()
 	c := startReleased(t, process.ThirdRelease)

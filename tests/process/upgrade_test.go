@@ -101,9 +101,11 @@ func TestOldLeaderServesNewFollowers(t *testing.T) {
 // rolled back: it serves if the entry format is the same, and else is refused with the reason.
 func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 	t.Parallel()
-	for commit, entryVersion := range map[string]int{process.FirstRelease: 3, process.SecondRelease: 8, process.ThirdRelease: 12} {
+	for commit, entryVersion := range map[string]int{
+		process.FirstRelease: 3, process.SecondRelease: 8, process.ThirdRelease: 12, process.FourthRelease: 13,
+	} {
+		// Not in parallel: the traffic of four clusters on two cores can delay a write for over 2 s.
 		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
 			c := startReleased(t, commit)
 			held := hold(t, c)
 			upgrade(t, c, func(n *process.Node) {
@@ -112,10 +114,12 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 					t.Fatal(err)
 				}
 			})
+			checkReleasedCLI(t, c, commit)
 			if entryVersion == fsm.EntryVersion {
 				back := rollBack(t, c, commit)
 				back.Ready()
 				held.check(t, back)
+				awaitOutput(t, back, true, "equal", "cluster", "verify")
 				return
 			}
 			process.Until(t, "entries get the newer format", func() bool {
@@ -132,6 +136,25 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 			})
 			held.check(t, c.Leader())
 		})
+	}
+}
+
+// checkReleasedCLI runs the CLI of a release against a follower. Its command run uses the Go client of that release.
+func checkReleasedCLI(t *testing.T, c *process.Cluster, commit string) {
+	leader := c.Leader()
+	addr := c.Others(leader)[0].Client
+	for want, args := range map[string][]string{
+		leader.ID: {"cluster", "status", "--addr", addr},
+		"held":    {"locks", "--addr", addr, "hel*"},
+		"job ran": {"run", "--addr", addr, "released", "--", "echo", "job ran"},
+	} {
+		if commit == process.FirstRelease && args[0] != "run" { // it lacks the other commands
+			continue
+		}
+		out, err := exec.Command(process.Released(t, commit), args...).CombinedOutput()
+		if err != nil || !strings.Contains(string(out), want) {
+			t.Errorf("%v: %v, want %q in:\n%s", args, err, want, out)
+		}
 	}
 }
 

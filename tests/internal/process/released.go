@@ -15,6 +15,7 @@ const (
 	FirstRelease  = "cf53a89"
 	SecondRelease = "3b3ef40"
 	ThirdRelease  = "e061b41"
+	FourthRelease = "fadba25e"
 )
 
 // building is held while one is built: tests that run in parallel need the same.
