@@ -41,7 +41,7 @@ func TestNamesLeaveNothing(t *testing.T) {
 	session := 0
 	for i := range *names {
 		if i%500 == 0 {
-			session = int(m.do("session.open 500").Int)
+			session = int(m.do("session.open 501").Int)
 		}
 		b := m.batch(
 			fmt.Sprintf("lock.acquire a%d x 1000 delay 50", i), fmt.Sprintf("lock.release a%d x", i),
