@@ -45,12 +45,12 @@ func (p *pulse) gap() time.Duration {
 }
 
 // startReleased starts three nodes of a release and waits until they serve.
-func startReleased(t *testing.T, commit string) *process.Cluster {
+func startReleased(t *testing.T, commit string, args ...string) *process.Cluster {
 	t.Helper()
 	released := process.Released(t, commit)
 	c := process.New(t, 3)
 	for _, n := range c.Nodes {
-		n.Bin = released
+		n.Bin, n.Args = released, append(n.Args, args...)
 		n.Start()
 	}
 	c.Ready()
@@ -232,5 +232,41 @@ func TestHashCheckInMixedCluster(t *testing.T) {
 	awaitOutput(t, c.Nodes[1], false, "no hash from n3:", "cluster", "verify")
 	for _, n := range c.Nodes {
 		held.check(t, n)
+	}
+}
+
+// TestUpgradeWithUnreadableUser upgrades nodes that can't read their own snapshots. The hashes agree at each step.
+func TestUpgradeWithUnreadableUser(t *testing.T) {
+	t.Parallel()
+	c := startReleased(t, process.FourthRelease, "--snapshot-bytes=1mb")
+	held := hold(t, c)
+	do := func(n *process.Node, args ...any) string {
+		t.Helper()
+		reply, err := n.Redis().Do(t.Context(), args...).Text()
+		if err != nil {
+			t.Fatalf("%s: %v: %v", n.ID, args[:2], err)
+		}
+		return reply
+	}
+	do(c.Nodes[0], "acl", "setuser", "billing", "on", "+@lock", "%R~*", "~billing:*", "%W~*")
+	do(c.Nodes[0], "acl", "setuser", "reports", "on", "+@lock", "~reports:*", "%RW~*")
+	for _, n := range c.Nodes {
+		process.Until(t, n.ID+" has a snapshot", func() bool {
+			do(n, "set", "filler", strings.Repeat("x", 200_000))
+			files, _ := filepath.Glob(filepath.Join(n.Dir, "snapshots", "*.snap"))
+			return len(files) > 0
+		})
+	}
+	for _, n := range c.Nodes {
+		n.Kill()
+		n.Bin = ""
+		n.Start()
+		c.Ready()
+		held.check(t, n)
+		do(n, "acl", "setuser", "billing", "~"+n.ID)
+		if do(n, "acl", "dryrun", "billing", "set", "any", "x") != "OK" || do(n, "acl", "dryrun", "billing", "flushall") == "OK" {
+			t.Errorf("the permissions have changed on %s", n.ID)
+		}
+		awaitOutput(t, n, true, "equal", "cluster", "verify")
 	}
 }
