@@ -8,11 +8,14 @@ import (
 	"github.com/redfence/redfence/fsm"
 )
 
+const unreadablePage = "see docs/recovery.md#an-unreadable-snapshot"
+
 // readState returns the state for a new cluster: that of a snapshot, to which replay has applied the later entries.
 func (c *Config) readState(snapshot io.Reader, replay func(*fsm.State) error) (*fsm.State, error) {
 	if c.SkipUnreadable {
 		return fsm.Salvage(snapshot, func(e *fsm.UnreadableError) {
-			c.Log.Warn("skipped an unreadable record", "record", e.Record, "reason", e.Reason)
+			c.Log.Warn("skipped an unreadable record", "record", e.Record, "reason", e.Reason,
+				"hint", "later writes that need the record are lost, and a skipped user is disabled: "+unreadablePage)
 		}, replay)
 	}
 	state, err := fsm.Restore(snapshot)
@@ -25,12 +28,11 @@ func (c *Config) readState(snapshot io.Reader, replay func(*fsm.State) error) (*
 // withNextStep adds the operator's next step to an error about the content of a snapshot. ifSkippable is the step for a record that
 // Config.SkipUnreadable leaves out.
 func withNextStep(err error, ifSkippable string) error {
-	const page = "see docs/recovery.md#an-unreadable-snapshot"
 	switch {
 	case errors.As(err, new(*fsm.UnreadableError)):
-		return fmt.Errorf("%w; %s: %s", err, ifSkippable, page)
+		return fmt.Errorf("%w; %s: %s", err, ifSkippable, unreadablePage)
 	case errors.Is(err, fsm.ErrSnapshot):
-		return fmt.Errorf("%w; keep this data, and use that of another node or an older backup: %s", err, page)
+		return fmt.Errorf("%w; keep this data, and use that of another node or an older backup: %s", err, unreadablePage)
 	}
 	return err
 }
