@@ -35,6 +35,14 @@ var (
 // Users returns the users of the cluster. They never change: a new value takes their place.
 func (s *State) Users() *acl.Users { return s.users }
 
+// TrustLoggedRules prepares a restored state for a log whose ACL rules were checked by the nodes that sent them. An older snapshot can
+// have allkeys for "%RW~*", and an acknowledged ACL SETUSER behind it would otherwise fail: see acl.Users.WithAmbiguousStars.
+func (s *State) TrustLoggedRules() {
+	if !rule.StarsKept.In(s.format) {
+		s.users = s.users.WithAmbiguousStars()
+	}
+}
+
 func runACL(c *call) reply.Value {
 	switch action, args := ascii.Lower(c.args[1]), c.args[2:]; {
 	case action == "setuser" && len(args) > 0:
@@ -59,7 +67,7 @@ func (c *call) setUser(name string, rules []string) reply.Value {
 	if u == nil {
 		u = acl.NewUser(name)
 	}
-	fresh, err := u.With(rules, table.ACLIn[c.s.entry])
+	fresh, err := u.WithAccepted(rules, table.ACLIn[c.s.entry])
 	if err != nil {
 		return command.ErrorLine("ERR " + err.Error())
 	}

@@ -46,7 +46,7 @@ eval "local t = {} for i = 1, 300 do t[i] = ARGV[1] end return t" 0 L
 eval "while true do redis.call('set',KEYS[1],ARGV[1]) redis.call('lock.break',KEYS[1]) end" 1 K L
 eval "while true do redis.call('setrange',KEYS[1],60000,ARGV[1]) redis.call('getrange',KEYS[1],0,-2) end" 1 K V
 eval "while true do redis.call('set',KEYS[1],ARGV[1]) redis.call('flushdb') end" 1 K V
-del K; rpush K V L; rpushx K V; memory usage K; object freq K; object idletime K; touch K J; decr J; substr J 0 1; _watch K J
+del K; rpush K V L; rpushx K V; lset K 1 x; memory usage K; object freq K; object idletime K; touch K J; decr J; substr J 0 1; _watch K J
 del K; zadd K 1 L 2 V 3 x; zinter 2 K K withscores; zintercard 2 K K; zrangebyscore K 1 2; zrevrange K 0 1; zrevrangebylex K + -
 _acl setuser K on ~* +cluster|nodes +cluster|nosuch; _acl setuser K -cluster|nodes; _acl setuser J on +delifeq; _acl setuser J on +@hash -get
 eval "return {redis.pcall('_disconnect', 5), redis.pcall('cluster', 'nodes'), redis.pcall('sentinel', 'masters'), redis.pcall('digest', 'x')}" 0

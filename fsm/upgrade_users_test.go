@@ -81,3 +81,31 @@ func TestUpgradeReconcilesStars(t *testing.T) {
 		}
 	}
 }
+
+// TestLoggedRulesAfterAnOldSnapshot checks that an acknowledged change applies, and that a node refuses a new one that older members might.
+func TestLoggedRulesAfterAnOldSnapshot(t *testing.T) {
+	for _, rules := range []string{"%RW~*", "~a %RW~*"} {
+		m := newMachineOf(t, 0, byte(rule.StarsKept)-1)
+		m.do("_acl setuser u on (~* +get) " + rules)
+		var old bytes.Buffer
+		if _, err := m.state.Snapshot().WriteForHash(&old); err != nil {
+			t.Fatal(err)
+		}
+		var err error
+		if m.state, err = Restore(&old); err != nil {
+			t.Fatal(err)
+		}
+		m.state.TrustLoggedRules()
+		m.do("_acl setuser u +set")
+		if _, err := m.state.users.Find("u").With([]string{"~b"}, ACLCommands); err == nil {
+			t.Errorf("%s: a node accepts a pattern that other replicas may refuse", rules)
+		}
+		wantText(t, m.try("_acl setuser u allkeys ~b"), "ERR")
+		m.do("_acl setuser u ~b off")
+		m.version++
+		wantText(t, m.try("_acl setuser default ~b"), "ERR")
+		if m.state.Hash() != m.replay().Hash() {
+			t.Errorf("%s: the state differs from that of the whole log", rules)
+		}
+	}
+}

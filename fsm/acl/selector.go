@@ -21,6 +21,7 @@ type selector struct {
 	firstArgs   map[int][]string
 	allKeys     bool
 	keys        []keyPattern
+	ambiguous   bool // other replicas may differ in allKeys: see Users.WithAmbiguousStars
 	allChannels bool
 	channels    []string
 }
@@ -54,9 +55,9 @@ func (s *selector) clone() selector {
 func (s *selector) apply(rule string, commands *Commands) error {
 	switch lower := strings.ToLower(rule); {
 	case lower == "allkeys", rule == "~*":
-		s.allKeys, s.keys = true, nil
+		s.allKeys, s.keys, s.ambiguous = true, nil, false
 	case lower == "resetkeys":
-		s.allKeys, s.keys = false, nil
+		s.allKeys, s.keys, s.ambiguous = false, nil, false
 	case lower == "allchannels", rule == "&*":
 		s.allChannels, s.channels = true, nil
 	case lower == "resetchannels":
@@ -90,7 +91,7 @@ func (s *selector) allCommands(yes bool, commands *Commands) {
 }
 
 func (s *selector) addKeys(rule string) error {
-	if s.allKeys {
+	if s.allKeys || s.ambiguous {
 		return errAllKeys
 	}
 	p := keyPattern{access: Read | Write}

@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"errors"
 	"slices"
 	"strings"
 )
@@ -39,26 +40,53 @@ func splitDescription(text string) []string {
 	return rules
 }
 
-// WithTrailingStarsAsAllKeys returns the users with allkeys in each selector whose last key pattern is "%RW~*".
-//
-// Older binaries made that change when they read a snapshot, so the replicas of an upgraded cluster can differ in it.
+func (s *selector) endsInStar() bool { return len(s.keys) > 0 && s.keys[len(s.keys)-1] == star }
+
+// WithAmbiguousStars returns the users for a cluster that may have older members. Those read a trailing "~*" in a snapshot as allkeys, so
+// each replica may have either. User.With adds no key pattern to such a user, and User.WithAccepted does.
+func (us *Users) WithAmbiguousStars() *Users {
+	return us.withSelectors(func(s *selector) { s.ambiguous = s.allKeys || s.endsInStar() })
+}
+
+// WithTrailingStarsAsAllKeys ends the ambiguity of WithAmbiguousStars, with the same result on all replicas.
 func (us *Users) WithTrailingStarsAsAllKeys() *Users {
+	return us.withSelectors(func(s *selector) {
+		if s.ambiguous = false; s.endsInStar() {
+			s.allKeys, s.keys = true, nil
+		}
+	})
+}
+
+// WithAccepted is With for rules that a node has checked. If they add a key pattern, an ambiguous "~*" was not allkeys on that node.
+func (u *User) WithAccepted(rules []string, commands *Commands) (*User, error) {
+	fresh, err := u.With(rules, commands)
+	if !errors.Is(err, errAllKeys) || !u.selectors[0].ambiguous {
+		return fresh, err
+	}
+	fresh = u.shallowCopy()
+	root := &fresh.selectors[0]
+	if root.ambiguous = false; root.allKeys {
+		root.allKeys, root.keys = false, []keyPattern{star}
+	}
+	return fresh.With(rules, commands)
+}
+
+// withSelectors returns the users with a change to the fields of each selector.
+func (us *Users) withSelectors(change func(*selector)) *Users {
 	var changed []*User
 	for _, u := range us.byName {
-		fresh := *u
-		fresh.selectors = slices.Clone(u.selectors)
-		for i := range fresh.selectors {
-			if s := &fresh.selectors[i]; len(s.keys) > 0 && s.keys[len(s.keys)-1] == star {
-				s.allKeys, s.keys = true, nil
-			}
+		u = u.shallowCopy()
+		for i := range u.selectors {
+			change(&u.selectors[i])
 		}
-		if fresh.Patterns() != u.Patterns() {
-			fresh.settle()
-			changed = append(changed, &fresh)
-		}
-	}
-	if changed == nil {
-		return us
+		u.settle()
+		changed = append(changed, u)
 	}
 	return us.With(changed...)
+}
+
+func (u *User) shallowCopy() *User {
+	c := *u
+	c.selectors = slices.Clone(u.selectors)
+	return &c
 }

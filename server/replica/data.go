@@ -95,6 +95,7 @@ func replay(s *storage.Stores, cfg *Config) (*fsm.State, error) {
 
 // applyLog applies the entries of the log from the index next on.
 func applyLog(s *storage.Stores, state *fsm.State, next uint64) error {
+	state.TrustLoggedRules()
 	last, err := s.Log.LastIndex()
 	for ; err == nil && next <= last; next++ {
 		var l raft.Log

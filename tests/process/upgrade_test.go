@@ -250,6 +250,7 @@ func TestUpgradeWithUnreadableUser(t *testing.T) {
 	}
 	do(c.Nodes[0], "acl", "setuser", "billing", "on", "+@lock", "%R~*", "~billing:*", "%W~*")
 	do(c.Nodes[0], "acl", "setuser", "reports", "on", "+@lock", "~reports:*", "%RW~*")
+	do(c.Nodes[0], "acl", "setuser", "jobs", "on", "%RW~*")
 	for _, n := range c.Nodes {
 		process.Until(t, n.ID+" has a snapshot", func() bool {
 			do(n, "set", "filler", strings.Repeat("x", 200_000))
@@ -257,6 +258,7 @@ func TestUpgradeWithUnreadableUser(t *testing.T) {
 			return len(files) > 0
 		})
 	}
+	do(c.Nodes[0], "acl", "setuser", "jobs", "~jobs:*", "+@lock") // the snapshots have allkeys, which takes no pattern
 	for _, n := range c.Nodes {
 		n.Kill()
 		n.Bin = ""

@@ -160,6 +160,7 @@ func (m *Machine) Restore(body io.ReadCloser) error {
 		m.Fatal(fmt.Errorf("a snapshot can't be restored: %w", err))
 		return err
 	}
+	s.TrustLoggedRules()
 	index := s.Applied()
 	m.mu.Lock()
 	m.install(s, m.keyEvents.Load())
