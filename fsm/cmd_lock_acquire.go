@@ -17,8 +17,8 @@ import (
 var acquireRows = []row{
 	{run: runLockAcquire, want: wantLock, Spec: &Spec{
 		Name: "lock.acquire", Arity: -4, Flags: Write | DenyOOM | Blocking, First: 1, Last: 1, Step: 1,
-		Group: "lock", Since: "redfence", Args: "name owner ttl-ms [WAIT ms] [SHARED | PERMITS n] [SESSION id] [DELAY ms] [NOTE text] [REENTRANT | HOLD id | EPHEMERAL]",
-		Summary: "Takes a lock, and waits for it if WAIT says so. Returns the fencing token and the lease, or null if another owner holds the lock. An owner that asks again gets the same token",
+		Group: "lock", Since: "redfence", Args: "name owner ttl-ms [WAIT ms] [ASYNC id] [SHARED | PERMITS n] [SESSION id] [DELAY ms] [NOTE text] [REENTRANT | HOLD id | EPHEMERAL]",
+		Summary: "Takes a lock, and waits for it if WAIT says so. Returns the fencing token and the lease, or null if another owner holds the lock. An owner that asks again gets the same token. With ASYNC it returns WAITING instead of blocking",
 	}},
 	{run: runLockExtend, Spec: &Spec{
 		Name: "lock.extend", Arity: -4, Widened: rule.HoldsNamed, Flags: Write | Fast, First: 1, Last: 1, Step: 1,

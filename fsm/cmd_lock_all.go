@@ -9,7 +9,7 @@ import (
 var lockAllRows = []row{
 	{run: runLockAcquireAll, want: wantLocks, Spec: &Spec{
 		Name: "lock.acquireall", Arity: -5, Flags: Write | DenyOOM | MovableKeys | Blocking,
-		Group: "lock", Since: "redfence", Args: "owner ttl-ms numnames name [name ...] [WAIT ms] [EPHEMERAL]",
+		Group: "lock", Since: "redfence", Args: "owner ttl-ms numnames name [name ...] [WAIT ms] [ASYNC id] [EPHEMERAL]",
 		Summary: "Takes several locks in one step, all or none, and waits for them if WAIT says so. Returns the fencing tokens and the lease, or null if another owner holds one of the locks",
 	}},
 	{run: runLockTakeAll, Spec: &Spec{

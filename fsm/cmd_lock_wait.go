@@ -10,8 +10,8 @@ import (
 // very many locks are freed at once, a later entry does that: see serve.
 //
 // A reserved name exists for every command and is granted to no other client, but it has no token yet. The node with the waiter's
-// connection takes the lock by another entry, which starts the lease. Otherwise the reservation expires after ReservationKept. So a late
-// or lost reply is not a grant, and a partitioned node takes no lock.
+// connection, or after an asynchronous wait the client, takes the lock by another entry, which starts the lease. Otherwise the
+// reservation expires after ReservationKept. So a late or lost reply is not a grant, and a partitioned node takes no lock.
 
 var lockWaitRows = []row{
 	{run: runLockCancel, Spec: &Spec{
@@ -46,6 +46,16 @@ func TakeArgs(args []string) []string {
 // MayWait reports whether a command may wait. It requires that Resolve has accepted the command.
 func MayWait(spec *Spec, args []string) bool {
 	return spec.Has(Blocking) && (spec.Group != "lock" || lockWait(spec.Name, args) > 0)
+}
+
+// CutAsync returns the arguments of LOCK.ACQUIRE or LOCK.ACQUIREALL without the option ASYNC, which only the client's node knows, and
+// that option's id. It requires that Resolve has accepted the command, and must precede BindLock.
+func CutAsync(args []string) (rest []string, id string, found bool) {
+	at := lockOptionAt(args, "async")
+	if at == 0 || at+1 == len(args) {
+		return args, "", false
+	}
+	return slices.Concat(args[:at], args[at+2:]), args[at+1], true
 }
 
 // lockWait returns for how many milliseconds a LOCK command waits at most, 0 if it doesn't wait.

@@ -69,7 +69,6 @@ var (
 	errLockNames     = limited("ERR the number of names must be between 1 and %d, and as many must follow", LockNamesMax)
 	errPageCount     = limited("ERR COUNT must be between 1 and %d", PageMax)
 	errWaitTooLarge  = limited("ERR the command is too large to wait: the limit is %d bytes of arguments", WaiterBytesMax)
-	errWaitFull      = reply.Err("TRYAGAIN too many commands wait for the key, or in all: not executed")
 	errWaitLost      = reply.Err("WAITLOST the node was out of touch with the cluster: the wait has ended, nothing was taken")
 	errRequestTwice  = reply.Err("ERR internal error: the ticket waits already")
 	errReadOnly      = reply.Err("ERR Write commands are not allowed from read-only scripts.")
@@ -89,3 +88,6 @@ var ErrDeferred = reply.Err("TRYAGAIN the commands that came together take too l
 // ErrUnknownOutcome is answered for a command that may or may not have been
 // executed: never "failed".
 var ErrUnknownOutcome = reply.Err("ERR outcome unknown: the command may or may not have been executed")
+
+// ErrWaitFull refuses a wait beyond WaitersMax, WaitersKeyMax or WaitersBytesMax.
+var ErrWaitFull = reply.Err("TRYAGAIN too many commands wait for the key, or in all: not executed")

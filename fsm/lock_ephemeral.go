@@ -62,6 +62,15 @@ func (s *State) HoldsEphemeral(connection uint64) bool { return s.ephemeral.coun
 // BindLock returns the arguments of a LOCK command as the log has them: behind EPHEMERAL stands the id of the client's connection. It
 // returns false if the command has no such option. It requires that Resolve has accepted the command.
 func BindLock(args []string, connection uint64) ([]string, bool) {
+	at := lockOptionAt(args, "ephemeral")
+	if at == 0 {
+		return args, false
+	}
+	return slices.Insert(slices.Clone(args), at+1, strconv.FormatUint(connection, 10)), true
+}
+
+// lockOptionAt returns the index of an option of LOCK.ACQUIRE, LOCK.ACQUIREALL or SESSION.OPEN as the client sent it, or 0.
+func lockOptionAt(args []string, option string) int {
 	at := 0
 	switch args[0] {
 	case "lock.acquire":
@@ -74,13 +83,14 @@ func BindLock(args []string, connection uint64) ([]string, bool) {
 		}
 	}
 	for ; at > 0 && at < len(args); at += 2 {
-		if ascii.Is(args[at], "shared") || ascii.Is(args[at], "reentrant") { // these have no value
+		if ascii.Is(args[at], option) {
+			return at
+		}
+		if ascii.Is(args[at], "shared") || ascii.Is(args[at], "reentrant") || ascii.Is(args[at], "ephemeral") { // these have no value
 			at--
-		} else if ascii.Is(args[at], "ephemeral") {
-			return slices.Insert(slices.Clone(args), at+1, strconv.FormatUint(connection, 10)), true
 		}
 	}
-	return args, false
+	return 0
 }
 
 // parseConnection reads the id that BindLock has added. Scripts have no connection, so that they can't name one.

@@ -64,10 +64,10 @@ type want struct {
 // waiterBytes is what a waiter counts for in memory, beside its arguments.
 const waiterBytes = 500
 
-func (w *waiter) bytes() int64 { return waitCost(w.args) }
+func (w *waiter) bytes() int64 { return WaitCost(w.args) }
 
-// waitCost returns what a waiter with these arguments counts for in memory. Each argument may be a key with a queue of its own.
-func waitCost(args []string) int64 {
+// WaitCost returns what a waiter with these arguments counts for in memory. Each argument may be a key with a queue of its own.
+func WaitCost(args []string) int64 {
 	n := int64(waiterBytes)
 	for _, a := range args {
 		n += recordBytes + int64(len(a))
@@ -244,12 +244,12 @@ func (c *call) waitFor(w want) reply.Value {
 	if _, known := c.producer.waiting.Get(c.requestID); known {
 		return errRequestTwice
 	}
-	bytes := waitCost(c.args)
+	bytes := WaitCost(c.args)
 	switch {
 	case bytes > WaiterBytesMax:
 		return errWaitTooLarge
 	case c.s.waiters.full(c.db, &w, bytes):
-		return errWaitFull
+		return ErrWaitFull
 	}
 	c.waiter = newWaiter(c.spec, c.args, c.client)
 	c.waiter.producer, c.waiter.requestID, c.waiter.db = c.producer.id, c.requestID, c.db

@@ -272,13 +272,13 @@ func TestWaitersAreBounded(t *testing.T) {
 	if got := wait(WaitersKeyMax, "blpop", "k", "0"); got.Str != Waits.Str {
 		t.Fatalf("the last in the queue: %+v", got)
 	}
-	if got := wait(1, "blpop", "k", "0"); got.Str != errWaitFull.Str {
+	if got := wait(1, "blpop", "k", "0"); got.Str != ErrWaitFull.Str {
 		t.Errorf("one more: %+v", got)
 	}
 	if got := wait(WaitersMax-WaitersKeyMax, "bzpopmin", "k", "0"); got.Str != Waits.Str {
 		t.Fatalf("the last of all: %+v", got)
 	}
-	if got := wait(1, "blpop", "other", "0"); got.Str != errWaitFull.Str {
+	if got := wait(1, "blpop", "other", "0"); got.Str != ErrWaitFull.Str {
 		t.Errorf("one more: %+v", got)
 	}
 	if got := wait(1, "blpop", strings.Repeat("k", WaiterBytesMax), "0"); got.Str != errWaitTooLarge.Str {

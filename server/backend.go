@@ -68,3 +68,10 @@ type followerBackend interface {
 }
 
 var _ followerBackend = (*replica.Node)(nil)
+
+// asyncBackend is a Backend that lets several commands of one call wait. Without it, ASYNC is a syntax error.
+type asyncBackend interface {
+	BlockEach(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share, wake []func()) ([]fsm.Answer, []replica.AsyncWaiting, error)
+}
+
+var _ asyncBackend = (*replica.Node)(nil)

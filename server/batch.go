@@ -26,6 +26,9 @@ type batch struct {
 	mayWait bool
 	waiting replica.Waiting // not nil while that command blocks
 	sentAt  time.Time       // when it was sent
+	// joins and leaves are the commands that begin and end asynchronous waits. A batch with joins has no command that blocks.
+	joins  []join
+	leaves []replica.AsyncWaiting
 	// grants says that a reply grants a lease and isn't flushed yet, while the lease runs.
 	grants bool
 }
@@ -180,6 +183,11 @@ func (c *connection) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err er
 	if c.closing.Dropped() && c.mustLeave() { // the rest of a pipeline doesn't wait for a leader again
 		return nil, replica.ErrNoLeader
 	}
+	c.waits.SetBusy(true)
+	defer c.waits.SetBusy(false)
+	if len(c.batch.joins) > 0 {
+		return c.sendJoins(cmds)
+	}
 	if !c.batch.mayWait {
 		return c.server.backend.DoSome(c.server.ctx, c.client, cmds, c.replyMemory)
 	}
@@ -192,6 +200,13 @@ func (c *connection) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err er
 // their memory is not used again.
 func (c *connection) resetBatch(failed bool) {
 	b := &c.batch
+	for _, j := range b.joins {
+		j.wait.DropUnlessBegun()
+	}
+	for _, w := range b.leaves {
+		w.Leave() // in case its command has failed
+	}
+	b.joins, b.leaves = nil, nil
 	clear(b.replies)
 	b.replies, b.size, b.frontEndBytes, b.mayWait, b.waiting = b.replies[:0], 0, 0, false, nil
 	if failed || cap(b.cmds) > 1024 {

@@ -43,6 +43,7 @@ func reset(c *connection, _ []string) reply.Value {
 		c.unreserve(c.subs.Size())
 		c.subs.Leave() // RESET has one reply, and no confirmations
 	}
+	c.waits.Clear()
 	c.endEphemeral()
 	c.resetState()
 	c.logInWithoutPassword()

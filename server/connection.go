@@ -12,6 +12,7 @@ import (
 	"github.com/redfence/redfence/server/internal/admission"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/ephemeral"
+	"github.com/redfence/redfence/server/internal/waits"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/pubsub"
 	"github.com/redfence/redfence/server/resp"
@@ -36,6 +37,7 @@ type connection struct {
 	driver        driverState
 	client        fsm.Client // the connection as the state machine sees it
 	binding       ephemeral.Binding
+	waits         waits.Set
 	subs          *pubsub.Subscriber
 	cache         clientCache
 	tx            transaction
@@ -45,6 +47,7 @@ type connection struct {
 	reserved      int           // bytes that the node keeps for the connection
 	hasWritten    bool          // this node may not have applied its writes yet: see awaitOwnWrites
 	inExec        bool          // the front end's commands of a MULTI are being executed
+	moreRequests  bool          // further requests were read with the current one
 	pushed        bool          // replies to the current requests were pushed
 }
 

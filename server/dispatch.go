@@ -37,7 +37,15 @@ func (c *connection) processCommand(req *resp.Request) {
 	}
 	args[0] = catalog.BaseName(spec)
 	c.hasWritten = c.hasWritten || spec.Where == fsm.Machine && !spec.Has(fsm.Read)
-	if spec.Name == "lock.acquire" || spec.Name == "lock.acquireall" || spec.Name == "session.open" {
+	var waitID string
+	switch spec.Name {
+	case "lock.acquire", "lock.acquireall":
+		if args, waitID, refusal = c.cutAsync(args); refusal.IsError() {
+			c.rejectCommand(spec, refusal)
+			return
+		}
+		fallthrough
+	case "session.open":
 		args = c.binding.Bind(args)
 	}
 	if spec.Where == fsm.Machine {
@@ -52,7 +60,7 @@ func (c *connection) processCommand(req *resp.Request) {
 	}
 	c.server.stats.Of(spec).Calls.Add(1)
 	if spec.Where == fsm.Machine {
-		c.submit(spec, args)
+		c.submit(spec, args, waitID)
 		return
 	}
 	c.processFrontEnd(spec, args)
@@ -147,8 +155,8 @@ const httpWarning = "Possible SECURITY ATTACK detected. It looks like somebody i
 	"This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your Redfence instance. " +
 	"Connection aborted."
 
-// submit adds a command for the state machine to the batch.
-func (c *connection) submit(spec *fsm.Spec, args []string) {
+// submit adds a command for the state machine to the batch. waitID is that of ASYNC, or "".
+func (c *connection) submit(spec *fsm.Spec, args []string, waitID string) {
 	cmd := fsm.Command{Space: c.space, DB: c.db, Args: args}
 	var after func(fsm.Answer) reply.Value
 	if spec.Group == "pubsub" { // PUBLISH, SPUBLISH
@@ -161,12 +169,18 @@ func (c *connection) submit(spec *fsm.Spec, args []string) {
 		c.trackKeys(spec, args)
 		after = c.invalidateBehind(spec, []queuedCommand{{spec, args}}, after)
 	}
-	if spec.Has(fsm.Walks) {
+	switch {
+	case spec.Has(fsm.Walks):
 		c.submitWalk(spec, cmd, after)
-		return
-	}
-	c.addToBatch(spec, cmd, after)
-	if fsm.MayWait(spec, args) {
+	case !fsm.MayWait(spec, args):
+		c.addToBatch(spec, cmd, after)
+	case waitID != "":
+		c.submitJoin(spec, cmd, waitID, after)
+	default:
+		if len(c.batch.joins) > 0 {
+			c.flushBatch()
+		}
+		c.addToBatch(spec, cmd, after)
 		c.batch.mayWait = true
 		c.flushBatch()
 	}

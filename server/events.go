@@ -93,6 +93,7 @@ func (s *Server) CutOff() {
 	s.disconnect(closing.Unavailable, isSubscriber, "disconnected subscribers: this node cannot reach the leader")
 	for _, c := range s.conns.matching(anyConnection) {
 		c.cutOffWait()
+		c.waits.Lose(errCutOff.Str)
 	}
 	s.sendDriversAway()
 }

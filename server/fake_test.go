@@ -249,24 +249,37 @@ type fakeWait struct {
 	ticket uint64
 	answer chan fsm.Answer // of capacity 1
 	wake   func()
+	over   atomic.Bool // see Forget
 }
 
 func (f *fake) Block(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share, wake func()) ([]fsm.Answer, replica.Waiting, error) {
+	last, each := len(cmds)-1, make([]func(), len(cmds))
+	each[last] = wake
+	answers, waiting, err := f.BlockEach(ctx, client, cmds, share, each)
+	return answers, waiting[last], err
+}
+
+func (f *fake) BlockEach(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share, wake []func()) ([]fsm.Answer, []replica.AsyncWaiting, error) {
+	waiting := make([]replica.AsyncWaiting, len(cmds))
 	f.mu.Lock()
 	if f.waits == nil {
 		f.waits = map[uint64]*fakeWait{}
 	}
-	f.tickets++
-	w := &fakeWait{fake: f, ticket: f.tickets, answer: make(chan fsm.Answer, 1), wake: wake}
-	f.waits[w.ticket] = w
-	f.mu.Unlock()
-	last := len(cmds) - 1
-	cmds[last].RequestID = w.ticket
-	answers, err := f.DoSome(ctx, client, cmds, share)
-	if err != nil || !fsm.IsWaiting(&answers[last]) {
-		return answers, nil, err
+	for i := range cmds {
+		if wake[i] != nil {
+			f.tickets++
+			w := &fakeWait{fake: f, ticket: f.tickets, answer: make(chan fsm.Answer, 1), wake: wake[i]}
+			f.waits[w.ticket], waiting[i], cmds[i].RequestID = w, w, w.ticket
+		}
 	}
-	return answers, w, nil
+	f.mu.Unlock()
+	answers, err := f.DoSome(ctx, client, cmds, share)
+	for i := range waiting {
+		if i >= len(answers) || !fsm.IsWaiting(&answers[i]) {
+			waiting[i] = nil
+		}
+	}
+	return answers, waiting, err
 }
 
 func (w *fakeWait) Answer() (fsm.Answer, bool) {
@@ -280,11 +293,20 @@ func (w *fakeWait) Answer() (fsm.Answer, bool) {
 }
 
 func (w *fakeWait) End(ctx context.Context) (bool, error) {
-	answers, err := w.fake.Do(ctx, fsm.Client{}, []fsm.Command{{Args: []string{"_unwait", strconv.FormatUint(w.ticket, 10)}}})
+	answers, err := w.fake.Do(ctx, fsm.Client{}, []fsm.Command{w.EndCommand()})
 	return err == nil && answers[0].Value.Int == 1, err
 }
 
+func (w *fakeWait) EndCommand() fsm.Command {
+	return fsm.Command{Args: []string{"_unwait", strconv.FormatUint(w.ticket, 10)}}
+}
+
+func (w *fakeWait) Forget() { w.over.Store(true) }
+
 func (w *fakeWait) Leave() {
+	if w.over.Load() {
+		return
+	}
 	if _, err := w.fake.run(fsm.Client{}, nil, []uint64{w.ticket}); err != nil {
 		panic(err)
 	}

@@ -70,6 +70,7 @@ func init() {
 		"pubsub|numpat": {run: pubsubNumpat}, "pubsub|help": {run: help}, "lock.watch": {run: lockWatch},
 
 		"lock.history": {run: lockHistory, longReply: true, asksNodes: true}, "lock.contention": {run: lockContention, longReply: true, asksNodes: true},
+		"lock.poll": {run: lockPoll, notSlow: true}, "lock.leave": {run: lockLeave, batched: true},
 
 		"wait": {run: wait, notSlow: true}, "waitaof": {run: waitaof, notSlow: true}, // they are told to take long
 

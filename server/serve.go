@@ -25,10 +25,11 @@ func newConnection(s *Server, conn net.Conn, from endpoint) *connection {
 	}}
 	c.conn = resp.NewConn(conn, resp.Config{
 		Totals: &s.stats.Traffic, TLS: from.tls, IdleTimeout: c.idleTimeout,
-		KeepIdle: func() bool { return s.releaser.MayHold(c.binding, s.notifier.CatchUp) },
+		KeepIdle: c.keepIdle,
 		Closing:  func() bool { return c.closing.Reason() != nil }, RepliesFull: s.backend.Replies().Full,
 		Warn: func(text string, args ...any) { s.log.WarnLimited(text, append([]any{"client", c.addr}, args...)...) },
 	})
+	c.waits.Context, c.waits.Quota, c.waits.Ended = s.ctx, &s.waitQuota, c.waitEnded
 	channels := c.space
 	if c.sentinel {
 		channels = pubsub.SentinelSpace
@@ -57,6 +58,12 @@ func (c *connection) idleTimeout() time.Duration {
 		return 0
 	}
 	return time.Duration(c.server.idleSeconds.Load()) * time.Second
+}
+
+// keepIdle reports whether closing the idle connection would end a wait or an ephemeral lock.
+func (c *connection) keepIdle() bool {
+	ids, notices := c.waits.Len()
+	return ids > notices || c.server.releaser.MayHold(c.binding, c.server.notifier.CatchUp)
 }
 
 // serve executes the client's requests until the connection is closed.
@@ -106,6 +113,7 @@ func (c *connection) processRequests(reqs []resp.Request) {
 		if c.closing.Stopped() || c.conn.Err() != nil { // the client gets no further replies
 			break
 		}
+		c.moreRequests = i+1 < len(reqs)
 		c.processCommand(&reqs[i])
 	}
 	c.flushBatch()
@@ -145,6 +153,7 @@ func (c *connection) release() {
 	}
 	s.stats.Closed[c.closing.Reason()].Add(1)
 	s.log.Debug("closed client connection", "client", c.addr, "user", c.user, "reason", c.closing.Reason().Label)
+	c.waits.Clear()
 	c.endEphemeral()
 	c.subs.Leave()
 	c.stopTracking()

@@ -19,6 +19,7 @@ import (
 	"github.com/redfence/redfence/server/internal/notify"
 	"github.com/redfence/redfence/server/internal/ratelog"
 	"github.com/redfence/redfence/server/internal/stats"
+	"github.com/redfence/redfence/server/internal/waits"
 	"github.com/redfence/redfence/server/internal/web"
 	"github.com/redfence/redfence/server/topology"
 )
@@ -105,6 +106,7 @@ type Server struct {
 	audit     *audit.Log
 	notifier  *notify.Notifier
 	releaser  *ephemeral.Releaser
+	waitQuota waits.Quota
 	stats     *stats.Stats
 	reporter  *stats.Reporter
 	web       web.Endpoints

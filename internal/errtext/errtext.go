@@ -11,10 +11,12 @@ const (
 	MasterDown     = "MASTERDOWN " // only Redis sends it
 	Moved          = "MOVED "
 	WaitLost       = "WAITLOST "
+	WaitFull       = "WAITFULL "
 	Unblocked      = "UNBLOCKED force"
 	NoAuth         = "NOAUTH"
 	WrongPass      = "WRONGPASS"
 	NoPerm         = "NOPERM"
+	NoAsync        = "NOPERM ASYNC "
 	MaxClients     = "ERR max number of clients reached" // the node's limit, or the user's quota
 	OutcomeUnknown = "ERR outcome unknown"
 	LeaseEnded     = "ERR lease ended before the grant could be answered"

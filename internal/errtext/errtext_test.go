@@ -29,6 +29,8 @@ func TestReleasedTexts(t *testing.T) {
 		errtext.MasterDown:     "MASTERDOWN ",
 		errtext.Moved:          "MOVED ",
 		errtext.WaitLost:       "WAITLOST ",
+		errtext.WaitFull:       "WAITFULL ",
+		errtext.NoAsync:        "NOPERM ASYNC ",
 		errtext.Unblocked:      "UNBLOCKED force",
 		errtext.NoAuth:         "NOAUTH",
 		errtext.WrongPass:      "WRONGPASS",

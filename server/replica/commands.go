@@ -88,6 +88,32 @@ func (n *Node) Block(ctx context.Context, client fsm.Client, cmds []fsm.Command,
 	return answers, wait, err
 }
 
+// AsyncWaiting is a Waiting that can also be ended as part of a pipeline.
+type AsyncWaiting interface {
+	Waiting
+	// EndCommand returns the command of End. After its reply of 1 the caller must call Forget, and after any other result Leave.
+	EndCommand() fsm.Command
+	// Forget frees a wait that the state machine no longer has. Leave then does nothing.
+	Forget()
+}
+
+// BlockEach is Block for any number of waits: cmds[i] may wait if onAnswer[i] is not nil. It returns a wait or nil for each command,
+// also after an error.
+func (n *Node) BlockEach(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share, onAnswer []func()) ([]fsm.Answer, []AsyncWaiting, error) {
+	waiting := make([]AsyncWaiting, len(cmds))
+	if err := n.refusal(); err != nil {
+		return nil, waiting, n.countError(err, len(cmds))
+	}
+	n.limitTexts(&client)
+	answers, waits, err := n.producer.BlockEach(ctx, client, cmds, share, onAnswer)
+	for i, w := range waits {
+		if w != nil {
+			waiting[i] = w
+		}
+	}
+	return answers, waiting, err
+}
+
 // Replies returns the budget of replies, which the node shares with its front end.
 func (n *Node) Replies() *memory.Budget { return n.replies }
 

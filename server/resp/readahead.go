@@ -34,6 +34,9 @@ func (c *Conn) ReadAhead() error {
 	}
 }
 
+// HasInput reports whether bytes have been read behind the requests that ReadRequests returned last.
+func (c *Conn) HasInput() bool { return c.requests.end > c.requests.start }
+
 // Interrupt ends a read that is under way. ReadAhead returns; ReadRequests calls
 // Config.Closing and Config.IdleTimeout again and goes on.
 func (c *Conn) Interrupt() {

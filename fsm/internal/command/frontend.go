@@ -105,6 +105,12 @@ var frontEndRows = []Spec{
 	{Name: "lock.history", Arity: -1, Flags: NoScript | NoMulti, Group: "lock", Since: "redfence", Added: rule.IncidentsListed, Text: UnknownInScript,
 		Args:    "[NAME name | PREFIX prefix] [SINCE ms-ago] [COUNT n]",
 		Summary: "Returns the last COUNT (100) overruns, expiries, breaks and deletes by strangers each, from all nodes, and the gaps in that history"},
+	{Name: "lock.leave", Arity: 2, Flags: NoScript | NoMulti, Group: "lock", Since: "redfence", Added: rule.WaitsPolled, Text: UnknownInScript,
+		Args:    "id",
+		Summary: "Cancels an ASYNC wait of this connection, and drops its notice. Returns 1, or 0 if it no longer waited"},
+	{Name: "lock.poll", Arity: 2, Flags: NoScript | NoMulti, Group: "lock", Since: "redfence", Added: rule.WaitsPolled, Text: UnknownInScript,
+		Args:    "timeout-ms",
+		Summary: "Returns the id and status of this connection's ASYNC waits that have ended. Blocks until there is one, the timeout, or the next command"},
 
 	{Name: "lock.watch", Arity: -2, Flags: NoScript | NoMulti | Loading | PubSub, Group: "lock", Since: "redfence",
 		Args:    "pattern [AFTER place] [DETAILS]",

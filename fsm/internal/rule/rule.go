@@ -100,4 +100,6 @@ const (
 	// StarsKept: every member keeps the key pattern "%RW~*" apart from allkeys, and so does the state hash. The first such entry removes
 	// the differences that older members have left: see acl.Users.WithTrailingStarsAsAllKeys.
 	StarsKept Rule = 14
+	// WaitsPolled: LOCK.POLL and LOCK.LEAVE exist, for scripts and for the rules of users. The waits themselves need no rule.
+	WaitsPolled Rule = 14
 )

@@ -41,18 +41,32 @@ type waits struct {
 // brings the one for the client; else the Wait is nil. onAnswer is called once there is an answer, perhaps before Block has
 // returned. It must return soon.
 func (p *Producer) Block(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share, onAnswer func()) ([]fsm.Answer, *Wait, error) {
-	w := p.openWait(onAnswer)
-	last := len(cmds) - 1
-	cmds[last].RequestID = w.requestID
-	answers, err := p.Execute(ctx, client, cmds, share)
-	if len(answers) == len(cmds) && fsm.IsWaiting(&answers[last]) {
-		return answers, w, nil
+	last, each := len(cmds)-1, make([]func(), len(cmds))
+	each[last] = onAnswer
+	answers, waits, err := p.BlockEach(ctx, client, cmds, share, each)
+	return answers, waits[last], err
+}
+
+// BlockEach is Block for any number of waits: cmds[i] may wait if onAnswer[i] is not nil. It returns a Wait or nil for each command.
+func (p *Producer) BlockEach(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share, onAnswer []func()) ([]fsm.Answer, []*Wait, error) {
+	waits := make([]*Wait, len(cmds))
+	for i, f := range onAnswer {
+		if f != nil {
+			waits[i] = p.openWait(f)
+			cmds[i].RequestID = waits[i].requestID
+		}
 	}
-	// If its result is unknown, it may still begin to wait.
-	mayWait := errors.Is(err, ErrUnknownOutcome) || err == nil &&
-		(len(answers) < len(cmds) || answers[last].Value.Str == fsm.ErrUnknownOutcome.Str)
-	p.closeWait(w, mayWait)
-	return answers, nil, err
+	answers, err := p.Execute(ctx, client, cmds, share)
+	for i, w := range waits {
+		if w == nil || i < len(answers) && fsm.IsWaiting(&answers[i]) {
+			continue
+		}
+		// If its result is unknown, it may still begin to wait.
+		mayWait := errors.Is(err, ErrUnknownOutcome) || err == nil && (i >= len(answers) || answers[i].Value.Str == fsm.ErrUnknownOutcome.Str)
+		p.closeWait(w, mayWait)
+		waits[i] = nil
+	}
+	return answers, waits, err
 }
 
 // Answer returns the answer of the command, and false while there is none.
@@ -70,9 +84,9 @@ func (w *Wait) Answer() (fsm.Answer, bool) {
 func (w *Wait) End(ctx context.Context) (unserved bool, err error) {
 	share := w.p.Replies.Share()
 	defer share.Release()
-	answers, err := w.p.Execute(ctx, fsm.Client{Node: w.p.Node}, []fsm.Command{{Args: []string{"_unwait", strconv.FormatUint(w.requestID, 10)}}}, share)
+	answers, err := w.p.Execute(ctx, fsm.Client{Node: w.p.Node}, []fsm.Command{w.EndCommand()}, share)
 	if err == nil && answers[0].Value.Int == 1 {
-		w.p.closeWait(w, false)
+		w.Forget()
 		return true, nil
 	}
 	if err != nil { // without a leader no answer will arrive either
@@ -94,6 +108,15 @@ func (w *Wait) End(ctx context.Context) (unserved bool, err error) {
 	w.Leave()
 	return false, ErrUnknownOutcome
 }
+
+// EndCommand returns the command of End, for a caller that sends it with others. After its reply of 1 the caller must call Forget, and
+// after any other result Leave.
+func (w *Wait) EndCommand() fsm.Command {
+	return fsm.Command{Args: []string{"_unwait", strconv.FormatUint(w.requestID, 10)}}
+}
+
+// Forget frees a wait that the state machine no longer has. Leave then does nothing.
+func (w *Wait) Forget() { w.p.closeWait(w, false) }
 
 // Leave gives up the answer, as when the client is gone. It returns at once; an element or a lock that the command gets
 // meanwhile is lost.
