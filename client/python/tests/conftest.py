@@ -26,3 +26,14 @@ def server(address):
 @pytest.fixture
 def info(server, name):
     return lambda: server.execute_command("LOCK.INFO", name) or {}
+
+
+@pytest.fixture
+def login(address, server, name):
+    """Creates a user with the test's name and further ACL rules, and returns the settings of a client."""
+
+    def create(*rules):
+        server.execute_command("ACL", "SETUSER", name, "on", ">secret", "~*", "+@all", *rules)
+        return address | {"username": name, "password": "secret"}
+
+    return create

@@ -18,20 +18,24 @@ def token_of(lock, wait=None):
 
 
 def queued(lock):
-    """Return the number of waiters in all local queues of the lock's client."""
-    return sum(map(len, Dispatcher.of(lock.driver).waiting._queues.copy().values()))
+    """Return the number of waiters of the lock's client."""
+    dispatcher = Dispatcher.of(lock.driver)
+    return len(dispatcher.waits) + len(dispatcher.fallback.polling) + len(dispatcher.fallback._admitted)
+
+
+def connections(server, user):
+    return [client["id"] for client in server.client_list() if client["user"] == user]
 
 
 class Faulty(redis.Redis):
-    """Calls fault with the name of each command of a pipeline, before that is sent."""
+    """Calls fault with the name of each command of a pipeline, before that is sent. A tuple that it returns replaces the command."""
 
     fault = staticmethod(lambda command: None)
 
     def __init__(self, **settings):
         class Connection(redis.Connection):
             def pack_commands(_, commands):
-                for command in commands:
-                    self.fault(command[0])
-                return super().pack_commands(commands)
+                changes = [(self.fault(command[0]), command) for command in commands]
+                return super().pack_commands([new if isinstance(new, tuple) else old for new, old in changes])
 
         super().__init__(connection_pool=redis.ConnectionPool(Connection, **settings))

@@ -14,7 +14,7 @@ from helpers import queued
 
 import redfence
 import redfence.asyncio
-from redfence import _dispatcher, _request, _waiting
+from redfence import _dispatcher, _request
 
 style, address, scenario, number = sys.argv[1:]
 driver, package = (redis.asyncio, redfence.asyncio) if style == "asyncio" else (redis, redfence)
@@ -63,7 +63,7 @@ async def waiters(names):
     await until(lambda: queued(locks.mutex("free")) == len(names) or done.done())
     await wait(locks.mutex("free"))
     (_, jobs, files), start = usage(), time.monotonic()
-    assert jobs < 25 and files < 32 and await call(client.ping), (jobs, files)
+    assert jobs <= 2 and files < 16 and await call(client.ping), (jobs, files)
     rival.delete(*set(names))
     await done
     return f"{jobs} threads or tasks, {files} open files; all had their turn after {time.monotonic() - start:.1f} s"
@@ -99,7 +99,6 @@ async def cycles(count):
 
     async def run(numbers):
         await asyncio.gather(*(call(in_task if style == "asyncio" else in_thread, mutexes(numbers[i::16])) for i in range(16)))
-        await until(lambda: not _dispatcher.Dispatcher.of(contended.driver).waiting._idle)
         return usage()
 
     contended = locks.mutex("contended")
@@ -108,24 +107,22 @@ async def cycles(count):
 
 
 async def rounds(count):
-    """One wait is checked, and another polls."""
-    _request.QUEUE_CHECK = _request.POLL_FIRST = _request.POLL_LAST = _dispatcher.TICK = 0.0002
-    _waiting.CONNECTIONS, seen = ((1, 3600),), {"_queued": 0, "_try": 0}
+    """Each wait times out in the cluster and joins again, with polls in between."""
+    _request.WAIT_MAX = _dispatcher.HEARTBEAT = 0.001
+    seen, receive = 0, _dispatcher.Dispatcher._receive
 
-    def counted(method):
-        def step(request):
-            seen[method.__name__] += 1
-            return method(request)
+    def counted(dispatcher, connection):
+        nonlocal seen
+        oldest = dispatcher._flights[0]
+        receive(dispatcher, connection)
+        seen += oldest not in dispatcher._flights
 
-        return step
-
-    for name in seen:
-        setattr(_request.Request, name, counted(getattr(_request.Request, name)))
+    _dispatcher.Dispatcher._receive = counted
     take("ab")
     done = asyncio.gather(*(call(locks.mutex(name).acquire) for name in "ab"))
-    await until(lambda: min(seen.values()) > 100)
+    await until(lambda: seen > 100)
     before = usage()
-    await until(lambda: min(seen.values()) > 100 + count)
+    await until(lambda: seen > 100 + count)
     after = usage()
     rival.delete(*"ab")
     await done

@@ -1,11 +1,12 @@
 import asyncio
 import time
 
+import helpers
 import pytest
 import redis.asyncio
 from helpers import queued
 
-from redfence import LockError, LockLost, _dispatcher, _hold, _request
+from redfence import LockError, LockLost, _dispatcher, _hold
 from redfence.asyncio import Locks
 
 
@@ -31,9 +32,7 @@ async def token_of(lock):
 
 
 @pytest.mark.parametrize("settings", [{"protocol": 2}, {"max_connections": 2}], ids=str)
-def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(run, name, info, settings, monkeypatch):
-    monkeypatch.setattr(_request, "QUEUE_CHECK", 0.2)
-
+def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(run, name, info, settings):
     def waiters():
         return [(waiter["owner"], waiter["client-addr"]) for waiter in info()["waiters"]]
 
@@ -42,7 +41,7 @@ def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(run, name
         async with lock.hold() as grant:
             for _ in range(4):
                 tasks.append(asyncio.create_task(token_of(lock)))
-                await until(lambda: queued(lock) == len(tasks) and info()["waiting"] == 1)
+                await until(lambda: info()["waiting"] == len(tasks))
             queue, lease_end = waiters(), time.monotonic() + lock.ttl
             await until(lambda: time.monotonic() > lease_end)
             assert waiters() == queue
@@ -74,6 +73,40 @@ def test_a_blocked_event_loop_is_a_loss(run, name, info):
     with pytest.raises(LockLost, match="not renewed") as caught:
         run(test)
     assert caught.value.__cause__ is None
+
+
+def test_a_blocked_event_loop_rejoins_without_an_error(run, server, name, info, caplog):
+    async def test(locks):
+        server.execute_command("LOCK.ACQUIRE", name, "rival", 600_000)
+        tasks = [asyncio.create_task(token_of(locks.mutex(name))) for _ in range(20)]
+        await until(lambda: queued(locks.mutex(name)) == 20)
+        server.delete(name)
+        timeout = time.monotonic() + _dispatcher.NODE_TIMEOUT
+        helpers.until(lambda: not info() and time.monotonic() > timeout)
+        return await asyncio.gather(*tasks)
+
+    assert all(run(test)) and name not in caplog.text
+
+
+def test_the_acquire_after_a_notice_overtakes_unsent_joins(run, server, name, monkeypatch):
+    monkeypatch.setattr(_dispatcher, "PIPELINE_MAX", 1)
+
+    async def test(locks):
+        lock = locks.mutex(name)
+        server.execute_command("LOCK.ACQUIRE", name, "rival", 600_000)
+        first = asyncio.create_task(lock.acquire())
+        await until(lambda: queued(lock))
+        later = asyncio.gather(*(token_of(lock) for _ in range(100)))
+        while queued(lock) < 2:
+            await asyncio.sleep(0)
+        server.delete(name)
+        grant = await first
+        assert queued(lock) < 50
+        await lock.release(grant)
+        return await later
+
+    tokens = run(test)
+    assert tokens == sorted(tokens)
 
 
 def test_timeouts_of_the_caller_stay_timeouts(run, name, info):

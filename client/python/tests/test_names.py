@@ -40,6 +40,7 @@ def test_commands_and_waits_have_the_name(address, server, name, monkeypatch, ho
     monkeypatch.setattr("socket.gethostname", lambda: "caf\u00e9 1")
     user, want = secrets.token_hex(8), chosen or (f"caf__1:{os.getpid()}" if allowed else "")
     server.execute_command("ACL", "SETUSER", user, "on", ">secret", "~*", "+@all", "+client|setname" if allowed else "-client|setname")
+    server.execute_command("ACL", "SETUSER", user, "-lock.poll")  # so that a wait has its own connection
     server.execute_command("LOCK.ACQUIRE", name, "rival", 600_000)
     settings = {"username": user, "password": "secret", "client_name": chosen, "decode_responses": True}
 
@@ -57,4 +58,5 @@ def test_commands_and_waits_have_the_name(address, server, name, monkeypatch, ho
                 server.client_kill_filter(_id=connection["id"])
         server.execute_command("LOCK.RELEASE", name, "rival")
         assert own_name.result() == chosen
-    assert sum(entry["count"] for entry in server.acl_log() if entry["username"] == user) == (0 if allowed else 1)
+    refusals = [entry["count"] for entry in server.acl_log() if (entry["username"], entry["object"]) == (user, "client|setname")]
+    assert sum(refusals) == (0 if allowed else 1)

@@ -54,6 +54,24 @@ def test_sigterm_leaves_the_lease(program, server, name):
     assert server.pttl(name) > 0
 
 
+def test_a_short_sleep_ends(program):
+    program("""
+wake = lock.driver.signal()
+for _ in range(1000):
+    wake.set()
+    for seconds in 1, 1e-7: redfence._threads._run(wake.wait_for(seconds))
+""")
+
+
+def test_a_wait_works_with_descriptors_above_1023(program):
+    program("""
+import resource; resource.setrlimit(resource.RLIMIT_NOFILE, (2048, 2048))
+files = [os.dup(1) for _ in range(1024)]
+client.execute_command("LOCK.ACQUIRE", name, "rival", 200)
+with lock: pass
+""")
+
+
 def test_a_child_has_its_own_locks_and_does_not_release_its_parents(program):
     program("""
 import warnings; warnings.simplefilter("ignore", DeprecationWarning)  # of a fork with threads

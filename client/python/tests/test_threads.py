@@ -6,9 +6,9 @@ from concurrent.futures import CancelledError, ThreadPoolExecutor
 
 import pytest
 import redis
-from helpers import Faulty, queued, token_of, until
+from helpers import Faulty, token_of, until
 
-from redfence import LockHeld, LockLost, Locks, Unavailable, _hold, _request
+from redfence import LockHeld, LockLost, Locks, Unavailable, _hold
 
 
 def failing(*commands):
@@ -20,8 +20,7 @@ def failing(*commands):
 
 
 @pytest.mark.parametrize("settings", [{"protocol": 2}, {"protocol": 3, "db": 3}, {"max_connections": 2}], ids=str)
-def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(address, name, settings, monkeypatch):
-    monkeypatch.setattr(_request, "QUEUE_CHECK", 0.2)
+def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(address, name, settings):
     lock = Locks(redis.Redis(**address, **settings, socket_timeout=0.5)).mutex(name, ttl=1)
     server = redis.Redis(**address, protocol=3, decode_responses=True, db=settings.get("db", 0))
 
@@ -33,42 +32,12 @@ def test_waits_outlast_the_read_timeout_and_leave_the_pool_to_renewals(address, 
             futures = []
             for _ in range(4):
                 futures.append(pool.submit(token_of, lock))
-                until(lambda: queued(lock) == len(futures) and len(waiters()) == 1)
+                until(lambda: len(waiters()) == len(futures))
             queue, lease_end = waiters(), time.monotonic() + lock.ttl
             until(lambda: time.monotonic() > lease_end)
             assert grant.held and waiters() == queue
         tokens = [grant.token, *(future.result() for future in futures)]
     assert tokens == sorted(set(tokens))
-
-
-def test_contended_waits_reuse_connections_and_nothing_remains(address, server, name):
-    lock, count = Locks(redis.Redis(**address)).mutex(name), [0]
-
-    def add(_):
-        with lock.hold():
-            seen = count[0]
-            server.ping()
-            count[0] = seen + 1
-
-    before, threads = server.info()["total_connections_received"], set(threading.enumerate())
-    with ThreadPoolExecutor(4) as pool:
-        list(pool.map(add, range(200)))
-    assert count == [200]
-    assert server.info()["total_connections_received"] - before < 100
-    until(lambda: set(threading.enumerate()) <= threads)
-
-
-def test_a_wait_that_the_cluster_has_dropped_joins_the_queue_again(server, name, info, monkeypatch):
-    monkeypatch.setattr(_request, "QUEUE_CHECK", 0.1)
-    monkeypatch.setattr(redis.Connection, "can_read", lambda self, timeout=0: time.sleep(timeout))  # no wait gets its reply
-    lock = Locks(server).mutex(name)
-    with ThreadPoolExecutor(1) as pool:
-        with lock.hold():
-            future = pool.submit(token_of, lock, 30)
-            until(lambda: info()["waiting"] == 1)
-            server.execute_command("LOCK.CANCEL", name, info()["waiters"][0]["owner"])
-            until(lambda: info()["waiting"] == 1)
-        assert future.result() > 0
 
 
 def test_an_interrupt_ends_the_wait(server, name, info):

@@ -1,4 +1,4 @@
-"""Many requests share a few connections. load.py has the large numbers."""
+"""Many requests share one connection. load.py has the large numbers."""
 
 import threading
 import time
@@ -6,14 +6,14 @@ from concurrent.futures import CancelledError, ThreadPoolExecutor
 
 import pytest
 import redis
-from helpers import Faulty, queued, token_of, until
+from helpers import Faulty, connections, queued, token_of, until
 
-from redfence import LockHeld, Locks, _dispatcher, _waiting
+from redfence import LockHeld, Locks, _dispatcher
 
 
-def test_waiters_leave_the_local_queue_at_any_position(server, name, info):
+def test_waiters_leave_the_queue_at_any_position(server, name, info):
     def wait(cancel):
-        with Locks(server).mutex(name).hold(cancel=cancel) as grant:  # all Locks of a client share the queue
+        with Locks(server).mutex(name).hold(cancel=cancel) as grant:  # all Locks of a client share the connection
             return grant.token
 
     lock, cancels, futures = Locks(server).mutex(name), [threading.Event() for _ in range(4)], []
@@ -27,11 +27,11 @@ def test_waiters_leave_the_local_queue_at_any_position(server, name, info):
         for i in 2, 0:
             cancels[i].set()
             assert isinstance(futures[i].exception(), CancelledError)
-        until(lambda: queued(lock) == 2 and info()["waiting"] == 1)
+        assert info()["waiting"] == 2
     assert futures[1].result() < futures[3].result()
 
 
-def test_readers_enter_together_and_overtake_no_local_writer(server, name):
+def test_readers_enter_together_and_overtake_no_writer(server, name):
     lock, futures = Locks(server).rwlock(name), []
     kinds = [lock.read, lock.read, lock.read, lock.write, lock.read]
     with ThreadPoolExecutor(5) as pool:
@@ -45,24 +45,81 @@ def test_readers_enter_together_and_overtake_no_local_writer(server, name):
             kind.release(future.result())
 
 
-def test_each_polling_waiter_gets_a_turn_in_the_queue_of_the_cluster(server, name, monkeypatch):
-    monkeypatch.setattr(_waiting, "CONNECTIONS", ((1, 60), (1, 0.1)))
-    locks, names = Locks(server), [f"{name}{i}" for i in range(5)]
-    with ThreadPoolExecutor(5) as pool, locks.multi(names):
-        futures = [pool.submit(token_of, locks.mutex(one)) for one in names]
-        for one in names:
-            until(lambda one=one: server.execute_command("LOCK.INFO", one)["waiting"])
-    assert all(future.result() for future in futures)
-
-
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_a_full_quota_ends_neither_a_wait_nor_a_lease(address, server, name, protocol):
-    server.execute_command("ACL", "SETUSER", name, "on", ">secret", "+@lock", "~*", "maxclients=1")
-    lock = Locks(redis.Redis(**address, username=name, password="secret", protocol=protocol)).mutex(name, ttl=1)
-    with ThreadPoolExecutor(1) as pool, lock as grant:
-        future, lease_end = pool.submit(token_of, lock), time.monotonic() + lock.ttl
-        until(lambda: time.monotonic() > lease_end)
-    assert future.result() > grant.token
+def test_all_waiters_queue_on_one_connection_and_rejoin_in_order(login, server, name, info, protocol):
+    lock, futures = Locks(redis.Redis(**login("-@all", "+@lock"), protocol=protocol)).mutex(name), []
+    with ThreadPoolExecutor(30) as pool, Locks(server).mutex(name):
+        for _ in range(30):
+            futures.append(pool.submit(token_of, lock))
+            until(lambda: info()["waiting"] == len(futures))
+        (main,), old = connections(server, name), info()["waiters"][0]["client-addr"]
+        server.client_kill_filter(_id=main)
+        until(lambda: (now := info())["waiting"] == 30 and now["waiters"][0]["client-addr"] != old)
+    tokens = [future.result() for future in futures]
+    assert tokens == sorted(tokens)
+
+
+def test_commands_do_not_wait_for_the_poll(address, name, monkeypatch):
+    monkeypatch.setattr(_dispatcher, "HEARTBEAT", 600)
+    monkeypatch.setattr(_dispatcher, "NODE_TIMEOUT", 600)
+    client, sent = Faulty(**address), []
+    client.fault, lock = sent.append, Locks(client).mutex(name, ttl=600)
+    with ThreadPoolExecutor(1) as pool, lock:
+        future = pool.submit(token_of, lock)
+        until(lambda: "LOCK.POLL" in sent)
+        sent.clear()
+        assert all(lock.locked() for _ in range(20)) and sent == ["EXISTS", "LOCK.POLL"] * 20
+    assert future.result()
+
+
+def test_commands_do_not_wait_for_earlier_replies(address, server, name, monkeypatch):
+    monkeypatch.setattr(_dispatcher, "NODE_TIMEOUT", 600)
+    client, sent = Faulty(**address), []
+    client.fault = lambda command: sent.append(command) or command == "EXISTS" and ("BLPOP", name + "list", 60)
+    lock = Locks(client).mutex(name)
+    with ThreadPoolExecutor(2) as pool:
+        pool.submit(lock.locked)
+        until(lambda: "EXISTS" in sent)
+        future = pool.submit(token_of, lock)
+        until(lambda: "LOCK.ACQUIRE" in sent)
+        server.lpush(name + "list", 1)
+    assert future.result()
+
+
+def error(text):
+    return "EVAL", "return redis.error_reply(ARGV[1])", 0, text
+
+
+FAULTS = {  # a command, its replacement, and whether the connection stays
+    "full": ("LOCK.ACQUIRE", error("WAITFULL too many waits"), True),
+    "busy": ("LOCK.ACQUIRE", error("TRYAGAIN later"), True),
+    "stopping": ("LOCK.POLL", error("WAITLOST the node stops"), False),
+    "forbidden": ("LOCK.POLL", error("NOPERM no longer"), False),
+    "hung": ("LOCK.POLL", ("BLPOP", "empty", 600), False),
+}
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_waiters_survive_a_fault(login, server, name, info, fault):
+    (command, replacement, stays), client = FAULTS[fault], Faulty(**login())
+    lock, pending = Locks(client).mutex(name), {command: replacement}
+    with ThreadPoolExecutor(2) as pool, Locks(server).mutex(name):
+        first = pool.submit(token_of, lock)
+        until(lambda: queued(lock))
+        (main,), client.fault = connections(server, name), lambda command: pending.pop(command, None)
+        second = pool.submit(token_of, lock)
+        until(lambda: not pending and info()["waiting"] == 2 and (main in connections(server, name)) == stays)
+    assert first.result() < second.result()
+
+
+def test_a_wait_that_the_cluster_has_ended_joins_again(server, name, info):
+    lock = Locks(server).mutex(name)
+    with ThreadPoolExecutor(1) as pool, lock:
+        future = pool.submit(token_of, lock)
+        until(lambda: info()["waiting"])
+        assert server.execute_command("LOCK.CANCEL", name, info()["waiters"][0]["owner"])
+        until(lambda: info()["waiting"])
+    assert future.result()
 
 
 def test_a_renewal_overtakes_a_backlog(address, name, monkeypatch):
@@ -85,29 +142,3 @@ def test_clients_that_are_used_once_leave_no_connections(address, server, name, 
     for _ in range(20):
         assert token_of(Locks(redis.Redis(**address, client_name=name)).mutex(name))
     until(lambda: all(client["name"] != name for client in server.client_list()))
-
-
-def test_waits_make_room_for_commands_and_do_not_redial_at_each_poll(address, server, name):
-    server.execute_command("ACL", "SETUSER", name, "on", ">secret", "+@lock", "~*", "maxclients=4")
-    locks, names = Locks(redis.Redis(**address, username=name, password="secret")), [f"{name}{i}" for i in range(60)]
-
-    def connections():
-        return [client["id"] for client in server.client_list() if client["user"] == name]
-
-    with ThreadPoolExecutor(60) as pool, Locks(server).multi(names), locks.mutex(name, ttl=10):
-        (commands,), before, start = connections(), server.info()["total_connections_received"], time.monotonic()
-        futures = [pool.submit(token_of, locks.mutex(one), 30) for one in names]
-        until(lambda: len(connections()) == 4 and time.monotonic() > start + _waiting.DIAL_PAUSE)
-        assert server.info()["total_connections_received"] - before < 16 * (time.monotonic() - start + 2)
-        server.execute_command("ACL", "SETUSER", name, "maxclients=2")
-        server.client_kill_filter(_id=commands)
-    assert all(future.result() for future in futures)
-
-
-def test_new_waiters_do_not_take_every_turn():
-    waiting = _waiting.Waiting(None, None, bool)
-    waiters = [_waiting.Waiter(None, frozenset(), False, turns=int(i == 16)) for i in range(20)]
-    assert sum(map(waiting.borrow, waiters)) == 16
-    for waiter in waiters[:2]:
-        waiting.give_back(waiter)
-    assert waiting.borrow(waiters[16])

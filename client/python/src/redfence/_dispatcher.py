@@ -4,6 +4,8 @@ Callers only set flags and wait for signals. So a hung node can't block a caller
 """
 
 import asyncio
+import heapq
+import itertools
 import math
 import os
 import threading
@@ -13,26 +15,32 @@ from enum import IntEnum
 from time import monotonic
 from typing import Any, TypeVar
 
-from ._driver import Command, Driver
-from ._errors import full, transient
-from ._nodes import Nodes
-from ._waiting import Waiting
+from redis import exceptions
 
-PIPELINE_MAX = 1024  # commands, which is all that a renewal can find ahead of it
+from ._driver import NODE_TIMEOUT, Command, Connection, Driver
+from ._errors import busy, transient
+from ._fallback import Fallback
+from ._nodes import Nodes, text
+
+PIPELINE_MAX = 1024  # commands without a reply, which is all that a renewal can find ahead of it
 IDLE_MAX = 10.0  # seconds for which the connection is kept without a request
-TICK = 0.01  # seconds between two searches for jobs that are due
+TICK = 0.01  # seconds to which timers are rounded up, so that their commands share a pipeline
+HEARTBEAT = 1.0  # seconds for which LOCK.POLL blocks, unless a notice or another command arrives
+RETRY_RATE = 10_000  # acquires a second that are retried during an outage
 
 
 class Priority(IntEnum):
     RENEW = 0
     RELEASE = 1
-    OTHER = 2
+    RESERVED = 2  # the acquire after READY
+    OTHER = 3
 
 
 T = TypeVar("T")
-Steps = Generator[float | tuple[Priority, list[Command]], list[Any], T]
+Steps = Generator[float | tuple[Priority, list[Command]], Any, T]
 """Yields commands and receives their replies, errors included. Or yields a time and sleeps, until then or until it is woken."""
 Job = Steps[None]
+Part = tuple[Job, list[Command]]
 
 
 class Dispatcher:
@@ -41,14 +49,21 @@ class Dispatcher:
     def __init__(self, driver: Driver) -> None:
         self.pid, self.loop = os.getpid(), driver.loop()
         self.runner: object = None  # its thread or task
-        self.sent: float | None = None  # when the last pipeline was sent, or None if there was no connection for it
-        self._driver, self._nodes = driver, Nodes(driver)
-        self.waiting = Waiting(driver, self._nodes, self.wake)
+        self.sent: float | None = None  # when the commands were sent whose replies a job receives, or None if they never were
+        self.retry = 0.0  # when acquires are retried after a failure: all at once, which keeps their order
+        self.waits: dict[str, Job] = {}  # the connection's open waits by id. Each job sleeps, and receives its notice or an error.
+        self._driver, self.nodes = driver, Nodes(driver)
+        self.fallback = Fallback(driver, self.nodes, self.wake)
         self._running, self._signal = threading.Lock(), driver.signal()
         self._inbox: deque[tuple[Job, bool]] = deque()  # with True if the job is new
-        self._sleeping: dict[Job, float] = {}
-        self._due = math.inf  # no sleeping job is due before
-        self._outbox: list[deque[tuple[Job, list[Command]]]] = [deque() for _ in Priority]
+        self._sleeping: dict[Job, tuple[float, int, Job]] = {}  # each with its timer
+        self._timers: list[tuple[float, int, Job]] = []  # a heap, which also has stale timers
+        self._order = itertools.count()
+        self._outbox: list[deque[Part]] = [deque() for _ in Priority]
+        self._flights: deque[tuple[float, int, list[Part]]] = deque()  # when each pipeline was sent, and its size. A poll has no parts.
+        self._replies: list[Any] = []  # of the first one
+        self._unanswered = 0  # commands in flight, without polls
+        self._silence = 0.0  # seconds spent waiting for the next reply
         self._linger = self._active = 0.0
 
     @classmethod
@@ -69,7 +84,7 @@ class Dispatcher:
         self._resume()
 
     def _busy(self) -> bool:
-        return bool(self._inbox or self._sleeping or any(self._outbox))
+        return bool(self._inbox or self._sleeping or self._unanswered or any(self._outbox))
 
     def _resume(self) -> None:
         """Start the background job if there is work. That includes after a cancellation: blocks that are exiting still need renewals."""
@@ -87,29 +102,48 @@ class Dispatcher:
             except asyncio.CancelledError:  # the event loop is about to close
                 self._linger = 0
             if os.getpid() == self.pid:
-                await self._disconnect(failed=False)
+                await self._disconnect(None)
         finally:
             self.runner = None
             self._running.release()
 
     async def _turn(self) -> bool:
-        """Run the jobs that are ready, then send one pipeline or sleep. Return False after the idle time."""
-        if (now := monotonic()) >= self._due:
-            for job in [job for job, due in self._sleeping.items() if due <= now]:
-                self._step(job)
-            self._due = max(min(self._sleeping.values(), default=math.inf), now + TICK)
+        """Run the jobs that are ready, send their commands, and sleep. Return False after the idle time."""
+        try:
+            if self._flights and self.nodes.connection:
+                self._receive(self.nodes.connection)
+            self._step_ready()
+            if any(self._outbox) or self.waits:
+                await self._send(await self.nodes.connect())
+            return await self._sleep()
+        except Exception as error:  # noqa: BLE001 - each job decides about a retry
+            await self._disconnect(error)
+            return True
+
+    async def _sleep(self) -> bool:
+        now, connection = monotonic(), self.nodes.connection
+        until = now + IDLE_MAX if self._busy() else self._active + self._linger if connection else now
+        if until <= now:
+            return False
+        seconds = max(min(until, await self.fallback.close_idle(), self._timers[0][0] if self._timers else until) - now, 0)
+        if self._flights and connection:
+            await connection.wait(self._signal, min(seconds, HEARTBEAT, NODE_TIMEOUT - self._silence))
+            self._silence += min(monotonic() - now, HEARTBEAT)  # a pause of this process is not the node's fault
+        else:
+            await self._signal.wait_for(seconds)
+        return True
+
+    def _step_ready(self) -> None:
+        if len(self._timers) > 2 * len(self._sleeping):
+            self._timers = sorted(self._sleeping.values())
+        now = monotonic()
+        while self._timers and self._timers[0][0] <= now:
+            if (timer := heapq.heappop(self._timers)) is self._sleeping.get(timer[2]):
+                self._step(timer[2])
         for _ in range(len(self._inbox)):
             job, new = self._inbox.popleft()
             if new or job in self._sleeping:
                 self._step(job)
-        until = min(await self.waiting.close_idle(), self._due, now + IDLE_MAX if self._busy() else self._active + self._linger)
-        if any(self._outbox):
-            await self._send()
-        elif self._busy() or self._nodes.connection and now < self._active + self._linger:
-            await self._signal.wait_for(max(until - monotonic(), 0))
-        else:
-            return False
-        return True
 
     def _step(self, job: Job, replies: Any = None) -> None:
         self._sleeping.pop(job, None)
@@ -121,36 +155,65 @@ class Dispatcher:
         if isinstance(step, tuple):
             self._outbox[step[0]].append((job, step[1]))
         else:
-            self._sleeping[job], self._due = step, min(self._due, step)
+            self._sleeping[job] = step + -step % TICK if math.isfinite(step) else step, next(self._order), job
+            heapq.heappush(self._timers, self._sleeping[job])
 
-    async def _send(self) -> None:
+    async def _send(self, connection: Connection) -> None:
+        """Send a pipeline behind those in flight. While there are waits, the last command in flight is a poll."""
         commands: list[Command] = []
-        parts: list[tuple[Job, slice]] = []
+        parts: list[Part] = []
         for queue in self._outbox:
-            while queue and len(commands) < PIPELINE_MAX:
-                job, more = queue.popleft()
-                parts.append((job, slice(len(commands), len(commands) + len(more))))
-                commands += more
-        self.sent = None
-        replies: list[Any]
-        try:
-            connection = await self._nodes.connect()
-            self.sent = monotonic()
-            replies = await connection.exchange(commands)
-            failed = all(isinstance(reply, Exception) and transient(reply) for reply in replies)
-        except Exception as error:  # noqa: BLE001 - each job decides about a retry
-            replies, failed = [error] * len(commands), True
-            if full(error):
-                self.waiting.make_room()
-        except asyncio.CancelledError:
-            for job, part in parts:  # all commands are idempotent
-                self._outbox[Priority.RENEW].append((job, commands[part]))
-            raise
-        for job, part in parts:
-            self._step(job, replies[part])
-        if failed:
-            await self._disconnect(failed=True)
+            while queue and self._unanswered + len(commands) < PIPELINE_MAX:
+                parts.append(queue.popleft())
+                commands += parts[-1][1]
+        if parts:
+            self._silence = self._silence if self._unanswered else 0
+            self._unanswered += len(commands)
+            self._flights.append((monotonic(), len(commands), parts))
+        if self.waits and (not self._flights or self._flights[-1][2]):
+            commands.append(("LOCK.POLL", math.ceil(HEARTBEAT * 1000)))
+            self._flights.append((monotonic(), 1, []))
+        if commands:
+            await connection.send(commands)
 
-    async def _disconnect(self, failed: bool) -> None:
-        await self._nodes.disconnect(failed)
-        await self.waiting.close_idle(0)
+    def _receive(self, connection: Connection) -> None:
+        """Pass the replies that have arrived to their jobs. Raise an error if the node has failed."""
+        for reply in connection.replies():
+            self._replies.append(reply)
+            self._silence = 0
+            self.sent, size, parts = self._flights[0]
+            if len(self._replies) < size:
+                continue
+            replies, self._replies = deque(self._replies), []
+            if not parts and isinstance(reply, Exception):
+                raise exceptions.ConnectionError(f"LOCK.POLL failed: {reply}")
+            if all(isinstance(one, Exception) and transient(one) for one in replies) and not (self.waits and busy(reply)):
+                raise reply
+            self._flights.popleft()
+            for job, commands in parts:
+                self._unanswered -= len(commands)
+                self._step(job, [replies.popleft() for _ in commands])
+            for wait, status in () if parts else zip(reply[::2], reply[1::2], strict=True):
+                if waiter := self.waits.pop(text(wait), None):
+                    self._step(waiter, text(status))
+            if not self._flights:
+                return
+        if self._silence >= NODE_TIMEOUT:
+            raise exceptions.TimeoutError("Timeout waiting for the node's reply")
+
+    async def _disconnect(self, error: Exception | None) -> None:
+        """End the waits and commands with the error, oldest first. Without one they are sent again: all commands are idempotent."""
+        waits, pending = self.waits, [*self._flights, (None, 0, [part for queue in self._outbox for part in queue])]
+        self.retry = monotonic() + (len(waits) + sum(len(parts) for _, _, parts in pending)) / RETRY_RATE
+        self.waits, self._outbox = {}, [deque() for _ in Priority]
+        self._flights, self._replies, self._unanswered = deque(), [], 0
+        for job in waits.values():
+            self._step(job, error)
+        for self.sent, _, parts in pending:
+            for job, commands in parts:
+                if error:
+                    self._step(job, [error] * len(commands))
+                else:
+                    self._outbox[Priority.RENEW].append((job, commands))
+        await self.nodes.disconnect(failed=error is not None)
+        await self.fallback.close_idle(0)

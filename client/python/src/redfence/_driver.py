@@ -1,7 +1,7 @@
 """What the package needs from threads or from asyncio, and what it remembers about a client of redis-py."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from dataclasses import dataclass, field
 from time import monotonic
 from typing import Any, Protocol
@@ -28,9 +28,16 @@ class Connection(Protocol):
 
     async def open(self) -> None: ...
     async def close(self) -> None: ...
+    async def send(self, commands: list[Command]) -> None: ...
 
-    async def exchange(self, commands: list[Command], waiting: Callable[[], bool] | None = None) -> list[Any]:
-        """Send a pipeline, and return its replies, errors included. While waiting() is true, there is no timeout."""
+    async def ask(self, command: Command, waiting: Callable[[], bool] | None = None) -> Any:
+        """Return the reply of a command, or raise it. While waiting() is true, there is no timeout. Don't call it after wait."""
+
+    def replies(self) -> Iterator[Any]:
+        """Yield the replies that have arrived, errors included. Raise the error of a broken connection."""
+
+    async def wait(self, signal: Any, seconds: float) -> None:
+        """Like signal.wait_for, but a new reply also ends it."""
 
 
 @dataclass

@@ -48,6 +48,6 @@ def transient(error: BaseException) -> bool:
     return isinstance(error, _TRANSIENT) or str(error).startswith(_TRANSIENT_REPLIES)
 
 
-def full(error: BaseException) -> bool:
-    """Report whether a quota or the limit on open files refused a connection."""
-    return "max number of clients" in str(error) or "Too many open files" in str(error)
+def busy(error: BaseException) -> bool:
+    """Report whether a node that works has refused one command for now."""
+    return isinstance(error, exceptions.TryAgainError) or str(error).startswith("TRYAGAIN ")

@@ -6,7 +6,7 @@ import socket
 from time import monotonic
 from typing import Any
 
-from redis.exceptions import NoPermissionError
+from redis.exceptions import NoPermissionError, ResponseError
 from redis.sentinel import MasterNotFoundError
 
 from ._driver import Address, Command, Connection, Driver
@@ -18,6 +18,7 @@ class Nodes:
 
     def __init__(self, driver: Driver) -> None:
         self.connection: Connection | None = None
+        self.blocking = False  # whether it has refused ASYNC
         self._driver, self._shared = driver, driver.shared
         self._sentinel = getattr(driver.pool, "sentinel_manager", None)
         self._address: Address | None = None  # None is the pool's own
@@ -33,11 +34,12 @@ class Nodes:
         if connection.named or self._shared.name_refused:
             return
         host = re.sub("[^!-~]", "_", socket.gethostname()) or "unknown"
-        (reply,) = await connection.exchange([("CLIENT", "SETNAME", f"{host}:{os.getpid()}")])
-        if isinstance(reply, NoPermissionError):
-            self._shared.name_refused = True
-        elif isinstance(reply, Exception) and transient(reply):
-            raise reply
+        try:
+            await connection.ask(("CLIENT", "SETNAME", f"{host}:{os.getpid()}"))
+        except ResponseError as error:
+            if transient(error):
+                raise
+            self._shared.name_refused = isinstance(error, NoPermissionError)
 
     async def connect(self) -> Connection:
         if not self.connection:
@@ -48,7 +50,7 @@ class Nodes:
         return self.connection
 
     async def disconnect(self, failed: bool) -> None:
-        connection, self.connection = self.connection, None
+        connection, self.connection, self.blocking = self.connection, None, False
         if connection:
             if failed and self._seed and self._address:
                 self._shared.failures[self._seed] = monotonic()
@@ -91,10 +93,7 @@ class Nodes:
 
 
 async def _ask(connection: Connection, command: Command) -> Any:
-    (reply,) = await connection.exchange([command])
-    if isinstance(reply, Exception):
-        raise reply
-    if not reply:
+    if not (reply := await connection.ask(command)):
         raise MasterNotFoundError(f"{' '.join(map(str, command))} names no master")
     return reply
 

@@ -13,12 +13,13 @@ from ._errors import LockHeld, transient
 from ._grant import TAKEN, Lease
 from ._locks import BaseLock
 from ._nodes import text
-from ._waiting import Waiter
 
 # All times are in seconds.
 RETRY_PAUSE = 0.1
 POLL_FIRST, POLL_LAST = 0.05, 0.8  # the pause between two polls doubles
-QUEUE_CHECK = 5.0  # how often a wait checks that the cluster still has it
+POLL_RATE = 500  # polls a second of all waiters that have no place in a queue
+BLOCKING_CHECK = 5.0  # how often a blocking wait checks its node and its lock
+WAIT_MAX = 365 * 86400.0  # a longer wait is repeated
 RELEASE_MIN = 3.0  # a release is retried for the TTL, and at least so long
 
 log = logging.getLogger("redfence")
@@ -66,7 +67,6 @@ class Request(Query):
         self._acquire: Command = ("LOCK.ACQUIRE", self._names[0], self._owner, self._millis, *lock.options)
         if len(self._names) > 1:
             self._acquire = ("LOCK.ACQUIREALL", self._owner, self._millis, len(self._names), *self._names)
-        self._waiting, self._waiter = self.dispatcher.waiting, Waiter(self.job, frozenset(self._names), lock.options == ("SHARED",))
 
     def _run(self) -> Job:
         try:
@@ -74,7 +74,7 @@ class Request(Query):
         except Exception as error:  # noqa: BLE001 - the caller raises it
             self.result = error
         self.changed.set()
-        self._waiting.leave(self._waiter, isinstance(self.result, tuple))
+        self.dispatcher.fallback.leave(self.job)
         if isinstance(self.result, tuple):
             yield from self._renew(*self.result)
         # After a loss the work may still run, and the cluster may still have the lock.
@@ -82,50 +82,53 @@ class Request(Query):
             yield math.inf
         if self.may_hold:
             yield from self._release()
-            self._waiting.wake_first(self._waiter.names)
         self.finished = True
         self.changed.set()
 
     def _obtain(self) -> Steps[tuple[list[int], Lease]]:
-        waiting, waiter, pause = self._waiting, self._waiter, POLL_FIRST
+        fallback, priority, pause = self.dispatcher.fallback, Priority.OTHER, POLL_FIRST
         while True:
-            while waiting.behind(waiter) and not (waiter.may_try or self.stopped) and monotonic() < self.deadline:
-                waiting.join(waiter)
-                yield self.deadline
             try:
-                if granted := (yield from self._try()):
-                    self.failure = None
-                    return granted
-                if monotonic() >= self.deadline:
+                reply = yield from self._try(priority)
+                priority = Priority.OTHER
+                if text(reply) == "WAITING":
+                    if (yield from self._wait()) == "READY":
+                        priority = Priority.RESERVED
+                elif reply:
+                    if (lease := Lease(self.lock.ttl, self.dispatcher.sent or 0)).left():
+                        lease.limit = monotonic() + (self.lock.at_most or math.inf)
+                        return reply[0] if isinstance(reply[0], list) else [reply[0]], lease
+                elif monotonic() >= self.deadline:
                     raise LockHeld(f"lock {self.lock.name!r} is held")
-                waiting.join(waiter)
-                waiter.may_try = False
-                if waiting.behind(waiter) or waiting.borrow(waiter) and (yield from self._wait()):
-                    continue  # after a wait, the next try returns the token, and a lease whose start is known
-                if not self.stopped:
-                    yield min(_next(pause), self.deadline)
-                pause = min(pause * 2, POLL_LAST * waiting.slowdown())
+                elif not (yield from self._block()) and not self.stopped:
+                    yield min(monotonic() + max(pause, len(fallback.polling) / POLL_RATE), self.deadline)
+                    pause = min(pause * 2, POLL_LAST)
             except Exception as error:
                 if not transient(error):
                     raise
                 self._failed(error)
-                waiter.may_try = True  # it may have the lock that the first waiter waits for
-                yield _next(RETRY_PAUSE)
+                yield max(_next(RETRY_PAUSE), self.dispatcher.retry)
 
-    def _try(self) -> Steps[tuple[list[int], Lease] | None]:
-        while True:
-            may_hold = self._expose()
-            (reply,) = yield Priority.OTHER, [self._acquire]
-            sent = self.dispatcher.sent
-            if reply is None or sent is None:
-                self.may_hold = may_hold
-            if isinstance(reply, Exception):
-                raise reply.with_traceback(None)
-            if reply is None or sent is None:
-                return None
-            if (lease := Lease(self.lock.ttl, sent)).left():
-                lease.limit = monotonic() + (self.lock.at_most or math.inf)
-                return reply[0] if isinstance(reply[0], list) else [reply[0]], lease
+    def _try(self, priority: Priority) -> Steps[Any]:
+        """Send the acquire. Return a grant, WAITING, or None if the lock is held and the request is not in its queue."""
+        may_hold, millis = self._expose(), 0 if self.dispatcher.nodes.blocking else self._millis_left()
+        (reply,) = yield priority, [(*self._acquire, "WAIT", millis, "ASYNC", self._owner) if millis else self._acquire]
+        error = str(reply) if isinstance(reply, Exception) else ""
+        if millis and error.startswith(("syntax error", "ASYNC ")):  # without "ERR " and "NOPERM "
+            self.may_hold, self.dispatcher.nodes.blocking = may_hold, True
+            return (yield from self._try(priority))
+        if error.startswith("WAITFULL"):
+            reply = None
+        if reply is None or self.dispatcher.sent is None:
+            self.may_hold = may_hold
+        if isinstance(reply, Exception):
+            raise reply.with_traceback(None)
+        if reply:
+            self.failure = None
+        return reply
+
+    def _millis_left(self) -> int:
+        return math.ceil(min(max(self.deadline - monotonic(), 0), WAIT_MAX) * 1000)
 
     def _expose(self) -> bool:
         """Set may_hold before a command that may acquire the lock, and return its former value."""
@@ -135,37 +138,40 @@ class Request(Query):
             raise CancelledError
         return may_hold
 
-    def _wait(self) -> Steps[bool]:
-        """Wait in the cluster's queue. Return False if the connection fails, as it does under a full quota."""
-        self._expose()
-        seconds = min(max(self.deadline - monotonic(), 0), self._waiter.limit)
-        wait = self._waiting.send(self._waiter, (*self._acquire, "WAIT", math.ceil(seconds * 1000)))
-        check = monotonic() + QUEUE_CHECK
-        while not wait.done:
-            if self.stopped:  # repeated, since it can overtake the wait
-                (reply,) = yield Priority.RELEASE, [("LOCK.CANCEL", self._names[0], self._owner)]
-                wait.wanted &= not isinstance(reply, Exception)
-            if monotonic() >= check:
-                wait.wanted, check = (yield from self._queued()), monotonic() + QUEUE_CHECK
-            elif not wait.done:
-                yield _next(RETRY_PAUSE) if self.stopped else check
-        self._waiting.give_back(self._waiter)
-        if wait.error and not transient(wait.error):
-            raise wait.error
-        if wait.error and not self.stopped:
-            self._failed(wait.error)
-        return not wait.error
+    def _wait(self) -> Steps[str | None]:
+        """Sleep in the cluster's queue, and return the notice if there is one."""
+        self.dispatcher.fallback.leave(self.job)
+        self.dispatcher.waits[self._owner] = self.job
+        notice: str | Exception | None = None
+        while self._owner in self.dispatcher.waits and not self.stopped and monotonic() < self.deadline:
+            notice = yield self.deadline
+        if self.dispatcher.waits.pop(self._owner, None):
+            yield Priority.RELEASE, [("LOCK.LEAVE", self._owner)]
+        if isinstance(notice, Exception):
+            raise notice.with_traceback(None)
+        return notice
 
-    def _queued(self) -> Steps[bool]:
-        """Return False if the cluster has dropped the wait, as it does when the node hangs."""
-        while isinstance(reply := (yield Priority.OTHER, [("LOCK.INFO", self._names[0])])[0], Exception):
-            self._failed(reply)
-            if not transient(reply) or self.dispatcher.sent is None or self.stopped:
-                return True  # the wait's own connection may be well
-            yield _next(RETRY_PAUSE)
-        info, self.failure = _fields(reply), None
-        owners = [text(_fields(waiter)["owner"]) for waiter in info.get("waiters", [])]
-        return self._owner in owners or info.get("waiting", 0) > len(owners)
+    def _block(self) -> Steps[bool]:
+        """Wait on a connection of the fallback, or return False. The next acquire returns the token, and a lease whose start is known."""
+        fallback, wanted, patience = self.dispatcher.fallback, True, math.inf
+        fallback.polling[self.job] = None
+        if not self.dispatcher.nodes.blocking or not fallback.admit(self.job):
+            return False
+        self._expose()
+        outcome = fallback.send(self.job, (*self._acquire, "WAIT", self._millis_left()), lambda: wanted)
+        while not outcome:
+            yield _next(RETRY_PAUSE if self.stopped else BLOCKING_CHECK)
+            if not outcome and self.stopped:  # repeated, since it can overtake the wait
+                (reply,) = yield Priority.RELEASE, [("LOCK.CANCEL", self._names[0], self._owner)]
+                patience = min(patience, monotonic() + BLOCKING_CHECK)
+                wanted = not isinstance(reply, Exception) and monotonic() < patience
+            elif not outcome:
+                wanted = (yield Priority.OTHER, [self._acquire]) == [None] and monotonic() < self.deadline
+        if outcome[0] and not transient(outcome[0]):
+            raise outcome[0]
+        if outcome[0] and wanted:
+            self._failed(outcome[0])
+        return not outcome[0]
 
     def _checks(self, tokens: list[int]) -> list[Command]:
         return [("LOCK.CHECK", name, token) for name, token in zip(self._names, tokens, strict=True)]
@@ -203,7 +209,7 @@ class Request(Query):
 
 
 def _send(priority: Priority, *commands: Command) -> Steps[list[Any]]:
-    replies = yield priority, list(commands)
+    replies: list[Any] = yield priority, list(commands)
     for reply in replies:
         if isinstance(reply, Exception):
             raise reply.with_traceback(None)  # all jobs of a pipeline may raise it
@@ -213,9 +219,3 @@ def _send(priority: Priority, *commands: Command) -> Steps[list[Any]]:
 def _next(interval: float) -> float:
     """Return the next multiple of interval on the clock, so that the retries of many jobs share a pipeline."""
     return (monotonic() // interval + 1) * interval
-
-
-def _fields(reply: Any) -> dict[str, Any]:
-    """Return a map of RESP3, a flat list of RESP2, or null as a dict."""
-    pairs = zip(reply[::2], reply[1::2], strict=True) if isinstance(reply, list) else (reply or {}).items()
-    return {text(key): value for key, value in pairs}

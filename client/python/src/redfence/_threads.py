@@ -2,11 +2,14 @@
 
 import functools
 import inspect
+import os
+import selectors
+import socket
 import sys
 import threading
-from collections.abc import Callable, Coroutine
+import weakref
+from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
-from queue import Empty, SimpleQueue
 from typing import Any, TypeVar, cast
 
 from redis import Redis, ResponseError
@@ -135,25 +138,39 @@ def _run(job: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("the coroutine suspended")
 
 
-class _Signal:
-    """Unlike threading.Event, it can be set in a signal handler or a finalizer."""
+class _Pipe:
+    """Wakes a selector. It closes with its last reference, so that no thread writes to a descriptor that has been reused."""
 
     def __init__(self) -> None:
-        self._queue: SimpleQueue[None] = SimpleQueue()
+        self.reader, self.writer = ends = socket.socketpair()
+        for end in ends:
+            end.setblocking(False)
+            weakref.finalize(self, end.close).atexit = False  # an exit handler may still release a lock
+
+
+class _Signal:
+    """Unlike threading.Event, it can be set in a signal handler or a finalizer. SimpleQueue.get can miss a short timeout."""
+
+    def __init__(self) -> None:
+        self.unset = threading.Lock()
+        self.unset.acquire()
+        self.pipe: _Pipe | None = None  # set while the receiver also waits for a socket
 
     def set(self) -> None:
-        if self._queue.empty():
-            self._queue.put(None)
+        with suppress(RuntimeError):  # it is already set
+            self.unset.release()
+            if pipe := self.pipe:
+                pipe.writer.send(b"!")
 
     async def wait_for(self, seconds: float) -> None:
-        with suppress(Empty):
-            self._queue.get(timeout=seconds)
+        self.unset.acquire(timeout=seconds)
 
 
 class _Connection:
     def __init__(self, connection: Any, address: Address | None) -> None:
         self._connection, self._address = connection, address
         self.named = bool(connection.client_name)
+        self._pipe: _Pipe | None = None
 
     async def open(self) -> None:
         if hasattr(self._connection, "connect_to"):  # connect would ask the Sentinels again
@@ -161,20 +178,37 @@ class _Connection:
         else:
             self._connection.connect()
 
-    async def exchange(self, commands: list[Command], waiting: Callable[[], bool] | None = None) -> list[Any]:
+    async def send(self, commands: list[Command]) -> None:
         self._connection.send_packed_command(self._connection.pack_commands(commands), check_health=False)
+
+    async def ask(self, command: Command, waiting: Callable[[], bool] | None = None) -> Any:
+        await self.send([command])
         while waiting and not self._connection.can_read(POLL):
             if not waiting():
                 raise TimeoutError("the node with the wait doesn't reply")
-        return [self._read() for _ in commands]
+        return self._connection.read_response()
 
-    def _read(self) -> Any:
-        try:
-            return self._connection.read_response()
-        except ResponseError as error:
-            return error
+    def replies(self) -> Iterator[Any]:
+        while self._connection.can_read(0):
+            try:
+                yield self._connection.read_response()
+            except ResponseError as error:
+                yield error
+
+    async def wait(self, signal: _Signal, seconds: float) -> None:
+        signal.pipe = self._pipe = self._pipe or _Pipe()
+        # select fails for descriptors above 1023, except on Windows, which has no poll.
+        with getattr(selectors, "PollSelector", selectors.SelectSelector)() as selector:
+            selector.register(self._connection._sock, selectors.EVENT_READ)
+            woken = selector.register(self._pipe.reader, selectors.EVENT_READ)
+            events = selector.select(seconds) if signal.unset.locked() else []
+        signal.pipe = None
+        if woken in dict(events) and os.getpid() == self._connection.pid:  # a greenlet survives a fork
+            self._pipe.reader.recv(4096)
+        await signal.wait_for(0)
 
     async def close(self) -> None:
+        self._pipe = None
         self._connection.disconnect()
 
 

@@ -5,7 +5,8 @@ import contextvars
 import functools
 import inspect
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from collections import deque
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import asynccontextmanager, suppress
 from time import monotonic
 from types import TracebackType
@@ -141,22 +142,43 @@ class _Connection:
     def __init__(self, connection: Any, address: Address | None) -> None:
         self._connection, self._address = connection, address
         self.named = bool(connection.client_name)
+        self._reader: asyncio.Task[Exception] | None = None
+        self._replies: deque[Any] = deque()
 
     async def open(self) -> None:
         async with self._timeout():
             sentinel = hasattr(self._connection, "connect_to")  # connect would ask the Sentinels again
             await (self._connection.connect_to(self._address) if sentinel else self._connection.connect())
 
-    async def exchange(self, commands: list[Command], waiting: Callable[[], bool] | None = None) -> list[Any]:
-        async with self._timeout(waiting):
+    async def send(self, commands: list[Command]) -> None:
+        async with self._timeout():
             await self._connection.send_packed_command(self._connection.pack_commands(commands), check_health=False)
-            return [await self._read() for _ in commands]
 
-    async def _read(self) -> Any:
-        try:
+    async def ask(self, command: Command, waiting: Callable[[], bool] | None = None) -> Any:
+        await self.send([command])
+        async with self._timeout(waiting):
             return await self._connection.read_response(disconnect_on_error=False)
-        except exceptions.ResponseError as error:
-            return error
+
+    def replies(self) -> Iterator[Any]:
+        while self._replies:
+            yield self._replies.popleft()
+        if self._reader and self._reader.done():
+            raise self._reader.result()
+
+    async def wait(self, signal: _Signal, seconds: float) -> None:
+        self._reader = self._reader or _start(self._read(signal))
+        await signal.wait_for(seconds)
+
+    async def _read(self, signal: _Signal) -> Exception:
+        while True:
+            try:
+                self._replies.append(await self._connection.read_response(disconnect_on_error=False))
+            except exceptions.ResponseError as error:
+                self._replies.append(error)
+            except Exception as error:  # noqa: BLE001 - replies raises it
+                signal.set()
+                return error
+            signal.set()
 
     @asynccontextmanager
     async def _timeout(self, waiting: Callable[[], bool] | None = None) -> AsyncIterator[None]:
@@ -183,7 +205,16 @@ class _Connection:
             timer.cancel()
 
     async def close(self) -> None:
+        if self._reader:
+            self._reader.cancel()
         await self._connection.disconnect(nowait=True)
+
+
+def _start(job: Coroutine[Any, Any, Any]) -> Any:
+    """Return a new task, which doesn't keep its first caller's context variables."""
+    task: Any = asyncio.create_task(job, name="redfence", context=contextvars.Context())
+    task._log_destroy_pending = False  # a program may close its loop while it holds a lock
+    return task
 
 
 class _Driver(Driver):
@@ -196,10 +227,7 @@ class _Driver(Driver):
         return self.loop() and asyncio.current_task()
 
     def spawn(self, job: Coroutine[Any, Any, None], then: Callable[[], None]) -> None:
-        # The loop keeps the task alive, since that always has a timer. It must not keep its first caller's context variables.
-        task: Any = asyncio.create_task(job, name="redfence", context=contextvars.Context())
-        task._log_destroy_pending = False  # a program may close its loop while it holds a lock
-        task.add_done_callback(lambda _: then(), context=contextvars.Context())
+        _start(job).add_done_callback(lambda _: then(), context=contextvars.Context())  # its timer keeps the task alive
 
     def signal(self) -> _Signal:
         return _Signal()
