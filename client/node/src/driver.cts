@@ -1,11 +1,10 @@
-// The connections for one client and database: one for all commands, and some for waits. All times are in milliseconds.
+// The connections for one client and database: one for all commands and waits, and some for the fallback. All times are in milliseconds.
 
 import type { RedisOptions } from "ioredis";
 import type { Client } from "./client.cjs";
 import { type Command, Connection, type Priority } from "./connection.cjs";
-import { tooMany } from "./errors.cjs";
+import { Fallback } from "./fallback.cjs";
 import { Nodes } from "./nodes.cjs";
-import { Queues } from "./queues.cjs";
 import { now, RETRY_PAUSE, sleep } from "./time.cjs";
 
 const TICK = 250;
@@ -18,7 +17,7 @@ const DIAL_PAUSE = 1_000;
 const drivers = new WeakMap<Client, Record<number, Driver>>();
 
 export class Driver {
-  readonly queues = new Queues();
+  readonly fallback = new Fallback();
   readonly #nodes: Nodes;
   readonly #users = new Set<() => void>();
   readonly #connections = new Set<Connection>();
@@ -50,21 +49,29 @@ export class Driver {
     };
   }
 
-  /** Sends a command that doesn't block. */
-  async call(command: Command, priority?: Priority): Promise<unknown> {
-    this.#throwIfClosed();
-    if (this.#main && !this.#main.error) return this.#main.call(command, priority);
-    this.#opening ??= this.#open().finally(() => (this.#opening = undefined));
-    return (await this.#opening).call(command, priority);
+  /** The pause of an acquire after a fault. It grows with the requests, so that an outage doesn't saturate the CPU. */
+  get retryPause(): number {
+    return RETRY_PAUSE * Math.min(Math.ceil(this.#users.size / 1_000), 10);
   }
 
-  /** Returns a connection for a wait, if possible. The main connection must be open, so that no wait takes its part of a quota. */
+  /** Returns the main connection. */
+  async connect(): Promise<Connection> {
+    this.#throwIfClosed();
+    if (this.#main && !this.#main.error) return this.#main;
+    return (this.#opening ??= this.#open().finally(() => (this.#opening = undefined)));
+  }
+
+  /** Sends a command that doesn't block. */
+  async call(command: Command, priority?: Priority): Promise<unknown> {
+    return (await this.connect()).call(command, priority);
+  }
+
+  /** Returns a connection for a blocking wait, if the main connection is open and can't carry waits. */
   borrow(): Connection | undefined {
-    if (!this.#main || this.#main.error) return undefined;
+    if (!this.#main?.blockingOnly || this.#main.error) return undefined;
     for (const connection of this.#spare) {
       this.#spare.delete(connection);
-      if (!connection.error && connection.node === this.#main.node) return connection;
-      connection.close();
+      if (!connection.error) return connection;
     }
     return now() < this.#nextDial.wait ? undefined : this.#dial(this.#main.node, this.db);
   }
@@ -76,21 +83,11 @@ export class Driver {
 
   async #open(): Promise<Connection> {
     if (this.#main) this.#nodes.avoid(this.#main.node);
-    this.#makeRoom(this.#main?.error);
+    for (const connection of this.#connections) connection.close(); // blocking waits must not use up a quota
     this.#main = undefined;
     if (now() < this.#nextDial.main) await sleep(this.#nextDial.main - now());
     this.#nextDial.main = now() + RETRY_PAUSE;
-    try {
-      return (this.#main = this.#dial(await this.#nodes.choose(), this.db));
-    } catch (error) {
-      this.#makeRoom(error);
-      throw error;
-    }
-  }
-
-  /** Closes the connection of the newest wait if there was no room for the main connection. */
-  #makeRoom(error: unknown): void {
-    if (tooMany(error)) [...this.#connections].filter((connection) => !connection.error).pop()?.close();
+    return (this.#main = this.#dial(await this.#nodes.choose(), this.db));
   }
 
   /** Opens a connection. One for discovery gets no name: it takes no lock, and may have another user or none. */

@@ -33,7 +33,7 @@ export class OldTokenError extends LockError {
 const NODE_FAULT = /^(CLUSTERDOWN|LOADING|MASTERDOWN|MOVED|WAITLOST|UNBLOCKED force|ERR (outcome unknown|max number of clients))/;
 
 /** Returns the text of a node's error reply, or "". The class of the error can't tell, since a minifier renames it. */
-function replyOf(error: unknown): string {
+export function replyOf(error: unknown): string {
   const { command, message = "" } = Object(error) as { command?: unknown; message?: string };
   return command && /^[A-Z]+( |$)/.test(message) ? message : "";
 }

@@ -1,17 +1,17 @@
 // One acquisition, from its first command to its release. All times are in milliseconds.
 
-import { type Arguments, type Command, type Connection, fields, type Priority } from "./connection.cjs";
+import { type Arguments, type Attempt, type Command, type Connection, fields, type Priority } from "./connection.cjs";
 import type { Driver } from "./driver.cjs";
 import { LockHeldError, LockLostError, transient, UnavailableError } from "./errors.cjs";
+import type { Waiter } from "./fallback.cjs";
 import { Lease, lost, RELEASED, TAKEN } from "./grant.cjs";
-import { Waiter } from "./queues.cjs";
-import { now, onAbort, RETRY_PAUSE, settles, sleep } from "./time.cjs";
+import { now, onAbort, RETRY_PAUSE, settles, sleep, waitTime } from "./time.cjs";
 
 /** Added to the wait. */
 const FAILOVER_TIMEOUT = 8_000;
 /** How long a caller that has an error waits for the release. */
 const CLEANUP_TIMEOUT = 3_000;
-/** How often a wait checks that the cluster still has it. */
+/** How often a blocking wait checks that the cluster still has it. */
 const QUEUE_CHECK = 5_000;
 
 export type Names = [string, ...string[]];
@@ -23,7 +23,7 @@ export class Request {
   readonly #label: string;
   readonly #keys: Names;
   readonly #command: Command;
-  readonly #waiter: Waiter;
+  readonly #waiter: Waiter = { polls: 0 };
   /** The last error of the driver. */
   #failure: unknown;
   /** The number of acquire commands that weren't refused. */
@@ -35,19 +35,15 @@ export class Request {
     this.#command = names.length > 1
       ? ["LOCK.ACQUIREALL", this.#owner, ttl, names.length, ...this.#keys]
       : ["LOCK.ACQUIRE", this.#keys[0], this.#owner, ttl, ...options];
-    this.#waiter = new Waiter(names, options[0] === "SHARED");
   }
 
   /** Returns a lease that is being renewed. After an error or an abort it cleans up by itself. */
   async acquire(wait = Infinity, signal?: AbortSignal): Promise<Lease> {
     if (typeof wait !== "number" || !(wait >= 0)) throw new RangeError(`wait must be a number of at least 0, not ${wait}`);
     signal?.throwIfAborted();
-    const stop = (): void => {
-      this.#stop.abort();
-      this.#waiter.wake();
-    };
+    const stop = (): void => this.#stop.abort();
     const undo = [onAbort(signal, stop), this.driver.use(stop)];
-    const obtained = this.#obtain(now() + wait);
+    const obtained = this.#obtain(now() + wait).finally(() => this.driver.fallback.leave(this.#waiter));
     try {
       const settled = await settles(obtained, wait + FAILOVER_TIMEOUT, this.#stop.signal);
       const lease = settled && (await obtained);
@@ -73,7 +69,7 @@ export class Request {
     const left = lease.left();
     lease.end(RELEASED);
     this.#stop.abort(RELEASED);
-    const reply = this.#confirm(() => (keep ? this.#check(lease, "release") : this.#release()));
+    const reply = this.#confirm(() => (keep ? this.#check(lease, "handover") : this.#release()));
     const confirmed = (await settles(reply, Math.max(CLEANUP_TIMEOUT, failed ? 0 : left))) ? await reply : undefined;
     const cause = failed ?? { cause: this.#failure };
     if (lease.reason !== RELEASED) throw lost(this.#label, lease.reason, cause);
@@ -96,70 +92,56 @@ export class Request {
   }
 
   async #obtain(deadline: number): Promise<Lease> {
-    const [{ queues }, waiter, stop] = [this.driver, this.#waiter, this.#stop.signal];
-    let lease: Lease | undefined;
-    try {
-      for (let granted = false; ; ) {
-        // At its deadline each waiter tries once, which tells a held lock from an outage.
-        while (queues.behind(waiter) && !waiter.invited && now() < deadline && !stop.aborted) {
-          queues.join(waiter);
-          await waiter.sleep(deadline - now());
+    const stop = this.#stop.signal;
+    for (let priority: Priority = "other"; ; ) {
+      stop.throwIfAborted();
+      try {
+        const sent = now();
+        this.#mayHold++;
+        const connection = await this.driver.connect();
+        const { reply, notice }: Attempt = await connection.acquire(this.#command, priority, deadline, stop);
+        this.#failure = undefined;
+        if (Array.isArray(reply)) {
+          if (priority === "renewal" || now() - sent <= this.ttl / 3) return this.#lease(reply.flat(), sent);
+          priority = "renewal"; // it was queued behind other commands
+          continue;
         }
-        stop.throwIfAborted();
-        try {
-          // After a wait, this returns a lease whose start is known.
-          if ((lease = await this.#try(granted ? "renewal" : "other"))) return lease;
-          if (now() >= deadline) throw new LockHeldError(`${this.#label} is held`);
-          waiter.invited = false;
-          queues.join(waiter);
-          granted = !queues.behind(waiter) && !stop.aborted && (await this.#wait(deadline));
-        } catch (error) {
-          if (!transient(error)) throw error;
-          this.#failure = error;
-          waiter.invited = true; // it may hold the lock that the head waits for
-          await sleep(RETRY_PAUSE, stop);
-        }
+        if (notice) this.driver.fallback.leave(this.#waiter);
+        priority = (await notice) === "READY" ? "handover" : "other";
+        stop.throwIfAborted(); // the owner may have a reservation
+        this.#mayHold--;
+        if (notice) continue; // also at the deadline: one more attempt tells a held lock from an outage
+        if (now() >= deadline) throw new LockHeldError(`${this.#label} is held`);
+        if (await this.#fallBack(deadline)) priority = "renewal"; // the next attempt returns a lease whose start is known
+      } catch (error) {
+        if (stop.aborted || !transient(error)) throw error;
+        this.#failure = error;
+        await sleep(this.driver.retryPause, stop);
       }
-    } finally {
-      queues.leave(waiter, lease !== undefined);
     }
   }
 
-  /** Returns a lease, or undefined if the lock is held. */
-  async #try(priority: Priority): Promise<Lease | undefined> {
-    const sent = now();
-    const tokens = await this.#tokens(this.driver.call(this.#command, priority));
-    this.#failure = undefined;
-    if (!tokens) return undefined;
-    if (priority !== "renewal" && now() - sent > this.ttl / 3) return this.#try("renewal"); // it was queued behind other commands
-    const lease = new Lease(this.names[0], tokens, this.ttl, sent);
+  #lease(tokens: unknown[], sent: number): Lease {
+    const byName = Object.fromEntries(this.names.map((name, i) => [name, Number(tokens[i])]));
+    const lease = new Lease(this.names[0], Object.freeze(byName), this.ttl, sent);
     if (!lease.held) throw new Error("the lease ended before the reply arrived");
     return lease;
   }
 
-  /** Returns the tokens in the reply to an acquire command, or undefined after a refusal. */
-  async #tokens(sent: Promise<unknown>): Promise<Lease["tokens"] | undefined> {
-    this.#mayHold++;
-    const reply = await sent;
-    if (!Array.isArray(reply)) return void this.#mayHold--;
-    const tokens: unknown[] = reply.flat();
-    return Object.freeze(Object.fromEntries(this.names.map((name, i) => [name, Number(tokens[i])])));
-  }
-
-  /** Waits in the cluster's queue or, without a connection, until the next poll. Reports whether the lock was granted. */
-  async #wait(deadline: number): Promise<boolean> {
-    const [{ queues }, waiter] = [this.driver, this.#waiter];
-    const slot = queues.takeSlot(waiter);
-    const connection = slot && this.driver.borrow();
-    if (!connection) return waiter.sleep(Math.min(queues.pause(waiter), deadline - now())).then(() => false);
+  /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
+  async #fallBack(deadline: number): Promise<boolean> {
+    const { fallback } = this.driver;
+    const connection = fallback.enter(this.#waiter) && this.driver.borrow();
+    if (!connection) return fallback.pause(this.#waiter, deadline - now(), this.#stop.signal).then(() => false);
     const done = new AbortController();
     const undo = onAbort(this.#stop.signal, () => void this.#cancel(connection, done.signal));
     try {
       await connection.ready;
-      connection.blocks = Math.ceil(Math.min(Math.max(deadline - now(), 1), slot));
+      connection.blocks = waitTime(deadline);
       void this.#watch(connection, done.signal);
-      const granted = (await this.#tokens(connection.call([...this.#command, "WAIT", connection.blocks]))) !== undefined;
-      queues.passSlot(waiter);
+      this.#mayHold++;
+      const granted = Array.isArray(await connection.call([...this.#command, "WAIT", connection.blocks]));
+      if (!granted) this.#mayHold--;
       return granted;
     } catch (error) {
       if (!connection.error) throw error;
@@ -180,15 +162,15 @@ export class Request {
       queued = await this.driver.call(["LOCK.INFO", this.#keys[0]]).then(fields).then(({ waiters, waiting }) => {
         const owners = ((waiters ?? []) as unknown[]).map((waiter) => fields(waiter).owner);
         return owners.includes(this.#owner) || Number(waiting) > owners.length;
-      }, () => true); // the wait's own node may be well
+      }, () => true);
     }
   }
 
-  /** Ends a wait. The command is repeated, since it can overtake the wait. */
+  /** Ends a blocking wait. The command is repeated, since it can overtake the wait. */
   async #cancel(connection: Connection, done: AbortSignal): Promise<void> {
     for (const until = now() + CLEANUP_TIMEOUT; !done.aborted; await sleep(RETRY_PAUSE, done)) {
       if (now() > until) return connection.close();
-      await this.driver.call(["LOCK.CANCEL", this.#keys[0], this.#owner], "release").catch(() => done.aborted || connection.close());
+      await this.driver.call(["LOCK.CANCEL", this.#keys[0], this.#owner], "handover").catch(() => done.aborted || connection.close());
     }
   }
 
@@ -214,9 +196,7 @@ export class Request {
   }
 
   async #release(): Promise<boolean> {
-    const released = await this.#each("LOCK.RELEASE", "release", () => [this.#owner]);
-    this.driver.queues.released(this.names);
-    return released.every(Boolean);
+    return (await this.#each("LOCK.RELEASE", "handover", () => [this.#owner])).every(Boolean);
   }
 
   /** Sends a command for each name. Returns which replies were positive. */

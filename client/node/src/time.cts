@@ -6,6 +6,9 @@ export const RETRY_PAUSE = 100;
 
 export const now = (): number => performance.now();
 
+/** Returns the argument of WAIT for a deadline: at least 1 ms, and at most a year. */
+export const waitTime = (deadline: number): number => Math.ceil(Math.min(Math.max(deadline - now(), 1), 365 * 86_400_000));
+
 /**
  * Waits until the promise has settled, the time has passed, or the signal is aborted. Reports whether the promise has settled.
  * Don't call it in a loop: a pending promise keeps the memory of each call.

@@ -48,7 +48,7 @@ for (const [mode, make] of Object.entries(modes)) {
       const list = async () => [...(await server.client("LIST")).matchAll(/^id=(\d+) .* name=(\S*) .* cmd=lock\..* user=(\S+)/gm)]
         .filter(([, id, , user]) => user === username && !killed.has(id));
       for (const round of ["connect", "reconnect"]) {
-        await until(async () => (await list()).length === 2);
+        await until(async () => (await list()).length > 0);
         for (const [, id, name] of await list()) {
           assert.equal(name, want, round);
           killed.add(id);

@@ -36,7 +36,7 @@ async function waiters(keys) {
   assert.deepEqual(last, {});
   await Promise.all([...waits, ...distinct.map(free)]);
   const figures = `all granted on ${sockets} sockets, a free name in ${took} ms`;
-  assert(sockets <= 17 && took < 3000, figures);
+  assert(sockets <= 1 && took < 3000, figures);
   return figures;
 }
 
@@ -84,17 +84,21 @@ function cycles() {
   })));
 }
 
-/** Has enough waits for each kind of round: queue checks, short turns and polls. */
+/** Has waits for each kind of round: some stay through the polls, some rejoin, and those of the fallback check the queue or poll. */
 async function rounds() {
   const [{ setTimeout }, { call }, keys] = [globalThis, Redis.prototype, times(24, name)];
+  const [staying, rejoining] = [keys.slice(0, 2), keys.slice(2, 4)];
+  const old = new Locks(client.duplicate({ connectionName: "old", lazyConnect: true }));
   await Promise.all(keys.map(take));
-  const counts = Object.fromEntries(keys.map((key) => [key, 0]));
+  const counts = Object.fromEntries(keys.slice(staying.length).map((key) => [key, 0]));
   globalThis.setTimeout = (callback, ms) => setTimeout(callback, ms > 500 && ms <= 5000 ? 1 : ms);
   Redis.prototype.call = function (...args) {
-    counts[args[1]]++;
+    if (args[1] in counts) counts[args[1]]++;
+    if (args.includes("ASYNC") && rejoining.includes(args[1])) args[args.indexOf("WAIT") + 1] = 1;
+    if (args.includes("ASYNC") && this.options.connectionName === "old") args[args.indexOf("ASYNC")] = "UNKNOWN";
     return call.apply(this, args);
   };
-  const waits = keys.map((key) => locks.mutex(key).run(() => {}));
+  const waits = keys.map((key, i) => (i < 4 ? locks : old).mutex(key).run(() => {}));
   const least = () => Math.min(...Object.values(counts));
   const figures = await flat((count, goal = least() + count) => until(() => least() >= goal), { running: true });
   globalThis.setTimeout = setTimeout;

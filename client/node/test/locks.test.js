@@ -16,10 +16,10 @@ test("waits keep their places beyond the driver's timeouts, and block no renewal
     const first = await lock.run(async (grant) => {
       while (waiters.length < 3) {
         waiters.push(lock.run(token));
-        await until(async () => (await info(name, "waiting", observer)) === 1);
+        await until(async () => (await info(name, "waiting", observer)) === waiters.length);
       }
       const queued = async () => (await info(name, "waiters", observer)).map((fields) => fields.toSpliced(fields.indexOf("waited-ms"), 2));
-      const [queue, checked] = [await queued(), performance.now() + 5500]; // a wait checks the queue after 5 s
+      const [queue, checked] = [await queued(), performance.now() + 5500]; // a blocking wait checks the queue after 5 s
       await until(() => performance.now() > checked);
       assert.deepEqual(await queued(), queue);
       return grant.token;
@@ -48,7 +48,7 @@ test("every command has the keyPrefix once", async () => {
   }
 });
 
-test("contended waits reuse connections, and leave no listener", async () => {
+test("contended waits share a connection, and leave no listener", async () => {
   const used = new Set();
   const [lock, { signal }] = [new Locks(faulty((_, connection) => used.add(connection))).mutex("counter"), new AbortController()];
   let count = 0;
@@ -61,7 +61,7 @@ test("contended waits reuse connections, and leave no listener", async () => {
     for (let i = 0; i < 20; i++) await lock.run(add, { signal });
   }));
   assert.equal(count, 240);
-  assert(used.size < 5);
+  assert.equal(used.size, 1);
   assert.deepEqual(getEventListeners(signal, "abort"), []);
 });
 
@@ -210,7 +210,7 @@ test("a multi lock waits for all its names, and is lost with one", async () => {
   assert(await lock.locked());
   const controller = new AbortController();
   const [cancelled, waiting] = [lock.acquire({ signal: controller.signal }), lock.acquire()];
-  await until(async () => (await info("multi:a", "waiting")) === 1);
+  await until(async () => (await info("multi:a", "waiting")) === 2);
   controller.abort();
   await assert.rejects(cancelled, { name: "AbortError" });
   await reader.release();

@@ -26,7 +26,7 @@ export function faulty(fault, options) {
   const client = connect(options);
   client.duplicate = (settings) => {
     const copy = Redis.prototype.duplicate.call(client, settings);
-    copy.call = async (...args) => (await fault(args[0], copy), Redis.prototype.call.apply(copy, args));
+    copy.call = async (...args) => (await fault(args[0], copy, args), Redis.prototype.call.apply(copy, args));
     return copy;
   };
   return client;

@@ -2,12 +2,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LockHeldError, Locks } from "redfence";
-import { Queues, Waiter } from "../dist/queues.cjs";
 import { connect, connections, faulty, info, server, token, until } from "./support.js";
 
 const take = (name) => server.call("LOCK.ACQUIRE", name, "rival", 600_000);
 const free = (name) => server.call("LOCK.RELEASE", name, "rival");
-const queued = (name) => until(async () => (await info(name, "waiting")) === 1);
+const queued = (name, count = 1) => until(async () => (await info(name, "waiting")) === count);
+
+/** Creates a user, and returns the options of its client. */
+async function user(username, ...rules) {
+  await server.call("ACL", "SETUSER", username, "on", ">secret", "+@all", "~*", ...rules);
+  return { username, password: "secret", connectionName: username, lazyConnect: true };
+}
 
 /** Starts waits for held names. Returns a function that frees the names, and awaits the grants. */
 async function standbys(locks, prefix, length) {
@@ -17,44 +22,104 @@ async function standbys(locks, prefix, length) {
   return () => Promise.all([...waits, ...names.map(free)]);
 }
 
-test("the waiters for one name share a connection, and keep their order", async () => {
-  const [client, order] = [connect({ connectionName: "turns", lazyConnect: true }), []];
+test("the waiters for one name share a connection, and keep their order through its loss", async () => {
+  const [client, order] = [connect(await user("turns")), []];
   const lock = () => new Locks(client).mutex("turns");
   await take("turns");
   const waits = Array.from({ length: 100 }, (_, i) => lock().run(() => order.push(i)));
-  await queued("turns");
+  await queued("turns", 100);
   await assert.rejects(lock().acquire({ wait: 20 }), LockHeldError);
   await assert.rejects(lock().acquire({ signal: AbortSignal.timeout(20) }), { name: "TimeoutError" });
-  assert.equal(await connections("turns"), 2);
+  assert.equal(await info("turns", "waiting"), 100);
+  assert.equal(await server.client("KILL", "USER", "turns"), 1);
+  await until(async () => (await connections("turns")) === 1);
+  await queued("turns", 100);
   await Promise.all([...waits, free("turns")]);
   assert.deepEqual(order, [...waits.keys()]);
-  await until(async () => (await connections("turns")) === 1);
 });
 
 test("waiting readers hold together, and don't overtake a writer", async () => {
   const { read, write } = new Locks(server).rwlock("readers");
   await take("readers");
   const [readers, writer, last] = [[read.acquire(), read.acquire(), read.acquire()], write.run(token), read.run(token)];
-  await queued("readers");
+  await queued("readers", 5);
   await free("readers");
   for (const grant of await Promise.all(readers)) await grant.release();
   assert((await writer) < (await last));
 });
 
-test("standbys use 16 connections, and leave another name its turn in the cluster's queue", async () => {
-  const locks = new Locks(connect({ connectionName: "standby", lazyConnect: true }));
-  const end = await standbys(locks, "standby", 18);
-  await until(async () => (await connections("standby")) === 17);
-  const endOther = await standbys(locks, "other", 1);
-  await queued("other:0");
-  assert.equal(await connections("standby"), 17);
-  await Promise.all([end(), endOther()]);
+test("a burst of commands has one poll, and a reserved lock is taken before further joins", async () => {
+  const sent = [];
+  const locks = new Locks(faulty((command, _, [, name]) => sent.push(command === "LOCK.POLL" ? command : name)));
+  await Promise.all(["first", "burst"].map(take));
+  const first = locks.mutex("first").acquire();
+  await queued("first");
+  const readers = Array.from({ length: 2000 }, () => locks.rwlock("burst").read.run(token));
+  await Promise.all([free("first"), first, queued("burst", 2000)]);
+  assert(sent.lastIndexOf("first") < sent.lastIndexOf("burst"));
+  assert(sent.filter((name) => name === "LOCK.POLL").length < 1000);
+  await Promise.all([...readers, free("burst"), (await first).release()]);
 });
 
-test("at the quota, waiters poll and make room for a release", async () => {
-  await server.call("ACL", "SETUSER", "few", "on", ">secret", "+@lock", "~*", "maxclients=4");
+test("a cancelled wait passes its reservation on", async () => {
+  const controller = new AbortController();
+  const client = faulty((command, { stream }) => command === "LOCK.POLL" && stream.prependOnceListener("data", (reply) => {
+    if (reply.includes("READY")) controller.abort();
+  }));
+  await take("reserved");
+  const cancelled = assert.rejects(new Locks(client).mutex("reserved").acquire({ signal: controller.signal }), { name: "AbortError" });
+  await queued("reserved");
+  await Promise.all([free("reserved"), cancelled]);
+  assert.equal(await server.exists("reserved"), 0);
+});
+
+test("the waiters of a paused process rejoin", async () => {
+  const lock = new Locks(connect()).mutex("paused");
+  await take("paused");
+  const waits = Array.from({ length: 20 }, () => lock.run(token));
+  await queued("paused", 20);
+  const freed = free("paused");
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2500); // outlasts the reservation
+  await Promise.all([...waits, freed]);
+});
+
+test("WAITFULL only delays a wait", async () => {
+  let refusals = 3;
+  const full = (command) => refusals-- > 0 && Promise.reject(Object.assign(new Error("WAITFULL too many waits"), { command }));
+  const end = await standbys(new Locks(faulty(full, await user("full"))), "full", 1);
+  await queued("full:0");
+  assert.equal(await connections("full"), 1);
+  await end();
+});
+
+test("the fallback follows the rights of each connection", async () => {
+  const end = await standbys(new Locks(connect(await user("rights"))), "rights", 20);
+  await queued("rights:19");
+  await user("rights", "-lock.poll");
+  await until(async () => (await connections("rights")) === 17);
+  await user("rights");
+  await server.client("KILL", "USER", "rights");
+  await queued("rights:19");
+  await end();
+});
+
+test("the fallback hands 16 connections to the oldest waiters, and a cancel frees one", async () => {
+  const [locks, controller] = [new Locks(connect(await user("standby", "-lock.poll"))), new AbortController()];
+  await take("standby");
+  const first = locks.mutex("standby").acquire({ signal: controller.signal });
+  const end = await standbys(locks, "standby", 18);
+  await Promise.all([queued("standby"), queued("standby:14")]);
+  controller.abort();
+  await assert.rejects(first, { name: "AbortError" });
+  await Promise.all([queued("standby", 0), queued("standby:15")]);
+  await until(async () => (await connections("standby")) === 17);
+  assert.equal(await info("standby:16", "waiting"), 0);
+  await end();
+});
+
+test("at the quota, the fallback polls and makes room for a release", async () => {
   let main;
-  const options = { username: "few", password: "secret", connectionName: "few", lazyConnect: true };
+  const options = await user("few", "-lock.poll", "maxclients=4");
   const locks = new Locks(faulty((_, connection) => (main ??= connection), options));
   const grant = await locks.mutex("quota").acquire();
   const end = await standbys(locks, "quota", 30);
@@ -63,17 +128,4 @@ test("at the quota, waiters poll and make room for a release", async () => {
   main.stream.destroy();
   await grant.release();
   await end();
-});
-
-test("a head that has had a turn gets another, although new heads keep arriving", () => {
-  const queues = new Queues();
-  const join = (waiter = new Waiter([], false)) => (queues.takeSlot(waiter), waiter);
-  const [old, ...others] = Array.from({ length: 17 }, () => join());
-  queues.passSlot(old);
-  join(old);
-  for (const other of others.slice(0, 2)) {
-    join();
-    queues.leave(other, true);
-  }
-  assert(old.slot);
 });
