@@ -11,13 +11,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * The connections of one Locks: a main one for all commands, and some for waits. Any thread may call the methods that aren't private.
+ * The connections of one Locks: a main one, and some for blocking waits. Any thread may call the methods that aren't private.
  * All else runs on one thread, the loop, which never blocks. The threads are daemons, and end when idle.
  */
 final class Driver {
@@ -25,24 +26,23 @@ final class Driver {
     private static final long MAIN_IDLE_MAX = 30_000;
     /** Of threads, and of the connections for waits. A new connection for each wait would use up the local ports under contention. */
     private static final long SPARE_IDLE_MAX = 1_000;
-    /** No connection is opened for a wait this long after one has failed. */
-    private static final long DIAL_PAUSE = 1_000;
 
     /** Runs what may block: dialing, logging, and the application's callbacks. */
     final Executor pool =
         new ThreadPoolExecutor(0, Integer.MAX_VALUE, SPARE_IDLE_MAX, TimeUnit.MILLISECONDS, new SynchronousQueue<>(), Driver::daemon);
     /** They keep the main connection open, and end when the driver closes. */
     final Set<Lease> leases = ConcurrentHashMap.newKeySet();
+    /** These limit the acquire commands that a renewal can find ahead of it. Those for reserved locks don't queue behind the others. */
+    final Semaphore joins = new Semaphore(64, true);
+    final Semaphore handovers = new Semaphore(64, true);
     volatile boolean closed;
     private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, Driver::daemon);
     private final Dialer dialer;
     private final Nodes nodes;
     private final Deque<NodeConnection> connections = new ArrayDeque<>();
-    private final Deque<NodeConnection> spare = new ArrayDeque<>();
     private NodeConnection main;
-    private CompletableFuture<NodeConnection> opening = CompletableFuture.completedFuture(null);
+    private CompletableFuture<?> opening = CompletableFuture.completedFuture(null);
     private long nextMainDial;
-    private long nextWaitDial;
     private boolean ticking;
     private boolean failing;
 
@@ -64,27 +64,29 @@ final class Driver {
 
     /** Sends a command that doesn't block. */
     CompletableFuture<List<Object>> call(Object... command) {
-        return CompletableFuture.supplyAsync(() -> connect().thenCompose(open -> open.call(0, command)).whenComplete(this::log), loop)
-            .thenCompose(Function.identity());
+        return onMain(connection -> connection.call(0, command));
     }
 
-    /** Sends a command that blocks, or fails if there is no connection for it. Cancelling the result closes the connection. */
+    /** Runs send on the loop with the main connection, in the order of the calls. */
+    CompletableFuture<List<Object>> onMain(Function<NodeConnection, CompletableFuture<List<Object>>> send) {
+        return CompletableFuture.supplyAsync(() -> {
+            var sent = connect().thenApply(none -> send.apply(main));
+            opening = sent;
+            return sent.thenCompose(Function.identity()).whenComplete(this::log);
+        }, loop).thenCompose(Function.identity());
+    }
+
+    /** Sends a command that blocks, if the main connection is open and can't carry waits. Cancelling the result closes its connection. */
     CompletableFuture<List<Object>> block(long blockTime, Object... command) {
         var result = new CompletableFuture<List<Object>>();
         loop.execute(() -> {
-            NodeConnection connection = borrow();
-            if (connection == null) {
+            if (main == null || main.error() != null || !main.blockingOnly) {
                 result.cancel(false);
                 return;
             }
-            connection.call(blockTime, command).whenComplete((reply, error) -> {
-                if (error != null) {
-                    nextWaitDial = Time.now() + DIAL_PAUSE;
-                    result.completeExceptionally(error);
-                } else if (result.complete(reply)) {
-                    spare.push(connection);
-                }
-            });
+            NodeConnection connection = connections.stream().filter(each -> each != main && each.error() == null && each.idle() >= 0)
+                .findFirst().orElseGet(() -> dial(main.node, true));
+            connection.call(blockTime, command).thenApply(result::complete).exceptionally(result::completeExceptionally);
             result.exceptionallyAsync(error -> {
                 connection.close();
                 return null;
@@ -111,45 +113,20 @@ final class Driver {
         }
     }
 
-    private CompletableFuture<NodeConnection> connect() {
+    private CompletableFuture<?> connect() {
         requireOpen();
         if (opening.isDone() && (main == null || main.error() != null)) {
             if (main != null && main.failedCommands()) {
                 nodes.avoid(main.node);
-                makeRoom(main.error());
             }
+            List.copyOf(connections).forEach(NodeConnection::close); // blocking waits must not use up a quota
             main = null;
             opening = pause(nextMainDial - Time.now()).thenCompose(none -> {
                 nextMainDial = Time.now() + Time.RETRY_PAUSE;
                 return nodes.choose(seed -> dial(seed, false));
-            }).thenApply(node -> dial(node, true)).whenComplete((connection, error) -> {
-                main = connection;
-                makeRoom(error);
-            });
+            }).thenAccept(node -> main = dial(node, true));
         }
         return opening;
-    }
-
-    /** Closes the connection of the newest wait if there was no room for the main connection. */
-    private void makeRoom(Throwable error) {
-        if (Errors.tooManyConnections(error)) {
-            connections.stream().filter(connection -> connection.error() == null).findFirst().ifPresent(NodeConnection::close);
-        }
-    }
-
-    /** Returns a connection for a wait, or null. The main connection must be open, so that no wait takes its part of a quota. */
-    private NodeConnection borrow() {
-        if (main == null || main.error() != null) {
-            return null;
-        }
-        while (!spare.isEmpty()) {
-            NodeConnection connection = spare.pop();
-            if (connection.error() == null && connection.node == main.node) {
-                return connection;
-            }
-            connection.close();
-        }
-        return Time.now() < nextWaitDial ? null : dial(main.node, true);
     }
 
     private NodeConnection dial(RedisURI node, boolean named) {
@@ -167,14 +144,10 @@ final class Driver {
         if (!closed && dialer.isShutDown()) {
             close();
         }
-        if (main != null && leases.isEmpty() && main.idle() > MAIN_IDLE_MAX) {
-            main.close();
-            main = null;
-        }
-        spare.stream().filter(connection -> connection.idle() > SPARE_IDLE_MAX).forEach(NodeConnection::close);
+        long mainMax = leases.isEmpty() ? MAIN_IDLE_MAX : Time.FOREVER;
+        connections.stream().filter(each -> each.idle() > (each == main ? mainMax : SPARE_IDLE_MAX)).forEach(NodeConnection::close);
         List.copyOf(connections).forEach(connection -> connection.tick(TICK));
         connections.removeIf(connection -> connection.gone.isDone());
-        spare.retainAll(connections);
         ticking = !connections.isEmpty() || !leases.isEmpty();
         if (ticking) {
             after(TICK, this::tick);

@@ -7,20 +7,15 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 
-/** Makes locks on a Redfence cluster. Create one for the application: it is thread-safe, and has up to 17 connections. */
+/** Makes locks on a Redfence cluster. Create one for the application: it is thread-safe, and all its waits share one connection. */
 public final class Locks implements AutoCloseable {
     final Driver driver;
-    final Queues queues;
+    final Fallback fallback = new Fallback();
     final Map<FencedLock.Key, FencedLock.Hold> holds = new ConcurrentHashMap<>();
 
     /** Takes the addresses, credentials and TLS settings of a RedisClient or RedisClusterClient. It connects at the first acquire. */
     public Locks(AbstractRedisClient client) {
-        this(client, Queues.Intervals.DEFAULT);
-    }
-
-    Locks(AbstractRedisClient client, Queues.Intervals intervals) {
         driver = new Driver(Objects.requireNonNull(client, "client"));
-        queues = new Queues(intervals);
     }
 
     /** Returns an exclusive lock. */

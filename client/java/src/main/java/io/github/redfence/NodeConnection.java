@@ -10,23 +10,37 @@ import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** A pipelined connection to one node. It never reconnects or resends: a fault fails all its commands. Only the driver's loop uses it. */
 final class NodeConnection {
+    static final List<Object> WAITING = List.of("WAITING");
+    /** How long LOCK.POLL blocks. Its reply shows that the node is alive. */
+    private static final long POLL_TIME = 1_000;
     /** Lettuce times the handshake. This also covers DNS, and class loading in a new JVM. */
     private static final long DIAL_TIMEOUT = 10_000;
 
     final RedisURI node;
     /** Completed when Lettuce has closed the socket. */
     final CompletableFuture<Void> gone = new CompletableFuture<>();
+    /** The node is too old for ASYNC, or the user may not use it. */
+    boolean blockingOnly;
     private final Executor loop;
     private final CompletableFuture<StatefulRedisConnection<String, String>> opened;
     private final Set<CompletableFuture<List<Object>>> pending = new HashSet<>();
+    /** The notice of each open wait, by its id. */
+    private final Map<String, CompletableFuture<Object>> waits = new LinkedHashMap<>();
+    /** Completed when the last command is sent. Commands form a chain, since the dependents of one future run in any order. */
+    private CompletableFuture<?> sent;
+    private long nextId;
+    private boolean pollDue;
     private Throwable error;
     private boolean failedCommands;
     private long silence;
@@ -41,6 +55,7 @@ final class NodeConnection {
                 close(failure);
             }
         }, loop);
+        sent = opened;
     }
 
     /** Sends a command that the server may block for blockTime. A reply that is no array becomes a list of one element. */
@@ -52,7 +67,10 @@ final class NodeConnection {
         silence = pending.isEmpty() ? 0 : silence;
         blocks = blockTime;
         pending.add(result);
-        opened.thenCompose(connection -> result.isDone() ? result : dispatch(connection, command)).whenCompleteAsync((reply, failure) -> {
+        var dispatched = sent.thenApply(none -> result.isDone() ? result : dispatch(opened.join(), command));
+        sent = dispatched;
+        pollSoon();
+        dispatched.thenCompose(Function.identity()).whenCompleteAsync((reply, failure) -> {
             silence = 0;
             if (failure == null) {
                 result.complete(reply);
@@ -66,6 +84,70 @@ final class NodeConnection {
         return result;
     }
 
+    /**
+     * Sends an acquire command, which joins the queue until the deadline if the node allows it.
+     * After the reply WAITING, notice gets the status of the wait, or null if the connection closes. Cancelling it leaves the queue.
+     */
+    CompletableFuture<List<Object>> acquire(Object[] command, long deadline, CompletableFuture<Object> notice) {
+        if (blockingOnly || Time.now() >= deadline) {
+            return call(0, command);
+        }
+        String id = Long.toString(nextId++);
+        var joined = call(0, Stream.concat(Stream.of(command), Stream.of("WAIT", Time.waitTime(deadline), "ASYNC", id)).toArray());
+        return joined.whenComplete((reply, failure) -> {
+            if (WAITING.equals(reply)) {
+                waits.put(id, notice);
+                notice.whenCompleteAsync((status, cancelled) -> leave(id), loop);
+                if (waits.size() == 1) {
+                    pollSoon();
+                }
+            }
+        }).exceptionallyCompose(failure -> {
+            if (Errors.message(failure).matches("(ERR syntax error|NOPERM ASYNC).*")) {
+                blockingOnly = true;
+                return call(0, command);
+            }
+            return Errors.message(failure).startsWith("WAITFULL") ? CompletableFuture.completedFuture(List.of()) : joined;
+        });
+    }
+
+    private void leave(String id) {
+        if (waits.remove(id) != null) {
+            callOrClose(0, "LOCK.LEAVE", id);
+        }
+    }
+
+    /** Ends the current burst of commands with LOCK.POLL if waits are open. Any command ends the poll before it. */
+    private void pollSoon() {
+        if (!pollDue && !waits.isEmpty()) {
+            pollDue = true;
+            loop.execute(this::poll);
+        }
+    }
+
+    private void poll() {
+        callOrClose(POLL_TIME, "LOCK.POLL", POLL_TIME).thenAccept(notices -> {
+            for (int i = 1; i < notices.size(); i += 2) {
+                var notice = waits.remove(notices.get(i - 1));
+                if (notice != null) {
+                    notice.complete(notices.get(i));
+                }
+            }
+            if (pending.size() == 1) { // no command has followed this poll
+                pollSoon();
+            }
+        });
+        pollDue = false;
+    }
+
+    private CompletableFuture<List<Object>> callOrClose(long blockTime, Object... command) {
+        return call(blockTime, command).whenComplete((reply, failure) -> {
+            if (failure != null) {
+                close();
+            }
+        });
+    }
+
     /** Returns why the connection was closed, or null. */
     Throwable error() {
         return error;
@@ -76,8 +158,9 @@ final class NodeConnection {
         return failedCommands;
     }
 
+    /** Returns the time since the last reply, or -1 during a command. */
     long idle() {
-        return pending.isEmpty() ? silence : 0;
+        return pending.isEmpty() ? silence : -1;
     }
 
     /** Advances the timeout. With a clock, a GC pause would look like a hung node. */
@@ -99,6 +182,7 @@ final class NodeConnection {
             error = cause;
             failedCommands = !pending.isEmpty();
             opened.thenCompose(StatefulRedisConnection::closeAsync).whenComplete((none, failure) -> gone.complete(null));
+            waits.values().forEach(notice -> notice.complete(null));
             List.copyOf(pending).forEach(result -> result.completeExceptionally(cause));
         }
     }

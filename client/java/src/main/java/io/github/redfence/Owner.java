@@ -58,8 +58,7 @@ final class Owner {
     /** Releases the lock after an earlier command, which it must not overtake. It retries for as long as a lease lasts. */
     CompletableFuture<Boolean> releaseAfter(CompletableFuture<?> earlier) {
         long deadline = Time.now() + Math.min(Math.max(lock.ttl, Time.REPLY_TIMEOUT), RELEASE_RETRY_MAX);
-        return earlier.handle((reply, error) -> deadline).thenCompose(this::release)
-            .whenComplete((held, error) -> lock.locks.queues.wake(lock.name));
+        return earlier.handle((reply, error) -> deadline).thenCompose(this::release);
     }
 
     private CompletableFuture<Boolean> release(long deadline) {

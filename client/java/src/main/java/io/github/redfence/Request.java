@@ -6,23 +6,30 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /** One attempt to get a lock, on the caller's thread. If it fails, it leaves neither a lock nor a place in a queue. */
 final class Request {
     static final long FAILOVER_TIMEOUT = 8_000;
+    /** How often a blocking wait checks that the cluster still has it. */
+    private static final long QUEUE_CHECK = 5_000;
 
+    /** Ends a pause between two attempts. */
+    final Semaphore woken = new Semaphore(0);
     private final NamedLock lock;
     private final Driver driver;
-    private final Queues queues;
-    private final Queues.Waiter waiter;
+    private final Fallback fallback;
     private final Owner owner;
     private final long deadline;
     private final long giveUp;
     private boolean interruptible = true;
     /** The last acquire command. */
     private CompletableFuture<List<Object>> reply;
+    /** The last reply was WAITING, so the owner may have a reservation. */
+    private boolean joined;
     private boolean blocked;
+    private long polls;
     /** The number of acquire commands that weren't refused. */
     private long mayHold;
 
@@ -31,8 +38,7 @@ final class Request {
         this.owner = owner;
         lock = owner.lock;
         driver = lock.locks.driver;
-        queues = lock.locks.queues;
-        waiter = new Queues.Waiter(lock.name, lock.mode.equals(NamedLock.SHARED));
+        fallback = lock.locks.fallback;
         deadline = Time.now() + wait;
         giveUp = deadline + timeout;
     }
@@ -50,54 +56,61 @@ final class Request {
             grant = obtain();
             return Optional.ofNullable(grant);
         } finally {
-            if (grant == null && mayHold > 0) {
+            if (grant == null && (mayHold > 0 || joined)) {
                 long until = Math.min(Time.now() + Time.REPLY_TIMEOUT, giveUp);
                 Time.uninterruptibly(() -> abandon(until));
             }
-            queues.leave(waiter, grant != null);
+            fallback.leave(this);
         }
     }
 
     private Grant obtain() throws InterruptedException {
-        for (boolean granted = false; ; ) {
-            // At its deadline each waiter tries once, which tells a held lock from an outage.
-            while (Time.now() < deadline && !queues.mayTry(waiter)) {
-                sleepUntil(deadline);
-            }
+        for (Semaphore inFlight = driver.joins; ; ) {
+            var notice = new CompletableFuture<Object>();
             try {
-                // After a wait, this returns a lease whose start is known.
-                Grant grant = tryOnce(granted);
-                if (grant != null || Time.now() >= deadline) {
+                Grant grant = tryOnce(inFlight, notice);
+                joined = reply.join().equals(NodeConnection.WAITING);
+                if (joined) {
+                    fallback.leave(this);
+                    // The node's timeout should come first. One more attempt then tells a held lock from an outage.
+                    boolean ready = await(notice, deadline + Time.RETRY_PAUSE) && "READY".equals(notice.join());
+                    inFlight = ready ? driver.handovers : driver.joins;
+                } else if (grant != null || Time.now() >= deadline) {
                     return grant;
+                } else {
+                    inFlight = fallBack() ? null : driver.joins; // the next attempt returns a lease whose start is known
                 }
-                waiter.invited = false;
-                granted = queues.join(waiter) && waitAsHead();
             } catch (CompletionException e) {
                 owner.failure = e.getCause();
                 if (!Errors.retryable(e)) {
                     throw new LockException(lock + ": " + Errors.message(e), e.getCause());
                 }
-                waiter.invited = true; // it may hold the lock that the head waits for
                 sleepUntil(Time.now() + Time.RETRY_PAUSE);
+            } finally {
+                notice.cancel(false);
             }
         }
     }
 
-    /** Returns null if the lock is held. An urgent command doesn't queue behind those of other threads. */
-    private Grant tryOnce(boolean urgent) throws InterruptedException {
+    /** Returns null if the lock is held. Without inFlight, the command doesn't queue behind those of other threads. */
+    private Grant tryOnce(Semaphore inFlight, CompletableFuture<Object> notice) throws InterruptedException {
+        boolean urgent = inFlight == null;
         requireInTime(Time.now() < giveUp);
-        requireInTime(urgent || block(() -> queues.inFlight.tryAcquire(giveUp - Time.now(), TimeUnit.MILLISECONDS)));
+        requireInTime(urgent || block(() -> inFlight.tryAcquire(giveUp - Time.now(), TimeUnit.MILLISECONDS)));
         long ttl = owner.ttl();
         long sent = Time.now();
         mayHold++;
-        reply = driver.call(owner.acquireCommand(ttl)).whenComplete((result, error) -> queues.inFlight.release(urgent ? 0 : 1));
+        reply = driver.onMain(connection -> connection.acquire(owner.acquireCommand(ttl), deadline, notice));
+        if (!urgent) {
+            reply.whenComplete((result, error) -> inFlight.release());
+        }
         requireInTime(await(reply, giveUp));
         if (refused()) {
             return null;
         }
         long took = Time.now() - sent;
         if (!urgent && took > ttl / 3) {
-            return tryOnce(true);
+            return tryOnce(null, notice);
         }
         if (took >= ttl * Lease.SAFE_PART) {
             throw new CompletionException(new RedisCommandTimeoutException("the lease ended before the reply arrived"));
@@ -105,36 +118,32 @@ final class Request {
         return new Grant(new Lease(owner, (Long) reply.join().get(0), sent, ttl));
     }
 
-    /** Waits in the cluster's queue or, without a connection, until the next poll. Reports whether the lock was granted. */
-    private boolean waitAsHead() throws InterruptedException {
-        Long slot = queues.takeSlot(waiter);
-        if (slot != null) {
-            long time = Math.min(Math.max(deadline - Time.now(), 1), slot);
+    /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
+    private boolean fallBack() throws InterruptedException {
+        if (fallback.enter(this)) {
+            long time = Time.waitTime(deadline);
             mayHold++;
             reply = driver.block(time, owner.acquireCommand(owner.ttl(), "WAIT", time));
             watch(reply);
             // After a fault of this connection, the main one decides whether that is an error.
             if (reply.handle((result, error) -> error == null || !Errors.retryable(error)).join()) {
-                queues.passSlot(waiter);
                 return !refused();
             }
         }
-        sleepUntil(Math.min(Time.now() + queues.pause(waiter), deadline));
+        sleepUntil(Math.min(Time.now() + fallback.pause(polls++), deadline));
         return false;
     }
 
-    /** Returns when a wait has ended. It cancels one that the cluster has dropped, as it does when the node hangs. */
+    /** Returns when a blocking wait has ended. It cancels one that the cluster has dropped, as it does when the node hangs. */
     private void watch(CompletableFuture<?> wait) throws InterruptedException {
         blocked = true;
-        for (Future<?> check = null; !await(wait, Math.min(Time.now() + queues.intervals.check(), giveUp)); ) {
+        while (!await(wait, Math.min(Time.now() + QUEUE_CHECK, giveUp))) {
             requireInTime(Time.now() < giveUp);
-            if (check == null || check.isDone()) {
-                check = owner.isQueued().thenAccept(queued -> {
-                    if (!queued) {
-                        driver.after(Time.RETRY_PAUSE, () -> wait.cancel(false)); // the grant may be on its way
-                    }
-                });
-            }
+            owner.isQueued().thenAccept(queued -> {
+                if (!queued) {
+                    driver.after(Time.RETRY_PAUSE, () -> wait.cancel(false)); // the grant may be on its way
+                }
+            });
         }
         blocked = false;
     }
@@ -152,8 +161,8 @@ final class Request {
     }
 
     private void sleepUntil(long time) throws InterruptedException {
-        block(() -> waiter.woken.tryAcquire(time - Time.now(), TimeUnit.MILLISECONDS));
-        waiter.woken.drainPermits();
+        block(() -> woken.tryAcquire(time - Time.now(), TimeUnit.MILLISECONDS));
+        woken.drainPermits();
     }
 
     private boolean await(Future<?> future, long until) throws InterruptedException {

@@ -13,6 +13,7 @@ final class Time {
     static final long RETRY_PAUSE = 100;
     /** A node that is silent for this long counts as hung. */
     static final long REPLY_TIMEOUT = 3_000;
+    private static final long WAIT_MAX = Duration.ofDays(365).toMillis();
     private static final long ORIGIN = System.nanoTime();
 
     private Time() { }
@@ -25,6 +26,11 @@ final class Time {
     static long millis(Duration duration) {
         long nanos = TimeUnit.NANOSECONDS.convert(duration);
         return nanos <= 0 ? 0 : Math.min(TimeUnit.NANOSECONDS.toMillis(nanos - 1) + 1, FOREVER);
+    }
+
+    /** Returns the argument of WAIT for a deadline. */
+    static long waitTime(long deadline) {
+        return Math.min(Math.max(deadline - now(), 1), WAIT_MAX);
     }
 
     /** Waits for a future, and reports whether it has succeeded or failed by the deadline. */

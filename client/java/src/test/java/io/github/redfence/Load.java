@@ -103,7 +103,7 @@ final class Load {
                 return inside.remove(name);
             }
         })).toList();
-        until(() -> !redis.info("clients").contains("blocked_clients:0"));
+        until(() -> count("LOCK.ACQUIRE").get() >= size);
         long began = Time.now();
         locks.mutex("free").acquire().close();
         long took = Time.now() - began;
@@ -114,7 +114,7 @@ final class Load {
             wait.get();
         }
         String figures = "all granted with " + sockets + " sockets and " + threads + " threads, a free name in " + took + " ms";
-        assertTrue(sockets.get() <= 17 && threads <= 18 && took < 3000, figures);
+        assertTrue(sockets.get() <= 1 && threads <= 2 && took < 3000, figures);
         return figures;
     }
 
@@ -160,15 +160,16 @@ final class Load {
         }
     }
 
-    /** Has enough waits for each kind of round: 12 that check the queue, and 8 that take short turns and poll. */
+    /** In each round one waiter loses its place and rejoins, and the others stay through the polls. */
     private String rounds() throws Exception {
-        var hasty = new Locks(client, new Queues.Intervals(1, 1, 1, 1, 0));
         take(names(20));
-        var waits = names(20).stream().map(name -> spawn(() -> close(hasty.mutex(name).acquire()))).toList();
+        var waits = names(20).stream().map(name -> spawn(() -> close(locks.mutex(name).acquire()))).toList();
+        until(() -> count("LOCK.ACQUIRE").get() >= 20);
+        var waiters = (List<?>) NodeConnection.field(locks.driver.call("LOCK.INFO", "name0").join(), "waiters");
+        Object owner = NodeConnection.field(waiters.get(0), "owner");
         String figures = flat(rounds -> {
-            for (int done = 0; done < rounds; done += 100) {
-                commands.clear();
-                until(() -> count("LOCK.INFO").get() >= 1600 && count("LOCK.ACQUIRE").get() >= 800);
+            for (long goal = count("LOCK.ACQUIRE").get() + rounds; count("LOCK.ACQUIRE").get() < goal; ) {
+                locks.driver.call("LOCK.CANCEL", "name0", owner).join();
             }
         });
         redis.del(names(20).toArray(String[]::new));
@@ -187,7 +188,7 @@ final class Load {
         steps.run(Math.min(size / 2, 3000));
         long[] before = usage();
         steps.run(size);
-        until(() -> threads() <= 1 && files() <= filesAtStart + 17);
+        until(() -> threads() <= 1 && files() <= filesAtStart + 1);
         long[] after = usage();
         String figures = "heap KiB, threads and sockets " + Arrays.toString(before) + " -> " + Arrays.toString(after);
         assertTrue(after[0] <= before[0] + 768, figures);

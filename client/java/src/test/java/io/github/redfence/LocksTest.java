@@ -93,30 +93,6 @@ class LocksTest {
     }
 
     @Test
-    void interruptedWaitsLeaveNothing() throws Exception {
-        Grant grant = mutex.acquire();
-        var waits = IntStream.range(0, 20).mapToObj(i -> spawn(mutex::acquire)).toList();
-        until(() -> Support.info(name, "waiting").equals(1L));
-        waits.forEach(wait -> wait.thread().interrupt());
-        waits.forEach(wait -> assertInstanceOf(InterruptedException.class, failureOf(wait)));
-        until(() -> Support.info(name, "waiting").equals(0L));
-        grant.close();
-        assertFalse(Support.exists(name));
-    }
-
-    @Test
-    void waitKeepsItsPlaceThroughQueueChecks() throws Exception {
-        Grant grant = mutex.acquire();
-        try (var hasty = new Locks(Support.Node.CLIENT, new Queues.Intervals(100, 1, 1, 1, 0))) {
-            var wait = spawn(hasty.mutex(name)::acquire);
-            until(() -> Support.info(name, "waiters") instanceof List<?> waiters && !waiters.isEmpty()
-                && NodeConnection.field(waiters.get(0), "waited-ms") instanceof Long waited && waited > 1000);
-            grant.close();
-            wait.get().close();
-        }
-    }
-
-    @Test
     void blockedCallbackDelaysNoOtherSignal() throws Exception {
         var told = new CountDownLatch(5);
         var unblock = new CompletableFuture<Void>();
@@ -138,7 +114,7 @@ class LocksTest {
             NamedLock lock = new Locks(client).mutex(name + lettuce).withTtl(Duration.ofMinutes(10));
             Grant grant = lock.acquire();
             var waits = List.of(spawn(lock::acquire), spawn(lock::acquire));
-            until(() -> Support.info(lock.name, "waiting").equals(1L));
+            until(() -> Support.info(lock.name, "waiting").equals(2L));
             (lettuce ? client : lock.locks).close();
             waits.forEach(wait -> assertTrue(failureOf(wait).getMessage().endsWith("the client is closed")));
             until(() -> !grant.isHeld());

@@ -54,7 +54,7 @@ class SettingsTest {
     }
 
     @Test
-    void waitersPollAtTheQuotaAndNeedNoName() throws Exception {
+    void waitNeedsNoSecondConnectionAndNoName() throws Exception {
         try (Locks locks = login("single", "secret", "maxclients=1", "-client|setname")) {
             Support.call("SET", user, "rival", "PX", 1000);
             try (Grant grant = spawn(locks.mutex(user)::acquire).get()) {

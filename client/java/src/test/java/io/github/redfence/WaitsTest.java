@@ -1,0 +1,156 @@
+package io.github.redfence;
+
+import static io.github.redfence.Support.failureOf;
+import static io.github.redfence.Support.spawn;
+import static io.github.redfence.Support.until;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.github.redfence.Support.Task;
+import io.lettuce.core.RedisClient;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Many waiters of one Locks, for a name that a rival holds. Load has the large numbers. */
+class WaitsTest {
+    /** Of the user and the lock. */
+    private final String name = UUID.randomUUID().toString();
+    private final Locks locks =
+        new Locks(RedisClient.create(Support.Node.CLIENT.getResources(), "redis://" + name + ":secret@" + Support.ADDRESS));
+    private final List<Task<Long>> waits = new ArrayList<>();
+
+    @BeforeEach
+    void take() {
+        Support.call("ACL", "SETUSER", name, "on", ">secret", "~*", "+@all");
+        Support.call("LOCK.ACQUIRE", name, "rival", 600_000);
+    }
+
+    @AfterEach
+    void close() {
+        locks.close();
+    }
+
+    private void rule(String rule) {
+        Support.call("ACL", "SETUSER", name, rule);
+    }
+
+    private void queued(long count) {
+        until(() -> Long.valueOf(count).equals(Support.info(name, "waiting")));
+    }
+
+    /** Starts waiters, of which the first so many join the queue in order. */
+    private void start(int count, int joining) {
+        while (waits.size() < count) {
+            waits.add(spawn(() -> {
+                try (Grant grant = locks.mutex(name).acquire()) {
+                    return grant.token();
+                }
+            }));
+            queued(Math.min(waits.size(), joining));
+        }
+    }
+
+    /** Frees the lock, and returns the tokens of the waiters. */
+    private List<Long> serve() throws Exception {
+        Support.call("LOCK.RELEASE", name, "rival");
+        List<Long> tokens = new ArrayList<>();
+        for (var wait : waits) {
+            tokens.add(wait.get());
+        }
+        return tokens;
+    }
+
+    private void interruptAll() {
+        waits.forEach(wait -> wait.thread().interrupt());
+        waits.forEach(wait -> assertInstanceOf(InterruptedException.class, failureOf(wait)));
+        queued(0);
+        Support.call("LOCK.RELEASE", name, "rival");
+        assertFalse(Support.exists(name));
+    }
+
+    private void outlastTimeouts() {
+        until(() -> (Long) NodeConnection.field(((List<?>) Support.info(name, "waiters")).get(0), "waited-ms") > 5500);
+    }
+
+    @Test
+    void waitersKeepTheirPlacesOnOneConnection() throws Exception {
+        rule("maxclients=1");
+        start(40, 40);
+        assertEquals(Optional.empty(), locks.mutex(name).tryAcquire(Duration.ofMillis(20)));
+        outlastTimeouts();
+        List<Long> tokens = serve();
+        assertEquals(tokens.stream().sorted().toList(), tokens);
+    }
+
+    @Test
+    void commandsKeepTheirOrderWhileConnecting() {
+        var replies = IntStream.range(0, 10_000).mapToObj(i -> locks.driver.call("INCR", name + "counter")).toList();
+        assertTrue(IntStream.range(0, replies.size()).allMatch(i -> replies.get(i).join().equals(List.of(i + 1L))));
+    }
+
+    @Test
+    void interruptedWaitsLeaveNothing() {
+        start(20, 20);
+        interruptAll();
+    }
+
+    @Test
+    void pausedClientRejoins() throws Exception {
+        start(20, 20);
+        var resume = new CompletableFuture<Void>();
+        locks.driver.after(0, resume::join);
+        Support.call("LOCK.RELEASE", name, "rival");
+        until(() -> !Support.exists(name));
+        resume.complete(null);
+        serve();
+    }
+
+    @Test
+    void fallbackFollowsTheRightsOfEachConnection() throws Exception {
+        start(20, 20);
+        rule("-lock.poll");
+        queued(16);
+        rule("+lock.poll");
+        Support.call("CLIENT", "KILL", "USER", name);
+        queued(20);
+        serve();
+    }
+
+    @Test
+    void fallbackKeepsSixteenPlaces() throws Exception {
+        rule("-lock.poll");
+        start(20, 16);
+        outlastTimeouts();
+        assertEquals(16L, Support.info(name, "waiting"));
+        serve();
+    }
+
+    @Test
+    void fallbackLeavesNothingAfterInterrupts() {
+        rule("-lock.poll");
+        start(20, 16);
+        interruptAll();
+    }
+
+    @Test
+    void fallbackPollsAtTheQuotaAndMakesRoomForARelease() throws Exception {
+        rule("-lock.poll");
+        rule("maxclients=4");
+        Grant grant = locks.mutex(name + "other").acquire();
+        start(5, 3);
+        rule("maxclients=1");
+        Support.call("CLIENT", "KILL", "ID", locks.driver.call("CLIENT", "ID").join().get(0));
+        grant.close();
+        serve();
+    }
+}
