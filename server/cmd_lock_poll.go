@@ -7,7 +7,6 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/server/internal/waits"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/resp"
@@ -22,10 +21,10 @@ var (
 	replyWaiting  = reply.Simple("WAITING")
 	errWaitID     = reply.Err(fmt.Sprintf("ERR the id of ASYNC must have 1 to %d bytes", waits.IDMax))
 	errWaitIDUsed = reply.Err("ERR the id of ASYNC is in use on this connection")
-	errNoAsync    = reply.Err(errtext.NoAsync + "needs the permission to run LOCK.POLL and LOCK.LEAVE")
-	errQueuesFull = reply.Err(errtext.WaitFull + "the lock is held, and its queue or the cluster has too many waiters: retry later")
-	errUserFull   = reply.Err(fmt.Sprintf("%sthe lock is held, and the user has reached its limit of %d waits or %d MiB on this node: retry later",
-		errtext.WaitFull, waits.UserMax, waits.UserBytesMax>>20))
+	errNoAsync    = reply.Err("NOPERM ASYNC needs the permission to run LOCK.POLL and LOCK.LEAVE")
+	errQueuesFull = reply.Err("WAITFULL the lock is held, and its queue or the cluster has too many waiters: retry later")
+	errUserFull   = reply.Err(fmt.Sprintf("WAITFULL the lock is held, and the user has reached its limit of %d waits or %d MiB on this node: retry later",
+		waits.UserMax, waits.UserBytesMax>>20))
 
 	pollSpec, leaveSpec = fsm.Find("lock.poll"), fsm.Find("lock.leave")
 )

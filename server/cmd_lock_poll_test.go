@@ -99,7 +99,8 @@ func TestAsyncKinds(t *testing.T) {
 			s.takes(0, func() { s.p.begins("", bulk("x", "READY")) })
 			s.op.want("LOCK.TOKEN k me", "$-1\r\n")
 			s.op.want("LOCK.ACQUIRE k rival 9000", "*-1\r\n")
-			s.op.want("ACL SETUSER team maxmemory=1", "+OK\r\n") // as a blocking wait, it is served above a quota
+			s.p.want("SET big "+strings.Repeat("x", 2000), "+OK\r\n")
+			s.op.want("ACL SETUSER team maxmemory=1kb", "+OK\r\n") // as a blocking wait, it is served above a quota
 			s.p.begins(command+"\r\nLOCK.RELEASE k me\r\nEXISTS k", grantPrefix, ":1", ":0")
 		})
 	}

@@ -32,6 +32,7 @@
 //	admission  maxclients, connection quotas, and the reserve for operators
 //	notify     subscriptions, the invalidation table, keyspace notifications, and the subscribers' lease
 //	ephemeral  the closed connections whose locks are to be released
+//	waits      asynchronous waits for locks, their notices, and each user's limit
 //	incident   overruns, contention and the lock history
 //	stats      counters, the slow log, INFO and metrics
 //	web        HTTP routes and their connection limit

@@ -71,7 +71,6 @@ func init() {
 
 		"lock.history": {run: lockHistory, longReply: true, asksNodes: true}, "lock.contention": {run: lockContention, longReply: true, asksNodes: true},
 		"lock.poll": {run: lockPoll, notSlow: true}, "lock.leave": {run: lockLeave, batched: true},
-
 		"wait": {run: wait, notSlow: true}, "waitaof": {run: waitaof, notSlow: true}, // they are told to take long
 
 		"latency|doctor": {run: latencyDoctor}, "latency|help": {run: help}, "latency|histogram": {run: latencyHistogram, longReply: true},

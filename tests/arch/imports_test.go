@@ -34,6 +34,7 @@ var mayImport = map[string][]string{
 	"server/internal/catalog":               {"fsm", "fsm/reply", "server/internal/errs"},
 	"server/internal/clock":                 {},
 	"server/internal/closing":               {},
+	"server/internal/waits":                 {"fsm", "fsm/reply", "server/replica"},
 	"server/internal/ephemeral":             {"fsm", "internal/sleep", "server/replica"},
 	"server/internal/errs":                  {"fsm", "fsm/reply", "redlockcompat", "server/memory", "server/replica"},
 	"server/internal/incident":              {"fsm", "fsm/acl", "internal/model", "internal/sleep", "server/internal/ratelog", "server/replica/counters"},
