@@ -55,7 +55,10 @@ type Client struct {
 	nodes *nodeList
 	now   func() time.Duration // the clock that leases are counted by
 
-	queues  *queues
+	signals   signals
+	waitSlots chan struct{} // a semaphore for blocking waits
+	pollers   atomic.Int64  // waiters that block or poll
+
 	turns   [classes]chan struct{} // a semaphore for each class that has a limit
 	failure atomic.Pointer[error]  // of the last failed attempt; nil if a node has answered since
 
@@ -90,8 +93,10 @@ func Open(o Options) (*Client, error) {
 	}
 	c := &Client{
 		opt: o, now: uptime.Elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,
-		queues: newQueues(), idle: make(chan struct{}),
-		turns: [classes]chan struct{}{limited: make(chan struct{}, requestsMax), blocking: make(chan struct{}, blockingMax)},
+		waitSlots: make(chan struct{}, waitsMax), idle: make(chan struct{}),
+		turns: [classes]chan struct{}{
+			limited: make(chan struct{}, requestsMax), noticed: make(chan struct{}, noticedMax), blocking: make(chan struct{}, blockingMax),
+		},
 	}
 	if c.dial == nil {
 		c.dial = new(net.Dialer).DialContext
@@ -182,7 +187,7 @@ func (c *Client) untilClosed(ctx context.Context) (context.Context, context.Canc
 // server are returned unchanged.
 //
 // Commands share a pool of connections, which the client closes when they are idle or their node
-// fails. An EPHEMERAL lock ends with its connection, so it needs one of its own. Up to 8 calls
+// fails. An EPHEMERAL lock ends with its connection, so it needs one of its own. Up to 32 calls
 // of Do are in flight at a time; further ones wait for their turn.
 func (c *Client) Do(ctx context.Context, args ...any) (any, error) {
 	if len(args) == 0 {

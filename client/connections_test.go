@@ -88,7 +88,7 @@ func TestWaitersShareConnections(t *testing.T) {
 				return g.Unlock(t.Context())
 			})
 			time.Sleep(3 * time.Second)
-			if n := nw.open(0); n > pipelinesMax+min(2*names, waitsMax) {
+			if n := nw.open(0); n > pipelinesMax+1 {
 				t.Errorf("%d connections for %d names", n, names)
 			}
 			succeeds(t, "Unlock", held.Unlock(t.Context()))
@@ -194,12 +194,10 @@ func TestFullQuota(t *testing.T) {
 
 // TestWaitsMakeRoomForRenewals checks that a renewal gets a connection if the pool has none, as after a failover, and waits fill the quota.
 func TestWaitsMakeRoomForRenewals(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		nw := newNetwork(t, 1)
-		cl := nw.user("~*")
+	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
 		holdSafely(t, cl, 1)
 		standBy(t, cl, nw.direct(), 4)
-		nw.user("maxclients=4")
+		nw.user("maxclients=1")
 		n := cl.nodes.all[0]
 		n.mu.Lock()
 		n.dropConnections()
@@ -214,5 +212,16 @@ func TestRenewalsOfManyLocks(t *testing.T) {
 		cl := distant(newNetwork(t, 1).direct(), 50*time.Millisecond)
 		holdSafely(t, cl, 1000)
 		crowd(t, 40, func(int) error { _, err := cl.Do(t.Context(), "BLPOP", "jobs", 1); return err })()
+	})
+}
+
+// TestConcurrencyOfDo checks that 32 calls of Do run at a time.
+func TestConcurrencyOfDo(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		cl := newNetwork(t, 1).direct()
+		defer crowd(t, 31, func(int) error { _, err := cl.Do(t.Context(), "BLPOP", "jobs", 2); return err })()
+		time.Sleep(atOnce)
+		_, err := cl.Do(within(t, atOnce), "LPUSH", "jobs", "job")
+		succeeds(t, "LPUSH", err)
 	})
 }

@@ -50,25 +50,22 @@
 //
 // # Waiting
 //
-// The waiters of one [Client] for one name, or for one set of names, form a local queue in
-// order of arrival. Only the first waits in the cluster's queue. When it is granted the lock,
-// the next joins the end of that queue. So Clients take turns, however many waiters each has,
-// and LOCK.INFO shows one waiter for each Client. Readers directly behind a granted reader
-// try at once. A Try method and a request with [WithOwner] try regardless of the local queue.
+// Each waiter has its own place in the cluster's queue, which is first come, first served
+// across all clients. All waits of a [Client] share one connection. A process that is paused
+// when its turn comes loses its places, and its waiters rejoin when it resumes.
 //
-// A Client waits in the cluster for up to 16 names. Twelve keep their place until they are
-// granted. The other names take turns of 2 seconds on the remaining four connections, each
-// time at the end of the cluster's queue, and poll in between: after 50 ms at first, later
-// about once a second, and less often if there are thousands. A poll succeeds only if no
-// other client waits in the cluster's queue. A free name never waits behind a held one.
+// On a node without LOCK.POLL, for a user that may not run it, and beyond the user's limit of
+// waits, up to 16 waiters block a connection each. The others poll: after 50 ms at first, later
+// about once a second, and less often if there are thousands. A poll succeeds only if no other
+// client waits in the cluster's queue.
 //
 // # Connections
 //
-// A Client uses up to 33 connections to a node, whatever the number of waiters and locks:
-// 16 for waits, 8 for its other commands, 8 for [Client.Do], and one for the events of
-// [Latch], [Barrier], [Election.Observe] and [WithAsk]. Commands are pipelined if their
-// connections are busy, renewals first. If a quota or the limit on open files refuses a
-// connection, commands share the open ones and waiters poll.
+// A Client uses up to 10 connections to a node, whatever the number of waiters and locks: 8 for
+// its commands, one for waits, and one for the events of [Latch], [Barrier], [Election.Observe]
+// and [WithAsk]. [Client.Do] adds up to 32, and blocking waits up to 16. Commands are pipelined
+// if their connections are busy, renewals first. If a quota or the limit on open files refuses
+// a connection, commands share the open ones and waiters poll.
 //
 // # Retries and errors
 //
@@ -87,8 +84,7 @@
 //
 // A waiter that moves to another node joins the end of the queue. It stays on a node that
 // passes its health checks. Behind a load balancer the client can't compare the nodes, so
-// the load balancer must close the connections to a node that hangs. A local queue moves
-// with its first waiter, whatever the deadlines of the others.
+// the load balancer must close the connections to a node that hangs.
 //
 // The package reads no environment variables and doesn't panic on any reply. It reports
 // failures through errors and [State]. The underlying driver, go-redis, also logs a line

@@ -28,6 +28,7 @@ func (silence) Printf(context.Context, string, ...any) {}
 
 // cluster stands for one in tests of the client's timing: exclusive locks, one
 // state behind all nodes, and faults on demand. Its leases end exactly on time.
+// Like the releases up to fadba25e, it has only blocking waits.
 type cluster struct {
 	t     *testing.T
 	nodes map[string]*fakeNode
@@ -192,6 +193,9 @@ func (c *cluster) run(args []string, in chan []string) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	name := strings.ToUpper(args[0])
+	if slices.Contains(args, "ASYNC") {
+		return "-ERR syntax error\r\n"
+	}
 	c.counts[name]++
 	switch name {
 	case "HELLO":

@@ -142,8 +142,11 @@ func (n *node) probe(down chan struct{}) {
 	}
 }
 
-// endWaits cancels the contexts of whileUp. The caller holds mu.
+// endWaits cancels the contexts of whileUp, and closes the connection for waits. The caller holds mu.
 func (n *node) endWaits() {
+	if n.waits != nil {
+		n.waits.end(errNodeDown)
+	}
 	if n.down != nil {
 		close(n.down)
 		n.down = nil

@@ -48,8 +48,9 @@ const (
 	pauseFirst = 10 * time.Millisecond
 	pauseLast  = 500 * time.Millisecond
 
-	// waitMax is how long one command waits in the queue of a lock. A longer wait
-	// repeats the command.
+	// joinMax and waitMax are how long an asynchronous and a blocking command wait in the queue of a lock. A longer wait repeats the
+	// command.
+	joinMax = 365 * 24 * time.Hour
 	waitMax = time.Hour
 	// waitSlack is what a node may take to answer after a wait has run out.
 	waitSlack = 10 * time.Second
@@ -59,6 +60,8 @@ const (
 	probeEvery = time.Second
 	probeGrace = 5 * time.Second
 	wellWithin = 2 * probeEvery
+	// silenceMax is how long the connection for waits stays open without a reply.
+	silenceMax = probeEvery + probeGrace
 
 	// A grant that is given up is released in the background until the cluster has
 	// answered, for at most cleanUpMax. A request whose reply was lost may still be on
@@ -76,22 +79,25 @@ const (
 	// closeMax is how long Close waits for what is being released.
 	closeMax = 3 * time.Second
 
-	// The connections to a node are a pool, up to waitsMax for waits, and one for events. The pool has pipelinesMax for the client's own
-	// commands and blockingMax for those of Client.Do. The package's documentation gives these numbers.
+	// The connections to a node are a pool, one for asynchronous waits or up to waitsMax for blocking ones, and one for events. The pool
+	// has pipelinesMax for the client's own commands and blockingMax for those of Client.Do. The package's documentation gives these numbers.
 	pipelinesMax = 8
-	blockingMax  = 8
+	blockingMax  = 32
 	poolSize     = pipelinesMax + blockingMax
 	waitsMax     = 16
 	// Commands that share a pipeline are at most batchMax, with strings of pipelineBytes.
 	pipelineBytes = 32 << 10
 	// requestsMax is how many lock requests and reads are in flight. More would time out in a queue, and blame the node.
 	requestsMax = 128
+	noticedMax  = 512
+	// replyLengthMax and replyDepthMax bound the strings and arrays on the connection for waits.
+	replyLengthMax = 1 << 20
+	replyDepthMax  = 2
 	// fullPause is how long the client makes do with its connections after a new one was refused.
 	fullPause = time.Second
 
-	// shortWaitsMax of the waits last for waitShort, and then give way to another name.
-	shortWaitsMax = 4
-	waitShort     = 2 * time.Second
+	// blockingPause is how long waits block after a node has refused an asynchronous one. It may be upgraded meanwhile.
+	blockingPause = 10 * time.Second
 	// The pause between the polls of a waiter doubles from pollFirst to pollLast. It is at least pollGap for each waiter that polls.
 	pollFirst = 50 * time.Millisecond
 	pollLast  = time.Second

@@ -32,6 +32,9 @@ type lockRequest struct {
 	// at any time, even after a release.
 	strays []*node
 	last   answer // of the last request, whose caller may not have waited for it
+	place  *place // its last asynchronous wait; may be nil
+	// queued and blocked say that it has had an asynchronous wait, and a blocking one.
+	queued, blocked bool
 	// surrendered is set before tooLong releases the lock. The cluster answers a repeated release with 1, which would hide the loss.
 	surrendered atomic.Bool
 }
@@ -133,12 +136,13 @@ func (k *lockRequest) acquire(ctx context.Context, wait bool) (*Grant, error) {
 		switch {
 		case errors.Is(err, errWaitOver) && ctx.Err() == nil:
 			// The final request has the same owner, so a grant or a reservation for this one can't refuse it.
+			k.place.leftUnserved(lateFirst)
 			if a.late != nil && k.open(lateFirst) {
 				k.astray(a.from)
 			}
 			continue
 		case err != nil, tokens == nil && final:
-			k.abandon(wait)
+			k.abandon()
 			if err == nil {
 				err = ErrHeld
 			}
@@ -147,7 +151,7 @@ func (k *lockRequest) acquire(ctx context.Context, wait bool) (*Grant, error) {
 			continue
 		}
 		if k.hold != "" {
-			k.c.queues.wakeOwner(k)
+			k.wakeOwner()
 		}
 		renew := k.renewal(tokens)
 		if sent, held := k.settled(ctx, a.sent, renew); held {
@@ -309,7 +313,9 @@ func (k *lockRequest) unlock(ctx context.Context, l *lease) error {
 	}
 	defer k.c.exit()
 	released := k.c.ask(ctx, k.terms.try(), k.release())
-	k.c.queues.wakeHeads(k.names)
+	for _, name := range k.names {
+		notify(k.c.signals.of(topic{name: name}))
+	}
 	if released.err != nil || len(k.strays) > 0 {
 		k.cleanUp(false)
 	}
@@ -335,10 +341,19 @@ func (k *lockRequest) tooLong(l *lease) {
 }
 
 // abandon cleans up after a caller that has given up. Its last request may have been
-// granted, or may still wait in the queue.
-func (k *lockRequest) abandon(waited bool) {
+// granted, may have a reservation, or may still wait in the queue.
+func (k *lockRequest) abandon() {
+	if k.queued {
+		k.c.background(func(ctx context.Context) {
+			ctx, cancel := context.WithTimeout(ctx, tryMax) // a reservation has expired by then
+			defer cancel()
+			if !k.place.leftUnserved(probeEvery) {
+				k.c.ask(ctx, k.terms.try(), k.release())
+			}
+		})
+	}
 	if len(k.strays) > 0 || k.last.late != nil {
-		k.cleanUp(waited)
+		k.cleanUp(k.blocked)
 	}
 }
 
@@ -396,6 +411,9 @@ func (k *lockRequest) open(pause time.Duration) bool {
 		k.last.late = nil
 		if fateOf(r.err) == unknown {
 			k.astray(k.last.from)
+		}
+		if r.value == waiting && k.place.leftUnserved(pause) {
+			r.value = nil
 		}
 		return r.value != nil || len(k.strays) > 0
 	case <-bound.C:

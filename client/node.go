@@ -25,17 +25,19 @@ type node struct {
 	mu      sync.Mutex
 	pool    *pool           // for the next command; nil if that needs a new one
 	users   map[*pool]int   // commands in progress, on pool and on its predecessors
-	idle    []*redis.Client // of one connection each, for the next wait
-	blocked int             // connections that waits have taken
+	idle    []*redis.Client // of one connection each, for the next blocking wait
+	blocked int             // connections that blocking waits have taken
 	events  *subscription   // the latest; nil if there was none
+	waits   *waitConn       // likewise
 	retired bool            // host no longer has this address, so no idle connection is kept
 	closed  bool
-	heard   time.Duration // when it last answered a command of the pool; negative if never
+	heard   time.Duration // when it last answered for the cluster; negative if never
 	waiting int           // waits on this node
 	well    time.Duration // when it last answered for the cluster, while there is a wait
 	down    chan struct{} // closed when the node is given up; nil while there is no wait
 
-	fullUntil time.Duration // a connection was refused, so waits and subscriptions open none before this time
+	fullUntil     time.Duration // a connection was refused, so waits and subscriptions open none before this time
+	blockingUntil time.Duration // an asynchronous wait was refused, so waits block until this time
 }
 
 func (c *Client) newNode(addr, host string) *node {
@@ -103,8 +105,7 @@ func (n *node) send(ctx context.Context, class class, f call) (any, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if fateOf(err) == answered {
-		n.heard = n.c.now()
-		n.c.failure.Store(nil)
+		n.noteAnswer()
 	}
 	starved := isFull(err) && class != blocking
 	if starved { // the pool has no connection for renewals, so the waits must give up theirs
@@ -120,6 +121,12 @@ func (n *node) send(ctx context.Context, class class, f call) (any, error) {
 		}
 	}
 	return v, err
+}
+
+// noteAnswer records that the node has answered for the cluster. The caller holds mu.
+func (n *node) noteAnswer() {
+	n.heard = n.c.now()
+	n.c.failure.Store(nil)
 }
 
 // dropConnections closes the idle connections. The last command on the pool closes that. The caller holds mu.

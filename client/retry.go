@@ -49,6 +49,16 @@ func (c *Client) ask(ctx context.Context, try time.Duration, f call) answer {
 // askAs is like ask for any class. If the class has a limit, each attempt first waits for its turn. That time counts toward neither the
 // timeout nor the lease.
 func (c *Client) askAs(ctx context.Context, class class, try time.Duration, f call) answer {
+	return c.askNodes(ctx, class, try, func(n *node) awaited {
+		return func(ctx context.Context) (any, error) { return n.send(ctx, class, f) }
+	})
+}
+
+// awaited is the part of an attempt that its caller may stop waiting for.
+type awaited func(ctx context.Context) (any, error)
+
+// askNodes is like askAs for any connection. It calls begin for each attempt.
+func (c *Client) askNodes(ctx context.Context, class class, try time.Duration, begin func(*node) awaited) answer {
 	tries, next, turns := 0, try, c.turns[class]
 	return c.retry(ctx, try, func() answer {
 		free := func() {}
@@ -65,9 +75,10 @@ func (c *Client) askAs(ctx context.Context, class class, try time.Duration, f ca
 			next = min(2*next, tryMax)
 		}
 		a := c.attempt(ctx, most, func(ctx context.Context, n *node) (any, error) {
+			send := begin(n)
 			return await(ctx, most, func(ctx context.Context) (any, error) {
 				defer free()
-				v, err := n.send(ctx, class, f)
+				v, err := send(ctx)
 				if fateOf(err) == unknown {
 					c.nodes.leave(n) // also when the caller no longer waits for the reply
 				}
@@ -150,7 +161,7 @@ func (u unheard) Unwrap() error { return u.error }
 // f is then canceled, but keeps its own deadline: the driver aborts a sent command only
 // at the deadline, so a caller's short one would close the connection and leave the
 // outcome unknown.
-func await(ctx context.Context, most time.Duration, f func(ctx context.Context) (any, error)) (any, error) {
+func await(ctx context.Context, most time.Duration, f awaited) (any, error) {
 	bound, cancel := context.WithTimeout(context.WithoutCancel(ctx), most)
 	stop := context.AfterFunc(ctx, cancel)
 	done := make(chan result, 1)

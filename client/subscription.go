@@ -1,10 +1,7 @@
 package client
 
 import (
-	"context"
-	"fmt"
 	"net"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -12,14 +9,9 @@ import (
 // subscription is the one connection on which all listeners get a node's events. It ends with its last listener or its first failure.
 // The node's mutex guards it.
 type subscription struct {
-	n    *node
-	life context.Context
-	end  context.CancelCauseFunc
-
+	duplex
 	listeners map[string]map[*listener]bool // by pattern
-	unsent    []byte
-	due       chan struct{} // unsent has commands
-	pending   []*listener   // for each command without a reply, in order; nil for PUNSUBSCRIBE
+	pending   []*listener                   // for each command without a reply, in order; nil for PUNSUBSCRIBE
 }
 
 // listener receives the events of one pattern.
@@ -38,8 +30,7 @@ func (n *node) subscribe(l *listener) (*subscription, error) {
 		if n.c.now() < n.fullUntil {
 			return nil, errFull
 		}
-		s = &subscription{n: n, listeners: map[string]map[*listener]bool{}, due: make(chan struct{}, 1)}
-		s.life, s.end = context.WithCancelCause(n.c.life)
+		s = &subscription{duplex: newDuplex(n), listeners: map[string]map[*listener]bool{}}
 		n.events = s
 		go func() { s.end(s.read()) }()
 	}
@@ -67,54 +58,14 @@ func (s *subscription) remove(l *listener) {
 
 // send queues a command whose reply goes to l. The caller holds the node's mutex.
 func (s *subscription) send(verb, pattern string, l *listener) {
-	s.unsent = fmt.Appendf(s.unsent, "*2\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(verb), verb, len(pattern), pattern)
 	s.pending = append(s.pending, l)
-	notify(s.due)
-}
-
-// write sends the queued commands. It bypasses the driver, which stops reading while a write blocks.
-func (s *subscription) write(conn net.Conn) error {
-	err := conn.SetWriteDeadline(time.Time{})
-	for err == nil {
-		select {
-		case <-s.due:
-		case <-s.life.Done():
-			return nil
-		}
-		s.n.mu.Lock()
-		commands := s.unsent
-		s.unsent = nil
-		s.n.mu.Unlock()
-		_, err = conn.Write(commands)
-	}
-	return err
+	s.queue(verb, pattern)
 }
 
 // read connects, and delivers replies and events until the connection fails.
 func (s *subscription) read() error {
-	var conn net.Conn
 	connected := false
-	o := s.n.options(1)
-	o.Dialer = func(_ context.Context, network, addr string) (_ net.Conn, err error) {
-		if conn != nil { // the driver dials again after each error
-			return nil, net.ErrClosed
-		}
-		bound, cancel := context.WithTimeout(s.life, tryMax)
-		defer cancel()
-		if conn, err = s.n.dial(bound, network, addr); err == nil {
-			context.AfterFunc(s.life, func() { conn.Close() }) // the driver can't close it during a handshake
-		}
-		return conn, err
-	}
-	o.OnConnect = func(ctx context.Context, opened *redis.Conn) error {
-		if err := s.n.c.setName(ctx, opened); err != nil {
-			return err
-		}
-		connected = true
-		go func() { s.end(s.write(conn)) }()
-		return nil
-	}
-	r := redis.NewClient(o)
+	r := s.driver(func(net.Conn) error { connected = true; return nil })
 	defer r.Close()
 	sub := r.Subscribe(s.life)
 	defer sub.Close()

@@ -2,40 +2,44 @@ package client
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
-// wait repeats the request until it is granted or fails, or ctx is done. See queues.
+// wait repeats the request until it is granted or fails, or ctx is done. It joins the cluster's queue, and after any notice sends the
+// request again, which takes a reservation or rejoins. A name without other waiters is tried on the pool first, since it is usually free.
 func (k *lockRequest) wait(ctx context.Context) (a answer) {
-	q := k.c.queues
-	if !q.has(k.names) {
+	name := slices.Min(k.names)
+	if k.c.signals.of(topic{name: name}) == nil {
 		if a = k.ask(ctx); k.decided(a) {
 			return a
 		}
 	}
-	w := q.join(k)
-	defer func() { q.leave(w, a.value != nil) }()
-	for pause := pollFirst; k.sleep(ctx, w, pause); pause = min(2*pause, pollLast) {
-		_, slot, _ := q.state(w)
-		waited := false
-		if slot > 0 {
-			if a, waited = k.askAndWait(ctx, slot); k.decided(a) {
-				return a
+	released, stop := k.c.signals.listen(topic{name: name})
+	defer stop()
+	ownerHolds, stop := k.c.signals.listen(topic{name, k.owner})
+	defer stop()
+	defer func() { k.place.leave() }()
+	var lost error // why the last place was lost
+	for class, pause := limited, pollFirst; ; {
+		switch a = k.join(ctx, class); {
+		case a.value == waiting:
+			k.astray(a.strays...)
+			k.queued, class = true, noticed
+			if a, lost = k.awaitNotice(ctx, ownerHolds); lost != nil {
+				class = limited
 			}
+		case !k.decided(a):
+			a, pause, lost = k.blockOrPoll(ctx, pause, released), min(2*pause, pollLast), nil
+		case a.err != nil && ctx.Err() != nil && lost != nil && !errors.Is(a.err, ErrUnreachable):
+			a.err = gaveUp(ctx, context.Canceled, lost)
 		}
-		switch {
-		case !waited: // it keeps its slot, if any: the next head would get no connection either
-			if a = k.ask(ctx); k.decided(a) {
-				return a
-			}
-		case slot == waitShort:
-			q.rotate(w)
-		default:
-			notify(w.wake)
+		if k.decided(a) {
+			return a
 		}
 	}
-	return answer{err: gaveUp(ctx, context.Canceled, k.c.outage(answer{}))}
 }
 
 // decided records the strays of a request, and reports whether its answer ends the wait.
@@ -44,26 +48,108 @@ func (k *lockRequest) decided(a answer) bool {
 	return a.value != nil || a.err != nil
 }
 
-// sleep blocks until w is woken, or for about pause if it polls. It returns false when ctx is done.
-//
-// A waiter with a stray polls even if it isn't the head. The stray may acquire the lock, and a session would keep it from the head forever.
-func (k *lockRequest) sleep(ctx context.Context, w *waiter, pause time.Duration) bool {
-	var poll <-chan time.Time
-	if head, _, polling := k.c.queues.state(w); head || len(k.strays) > 0 {
-		pause = max(pause, time.Duration(polling)*pollGap)
-		poll = time.After(pause*3/4 + rand.N(pause/2))
-	}
-	select {
-	case <-w.wake:
-	case <-poll:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+// join is like ask, but the answer is waiting if the lock is held. It is null if the node takes no asynchronous wait.
+func (k *lockRequest) join(ctx context.Context, class class) answer {
+	return k.c.askNodes(ctx, class, k.terms.try(), func(n *node) awaited {
+		most := joinMax
+		if end, ok := ctx.Deadline(); ok { // in case LOCK.LEAVE doesn't arrive
+			most = min(most, max(time.Until(end), 0)) + lateFirst
+		}
+		k.place.leave()
+		p := n.join(k.args(most))
+		k.place = p
+		return func(context.Context) (any, error) {
+			if p == nil {
+				return nil, nil
+			}
+			r := <-p.joined
+			return r.value, r.err
+		}
+	})
 }
 
-// askAndWait is like ask, but the request waits in the cluster's queue until ctx is done, for at most most. If there is no connection for
+// awaitNotice returns a null answer after the notice of the request's place, or when that is lost with its node or connection.
+//
+// The waiters ahead would wait for the request's own owner if that got the lock by another call, or by a stray. So it tries then.
+func (k *lockRequest) awaitNotice(ctx context.Context, ownerHolds <-chan struct{}) (a answer, lost error) {
+	conn, n := k.place.conn, k.place.conn.n
+	up, stop := n.untilFailover(ctx, waitMax)
+	defer stop()
+	up, stop = n.whileUp(up)
+	defer stop()
+	for lost == nil {
+		var poll <-chan time.Time
+		if k.mayBlockItself() {
+			poll = time.After(pollLast)
+		}
+		select {
+		case <-k.place.notice:
+			return answer{}, nil
+		case <-conn.life.Done():
+			lost = context.Cause(conn.life)
+			continue
+		case <-up.Done():
+			lost = errNodeDown
+			continue
+		case <-poll:
+		case <-ownerHolds:
+		}
+		if a = k.ask(ctx); k.decided(a) {
+			return a, nil
+		}
+	}
+	if ctx.Err() != nil {
+		if lost = nil; n.silence() > wellWithin {
+			lost = errNodeDown
+		}
+		return answer{err: gaveUp(ctx, context.Canceled, lost)}, nil
+	}
+	k.c.nodes.leave(n)
+	return answer{}, lost
+}
+
+// mayBlockItself reports whether a stray may acquire the lock in a session, which would keep it from the whole queue forever.
+func (k *lockRequest) mayBlockItself() bool { return k.terms.session != nil && len(k.strays) > 0 }
+
+// wakeOwner lets the other waiters with the request's owner, which now holds the lock, pass the queue.
+func (k *lockRequest) wakeOwner() {
+	name := slices.Min(k.names)
+	others := k.c.signals.of(topic{name, k.owner})
+	if notify(others); others != nil && k.blocked {
+		k.c.background(func(ctx context.Context) { k.c.ask(ctx, k.terms.try(), command("LOCK.CANCEL", name, k.owner)) })
+	}
+}
+
+// blockOrPoll is the fallback for asynchronous waits. It blocks one of waitsMax connections or, if it gets none within about pause, tries
+// once.
+func (k *lockRequest) blockOrPoll(ctx context.Context, pause time.Duration, released <-chan struct{}) answer {
+	pause = max(pause, time.Duration(k.c.pollers.Add(1))*pollGap)
+	defer k.c.pollers.Add(-1)
+	poll := time.After(pause*3/4 + rand.N(pause/2))
+	for slots := k.c.waitSlots; ; slots = nil {
+		select {
+		case slots <- struct{}{}:
+			a, waited := k.askAndWait(ctx)
+			if <-slots; k.decided(a) || waited {
+				return a
+			}
+			continue
+		case <-ctx.Done():
+			return answer{err: gaveUp(ctx, context.Canceled, k.c.outage(answer{}))}
+		case <-poll:
+		case <-released:
+		}
+		return k.ask(ctx)
+	}
+}
+
+// askAndWait is like ask, but the request blocks a connection until ctx is done, for at most waitMax. If there is no connection for
 // that, waited is false and the answer is null.
-func (k *lockRequest) askAndWait(ctx context.Context, most time.Duration) (a answer, waited bool) {
+func (k *lockRequest) askAndWait(ctx context.Context) (a answer, waited bool) {
+	most := waitMax
+	if k.blocked = true; k.mayBlockItself() {
+		most = strayMax
+	}
 	a = k.c.retry(ctx, waitMax, func() answer {
 		return k.c.attempt(ctx, waitMax, func(ctx context.Context, n *node) (any, error) {
 			if end, ok := ctx.Deadline(); ok {

@@ -1,11 +1,12 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -46,14 +47,25 @@ func standBy(t *testing.T, cl, rival *Client, n int) {
 	}
 }
 
-// TestOrderOfWaiters checks that the waiters of a client keep their order, and that clients take turns.
+// eachWait runs a test with a client that has asynchronous waits, and with one whose user may only block.
+func eachWait(t *testing.T, test func(t *testing.T, nw *network, cl *Client)) {
+	for _, rule := range []string{"+lock.poll", "-lock.poll"} {
+		t.Run(rule, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				nw := newNetwork(t, 1)
+				test(t, nw, nw.user("~*", rule))
+			})
+		})
+	}
+}
+
+// TestOrderOfWaiters checks that waiters are served in the order of their calls, also across clients.
 func TestOrderOfWaiters(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		nw := newNetwork(t, 1)
-		a, b := nw.direct().Mutex("door"), nw.direct().Mutex("door")
+	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
+		a, b := cl.Mutex("door"), nw.direct().Mutex("door")
 		g := taken(t, a)
 		a1, a2, a3, b1 := queued(t, a.Lock), queued(t, a.Lock), queued(t, a.Lock), queued(t, b.Lock)
-		for _, next := range []func(time.Duration) *Grant{a1, b1, a2, a3} {
+		for _, next := range []func(time.Duration) *Grant{a1, a2, a3, b1} {
 			succeeds(t, "Unlock", g.Unlock(t.Context()))
 			g = next(atOnce)
 		}
@@ -86,8 +98,7 @@ func TestQueuedReaders(t *testing.T) {
 
 // TestOwnerPassesTheQueue checks that an owner doesn't wait behind another one, whether it got the lock before its call or during it.
 func TestOwnerPassesTheQueue(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		cl := newNetwork(t, 1).direct()
+	eachWait(t, func(t *testing.T, _ *network, cl *Client) {
 		held, m := taken(t, cl.Mutex("door")), cl.Mutex("door", WithOwner("request"))
 		first, _, second := queued(t, m.Lock), queued(t, cl.Mutex("door").Lock), queued(t, m.Lock)
 		succeeds(t, "Unlock", held.Unlock(t.Context()))
@@ -99,25 +110,24 @@ func TestOwnerPassesTheQueue(t *testing.T) {
 
 // TestStrayOfAQueuedWaiter checks that a waiter behind the head gets the lock that its delayed request has acquired in its session.
 func TestStrayOfAQueuedWaiter(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		nw := newNetwork(t, 1)
-		cl, rival := nw.direct(), nw.direct()
+	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
+		rival := nw.direct()
 		s, err := cl.OpenSession(t.Context())
 		succeeds(t, "OpenSession", err)
-		standBy(t, cl, rival, waitsMax)
 		held := taken(t, rival.Mutex("door"))
-		queued(t, cl.Mutex("door").Lock)
-		deliver := nw.holdBack("request")
-		second := queued(t, cl.Mutex("door", WithSession(s), WithOwner("request")).Lock)
+		go cl.Do(t.Context(), "LOCK.ACQUIRE", "door", "request", 0, "WAIT", 1000, "SESSION", s.id) // as a stray that blocks
 		time.Sleep(atOnce)
+		queued(t, rival.Mutex("door").Lock)
+		nw.holdBack("request")
+		last := queued(t, cl.Mutex("door", WithSession(s), WithOwner("request")).Lock)
+		time.Sleep(5 * atOnce)
 		succeeds(t, "Unlock", held.Unlock(t.Context()))
-		deliver()
-		second(2 * pollLast)
+		last(2 * strayMax)
 	})
 }
 
-// TestTimeoutInTheLocalQueue checks that a waiter behind the head tells a held lock from an unavailable cluster.
-func TestTimeoutInTheLocalQueue(t *testing.T) {
+// TestTimeoutInTheQueue checks that a waiter behind the head tells a held lock from an unavailable cluster.
+func TestTimeoutInTheQueue(t *testing.T) {
 	eachFault(t, func(t *testing.T, nw *network, how fault) {
 		cl := nw.named(nil)
 		taken(t, nw.direct().Mutex("door"))
@@ -140,7 +150,7 @@ func TestTimeoutInTheLocalQueue(t *testing.T) {
 	})
 }
 
-// TestStandbysStarveNoName checks that a client without a free wait connection still gets a free name, a name that it releases itself, and
+// TestStandbysStarveNoName checks that a client with many standbys gets a free name, a name that it releases itself, and
 // one that other clients always queue for.
 func TestStandbysStarveNoName(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
@@ -158,14 +168,13 @@ func TestStandbysStarveNoName(t *testing.T) {
 			}()
 		}
 		time.Sleep(10 * time.Second)
-		queued(t, cl.Mutex("busy").Lock)(2 * waitShort)
+		queued(t, cl.Mutex("busy").Lock)(300*time.Millisecond + atOnce)
 	})
 }
 
-// TestAbandonedWaitsLeaveNothing checks that waiters that give up at any place return their slots and queues.
+// TestAbandonedWaitsLeaveNothing checks that waiters that give up at any place leave nothing in the client or the cluster.
 func TestAbandonedWaitsLeaveNothing(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		cl := newNetwork(t, 1).direct()
+	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
 		var all sync.WaitGroup
 		for i := range 2 * waitsMax {
 			m := cl.Mutex(fmt.Sprint(i))
@@ -177,17 +186,71 @@ func TestAbandonedWaitsLeaveNothing(t *testing.T) {
 			}
 		}
 		all.Wait()
-		time.Sleep(2 * strayMax)
-		q, n := cl.queues, cl.nodes.all[0]
+		time.Sleep(2 * strayEvery)
+		for i := range 2 * waitsMax {
+			if info, err := cl.Do(t.Context(), "LOCK.INFO", i); err != nil || info.(map[any]any)["waiting"] != int64(0) {
+				t.Fatalf("%v, %v", info, err)
+			}
+		}
+		n := cl.nodes.all[0]
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		if len(q.byKey)+len(q.polling)+n.blocked > 0 || !slices.Equal(q.free, newQueues().free) {
-			t.Errorf("%d queues, %d heads, %d connections in use, free slots %v", len(q.byKey), len(q.polling), n.blocked, q.free)
+		if len(cl.signals.topics)+len(cl.waitSlots)+len(n.waits.places)+n.blocked > 0 {
+			t.Errorf("%d topics, %d slots, %d places, %d connections in use", len(cl.signals.topics), len(cl.waitSlots), len(n.waits.places), n.blocked)
 		}
 	})
 }
 
-// TestRoundsAreFlat checks that open waits need no more resources after over 10,000 each of health checks, polls and short waits.
+// TestCancelAtTheTurn checks that a waiter that gives up at any moment around its turn passes the lock on at once.
+func TestCancelAtTheTurn(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		nw := newNetwork(t, 1)
+		m, rival := distant(nw.direct(), 2*time.Millisecond).Mutex("door"), nw.direct().Mutex("door")
+		held := taken(t, rival)
+		for offset := -3 * time.Millisecond; offset < 8*time.Millisecond; offset += time.Millisecond / 2 {
+			ctx, cancel := context.WithCancel(t.Context())
+			go m.Do(ctx, func(context.Context, *Grant) error { return nil })
+			time.Sleep(2 * atOnce)
+			next := queued(t, rival.Lock)
+			time.AfterFunc(atOnce+offset, cancel)
+			time.Sleep(atOnce)
+			succeeds(t, "Unlock", held.Unlock(t.Context()))
+			held = next(atOnce)
+		}
+	})
+}
+
+// TestWaitsFollowTheirRights checks that waiters survive the loss of the right to poll, and share a connection again when it is back.
+func TestWaitsFollowTheirRights(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		nw := newNetwork(t, 1)
+		m, rival := nw.user("~*").Mutex("door"), nw.direct()
+		held := taken(t, rival.Mutex("door"))
+		wait := crowd(t, 40, func(int) error { return m.Do(t.Context(), func(context.Context, *Grant) error { return nil }) })
+		for i, want := range []int64{40, waitsMax, 40} {
+			nw.user([]string{"+lock.poll", "-lock.poll"}[i%2])
+			time.Sleep(2 * blockingPause)
+			if info, err := rival.Do(t.Context(), "LOCK.INFO", "door"); err != nil || info.(map[any]any)["waiting"] != want {
+				t.Fatalf("want %d waiters: %v, %v", want, info, err)
+			}
+		}
+		succeeds(t, "Unlock", held.Unlock(t.Context()))
+		wait()
+	})
+}
+
+// TestPollerNoticesOwnRelease checks that a client without any connection for waits hands a lock to its own waiter at once.
+func TestPollerNoticesOwnRelease(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		m := newNetwork(t, 1).user("~*", "maxclients=1").Mutex("door")
+		held, next := taken(t, m), queued(t, m.Lock)
+		time.Sleep(5 * time.Second)
+		succeeds(t, "Unlock", held.Unlock(t.Context()))
+		next(atOnce)
+	})
+}
+
+// TestRoundsAreFlat checks that open waits need no more resources after over 10,000 each of health checks and polls.
 func TestRoundsAreFlat(t *testing.T) {
 	testenv.Long(t)
 	bubble.Test(t, func(t *testing.T) {
@@ -214,19 +277,10 @@ func TestRoundsAreFlat(t *testing.T) {
 	})
 }
 
-// TestNewcomersStarveNoWaiter checks that a head that has had a turn gets another, although new heads keep arriving.
-func TestNewcomersStarveNoWaiter(t *testing.T) {
-	q := newQueues()
-	q.free = q.free[:1]
-	join := func(name string) *waiter { return q.join(&lockRequest{names: []string{name}}) }
-	old, newcomer := join("old"), join("new")
-	q.rotate(old)
-	for i := 0; old.slot == 0; i++ {
-		if i == 2 {
-			t.Fatal("new heads take every turn")
+func TestMalformedReplies(t *testing.T) {
+	for _, text := range []string{"", "\n", ":x\r\n", "$5\r\nab", "$-2\r\n", "*99999999999\r\n", "*2\r\n:1\r\n", "%1\r\n", "*1\r\n*1\r\n*1\r\n:1\r\n"} {
+		if v, err := readReply(bufio.NewReader(strings.NewReader(text)), replyDepthMax); err == nil {
+			t.Errorf("%q is read as %v", text, v)
 		}
-		next := join(fmt.Sprint(i))
-		q.leave(newcomer, true)
-		newcomer = next
 	}
 }

@@ -1,0 +1,126 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// duplex is a connection that sends commands while it waits for replies. The driver can't do that, so it only logs in. A duplex never
+// reconnects. The node's mutex guards unsent.
+type duplex struct {
+	n    *node
+	life context.Context
+	end  context.CancelCauseFunc
+
+	unsent      []byte
+	due         chan struct{} // there may be commands to write
+	beforeWrite func()        // called with the node's mutex
+}
+
+func newDuplex(n *node) duplex {
+	life, end := context.WithCancelCause(n.c.life)
+	return duplex{n: n, life: life, end: end, due: make(chan struct{}, 1), beforeWrite: func() {}}
+}
+
+// queue adds a command of strings and integers to the next write. The caller holds the node's mutex.
+func (d *duplex) queue(args ...any) {
+	d.unsent = fmt.Appendf(d.unsent, "*%d\r\n", len(args))
+	for _, arg := range args {
+		text := fmt.Sprint(arg)
+		d.unsent = fmt.Appendf(d.unsent, "$%d\r\n%s\r\n", len(text), text)
+	}
+	notify(d.due)
+}
+
+// write sends the queued commands until the connection ends.
+func (d *duplex) write(conn net.Conn) (err error) {
+	for err == nil {
+		select {
+		case <-d.due:
+		case <-d.life.Done():
+			return nil
+		}
+		d.n.mu.Lock()
+		d.beforeWrite()
+		commands := d.unsent
+		d.unsent = nil
+		d.n.mu.Unlock()
+		if len(commands) > 0 {
+			_, err = conn.Write(commands)
+		}
+	}
+	return err
+}
+
+// driver returns a driver that opens the connection at its first use, starts the writes, and calls connected.
+func (d *duplex) driver(connected func(net.Conn) error) *redis.Client {
+	var conn net.Conn
+	o := d.n.options(1)
+	o.Dialer = func(_ context.Context, network, addr string) (_ net.Conn, err error) {
+		if conn != nil { // the driver dials again after each error
+			return nil, net.ErrClosed
+		}
+		bound, cancel := context.WithTimeout(d.life, tryMax)
+		defer cancel()
+		if conn, err = d.n.dial(bound, network, addr); err == nil {
+			context.AfterFunc(d.life, func() { conn.Close() }) // the driver can't close it during a handshake
+		}
+		return conn, err
+	}
+	o.OnConnect = func(ctx context.Context, opened *redis.Conn) error {
+		if err := d.n.c.setName(ctx, opened); err != nil {
+			return err
+		}
+		if err := conn.SetDeadline(time.Time{}); err != nil {
+			return err
+		}
+		go func() { d.end(d.write(conn)) }()
+		return connected(conn)
+	}
+	return redis.NewClient(o)
+}
+
+// errorReply is an error reply that readReply has read. It implements redis.Error.
+type errorReply string
+
+func (e errorReply) Error() string { return string(e) }
+func (errorReply) RedisError()     {}
+
+// readReply reads a reply of the types that waits have, with arrays nested up to depth. The driver doesn't export its reader.
+func readReply(in *bufio.Reader, depth int) (any, error) {
+	line, err := in.ReadString('\n')
+	if err != nil {
+		return nil, err
+	}
+	kind, text := line[0], strings.TrimSuffix(line[1:], "\r\n")
+	switch n, err := strconv.ParseInt(text, 10, 64); {
+	case kind == '+':
+		return text, nil
+	case kind == '-':
+		return errorReply(text), nil
+	case kind == ':':
+		return n, err
+	case kind == '_', n == -1:
+		return nil, nil
+	case err != nil, n < 0, n > replyLengthMax:
+	case kind == '$':
+		bulk := make([]byte, n+2)
+		_, err = io.ReadFull(in, bulk)
+		return string(bulk[:n]), err
+	case kind == '*' && depth > 0:
+		list := make([]any, n)
+		for i := 0; i < len(list) && err == nil; i++ {
+			list[i], err = readReply(in, depth-1)
+		}
+		return list, err
+	}
+	return nil, errReply
+}

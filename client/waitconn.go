@@ -1,0 +1,176 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redfence/redfence/internal/errtext"
+)
+
+// waitConn is the one connection that carries all asynchronous waits on a node. While it has any, its last command is a LOCK.POLL,
+// which the next command ends. It closes after silenceMax without a reply, also if it is idle. The node's mutex guards it.
+type waitConn struct {
+	duplex
+	silence *time.Timer
+	lastID  int
+	places  map[string]*place
+	pending []func(result) // for each command without a reply, in order
+}
+
+// place is one asynchronous wait.
+type place struct {
+	conn   *waitConn
+	id     string
+	joined chan result   // the reply to the acquire
+	notice chan struct{} // closed when the node has ended the wait
+
+	left     chan struct{} // closed by the reply to LOCK.LEAVE; nil if none was sent
+	unserved bool          // that reply
+}
+
+// waiting is the reply to an acquire that has joined the queue.
+const waiting = "WAITING"
+
+// join sends an acquire as an asynchronous wait. It returns nil if the node has refused those, or a connection, a moment ago.
+func (n *node) join(args []any) *place {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	w := n.waits
+	if w == nil || w.life.Err() != nil {
+		if n.c.now() < max(n.fullUntil, n.blockingUntil) {
+			return nil
+		}
+		w = &waitConn{duplex: newDuplex(n), places: map[string]*place{}}
+		w.silence, w.beforeWrite, n.waits = time.AfterFunc(silenceMax, func() { w.end(errSilent) }), w.poll, w
+		go w.run()
+	}
+	w.lastID++
+	p := &place{conn: w, id: strconv.Itoa(w.lastID), joined: make(chan result, 1), notice: make(chan struct{})}
+	w.places[p.id] = p
+	w.call(p.answer, append(args, "ASYNC", p.id)...)
+	return p
+}
+
+// answer handles the reply to the acquire. The caller holds the node's mutex.
+func (p *place) answer(r result) {
+	n, text := p.conn.n, fmt.Sprint(r.err)
+	if r.value != waiting {
+		delete(p.conn.places, p.id)
+	}
+	switch {
+	case strings.HasPrefix(text, errtext.Syntax), strings.HasPrefix(text, errtext.NoAsync):
+		n.blockingUntil, r.err = n.c.now()+blockingPause, nil
+		p.conn.end(errFull)
+	case strings.HasPrefix(text, errtext.WaitFull), isFull(r.err):
+		r.err = nil
+	case fateOf(r.err) == answered:
+		n.noteAnswer()
+	}
+	p.joined <- r
+}
+
+// leave cancels the wait, unless it has ended or p is nil.
+func (p *place) leave() {
+	if p == nil {
+		return
+	}
+	p.conn.n.mu.Lock()
+	defer p.conn.n.mu.Unlock()
+	if p.conn.places[p.id] != nil {
+		delete(p.conn.places, p.id)
+		p.left = make(chan struct{})
+		p.conn.call(func(r result) { p.unserved = r.value == int64(1); close(p.left) }, "LOCK.LEAVE", p.id)
+	}
+}
+
+// leftUnserved waits up to d for the reply to leave, and reports whether that shows that no lock was reserved.
+func (p *place) leftUnserved(d time.Duration) bool {
+	if p == nil || p.left == nil {
+		return false
+	}
+	select {
+	case <-p.left:
+		return p.unserved
+	case <-time.After(d):
+		return false
+	}
+}
+
+// call queues a command. The node's mutex is held by the caller, and for onReply.
+func (w *waitConn) call(onReply func(result), args ...any) {
+	if len(w.pending) == 0 {
+		w.silence.Reset(silenceMax)
+	}
+	w.pending = append(w.pending, onReply)
+	w.queue(args...)
+}
+
+// poll queues a LOCK.POLL if there are waits and the last command is no open poll. The caller holds the node's mutex.
+func (w *waitConn) poll() {
+	if len(w.places) == 0 || len(w.unsent) == 0 && len(w.pending) > 0 {
+		return
+	}
+	w.call(func(r result) {
+		pairs, ok := r.value.([]any)
+		if !ok {
+			w.end(fmt.Errorf("client: LOCK.POLL failed: %v", r.err)) // not wrapped: it is no reply to the commands behind it
+		}
+		for i := 0; i < len(pairs); i += 2 {
+			if p := w.places[fmt.Sprint(pairs[i])]; p != nil {
+				delete(w.places, p.id)
+				close(p.notice)
+			}
+		}
+	}, "LOCK.POLL", millis(probeEvery))
+}
+
+// run connects, and delivers replies until the connection ends.
+func (w *waitConn) run() {
+	r := w.driver(w.read)
+	w.end(r.Ping(w.life).Err()) // makes the driver connect; read returns an error before the PING is sent
+	r.Close()
+	w.n.mu.Lock()
+	defer w.n.mu.Unlock()
+	w.silence.Stop()
+	err := context.Cause(w.life)
+	if isFull(err) && err != errFull {
+		w.n.fullUntil = w.n.c.now() + fullPause
+	}
+	for _, onReply := range w.pending {
+		onReply(result{err: err})
+	}
+	w.pending, w.places = nil, nil
+}
+
+func (w *waitConn) read(conn net.Conn) error {
+	for in := bufio.NewReader(conn); ; {
+		v, err := readReply(in, replyDepthMax)
+		if err != nil {
+			return err
+		}
+		w.deliver(v)
+	}
+}
+
+func (w *waitConn) deliver(v any) {
+	w.n.mu.Lock()
+	defer w.n.mu.Unlock()
+	r := result{value: v}
+	if err, ok := v.(error); ok {
+		r = result{err: err}
+	}
+	if len(w.pending) == 0 {
+		w.end(errReply)
+		return
+	}
+	w.silence.Reset(silenceMax)
+	w.pending[0](r)
+	if w.pending = w.pending[1:]; len(w.pending) == 0 {
+		notify(w.due)
+	}
+}
