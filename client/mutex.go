@@ -13,8 +13,8 @@ func (c *Client) Mutex(name string, options ...Option) *Mutex {
 	return &Mutex{lock{c: c, names: []string{name}, terms: newTerms(options)}}
 }
 
-// Lock blocks until the lock is acquired or ctx is done. The waiters of a Client are served
-// in order of arrival, and Clients take turns: see Waiting in the package documentation.
+// Lock blocks until the lock is acquired or ctx is done. Waiters are served
+// in order of arrival: see Waiting in the package documentation.
 // ctx limits only the wait: the Grant outlives it.
 func (m *Mutex) Lock(ctx context.Context) (*Grant, error) { return m.acquire(ctx, true) }
 
@@ -30,7 +30,7 @@ func (m *Mutex) Do(ctx context.Context, f func(ctx context.Context, g *Grant) er
 
 // An RWMutex is a reader/writer lock. It can be held by one writer or by any number of
 // readers. Readers that arrive after a waiting writer don't overtake it, unless the writer
-// is still in the local queue of another [Client], or polls.
+// polls: see Waiting in the package documentation.
 //
 // Each reader has its own token, so a fence that rejects older tokens doesn't suit read
 // locks.

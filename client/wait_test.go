@@ -110,8 +110,9 @@ func TestOwnerPassesTheQueue(t *testing.T) {
 
 // TestStrayOfAQueuedWaiter checks that a waiter behind the head gets the lock that its delayed request has acquired in its session.
 func TestStrayOfAQueuedWaiter(t *testing.T) {
-	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
-		rival := nw.direct()
+	eachWait(t, func(t *testing.T, nw *network, user *Client) {
+		cl, rival := nw.direct(), nw.direct() // holdBack needs a direct client
+		cl.opt.Username, cl.opt.Password = user.opt.Username, user.opt.Password
 		s, err := cl.OpenSession(t.Context())
 		succeeds(t, "OpenSession", err)
 		held := taken(t, rival.Mutex("door"))
