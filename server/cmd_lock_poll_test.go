@@ -207,6 +207,13 @@ func TestPausedClient(t *testing.T) {
 			s.p.joinMany(1000, "")
 		})
 	}
+	inAsyncScene(t, "no other wait", func(s *asyncScene) {
+		s.p.joinMany(1, "")
+		s.p.begins("LOCK.RELEASE k first\r\nLOCK.POLL 0", ":1", bulk("0", "READY"))
+		s.p.begins("LOCK.ACQUIRE k 0 60000\r\nLOCK.ACQUIRE k a 9000 WAIT 9000 ASYNC a", grantPrefix, waitingReply)
+		<-time.After(2 * waits.PollTimeout)
+		s.queued(1)
+	})
 	inAsyncScene(t, "slow commit", func(s *asyncScene) {
 		s.p.joinMany(2, "")
 		s.p.begins("LOCK.RELEASE k first\r\nLOCK.POLL 0", ":1", bulk("0", "READY"))

@@ -354,3 +354,11 @@ func TestConsoleWithoutAnswers(t *testing.T) {
 		stop(t, ts)
 	})
 }
+
+func TestConsoleCountsEveryWaiter(t *testing.T) {
+	ts := serveFake(t, Config{})
+	p := dial(t, ts.addr)
+	p.want("SET k first", "+OK\r\n")
+	p.joinMany(150, "")
+	says(t, look(t, ts, "?lock=k"), "150 waiters in total")
+}

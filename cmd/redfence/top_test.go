@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/client"
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/internal/testenv"
 )
@@ -67,6 +68,26 @@ func TestTimesOfHoldersAndWaiters(t *testing.T) {
 	} {
 		if got := output(t, strings.Fields(c.line)...); !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("%s: no %s in:\n%s", c.line, c.want, got)
+		}
+	}
+}
+
+// TestEveryWaiterCounts checks that explain and top count each waiter of one client.
+func TestEveryWaiterCounts(t *testing.T) {
+	l := nodeFor(t)
+	l.do(t, "set door alice px 600000")
+	c, err := client.New(l.Addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	for range 150 {
+		go func() { _, _ = c.Mutex("door").Lock(t.Context()) }()
+	}
+	for line, pattern := range map[string]string{"explain door": "150 clients wait", "top --interval 100ms": `(?m)^door +\S+ +150 `} {
+		want := regexp.MustCompile(pattern)
+		if got := retry(func() (string, bool) { got := output(t, strings.Fields(line)...); return got, want.MatchString(got) }); !want.MatchString(got) {
+			t.Errorf("%s: no %s in:\n%s", line, want, got)
 		}
 	}
 }

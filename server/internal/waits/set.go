@@ -188,8 +188,8 @@ func (s *Set) Poll() []reply.Value {
 	var pairs []reply.Value
 	for range min(s.notices.Len(), NoticesMax) {
 		w := s.notices.Front().Value.(*Wait)
-		s.remove(w)
 		s.expectPoll(w)
+		s.remove(w)
 		pairs = append(pairs, reply.String(w.id), reply.String(w.status))
 	}
 	return pairs
@@ -220,6 +220,7 @@ func (s *Set) remove(w *Wait) {
 	}
 	if delete(s.byID, w.id); len(s.byID) == 0 {
 		s.byID = nil // a map doesn't shrink
+		s.poll.stop()
 	}
 	s.Quota.add(w.user, -1, -w.bytes)
 }
@@ -244,7 +245,6 @@ func (s *Set) Clear() {
 	s.Lose(canceled)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.poll.stop()
 	for _, w := range s.byID {
 		s.remove(w)
 	}
