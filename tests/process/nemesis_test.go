@@ -30,17 +30,24 @@ var (
 // TestNativeLocksUnderNemesis: promises 1, 3 and 6, as Jepsen tested Hazelcast's
 // FencedLock and its semaphore: owner-aware, fenced mutexes and a semaphore of 2
 // permits, idempotent by owner, on real nodes that are killed, stopped, cut off and impaired.
-// Some clients wait in line, some release what they don't hold. Porcupine judges.
+// Some clients wait, blocking or with ASYNC, some release what they don't hold. Porcupine judges.
 func TestNativeLocksUnderNemesis(t *testing.T) {
 	t.Parallel()
-	linearUnderNemesis(t, 8, linear.Native, linear.NativeClient)
+	var h linear.History
+	n := linearUnderNemesis(t, 8, &h, linear.Native, linear.NativeClient, func(*nemesis) {
+		process.Until(t, "a lock was granted after a READY", func() bool { return h.Waits()[linear.Served] > 0 })
+	})
+	t.Logf("ASYNC waits: %v", h.Waits())
+	for _, node := range n.c.Nodes {
+		process.Until(t, node.ID+" has no waiters", func() bool { return strings.Contains(metrics(node), "\nredfence_waiters 0\n") })
+	}
 }
 
 // TestPlainLocksUnderNemesis: promises 1, 4, 5 and 6 on the shared port, for locks made
 // by SET NX PX and released by a script, as lock libraries do. Porcupine judges.
 func TestPlainLocksUnderNemesis(t *testing.T) {
 	t.Parallel()
-	linearUnderNemesis(t, 3, linear.Lock, linear.PlainClient)
+	linearUnderNemesis(t, 3, new(linear.History), linear.Lock, linear.PlainClient)
 }
 
 // TestRedlockUnderNemesis: promises 1, 2 and 3 on the seat ports, for a Redlock library
@@ -60,19 +67,20 @@ func TestRedlockUnderNemesis(t *testing.T) {
 
 // linearUnderNemesis runs clients of the shared ports under a nemesis, and has
 // porcupine compare what they recorded with a model.
-func linearUnderNemesis(t *testing.T, faults int, m porcupine.NondeterministicModel,
-	work func(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, rest time.Duration, h *linear.History)) {
+func linearUnderNemesis(t *testing.T, faults int, h *linear.History, m porcupine.NondeterministicModel,
+	work func(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, rest time.Duration, h *linear.History),
+	after ...func(*nemesis)) *nemesis {
 	t.Helper()
-	var h linear.History
 	grants := func() int { n, _ := h.Counts(); return n }
 	n := underNemesis(t, faults, grants, func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand) {
 		conn := process.NewClient(c.Nodes[id%len(c.Nodes)].Client)
 		defer conn.Close()
-		work(ctx, id, conn, rng, 40*time.Millisecond, &h)
-	})
+		work(ctx, id, conn, rng, 40*time.Millisecond, h)
+	}, after...)
 	_, unknown := h.Counts()
 	t.Logf("%d commands of unknown outcome", unknown)
 	h.Check(t, m, fmt.Sprint(t.Name(), "-", n.seed), n.again())
+	return n
 }
 
 const frequentHashChecks = "--hash-check-interval=300ms"

@@ -118,6 +118,14 @@ func (c *cluster) alike() {
 	})
 }
 
+// noWaiters fails the test unless the queues of all nodes become empty.
+func (c *cluster) noWaiters() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		c.until(n.id+" has no waiters", func() bool { return n.replica.Status().Waiting == 0 })
+	}
+}
+
 // backup is all that the node's machine has.
 func (n *node) backup() (all []byte) {
 	n.c.t.Helper()

@@ -66,6 +66,7 @@ func linearRun(t *testing.T, s uint64, work worker, h *linear.History) *faults {
 	c.ready()
 	cancel()
 	clients.Wait()
+	c.noWaiters()
 	c.alike()
 	for _, conn := range conns {
 		conn.Close()

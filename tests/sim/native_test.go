@@ -14,10 +14,11 @@ import (
 )
 
 // TestNativeLocksUnderFaults: promises 1, 3 and 6. Fenced, owner-aware mutexes and a
-// semaphore of 2 permits, some of whose clients wait in line, judged by porcupine.
+// semaphore of 2 permits, some of whose clients wait, blocking or with ASYNC, judged by porcupine.
 func TestNativeLocksUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
 	granted, waited := 0, 0
+	async := map[string]int{}
 	for s := *seed; s < *seed+uint64(max(1, *runs/4)); s++ {
 		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
 			var h linear.History
@@ -31,10 +32,16 @@ func TestNativeLocksUnderFaults(t *testing.T) {
 					}
 				}
 			})
+			for event, n := range h.Waits() {
+				async[event] += n
+			}
+			if h.Waits()[linear.Served] == 0 {
+				t.Errorf("no grant after a READY; %s", f.again(s))
+			}
 			h.Check(t, linear.Native, fmt.Sprint("sim-native-", s), f.again(s))
 		})
 	}
-	t.Logf("%d grants, %d of them after a wait", granted, waited)
+	t.Logf("%d grants, %d of them after a blocking wait; ASYNC waits: %v", granted, waited, async)
 	if granted == 0 {
 		t.Error("nothing was granted")
 	}

@@ -164,14 +164,7 @@ func waitersRun(t *testing.T, s uint64) *conveyor {
 	for _, conn := range conns {
 		conn.Close()
 	}
-	c.until("nobody waits", func() bool {
-		for _, n := range c.nodes {
-			if n.replica.Status().Waiting > 0 {
-				return false
-			}
-		}
-		return true
-	})
+	c.noWaiters()
 	c.alike()
 	var left []string
 	c.until("what is left is read", func() bool {

@@ -22,24 +22,25 @@ const ReleaseScript = `if redis.call("get",KEYS[1]) == ARGV[1] then return redis
 // NativeClient takes native locks and lets them go until ctx ends, with pauses of up
 // to rest, and records it. What it was not told it asks again, with the same owner.
 // Now and then it tries to release a lock as somebody who doesn't hold it.
+// The clients with the ids 3 to 5 wait with ASYNC, and the others block.
 func NativeClient(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, rest time.Duration, h *History) {
-	c := client{ctx, id, conn, rng, rest, h}
-	for round := 0; ctx.Err() == nil; round++ {
-		key, owner := Keys[rng.IntN(len(Keys))], fmt.Sprintf("c%d-%d", id, round)
+	c := client{ctx: ctx, id: id, conn: conn, rng: rng, rest: rest, h: h}
+	if id/3 == 1 {
+		c.runAsync()
+		return
+	}
+	for ctx.Err() == nil {
+		in := Request{Keys[rng.IntN(len(Keys))], "acquire", c.unique()}
 		if rng.IntN(6) == 0 {
-			c.ask(Request{key, "release", owner}, "LOCK.RELEASE", key, owner)
+			c.release(in)
 			continue
 		}
-		in, args := Request{key, "acquire", owner}, []any{"LOCK.ACQUIRE", key, owner, leaseMillis}
-		if key == "pool" {
-			args = append(args, "PERMITS", 2)
-		}
 		if rng.IntN(2) == 0 {
-			in.Op, args = "wait", append(args, "WAIT", 500)
+			in.Op = "wait"
 		}
-		if out := c.ask(in, args...); out.Text != "" && !out.Unknown {
+		if c.acquire(in) {
 			c.pause()
-			c.ask(Request{key, "release", owner}, "LOCK.RELEASE", key, owner)
+			c.release(in)
 		}
 		c.pause()
 	}
@@ -50,7 +51,7 @@ func NativeClient(ctx context.Context, id int, conn *redis.Client, rng *rand.Ran
 // them. It records all commands in h. After a SET of unknown outcome it releases the
 // lock, too: a node executes the commands of a client in their order.
 func PlainClient(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, rest time.Duration, h *History) {
-	c := client{ctx, id, conn, rng, rest, h}
+	c := client{ctx: ctx, id: id, conn: conn, rng: rng, rest: rest, h: h}
 	held := map[string]string{} // the values of the locks that the client holds or may hold
 	for round := 0; ctx.Err() == nil; round++ {
 		key, value := fmt.Sprintf("k%d", rng.IntN(3)), fmt.Sprintf("c%d-%d", id, round)
@@ -84,11 +85,44 @@ type client struct {
 	rng  *rand.Rand
 	rest time.Duration
 	h    *History
+	last int // see unique
 }
 
-func (c *client) pause() {
+// unique returns a new owner or wait id.
+func (c *client) unique() string {
+	c.last++
+	return fmt.Sprintf("c%d-%d", c.id, c.last)
+}
+
+func acquireArgs(in Request) []string {
+	args := []string{"LOCK.ACQUIRE", in.Key, in.Value, strconv.Itoa(leaseMillis)}
+	if in.Key == "pool" {
+		args = append(args, "PERMITS", "2")
+	}
+	if in.Op == "wait" {
+		args = append(args, "WAIT", "500")
+	}
+	return args
+}
+
+func (c *client) acquire(in Request) (granted bool) {
+	var args []any
+	for _, arg := range acquireArgs(in) {
+		args = append(args, arg)
+	}
+	out := c.ask(in, args...)
+	return out.Text != "" && !out.Unknown
+}
+
+func (c *client) release(in Request) {
+	c.ask(Request{in.Key, "release", in.Value}, "LOCK.RELEASE", in.Key, in.Value)
+}
+
+func (c *client) pause() { c.sleep(time.Duration(c.rng.Int64N(int64(c.rest)))) }
+
+func (c *client) sleep(d time.Duration) {
 	select {
-	case <-time.After(time.Duration(c.rng.Int64N(int64(c.rest)))):
+	case <-time.After(d):
 	case <-c.ctx.Done():
 	}
 }

@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"errors"
 	"math"
 	"os"
 	"path/filepath"
@@ -17,12 +18,20 @@ import (
 type History struct {
 	mu         sync.Mutex
 	operations []porcupine.Operation
+	waits      map[string]int
+	turns      []turn
+	breaches   []error
 }
 
 // Do records a command of a client, which call sends; it answers "" and redis.Nil for nil.
 func (h *History) Do(id int, in Request, call func() (string, error)) Answer {
-	sent := time.Now().UnixNano()
+	sent := time.Now()
 	text, err := call()
+	return h.record(id, in, sent, text, err)
+}
+
+// record adds a command that has just returned.
+func (h *History) record(id int, in Request, sent time.Time, text string, err error) Answer {
 	out := Answer{Text: text, Unknown: err != nil && err != redis.Nil}
 	returned := time.Now().UnixNano()
 	if out.Unknown {
@@ -31,7 +40,7 @@ func (h *History) Do(id int, in Request, call func() (string, error)) Answer {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !out.Unknown || in.Op != "look" && !NotExecuted(err) {
-		h.operations = append(h.operations, porcupine.Operation{ClientId: id, Input: in, Output: out, Call: sent, Return: returned})
+		h.operations = append(h.operations, porcupine.Operation{ClientId: id, Input: in, Output: out, Call: sent.UnixNano(), Return: returned})
 	}
 	return out
 }
@@ -65,12 +74,15 @@ func (h *History) Counts() (grants, unknown int) {
 	return grants, unknown
 }
 
-// Check fails the test unless an order explains what was recorded. The picture of
+// Check fails the test unless an order explains what was recorded, and the ASYNC waits kept their protocol. The picture of
 // why not gets the given name; how says how to run it again.
 func (h *History) Check(t *testing.T, m porcupine.NondeterministicModel, name, how string) {
 	t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if err := errors.Join(append(h.breaches, h.checkOrder())...); err != nil {
+		t.Errorf("%v\n%s", err, how)
+	}
 	model := m.ToModel()
 	result, info := porcupine.CheckOperationsVerbose(model, h.operations, time.Minute)
 	if result == porcupine.Ok {
