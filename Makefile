@@ -331,7 +331,7 @@ clients-full: tmp/drivers/installed ## make clients with the slow faults and the
 	$(MVN) dependency:copy-dependencies -DoutputDirectory='$(DRIVERS)/jars/oldest' -Dlettuce.version=6.3.2.RELEASE -Dshedlock.version=5.16.0
 	cp tmp/drivers/jars/redfence-*.jar tmp/drivers/jars/oldest
 	$(VENV)/python3 -m pip install -q --disable-pip-version-check --upgrade --target tmp/drivers/oldest redis==5.0.1
-	$(MAKE) clients CLIENTS_FLAGS='-args -slow -full'
+	$(MAKE) clients CLIENTS_FLAGS='-timeout 60m -args -slow -full'
 	IOREDIS=ioredis-5 $(MAKE) clients CLIENTS_FLAGS='-skip TestLoad -args -slow'
 	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest JARS=oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
 

@@ -24,9 +24,14 @@ type goHold struct {
 	cancel context.CancelFunc
 }
 
-// workInGo is the worker of the Go client. worker_test.go describes the protocol.
-func workInGo(addrs []string) {
-	c, err := client.New(addrs...)
+// workInGo is the worker of the Go client. worker_test.go describes the protocol. make bench-waits also compiles this file alone, with the
+// clients of earlier releases.
+func workInGo() {
+	options := client.Options{Username: os.Args[3], Addresses: os.Args[4:]}
+	if options.Username != "" {
+		options.Password = "secret"
+	}
+	c, err := client.Open(options)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -43,6 +48,9 @@ func workInGo(addrs []string) {
 			h, acquire := &goHold{leave: make(chan struct{}), cancel: cancel}, locks[key]
 			holds[id] = h
 			go func() { fmt.Println(id, outcome(h.run(ctx, id, acquire))) }()
+		case "loop":
+			acquire := goLock(c, words[2], words[3], millis(words[4]), millis(words[5]))
+			go func() { fmt.Println(id, goLoop(acquire, millis(words[6]), millis(words[7]))) }()
 		case "check":
 			fmt.Println(id, holds[id].grant.Load().Context().Err() == nil)
 		case "leave":
@@ -66,13 +74,31 @@ func goLock(c *client.Client, kind, name string, ttl, wait time.Duration) acquir
 	if wait >= 0 {
 		options = append(options, client.WithMaxWait(wait))
 	}
-	switch kind {
-	case "read":
+	if permits, err := strconv.Atoi(kind); err == nil {
+		return c.Semaphore(name, permits, options...).Acquire
+	}
+	if kind == "read" {
 		return c.RWMutex(name, options...).RLock
-	case "semaphore":
-		return c.Semaphore(name, 2, options...).Acquire
 	}
 	return c.Mutex(name, options...).Lock
+}
+
+func goLoop(acquire acquireFunc, work, duration time.Duration) string {
+	var grants, timeouts int
+	for end := time.Now().Add(duration); grants+timeouts == 0 || time.Now().Before(end); {
+		g, err := acquire(context.Background())
+		if err == nil {
+			grants++
+			<-time.After(work)
+			err = g.Unlock(context.Background())
+		}
+		if errors.Is(err, client.ErrHeld) {
+			timeouts++
+		} else if err != nil {
+			return outcome(err)
+		}
+	}
+	return fmt.Sprint("looped ", grants, timeouts)
 }
 
 func (h *goHold) run(ctx context.Context, id string, acquire acquireFunc) error {

@@ -18,7 +18,7 @@ import (
 
 var (
 	slow = flag.Bool("slow", false, "also run the scenarios that wait for long timeouts")
-	full = flag.Bool("full", false, "run TestLoad at its full sizes")
+	full = flag.Bool("full", false, "run TestLoad and TestWaits at their full sizes")
 )
 
 // These arguments make the test binary a program of the Go client.
@@ -29,7 +29,7 @@ const (
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == workerArgument {
-		workInGo(os.Args[3:])
+		workInGo()
 		return
 	}
 	if len(os.Args) > 1 && os.Args[1] == loadArgument {

@@ -215,36 +215,15 @@ func waitCancelled(s *scene) {
 	}
 }
 
-// oneObject: the holds of all clients, three on each lock object, get one name, as many at a time as its kind allows. Each client has one
-// place in the queue, and its later holds overtake no other client's first.
+// oneObject: the holds of all clients, three on each lock object, get one name in the order of their arrival, as many at a time as its kind
+// allows.
 func oneObject(s *scene) {
 	workers := s.onObserver()
-	for kind, atOnce := range map[string]int{"mutex": 1, "semaphore": 2, "read": 3 * len(workers)} {
+	for kind, atOnce := range map[string]int{"mutex": 1, "2": 2, "read": 3 * len(workers)} {
 		s.takes(kind)
-		var holds []*hold
-		for i, w := range slices.Repeat(workers, 3) {
-			holds = append(holds, w.hold(kind, kind, longLease, forever))
-			s.untilWaiting(kind, int64(min(i+1, len(workers))))
-		}
+		holds := s.enqueue(kind, kind, slices.Repeat(workers, 3)...)
 		s.do("LOCK.RELEASE", kind, rival)
-		tokens := map[int64]bool{}
-		for served := 0; served < len(holds); served += atOnce {
-			var group []*hold
-			process.Until(s.t, "the next holds are granted", func() bool {
-				group = slices.DeleteFunc(slices.Clone(holds), func(h *hold) bool { return len(h.events) == 0 })
-				return len(group) >= min(atOnce, len(holds)-served)
-			})
-			firsts := min(atOnce, max(len(workers)-served, 0))
-			if len(group) > atOnce || !slices.Equal(group[:firsts], holds[served:served+firsts]) {
-				s.t.Fatalf("%s: after %d holds, it is granted to %v", kind, served, each(group, func(h *hold) string { return h.name }))
-			}
-			for _, h := range group {
-				tokens[h.granted(0).token] = true
-				h.release()
-			}
-		}
-		if s.untilFree(kind); len(tokens) != len(holds) {
-			s.t.Errorf("%s: %d holds had %d tokens", kind, len(holds), len(tokens))
-		}
+		s.inOrder(slices.Collect(slices.Chunk(holds, atOnce))...)
+		s.untilFree(kind)
 	}
 }

@@ -92,6 +92,39 @@ func (s *scene) waiters(workers []*worker, ttl time.Duration, queued int64) []*h
 	return holds
 }
 
+// enqueue adds a waiter of each worker to the queue of name, in their order.
+func (s *scene) enqueue(kind, name string, workers ...*worker) []*hold {
+	s.t.Helper()
+	queued, _ := s.info(name)["waiting"].(int64)
+	return each(workers, func(w *worker) *hold {
+		h := w.hold(kind, name, longLease, forever)
+		queued++
+		s.untilWaiting(name, queued)
+		return h
+	})
+}
+
+// inOrder requires that the holds of each group have the lock at the same time, while all later groups wait. Their tokens must be distinct,
+// and greater than those of earlier groups.
+func (s *scene) inOrder(groups ...[]*hold) {
+	s.t.Helper()
+	var last int64
+	for i, group := range groups {
+		tokens := map[int64]bool{}
+		for _, h := range group {
+			tokens[h.granted(last).token] = true
+		}
+		if len(tokens) != len(group) {
+			s.t.Errorf("%d holds of %s have %d tokens", len(group), group[0].lock, len(tokens))
+		}
+		s.untilWaiting(group[0].lock, int64(len(slices.Concat(groups[i+1:]...))))
+		for _, h := range group {
+			last = max(last, h.token)
+			h.release()
+		}
+	}
+}
+
 // do sends a command to the observer until it gets a reply. Null is nil.
 func (s *scene) do(args ...any) (reply any) {
 	s.t.Helper()
@@ -119,7 +152,7 @@ func (s *scene) info(name string) map[any]any {
 
 func (s *scene) untilWaiting(name string, n int64) {
 	s.t.Helper()
-	process.Until(s.t, "the queue of "+name+" has its length", func() bool { return s.info(name)["waiting"] == n })
+	process.Until(s.t, fmt.Sprint(name, " has ", n, " waiters"), func() bool { return s.info(name)["waiting"] == n })
 }
 
 // untilFree requires that the name has neither a holder nor a waiter. The leases of its callers outlast the wait.

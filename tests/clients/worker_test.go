@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,18 +21,20 @@ import (
 )
 
 // A worker is a process that takes locks with one client. Its arguments are the driver's
-// mode and the addresses of nodes. It reads these commands, one on a line:
+// mode, a user with the password "secret" or "", and the addresses of nodes. It reads these commands, one on a line:
 //
-//	hold ID KIND NAME TTL WAIT   acquires a mutex, read or semaphore (2 permits) lock; in ms, and -1 waits forever
-//	check ID                     asks the grant whether it is held
-//	leave ID                     ends the work
-//	cancel ID                    cancels the wait
+//	hold ID KIND NAME TTL WAIT            acquires a lock; KIND is mutex, read or a number of permits; in ms, and -1 waits forever
+//	check ID                              asks the grant whether it is held
+//	leave ID                              ends the work, also in advance
+//	cancel ID                             cancels the wait
+//	loop ID KIND NAME TTL WAIT WORK TIME  acquires, works and releases, at least once, until TIME has passed
 //
 // Holds with the same kind, name and TTL share one lock object. The worker prints the ID
 // and an event: "granted TOKEN", "signal" when it is told of a loss, "true" or "false" after
-// a check, and at the end "ok", "lost", "held", "cancelled" or "error ...".
+// a check, and at the end "ok", "lost", "held", "cancelled" or "error ...". A loop prints only "looped GRANTS TIMEOUTS".
 type worker struct {
 	name string // also the name of its own lock
+	user string
 	t    *testing.T
 	cmd  *exec.Cmd
 	in   io.Writer
@@ -69,8 +72,13 @@ func program(t *testing.T, client, name string) []string {
 
 func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
 	t.Helper()
-	command := program(t, client, workerArgument)
-	w := &worker{name: client + "/" + mode, t: t, cmd: exec.Command(command[0], append(append(command[1:], mode), addrs...)...)}
+	return startProgram(t, program(t, client, workerArgument), client, mode, "", addrs...)
+}
+
+func startProgram(t *testing.T, command []string, client, mode, user string, addrs ...string) *worker {
+	t.Helper()
+	w := &worker{name: client + "/" + mode, user: user, t: t}
+	w.cmd = exec.Command(command[0], slices.Concat(command[1:], []string{mode, user}, addrs)...)
 	var stderr strings.Builder
 	w.cmd.Stderr, w.cmd.SysProcAttr = &stderr, testenv.ChildAttr()
 	var err error
@@ -88,7 +96,7 @@ func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
 	})
 	go w.listen(out)
 	if client == javaClient { // it loads its classes before any short lease begins
-		w.hold("read", "warm-up", longLease, forever).granted(0).release()
+		w.hold("read", "team:warm-up", longLease, forever).granted(0).release()
 	}
 	return w
 }
@@ -127,11 +135,16 @@ const forever = -time.Millisecond
 // hold starts an acquisition.
 func (w *worker) hold(kind, name string, ttl, wait time.Duration) *hold {
 	w.t.Helper()
+	return w.start("hold", kind, name, ttl, wait)
+}
+
+func (w *worker) start(command, kind, name string, times ...time.Duration) *hold {
+	w.t.Helper()
 	w.mu.Lock()
 	h := &hold{worker: w, id: len(w.holds), lock: name, events: make(chan event, 16)}
 	w.holds = append(w.holds, h)
 	w.mu.Unlock()
-	w.send("hold", h.id, kind, name, ttl.Milliseconds(), wait.Milliseconds())
+	w.send(append([]any{command, h.id, kind, name}, each(times, func(d time.Duration) any { return d.Milliseconds() })...)...)
 	return h
 }
 

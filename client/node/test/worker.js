@@ -1,33 +1,36 @@
 // The worker of tests/clients, whose worker_test.go describes the protocol.
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import { LockHeldError, LockLostError, Locks } from "redfence";
 
 const { default: Redis } = await import(process.env.IOREDIS ?? "ioredis");
-const [mode, ...addresses] = process.argv.slice(2);
+const [mode, username, ...addresses] = process.argv.slice(2);
 const nodes = addresses.map((address) => ({ host: address.split(":")[0], port: Number(address.split(":")[1]) }));
 
+const login = username ? { username, password: "secret" } : {};
 const client = {
-  single: () => new Redis(nodes[0]),
-  sentinel: () => new Redis({ name: "mymaster", sentinels: nodes }),
-  cluster: () => new Redis.Cluster(nodes),
+  single: () => new Redis({ ...nodes[0], ...login }),
+  sentinel: () => new Redis({ name: "mymaster", sentinels: nodes, ...login }),
+  cluster: () => new Redis.Cluster(nodes, { redisOptions: login }),
 }[mode]();
 const locks = new Locks(client.on("error", (error) => console.error(error.message)));
 const [objects, holds] = [{}, {}];
 
 function lockOf(kind, name, ttl) {
-  if (kind === "semaphore") return locks.semaphore(name, 2, { ttl });
+  if (Number(kind)) return locks.semaphore(name, Number(kind), { ttl });
   return kind === "read" ? locks.rwlock(name, { ttl }).read : locks.mutex(name, { ttl });
 }
 
 async function run(id, kind, name, ttl, wait) {
   const hold = (holds[id] = { controller: new AbortController() });
   const lock = (objects[[kind, name, ttl]] ??= lockOf(kind, name, Number(ttl)));
+  const left = new Promise((resolve) => (hold.leave = resolve));
   const work = async (grant) => {
     const signalled = () => console.log(id, "signal");
     hold.grant = grant;
     grant.signal.addEventListener("abort", signalled);
     console.log(id, "granted", String(grant.token));
-    await new Promise((resolve) => (hold.leave = resolve));
+    await left;
     grant.signal.removeEventListener("abort", signalled);
   };
   try {
@@ -40,9 +43,26 @@ async function run(id, kind, name, ttl, wait) {
   }
 }
 
+async function loop(kind, name, ...millis) {
+  const [ttl, wait, work, duration] = millis.map(Number);
+  const [lock, end] = [lockOf(kind, name, ttl), performance.now() + duration];
+  let [grants, timeouts] = [0, 0];
+  do {
+    try {
+      await lock.run(() => work && setTimeout(work), { wait });
+      grants++;
+    } catch (error) {
+      if (!(error instanceof LockHeldError)) return `error ${error}`;
+      timeouts++;
+    }
+  } while (performance.now() < end);
+  return `looped ${grants} ${timeouts}`;
+}
+
 for await (const line of createInterface({ input: process.stdin })) {
   const [command, id, ...args] = line.split(" ");
   if (command === "hold") run(id, ...args).then((outcome) => console.log(id, outcome));
+  if (command === "loop") loop(...args).then((outcome) => console.log(id, outcome));
   if (command === "check") console.log(id, String(holds[id].grant.held));
   if (command === "leave") holds[id].leave();
   if (command === "cancel") holds[id].controller.abort();

@@ -5,6 +5,7 @@ import functools
 import os
 import sys
 import threading
+import time
 from concurrent.futures import CancelledError
 from types import SimpleNamespace
 
@@ -14,19 +15,20 @@ import redis.asyncio
 import redfence
 import redfence.asyncio
 
-style, mode, *addresses = sys.argv[1:]
+style, mode, user, *addresses = sys.argv[1:]
 driver, package = (redis.asyncio, redfence.asyncio) if style == "asyncio" else (redis, redfence)
 nodes = [(host, int(port)) for host, port in (address.split(":") for address in addresses)]
 OUTCOMES = {redfence.LockLost: "lost", redfence.LockHeld: "held", CancelledError: "cancelled", asyncio.CancelledError: "cancelled"}
 
 
 def connect():
-    """Return a client with default settings."""
+    """Return a client with default settings, except for the size of a single node's pool: the package of e061b41 waits in it."""
+    login = {"username": user, "password": "secret"} if user else {}
     if mode == "sentinel":
-        return driver.Sentinel(nodes).master_for("mymaster")
+        return driver.Sentinel(nodes).master_for("mymaster", **login)
     if mode == "cluster":
-        return driver.RedisCluster(startup_nodes=[driver.cluster.ClusterNode(*node) for node in nodes])
-    return driver.Redis(host=nodes[0][0], port=nodes[0][1])
+        return driver.RedisCluster(startup_nodes=[driver.cluster.ClusterNode(*node) for node in nodes], **login)
+    return driver.Redis(host=nodes[0][0], port=nodes[0][1], max_connections=500, **login)
 
 
 locks = package.Locks(connect())
@@ -34,8 +36,8 @@ locks = package.Locks(connect())
 
 @functools.cache
 def lock_of(kind, name, ttl):
-    if kind == "semaphore":
-        return locks.semaphore(name, 2, ttl=ttl)
+    if kind.isdigit():
+        return locks.semaphore(name, int(kind), ttl=ttl)
     return locks.rwlock(name, ttl=ttl).read if kind == "read" else locks.mutex(name, ttl=ttl)
 
 
@@ -68,16 +70,41 @@ async def hold_in_task(hold, lock, wait):
         say(hold.id, OUTCOMES.get(type(error), f"error {error!r}"))
 
 
-async def start(hold, kind, name, ttl, wait):
-    arguments = hold, lock_of(kind, name, int(ttl) / 1000), None if int(wait) < 0 else int(wait) / 1000
+def loop_in_thread(hold, lock, wait, work, duration):
+    grants, timeouts, end = 0, 0, time.monotonic() + duration
+    while grants + timeouts == 0 or time.monotonic() < end:
+        try:
+            with lock.hold(wait):
+                grants += 1
+                time.sleep(work)
+        except redfence.LockHeld:
+            timeouts += 1
+    say(hold.id, "looped", grants, timeouts)
+
+
+async def loop_in_task(hold, lock, wait, work, duration):
+    grants, timeouts, end = 0, 0, time.monotonic() + duration
+    while grants + timeouts == 0 or time.monotonic() < end:
+        try:
+            async with lock.hold(wait):
+                grants += 1
+                await asyncio.sleep(work)
+        except redfence.LockHeld:
+            timeouts += 1
+    say(hold.id, "looped", grants, timeouts)
+
+
+async def start(in_thread, in_task, hold, kind, name, *millis):
+    ttl, *times = (None if int(ms) < 0 else int(ms) / 1000 for ms in millis)
+    arguments = hold, lock_of(kind, name, ttl), *times
     if style == "asyncio":
         hold.leave = asyncio.Event()
-        hold.cancel = asyncio.create_task(hold_in_task(*arguments)).cancel
+        hold.cancel = asyncio.create_task(in_task(*arguments)).cancel
         await asyncio.sleep(0)  # a task that is cancelled before its start would report nothing
     else:
         hold.leave, hold.cancelled = threading.Event(), threading.Event()
         hold.cancel = hold.cancelled.set
-        threading.Thread(target=hold_in_thread, args=arguments, daemon=True).start()
+        threading.Thread(target=in_thread, args=arguments, daemon=True).start()
 
 
 async def main():
@@ -86,7 +113,9 @@ async def main():
         command, number, *arguments = line.split()
         hold = holds.setdefault(number, SimpleNamespace(id=number))
         if command == "hold":
-            await start(hold, *arguments)
+            await start(hold_in_thread, hold_in_task, hold, *arguments)
+        elif command == "loop":
+            await start(loop_in_thread, loop_in_task, hold, *arguments)
         elif command == "check":
             say(number, str(hold.grant.held).lower())
         elif command == "leave":

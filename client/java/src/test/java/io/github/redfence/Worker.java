@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.Semaphore;
+import java.util.stream.Stream;
 
 /** The worker of tests/clients, whose worker_test.go describes the protocol. */
 final class Worker {
@@ -13,13 +14,17 @@ final class Worker {
     private final Semaphore leave = new Semaphore(0);
     private volatile Grant grant;
 
-    private Worker(String id, NamedLock lock, long wait) {
-        thread = new Thread(() -> System.out.println(id + " " + hold(id, lock, wait)));
+    private Worker(String command, String id, NamedLock lock, long[] millis) {
+        thread = new Thread(() -> System.out.println(id + " "
+            + (command.equals("loop") ? loop(lock, millis[0], millis[1], millis[2]) : hold(id, lock, millis[0]))));
         thread.start();
     }
 
     public static void main(String[] args) {
-        var locks = new Locks(Support.client(args[0], List.of(args).subList(1, args.length)));
+        String login = args[1].isEmpty() ? "" : args[1] + ":secret@";
+        List<String> nodes = List.of(args).subList(2, args.length);
+        List<String> authorities = args[0].equals("sentinel") ? List.of(String.join(",", nodes)) : nodes;
+        var locks = new Locks(Support.client(args[0], authorities.stream().map(login::concat).toList()));
         Map<List<String>, NamedLock> objects = new HashMap<>();
         Map<String, Worker> holds = new HashMap<>();
         for (var lines = new Scanner(System.in); lines.hasNextLine(); ) {
@@ -32,7 +37,7 @@ final class Worker {
                 default -> {
                     NamedLock lock = objects.computeIfAbsent(List.of(words).subList(2, 5),
                         key -> lock(locks, words[2], words[3]).withTtl(Duration.ofMillis(Long.parseLong(words[4]))));
-                    holds.put(id, new Worker(id, lock, Long.parseLong(words[5])));
+                    holds.put(id, new Worker(words[0], id, lock, Stream.of(words).skip(5).mapToLong(Long::parseLong).toArray()));
                 }
             }
         }
@@ -42,9 +47,27 @@ final class Worker {
     private static NamedLock lock(Locks locks, String kind, String name) {
         return switch (kind) {
             case "read" -> locks.readLock(name);
-            case "semaphore" -> locks.semaphore(name, 2);
-            default -> locks.mutex(name);
+            case "mutex" -> locks.mutex(name);
+            default -> locks.semaphore(name, Integer.parseInt(kind));
         };
+    }
+
+    private String loop(NamedLock lock, long wait, long work, long duration) {
+        int grants = 0;
+        int timeouts = 0;
+        long end = Time.now() + duration;
+        do {
+            try (Grant granted = lock.acquire(Duration.ofMillis(wait))) {
+                grant = granted;
+                grants++;
+                Thread.sleep(work);
+            } catch (LockHeldException e) {
+                timeouts++;
+            } catch (InterruptedException | RuntimeException e) {
+                return "error " + e;
+            }
+        } while (Time.now() < end);
+        return "looped " + grants + " " + timeouts;
     }
 
     private String hold(String id, NamedLock lock, long wait) {
