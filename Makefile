@@ -400,6 +400,22 @@ bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 35 minut
 		-out '$(abspath $(or $(OUT),tmp/bench))' $(if $(QUICK),-quick) $(if $(PART),-part $(PART)) \
 		$(if $(OLD),-old "$$(git rev-parse --short '$(OLD)')")
 
+# Today's workers of tests/clients with the clients of a commit.
+GO_WORKER   := tests/clients/goworker_test.go
+JAVA_WORKER := client/java/src/test/java/io/github/redfence/Worker.java
+tmp/workers/%/worker: $(GO_WORKER) $(JAVA_WORKER) client/node/test/worker.js | tmp/drivers/installed
+	rm -rf $(@D) && mkdir -p $(@D) && git archive $* | tar -x -C $(@D)
+	cp client/node/test/worker.js $(@D)/client/node/test
+	cd $(@D)/client/node && ln -s '$(CURDIR)/client/node/node_modules' . && npx tsc
+	[ ! -d $(@D)/client/java ] || javac -d $(@D)/classes -cp 'tmp/drivers/jars/*' -Xprefer:source \
+		-sourcepath $(@D)/client/java/src/main/java:$(@D)/client/java/src/test/java $(JAVA_WORKER)
+	{ sed 's/^package .*/package main/' $(GO_WORKER); echo 'func main() { workInGo() }'; } >$@.go
+	$(GO) build -C $(@D) -buildvcs=false worker.go
+
+.PHONY: bench-waits
+bench-waits: build tmp/drivers/installed tmp/workers/e061b41/worker tmp/workers/fadba25e/worker ## the waits of today's clients beside those of two releases, about six minutes: ONLY=Node/readers, TIME=3s for each figure; needs git, Python, Node, Java and Maven
+	$(GOTEST) -timeout 0 -count=1 -v ./tests/clients -run 'TestBenchWaits/$(ONLY)' -bench-waits $(or $(TIME),3s)
+
 .PHONY: bench-test
 bench-test: ## the tests of make bench's load generator and report, without measuring
 	cd tests/bench && $(GO) vet -tags $(TAGS) . && $(call tests,.,-skip TestLockCycles)
