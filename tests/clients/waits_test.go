@@ -148,7 +148,7 @@ func (s *scene) untilQueued(names []string) {
 // behindRival blocks the names, and starts a waiter for each element that releases its lock at once.
 func (s *scene) behindRival(w *worker, names []string) []*hold {
 	s.block(names...)
-	return each(names, func(name string) *hold { return w.hold("mutex", name, longLease, forever).tell("leave") })
+	return each(names, func(name string) *hold { return w.hold("mutex", name, longLease, untilServed).tell("leave") })
 }
 
 // served requires that the waiters of behindRival get their locks, in any order and without an error.

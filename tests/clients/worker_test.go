@@ -130,7 +130,10 @@ func (w *worker) signal(s syscall.Signal) {
 	check(w.t, w.cmd.Process.Signal(s))
 }
 
-const forever = -time.Millisecond
+const (
+	forever     = -time.Millisecond
+	untilServed = -2 * time.Millisecond // forever, and never cancelled: a Python thread would have to poll its cancel event
+)
 
 // hold starts an acquisition.
 func (w *worker) hold(kind, name string, ttl, wait time.Duration) *hold {

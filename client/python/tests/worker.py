@@ -18,6 +18,7 @@ import redfence.asyncio
 style, mode, user, *addresses = sys.argv[1:]
 driver, package = (redis.asyncio, redfence.asyncio) if style == "asyncio" else (redis, redfence)
 nodes = [(host, int(port)) for host, port in (address.split(":") for address in addresses)]
+UNTIL_SERVED = "-2"
 OUTCOMES = {redfence.LockLost: "lost", redfence.LockHeld: "held", CancelledError: "cancelled", asyncio.CancelledError: "cancelled"}
 
 
@@ -102,8 +103,8 @@ async def start(in_thread, in_task, hold, kind, name, *millis):
         hold.cancel = asyncio.create_task(in_task(*arguments)).cancel
         await asyncio.sleep(0)  # a task that is cancelled before its start would report nothing
     else:
-        hold.leave, hold.cancelled = threading.Event(), threading.Event()
-        hold.cancel = hold.cancelled.set
+        hold.leave, cancelled = threading.Event(), threading.Event()
+        hold.cancel, hold.cancelled = cancelled.set, None if millis[1] == UNTIL_SERVED else cancelled
         threading.Thread(target=in_thread, args=arguments, daemon=True).start()
 
 
