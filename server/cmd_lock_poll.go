@@ -21,6 +21,7 @@ var (
 	replyWaiting  = reply.Simple("WAITING")
 	errWaitID     = reply.Err(fmt.Sprintf("ERR the id of ASYNC must have 1 to %d bytes", waits.IDMax))
 	errWaitIDUsed = reply.Err("ERR the id of ASYNC is in use on this connection")
+	errNoWaits    = reply.Err("WAITLOST this connection has sent no acquire with WAIT and ASYNC: after a reconnect, acquire again")
 	errNoAsync    = reply.Err("NOPERM ASYNC needs the permission to run LOCK.POLL and LOCK.LEAVE")
 	errQueuesFull = reply.Err("WAITFULL the lock is held, and its queue or the cluster has too many waiters: retry later")
 	errUserFull   = reply.Err(fmt.Sprintf("WAITFULL the lock is held, and the user has reached its limit of %d waits or %d MiB on this node: retry later",
@@ -131,6 +132,9 @@ func lockPoll(c *connection, args []string) reply.Value {
 	timeout, refusal := waitTime(args[1])
 	if refusal.IsError() {
 		return refusal
+	}
+	if c.waits.Unused() { // drivers reconnect and resend without telling the caller
+		return errNoWaits
 	}
 	if c.moreRequests {
 		return reply.List(c.waits.Poll()...)

@@ -126,9 +126,11 @@ func TestAsyncPipelines(t *testing.T) {
 		s.op.want("LOCK.POLL 0", bulk("c", "READY"))
 	})
 	inAsyncScene(t, "a poll delays no command", func(s *asyncScene) {
+		s.p.begins("LOCK.POLL 1000", "-WAITLOST ") // as after a reconnect
+		s.p.joinMany(1, "")
 		s.takes(time.Second, func() { s.p.want("LOCK.POLL 1000", "*0\r\n") })
 		s.p.write("LOCK.POLL 9000\r\n")
-		s.queued(0)
+		s.queued(1)
 		s.takes(0, func() { s.p.begins("PING\r\nLOCK.POLL 0", "*0", "+PONG", "*0") })
 	})
 }
@@ -250,7 +252,8 @@ func TestAsyncRefusals(t *testing.T) {
 		s.dial().begins("ACL SETUSER team on >secret +@lock ~*\r\nAUTH team secret\r\n"+join+"a", "+OK", "+OK", waitingReply)
 		s.p.want("LOCK.LEAVE 7", ":1\r\n")
 		s.op.begins(join+"a\r\n"+join+"b", waitingReply, "-WAITFULL ")
-		s.p.c.Close()
+		s.op.want("LOCK.RELEASE k first", ":1\r\n")
+		<-time.After(waits.PollTimeout) // p counts as paused
 		s.queued(2)
 		s.op.want(join+"b", waitingReply)
 	})

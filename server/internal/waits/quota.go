@@ -18,7 +18,7 @@ func (q *Quota) add(user string, waits, bytes int64) bool {
 	switch {
 	case u.waits > UserMax || u.bytes > UserBytesMax:
 		return false
-	case u.waits == 0:
+	case u == usage{}:
 		delete(q.users, user)
 	case q.users == nil:
 		q.users = map[string]usage{user: u}

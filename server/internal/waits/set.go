@@ -31,9 +31,10 @@ type Set struct {
 	// Ended is called, without a lock, for each wait that has ended. There may be a notice then.
 	Ended func(waited time.Duration)
 
+	opened uint64 // calls of Open
+
 	mu      sync.Mutex
 	byID    map[string]*Wait
-	opened  uint64
 	notices list.List // of *Wait
 	poll    countdown // until the connection counts as paused
 }
@@ -59,7 +60,7 @@ func (s *Set) Open(id, user string, args []string) *Wait {
 		set: s, id: strings.Clone(id), user: user, began: time.Now(), timeout: time.Duration(fsm.Timeout(args)) * time.Millisecond,
 		bytes: min(fsm.WaitCost(args), fsm.WaiterBytesMax), // the state machine refuses a larger one for good
 	}
-	if !s.Quota.add(user, 1, w.bytes) {
+	if s.opened++; !s.Quota.add(user, 1, w.bytes) {
 		return nil
 	}
 	s.mu.Lock()
@@ -67,10 +68,12 @@ func (s *Set) Open(id, user string, args []string) *Wait {
 	if s.byID == nil {
 		s.byID = map[string]*Wait{}
 	}
-	s.opened++
 	w.order, s.byID[w.id] = s.opened, w
 	return w
 }
+
+// Unused reports whether the connection has never asked to wait.
+func (s *Set) Unused() bool { return s.opened == 0 }
 
 // Find reports whether an id is in use, and whether its wait has begun.
 func (s *Set) Find(id string) (used, begun bool) {
@@ -153,6 +156,7 @@ func (w *Wait) end(status string) {
 	first := w.status == ""
 	if first {
 		w.timer.Stop()
+		s.Quota.add(w.user, -1, noticeBytes-w.bytes) // a paused client must not use up the waits of its user
 		w.status, w.notice = status, s.notices.PushBack(w)
 		s.expectPoll(w)
 	}
@@ -217,12 +221,14 @@ func (s *Set) Remove(id string) replica.AsyncWaiting {
 func (s *Set) remove(w *Wait) {
 	if w.notice != nil {
 		s.notices.Remove(w.notice)
+		s.Quota.add(w.user, 0, -noticeBytes)
+	} else {
+		s.Quota.add(w.user, -1, -w.bytes)
 	}
 	if delete(s.byID, w.id); len(s.byID) == 0 {
 		s.byID = nil // a map doesn't shrink
 		s.poll.stop()
 	}
-	s.Quota.add(w.user, -1, -w.bytes)
 }
 
 // Lose ends all waits with the text of an error, without waiting for the log. The notices have the order of the commands.
