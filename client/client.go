@@ -55,9 +55,10 @@ type Client struct {
 	nodes *nodeList
 	now   func() time.Duration // the clock that leases are counted by
 
-	signals   signals
-	waitSlots chan struct{} // a semaphore for blocking waits
-	pollers   atomic.Int64  // waiters that block or poll
+	signals    signals
+	waitSlots  chan struct{} // a semaphore for blocking waits
+	extraSlots chan struct{} // and one for those whose name has another
+	pollers    atomic.Int64  // waiters that block or poll
 
 	turns   [classes]chan struct{} // a semaphore for each class that has a limit
 	failure atomic.Pointer[error]  // of the last failed attempt; nil if a node has answered since
@@ -93,7 +94,7 @@ func Open(o Options) (*Client, error) {
 	}
 	c := &Client{
 		opt: o, now: uptime.Elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,
-		waitSlots: make(chan struct{}, waitsMax), idle: make(chan struct{}),
+		waitSlots: make(chan struct{}, waitsMax), extraSlots: make(chan struct{}, extraWaitsMax), idle: make(chan struct{}),
 		turns: [classes]chan struct{}{
 			limited: make(chan struct{}, requestsMax), noticed: make(chan struct{}, noticedMax), blocking: make(chan struct{}, blockingMax),
 		},

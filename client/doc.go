@@ -54,10 +54,10 @@
 // across all clients. All waits of a [Client] share one connection. A process that is paused
 // when its turn comes loses its places, and its waiters rejoin when it resumes.
 //
-// On a node without LOCK.POLL, for a user that may not run it, and beyond the user's limit of
-// waits, up to 16 waiters block a connection each. The others poll: after 50 ms at first, later
-// about once a second, and less often if there are thousands. A poll succeeds only if no other
-// client waits in the cluster's queue.
+// On a node without LOCK.POLL, or for a user that may not run it, up to 16 waiters block a
+// connection each, at most 5 of them for one name. The others poll, as do those beyond the
+// user's limit of waits: after 50 ms at first, later about once a second, and less often if there
+// are thousands. A poll succeeds only if no other client waits in the cluster's queue.
 //
 // # Connections
 //

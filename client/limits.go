@@ -85,6 +85,8 @@ const (
 	blockingMax  = 32
 	poolSize     = pipelinesMax + blockingMax
 	waitsMax     = 16
+	// extraWaitsMax of the blocking waits may be for a name that has another.
+	extraWaitsMax = 4
 	// Commands that share a pipeline are at most batchMax, with strings of pipelineBytes.
 	pipelineBytes = 32 << 10
 	// requestsMax is how many lock requests and reads are in flight. More would time out in a queue, and blame the node.

@@ -13,20 +13,21 @@ type topic struct{ name, owner string }
 
 type signal struct {
 	due       chan struct{}
+	first     chan struct{} // a semaphore for the one waiter of a name that may always block
 	listeners int
 }
 
-func (s *signals) listen(t topic) (due <-chan struct{}, stop func()) {
+func (s *signals) listen(t topic) (_ *signal, stop func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.topics) == 0 {
 		s.topics = map[topic]*signal{}
 	}
 	if s.topics[t] == nil {
-		s.topics[t] = &signal{due: make(chan struct{}, 1)}
+		s.topics[t] = &signal{due: make(chan struct{}, 1), first: make(chan struct{}, 1)}
 	}
 	s.topics[t].listeners++
-	return s.topics[t].due, func() {
+	return s.topics[t], func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.topics[t].listeners--; s.topics[t].listeners == 0 {

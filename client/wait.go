@@ -28,11 +28,11 @@ func (k *lockRequest) wait(ctx context.Context) (a answer) {
 		case a.value == waiting:
 			k.astray(a.strays...)
 			k.queued, class = true, noticed
-			if a, lost = k.awaitNotice(ctx, ownerHolds); lost != nil {
+			if a, lost = k.awaitNotice(ctx, ownerHolds.due); lost != nil {
 				class = limited
 			}
 		case !k.decided(a):
-			a, pause, lost = k.blockOrPoll(ctx, pause, released), min(2*pause, pollLast), nil
+			a, pause, lost = k.blockOrPoll(ctx, pause, released, ownerHolds.due), min(2*pause, pollLast), nil
 		case a.err != nil && ctx.Err() != nil && lost != nil && !errors.Is(a.err, ErrUnreachable):
 			a.err = gaveUp(ctx, context.Canceled, lost)
 		}
@@ -121,26 +121,44 @@ func (k *lockRequest) wakeOwner() {
 }
 
 // blockOrPoll is the fallback for asynchronous waits. It blocks one of waitsMax connections or, if it gets none within about pause, tries
-// once.
-func (k *lockRequest) blockOrPoll(ctx context.Context, pause time.Duration, released <-chan struct{}) answer {
+// once. Only extraWaitsMax of them go to names that have one already, so that a crowd for one name doesn't starve the others.
+func (k *lockRequest) blockOrPoll(ctx context.Context, pause time.Duration, released *signal, ownerHolds <-chan struct{}) answer {
 	pause = max(pause, time.Duration(k.c.pollers.Add(1))*pollGap)
 	defer k.c.pollers.Add(-1)
 	poll := time.After(pause*3/4 + rand.N(pause/2))
-	for slots := k.c.waitSlots; ; slots = nil {
+	// take returns the semaphore that it has acquired, or nil if it is time to poll.
+	take := func(one, other chan struct{}) chan struct{} {
+		if len(one) < cap(one) {
+			other = nil
+		}
 		select {
-		case slots <- struct{}{}:
+		case one <- struct{}{}:
+			return one
+		case other <- struct{}{}:
+			return other
+		case <-ctx.Done():
+		case <-poll:
+		case <-released.due:
+		case <-ownerHolds:
+		}
+		return nil
+	}
+	if k.place != nil && k.place.full {
+		take(nil, nil)
+	} else if turn := take(released.first, k.c.extraSlots); turn != nil {
+		defer func() { <-turn }()
+		if take(k.c.waitSlots, nil) != nil {
 			a, waited := k.askAndWait(ctx)
-			if <-slots; k.decided(a) || waited {
+			if <-k.c.waitSlots; k.decided(a) || waited {
 				return a
 			}
-			continue
-		case <-ctx.Done():
-			return answer{err: gaveUp(ctx, context.Canceled, k.c.outage(answer{}))}
-		case <-poll:
-		case <-released:
+			take(nil, nil)
 		}
-		return k.ask(ctx)
 	}
+	if ctx.Err() != nil {
+		return answer{err: gaveUp(ctx, context.Canceled, k.c.outage(answer{}))}
+	}
+	return k.ask(ctx)
 }
 
 // askAndWait is like ask, but the request blocks a connection until ctx is done, for at most waitMax. If there is no connection for

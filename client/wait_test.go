@@ -228,7 +228,7 @@ func TestWaitsFollowTheirRights(t *testing.T) {
 		m, rival := nw.user("~*").Mutex("door"), nw.direct()
 		held := taken(t, rival.Mutex("door"))
 		wait := crowd(t, 40, func(int) error { return m.Do(t.Context(), func(context.Context, *Grant) error { return nil }) })
-		for i, want := range []int64{40, waitsMax, 40} {
+		for i, want := range []int64{40, 1 + extraWaitsMax, 40} {
 			nw.user([]string{"+lock.poll", "-lock.poll"}[i%2])
 			time.Sleep(2 * blockingPause)
 			if info, err := rival.Do(t.Context(), "LOCK.INFO", "door"); err != nil || info.(map[any]any)["waiting"] != want {

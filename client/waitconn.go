@@ -16,7 +16,7 @@ import (
 // which the next command ends. It closes after silenceMax without a reply, also if it is idle. The node's mutex guards it.
 type waitConn struct {
 	duplex
-	silence *time.Timer
+	silence time.Duration // counted in ticks: by a clock, a pause of this process would look like a hung node
 	lastID  int
 	places  map[string]*place
 	pending []func(result) // for each command without a reply, in order
@@ -27,6 +27,7 @@ type place struct {
 	conn   *waitConn
 	id     string
 	joined chan result   // the reply to the acquire
+	full   bool          // that reply was WAITFULL
 	notice chan struct{} // closed when the node has ended the wait
 
 	left     chan struct{} // closed by the reply to LOCK.LEAVE; nil if none was sent
@@ -46,7 +47,8 @@ func (n *node) join(args []any) *place {
 			return nil
 		}
 		w = &waitConn{duplex: newDuplex(n), places: map[string]*place{}}
-		w.silence, w.beforeWrite, n.waits = time.AfterFunc(silenceMax, func() { w.end(errSilent) }), w.poll, w
+		w.beforeWrite, n.waits = w.poll, w
+		go w.watch()
 		go w.run()
 	}
 	w.lastID++
@@ -66,7 +68,9 @@ func (p *place) answer(r result) {
 	case strings.HasPrefix(text, errtext.Syntax), strings.HasPrefix(text, errtext.NoAsync):
 		n.blockingUntil, r.err = n.c.now()+blockingPause, nil
 		p.conn.end(errFull)
-	case strings.HasPrefix(text, errtext.WaitFull), isFull(r.err):
+	case strings.HasPrefix(text, errtext.WaitFull):
+		p.full, r.err = true, nil
+	case isFull(r.err):
 		r.err = nil
 	case fateOf(r.err) == answered:
 		n.noteAnswer()
@@ -104,7 +108,7 @@ func (p *place) leftUnserved(d time.Duration) bool {
 // call queues a command. The node's mutex is held by the caller, and for onReply.
 func (w *waitConn) call(onReply func(result), args ...any) {
 	if len(w.pending) == 0 {
-		w.silence.Reset(silenceMax)
+		w.silence = 0
 	}
 	w.pending = append(w.pending, onReply)
 	w.queue(args...)
@@ -129,6 +133,18 @@ func (w *waitConn) poll() {
 	}, "LOCK.POLL", millis(probeEvery))
 }
 
+// watch closes the connection after silenceMax.
+func (w *waitConn) watch() {
+	for w.life.Err() == nil {
+		rest(w.life, probeEvery)
+		w.n.mu.Lock()
+		if w.silence += probeEvery; w.silence > silenceMax {
+			w.end(errSilent)
+		}
+		w.n.mu.Unlock()
+	}
+}
+
 // run connects, and delivers replies until the connection ends.
 func (w *waitConn) run() {
 	r := w.driver(w.read)
@@ -136,7 +152,6 @@ func (w *waitConn) run() {
 	r.Close()
 	w.n.mu.Lock()
 	defer w.n.mu.Unlock()
-	w.silence.Stop()
 	err := context.Cause(w.life)
 	if isFull(err) && err != errFull {
 		w.n.fullUntil = w.n.c.now() + fullPause
@@ -168,7 +183,7 @@ func (w *waitConn) deliver(v any) {
 		w.end(errReply)
 		return
 	}
-	w.silence.Reset(silenceMax)
+	w.silence = 0
 	w.pending[0](r)
 	if w.pending = w.pending[1:]; len(w.pending) == 0 {
 		notify(w.due)

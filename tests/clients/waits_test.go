@@ -19,6 +19,7 @@ const (
 	reservation      = 2 * time.Second
 	userWaitsMax     = 20_000 // on each node
 	blockingWaitsMax = 16     // of a client that can't use LOCK.POLL
+	blockingNameMax  = 5      // of those, for one name
 	goConnectionsMax = 8 + 1  // the pipelines, which open on demand, and the connection for waits
 )
 
@@ -243,10 +244,13 @@ func pausedWaiters(s *waitScene) {
 func fallback(s *waitScene) {
 	w := s.startAs("+@all -lock.poll ~*", single, s.observer)
 	holds := s.behindRival(w, s.same(40))
-	s.untilWaiting(s.name, blockingWaitsMax)
+	s.untilWaiting(s.name, blockingNameMax)
+	others := each(s.distinct(blockingWaitsMax-blockingNameMax), func(name string) string { return name + ":other" })
+	holds = append(holds, s.behindRival(w, others)...)
+	s.untilQueued(others) // the crowd leaves room for other names
 	s.polls(w)
-	s.untilWaiting(s.name, blockingWaitsMax)
-	s.unblock(s.name)
+	s.untilWaiting(s.name, blockingNameMax)
+	s.unblock(append(others, s.name)...)
 	s.served(holds)
 }
 

@@ -68,7 +68,7 @@ export class Driver {
 
   /** Returns a connection for a blocking wait, if the main connection is open and can't carry waits. */
   borrow(): Connection | undefined {
-    if (!this.#main?.blockingOnly || this.#main.error) return undefined;
+    if (!this.#main || this.#main.error) return undefined;
     for (const connection of this.#spare) {
       this.#spare.delete(connection);
       if (!connection.error) return connection;

@@ -23,7 +23,7 @@ export class Request {
   readonly #label: string;
   readonly #keys: Names;
   readonly #command: Command;
-  readonly #waiter: Waiter = { polls: 0 };
+  readonly #waiter: Waiter;
   /** The last error of the driver. */
   #failure: unknown;
   /** The number of acquire commands that weren't refused. */
@@ -31,6 +31,7 @@ export class Request {
 
   constructor(readonly driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments, readonly atMost?: number) {
     this.#label = `lock ${JSON.stringify(names.length > 1 ? names : names[0])}`;
+    this.#waiter = { lock: this.#label, polls: 0 };
     this.#keys = names.map((name) => driver.client.prefix + name) as Names;
     this.#command = names.length > 1
       ? ["LOCK.ACQUIREALL", this.#owner, ttl, names.length, ...this.#keys]
@@ -99,7 +100,9 @@ export class Request {
         const sent = now();
         this.#mayHold++;
         const connection = await this.driver.connect();
-        const { reply, notice }: Attempt = await connection.acquire(this.#command, priority, deadline, stop);
+        // A busy event loop that misses one reservation may miss them all. So it then blocks, and the node takes the lock for it.
+        const reserved: boolean = priority === "handover";
+        const { reply, notice }: Attempt = await connection.acquire(this.#command, priority, reserved ? 0 : deadline, stop);
         this.#failure = undefined;
         if (Array.isArray(reply)) {
           if (priority === "renewal" || now() - sent <= this.ttl / 3) return this.#lease(reply.flat(), sent);
@@ -112,7 +115,8 @@ export class Request {
         this.#mayHold--;
         if (notice) continue; // also at the deadline: one more attempt tells a held lock from an outage
         if (now() >= deadline) throw new LockHeldError(`${this.#label} is held`);
-        if (await this.#fallBack(deadline)) priority = "renewal"; // the next attempt returns a lease whose start is known
+        // After a grant, the next attempt returns a lease whose start is known.
+        if (await this.#fallBack(deadline, reserved || connection.blockingOnly)) priority = "renewal";
       } catch (error) {
         if (stop.aborted || !transient(error)) throw error;
         this.#failure = error;
@@ -129,9 +133,9 @@ export class Request {
   }
 
   /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
-  async #fallBack(deadline: number): Promise<boolean> {
+  async #fallBack(deadline: number, mayBlock: boolean): Promise<boolean> {
     const { fallback } = this.driver;
-    const connection = fallback.enter(this.#waiter) && this.driver.borrow();
+    const connection = fallback.enter(this.#waiter) && mayBlock && this.driver.borrow();
     if (!connection) return fallback.pause(this.#waiter, deadline - now(), this.#stop.signal).then(() => false);
     const done = new AbortController();
     const undo = onAbort(this.#stop.signal, () => void this.#cancel(connection, done.signal));

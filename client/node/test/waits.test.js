@@ -83,6 +83,18 @@ test("the waiters of a paused process rejoin", async () => {
   await Promise.all([...waits, freed]);
 });
 
+test("a process that is too busy for every reservation still gets the lock", async () => {
+  const late = async (command, _, [, name, owner]) => {
+    if (command !== "LOCK.ACQUIRE" || (await server.type(name)) !== "lock") return;
+    await server.call("LOCK.CANCEL", name, owner); // as if the reservation had expired
+    await take(name);
+  };
+  await take("busy");
+  const granted = new Locks(faulty(late)).mutex("busy").run(token, { wait: 30_000 });
+  for (let turn = 0; turn < 2; turn++) await queued("busy").then(() => free("busy"));
+  await granted;
+});
+
 test("WAITFULL only delays a wait", async () => {
   let refusals = 3;
   const full = (command) => refusals-- > 0 && Promise.reject(Object.assign(new Error("WAITFULL too many waits"), { command }));

@@ -18,11 +18,11 @@ def test_the_oldest_waiters_get_the_connections(login, server, name, info, monke
         with lock:
             for _ in range(20):
                 futures.append(pool.submit(lock.acquire, wait=30))
-                until(lambda: queued(lock) == len(futures) and info()["waiting"] == min(len(futures), 16))
-            assert len(connections(server, name)) == 17
+                until(lambda: queued(lock) == len(futures) and info()["waiting"] == min(len(futures), 5))
+            assert len(connections(server, name)) == 6
         while futures:
             grant = futures.pop(0).result()
-            until(lambda: info()["waiting"] == min(len(futures), 16))
+            until(lambda: info()["waiting"] == min(len(futures), 5))
             lock.release(grant)
 
 

@@ -122,6 +122,23 @@ def test_a_wait_that_the_cluster_has_ended_joins_again(server, name, info):
     assert future.result()
 
 
+def test_a_process_that_is_too_busy_for_every_reservation_gets_the_lock(address, server, name):
+    def late(command):
+        if command == "LOCK.ACQUIRE" and server.type(name) in ("lock", b"lock"):  # as if the reservation had expired
+            server.execute_command("LOCK.BREAK", name)
+            server.set(name, "rival")
+
+    client = Faulty(**address)
+    client.fault = late
+    server.set(name, "rival")
+    with ThreadPoolExecutor(1) as pool:
+        future = pool.submit(token_of, lock := Locks(client).mutex(name), 30)
+        for _ in range(2):
+            until(lambda: server.type(name) in ("string", b"string") and queued(lock))
+            server.delete(name)
+    assert future.result()
+
+
 def test_a_renewal_overtakes_a_backlog(address, name, monkeypatch):
     monkeypatch.setattr(_dispatcher, "PIPELINE_MAX", 1)
     client, sent = Faulty(**address), []

@@ -22,7 +22,8 @@ from ._errors import busy, transient
 from ._fallback import Fallback
 from ._nodes import Nodes, text
 
-PIPELINE_MAX = 1024  # commands without a reply, which is all that a renewal can find ahead of it
+PIPELINE_MAX = 256  # commands without a reply, which is all that a renewal can find ahead of it, apart from other renewals
+RENEWALS_MAX = 1024  # likewise, up to which renewals are sent
 IDLE_MAX = 10.0  # seconds for which the connection is kept without a request
 TICK = 0.01  # seconds to which timers are rounded up, so that their commands share a pipeline
 HEARTBEAT = 1.0  # seconds for which LOCK.POLL blocks, unless a notice or another command arrives
@@ -162,8 +163,8 @@ class Dispatcher:
         """Send a pipeline behind those in flight. While there are waits, the last command in flight is a poll."""
         commands: list[Command] = []
         parts: list[Part] = []
-        for queue in self._outbox:
-            while queue and self._unanswered + len(commands) < PIPELINE_MAX:
+        for priority, queue in enumerate(self._outbox):
+            while queue and self._unanswered + len(commands) < (RENEWALS_MAX if priority == Priority.RENEW else PIPELINE_MAX):
                 parts.append(queue.popleft())
                 commands += parts[-1][1]
         if parts:

@@ -1,4 +1,4 @@
-"""Waits on a node that refuses ASYNC: the oldest ones block a connection each, and the others poll."""
+"""Waits on a node that refuses ASYNC, or after a missed reservation: the oldest ones block a connection each, and the others poll."""
 
 import math
 from collections import OrderedDict, deque
@@ -10,6 +10,7 @@ from ._driver import Command, Connection, Driver
 from ._nodes import Nodes
 
 CONNECTIONS_MAX = 16
+EXTRA_MAX = 4  # of those, for a name that has another, so that a crowd for one name doesn't starve the others
 IDLE_MAX = 1.0  # seconds for which a connection is kept. One for each wait would use up the local ports under contention.
 
 
@@ -17,23 +18,29 @@ class Fallback:
     """Only the dispatcher and its jobs call it."""
 
     def __init__(self, driver: Driver, nodes: Nodes, wake: Callable[[Any], None]) -> None:
-        self.polling: OrderedDict[object, None] = OrderedDict()  # the jobs that have no place in a queue, oldest first
+        self.polling: OrderedDict[object, bytes] = OrderedDict()  # the jobs that have no place in a queue and their names, oldest first
         self._driver, self._nodes, self._wake = driver, nodes, wake
-        self._admitted: set[object] = set()
+        self._admitted: dict[object, bytes] = {}
         self._idle: deque[tuple[float, Connection]] = deque()
 
     def admit(self, job: object) -> bool:
         """Report whether the job may use a connection. If not, it is woken when it may."""
-        if job in self._admitted or len(self._admitted) < CONNECTIONS_MAX:
-            self._admitted.add(job)
-            del self.polling[job]
+        if job in self._admitted or len(self._admitted) < CONNECTIONS_MAX and self.polling[job] not in self._served():
+            self._admitted[job] = self.polling.pop(job)
         return job in self._admitted
 
     def leave(self, job: object) -> None:
         self.polling.pop(job, None)
-        self._admitted.discard(job)
-        if self._nodes.blocking and self.polling and self.admit(oldest := next(iter(self.polling))):
-            self._wake(oldest)
+        if self._admitted.pop(job, None) is not None and self._nodes.blocking:
+            served = self._served()
+            oldest = next((other for other, name in self.polling.items() if name not in served), None)
+            if oldest and self.admit(oldest):
+                self._wake(oldest)
+
+    def _served(self) -> set[bytes]:
+        """Return the names that get no further connection."""
+        names = set(self._admitted.values())
+        return names if len(self._admitted) - len(names) >= EXTRA_MAX else set()
 
     def send(self, job: object, command: Command, wanted: Callable[[], bool]) -> list[Exception | None]:
         """Send a blocking command in the background. At its end, the returned list begins with its error or None, and the job wakes."""

@@ -50,7 +50,8 @@ class Query:
         self.changed.set()
 
     def _failed(self, error: Exception) -> None:
-        if self.failure is None:
+        if self.failure is None and not vars(error).get("logged"):  # all waiters of a connection get the same error
+            vars(error)["logged"] = True
             log.warning("lock %r: %s: %s", self.lock.name, type(error).__name__, error)
         self.failure = error
 
@@ -89,10 +90,12 @@ class Request(Query):
         fallback, priority, pause = self.dispatcher.fallback, Priority.OTHER, POLL_FIRST
         while True:
             try:
+                may_hold = self.may_hold
                 reply = yield from self._try(priority)
-                priority = Priority.OTHER
+                # A busy event loop that misses one reservation may miss them all. So it then blocks, and the node takes the lock for it.
+                may_block, priority = priority == Priority.RESERVED or self.dispatcher.nodes.blocking, Priority.OTHER
                 if text(reply) == "WAITING":
-                    if (yield from self._wait()) == "READY":
+                    if (yield from self._wait(may_hold)) == "READY":
                         priority = Priority.RESERVED
                 elif reply:
                     if (lease := Lease(self.lock.ttl, self.dispatcher.sent or 0)).left():
@@ -100,7 +103,7 @@ class Request(Query):
                         return reply[0] if isinstance(reply[0], list) else [reply[0]], lease
                 elif monotonic() >= self.deadline:
                     raise LockHeld(f"lock {self.lock.name!r} is held")
-                elif not (yield from self._block()) and not self.stopped:
+                elif not (yield from self._block(may_block)) and not self.stopped:
                     yield min(monotonic() + max(pause, len(fallback.polling) / POLL_RATE), self.deadline)
                     pause = min(pause * 2, POLL_LAST)
             except Exception as error:
@@ -111,7 +114,7 @@ class Request(Query):
 
     def _try(self, priority: Priority) -> Steps[Any]:
         """Send the acquire. Return a grant, WAITING, or None if the lock is held and the request is not in its queue."""
-        may_hold, millis = self._expose(), 0 if self.dispatcher.nodes.blocking else self._millis_left()
+        may_hold, millis = self._expose(), 0 if self.dispatcher.nodes.blocking or priority == Priority.RESERVED else self._millis_left()
         (reply,) = yield priority, [(*self._acquire, "WAIT", millis, "ASYNC", self._owner) if millis else self._acquire]
         error = str(reply) if isinstance(reply, Exception) else ""
         if millis and error.startswith(("syntax error", "ASYNC ")):  # without "ERR " and "NOPERM "
@@ -138,24 +141,24 @@ class Request(Query):
             raise CancelledError
         return may_hold
 
-    def _wait(self) -> Steps[str | None]:
-        """Sleep in the cluster's queue, and return the notice if there is one."""
+    def _wait(self, may_hold: bool) -> Steps[str | None]:
+        """Sleep in the cluster's queue, and return the notice if there is one. may_hold is as before the wait."""
         self.dispatcher.fallback.leave(self.job)
         self.dispatcher.waits[self._owner] = self.job
         notice: str | Exception | None = None
         while self._owner in self.dispatcher.waits and not self.stopped and monotonic() < self.deadline:
             notice = yield self.deadline
-        if self.dispatcher.waits.pop(self._owner, None):
-            yield Priority.RELEASE, [("LOCK.LEAVE", self._owner)]
+        if self.dispatcher.waits.pop(self._owner, None) and (yield Priority.RELEASE, [("LOCK.LEAVE", self._owner)]) == [1]:
+            self.may_hold = may_hold
         if isinstance(notice, Exception):
             raise notice.with_traceback(None)
         return notice
 
-    def _block(self) -> Steps[bool]:
+    def _block(self, may_block: bool) -> Steps[bool]:
         """Wait on a connection of the fallback, or return False. The next acquire returns the token, and a lease whose start is known."""
         fallback, wanted, patience = self.dispatcher.fallback, True, math.inf
-        fallback.polling[self.job] = None
-        if not self.dispatcher.nodes.blocking or not fallback.admit(self.job):
+        fallback.polling[self.job] = self._names[0]
+        if not may_block or not fallback.admit(self.job):
             return False
         self._expose()
         outcome = fallback.send(self.job, (*self._acquire, "WAIT", self._millis_left()), lambda: wanted)

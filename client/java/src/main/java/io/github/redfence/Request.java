@@ -120,7 +120,7 @@ final class Request {
 
     /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
     private boolean fallBack() throws InterruptedException {
-        if (fallback.enter(this)) {
+        if (fallback.enter(this, lock.name)) {
             long time = Time.waitTime(deadline);
             mayHold++;
             reply = driver.block(time, owner.acquireCommand(owner.ttl(), "WAIT", time));

@@ -119,7 +119,7 @@ class WaitsTest {
     void fallbackFollowsTheRightsOfEachConnection() throws Exception {
         start(20, 20);
         rule("-lock.poll");
-        queued(16);
+        queued(5);
         rule("+lock.poll");
         Support.call("CLIENT", "KILL", "USER", name);
         queued(20);
@@ -127,18 +127,18 @@ class WaitsTest {
     }
 
     @Test
-    void fallbackKeepsSixteenPlaces() throws Exception {
+    void fallbackKeepsFivePlacesForOneName() throws Exception {
         rule("-lock.poll");
-        start(20, 16);
+        start(20, 5);
         outlastTimeouts();
-        assertEquals(16L, Support.info(name, "waiting"));
+        assertEquals(5L, Support.info(name, "waiting"));
         serve();
     }
 
     @Test
     void fallbackLeavesNothingAfterInterrupts() {
         rule("-lock.poll");
-        start(20, 16);
+        start(20, 5);
         interruptAll();
     }
 
