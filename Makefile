@@ -413,7 +413,7 @@ tmp/workers/%/worker: $(GO_WORKER) $(JAVA_WORKER) client/node/test/worker.js | t
 	$(GO) build -C $(@D) -buildvcs=false worker.go
 
 .PHONY: bench-waits
-bench-waits: build tmp/drivers/installed tmp/workers/e061b41/worker tmp/workers/fadba25e/worker ## the waits of today's clients beside those of two releases, about six minutes: ONLY=Node/readers, TIME=3s for each figure; needs git, Python, Node, Java and Maven
+bench-waits: build tmp/drivers/installed tmp/workers/e061b41/worker tmp/workers/fadba25e/worker ## the waits of today's clients beside those of two releases, about seven minutes: ONLY=Node/readers, TIME=3s for each figure; needs git, Python, Node, Java and Maven
 	$(GOTEST) -timeout 0 -count=1 -v ./tests/clients -run 'TestBenchWaits/$(ONLY)' -bench-waits $(or $(TIME),3s)
 
 .PHONY: bench-test

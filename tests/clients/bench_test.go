@@ -55,9 +55,8 @@ var benchRows = []benchRow{
 	}},
 	{"own-names", latency, 0, benchOwnNames},
 	{"later-clients", grantRate, 0, benchLaterClients},
-	{"mutex", grantRate, 0, func(s *waitScene) sample {
-		return rateSince(time.Now(), s.loops(8, "mutex", process.Wait, 0, 300*time.Millisecond))
-	}},
+	{"mutex", grantRate, 0, benchMutex},
+	{"distant-mutex", grantRate, 10 * time.Millisecond, benchMutex},
 }
 
 // TestBenchWaits measures three versions of each client on one of today's nodes, and prints the medians of their rounds.
@@ -219,6 +218,11 @@ func benchStandby(s *waitScene) sample {
 	defer s.contend(2, 20*time.Millisecond)()
 	s.unblock(s.name)
 	return rateSince(time.Now(), s.loops(1, "mutex", time.Second, 0, 500*time.Millisecond))
+}
+
+// benchMutex: eight tasks take turns at a lock, without any work.
+func benchMutex(s *waitScene) sample {
+	return rateSince(time.Now(), s.loops(8, "mutex", process.Wait, 0, 300*time.Millisecond))
 }
 
 // benchReaders: 40 readers wait for up to 6 s beside two writers.

@@ -42,6 +42,7 @@ var waitScenarios = []struct {
 	{"own names", ownNames},
 	{"later clients", laterClients},
 	{"paused", pausedWaiters},
+	{"paused before the turn", pausedBeforeTheTurn},
 	{"fallback", fallback},
 	{"limit", beyondLimit},
 	{"leader killed with one name", func(s *waitScene) { manyWaiters(s, sentinel, s.same(sized(300, 10_000))) }},
@@ -238,6 +239,23 @@ func pausedWaiters(s *waitScene) {
 	s.untilQueued(names)
 	later.granted(0).release()
 	s.served(holds)
+}
+
+// pausedBeforeTheTurn: a waiter keeps its place through a pause that delays no one, and is longer than its client's timeouts.
+func pausedBeforeTheTurn(s *waitScene) {
+	if !*slow {
+		s.t.Skip("make clients-full runs it")
+	}
+	s.block(s.name)
+	holds := s.enqueue("mutex", s.name, s.app, s.other)
+	s.app.signal(syscall.SIGSTOP)
+	s.other.hold("mutex", s.name, longLease, 8*time.Second).expect("held")
+	s.app.signal(syscall.SIGCONT)
+	s.app.hold("mutex", s.name, longLease, time.Second).expect("held")
+	s.unblock(s.name)
+	for _, h := range holds {
+		h.granted(0).release()
+	}
 }
 
 // fallback: without LOCK.POLL, a bounded number of waiters block a connection each. The others are served too, also before those.
