@@ -126,8 +126,9 @@ func (r lockReplies) serve(conn net.Conn) {
 				reply = r.waiting
 			}
 		}
-		if reply == replyNone {
-			continue
+		if reply == replyNone { // replies keep their order, so the commands behind it get none either
+			_, _ = io.Copy(io.Discard, conn)
+			return
 		}
 		if _, err := io.WriteString(conn, reply); err != nil {
 			return
