@@ -63,7 +63,7 @@ func TestSessionAtMost(t *testing.T) {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	s, err := c.OpenSession(ctx, client.WithTTL(time.Second))
+	s, err := c.OpenSession(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}

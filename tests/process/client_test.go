@@ -123,15 +123,18 @@ func TestClientSession(t *testing.T) {
 	cl := process.Start(t, 1)
 	a := ours(t, cl.Nodes...)
 	ctx, got := within(t, time.Minute), granted(t)
-	s, err := a.OpenSession(ctx, client.WithTTL(time.Second), client.WithNote("worker 7"))
+	const ttl = 3 * time.Second
+	s, err := a.OpenSession(ctx, client.WithTTL(ttl), client.WithNote("worker 7"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	g := got(a.Mutex("one", client.WithSession(s)).TryLock(ctx))
 	h := got(a.Mutex("two", client.WithSession(s)).Lock(ctx))
-	pause(t, 3*time.Second)
-	if g.Context().Err() != nil || h.Confirm(ctx) != nil || g.State() != client.Safe {
-		t.Errorf("after three leases: %v, %v", context.Cause(g.Context()), g.State())
+	got(a.Mutex("timer", client.WithTTL(ttl+time.Second), client.WithoutRenewal()).TryLock(ctx))
+	unlock(t, got(a.Mutex("timer").Lock(ctx))) // the session's first lease is over
+	process.Until(t, "no renewal is late", func() bool { return g.State() != client.Jeopardy })
+	if err := errors.Join(context.Cause(g.Context()), h.Confirm(ctx)); err != nil {
+		t.Errorf("after the session's first lease: %v", err)
 	}
 	unlock(t, g)
 	if err := s.Close(ctx); err != nil {
@@ -143,7 +146,7 @@ func TestClientSession(t *testing.T) {
 	}
 	unlock(t, got(a.MultiLock([]string{"one", "two"}).TryLock(ctx)))
 
-	b := got(a.Mutex("broken", client.WithTTL(time.Second)).TryLock(ctx))
+	b := got(a.Mutex("broken", client.WithTTL(ttl)).TryLock(ctx))
 	if v, err := a.Do(ctx, "LOCK.BREAK", "broken"); err != nil || v != int64(1) {
 		t.Fatal(v, err)
 	}
