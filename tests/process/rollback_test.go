@@ -23,7 +23,11 @@ func TestRolledBackDiskUnderNemesis(t *testing.T) {
 		conn := process.NewClient(c.Nodes[id%len(c.Nodes)].Client)
 		defer conn.Close()
 		linear.PlainClient(ctx, id, conn, rng, 40*time.Millisecond, &h)
-	}, func(n *nemesis) { replaceDiverged(t, n.c, n.rollBack()) })
+	}, func(n *nemesis) {
+		replaceDiverged(t, n.c, n.rollBack())
+		// The rollback also loses releases. An operator waits for those leases to expire, which would take an hour here.
+		process.Until(t, "the locks are deleted", func() bool { return n.c.Leader().Redis().Del(t.Context(), linear.PlainKeys...).Err() == nil })
+	})
 }
 
 // rollBack makes a quorum forget that alice holds "job". It returns the node that has applied the grant.

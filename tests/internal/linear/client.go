@@ -13,6 +13,9 @@ import (
 // Keys are the native locks that NativeClient takes.
 var Keys = []string{"door", "gate", "pool"}
 
+// PlainKeys are the locks that PlainClient takes.
+var PlainKeys = []string{"k0", "k1", "k2"}
+
 // leaseMillis is a lease that no run outlives.
 const leaseMillis = 3_600_000
 
@@ -54,7 +57,7 @@ func PlainClient(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand
 	c := client{ctx: ctx, id: id, conn: conn, rng: rng, rest: rest, h: h}
 	held := map[string]string{} // the values of the locks that the client holds or may hold
 	for round := 0; ctx.Err() == nil; round++ {
-		key, value := fmt.Sprintf("k%d", rng.IntN(3)), fmt.Sprintf("c%d-%d", id, round)
+		key, value := PlainKeys[rng.IntN(len(PlainKeys))], fmt.Sprintf("c%d-%d", id, round)
 		switch {
 		case held[key] != "":
 			out := h.Do(id, Request{key, "free", held[key]}, func() (string, error) {

@@ -10,7 +10,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -86,7 +88,7 @@ type Node struct {
 	Env    []string
 	Bin    string   // path of the binary, if it is not the one under test
 	Stderr *os.File // where its log goes instead of into a file; Log has none of it then
-	// MayDiverge allows the node to halt as diverged. Otherwise that is a false alarm, and fails the test.
+	// MayDiverge allows the node to differ in a hash check, and to halt as diverged. Otherwise that is a false alarm, and fails the test.
 	MayDiverge bool
 
 	cmd   *exec.Cmd
@@ -143,7 +145,7 @@ func (c *Cluster) close() {
 		if n.log == nil {
 			continue
 		}
-		if log := n.Log(); strings.Contains(log, "state hash mismatch") || !n.MayDiverge && strings.Contains(log, "this node has diverged") {
+		if c.hasFalseAlarm(n) {
 			c.tb.Errorf("%s reports diverged replicas", n.ID)
 		}
 		if c.tb.Failed() {
@@ -151,6 +153,20 @@ func (c *Cluster) close() {
 		}
 		n.log.Close()
 	}
+}
+
+var hashMismatch = regexp.MustCompile(`state hash mismatch(?:.*differing="?\[(.*?)\])?`)
+
+// hasFalseAlarm reports whether a node has logged a divergence that no node with MayDiverge explains.
+func (c *Cluster) hasFalseAlarm(n *Node) bool {
+	log := n.Log()
+	for _, match := range hashMismatch.FindAllStringSubmatch(log, -1) {
+		differing := strings.Fields(match[1])
+		if !slices.ContainsFunc(c.Nodes, func(m *Node) bool { return m.MayDiverge && slices.Contains(differing, m.ID) }) {
+			return true
+		}
+	}
+	return !n.MayDiverge && strings.Contains(log, "this node has diverged")
 }
 
 func tail(path string, size int) string {
