@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -46,7 +45,7 @@ func measureHangs(t *testing.T, r *report, size scale) {
 // startHanging starts a cluster of a binary, and returns a function that measures one failover in milliseconds.
 func (f *failover) startHanging(t *testing.T, binary string) func(round int) float64 {
 	var c *process.Cluster
-	strike := func(leader *process.Node) func() { return freeze(t, leader) }
+	strike := func(leader *process.Node) func() { leader.Stop(); return leader.Continue }
 	if f.Fault == sigstop {
 		c = process.New(t, f.Nodes)
 	} else {
@@ -63,15 +62,6 @@ func (f *failover) startHanging(t *testing.T, binary string) func(round int) flo
 		defer startLoad(t, c, round)()
 		return f.once(t, c, round, strike)
 	}
-}
-
-// freeze returns once the process has stopped.
-func freeze(t *testing.T, n *process.Node) (resume func()) {
-	n.Stop()
-	if _, err := syscall.Wait4(n.PID(), nil, syscall.WUNTRACED, nil); err != nil {
-		t.Fatal(err)
-	}
-	return n.Continue
 }
 
 // startLoad starts workers that lock on all nodes without a pause. It returns when each has done hungWarmUp cycles.

@@ -258,8 +258,14 @@ func (n *Node) Exited() error {
 	}
 }
 
-// Stop freezes the process (SIGSTOP); Continue lets it go on.
-func (n *Node) Stop() { n.signal(syscall.SIGSTOP) }
+// Stop pauses a running process with SIGSTOP. It waits for all threads to stop: on a busy machine they can still write after the signal.
+func (n *Node) Stop() {
+	n.tb.Helper()
+	n.signal(syscall.SIGSTOP)
+	if _, err := syscall.Wait4(n.PID(), nil, syscall.WUNTRACED, nil); err != nil {
+		n.tb.Fatal(err)
+	}
+}
 
 // Continue ends what Stop began.
 func (n *Node) Continue() { n.signal(syscall.SIGCONT) }
