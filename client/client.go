@@ -57,7 +57,7 @@ type Client struct {
 
 	signals    signals
 	waitSlots  chan struct{} // a semaphore for blocking waits
-	extraSlots chan struct{} // and one for those whose name has another
+	extraSlots chan struct{} // and one for each further blocking wait for the same name
 	pollers    atomic.Int64  // waiters that block or poll
 
 	turns   [classes]chan struct{} // a semaphore for each class that has a limit

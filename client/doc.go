@@ -55,7 +55,7 @@
 // when its turn comes loses its places, and its waiters rejoin when it resumes.
 //
 // On a node without LOCK.POLL, or for a user that may not run it, up to 16 waiters block a
-// connection each, at most 5 of them for one name. The others poll, as do those beyond the
+// connection each, at most 5 of them for one name. Further waiters poll, as do waiters beyond the
 // user's limit of waits: after 50 ms at first, later about once a second, and less often if there
 // are thousands. A poll succeeds only if no other client waits in the cluster's queue.
 //

@@ -16,7 +16,7 @@ const (
 	urgent   class = iota // renewals and health checks go first
 	ordinary              // releases, and the like
 	limited               // lock requests and reads, of which there may be any number: requestsMax at a time
-	noticed               // lock requests after a notice, whose reservation would expire behind the others: noticedMax at a time
+	noticed               // lock requests after a notice, sent first so that reservations do not expire: noticedMax at a time
 	blocking              // the commands of Client.Do may block, so each takes a connection: blockingMax at a time
 	classes
 )

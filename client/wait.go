@@ -121,7 +121,7 @@ func (k *lockRequest) wakeOwner() {
 }
 
 // blockOrPoll is the fallback for asynchronous waits. It blocks one of waitsMax connections or, if it gets none within about pause, tries
-// once. Only extraWaitsMax of them go to names that have one already, so that a crowd for one name doesn't starve the others.
+// once. Only extraWaitsMax of them go to names that have one already, so that a crowd for one name starves no other name.
 func (k *lockRequest) blockOrPoll(ctx context.Context, pause time.Duration, released *signal, ownerHolds <-chan struct{}) answer {
 	pause = max(pause, time.Duration(k.c.pollers.Add(1))*pollGap)
 	defer k.c.pollers.Add(-1)
