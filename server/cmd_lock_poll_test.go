@@ -234,6 +234,30 @@ func TestPausedClient(t *testing.T) {
 	})
 }
 
+// TestAsyncWithSingleCommands has rules that were written before LOCK.POLL and LOCK.LEAVE existed, and rules that deny them.
+func TestAsyncWithSingleCommands(t *testing.T) {
+	const one, all = "LOCK.ACQUIRE k a 9000", "LOCK.ACQUIREALL a 9000 1 k"
+	allowed := []string{waitingReply, "*0", ":1"}
+	for _, c := range []struct {
+		rules, acquire string
+		want           []string
+	}{
+		{"+lock.acquire", one, allowed},
+		{"+lock.acquireall", all, allowed},
+		{`"(+lock.acquire ~k)"`, one, allowed},
+		{"+@all -@lock +lock.acquire", one, allowed},
+		{"-LOCK.POLL +lock.acquire", one, []string{"-NOPERM ASYNC ", "-NOPERM", ":0"}},
+		{"+lock.acquire -lock.leave", one, []string{"-NOPERM ASYNC ", "-WAITLOST", "-NOPERM"}},
+		{"+lock.acquire -lock.acquire +get", one, []string{"-NOPERM", "-NOPERM", "-NOPERM"}},
+	} {
+		inAsyncScene(t, c.rules, func(s *asyncScene) {
+			s.p.begins("ACL SETUSER app on >secret ~k "+c.rules+"\r\nAUTH app secret", "+OK", "+OK")
+			s.p.begins(c.acquire+" WAIT 9000 ASYNC w\r\nLOCK.POLL 0\r\nLOCK.LEAVE w", c.want...)
+			s.queued(0)
+		})
+	}
+}
+
 func TestAsyncRefusals(t *testing.T) {
 	const join = "LOCK.ACQUIRE k a 9000 WAIT 9000 ASYNC "
 	inAsyncScene(t, "arguments", func(s *asyncScene) {

@@ -16,6 +16,7 @@ import (
 
 const (
 	teamRules        = "+@lock ~team:*" // the user of docs/clients.md
+	listedRules      = "+@connection +exists +lock.acquire +lock.acquireall +lock.extend +lock.release +lock.cancel +lock.info ~team:*"
 	reservation      = 2 * time.Second
 	userWaitsMax     = 20_000 // on each node
 	blockingWaitsMax = 16     // of a client that can't use LOCK.POLL
@@ -50,7 +51,7 @@ var waitScenarios = []struct {
 }
 
 // TestWaits requires that every waiter has its place in the cluster's queue, and needs no connection of its own. In each mode of the
-// drivers, the user has only teamRules. The test would slow down TestScenarios, whose leases are short, so it runs alone.
+// drivers, the user has only teamRules or listedRules. The test runs alone, since it would delay the short leases of TestScenarios.
 func TestWaits(t *testing.T) {
 	var running sync.WaitGroup // unlike t.Parallel, it lets all five clients run at once
 	defer running.Wait()
@@ -64,7 +65,7 @@ func TestWaits(t *testing.T) {
 
 func runWaitScenarios(t *testing.T, client string) {
 	s := &waitScene{scene: *newScene(t), client: client}
-	s.app, s.other = s.startAs(teamRules, single, s.observer), startWorker(t, goClient, single, s.observer.Client)
+	s.app, s.other = s.startAs(listedRules, single, s.observer), startWorker(t, goClient, single, s.observer.Client)
 	for i, scenario := range waitScenarios {
 		t.Run(scenario.name, func(t *testing.T) {
 			s.t, s.app.t, s.other.t, s.name = t, t, t, fmt.Sprint("team:", i)

@@ -105,7 +105,24 @@ func (s *Spec) Keys(args []string) ([]string, bool) {
 
 // Permits returns whether a user may run a command, or why not. object is the key or the channel that is refused.
 func (s *Spec) Permits(u *acl.User, args []string) (reason acl.Reason, object string) {
-	return PermitsIn(math.MaxUint8, s, u, args)
+	reason, object = PermitsIn(math.MaxUint8, s, u, args)
+	if reason == acl.DeniedCommand && s.isImpliedFor(u) {
+		return acl.Permitted, ""
+	}
+	return reason, object
+}
+
+// isImpliedFor reports whether a user may run a command that implies this one, and has no rule against it.
+func (s *Spec) isImpliedFor(u *acl.User) bool {
+	for _, other := range s.impliedBy {
+		if other == nil {
+			break
+		}
+		if reason, _ := u.Check(&acl.Request{Command: other.id}, glob.Match); reason == acl.Permitted {
+			return !u.Denies(s.Name)
+		}
+	}
+	return false
 }
 
 // PermitsIn is Spec.Permits by the rules of an entry version.

@@ -57,6 +57,7 @@ type Spec struct {
 	Widened           rule.Rule     // in older entries the command takes exactly as many arguments as Arity says at least
 	id                int           // in Table.ACL
 	access            [2]acl.Access // to its first key and to the others
+	impliedBy         [2]*Spec      // a permission for either includes this command; an array keeps Spec comparable
 }
 
 // Has reports whether all of the flags are set.

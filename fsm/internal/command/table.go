@@ -61,6 +61,10 @@ func (t *Table) initACL(latest byte) {
 			all = append(all, acl.Command{Name: s.Name, Categories: s.Categories()})
 		}
 	}
+	// These act only on the waits of their connection, and a user with an older list of commands needs them for its places in queues.
+	for _, name := range []string{"lock.poll", "lock.leave"} {
+		t.byName[name].impliedBy = [2]*Spec{t.byName["lock.acquire"], t.byName["lock.acquireall"]}
+	}
 	own := acl.NewCommands(all, categoryNames)
 	foreign := own.WithForeign(strings.Fields(ForeignCommands), strings.Fields(ForeignCategories))
 	t.ACL = foreign.WithQuotas()
