@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redfence/redfence/server/replica/storage"
 )
@@ -78,9 +79,9 @@ type Settings struct {
 
 // Self keeps this node's identity in memory and on disk. It is safe for concurrent use.
 type Self struct {
-	mu   sync.Mutex
+	mu   sync.Mutex // updates don't overlap
 	disk storage.Disk
-	id   Identity
+	id   atomic.Pointer[Identity] // as it is on disk
 }
 
 // OpenSelf reads the identity of a directory, or creates one if the directory is new. It returns an error if the
@@ -94,16 +95,18 @@ func OpenSelf(d storage.Disk, set Settings) (*Self, error) {
 	case err != nil:
 		return nil, fmt.Errorf("identity: %w", err)
 	}
-	if err := json.Unmarshal(data, &s.id); err != nil {
+	id := new(Identity)
+	if err := json.Unmarshal(data, id); err != nil {
 		return nil, fmt.Errorf("identity %s: %w", d.Path(IdentityFile), err)
 	}
-	return s, s.id.fits(d, set)
+	s.id.Store(id)
+	return s, id.fits(d, set)
 }
 
 // CreateSelf writes an identity into a directory that has none.
 func CreateSelf(d storage.Disk, id Identity) error {
 	id.Format = IdentityFormat
-	return (&Self{disk: d, id: id}).save()
+	return (&Self{disk: d}).save(id)
 }
 
 func (s *Self) create(set Settings) error {
@@ -116,8 +119,7 @@ func (s *Self) create(set Settings) error {
 				"to rejoin the cluster", dir.Path(IdentityFile), file)
 		}
 	}
-	s.id = Identity{Format: IdentityFormat, Node: set.Node, Disk: RandomID(), LogStore: set.LogStore, Guarded: true}
-	return s.save()
+	return s.save(Identity{Format: IdentityFormat, Node: set.Node, Disk: RandomID(), LogStore: set.LogStore, Guarded: true})
 }
 
 // fits returns an error that says why this directory can't be used with the settings.
@@ -135,35 +137,33 @@ func (id *Identity) fits(d storage.Disk, set Settings) error {
 	return nil
 }
 
-func (s *Self) save() error {
-	data, err := json.MarshalIndent(&s.id, "", "  ")
+func (s *Self) save(id Identity) error {
+	data, err := json.MarshalIndent(&id, "", "  ")
 	if err != nil {
 		return err
 	}
 	if err := s.disk.Write(IdentityFile, append(data, '\n')); err != nil {
 		return fmt.Errorf("identity %s: %w", s.disk.Path(IdentityFile), err)
 	}
+	s.id.Store(&id)
 	return nil
 }
 
-// Get returns a copy of the identity. The caller must not change its maps and slices.
+// Get returns a copy of the identity, without waiting for the disk. The caller must not change its maps and slices.
 func (s *Self) Get() Identity {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.id
+	if id := s.id.Load(); id != nil {
+		return *id
+	}
+	return Identity{}
 }
 
 // Update changes the identity. The change is on disk when Update returns; after an error the identity is as before.
 func (s *Self) Update(change func(*Identity)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	before := s.id
-	change(&s.id)
-	if err := s.save(); err != nil {
-		s.id = before
-		return err
-	}
-	return nil
+	id := s.Get()
+	change(&id)
+	return s.save(id)
 }
 
 // NextEpoch returns a producer epoch that this disk has never used.
