@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"sync/atomic"
@@ -23,7 +24,7 @@ import (
 // hashChecks counts the hash checks of all nodes that have stopped.
 var hashChecks atomic.Uint64
 
-// cluster is three nodes on a virtual network, each with a disk that outlives it
+// cluster is some nodes on a virtual network, each with a disk that outlives it
 // and clocks of its own.
 type cluster struct {
 	t     *testing.T
@@ -31,6 +32,7 @@ type cluster struct {
 	nodes []*node
 
 	// Set before start.
+	log               *slog.Logger
 	entriesInFlight   int
 	hashCheckInterval time.Duration
 	roundTrip         time.Duration // between two nodes
@@ -58,9 +60,11 @@ type node struct {
 	server        *server.Server
 }
 
-func newCluster(t *testing.T, rng *rand.Rand) *cluster {
+func newCluster(t *testing.T, rng *rand.Rand) *cluster { return newClusterOf(t, rng, 3) }
+
+func newClusterOf(t *testing.T, rng *rand.Rand, size int) *cluster {
 	c := &cluster{t: t, net: simnet.New(), roundTrip: time.Millisecond}
-	for i := range 3 {
+	for i := range size {
 		id, host := fmt.Sprintf("n%d", i+1), fmt.Sprintf("10.0.0.%d", i+1)
 		c.nodes = append(c.nodes, &node{
 			c: c, id: id, host: host, addr: host + ":6379", raft: host + ":7379", disk: storage.NewMemory(),
@@ -167,7 +171,7 @@ func (n *node) start() {
 		peers = append(peers, replica.Peer{ID: p.id, Addr: p.raft})
 	}
 	r, err := replica.Start(context.Background(), replica.Config{
-		NodeID: n.id, RaftListen: n.raft, Cluster: peers, Seats: 3, Held: n.disk, SnapshotBytes: n.snapshotBytes,
+		NodeID: n.id, RaftListen: n.raft, Cluster: peers, Seats: uint8(len(n.c.nodes)), Held: n.disk, SnapshotBytes: n.snapshotBytes,
 		EntriesInFlight: n.c.entriesInFlight, LeaderPriority: n.priority, HashCheckInterval: n.c.hashCheckInterval,
 		Addresses: replica.Addresses{Client: n.addr},
 		Listen:    n.c.net.Listen,
@@ -177,6 +181,7 @@ func (n *node) start() {
 		Mono:  func() time.Duration { return time.Duration(float64(time.Since(n.born)) * n.rate) },
 		Wall:  func() int64 { return trueTime().Add(time.Duration(n.wallJump.Load())).UnixMicro() },
 		Seed:  n.rng.Uint64,
+		Log:   n.c.log,
 		Fatal: func(err error) { n.c.t.Errorf("%s can't go on: %v", n.id, err) },
 	})
 	if err != nil {

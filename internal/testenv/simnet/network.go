@@ -30,6 +30,7 @@ type linkState struct {
 	blocked bool // the connections that from has dialed, in both directions
 	mtu     int  // a longer write is held, and all behind it; 0 for no limit
 	delay   time.Duration
+	jitter  func() time.Duration
 }
 
 // New returns a network in which every link has the same delay.
@@ -84,6 +85,11 @@ func (n *Network) Delay(from, to string, d time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.state(link{from, to}).delay = d
+}
+
+// Jitter sets a function that returns a further delay for each write from one host to another, nil for none.
+func (n *Network) Jitter(from, to string, jitter func() time.Duration) {
+	n.set(from, to, func(s *linkState) { s.jitter = jitter })
 }
 
 func (n *Network) stateOf(l link) linkState {
@@ -319,7 +325,11 @@ func (s *stream) setDeadline(t time.Time) {
 }
 
 func (s *stream) write(p []byte) (int, error) {
-	at := time.Now().Add(s.net.stateOf(s.link).delay)
+	state := s.net.stateOf(s.link)
+	at := time.Now().Add(state.delay)
+	if state.jitter != nil {
+		at = at.Add(state.jitter())
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.writeErr != nil {

@@ -107,6 +107,7 @@ func (d *Directory) Close() { d.lock.Close() }
 const (
 	checksumLine      = "crc32c %08x\n"
 	checksumLineBytes = 16
+	smallFileSyncs    = 2 // of the file and of the directory
 )
 
 // Read returns the content of a small file without its checksum, which it verifies.

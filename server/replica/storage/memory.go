@@ -15,8 +15,11 @@ import (
 )
 
 // Memory is a Disk in memory for simulations. It outlives the node that uses it, so that a node can stop and start again without
-// a file. Each write is durable at once. It is safe for concurrent use.
+// a file. It is safe for concurrent use.
 type Memory struct {
+	// Sync, if not nil, is called for each fsync that a Directory makes for the log or a small file. It may block. Set it before use.
+	Sync func()
+
 	mu        sync.Mutex
 	inUse     bool
 	files     map[string][]byte
@@ -73,6 +76,7 @@ func (m *Memory) Read(name string) ([]byte, error) {
 
 // Write replaces the content of a small file.
 func (m *Memory) Write(name string, data []byte) error {
+	m.sync(smallFileSyncs)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.files[name] = slices.Clone(data)
@@ -81,13 +85,43 @@ func (m *Memory) Write(name string, data []byte) error {
 
 // Open returns the stores with the data of earlier nodes.
 func (m *Memory) Open(kind string, _ *slog.Logger, _ hclog.Logger) (*Stores, error) {
+	stable, err := loadStable(m)
+	if err != nil {
+		return nil, err
+	}
 	snapshots := &memorySnapshotStore{m}
 	return &Stores{
-		Log:    &Log{store: m.log, path: m.Path(LogName(kind)), snapshots: snapshots},
-		Stable: m.log, Snapshots: snapshots,
+		Log:    &Log{store: memoryLog{m.log, m}, path: m.Path(LogName(kind)), snapshots: snapshots},
+		Stable: stable, Snapshots: snapshots,
 		Close: func() error { return nil },
 		disk:  m,
 	}, nil
+}
+
+func (m *Memory) sync(times int) {
+	for i := 0; i < times && m.Sync != nil; i++ {
+		m.Sync()
+	}
+}
+
+// memoryLog is the log store of a Memory.
+type memoryLog struct {
+	raft.LogStore
+	disk *Memory
+}
+
+// truncationSyncs is about how many fsyncs a truncation of a WAL takes: of the high-water mark, two segments, their directory, and the
+// list of segments.
+const truncationSyncs = 6
+
+func (l memoryLog) StoreLogs(logs []*raft.Log) error {
+	l.disk.sync(1)
+	return l.LogStore.StoreLogs(logs)
+}
+
+func (l memoryLog) DeleteRange(from, to uint64) error {
+	l.disk.sync(truncationSyncs)
+	return l.LogStore.DeleteRange(from, to)
 }
 
 // memorySnapshotStore is the snapshot store of a Memory.

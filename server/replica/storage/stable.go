@@ -18,7 +18,7 @@ import (
 // node could vote twice.
 type fileStableStore struct {
 	mu     sync.Mutex
-	dir    *Directory
+	dir    Disk
 	values map[string][]byte
 }
 
@@ -35,10 +35,18 @@ const (
 var errKeyNotFound = errors.New("not found")
 
 func openStable(d *Directory) (*fileStableStore, error) {
-	s := &fileStableStore{dir: d, values: map[string][]byte{}}
 	if d.readOnly {
-		return s, nil
+		return newStable(d), nil
 	}
+	return loadStable(d)
+}
+
+func newStable(d Disk) *fileStableStore {
+	return &fileStableStore{dir: d, values: map[string][]byte{}}
+}
+
+func loadStable(d Disk) (*fileStableStore, error) {
+	s := newStable(d)
 	data, err := d.Read(StableFile)
 	if IsNotExist(err) {
 		return s, nil
