@@ -173,6 +173,10 @@ test-long: ## in full, the packages whose tests make test shortens: more seeds, 
 sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, IN_FLIGHT=64 for that setting in all; needs only Go
 	$(call tests,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1,200)))
 
+.PHONY: sweep
+sweep: ## one fault on disks and links of random speeds, in virtual time: 1,000 seeds from SEED=1, or five for each of RUNS; needs only Go
+	$(call tests,./tests/sim,-timeout 60m -run TestSweep -args -seed $(or $(SEED),1) -runs $(or $(RUNS),200))
+
 .PHONY: round-trip
 round-trip: ## random commands of the whole table, on a replica that keeps restarting from its snapshot and on one that doesn't: COMMANDS=1000000
 	$(LESS_GC) $(GOTEST) -timeout 0 -count=1 -v ./fsm -run TestSnapshotChangesNothing -commands $(or $(COMMANDS),1000000)

@@ -20,7 +20,7 @@
 // package on the way:
 //
 //   - the way of a command: producer, follower, leader, statemachine, readindex, events;
-//   - the log: consensus and transport (raft and its network), storage (the files), leaseclock, internal/wallclock;
+//   - the log: consensus and transport (raft and its network), storage (the files), internal/election, leaseclock, internal/wallclock;
 //   - the cluster: membership, peers, connect, wire, internal/hashcheck;
 //   - what all use: counters, logging, raftmetrics, wake, internal/sleep.
 //

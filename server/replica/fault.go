@@ -96,7 +96,7 @@ func (n *Node) slowDisk() string {
 	if what, busy := n.watchdog.OldestWrite(); busy > slowWriteShown {
 		return what
 	}
-	if at := time.Duration(n.health.slowAppendAt.Load()); at > 0 && n.clock.Elapsed()-at < storage.WriteTimeMax {
+	if at := time.Duration(n.health.slowAppendAt.Load()); at > 0 && n.clock.Elapsed()-at < hungAfter {
 		return "append to the log " + n.disk.Path(storage.LogName(n.cfg.LogStore))
 	}
 	return ""

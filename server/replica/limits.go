@@ -39,6 +39,8 @@ const (
 	SubscriberLease = leader.SubscriberLease
 	// ClockOffsetMax is the largest MemberStatus.ClockOffset that is no fault.
 	ClockOffsetMax = wallclock.Tolerance
+	// SlowFsync is the Status.Fsync from which on the log and the status warn of slow storage.
+	SlowFsync = 100 * time.Millisecond
 	// CaughtUpWithin is how many entries a member may lack to get its vote.
 	CaughtUpWithin = membership.CaughtUpWithin
 )
@@ -57,6 +59,8 @@ const (
 	leaderLossWait = 3 * time.Second
 	// slowWriteShown is how long one write may take before a follower is not ready.
 	slowWriteShown = 800 * time.Millisecond
+	// hungAfter is how long an append may take before the node withdraws from the cluster: see slowdisk.go.
+	hungAfter = 5 * time.Second
 	// electionHeartbeats is how many heartbeat timeouts an ordinary election takes at most.
 	electionHeartbeats = 5
 	// cutOffAfter is how long a node may be out of touch before it ends the waits and subscriptions of its clients. An election

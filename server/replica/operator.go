@@ -38,7 +38,7 @@ func (n *Node) TransferLeadership(ctx context.Context, node string) (newLeader s
 	if err := n.refusal(); err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+2*leader.HandOverTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+2*n.transferTimeout())
 	defer cancel()
 	return n.members.TransferLeadership(ctx, node)
 }

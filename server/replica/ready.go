@@ -40,7 +40,7 @@ func (n *Node) Ready() error {
 	case fault != "":
 		return errors.New(fault)
 	case leader == "":
-		return n.members.WhyLeaderless()
+		return n.whyLeaderless()
 	case n.servedBy() == "":
 		return fmt.Errorf("the leader, %s, does not serve yet, or can't be reached at %s", leader, strings.Join(n.peers.Addresses(leader), ", "))
 	}

@@ -24,6 +24,7 @@ func (n *Node) followRole() {
 		case <-n.roleDue:
 		}
 		current = n.updateRole(current)
+		n.tuneElections(0)
 	}
 }
 
@@ -34,10 +35,9 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 		current.End()
 		n.leader.Stop(current)
 		current = nil
-		n.setRaftRole(false)
 	}
 	if !leads {
-		if other := n.raft.Leader(); other != "" && other != n.cfg.NodeID {
+		if other := n.raft.NewestLeader(); other != "" && other != n.cfg.NodeID {
 			n.leader.NoteLeader(other)
 			n.follower.Follow(other)
 		}
@@ -46,7 +46,6 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 	tookOver := n.follower.Leader() != ""
 	n.follower.Follow("")
 	if current == nil {
-		n.setRaftRole(true)
 		n.leader.NoteLeader(n.cfg.NodeID)
 		current = n.leader.NewTerm(number, tookOver)
 		n.spawn(current.Run)
@@ -55,10 +54,18 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 	return current
 }
 
-func (n *Node) setRaftRole(leads bool) {
-	if err := n.raft.SetRole(leads, n.cfg.Heartbeat); err != nil {
-		n.log.Error("internal error: failed to apply --heartbeat after a leader change; please report it", "error", err)
+// endTerm acts on the end of a term before raft does, which may be waiting for the disk.
+func (n *Node) endTerm(term uint64, successor string) {
+	n.raft.EndTerm(term, successor)
+	n.roleDue.Notify()
+}
+
+// candidate returns this node's id while it is a candidate, else "".
+func (n *Node) candidate() string {
+	if n.raft.Role() == RoleCandidate {
+		return n.cfg.NodeID
 	}
+	return ""
 }
 
 // noteEarlyElection tells the operator why this node has begun an election.
@@ -78,6 +85,7 @@ func (n *Node) noteServed() {
 	n.served.Store(true)
 	n.servedAt.Store(int64(n.clock.Elapsed()))
 	n.idDue.Notify()
+	n.roleDue.Notify()
 	n.spawn(n.cfg.OnLeader)
 	n.spawn(n.transport.MeasureLeader)
 }
@@ -128,10 +136,13 @@ func (n *Node) openProducer() bool {
 	return id != 0
 }
 
+// transferTimeout returns how long a leadership transfer may take.
+func (n *Node) transferTimeout() time.Duration { return leader.HandOverTimeout + 2*n.electionCost() }
+
 // Handover transfers leadership to the best member that answers: by its priority if it is fit to lead, then by the length of its log.
 // It returns once this node no longer leads, and does nothing if it doesn't lead or is the only voter.
 func (n *Node) Handover(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, leader.HandOverTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.transferTimeout())
 	defer cancel()
 	return n.leader.HandOver(ctx, "")
 }
@@ -140,7 +151,7 @@ func (n *Node) Handover(ctx context.Context) error {
 func (n *Node) resign() {
 	term := n.raft.Term()
 	n.spawn(func() {
-		ctx, cancel := context.WithTimeout(n.context, leader.HandOverTimeout)
+		ctx, cancel := context.WithTimeout(n.context, n.transferTimeout())
 		defer cancel()
 		if err := n.leader.Resign(ctx, term); err != nil {
 			n.log.Warn("leadership transfer failed", "error", err)

@@ -56,6 +56,8 @@ type Status struct {
 	LeaseNow             int64       // lease time in microseconds
 	LostTime             time.Duration
 	DiskBusy             time.Duration // age of the oldest write in progress
+	Fsync                time.Duration // how long one takes at present
+	FailedElections      int           // since a leader last served this node
 }
 
 // MemberStatus is the state of one member, as far as a node knows it.
@@ -111,6 +113,7 @@ func (n *Node) Status() Status {
 		Uptime: time.Since(n.started), LostTime: n.clock.Lost(), AppliedIndex: n.state.Applied(), Diverged: string(n.hashes.Divergence(id.Node)),
 	}
 	_, s.DiskBusy = n.watchdog.OldestWrite()
+	s.Fsync, s.FailedElections = n.watchdog.SyncTime(), n.elections.get().Failures
 	var records []fsm.Member
 	n.state.View(func(m *fsm.State) {
 		records = m.Members()

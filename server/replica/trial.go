@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/sleep"
+	"github.com/redfence/redfence/server/replica/wire"
 )
 
 // A trial shows whether the leader commits this node's writes. transport/stall.go replaces a leader that fails the trials of a quorum.
@@ -25,7 +26,7 @@ func (n *Node) slowCommit() time.Duration { return max(slowWrite, n.cfg.Heartbea
 // leaderStalls returns true if no write of a trial is committed in time, unless this node was slow itself for a quarter of the trial. All
 // nodes receive, write and apply the same entries, so it would lead no better then.
 func (n *Node) leaderStalls(roundTrip time.Duration) bool {
-	limit := n.slowCommit() + trialRoundTrips*roundTrip
+	limit := n.slowCommit() + trialRoundTrips*roundTrip + n.electionCost()/trialCommits // a trial is never shorter than an election
 	ctx, cancel := context.WithTimeout(n.context, trialCommits*limit)
 	defer cancel()
 	ownDelay := make(chan time.Duration, 1)
@@ -47,7 +48,7 @@ func (n *Node) measureOwnDelay(ctx context.Context) (delay time.Duration) {
 		began, inflow, appends, applied := time.Now(), n.transport.Inflow(), n.watchdog.Appends(), n.state.Applied()
 		backlog := applied < n.raft.AppliedIndex()
 		sleep.For(trialSample, ctx.Done())
-		appending := n.watchdog.Appends() == appends && (appends%2 == 1 || n.transport.Inflow() != inflow)
+		appending := n.watchdog.Appends() == appends && (appends%2 == 1 && n.mayDelayCommits() || n.transport.Inflow() != inflow)
 		applying := backlog && (n.state.Applied() == applied || n.state.IsReplaying())
 		if took := time.Since(began); appending || applying || n.replies.Exhausted() {
 			delay += took
@@ -56,4 +57,11 @@ func (n *Node) measureOwnDelay(ctx context.Context) (delay time.Duration) {
 		}
 	}
 	return delay
+}
+
+// mayDelayCommits returns true if the present append may be the reason why a write has no result. An append of the usual length doesn't
+// explain a connection to the leader that carries nothing at all.
+func (n *Node) mayDelayCommits() bool {
+	isConnected := n.follower.ServedBy() != "" && n.follower.Silence() < wire.AliveInterval+clockTick
+	return isConnected || n.watchdog.AppendTime() > 2*n.watchdog.SyncTime()
 }

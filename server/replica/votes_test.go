@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"io"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -182,4 +183,36 @@ func TestElectionDuringASnapshot(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestVotesOnASlowDisk checks that a node answers no candidate before the term is on its disk (promise 4), and that
+// term and vote take one write.
+func TestVotesOnASlowDisk(t *testing.T) {
+	const fsync = 100 * time.Millisecond
+	var syncTime atomic.Int64
+	slow := func(cfg *Config) { cfg.Held.Sync = func() { <-time.After(time.Duration(syncTime.Load())) } }
+	inBubble(t, 3, slow, func(t *testing.T, nodes []*Node) {
+		if err := errors.Join(nodes[1].Close(), nodes[2].Close()); err != nil {
+			t.Fatal(err)
+		}
+		r, n2 := nodes[0].raft, newFakeMember(t, nodes[1])
+		defer n2.Close()
+		eventually(t, 5*time.Second, "n1 has no leader", func() bool { return r.Role() == RoleCandidate })
+		syncTime.Store(int64(fsync))
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2"), Addr: []byte("n2")}
+		for lastTerm, granted := range map[uint64]bool{1: false, r.Term() + 1: true} {
+			began, vote := time.Now(), new(raft.RequestVoteResponse)
+			err := n2.RequestVote("n1", "n1", &raft.RequestVoteRequest{RPCHeader: header, Term: r.Term() + 1, LastLogTerm: lastTerm}, vote)
+			if took := time.Since(began); err != nil || vote.Granted != granted || took != 2*fsync {
+				t.Errorf("granted %v after %v, error %v; want %v after two fsyncs", vote.Granted, took, err, granted)
+			}
+		}
+		for _, granted := range []bool{false, true} { // a pre-vote for a term that has begun
+			answer := new(raft.RequestPreVoteResponse)
+			err := n2.RequestPreVote("n1", "n1", &raft.RequestPreVoteRequest{RPCHeader: header, Term: r.Term(), LastLogTerm: r.Term()}, answer)
+			if err != nil || answer.Granted != granted {
+				t.Errorf("pre-vote granted %v, error %v; want %v", answer.Granted, err, granted)
+			}
+		}
+	})
 }

@@ -61,6 +61,7 @@ var mayImport = map[string][]string{
 	"server/replica/counters":               {},
 	"server/replica/events":                 {"fsm", "server/replica/counters", "server/replica/wire"},
 	"server/replica/follower":               {"fsm", "server/memory", "server/replica/counters", "server/replica/events", "server/replica/internal/wallclock", "server/replica/leaseclock", "server/replica/producer", "server/replica/readindex", "server/replica/statemachine", "server/replica/wake", "server/replica/wire"},
+	"server/replica/internal/election":      {},
 	"server/replica/internal/hashcheck":     {"fsm", "internal/sleep", "server/replica/consensus", "server/replica/counters", "server/replica/leader", "server/replica/peers", "server/replica/statemachine", "server/replica/wake"},
 	"server/replica/internal/wallclock":     {"server/replica/wire"},
 	"server/replica/leader":                 {"fsm", "internal/sleep", "internal/uptime", "server/memory", "server/replica/consensus", "server/replica/counters", "server/replica/events", "server/replica/internal/wallclock", "server/replica/leaseclock", "server/replica/logging", "server/replica/producer", "server/replica/readindex", "server/replica/statemachine", "server/replica/transport", "server/replica/wake", "server/replica/wire"},

@@ -243,6 +243,41 @@ var mutants = []mutant{
 		pkg: "./server/replica", run: "TestStalledLeaderWaits",
 	},
 	{
+		name: "term-of-a-refusal-is-not-written", promise: "P4", file: "server/replica/storage/stable.go",
+		find: "return s.votes.write(s.votes.values)", replace: "return nil",
+		pkg: "./server/replica", run: "TestVotesOnASlowDisk",
+	},
+	{
+		name: "late-pre-vote-is-granted", promise: "P7", file: "server/replica/transport/vote.go",
+		find: "= false, call.Term", replace: "= r.Granted, call.Term",
+		pkg: "./server/replica", run: "TestVotesOnASlowDisk",
+	},
+	{
+		name: "election-timeout-is-fixed", promise: "P7", file: "server/replica/internal/election/timer.go",
+		find: "Candidate: t.Heartbeat + cost", replace: "Candidate: t.Heartbeat",
+		pkg: "./tests/sim", run: "TestElectionOnSlowDisks",
+	},
+	{
+		name: "votes-are-not-measured", promise: "P7", file: "server/replica/transport/vote.go",
+		find: "t.Voted(time.Since(asked))", replace: "_ = asked",
+		pkg: "./tests/sim", run: "TestSlowVoter",
+	},
+	{
+		name: "probe-ignores-the-disk", promise: "P7", file: "server/replica/transport/probe.go",
+		find: ", t.ElectionCost())", replace: ")",
+		pkg: "./tests/sim", run: "TestShortPauseOnSlowDisks",
+	},
+	{
+		name: "hung-node-stays", promise: "P7", file: "server/replica/slowdisk.go",
+		find: "AppendTime() > hungAfter", replace: "AppendTime() > time.Hour",
+		pkg: "./tests/sim", run: "TestStallOfAQuorum",
+	},
+	{
+		name: "hung-node-keeps-its-commands", promise: "P7", file: "server/replica/role.go",
+		find: "n.raft.NewestLeader()", replace: "n.raft.Leader()",
+		pkg: "./tests/sim", run: "TestHungLeaderForwards",
+	},
+	{
 		name: "probe-never-times-out", promise: "P7", file: "server/replica/transport/probe.go",
 		find: "return agrees, contacts", replace: "return abstains, contacts",
 		pkg: "./tests/sim", run: "TestHungLeaderIsReplacedEarly",

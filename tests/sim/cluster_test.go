@@ -36,23 +36,25 @@ type cluster struct {
 	entriesInFlight   int
 	hashCheckInterval time.Duration
 	roundTrip         time.Duration // between two nodes
+	handshake         time.Duration // further time for each new connection between them
 	mayDiverge        bool          // otherwise each report of a divergence is a false alarm
 }
 
 type node struct {
-	c        *cluster
-	id       string
-	host     string // its address on the network; a name would be looked up outside the bubble
-	addr     string // of the shared port
-	seat     uint8
-	priority int
-	seatAddr string
-	raft     string
-	disk     *storage.Memory
-	born     time.Time
-	rate     float64      // of its monotonic clock, within a thousandth of 1
-	wallJump atomic.Int64 // nanoseconds that its wall clock is off
-	rng      *rand.Rand
+	c         *cluster
+	id        string
+	host      string // its address on the network; a name would be looked up outside the bubble
+	addr      string // of the shared port
+	seat      uint8
+	priority  int
+	roundTrip time.Duration // to the other nodes, if it is longer than the cluster's
+	seatAddr  string
+	raft      string
+	disk      *storage.Memory
+	born      time.Time
+	rate      float64      // of its monotonic clock, within a thousandth of 1
+	wallJump  atomic.Int64 // nanoseconds that its wall clock is off
+	rng       *rand.Rand
 	// After how much log it takes a snapshot: some nodes come back from one, others replay all, and
 	// all must have the same.
 	snapshotBytes int64
@@ -95,7 +97,7 @@ func (c *cluster) start() {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		for _, other := range c.nodes {
-			c.net.Delay(n.host, other.host, c.roundTrip/2)
+			c.net.Delay(n.host, other.host, max(c.roundTrip, n.roundTrip, other.roundTrip)/2)
 		}
 	}
 	for _, n := range c.nodes {
@@ -176,7 +178,11 @@ func (n *node) start() {
 		Addresses: replica.Addresses{Client: n.addr},
 		Listen:    n.c.net.Listen,
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-			return n.c.net.Dial(n.host, addr, time.Second)
+			conn, err := n.c.net.Dial(n.host, addr, time.Second)
+			if err == nil {
+				time.Sleep(n.c.handshake)
+			}
+			return conn, err
 		},
 		Mono:  func() time.Duration { return time.Duration(float64(time.Since(n.born)) * n.rate) },
 		Wall:  func() int64 { return trueTime().Add(time.Duration(n.wallJump.Load())).UnixMicro() },

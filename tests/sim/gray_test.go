@@ -81,16 +81,20 @@ func (c *cluster) wantWrites(within time.Duration, nodes ...*node) {
 // wantTerm checks that no node begins a term while a function runs.
 func (c *cluster) wantTerm(during func()) {
 	c.t.Helper()
-	newest := func() (term uint64) {
-		for _, n := range c.nodes {
+	before := c.term()
+	if during(); c.term() != before {
+		c.t.Errorf("term %d became %d", before, c.term())
+	}
+}
+
+// term returns the newest term of the nodes that run.
+func (c *cluster) term() (term uint64) {
+	for _, n := range c.nodes {
+		if n.replica != nil {
 			term = max(term, n.replica.Status().Term)
 		}
-		return term
 	}
-	before := newest()
-	if during(); newest() != before {
-		c.t.Errorf("term %d became %d", before, newest())
-	}
+	return term
 }
 
 // TestStalledLeaderIsReplaced checks that a leader which sends heartbeats, but commits nothing for the others, is replaced wherever the

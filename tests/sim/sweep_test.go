@@ -109,6 +109,14 @@ func (s *sweep) eachLink(n *node, f func(from, to string)) {
 	}
 }
 
+// earlyElections returns how many the nodes have begun.
+func (s *sweep) earlyElections() (sum uint64) {
+	for _, n := range s.nodes {
+		sum += n.replica.Stats().EarlyElections.Load()
+	}
+	return sum
+}
+
 // awaitLeader returns the leader once it serves all nodes that run.
 func (s *sweep) awaitLeader() (leader *node) {
 	s.t.Helper()
@@ -144,8 +152,8 @@ func (s *sweep) lockAt(nodes ...*node) (stop func() [][]time.Time) {
 	return func() [][]time.Time { cancel(); clients.Wait(); return grants }
 }
 
-// outage locks at some nodes for a time, and returns the longest time for which one of them granted nothing.
-func (s *sweep) outage(lasts time.Duration, nodes ...*node) (longest time.Duration) {
+// longestOutage locks at some nodes for a time, and returns the longest time for which one of them granted nothing.
+func (s *sweep) longestOutage(lasts time.Duration, nodes ...*node) (longest time.Duration) {
 	began, stop := time.Now(), s.lockAt(nodes...)
 	time.Sleep(lasts)
 	for _, grants := range stop() {
@@ -157,7 +165,7 @@ func (s *sweep) outage(lasts time.Duration, nodes ...*node) (longest time.Durati
 	return longest
 }
 
-// TestSweep checks that a cluster that can commit can also elect (promise 8). After one fault, on any disks and links, every healthy node
+// TestSweep checks that a cluster that can commit can also elect (promise 7). After one fault, on any disks and links, every healthy node
 // grants locks again in time, and goes on doing so.
 func TestSweep(t *testing.T) {
 	bubble.Parallel(t)
@@ -174,23 +182,33 @@ func (s *sweep) run(fault sweepFault) {
 	fsync, slow := s.draw(fastest, slowestSync), s.oneOrAll()
 	roundTrip, distant := s.draw(fastest, slowestRoundTrip), s.oneOrAll()
 	busy, atLeader := s.rng.IntN(2) == 0, s.rng.IntN(4) > 0
+	s.handshake = time.Duration(s.rng.IntN(2)) * roundTrip * 5 / 2 // the rest of TCP's, TLS and the cluster secret
+	for _, n := range distant {
+		n.roundTrip = roundTrip
+	}
 	s.start()
 	defer s.stop()
-	for _, n := range distant {
-		s.eachLink(n, func(from, to string) { s.net.Delay(from, to, roundTrip/2) })
-	}
+	time.Sleep(time.Second)
+	s.awaitLeader()
 	s.setSync(fastest, s.nodes...)
 	s.setSync(fsync, slow...) // an idle cluster meets the fault before it has measured this
 	if busy {
 		defer s.lockAt(s.nodes...)()
 	}
+	term := s.term()
 	time.Sleep(s.draw(time.Second, 6*time.Second))
+	if s.awaitLeader(); s.term() != term {
+		if len(slow) > 1 {
+			s.t.Error("storage that is equally slow on all nodes caused an election")
+		}
+		time.Sleep(30 * time.Second) // a slow leader was replaced, and elections back off from a second fault so soon
+	}
 	victim := s.anyNode()
 	if atLeader {
 		victim = s.awaitLeader()
 	}
-	s.t.Logf("%d nodes, fsync %v at %v, round trip %v at %v, busy %v; fault at %v, leader %v",
-		len(s.nodes), fsync, slow, roundTrip, distant, busy, victim, s.leader())
+	s.t.Logf("%d nodes, fsync %v at %v, round trip %v at %v, handshake %v, busy %v; fault at %v, leader %v",
+		len(s.nodes), fsync, slow, roundTrip, distant, s.handshake, busy, victim, s.leader())
 	healthy := s.nodes
 	heal := fault.inject(s, victim)
 	if heal != nil {
@@ -204,9 +222,11 @@ func (s *sweep) run(fault sweepFault) {
 	limit := resumeWithin + resumeCommits*commit
 	if !busy { // the cluster recovers by itself, and the first commands have the last third of the time
 		time.Sleep(limit * 2 / 3)
-		limit /= 3
+		if !fault.recurs() {
+			limit /= 3
+		}
 	}
-	outage := s.outage(limit*3/2, healthy...)
+	outage := s.longestOutage(limit*3/2, healthy...)
 	s.t.Logf("longest outage %v, %d%% of the limit", outage, 100*outage/limit)
 	if outage > limit {
 		s.t.Errorf("a healthy node granted no lock for %v, want at most %v", outage, limit)

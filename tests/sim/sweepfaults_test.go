@@ -13,6 +13,9 @@ type sweepFault struct {
 	inject func(s *sweep, victim *node) (heal func())
 }
 
+// recurs reports whether the fault can cause an election at any time while it lasts.
+func (f sweepFault) recurs() bool { return f.name == "packet-loss" || f.name == "throttled-cpu" }
+
 var sweepFaults = []sweepFault{
 	{"pause", func(s *sweep, n *node) func() {
 		defer s.freeze(n)()
@@ -33,12 +36,13 @@ var sweepFaults = []sweepFault{
 		return s.stall(n)
 	}},
 	{"transfer", func(s *sweep, n *node) func() {
-		if _, err := n.replica.TransferLeadership(s.t.Context(), ""); err != nil {
+		// A slow leader may be replaced meanwhile.
+		if _, err := n.replica.TransferLeadership(s.t.Context(), ""); err != nil && s.earlyElections() == 0 {
 			s.t.Errorf("transfer: %v", err)
 		}
 		return nil
 	}},
-	{"full-restart", func(s *sweep, _ *node) func() { s.cluster.outage(time.Second, s.nodes...); return nil }},
+	{"full-restart", func(s *sweep, _ *node) func() { s.outage(time.Second, s.nodes...); return nil }},
 
 	// The partial faults of make gray.
 	{"large-packets", func(s *sweep, n *node) func() {

@@ -26,6 +26,11 @@ const (
 	// in 0.35 to 0.7 of the followers' timeout, are then sent only where the node's clock sends none: while raft's main loop
 	// hangs in a slow disk.
 	heartbeatFactor = 3.5
+	// slowAppendDivisor gives the part of the followers' timeout from which on appends delay too many of the clock's heartbeats. With a
+	// round trip between them, raft's rare ones would miss the timeout, so heartbeatFactor doesn't apply then.
+	slowAppendDivisor = 6
+	// restartPercent is how long a new election timeout must be, compared with the last, to restart a candidate's timer.
+	restartPercent = 125
 )
 
 // Start starts raft on what the stores hold. It returns when the newest snapshot is restored; raft applies the log once
@@ -52,13 +57,31 @@ func (r *Raft) Start(heartbeat time.Duration, log hclog.Logger, sm raft.FSM,
 	return nil
 }
 
-// SetRole adapts raft's heartbeat timeout to the role of the node. It is the time after which a follower asks for votes,
-// and ten times the pause between a leader's heartbeats, which the node's clock sends.
+// SetRole is SetTimeouts for a given role, a fast disk and one timeout.
+//
+// Deprecated: Use SetTimeouts.
 func (r *Raft) SetRole(leads bool, heartbeat time.Duration) error {
-	if leads {
+	return r.setTimeouts(leads, heartbeat, heartbeat)
+}
+
+// SetTimeouts sets after how long a follower asks for votes, and a candidate asks again. The latter also limits a leadership transfer.
+// fsync is how long one takes on this node. Call it again after each change of the role.
+func (r *Raft) SetTimeouts(follower, candidate, fsync time.Duration) error {
+	if !r.HasStarted() {
+		return nil
+	}
+	return r.setTimeouts(r.IsLeader() && fsync < follower/slowAppendDivisor, follower, candidate)
+}
+
+// setTimeouts sets raft's timeouts. A leader's raft sends heartbeats at a tenth of the first one, so it is raised if the node's clock
+// sends them.
+func (r *Raft) setTimeouts(clockSends bool, heartbeat, election time.Duration) error {
+	if clockSends {
 		heartbeat = time.Duration(heartbeatFactor * float64(heartbeat))
 	}
-	return r.tune(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout, c.ElectionTimeout = heartbeat, heartbeat })
+	return r.tune(func(c *raft.ReloadableConfig) {
+		c.HeartbeatTimeout, c.ElectionTimeout = heartbeat, max(heartbeat, election)
+	})
 }
 
 // tune changes a part of raft's configuration.
@@ -67,7 +90,18 @@ func (r *Raft) tune(change func(*raft.ReloadableConfig)) error {
 	defer r.tuning.Unlock()
 	in := r.running.Load()
 	conf := in.ReloadableConfig()
-	change(&conf)
+	before := conf
+	if change(&conf); conf == before {
+		return nil
+	}
+	// A candidate keeps the election timeout with which it began, unless the heartbeat timeout is lowered.
+	if in.State() == raft.Candidate && conf.ElectionTimeout > before.ElectionTimeout*restartPercent/100 {
+		raised := conf
+		raised.HeartbeatTimeout, raised.ElectionTimeout = conf.HeartbeatTimeout+1, conf.ElectionTimeout+1
+		if err := in.ReloadConfig(raised); err != nil {
+			return err
+		}
+	}
 	return in.ReloadConfig(conf)
 }
 

@@ -16,6 +16,7 @@ type Raft struct {
 	stop    chan struct{}
 	running atomic.Pointer[raft.Raft]
 	tuning  sync.Mutex // of its configuration
+	ended   atomic.Pointer[endedTerm]
 }
 
 // New returns a raft that has not started, for the node id. Changes that it proposes end with an error when stop is closed.
@@ -67,7 +68,7 @@ func (r *Raft) Term() uint64 {
 // Role returns "follower", "candidate", "leader" or "shutdown", and "" before Start.
 func (r *Raft) Role() string {
 	if in := r.running.Load(); in != nil {
-		return strings.ToLower(in.State().String())
+		return strings.ToLower(r.state(in).String())
 	}
 	return ""
 }
@@ -75,7 +76,7 @@ func (r *Raft) Role() string {
 // IsLeader returns true if this node leads.
 func (r *Raft) IsLeader() bool {
 	in := r.running.Load()
-	return in != nil && in.State() == raft.Leader
+	return in != nil && r.state(in) == raft.Leader
 }
 
 // IsLeaderIn returns true if this node leads in a term.
@@ -84,7 +85,7 @@ func (r *Raft) IsLeaderIn(term uint64) bool { return r.IsLeader() && r.Term() ==
 // Leader returns the id of the leader, "" if this node knows none.
 func (r *Raft) Leader() string {
 	in := r.running.Load()
-	if in == nil {
+	if in == nil || r.hasEnded(in) != nil {
 		return ""
 	}
 	_, id := in.LeaderWithID()
@@ -95,7 +96,13 @@ func (r *Raft) Leader() string {
 // first contact.
 func (r *Raft) SinceContact() time.Duration {
 	in := r.running.Load()
-	if in == nil || in.State() == raft.Leader || in.LastContact().IsZero() {
+	if in != nil && in.State() == raft.Leader {
+		if e := r.hasEnded(in); e != nil {
+			return time.Since(e.at)
+		}
+		return 0
+	}
+	if in == nil || in.LastContact().IsZero() {
 		return 0
 	}
 	return time.Since(in.LastContact())

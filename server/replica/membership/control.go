@@ -125,7 +125,11 @@ func (m *Manager) askLeader(ctx context.Context, r *request) (*answer, error) {
 		}
 		leader := m.Raft.Leader()
 		for _, addr := range m.Peers.Addresses(leader) {
-			a, err := m.ask(leader, addr, r)
+			timeout := controlTimeout
+			if end, ok := ctx.Deadline(); ok && r.Op == opTransfer { // it waits for several fsyncs
+				timeout = max(timeout, time.Until(end))
+			}
+			a, err := m.askWithin(timeout, leader, addr, r)
 			if err == nil || a != nil && a.Error != readindex.ErrNotLeader.Error() {
 				return a, err
 			}
@@ -161,6 +165,7 @@ func (m *Manager) ServeControl(conn net.Conn) {
 	if err != nil {
 		a.Error = err.Error()
 	}
+	conn.SetDeadline(time.Now().Add(controlTimeout))
 	_ = wire.WriteAnswer(conn, a) // the other node notices a missing answer
 }
 

@@ -67,6 +67,8 @@ type Hooks struct {
 	IsHalted func() bool
 	// AnswerHash answers a member's request of the hash check. It may be nil.
 	AnswerHash func(hashcheck.Request) hashcheck.Answer
+	// TransferTimeout returns how long a leadership transfer may take. If it is nil, that is leader.HandOverTimeout.
+	TransferTimeout func() time.Duration
 	// Fatal ends the node.
 	Fatal func(error)
 }

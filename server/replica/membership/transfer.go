@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/sleep"
@@ -75,10 +76,14 @@ func (m *Manager) transfer(node string) error {
 		}
 		return &TransferError{err.Error()}
 	}
-	ctx, cancel := context.WithTimeout(m.Context, leader.HandOverTimeout)
+	timeout := leader.HandOverTimeout
+	if m.TransferTimeout != nil {
+		timeout = m.TransferTimeout().Round(time.Second)
+	}
+	ctx, cancel := context.WithTimeout(m.Context, timeout)
 	defer cancel()
 	if err := m.Leader.HandOver(ctx, node); err != nil {
-		return &TransferError{fmt.Sprintf("no other node took over within %v: %v", leader.HandOverTimeout, err)}
+		return &TransferError{fmt.Sprintf("no other node took over within %v: %v", timeout, err)}
 	}
 	return nil
 }

@@ -4,12 +4,9 @@ import "time"
 
 // Limits of a node's data and of its disk.
 const (
-	// WriteTimeMax is the longest time that one write may take before the node ends. A write blocks raft's main loop while
-	// heartbeats go on.
-	WriteTimeMax = 5 * time.Second
-	// truncateTimeMax is that time for a truncation of the log, which takes several fsyncs. A leader that was replaced for its slow disk
-	// must survive one.
-	truncateTimeMax = 4 * WriteTimeMax
+	// WriteTimeMax is the longest time that one write may take before the node exits. It outlasts the path failover of a SAN, which would
+	// otherwise end all nodes at once.
+	WriteTimeMax = time.Minute
 	// segmentBytes is the size of a segment of the log.
 	segmentBytes = 16 << 20
 	// zeroAheadBytes is the number of zeros that are written ahead of the entries in a segment (see logFS).

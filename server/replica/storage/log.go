@@ -112,7 +112,7 @@ func (l *Log) DeleteRange(from, to uint64) error {
 		to = min(to, needed-1)
 	}
 	l.cache.clear()
-	return l.watchdog.runWithin(truncateTimeMax, "truncate the log "+l.path, func() (err error) {
+	return l.watchdog.run("truncate the log "+l.path, func() (err error) {
 		defer panicToError(&err)()
 		if err := errors.Join(l.watchdog.injectedFault("shorten"), l.recordTruncation(from, to)); err != nil {
 			return err

@@ -94,7 +94,7 @@ func (m *Memory) Open(kind string, _ *slog.Logger, _ hclog.Logger) (*Stores, err
 		Log:    &Log{store: memoryLog{m.log, m}, path: m.Path(LogName(kind)), snapshots: snapshots},
 		Stable: stable, Snapshots: snapshots,
 		Close: func() error { return nil },
-		disk:  m,
+		disk:  m, votes: stable,
 	}, nil
 }
 

@@ -39,7 +39,7 @@ func (d *Directory) Open(kind string, log *slog.Logger, raftLog hclog.Logger) (*
 		Log:    &Log{store: store, files: files, mark: mark, path: d.Path(LogName(kind)), snapshots: snapshots},
 		Stable: stable, Snapshots: snapshots,
 		Close: func() error { return errors.Join(store.Close(), mark.close()) },
-		disk:  d, readOnly: d.readOnly,
+		disk:  d, votes: stable, readOnly: d.readOnly,
 	}, nil
 }
 

@@ -1,12 +1,13 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
@@ -16,10 +17,19 @@ import (
 //
 // A bolt file would have no checksums. A damaged page would crash the process, and a flipped bit in a vote would go unnoticed, so the
 // node could vote twice.
+//
+// Each write takes two fsyncs. One in place would take one, but a power failure could tear it, and earlier versions would ignore a second
+// copy after a downgrade. Raft sets the term, the term of its vote and the candidate one by one, and the store joins them in one write.
 type fileStableStore struct {
-	mu     sync.Mutex
-	dir    Disk
-	values map[string][]byte
+	dir       Disk
+	watchdog  *Watchdog     // nil while no node uses the store
+	candidate func() string // see Stores.SetCandidate
+	batching  atomic.Bool   // see Stores.BatchVote
+
+	// busy has one element while the next fields are in use. A Mutex would stop the time in a bubble of testing/synctest.
+	busy    chan struct{}
+	values  map[string][]byte
+	written []byte // by the last write
 }
 
 var _ raft.StableStore = (*fileStableStore)(nil)
@@ -42,7 +52,7 @@ func openStable(d *Directory) (*fileStableStore, error) {
 }
 
 func newStable(d Disk) *fileStableStore {
-	return &fileStableStore{dir: d, values: map[string][]byte{}}
+	return &fileStableStore{dir: d, candidate: func() string { return "" }, busy: make(chan struct{}, 1), values: map[string][]byte{}}
 }
 
 func loadStable(d Disk) (*fileStableStore, error) {
@@ -60,34 +70,66 @@ func loadStable(d Disk) (*fileStableStore, error) {
 	return s, nil
 }
 
-// Set sets the value of a key. It is durable when Set returns, except for the term of a vote, which is written with its candidate:
-// raft gives no vote before that, and an election waits for each write.
+func (s *fileStableStore) lock() (unlock func()) {
+	s.busy <- struct{}{}
+	return func() { <-s.busy }
+}
+
+// Set sets the value of a key. It is durable when Set returns, with two exceptions: the term of a vote is written with its candidate,
+// since raft gives no vote before that, and so is the current term during BatchVote.
 func (s *fileStableStore) Set(key, val []byte) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	values := maps.Clone(s.values)
-	values[string(key)] = append([]byte(nil), val...)
-	if string(key) == voteTermKey {
+	defer s.lock()()
+	name, values := string(key), maps.Clone(s.values)
+	values[name] = bytes.Clone(val)
+	isNewTerm := name == currentTermKey && bytes.Compare(val, s.values[name]) > 0
+	switch self := s.candidate(); {
+	case name == voteTermKey:
 		// If the second step fails, the candidate of an older vote would have this term's vote, too.
 		// Raft grants the same vote again without a look at the log.
-		delete(values, voteCandidateKey)
+		if !bytes.Equal(val, s.values[name]) {
+			delete(values, voteCandidateKey)
+		}
+		s.values = values
+		return nil
+	case isNewTerm && self != "":
+		values[voteTermKey], values[voteCandidateKey] = values[name], []byte(self)
+	case isNewTerm && s.batching.Load():
 		s.values = values
 		return nil
 	}
+	return s.write(values)
+}
+
+// write makes values durable, unless the last write has done so. The caller has the lock.
+func (s *fileStableStore) write(values map[string][]byte) error {
 	data, err := json.Marshal(values)
-	if err == nil {
-		err = s.dir.Write(StableFile, append(data, '\n'))
+	if err == nil && !bytes.Equal(data, s.written) {
+		s.written = nil
+		err = s.watchdog.runVote("write "+s.dir.Path(StableFile), func() error { return s.dir.Write(StableFile, append(data, '\n')) })
 	}
 	if err == nil {
-		s.values = values
+		s.values, s.written = values, data
 	}
 	return err
 }
 
+// SetCandidate sets a function that returns this node's id while raft is a candidate, else "". A candidate begins a term only to vote for
+// itself, so that vote is written with the term. Call it before raft starts.
+func (s *Stores) SetCandidate(self func() string) { s.votes.candidate = self }
+
+// BatchVote calls vote, in which raft answers a candidate, and writes a new term together with the vote. Both are durable when it returns.
+// Until then the answer must not be sent, and raft must get no other message.
+func (s *Stores) BatchVote(vote func()) error {
+	s.votes.batching.Store(true)
+	vote()
+	s.votes.batching.Store(false)
+	defer s.votes.lock()()
+	return s.votes.write(s.votes.values)
+}
+
 // Get returns a copy of the value of a key, or errKeyNotFound.
 func (s *fileStableStore) Get(key []byte) ([]byte, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.lock()()
 	val, ok := s.values[string(key)]
 	if !ok {
 		return nil, errKeyNotFound

@@ -59,6 +59,7 @@ type Stores struct {
 	Close     func() error // closes the log
 
 	disk     Disk
+	votes    *fileStableStore // beneath Stable
 	readOnly bool
 }
 

@@ -7,7 +7,7 @@ import (
 
 // TestSlowTruncation checks that a truncation may take several slow writes, and still ends the node if it hangs.
 func TestSlowTruncation(t *testing.T) {
-	for takes, want := range map[time.Duration]bool{2 * WriteTimeMax: false, truncateTimeMax + time.Second: true} {
+	for takes, want := range map[time.Duration]bool{50 * time.Second: false, WriteTimeMax + time.Second: true} {
 		var now time.Duration
 		var w *Watchdog
 		disk, ended := NewMemory(), false

@@ -7,13 +7,14 @@ import (
 	"time"
 )
 
-// Watchdog ends the node if a write to its disk fails or hangs. Raft's main loop waits for a write while heartbeats go on, so a
-// leader with a frozen disk can't step down by itself. It is safe for concurrent use.
+// Watchdog measures the writes to a node's disk, and ends the node if one fails or exceeds WriteTimeMax. It is safe for concurrent use.
 type Watchdog struct {
-	mu      sync.Mutex
-	conf    WatchdogConfig
-	writes  map[*diskWrite]struct{} // those that have not ended
-	appends atomic.Uint64
+	mu          sync.Mutex
+	conf        WatchdogConfig
+	writes      map[*diskWrite]struct{} // those that have not ended
+	syncs       [2]time.Duration        // of the last two writes that were measured
+	appends     atomic.Uint64
+	appendBegan atomic.Int64
 }
 
 // WatchdogConfig configures a watchdog, which may call the functions from any goroutine. Clock and Fatal are required.
@@ -23,6 +24,7 @@ type WatchdogConfig struct {
 
 	Fatal       func(error)                      // ends the node
 	Appended    func(since, until time.Duration) // is called after each append to the log
+	Voted       func(took time.Duration)         // is called after each write of term and vote
 	Snapshotted func()                           // is called after each durable snapshot
 	InjectFault func(op string) error            // returns an error to inject into an operation; for tests
 }
@@ -30,7 +32,6 @@ type WatchdogConfig struct {
 type diskWrite struct {
 	op    string
 	start time.Duration // by the clock of the watchdog
-	limit time.Duration
 }
 
 // NewWatchdog returns a watchdog for one node.
@@ -49,24 +50,24 @@ func NewWatchdog(conf WatchdogConfig) *Watchdog {
 
 // run runs one write and returns its error, which ends the node. op describes the write in messages. Without a
 // watchdog (nil) run only calls f.
-func (w *Watchdog) run(op string, f func() error) error { return w.runWithin(WriteTimeMax, op, f) }
+func (w *Watchdog) run(op string, f func() error) error { return w.runSyncs(0, op, f) }
 
-// runWithin is run with another limit, for an operation of several writes.
-func (w *Watchdog) runWithin(limit time.Duration, op string, f func() error) error {
+// runSyncs is run for a write with a known number of fsyncs, which counts for SyncTime. 0 means unknown.
+func (w *Watchdog) runSyncs(syncs int, op string, f func() error) error {
 	if w == nil {
 		return f()
 	}
-	return w.watch(&diskWrite{op, w.conf.Clock(), limit}, f)
-}
-
-// watch runs f as a write that has begun.
-func (w *Watchdog) watch(write *diskWrite, f func() error) error {
+	write := &diskWrite{op, w.conf.Clock()}
 	w.mu.Lock()
 	w.writes[write] = struct{}{}
 	w.mu.Unlock()
 	err := f()
+	took := w.conf.Clock() - write.start
 	w.mu.Lock()
 	delete(w.writes, write)
+	if syncs > 0 {
+		w.syncs = [2]time.Duration{took / time.Duration(syncs), w.syncs[0]}
+	}
 	w.mu.Unlock()
 	return w.report(write.op, err)
 }
@@ -77,12 +78,22 @@ func (w *Watchdog) runAppend(op string, f func() error) error {
 		return f()
 	}
 	since := w.conf.Clock()
+	w.appendBegan.Store(int64(since))
 	w.appends.Add(1)
 	defer func() {
 		w.appends.Add(1)
 		w.conf.Appended(since, w.conf.Clock())
 	}()
-	return w.watch(&diskWrite{op, since, WriteTimeMax}, f)
+	return w.runSyncs(1, op, f)
+}
+
+// runVote runs one write of term and vote, as run does.
+func (w *Watchdog) runVote(op string, f func() error) error {
+	if w != nil && w.conf.Voted != nil {
+		since := w.conf.Clock()
+		defer func() { w.conf.Voted(w.conf.Clock() - since) }()
+	}
+	return w.runSyncs(smallFileSyncs, op, f)
 }
 
 // injectedFault returns the error that a test injects into an operation, or nil.
@@ -105,6 +116,22 @@ func (w *Watchdog) report(op string, err error) error {
 // Appends returns how many appends to the log have begun, plus how many have ended. It is odd while raft's main loop is in one.
 func (w *Watchdog) Appends() uint64 { return w.appends.Load() }
 
+// AppendTime returns how long the present append to the log has run, 0 if there is none.
+func (w *Watchdog) AppendTime() time.Duration {
+	if w.Appends()%2 == 0 {
+		return 0
+	}
+	return w.conf.Clock() - time.Duration(w.appendBegan.Load())
+}
+
+// SyncTime returns how long an fsync takes, by the faster of the last two writes of entries or votes. So a single stall doesn't count,
+// and one fast write shows that the disk has recovered.
+func (w *Watchdog) SyncTime() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return min(w.syncs[0], w.syncs[1])
+}
+
 // OldestWrite returns the write that has run longest, and for how long. It returns zero values if there is none.
 func (w *Watchdog) OldestWrite() (op string, runs time.Duration) {
 	now := w.conf.Clock()
@@ -118,22 +145,9 @@ func (w *Watchdog) OldestWrite() (op string, runs time.Duration) {
 	return op, runs
 }
 
-// Check ends the node if a write has taken longer than its limit. The node must call it regularly.
+// Check ends the node if a write has taken longer than WriteTimeMax. The node must call it regularly.
 func (w *Watchdog) Check() {
-	if op, runs := w.overdue(); runs > 0 {
+	if op, runs := w.OldestWrite(); runs > WriteTimeMax {
 		w.conf.Fatal(fmt.Errorf("disk: %s has taken %v and has not completed", op, runs.Round(time.Millisecond)))
 	}
-}
-
-// overdue returns a write that has exceeded its limit, and its duration. It returns zero values if there is none.
-func (w *Watchdog) overdue() (op string, runs time.Duration) {
-	now := w.conf.Clock()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for write := range w.writes {
-		if now-write.start > max(write.limit, runs) {
-			op, runs = write.op, now-write.start
-		}
-	}
-	return op, runs
 }

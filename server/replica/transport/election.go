@@ -22,9 +22,7 @@ import (
 // Probes and polls are pre-votes whose ID is pollPrefix and the id of the leader, and whose Term is that leader's. The answer repeats the
 // ID. Any other answer is an abstention, such as that of a version without early elections.
 //
-// An early election writes the term and the vote to disk four times in a row, so other fsyncs on the same disks slow it down.
-//
-// A new leader may therefore serve while the old one still runs, and long before its heartbeat timeout. No promise depends on that
+// A new leader may serve while the old one still runs, and long before its heartbeat timeout. No promise depends on that
 // timeout:
 //
 //   - An early election is an ordinary Raft election, with one vote a term and the comparison of logs. A deposed leader commits nothing,
@@ -241,8 +239,7 @@ func (t *Transport) elect(l leadership) bool {
 func (t *Transport) campaign(term uint64) bool {
 	// Raft may be writing a newer term. It refuses this message once it has done so, and names its term. Otherwise the message, a
 	// heartbeat without a leader, makes a candidate a follower: raft asks for votes only when it becomes a candidate.
-	heartbeat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term}
-	r, ok := t.call(heartbeat, nil).Response.(*raft.AppendEntriesResponse)
+	r, ok := t.call(leaderlessHeartbeat(term), nil).Response.(*raft.AppendEntriesResponse)
 	return ok && r.Term == term && t.call(&raft.TimeoutNowRequest{RPCHeader: t.header()}, nil).Error == nil
 }
 

@@ -21,7 +21,10 @@ func (t *Transport) heartbeat(rpc raft.RPC) {
 	args := rpc.Command.(*raft.AppendEntriesRequest)
 	t.contacts.Add(1)
 	last, term := t.Raft.LastIndex(), t.Raft.Term()
-	if term == 0 || term != args.Term {
+	if args.Term > term && t.TermEnded != nil {
+		t.TermEnded(args.Term-1, string(args.ID))
+	}
+	if term == 0 || term != args.Term || t.IsHung() {
 		select {
 		case t.heartbeats <- rpc: // in its turn: it must not overtake the last step of an installation (snapshot.go)
 		case <-t.Stop:
@@ -32,5 +35,18 @@ func (t *Transport) heartbeat(rpc raft.RPC) {
 	select {
 	case t.answered <- raft.RPC{Command: args, RespChan: make(chan raft.RPCResponse, 1)}: // raft notes the contact
 	default: // it has yet to take the one before
+	}
+}
+
+// leaderlessHeartbeat returns a message that makes raft a follower without a leader, unless raft is in a newer term.
+func leaderlessHeartbeat(term uint64) *raft.AppendEntriesRequest {
+	return &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term}
+}
+
+// StepDown ends raft's leadership of a term as soon as its main loop is free. It may wait until then.
+func (t *Transport) StepDown(term uint64) {
+	select {
+	case t.heartbeats <- raft.RPC{Command: leaderlessHeartbeat(term), RespChan: make(chan raft.RPCResponse, 1)}:
+	case <-t.Stop:
 	}
 }

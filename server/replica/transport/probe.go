@@ -158,7 +158,7 @@ func (t *Transport) startProbe(l leadership) *probe {
 func (t *Transport) awaitAnswer(answer <-chan opinion) (_ opinion, contacts uint64) {
 	_, slowest, measured := t.probes.roundTrips()
 	step := t.step()
-	timeout := max(timeoutSteps*step, roundTripFactor*slowest)
+	timeout := max(timeoutSteps*step, roundTripFactor*slowest, t.ElectionCost()) // a shorter pause costs less than an election
 	contacts = t.contacts.Load()
 	for silence := time.Duration(0); silence < timeout || !measured || t.Heartbeat == 0; {
 		began := time.Now()

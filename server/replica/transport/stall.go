@@ -29,6 +29,7 @@ const (
 	// shunHeartbeats is for how many heartbeat timeouts a voter refuses its pre-vote to the leader that it has helped to replace, whose
 	// log is often the longest. It is short, since no other node may be able to win.
 	shunHeartbeats = 10
+	shunElections  = 3 // times ElectionCost, in addition
 	// If the next leader stalls within stallMemory, the election has not helped. Trials must then fail for backoffMin before they count,
 	// and for backoffFactor times as long each further time, up to backoffMax. That starts over after backoffMemory without a stall.
 	stallMemory   = 10 * time.Second
@@ -64,10 +65,19 @@ func (t *Transport) RunTrials(stalls func(roundTrip time.Duration) bool, replace
 		t.repeatTrials(l, wait, stalls)
 		if t.stalled.Load() != nil && t.Raft.Term() > l.term {
 			replaced(l.leader)
-			sleep.For(shunHeartbeats*t.Heartbeat, t.Stop)
+			t.awaitSuccessor()
 			backoff, lastElection = max(backoff, wait), time.Now()
 		}
 		t.stalled.Store(nil)
+	}
+}
+
+// awaitSuccessor waits while a replaced leader is refused the pre-vote. The cost of an election may turn out higher meanwhile.
+func (t *Transport) awaitSuccessor() {
+	for began := time.Now(); time.Since(began) < shunHeartbeats*t.Heartbeat+shunElections*t.ElectionCost(); {
+		if !sleep.For(t.Heartbeat, t.Stop) {
+			return
+		}
 	}
 }
 

@@ -1,0 +1,182 @@
+package sim
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica"
+	"github.com/redfence/redfence/tests/bubble"
+)
+
+// messages is the log of all nodes.
+type messages struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (m *messages) Write(p []byte) (int, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.text.Write(p)
+}
+
+func (m *messages) has(text string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return strings.Contains(m.text.String(), text)
+}
+
+// onDisks runs a subtest on an idle cluster whose disks are fast so far.
+func onDisks(t *testing.T, name string, size int, run func(s *sweep, leader *node, log *messages)) {
+	t.Run(name, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
+			s, log := newSweep(t, 1, size), new(messages)
+			s.log = slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil))
+			s.start()
+			defer s.stop()
+			time.Sleep(time.Second)
+			run(s, s.awaitLeader(), log)
+		})
+	})
+}
+
+// slowDown sets the fsync time of all nodes, and writes until they have measured it.
+func (s *sweep) slowDown(fsync time.Duration) {
+	s.setSync(fsync, s.nodes...)
+	s.wantWrites(time.Minute, s.nodes...)
+}
+
+// TestElectionOnSlowDisks checks that a crash costs one election of four fsyncs in a row, and that failover is fast again once the disks
+// are.
+//
+// Library assumption (promise 7): hashicorp/raft sets a new term in the state Candidate only in electSelf (raft.go).
+func TestElectionOnSlowDisks(t *testing.T) {
+	for _, fsync := range []time.Duration{20 * time.Millisecond, 150 * time.Millisecond, slowestSync} {
+		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node, log *messages) {
+			s.slowDown(fsync)
+			time.Sleep(time.Second)
+			if shown, logged := leader.replica.Status().Fsync, log.has("slow storage"); (shown-fsync).Abs() > fsync/100 || logged != (fsync >= replica.SlowFsync) {
+				s.t.Errorf("the status shows an fsync of %v; slow storage is logged: %v", shown, logged)
+			}
+			term := s.term()
+			leader.crash()
+			time.Sleep(4*fsync + 10*time.Millisecond)
+			if s.leader() == nil || !s.awaitLeader().leadsIn(term+1) {
+				s.t.Errorf("no leader of term %d after four fsyncs; the term is %d", term+1, s.term())
+			}
+			s.setSync(0, s.nodes...)
+			leader.start()
+			s.ready()
+			time.Sleep(time.Second)
+			leader = s.awaitLeader()
+			s.partition(leader)
+			s.wantWrites(200*time.Millisecond, s.except(leader)...)
+		})
+	}
+}
+
+// TestSlowVoter checks that a candidate with a fast disk waits for a vote that it needs, up to the slowest disk that can commit, and that
+// the status and the log name the failed elections.
+//
+// Library assumption (promise 7): a candidate of hashicorp/raft restarts its timer if ReloadConfig (api.go) lowers the heartbeat timeout.
+func TestSlowVoter(t *testing.T) {
+	for fsync, elections := range map[time.Duration]uint64{slowestSync: 2, 4 * time.Second: 4} {
+		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node, log *messages) {
+			voter, candidate := s.except(leader)[0], s.except(leader)[1]
+			s.net.Cut(leader.host, voter.host)
+			s.wantWrites(time.Second, candidate) // now only it can win
+			s.setSync(fsync, voter)
+			term := s.term()
+			leader.crash()
+			s.until("the candidate reports a failure", func() bool {
+				return strings.Contains(fmt.Sprint(candidate.replica.Ready()), "elections are failing") && log.has("election failed")
+			})
+			if s.awaitLeader(); s.term() > term+elections {
+				s.t.Errorf("%d elections, want at most %d", s.term()-term, elections)
+			}
+			s.until("the failures are forgotten", func() bool { return candidate.replica.Status().FailedElections == 0 })
+		})
+	}
+}
+
+// TestShortPauseOnSlowDisks checks that a leader is not deposed for a pause that is shorter than an election.
+func TestShortPauseOnSlowDisks(t *testing.T) {
+	for _, fsync := range []time.Duration{60 * time.Millisecond, 150 * time.Millisecond, slowestSync} {
+		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node, _ *messages) {
+			s.slowDown(fsync)
+			defer s.lockAt(s.nodes...)()
+			s.wantTerm(func() {
+				for range 10 {
+					time.Sleep(5 * time.Second)
+					thaw := s.freeze(leader)
+					go s.except(leader)[0].beginWrite(1)
+					time.Sleep(170 * time.Millisecond)
+					thaw()
+				}
+			})
+		})
+	}
+}
+
+// TestStallOfAQuorum checks that no node is ready during a long stall, that all outlast it, and that leases pause as in an election.
+func TestStallOfAQuorum(t *testing.T) {
+	for name, size := range map[string]int{"single node": 1, "all": 3, "followers": 3} {
+		onDisks(t, name, size, func(s *sweep, leader *node, _ *messages) {
+			do := func(args ...string) string {
+				answers, err := leader.replica.Do(s.t.Context(), fsm.Client{}, []fsm.Command{{Args: args}})
+				if err != nil {
+					s.t.Fatal(err)
+				}
+				return answers[0].Value.Str
+			}
+			do("set", "door", "alice", "px", "15000")
+			stalled := s.nodes
+			if name == "followers" {
+				stalled = s.except(leader)
+			}
+			resume := s.stall(stalled...)
+			time.Sleep(55 * time.Second)
+			for _, n := range s.nodes {
+				if n.replica.Ready() == nil {
+					s.t.Errorf("%s is ready", n)
+				}
+			}
+			resume()
+			s.ready()
+			if do("incr", "c"); do("get", "door") != "alice" {
+				s.t.Error("the lease has expired while it could not be renewed")
+			}
+		})
+	}
+}
+
+// TestHungLeaderForwards checks that the commands at a leader with a hung disk reach its successor, once each.
+func TestHungLeaderForwards(t *testing.T) {
+	onDisks(t, "three nodes", 3, func(s *sweep, leader *node, _ *messages) {
+		resume := s.stall(leader)
+		defer resume()
+		for i := range int64(60) {
+			began := time.Now()
+			answers, err := leader.replica.Do(s.t.Context(), fsm.Client{}, []fsm.Command{{Args: []string{"incr", "c"}}})
+			if err != nil || answers[0].Value.Int != i+1 || time.Since(began) > 5*time.Second {
+				s.t.Fatalf("increment %d returned %v, %v after %v", i+1, answers, err, time.Since(began))
+			}
+			if i == 50 {
+				role, err := leader.replica.Status().Role, leader.replica.Ready()
+				if role != replica.RoleFollower || !strings.Contains(fmt.Sprint(err), "the disk is slow") || leader.replica.IsCurrent() {
+					s.t.Errorf("it is a %s and says %v; current: %v", role, err, leader.replica.IsCurrent())
+				}
+				resume()
+			}
+			time.Sleep(time.Second)
+		}
+		s.ready()
+		s.alike()
+	})
+}
