@@ -60,6 +60,8 @@ func redfenceStatus(c *connection, _ []string) reply.Value {
 		st.Members[i].Client = c.clientAddress(&st.Members[i])
 	}
 	add("members", model.MemberList(st.Members))
+	add("fsync_ms", reply.Integer(st.Fsync.Milliseconds()))
+	add("failed_elections", reply.Integer(int64(st.FailedElections)))
 	return out
 }
 

@@ -99,6 +99,9 @@ func writeCluster(w io.Writer, st *Status, o *operator.Target) error {
 			fmt.Fprintf(w, "\n%s\n", remedy)
 		}
 	}
+	if slow := st.slowStorage(); slow != "" {
+		fmt.Fprintf(w, "\n%s\n  If that lasts, see docs/operations.md#a-slow-disk\n", slow)
+	}
 	return nil
 }
 

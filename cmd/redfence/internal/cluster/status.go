@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -115,9 +116,21 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 			_, _ = fmt.Fprintf(w, "warning: %s's %s\n", terminal.Safe(m.Node), fault)
 		}
 	}
+	if slow := st.slowStorage(); slow != "" {
+		_, _ = fmt.Fprintf(w, "warning: %s\n", slow)
+	}
 	_, _ = fmt.Fprintln(w)
 	columns, _ := terminal.Size(w)
 	return t.Write(w, columns)
+}
+
+// slowStorage returns a warning if the storage of the node that was asked is slow, else "".
+func (st *Status) slowStorage() string {
+	fsync := time.Duration(operator.Value(st.fields["fsync_ms"]).Int) * time.Millisecond
+	if fsync < replica.SlowFsync {
+		return ""
+	}
+	return fmt.Sprintf("%s has slow storage: an fsync takes %v, which delays commits and elections", terminal.Safe(st.Node), fsync)
 }
 
 // hasStartedDiverged reports whether the node was halted from its start. It has loaded nothing, so its counts would suggest an empty disk.

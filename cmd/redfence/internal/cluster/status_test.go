@@ -136,3 +136,16 @@ func TestStatusSaysWhyThereIsNoLeader(t *testing.T) {
 		t.Errorf("got %q, %v", &out, err)
 	}
 }
+
+func TestStatusShowsSlowStorage(t *testing.T) {
+	for fsync, want := range map[any]int{nil: 0, int64(99): 0, int64(150): 2} {
+		st := ParseStatus(map[any]any{"node": "n1", "fsync_ms": fsync})
+		var out strings.Builder
+		if writeStatus(&out, st, func(*Member) bool { return false }) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
+			t.Fatal("can't write the status")
+		}
+		if strings.Count(out.String(), "n1 has slow storage") != want {
+			t.Errorf("want the warning %d times for %v ms in:\n%s", want, fsync, &out)
+		}
+	}
+}
