@@ -197,7 +197,7 @@ var rows = []row{
 			queries: []query{{`rate(redfence_applied_bytes_total{$nodes}[$__rate_interval])`, "{{instance}}"}},
 		},
 		{
-			title: "Slow writes", about: "How long a write to the log that still runs has taken. After 5 s the node ends.",
+			title: "Slow writes", about: "How long a write to the log that still runs has taken. After a minute the node exits.",
 			page: "limits.md#disk", unit: "s", width: thirdWidth,
 			warn: 0.5, alarm: 2, queries: []query{{`redfence_disk_busy_seconds{$nodes}`, "{{instance}}"}},
 		},
