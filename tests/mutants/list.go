@@ -283,7 +283,7 @@ var mutants = []mutant{
 		pkg: "./tests/sim", run: "TestHungLeaderIsReplacedEarly",
 	},
 	{
-		name: "candidate-ignores-its-poll", promise: "P7", file: "server/replica/transport/election.go",
+		name: "candidate-ignores-its-poll", promise: "P7", file: "server/replica/transport/heartbeat.go",
 		find: "Max}, Term: term}", replace: "Max}}",
 		pkg: "./server/replica", run: "TestEarlyElection",
 	},
