@@ -15,7 +15,7 @@ const (
 	shutdownTimeout = 4500 * time.Millisecond
 	transferTimeout = 2 * time.Second
 	drainTimeout    = 1500 * time.Millisecond
-	// failedTimeout bounds the shutdown after a failure. It is short: a leader whose write hangs still sends heartbeats, and the
+	// failedTimeout bounds the shutdown after a failure. It is short: a leader whose write has failed still sends heartbeats, and the
 	// other nodes can't elect a new one.
 	failedTimeout = 300 * time.Millisecond
 )

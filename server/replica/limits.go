@@ -39,7 +39,7 @@ const (
 	SubscriberLease = leader.SubscriberLease
 	// ClockOffsetMax is the largest MemberStatus.ClockOffset that is no fault.
 	ClockOffsetMax = wallclock.Tolerance
-	// SlowFsync is the Status.Fsync from which on the log and the status warn of slow storage.
+	// SlowFsync is the lowest Status.Fsync at which the log and the status warn of slow storage.
 	SlowFsync = 100 * time.Millisecond
 	// CaughtUpWithin is how many entries a member may lack to get its vote.
 	CaughtUpWithin = membership.CaughtUpWithin

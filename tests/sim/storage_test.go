@@ -135,22 +135,24 @@ func TestStallOfAQuorum(t *testing.T) {
 				}
 				return answers[0].Value.Str
 			}
-			do("set", "door", "alice", "px", "15000")
 			stalled := s.nodes
-			if name == "followers" {
-				stalled = s.except(leader)
-			}
-			resume := s.stall(stalled...)
-			time.Sleep(55 * time.Second)
-			for _, n := range s.nodes {
-				if n.replica.Ready() == nil {
-					s.t.Errorf("%s is ready", n)
+			s.setSync(time.Millisecond, s.nodes...)
+			for lasts := 55 * time.Second; lasts > 15*time.Second; lasts -= 2 * time.Second { // the end of a stall is a race
+				if leader = s.awaitLeader(); name == "followers" {
+					stalled = s.except(leader)
 				}
-			}
-			resume()
-			s.ready()
-			if do("incr", "c"); do("get", "door") != "alice" {
-				s.t.Error("the lease has expired while it could not be renewed")
+				do("set", "door", "alice", "px", "15000")
+				resume := s.stall(stalled...)
+				time.Sleep(lasts)
+				for _, n := range s.nodes {
+					if n.replica.Ready() == nil {
+						s.t.Errorf("%s is ready", n)
+					}
+				}
+				resume()
+				if s.ready(); do("set", "door", "bob", "nx") == "OK" {
+					s.t.Error("the lease has expired while it could not be renewed")
+				}
 			}
 		})
 	}

@@ -26,7 +26,7 @@ const (
 	// in 0.35 to 0.7 of the followers' timeout, are then sent only where the node's clock sends none: while raft's main loop
 	// hangs in a slow disk.
 	heartbeatFactor = 3.5
-	// slowAppendDivisor gives the part of the followers' timeout from which on appends delay too many of the clock's heartbeats. With a
+	// slowAppendDivisor gives the part of the followers' timeout above which appends delay too many of the clock's heartbeats. With a
 	// round trip between them, raft's rare ones would miss the timeout, so heartbeatFactor doesn't apply then.
 	slowAppendDivisor = 6
 	// restartPercent is how long a new election timeout must be, compared with the last, to restart a candidate's timer.
@@ -64,7 +64,7 @@ func (r *Raft) SetRole(leads bool, heartbeat time.Duration) error {
 	return r.setTimeouts(leads, heartbeat, heartbeat)
 }
 
-// SetTimeouts sets after how long a follower asks for votes, and a candidate asks again. The latter also limits a leadership transfer.
+// SetTimeouts sets after how long a follower asks for votes, and a candidate retries. The latter also limits a leadership transfer.
 // fsync is how long one takes on this node. Call it again after each change of the role.
 func (r *Raft) SetTimeouts(follower, candidate, fsync time.Duration) error {
 	if !r.HasStarted() {

@@ -5,7 +5,7 @@ import "time"
 // Limits of a node's data and of its disk.
 const (
 	// WriteTimeMax is the longest time that one write may take before the node exits. It outlasts the path failover of a SAN, which would
-	// otherwise end all nodes at once.
+	// otherwise make all nodes exit at once.
 	WriteTimeMax = time.Minute
 	// segmentBytes is the size of a segment of the log.
 	segmentBytes = 16 << 20

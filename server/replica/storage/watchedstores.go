@@ -9,7 +9,9 @@ import (
 // WithWatchdog returns the stores with a watchdog: a failed or hanging operation ends the node. d must be the disk of the stores.
 func (s *Stores) WithWatchdog(w *Watchdog, d Disk) *Stores {
 	out := *s
-	out.votes.watchdog = w
+	if s.votes != nil {
+		s.votes.watchdog = w
+	}
 	out.Snapshots = &watchedSnapshotStore{SnapshotStore: s.Snapshots, watchdog: w, path: d.Path(SnapshotDir)}
 	out.Log.watchdog, out.Log.snapshots = w, out.Snapshots
 	return &out

@@ -6,8 +6,8 @@
 // [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
 //
 // It guarantees what raft expects of a network, also where the library itself would go wrong: no late or repeated snapshot
-// undoes entries, no heartbeat changes the term beside raft's main loop, no member waits minutes for its next entries. Each
-// file but the first three deals with one such matter and says which. And it makes a commit take one write to disk instead
+// undoes entries, no heartbeat changes the term beside raft's main loop, no member waits minutes for its next entries.
+// docs/architecture.md lists these workarounds. It also makes a commit take one write to disk instead
 // of two in a row: see parallel.go. A leader whose process has ended is replaced without raft's timeouts: see election.go.
 //
 // Package replica creates it and passes it to raft. It reports the members' answers to package readindex and to a Progress.

@@ -203,7 +203,7 @@ func (t *Transport) opinionOn(l leadership, call *raft.RequestPreVoteRequest) op
 	if t.Log.GetLog(t.Raft.LastIndex(), &last) != nil {
 		return abstains
 	}
-	// Of two equal logs, the higher id wins: raft asks the voters before a candidate in its list while it writes its own vote.
+	// Of two equal logs, the higher id wins, in all versions.
 	ahead := cmp.Or(cmp.Compare(last.Term, call.LastLogTerm), cmp.Compare(last.Index, call.LastLogIndex))
 	voter, _ := t.Raft.Voters()
 	switch term := t.Raft.Term(); {

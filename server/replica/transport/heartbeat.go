@@ -9,7 +9,7 @@ import "github.com/hashicorp/raft"
 //
 // So every call that changes raft's state goes through its main loop. A heartbeat of the term that this node is in changes
 // nothing and is answered here, so that a slow disk costs no leader its majority: every node that voted for the leader knows
-// its term.
+// its term. That ends when the disk counts as hung: see Config.IsHung.
 
 // SetHeartbeatHandler is called by raft. Its handler is not used.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {

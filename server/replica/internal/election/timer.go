@@ -15,7 +15,7 @@ type Observation struct {
 // Timeouts are the decisions of a Timer. Raft chooses a random time of up to twice Follower and Candidate.
 type Timeouts struct {
 	Follower  time.Duration // without a leader, until it asks for votes
-	Candidate time.Duration // without a quorum of votes, until it asks again
+	Candidate time.Duration // without a quorum of votes, until it retries
 	Cost      time.Duration // how long a failover waits for the disks
 	Failures  int           // elections in a row that have brought no leader that serves
 }
@@ -50,7 +50,7 @@ func (t *Timer) Observe(o Observation) Timeouts {
 	cost := min(votesPerElection*max(syncsPerVote*o.Fsync, t.slowestVote), limit)
 	out := Timeouts{Follower: t.Heartbeat, Candidate: t.Heartbeat + cost, Cost: cost, Failures: failures}
 	if t.elections > 0 && !o.HasLeader {
-		// A voter waits for the other votes. If the candidate has lost, as for a short log, a voter stands before it does again.
+		// A voter waits for the other votes. If the candidate has lost, as for a short log, a voter becomes the next candidate.
 		out.Follower += cost / votesPerElection
 	}
 	return out

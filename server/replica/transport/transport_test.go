@@ -1,0 +1,97 @@
+package transport
+
+import (
+	"errors"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/tests/bubble"
+)
+
+// TestVoteWaitsForThePreviousCall checks that no term is batched while raft works on a leader's message, whose term must be on disk before
+// its entries (promise 4).
+func TestVoteWaitsForThePreviousCall(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		batched := make(chan bool, 1)
+		trans := newTransport(Config{Raft: followerRaft{term: 5}, BatchVote: func(func()) error { batched <- true; return nil }})
+		go trans.vote(new(raft.RequestVoteRequest))
+		if synctest.Wait(); len(batched) > 0 {
+			t.Fatal("the batch began while raft was busy")
+		}
+		rpc := <-trans.Consumer()
+		rpc.Respond(new(raft.AppendEntriesResponse), nil)
+		<-batched
+	})
+}
+
+// TestHungLeaderSendsNothing checks what lets followers without trials replace it.
+func TestHungLeaderSendsNothing(t *testing.T) {
+	trans := newTransport(Config{IsHung: func() bool { return true }})
+	if err := trans.prepare(&raft.AppendEntriesRequest{Term: 1}); !errors.Is(err, errHung) {
+		t.Errorf("a heartbeat was prepared with the error %v", err)
+	}
+}
+
+func TestPipelineEndsForAMemberThatIsBehind(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p, _ := pipelineTo(&member{accepts: true})
+		defer p.Close()
+		for i, want := range []error{nil, errBehind} { // the log doesn't grow in between
+			args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: uint64(i + 1), Entries: []*raft.Log{{Index: uint64(i + 2), Term: 1}}}
+			if _, err := p.AppendEntries(args, new(raft.AppendEntriesResponse)); !errors.Is(err, want) {
+				t.Errorf("message %d: %v, want %v", i+1, err, want)
+			}
+		}
+	})
+}
+
+func TestSecondTransferNeedsAnEntry(t *testing.T) {
+	p := NewProgress()
+	p.Update("n2", 1, 9)
+	p.AskedToLead("n2", 9)
+	for i, want := range []string{"", "n2"} {
+		p.Update("n2", 1, uint64(9+i))
+		if got := p.Successor(1, []string{"n2"}, "", time.Minute); got != want {
+			t.Errorf("after %d new entries the successor is %q, want %q", i, got, want)
+		}
+	}
+}
+
+// TestCallAfterARestart checks that a call succeeds although all idle connections are broken.
+func TestCallAfterARestart(t *testing.T) {
+	broken := idleConnections
+	err := retryIdle(func() error {
+		if broken--; broken >= 0 {
+			return io.EOF
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// longLog is the raft of a node with 100 entries.
+type longLog struct{ Raft }
+
+func (longLog) LastIndex() uint64 { return 100 }
+
+func TestMessagesAreFilled(t *testing.T) {
+	var entries []*raft.Log
+	log, data := raft.NewInmemStore(), make([]byte, messageBytes/64)
+	for i := range (longLog{}).LastIndex() {
+		entries = append(entries, &raft.Log{Index: i + 1, Data: data})
+	}
+	if err := log.StoreLogs(entries); err != nil {
+		t.Fatal(err)
+	}
+	args := &raft.AppendEntriesRequest{Entries: entries[:consensus.EntriesPerMessage]}
+	if newTransport(Config{Raft: longLog{}, Log: log}).fill(args); len(args.Entries) != 64 {
+		t.Errorf("%d entries, want 64", len(args.Entries))
+	}
+}
