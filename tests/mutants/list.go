@@ -263,8 +263,8 @@ var mutants = []mutant{
 		pkg: "./tests/sim", run: "TestSlowVoter",
 	},
 	{
-		name: "probe-ignores-the-disk", promise: "P7", file: "server/replica/transport/probe.go",
-		find: ", t.ElectionCost())", replace: ")",
+		name: "probe-ignores-the-disk", promise: "P7", file: "server/replica/transport/election.go",
+		find: " && t.staysDown(own, over)", replace: "",
 		pkg: "./tests/sim", run: "TestShortPauseOnSlowDisks",
 	},
 	{
@@ -276,6 +276,11 @@ var mutants = []mutant{
 		name: "hung-node-keeps-its-commands", promise: "P7", file: "server/replica/role.go",
 		find: "n.raft.NewestLeader()", replace: "n.raft.Leader()",
 		pkg: "./tests/sim", run: "TestHungLeaderForwards",
+	},
+	{
+		name: "failing-candidate-never-yields", promise: "P7", file: "server/replica/transport/vote.go",
+		find: "yieldElections = 2", replace: "yieldElections = 0",
+		pkg: "./server/replica", run: "TestCandidateThatAlwaysTimesOut",
 	},
 	{
 		name: "probe-never-times-out", promise: "P7", file: "server/replica/transport/probe.go",

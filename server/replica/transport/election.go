@@ -105,8 +105,25 @@ func (t *Transport) poll(l leadership, timeout time.Duration) bool {
 	opinions, asked := t.askVoters(l, pollPrefix+l.leader, &last)
 	select {
 	case <-own.decided:
-		return own.opinion == agrees && t.tally(opinions, asked, over)
+		return own.opinion == agrees && t.staysDown(own, over) && t.tally(opinions, asked, over)
 	case <-over:
+		return false
+	}
+}
+
+// staysDown returns true once a leader has been silent for as long as an election takes: a shorter pause costs less than that. Only the
+// candidate waits, so that a voter with a slow disk holds up no candidate with a fast one.
+func (t *Transport) staysDown(p *probe, over <-chan time.Time) bool {
+	left := t.ElectionCost() - time.Since(p.began)
+	if p.contacts == 0 || left <= 0 {
+		return true
+	}
+	select {
+	case <-time.After(left):
+		return t.contacts.Load() == p.contacts
+	case <-over:
+		return false
+	case <-t.Stop:
 		return false
 	}
 }

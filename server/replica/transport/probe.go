@@ -38,9 +38,10 @@ const (
 
 // probe is one probe. All polls share it while it runs, and after its timeout until the leader is heard again.
 type probe struct {
+	began    time.Time
 	decided  chan struct{} // closed once the next two fields are set
 	opinion  opinion
-	contacts uint64      // Transport.contacts at the timeout
+	contacts uint64      // Transport.contacts at the timeout; 0 without one
 	returned atomic.Bool // the call has ended
 }
 
@@ -72,7 +73,7 @@ func (ps *probes) join(l leadership, contacts uint64) (p *probe, isNew bool) {
 			return p, false
 		}
 	}
-	ps.last = &probe{decided: make(chan struct{})}
+	ps.last = &probe{began: time.Now(), decided: make(chan struct{})}
 	return ps.last, true
 }
 
@@ -158,7 +159,7 @@ func (t *Transport) startProbe(l leadership) *probe {
 func (t *Transport) awaitAnswer(answer <-chan opinion) (_ opinion, contacts uint64) {
 	_, slowest, measured := t.probes.roundTrips()
 	step := t.step()
-	timeout := max(timeoutSteps*step, roundTripFactor*slowest, t.ElectionCost()) // a shorter pause costs less than an election
+	timeout := max(timeoutSteps*step, roundTripFactor*slowest)
 	contacts = t.contacts.Load()
 	for silence := time.Duration(0); silence < timeout || !measured || t.Heartbeat == 0; {
 		began := time.Now()
