@@ -62,6 +62,9 @@ func openPorts(c *Config) (open ports, err error) {
 				}
 				return nil, fmt.Errorf("--%s: %w", use.kind, err)
 			}
+			if use.kind != httpPort && p.Addr().Network() == "tcp" {
+				p.Listener = newPausable(p.Listener)
+			}
 			open = append(open, p)
 		}
 	}
@@ -72,6 +75,18 @@ func (ps ports) close() {
 	for _, p := range ps {
 		_ = p.Close() // the server may have closed it
 	}
+}
+
+// pause makes the TCP ports for Redis clients refuse new connections, or accept them again.
+func (ps ports) pause(paused bool) error {
+	for _, p := range ps {
+		if ln, ok := p.Listener.(*pausable); ok {
+			if err := ln.pause(paused); err != nil {
+				return fmt.Errorf("--%s: %w", p.kind, err)
+			}
+		}
+	}
+	return nil
 }
 
 func (ps ports) addrs() (a Addrs) {

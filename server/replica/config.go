@@ -121,6 +121,9 @@ type Config struct {
 	OnApplied func(res *fsm.Result, replayed bool)
 	// OnLeader is called after a leader has begun to serve this node, or this node to lead: see Leader.
 	OnLeader func()
+	// OnHungAlone, if not nil, is called with true when this node's disk hangs while the other nodes serve, so that new clients should go
+	// to them, and with false when that ends. It must return soon.
+	OnHungAlone func(hung bool)
 	// OnUsersChanged is called after Users returns other users. It must return soon.
 	OnUsersChanged func()
 	KeyEvents      bool

@@ -39,7 +39,7 @@ func (n *Node) tuneElections(vote time.Duration) {
 	if err != nil && n.limiter.Allow("timeouts", faultLogInterval) {
 		n.log.Error("internal error: failed to set the election timeout; please report it", "error", err)
 	}
-	if now.Failures > before.Failures {
+	if now.Failures > before.Failures && n.limiter.AllowBackoff("election failed") {
 		n.log.Warn("election failed, retrying", "failures", now.Failures, "term", term,
 			"timeout", now.Candidate.Round(time.Millisecond), "fsync", fsync.Round(time.Millisecond))
 	}

@@ -50,9 +50,10 @@ type health struct {
 	faulty       atomic.Bool  // at the clock's last tick
 
 	// Only the clock uses the rest.
-	checked  time.Duration // when it last asked for trials
-	reported string        // the fault at the last tick
-	logged   bool
+	checked   time.Duration // when it last asked for trials
+	reported  string        // the fault at the last tick
+	logged    bool
+	hungAlone bool // see Config.OnHungAlone
 }
 
 // delays says how long each kind of work has made no progress.
@@ -109,6 +110,8 @@ func (n *Node) fault() string {
 	}
 	d, limit, leader, self := n.delays(), stuckCommits*n.slowCommit(), n.raft.Leader(), n.cfg.NodeID
 	switch write := n.slowDisk(); {
+	case write != "" && n.isHung():
+		return fmt.Sprintf("the disk is slow or hung: %s has taken over %v", write, hungAfter)
 	case write != "" && (leader != self || d.commits > limit): // a slow leader is replaced, unless all disks are slow
 		return fmt.Sprintf("the disk is slow: %s has taken over %v", write, slowWriteShown)
 	case d.commits > limit:

@@ -56,7 +56,7 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 
 // endTerm acts on the end of a term before raft does, which may be waiting for the disk.
 func (n *Node) endTerm(term uint64, successor string) {
-	n.raft.EndTerm(term, successor)
+	n.raft.EndTerm(term, successor, n.watchdog.AppendTime())
 	n.roleDue.Notify()
 }
 

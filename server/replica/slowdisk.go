@@ -22,7 +22,26 @@ func (n *Node) checkDisk() {
 		n.endTerm(term, "")
 		n.spawn(func() { n.transport.StepDown(term) })
 	}
+	n.checkHungAlone()
 	if fsync := n.watchdog.SyncTime(); fsync >= SlowFsync && n.limiter.Allow("slow storage", logging.RepeatMax) {
 		n.log.Warn("slow storage delays commits and elections", "fsync", fsync.Round(time.Millisecond), "dir", n.disk.Path(""))
 	}
+}
+
+// checkHungAlone calls Config.OnHungAlone. A node whose raft waits for the disk can't check a login, since it may lack changes of the
+// users. If no other node serves either, it stays reachable, and its status gives the reason.
+func (n *Node) checkHungAlone() {
+	h := &n.health
+	write, busy := n.watchdog.OldestWrite()
+	hung := busy > hungAfter && n.raft.SinceContact() > lapseMin || h.hungAlone && n.slowDisk() != ""
+	alone := hung && n.follower.ServedBy() != ""
+	if alone == h.hungAlone || n.cfg.OnHungAlone == nil {
+		return
+	}
+	if h.hungAlone = alone; alone {
+		n.log.Warn("disk is hung, refusing new client connections so that they fail over", "write", write)
+	} else {
+		n.log.Info("accepting client connections again")
+	}
+	n.cfg.OnHungAlone(alone)
 }

@@ -117,3 +117,31 @@ func TestReadsDuringALongWrite(t *testing.T) {
 		}
 	})
 }
+
+// TestHungAlone checks that a node turns new clients away only while the other nodes serve, and also between two hung writes.
+func TestHungAlone(t *testing.T) {
+	var slow atomic.Pointer[string]
+	var refuses atomic.Bool
+	inBubble(t, 3, func(cfg *Config) {
+		if slowDisks(&slow, 20*time.Second)(cfg); cfg.NodeID == "n1" {
+			cfg.OnHungAlone = refuses.Store
+		}
+	}, func(t *testing.T, nodes []*Node) {
+		do(t, nodes[0], "set", "lease", "v", "px", "600000")
+		for ids, lasts := range map[string]int{" n1 ": 50, " n1  n2  n3 ": 10} {
+			slow.Store(&ids)
+			<-time.After(7 * time.Second)
+			for range lasts {
+				if leader, alone := nodes[0].Status().Leader, ids == " n1 "; refuses.Load() != alone || !alone && leader != "" {
+					t.Errorf("with hung disks at%s, n1 refuses clients: %v, and names the leader %q", ids, refuses.Load(), leader)
+				}
+				<-time.After(time.Second)
+			}
+			slow.Store(nil)
+			<-time.After(time.Minute)
+			if ready(t, nodes[0]); refuses.Load() {
+				t.Error("n1 refuses clients after its disk has recovered")
+			}
+		}
+	})
+}

@@ -133,6 +133,9 @@ func (n *Node) Status() Status {
 		return s
 	}
 	s.Leader, s.Term = n.raft.Leader(), n.raft.Term()
+	if n.isHung() { // raft notices no change of the leader
+		s.Leader, s.Fsync = n.servedBy(), n.watchdog.AppendTime()
+	}
 	s.LastIndex, s.CommitIndex = n.raft.LastIndex(), n.raft.CommitIndex()
 	for _, server := range n.raft.Members() {
 		s.Members = append(s.Members, n.memberStatus(server, records, &s))

@@ -10,14 +10,15 @@ import (
 type endedTerm struct {
 	term      uint64
 	successor string    // the leader of the next term, "" if none is known
-	at        time.Time // when raft's term was first known to be over
+	at        time.Time // the last contact of the term's leader with the cluster
 }
 
 // EndTerm records that a term and all earlier ones are over. Until raft is in a later one, this node doesn't lead and has no Leader.
-// successor is the leader of the next term, "" if none is known.
-func (r *Raft) EndTerm(term uint64, successor string) {
+// successor is the leader of the next term, "" if none is known. blocked is how long raft has waited for the disk, which counts as time
+// without contact.
+func (r *Raft) EndTerm(term uint64, successor string, blocked time.Duration) {
 	for {
-		old, e := r.ended.Load(), &endedTerm{term, successor, time.Now()}
+		old, e := r.ended.Load(), &endedTerm{term, successor, time.Now().Add(-blocked)}
 		if old != nil && (old.term > term || old.term == term && old.successor != "") {
 			return
 		}

@@ -222,7 +222,7 @@ func (m *Manager) describe() *answer {
 		a.Seats = id.Seats
 	}
 	a.Configured = sortedKeys(m.Configured)
-	if leader := m.Raft.Leader(); leader != "" {
+	if leader := m.Raft.Leader(); leader != "" && (m.IsHung == nil || !m.IsHung()) {
 		a.Leader, a.LeaderAddrs = leader, m.Peers.Addresses(leader)
 	}
 	return a

@@ -67,6 +67,8 @@ type Hooks struct {
 	IsHalted func() bool
 	// AnswerHash answers a member's request of the hash check. It may be nil.
 	AnswerHash func(hashcheck.Request) hashcheck.Answer
+	// IsHung, if not nil, returns true while raft waits for a hung disk, and notices no change of the leader.
+	IsHung func() bool
 	// TransferTimeout returns how long a leadership transfer may take. If it is nil, that is leader.HandOverTimeout.
 	TransferTimeout func() time.Duration
 	// Fatal ends the node.

@@ -17,14 +17,15 @@ import (
 //
 // Only one goroutine at a time may append entries or truncate the end of the log. The other methods are safe for concurrent use.
 type Log struct {
-	store      raft.LogStore
-	files      entryFiles     // beneath store; nil in memory
-	mark       *highWaterMark // nil in memory
-	path       string         // for messages
-	snapshots  raft.SnapshotStore
-	cache      entryCache
-	truncating sync.Mutex // held by DeleteRange, which raft calls from two goroutines
-	watchdog   *Watchdog  // nil while no node uses the log
+	store       raft.LogStore
+	files       entryFiles     // beneath store; nil in memory
+	mark        *highWaterMark // nil in memory
+	path        string         // for messages
+	snapshots   raft.SnapshotStore
+	cache       entryCache
+	appendSyncs int        // fsyncs of one append; 0 is 1
+	truncating  sync.Mutex // held by DeleteRange, which raft calls from two goroutines
+	watchdog    *Watchdog  // nil while no node uses the log
 
 	// Hooks of package replica, which may be nil.
 	BeforeAppend func([]*raft.Log) // is called with entries right before they are written
@@ -74,7 +75,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	if l.BeforeAppend != nil {
 		l.BeforeAppend(logs)
 	}
-	err := l.watchdog.runAppend("append to the log "+l.path, func() error { return l.write(logs) })
+	err := l.watchdog.runAppend(max(l.appendSyncs, 1), "append to the log "+l.path, func() error { return l.write(logs) })
 	if err == nil {
 		l.cache.add(logs)
 	}

@@ -72,8 +72,8 @@ func (w *Watchdog) runSyncs(syncs int, op string, f func() error) error {
 	return w.report(write.op, err)
 }
 
-// runAppend runs one append to the log, as run does.
-func (w *Watchdog) runAppend(op string, f func() error) error {
+// runAppend runs one append to the log, as runSyncs does.
+func (w *Watchdog) runAppend(syncs int, op string, f func() error) error {
 	if w == nil {
 		return f()
 	}
@@ -84,7 +84,7 @@ func (w *Watchdog) runAppend(op string, f func() error) error {
 		w.appends.Add(1)
 		w.conf.Appended(since, w.conf.Clock())
 	}()
-	return w.runSyncs(1, op, f)
+	return w.runSyncs(syncs, op, f)
 }
 
 // runVote runs one write of term and vote, as run does.
