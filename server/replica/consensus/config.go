@@ -70,7 +70,11 @@ func (r *Raft) SetTimeouts(follower, candidate, fsync time.Duration) error {
 	if !r.HasStarted() {
 		return nil
 	}
-	return r.setTimeouts(r.IsLeader() && fsync < follower/slowAppendDivisor, follower, candidate)
+	leads := r.IsLeader()
+	if leads { // a transfer's timeout must not shrink when heartbeatFactor ceases to apply
+		candidate += time.Duration((heartbeatFactor - 1) * float64(follower))
+	}
+	return r.setTimeouts(leads && fsync < follower/slowAppendDivisor, follower, candidate)
 }
 
 // setTimeouts sets raft's timeouts. A leader's raft sends heartbeats at a tenth of the first one, so it is raised if the node's clock
