@@ -54,3 +54,23 @@ func (n *node) leadsIn(term uint64) bool {
 	s := n.replica.Status()
 	return s.Role == replica.RoleLeader && s.Term == term
 }
+
+// TestNewLeaderWithSlowHandshakes checks that a new leader keeps its term if a new connection takes longer than the heartbeat timeout.
+func TestNewLeaderWithSlowHandshakes(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := newSweep(t, 1, 3)
+		s.roundTrip, s.handshake = slowestRoundTrip, slowestRoundTrip*5/2
+		s.start()
+		defer s.stop()
+		for range 10 {
+			s.outage(time.Second, s.nodes...)
+			s.until("a node leads", func() bool { return s.leader() != nil })
+			s.wantTerm(func() { time.Sleep(5 * time.Second) })
+			former := s.awaitLeader()
+			former.crash()
+			s.until("another node leads", func() bool { return s.leader() != nil })
+			s.wantTerm(func() { time.Sleep(5 * time.Second) })
+			former.start()
+		}
+	})
+}

@@ -17,6 +17,9 @@ const yieldElections = 2
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) (err error) {
+	if args.LeadershipTransfer {
+		go t.connectForHeartbeats(id, target)
+	}
 	asked := time.Now()
 	for range voteTries {
 		began := time.Now()
@@ -35,6 +38,9 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	if isProbe := string(args.ID) == pollPrefix+string(id); !isProbe && !t.Raft.IsLeader() { // a leader needs the connection
+		go t.connectForHeartbeats(id, target)
+	}
 	return retryIdle(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
 }
 
