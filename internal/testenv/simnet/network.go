@@ -173,7 +173,7 @@ func (n *Network) Dial(from, addr string, timeout time.Duration) (net.Conn, erro
 		if !time.Now().Before(deadline) {
 			return nil, os.ErrDeadlineExceeded
 		}
-		<-time.After(min(20*time.Millisecond, time.Until(deadline)))
+		<-time.After(min(4*time.Millisecond, time.Until(deadline))) // a throttled host runs for 5 ms at a time
 	}
 }
 
