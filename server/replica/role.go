@@ -25,6 +25,9 @@ func (n *Node) followRole() {
 		}
 		current = n.updateRole(current)
 		n.tuneElections(0)
+		if n.raft.Leader() != "" && n.measureDue.Swap(false) { // a leader may serve this node while raft still writes its term
+			n.spawn(n.transport.MeasureLeader)
+		}
 	}
 }
 
@@ -85,9 +88,9 @@ func (n *Node) noteServed() {
 	n.served.Store(true)
 	n.servedAt.Store(int64(n.clock.Elapsed()))
 	n.idDue.Notify()
+	n.measureDue.Store(true)
 	n.roleDue.Notify()
 	n.spawn(n.cfg.OnLeader)
-	n.spawn(n.transport.MeasureLeader)
 }
 
 // beginTerm is called when a term begins to serve.

@@ -182,3 +182,16 @@ func TestHungLeaderForwards(t *testing.T) {
 		s.alike()
 	})
 }
+
+// TestFormerLeaderProbesItsSuccessor checks that failover stays early for a node that was served before it had written the leader's term.
+func TestFormerLeaderProbesItsSuccessor(t *testing.T) {
+	onDisks(t, "three nodes", 3, func(s *sweep, leader *node, _ *messages) {
+		resume := s.stall(leader)
+		s.wantWrites(5*time.Second, leader)
+		resume()
+		time.Sleep(10 * time.Second)
+		next := s.awaitLeader()
+		s.partition(next)
+		s.wantWrites(200*time.Millisecond, s.except(next)...)
+	})
+}
