@@ -17,7 +17,7 @@ const yieldElections = 2
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) (err error) {
-	if args.LeadershipTransfer {
+	if args.LeadershipTransfer { // no pre-vote came before
 		go t.connectForHeartbeats(id, target)
 	}
 	asked := time.Now()
@@ -38,8 +38,8 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	if isProbe := string(args.ID) == pollPrefix+string(id); !isProbe && !t.Raft.IsLeader() { // a leader needs the connection
-		go t.connectForHeartbeats(id, target)
+	if isProbe := string(args.ID) == pollPrefix+string(id); !isProbe {
+		defer time.AfterFunc(t.Heartbeat/slowCallDivisor, func() { t.connectForHeartbeats(id, target) }).Stop()
 	}
 	return retryIdle(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
 }
