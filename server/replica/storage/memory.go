@@ -92,7 +92,7 @@ func (m *Memory) Open(kind string, _ *slog.Logger, _ hclog.Logger) (*Stores, err
 	snapshots := &memorySnapshotStore{m}
 	return &Stores{
 		Log:    &Log{store: memoryLog{m.log, m}, path: m.Path(LogName(kind)), snapshots: snapshots},
-		Stable: stable, Snapshots: snapshots,
+		Stable: memoryStable{stable}, Snapshots: snapshots,
 		Close: func() error { return nil },
 		disk:  m, votes: stable,
 	}, nil
@@ -102,6 +102,18 @@ func (m *Memory) sync(times int) {
 	for i := 0; i < times && m.Sync != nil; i++ {
 		m.Sync()
 	}
+}
+
+// memoryStable is the stable store of a Memory.
+type memoryStable struct{ *fileStableStore }
+
+// GetUint64 returns 0 for a key without a value, as raft.InmemStore does.
+func (s memoryStable) GetUint64(key []byte) (uint64, error) {
+	val, err := s.fileStableStore.GetUint64(key)
+	if errors.Is(err, errKeyNotFound) {
+		return 0, nil
+	}
+	return val, err
 }
 
 // memoryLog is the log store of a Memory.
