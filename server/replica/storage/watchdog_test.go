@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // TestHungWriteEndsTheNode checks that the node ends once a write takes longer than WriteTimeMax, and not before.
@@ -59,5 +61,19 @@ func TestFailedSnapshotListEndsTheNode(t *testing.T) {
 	}
 	if _, err := watched.List(); err == nil || fatal == nil || !strings.Contains(fatal.Error(), dir) {
 		t.Errorf("List returned %v, and the node ended with %v; want an error that names %s", err, fatal, dir)
+	}
+}
+
+type failingStable struct{ raft.StableStore }
+
+func (failingStable) SetUint64([]byte, uint64) error { return os.ErrPermission }
+
+// TestCallersStableStoreIsWatched checks that a failed write ends the node also if the caller has brought its own stable store.
+func TestCallersStableStoreIsWatched(t *testing.T) {
+	var fatal error
+	w := NewWatchdog(WatchdogConfig{Clock: func() time.Duration { return 0 }, Fatal: func(err error) { fatal = err }})
+	s := &Stores{Stable: failingStable{}, Log: new(Log)}
+	if err := s.WithWatchdog(w, NewMemory()).InitTerm(); err == nil || fatal == nil {
+		t.Errorf("the write returned %v, and the node ended with %v", err, fatal)
 	}
 }

@@ -9,12 +9,30 @@ import (
 // WithWatchdog returns the stores with a watchdog: a failed or hanging operation ends the node. d must be the disk of the stores.
 func (s *Stores) WithWatchdog(w *Watchdog, d Disk) *Stores {
 	out := *s
-	if s.votes != nil {
+	switch s.Stable {
+	case s.votes, memoryStable{s.votes}: // it joins several calls in one write
 		s.votes.watchdog = w
+	default:
+		out.Stable = &watchedStableStore{StableStore: s.Stable, watchdog: w, path: d.Path(StableFile)}
 	}
 	out.Snapshots = &watchedSnapshotStore{SnapshotStore: s.Snapshots, watchdog: w, path: d.Path(SnapshotDir)}
 	out.Log.watchdog, out.Log.snapshots = w, out.Snapshots
 	return &out
+}
+
+// watchedStableStore is a stable store with a watchdog for its writes.
+type watchedStableStore struct {
+	raft.StableStore
+	watchdog *Watchdog
+	path     string
+}
+
+func (s *watchedStableStore) Set(key, val []byte) error {
+	return s.watchdog.run("write "+s.path, func() error { return s.StableStore.Set(key, val) })
+}
+
+func (s *watchedStableStore) SetUint64(key []byte, val uint64) error {
+	return s.watchdog.run("write "+s.path, func() error { return s.StableStore.SetUint64(key, val) })
 }
 
 // watchedSnapshotStore is a snapshot store with a watchdog. It ends the node if a snapshot can't be written or read.
