@@ -9,7 +9,7 @@ import (
 )
 
 // MemberSilence is the time without a response to the leader after which a member is called silent.
-const MemberSilence = 2 * time.Second
+const MemberSilence = replica.SilenceMax
 
 // Member is a member of a cluster, as one node knows it.
 type Member replica.MemberStatus

@@ -20,8 +20,8 @@
 // package on the way:
 //
 //   - the way of a command: producer, follower, leader, statemachine, readindex, events;
-//   - the log: consensus and transport (raft and its network), storage (the files), internal/election, leaseclock, internal/wallclock;
-//   - the cluster: membership, peers, connect, wire, internal/hashcheck;
+//   - the log: consensus and transport (raft and its network), storage (the files), leaseclock, internal/wallclock;
+//   - the cluster: membership, peers, connect, wire, internal/health (the failure detector), internal/hashcheck;
 //   - what all use: counters, logging, raftmetrics, wake, internal/sleep.
 //
 // # Terms

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/internal/health"
 )
 
 // TestLeaderAfterAFailedHandover checks that a leader serves when it leads again after a handover in vain to a member that
@@ -71,7 +72,7 @@ func TestResignationEndsWithItsTerm(t *testing.T) {
 		<-time.After(time.Second) // any handover of the start is over
 		first, others := roles(t, nodes)
 		term := first.raft.Term()
-		first.resignStarved()
+		first.assess(health.Event{Starved: true})
 		second, _ := roles(t, others)
 		synctest.Wait() // until its followers have answered
 		if _, err := second.TransferLeadership(t.Context(), first.cfg.NodeID); err != nil {

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redfence/redfence/server/replica/internal/health"
 )
 
 // silencer is a network that loses all that one node sends or should receive. Connections stay open.
@@ -54,7 +56,7 @@ func TestSilentLeaderGetsNoCommands(t *testing.T) {
 		s.node.Store(n.cfg.NodeID)
 		eventually(t, time.Minute, "the follower has been without a leader for a while", func() bool {
 			_, silent := n.Leader()
-			return silent > cutOffAfter
+			return silent > health.CutOffAfter
 		})
 		began := time.Now()
 		_, err := n.Do(t.Context(), client("x"), cmds("set", "k", "w"))

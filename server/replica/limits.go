@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/internal/wallclock"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/membership"
@@ -13,7 +14,7 @@ const (
 	// DefaultHeartbeat: 200 ms caused elections on two busy processors, where processes paused for 200 to 375 ms. With 300 ms a
 	// failover takes well below 700 ms.
 	DefaultHeartbeat       = 300 * time.Millisecond
-	DefaultNoLeaderWait    = 3 * time.Second
+	DefaultNoLeaderWait    = health.NoLeaderWait
 	defaultAnswerWait      = 10 * time.Second
 	defaultSnapshotBytes   = 64 << 20
 	defaultEntriesInFlight = 1
@@ -40,16 +41,19 @@ const (
 	// ClockOffsetMax is the largest MemberStatus.ClockOffset that is no fault.
 	ClockOffsetMax = wallclock.Tolerance
 	// SlowFsync is the lowest Status.Fsync at which the log and the status warn of slow storage.
-	SlowFsync = 100 * time.Millisecond
+	SlowFsync = health.SlowFsync
+	// SilenceMax is how long a node may be silent before it counts as unreachable.
+	SilenceMax = health.SilenceMax
+	// ElectionHeartbeats is how many times Config.Heartbeat an ordinary election takes at most.
+	ElectionHeartbeats = health.ElectionHeartbeats
 	// CaughtUpWithin is how many entries a member may lack to get its vote.
 	CaughtUpWithin = membership.CaughtUpWithin
 )
 
 // Periods of a node.
 const (
-	// clockTick is how often the lease clock is stepped. Each stamp steps it, too, so the tick matters only on an idle node, where
-	// every wake-up costs.
-	clockTick = 100 * time.Millisecond
+	// clockTick is how often the lease clock is stepped. Each stamp steps it, too, so the tick matters only on an idle node.
+	clockTick = health.Tick
 	// holdsPerTimeout: a follower that the last reads did not need gets no heartbeat for this part of the followers' timeout, which
 	// is less than the pause between two heartbeats of an idle leader.
 	holdsPerTimeout = 2 * heartbeatsPerTimeout
@@ -57,13 +61,6 @@ const (
 	openRetryWait = 250 * time.Millisecond
 	// leaderLossWait is how much longer CatchUp waits if the leader has just failed, and a request to it is in vain.
 	leaderLossWait = 3 * time.Second
-	// slowWriteShown is how long one write may take before a follower is not ready.
-	slowWriteShown = 800 * time.Millisecond
-	// hungAfter is how long an append may take before the node withdraws from the cluster: see slowdisk.go.
-	hungAfter = 5 * time.Second
-	// electionHeartbeats is how many heartbeat timeouts an ordinary election takes at most.
-	electionHeartbeats = 5
-	// cutOffAfter is how long a node may be out of touch before it ends the waits and subscriptions of its clients. An election
-	// usually takes less.
-	cutOffAfter = 2 * leader.SilenceMax
+	// faultLogInterval limits the log of a fault that comes and goes.
+	faultLogInterval = 10 * time.Second
 )

@@ -238,12 +238,12 @@ func TestPriorityYields(t *testing.T) {
 						}
 					}()
 				}
-				eventually(t, 2*unfitFor, "n1 resigns", func() bool { return !nodes[0].raft.IsLeader() })
+				eventually(t, 21*time.Second, "n1 resigns", func() bool { return !nodes[0].raft.IsLeader() })
 				wantLeader(t, nodes[2], time.Second)
 				wantSameTerm(t, nodes[2], 40*time.Second)
 				holds.Store(false)
 				slow.Store(nil)
-				wantLeader(t, nodes[0], 2*unfitFor+takeOverMax)
+				wantLeader(t, nodes[0], 21*time.Second+takeOverMax)
 			})
 		})
 	}
@@ -310,7 +310,7 @@ func TestReplayingNodeIsPassedOver(t *testing.T) {
 	late := c.another(first)
 	leader, id := c.nodes[first], c.cfgs[late].NodeID
 	third := c.nodes[c.another(first, late)]
-	eventually(t, 10*time.Second, "the third node is fit", func() bool { return !third.fitness.isUnfit() })
+	eventually(t, 10*time.Second, "the third node is fit", func() bool { return third.health().Fit })
 	third.follower.SendInfo() // the leader has it before the next command
 	do(t, third, "eval", "redis.log(redis.LOG_WARNING, 'held') return 1", "0")
 	eventually(t, 10*time.Second, "the script is in the log", func() bool { return c.nodes[late].raft.LastIndex() == leader.raft.LastIndex() })

@@ -4,24 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/redfence/redfence/server/replica/leader"
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/leaseclock"
 )
-
-// condition is how far a node has come since its start.
-type condition struct {
-	restoring atomic.Bool  // until the newest snapshot is in the state machine
-	served    atomic.Bool  // a leader has served this node once, or this node has led
-	servedAt  atomic.Int64 // elapsed time of the clock's last tick with a leader, or of the start
-	resigned  sync.Once    // see resignDuringReplay
-
-	longLeaderless atomic.Bool   // at the clock's last tick: see refusal
-	loadedAt       time.Duration // the clock's last tick while the node was loading; only the clock uses it
-}
 
 // Ready returns nil if the node gets a new client's commands committed, else the reason. A program that replaces disks or restarts
 // nodes one after the other relies on it: a node that doesn't count towards the majority yet isn't ready.
@@ -29,22 +16,21 @@ func (n *Node) Ready() error {
 	if failed := n.failed.Load(); failed != nil {
 		return *failed
 	}
-	leader, fault := n.raft.Leader(), n.fault()
-	switch {
-	case n.isClosed():
+	if n.isClosed() {
 		return ErrClosed
+	}
+	switch s := n.assess(health.Event{}); {
 	case !n.raft.HasStarted():
 		return n.members.WhyOutside()
-	case n.Loading():
+	case s.Loading:
 		return errors.New("replaying the raft log")
-	case fault != "":
-		return errors.New(fault)
-	case leader == "":
-		return n.whyLeaderless()
-	case n.servedBy() == "":
-		return fmt.Errorf("the leader, %s, does not serve yet, or can't be reached at %s", leader, strings.Join(n.peers.Addresses(leader), ", "))
-	}
-	if !n.members.HasVote() {
+	case s.Fault != "":
+		return errors.New(s.Fault)
+	case s.Leader == "":
+		return n.whyLeaderless(s)
+	case s.ServedBy == "":
+		return fmt.Errorf("the leader, %s, does not serve yet, or can't be reached at %s", s.Leader, strings.Join(n.peers.Addresses(s.Leader), ", "))
+	case !n.members.HasVote():
 		return errors.New("non-voter until it has caught up")
 	}
 	return n.checkCaughtUp()
@@ -79,57 +65,21 @@ func (e *behindError) Error() string {
 	return fmt.Sprintf("this node is behind: it has applied entry %d of %d", e.applied, e.wanted)
 }
 
-// leaderContact is how long this node has heard from no leader.
-type leaderContact struct {
-	ticks  int // of the clock
-	cutOff bool
+// whyLeaderless returns the reason why this node has no leader.
+func (n *Node) whyLeaderless(s *health.State) error {
+	err := n.members.WhyLeaderless()
+	if s.Failures > 0 {
+		err = fmt.Errorf("%w; elections are failing", err)
+	}
+	if s.Fsync >= SlowFsync {
+		err = fmt.Errorf("%w; slow storage delays elections", err)
+	}
+	return err
 }
 
-// checkContact tells the front end when this node is out of touch: without a leader it doesn't learn what changes elsewhere. The
-// clock calls it with each tick.
-func (n *Node) checkContact(c *leaderContact) {
-	silent := n.raft.SinceContact()
-	if silent <= leader.SilenceMax {
-		*c = leaderContact{}
-		return
-	}
-	// Raft notes the end of a leadership as a contact, but a moment after it.
-	if c.ticks++; c.ticks == 2 {
-		n.log.Warn("lost contact with the leader", "silent", silent.Round(time.Millisecond))
-		n.spawn(n.cfg.OnOutOfTouch)
-	}
-	if c.ticks > 2 && !c.cutOff && silent > cutOffAfter {
-		c.cutOff = true
-		n.spawn(n.cfg.OnCutOff)
-	}
-}
-
-// countLeaderless counts the time since last, that of the clock's last tick, if no leader serves this node. It returns the time of this
-// one.
-func (n *Node) countLeaderless(last time.Duration) time.Duration {
-	now := n.clock.Elapsed()
-	if leader, _ := n.Leader(); leader == "" {
-		n.counters.LeaderlessMicros.Add((now - last).Microseconds())
-	} else {
-		n.servedAt.Store(int64(now))
-	}
-	if n.Loading() {
-		n.loadedAt = now
-	}
-	n.longLeaderless.Store(min(n.leaderlessFor(), now-n.loadedAt) >= max(n.cfg.NoLeaderWait, electionHeartbeats*n.cfg.Heartbeat))
-	return now
-}
-
-// leaderlessFor returns the time since the clock's last tick at which a leader served this node.
-func (n *Node) leaderlessFor() time.Duration {
-	return n.clock.Elapsed() - time.Duration(n.servedAt.Load())
-}
-
-// refusal returns ErrNoLeader if new commands should not wait: there has been no leader for longer than a command waits, and than an
-// election takes; or they would queue behind commands that are stuck on the way to it. Some Redlock clients wait for every seat.
+// refusal returns ErrNoLeader if new commands should not wait. It ends with its cause, and not only with the next tick.
 func (n *Node) refusal() error {
-	leaderless := n.longLeaderless.Load() && n.servedBy() == ""
-	if (leaderless || n.health.faulty.Load() && n.isForwardingStuck()) && !n.isClosed() {
+	if s := n.health(); s.Refuses && !n.isClosed() && (s.Leaderless && n.servedBy() == "" || n.assess(health.Event{}).Refuses) {
 		return ErrNoLeader
 	}
 	return nil

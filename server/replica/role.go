@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/leader"
 )
 
@@ -24,9 +25,8 @@ func (n *Node) followRole() {
 		case <-n.roleDue:
 		}
 		current = n.updateRole(current)
-		n.tuneElections(0)
-		if n.raft.Leader() != "" && n.measureDue.Swap(false) { // a leader may serve this node while raft still writes its term
-			n.spawn(n.transport.MeasureLeader)
+		if s := n.assess(health.Event{}); s.ServedBy == s.Leader { // a leader may serve this node while raft still writes its term
+			n.transport.MeasureLeader()
 		}
 	}
 }
@@ -52,7 +52,7 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 		n.leader.NoteLeader(n.cfg.NodeID)
 		current = n.leader.NewTerm(number, tookOver)
 		n.spawn(current.Run)
-		n.resignDuringReplay()
+		n.assess(health.Event{Elected: true})
 	}
 	return current
 }
@@ -71,24 +71,18 @@ func (n *Node) candidate() string {
 	return ""
 }
 
-// noteEarlyElection tells the operator why this node has begun an election.
-func (n *Node) noteEarlyElection(leader string, term uint64) {
-	n.counters.EarlyElections.Add(1)
-	n.log.Warn("a quorum reports the leader down or hung, starting an election", "leader", leader, "term", term)
-}
-
-// noteStallElection is noteEarlyElection for a leader that has failed the trials of a majority.
-func (n *Node) noteStallElection(leader string, term uint64) {
-	n.counters.EarlyElections.Add(1)
-	n.log.Warn("a quorum reports that the leader is stalled and commits no writes, starting an election", "leader", leader, "term", term)
+// noteElection returns a function that tells the operator why this node has begun an early election.
+func (n *Node) noteElection(why string) func(leader string, term uint64) {
+	return func(leader string, term uint64) {
+		n.counters.EarlyElections.Add(1)
+		n.log.Warn(why+", starting an election", "leader", leader, "term", term)
+	}
 }
 
 // noteServed is called when a leader begins to serve this node, also if that is this node.
 func (n *Node) noteServed() {
 	n.served.Store(true)
-	n.servedAt.Store(int64(n.clock.Elapsed()))
 	n.idDue.Notify()
-	n.measureDue.Store(true)
 	n.roleDue.Notify()
 	n.spawn(n.cfg.OnLeader)
 }
@@ -140,7 +134,7 @@ func (n *Node) openProducer() bool {
 }
 
 // transferTimeout returns how long a leadership transfer may take.
-func (n *Node) transferTimeout() time.Duration { return leader.HandOverTimeout + 2*n.electionCost() }
+func (n *Node) transferTimeout() time.Duration { return leader.HandOverTimeout + 2*n.health().Cost }
 
 // Handover transfers leadership to the best member that answers: by its priority if it is fit to lead, then by the length of its log.
 // It returns once this node no longer leads, and does nothing if it doesn't lead or is the only voter.
@@ -150,14 +144,22 @@ func (n *Node) Handover(ctx context.Context) error {
 	return n.leader.HandOver(ctx, "")
 }
 
-// resign transfers the leadership of the present term in the background.
-func (n *Node) resign() {
-	term := n.raft.Term()
-	n.spawn(func() {
-		ctx, cancel := context.WithTimeout(n.context, n.transferTimeout())
-		defer cancel()
-		if err := n.leader.Resign(ctx, term); err != nil {
-			n.log.Warn("leadership transfer failed", "error", err)
-		}
-	})
+// Leave tells the leader that this node is about to shut down, so that it gets the leadership only if no other node can take it.
+func (n *Node) Leave() {
+	n.leaving.Store(true)
+	n.follower.SendInfo()
+}
+
+// resign transfers the leadership of a state's term.
+func (n *Node) resign(s *health.State) {
+	if s.Starved {
+		n.log.Warn("process was paused or starved of CPU, transferring leadership")
+	} else {
+		n.log.Info("elected while replaying the log, transferring leadership")
+	}
+	ctx, cancel := context.WithTimeout(n.context, n.transferTimeout())
+	defer cancel()
+	if err := n.leader.Resign(ctx, s.Term); err != nil {
+		n.log.Warn("leadership transfer failed", "error", err)
+	}
 }

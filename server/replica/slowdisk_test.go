@@ -145,3 +145,20 @@ func TestHungAlone(t *testing.T) {
 		}
 	})
 }
+
+// TestHaltedNodeAcceptsClients checks that a node that halts while its disk hangs opens its ports again, to give clients the reason.
+func TestHaltedNodeAcceptsClients(t *testing.T) {
+	var slow atomic.Pointer[string]
+	var refuses atomic.Bool
+	inBubble(t, 3, func(cfg *Config) {
+		slowDisks(&slow, 20*time.Second)(cfg)
+		cfg.OnHungAlone = refuses.Store
+	}, func(t *testing.T, nodes []*Node) {
+		do(t, nodes[0], "set", "lease", "v", "px", "600000")
+		ids := " n1 "
+		slow.Store(&ids)
+		eventually(t, 10*time.Second, "n1 refuses clients", refuses.Load)
+		nodes[0].halt(ErrClosed)
+		eventually(t, time.Minute, "n1 accepts clients", func() bool { return !refuses.Load() })
+	})
+}

@@ -113,7 +113,7 @@ func (n *Node) Status() Status {
 		Uptime: time.Since(n.started), LostTime: n.clock.Lost(), AppliedIndex: n.state.Applied(), Diverged: string(n.hashes.Divergence(id.Node)),
 	}
 	_, s.DiskBusy = n.watchdog.OldestWrite()
-	s.Fsync, s.FailedElections = n.watchdog.SyncTime(), n.elections.get().Failures
+	s.Fsync, s.FailedElections = n.watchdog.SyncTime(), n.health().Failures
 	var records []fsm.Member
 	n.state.View(func(m *fsm.State) {
 		records = m.Members()
@@ -133,7 +133,7 @@ func (n *Node) Status() Status {
 		return s
 	}
 	s.Leader, s.Term = n.raft.Leader(), n.raft.Term()
-	if n.isHung() { // raft notices no change of the leader
+	if n.health().Hung { // raft notices no change of the leader
 		s.Leader, s.Fsync = n.servedBy(), n.watchdog.AppendTime()
 	}
 	s.LastIndex, s.CommitIndex = n.raft.LastIndex(), n.raft.CommitIndex()
@@ -167,7 +167,7 @@ func (n *Node) memberStatus(server consensus.Member, records []fsm.Member, s *St
 	}
 	switch {
 	case m.Node == n.cfg.NodeID:
-		m.Lag, m.Heard, m.Priority, m.Fault = 0, 0, n.cfg.LeaderPriority, n.fault()
+		m.Lag, m.Heard, m.Priority, m.Fault = 0, 0, n.cfg.LeaderPriority, n.health().Fault
 		if s.CommitIndex > s.AppliedIndex {
 			m.Lag = int64(s.CommitIndex - s.AppliedIndex)
 		}

@@ -13,9 +13,8 @@ import (
 
 const (
 	// LeaderlessMax is how long a node may be without a leader before it counts as having lost its quorum. An election takes a fraction
-	// of it. With a long heartbeat timeout the limit is electionMax of these.
-	LeaderlessMax = 2 * time.Second
-	electionMax   = 5
+	// of it. With a long heartbeat timeout the limit is replica.ElectionHeartbeats of these.
+	LeaderlessMax = replica.SilenceMax
 	// guessFor is how long a node without a quorum names the same other node as the master.
 	// With five nodes its guess alternates between two nodes, since one of them may be cut off, too.
 	guessFor = 4 * time.Second
@@ -124,7 +123,9 @@ func (d *Directory) IsUnready() bool {
 }
 
 // QuorumTimeout returns how long this node may be without a leader before HasLostQuorum is true.
-func (d *Directory) QuorumTimeout() time.Duration { return max(LeaderlessMax, electionMax*d.Heartbeat) }
+func (d *Directory) QuorumTimeout() time.Duration {
+	return max(LeaderlessMax, replica.ElectionHeartbeats*d.Heartbeat)
+}
 
 // View returns the cluster as this node sees it now. It may wait for the other nodes, until ctx ends or for surveyWait.
 func (d *Directory) View(ctx context.Context) *View {

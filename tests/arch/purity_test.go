@@ -2,6 +2,7 @@ package arch
 
 import (
 	"go/ast"
+	"go/types"
 	"slices"
 	"strings"
 	"testing"
@@ -90,6 +91,32 @@ func TestDataTypesHandleNoTokens(t *testing.T) {
 		ast.Inspect(s.ast, func(n ast.Node) bool {
 			if id, ok := n.(*ast.Ident); ok && strings.Contains(id.Name, "Token") {
 				t.Errorf("%s: %s: only package fsm reads and issues tokens", tr.line(n), id.Name)
+			}
+			return true
+		})
+	}
+}
+
+// TestFailureDetectorIsPure: package health does no I/O, reads no clock and starts no goroutine.
+func TestFailureDetectorIsPure(t *testing.T) {
+	tr := repo(t)
+	for _, s := range tr.sources {
+		if s.test || s.pkg != "server/replica/internal/health" {
+			continue
+		}
+		for _, i := range s.imports() {
+			if !pureImport(s.pkg, i) && i != "time" && i != "sync" {
+				t.Errorf("%s: the failure detector must not import %s", s.path, i)
+			}
+		}
+		ast.Inspect(s.ast, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.GoStmt:
+				t.Errorf("%s: the failure detector must not start a goroutine", tr.line(n))
+			case *ast.CallExpr:
+				if name := types.ExprString(n.Fun); strings.HasPrefix(name, "time.") && name != "time.Duration" {
+					t.Errorf("%s: the failure detector must not call %s", tr.line(n), name)
+				}
 			}
 			return true
 		})

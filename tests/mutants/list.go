@@ -208,28 +208,28 @@ var mutants = []mutant{
 		pkg: "./server/replica/connect", run: "TestClusterSecret",
 	},
 	{
-		name: "minority-elects-early", promise: "P7", file: "server/replica/transport/election.go",
-		find: "(asked + 1) / 2", replace: "(asked - 1) / 2",
+		name: "minority-elects-early", promise: "P7", file: "server/replica/internal/health/poll.go",
+		find: "Others) + 1) / 2", replace: "Others) - 1) / 2",
 		pkg: "./server/replica", run: "TestHealthyLeaderStays",
 	},
 	{
-		name: "voter-takes-the-candidates-word", promise: "P7", file: "server/replica/transport/election.go",
-		find: "if o := t.probe(l); o != agrees {", replace: "if o := agrees; o != agrees {",
+		name: "voter-takes-the-candidates-word", promise: "P7", file: "server/replica/internal/health/poll.go",
+		find: "d.startProbe()\n\treturn Undecided", replace: "return Agrees",
 		pkg: "./server/replica", run: "TestHealthyLeaderStays",
 	},
 	{
-		name: "stall-takes-the-candidates-word", promise: "P7", file: "server/replica/transport/stall.go",
-		find: "case !t.findsStalled(l):", replace: "case false:",
+		name: "stall-takes-the-candidates-word", promise: "P7", file: "server/replica/internal/health/poll.go",
+		find: "return d.evidence(Stalled)", replace: "return Agrees",
 		pkg: "./server/replica", run: "TestStallNeedsAQuorum",
 	},
 	{
-		name: "stall-poll-is-not-padded", promise: "P7", file: "server/replica/transport/stall.go",
-		find: "+wire.Padding()", replace: "+wire.Padding()[:0]",
+		name: "stall-poll-is-not-padded", promise: "P7", file: "server/replica/transport/poll.go",
+		find: "wire.Padding()", replace: "wire.Padding()[:0]",
 		pkg: "./tests/sim", run: "TestAllLinksDropLargePackets",
 	},
 	{
-		name: "stalls-do-not-back-off", promise: "P7", file: "server/replica/transport/stall.go",
-		find: "time.Since(began) >= backoff", replace: "time.Since(began) >= 0",
+		name: "stalls-do-not-back-off", promise: "P7", file: "server/replica/internal/health/trial.go",
+		find: ">= t.backoff", replace: ">= 0",
 		pkg: "./server/replica", run: "TestStallsBackOff",
 	},
 	{
@@ -238,7 +238,7 @@ var mutants = []mutant{
 		pkg: "./server/replica", run: "TestAllDisksAreSlow",
 	},
 	{
-		name: "stalled-leader-returns-at-once", promise: "P7", file: "server/replica/leader/ranking.go",
+		name: "stalled-leader-returns-at-once", promise: "P7", file: "server/replica/internal/health/ranking.go",
 		find: " || now < s.notBefore", replace: "",
 		pkg: "./server/replica", run: "TestStalledLeaderWaits",
 	},
@@ -253,8 +253,8 @@ var mutants = []mutant{
 		pkg: "./server/replica", run: "TestVotesOnASlowDisk",
 	},
 	{
-		name: "election-timeout-is-fixed", promise: "P7", file: "server/replica/internal/election/timer.go",
-		find: "Candidate: t.Heartbeat + cost", replace: "Candidate: t.Heartbeat",
+		name: "election-timeout-is-fixed", promise: "P7", file: "server/replica/internal/health/timer.go",
+		find: "Candidate: heartbeat + cost", replace: "Candidate: heartbeat",
 		pkg: "./tests/sim", run: "TestElectionOnSlowDisks",
 	},
 	{
@@ -263,13 +263,13 @@ var mutants = []mutant{
 		pkg: "./tests/sim", run: "TestSlowVoter",
 	},
 	{
-		name: "probe-ignores-the-disk", promise: "P7", file: "server/replica/transport/election.go",
-		find: " && t.staysDown(own, over)", replace: "",
+		name: "probe-ignores-the-disk", promise: "P7", file: "server/replica/internal/health/poll.go",
+		find: " && d.probe.silence >= d.view.Cost", replace: "",
 		pkg: "./tests/sim", run: "TestShortPauseOnSlowDisks",
 	},
 	{
-		name: "hung-node-stays", promise: "P7", file: "server/replica/slowdisk.go",
-		find: "AppendTime() > hungAfter", replace: "AppendTime() > time.Hour",
+		name: "hung-node-stays", promise: "P7", file: "server/replica/internal/health/monitor.go",
+		find: "AppendTime > HungAfter", replace: "AppendTime > time.Hour",
 		pkg: "./tests/sim", run: "TestStallOfAQuorum",
 	},
 	{
@@ -278,13 +278,13 @@ var mutants = []mutant{
 		pkg: "./tests/sim", run: "TestHungLeaderForwards",
 	},
 	{
-		name: "failing-candidate-never-yields", promise: "P7", file: "server/replica/transport/vote.go",
-		find: "yieldElections = 2", replace: "yieldElections = 0",
+		name: "failing-candidate-never-yields", promise: "P7", file: "server/replica/internal/health/detector.go",
+		find: "yieldCosts*d.view.Cost", replace: "0",
 		pkg: "./server/replica", run: "TestCandidateThatAlwaysTimesOut",
 	},
 	{
-		name: "probe-never-times-out", promise: "P7", file: "server/replica/transport/probe.go",
-		find: "return agrees, contacts", replace: "return abstains, contacts",
+		name: "probe-never-times-out", promise: "P7", file: "server/replica/internal/health/probe.go",
+		find: "return Agrees", replace: "return Abstains",
 		pkg: "./tests/sim", run: "TestHungLeaderIsReplacedEarly",
 	},
 	{
@@ -294,27 +294,27 @@ var mutants = []mutant{
 	},
 	{
 		name: "ready-despite-a-fault", promise: "P7", file: "server/replica/ready.go",
-		find: "case fault != \"\":", replace: "case false:",
+		find: "case s.Fault != \"\":", replace: "case false:",
 		pkg: "./tests/sim", run: "TestFollowerWithABrokenLink",
 	},
 	{
-		name: "refusal-during-an-election", promise: "P7", file: "server/replica/ready.go",
-		find: "electionHeartbeats*n.cfg.Heartbeat", replace: "0",
+		name: "refusal-during-an-election", promise: "P7", file: "server/replica/internal/health/monitor.go",
+		find: "ElectionHeartbeats*m.Heartbeat", replace: "0",
 		pkg: "./server/replica", run: "TestRefusalWithoutAQuorum",
 	},
 	{
-		name: "objection-is-ignored", promise: "P7", file: "server/replica/transport/election.go",
-		find: "if o == objects {", replace: "if o > objects {",
+		name: "objection-is-ignored", promise: "P7", file: "server/replica/internal/health/poll.go",
+		find: "answer != Objects", replace: "true",
 		pkg: "./server/replica", run: "TestHealthyLeaderStays",
 	},
 	{
-		name: "pre-vote-counts-in-a-poll", promise: "P7", file: "server/replica/transport/election.go",
+		name: "pre-vote-counts-in-a-poll", promise: "P7", file: "server/replica/transport/poll.go",
 		find: "err != nil || string(resp.ID) != string(args.ID):", replace: "err != nil:",
 		pkg: "./server/replica", run: "TestOlderVersionAbstains",
 	},
 	{
-		name: "restarted-leader-objects", promise: "P7", file: "server/replica/transport/election.go",
-		find: "if l.leader == t.Node {\n\t\treturn agrees", replace: "if l.leader == t.Node {\n\t\treturn objects",
+		name: "restarted-leader-objects", promise: "P7", file: "server/replica/internal/health/poll.go",
+		find: "p.Leader == d.Node:\n\t\treturn Agrees", replace: "p.Leader == d.Node:\n\t\treturn Objects",
 		pkg: "./server/replica", run: "TestEarlyElectionAfterARestart",
 	},
 	{

@@ -7,17 +7,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/wake"
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
-const (
-	// silenceMax is how long the leader may leave a batch without a result before the connection counts as broken.
-	silenceMax = 4 * time.Second
-	// lostWait is how long a batch waits that the leader could not propose.
-	lostWait = 20 * time.Millisecond
-)
+// lostWait is how long a batch waits that the leader could not propose.
+const lostWait = 20 * time.Millisecond
 
 // connection is a connection to the leader. It is the producer's route while the leader serves on it.
 type connection struct {
@@ -147,12 +144,11 @@ func (c *connection) serve() {
 // sendBatches sends the producer's batches. It closes a connection on which the leader leaves a batch or a read without an
 // answer, so that they are sent again on another one.
 func (c *connection) sendBatches() {
-	check := time.NewTicker(silenceMax / 4)
+	check := time.NewTicker(health.CutOffAfter / 4)
 	defer check.Stop()
 	alive := time.NewTicker(wire.AliveInterval)
 	defer alive.Stop()
-	var oldest uint64 // number of the oldest batch without a result
-	var since time.Duration
+	var batches health.Meter
 	var sent time.Time
 	var delay producer.Delay
 	p := c.f.Producer
@@ -174,10 +170,7 @@ func (c *connection) sendBatches() {
 		case <-check.C:
 			now := c.f.Clock.Elapsed()
 			pending, owed := p.Pending(c)
-			if !owed || pending != oldest {
-				oldest, since = pending, now
-			}
-			if now-since > silenceMax || c.readsOpenFor(now) > silenceMax && now-time.Duration(c.heard.Load()) > silenceMax {
+			if max(batches.StuckFor(now, pending, owed), min(c.readsOpenFor(now), c.silence())) > health.CutOffAfter {
 				c.f.Log.Warn("forwarded commands timed out, reconnecting to the leader", "leader", c.leader)
 				c.Close()
 			} else if c.isAbandoned(now) {
@@ -220,7 +213,7 @@ func (c *connection) silence() time.Duration {
 // isAbandoned reports whether the leader has long been silent, to raft and on this connection. A command that is sent there would have an
 // unknown outcome; without a connection it is certain that it was not executed.
 func (c *connection) isAbandoned(now time.Duration) bool {
-	return c.f.IsOutOfTouch != nil && c.f.IsOutOfTouch() && now-time.Duration(c.heard.Load()) > silenceMax/2
+	return c.f.IsOutOfTouch != nil && c.f.IsOutOfTouch() && now-time.Duration(c.heard.Load()) > health.SilenceMax
 }
 
 // openRead returns an id for a read, and the channel for its answer, which is nil if the connection is closed.

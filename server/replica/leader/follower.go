@@ -13,6 +13,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/internal/wallclock"
 	"github.com/redfence/redfence/server/replica/statemachine"
 	"github.com/redfence/redfence/server/replica/wire"
@@ -47,9 +48,9 @@ type follower struct {
 func (l *Leader) ServeFollower(conn net.Conn, node string, version wire.Version) {
 	f := &follower{Writer: wire.NewWriter(conn, version), l: l, node: node, version: version}
 	l.followers.add(f)
-	l.ranking.update(node, func(s *standing) { s.connections++ })
+	l.ranking.Update(node, func(s *health.Standing) { s.Connections++ })
 	defer func() {
-		l.ranking.update(node, func(s *standing) { s.connections, s.steady = s.connections-1, false })
+		l.ranking.Update(node, func(s *health.Standing) { s.Connections, s.Steady = s.Connections-1, false })
 		l.followers.remove(f)
 		l.recent.SetListening(f, false)
 		f.Close()
@@ -211,7 +212,7 @@ func (f *follower) info(m *wire.Info) error {
 	f.keyEvents.Store(m.KeyEvents)
 	f.l.KeyEventsChanged()
 	f.l.recent.SetListening(f, m.Listens)
-	f.l.ranking.update(f.node, func(s *standing) { s.priority, s.unfit, s.fault = m.Priority, m.Unfit, m.Fault })
+	f.l.ranking.Update(f.node, func(s *health.Standing) { s.Priority, s.Unfit, s.Fault = m.Priority, m.Unfit, m.Fault })
 	f.l.MemberInfo(m.Member)
 	return nil
 }

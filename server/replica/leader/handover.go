@@ -83,7 +83,7 @@ func (l *Leader) successor(only string) (best string) {
 			continue
 		}
 		p, _ := l.Progress.Member(node, term)
-		if rank := l.ranking.get(node).rank(); best == "" || rank > bestRank || rank == bestRank && p.Index > bestIndex {
+		if rank := l.ranking.Get(node).Rank(); best == "" || rank > bestRank || rank == bestRank && p.Index > bestIndex {
 			best, bestRank, bestIndex = node, rank, p.Index
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/server/replica/counters"
 	"github.com/redfence/redfence/server/replica/events"
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/internal/wallclock"
 	"github.com/redfence/redfence/server/replica/leaseclock"
 	"github.com/redfence/redfence/server/replica/logging"
@@ -86,7 +87,7 @@ type Leader struct {
 	serving   atomic.Pointer[Term]
 	followers followers
 	liveness  liveness
-	ranking   ranking
+	ranking   health.Ranking
 	recent    events.Recent
 	queries   wire.Queries
 	terms     ownTerms
@@ -99,7 +100,7 @@ func New(c Config) *Leader {
 		c.WallClock = wallclock.New(uptime.Boot, c.Wall)
 	}
 	l := &Leader{Config: c, followers: newFollowers(), sampled: wake.New()}
-	l.ranking.update(c.Node, func(s *standing) { s.priority = c.Priority })
+	l.ranking.Update(c.Node, func(s *health.Standing) { s.Priority = c.Priority })
 	return l
 }
 

@@ -6,12 +6,13 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/sleep"
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
 // SilenceMax is how long a node may send nothing before the waits of its clients end, and before it tells them that their
 // caches may be stale.
-const SilenceMax = 2 * time.Second
+const SilenceMax = health.SilenceMax
 
 const (
 	// SubscriberLease is how long a node serves subscribers after it has sent a read that the leader has answered. It outlasts an
@@ -74,4 +75,21 @@ func (l *Leader) endSilentWaits(t *Term) {
 			}
 		}
 	}
+}
+
+// MemberFault returns why a running member can't serve, "" if no reason is known.
+func (t *Term) MemberFault(node string) string {
+	l := t.l
+	p, answered := l.Progress.Member(node, t.Number)
+	if !answered {
+		p.Since, p.Answered = t.Began, t.Began
+	}
+	return l.ranking.Get(node).Diagnose(health.Link{
+		Leader: l.Node, Member: node, Now: time.Now(), Since: p.Since, Until: p.Answered, Silence: l.liveness.silence(node, l.Clock.Elapsed()),
+	})
+}
+
+// NoteSearch records that a member runs and searches for a leader.
+func (l *Leader) NoteSearch(node string) {
+	l.ranking.Update(node, func(s *health.Standing) { s.Searched = time.Now() })
 }

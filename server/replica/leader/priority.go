@@ -2,18 +2,17 @@ package leader
 
 import (
 	"errors"
+	"math"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/sleep"
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/logging"
 )
 
 // A leader hands over to a voter of a higher priority. Each follower sends its priority in wire.Info, and whether it is unfit to lead;
-// ranking.go decides when one is due. Raft's elections know no priorities.
-
-// trialWriteMax is how long a member may take to write an entry that is committed, if it is to take over.
-const trialWriteMax = 400 * time.Millisecond
+// health.Ranking decides when one is due. Raft's elections know no priorities.
 
 var (
 	errSlowMember = errors.New("its disk or its network is slow")
@@ -21,16 +20,18 @@ var (
 )
 
 // MemberPriority returns the priority that a member has last sent to this node, -1 if it has sent none.
-func (l *Leader) MemberPriority(node string) int { return l.ranking.get(node).priority }
+func (l *Leader) MemberPriority(node string) int { return l.ranking.Get(node).Priority }
 
 // NoteLeader records which node leads. Every node does so, since any of them may lead when a former leader is back.
 func (l *Leader) NoteLeader(node string) {
-	l.ranking.noteLeader(node, l.Clock.Elapsed())
-	l.ranking.retain(func(node string) bool {
+	l.ranking.NoteLeader(node, l.Clock.Elapsed(), func(node string) bool {
 		_, ok := l.Raft.Member(node)
 		return ok || node == l.Node
 	})
 }
+
+// NoteStall records that a member was replaced as the leader because it committed nothing.
+func (l *Leader) NoteStall(node string) { l.ranking.NoteStall(node, l.Clock.Elapsed()) }
 
 // CheckPriorities begins a handover if this node leads and a member of a higher priority is due. It returns at once. The clock calls it
 // with each tick.
@@ -39,21 +40,17 @@ func (l *Leader) CheckPriorities() {
 	if t == nil {
 		return
 	}
-	highest := l.ranking.observe(l.Clock.Elapsed(), l.Raft.CommitIndex(), func(node string) (uint64, bool) {
-		p, ok := l.Progress.Member(node, t.Number)
-		if !ok {
-			return 0, false
+	l.ranking.Observe(l.Clock.Elapsed(), l.Heartbeat, l.Raft.CommitIndex(), func(node string) (uint64, time.Duration) {
+		if p, ok := l.Progress.Member(node, t.Number); ok {
+			return p.Index, time.Since(p.Answered)
 		}
-		return p.Index, time.Since(p.Answered) < 2*l.Heartbeat
+		return 0, math.MaxInt64
 	})
-	if highest <= l.Priority {
-		return
-	}
 	if to := l.preferred(); to != "" && t.yielding.CompareAndSwap(false, true) {
 		go func() {
 			defer t.yielding.Store(false)
 			t.yield(to)
-			l.ranking.update(to, func(s *standing) { s.steady = false })
+			l.ranking.Update(to, func(s *health.Standing) { s.Steady = false })
 		}()
 	}
 }
@@ -61,7 +58,7 @@ func (l *Leader) CheckPriorities() {
 // preferred returns the voter that should take over now, "" if there is none.
 func (l *Leader) preferred() string {
 	_, others := l.Raft.Voters()
-	return l.ranking.due(l.Clock.Elapsed(), l.Priority, others)
+	return l.ranking.Due(l.Clock.Elapsed(), l.Priority, others)
 }
 
 // yield tries once to hand over to a member of a higher priority. A second attempt at once would delay the commands again.
@@ -77,7 +74,7 @@ func (t *Term) yield(to string) {
 		return
 	}
 	l.Log.Info("transferring leadership to a member with a higher priority", "member", to, "priority", l.MemberPriority(to))
-	l.ranking.ask(to)
+	l.ranking.Ask(to)
 	if err := l.transfer(l.Context, to); err != nil && l.Raft.IsLeaderIn(t.Number) {
 		l.NoteLeader(l.Node)
 		l.Log.Warn("leadership transfer failed", "member", to, "error", err)
@@ -104,7 +101,7 @@ func (t *Term) checkSuccessor(to string) error {
 		if p, _ := l.Progress.Member(to, t.Number); p.Index >= committed {
 			break
 		}
-		if time.Since(began) > trialWriteMax {
+		if time.Since(began) > health.SuccessorWriteMax {
 			return errSlowMember
 		}
 		if !sleep.For(retryWait, t.end) {

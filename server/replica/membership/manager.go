@@ -24,7 +24,7 @@ import (
 )
 
 // aliveWithin is how recently a member must have answered to count as alive.
-const aliveWithin = 2 * time.Second
+const aliveWithin = leader.SilenceMax
 
 // Config has the settings of a Manager, and what it needs of its node.
 type Config struct {

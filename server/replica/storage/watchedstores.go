@@ -9,10 +9,10 @@ import (
 // WithWatchdog returns the stores with a watchdog: a failed or hanging operation ends the node. d must be the disk of the stores.
 func (s *Stores) WithWatchdog(w *Watchdog, d Disk) *Stores {
 	out := *s
-	switch s.Stable {
-	case s.votes, memoryStable{s.votes}: // it joins several calls in one write
+	if s.votes != nil {
 		s.votes.watchdog = w
-	default:
+	}
+	if s.Stable != s.votes && s.Stable != (memoryStable{s.votes}) { // the caller's own
 		out.Stable = &watchedStableStore{StableStore: s.Stable, watchdog: w, path: d.Path(StableFile)}
 	}
 	out.Snapshots = &watchedSnapshotStore{SnapshotStore: s.Snapshots, watchdog: w, path: d.Path(SnapshotDir)}

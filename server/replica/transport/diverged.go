@@ -8,6 +8,8 @@ import (
 	"hash/crc32"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redfence/redfence/server/replica/internal/health"
 )
 
 // A leader has every entry that was committed in its term or before, unless a voter has forgotten entries, as on a disk that was rolled
@@ -106,10 +108,10 @@ func (t *Transport) dataAt(index, term uint64) []byte {
 // noteLeader returns the first leader that this node has seen in a term, itself included. It remembers only the newest term.
 func (t *Transport) noteLeader(leader string, term uint64) string {
 	switch known := t.newest.Load(); {
-	case known == nil || known.term < term:
-		t.newest.CompareAndSwap(known, &leadership{leader: leader, term: term})
-	case known.term == term:
-		return known.leader
+	case known == nil || known.Term < term:
+		t.newest.CompareAndSwap(known, &health.Leadership{Leader: leader, Term: term})
+	case known.Term == term:
+		return known.Leader
 	}
 	return leader
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/redfence/redfence/server/replica/internal/health"
 )
 
 // followerRaft is the raft of a follower whose log ends with entry 9.
@@ -51,25 +53,23 @@ func TestOpinionOnAPoll(t *testing.T) {
 		raft        followerRaft
 		candidate   string
 		index, term uint64 // of the candidate's last entry
-		want        opinion
-		polls       bool
+		want        health.Opinion
 	}{
-		{"equal logs, higher id", followerRaft{term: 5, voter: true}, "n4", 9, 4, agrees, false},
-		{"equal logs, lower id", followerRaft{term: 5, voter: true}, "n2", 9, 4, objects, true},
-		{"longer log", followerRaft{term: 5, voter: true}, "n2", 10, 4, agrees, false},
-		{"shorter log", followerRaft{term: 5, voter: true}, "n4", 8, 4, objects, true},
-		{"shorter log of a newer term", followerRaft{term: 5, voter: true}, "n2", 8, 5, agrees, false},
-		{"longer log of an older term", followerRaft{term: 5, voter: true}, "n4", 10, 3, objects, true},
-		{"a newer term has begun", followerRaft{term: 6, voter: true}, "n4", 9, 4, objects, false},
-		{"this node missed the term", followerRaft{term: 4, voter: true}, "n2", 9, 4, agrees, false},
-		{"this node has no vote", followerRaft{term: 5}, "n2", 9, 4, agrees, false},
-		{"this node has no vote, and the longer log", followerRaft{term: 5}, "n2", 8, 4, abstains, false},
+		{"equal logs, higher id", followerRaft{term: 5, voter: true}, "n4", 9, 4, health.Agrees},
+		{"equal logs, lower id", followerRaft{term: 5, voter: true}, "n2", 9, 4, health.Objects},
+		{"longer log", followerRaft{term: 5, voter: true}, "n2", 10, 4, health.Agrees},
+		{"shorter log", followerRaft{term: 5, voter: true}, "n4", 8, 4, health.Objects},
+		{"shorter log of a newer term", followerRaft{term: 5, voter: true}, "n2", 8, 5, health.Agrees},
+		{"longer log of an older term", followerRaft{term: 5, voter: true}, "n4", 10, 3, health.Objects},
+		{"a newer term has begun", followerRaft{term: 6, voter: true}, "n4", 9, 4, health.Objects},
+		{"this node missed the term", followerRaft{term: 4, voter: true}, "n2", 9, 4, health.Agrees},
+		{"this node has no vote", followerRaft{term: 5}, "n2", 9, 4, health.Agrees},
+		{"this node has no vote, and the longer log", followerRaft{term: 5}, "n2", 8, 4, health.Abstains},
 	} {
 		trans := followerTransport(t, c.raft)
 		call := &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{Addr: []byte(c.candidate)}, LastLogIndex: c.index, LastLogTerm: c.term}
-		got := trans.opinionOn(leadership{"n1", 5}, call)
-		if polls := trans.suspected.Load() != nil; got != c.want || polls != c.polls {
-			t.Errorf("%s: opinion %d, polls itself %v; want %d, %v", c.name, got, polls, c.want, c.polls)
+		if got := trans.opinionOn(health.Poll{Leadership: health.Leadership{Leader: "n1", Term: 5}}, call); got != c.want {
+			t.Errorf("%s: opinion %d, want %d", c.name, got, c.want)
 		}
 	}
 }
@@ -101,8 +101,10 @@ func TestReplacedLeaderGetsNoPreVote(t *testing.T) {
 		term      uint64
 		refused   bool
 	}{{"n1", 6, true}, {"n2", 6, false}, {"n1", 5, false}} {
-		trans := followerTransport(t, followerRaft{term: c.term, voter: true})
-		trans.stalled.Store(&stall{leadership: leadership{"n1", 5}})
+		trans, l := followerTransport(t, followerRaft{term: c.term, voter: true}), health.Leadership{Leader: "n1", Term: 5}
+		trans.detector.replaced = func(string) {}
+		trans.detector.Heartbeat = time.Hour
+		trans.detector.Step(health.View{Leadership: l, Now: time.Now()}, func(d *health.Detector) { d.Tried(health.Actions{Leadership: l}, true) })
 		answer, refused := make(chan raft.RPCResponse, 1), false
 		go trans.receive(raft.RPC{Command: &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{Addr: []byte(c.candidate)}}, RespChan: answer})
 		select {
@@ -113,18 +115,5 @@ func TestReplacedLeaderGetsNoPreVote(t *testing.T) {
 		if refused != c.refused {
 			t.Errorf("%s in term %d was refused: %v", c.candidate, c.term, refused)
 		}
-	}
-}
-
-// TestTrialBeforeTheRoundTripIsKnown checks that it doesn't count against a leader that turns out to be distant.
-func TestTrialBeforeTheRoundTripIsKnown(t *testing.T) {
-	trans, l := followerTransport(t, followerRaft{term: 5, voter: true}), leadership{"n1", 5}
-	trans.probes.join(l, 0)
-	trans.repeatTrials(l, 0, func(roundTrip time.Duration) bool {
-		trans.probes.measure(l, 150*time.Millisecond, time.Second)
-		return roundTrip == 0
-	})
-	if trans.findsStalled(l) {
-		t.Error("the leader counts as stalled")
 	}
 }

@@ -9,7 +9,7 @@ import "github.com/hashicorp/raft"
 //
 // So every call that changes raft's state goes through its main loop. A heartbeat of the term that this node is in changes
 // nothing and is answered here, so that a slow disk costs no leader its majority: every node that voted for the leader knows
-// its term. That ends when the disk counts as hung: see Config.IsHung.
+// its term. That ends when the disk counts as hung: see health.State.Hung.
 
 // SetHeartbeatHandler is called by raft. Its handler is not used.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {
@@ -24,7 +24,7 @@ func (t *Transport) heartbeat(rpc raft.RPC) {
 	if args.Term > term && t.TermEnded != nil {
 		t.TermEnded(args.Term-1, string(args.ID))
 	}
-	if term == 0 || term != args.Term || t.IsHung() {
+	if term == 0 || term != args.Term || t.Health().Hung {
 		select {
 		case t.heartbeats <- rpc: // in its turn: it must not overtake the last step of an installation (snapshot.go)
 		case <-t.Stop:

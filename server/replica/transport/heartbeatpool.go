@@ -10,7 +10,7 @@ import (
 
 // Raft has one pool of connections for all calls, and a pipeline takes its connection for good. The next heartbeat then waits for the
 // handshakes of a new one. At round trips of 70 ms those outlast the heartbeat timeout, and a leader that was just elected steps down. So
-// heartbeats have a pool of their own, which a candidate fills with its first call.
+// heartbeats have a pool of their own, which a candidate fills during its election.
 
 // dialOnly is a stream layer that accepts no connections.
 type dialOnly struct {

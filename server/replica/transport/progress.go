@@ -4,10 +4,9 @@ import (
 	"math"
 	"sync"
 	"time"
-)
 
-// aliveWithin is how recently a member must have answered to be waited for.
-const aliveWithin = 2 * time.Second
+	"github.com/redfence/redfence/server/replica/internal/health"
+)
 
 // Progress records how far each member's log has come, by the answers to this node's messages as a leader. It is safe for
 // concurrent use.
@@ -46,7 +45,7 @@ func (p *Progress) Update(id string, term, index uint64) {
 	}
 	m := p.members[id]
 	now := time.Now()
-	if now.Sub(m.Answered) > aliveWithin {
+	if now.Sub(m.Answered) > health.SilenceMax {
 		m.Since = now
 	}
 	m.Index, m.Answered = max(m.Index, index), now
@@ -140,7 +139,7 @@ func (p *Progress) Needed(term, first uint64) uint64 {
 		}
 	}
 	for id, m := range p.members {
-		if p.term == term && m.Index >= first && p.snapshots[id] == 0 && time.Since(m.Answered) < aliveWithin {
+		if p.term == term && m.Index >= first && p.snapshots[id] == 0 && time.Since(m.Answered) < health.SilenceMax {
 			lowest = min(lowest, m.Index)
 		}
 	}

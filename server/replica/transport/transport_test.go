@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -31,7 +32,7 @@ func TestVoteWaitsForThePreviousCall(t *testing.T) {
 
 // TestHungLeaderSendsNothing checks what lets followers without trials replace it.
 func TestHungLeaderSendsNothing(t *testing.T) {
-	trans := newTransport(Config{IsHung: func() bool { return true }})
+	trans := newTransport(Config{Health: func() *health.State { return &health.State{Hung: true} }})
 	if err := trans.prepare(&raft.AppendEntriesRequest{Term: 1}); !errors.Is(err, errHung) {
 		t.Errorf("a heartbeat was prepared with the error %v", err)
 	}

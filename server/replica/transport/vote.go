@@ -4,14 +4,13 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redfence/redfence/server/replica/internal/health"
 )
 
 // voteTries is how often a vote is requested if the answer times out. The two fsyncs of a vote may take longer than rpcTimeout on a disk
 // that still commits.
 const voteTries = 3
-
-// yieldElections is for how many times ElectionCost a candidate yields. A voter's timeout ends within that.
-const yieldElections = 2
 
 // RequestVote asks for a vote. A member that has given its vote to this node gives it again.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress,
@@ -47,7 +46,7 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 // vote has raft answer a candidate, with one write for the term and the vote. Raft gets no other call, and the candidate no answer, until
 // both are on disk. Only heartbeats are answered meanwhile, which promises no more than that this node knows no newer term.
 func (t *Transport) vote(call *raft.RequestVoteRequest) (answer raft.RPCResponse) {
-	t.lastCandidate.note(string(call.Addr), call.Term)
+	t.detect(func(d *health.Detector) { d.NoteCandidate(string(call.Addr), call.Term) })
 	call.ID = t.anyVoter()
 	if t.BatchVote == nil {
 		return t.call(call, nil)
@@ -60,34 +59,14 @@ func (t *Transport) vote(call *raft.RequestVoteRequest) (answer raft.RPCResponse
 	return answer
 }
 
-// lastCandidate is the node that was first to ask for this node's vote in the newest term.
-type lastCandidate struct {
-	node    string
-	term    uint64
-	at      time.Time
-	retried bool // it asked in the term before, too
-}
-
-func (c *lastCandidate) note(node string, term uint64) {
-	if term > c.term {
-		*c = lastCandidate{node, term, time.Now(), node == c.node && term == c.term+1}
-	}
-}
-
-// mustYield returns true if a node has just had two elections in a row. Versions up to fadba25e time out while they write their own vote to
-// a slow disk, and retry at once for ever. Each of their terms restarts the voters' timers, so no other node would become a candidate.
-func (c *lastCandidate) mustYield(node string, electionCost time.Duration) bool {
-	return node == c.node && c.retried && time.Since(c.at) < yieldElections*electionCost
-}
-
 // preVote has raft answer a pre-vote.
 //
 // Raft grants one for a term that has already begun. On a slow disk that is usual, since the pre-vote has waited for the write of this
 // node's vote, and it makes a second candidate that splits the votes. So it is refused, but only once: a node that has missed the term
 // may have the longest log, and learns the term only as a candidate.
 func (t *Transport) preVote(call *raft.RequestPreVoteRequest) raft.RPCResponse {
-	candidate := string(call.Addr)
-	if t.shuns(candidate) || t.lastCandidate.mustYield(candidate, t.ElectionCost()) {
+	candidate, barred := string(call.Addr), false
+	if t.detect(func(d *health.Detector) { barred = d.Bars(candidate) }); barred {
 		return raft.RPCResponse{Response: &raft.RequestPreVoteResponse{RPCHeader: t.header(), Term: t.Raft.Term()}}
 	}
 	call.ID = t.anyVoter()

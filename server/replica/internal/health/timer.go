@@ -1,0 +1,50 @@
+package health
+
+import "time"
+
+// An election that times out before its votes are on disk is followed by another one that does the same, for as long as the disks stay
+// slow. So the timeout follows two measurements. This node's fsync time is known before an election. The time of the slowest vote also
+// covers the other nodes' disks, the links, and a disk that became slow while the cluster was idle. It is forgotten when a leader serves.
+//
+// A timeout that only doubles with each failure would waste several elections, and would then grow too long, because split votes and
+// candidates with short logs are failures too. Failures only raise the limit of the timeout, so that a vote that met a stall of the disks
+// doesn't delay the next election by as much again.
+
+// Timeouts are for raft, which chooses a random time of up to twice Follower and Candidate.
+type Timeouts struct {
+	Follower  time.Duration // without a leader, until it asks for votes
+	Candidate time.Duration // without a quorum of votes, until it retries
+	Cost      time.Duration // how long a failover waits for the disks
+	Failures  int           // elections in a row that have brought no leader that serves
+}
+
+// timer is what a node has seen of the elections since a leader last served it.
+type timer struct {
+	term                  uint64
+	elections             int
+	lastVote, slowestVote time.Duration
+}
+
+func (t *timer) observe(o *Observation, heartbeat time.Duration) Timeouts {
+	if t.term != 0 && o.Term > t.term {
+		t.elections, t.lastVote = t.elections+1, o.Now
+	}
+	t.term = o.Term
+	if o.Vote > 0 {
+		t.slowestVote, t.lastVote = max(t.slowestVote, o.Vote), o.Now
+	}
+	if o.Leader != "" && o.Leader == o.ServedBy || o.Now-t.lastVote > voteMemory {
+		t.elections, t.slowestVote = 0, 0
+	}
+	failures, limit := max(t.elections-1, 0), firstCostMax
+	for range failures {
+		limit = min(2*limit, costMax)
+	}
+	cost := min(votesPerElection*max(syncsPerVote*o.Fsync, t.slowestVote), limit)
+	out := Timeouts{Follower: heartbeat, Candidate: heartbeat + cost, Cost: cost, Failures: failures}
+	if t.elections > 0 && o.Leader == "" {
+		// A voter waits for the other votes. If the candidate has lost, as for a short log, a voter becomes the next candidate.
+		out.Follower += cost / votesPerElection
+	}
+	return out
+}
