@@ -27,8 +27,8 @@ var acquireRows = []row{
 	}},
 	{run: runLockRelease, Spec: &Spec{
 		Name: "lock.release", Arity: -3, Widened: rule.HoldsNamed, Flags: Write | Fast, First: 1, Last: 1, Step: 1,
-		Group: "lock", Since: "redfence", Args: "name owner [HOLD id]",
-		Summary: "Releases a lock. Returns 1, or 0 if the owner does not hold it. Repeated within a minute it returns the same",
+		Group: "lock", Since: "redfence", Args: "name owner [HOLD id | FINAL]",
+		Summary: "Releases a lock. Returns 1, or 0 if the owner does not hold it. Repeated within a minute it returns the same. After FINAL the owner can't acquire the name for an hour",
 	}},
 }
 
@@ -298,6 +298,9 @@ func (c *call) grantedUntil(end int64) int64 {
 
 // acquire grants a lock, or reserves it. It returns a free lock if the owner can't have it now.
 func (c *call) acquire(a *acquisition) (lock, reply.Value) {
+	if c.s.finals.find(c.db.order, a.name, a.owner, finalHold, c.s.clock.now) {
+		return lock{}, errOwnerFinal
+	}
 	l := c.lock(a.name)
 	if l.holders != nil {
 		c.Visit(c.s.endOverdue(c.db, l))
@@ -458,7 +461,15 @@ func runLockRelease(c *call) reply.Value {
 	if c.db.space != SharedSpace {
 		return ErrLockOnSeat
 	}
-	hold, bad := parseHold(c.args[3:])
+	options := c.args[3:]
+	if isFinal(options) && c.s.has(rule.ReleasesFinal) {
+		if bad := c.lockNames(owner, name); bad.IsError() {
+			return bad
+		}
+		options = nil
+		c.s.keepRelease(c.db, name, owner, finalHold)
+	}
+	hold, bad := parseHold(options)
 	if bad.IsError() {
 		return bad
 	}
@@ -472,3 +483,5 @@ func runLockRelease(c *call) reply.Value {
 	}
 	return reply.Integer(1)
 }
+
+func isFinal(options []string) bool { return len(options) == 1 && ascii.Is(options[0], "final") }

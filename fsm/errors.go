@@ -44,6 +44,7 @@ var (
 		"you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.")
 	errExecCost      = limited("ERR the scripts of this MULTI exceeded their budget of %d instructions together, nothing was changed", ExecInstructionsMax)
 	errTooFar        = reply.Err("ERR the command visits more elements than one command, script or MULTI may, nothing was changed")
+	errOwnerFinal    = reply.Err("ERR this owner has released the lock with FINAL: use a new owner")
 	errNoOwner       = reply.Err("ERR the owner of a lock must not be empty")
 	errOwnerTooLong  = limited("ERR owner exceeds the limit of %d bytes", OwnerMax)
 	errNoteTooLong   = limited("ERR note exceeds the limit of %d bytes", NoteMax)

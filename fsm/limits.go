@@ -149,6 +149,9 @@ const (
 	ReleaseKept      = 60_000_000
 	ReleasesMax      = 100_000
 	ReleasesBytesMax = 64 << 20
+	// A final release has these limits instead, and ReleasesMax of its own.
+	finalReleaseKept      = 3_600_000_000
+	finalReleasesBytesMax = 16 << 20
 
 	// UsersMax bounds the users of a cluster, UserRulesMax the bytes that one's rules take as ACL LIST shows them, and UsersBytesMax those of
 	// all users.

@@ -75,7 +75,7 @@ func (s *State) ReadCopy() *State {
 		entry: s.entry, applied: s.applied, clock: s.clock, tokens: s.tokens, version: s.version, memory: s.memory,
 		cluster: s.cluster, removed: slices.Clone(s.removed), clients: clients{busy: s.clients.busy},
 		deadlines: s.deadlines.Copy(), voters: s.voters, memoryMax: s.memoryMax,
-		sessions: s.sessions.copy(), released: s.released.copy(), users: s.users,
+		sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(), users: s.users,
 	}
 	out.scripts.Reset()
 	out.waiters.queues = s.waiters.lockQueues()

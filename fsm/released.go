@@ -12,6 +12,9 @@ import (
 // released has the locks that were released lately, by which owner, and which hold of it. If the reply to a LOCK.RELEASE was lost and the
 // owner asks again, it gets the same reply. Its bounds are its own: if these count as records, locks that are gone could reach the memory
 // limit.
+//
+// A second table has the final releases, whose owners can't acquire their names again. They are kept longer, and in one table they would
+// displace the others.
 type released struct {
 	byName *btree.Map[string, *release] // by releaseID
 	ends   *btree.BTreeG[*release]      // by the time until which they are remembered
@@ -21,8 +24,19 @@ type released struct {
 type release struct {
 	db         uint16
 	key, owner string
-	hold       string // plainHold, or the one that HOLD named
+	hold       string // plainHold, finalHold, or the one that HOLD named
 	until      int64
+}
+
+// finalHold marks a final release. No other release has it, since HOLD can't name it.
+const finalHold = countedHold
+
+// releases returns the table for the releases of a hold.
+func (s *State) releases(hold string) *released {
+	if hold == finalHold {
+		return &s.finals
+	}
+	return &s.released
 }
 
 // releaseBytes is what a release counts for in memory, beside its texts.
@@ -86,44 +100,57 @@ func (t *released) drop(x *release) {
 // keepRelease remembers that owner has released a hold of key, and forgets the oldest releases above the limits.
 func (s *State) keepRelease(d *database, key, owner, hold string) {
 	s.forgetRelease(d, key, owner, hold)
-	x := &release{d.order, strings.Clone(key), strings.Clone(owner), strings.Clone(hold), s.clock.now + ReleaseKept}
-	s.released.add(x)
-	s.undo = append(s.undo, change{revert: func() { s.released.drop(x) }})
-	for s.released.byName.Len() > ReleasesMax || s.released.size > ReleasesBytesMax {
-		oldest, _ := s.released.ends.Min()
+	kept, bytesMax := int64(ReleaseKept), int64(ReleasesBytesMax)
+	if hold == finalHold {
+		kept, bytesMax = finalReleaseKept, finalReleasesBytesMax
+	}
+	t, x := s.releases(hold), &release{d.order, strings.Clone(key), strings.Clone(owner), strings.Clone(hold), s.clock.now + kept}
+	t.add(x)
+	s.undo = append(s.undo, change{revert: func() { t.drop(x) }})
+	for t.byName.Len() > ReleasesMax || t.size > bytesMax {
+		oldest, _ := t.ends.Min()
 		s.dropRelease(oldest)
 	}
 }
 
 // forgetRelease forgets that owner has released a hold of key: the owner has it again.
 func (s *State) forgetRelease(d *database, key, owner, hold string) {
-	if s.released.byName.Len() == 0 || len(owner) > OwnerMax {
+	t := s.releases(hold)
+	if t.byName.Len() == 0 || len(owner) > OwnerMax {
 		return
 	}
-	if x, ok := s.released.byName.Get(releaseID(d.order, key, owner, hold)); ok {
+	if x, ok := t.byName.Get(releaseID(d.order, key, owner, hold)); ok {
 		s.dropRelease(x)
 	}
 }
 
 func (s *State) dropRelease(x *release) {
-	s.released.drop(x)
-	s.undo = append(s.undo, change{revert: func() { s.released.add(x) }})
+	t := s.releases(x.hold)
+	t.drop(x)
+	s.undo = append(s.undo, change{revert: func() { t.add(x) }})
 }
 
-// forgetReleases forgets releases that are older than ReleaseKept, at most ExpirePerEntry in one entry.
+// forgetReleases forgets the releases whose time has passed, at most ExpirePerEntry of each table in one entry.
 func (s *State) forgetReleases() {
-	for range ExpirePerEntry {
-		x, ok := s.released.ends.Min()
-		if !ok || x.until > s.clock.now {
-			return
+	for _, t := range []*released{&s.released, &s.finals} {
+		for range ExpirePerEntry {
+			x, ok := t.ends.Min()
+			if !ok || x.until > s.clock.now {
+				break
+			}
+			s.dropRelease(x)
 		}
-		s.dropRelease(x)
 	}
 }
 
 func (s *State) writeReleased(sw *snapshotWriter) {
-	sw.uint(uint64(s.released.byName.Len()))
-	s.released.byName.Scan(func(_ string, x *release) bool {
+	sw.uint(uint64(s.released.byName.Len() + s.finals.byName.Len()))
+	s.released.write(sw)
+	s.finals.write(sw)
+}
+
+func (t *released) write(sw *snapshotWriter) {
+	t.byName.Scan(func(_ string, x *release) bool {
 		sw.uint(uint64(x.db))
 		sw.text(x.key)
 		sw.text(x.owner)
@@ -147,7 +174,7 @@ func (s *State) readReleased(sr *snapshotReader) {
 			sr.reject("its database does not exist")
 		}
 		if sr.endRecord(func() string { return "the recent release of " + describeKey(db, x.key) }) {
-			s.released.add(x)
+			s.releases(x.hold).add(x)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func (s *State) Snapshot() *Snapshot {
 		state: State{
 			applied: s.applied, format: s.format, clock: s.clock, tokens: s.tokens, version: s.version,
 			cluster: s.cluster, removed: slices.Clone(s.removed), users: s.users,
-			sessions: s.sessions.copy(), released: s.released.copy(),
+			sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(),
 			voters: Membership{s.voters.Index, slices.Clone(s.voters.Voters), slices.Clone(s.voters.Others)},
 		},
 		members:  s.Members(),

@@ -46,6 +46,7 @@ package fsm
 //	user          name string, flag (1 if the password in a node's settings is valid for it), rules string (see acl.ParseStored)
 //
 // Releases are sorted by database, length of the name, name and owner. Those with a hold id follow all others: see releaseID.
+// Since level 10 the final releases come last, with the hold id "\x00".
 //
 // A client is a number as uint. Clients are numbered from 0 in the order in which they first occur, and at that first occurrence strings
 // follow the number: name, address, library and node. The user is a fifth string, unless it is the default user. Since level 8, a client

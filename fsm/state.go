@@ -30,6 +30,7 @@ type State struct {
 	sessions      sessions
 	ephemeral     ephemeral // derived from the records
 	released      released
+	finals        released
 	clients       clients
 	producers     map[string]*producer // by node
 	producersByID map[uint64]*producer
@@ -77,6 +78,7 @@ func New() *State {
 		sessions:      newSessions(),
 		ephemeral:     newEphemeral(),
 		released:      newReleased(),
+		finals:        newReleased(),
 		clients:       clients{byClient: map[clientKey]*clientInfo{}, accounts: map[string]*account{}},
 		producers:     map[string]*producer{},
 		producersByID: map[uint64]*producer{},

@@ -8,6 +8,8 @@ func RefusedAsNew(spec *Spec, args []string, v reply.Value) bool {
 	switch {
 	case !v.IsError():
 		return false
+	case spec.Name == "lock.release" && isFinal(args[3:]) && v.Str == errSyntax.Str:
+		return true
 	case spec.Widened != 0:
 		return v.Str == WrongArity(spec.Name).Str
 	case spec.Name == "lock.acquire":

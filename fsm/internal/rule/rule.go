@@ -102,4 +102,6 @@ const (
 	StarsKept Rule = 14
 	// WaitsPolled: LOCK.POLL and LOCK.LEAVE exist, for scripts and for the rules of users. The waits themselves need no rule.
 	WaitsPolled Rule = 14
+	// ReleasesFinal: LOCK.RELEASE has the option FINAL.
+	ReleasesFinal Rule = 14
 )
