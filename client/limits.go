@@ -98,8 +98,10 @@ const (
 	// fullPause is how long the client makes do with its connections after a new one was refused.
 	fullPause = time.Second
 
-	// blockingPause is how long waits block after a node has refused an asynchronous one. It may be upgraded meanwhile.
+	// blockingPause is how long waits block after the ACL has refused an asynchronous one, and oldNodePause after an older node has. Each
+	// retry costs a connection. An upgrade breaks the blocking waits, which ends the pause.
 	blockingPause = 10 * time.Second
+	oldNodePause  = 10 * time.Minute
 	// The pause between the polls of a waiter doubles from pollFirst to pollLast. It is at least pollGap for each waiter that polls.
 	pollFirst = 50 * time.Millisecond
 	pollLast  = time.Second

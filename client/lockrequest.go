@@ -262,7 +262,18 @@ func (k *lockRequest) extension(ttl time.Duration) call {
 }
 
 // release returns the call that releases all names. It returns 1 if all were held.
-func (k *lockRequest) release() call { return k.send(k.each("LOCK.RELEASE")) }
+//
+// If a copy of the request may still arrive, a final release goes first, which makes the cluster refuse that copy. Its reply is ignored,
+// since older nodes lack the option. An owner that the caller has chosen may be used again, so it relies on cleanUp. A session
+// releases its orphans itself.
+func (k *lockRequest) release() call {
+	commands := k.each("LOCK.RELEASE")
+	if k.hold != "" || k.terms.session != nil || len(k.strays) == 0 && k.last.late == nil {
+		return k.send(commands)
+	}
+	commands, first := append(k.each("LOCK.RELEASE", "FINAL"), commands...), len(commands)
+	return func(ctx context.Context, send sender) (any, error) { return k.lowest(send(ctx, commands...)[first:]) }
+}
 
 // each returns one command for each name, in a MULTI if there are several.
 //
@@ -344,11 +355,12 @@ func (k *lockRequest) tooLong(l *lease) {
 // granted, may have a reservation, or may still wait in the queue.
 func (k *lockRequest) abandon() {
 	if k.queued {
+		release := k.release() // cleanUp changes the fields that it reads
 		k.c.background(func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, tryMax) // a reservation has expired by then
 			defer cancel()
 			if !k.place.leftUnserved(probeEvery) {
-				k.c.ask(ctx, k.terms.try(), k.release())
+				k.c.ask(ctx, k.terms.try(), release)
 			}
 		})
 	}

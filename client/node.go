@@ -211,7 +211,7 @@ func (n *node) release(r *redis.Client, err error) {
 	case isFull(err):
 		n.fullUntil = n.c.now() + fullPause
 	case nodeFailed(err):
-		drop, n.idle = append(n.idle, r), nil
+		drop, n.idle, n.blockingUntil = append(n.idle, r), nil, 0
 	case !n.retired && n.c.life.Err() == nil:
 		drop, n.idle = nil, append(n.idle, r)
 	}

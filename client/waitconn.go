@@ -65,7 +65,10 @@ func (p *place) answer(r result) {
 		delete(p.conn.places, p.id)
 	}
 	switch {
-	case strings.HasPrefix(text, errtext.Syntax), strings.HasPrefix(text, errtext.NoAsync):
+	case strings.HasPrefix(text, errtext.Syntax):
+		n.blockingUntil, r.err = n.c.now()+oldNodePause, nil
+		p.conn.end(errFull)
+	case strings.HasPrefix(text, errtext.NoAsync):
 		n.blockingUntil, r.err = n.c.now()+blockingPause, nil
 		p.conn.end(errFull)
 	case strings.HasPrefix(text, errtext.WaitFull):
