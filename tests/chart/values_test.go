@@ -144,6 +144,8 @@ func TestOrdinaryValues(t *testing.T) {
 		{"resources: {limits: {cpu: 0.5, memory: 200Mi}}", `{"limits":{"cpu":"500m","memory":"200Mi"},"requests":{"cpu":"500m"}}`, 1},
 		{"resources: {limits: {cpu: 2000m, memory: 1.5Gi}}", `{"limits":{"cpu":"2","memory":"1536Mi"},"requests":{"cpu":"1"}}`, 1},
 		{"resources: {limits: {cpu: }, requests: {cpu: 0, memory: 1000M}}", `{"limits":{"memory":"1Gi"},"requests":{"cpu":"0","memory":"1G"}}`, 1},
+		{"resources: {claims: [{name: nic}]}", `"resources":{"claims":[{"name":"nic"}],"limits"`, 1},
+		{"resources: {claims: []}", `"claims"`, 0},
 		{"resources: {requests: }", `"resources":{"limits":{"memory":"1Gi"}}`, 1},
 		{"storage: {size: 20000000000}", `"storage":"20G"`, 1},
 		{"openShift: true", noIDs, 2},

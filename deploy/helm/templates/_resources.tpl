@@ -18,6 +18,9 @@
     {{- $_ := unset $r $kind }}
   {{- end }}
 {{- end }}
+{{- if not $r.claims }}
+  {{- $_ := unset $r "claims" }}
+{{- end }}
 {{- toYaml $r }}
 {{- end }}
 
