@@ -81,7 +81,7 @@ def test_a_blocked_event_loop_rejoins_without_an_error(run, server, name, info, 
         tasks = [asyncio.create_task(token_of(locks.mutex(name))) for _ in range(20)]
         await until(lambda: queued(locks.mutex(name)) == 20)
         server.delete(name)
-        timeout = time.monotonic() + _dispatcher.NODE_TIMEOUT
+        timeout = time.monotonic() + _dispatcher.HEARTBEAT + 2 * _dispatcher.DELAY_MAX
         helpers.until(lambda: not info() and time.monotonic() > timeout)
         return await asyncio.gather(*tasks)
 
@@ -155,6 +155,7 @@ def test_the_end_of_the_event_loop_releases_after_the_block(address, name, info)
         lock = Locks(redis.asyncio.Redis(**address)).mutex(name, ttl=600)
         tasks = [asyncio.create_task(holder(lock)) for _ in range(2)]
         await until(lambda: info().get("waiting") == 1 and info()["token"])
+        await lock.locked()  # its reply follows the grant
         return tasks
 
     assert all(task.cancelled() for task in asyncio.run(main()))
@@ -192,7 +193,7 @@ def test_the_end_of_the_event_loop_leaves_nothing(address, name, info, phase, st
 def test_waits_share_their_tls_context(address, name):
     async def main():
         driver = Locks(redis.asyncio.Redis(**address, ssl=True))._driver
-        first, second = (driver.connection(driver.pool, None)._connection for _ in range(2))
+        first, second = (driver.connection(driver.source, None, {})._connection for _ in range(2))
         assert first.ssl_context is second.ssl_context
 
     asyncio.run(main())

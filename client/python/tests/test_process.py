@@ -54,6 +54,20 @@ def test_sigterm_leaves_the_lease(program, server, name):
     assert server.pttl(name) > 0
 
 
+@pytest.mark.parametrize("preload", ["", "with lock: client.ping()"])
+def test_gevent_may_patch_a_forked_worker_after_the_import(program, preload):
+    program(f"""
+import warnings; warnings.simplefilter("ignore")
+{preload}
+if os.fork() == 0:
+    import gevent.monkey; gevent.monkey.patch_all()
+    def work():
+        with lock.hold(10): return client.ping()
+    os._exit(not all(job.value for job in gevent.joinall([gevent.spawn(work) for _ in range(5)])) or not work())
+assert os.wait()[1] == 0
+""")
+
+
 def test_a_short_sleep_ends(program):
     program("""
 wake = lock.driver.signal()

@@ -61,7 +61,7 @@ def test_all_waiters_queue_on_one_connection_and_rejoin_in_order(login, server, 
 
 def test_commands_do_not_wait_for_the_poll(address, name, monkeypatch):
     monkeypatch.setattr(_dispatcher, "HEARTBEAT", 600)
-    monkeypatch.setattr(_dispatcher, "NODE_TIMEOUT", 600)
+    monkeypatch.setattr(_dispatcher, "DELAY_MIN", 600)
     client, sent = Faulty(**address), []
     client.fault, lock = sent.append, Locks(client).mutex(name, ttl=600)
     with ThreadPoolExecutor(1) as pool, lock:
@@ -73,7 +73,7 @@ def test_commands_do_not_wait_for_the_poll(address, name, monkeypatch):
 
 
 def test_commands_do_not_wait_for_earlier_replies(address, server, name, monkeypatch):
-    monkeypatch.setattr(_dispatcher, "NODE_TIMEOUT", 600)
+    monkeypatch.setattr(_dispatcher, "DELAY_MIN", 600)
     client, sent = Faulty(**address), []
     client.fault = lambda command: sent.append(command) or command == "EXISTS" and ("BLPOP", name + "list", 60)
     lock = Locks(client).mutex(name)

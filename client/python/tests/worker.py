@@ -32,7 +32,8 @@ def connect():
     return driver.Redis(host=nodes[0][0], port=nodes[0][1], max_connections=500, **login)
 
 
-locks = package.Locks(connect())
+client = connect()
+locks = package.Locks(client)
 
 
 @functools.cache
@@ -117,6 +118,9 @@ async def main():
             await start(hold_in_thread, hold_in_task, hold, *arguments)
         elif command == "loop":
             await start(loop_in_thread, loop_in_task, hold, *arguments)
+        elif command == "send":
+            reply = client.execute_command(*arguments)
+            say(number, "ok" if (await reply if style == "asyncio" else reply) else "error")
         elif command == "check":
             say(number, str(hold.grant.held).lower())
         elif command == "leave":

@@ -17,16 +17,22 @@ from typing import Any, TypeVar
 
 from redis import exceptions
 
-from ._driver import NODE_TIMEOUT, Command, Connection, Driver
+from ._borrowed import Borrowed
+from ._driver import DELAY_MAX, DELAY_MIN, Command, Connection, Driver, endpoint, text
 from ._errors import busy, transient
 from ._fallback import Fallback
-from ._nodes import Nodes, text
+from ._identity import Identity
+from ._nodes import SLOTS, Nodes
 
 PIPELINE_MAX = 256  # commands without a reply, which is all that a renewal can find ahead of it, apart from other renewals
 RENEWALS_MAX = 1024  # likewise, up to which renewals are sent
 IDLE_MAX = 10.0  # seconds for which the connection is kept without a request
 TICK = 0.01  # seconds to which timers are rounded up, so that their commands share a pipeline
 HEARTBEAT = 1.0  # seconds for which LOCK.POLL blocks, unless a notice or another command arrives
+CHECK = 0.05  # seconds between two checks of the silence, while a reply is due
+PAUSE_MIN = 0.2  # seconds by which a sleep may last longer, before the rest counts as a pause of this process
+BORROW_MAX = 5.0  # seconds after which a borrowed connection is returned, and an own one is tried again
+FULL_DELAYS = 3  # failover delays after which a silent connection makes room in a full quota
 RETRY_RATE = 10_000  # acquires a second that are retried during an outage
 
 
@@ -45,15 +51,15 @@ Part = tuple[Job, list[Command]]
 
 
 class Dispatcher:
-    """Any thread may call start and wake. The rest belongs to the background job, which ends when it is idle."""
+    """Any thread may call start, wake and close_when_idle. The rest belongs to the background job, which ends when it is idle."""
 
-    def __init__(self, driver: Driver) -> None:
+    def __init__(self, driver: Driver, identity: Identity) -> None:
         self.pid, self.loop = os.getpid(), driver.loop()
         self.runner: object = None  # its thread or task
         self.sent: float | None = None  # when the commands were sent whose replies a job receives, or None if they never were
         self.retry = 0.0  # when acquires are retried after a failure: all at once, which keeps their order
         self.waits: dict[str, Job] = {}  # the connection's open waits by id. Each job sleeps, and receives its notice or an error.
-        self._driver, self.nodes = driver, Nodes(driver)
+        self._driver, self._shared, self.nodes = driver, driver.shared, Nodes(driver, identity, self._notify)
         self.fallback = Fallback(driver, self.nodes, self.wake)
         self._running, self._signal = threading.Lock(), driver.signal()
         self._inbox: deque[tuple[Job, bool]] = deque()  # with True if the job is new
@@ -65,27 +71,44 @@ class Dispatcher:
         self._replies: list[Any] = []  # of the first one
         self._unanswered = 0  # commands in flight, without polls
         self._silence = 0.0  # seconds spent waiting for the next reply
+        self._needs: dict[Job, tuple[float, bytes]] = {}  # each job's failover delay, and a name that it may write
+        self._failovers = 0  # since the last reply. Each doubles the delay, in case a command is slow on every node.
         self._linger = self._active = 0.0
 
     @classmethod
-    def of(cls, driver: Driver) -> "Dispatcher":
-        """Return the client's dispatcher in this process and event loop."""
-        key, known = (os.getpid(), id(driver.loop())), driver.shared.dispatchers
-        dispatcher: Dispatcher = known.get(key) or known.setdefault(key, cls(driver))
+    def of(cls, driver: Driver, identity: Identity | None = None) -> "Dispatcher":
+        """Return the client's dispatcher in this process and event loop, by default for the database and user of its settings."""
+        driver.watch_close()
+        identity = identity or Identity.configured(driver.source)
+        key, known = (os.getpid(), id(driver.loop()), endpoint(driver.source), identity), driver.shared.dispatchers
+        dispatcher: Dispatcher = known.get(key) or known.setdefault(key, cls(driver, identity))
+        if dispatcher.nodes.outdated:
+            dispatcher = known[key] = cls(driver, identity)
         return dispatcher
 
-    def start(self, job: Job) -> None:
+    def start(self, job: Job, failover_delay: float, name: bytes) -> None:
         # A program that makes a client for each request must not collect idle connections.
-        self._linger = min(monotonic() - self._driver.shared.since, IDLE_MAX)
+        self._linger = min(monotonic() - self._shared.since, IDLE_MAX)
+        self._needs[job] = failover_delay, name
         self.wake(job, new=True)
 
     def wake(self, job: Job, new: bool = False) -> None:
         self._inbox.append((job, new))
+        self._notify()
+
+    def close_when_idle(self, seconds: float) -> object:
+        """Limit the idle time until the next start. Return the runner if it ends at once."""
+        self._linger = min(self._linger, seconds)
+        self._signal.set()
+        return None if seconds or self._needs else self.runner
+
+    def _notify(self) -> None:
         self._signal.set()
         self._resume()
 
     def _busy(self) -> bool:
-        return bool(self._inbox or self._sleeping or self._unanswered or any(self._outbox))
+        unclosed = any(dial.ended and not dial.wanted for dial in self.nodes.dials)
+        return bool(self._inbox or self._sleeping or self._unanswered or any(self._outbox) or unclosed)
 
     def _resume(self) -> None:
         """Start the background job if there is work. That includes after a cancellation: blocks that are exiting still need renewals."""
@@ -104,6 +127,7 @@ class Dispatcher:
                 self._linger = 0
             if os.getpid() == self.pid:
                 await self._disconnect(None)
+                await self.nodes.stop_search()
         finally:
             self.runner = None
             self._running.release()
@@ -114,12 +138,39 @@ class Dispatcher:
             if self._flights and self.nodes.connection:
                 self._receive(self.nodes.connection)
             self._step_ready()
-            if any(self._outbox) or self.waits:
-                await self._send(await self.nodes.connect())
+            await self._choose_connection()
+            if self.nodes.connection and (any(self._outbox) or self.waits):
+                if self.nodes.lacks_members():
+                    self._step(self._learn_members())
+                await self._send(self.nodes.connection)
             return await self._sleep()
         except Exception as error:  # noqa: BLE001 - each job decides about a retry
             await self._disconnect(error)
             return True
+
+    async def _choose_connection(self) -> None:
+        """Search for a connection while commands have none, or theirs is silent."""
+        nodes = self.nodes
+        if isinstance(nodes.connection, Borrowed) and not self._flights and monotonic() > nodes.since + BORROW_MAX:
+            await nodes.disconnect()
+        silence = self._silence if self._unanswered else self._silence - HEARTBEAT
+        if silence >= DELAY_MIN if nodes.connection else any(self._outbox):
+            delay, name = min(self._needs.copy().values(), default=(DELAY_MAX, b""))
+            if nodes.connection:
+                delay = (delay if self._unanswered else DELAY_MAX) * 2**self._failovers
+            dial = nodes.search(delay, name) if silence >= delay or not nodes.connection else None
+            if nodes.connection and (dial or nodes.full and silence >= FULL_DELAYS * delay):
+                self._failovers += 1
+                await self._disconnect(self._timeout())
+            if dial:
+                nodes.adopt(dial)
+        if nodes.dials:
+            await nodes.stop_search(keep_wanted=not nodes.connection or self._silence > 0)
+
+    def _learn_members(self) -> Job:
+        (shards,) = yield Priority.OTHER, [SLOTS]
+        if shards and not isinstance(shards, Exception):
+            self.nodes.learn(shards)
 
     async def _sleep(self) -> bool:
         now, connection = monotonic(), self.nodes.connection
@@ -128,10 +179,11 @@ class Dispatcher:
             return False
         seconds = max(min(until, await self.fallback.close_idle(), self._timers[0][0] if self._timers else until) - now, 0)
         if self._flights and connection:
-            await connection.wait(self._signal, min(seconds, HEARTBEAT, NODE_TIMEOUT - self._silence))
-            self._silence += min(monotonic() - now, HEARTBEAT)  # a pause of this process is not the node's fault
+            seconds = min(seconds, CHECK if self._unanswered else max(HEARTBEAT + DELAY_MIN - self._silence, CHECK))
+            await connection.wait(self._signal, seconds)
+            self._silence += min(monotonic() - now, seconds + PAUSE_MIN)
         else:
-            await self._signal.wait_for(seconds)
+            await self._signal.wait_for(min(seconds, CHECK) if any(self._outbox) else seconds)
         return True
 
     def _step_ready(self) -> None:
@@ -152,6 +204,7 @@ class Dispatcher:
             step = job.send(replies)
         except StopIteration:
             self._active = monotonic()
+            self._needs.pop(job, None)
             return
         if isinstance(step, tuple):
             self._outbox[step[0]].append((job, step[1]))
@@ -159,7 +212,7 @@ class Dispatcher:
             self._sleeping[job] = step + -step % TICK if math.isfinite(step) else step, next(self._order), job
             heapq.heappush(self._timers, self._sleeping[job])
 
-    async def _send(self, connection: Connection) -> None:
+    async def _send(self, connection: Connection | Borrowed) -> None:
         """Send a pipeline behind those in flight. While there are waits, the last command in flight is a poll."""
         commands: list[Command] = []
         parts: list[Part] = []
@@ -177,11 +230,11 @@ class Dispatcher:
         if commands:
             await connection.send(commands)
 
-    def _receive(self, connection: Connection) -> None:
+    def _receive(self, connection: Connection | Borrowed) -> None:
         """Pass the replies that have arrived to their jobs. Raise an error if the node has failed."""
         for reply in connection.replies():
             self._replies.append(reply)
-            self._silence = 0
+            self._silence = self._failovers = 0
             self.sent, size, parts = self._flights[0]
             if len(self._replies) < size:
                 continue
@@ -199,15 +252,20 @@ class Dispatcher:
                     self._step(waiter, text(status))
             if not self._flights:
                 return
-        if self._silence >= NODE_TIMEOUT:
-            raise exceptions.TimeoutError("Timeout waiting for the node's reply")
+        if self._silence > DELAY_MAX and self._silence >= self._driver.timeouts.reply:
+            raise self._timeout()
+
+    def _timeout(self) -> Exception:
+        if isinstance(self.nodes.connection, Borrowed):
+            return exceptions.TimeoutError(f"Timeout waiting for a connection of the client, after: {self.nodes.connection.why}")
+        return exceptions.TimeoutError("Timeout waiting for the node's reply")
 
     async def _disconnect(self, error: Exception | None) -> None:
         """End the waits and commands with the error, oldest first. Without one they are sent again: all commands are idempotent."""
         waits, pending = self.waits, [*self._flights, (None, 0, [part for queue in self._outbox for part in queue])]
         self.retry = monotonic() + (len(waits) + sum(len(parts) for _, _, parts in pending)) / RETRY_RATE
         self.waits, self._outbox = {}, [deque() for _ in Priority]
-        self._flights, self._replies, self._unanswered = deque(), [], 0
+        self._flights, self._replies, self._unanswered, self._silence = deque(), [], 0, 0
         for job in waits.values():
             self._step(job, error)
         for self.sent, _, parts in pending:
@@ -216,5 +274,5 @@ class Dispatcher:
                     self._step(job, [error] * len(commands))
                 else:
                     self._outbox[Priority.RENEW].append((job, commands))
-        await self.nodes.disconnect(failed=error is not None)
+        await self.nodes.disconnect(error)
         await self.fallback.close_idle(0)

@@ -51,3 +51,9 @@ def transient(error: BaseException) -> bool:
 def busy(error: BaseException) -> bool:
     """Report whether a node that works has refused one command for now."""
     return isinstance(error, exceptions.TryAgainError) or str(error).startswith("TRYAGAIN ")
+
+
+def refused(error: BaseException) -> bool:
+    """Report whether a new connection is over a limit or can't log in, while open ones may still work."""
+    reasons = "max number of clients", "Too many open files", "WRONGPASS"
+    return isinstance(error, exceptions.AuthenticationError) or any(reason in str(error) for reason in reasons)

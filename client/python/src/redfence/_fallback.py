@@ -6,6 +6,7 @@ from collections.abc import Callable
 from time import monotonic
 from typing import Any
 
+from ._borrowed import Borrowed
 from ._driver import Command, Connection, Driver
 from ._nodes import Nodes
 
@@ -25,6 +26,8 @@ class Fallback:
 
     def admit(self, job: object) -> bool:
         """Report whether the job may use a connection. If not, it is woken when it may."""
+        if not self._nodes.connection or isinstance(self._nodes.connection, Borrowed):
+            return False
         if job in self._admitted or len(self._admitted) < CONNECTIONS_MAX and self.polling[job] not in self._served():
             self._admitted[job] = self.polling.pop(job)
         return job in self._admitted

@@ -12,15 +12,18 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from time import monotonic
 from typing import Any, TypeVar
 
+from ._driver import POLL
 from ._errors import LockError, LockLost, Unavailable
 from ._grant import RELEASED, TAKEN, Grant, Lease, lost
+from ._identity import Identity
+from ._inquiry import Inquiry
 from ._locks import BaseLock
+from ._pool import Pool
 from ._request import Query, Request
 
 # All times are in seconds.
 REPLY_TIMEOUT = 8.0  # added to the wait, for a failover
 CLEANUP_TIMEOUT = 3.0  # how long a caller that has an error waits for the release
-POLL = 0.1  # how often a wait checks whether it was cancelled
 SLEEP_MAX = 86400.0
 
 T = TypeVar("T")
@@ -39,7 +42,8 @@ class BaseHold:
     async def _acquire(self, cancel: threading.Event | None = None) -> Lease:
         if not self._used.acquire(blocking=False):
             raise RuntimeError("the result of hold() can be entered only once: call hold() for each block")
-        self._request = Request(self._lock, self._wait)
+        deadline = monotonic() + self._wait
+        self._request = Request(self._lock, deadline, await _identity(self._lock, deadline, cancel))
         try:
             tokens, lease = await _result(self._request, cancel)
             self.grant = Grant(self._lock.name, max(tokens), lease)
@@ -88,17 +92,31 @@ class BaseHold:
 
 
 async def locked(lock: BaseLock) -> bool:
-    query = Query(lock)
+    query = Query(lock, now := monotonic(), await _identity(lock, now, None))
     try:
         return bool(await _result(query))
     finally:
         query.stopped = True
 
 
+async def _identity(lock: BaseLock, deadline: float, cancel: threading.Event | None) -> Identity:
+    """Return the database and the user that the application's client has now."""
+    pool = Pool.of(lock.driver, lock.driver.source)
+    if inquiry := Inquiry.needed(lock, pool):
+        inquiry.waiters.append(signal := lock.driver.signal())
+        while not inquiry.done:
+            if cancel and cancel.is_set():
+                raise CancelledError
+            if monotonic() > deadline + REPLY_TIMEOUT:
+                raise Unavailable(f"lock {lock.name!r}: no node served the request in time: no reply on the client's connection")
+            await signal.wait_for(POLL)
+    return pool.identity(Identity.configured(lock.driver.source))
+
+
 async def _result(query: Query, cancel: threading.Event | None = None) -> Any:
     cancelled = cancel.is_set if cancel else bool
     if not cancelled():
-        query.dispatcher.start(query.job)
+        query.start(query.lock.driver.failover_delay(min(query.lock.ttl, query.deadline + REPLY_TIMEOUT - monotonic())))
     while not cancelled() and query.result is None:
         if (patience := query.deadline + REPLY_TIMEOUT - monotonic()) <= 0:
             why = query.failure or "no reply"

@@ -7,6 +7,7 @@ from typing import Any, Generic, TypeVar
 from ._driver import Command, Driver
 from ._errors import LockError
 from ._grant import Grant
+from ._pool import Pool
 
 DEFAULT_TTL = 30.0
 MIN_TTL = 0.1
@@ -75,6 +76,7 @@ class RWLock(Generic[L]):
 class BaseLocks(Generic[L]):
     def __init__(self, driver: Driver, kind: type[L]) -> None:
         self._driver, self._kind = driver, kind
+        Pool.of(driver, driver.source)  # watches it from now on
 
     def mutex(self, name: str, *, ttl: float = DEFAULT_TTL, note: str = "", at_most: float | None = None) -> L:
         """Return an exclusive lock with a lease of ttl seconds. LOCK.INFO shows the holder's note.

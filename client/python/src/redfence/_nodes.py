@@ -1,36 +1,78 @@
-"""Finds a node and sends commands to it. redis-py's own failover waits for a hung node, by default for minutes or forever."""
+"""Finds a node that serves. redis-py's own failover waits for a hung node, by default for minutes or forever."""
 
 import os
 import re
 import socket
+from collections.abc import Callable
+from dataclasses import dataclass, field
 from time import monotonic
 from typing import Any
 
-from redis.exceptions import NoPermissionError, ResponseError
+from redis.exceptions import AuthenticationError, NoPermissionError, ResponseError
 from redis.sentinel import MasterNotFoundError
 
-from ._driver import Address, Command, Connection, Driver
-from ._errors import transient
+from ._borrowed import Borrowed
+from ._driver import POLL, Address, Command, Connection, Driver, countdown, endpoint, text
+from ._errors import refused, transient
+from ._identity import Identity, State
+from ._pool import Pool
+
+# All times are in seconds.
+AVOID = 30.0  # for so long, a node that has failed is the last choice
+DIAL_GAP_MAX = 2.0  # between two dials that get no reply
+SLOTS = "CLUSTER", "SLOTS"
+
+
+@dataclass(eq=False)
+class Dial:
+    """One attempt to get a connection. It runs in the background, and then has that or an error, unless it was cancelled."""
+
+    began: float = field(default_factory=monotonic)
+    ended: float | None = None
+    wanted: bool = True
+    address: Address | None = None  # the node that it waits for or has reached. None is the pool's own.
+    connection: Connection | Borrowed | None = None
+    error: Exception | None = None
 
 
 class Nodes:
     """Has one connection for commands. Every node serves every command, so it stays on a node until that fails."""
 
-    def __init__(self, driver: Driver) -> None:
-        self.connection: Connection | None = None
-        self.blocking = False  # whether it has refused ASYNC
-        self._driver, self._shared = driver, driver.shared
-        self._sentinel = getattr(driver.pool, "sentinel_manager", None)
-        self._address: Address | None = None  # None is the pool's own
-        self._seed: Address | None = None  # the node that named it
+    def __init__(self, driver: Driver, identity: Identity, wake: Callable[[], None]) -> None:
+        self.connection: Connection | Borrowed | None = None
+        self.blocking = False  # whether it can't use ASYNC
+        self.since = 0.0  # when it was opened
+        self.outdated = False  # it has followed the client to another user
+        self.full = False  # a quota has refused the last dial beside it
+        self.dials: list[Dial] = []
+        self._driver, self._shared, self._first_source, self._identity, self._wake = driver, driver.shared, driver.source, identity, wake
+        self._sentinel = getattr(driver.source, "sentinel_manager", None)
+        self._address: Address | None = None
+        self._last_dial, self._slots_after = 0.0, POLL
+        self._refused = False  # a full node lets an operator log in, and refuses only its commands
+
+    @property
+    def _source(self) -> Any:
+        """The pool or the Cluster client. A new pool for the same nodes and user replaces it, since its password is newer."""
+        first, now = self._first_source, self._driver.source
+        return now if endpoint(now) == endpoint(first) and Identity.configured(now).user == self._identity.user else first
 
     def new_connection(self) -> Connection:
         """Return a closed connection to the current node."""
-        return self._driver.connection(self._driver.pool, self._address)
+        return self._driver.connection(self._source, self._address, self._settings())
 
-    async def open(self, connection: Connection) -> None:
-        """Open a result of new_connection, and name it. With client_name, redis-py would fail if the name is refused."""
-        await connection.open()
+    def _of_user(self) -> list[State]:
+        return [*Pool.of(self._driver, self._source).of_user(self._identity.user, Identity.configured(self._source)).values()]
+
+    def _settings(self) -> dict[str, Any]:
+        """Return the database, and the credentials of an auth() as another user."""
+        db, user = self._identity
+        passwords = [state.passwords[user] for state in self._of_user() if user in state.passwords]
+        return {"db": db} | ({"username": user, "password": passwords[0]} if passwords else {})
+
+    async def open(self, connection: Connection, waiting: Callable[[], bool] | None = None) -> None:
+        """Open a connection, and name it. With client_name, redis-py would fail if the name is refused."""
+        await connection.open(waiting)
         if connection.named or self._shared.name_refused:
             return
         host = re.sub("[^!-~]", "_", socket.gethostname()) or "unknown"
@@ -41,62 +83,170 @@ class Nodes:
                 raise
             self._shared.name_refused = isinstance(error, NoPermissionError)
 
-    async def connect(self) -> Connection:
-        if not self.connection:
-            if self._sentinel or self._driver.pool is None:
-                self._seed, self._address = await self._discover()
-            self.connection = self.new_connection()
-            await self.open(self.connection)
-        return self.connection
+    def search(self, delay: float, name: bytes) -> Dial | None:
+        """Return a dial that has succeeded. Otherwise start one, unless the last has had less than delay, which doubles with each.
 
-    async def disconnect(self, failed: bool) -> None:
-        connection, self.connection, self.blocking = self.connection, None, False
+        Without a connection, raise the error of a dial. With one, the new connection must commit a write before the old one replies:
+        a timeout alone would fail on a slow cluster, and cost the waiters their places at each election.
+        """
+        now, dials, grace = monotonic(), [dial for dial in self.dials if dial.wanted], delay / 2 if self.connection else 0
+        for dial in dials:
+            if dial.ended and dial.connection:  # the nodes don't learn of a new leader at the same instant
+                return dial if now >= dial.ended + grace else None
+        for dial in [dial for dial in dials if dial.ended and not dial.connection]:
+            self.dials.remove(dial)
+            dials.remove(dial)
+            if dial.error and not self.connection:
+                raise dial.error
+            self.full = "max number of clients" in str(dial.error) and not isinstance(self.connection, Borrowed)
+        if now >= self._last_dial + grace and (not dials or now >= dials[-1].began + min(delay * 2 ** (len(dials) - 1), DIAL_GAP_MAX)):
+            self._start(("LOCK.CANCEL", name, "redfence-health-check") if self.connection or self._refused else None)
+        return None
+
+    def adopt(self, dial: Dial) -> None:
+        self.dials.remove(dial)
+        self.connection, self._address, self.since = dial.connection, dial.address, monotonic()
+        self.blocking = isinstance(dial.connection, Borrowed)
+
+    async def stop_search(self, keep_wanted: bool = False) -> None:
+        """Cancel the dials. Call it again when one of them has ended."""
+        for dial in [dial for dial in self.dials if not (keep_wanted and dial.wanted)]:
+            dial.wanted = False
+            if dial.ended:
+                self.dials.remove(dial)
+                if dial.connection:
+                    await dial.connection.close()
+
+    async def disconnect(self, error: Exception | None = None) -> None:
+        connection, address = self.connection, self._address
+        self.connection, self._address, self.blocking, self.full = None, None, False, False
         if connection:
-            if failed and self._seed and self._address:
-                self._shared.failures[self._seed] = monotonic()
-                self._shared.failures[self._address] = monotonic()
+            if error:
+                self._refused |= refused(error)
+                self._shared.failures[address] = monotonic()
             await connection.close()
 
-    async def _discover(self) -> tuple[Address, Address]:
-        """Return a node and the leader that it names. Nodes that have failed are asked last."""
-        seeds = self._seeds()
-        failures = self._shared.failures = {seed: self._shared.failures.get(seed, 0) for seed in seeds}
-        failure: Exception = MasterNotFoundError("the client knows no node")
-        for seed in sorted(seeds, key=failures.__getitem__):
-            connection = self._driver.connection(seeds[seed], seed)
+    def _start(self, probe: Command | None) -> None:
+        dial = Dial()
+
+        async def run() -> None:
             try:
-                await connection.open()
-                return seed, await (self._ask_sentinel(connection) if self._sentinel else self._ask_cluster(connection, seed))
-            except Exception as error:  # noqa: BLE001 - raised if no other node replies
-                failures[seed], failure = monotonic(), error if transient(failure) else failure
+                dial.connection = await self._connect(dial, probe)
+            except Exception as error:  # noqa: BLE001 - search raises it
+                dial.error = error
+                if dial.wanted:
+                    self._shared.failures[dial.address] = monotonic()
+                if refused(error) and not self.connection and self._of_user():
+                    dial.connection = Borrowed(self._driver, self._source, self._identity, error)
+
+        def done() -> None:
+            dial.ended = monotonic()
+            self._wake()
+
+        self._driver.spawn(run(), done)
+        self.dials.append(dial)
+        self._last_dial = dial.began
+
+    async def _connect(self, dial: Dial, probe: Command | None) -> Connection:
+        if self._sentinel or self._driver.cluster:
+            nodes, dial.address = await self._discover(dial), None
+            dial.address = min(nodes, key=self._rank)
+        connection, waiting = self._driver.connection(self._source, dial.address, self._settings()), self._waiting(dial)
+        try:
+            await self.open(connection, waiting)
+            await self._check_user(connection, waiting)
+            if probe:
+                await _ask_unless_denied(connection, probe, waiting)
+        except BaseException:
+            await connection.close()
+            raise
+        return connection
+
+    async def _check_user(self, connection: Connection, waiting: Callable[[], bool]) -> None:
+        """Require the application's user. A certificate or a connect function may have logged the connection in."""
+        if (user := self._identity.user) == Identity.configured(self._source).user or "username" in self._settings():
+            return
+        if await Identity.of(connection, waiting) != self._identity:
+            if self._of_user():
+                raise AuthenticationError(f"the client's settings lack the credentials of its user {user!r}")
+            self.outdated = True
+
+    def _waiting(self, dial: Dial) -> Callable[[], bool]:
+        return countdown(self._driver.timeouts.connect, lambda: dial.wanted)
+
+    def _rank(self, address: Address) -> tuple[int, float]:
+        """Sort the nodes that owe a reply last, and those that have failed before them."""
+        silent = [self._address, *(dial.address for dial in self.dials if not dial.ended)]
+        failed = self._shared.failures.get(address, 0)
+        return silent.count(address), failed if monotonic() < failed + AVOID else 0
+
+    async def _discover(self, dial: Dial) -> list[Address]:
+        """Return the nodes that one of them names, the leader first."""
+        seeds = self._seeds()
+        self._shared.failures = {node: at for node, at in self._shared.failures.copy().items() if monotonic() < at + AVOID}
+        failure: Exception = MasterNotFoundError("the client knows no node")
+        for seed in sorted(seeds, key=self._rank):
+            dial.address, waiting = seed, self._waiting(dial)
+            connection = self._driver.connection(seeds[seed], seed, {} if self._sentinel else self._settings())
+            try:
+                await connection.open(waiting)
+                return await (self._ask_sentinel(connection, waiting) if self._sentinel else self._ask_cluster(connection, seed, waiting))
+            except Exception as error:
+                if not dial.wanted:
+                    raise
+                self._shared.failures[seed], failure = monotonic(), error if transient(failure) and not refused(failure) else failure
             finally:
                 await connection.close()
         raise failure
 
     def _seeds(self) -> dict[Address, Any]:
-        """Return the nodes to ask, each with the pool that has its settings."""
+        """Return the nodes to ask, each with the source of its settings."""
         if self._sentinel:
             pools = [sentinel.connection_pool for sentinel in self._sentinel.sentinels]
             return {(pool.connection_kwargs["host"], int(pool.connection_kwargs["port"])): pool for pool in pools}
-        nodes = [*self._driver.client.nodes_manager.startup_nodes.values(), *self._driver.client.get_nodes()]
-        return dict.fromkeys([*self._shared.members, *((node.host, int(node.port)) for node in nodes)])
+        nodes = [*self._source.nodes_manager.startup_nodes.values(), *self._source.get_nodes()]
+        return dict.fromkeys([*self._shared.members, *((node.host, int(node.port)) for node in nodes)], self._source)
 
-    async def _ask_sentinel(self, connection: Connection) -> Address:
-        host, port = await _ask(connection, ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", self._driver.client.connection_pool.service_name))
-        return getattr(self._sentinel, "_force_master_ip", None) or text(host), int(port)
+    async def _ask_sentinel(self, connection: Connection, waiting: Callable[[], bool]) -> list[Address]:
+        def address(host: Any, port: Any) -> Address:
+            return getattr(self._sentinel, "_force_master_ip", None) or text(host), int(port)
 
-    async def _ask_cluster(self, connection: Connection, seed: Address) -> Address:
-        remap: Any = self._driver.client.nodes_manager.address_remap or tuple
-        shards = await _ask(connection, ("CLUSTER", "SLOTS"))
-        self._shared.members = [remap((text(node[0]) or seed[0], int(node[1]))) for node in shards[0][2:]]
-        return self._shared.members[0]
+        nodes = [address(*await _ask(connection, ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", self._source.service_name), waiting))]
+        if self.connection or self._shared.failures or len(self.dials) > 1:  # otherwise the leader is chosen
+            for reply in await _ask_unless_denied(connection, ("SENTINEL", "REPLICAS", self._source.service_name), waiting) or ():
+                pairs = reply.items() if isinstance(reply, dict) else zip(reply[::2], reply[1::2], strict=True)
+                if "down" not in (replica := {text(key): text(value) for key, value in pairs})["flags"]:
+                    nodes.append(address(replica["ip"], replica["port"]))
+        return nodes
+
+    async def _ask_cluster(self, connection: Connection, seed: Address, waiting: Callable[[], bool]) -> list[Address]:
+        return self.learn(await _ask(connection, SLOTS, waiting), seed)
+
+    def lacks_members(self) -> bool:
+        """Report whether to send SLOTS again, at growing intervals. A new leader names only itself, and redis-py forgets the others."""
+        if due := self._driver.cluster and not self._shared.members and monotonic() - self.since > self._slots_after:
+            self._slots_after = 2 * (monotonic() - self.since)
+        return due
+
+    def learn(self, shards: Any, seed: Address | None = None) -> list[Address]:
+        """Return the nodes in a reply to SLOTS, by default of the current node."""
+        remap: Any = self._source.nodes_manager.address_remap or tuple
+        seed = seed or self._address or ("", 0)
+        nodes = [remap((text(node[0]) or seed[0], int(node[1]))) for node in shards[0][2:]]
+        if len(nodes) > 1:  # a node that is cut off may name only itself
+            self._shared.members = nodes
+        return nodes
 
 
-async def _ask(connection: Connection, command: Command) -> Any:
-    if not (reply := await connection.ask(command)):
+async def _ask(connection: Connection, command: Command, waiting: Callable[[], bool]) -> Any:
+    if not (reply := await connection.ask(command, waiting)):
         raise MasterNotFoundError(f"{' '.join(map(str, command))} names no master")
     return reply
 
 
-def text(value: Any) -> Any:
-    return value.decode(errors="replace") if isinstance(value, bytes) else value
+async def _ask_unless_denied(connection: Connection, command: Command, waiting: Callable[[], bool]) -> Any:
+    try:
+        return await connection.ask(command, waiting)
+    except ResponseError as error:
+        if transient(error):
+            raise

@@ -8,11 +8,11 @@ from time import monotonic
 from typing import Any
 
 from ._dispatcher import Dispatcher, Job, Priority, Steps
-from ._driver import Command
+from ._driver import Command, text
 from ._errors import LockHeld, transient
 from ._grant import TAKEN, Lease
+from ._identity import Identity
 from ._locks import BaseLock
-from ._nodes import text
 
 # All times are in seconds.
 RETRY_PAUSE = 0.1
@@ -28,14 +28,17 @@ log = logging.getLogger("redfence")
 class Query:
     """Asks whether a lock is held. The caller sets stopped, and reads the other public fields."""
 
-    def __init__(self, lock: BaseLock, wait: float = 0) -> None:
-        self.lock, self.deadline = lock, monotonic() + wait
-        self.dispatcher, self.changed = Dispatcher.of(lock.driver), lock.driver.signal()
+    def __init__(self, lock: BaseLock, deadline: float, identity: Identity | None) -> None:
+        self.lock, self.deadline = lock, deadline
+        self.dispatcher, self.changed = Dispatcher.of(lock.driver, identity), lock.driver.signal()
         self.stopped = False
         self.result: Any = None  # or an exception
         self.failure: Exception | None = None  # the last error of the driver
         self._names = lock._encoded_names()
         self.job = self._run()
+
+    def start(self, failover_delay: float) -> None:
+        self.dispatcher.start(self.job, failover_delay, self._names[0])
 
     def _run(self) -> Job:
         while self.result is None and not self.stopped:
@@ -59,11 +62,12 @@ class Query:
 class Request(Query):
     """Has one owner for all its commands, which makes their retries idempotent. Its result is the tokens and the lease."""
 
-    def __init__(self, lock: BaseLock, wait: float) -> None:
-        super().__init__(lock, wait)
+    def __init__(self, lock: BaseLock, deadline: float, identity: Identity) -> None:
+        super().__init__(lock, deadline, identity)
         self.keep = False  # the caller sets it before stopped
         self.may_hold = self.finished = False
         self.confirmed: bool | None = None  # whether the cluster still had the lock at the release
+        self._orphaned = False  # an acquire got no reply, so a hung node may still run it
         self._owner, self._millis = secrets.token_hex(16), math.ceil(lock.ttl * 1000)
         self._acquire: Command = ("LOCK.ACQUIRE", self._names[0], self._owner, self._millis, *lock.options)
         if len(self._names) > 1:
@@ -125,6 +129,7 @@ class Request(Query):
         if reply is None or self.dispatcher.sent is None:
             self.may_hold = may_hold
         if isinstance(reply, Exception):
+            self._orphaned |= self.dispatcher.sent is not None and transient(reply)
             raise reply.with_traceback(None)
         if reply:
             self.failure = None
@@ -172,6 +177,7 @@ class Request(Query):
                 wanted = (yield Priority.OTHER, [self._acquire]) == [None] and monotonic() < self.deadline
         if outcome[0] and not transient(outcome[0]):
             raise outcome[0]
+        self._orphaned |= bool(outcome[0])
         if outcome[0] and wanted:
             self._failed(outcome[0])
         return not outcome[0]
@@ -203,6 +209,8 @@ class Request(Query):
         until, pause = monotonic() + max(self.lock.ttl, RELEASE_MIN), POLL_FIRST
         while self.confirmed is None and monotonic() < until:
             try:
+                if self._orphaned and not self.keep:
+                    yield from _release_finally(commands)
                 self.confirmed = all((yield from _send(Priority.RELEASE, *commands)))
             except Exception as error:  # noqa: BLE001 - the caller reports it
                 self.failure = error
@@ -217,6 +225,15 @@ def _send(priority: Priority, *commands: Command) -> Steps[list[Any]]:
         if isinstance(reply, Exception):
             raise reply.with_traceback(None)  # all jobs of a pipeline may raise it
     return replies
+
+
+def _release_finally(releases: list[Command]) -> Job:
+    """Have the cluster refuse the owner from now on. An older node lacks the option, so the plain releases must follow."""
+    try:
+        yield from _send(Priority.RELEASE, *((*release, "FINAL") for release in releases))
+    except Exception as error:
+        if transient(error):
+            raise
 
 
 def _next(interval: float) -> float:

@@ -12,14 +12,14 @@ from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
 from typing import Any, TypeVar, cast
 
-from redis import Redis, ResponseError
+from redis import Redis, ResponseError, exceptions
 from redis.backoff import NoBackoff
 from redis.cluster import ClusterNode, RedisCluster
 from redis.retry import Retry
 
-from ._driver import NODE_TIMEOUT, SINGLE_CONNECTION, Address, Command, Driver
+from ._driver import POLL, SINGLE_CONNECTION, Address, Command, Connection, Driver, shorten_idle_time, wrap_method
 from ._grant import RELEASED, Grant, Lease
-from ._hold import POLL, BaseHold, completed, locked, uncovered
+from ._hold import BaseHold, completed, locked, uncovered
 from ._locks import BaseLock, BaseLocks
 
 T = TypeVar("T")
@@ -138,6 +138,11 @@ def _run(job: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("the coroutine suspended")
 
 
+def _selector() -> Any:
+    # select fails for descriptors above 1023, except on Windows, which has no poll.
+    return getattr(selectors, "PollSelector", selectors.SelectSelector)()
+
+
 class _Pipe:
     """Wakes a selector. It closes with its last reference, so that no thread writes to a descriptor that has been reused."""
 
@@ -166,13 +171,13 @@ class _Signal:
         self.unset.acquire(timeout=seconds)
 
 
-class _Connection:
+class _Connection(Connection):
     def __init__(self, connection: Any, address: Address | None) -> None:
         self._connection, self._address = connection, address
         self.named = bool(connection.client_name)
         self._pipe: _Pipe | None = None
 
-    async def open(self) -> None:
+    async def open(self, waiting: Callable[[], bool] | None) -> None:
         if hasattr(self._connection, "connect_to"):  # connect would ask the Sentinels again
             self._connection.connect_to(self._address)
         else:
@@ -181,11 +186,10 @@ class _Connection:
     async def send(self, commands: list[Command]) -> None:
         self._connection.send_packed_command(self._connection.pack_commands(commands), check_health=False)
 
-    async def ask(self, command: Command, waiting: Callable[[], bool] | None = None) -> Any:
-        await self.send([command])
+    async def read(self, waiting: Callable[[], bool] | None) -> Any:
         while waiting and not self._connection.can_read(POLL):
             if not waiting():
-                raise TimeoutError("the node with the wait doesn't reply")
+                raise exceptions.TimeoutError("Timeout waiting for the node's reply")
         return self._connection.read_response()
 
     def replies(self) -> Iterator[Any]:
@@ -197,8 +201,7 @@ class _Connection:
 
     async def wait(self, signal: _Signal, seconds: float) -> None:
         signal.pipe = self._pipe = self._pipe or _Pipe()
-        # select fails for descriptors above 1023, except on Windows, which has no poll.
-        with getattr(selectors, "PollSelector", selectors.SelectSelector)() as selector:
+        with _selector() as selector:
             selector.register(self._connection._sock, selectors.EVENT_READ)
             woken = selector.register(self._pipe.reader, selectors.EVENT_READ)
             events = selector.select(seconds) if signal.unset.locked() else []
@@ -212,11 +215,21 @@ class _Connection:
         self._connection.disconnect()
 
 
+def _close_watched(target: Any, close: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    shorten_idle_time(target, None)
+    return close(*args, **kwargs)
+
+
 class _Driver(Driver):
-    def loop(self) -> None:
+    def watch_close(self) -> None:
+        wrap_method(self.source, "close" if self.cluster else "disconnect", _close_watched)
+
+    @staticmethod
+    def loop() -> None:
         return None
 
-    def caller(self) -> object:
+    @staticmethod
+    def caller() -> object:
         return threading.current_thread()
 
     def spawn(self, job: Coroutine[Any, Any, None], then: Callable[[], None]) -> None:
@@ -228,11 +241,35 @@ class _Driver(Driver):
 
         threading.Thread(target=run, name="redfence", daemon=True).start()
 
-    def signal(self) -> _Signal:
+    @staticmethod
+    def signal() -> _Signal:
         return _Signal()
 
-    def connection(self, pool: Any, address: Address | None) -> _Connection:
-        if pool is None:
-            pool = self.client.get_redis_connection(cast(Any, ClusterNode)(*address or ())).connection_pool
-        own = {"socket_timeout": NODE_TIMEOUT, "socket_connect_timeout": NODE_TIMEOUT, "retry": Retry(NoBackoff(), 0)}
-        return _Connection(pool.connection_class(**pool.connection_kwargs | own), address)
+    def connection(self, source: Any, address: Address | None, changed: dict[str, Any]) -> _Connection:
+        if self.cluster:
+            source = source.get_redis_connection(cast(Any, ClusterNode)(*address or ())).connection_pool
+        own = {"socket_timeout": self.timeouts.connect, "socket_connect_timeout": self.timeouts.connect, "retry": Retry(NoBackoff(), 0)}
+        return self.adapt(source.connection_class(**source.connection_kwargs | own | changed), address)
+
+    @staticmethod
+    def adapt(connection: Any, address: Address | None) -> _Connection:
+        return _Connection(connection, address)
+
+    @staticmethod
+    def socket(connection: Any) -> object:
+        return getattr(connection, "_sock", None)
+
+    @staticmethod
+    def is_local(connection: Any) -> bool:
+        return bool(connection.pid == os.getpid())
+
+    @staticmethod
+    def readable(connection: Any) -> bool:
+        with _selector() as selector, suppress(ValueError, OSError):  # another thread may close it
+            selector.register(connection._sock, selectors.EVENT_READ)
+            return bool(selector.select(0))
+        return True
+
+    @staticmethod
+    def native(function: Callable[..., Coroutine[Any, Any, Any]]) -> Callable[..., Any]:
+        return lambda *args, **kwargs: _run(function(*args, **kwargs))

@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager, suppress
 from time import monotonic
 from types import TracebackType
 from typing import Any, TypeVar, cast
+from weakref import WeakKeyDictionary
 
 from redis import exceptions
 from redis.asyncio import Redis, RedisCluster
@@ -18,14 +19,16 @@ from redis.asyncio.cluster import ClusterNode
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
-from ._driver import NODE_TIMEOUT, SINGLE_CONNECTION, Address, Command, Driver
+from ._driver import POLL, SINGLE_CONNECTION, TIMEOUT, Address, Command, Connection, Driver, countdown, shorten_idle_time, wrap_method
 from ._grant import Grant
-from ._hold import POLL, BaseHold, completed, locked, uncovered
+from ._hold import BaseHold, completed, locked, uncovered
 from ._locks import BaseLock, BaseLocks
 
 __all__ = ["Grant", "Lock", "Locks"]
 
 TLS_AGE_MAX = 60.0  # seconds after which new connections read the certificate files again
+
+_tls: WeakKeyDictionary[Any, tuple[float, Any]] = WeakKeyDictionary()  # the expiry and the SSL context of each pool
 
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
@@ -138,15 +141,15 @@ class _Signal(asyncio.Event):
         self.clear()
 
 
-class _Connection:
+class _Connection(Connection):
     def __init__(self, connection: Any, address: Address | None) -> None:
         self._connection, self._address = connection, address
         self.named = bool(connection.client_name)
         self._reader: asyncio.Task[Exception] | None = None
         self._replies: deque[Any] = deque()
 
-    async def open(self) -> None:
-        async with self._timeout():
+    async def open(self, waiting: Callable[[], bool] | None) -> None:
+        async with self._timeout(waiting):
             sentinel = hasattr(self._connection, "connect_to")  # connect would ask the Sentinels again
             await (self._connection.connect_to(self._address) if sentinel else self._connection.connect())
 
@@ -154,8 +157,7 @@ class _Connection:
         async with self._timeout():
             await self._connection.send_packed_command(self._connection.pack_commands(commands), check_health=False)
 
-    async def ask(self, command: Command, waiting: Callable[[], bool] | None = None) -> Any:
-        await self.send([command])
+    async def read(self, waiting: Callable[[], bool] | None) -> Any:
         async with self._timeout(waiting):
             return await self._connection.read_response(disconnect_on_error=False)
 
@@ -182,17 +184,17 @@ class _Connection:
 
     @asynccontextmanager
     async def _timeout(self, waiting: Callable[[], bool] | None = None) -> AsyncIterator[None]:
-        loop, scope = asyncio.get_running_loop(), asyncio.timeout(None)
+        loop, scope, in_time = asyncio.get_running_loop(), asyncio.timeout(None), waiting or countdown(TIMEOUT)
         timer: asyncio.TimerHandle
 
         def check() -> None:
             nonlocal timer
-            if waiting and waiting():
+            if in_time():
                 timer = loop.call_later(POLL, check)
             else:
                 scope.reschedule(loop.time() + POLL)  # if the loop was blocked, the reply may have arrived
 
-        timer = loop.call_later(POLL if waiting else NODE_TIMEOUT, check)
+        timer = loop.call_later(POLL, check)
         try:
             async with scope:
                 yield
@@ -217,29 +219,63 @@ def _start(job: Coroutine[Any, Any, Any]) -> Any:
     return task
 
 
+async def _close_watched(target: Any, close: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    result = await close(*args, **kwargs)
+    if tasks := shorten_idle_time(target, asyncio.get_running_loop()):
+        await asyncio.wait(tasks, timeout=POLL)  # the event loop may close next
+    return result
+
+
 class _Driver(Driver):
-    def loop(self) -> object:
+    def watch_close(self) -> None:
+        wrap_method(self.client, "aclose", _close_watched)
+        if not self.cluster:
+            wrap_method(self.source, "disconnect", _close_watched)
+
+    @staticmethod
+    def loop() -> object:
         with suppress(RuntimeError):
             return asyncio.get_running_loop()
         return None
 
-    def caller(self) -> object:
-        return self.loop() and asyncio.current_task()
+    @staticmethod
+    def caller() -> object:
+        return _Driver.loop() and asyncio.current_task()
 
     def spawn(self, job: Coroutine[Any, Any, None], then: Callable[[], None]) -> None:
         _start(job).add_done_callback(lambda _: then(), context=contextvars.Context())  # its timer keeps the task alive
 
-    def signal(self) -> _Signal:
+    @staticmethod
+    def signal() -> _Signal:
         return _Signal()
 
-    def connection(self, pool: Any, address: Address | None) -> _Connection:
-        source = pool or cast(Any, ClusterNode)(*address or (), **self.client.connection_kwargs)
+    def connection(self, source: Any, address: Address | None, changed: dict[str, Any]) -> _Connection:
+        pool = cast(Any, ClusterNode)(*address or (), **source.connection_kwargs) if self.cluster else source
         # With a socket_timeout, redis-py on Python 3.11 can swallow a cancellation, and asyncio.run would never return.
         own = {"socket_timeout": None, "socket_connect_timeout": None, "retry": Retry(NoBackoff(), 0)}
-        connection = source.connection_class(**source.connection_kwargs | own)
+        connection = pool.connection_class(**pool.connection_kwargs | own | changed)
         if hasattr(connection, "ssl_context"):  # building one for each wait would block the event loop, and so the renewals
-            cached, sentinel = self.shared.tls, pool is not self.pool
-            if sentinel not in cached or monotonic() > cached[sentinel][0]:
-                cached[sentinel] = monotonic() + TLS_AGE_MAX, connection.ssl_context
-            connection.ssl_context = cached[sentinel][1]
+            if source not in _tls or monotonic() > _tls[source][0]:
+                _tls[source] = monotonic() + TLS_AGE_MAX, connection.ssl_context
+            connection.ssl_context = _tls[source][1]
+        return self.adapt(connection, address)
+
+    @staticmethod
+    def adapt(connection: Any, address: Address | None) -> _Connection:
         return _Connection(connection, address)
+
+    @staticmethod
+    def socket(connection: Any) -> object:
+        return connection._reader
+
+    @staticmethod
+    def is_local(connection: Any) -> bool:
+        return connection._reader._loop is _Driver.loop()
+
+    @staticmethod
+    def readable(connection: Any) -> bool:
+        return bool(connection._reader.at_eof() or connection._reader.exception())
+
+    @staticmethod
+    def native(function: Callable[..., Coroutine[Any, Any, Any]]) -> Callable[..., Any]:
+        return function
