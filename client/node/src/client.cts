@@ -1,18 +1,13 @@
-// The settings and the state of the application's client, which gets no command from this package.
+// The settings and the state of the application's client.
 
-import type { Cluster, Redis, RedisOptions } from "ioredis";
+import type { Cluster, Redis } from "ioredis";
 import { LockError } from "./errors.cjs";
+import { IdentityWatcher } from "./identity.cjs";
+import { internals } from "./internals.cjs";
+import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, FAILOVER_DELAY_PART, TIMEOUT } from "./time.cjs";
 
-/** The private members of ioredis that this package uses. */
-interface Internals {
-  manuallyClosing?: boolean;
-  prevCondition?: Redis["condition"];
-  connector: { sentinelIterator?: { sentinels: RedisOptions[] } };
-  connectionPool: { constructor: new (options: RedisOptions) => { findOrCreate(node: RedisOptions): Redis } };
-  resolveStartupNodeHostnames(): Promise<RedisOptions[]>;
-}
-
-export const internals = (redis: Redis | Cluster): Internals => redis as unknown as Internals;
+/** In milliseconds. It bounds the dials that are open at a time. */
+const CONNECT_TIMEOUT_MAX = 30_000;
 
 /** Returns "host:pid", without the characters that CLIENT SETNAME refuses. */
 function defaultName(): string {
@@ -34,6 +29,7 @@ export class Client {
   readonly prefix: string;
   /** Has the settings for a connection to a node. */
   readonly model: Redis;
+  readonly identity: IdentityWatcher;
   /** ioredis 5 can keep manuallyClosing from before a connect(). */
   #staleFlag: boolean | undefined;
   /** The ACL forbids CLIENT SETNAME. Each further attempt would be logged. */
@@ -51,14 +47,28 @@ export class Client {
     this.model = "nodes" in redis
       ? new (internals(redis).connectionPool.constructor)({ ...redis.options.redisOptions, lazyConnect: true }).findOrCreate({})
       : redis;
+    this.identity = new IdentityWatcher(redis);
     this.#staleFlag = internals(redis).manuallyClosing;
     redis.on("connect", () => (this.#staleFlag = internals(redis).manuallyClosing));
     redis.on("end", () => this.onEnd.forEach((listener) => listener()));
   }
 
-  get db(): number {
-    // select() changes only the condition, which ioredis 5 sets aside while it reconnects.
-    return (internals(this.model).prevCondition ?? this.model.condition)?.select ?? this.model.options.db ?? 0;
+  /** In milliseconds. */
+  get timeouts(): { connect: number; reply: number } {
+    const { connectTimeout, socketTimeout = 0, commandTimeout = 0 } = this.model.options;
+    const connect = Math.min(Math.max(connectTimeout || Infinity, TIMEOUT), CONNECT_TIMEOUT_MAX);
+    return { connect, reply: Math.max(socketTimeout, commandTimeout, TIMEOUT) };
+  }
+
+  /** Returns the failover delay of a command that is useless after so many milliseconds. */
+  failoverDelay(limit: number): number {
+    const { connectTimeout, socketTimeout, commandTimeout } = this.model.options;
+    const own = [connectTimeout, socketTimeout, commandTimeout].map((timeout) => timeout || Infinity);
+    return Math.max(Math.min(limit * FAILOVER_DELAY_PART, FAILOVER_DELAY_MAX, ...own), FAILOVER_DELAY_MIN);
+  }
+
+  isReadyAs(user: string): boolean {
+    return this.redis.status === "ready" && this.identity.current.user === user;
   }
 
   /** Names a connection of this package, unless its settings have a name. It never rejects. */

@@ -1,30 +1,15 @@
 // A pipelined connection to one node. It never reconnects or resends: a fault fails all its commands, and ends its waits.
 
-import type { Redis, RedisOptions } from "ioredis";
-import { nodeFault, replyOf, tooMany } from "./errors.cjs";
+import type { RedisOptions } from "ioredis";
+import type { Client } from "./client.cjs";
+import { nodeFault, replyOf } from "./errors.cjs";
 import { now, onAbort, waitTime } from "./time.cjs";
+import type { Transport } from "./transport.cjs";
 
-/** Milliseconds of silence after which a node counts as hung. */
-export const REPLY_TIMEOUT = 3_000;
 /** The number of commands that a renewal can find ahead of it, apart from other renewals. */
 const IN_FLIGHT_MAX = 64;
 /** Milliseconds for which LOCK.POLL blocks. Its reply shows that the node is alive. */
 const POLL_TIME = 1_000;
-
-/** Replaces these settings of the application's client. */
-const SETTINGS: RedisOptions = {
-  db: 0, // ioredis would continue after a refused SELECT
-  lazyConnect: true,
-  enableOfflineQueue: true,
-  enableReadyCheck: false,
-  enableAutoPipelining: false,
-  commandTimeout: undefined,
-  socketTimeout: undefined,
-  disconnectTimeout: 0,
-  retryStrategy: () => null,
-  reconnectOnError: null,
-  readOnly: false,
-};
 
 export type Arguments = (string | number)[];
 export type Command = [string, ...Arguments];
@@ -45,7 +30,7 @@ export class Connection {
   /** The node is too old for ASYNC, or the user may not use it. */
   blockingOnly = false;
   readonly ready: Promise<unknown>;
-  readonly #redis: Redis;
+  #timeout: number;
   /** Rejects each call that has no result yet. */
   readonly #pending = new Set<(error: Error) => void>();
   readonly #unsent = { handover: new Set<() => void>(), other: new Set<() => void>() };
@@ -57,25 +42,25 @@ export class Connection {
   #inFlight = 0;
   #silence = 0;
 
-  constructor(model: Redis, readonly node: RedisOptions, db: number, readonly setName?: (redis: Redis) => Promise<void>) {
-    this.#redis = model.duplicate<object>({ ...node, ...SETTINGS });
-    this.ready = this.#schedule(() => this.#connect(db), "other");
-    this.ready.catch((error: Error) => this.close(error));
+  constructor(readonly transport: Transport, readonly node: RedisOptions, timeouts: Client["timeouts"]) {
+    this.#timeout = timeouts.connect;
+    this.ready = this.#schedule(() => transport.open((error) => this.close(error)), "other");
+    this.ready.then(() => (this.#timeout = timeouts.reply), (error: Error) => this.close(error));
   }
 
   async call([name, ...args]: Command, priority: Priority = "other"): Promise<unknown> {
     await this.ready;
-    return this.#schedule(() => this.#redis.call(name, ...args), priority);
+    return this.#schedule(() => this.transport.call(name, ...args), priority);
   }
 
   /** Sends an acquire command. If the node allows it, that waits in the queue until the deadline or the signal, and blocks nothing. */
   async acquire(command: Command, priority: Priority, deadline: number, signal: AbortSignal): Promise<Attempt> {
     const send = async (): Promise<Attempt> => {
       if (signal.aborted) return {};
-      if (this.blockingOnly || now() >= deadline) return { reply: await this.#redis.call(...command) };
+      if (this.blockingOnly || !this.transport.redis || now() >= deadline) return { reply: await this.transport.call(...command) };
       const id = String(this.#nextId++);
       try {
-        const reply = await this.#redis.call(...command, "WAIT", waitTime(deadline), "ASYNC", id);
+        const reply = await this.transport.call(...command, "WAIT", waitTime(deadline), "ASYNC", id);
         return reply === "WAITING" && !this.error ? { notice: this.#notice(id, signal) } : { reply };
       } catch (error) {
         if (replyOf(error).startsWith("WAITFULL")) return {};
@@ -92,8 +77,8 @@ export class Connection {
   close(error = new Error("the connection was closed")): void {
     if (this.error) return;
     this.error = error;
-    this.#redis.disconnect();
-    this.#redis.stream?.destroy();
+    this.transport.redis?.disconnect();
+    this.transport.redis?.stream?.destroy();
     for (const end of this.#waits.values()) end();
     for (const reject of this.#pending) reject(error);
   }
@@ -103,22 +88,19 @@ export class Connection {
     return this.#pending.size > 0 ? 0 : this.#silence;
   }
 
+  /** Milliseconds for which a reply has been due. */
+  get overdue(): number {
+    return this.#pending.size === 0 ? 0 : this.#silence - (this.#pending.size === this.#polls ? POLL_TIME : this.blocks);
+  }
+
   /** Advances the timeout. With a clock, a blocked event loop would look like a hung node. */
   tick(ms: number): void {
     this.#silence += ms;
-    const timeout = REPLY_TIMEOUT + (this.#polls > 0 ? POLL_TIME : this.blocks);
-    if (!this.idle && this.#silence > timeout) this.close(new Error("timed out waiting for the node's reply"));
+    if (this.overdue > this.#timeout) this.timeOut();
   }
 
-  async #connect(db: number): Promise<void> {
-    const redis = this.#redis.on("error", (error: Error) => this.close(error)).on("end", () => this.close());
-    redis.on("connect", () => {
-      // ioredis 6 drops the reply of a full node, which closes the connection during the handshake.
-      redis.stream.unref().once("data", (reply) => tooMany(reply) && this.close(new Error(String(reply).slice(1).trim())));
-    });
-    await redis.connect();
-    // ioredis 5 doesn't wait for the reply to AUTH. After a refusal, commands would run as the default user.
-    await Promise.all([db ? redis.select(db) : redis.ping().catch(() => {}), this.setName?.(redis)]);
+  timeOut(): void {
+    this.close(new Error(`timed out waiting for ${this.transport.awaited}`));
   }
 
   async #notice(id: string, signal: AbortSignal): Promise<string | void> {
@@ -138,18 +120,19 @@ export class Connection {
   #pollSoon(): void {
     if (this.#pollDue || this.#waits.size === 0) return;
     this.#pollDue = true;
-    this.#redis.stream.cork(); // the commands of one write share a commit
+    this.transport.redis?.stream.cork(); // the commands of one write share a commit
     process.nextTick(() => {
       // An error of the poll, such as NOPERM, must not become that of the other commands.
       this.#poll().catch(() => this.close());
-      this.#redis.stream.uncork();
+      this.transport.redis?.stream.uncork();
       this.#pollDue = false;
     });
   }
 
   async #poll(): Promise<void> {
+    const reply = this.#schedule(() => this.transport.call("LOCK.POLL", POLL_TIME), "renewal");
     this.#polls++;
-    const notices = (await this.#schedule(() => this.#redis.call("LOCK.POLL", POLL_TIME), "renewal")) as string[];
+    const notices = (await reply) as string[];
     for (let i = 0; i < notices.length; i += 2) this.#waits.get(notices[i]!)?.(notices[i + 1]);
     if (--this.#polls === 0) this.#pollSoon();
   }
@@ -157,7 +140,7 @@ export class Connection {
   #schedule<T>(request: () => Promise<T>, priority: Priority): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.error) return reject(this.error);
-      if (this.#pending.size === 0) this.#silence = 0;
+      if (this.#pending.size <= this.#polls) this.#silence = Math.max(this.overdue, 0);
       this.#pending.add(reject);
       const weight = priority === "renewal" ? 0 : 1;
       const send = (): void => {

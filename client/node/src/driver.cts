@@ -1,41 +1,62 @@
-// The connections for one client and database: one for all commands and waits, and some for the fallback. All times are in milliseconds.
+// The connections for one client, database and user: one for all commands and waits, and some for the fallback. Times are in milliseconds.
 
 import type { RedisOptions } from "ioredis";
 import type { Client } from "./client.cjs";
-import { type Command, Connection, type Priority } from "./connection.cjs";
+import { Connection } from "./connection.cjs";
 import { Fallback } from "./fallback.cjs";
-import { Nodes } from "./nodes.cjs";
-import { now, RETRY_PAUSE, sleep } from "./time.cjs";
+import type { Identity } from "./identity.cjs";
+import { Search } from "./search.cjs";
+import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, now, RETRY_PAUSE } from "./time.cjs";
+import type { Transport } from "./transport.cjs";
 
-const TICK = 250;
+const TICK = 100;
 const MAIN_IDLE_MAX = 5_000;
 /** A new connection for each wait would use up the local ports under contention. */
 const SPARE_IDLE_MAX = 1_000;
 /** No connection is opened for a wait this long after one has failed. */
 const DIAL_PAUSE = 1_000;
+/** After this long a borrowed connection is returned, and an own one is tried again. */
+const BORROW_MAX = 5_000;
+/** After so many failover delays, a silent connection makes room in a full quota. */
+const FULL_DELAYS = 3;
 
-const drivers = new WeakMap<Client, Record<number, Driver>>();
+const drivers = new WeakMap<Client, Record<string, Driver>>();
 
 export class Driver {
   readonly fallback = new Fallback();
-  readonly #nodes: Nodes;
+  readonly #search: Search;
   readonly #users = new Set<() => void>();
   readonly #connections = new Set<Connection>();
   /** The connections that no wait uses at the moment. */
   readonly #spare = new Set<Connection>();
   #main: Connection | undefined;
-  #opening: Promise<Connection> | undefined;
-  readonly #nextDial = { main: 0, wait: 0 };
+  #mainSince = 0;
+  /** The calls of send that wait for a main connection. */
+  readonly #waiting: { resolve(main: Connection): void; reject(error: Error): void }[] = [];
+  /** The open calls of send. */
+  readonly #sends = new Set<{ limit: number }>();
+  /** The name of the last one. */
+  #name = "";
+  /** Since the last reply. Each doubles the failover delay, in case a command is slow on every node. */
+  #failovers = 0;
+  #nextWaitDial = 0;
+  #releasing = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  /** Returns the driver of the selected database. A grant stays there after a select(). */
+  /** Returns the driver of the client's current database and user. A grant stays there after a select() or an auth(). */
   static of(client: Client): Driver {
+    const { current } = client.identity;
     if (!drivers.has(client)) drivers.set(client, {});
-    return (drivers.get(client)![client.db] ??= new Driver(client, client.db));
+    const [known, key] = [drivers.get(client)!, `${current.db} ${current.user}`];
+    const driver = known[key];
+    return driver && driver.#search.identity.user === current.user ? driver : (known[key] = new Driver(client, current));
   }
 
-  private constructor(readonly client: Client, readonly db: number) {
-    this.#nodes = new Nodes(client.redis, (node) => this.#dial(node, 0, { named: false }));
+  private constructor(readonly client: Client, identity: Identity) {
+    this.#search = new Search(client, identity, (transport, node) => this.#open(transport, node), (error) => {
+      if (error) this.#fail(error);
+      else this.#chooseMain();
+    });
     client.onEnd.push(() => this.#tick());
   }
 
@@ -49,51 +70,85 @@ export class Driver {
     };
   }
 
+  /** Keeps the connections for a release that has begun before the client was closed. */
+  async outliveClient(release: Promise<void>): Promise<void> {
+    if (this.client.closed()) return release;
+    this.#releasing++;
+    await release.finally(() => this.#releasing--);
+  }
+
   /** The pause of an acquire after a fault. It grows with the requests, so that an outage doesn't saturate the CPU. */
   get retryPause(): number {
     return RETRY_PAUSE * Math.min(Math.ceil(this.#users.size / 1_000), 10);
   }
 
-  /** Returns the main connection. */
-  async connect(): Promise<Connection> {
+  /** Runs request on the main connection. It is about name, doesn't block, and is useless after limit. */
+  async send<T>(name: string, limit: number, request: (main: Connection) => Promise<T>): Promise<T> {
     this.#throwIfClosed();
-    if (this.#main && !this.#main.error) return this.#main;
-    return (this.#opening ??= this.#open().finally(() => (this.#opening = undefined)));
-  }
-
-  /** Sends a command that doesn't block. */
-  async call(command: Command, priority?: Priority): Promise<unknown> {
-    return (await this.connect()).call(command, priority);
+    const send = { limit };
+    this.#sends.add(send);
+    this.#name = name;
+    try {
+      const reply = await request(await new Promise((resolve, reject) => {
+        if (this.#main && !this.#main.error) resolve(this.#main);
+        else if (this.#waiting.push({ resolve, reject }) === 1) this.#chooseMain();
+      }));
+      this.#failovers = 0;
+      return reply;
+    } finally {
+      this.#sends.delete(send);
+    }
   }
 
   /** Returns a connection for a blocking wait, if the main connection is open and can't carry waits. */
-  borrow(): Connection | undefined {
-    if (!this.#main || this.#main.error) return undefined;
+  takeSpare(): Connection | undefined {
+    if (!this.#main?.transport.redis || this.#main.error) return undefined;
     for (const connection of this.#spare) {
       this.#spare.delete(connection);
       if (!connection.error) return connection;
     }
-    return now() < this.#nextDial.wait ? undefined : this.#dial(this.#main.node, this.db);
+    return now() < this.#nextWaitDial ? undefined : this.#search.dial(this.#main.node);
   }
 
   giveBack(connection: Connection): void {
-    if (connection.error) this.#nextDial.wait = now() + DIAL_PAUSE;
+    if (connection.error) this.#nextWaitDial = now() + DIAL_PAUSE;
     else this.#spare.add(connection);
   }
 
-  async #open(): Promise<Connection> {
-    if (this.#main) this.#nodes.avoid(this.#main.node);
-    for (const connection of this.#connections) connection.close(); // blocking waits must not use up a quota
-    this.#main = undefined;
-    if (now() < this.#nextDial.main) await sleep(this.#nextDial.main - now());
-    this.#nextDial.main = now() + RETRY_PAUSE;
-    return (this.#main = this.#dial(await this.#nodes.choose(), this.db));
+  /** Searches for a main connection while commands have none, or theirs is silent. */
+  #chooseMain(): void {
+    if (this.#main?.error) this.#dropMain(this.#main);
+    const main = this.#main;
+    if (!main && this.#waiting.length === 0) return void (this.#users.size === 0 && this.#search.stop());
+    if (main && main.overdue <= FAILOVER_DELAY_MIN) return this.#search.stop();
+    this.#schedule();
+    const limit = [...this.#sends].reduce((least, send) => Math.min(least, send.limit), Infinity);
+    const delay = (this.#sends.size > 0 ? this.client.failoverDelay(limit) : FAILOVER_DELAY_MAX) * (main ? 2 ** this.#failovers : 1);
+    const next = (!main || main.overdue > delay) && this.#search.advance(delay, this.#name, main);
+    if (main && (next || (this.#search.full && main.transport.redis && main.overdue > FULL_DELAYS * delay))) {
+      this.#failovers++;
+      main.timeOut();
+      this.#dropMain(main);
+    }
+    if (!next) return;
+    [this.#main, this.#mainSince] = [next, now()];
+    for (const call of this.#waiting.splice(0)) call.resolve(next);
   }
 
-  /** Opens a connection. One for discovery gets no name: it takes no lock, and may have another user or none. */
-  #dial(node: RedisOptions, db: number, { named = true } = {}): Connection {
+  /** Blocking waits end with the main connection: their node may hang, and they must not use up a quota. */
+  #dropMain(main: Connection): void {
+    for (const connection of this.#connections) if (connection.node === main.node) connection.close();
+    this.#search.failed(main);
+    this.#main = undefined;
+  }
+
+  #fail(error: Error): void {
+    for (const call of this.#waiting.splice(0)) call.reject(error);
+  }
+
+  #open(transport: Transport, node: RedisOptions): Connection {
     this.#throwIfClosed();
-    const connection = new Connection(this.client.model, node, db, named ? (redis) => this.client.setName(redis) : undefined);
+    const connection = new Connection(transport, node, this.client.timeouts);
     this.#connections.add(connection);
     this.#schedule();
     return connection;
@@ -101,7 +156,7 @@ export class Driver {
 
   #throwIfClosed(): void {
     const error = this.client.closed(this.#main?.error);
-    if (error) throw error;
+    if (error && this.#releasing === 0) throw error;
   }
 
   #schedule(): void {
@@ -111,8 +166,9 @@ export class Driver {
   }
 
   #tick(): void {
-    const closed = this.client.closed();
-    if (closed || (this.#users.size === 0 && this.#main && this.#main.idle > MAIN_IDLE_MAX)) {
+    const closed = this.#releasing === 0 ? this.client.closed() : undefined;
+    const returned = !this.#main?.transport.redis && this.#sends.size === 0 && now() > this.#mainSince + BORROW_MAX;
+    if (closed || returned || (this.#users.size === 0 && this.#main && this.#main.idle > MAIN_IDLE_MAX)) {
       this.#main?.close(closed);
       this.#main = undefined;
     }
@@ -121,8 +177,10 @@ export class Driver {
       if (closed || (this.#spare.has(connection) && connection.idle > SPARE_IDLE_MAX)) connection.close(closed);
       if (connection.error) for (const set of [this.#connections, this.#spare]) set.delete(connection);
     }
+    if (closed) this.#fail(closed);
+    this.#chooseMain();
     if (closed) for (const onClose of this.#users) onClose();
-    if (closed || this.#users.size + this.#connections.size === 0) {
+    if (closed || this.#users.size + this.#connections.size + this.#sends.size === 0) {
       clearInterval(this.#timer);
       this.#timer = undefined;
     }

@@ -54,7 +54,7 @@ function refuseGenerator<T>(value: T): T {
 export class Lock {
   /** Of several names, the first. */
   readonly name: string;
-  readonly #request: () => Request;
+  readonly #request: () => Promise<Request>;
 
   constructor(client: Client, names: Names, mode: Arguments, options?: LockOptions) {
     const { ttl = DEFAULT_TTL, note, atMost } = known(options, "ttl", "note", "atMost");
@@ -66,7 +66,10 @@ export class Lock {
       throw new RangeError(`atMost must be a number of milliseconds above 0, not the ${typeof atMost} ${atMost}`);
     }
     this.name = names[0];
-    this.#request = () => new Request(Driver.of(client), names, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode, atMost);
+    this.#request = async () => {
+      if (client.identity.asking) await client.identity.asking;
+      return new Request(Driver.of(client), names, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode, atMost);
+    };
   }
 
   /**
@@ -76,7 +79,7 @@ export class Lock {
   async run<T>(work: (grant: GrantWithTokens) => T | Promise<T>, options?: RunOptions): Promise<T> {
     const { wait, signal, keep = false } = known(options, "wait", "signal", "keep");
     if (typeof refuseGenerator(work) !== "function") throw new TypeError("the first argument must be the work, a function");
-    const request = this.#request();
+    const request = await this.#request();
     const lease = await request.acquire(wait, signal);
     let failed: ErrorOptions | undefined;
     try {
@@ -92,7 +95,7 @@ export class Lock {
   /** Acquires the lock, and renews it until the grant is released or the client is closed. */
   async acquire(options?: AcquireOptions): Promise<AcquiredGrant> {
     const { wait, signal } = known(options, "wait", "signal");
-    const request = this.#request();
+    const request = await this.#request();
     const lease = await request.acquire(wait, signal);
     let released: Promise<void> | undefined;
     const release = (): Promise<void> => released?.catch(() => {}) ?? (released = request.finish(lease, false));
@@ -100,8 +103,8 @@ export class Lock {
   }
 
   /** Reports whether any client holds any of the lock's names, in any mode. */
-  locked(): Promise<boolean> {
-    return this.#request().locked();
+  async locked(): Promise<boolean> {
+    return (await this.#request()).locked();
   }
 }
 

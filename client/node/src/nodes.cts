@@ -1,13 +1,15 @@
 // Chooses a node in Sentinel and Cluster mode. With its defaults, ioredis would wait forever for a hung one.
 
 import type { Cluster, Redis, RedisOptions } from "ioredis";
-import { internals } from "./client.cjs";
-import { type Connection, fields, REPLY_TIMEOUT } from "./connection.cjs";
+import { type Connection, fields } from "./connection.cjs";
 import { tooMany, transient } from "./errors.cjs";
-import { now, settles } from "./time.cjs";
+import { internals } from "./internals.cjs";
+import { now, RETRY_PAUSE, settles, TIMEOUT } from "./time.cjs";
 
 /** Milliseconds for which a node that has failed is the last choice. */
 const AVOID = 30_000;
+
+type Dial = (node: RedisOptions) => Connection;
 
 const address = ({ host, port }: RedisOptions): string => `${host}:${port}`;
 
@@ -18,23 +20,23 @@ export class Nodes {
   #learned: RedisOptions[] = [];
   #startup: RedisOptions[] = [];
 
-  constructor(readonly redis: Redis | Cluster, readonly dial: (node: RedisOptions) => Connection) {}
+  constructor(readonly redis: Redis | Cluster) {}
 
   avoid(node: RedisOptions): void {
     this.#failed.set(address(node), now());
   }
 
   /** Returns the settings of the leader, or of another node if the leader has failed. */
-  async choose(): Promise<RedisOptions> {
-    if ("nodes" in this.redis) return this.#ofCluster(this.redis);
-    return this.redis.options.sentinels && !this.redis.options.Connector ? this.#ofSentinels(this.redis) : {};
+  async choose(dial: Dial): Promise<RedisOptions> {
+    if ("nodes" in this.redis) return this.#ofCluster(this.redis, dial);
+    return this.redis.options.sentinels && !this.redis.options.Connector ? this.#ofSentinels(this.redis, dial) : {};
   }
 
-  async #ofCluster(cluster: Cluster): Promise<RedisOptions> {
+  async #ofCluster(cluster: Cluster, dial: Dial): Promise<RedisOptions> {
     const known = [...this.#learned, ...cluster.nodes().map(({ options: { host, port } }) => ({ host, port }))];
     const lookup = internals(cluster).resolveStartupNodeHostnames().then((nodes) => (this.#startup = nodes));
-    await (known.length > 0 ? settles(lookup, REPLY_TIMEOUT) : lookup);
-    const chosen = await this.#ask([...known, ...this.#startup], async (seed) => {
+    await (known.length > 0 ? settles(lookup, this.#startup.length > 0 ? RETRY_PAUSE : TIMEOUT) : lookup);
+    const chosen = await this.#ask([...known, ...this.#startup], dial, async (seed) => {
       const [[, , ...nodes]] = (await seed.call(["CLUSTER", "SLOTS"])) as [unknown[][]];
       const named = nodes.map(([host, port]) => this.#translate(host || seed.node.host, port));
       if (named.length > 1) this.#learned = named; // a node that is cut off may name only itself
@@ -43,12 +45,12 @@ export class Nodes {
     return { ...chosen, ...this.#startup.find((node) => address(node) === address(chosen)) }; // its URL may have a password
   }
 
-  async #ofSentinels(redis: Redis): Promise<RedisOptions> {
+  async #ofSentinels(redis: Redis, dial: Dial): Promise<RedisOptions> {
     const { name = "", sentinels, sentinelUsername: username, sentinelPassword: password, sentinelTLS, ...options } = redis.options;
     const seeds = [...this.#learned, ...(internals(redis).connector.sentinelIterator?.sentinels ?? sentinels ?? [])].map(
       (node) => ({ ...node, port: node.port ?? 26379, username, password, tls: sentinelTLS, sentinels: undefined }),
     );
-    const chosen = await this.#ask(seeds, async (seed) => {
+    const chosen = await this.#ask(seeds, dial, async (seed) => {
       const list = async (kind: string): Promise<RedisOptions[]> => {
         const nodes = (await seed.call(["SENTINEL", kind, name]).catch(() => [])) as unknown[];
         return nodes.map(fields).filter(({ flags }) => !/down/.test(String(flags))).map(({ ip, port }) => this.#translate(ip, port));
@@ -63,15 +65,16 @@ export class Nodes {
   }
 
   /** Asks all seeds at once, so that a hung one costs no time. Returns the first node that hasn't failed, or else the first that did. */
-  async #ask(seeds: RedisOptions[], list: (seed: Connection) => Promise<RedisOptions[]>): Promise<RedisOptions> {
+  async #ask(seeds: RedisOptions[], dial: Dial, list: (seed: Connection) => Promise<RedisOptions[]>): Promise<RedisOptions> {
     for (const [node, time] of this.#failed) if (now() - time > AVOID) this.#failed.delete(node);
     const failed = (node: RedisOptions): number => this.#failed.get(address(node)) ?? 0;
-    const connections = [...new Map(seeds.map((seed) => [address(seed), seed])).values()].map(this.dial);
+    const connections = [...new Map(seeds.map((seed) => [address(seed), seed])).values()].map(dial);
     const [named, errors]: [RedisOptions[], unknown[]] = [[], []];
     await new Promise<unknown>((enough) => {
       const add = (nodes: RedisOptions[]): void => {
         named.push(...nodes);
-        if (!nodes.every(failed)) enough(null);
+        if (nodes.every(failed)) setTimeout(enough, RETRY_PAUSE).unref();
+        else enough(null);
       };
       void Promise.all(connections.map((seed) => list(seed).then(add, (error) => errors.push(error)))).then(enough);
     });

@@ -2,10 +2,11 @@
 
 import { type Arguments, type Attempt, type Command, type Connection, fields, type Priority } from "./connection.cjs";
 import type { Driver } from "./driver.cjs";
-import { LockHeldError, LockLostError, transient, UnavailableError } from "./errors.cjs";
+import { LockHeldError, LockLostError, transient, UnavailableError, unlessDenied } from "./errors.cjs";
 import type { Waiter } from "./fallback.cjs";
 import { Lease, lost, RELEASED, TAKEN } from "./grant.cjs";
 import { now, onAbort, RETRY_PAUSE, settles, sleep, waitTime } from "./time.cjs";
+import { flushed, lastPending } from "./writes.cjs";
 
 /** Added to the wait. */
 const FAILOVER_TIMEOUT = 8_000;
@@ -15,6 +16,7 @@ const CLEANUP_TIMEOUT = 3_000;
 const QUEUE_CHECK = 5_000;
 
 export type Names = [string, ...string[]];
+type Sent = Attempt & { sent: number; connection: Connection };
 
 /** Has one owner for all its commands, which makes their retries idempotent. */
 export class Request {
@@ -28,6 +30,10 @@ export class Request {
   #failure: unknown;
   /** The number of acquire commands that weren't refused. */
   #mayHold = 0;
+  /** An acquire command got no reply, so a hung node may still run it. */
+  #orphaned = false;
+  /** The application's pending commands at the time of the grant. */
+  #earlier: ReturnType<typeof lastPending> = [];
 
   constructor(readonly driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments, readonly atMost?: number) {
     this.#label = `lock ${JSON.stringify(names.length > 1 ? names : names[0])}`;
@@ -50,6 +56,7 @@ export class Request {
       const lease = settled && (await obtained);
       signal?.throwIfAborted();
       if (!lease) throw this.#unavailable();
+      this.#earlier = lastPending(this.driver.client.redis);
       if (this.atMost) lease.limit(this.atMost);
       void this.#renew(lease).finally(this.driver.use()).finally(onAbort(signal, () => lease.interrupt(signal?.reason)));
       return lease;
@@ -67,6 +74,13 @@ export class Request {
 
   /** Releases the lock, or only stops its renewal. Throws LockLostError if it was lost. failed has the error of the work. */
   async finish(lease: Lease, keep: boolean, failed?: ErrorOptions): Promise<void> {
+    const writes = !keep && flushed(this.driver.client.redis, this.#earlier, this.ttl);
+    if (!writes) return this.#end(lease, keep, failed);
+    if (lease.held) lease.limit(Infinity); // the work has ended in time
+    return this.driver.outliveClient(writes.then(() => this.#end(lease, keep, failed)));
+  }
+
+  async #end(lease: Lease, keep: boolean, failed?: ErrorOptions): Promise<void> {
     const left = lease.left();
     lease.end(RELEASED);
     this.#stop.abort(RELEASED);
@@ -97,12 +111,10 @@ export class Request {
     for (let priority: Priority = "other"; ; ) {
       stop.throwIfAborted();
       try {
-        const sent = now();
         this.#mayHold++;
-        const connection = await this.driver.connect();
         // A busy event loop that misses one reservation may miss them all. So it then blocks, and the node takes the lock for it.
         const reserved: boolean = priority === "handover";
-        const { reply, notice }: Attempt = await connection.acquire(this.#command, priority, reserved ? 0 : deadline, stop);
+        const { reply, notice, sent, connection }: Sent = await this.#attempt(priority, deadline);
         this.#failure = undefined;
         if (Array.isArray(reply)) {
           if (priority === "renewal" || now() - sent <= this.ttl / 3) return this.#lease(reply.flat(), sent);
@@ -125,6 +137,22 @@ export class Request {
     }
   }
 
+  #attempt(priority: Priority, deadline: number): Promise<Sent> {
+    return this.driver.send(this.#keys[0], Math.min(this.ttl, deadline + FAILOVER_TIMEOUT - now()), async (connection) => {
+      const [sent, until] = [now(), priority === "handover" ? 0 : deadline];
+      try {
+        return { sent, connection, ...(await connection.acquire(this.#command, priority, until, this.#stop.signal)) };
+      } catch (error) {
+        this.#orphaned ||= transient(error);
+        throw error;
+      }
+    });
+  }
+
+  #call(command: Command, priority?: Priority): Promise<unknown> {
+    return this.driver.send(this.#keys[0], this.ttl, (connection) => connection.call(command, priority));
+  }
+
   #lease(tokens: unknown[], sent: number): Lease {
     const byName = Object.fromEntries(this.names.map((name, i) => [name, Number(tokens[i])]));
     const lease = new Lease(this.names[0], Object.freeze(byName), this.ttl, sent);
@@ -135,7 +163,7 @@ export class Request {
   /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
   async #fallBack(deadline: number, mayBlock: boolean): Promise<boolean> {
     const { fallback } = this.driver;
-    const connection = fallback.enter(this.#waiter) && mayBlock && this.driver.borrow();
+    const connection = fallback.enter(this.#waiter) && mayBlock && this.driver.takeSpare();
     if (!connection) return fallback.pause(this.#waiter, deadline - now(), this.#stop.signal).then(() => false);
     const done = new AbortController();
     const undo = onAbort(this.#stop.signal, () => void this.#cancel(connection, done.signal));
@@ -149,6 +177,7 @@ export class Request {
       return granted;
     } catch (error) {
       if (!connection.error) throw error;
+      this.#orphaned = true;
       return false; // the main connection decides whether that is an error
     } finally {
       undo();
@@ -163,7 +192,7 @@ export class Request {
       await sleep(queued ? QUEUE_CHECK : RETRY_PAUSE, done);
       if (done.aborted) return;
       if (!queued) return connection.close();
-      queued = await this.driver.call(["LOCK.INFO", this.#keys[0]]).then(fields).then(({ waiters, waiting }) => {
+      queued = await this.#call(["LOCK.INFO", this.#keys[0]]).then(fields).then(({ waiters, waiting }) => {
         const owners = ((waiters ?? []) as unknown[]).map((waiter) => fields(waiter).owner);
         return owners.includes(this.#owner) || Number(waiting) > owners.length;
       }, () => true);
@@ -174,7 +203,7 @@ export class Request {
   async #cancel(connection: Connection, done: AbortSignal): Promise<void> {
     for (const until = now() + CLEANUP_TIMEOUT; !done.aborted; await sleep(RETRY_PAUSE, done)) {
       if (now() > until) return connection.close();
-      await this.driver.call(["LOCK.CANCEL", this.#keys[0], this.#owner], "handover").catch(() => done.aborted || connection.close());
+      await this.#call(["LOCK.CANCEL", this.#keys[0], this.#owner], "handover").catch(() => done.aborted || connection.close());
     }
   }
 
@@ -200,12 +229,14 @@ export class Request {
   }
 
   async #release(): Promise<boolean> {
+    // FINAL has the cluster refuse the owner from now on. An older node lacks the option, so the plain release follows.
+    if (this.#orphaned) await this.#each("LOCK.RELEASE", "handover", () => [this.#owner, "FINAL"]).catch(unlessDenied);
     return (await this.#each("LOCK.RELEASE", "handover", () => [this.#owner])).every(Boolean);
   }
 
   /** Sends a command for each name. Returns which replies were positive. */
   async #each(command: string, priority: Priority, args: (name: string) => Arguments): Promise<boolean[]> {
-    const replies = this.names.map((name, i) => this.driver.call([command, this.#keys[i]!, ...args(name)], priority));
+    const replies = this.names.map((name, i) => this.#call([command, this.#keys[i]!, ...args(name)], priority));
     return (await Promise.all(replies)).map((reply) => Number(reply) > 0);
   }
 

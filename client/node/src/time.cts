@@ -3,6 +3,10 @@
 /** The longest delay that setTimeout supports. */
 export const DELAY_MAX = 2 ** 31 - 1;
 export const RETRY_PAUSE = 100;
+/** For a connection or a reply, unless the client allows more. It outlasts a name server's timeout of 5 s. */
+export const TIMEOUT = 7_000;
+/** The failover delay is the silence after which another connection is tried: a part of the TTL or of the caller's time, within bounds. */
+export const [FAILOVER_DELAY_PART, FAILOVER_DELAY_MIN, FAILOVER_DELAY_MAX] = [0.1, 200, 1_000];
 
 export const now = (): number => performance.now();
 

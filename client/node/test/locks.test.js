@@ -83,7 +83,7 @@ test("a blocked event loop is a loss at the first check", async () => {
 
 test("a renewal that hangs delays no signal, and revives no lease", async () => {
   let lost, checked;
-  const client = faulty((command) => (command === "LOCK.EXTEND" ? lost : (checked ||= command === "LOCK.CHECK")));
+  const client = faulty((command) => (/EXTEND|CANCEL/.test(command) ? lost : (checked ||= command === "LOCK.CHECK")));
   const work = async (grant) => {
     lost = once(grant.signal, "abort");
     await server.pexpire("hung", 60_000);
