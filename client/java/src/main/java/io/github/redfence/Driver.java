@@ -1,10 +1,13 @@
 package io.github.redfence;
 
 import io.lettuce.core.AbstractRedisClient;
+import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisURI;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -22,33 +25,47 @@ import java.util.function.Function;
  * All else runs on one thread, the loop, which never blocks. The threads are daemons, and end when idle.
  */
 final class Driver {
-    private static final long TICK = 250;
+    private static final long TICK = 100;
     private static final long MAIN_IDLE_MAX = 30_000;
     /** Of threads, and of the connections for waits. A new connection for each wait would use up the local ports under contention. */
     private static final long SPARE_IDLE_MAX = 1_000;
+    /** After so many failover delays, a silent connection makes room in a full quota. */
+    private static final int FULL_DELAYS = 3;
+    /** Completed by the first reply or error in this JVM. Loading the classes for it takes seconds on a small CPU. */
+    private static final CompletableFuture<Void> WARM = new CompletableFuture<>();
 
     /** Runs what may block: dialing, logging, and the application's callbacks. */
     final Executor pool =
         new ThreadPoolExecutor(0, Integer.MAX_VALUE, SPARE_IDLE_MAX, TimeUnit.MILLISECONDS, new SynchronousQueue<>(), Driver::daemon);
-    /** They keep the main connection open, and end when the driver closes. */
+    /** They keep the main connection open. Those of running tasks outlive the close of the driver. */
     final Set<Lease> leases = ConcurrentHashMap.newKeySet();
     /** These limit the acquire commands that a renewal can find ahead of it. Those for reserved locks don't queue behind the others. */
     final Semaphore joins = new Semaphore(64, true);
     final Semaphore handovers = new Semaphore(64, true);
+    final Nodes nodes;
     volatile boolean closed;
     private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, Driver::daemon);
     private final Dialer dialer;
-    private final Nodes nodes;
     private final Deque<NodeConnection> connections = new ArrayDeque<>();
+    private final Search search;
+    /** The calls that wait for a main connection, in their order. */
+    private final Deque<CompletableFuture<NodeConnection>> waiting = new ArrayDeque<>();
+    /** The open calls, each with the time after which it is useless. */
+    private final Map<Object, Long> limits = new HashMap<>();
+    private final CompletableFuture<Void> terminated = new CompletableFuture<>();
     private NodeConnection main;
-    private CompletableFuture<?> opening = CompletableFuture.completedFuture(null);
-    private long nextMainDial;
+    /** The lock of the last call. */
+    private String name = "";
+    /** Since the last reply. Each doubles the failover delay, in case a command is slow on every node. */
+    private int failovers;
+    private boolean terminating;
     private boolean ticking;
     private boolean failing;
 
     Driver(AbstractRedisClient client) {
-        nodes = new Nodes(client);
-        dialer = new Dialer(client);
+        nodes = new Nodes(client, task -> after(Time.RETRY_PAUSE, task));
+        dialer = new Dialer(client, nodes.model.getTimeout());
+        search = new Search(nodes, this::dial, error -> loop.execute(error == null ? this::chooseMain : () -> fail(error)));
         loop.setRemoveOnCancelPolicy(true);
         loop.setKeepAliveTime(SPARE_IDLE_MAX, TimeUnit.MILLISECONDS);
         loop.allowCoreThreadTimeOut(true);
@@ -62,17 +79,43 @@ final class Driver {
         return CompletableFuture.runAsync(() -> { }, task -> after(delay, task));
     }
 
-    /** Sends a command that doesn't block. */
-    CompletableFuture<List<Object>> call(Object... command) {
-        return onMain(connection -> connection.call(0, command));
+    /** Connects in the background unless that has begun, and returns when the classes for it are loaded. */
+    void warmUp() {
+        if (dialer.loaded.isDone()) {
+            return;
+        }
+        var over = CompletableFuture.anyOf(call("HELLO"), WARM); // HELLO needs no permission
+        // The dial may need a class that this thread is initializing, for its credentials provider.
+        if (StackWalker.getInstance().walk(frames -> frames.noneMatch(frame -> frame.getMethodName().equals("<clinit>")))) {
+            Time.uninterruptibly(() -> Time.await(over, Time.now() + Dialer.CONNECT_TIMEOUT_MAX));
+        }
     }
 
-    /** Runs send on the loop with the main connection, in the order of the calls. */
-    CompletableFuture<List<Object>> onMain(Function<NodeConnection, CompletableFuture<List<Object>>> send) {
+    /** Sends a command that doesn't block, and belongs to no lock. */
+    CompletableFuture<List<Object>> call(Object... command) {
+        return onMain(null, Time.FOREVER, connection -> connection.call(0, command));
+    }
+
+    /** Runs send on the loop with the main connection, in the order of the calls. Its reply is useless after limit. owner may be null. */
+    CompletableFuture<List<Object>> onMain(Owner owner, long limit, Function<NodeConnection, CompletableFuture<List<Object>>> send) {
         return CompletableFuture.supplyAsync(() -> {
-            var sent = connect().thenApply(none -> send.apply(main));
-            opening = sent;
-            return sent.thenCompose(Function.identity()).whenComplete(this::log);
+            if ((closed || dialer.isShutDown()) && (owner == null || owner.task == null || terminating)) {
+                throw new LockException(Lease.End.CLOSED.text, null);
+            }
+            var connection = new CompletableFuture<NodeConnection>();
+            name = owner == null ? name : owner.lock.name;
+            limits.put(connection, limit);
+            if (main != null && main.error() == null) {
+                connection.complete(main);
+            } else if (waiting.add(connection) && waiting.size() == 1) {
+                chooseMain();
+            }
+            return connection.thenCompose(send).whenComplete((reply, error) -> {
+                limits.remove(connection);
+                failovers = error == null ? 0 : failovers;
+                log(error);
+                WARM.complete(null);
+            });
         }, loop).thenCompose(Function.identity());
     }
 
@@ -84,7 +127,7 @@ final class Driver {
                 result.cancel(false);
                 return;
             }
-            NodeConnection connection = connections.stream().filter(each -> each != main && each.error() == null && each.idle() >= 0)
+            NodeConnection connection = connections.stream().filter(each -> isSpare(each) && each.error() == null && each.idle() >= 0)
                 .findFirst().orElseGet(() -> dial(main.node, true));
             connection.call(blockTime, command).thenApply(result::complete).exceptionally(result::completeExceptionally);
             result.exceptionallyAsync(error -> {
@@ -95,49 +138,96 @@ final class Driver {
         return result;
     }
 
-    /** Closes the connections before their client, since Lettuce would otherwise log errors. */
+    /** Ends all waits and leases, except those of tasks on other threads: Spring may close a bean while it waits for them. */
     Future<Void> close() {
         closed = true;
-        leases.forEach(lease -> lease.end(Lease.End.CLOSED));
+        leases.stream().filter(lease -> lease.owner.task == null || lease.owner.task == Thread.currentThread()).forEach(Lease::close);
         return CompletableFuture.supplyAsync(() -> {
-            List.copyOf(connections).forEach(NodeConnection::close);
-            var gone = connections.stream().map(connection -> connection.gone).toArray(CompletableFuture<?>[]::new);
-            connections.clear();
-            return CompletableFuture.allOf(gone).thenCompose(none -> dialer.close());
+            disconnect();
+            terminateIfDone();
+            return terminating ? terminated : CompletableFuture.<Void>completedFuture(null);
         }, loop).thenCompose(Function.identity());
     }
 
-    private void requireOpen() {
-        if (closed || dialer.isShutDown()) {
-            throw new LockException(Lease.End.CLOSED.text, null);
+    private void disconnect() {
+        search.stop();
+        List.copyOf(connections).forEach(NodeConnection::close);
+        fail(new RedisConnectionException("the connection was closed"));
+    }
+
+    /** Closes the connections before their client, since Lettuce would otherwise log errors. */
+    private void terminateIfDone() {
+        if (closed && leases.isEmpty() && !terminating) {
+            terminating = true;
+            disconnect();
+            var gone = CompletableFuture.allOf(connections.stream().map(each -> each.gone).toArray(CompletableFuture<?>[]::new));
+            connections.clear();
+            Future<?> timeout = after(Time.CLEANUP_TIMEOUT, () -> gone.complete(null)); // their I/O threads may have ended
+            gone.thenRun(() -> timeout.cancel(false));
+            gone.thenCompose(none -> dialer.close()).whenComplete((none, error) -> terminated.complete(null));
         }
     }
 
-    private CompletableFuture<?> connect() {
-        requireOpen();
-        if (opening.isDone() && (main == null || main.error() != null)) {
-            if (main != null && main.failedCommands()) {
-                nodes.avoid(main.node);
-            }
-            List.copyOf(connections).forEach(NodeConnection::close); // blocking waits must not use up a quota
-            main = null;
-            opening = pause(nextMainDial - Time.now()).thenCompose(none -> {
-                nextMainDial = Time.now() + Time.RETRY_PAUSE;
-                return nodes.choose(seed -> dial(seed, false));
-            }).thenAccept(node -> main = dial(node, true));
+    private void fail(Throwable error) {
+        while (!waiting.isEmpty()) {
+            waiting.pop().completeExceptionally(error);
         }
-        return opening;
+    }
+
+    /** Searches for a main connection while commands have none, or theirs is silent. */
+    private void chooseMain() {
+        if (main != null && main.error() != null) {
+            dropMain();
+        }
+        if (main != null && main.overdue() <= Dialer.FAILOVER_DELAY_MIN) {
+            search.stop();
+            return;
+        }
+        if (main == null && waiting.isEmpty() || !dialer.loaded.isDone() && !connections.isEmpty()) {
+            return;
+        }
+        startTicks();
+        long delay = limits.values().stream().min(Long::compare).map(dialer::failoverDelay).orElse(Dialer.FAILOVER_DELAY_MAX);
+        delay <<= main == null ? 0 : failovers;
+        NodeConnection next = main == null || main.overdue() > delay ? search.advance(delay, name, main) : null;
+        if (main != null && (next != null || search.full && main.overdue() > FULL_DELAYS * delay)) {
+            failovers++;
+            main.timeOut();
+            dropMain();
+        }
+        main = next == null ? main : next;
+        while (next != null && !waiting.isEmpty()) {
+            waiting.pop().complete(next);
+        }
+    }
+
+    /** Blocking waits end with the main connection: their node may hang, and they must not use up a quota. */
+    private void dropMain() {
+        if (main.failedCommands()) {
+            nodes.avoid(main.node);
+        }
+        connections.stream().filter(this::isSpare).toList().forEach(NodeConnection::close);
+        main = null;
+    }
+
+    /** Reports whether a connection is one for blocking waits. Each dial of the search has a new RedisURI. */
+    private boolean isSpare(NodeConnection connection) {
+        return connection != main && connection.node == main.node;
     }
 
     private NodeConnection dial(RedisURI node, boolean named) {
-        var dialing = CompletableFuture.runAsync(this::requireOpen, Runnable::run)
-            .thenComposeAsync(none -> dialer.dial(node, named), pool);
+        var begun = CompletableFuture.supplyAsync(() -> dialer.dial(node, named), pool);
+        var dialing = begun.whenComplete((future, error) -> dialer.loaded.complete(null)).thenCompose(Function.identity());
         connections.push(new NodeConnection(node, dialing, loop));
+        startTicks();
+        return connections.peek();
+    }
+
+    private void startTicks() {
         if (!ticking) {
             ticking = true;
             after(TICK, this::tick);
         }
-        return connections.peek();
     }
 
     private void tick() {
@@ -145,17 +235,25 @@ final class Driver {
             close();
         }
         long mainMax = leases.isEmpty() ? MAIN_IDLE_MAX : Time.FOREVER;
-        connections.stream().filter(each -> each.idle() > (each == main ? mainMax : SPARE_IDLE_MAX)).forEach(NodeConnection::close);
-        List.copyOf(connections).forEach(connection -> connection.tick(TICK));
+        for (NodeConnection each : List.copyOf(connections)) {
+            each.tick(TICK);
+            if (each.overdue() > (each.isDialing() ? dialer.connectTimeout : dialer.replyTimeout)) {
+                each.timeOut();
+            } else if (each.idle() > (each == main ? mainMax : main != null && isSpare(each) ? SPARE_IDLE_MAX : MAIN_IDLE_MAX)) {
+                each.close();
+            }
+        }
         connections.removeIf(connection -> connection.gone.isDone());
-        ticking = !connections.isEmpty() || !leases.isEmpty();
-        if (ticking) {
-            after(TICK, this::tick);
+        terminateIfDone();
+        chooseMain();
+        ticking = false;
+        if (!connections.isEmpty() || !leases.isEmpty() || !waiting.isEmpty()) {
+            startTicks();
         }
     }
 
     /** Logs the start and the end of an outage, which an unlimited wait would otherwise hide. */
-    private void log(List<Object> reply, Throwable error) {
+    private void log(Throwable error) {
         if (error == null && failing) {
             failing = false;
             pool.execute(() -> Errors.logger().info("reconnected to Redfence"));

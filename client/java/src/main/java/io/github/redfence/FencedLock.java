@@ -4,8 +4,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 
@@ -15,12 +18,15 @@ import java.util.concurrent.locks.Lock;
  * A writer may also take the read lock, and stays exclusive until its last unlock. Other mixes throw IllegalMonitorStateException.
  */
 public final class FencedLock implements Lock {
+    /** Lost holds are kept for an unlock that may never come, until there are more holds than this. */
+    private static final int LOST_KEPT_MAX = 1024;
+
     private final NamedLock lock;
 
     record Key(Thread thread, String name) { }
 
-    /** modes has an element for each unlock that is due. */
-    record Hold(Grant grant, List<List<Object>> modes) { }
+    /** modes has an element for each unlock that is due. A hold of several names is stored under each. */
+    record Hold(Grant grant, Set<String> names, List<List<Object>> modes, AtomicBoolean lossSeen) { }
 
     FencedLock(NamedLock lock) {
         this.lock = lock;
@@ -54,7 +60,9 @@ public final class FencedLock implements Lock {
     @Override
     public void unlock() {
         Grant grant = grant();
-        if (lock.locks.holds.compute(key(), (key, hold) -> hold.modes.remove(lock.mode) && hold.modes.isEmpty() ? null : hold) == null) {
+        Hold hold = hold();
+        if (hold.modes.remove(lock.mode) && hold.modes.isEmpty()) {
+            forget(hold);
             grant.close();
         } else {
             grant.check();
@@ -75,43 +83,84 @@ public final class FencedLock implements Lock {
 
     /** Returns this thread's grant, for its loss signal, or throws IllegalMonitorStateException. Don't close it: call unlock. */
     public Grant grant() {
-        if (!isHeldByCurrentThread()) {
+        if (getHoldCount() == 0) {
             throw new IllegalMonitorStateException("this thread doesn't hold " + lock);
         }
-        return lock.locks.holds.get(key()).grant;
+        return hold().grant;
     }
 
-    /** Reports whether this thread must still unlock, which it must after a loss, too. {@link Grant#isHeld} tells of a loss. */
+    /**
+     * Reports whether this thread holds the lock and knows of no loss. It doesn't ask the cluster. After false for a lost lock the thread
+     * needn't unlock: that is released, and its next lock takes a new grant.
+     */
     public boolean isHeldByCurrentThread() {
-        return getHoldCount() > 0;
+        if (getHoldCount() == 0) {
+            return false;
+        }
+        Hold hold = hold();
+        if (hold.grant.isHeld()) {
+            return true;
+        }
+        if (lock.locks.holds.size() > LOST_KEPT_MAX) {
+            lock.locks.holds.entrySet().removeIf(old -> old.getValue().lossSeen.get() && old.getValue() != hold
+                && (old.getKey().thread == Thread.currentThread() || !old.getKey().thread.isAlive()));
+        }
+        hold.lossSeen.set(true);
+        hold.grant.lease.release(); // the cluster may still have it
+        return false;
     }
 
-    /** Returns how often this thread must still unlock. */
+    /** Asks the cluster whether any client holds any of this lock's names, in any mode. */
+    public boolean isLocked() {
+        return lock.isLocked();
+    }
+
+    /** Returns how often this thread has locked and not unlocked, also after a loss. */
     public int getHoldCount() {
-        Hold hold = lock.locks.holds.get(key());
+        Hold hold = hold();
         return hold == null ? 0 : Collections.frequency(hold.modes, lock.mode);
     }
 
     private boolean enter(Optional<Grant> grant) {
-        grant.ifPresent(granted -> lock.locks.holds.put(key(), new Hold(granted, new ArrayList<>(List.of(lock.mode)))));
+        grant.ifPresent(granted -> {
+            overlapping().forEach(this::forget);
+            var hold = new Hold(granted, Set.copyOf(lock.names), new ArrayList<>(List.of(lock.mode)), new AtomicBoolean());
+            lock.names.forEach(name -> lock.locks.holds.put(key(name), hold));
+        });
         return grant.isPresent();
     }
 
-    /** Adds a nested hold, or returns false if this thread doesn't hold the name. */
+    /** Adds a nested hold, or returns false if this thread needs a grant. */
     private boolean reenter() {
-        Hold hold = lock.locks.holds.get(key());
-        if (hold == null) {
-            return false;
+        for (Hold hold : overlapping()) {
+            if (hold.lossSeen.get()) {
+                continue;
+            }
+            List<Object> held = hold.grant.lease.owner.lock.mode;
+            if (hold != hold() || !held.equals(lock.mode) && !(held.equals(NamedLock.EXCLUSIVE) && lock.mode.equals(NamedLock.SHARED))) {
+                throw new IllegalMonitorStateException("this thread holds " + lock + " in another mode or multi-lock, and would deadlock");
+            }
+            hold.grant.check();
+            return hold.modes.add(lock.mode);
         }
-        List<Object> held = hold.grant.lease.owner.lock.mode;
-        if (!held.equals(lock.mode) && !(held.equals(NamedLock.EXCLUSIVE) && lock.mode.equals(NamedLock.SHARED))) {
-            throw new IllegalMonitorStateException("this thread holds " + lock + " in another mode, and would deadlock");
-        }
-        hold.grant.check();
-        return hold.modes.add(lock.mode);
+        return false;
     }
 
-    private Key key() {
-        return new Key(Thread.currentThread(), lock.name);
+    /** Returns this thread's hold of exactly this lock's names, or null. */
+    private Hold hold() {
+        Hold hold = lock.locks.holds.get(key(lock.name));
+        return hold != null && hold.names.equals(Set.copyOf(lock.names)) ? hold : null;
+    }
+
+    private List<Hold> overlapping() {
+        return lock.names.stream().map(name -> lock.locks.holds.get(key(name))).filter(Objects::nonNull).toList();
+    }
+
+    private void forget(Hold hold) {
+        hold.names.forEach(name -> lock.locks.holds.remove(key(name)));
+    }
+
+    private static Key key(String name) {
+        return new Key(Thread.currentThread(), name);
     }
 }

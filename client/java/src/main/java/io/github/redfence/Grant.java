@@ -1,5 +1,7 @@
 package io.github.redfence;
 
+import java.util.Collections;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -16,6 +18,11 @@ public final class Grant implements AutoCloseable {
     /** Returns the fencing token. Send it with every access to the resource, beginning with the first read. */
     public long token() {
         return lease.token;
+    }
+
+    /** Returns the token of each name. Of several, {@link #token} is the highest. */
+    public Map<String, Long> tokens() {
+        return Collections.unmodifiableMap(lease.owner.tokens);
     }
 
     /** Returns false once the lock is lost or released. It reads the clock, so it is right after a pause, and doesn't ask the cluster. */
@@ -62,7 +69,7 @@ public final class Grant implements AutoCloseable {
         if (closed.getAndSet(true)) {
             return;
         }
-        long deadline = Time.now() + Math.max(lease.left(), Time.REPLY_TIMEOUT);
+        long deadline = Time.now() + Math.max(lease.left(), Time.CLEANUP_TIMEOUT);
         CompletableFuture<Boolean> released = lease.release();
         boolean confirmed = Time.uninterruptibly(() -> Time.await(released, deadline)) && !released.isCompletedExceptionally();
         if (lease.ended.join() != Lease.End.RELEASED) {

@@ -1,6 +1,7 @@
 package io.github.redfence;
 
 import io.lettuce.core.AbstractRedisClient;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -23,6 +24,11 @@ public final class Locks implements AutoCloseable {
         return new NamedLock(this, name, NamedLock.EXCLUSIVE);
     }
 
+    /** Returns an exclusive lock on up to 1,024 names. It takes all or none, without deadlocks, and is lost with any of them. */
+    public NamedLock multi(Collection<String> names) {
+        return new NamedLock(this, List.copyOf(names), NamedLock.EXCLUSIVE, NamedLock.DEFAULT_TTL, Time.FOREVER, "");
+    }
+
     /** Returns a lock for any number of readers. They don't overtake a waiting writer. */
     public NamedLock readLock(String name) {
         return new NamedLock(this, name, NamedLock.SHARED);
@@ -38,10 +44,13 @@ public final class Locks implements AutoCloseable {
         return new NamedLock(this, name, List.of("PERMITS", permits));
     }
 
-    /** Ends all waits and renewals. It releases nothing, since work may still run: grants are lost, and their leases expire. */
+    /**
+     * Ends all waits and renewals. It releases nothing, since work may still run: grants are lost, and their leases expire.
+     * A ShedLock task on another thread keeps its lock until it ends.
+     */
     @Override
     public void close() {
         Future<Void> closed = driver.close();
-        Time.uninterruptibly(() -> Time.await(closed, Time.now() + Time.REPLY_TIMEOUT));
+        Time.uninterruptibly(() -> Time.await(closed, Time.now() + Time.CLEANUP_TIMEOUT));
     }
 }

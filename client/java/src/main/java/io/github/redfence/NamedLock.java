@@ -19,8 +19,13 @@ public final class NamedLock {
     private static final long MAX_TTL = Duration.ofDays(10 * 365).toMillis();
     /** In characters. A huge command would delay the renewals behind it. */
     private static final int MAX_TEXT = 65_536;
+    private static final int MAX_NAMES_TEXT = 1 << 20;
+    /** The server's limit. */
+    private static final int MAX_NAMES = 1024;
 
     final Locks locks;
+    final List<String> names;
+    /** The first one. */
     final String name;
     final List<Object> mode;
     final long ttl;
@@ -28,12 +33,17 @@ public final class NamedLock {
     final String note;
 
     NamedLock(Locks locks, String name, List<Object> mode) {
-        this(locks, name, mode, DEFAULT_TTL, Time.FOREVER, "");
+        this(locks, List.of(text("name", name)), mode, DEFAULT_TTL, Time.FOREVER, "");
     }
 
-    NamedLock(Locks locks, String name, List<Object> mode, long ttl, long atMost, String note) {
+    NamedLock(Locks locks, List<String> names, List<Object> mode, long ttl, long atMost, String note) {
         this.locks = locks;
-        this.name = text("name", name);
+        this.names = names.stream().map(each -> text("name", each)).distinct().toList();
+        if (names.isEmpty() || this.names.size() > MAX_NAMES || this.names.stream().mapToInt(String::length).sum() > MAX_NAMES_TEXT) {
+            throw new IllegalArgumentException("a lock needs 1 to " + MAX_NAMES + " names, and at most " + MAX_NAMES_TEXT
+                + " characters in all");
+        }
+        name = names.get(0);
         this.mode = mode;
         this.ttl = ttl;
         this.atMost = atMost;
@@ -45,7 +55,7 @@ public final class NamedLock {
         if (Time.millis(time) < MIN_TTL || Time.millis(time) > MAX_TTL) {
             throw new IllegalArgumentException("the TTL must be between " + MIN_TTL + " ms and ten years, not " + time);
         }
-        return new NamedLock(locks, name, mode, Time.millis(time), atMost, note);
+        return new NamedLock(locks, names, mode, Time.millis(time), atMost, note);
     }
 
     /** Returns a copy with a longest hold time. After it, renewal stops and the grant is lost, with {@link HeldTooLongException}. */
@@ -53,12 +63,15 @@ public final class NamedLock {
         if (Time.millis(time) == 0) {
             throw new IllegalArgumentException("the longest hold time must be above 0, not " + time);
         }
-        return new NamedLock(locks, name, mode, ttl, Time.millis(time), note);
+        return new NamedLock(locks, names, mode, ttl, Time.millis(time), note);
     }
 
     /** Returns a copy with a note that LOCK.INFO shows about the holder. */
     public NamedLock withNote(String text) {
-        return new NamedLock(locks, name, mode, ttl, atMost, text);
+        if (names.size() > 1) {
+            throw new IllegalArgumentException("a lock on several names can't have a note");
+        }
+        return new NamedLock(locks, names, mode, ttl, atMost, text);
     }
 
     /** Waits for the lock without a limit, also through an outage. */
@@ -79,6 +92,18 @@ public final class NamedLock {
     /** Waits for the lock, and returns no grant at the timeout. */
     public Optional<Grant> tryAcquire(Duration timeout) throws InterruptedException {
         return request(Time.millis(timeout)).acquire();
+    }
+
+    /** Asks the cluster whether any client holds any of this lock's names, in any mode. */
+    public boolean isLocked() {
+        locks.driver.nodes.requireSameDatabase();
+        long deadline = Time.now() + Request.FAILOVER_TIMEOUT;
+        var owner = new Owner(this);
+        var reply = owner.isLocked(deadline);
+        if (Time.uninterruptibly(() -> Time.await(reply, deadline)) && !reply.isCompletedExceptionally()) {
+            return reply.join();
+        }
+        throw owner.error();
     }
 
     /** Returns this lock as a {@link java.util.concurrent.locks.Lock} that belongs to a thread. */

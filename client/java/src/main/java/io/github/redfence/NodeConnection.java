@@ -24,8 +24,6 @@ final class NodeConnection {
     static final List<Object> WAITING = List.of("WAITING");
     /** How long LOCK.POLL blocks. Its reply shows that the node is alive. */
     private static final long POLL_TIME = 1_000;
-    /** Lettuce times the handshake. This also covers DNS, and class loading in a new JVM. */
-    private static final long DIAL_TIMEOUT = 10_000;
 
     final RedisURI node;
     /** Completed when Lettuce has closed the socket. */
@@ -64,7 +62,7 @@ final class NodeConnection {
             return CompletableFuture.failedFuture(error);
         }
         var result = new CompletableFuture<List<Object>>();
-        silence = pending.isEmpty() ? 0 : silence;
+        silence = Math.max(overdue(), 0);
         blocks = blockTime;
         pending.add(result);
         var dispatched = sent.thenApply(none -> result.isDone() ? result : dispatch(opened.join(), command));
@@ -163,14 +161,25 @@ final class NodeConnection {
         return pending.isEmpty() ? silence : -1;
     }
 
-    /** Advances the timeout. With a clock, a GC pause would look like a hung node. */
+    boolean isDialing() {
+        return !opened.isDone();
+    }
+
+    /** Returns for how long a reply has been due. Only the last command blocks: the next one ends a poll. */
+    long overdue() {
+        return pending.isEmpty() ? 0 : silence - (pending.size() == 1 && opened.isDone() ? blocks : 0);
+    }
+
+    /** Advances the silence. With a clock, a GC pause would look like a hung node. */
     void tick(long elapsed) {
         silence += elapsed;
-        if (!pending.isEmpty() && silence > (opened.isDone() ? blocks + Time.REPLY_TIMEOUT : DIAL_TIMEOUT)) {
-            close(new RedisCommandTimeoutException("timed out waiting for the node's reply"));
-        } else if (error == null && pending.isEmpty() && opened.isDone() && !opened.join().isOpen()) {
+        if (error == null && pending.isEmpty() && opened.isDone() && !opened.join().isOpen()) {
             close();
         }
+    }
+
+    void timeOut() {
+        close(new RedisCommandTimeoutException("timed out waiting for the node's reply"));
     }
 
     void close() {

@@ -13,23 +13,29 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** Chooses a node in Sentinel and Cluster mode, where Lettuce would wait a minute for a hung one. Only the driver's loop uses it. */
+/** Chooses a node in Sentinel and Cluster mode, where Lettuce would wait a minute for a hung one. Only the driver's loop does that. */
 final class Nodes {
     /** A node that has failed is the last choice for this long. */
     private static final long AVOID = 30_000;
 
-    private final boolean cluster;
     /** Has the credentials, database and TLS settings of all nodes. */
-    private final RedisURI model;
+    final RedisURI model;
+    private final boolean cluster;
+    /** Runs a task on the loop after a short pause. */
+    private final Executor soon;
+    /** That of the first use, or -1. */
+    private final AtomicInteger database = new AtomicInteger(-1);
     private final List<RedisURI> seeds;
     private final Map<String, Long> failedAt = new HashMap<>();
     private List<RedisURI> learned = List.of();
 
-    Nodes(AbstractRedisClient client) {
+    Nodes(AbstractRedisClient client, Executor soon) {
+        this.soon = soon;
         cluster = client instanceof RedisClusterClient;
         List<RedisURI> uris = urisOf(client);
         model = uris.get(0);
@@ -52,15 +58,29 @@ final class Nodes {
         }
     }
 
+    /** Throws if the application has moved its RedisURI to another database. Grants and waits stay in the first. */
+    void requireSameDatabase() {
+        if (database() != model.getDatabase()) {
+            throw new LockException("the client has moved from database " + database + " to " + model.getDatabase()
+                + ": create a new Locks", null);
+        }
+    }
+
+    private int database() {
+        return database.updateAndGet(first -> first < 0 ? model.getDatabase() : first);
+    }
+
     void avoid(RedisURI node) {
         failedAt.put(address(node), Time.now());
     }
 
     /** Returns the leader, or another node if that has failed. It asks all seeds at once, so that a hung one costs no time. */
     CompletableFuture<RedisURI> choose(Function<RedisURI, NodeConnection> dial) {
-        if (seeds.isEmpty()) {
-            return CompletableFuture.completedFuture(model);
-        }
+        return (seeds.isEmpty() ? CompletableFuture.completedFuture(model) : discover(dial))
+            .thenApply(node -> RedisURI.builder(node).withDatabase(database()).build());
+    }
+
+    private CompletableFuture<RedisURI> discover(Function<RedisURI, NodeConnection> dial) {
         failedAt.values().removeIf(time -> Time.now() - time > AVOID);
         Map<String, NodeConnection> asked = new HashMap<>();
         Stream.concat(seeds.stream(), learned.stream()).forEach(seed -> asked.computeIfAbsent(address(seed), key -> dial.apply(seed)));
@@ -68,9 +88,18 @@ final class Nodes {
         List<Throwable> errors = new ArrayList<>();
         var enough = new CompletableFuture<Void>();
         var unanswered = new AtomicInteger(asked.size());
-        asked.values().forEach(seed -> (cluster ? ofCluster(seed) : ofSentinel(seed)).whenComplete((nodes, error) -> {
+        List.copyOf(asked.values()).forEach(seed -> (cluster ? ofCluster(seed) : ofSentinel(seed)).exceptionallyCompose(error -> {
+            if (cluster || enough.isDone() || !Errors.message(error).startsWith("NOAUTH")) {
+                return CompletableFuture.failedFuture(error);
+            }
+            // The Sentinels are the nodes, and a URL has no place for their password.
+            seed.close();
+            RedisURI withLogin = RedisURI.builder(seed.node).withAuthentication(model).build();
+            return ofSentinel(asked.compute(address(withLogin), (key, refused) -> dial.apply(withLogin)));
+        }).whenComplete((nodes, error) -> {
             if (error == null) {
                 named.addAll(nodes);
+                soon.execute(() -> enough.complete(null));
             } else {
                 errors.add(Errors.tooManyConnections(error) || !Errors.retryable(error) ? 0 : errors.size(), error);
             }

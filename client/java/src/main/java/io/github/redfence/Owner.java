@@ -1,8 +1,14 @@
 package io.github.redfence;
 
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** The commands of one acquisition. They have one unique owner, which makes their retries idempotent. */
@@ -19,6 +25,12 @@ final class Owner {
     volatile long freeAt = Time.FOREVER;
     /** The driver's last error. */
     volatile Throwable failure;
+    /** The thread of the ShedLock task that has the lock, or null. Such a task may ignore a loss, so its renewal continues. */
+    volatile Thread task;
+    /** An acquire command got no reply, so a hung node may still run it. */
+    volatile boolean orphaned;
+    /** The token of each name, after the grant. */
+    final Map<String, Long> tokens = new LinkedHashMap<>();
     private final String id = UUID.randomUUID().toString().replace("-", "");
     private final Driver driver;
 
@@ -35,7 +47,22 @@ final class Owner {
     /** Ignores keepUntil: a hung node may run the command after its sender has given up. */
     Object[] acquireCommand(long ttl, Object... options) {
         List<Object> note = lock.note.isEmpty() ? List.of() : List.of("NOTE", lock.note);
-        return Stream.of(List.of("LOCK.ACQUIRE", lock.name, id, ttl), lock.mode, note, List.of(options)).flatMap(List::stream).toArray();
+        Stream<List<?>> parts = lock.names.size() == 1
+            ? Stream.of(List.of("LOCK.ACQUIRE", lock.name, id, ttl), lock.mode, note, List.of(options))
+            : Stream.of(List.of("LOCK.ACQUIREALL", id, ttl, lock.names.size()), lock.names, List.of(options));
+        return parts.flatMap(List::stream).toArray();
+    }
+
+    /** Takes the first element of a grant, and returns its highest token. */
+    long granted(Object reply) {
+        Iterator<?> each = (reply instanceof List<?> list ? list : List.of(reply)).iterator();
+        lock.names.forEach(name -> tokens.put(name, (Long) each.next()));
+        return Collections.max(tokens.values());
+    }
+
+    /** Reports whether any client holds any of the names. It retries until the deadline. */
+    CompletableFuture<Boolean> isLocked(long deadline) {
+        return retry(deadline, () -> confirm(Stream.concat(Stream.of("EXISTS"), lock.names.stream()).toArray()));
     }
 
     /** Reports whether the cluster's queue has this owner, or is too long to tell. */
@@ -45,30 +72,59 @@ final class Owner {
                 || waiters.stream().anyMatch(waiter -> id.equals(NodeConnection.field(waiter, "owner")))));
     }
 
+    /** Returns the exception for a request that has run out of time, or whose last error is permanent. */
+    LockException error() {
+        Throwable cause = failure;
+        return cause == null || Errors.retryable(cause)
+            ? new UnavailableException(lock + ": no node served the request in time: " + Errors.message(cause), cause)
+            : new LockException(lock + ": " + Errors.message(cause), cause);
+    }
+
     CompletableFuture<Boolean> cancel() {
         return confirm("LOCK.CANCEL", lock.name, id);
     }
 
-    CompletableFuture<Boolean> extend(long token, long ttl) {
+    CompletableFuture<Boolean> extend(long ttl) {
         // LOCK.EXTEND alone also succeeds if a delayed copy of the request has acquired the lock again.
-        return confirm("LOCK.EXTEND", lock.name, id, Math.max(ttl, keepUntil - Time.now()))
-            .thenCompose(held -> held ? confirm("LOCK.CHECK", lock.name, token) : CompletableFuture.completedFuture(false));
+        return forAll(name -> confirm("LOCK.EXTEND", name, id, Math.max(ttl, keepUntil - Time.now()))).thenCompose(held ->
+            held ? forAll(name -> confirm("LOCK.CHECK", name, tokens.get(name))) : CompletableFuture.completedFuture(false));
     }
 
     /** Releases the lock after an earlier command, which it must not overtake. It retries for as long as a lease lasts. */
     CompletableFuture<Boolean> releaseAfter(CompletableFuture<?> earlier) {
-        long deadline = Time.now() + Math.min(Math.max(lock.ttl, Time.REPLY_TIMEOUT), RELEASE_RETRY_MAX);
-        return earlier.handle((reply, error) -> deadline).thenCompose(this::release);
+        long deadline = Time.now() + Math.min(Math.max(lock.ttl, Time.CLEANUP_TIMEOUT), RELEASE_RETRY_MAX);
+        return earlier.handle((reply, error) -> null).thenCompose(none -> retry(deadline, this::release));
     }
 
-    private CompletableFuture<Boolean> release(long deadline) {
+    private CompletableFuture<Boolean> release() {
         long keep = keepUntil - Time.now();
-        var reply = keep > 0 ? confirm("LOCK.EXTEND", lock.name, id, keep) : confirm("LOCK.RELEASE", lock.name, id);
-        return reply.exceptionallyCompose(error -> Errors.retryable(error) && Time.now() < deadline
-            ? driver.pause(Time.RETRY_PAUSE).thenCompose(none -> release(deadline)) : reply);
+        if (keep > 0) {
+            if (orphaned) {
+                driver.after(keep, () -> releaseAfter(CompletableFuture.completedFuture(null)));
+            }
+            return confirm("LOCK.EXTEND", lock.name, id, keep);
+        }
+        return forAll(name -> {
+            // FINAL has the cluster refuse the owner from now on. An older node lacks the option, so the plain release follows.
+            var first = orphaned ? confirm("LOCK.RELEASE", name, id, "FINAL") : CompletableFuture.completedFuture(true);
+            return first.handle((reply, error) -> error != null && Errors.retryable(error) ? first : confirm("LOCK.RELEASE", name, id))
+                .thenCompose(Function.identity());
+        });
     }
 
+    private CompletableFuture<Boolean> retry(long deadline, Supplier<CompletableFuture<Boolean>> send) {
+        var reply = send.get();
+        return reply.exceptionallyCompose(error -> Errors.retryable(error) && Time.now() < deadline
+            ? driver.pause(Time.RETRY_PAUSE).thenCompose(none -> retry(deadline, send)) : reply);
+    }
+
+    private CompletableFuture<Boolean> forAll(Function<String, CompletableFuture<Boolean>> send) {
+        return lock.names.stream().map(send).reduce((all, next) -> all.thenCombine(next, Boolean::logicalAnd)).orElseThrow();
+    }
+
+    /** Sends a command, and reports whether its reply is above 0. */
     private CompletableFuture<Boolean> confirm(Object... command) {
-        return driver.call(command).whenComplete((reply, error) -> failure = Errors.unwrap(error)).thenApply(List.of(1L)::equals);
+        return driver.onMain(this, ttl(), connection -> connection.call(0, command))
+            .whenComplete((reply, error) -> failure = Errors.unwrap(error)).thenApply(reply -> (Long) reply.get(0) > 0);
     }
 }

@@ -2,9 +2,10 @@ package io.github.redfence;
 
 import java.time.Duration;
 import java.util.Deque;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import net.javacrumbs.shedlock.core.AbstractSimpleLock;
+import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -26,6 +27,7 @@ public final class RedfenceLockProvider implements ExtensibleLockProvider {
     /** Puts prefix before each name. A crashed instance's lock is free after ttl, but not before lockAtLeastFor. */
     public RedfenceLockProvider(Locks locks, String prefix, Duration ttl) {
         model = locks.mutex(prefix).withTtl(ttl);
+        locks.driver.warmUp();
     }
 
     /** Returns the grant of this thread's innermost task, or throws IllegalStateException. ShedLock closes it. */
@@ -38,7 +40,8 @@ public final class RedfenceLockProvider implements ExtensibleLockProvider {
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
         long atMost = Time.millis(configuration.getLockAtMostFor());
         long atLeast = Time.millis(configuration.getLockAtLeastFor());
-        var owner = new Owner(new NamedLock(model.locks, model.name + configuration.getName(), model.mode, model.ttl, atMost, ""));
+        var names = List.of(model.name + configuration.getName());
+        var owner = new Owner(new NamedLock(model.locks, names, model.mode, model.ttl, atMost, ""));
         long began = Time.now();
         owner.freeAt = began + atMost;
         // A later grant might follow a whole run of another instance. The other half allows for clock skew.
@@ -51,36 +54,41 @@ public final class RedfenceLockProvider implements ExtensibleLockProvider {
                 grant.lease.release();
                 throw new UnavailableException(owner.lock + ": no node confirmed the lock in time", owner.failure);
             }
+            owner.task = Thread.currentThread();
             GRANTS.get().push(grant.onLost(() -> lost(grant.lease)));
-            return new TaskLock(configuration, grant, GRANTS.get());
+            return new TaskLock(grant, GRANTS.get());
         });
     }
 
     private static boolean holdFor(Grant grant, long atLeast, long atMost) {
-        grant.lease.holdFor(atLeast, atMost).join();
-        return grant.isHeld();
+        Lease lease = grant.lease;
+        // KeepAliveLockProvider extends from another thread, and stops for good after a failure. The renewal applies the times later.
+        boolean background = lease.owner.task != null && lease.owner.task != Thread.currentThread();
+        var confirmed = lease.holdFor(atLeast, atMost);
+        long deadline = Time.now() + (background ? Time.CLEANUP_TIMEOUT : Math.max(lease.left(), Request.FAILOVER_TIMEOUT));
+        return Time.uninterruptibly(() -> Time.await(confirmed, deadline)) && confirmed.join() || background && lease.renews();
     }
 
     private static void lost(Lease lease) {
-        if (lease.ended.join() == Lease.End.TOO_LONG) {
-            lease.release(); // ShedLock requires a free lock after lockAtMostFor
-        }
         Errors.logger().warn(lease.owner.lock + " was lost while its task ran: " + lease.ended.join().text);
     }
 
-    private static final class TaskLock extends AbstractSimpleLock {
+    /** Unlike AbstractSimpleLock it stays valid after a failed extension, since its task still runs. */
+    private static final class TaskLock implements SimpleLock {
         private final Grant grant;
         /** Those of the thread that locked. Another may unlock. */
         private final Deque<Grant> grants;
+        private volatile boolean valid = true;
 
-        TaskLock(LockConfiguration configuration, Grant grant, Deque<Grant> grants) {
-            super(configuration);
+        TaskLock(Grant grant, Deque<Grant> grants) {
             this.grant = grant;
             this.grants = grants;
         }
 
         @Override
-        protected void doUnlock() {
+        public void unlock() {
+            requireValid();
+            valid = false;
             grants.remove(grant);
             try {
                 grant.close();
@@ -91,12 +99,20 @@ public final class RedfenceLockProvider implements ExtensibleLockProvider {
         }
 
         @Override
-        protected Optional<SimpleLock> doExtend(LockConfiguration next) {
-            if (holdFor(grant, Time.millis(next.getLockAtLeastFor()), Time.millis(next.getLockAtMostFor()))) {
-                return Optional.of(new TaskLock(next, grant, grants));
+        public Optional<SimpleLock> extend(Duration atMost, Duration atLeast) {
+            requireValid();
+            var checked = new LockConfiguration(ClockProvider.now(), grant.lease.owner.lock.name, atMost, atLeast);
+            if (!holdFor(grant, Time.millis(checked.getLockAtLeastFor()), Time.millis(checked.getLockAtMostFor()))) {
+                return Optional.empty();
             }
-            doUnlock(); // ShedLock refuses to unlock after this
-            return Optional.empty();
+            valid = false;
+            return Optional.of(new TaskLock(grant, grants));
+        }
+
+        private void requireValid() {
+            if (!valid) {
+                throw new IllegalStateException(grant.lease.owner.lock + " has already been unlocked or extended");
+            }
         }
     }
 }

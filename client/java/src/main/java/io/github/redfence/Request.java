@@ -41,6 +41,7 @@ final class Request {
         fallback = lock.locks.fallback;
         deadline = Time.now() + wait;
         giveUp = deadline + timeout;
+        driver.nodes.requireSameDatabase();
     }
 
     /** Like acquire, but an interrupt changes neither its place nor its deadline. */
@@ -57,7 +58,7 @@ final class Request {
             return Optional.ofNullable(grant);
         } finally {
             if (grant == null && (mayHold > 0 || joined)) {
-                long until = Math.min(Time.now() + Time.REPLY_TIMEOUT, giveUp);
+                long until = Math.min(Time.now() + Time.CLEANUP_TIMEOUT, giveUp);
                 Time.uninterruptibly(() -> abandon(until));
             }
             fallback.leave(this);
@@ -83,7 +84,7 @@ final class Request {
             } catch (CompletionException e) {
                 owner.failure = e.getCause();
                 if (!Errors.retryable(e)) {
-                    throw new LockException(lock + ": " + Errors.message(e), e.getCause());
+                    throw owner.error();
                 }
                 sleepUntil(Time.now() + Time.RETRY_PAUSE);
             } finally {
@@ -100,7 +101,8 @@ final class Request {
         long ttl = owner.ttl();
         long sent = Time.now();
         mayHold++;
-        reply = driver.onMain(connection -> connection.acquire(owner.acquireCommand(ttl), deadline, notice));
+        reply = driver.onMain(owner, Math.min(ttl, giveUp - sent), connection ->
+            connection.acquire(owner.acquireCommand(ttl), deadline, notice).whenComplete(this::noteOrphan));
         if (!urgent) {
             reply.whenComplete((result, error) -> inFlight.release());
         }
@@ -115,7 +117,7 @@ final class Request {
         if (took >= ttl * Lease.SAFE_PART) {
             throw new CompletionException(new RedisCommandTimeoutException("the lease ended before the reply arrived"));
         }
-        return new Grant(new Lease(owner, (Long) reply.join().get(0), sent, ttl));
+        return new Grant(new Lease(owner, owner.granted(reply.join().get(0)), sent, ttl));
     }
 
     /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
@@ -124,6 +126,7 @@ final class Request {
             long time = Time.waitTime(deadline);
             mayHold++;
             reply = driver.block(time, owner.acquireCommand(owner.ttl(), "WAIT", time));
+            reply.whenComplete(this::noteOrphan);
             watch(reply);
             // After a fault of this connection, the main one decides whether that is an error.
             if (reply.handle((result, error) -> error == null || !Errors.retryable(error)).join()) {
@@ -160,6 +163,12 @@ final class Request {
         return Time.await(owner.releaseAfter(reply), until);
     }
 
+    private void noteOrphan(List<Object> result, Throwable error) {
+        if (error != null && Errors.retryable(error)) {
+            owner.orphaned = true;
+        }
+    }
+
     private void sleepUntil(long time) throws InterruptedException {
         block(() -> woken.tryAcquire(time - Time.now(), TimeUnit.MILLISECONDS));
         woken.drainPermits();
@@ -182,7 +191,7 @@ final class Request {
 
     private void requireInTime(boolean inTime) {
         if (!inTime) {
-            throw new UnavailableException(lock + ": no node served the request in time: " + Errors.message(owner.failure), owner.failure);
+            throw owner.error();
         }
     }
 }

@@ -57,7 +57,7 @@ public final class Row {
         require(reads.containsValue(true) && update(Map.of(), true) || update(Map.of(), false));
         // Not every database has RETURNING. The condition shows that no later holder came between the two statements.
         String sql = names.stream().map(this::qualified).collect(Collectors.joining(", ", "SELECT ", " FROM " + table)) + where(true);
-        try (PreparedStatement statement = db.prepareStatement(sql)) {
+        try (PreparedStatement statement = db.prepareStatement(isMySql() ? sql + " FOR UPDATE" : sql)) {
             ResultSet row = bind(statement, Stream.of(key, token)).executeQuery();
             require(row.next());
             Map<String, Object> values = new LinkedHashMap<>();
@@ -82,10 +82,25 @@ public final class Row {
         all.put(tokenColumn, token);
         String assignments = all.keySet().stream().map(column -> identifier(column) + " = ?").collect(Collectors.joining(", "));
         try (PreparedStatement statement = db.prepareStatement("UPDATE " + table + " SET " + assignments + where(raised))) {
-            boolean found = bind(statement, Stream.concat(all.values().stream(), Stream.of(key, token))).executeUpdate() > 0;
+            boolean found = bind(statement, Stream.concat(all.values().stream(), Stream.of(key, token))).executeUpdate() > 0
+                || matchedWithoutChange();
             reads.replaceAll((column, stands) -> stands && found);
             return found;
         }
+    }
+
+    /** With useAffectedRows, MySQL doesn't count a row whose values stay the same. FOR UPDATE reads past the transaction's snapshot. */
+    private boolean matchedWithoutChange() throws SQLException {
+        if (!isMySql()) {
+            return false;
+        }
+        try (PreparedStatement statement = db.prepareStatement("SELECT 1 FROM " + table + where(true) + " FOR UPDATE")) {
+            return bind(statement, Stream.of(key, token)).executeQuery().next();
+        }
+    }
+
+    private boolean isMySql() throws SQLException {
+        return db.getMetaData().getDatabaseProductName().matches("MySQL|MariaDB");
     }
 
     private String where(boolean raised) {

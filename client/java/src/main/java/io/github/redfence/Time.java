@@ -11,8 +11,8 @@ import java.util.concurrent.TimeoutException;
 final class Time {
     static final long FOREVER = Duration.ofDays(100 * 365).toMillis();
     static final long RETRY_PAUSE = 100;
-    /** A node that is silent for this long counts as hung. */
-    static final long REPLY_TIMEOUT = 3_000;
+    /** How long a caller waits at least for a release or a close. */
+    static final long CLEANUP_TIMEOUT = 3_000;
     private static final long WAIT_MAX = Duration.ofDays(365).toMillis();
     private static final long ORIGIN = System.nanoTime();
 

@@ -39,6 +39,7 @@ class FaultsTest {
 
     @BeforeEach
     void listen() throws IOException {
+        Support.call("PING"); // in a cold JVM, a new provider waits for its connection
         listener = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
         locks = new Locks(RedisClient.create(Support.Node.CLIENT.getResources(), "redis://127.0.0.1:" + listener.getLocalPort()));
     }
@@ -116,6 +117,14 @@ class FaultsTest {
         SimpleLock lock = shedLock(Duration.ZERO).orElseThrow();
         forwarded.get().close();
         assertEquals(Optional.empty(), lock.extend(LONG, LONG));
+    }
+
+    @Test
+    void keepAliveOutlastsAnOutage() throws Exception {
+        var forwarded = spawn(this::forward);
+        SimpleLock lock = shedLock(Duration.ZERO).orElseThrow();
+        forwarded.get().close();
+        assertTrue(spawn(() -> lock.extend(LONG, Duration.ZERO)).get().isPresent());
     }
 
     @Test

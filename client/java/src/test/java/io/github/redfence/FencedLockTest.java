@@ -90,4 +90,29 @@ class FencedLockTest {
         read.unlock();
         assertFalse(Support.exists(name));
     }
+
+    @Test
+    void threadThatHasSeenALossCanLockAnew() throws Exception {
+        locks.mutex(name).withTtl(Duration.ofMinutes(10)).withAtMost(Duration.ofSeconds(1)).reentrant().lock();
+        lock.lock();
+        long token = lock.token();
+        until(() -> !lock.isHeldByCurrentThread() && !lock.isLocked());
+        assertThrows(LockLostException.class, lock::unlock);
+        assertTrue(lock.tryLock(1, TimeUnit.MINUTES) && lock.isHeldByCurrentThread() && lock.token() > token);
+        lock.unlock();
+        assertFalse(lock.isLocked());
+    }
+
+    @Test
+    void multiLockIsReentrantOnlyForTheSameNames() {
+        FencedLock both = locks.multi(List.of(name + 2, name)).reentrant();
+        both.lock();
+        assertTrue(locks.multi(List.of(name, name + 2)).reentrant().tryLock());
+        assertThrows(IllegalMonitorStateException.class, lock::lock);
+        assertThrows(IllegalMonitorStateException.class, lock::unlock);
+        both.unlock();
+        both.unlock();
+        assertTrue(lock.tryLock());
+        assertThrows(IllegalMonitorStateException.class, both::lock);
+    }
 }

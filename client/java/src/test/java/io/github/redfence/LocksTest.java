@@ -13,6 +13,7 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -153,5 +154,30 @@ class LocksTest {
         lock.acquire();
         spawn(lock::acquire);
         until(() -> Support.info(args[0], "waiting").equals(1L));
+    }
+
+    @Test
+    void multiLockWaitsForAllItsNamesAndIsLostWithOne() throws Exception {
+        NamedLock both = locks.multi(List.of(name + 2, name, name)).withTtl(Duration.ofSeconds(3));
+        Grant reader = locks.readLock(name).acquire();
+        assertTrue(both.isLocked() && both.tryAcquire().isEmpty());
+        var wait = spawn(both::acquire);
+        until(() -> Support.info(name, "waiting").equals(1L));
+        reader.close();
+        Grant grant = wait.get();
+        assertEquals(Map.of(name, grant.token(), name + 2, Support.info(name + 2, "token")), grant.tokens());
+        Support.call("LOCK.BREAK", name);
+        until(() -> !grant.isHeld());
+        assertThrows(LockLostException.class, grant::close);
+        assertFalse(both.isLocked());
+    }
+
+    @Test
+    void multiLockHasLimits() throws Exception {
+        List<String> names = IntStream.range(0, 1025).mapToObj(i -> name + i).toList();
+        locks.multi(names.subList(0, 1024)).acquire().close();
+        assertThrows(IllegalArgumentException.class, () -> locks.multi(names));
+        assertThrows(IllegalArgumentException.class, () -> locks.multi(List.of()));
+        assertThrows(IllegalArgumentException.class, () -> locks.multi(names.subList(0, 2)).withNote("me"));
     }
 }

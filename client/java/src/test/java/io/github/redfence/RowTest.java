@@ -4,11 +4,16 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
+import java.sql.DatabaseMetaData;
 import java.sql.DriverManager;
+import java.sql.PreparedStatement;
 import java.sql.SQLException;
 import java.util.Collections;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -72,5 +77,22 @@ class RowTest {
         assertThrows(IllegalArgumentException.class, () -> row(0));
         assertThrows(SQLException.class, () -> row(1).read("user"));
         assertThrows(OldTokenException.class, () -> new Row(db, "account", 2, 1).read());
+    }
+
+    /** The connection acts like MySQL's with useAffectedRows, for updates that change no value. */
+    @Test
+    void unchangedRowIsNoOldToken() throws SQLException {
+        row(34).read();
+        Connection mysql = changing(Connection.class, db, result -> result instanceof DatabaseMetaData product
+            ? changing(DatabaseMetaData.class, product, name -> "MySQL")
+            : changing(PreparedStatement.class, result, count -> count instanceof Integer ? 0 : count));
+        var row = new Row(mysql, "account", 1, 34);
+        row.write(row.read("balance"));
+        assertThrows(OldTokenException.class, () -> new Row(mysql, "account", 1, 33).write(Map.of("balance", 100)));
+    }
+
+    private static <T> T changing(Class<T> type, Object target, UnaryOperator<Object> change) {
+        InvocationHandler handler = (proxy, method, arguments) -> change.apply(method.invoke(target, arguments));
+        return type.cast(Proxy.newProxyInstance(RowTest.class.getClassLoader(), new Class<?>[] {type}, handler));
     }
 }

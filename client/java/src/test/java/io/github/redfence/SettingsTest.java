@@ -82,4 +82,19 @@ class SettingsTest {
             assertInstanceOf(UnavailableException.class, failureOf(spawn(locks.mutex(user)::tryAcquire)));
         }
     }
+
+    @Test
+    void grantStaysInItsDatabaseAndGetsTheNewPassword() throws Exception {
+        Support.call("ACL", "SETUSER", user, "on", ">secret", "~*", "+@lock");
+        RedisURI uri = RedisURI.create("redis://" + user + ":secret@" + Support.ADDRESS);
+        try (Locks locks = new Locks(RedisClient.create(Support.Node.CLIENT.getResources(), uri))) {
+            Grant grant = locks.mutex(user).acquire();
+            uri.setDatabase(2);
+            uri.applyAuthentication(RedisURI.create("redis://" + user + ":new@" + Support.ADDRESS));
+            Support.call("ACL", "SETUSER", user, "resetpass", ">new");
+            Support.call("CLIENT", "KILL", "USER", user);
+            assertTrue(failureOf(spawn(locks.mutex(user)::acquire)).getMessage().contains("from database 0 to 2"));
+            grant.close();
+        }
+    }
 }

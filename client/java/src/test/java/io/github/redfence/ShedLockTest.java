@@ -6,7 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.lettuce.core.RedisClient;
 import java.time.Duration;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
@@ -14,6 +16,8 @@ import net.javacrumbs.shedlock.core.LockExtender;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** ShedLock's own tests of a provider, and what this one adds. */
 class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
@@ -99,5 +103,45 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
         lock.extend(Duration.ofMillis(500), Duration.ZERO);
         until(() -> !Support.exists(LOCK_NAME1));
         assertThrows(HeldTooLongException.class, grant::check);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void taskKeepsItsLockThroughAShutdown(boolean ofLocksToo) throws Exception {
+        RedisClient client = RedisClient.create("redis://" + Support.ADDRESS);
+        var locks = new Locks(client);
+        var brief = new RedfenceLockProvider(locks, "job-lock:default:", Duration.ofSeconds(4));
+        SimpleLock lock = brief.lock(lockConfig(LOCK_NAME1, LONG, Duration.ZERO)).orElseThrow();
+        if (ofLocksToo) {
+            spawn(Executors.callable(locks::close)).get();
+        }
+        client.close();
+        var last = new AtomicLong(pttl(LOCK_NAME1));
+        until(() -> last.getAndSet(pttl(LOCK_NAME1)) + 100 < last.get() || last.get() < 0); // a renewal
+        RedfenceLockProvider.currentGrant().check();
+        assertThrows(LockException.class, () -> brief.lock(lockConfig(LOCK_NAME1 + "later")));
+        lock.unlock();
+        assertEquals(-2, pttl(LOCK_NAME1));
+    }
+
+    @Test
+    void failedExtensionLeavesTheTaskItsGrant() {
+        SimpleLock outer = provider.lock(lockConfig(LOCK_NAME1 + "outer")).orElseThrow();
+        SimpleLock inner = provider.lock(lockConfig(LOCK_NAME1)).orElseThrow();
+        Support.call("LOCK.BREAK", "job-lock:default:" + LOCK_NAME1);
+        assertTrue(inner.extend(LONG, Duration.ZERO).isEmpty());
+        assertThrows(LockLostException.class, RedfenceLockProvider.currentGrant()::check);
+        inner.unlock();
+        RedfenceLockProvider.currentGrant().check();
+        outer.unlock();
+    }
+
+    @Test
+    void providerConnectsBeforeTheFirstRun() {
+        String uri = "redis://" + Support.ADDRESS + "?clientName=" + LOCK_NAME1;
+        try (var locks = new Locks(RedisClient.create(Support.Node.CLIENT.getResources(), uri))) {
+            new RedfenceLockProvider(locks);
+            until(() -> Support.call("CLIENT", "LIST").toString().contains(LOCK_NAME1));
+        }
     }
 }

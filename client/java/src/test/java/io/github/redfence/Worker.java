@@ -1,12 +1,14 @@
 package io.github.redfence;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.Semaphore;
 import java.util.stream.Stream;
+import net.javacrumbs.shedlock.core.LockConfiguration;
 
 /** The worker of tests/clients, whose worker_test.go describes the protocol. */
 final class Worker {
@@ -15,8 +17,11 @@ final class Worker {
     private volatile Grant grant;
 
     private Worker(String command, String id, NamedLock lock, long[] millis) {
-        thread = new Thread(() -> System.out.println(id + " "
-            + (command.equals("loop") ? loop(lock, millis[0], millis[1], millis[2]) : hold(id, lock, millis[0]))));
+        thread = new Thread(() -> System.out.println(id + " " + switch (command) {
+            case "loop" -> loop(lock, millis[0], millis[1], millis[2]);
+            case "task" -> task(id, lock, millis[0]);
+            default -> hold(id, lock, millis[0]);
+        }));
         thread.start();
     }
 
@@ -70,12 +75,28 @@ final class Worker {
         return "looped " + grants + " " + timeouts;
     }
 
+    private void work(String id, Grant granted) {
+        grant = granted;
+        System.out.println(id + " granted " + grant.token());
+        grant.onLost(() -> System.out.println(id + " signal"));
+        leave.acquireUninterruptibly();
+    }
+
+    private String task(String id, NamedLock lock, long atLeast) {
+        var times = new LockConfiguration(Instant.now(), lock.name, Duration.ofMinutes(10), Duration.ofMillis(atLeast));
+        try {
+            var taken = new RedfenceLockProvider(lock.locks, "", Duration.ofMillis(lock.ttl)).lock(times).orElseThrow();
+            work(id, RedfenceLockProvider.currentGrant());
+            taken.unlock();
+            return "ok";
+        } catch (RuntimeException e) {
+            return "error " + e;
+        }
+    }
+
     private String hold(String id, NamedLock lock, long wait) {
         try (Grant granted = wait < 0 ? lock.acquire() : lock.acquire(Duration.ofMillis(wait))) {
-            grant = granted;
-            System.out.println(id + " granted " + grant.token());
-            grant.onLost(() -> System.out.println(id + " signal"));
-            leave.acquireUninterruptibly();
+            work(id, granted);
             return "ok";
         } catch (LockLostException e) {
             return "lost";
