@@ -98,7 +98,7 @@ ci: ## the gate, under 25 minutes on two cores with warm caches, which .ci/run c
 .PHONY: ci-full
 ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
 	@QUICK= KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore round-trip server-tls renewals gray balancer race-sim \
-		vet-darwin bench-test dashboards console compare packages mutants
+		clients-released vet-darwin bench-test dashboards console compare packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
@@ -324,6 +324,7 @@ tmp/drivers/jars: client/java/pom.xml $(shell find client/java/src -name '*.java
 	@$(NEEDS) java
 	rm -rf $@ client/java/target
 	$(MVN) package jar:test-jar dependency:copy-dependencies -DskipTests -Dmaven.compiler.failOnWarning
+	rm client/java/target/*-sources.jar # javac would find them on the class path
 	cp client/java/target/*.jar client/java/target/dependency && mv client/java/target/dependency $@
 
 .PHONY: clients
@@ -338,6 +339,10 @@ clients-full: tmp/drivers/installed ## make clients with the slow faults and the
 	$(MAKE) clients CLIENTS_FLAGS='-timeout 60m -args -slow -full'
 	IOREDIS=ioredis-5 $(MAKE) clients CLIENTS_FLAGS='-skip TestLoad -args -slow'
 	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest JARS=oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
+
+.PHONY: clients-released
+clients-released: ## each release's own client tests against today's packages: ONLY=fadba25e/Node; needs git, Python, Node, Java and Maven
+	$(MAKE) clients CLIENTS_FLAGS="-run 'TestReleases/$(ONLY)' -args -releases"
 
 # Its tests start dozens of processes at once, so no other stage of the gate runs beside it.
 .PHONY: test-run

@@ -18,7 +18,7 @@ import (
 
 var (
 	slow = flag.Bool("slow", false, "also run the scenarios that wait for long timeouts")
-	full = flag.Bool("full", false, "run TestLoad and TestWaits at their full sizes")
+	full = flag.Bool("full", false, "run TestLoad, TestWaits and TestHangs at their full sizes")
 )
 
 // These arguments make the test binary a program of the Go client.

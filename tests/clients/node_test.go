@@ -12,11 +12,7 @@ func TestNodeQueuesAfterIdleFailover(t *testing.T) {
 	t.Setenv("IOREDIS", "ioredis-5")
 	s := newScene(t)
 	leader := s.Leader()
-	process.Until(t, "the leader lists all nodes", func() bool {
-		//lint:ignore SA1019 ioredis sends CLUSTER SLOTS
-		slots := leader.Redis().ClusterSlots(t.Context()).Val()
-		return len(slots) == 1 && len(slots[0].Nodes) == len(s.Nodes)
-	})
+	s.untilListed(leader)
 	workers := []*worker{startWorker(t, "Node", cluster, leader.Client), startWorker(t, "Node", sentinel, leader.Client)}
 	for _, h := range s.holders(workers, longLease) {
 		h.release()

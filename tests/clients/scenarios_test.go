@@ -11,8 +11,7 @@ import (
 
 const (
 	shortLease    = 3 * time.Second
-	failoverLease = 10 * time.Second // outlasts the failover of each driver after a kill
-	slowLease     = 15 * time.Second // the shortest that docs/python-node.md promises to survive a hung node
+	failoverLease = 10 * time.Second // outlasts the failover of each driver on a busy machine
 	longLease     = 10 * time.Minute // outlasts the test
 )
 
@@ -30,9 +29,17 @@ var scenarios = []struct {
 	{name: "holder cut off", run: holderCutOff},
 	{name: "wait cancelled", run: waitCancelled},
 	{name: "one object used concurrently", run: oneObject},
-	{name: "own node hangs", run: func(s *scene) { ownNodeFails(s, slowLease, (*process.Node).Stop) }},
+	{name: "own node hangs", run: func(s *scene) { ownNodeFails(s, failoverLease, (*process.Node).Stop) }},
+	{name: "ShedLock task", run: scheduledTask},
+	{name: "acquire delayed past the release", run: acquireDelayed},
+	{name: "database and user change", run: clientChanges},
+	{name: "new connections refused", run: connectionsRefused},
+	{name: "one password", run: onePassword},
+	{name: "dead connection at the quota", slow: true, run: deadAtTheQuota},
+	{name: "slow dial", slow: true, run: slowDial},
+	{name: "slow replies", slow: true, run: slowReplies},
 	{name: "own node loses its quorum", slow: true, run: func(s *scene) {
-		ownNodeFails(s, slowLease, func(n *process.Node) { s.network.Isolate(n, s.Others(n)) })
+		ownNodeFails(s, failoverLease, func(n *process.Node) { s.network.Isolate(n, s.Others(n)) })
 	}},
 }
 

@@ -37,7 +37,7 @@ func (s *scene) onObserver() []*worker {
 func (s *scene) behindProxies() (workers []*worker, proxies []*proxy) {
 	for _, client := range clients {
 		p := startProxy(s.t, s.observer.Client)
-		workers, proxies = append(workers, startWorker(s.t, client, single, p.addr)), append(proxies, p)
+		workers, proxies = append(workers, startWorker(s.t, client, single, p.Addr())), append(proxies, p)
 	}
 	return workers, proxies
 }

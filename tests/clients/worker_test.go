@@ -28,6 +28,8 @@ import (
 //	leave ID                              ends the work, also in advance
 //	cancel ID                             cancels the wait
 //	loop ID KIND NAME TTL WAIT WORK TIME  acquires, works and releases, at least once, until TIME has passed
+//	send ID COMMAND...                    in Python and Node, sends a command through the application's client
+//	task ID KIND NAME TTL AT-LEAST        in Java, like hold for a ShedLock task
 //
 // Holds with the same kind, name and TTL share one lock object. The worker prints the ID
 // and an event: "granted TOKEN", "signal" when it is told of a loss, "true" or "false" after
