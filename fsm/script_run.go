@@ -44,6 +44,7 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	limits := c.scriptLimits()
 	res := c.s.engine.Run(script.Call{
 		Program: p, Keys: keys, Args: args, Seed: c.s.draw(), ReadOnly: readOnly, Version3: !c.s.has(rule.FullCosts), Users: c.s.has(rule.UsersDefined),
+		ServerAlias: c.s.has(rule.ServerAliased),
 	}, run, limits)
 	c.cost += res.Instructions
 	c.Steps += run.inner.Steps

@@ -11,8 +11,9 @@ type entry struct {
 	fn   func(m *machine, args []value) []value
 }
 
-func newMachine() *machine {
-	m := &machine{stack: make([]value, stackFree), globals: &table{}, nextID: 1}
+// newMachine returns a VM with its libraries. See Call.ServerAlias.
+func newMachine(serverAlias bool) *machine {
+	m := &machine{serverAlias: serverAlias, stack: make([]value, stackFree), globals: &table{}, nextID: 1}
 	g := m.globals
 	g.id = m.newID()
 	m.nullJSON = value{kind: kUserdata, ref: &userdata{}}
@@ -31,6 +32,9 @@ func newMachine() *machine {
 	m.redisConstants()
 	m.jsonConstants()
 	m.msgpackConstants()
+	if serverAlias {
+		g.setString("server", g.getString("redis"))
+	}
 	g.set(&keysName, falseValue)
 	g.set(&argvName, falseValue)
 	m.keysAt, m.argvAt = g.find(&keysName), g.find(&argvName)

@@ -35,6 +35,8 @@ type Call struct {
 	Version3 bool
 	// Users makes redis.acl_check_cmd ask the host. Without it every command is permitted, as in log entries of versions up to 6.
 	Users bool
+	// ServerAlias defines the global server, which is Valkey's name for redis. Log entries of versions up to 13 lack it.
+	ServerAlias bool
 }
 
 // Result is how a run ended.
@@ -51,11 +53,14 @@ type Result struct {
 type Engine struct{ m *machine }
 
 // New makes an interpreter.
-func New() *Engine { return &Engine{newMachine()} }
+func New() *Engine { return &Engine{newMachine(true)} }
 
 // Run runs a script to its end. It never panics and leaves nothing behind that a
 // later Run could see.
 func (e *Engine) Run(c Call, h Host, lim Limits) (res Result) {
+	if e.m.serverAlias != c.ServerAlias { // a script can list the globals, so hiding one is not enough
+		e.m = newMachine(c.ServerAlias)
+	}
 	m := e.m
 	m.begin(c, h, lim)
 	defer func() {
@@ -70,7 +75,7 @@ func (e *Engine) Run(c Call, h Host, lim Limits) (res Result) {
 			// A fault of the engine. It is the same on every replica, so the answer
 			// must be too; what the interpreter looks like now is anyone's guess.
 			res.Value, res.Failed = reply.Err(engineFault), true
-			e.m = newMachine()
+			e.m = newMachine(c.ServerAlias)
 		}
 		if m.budget.Exceeded() {
 			res.OverBudget, res.Failed = true, true

@@ -22,10 +22,11 @@ type machine struct {
 	strMeta  *table
 	nullJSON value
 
-	redisCall  value
-	redisPcall value
-	keysAt     int // places of KEYS and ARGV among the globals
-	argvAt     int
+	redisCall   value
+	redisPcall  value
+	serverAlias bool // see Call.ServerAlias
+	keysAt      int  // places of KEYS and ARGV among the globals
+	argvAt      int
 
 	nextID int64 // for printing tables and functions
 	host   Host

@@ -104,4 +104,6 @@ const (
 	WaitsPolled Rule = 14
 	// ReleasesFinal: LOCK.RELEASE has the option FINAL.
 	ReleasesFinal Rule = 14
+	// ServerAliased: scripts have the global server, as another name for redis.
+	ServerAliased Rule = 14
 )
