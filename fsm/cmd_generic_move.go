@@ -41,7 +41,10 @@ func (c *call) grantAs(src *record, key string) {
 	fresh.key = strings.Clone(key)
 	// What a lock had agreed with its owner is not the new name's.
 	fresh.deadline, fresh.options = c.endOf(src), nil
-	fresh.moved = hasMembers(src) && c.s.has(rule.MembersFenced)
+	fresh.source = fromOther
+	if hasMembers(src) && c.s.has(rule.MembersFenced) {
+		fresh.source = fromMove
+	}
 	c.put(&fresh)
 	c.event('n', "new", key) // also where one was replaced, as Redis has it
 }

@@ -151,6 +151,9 @@ func (c *call) lockInfo(name string) reply.Value {
 	}
 	info = append(info, c.holdPairs(r.options)...)
 	info = append(info, c.waitersInfo(r.key)...)
+	if c.s.has(rule.NativeLocksMarked) && (r.source == fromAcquire || r.native()) {
+		info = append(info, reply.String("native"), reply.Integer(1))
+	}
 	return reply.Pairs(info...)
 }
 

@@ -6,7 +6,7 @@ import "github.com/redfence/redfence/fsm/internal/rule"
 //
 //	free       The name has no record.
 //	exclusive  One owner holds the lock. The record is a string with the owner as its value, so that GET, SET, DEL and
-//	           the scripts of lock libraries work on it. Without options it is the same as one that SET NX made.
+//	           the scripts of lock libraries work on it. Without options only its source differs from one that SET NX made.
 //	shared     Several owners hold the lock: any number (SHARED), or up to a limit (PERMITS).
 //	reserved   For up to ReservationKept the lock is kept for the first client in the queue, which wants it exclusively. That
 //	           client's node takes it with an entry of its own, which starts the lease.

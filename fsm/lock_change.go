@@ -11,6 +11,9 @@ import (
 // grantExclusive gives a free lock to x alone. Its record is like that of SET NX: see call.put.
 func (c *call) grantExclusive(name string, x holder) lock {
 	r := &record{key: strings.Clone(name), str: x.owner, kind: stringKind, deadline: x.deadline, options: x.options}
+	if c.s.has(rule.NativeLocksMarked) {
+		r.source = fromAcquire
+	}
 	c.put(r)
 	c.event('n', "new", name)
 	c.event('$', "set", name)

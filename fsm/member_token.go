@@ -21,7 +21,7 @@ func hasMembers(r *record) bool { return r != nil && (r.kind == hashKind || r.ki
 
 // resolve returns the fencing token of a member of r from the stored one. The members of a moved key begin again with the key's token.
 func (r *record) resolve(stored uint64) uint64 {
-	if stored == collection.KeyToken || r.moved && stored < r.token {
+	if stored == collection.KeyToken || r.source == fromMove && stored < r.token {
 		return r.token
 	}
 	return stored
@@ -170,7 +170,7 @@ func (r *record) writeTokens(sw *snapshotWriter) {
 	if !ok || sw.format < byte(rule.MembersFenced) {
 		return
 	}
-	sw.flag(r.moved)
+	sw.flag(r.source == fromMove)
 	m.EachToken(func(_ string, stored uint64) bool {
 		sw.int(int64(r.resolve(stored) - r.token))
 		return sw.err == nil
@@ -183,7 +183,9 @@ func (s *State) readTokens(sr *snapshotReader, r *record, members uint64) {
 	if !ok || s.format < byte(rule.MembersFenced) {
 		return
 	}
-	r.moved = sr.uint() == 1
+	if sr.uint() == 1 {
+		r.source = fromMove
+	}
 	for rank := 0; uint64(rank) < members && sr.err == nil; rank++ {
 		switch token := r.token + uint64(sr.int()); {
 		case token == collection.KeyToken || token > s.tokens:

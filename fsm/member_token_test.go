@@ -43,7 +43,7 @@ func (g *memberTokens) holds(key, member string) (holds bool) {
 		if r == nil {
 			continue
 		}
-		if r.moved {
+		if r.source == fromMove {
 			g.moved[int64(r.token)] = true
 		}
 		score := g.read(space, "zscore", key, member)

@@ -35,10 +35,22 @@ type record struct {
 	client   *clientInfo           // who made it; never nil
 	options  *lockOptions          // of a lock of one owner made by LOCK.ACQUIRE, else nil
 	kind     valueKind
-	moved    bool   // a hash or sorted set that RENAME, COPY or MOVE made: see resolve
+	source   source
 	db       uint16 // the order of the database that has it
 	ttl      uint32 // see State.LeaseTTL
 }
+
+// source is the kind of command that created a record, where that matters later.
+type source uint8
+
+const (
+	fromOther   source = iota
+	fromMove           // a hash or sorted set that RENAME, COPY or MOVE made: see resolve
+	fromAcquire        // a string that LOCK.ACQUIRE or LOCK.ACQUIREALL made, since rule.NativeLocksMarked
+)
+
+// acquiredKind stands in a snapshot for stringKind with fromAcquire.
+const acquiredKind = lockKind + 1
 
 // Name returns the key, for package nametree.
 func (r *record) Name() string { return r.key }

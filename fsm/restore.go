@@ -157,6 +157,8 @@ func (s *State) readRecords(sr *snapshotReader) {
 			}
 			r.client, r.options = sr.client(), s.readLockOptions(sr)
 			switch {
+			case r.kind == acquiredKind:
+				r.kind, r.source = stringKind, fromAcquire
 			case r.kind.Name() == "":
 				sr.fail("its type is unknown")
 			case r.kind == lockKind:

@@ -232,7 +232,11 @@ func (sn *Snapshot) writeRecords(sw *snapshotWriter) {
 	for _, keys := range sn.databases {
 		sw.uint(uint64(keys.Len()))
 		keys.Each(0, func(_ uint64, r *record) bool {
-			sw.uint(uint64(r.kind))
+			kind := r.kind
+			if kind == stringKind && r.source == fromAcquire {
+				kind = acquiredKind
+			}
+			sw.uint(uint64(kind))
 			sw.text(r.key)
 			sw.text(r.str)
 			sw.int(r.deadline)

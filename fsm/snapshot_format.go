@@ -63,6 +63,8 @@ package fsm
 //	options  flag; if it is 1: session uint (0 for none), delay int, note string, and since level 4 the ids of the owner's holds
 //	         as strings (none if it never used HOLD) and connection uint (of an ephemeral lock, otherwise 0)
 //
+// Since level 10, kind 7 is like kind 1, for a string that LOCK.ACQUIRE or LOCK.ACQUIREALL created.
+//
 // The elements depend on the kind. A hash, list, set or sorted set has at least one.
 //
 //	string      none

@@ -63,6 +63,7 @@ type Lock struct {
 	Votes                    []Grant
 	Waiting                  int64
 	Waiters                  []Client // the first ones, in the order of the queue
+	Native                   bool     // LOCK.ACQUIRE created it. Up to fadba25e, only a lock with options shows that
 }
 
 // Session is a lease over many locks. Of its Grant, only Client and Left are set.
@@ -87,6 +88,7 @@ func ParseLock(v reply.Value) *Lock {
 	if holders := field(v, "holders"); !holders.IsNull() {
 		l.Listed, l.Holders, l.Holding = true, parseList(holders, parseGrant), field(v, "holding").Int
 	}
+	l.Native = field(v, "native").Int == 1 || l.Type == "lock" || l.Session != 0 || l.Delay > 0 || l.Note != "" || l.Holds > 0 || l.Ephemeral
 	return l
 }
 

@@ -106,4 +106,6 @@ const (
 	ReleasesFinal Rule = 14
 	// ServerAliased: scripts have the global server, as another name for redis.
 	ServerAliased Rule = 14
+	// NativeLocksMarked: a string records that LOCK.ACQUIRE created it, and LOCK.INFO has the field native for all native locks.
+	NativeLocksMarked Rule = 14
 )
