@@ -96,6 +96,7 @@ var mayImport = map[string][]string{
 
 	"cmd/redfence":     {cmd + "cli", cmd + "exit", cmd + "supervisor"},
 	cmd + "cli":        {cmd, "internal/redisurl", "server/printable"},
+	cmd + "migrate":    {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "fsm", "fsm/reply", "internal/address", "internal/errtext", "internal/model", "internal/redisurl", "server/printable", "server/resp", "server/secure"},
 	cmd + "demo":       {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "serve", cmd + "settings", cmd + "terminal", "client", "internal/democlients", "server/node"},
 	cmd + "compare":    {cmd + "exit", cmd + "serve", cmd + "settings", cmd + "terminal", "redlockcompat/compare", "server/node", "server/replica"},
 	cmd + "serve":      {cmd + "exit", cmd + "logqueue", cmd + "settings", cmd + "terminal", "internal/address", "internal/bytesize", "internal/model", "server/node", "server/procs"},

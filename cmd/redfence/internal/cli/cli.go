@@ -18,6 +18,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/locks"
 	"github.com/redfence/redfence/cmd/redfence/internal/logqueue"
+	"github.com/redfence/redfence/cmd/redfence/internal/migrate"
 	"github.com/redfence/redfence/cmd/redfence/internal/run"
 	"github.com/redfence/redfence/cmd/redfence/internal/serve"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
@@ -86,7 +87,7 @@ func NewRoot(version string) *cobra.Command {
 	remove.Hidden = true // it is the same as cluster remove
 	addGroup(root, "Server", serve.New(version), serve.NewHealth())
 	addGroup(root, "Locks", run.New(), locks.NewLocks(), locks.NewWatch(), locks.NewExplain(), locks.NewHistory(), locks.NewTop(), locks.NewBreak())
-	addGroup(root, "Cluster", cluster.NewStatus(), cluster.New(), remove, backup.NewBackup(), backup.NewRestore(), backup.NewRecover())
+	addGroup(root, "Cluster", cluster.NewStatus(), cluster.New(), remove, backup.NewBackup(), backup.NewRestore(), backup.NewRecover(), migrate.New())
 	root.AddCommand(demo.New(version), compare.New(version), newVersion(version), newManual(version))
 	root.SetHelpFunc(printHelp)
 	root.SetFlagErrorFunc(settings.FlagError)

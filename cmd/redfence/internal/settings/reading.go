@@ -38,6 +38,8 @@ var readersByName = map[string]reader{
 	"tls-cert-file": readInput, "tls-key-file": readInput, "tls-client-ca-file": readInput,
 	"raft-tls-cert-file": readInput, "raft-tls-key-file": readInput, "raft-tls-ca-file": readInput,
 	"cacert": readInput, "cert": readInput, "key": readInput, "redis-server": readInput,
+	"from": readPlain, "from-password-file": readInput, "from-cacert": readInput, "from-cert": readInput, "from-key": readInput,
+	"to": readPlain, "to-password-file": readInput, "to-cacert": readInput, "to-cert": readInput, "to-key": readInput,
 }
 
 // readValue is the value of a flag with its reader in front.

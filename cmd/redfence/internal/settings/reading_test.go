@@ -83,10 +83,12 @@ var kinds = map[string]kind{
 	"config": inputs, "acl-file": inputs, "password-file": inputs, "cluster-secret-file": inputs, "redis-server": inputs,
 	"tls-cert-file": inputs, "tls-key-file": inputs, "tls-client-ca-file": inputs, "cacert": inputs, "cert": inputs, "key": inputs,
 	"raft-tls-cert-file": inputs, "raft-tls-key-file": inputs, "raft-tls-ca-file": inputs,
+	"from": {plain: "a:1"}, "from-password-file": inputs, "from-cacert": inputs, "from-cert": inputs, "from-key": inputs,
+	"to": {plain: "a:1"}, "to-password-file": inputs, "to-cacert": inputs, "to-cert": inputs, "to-key": inputs,
 }
 
 // literalFlags take any text as it is, or check it themselves.
-var literalFlags = []string{"user", "note", "holder", "after", "on-ask", "prefix"}
+var literalFlags = []string{"user", "note", "holder", "after", "on-ask", "prefix", "stringArray"}
 
 // meaningsOf returns what texts mean for a flag. It fails the test for a flag of no known kind.
 func meaningsOf(t *testing.T, f *pflag.Flag) map[string]string {

@@ -1,0 +1,124 @@
+package migrate
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/internal/testenv/redisserver"
+	"github.com/redfence/redfence/server/node"
+	"github.com/redfence/redfence/server/redfencetest"
+	"github.com/redfence/redfence/server/secure/securetest"
+)
+
+// TestThereAndBack copies each type from Redis to a seat, to another Redis, to a shared port, and to Redis again.
+func TestThereAndBack(t *testing.T) {
+	t.Parallel()
+	route := []string{startRedis(t), startNode(t).Seats[1], startRedis(t), startNode(t).Addr, startRedis(t)}
+	send(t, route[0], "set lock owner px 600000", "incrby counter 41", "set  ", "set \xff\r\n\x00 \xfe\n", "set ages v px 9000000000000000000",
+		"hset hash z 1 a 2", "rpush list b a b", "sadd set 2 1", "zadd zset -inf a -0 b 0.1 c 1796071266707.123 d 1e300 e inf f",
+		"pexpire hash 600000", "pexpire list 600000", "pexpire set 600000", "pexpire zset 600000",
+		"set large "+strings.Repeat("x", 2*batchBytes), "select 15", "set lock other")
+	began := time.Now()
+	for i, to := range route[1:] {
+		invocation{from: route[i], to: to}.succeeds(t, "Copied 11 keys (5 without a TTL")
+		for _, read := range []string{"get lock", "get counter", "pttl counter", "get ", "get \xff\r\n\x00", "get ages", "hkeys hash", "hvals hash",
+			"lrange list 0 -1", "smembers set", "zrange zset 2 -1 withscores", "zrange zset 0 -1", "strlen large", "dbsize"} {
+			expectReply(t, to, read, fmt.Sprint(send(t, route[0], read)))
+		}
+		expectReply(t, to+"/15", "get lock", "other")
+	}
+	for _, name := range []string{"lock", "hash", "list", "set", "zset"} {
+		grown := send(t, route[4], "pexpiretime "+name).(int64) - send(t, route[0], "pexpiretime "+name).(int64)
+		if grown < 0 || grown > time.Since(began).Milliseconds() {
+			t.Errorf("the lease of %s has grown by %d ms", name, grown)
+		}
+	}
+}
+
+func TestFieldTTLs(t *testing.T) {
+	t.Parallel()
+	from, via, to := startNewer(t, "REDIS8_SERVER"), startNode(t).Addr, startNewer(t, "VALKEY9_SERVER")
+	send(t, from, "hset readers a 1 b 2", "hpexpire readers 600000 fields 1 a")
+	invocation{from: from, to: via}.succeeds(t)
+	invocation{from: via, to: to}.succeeds(t)
+	const read = "hpexpiretime readers fields 2 a b"
+	if want, got := send(t, from, read).([]any), send(t, to, read).([]any); got[0].(int64) < want[0].(int64) || got[1] != want[1] {
+		t.Errorf("the fields expire at %v, and did at %v", got, want)
+	}
+	old := redisserver.Start(t, os.Getenv("REDIS8_SERVER"), "--rename-command", "hpttl", "").Addr
+	invocation{from: via, to: old, flags: "--dry-run"}.fails(t, `"readers"`, "lacks HPEXPIRE")
+}
+
+// TestExpiryIsNoChange has leases of keys and of fields expire in each millisecond of the run.
+func TestExpiryIsNoChange(t *testing.T) {
+	t.Parallel()
+	a, b := startNode(t).Seats[0], startNewer(t, "REDIS8_SERVER")
+	const fill = `for i = 1, 1000 do
+		redis.call('set', 's' .. i, i, 'px', i)
+		redis.call('rpush', 'l' .. i, 1, 2) redis.call('pexpire', 'l' .. i, i)
+		redis.call('hset', 'h' .. i % 9, i, 1) redis.call('hpexpire', 'h' .. i % 9, i, 'fields', 1, i)
+	end return redis.call('incr', 'counter')`
+	for range 2 {
+		send(t, a, "eval "+strings.ReplaceAll(fill, " ", "\t")+" 0")
+		invocation{from: a, to: b, flags: "--replace"}.succeeds(t)
+		a, b = b, a
+	}
+	expectReply(t, a, "get counter", "2")
+}
+
+func TestPatternsAndDatabases(t *testing.T) {
+	t.Parallel()
+	from, to := startNode(t).Addr, startNode(t).Addr
+	send(t, from, "set lock:0 v", "select 2", "mset lock:a v lock:b v job,1 v cache v")
+	send(t, to, "set lock:0 kept", "select 3", "mset lock:b kept lock:old v")
+	v := invocation{from: "redis://" + from + "/2", to: "redis://" + to + "/3", flags: "--match lock:* --match job,? --exclude *b"}
+	v.fails(t, `already has matching keys, such as key "lock:old" in database 3`, "--replace", "Nothing was written")
+	v.flags += " --replace --json"
+	v.succeeds(t, `"keys": 2`)
+	expectReply(t, to+"/3", "mget lock:a job,1 lock:b lock:old cache", "[v v kept <nil> <nil>]")
+	invocation{from: v.from, to: to, flags: "--match c*"}.succeeds(t)
+	expectReply(t, to+"/2", "keys *", "[cache]")
+	expectReply(t, to, "get lock:0", "kept")
+}
+
+func TestInterruption(t *testing.T) {
+	t.Parallel()
+	from, to := startNode(t).Seats[0], startNode(t).Addr
+	send(t, from, "rpush queue a b")
+	stop := map[string]func(func()){"verifying the source": func(interrupt func()) { interrupt() }}
+	invocation{from: from, to: to, before: stop}.fails(t, "incomplete", "to go back", "--replace")
+	invocation{from: from, to: to, flags: "--replace"}.succeeds(t)
+	expectReply(t, to, "lrange queue 0 -1", "[a b]")
+}
+
+func TestLogins(t *testing.T) {
+	dir := t.TempDir()
+	ca, err := securetest.New(dir, "ca")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := ca.Issue("node", time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	from := startRedis(t, "--requirepass", "hunter1")
+	to := redfencetest.Start(t, 1, func(c *node.Config) {
+		c.Password, c.Listen, c.TLS = "hunter2", []string{"tls://127.0.0.1:0"}, files
+	}).Addr()
+	send(t, ":hunter1@"+from, "set lock v", "acl setuser mover on >hunter3 "+sourceRules)
+	certs := fmt.Sprintf("--to-cacert %s --to-cert %s --to-key %s", ca.File, files.Cert, files.Key)
+	invocation{from: from, to: to}.fails(t, "source", "--from-password-file")
+	t.Setenv("REDFENCE_PASSWORD", "hunter1")
+	invocation{from: from, to: "rediss://" + to}.fails(t, "target", "certificate")
+	invocation{from: from, to: to, flags: certs}.fails(t, "write rediss://")
+	invocation{from: from, to: "rediss://" + to, flags: certs}.fails(t, "WRONGPASS", "--to-password-file")
+	certs += " --to-password-file " + testenv.WriteFile(t, dir, "password", "\ufeffhunter2\r\n")
+	invocation{from: "redis://mover:hunter3@" + from, to: "rediss://" + to, flags: certs}.succeeds(t, "Copied 1 key")
+}
+
+// sourceRules permit no write.
+const sourceRules = "~* +@all -@write -@scripting"

@@ -1,0 +1,24 @@
+package migrate
+
+import "time"
+
+const (
+	// pageKeys is the COUNT of a SCAN.
+	pageKeys = 1000
+	// batchBytes bounds the MEMORY USAGE of the keys that are read together, and the size of one MULTI. A larger key is a batch of its own.
+	batchBytes = 1 << 20
+	// readBytesMax is the MEMORY USAGE above which a key isn't read. No key that fits into a MULTI takes as much.
+	readBytesMax = 128 << 20
+	// problemsShown is how many problems a report names.
+	problemsShown = 20
+
+	// slackMillis is the difference between two TTLs that the verification puts down to the servers' clocks.
+	slackMillis = 100
+	// foreverMillis is a century. The verification treats longer TTLs as none, since servers cap them differently.
+	foreverMillis = 100 * 365 * 24 * 3600 * 1000
+
+	// startWait is how long a server may take to accept commands: the way back restarts the source just before the copy.
+	startWait = 10 * time.Second
+	// peerTimeout bounds the check of another node's clients. A dead node adds it to the outage twice.
+	peerTimeout = time.Second
+)

@@ -1,0 +1,183 @@
+package migrate
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redfence/redfence/internal/errtext"
+)
+
+// Remedies in errors.
+const (
+	closeSource = "Close the source to clients and replicas first (docs/moving.md), or pass --allow-user for users that never touch these keys"
+	goBack      = "The source is unchanged: to go back, reopen it to its clients."
+)
+
+// options are the flags beside the endpoints.
+type options struct {
+	selection
+	allowedUsers    []string
+	dryRun, replace bool
+}
+
+// migration is one run of the command.
+type migration struct {
+	options
+	*progress
+	from, to *server
+	report   report
+}
+
+// run makes the passes. Its error says in which state it has left the target.
+func (m *migration) run() error {
+	if m.from.id() == m.to.id() {
+		return errors.New("--from and --to are the same server or cluster")
+	}
+	writes, err := m.sourceWrites()
+	if err == nil {
+		err = m.check()
+	}
+	if m.dryRun {
+		return err
+	}
+	if err == nil {
+		err = m.checkWrites(writes)
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nNothing was written. To go back, reopen the source to its clients, unless they have already used the target", err)
+	}
+	if err = m.copy(); err == nil {
+		err = m.checkWrites(writes)
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nThe copy is incomplete: keep clients away from the target. %s "+
+			"To go on, repeat the command with --replace, which first deletes the target's matching keys", err, goBack)
+	}
+	return nil
+}
+
+func (m *migration) check() error {
+	if err := m.checkClients(); err != nil {
+		return err
+	}
+	if err := m.checkSessions(); err != nil {
+		return err
+	}
+	if err := m.pass("checking the source", m.from, m.checkKeys); err != nil {
+		return err
+	}
+	if m.report.ProblemCount > 0 {
+		return m.report.refusal()
+	}
+	return m.checkTarget()
+}
+
+// checkWrites returns an error if sourceWrites has changed.
+func (m *migration) checkWrites(before int) error {
+	now, err := m.sourceWrites()
+	if err == nil && now != before {
+		return fmt.Errorf("a client has written to the source since this command began. %s", closeSource)
+	}
+	return err
+}
+
+// copy writes the keys, and verifies them.
+func (m *migration) copy() error {
+	if m.replace {
+		remove := func(p page) error { _, err := m.to.do(p.command("del")...); return err }
+		if err := m.pass("emptying the target", m.to, remove); err != nil {
+			return err
+		}
+		if err := m.checkOtherPort(); err != nil {
+			return err
+		}
+	}
+	began := time.Now()
+	m.report = report{} // keys may have expired since the check
+	if err := m.pass("copying", m.from, m.copyKeys); err != nil {
+		return err
+	}
+	if err := m.pass("verifying the source", m.from, func(p page) error { return m.compare(m.from, p, began) }); err != nil {
+		return err
+	}
+	if err := m.pass("verifying the target", m.to, func(p page) error { return m.compareSurplus(p, began) }); err != nil {
+		return err
+	}
+	clients, err := m.otherClients(m.from)
+	if clients != "" {
+		return fmt.Errorf("%s. %s", clients, closeSource)
+	}
+	return err
+}
+
+// pass is scan with progress.
+func (m *migration) pass(title string, s *server, visit func(page) error) error {
+	m.begin(title)
+	return m.scan(s, func(p page) error {
+		defer m.advance(len(p.names))
+		return visit(p)
+	})
+}
+
+func (m *migration) copyKeys(p page) error {
+	if err := m.to.use(p.db); err != nil {
+		return err
+	}
+	return m.from.read(p.names, func(keys []key) error {
+		var writes [][]command
+		for _, k := range keys {
+			writes = append(writes, k.writes())
+			m.report.count(&k)
+		}
+		for _, batch := range batches(writes, sizeOf) {
+			_, err := m.to.doAll(slices.Concat([]command{{"multi"}}, slices.Concat(batch...), []command{{"exec"}}))
+			// LeaseEnded replaces the reply of a transaction that has run, if its shortest lease is over.
+			if err != nil && !strings.Contains(err.Error(), errtext.LeaseEnded) {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// compare returns an error if a key in a page of one server differs on the other.
+func (m *migration) compare(of *server, p page, began time.Time) error {
+	if err := m.to.use(p.db); err != nil {
+		return err
+	}
+	batches, err := of.inspect(p.names)
+	if err != nil {
+		return err
+	}
+	for _, batch := range batches {
+		copies, err := m.to.load(batch)
+		if err != nil {
+			return err
+		}
+		originals, err := m.from.load(batch)
+		if err != nil {
+			return err
+		}
+		for i, k := range originals {
+			if k.obstacle(m.to) != "" || !copies[i].isCopyOf(&k, time.Since(began).Milliseconds()) {
+				return fmt.Errorf("%s differs between the source and the target: a client still uses one of them, or the key was evicted", describe(p.db, k.name))
+			}
+		}
+	}
+	return nil
+}
+
+// compareSurplus compares a page of the target if the source lacks one of its keys.
+func (m *migration) compareSurplus(p page, began time.Time) error {
+	if err := m.from.use(p.db); err != nil {
+		return err
+	}
+	found, err := m.from.do(p.command("exists")...)
+	if err != nil || found.Int == int64(len(p.names)) {
+		return err
+	}
+	return m.compare(m.to, p, began)
+}

@@ -1,0 +1,106 @@
+package migrate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/redfencetest"
+)
+
+func TestKeysThatDoNotFit(t *testing.T) {
+	t.Parallel()
+	from, to := startRedis(t, "--databases", "20"), startNode(t).Addr
+	// The list is the largest that fits.
+	size := fsm.CommandMax - sizeOf((&key{name: "fits", kind: "list", ttl: noTTL, items: []item{{ttl: noTTL}, {ttl: noTTL}}}).writes())
+	send(t, from, "xadd events\x1b * a 1", fmt.Sprint("setrange blob ", fsm.ValueMax, " x"), "set "+strings.Repeat("n", fsm.KeyMax+1)+" v",
+		"rpush fits "+strings.Repeat("x", fsm.ValueMax)+" "+strings.Repeat("x", size-fsm.ValueMax), "copy fits long", "rpush long x", "select 17", "set far v")
+	for _, flags := range []string{"--dry-run", ""} {
+		invocation{from: from, to: to, flags: flags + " --json"}.fails(t, `"events\x1b" in database 0: the type stream`, `"problem-count": 5`,
+			"a value has 8388609 bytes", "the name has 1048577 bytes", `"long" in database 0: the list needs`, `"far" in database 17: the target lacks`)
+	}
+	invocation{from: from, to: to, flags: "--match fits --dry-run"}.succeeds(t, "Would copy 1 key")
+	expectReply(t, to, "dbsize", "0")
+	invocation{from: from, to: to, flags: "--match fits"}.succeeds(t, "Copied 1 key")
+}
+
+func TestNativeLocksAndSessions(t *testing.T) {
+	t.Parallel()
+	n, to := startNode(t), startNode(t).Addr
+	send(t, n.Addr, "lock.acquire plain a 600000", "lock.extend plain a 600000", "lock.acquire read a 600000 shared",
+		"lock.acquireall a 600000 1 several", "set library a nx px 600000")
+	session := send(t, n.Addr, "session.open 600000")
+	invocation{from: n.Addr, to: to, flags: "--json"}.fails(t, `"plain" in database 0: a native lock`, fmt.Sprint("session ", session), `"problem-count": 4`)
+	invocation{from: n.Seats[0], to: to}.succeeds(t, "no matching keys")
+	send(t, n.Addr, fmt.Sprint("session.close ", session))
+	invocation{from: n.Addr, to: to, flags: "--match library"}.succeeds(t, "Copied 1 key")
+}
+
+func TestRedisInUse(t *testing.T) {
+	t.Parallel()
+	from, to := startRedis(t), startNode(t).Addr
+	send(t, from, "set lock a", "acl setuser app on >p ~* +@all")
+	write := map[string]func(func()){"checking the source": func(func()) { send(t, from, "set brief a", "del brief") }}
+	invocation{from: from, to: to, before: write}.fails(t, "a client has written to the source", "Nothing was written")
+	connect := map[string]func(func()){"copying": func(func()) { open(t, "app:p@"+from) }}
+	invocation{from: from, to: to, before: connect}.fails(t, "1 other connection", "incomplete")
+	send(t, from, "client pause 600000 write")
+	invocation{from: from, to: to, flags: "--replace"}.fails(t, "user=app", "Nothing was written")
+	invocation{from: from, to: to, flags: "--replace --dry-run"}.succeeds(t, "warning: the source has 1 other connection")
+	invocation{from: from, to: to, flags: "--replace --allow-user app"}.succeeds(t)
+	send(t, from, "acl setuser app -@all")
+	invocation{from: from, to: to, flags: "--replace"}.succeeds(t)
+	open(t, to)
+	invocation{from: from, to: to, flags: "--replace"}.fails(t, "the target has 1 other connection")
+}
+
+func TestClusterInUse(t *testing.T) {
+	t.Parallel()
+	c, to := redfencetest.Start(t, 3), startNode(t).Addr
+	first, second := c.Nodes[0], c.Nodes[1]
+	open(t, second.Addr)
+	invocation{from: first.Addr, to: to}.fails(t, "laddr="+second.Addr)
+	open(t, second.Seats[1])
+	open(t, first.Seats[2])
+	invocation{from: first.Seats[1], to: to}.fails(t, "1 other connection", "laddr="+second.Seats[1])
+	c.Nodes[2].Stop()
+	c.Leader()
+	invocation{from: first.Seats[0], to: to}.succeeds(t, "the connections of node n3 were not checked")
+}
+
+// TestChangesDuringTheCopy uses clients that no other check sees.
+func TestChangesDuringTheCopy(t *testing.T) {
+	t.Parallel()
+	from, to := startNode(t).Seats[0], startNode(t).Addr
+	try := func(pass, addr, command string) {
+		t.Log(pass, addr, command)
+		send(t, from, "flushall", "set lock a px 600000", "incr counter", "hset readers a 1 b 1", "rpush queue a b", "zadd permits 1 a")
+		change := map[string]func(func()){pass: func(func()) { send(t, addr, command) }}
+		invocation{from: from, to: to, flags: "--replace --allow-user default", before: change}.fails(t, "differs", "incomplete")
+	}
+	for _, command := range []string{"set new a px 600000", "set lock b keepttl", "pexpire lock 900000", "persist lock", "del lock", "incr counter",
+		"hdel readers a", "hpexpire readers 600000 fields 1 a", "lmove queue queue left right", "zadd permits 2 a", "copy lock lock db 5"} {
+		try("verifying the source", from, command)
+	}
+	for _, command := range []string{"set lock rival nx px 600000", "hset readers rival 1", "set new a"} {
+		try("copying", to, command)
+	}
+}
+
+func TestWrongServers(t *testing.T) {
+	t.Parallel()
+	master, n := startRedis(t), startNode(t)
+	send(t, master, "set lock a")
+	invocation{from: master, to: strings.Replace(master, "127.0.0.1", "localhost", 1), flags: "--replace"}.fails(t, "the same server")
+	invocation{from: n.Seats[0], to: n.Addr}.fails(t, "the same server")
+	invocation{from: n.Addr, to: master, flags: "--replace"}.fails(t, "check the order")
+	invocation{from: master + "," + master, to: n.Addr}.fails(t, "one master at a time")
+	invocation{from: master, to: "redis://" + n.Addr + "/1"}.fails(t, "only --to names a database")
+	invocation{from: master, to: n.Addr}.succeeds(t, "Copied 1 key")
+	for _, flags := range []string{"", "--replace"} {
+		invocation{from: master, to: n.Seats[0], flags: flags}.fails(t, "other kind of port")
+	}
+	send(t, master, "replicaof "+strings.Replace(n.HTTP, ":", " ", 1))
+	invocation{from: master, to: n.Addr}.fails(t, "this is a replica")
+}

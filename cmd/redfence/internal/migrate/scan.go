@@ -1,0 +1,89 @@
+package migrate
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/redfence/redfence/fsm"
+)
+
+// selection has the glob patterns of --match and --exclude.
+type selection struct{ match, exclude []string }
+
+func (sel selection) has(name string) bool {
+	matches := func(pattern string) bool { return pattern == "*" || fsm.Match(pattern, name) }
+	return (len(sel.match) == 0 || slices.ContainsFunc(sel.match, matches)) && !slices.ContainsFunc(sel.exclude, matches)
+}
+
+// page is some keys of one database.
+type page struct {
+	db    int
+	names []string
+}
+
+// command returns a command whose arguments are the keys.
+func (p page) command(name string) command {
+	args := command{name}
+	for _, key := range p.names {
+		args = append(args, key)
+	}
+	return args
+}
+
+// scan calls visit for the selected keys of a server, with their database in use. Redis may return a key twice while others expire.
+func (sel selection) scan(s *server, visit func(page) error) error {
+	dbs, err := s.databases()
+	if err != nil {
+		return err
+	}
+	for _, db := range dbs {
+		if err := sel.scanDatabase(s, db, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (sel selection) scanDatabase(s *server, db int, visit func(page) error) error {
+	if err := s.use(db); err != nil {
+		return err
+	}
+	args := command{"scan", "0", "count", strconv.Itoa(pageKeys)}
+	if len(sel.match) == 1 {
+		args = append(args, "match", sel.match[0])
+	}
+	for {
+		v, err := s.do(args...)
+		if err != nil {
+			return err
+		}
+		var names []string
+		for _, name := range v.Elems[1].Elems {
+			if sel.has(name.Str) {
+				names = append(names, name.Str)
+			}
+		}
+		for _, names := range batches(names, func(name string) int { return len(name) }) {
+			if err := visit(page{db, names}); err != nil {
+				return err
+			}
+		}
+		if args[1] = v.Elems[0].Str; args[1] == "0" {
+			return nil
+		}
+	}
+}
+
+// batches splits a list into parts of at most batchBytes, or of one item.
+func batches[T any](items []T, size func(T) int) (parts [][]T) {
+	for len(items) > 0 {
+		n, bytes := 1, size(items[0])
+		for ; n < len(items); n++ {
+			if bytes += size(items[n]); bytes > batchBytes {
+				break
+			}
+		}
+		parts, items = append(parts, items[:n]), items[n:]
+	}
+	return parts
+}
