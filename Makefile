@@ -98,7 +98,7 @@ ci: ## the gate, under 25 minutes on two cores with warm caches, which .ci/run c
 .PHONY: ci-full
 ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
 	@QUICK= KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore round-trip server-tls renewals gray balancer race-sim \
-		clients-released vet-darwin bench-test dashboards console compare packages mutants
+		clients-released compat-moving vet-darwin bench-test dashboards console compare packages mutants
 
 .PHONY: soak
 soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages under the race detector, minutes of fuzzing
@@ -285,6 +285,11 @@ compat-restarts: build ## four lock libraries through kills and rolling restarts
 	@$(NEEDS) redis python node
 	$(GOTEST) -timeout 30m -count=1 -v ./tests/compat -run TestRestarts -restarts $(or $(RESTARTS),8)
 
+.PHONY: compat-moving
+compat-moving: build ## docs/moving.md there and back under three lock libraries, about six minutes; needs redis-server, Java, Maven and Node
+	@$(NEEDS) redis java node
+	$(GOTEST) -timeout 30m -count=1 -parallel 4 -v ./tests/compat -run TestMoving -moving
+
 .PHONY: compat-overrun
 compat-overrun: build ## the history names the paused holders of four lock libraries after full load and a kill of the leader: TIME=1m; needs Java, Maven, Python and Node
 	@$(NEEDS) java python node
@@ -432,6 +437,10 @@ bench-test: ## the tests of make bench's load generator and report, without meas
 .PHONY: bench-micro
 bench-micro: ## what a script, a batch and a read cost
 	$(GOTEST) -run '^$$' -bench . -benchmem ./fsm/script ./server/replica
+
+.PHONY: bench-migrate
+bench-migrate: build ## time and memory of redfence migrate, from Redis to three nodes and back; needs redis-server
+	$(GOTEST) -run '^$$' -bench Migrate -benchtime 1x ./tests/process
 
 .PHONY: bench-guard
 bench-guard: ## what a command allocates on its whole way, against the baseline: RECORD=1 writes a new one

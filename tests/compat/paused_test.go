@@ -115,7 +115,7 @@ func (p *pause) run(t *testing.T, c *process.Cluster, leader *process.Node) {
 			addresses = seats(c, 0, 1, 2)
 		}
 		setUser(t, n, user.Name, append(user.rules(), "~*", "&*"))
-		return startStepper(t, run(p.library, user.urls(addresses), p.name(), "steps"))
+		return startStepper(t, run(p.library, user.urls(addresses), p.name(), "steps"), programLimit)
 	}
 	holder, rival := start("holder", leader), start("rival", c.Others(leader)[0])
 	holder.acquire(pausedLease)
@@ -190,7 +190,7 @@ type stepper struct {
 	output io.Reader
 }
 
-func startStepper(t *testing.T, cmd *exec.Cmd) stepper {
+func startStepper(t *testing.T, cmd *exec.Cmd, limit time.Duration) stepper {
 	var stderr bytes.Buffer
 	cmd.Stderr, cmd.SysProcAttr = &stderr, testenv.ChildAttr()
 	input, inputErr := cmd.StdinPipe()
@@ -198,7 +198,7 @@ func startStepper(t *testing.T, cmd *exec.Cmd) stepper {
 	if err := errors.Join(inputErr, outputErr, cmd.Start()); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), programLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	context.AfterFunc(ctx, func() { cmd.Process.Kill() })
 	t.Cleanup(func() {
 		cancel()

@@ -22,12 +22,7 @@ const loopPause = 50 * time.Millisecond
 // runLoop runs redsync on go-redis, both with their default settings, until standard input ends. Each name has one worker,
 // which numbers it anew for each cycle if it ends with a colon.
 func runLoop(addrs, names []string) {
-	redis.SetLogger(silence{})
-	var pools []redsyncredis.Pool
-	for _, addr := range addrs {
-		pools = append(pools, goredis.NewPool(redis.NewClient(goRedisOptions(addr))))
-	}
-	locks := redsync.New(pools...)
+	locks := defaultRedsync(addrs)
 	ctx, stop := context.WithCancel(context.Background())
 	var workers sync.WaitGroup
 	for _, name := range names {
@@ -45,6 +40,15 @@ func runLoop(addrs, names []string) {
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	stop()
 	workers.Wait()
+}
+
+func defaultRedsync(addrs []string) *redsync.Redsync {
+	redis.SetLogger(silence{})
+	var pools []redsyncredis.Pool
+	for _, addr := range addrs {
+		pools = append(pools, goredis.NewPool(redis.NewClient(goRedisOptions(addr))))
+	}
+	return redsync.New(pools...)
 }
 
 func loopCycle(m *redsync.Mutex) {

@@ -119,6 +119,10 @@ func main() {
 		runLoop(strings.Split(os.Args[2], ","), strings.Split(os.Args[3], ","))
 		return
 	}
+	if len(os.Args) == 3 && os.Args[1] == "renewing" {
+		runRenewing(strings.Split(os.Args[2], ","))
+		return
+	}
 	if len(os.Args) == 5 && os.Args[4] == "steps" {
 		if err := runSteps(os.Args[1], strings.Split(os.Args[2], ","), os.Args[3]); err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -9,6 +9,7 @@ import { find } from "./finding.mjs";
 import { libraries } from "./libraries.mjs";
 import { loop } from "./loop.mjs";
 import { Probe } from "./probe.mjs";
+import { renewing } from "./renewing.mjs";
 import { steps } from "./steps.mjs";
 
 const caseLimit = 60_000; // ms
@@ -86,4 +87,5 @@ async function runFailover([name, , mode, nodes, settings]) {
 
 // Locks that are still held keep timers and connections, so the end is told.
 const args = process.argv.slice(2);
+if (args[0] === "renewing") process.exit(await renewing(args[1].split(",")));
 process.exit(await (args[1] === "failover" ? runFailover : main)(args));

@@ -24,6 +24,10 @@ public final class Main {
             Steps.run(Libraries.open(args[0], args[1]), args[2]);
             System.exit(0);
         }
+        if (args.length == 2 && args[0].equals("renewing")) {
+            Renewing.run(args[1]);
+            System.exit(0);
+        }
         boolean finds = args.length == 5;
         if (args.length != 3 && !finds || !Libraries.known(args[0])) {
             System.err.println("usage: java compat.Main LIBRARY ADDRESS[,ADDRESS...] PREFIX [MODE ADDRESS,ADDRESS,ADDRESS]");
