@@ -76,7 +76,7 @@ func followGuide(t *testing.T, chains []preparedChain, masters int, killed bool)
 			if killed {
 				s.run(block, map[string]string{move: s.private, back: s.closed}[block])
 				waitInFullRun(movingLease / 3)
-				rest = strings.Replace(block[strings.Index(block, "redfence migrate"):], "migrate", "migrate --replace", 1)
+				rest = strings.Replace(block[strings.LastIndex(block, "redfence migrate"):], "migrate", "migrate --replace", 1)
 			}
 			s.run(rest, "")
 			c.Ready()

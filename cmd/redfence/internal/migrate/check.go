@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/model"
 )
 
@@ -45,41 +48,44 @@ func (m *migration) checkKeys(p page) error {
 	} else if err != nil {
 		return err
 	}
-	native, err := m.nativeLocks(p)
-	if err != nil {
-		return err
-	}
 	return m.from.read(p.names, func(keys []key) error {
 		for _, k := range keys {
-			if native[k.name] {
-				m.report.addProblem(describe(p.db, k.name), "a native lock can't move: stop its clients, and wait until it is free")
-			} else if why := k.obstacle(m.to); why != "" {
+			m.report.count(&k)
+			if why := k.obstacle(m.to); why != "" && k.kind != "lock" { // checkLocks reports that type
 				m.report.addProblem(describe(p.db, k.name), why)
-			} else {
-				m.report.count(&k)
 			}
 		}
 		return nil
 	})
 }
 
-// nativeLocks returns the names in a page of the source that LOCK.ACQUIRE holds.
-func (m *migration) nativeLocks(p page) (map[string]bool, error) {
-	if !m.from.isSharedPort() {
-		return nil, nil
+// checkLocks adds the source's native locks to the report, and the names on its other kind of port, shared or seat. These exclude the
+// source's clients now, and would not after the move.
+func (m *migration) checkLocks() error {
+	if !m.from.isRedfence() || m.from.seat() != 0 && m.from.info["locks_shared"] == "0" {
+		return nil
 	}
-	var commands []command
-	for _, name := range p.names {
-		commands = append(commands, command{"lock.info", name})
-	}
-	replies, err := m.from.doAll(commands)
-	native := map[string]bool{}
-	for _, v := range replies {
-		if l := model.ParseLock(v); l != nil && l.Native {
-			native[l.Key] = true
+	for db := range fsm.Databases {
+		if m.from.HasDB && db != m.from.DB {
+			continue
+		}
+		if err := m.from.use(db); err != nil {
+			return err
+		}
+		err := m.from.list("lock.list", func(v reply.Value) {
+			switch l := model.ParseLock(v); {
+			case !m.has(l.Key):
+			case l.Native:
+				m.report.addProblem(describe(db, l.Key), "a native lock can't move: stop its clients, and wait until it is free")
+			case l.OnSeats() == m.from.isSharedPort():
+				m.report.addProblem(describe(db, l.Key), "it is on the "+l.Through+", and would stay behind")
+			}
+		})
+		if err != nil {
+			return err
 		}
 	}
-	return native, err
+	return nil
 }
 
 // checkSessions adds the source's sessions to the report, except those of allowed users.
@@ -87,39 +93,63 @@ func (m *migration) checkSessions() error {
 	if !m.from.isSharedPort() {
 		return nil
 	}
-	for cursor := "0"; ; {
-		v, err := m.from.do("session.list", "cursor", cursor)
-		if err != nil {
-			return err
+	return m.from.list("session.list", func(v reply.Value) {
+		if s := model.ParseSession(v); !slices.Contains(m.allowedUsers, s.User) {
+			m.report.addProblem(fmt.Sprint("session ", s.ID), "a session can't move: stop its client, and wait until it has expired")
 		}
-		for _, item := range v.Elems[1].Elems {
-			if s := model.ParseSession(item); !slices.Contains(m.allowedUsers, s.User) {
-				m.report.addProblem(fmt.Sprint("session ", s.ID), "a session can't move: stop its client, and wait until it has expired")
-			}
-		}
-		if cursor = v.Elems[0].Str; cursor == "0" {
-			return nil
-		}
-	}
+	})
 }
 
-// checkTarget refuses a target that has selected keys, unless they are to be replaced, or that permits no transaction.
+// checkTarget refuses a target that permits no transaction, or has selected keys that may not be replaced.
 func (m *migration) checkTarget() error {
-	if _, err := m.to.doAll([]command{{"multi"}, {"exec"}}); err != nil || m.replace && m.report.Keys > 0 {
+	if _, err := m.to.doAll([]command{{"multi"}, {"exec"}}); err != nil {
 		return err
 	}
+	if m.replace {
+		return m.checkReplaced()
+	}
 	err := m.scan(m.to, func(p page) error {
-		found := "the target already has matching keys, such as " + describe(p.db, p.names[0])
-		if m.report.Keys == 0 {
-			return errors.New(found + ", and the source has none: check the order of --from and --to, or delete them yourself")
-		}
-		return errors.New(found + ". If they are left from an interrupted or earlier move, add --replace, which deletes them first. " +
-			"Don't if clients have used the target since the source was closed: then its keys are the newer ones")
+		return fmt.Errorf("the target already has matching keys, such as %s. Check the order of --from and --to. "+
+			"If the keys are left from an interrupted or earlier move, add --replace, which deletes them first. "+
+			"Don't if clients have used the target since the source was closed: then its keys are the newer ones", describe(p.db, p.names[0]))
 	})
 	if err != nil {
 		return err
 	}
 	return m.checkOtherPort()
+}
+
+// checkReplaced counts the keys that --replace deletes, and refuses those that can hardly be left from a move.
+func (m *migration) checkReplaced() error {
+	var deleted report
+	err := m.scan(m.to, func(p page) error {
+		return m.to.read(p.names, func(keys []key) error {
+			for _, k := range keys {
+				if deleted.count(&k); k.obstacle(m.to) != "" || k.ttl == noTTL && m.report.Keys == 0 {
+					return fmt.Errorf("--replace would delete the target's %s, which the source can't replace: "+
+						"check the order of --from and --to, and --exclude or delete the key", describe(p.db, k.name))
+				}
+			}
+			return nil
+		})
+	})
+	if err == nil && deleted.Keys > 0 {
+		m.print(fmt.Sprintf("--replace deletes %v from the target", &deleted))
+	}
+	return err
+}
+
+// checkMemory refuses keys that certainly exceed the --maxmemory of Redfence: a full cluster would refuse locks on its other seats too.
+func (m *migration) checkMemory() error {
+	limit, _ := strconv.ParseInt(m.to.info["maxmemory"], 10, 64)
+	used, _ := strconv.ParseInt(m.to.info["used_memory_dataset"], 10, 64)
+	if m.replace {
+		used = 0
+	}
+	if needed := m.report.Bytes + m.report.Keys*keyBytesMin; m.to.isRedfence() && limit > 0 && used+needed > limit {
+		return fmt.Errorf("the keys need at least %s, and the target has room for %s: raise its --maxmemory", terminal.Bytes(needed), terminal.Bytes(max(0, limit-used)))
+	}
+	return nil
 }
 
 // checkOtherPort refuses names that exist on the target's other kind of port, shared or seat. SCAN omits them, but reads return them, so

@@ -17,7 +17,7 @@ func New() *cobra.Command {
 	var o options
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use:   "migrate --from URL --to URL",
+		Use:   "migrate",
 		Short: "Copy the locks of a Redis master to Redfence, or back",
 		Long: `Copy the keys of a Redis master, with their remaining TTLs, to a seat or the shared port, or the other
 way. A lease may grow, and never shrinks. The source is only read. Native locks and sessions are

@@ -9,6 +9,8 @@ const (
 	batchBytes = 1 << 20
 	// readBytesMax is the MEMORY USAGE above which a key isn't read. No key that fits into a MULTI takes as much.
 	readBytesMax = 128 << 20
+	// keyBytesMin is the least that Redfence counts for a key, beside its name and value.
+	keyBytesMin = 200
 	// problemsShown is how many problems a report names.
 	problemsShown = 20
 

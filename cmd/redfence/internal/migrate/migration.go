@@ -10,11 +10,8 @@ import (
 	"github.com/redfence/redfence/internal/errtext"
 )
 
-// Remedies in errors.
-const (
-	closeSource = "Close the source to clients and replicas first (docs/moving.md), or pass --allow-user for users that never touch these keys"
-	goBack      = "The source is unchanged: to go back, reopen it to its clients."
-)
+// closeSource is the remedy for a source that is in use.
+const closeSource = "Close the source to clients and replicas first (docs/moving.md), or pass --allow-user for users that never touch these keys"
 
 // options are the flags beside the endpoints.
 type options struct {
@@ -53,26 +50,21 @@ func (m *migration) run() error {
 		err = m.checkWrites(writes)
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nThe copy is incomplete: keep clients away from the target. %s "+
-			"To go on, repeat the command with --replace, which first deletes the target's matching keys", err, goBack)
+		return fmt.Errorf("%w\nThe copy is incomplete: keep clients away from the target. The source is unchanged.\n"+
+			"To go on, repeat the command with --replace, which first deletes the target's matching keys.\n"+
+			"To go back, copy nothing: reopen the source to its clients, and delete the target's copies (docs/moving.md#if-the-copy-fails)", err)
 	}
 	return nil
 }
 
 func (m *migration) check() error {
-	if err := m.checkClients(); err != nil {
-		return err
+	checkKeys := func() error { return m.pass("checking the source", m.from, m.checkKeys) }
+	for _, step := range []func() error{m.checkClients, checkKeys, m.checkLocks, m.checkSessions, m.report.refusal, m.checkTarget, m.checkMemory} {
+		if err := step(); err != nil {
+			return err
+		}
 	}
-	if err := m.checkSessions(); err != nil {
-		return err
-	}
-	if err := m.pass("checking the source", m.from, m.checkKeys); err != nil {
-		return err
-	}
-	if m.report.ProblemCount > 0 {
-		return m.report.refusal()
-	}
-	return m.checkTarget()
+	return nil
 }
 
 // checkWrites returns an error if sourceWrites has changed.
@@ -163,7 +155,8 @@ func (m *migration) compare(of *server, p page, began time.Time) error {
 		}
 		for i, k := range originals {
 			if k.obstacle(m.to) != "" || !copies[i].isCopyOf(&k, time.Since(began).Milliseconds()) {
-				return fmt.Errorf("%s differs between the source and the target: a client still uses one of them, or the key was evicted", describe(p.db, k.name))
+				return fmt.Errorf("%s differs between the source and the target: a client still uses one of them, "+
+					"the key was evicted, or a failover has lengthened its lease on the source", describe(p.db, k.name))
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
 )
 
@@ -32,7 +33,10 @@ func TestNativeLocksAndSessions(t *testing.T) {
 		"lock.acquireall a 600000 1 several", "set library a nx px 600000")
 	session := send(t, n.Addr, "session.open 600000")
 	invocation{from: n.Addr, to: to, flags: "--json"}.fails(t, `"plain" in database 0: a native lock`, fmt.Sprint("session ", session), `"problem-count": 4`)
-	invocation{from: n.Seats[0], to: to}.succeeds(t, "no matching keys")
+	send(t, n.Seats[0], "select 3", "set vote a")
+	invocation{from: n.Seats[0], to: to}.fails(t, `"plain" in database 0: a native lock`, `"library" in database 0: it is on the shared port`)
+	invocation{from: n.Addr, to: to}.fails(t, `"vote" in database 3: it is on the seat ports`)
+	invocation{from: n.Seats[0], to: to, flags: "--match vote"}.succeeds(t, "Copied 1 key")
 	send(t, n.Addr, fmt.Sprint("session.close ", session))
 	invocation{from: n.Addr, to: to, flags: "--match library"}.succeeds(t, "Copied 1 key")
 }
@@ -86,6 +90,28 @@ func TestChangesDuringTheCopy(t *testing.T) {
 	for _, command := range []string{"set lock rival nx px 600000", "hset readers rival 1", "set new a"} {
 		try("copying", to, command)
 	}
+}
+
+func TestReplace(t *testing.T) {
+	t.Parallel()
+	from, to := startNode(t).Addr, startRedis(t)
+	send(t, to, "set released a px 600000", "xadd events * a 1", "pexpire events 600000")
+	invocation{from: from, to: to, flags: "--replace"}.fails(t, `would delete the target's key "events"`)
+	invocation{from: from, to: to, flags: "--replace --exclude events --dry-run"}.succeeds(t, "--replace deletes 1 key")
+	expectReply(t, to, "dbsize", "2")
+	invocation{from: from, to: to, flags: "--replace --exclude events"}.succeeds(t, "no matching keys")
+	expectReply(t, to, "keys *", "[events]")
+}
+
+func TestMemoryLimit(t *testing.T) {
+	t.Parallel()
+	from, to := startRedis(t), redfencetest.Start(t, 1, func(c *node.Config) { c.MaxMemory = 1 << 20 }).Nodes[0]
+	send(t, from, "eval for\ti=1,3000\tdo\tredis.call('set',i,i)end 0")
+	invocation{from: from, to: to.Seats[0]}.succeeds(t)
+	expectReply(t, to.Seats[0], "memory usage 1", fmt.Sprint(keyBytesMin+2))
+	invocation{from: from, to: to.Seats[1], flags: "--dry-run"}.fails(t, "raise its --maxmemory")
+	send(t, to.Seats[1], "flushall") // as the guide advises for an abandoned target
+	expectReply(t, to.Seats[0], "dbsize", "3000")
 }
 
 func TestWrongServers(t *testing.T) {

@@ -41,7 +41,11 @@ func (r *report) addProblem(subject, reason string) {
 	}
 }
 
+// refusal returns an error that lists the problems, or nil if there are none.
 func (r *report) refusal() error {
+	if r.ProblemCount == 0 {
+		return nil
+	}
 	text := "the source can't be copied:\n  " + strings.Join(r.Problems, "\n  ")
 	if more := r.ProblemCount - problemsShown; more > 0 {
 		text += "\n  and " + terminal.Count(more) + " more"
@@ -51,7 +55,7 @@ func (r *report) refusal() error {
 
 // String returns the amount of data.
 func (r *report) String() string {
-	return fmt.Sprintf("%s (%s without a TTL, %s in all)", terminal.Plural(r.Keys, "key"), terminal.Count(r.WithoutTTL), terminal.Bytes(r.Bytes))
+	return fmt.Sprintf("%s (%s without a TTL, %s of names and values)", terminal.Plural(r.Keys, "key"), terminal.Count(r.WithoutTTL), terminal.Bytes(r.Bytes))
 }
 
 // progress writes a line for each pass and each warning to standard error. A terminal also shows the keys that the pass has visited.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/reply"
 )
 
 // selection has the glob patterns of --match and --exclude.
@@ -69,6 +70,22 @@ func (sel selection) scanDatabase(s *server, db int, visit func(page) error) err
 			}
 		}
 		if args[1] = v.Elems[0].Str; args[1] == "0" {
+			return nil
+		}
+	}
+}
+
+// list calls visit for each item of LOCK.LIST or SESSION.LIST.
+func (s *server) list(name string, visit func(reply.Value)) error {
+	for cursor := "0"; ; {
+		v, err := s.do(name, "count", strconv.Itoa(pageKeys), "cursor", cursor)
+		if err != nil {
+			return err
+		}
+		for _, item := range v.Elems[1].Elems {
+			visit(item)
+		}
+		if cursor = v.Elems[0].Str; cursor == "0" {
 			return nil
 		}
 	}
