@@ -104,3 +104,13 @@ func TestConsoleBreakDuringChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestConsoleBreaksOnlyTheVotesShown(t *testing.T) {
+	ts := serveFake(t, Config{Password: "secret"})
+	runIn(t, ts, []uint8{1}, "set k alice px 60000")
+	stale := confirm(t, ts, "break")
+	runIn(t, ts, []uint8{1}, "set k bob px 60000")
+	if old, fresh := stale(), confirm(t, ts, "break")(); old != http.StatusConflict || fresh != http.StatusSeeOther {
+		t.Errorf("status %d for the former vote, and %d for the current one", old, fresh)
+	}
+}

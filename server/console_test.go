@@ -156,8 +156,9 @@ func TestConsoleWithoutMajority(t *testing.T) {
 		seats = append(seats, dial(t, ts.listen(t, seat)))
 	}
 	seats[0].do("SET door alice NX PX 60000")
-	const lock, confirmation, nobody = "?lock=door", "?lock=door&do=break", "no Redlock client has a majority of the seats"
-	says(t, look(t, ts, ""), "door Redlock on seats no holder")
+	const lock, confirmation, nobody = "?lock=door", "?lock=door&do=break", "may be held"
+	says(t, look(t, ts, ""), "door Redlock on seats unknown")
+	says(t, look(t, ts, confirmation), "Held by unknown")
 	says(t, look(t, ts, lock), nobody, "Votes on the seats", "alice")
 	if page := look(t, ts, lock) + look(t, ts, confirmation); strings.Contains(page, "Held for") || strings.Contains(page, ">Held by</th>") {
 		t.Error("a page says that the lock is held")
@@ -166,6 +167,8 @@ func TestConsoleWithoutMajority(t *testing.T) {
 	if page := look(t, ts, lock); strings.Contains(page, nobody) || !strings.Contains(page, "Held for") {
 		t.Error("the page doesn't say that the lock is held")
 	}
+	runIn(t, ts, []uint8{1, 2}, "sadd readers alice; pexpire readers 60000")
+	says(t, look(t, ts, "?lock=readers"), "Held for")
 }
 
 // A sorted list has the first of all locks, and its pages go on behind them.

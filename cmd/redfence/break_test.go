@@ -26,13 +26,13 @@ func expect(t *testing.T, status int, line string, parts ...string) string {
 	return out.String()
 }
 
-// onSeats sends a command to each seat of the node.
+// onSeats sends a command to each seat of the node, with the seat's number for #.
 func (l *testNode) onSeats(t *testing.T, line string) {
 	t.Helper()
-	for _, addr := range l.cluster.Seats() {
+	for i, addr := range l.cluster.Seats() {
 		var seat testNode
 		seat.Addr = addr
-		seat.do(t, line)
+		seat.do(t, strings.ReplaceAll(line, "#", fmt.Sprint(i+1)))
 		seat.Close()
 	}
 }
@@ -120,6 +120,9 @@ func TestBreakOnlyWhatWasShown(t *testing.T) {
 		{"hset K mode read a 1; hset K b 1; pexpire K 600000", "hincrby K b 1; pexpire K 700000", "y", exit.OK},
 		{"zadd K 1 a; pexpire K 600000", "zadd K 2 a", "y", exit.OK},
 		{"zadd K 1 a 1 b; pexpire K 600000", "zrem K a; zadd K 1 a", "y", 4},
+		{"sadd K a; pexpire K 600000", "sadd K b", "y", 4},
+		{"seats zadd K 1 a; seats pexpire K 600000", "seats zadd K 1 b", "y", 4},
+		{"seats set K a# px 600000", "seats del K; seats set K a# px 600000", "y", 4},
 		{"seats set K alice nx px 600000", "seats del K; seats set K alice nx px 600000", "y", 4},
 	} {
 		name := fmt.Sprint("lock", i)
@@ -157,5 +160,21 @@ func TestBreakAsExplainSuggests(t *testing.T) {
 		_, rest, _ := strings.Cut(output(t, "explain", name), "  redfence break")
 		args, _, _ := strings.Cut(rest, "\n")
 		expect(t, exit.OK, "break --yes"+args, "Broke "+name+".")
+	}
+}
+
+// TestLocksWithoutAGrantOnSeats explains and breaks locks whose owner is not one string on a majority of the seats.
+func TestLocksWithoutAGrantOnSeats(t *testing.T) {
+	l := nodeFor(t)
+	for _, line := range []string{"hset hash a# 1", "zadd zset 1 a", "sadd set a", "set each a#", "set only# a", "rpush list a"} {
+		l.onSeats(t, line)
+		l.onSeats(t, "expire "+strings.Fields(line)[1]+" #0000")
+	}
+	for name, want := range map[string]string{
+		"hash": "is held on 3 seats", "zset": "is held on 3 seats", "set": "is held on 3 seats", "each": "is held on 3 seats",
+		"only3": "may be held", "list": "may be held",
+	} {
+		expect(t, exit.OK, "explain "+name, want, "at the latest, in 8h", "Make sure that every holder has stopped", "redfence break")
+		expect(t, exit.OK, "break --yes "+name, want, "Broke")
 	}
 }

@@ -246,7 +246,7 @@ func TestExplanations(t *testing.T) {
 		"set door alice px 60000", "set value text", "rpush list a", "hset hash a 1", "hset redisson id:1 1", "pexpire redisson 60000",
 		"lock.acquire half a 60000 permits 2", "lock.acquire full a 60000 permits 1", "lock.acquire read a 60000 shared", "lock.acquire read b 60000 shared",
 		"lock.acquire again a 60000 hold x", "lock.acquire again a 60000 hold y", "lock.acquire brief a 60000 ephemeral", "lock.acquire late a 2000 delay 60000",
-		"client setname worker", "set named text",
+		"sadd readers a", "pexpire readers 60000", "client setname worker", "set named text",
 	} {
 		l.do(t, line)
 	}
@@ -255,9 +255,10 @@ func TestExplanations(t *testing.T) {
 		"door":     {"door is held by alice.", "redfence break --token "},
 		"value":    {"value has the value text without a lease", "only when somebody releases or deletes it"},
 		"named":    {"named has the value text without a lease", "\n  owner  text\n"},
-		"list":     {"list is a list, not a lock", "DEL list"},
-		"hash":     {"hash is a hash, not a lock"},
-		"redisson": {"as Redisson keeps its locks", "it is free at"},
+		"list":     {"list is a list. It may be ordinary data", "DEL list"},
+		"hash":     {"hash is a hash. It may be ordinary data, or a lock"},
+		"redisson": {"redisson is held: it is a hash", "it is free at"},
+		"readers":  {"readers is held: it is a set"},
 		"half":     {"1 of 2 permits are taken, 1 free"},
 		"full":     {"1 of 1 permits are taken."},
 		"read":     {"read is read-locked by 2 clients", "  a\n", "  b\n"},

@@ -24,8 +24,8 @@ const (
 	Held      State = "held"
 	Reserved  State = "offered"   // for the first waiter
 	Delayed   State = "delayed"   // a lease has expired, and its delay has not
-	Undecided State = "undecided" // Redlock clients have seats, and none has a majority
-	Value     State = "value"     // the key is not a lock
+	Undecided State = "undecided" // no owner has a majority of the seats, but one may hold the lock with votes of other masters
+	Value     State = "value"     // the key doesn't look like a lock
 )
 
 // Client describes the client that holds a lock or waits for it.
@@ -84,6 +84,13 @@ func ParseLock(v reply.Value) *Lock {
 		Permits: field(v, "permits").Int, DelayLeft: millis(field(v, "delay-left-ms")), Votes: parseList(field(v, "seats"), parseGrant),
 		Waiting: field(v, "waiting").Int, Waiters: parseList(field(v, "waiters"), parseClient),
 	}
+	if l.Token == 0 { // without a grant, the reply has the lease of only one vote
+		for _, vote := range l.Votes {
+			if l.Left >= 0 && (vote.Left < 0 || vote.Left > l.Left) {
+				l.Left = vote.Left
+			}
+		}
+	}
 	l.Holders, l.Holding = []Grant{l.Grant}, 1
 	if holders := field(v, "holders"); !holders.IsNull() {
 		l.Listed, l.Holders, l.Holding = true, parseList(holders, parseGrant), field(v, "holding").Int
@@ -119,11 +126,22 @@ func parseClient(v reply.Value) Client {
 // OnSeats reports whether the lock is that of Redlock clients.
 func (l *Lock) OnSeats() bool { return l.Through == "seat ports" }
 
-// IsValue reports whether the key is not a lock: a collection, or a string that is longer than any owner. A hash or a sorted set with a
-// lease is a lock, as some libraries store them.
+// NewestVote returns the highest token among the votes, which identifies a lock that has no grant on the seats. It is 0 for other locks.
+func (l *Lock) NewestVote() (token int64) {
+	if l.Token == 0 {
+		for _, vote := range l.Votes {
+			token = max(token, vote.Token)
+		}
+	}
+	return token
+}
+
+// HasMembers reports whether the key has a type in which libraries store their holders.
+func (l *Lock) HasMembers() bool { return l.Type == "hash" || l.Type == "zset" || l.Type == "set" }
+
+// IsValue reports whether the key doesn't look like a lock: a list, a collection without a lease, or a string that is longer than any owner.
 func (l *Lock) IsValue() bool {
-	hasMembers := l.Type == "hash" || l.Type == "zset"
-	return l.Type != "lock" && (l.Type != "string" || !l.HasOwner) && (!hasMembers || l.Left < 0)
+	return l.Type != "lock" && (l.Type != "string" || !l.HasOwner) && (!l.HasMembers() || l.Left < 0)
 }
 
 // State returns the state of the name. l may be nil.
@@ -135,12 +153,22 @@ func (l *Lock) State() State {
 		return Delayed
 	case l.Type == "lock" && l.Holding > 0 && !slices.ContainsFunc(l.Holders, func(g Grant) bool { return !g.Reserved }):
 		return Reserved
-	case l.OnSeats() && l.Token == 0:
+	case l.OnSeats() && l.Token == 0 && (l.IsValue() || !l.HasMembers() && !l.hasOwnerPerSeat()):
 		return Undecided
 	case l.IsValue():
 		return Value
 	}
 	return Held
+}
+
+// hasOwnerPerSeat reports whether three or more seats all have different owners. Some libraries lock that way, while clients that split
+// the votes release them at once.
+func (l *Lock) hasOwnerPerSeat() bool {
+	owners := map[string]bool{}
+	for _, vote := range l.Votes {
+		owners[vote.Owner] = true
+	}
+	return len(owners) >= 3 && len(owners) == len(l.Votes)
 }
 
 // field returns a field of a map, or null.

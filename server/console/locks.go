@@ -15,7 +15,7 @@ type lockView struct {
 	Held        string
 	Left        leaseView
 	Delay, Free string      // the delay after an expiry, and what is left of it; "" for none
-	Grants      []grantView // empty without a holder
+	Grants      []grantView // empty without a known holder
 	More        int64       // holders beyond Grants
 	Votes       []grantView
 	Waiting     int64
@@ -50,7 +50,7 @@ func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
 	l := lockView{
 		Name: visible(m.Key, textMax), Link: lockLink(db, m.Key), Kind: kindOf(m), Held: duration(m.Held),
 		Left: viewLease(m.Left, c.leaseTTL(db, m.Key, &m.Grant)), Waiting: m.Waiting, Votes: c.viewGrants(db, m.Key, m.Votes, limit),
-		newest: uint64(m.Token), hasMembers: m.Type == "hash" || m.Type == "zset",
+		newest: uint64(max(m.Token, m.NewestVote())), hasMembers: m.Type == "hash" || m.Type == "zset",
 	}
 	if m.Delay > 0 {
 		l.Delay = duration(m.Delay)

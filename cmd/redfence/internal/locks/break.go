@@ -24,10 +24,10 @@ const (
 	exitChanged = 4
 )
 
-// membersScript defines a function that returns the members of a hash or a sorted set, and the highest of their tokens. A new member
+// membersScript defines a function that returns the members of a collection, and the highest of their tokens. A new member
 // raises that token, unlike the key's own. The result is that of fsm.State.NewestMemberToken, which no command exposes.
 const membersScript = `local function members(kind)
-  local all, newest = kind == 'hash' and redis.call('HKEYS', KEYS[1]) or redis.call('ZRANGE', KEYS[1], 0, -1), 0
+  local all, newest = kind == 'zset' and redis.call('ZRANGE', KEYS[1], 0, -1) or redis.call(kind == 'set' and 'SMEMBERS' or 'HKEYS', KEYS[1]), 0
   for _, member in ipairs(all) do newest = math.max(newest, redis.call('LOCK.TOKEN', KEYS[1], member) or 0) end
   return all, newest
 end
@@ -38,12 +38,21 @@ const readScript = membersScript + `return {members(ARGV[1])}`
 
 // breakScript breaks a lock if it still has the token, mode and owner in ARGV, no longer a delay than the fourth argument, and no members
 // but the remaining ones. It returns 1, or 0 if the lock is free, or -1 if it has changed. As one log entry, it lets no grant come between
-// the check and the break. The names of members are compared because they have no tokens during a rolling upgrade.
-const breakScript = membersScript + `local reply, info = redis.call('LOCK.INFO', KEYS[1]), {}
+// the check and the break. The names of members are compared because they have no tokens during a rolling upgrade. Without a grant,
+// the token is that of model.Lock.NewestVote.
+const breakScript = membersScript + `local function map(list)
+  local fields = {}
+  for i = 1, #list, 2 do fields[list[i]] = list[i+1] end
+  return fields
+end
+local reply = redis.call('LOCK.INFO', KEYS[1])
 if not reply then return 0 end
-for i = 1, #reply, 2 do info[reply[i]] = reply[i+1] end
+local info = map(reply)
 local token = info.token or 0
-if #ARGV > 4 and (info.type == 'hash' or info.type == 'zset') then
+if token == 0 then
+  for _, vote in ipairs(info.seats) do token = math.max(token, map(vote).token) end
+end
+if #ARGV > 4 and (info.type == 'hash' or info.type == 'zset' or info.type == 'set') then
   local shown, all, newest = {}, members(info.type)
   for i = 5, #ARGV do shown[ARGV[i]] = true end
   for _, member in ipairs(all) do
@@ -80,8 +89,8 @@ The holder keeps running until it notices the loss. Make sure that it has stoppe
 resource rejects stale fencing tokens.
 
 A lock with several holders loses all of them; its token is that of the newest one. The user needs
-permission for LOCK.INFO, LOCK.BREAK and EVAL, and for a hash or a sorted set also for LOCK.TOKEN
-and HKEYS or ZRANGE.
+permission for LOCK.INFO, LOCK.BREAK and EVAL, and for a hash, set or sorted set also for LOCK.TOKEN
+and HKEYS, SMEMBERS or ZRANGE.
 
 Exit status:
   0  the lock was broken
@@ -110,7 +119,7 @@ Exit status:
 
 func (b *breaker) run(cmd *cobra.Command, name string) error {
 	ctx := cmd.Context()
-	l, fields, err := b.read(ctx, name)
+	l, fields, newest, err := b.read(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -123,6 +132,7 @@ func (b *breaker) run(cmd *cobra.Command, name string) error {
 	if _, err := io.WriteString(show, describeHolders(name, l, fields)); err != nil {
 		return err
 	}
+	l.Token = max(l.Token, l.NewestVote(), newest)
 	if b.token != 0 && b.token != l.Token {
 		return exit.Error{Status: exitChanged, Err: fmt.Errorf("not broken: %s has token %s, not %d", printable.Name(name), tokenText(l.Token), b.token)}
 	}
@@ -145,40 +155,36 @@ func (b *breaker) run(cmd *cobra.Command, name string) error {
 	return terminal.WriteResult(cmd.OutOrStdout(), b.asJSON, l.fields, "Broke "+printable.Name(name)+".\n")
 }
 
-// read returns a lock. For a hash or a sorted set it also returns the members, and gives the lock the token of the newest one. It returns
+// read returns a lock. For a collection it also returns the members, and the token of the newest one. It returns
 // an error if the name is free or not a lock.
-func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any, err error) {
+func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any, newest int64, err error) {
 	v, err := b.Do(ctx, "lock.info", name)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, 0, err
 	}
 	switch l = parseLock(v); {
 	case l == nil:
-		return nil, nil, errFree(name)
+		return nil, nil, 0, errFree(name)
 	case l.State() == model.Value:
-		return nil, nil, fmt.Errorf("%s is a %s, not a lock: DEL deletes it", printable.Name(name), terminal.Safe(l.Type))
-	case l.hasMembers():
+		return nil, nil, 0, fmt.Errorf("%s is a %s, not a lock that Redfence recognizes: see redfence explain", printable.Name(name), l.typeName())
+	case l.HasMembers():
 		v, err = b.Do(ctx, "eval", readScript, 1, name, l.Type)
 		if result, ok := v.([]any); ok && len(result) == 2 {
 			fields, _ = result[0].([]any)
-			newest, _ := result[1].(int64)
-			l.Token = max(l.Token, newest)
+			newest, _ = result[1].(int64)
 		}
 	}
-	return l, fields, err
+	return l, fields, newest, err
 }
 
 func errFree(name string) error {
 	return exit.Error{Status: exitFree, Err: fmt.Errorf("nothing to break: %s is free", printable.Name(name))}
 }
 
-// describeHolders returns the part of redfence explain that describes the holders of a lock. fields are the members of a hash or a sorted set.
+// describeHolders returns the part of redfence explain that describes the holders of a lock. fields are the members of a collection.
 func describeHolders(name string, l *lock, fields []any) string {
 	x := &explanation{name: name, lock: l, now: time.Now(), short: true}
-	text := x.headline()
-	if x.state() == model.Held {
-		text += x.holders()
-	}
+	text := x.headline() + x.holders()
 	for _, field := range fields[:min(len(fields), clientsShort)] {
 		text += "  field  " + printable.Name(operator.Value(field).Str) + "\n"
 	}

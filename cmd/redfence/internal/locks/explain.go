@@ -30,8 +30,9 @@ and for how long, when it is free at the latest, and what an operator can do. It
 clients that were refused in the last minute, and a possible deadlock among native locks.
 
 With --json the output has the fields of LOCK.INFO, the state (free, held, offered, delayed,
-undecided, or value for a key that is not a lock), "contention" and "deadlock" (null if none is
-known), the suggested commands, and the URL of the lock in the web console.`,
+undecided, or value for a key that doesn't look like a lock), "contention" and "deadlock" (null if
+none is known), the suggested commands, and the URL of the lock in the web console. An undecided
+lock has no owner on a majority of the seats, but may be held.`,
 		Example: `  redfence explain order:17`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -106,25 +107,23 @@ type remedy struct{ key, effect, command string }
 
 func (x *explanation) remedies() []remedy {
 	ask := remedy{"ask", "Ask the holder to release it. Its client must listen for that, as with WithAsk or redfence run --on-ask:", x.command("LOCK.ASK")}
-	take := remedy{"break", "Break it. Make sure that the holder has stopped, unless the resource rejects stale fencing tokens:", x.command("LOCK.BREAK")}
+	take := remedy{"break", "Break it. Make sure that every holder has stopped, unless the resource rejects stale fencing tokens:", x.command("LOCK.BREAK")}
 	switch x.state() {
-	case model.Held:
+	case model.Held, model.Undecided:
 		switch {
 		case printable.Name(x.name) != x.name: // only redis-cli decodes it
-		case x.lock.hasMembers(): // break reads the members and asks for confirmation
+		case x.lock.HasMembers(), x.lock.Token == 0: // break reads the members or votes, and asks for confirmation
 			take.command = x.node.CommandLine("break", x.name)
-		case x.lock.Token != 0:
+		default:
 			take.command = x.node.CommandLine("break --token "+tokenText(x.lock.Token), x.name)
 		}
 		return []remedy{ask, take}
 	case model.Reserved:
 		return []remedy{{"break", "Offer it to the next client:", take.command}}
-	case model.Undecided:
-		return []remedy{{"break", "Release the seats now:", take.command}}
 	case model.Delayed:
 		return []remedy{{"break", "End the delay, if the former holder has certainly stopped:", take.command}}
 	case model.Value:
-		return []remedy{{"delete", "Delete it, if nobody needs it:", x.command("DEL")}}
+		return []remedy{{"delete", "Delete it, if you are sure that no client uses it:", x.command("DEL")}}
 	}
 	return nil
 }
@@ -132,11 +131,8 @@ func (x *explanation) remedies() []remedy {
 // text returns the explanation in words.
 func (x *explanation) text() string {
 	parts := []string{x.headline()}
-	if x.state() == model.Held {
-		parts = append(parts, x.holders())
-	}
 	if x.lock != nil {
-		parts = append(parts, x.waiters())
+		parts = append(parts, x.holders(), x.waiters())
 	}
 	parts = append(parts, x.pollers(), x.deadlock.text(), x.end())
 	for _, do := range x.remedies() {

@@ -33,22 +33,25 @@ func (x *explanation) headline() string {
 	case model.Reserved:
 		return fmt.Sprintf("%s is free and reserved for %s, the first client that waited for it.\n", name, clientName(l.Holders[0].Client))
 	case model.Undecided:
-		return fmt.Sprintf("Nobody holds %s: Redlock clients have %s of it, and none has a majority. These expire within %s.\n",
-			name, terminal.Plural(int64(len(l.Votes)), "seat"), leftText(l.Left))
+		return fmt.Sprintf("%s may be held: it has votes on %s, and no known owner has a majority.\n"+
+			"The votes may be stale, or those of a holder that also uses Redis masters or stores a different value on each seat.\n", name, l.seats())
 	case model.Value:
-		return x.value()
+		return fmt.Sprintf("%s is a %s. It may be ordinary data, or a lock that a library manages by itself.\n"+
+			"While it exists, no other kind of lock can have this name.\n", name, l.typeName())
 	}
 	switch free := l.Permits - l.Holding; {
-	case l.Type == "hash":
-		return fmt.Sprintf("%s is a hash with a lease, as Redisson keeps its locks. Its fields are the owners.\n", name)
-	case l.Type == "zset":
-		return fmt.Sprintf("%s is a sorted set with a lease, as Symfony stores its locks. Its members are the owners.\n", name)
+	case l.HasMembers() && l.OnSeats():
+		return fmt.Sprintf("%s is held on %s: it is a %s with a lease, in which a library stores the holders.\n", name, l.seats(), l.typeName())
+	case l.HasMembers():
+		return fmt.Sprintf("%s is held: it is a %s with a lease, in which a library stores the holders.\n", name, l.typeName())
 	case l.Mode == model.ModePermits && free > 0:
 		return fmt.Sprintf("%s is a semaphore: %d of %d permits are taken, %d free.\n", name, l.Holding, l.Permits, free)
 	case l.Mode == model.ModePermits:
 		return fmt.Sprintf("%s is a semaphore: %d of %d permits are taken.\n", name, l.Holding, l.Permits)
 	case l.Mode == model.ModeShared:
 		return fmt.Sprintf("%s is read-locked by %s. Others can read-lock it unless a writer waits; nobody can write-lock it.\n", name, terminal.Plural(l.Holding, "client"))
+	case l.OnSeats() && l.Token == 0:
+		return fmt.Sprintf("%s is held on %s, with a different value on each: by a library that locks this way, or by competing clients.\n", name, l.seats())
 	case l.OnSeats():
 		return fmt.Sprintf("%s is held by %s, a Redlock client, on %d seats.\n", name, clientName(l.Client), len(l.Votes))
 	}
@@ -58,13 +61,22 @@ func (x *explanation) headline() string {
 	return fmt.Sprintf("%s is held by %s.\n", name, clientName(l.Client))
 }
 
-// value describes a key that is not a lock.
-func (x *explanation) value() string {
-	kind := x.lock.Type
-	if kind == "string" {
-		kind = "long value"
+func (l *lock) seats() string { return terminal.Plural(int64(len(l.Votes)), "seat") }
+
+// typeName returns the type of a key that has no single owner.
+func (l *lock) typeName() string {
+	switch l.Type {
+	case "string":
+		return "long value"
+	case "zset":
+		return "sorted set"
 	}
-	return fmt.Sprintf("%s is a %s, not a lock. While it exists, no client can acquire a lock of this name.\n", printable.Name(x.name), kind)
+	return terminal.Safe(l.Type)
+}
+
+// mayBeHeld reports whether a client may be working under the lock.
+func (x *explanation) mayBeHeld() bool {
+	return x.state() == model.Held || x.state() == model.Undecided
 }
 
 // origin returns the address, library, node and user of a client, as far as they are known.
@@ -81,8 +93,11 @@ func origin(c model.Client) string {
 	return strings.Join(parts, ", ")
 }
 
-// holders describes each holder: since when, from where, and until when.
+// holders describes each holder: since when, from where, and until when. It lists the votes that make no grant.
 func (x *explanation) holders() string {
+	if !x.mayBeHeld() {
+		return ""
+	}
 	var b strings.Builder
 	shown := x.lock.Holders
 	if x.short && len(shown) > clientsShort {
@@ -95,6 +110,11 @@ func (x *explanation) holders() string {
 			indent = "    "
 		}
 		x.grant(&b, indent, h)
+	}
+	for _, vote := range x.lock.Votes {
+		if x.lock.Token == 0 && vote.HasOwner {
+			fmt.Fprintf(&b, "  seat %d %s, lease %s\n", vote.Seat, printable.Name(vote.Owner), leftText(vote.Left))
+		}
 	}
 	if more := x.lock.Holding - int64(len(shown)); more > 0 {
 		fmt.Fprintf(&b, "  and %s more\n", terminal.Count(more))
@@ -111,7 +131,7 @@ func (x *explanation) grant(b *strings.Builder, indent string, h model.Grant) {
 	}
 	line("since", fmt.Sprintf("%s, for %s", x.now.Add(-h.Held).Format(time.DateTime), terminal.Span(h.Held)))
 	line("from", origin(h.Client))
-	if h.Name != "" {
+	if h.Name != "" && h.HasOwner {
 		line("owner", printable.Name(h.Owner))
 	}
 	line("lease", x.lease(h))
@@ -175,7 +195,7 @@ func (x *explanation) waiters() string {
 // end returns when the lock is free at the latest.
 func (x *explanation) end() string {
 	l := x.lock
-	if x.state() != model.Held {
+	if !x.mayBeHeld() {
 		return ""
 	}
 	if l.Left < 0 {

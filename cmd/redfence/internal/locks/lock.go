@@ -33,9 +33,6 @@ func parseLock(v any) *lock {
 // mode returns how the lock is held, or the type of a key that libraries or other clients fill.
 func (l *lock) mode() string { return cmp.Or(l.Mode, l.Type) }
 
-// hasMembers reports whether the holders are the members of a hash or a sorted set, whose tokens LOCK.INFO doesn't report.
-func (l *lock) hasMembers() bool { return (l.Type == "hash" || l.Type == "zset") && !l.OnSeats() }
-
 // first returns the oldest holder. During a delay there is none, and only Left is set.
 func (l *lock) first() model.Grant {
 	if len(l.Holders) == 0 {

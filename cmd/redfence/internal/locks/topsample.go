@@ -166,7 +166,7 @@ func (s *sampler) search(ctx context.Context, limit time.Duration) error {
 			return err
 		}
 		for _, l := range locks {
-			if l.IsValue() {
+			if l.State() == model.Value {
 				continue
 			}
 			b := &busyLock{name: l.Key}
