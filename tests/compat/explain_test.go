@@ -1,0 +1,80 @@
+package compat_test
+
+import (
+	"context"
+	"encoding/json"
+	"os/exec"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/tests/internal/process"
+	"github.com/redfence/redfence/tests/internal/relay"
+)
+
+var pttlRequest = regexp.MustCompile(`(?i)\$4\r\npttl\r\n\$\d+\r\n(.+)\r\n`)
+
+// TestExplain runs redfence explain while each library holds the lock of the case acquire.
+func TestExplain(t *testing.T) {
+	for _, top := range topologies {
+		if !top.wanted() || top.name != "one node" && top.name != "seats of three nodes" {
+			continue
+		}
+		t.Run(top.name, func(t *testing.T) {
+			addresses := top.start(t)
+			for _, chain := range toolchains {
+				if !wanted(chain) {
+					continue
+				}
+				run, err := chain.prepare(t)
+				if err != nil {
+					notRun(t, chain, err)
+					continue
+				}
+				for _, l := range (preparedChain{chain, run}).selected(top) {
+					t.Run(l.Name, func(t *testing.T) { explainHeld(t, l, addresses, run) })
+				}
+			}
+		})
+	}
+}
+
+func explainHeld(t *testing.T, l *library, addresses string, run runner) {
+	if l.Name == "portalocker" {
+		t.Skip("its lock is a subscription, and has no key")
+	}
+	first, _, _ := strings.Cut(strings.TrimPrefix(addresses, "redis://"), ",")
+	ctx, cancel := context.WithTimeout(t.Context(), programLimit)
+	keys := make(chan string)
+	proxy := relay.Start(t, first, func() (request, reply relay.Hook) {
+		return func(data []byte) relay.Action {
+			if m := pttlRequest.FindSubmatch(data); m != nil {
+				select {
+				case keys <- string(m[1]):
+				case <-ctx.Done():
+				}
+				return relay.Discard // the program waits, and keeps the lock
+			}
+			return relay.Forward
+		}, nil
+	})
+	var program sync.WaitGroup
+	defer program.Wait()
+	defer cancel()
+	program.Go(func() {
+		defer cancel()
+		_ = runWithin(ctx, run(l.Name, strings.Replace(addresses, first, proxy.Addr(), 1), namePrefix+l.slug())) // it is killed
+	})
+	select {
+	case <-ctx.Done():
+		t.Error("the program sent no PTTL")
+	case key := <-keys:
+		out, err := exec.CommandContext(t.Context(), process.Binary(t), "explain", "--json", "--addr", first, key).CombinedOutput()
+		var got struct{ State model.State }
+		if err != nil || json.Unmarshal(out, &got) != nil || got.State != model.Held {
+			t.Errorf("want the state held, got %v: %s", err, out)
+		}
+	}
+}
