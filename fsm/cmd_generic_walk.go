@@ -134,7 +134,7 @@ func runDBSize(c *call) reply.Value {
 			return false
 		}
 		c.Pass(1)
-		if d.rec.db == c.db.order && c.s.gone(d.rec) {
+		if uint16(d.rec.db) == c.db.order && c.s.gone(d.rec) {
 			n--
 		}
 		return true

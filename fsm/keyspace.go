@@ -61,7 +61,7 @@ func (s *State) putNew(d *database, r *record) {
 // holders, diff may name those that differ; nil stands for all.
 func (s *State) replace(d *database, r *record, diff *holderDiff) {
 	s.changes++
-	r.db = d.order
+	r.db = uint8(d.order)
 	hash := nametree.Hash(r.key)
 	old := d.keys.Insert(hash, r)
 	if old == nil || old.deadline != r.deadline {

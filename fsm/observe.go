@@ -39,12 +39,15 @@ type Observation struct {
 	Space, DB uint8
 	Reader    bool // of an expiry: other SHARED holders don't conflict with this one
 	Release   bool // of OwnerMissed: the command is known to be a release, not an extend
-	Events    int  // how many of Result.Events came before
-	Key       string
-	Command   string
-	Owners    []string // of an expired grant, or the arguments of a command that may be owners
-	Client    *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed
-	Session   uint64
+	// Script is a fingerprint of a script, or of all plain commands, and 0 for none. An expiry has that which created the string, unless it
+	// came from a snapshot. A script has its own if it can acquire the key, but may be a renewal that found its lock gone.
+	Script  uint8
+	Events  int // how many of Result.Events came before; a script's own come after
+	Key     string
+	Command string
+	Owners  []string // of an expired grant, or the arguments of a command that may be owners
+	Client  *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed without a Script
+	Session uint64
 	// Of an expiry: the token, and the microseconds from the grant to its deadline, since then, and of its last lease (0 if unknown).
 	Token                uint64
 	Held, Overdue, Lease int64
@@ -70,12 +73,20 @@ type observer struct {
 }
 
 // scriptRole is what a node has learned about a script. A refused acquire and a late release look alike: both name the key and an owner,
-// and change nothing. But only the script that acquires ever creates the key.
+// and change nothing. But a release never creates the key. Some renewals do, so Observation.Script decides those for each grant.
 type scriptRole struct {
 	acquires uint64 // bit i: it has created KEYS[i+1], or NX has kept it from that
 	releases bool   // it has removed KEYS[1]
-	// It names a command that writes, and one that can create a key.
-	writes, creates bool
+	// It names a command that writes, one that can create a key, and GET, which a renewal needs to compare the owner.
+	writes, creates, compares bool
+}
+
+// fingerprint returns the Observation.Script of the command at hand. A collision can hide an overrun, but never invents one.
+func (r *scriptRun) fingerprint() uint8 {
+	if r.sha1 == "" {
+		return 1
+	}
+	return max(2, r.sha1[0]*101+r.sha1[1]*11+r.sha1[2])
 }
 
 func (o *observer) reset() {
@@ -98,6 +109,11 @@ func (o *observer) keep(args []string) []string {
 	return o.owners[from:]
 }
 
+func (o *observer) keepClient(c *Client) *Client {
+	o.clients = append(o.clients, *c)
+	return &o.clients[len(o.clients)-1]
+}
+
 func (o *observer) roleOf(p *script.Program) *scriptRole {
 	role := o.scripts[p.SHA1]
 	if role != nil {
@@ -108,6 +124,7 @@ func (o *observer) roleOf(p *script.Program) *scriptRole {
 	}
 	role, named := &scriptRole{}, map[string]bool{}
 	p.EachString(func(name string) {
+		role.compares = role.compares || ascii.Is(name, "get")
 		if spec := byName[ascii.Lower(name)]; spec != nil && spec.Has(Write) {
 			named[spec.Name], role.writes, role.creates = true, true, role.creates || spec.Has(DenyOOM)
 		}
@@ -127,8 +144,7 @@ func (c *call) observe(outcome Outcome, key string, owners []string) *Observatio
 	})
 	x := &o.list[len(o.list)-1]
 	if outcome != KeyUsed {
-		o.clients = append(o.clients, *c.client)
-		x.Client = &o.clients[len(o.clients)-1]
+		x.Client = o.keepClient(c.client)
 	}
 	return x
 }
@@ -184,17 +200,20 @@ func (c *call) isTaken(key string) bool {
 	return c.s.get(c.db, key) != nil || c.awaited(key) || c.s.other(c.db, key) != nil
 }
 
-// observeScript observes a script that has made the given changes.
-func (c *call) observeScript(p *script.Program, keys, args []string, changes []change) {
+// observeScript observes a script that began at start.
+func (c *call) observeScript(p *script.Program, keys, args []string, start savepoint) {
 	run, role := &c.s.script, c.s.observer.roleOf(p)
 	if !role.writes && !run.wrote {
 		return
 	}
-	owners, decided := c.s.observer.keep(args), false
+	owners, changes, decided := c.s.observer.keep(args), c.s.undo[start.changes:], false
 	// Until a script has released a key, one that stops after EXISTS has found a key counts as an acquire.
 	probed := role.creates && !role.releases && !run.wrote && run.found != nil
 	for i, key := range keys[:min(len(keys), observedKeys)] {
-		at := slices.IndexFunc(changes[:min(len(changes), observedChanges)], func(x change) bool { return x.db != nil && x.key == key })
+		// A vote that completes a majority changes the other seats first.
+		at := slices.IndexFunc(changes[:min(len(changes), observedChanges)], func(x change) bool {
+			return x.db != nil && x.db.space == c.db.space && x.key == key
+		})
 		if at >= 0 && changes[at].old == nil || run.inner.conflict == key && key != "" {
 			role.acquires |= 1 << i
 		}
@@ -208,7 +227,11 @@ func (c *call) observeScript(p *script.Program, keys, args []string, changes []c
 		case !decided && c.isTaken(key): // later keys are often the lock's queue or counter
 			outcome, decided = AcquireRefused, true
 		}
-		c.observe(outcome, key, owners).Release = role.releases
+		o := c.observe(outcome, key, owners)
+		o.Release, o.Events = role.releases, start.events
+		if role.compares && outcome != OwnerMissed && (at < 0 || changes[at].old == nil) {
+			o.Script, o.Client = run.fingerprint(), c.s.observer.keepClient(c.client)
+		}
 	}
 }
 
@@ -226,9 +249,12 @@ func (s *State) observeExpiry(num uint8, key string, x *holder, reader bool, own
 
 // observeExpiredRecord is observeExpiry for a record, if it can be a lock.
 func (s *State) observeExpiredRecord(num uint8, r *record, token uint64) {
-	if owners := r.owners(); len(owners) > 0 {
+	if owners := r.owners(); len(owners) > 0 && s.Observes {
 		x := holder{token: token, since: r.since, deadline: r.deadline, client: r.client, options: r.options, ttl: r.ttl}
 		s.observeExpiry(num, r.key, &x, false, owners...)
+		if isString(r) {
+			s.observer.list[len(s.observer.list)-1].Script = r.script
+		}
 	}
 }
 

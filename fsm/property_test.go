@@ -157,7 +157,7 @@ func checkState(t *rapid.T, s *State) {
 				deadlines++
 			}
 			records += checkLock(t, d, r, inSessions, ephemeral)
-			if r.token == 0 && r.kind != lockKind || r.token > s.tokens || r.db != d.order {
+			if r.token == 0 && r.kind != lockKind || r.token > s.tokens || uint16(r.db) != d.order {
 				t.Fatalf("record %q has token %d of %d", key, r.token, s.tokens)
 			}
 			if name := fmt.Sprintf("%d/%s", d.num, key); d.space == SharedSpace {

@@ -36,9 +36,12 @@ type record struct {
 	options  *lockOptions          // of a lock of one owner made by LOCK.ACQUIRE, else nil
 	kind     valueKind
 	source   source
-	db       uint16 // the order of the database that has it
+	script   uint8  // see Observation.Script
+	db       uint8  // the order of the database that has it
 	ttl      uint32 // see State.LeaseTTL
 }
+
+const _ = uint8((SeatsMax+1)*Databases - 1) // every order fits into record.db
 
 // source is the kind of command that created a record, where that matters later.
 type source uint8

@@ -147,8 +147,8 @@ func (t *sessions) locksOf(id uint64) []sessionLock {
 
 // holds reports whether a session holds the lock of r, which is not exclusive. A reservation doesn't count.
 func (t *sessions) holds(id uint64, r *record) (found bool) {
-	t.locks.Ascend(sessionLock{session: id, db: r.db, key: r.key}, func(l sessionLock) bool {
-		same := l.session == id && l.db == r.db && l.key == r.key
+	t.locks.Ascend(sessionLock{session: id, db: uint16(r.db), key: r.key}, func(l sessionLock) bool {
+		same := l.session == id && l.db == uint16(r.db) && l.key == r.key
 		found = same && l.token != 0
 		return same && !found
 	})

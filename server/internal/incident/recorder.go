@@ -86,8 +86,10 @@ func (r *Recorder) Applied(res *fsm.Result, replayed bool) {
 	done := 0
 	for i := range seen.List {
 		o := &seen.List[i]
-		r.events(res.Events[done:o.Events])
-		done = o.Events
+		if o.Events > done {
+			r.events(res.Events[done:o.Events])
+			done = o.Events
+		}
 		r.observation(o)
 	}
 	r.events(res.Events[done:])
@@ -133,11 +135,14 @@ func (r *Recorder) newRecord(event string, db uint8, name string) *model.Inciden
 func (r *Recorder) observation(o *fsm.Observation) {
 	id := nameID(o.DB, o.Key)
 	switch o.Outcome {
-	case fsm.KeyUsed:
-		r.expiries.forget(id, o.Owners)
-	case fsm.AcquireRefused:
-		r.expiries.forget(id, o.Owners)
-		if !r.entry.replayed && r.contention.refused(id, o, &r.entry) {
+	case fsm.KeyUsed, fsm.AcquireRefused:
+		if x := r.expiries.find(id, o.Owners); x != nil && x.isRenewedBy(o) {
+			r.overrun(x, o.Key, o)
+			return
+		} else if x != nil {
+			r.expiries.forget(id, o.Owners)
+		}
+		if o.Outcome == fsm.AcquireRefused && !r.entry.replayed && r.contention.refused(id, o, &r.entry) {
 			r.count(refusals, o.Key)
 		}
 	case fsm.LeaseExpired:
@@ -158,7 +163,8 @@ func (r *Recorder) observation(o *fsm.Observation) {
 	}
 }
 
-// overrun records a late command for an expired grant. Later commands update the record of the first, until a release.
+// overrun records a late command for an expired grant. Later commands update the record of the first, until a release or a
+// renewal that takes the lock back.
 func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
 	now := r.entry.instant
 	if micros(now.lease-x.at.lease) > expiryAgeMax || !x.isLateOnMajority(o.Space, r.entry.majority) {
@@ -184,7 +190,7 @@ func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
 		r.count(overlapping, name)
 	}
 	r.journals[overrunJournal].put(rec)
-	if o.Release {
+	if o.Release || o.Outcome == fsm.KeyUsed {
 		r.expiries.remove(x)
 	}
 	if (first || overlaps) && !r.entry.replayed {

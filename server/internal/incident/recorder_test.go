@@ -47,6 +47,15 @@ func TestIncidents(t *testing.T) {
 		"readers":              {"a lock.acquire k A 1000 shared; 1s; b lock.acquire k B 9000 shared; 1s; a lock.release k A", "a 1s late"},
 		"permits":              {"a lock.acquire k A 1000 permits 1; 1s; 1s; b lock.acquire k B 9000 permits 1; 2s; a lock.release k A", overlap},
 
+		"renewal retakes":         {takenOver + "b unlock k B; 1s; a retake k A; a unlock k A; 1s; a unlock k A", "a 4s late, 2s with b"},
+		"renewal retakes seats":   {onSeats + "b@123 unlock k B; a@123 retake k A; a@123 unlock k A", overlap},
+		"after a retake":          {"c retake j C;" + takenOver + "a retake k A; 1s; a unlock k A", "a 4s late, 3s with b"},
+		"after a retake of seats": {"c@3 retake j C;" + onSeats + "a@123 retake k A", overlap},
+		"acquired by a script":    {"c retake j C; a nxlock k A; 1s; 1s; b set k B; 2s; a retake k A", overlap},
+		"retake without a rival":  {expired + "1s; a retake k A; a unlock k A", ""},
+		"owner is reused":         {"a retake k A; a retake k A; 1s; b retake k B; a retake k A; b unlock k B; a retake k A", ""},
+		"key was copied":          {"copier set k A px 1000; 1s; b retake k B; a retake k A", ""},
+
 		"left to expire":         {takenOver + "b unlock k B", ""},
 		"released twice":         {"a nxlock k A; a unlock k A; 2s; a unlock k A", ""},
 		"another owner":          {takenOver + "a unlock k C", ""},
