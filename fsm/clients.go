@@ -162,17 +162,21 @@ func sourceOf(c *Client) string { return userName(c.User) + " " + c.Addr }
 // describeClient returns a text about a client for people: its user, its name, its library and its host, as far as known. The port is left out: it differs
 // for each connection.
 func describeClient(c *Client) string {
-	host := c.Addr
-	if i := strings.LastIndexByte(host, ':'); i >= 0 {
-		host = host[:i]
-	}
 	parts := make([]string, 0, 4)
-	for _, p := range []string{c.User, c.Name, c.Library, host} {
+	for _, p := range []string{c.User, c.Name, c.Library, hostOf(c)} {
 		if p != "" {
 			parts = append(parts, p)
 		}
 	}
 	return strings.Join(parts, " ")
+}
+
+// hostOf returns the address of a client without the port.
+func hostOf(c *Client) string {
+	if i := strings.LastIndexByte(c.Addr, ':'); i >= 0 {
+		return c.Addr[:i]
+	}
+	return c.Addr
 }
 
 // userName returns the name of a user, which a Client leaves out for the default one.

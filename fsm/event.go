@@ -49,7 +49,7 @@ type Event struct {
 	// read-only. The node protocol doesn't carry it, so events from another node lack it, and Held and Shared.
 	Holder *Client
 	// By is the client that sent a "break" or a "flush". A "release" has it only if a stranger deleted the key: another user or client name
-	// than the holder's. Like Holder, it is read-only.
+	// than the holder's, or another host if neither has a name. Like Holder, it is read-only.
 	By *Client
 	// Wall is the wall time in the stamp of a LockChanged's entry, in microseconds since 1970. It is 0 if the entry has none, and
 	// in events from another node.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
@@ -276,10 +277,10 @@ func (r *record) owners() (owners []string) {
 	return owners
 }
 
-// isStranger reports whether the command at hand deletes the lock r of another user or client name. Within a user, a command that names
+// isStranger reports whether the command at hand deletes the lock r of another client. Within a user, a command that names
 // the owner is the holder's: applications pass locks between processes.
 func (c *call) isStranger(r *record) bool {
-	if c.client.User == r.client.User && c.client.Name == r.client.Name || c.client.User == System {
+	if c.client.User == r.client.User && c.client.Name == r.client.Name && !c.deletesFromAnotherHost(r) || c.client.User == System {
 		return false
 	}
 	args, inScript := c.args[min(2, len(c.args)):], c == &c.s.script.inner
@@ -293,6 +294,27 @@ func (c *call) isStranger(r *record) bool {
 	owners := r.owners()
 	named := slices.ContainsFunc(args[:min(len(args), observedOwners)], func(a string) bool { return slices.Contains(owners, a) })
 	return len(owners) > 0 && (!named || isString(r) && c.client.User != r.client.User)
+}
+
+// deletesFromAnotherHost tells unnamed clients apart. Only a lease shows that the key is no shared data, and any client may prune a
+// collection. One host may use a unix socket, loopback, IPv4 and IPv6 at once, so only addresses of one kind are compared.
+func (c *call) deletesFromAnotherHost(r *record) bool {
+	a, b := hostOf(c.client), hostOf(&r.client.Client)
+	return c.client.Name == "" && a != b && hostKind(a) != "" && hostKind(a) == hostKind(b) &&
+		r.leased() && (isString(r) || c.spec.Name == "del" || c.spec.Name == "unlink")
+}
+
+// hostKind returns the kind of an IP address, or "" if it can't tell hosts apart, as the path of a unix socket.
+func hostKind(host string) string {
+	switch {
+	case strings.HasPrefix(host, "127."):
+		return "loopback"
+	case strings.HasPrefix(host, "[") && host != "[::1]":
+		return "IPv6"
+	case host != "" && strings.Trim(host, "0123456789.") == "":
+		return "IPv4"
+	}
+	return ""
 }
 
 // EachLockQueue calls visit for each lock with waiters, in no order. since is the lease time at which the first one arrived, or that of the

@@ -10,7 +10,7 @@ import (
 const (
 	Overrun = "overrun" // a holder released or extended a lock after its lease had expired
 	Expire  = "expire"
-	Delete  = "delete" // by another user or client name than the holder's
+	Delete  = "delete" // by another client than the holder
 	Break   = "break"
 	Flush   = "flush" // of a database; it has no name
 )

@@ -17,7 +17,7 @@ type eventView struct {
 	What, Name, Link, Token string
 	Holder                  *clientView // of a grant or its end, else nil
 	By                      string      // the client that sent a break, an ask or a flush
-	Deleter                 *clientView // of a release by another user or client name than the holder's, else nil
+	Deleter                 *clientView // of a release by another client than the holder, else nil
 	DB                      uint8
 	Gap                     bool // later events may be missing
 }

@@ -85,6 +85,7 @@ func (w *world) send(clients []fsm.Client, cmds ...fsm.Command) {
 }
 
 // play runs steps with semicolons between them. A step is a duration, or "client[@seats] command". Each uses a new connection.
+// A client that ends with a colon is the host of an unnamed one.
 func (w *world) play(steps string) {
 	for step := range strings.SplitSeq(steps, ";") {
 		words := strings.Fields(step)
@@ -103,6 +104,9 @@ func (w *world) play(steps string) {
 		}
 		for _, seat := range seats {
 			client := fsm.Client{Name: name, Addr: fmt.Sprint("host:", w.sequence), Node: "n1"}
+			if strings.HasSuffix(name, ":") {
+				client.Name, client.Addr = "", fmt.Sprint(name, w.sequence)
+			}
 			w.send([]fsm.Client{client}, fsm.Command{Space: uint8(seat - '0'), Args: args, RequestID: w.sequence + 1})
 		}
 	}

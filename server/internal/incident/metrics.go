@@ -25,7 +25,7 @@ var totalMetrics = [...][2]string{
 	{"refusals", "Acquires refused because the lock was taken; once for all seats."},
 	{"overruns", "Locks that their holder released or extended after the lease had expired."},
 	{"overlaps", "Overruns during which another client acquired the lock."},
-	{"foreign_deletes", "Locks deleted by another user or client name than the holder's."},
+	{"foreign_deletes", "Locks deleted by another client than the holder."},
 }
 
 type counts struct {

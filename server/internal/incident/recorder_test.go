@@ -23,7 +23,7 @@ const (
 )
 
 func TestIncidents(t *testing.T) {
-	for name, c := range map[string][2]string{
+	expectStories(t, map[string][2]string{
 		"late release":         {takenOver + "a unlock k A", overlap},
 		"late extend":          {takenOver + "a renew k A", overlap},
 		"LOCK.RELEASE":         {takenOver + "a lock.release k A", overlap},
@@ -72,7 +72,11 @@ func TestIncidents(t *testing.T) {
 		"late on one seat":       {onSeats + "a@3 unlock k A", ""},
 		"counter":                {"a incr k; a pexpire k 5; 1s; a renew k 1", ""},
 		"the next day":           {expired + "25h; a unlock k A", ""},
+	})
+}
 
+func TestDeletes(t *testing.T) {
+	expectStories(t, map[string][2]string{
 		"stranger":           {"a nxlock k A; b del k", "delete by b"},
 		"stranger on seats":  {"a@123 nxlock k A; b@123 unlink k", "delete by b"},
 		"stranger, hash":     {"a hlock k A; b del k", "delete by b"},
@@ -81,7 +85,23 @@ func TestIncidents(t *testing.T) {
 		"handed over":        {"a nxlock k A; b unlock k A", ""},
 		"last reader":        {"a hset k mode read B 1; a pexpire k 1000; b hunlock k B", ""},
 		"queue":              {"a rpush k job; a pexpire k 1000; b lpop k", ""},
-	} {
+
+		"another host":        {"10.0.0.1: nxlock k A; 10.0.0.2: del k", "delete by "},
+		"another host, seats": {"[fd00::1]:@123 nxlock k A; [fd00::2]:@123 del k", "delete by "},
+		"another host, hash":  {"10.0.0.1: hlock k A; 10.0.0.2: unlink k", "delete by "},
+		"host with the owner": {"10.0.0.1: nxlock k A; 10.0.0.2: unlock k A", ""},
+		"pool":                {"10.0.0.1: nxlock k A; 10.0.0.1: del k", ""},
+		"loopback":            {"10.0.0.1: nxlock k A; 127.0.0.1: del k", ""},
+		"dual stack":          {"10.0.0.1: nxlock k A; [fd00::1]: del k", ""},
+		"unix socket":         {"/run/redfence: nxlock k A; 10.0.0.1: del k", ""},
+		"shared data":         {"10.0.0.1: set k A; 10.0.0.2: del k", ""},
+		"pruned":              {"10.0.0.1: zadd k 1 A; a pexpire k 1000; 10.0.0.2: zremrangebyscore k 0 5", ""},
+	})
+}
+
+// expectStories plays the steps of each case, and checks its story and the counters.
+func expectStories(t *testing.T, cases map[string][2]string) {
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, Config{})
 			if w.play(c[0]); w.story() != c[1] {

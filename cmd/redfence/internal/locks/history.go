@@ -29,7 +29,7 @@ first. They come from all nodes, and survive restarts.
 
   overrun  a holder tried to release or extend the lock after its lease had expired
   expire   its lease or session ended without a release
-  delete   another user or client name than the holder's deleted it
+  delete   another client than the holder deleted it
   break    an operator broke it
   flush    the database was flushed
   gap      records of this time may be missing

@@ -22,8 +22,8 @@ func NewWatch() *cobra.Command {
 		Use:   "watch [PATTERN]",
 		Short: "Print the events of locks as they happen",
 		Long: `Print the events of the locks whose names match, one per line, until Ctrl-C: the time of
-arrival, the event, the fencing token, the name, and the owner or the client. If another user
-or client name than the holder's deleted the lock, the line names that client.
+arrival, the event, the fencing token, the name, and the owner or the client. If another client
+than the holder deleted the lock, the line names that client.
 
   grant    an owner got the lock            free     the delay after expiry ended
   release  it was released or deleted       break    an operator broke it
