@@ -26,6 +26,7 @@ type Incident struct {
 	Holder *Client
 	Held   time.Duration // from the grant until it expired, or was deleted or broken
 	Lease  time.Duration // of an expiry or an overrun: its length when it was last set; 0 if unknown
+	Stall  time.Duration // of an expiry or an overrun: for how long a stall of the cluster lasted beyond the lease; 0 for none
 	By     *Client       // the client that deleted, broke or flushed
 
 	// The rest describes an overrun, as of the holder's last late command.
@@ -84,6 +85,7 @@ func (x *Incident) reply() reply.Value {
 			reply.String("overlap-ms"), reply.Integer(x.Overlap.Milliseconds()), reply.String("grants"), reply.Integer(x.Grants),
 		)
 	}
+	v.Elems = append(v.Elems, reply.String("stall-ms"), reply.Integer(x.Stall.Milliseconds()))
 	return v
 }
 
@@ -94,6 +96,7 @@ func parseIncident(v reply.Value) Incident {
 		Held: millis(field(v, "held-ms")), Lease: millis(field(v, "lease-ms")), By: optionalClient(field(v, "by")),
 		Command: field(v, "command").Str, Late: millis(field(v, "late-ms")), Next: optionalClient(field(v, "next")),
 		NextToken: uint64(field(v, "next-token").Int), Overlap: millis(field(v, "overlap-ms")), Grants: field(v, "grants").Int,
+		Stall: millis(field(v, "stall-ms")),
 	}
 }
 

@@ -22,7 +22,7 @@ type incidentView struct {
 	What, Name, Link, Token    string
 	Holder, By, Next           *clientView
 	Held, Lease, Late, Overlap string
-	Command                    string
+	Command, Stall             string
 	Missing, Since             string // the events of a gap, and its start unless it includes all earlier time
 
 	time time.Time
@@ -126,6 +126,9 @@ func viewIncident(x *model.Incident, clock eventClock) incidentView {
 	}
 	if x.Event != model.Flush {
 		v.Name, v.Link = visible(x.Name, textMax), lockLink(x.DB, x.Name)
+	}
+	if x.Stall > 0 {
+		v.Stall = fineDuration(x.Stall)
 	}
 	if x.Lease > 0 {
 		v.Lease = fineDuration(x.Lease)

@@ -31,6 +31,9 @@ const (
 	expiriesPerName             = 32 // and per session
 	expiryAgeMax                = 24 * time.Hour
 
+	// An expiry that is overdue by stallMin shows a stall. The commands that waited are expected within backlogMax after it.
+	stallMin, backlogMax = 50 * time.Millisecond, time.Second
+
 	contendedMax, pollersMax = 1024, 32 // names, and clients of each
 	logsPerMinute            = 20
 )

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 )
@@ -17,6 +18,7 @@ type expiry struct {
 	holder      *fsm.Client
 	token       uint64
 	held, lease int64
+	overdue     int64 // from the deadline to the entry that expired it
 	at          instant
 	next        *successor
 	reported    position // of the first late command
@@ -44,6 +46,20 @@ func (x *expiry) isLateOnMajority(space uint8, majority int) bool {
 	return true
 }
 
+// mayHaveWaited reports whether a late command may have arrived in time, and has overlapped with no rival. The leader proposes an entry at
+// each deadline unless earlier ones are stuck, so an overdue expiry means that commands were queued. They follow within a few entries.
+func (x *expiry) mayHaveWaited(now instant) bool {
+	return now.lease-x.at.lease < x.overdue+min(x.overdue, backlogMax.Microseconds()) && (x.next == nil || x.next.granted == now)
+}
+
+// stallOf returns model.Incident.Stall for an expiry that was overdue by some microseconds.
+func stallOf(overdue int64) time.Duration {
+	if micros(overdue) < stallMin {
+		return 0
+	}
+	return micros(overdue)
+}
+
 // isRenewedBy reports whether a script that can acquire the lock is the holder's late renewal, after a rival's turn. A client that reuses
 // its owner for a new acquire sends the same command as for the expired grant.
 func (x *expiry) isRenewedBy(o *fsm.Observation) bool {
@@ -58,7 +74,7 @@ type expiries struct {
 }
 
 func (t *expiries) add(id uint64, o *fsm.Observation, at instant) {
-	x := &expiry{id: id, holder: o.Client, token: o.Token, held: o.Held, lease: o.Lease, at: at, db: o.DB, script: o.Script, reader: o.Reader}
+	x := &expiry{id: id, holder: o.Client, token: o.Token, held: o.Held, lease: o.Lease, overdue: o.Overdue, at: at, db: o.DB, script: o.Script, reader: o.Reader}
 	for _, owner := range o.Owners {
 		if !isCounter(owner) {
 			x.owners = append(x.owners, maphash.String(seed, owner))

@@ -90,7 +90,12 @@ func (w *world) play(steps string) {
 	for step := range strings.SplitSeq(steps, ";") {
 		words := strings.Fields(step)
 		if d, err := time.ParseDuration(words[0]); err == nil {
-			w.now += d
+			end := w.now + d
+			for due, ok := w.state.NextDeadline(); ok && micros(due) < end; due, ok = w.state.NextDeadline() { // as a leader does
+				w.now = micros(due)
+				w.apply(&fsm.Entry{Kind: fsm.Batches})
+			}
+			w.now = end
 			w.apply(&fsm.Entry{Kind: fsm.Batches})
 			continue
 		}

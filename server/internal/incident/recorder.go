@@ -149,6 +149,7 @@ func (r *Recorder) observation(o *fsm.Observation) {
 		r.expiries.add(id, o, instant{r.entry.lease - o.Overdue, r.entry.wall - o.Overdue})
 		x := r.newRecord(model.Expire, o.DB, o.Key)
 		x.Token, x.Holder, x.Held, x.Lease = o.Token, clientOf(o.Client), micros(o.Held), micros(o.Lease)
+		x.Stall = stallOf(o.Overdue)
 		r.journals[expireJournal].put(x)
 	case fsm.OwnerMissed:
 		if x := r.expiries.find(id, o.Owners); x != nil {
@@ -170,6 +171,12 @@ func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
 	if micros(now.lease-x.at.lease) > expiryAgeMax || !x.isLateOnMajority(o.Space, r.entry.majority) {
 		return
 	}
+	if o.Release || o.Outcome == fsm.KeyUsed {
+		defer r.expiries.remove(x)
+	}
+	if x.mayHaveWaited(now) {
+		return
+	}
 	rec := r.newRecord(model.Overrun, x.db, name)
 	first, overlaps := x.reported.Index == 0, x.next != nil && !x.overlapped
 	if first {
@@ -181,7 +188,7 @@ func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
 	if len(x.owners) > 1 { // the key knows only the client that created it
 		rec.Holder = clientOf(cloneClient(o.Client))
 	}
-	rec.Command, rec.Late = o.Command, now.since(x.at)
+	rec.Command, rec.Late, rec.Stall = o.Command, now.since(x.at), stallOf(x.overdue)
 	if n := x.next; n != nil {
 		rec.Next, rec.NextToken, rec.Grants, rec.Overlap = clientOf(n.client), n.token, n.grants, cmp.Or(n.released, now).since(n.granted)
 	}
@@ -190,9 +197,6 @@ func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
 		r.count(overlapping, name)
 	}
 	r.journals[overrunJournal].put(rec)
-	if o.Release || o.Outcome == fsm.KeyUsed {
-		r.expiries.remove(x)
-	}
 	if (first || overlaps) && !r.entry.replayed {
 		r.logOverrun(rec)
 	}
@@ -214,6 +218,9 @@ func (r *Recorder) logOverrun(x *model.Incident) {
 	}
 	if x.Next != nil {
 		fields = append(fields, "next_client", x.Next.Name, "next_addr", x.Next.Addr, "possible_overlap", x.Overlap.Round(time.Millisecond))
+	}
+	if x.Stall > 0 {
+		fields = append(fields, "cluster_stall", x.Stall.Round(time.Millisecond))
 	}
 	if l.missed > 0 {
 		fields, l.missed = append(fields, "suppressed", l.missed), 0

@@ -31,7 +31,6 @@ func TestIncidents(t *testing.T) {
 		"DELEX":                {takenOver + "a delex k IFEQ A", overlap},
 		"DELIFEQ":              {takenOver + "a delifeq k A", overlap},
 		"SET IFEQ":             {takenOver + "a set k A px 5 IFEQ A", overlap},
-		"the entry is late":    {"a nxlock k A; 3s; a unlock k A", "a 2s late"},
 		"release with EXISTS":  {takenOver + "a careful k A", overlap},
 		"repeated release":     {"a nxlock j A; a unlock j A;" + takenOver + "a unlock k A; 1s; a unlock k A", overlap},
 		"session closed later": {"a session.open 1000; a lock.acquire k A 0 session 1; 2s; a lock.release k A; 1s; a session.close 1", "a 1s late"},
@@ -112,6 +111,30 @@ func expectStories(t *testing.T, cases map[string][2]string) {
 				"lock_foreign_deletes_total": float64(strings.Count(c[1], "delete")),
 			})
 		})
+	}
+}
+
+// TestStall applies no entry from the grant of a 1 s lease until 2 s after its end.
+func TestStall(t *testing.T) {
+	for steps, want := range map[string]string{
+		"a lock.release k A; 5s; a lock.release k A": "",
+		"c set j C; 20ms; a renew k A":               "",
+		"b set k B; a unlock k A":                    "",
+		"b set k B; 500ms; a unlock k A":             "a 2.5s late, 500ms with b",
+		"a renew k A; 5s; a unlock k A":              "a 7s late",
+	} {
+		w := newWorld(t, Config{})
+		w.play("a nxlock k A")
+		w.now += 3 * time.Second
+		if w.play(steps); w.story() != want || strings.Contains(w.log.String(), "cluster_stall=2s") != (want != "") {
+			t.Errorf("%s: got %q, want %q; log: %s", steps, w.story(), want, &w.log)
+		}
+		w.expectMetrics(map[string]float64{"lock_overruns_total": float64(strings.Count(want, "late"))})
+		for _, x := range w.history(lockK).Incidents {
+			if x.Stall != 2*time.Second {
+				t.Errorf("%s: %+v", steps, x)
+			}
+		}
 	}
 }
 
@@ -197,7 +220,7 @@ func TestMetrics(t *testing.T) {
 			"b lock.acquire job:1 B 5 wait 9; c setnx job:1 C; a nxlock job:2 A; 5s; a unlock job:2 A; c setnx job:1 C; b setnx leader B")
 		time.Sleep(time.Second) // no entry moves the lease clock
 		w.expectMetrics(map[string]float64{
-			"lock_acquires_total": 4, "prefix_acquires_total job:": 2, "prefix_acquires_total j": 0, "prefix_held_seconds job:": 5,
+			"lock_acquires_total": 4, "prefix_acquires_total job:": 2, "prefix_acquires_total j": 0, "prefix_held_seconds job:": 1,
 			"lock_refusals_total": 4, "prefix_refusals_total job:": 2, "prefix_overruns_total job:": 1,
 			"lock_oldest_wait_seconds": 16, "prefix_oldest_wait_seconds job:": 6, "lock_oldest_poll_seconds": 5,
 		})

@@ -68,6 +68,9 @@ func writeIncident(b *strings.Builder, x *model.Incident) {
 	if x.Lease > 0 {
 		line("lease", "%v", x.Lease)
 	}
+	if x.Stall > 0 {
+		line("stall", "the cluster was stalled until %v after the expiry, and may have delayed a punctual release or renewal", x.Stall)
+	}
 	if x.By != nil {
 		line("by", "%s", clientText(x.By))
 	}
