@@ -170,3 +170,31 @@ func TestLockWatchDetails(t *testing.T) {
 	want(late, 7, 7, "")
 	want(ahead, 7, 7, details)
 }
+
+func TestFlushHidesItsSenderFromRestrictedUsers(t *testing.T) {
+	ts := serveFake(t, Config{Password: "secret"})
+	admin := dial(t, ts.addr)
+	for _, command := range []string{"AUTH secret", "CLIENT SETNAME janitor", "SET other x",
+		"ACL SETUSER team on >secret ~team:* +@all", "ACL SETUSER auditor on >secret %R~* +@all"} {
+		admin.do(command)
+	}
+	for user, sees := range map[string]bool{"team": false, "auditor": true} {
+		watch := func(options string) *peer {
+			p := dial(t, ts.addr)
+			p.do("HELLO 3 AUTH " + user + " secret")
+			p.do("LOCK.WATCH team:* " + options)
+			return p
+		}
+		plain, detailed := watch(""), watch("DETAILS")
+		_, place := told(t, plain)
+		told(t, detailed)
+		admin.do("FLUSHDB")
+		admin.do("SET other x")
+		resumed := watch("AFTER " + place + " DETAILS")
+		for _, got := range []string{plain.read(), detailed.read(), resumed.read(), lookAs(t, ts, user, "events"), lookAs(t, ts, user, "?lock=team:1")} {
+			if !strings.Contains(got, "flush") || strings.Contains(got, "janitor") != sees {
+				t.Errorf("%s gets %s", user, got)
+			}
+		}
+	}
+}

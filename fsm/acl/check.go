@@ -114,6 +114,11 @@ func (u *User) PermitsKey(key Key, match func(pattern, text string) bool) bool {
 	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allKeys || s.permitsKey(&key, match) })
 }
 
+// ReadsAllKeys reports whether the user, which may be nil, may read every key. Other users aren't told who flushed a database.
+func (u *User) ReadsAllKeys(match func(pattern, text string) bool) bool {
+	return u != nil && u.PermitsKey(Key{Name: "*", Access: Read, Pattern: true}, match)
+}
+
 // PermitsChannel reports whether one of the user's sets of rules permits a channel.
 func (u *User) PermitsChannel(ch Channel, match func(pattern, text string) bool) bool {
 	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allChannels || s.permitsChannel(&ch, match) })

@@ -94,6 +94,9 @@ func (c *Console) recentEvents(p *page, limit int, match func(*lockEvent) bool) 
 	})
 	for i := range events {
 		events[i].Gap = gaps[i]
+		if u := c.visitor.User; events[i].Name == "flush" && u != nil && !u.ReadsAllKeys(fsm.Match) {
+			events[i].Payload, events[i].By = "", nil
+		}
 	}
 	if oldest.Place != (fsm.Place{}) {
 		covered.From = p.clock.timeOf(&oldest)

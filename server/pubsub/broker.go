@@ -164,7 +164,7 @@ func (b *Broker) push(to audience, t *topic, words ...string) {
 	if t == nil {
 		return
 	}
-	var encoded encodings
+	var encoded, redacted encodings
 	for s := range t.subs {
 		if !t.wants(s, to) {
 			b.spend(&s.cost, 1)
@@ -179,7 +179,11 @@ func (b *Broker) push(to audience, t *topic, words ...string) {
 			continue
 		}
 		if ok {
-			b.deliver(s, &encoded, words...)
+			if e, last := s.visible(to.event), len(words)-1; e != to.event {
+				b.deliver(s, &redacted, append(words[:last:last], lockMessage(e, to.detailed))...)
+			} else {
+				b.deliver(s, &encoded, words...)
+			}
 			steps += PushSteps
 		}
 		b.spend(&s.cost, 1+steps)

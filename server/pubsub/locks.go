@@ -52,6 +52,14 @@ func lockMessage(e *fsm.Event, detailed bool) string {
 	return placeText(e.Place) + " " + e.Name + " " + strconv.FormatUint(e.Token, 10) + " " + by
 }
 
+// visible returns an event, which may be nil, or a copy without the sender if it is a flush and the subscriber is restricted.
+func (s *Subscriber) visible(e *fsm.Event) *fsm.Event {
+	if e == nil || e.Name != "flush" || s.user == nil || s.user().ReadsAllKeys(fsm.Match) {
+		return e
+	}
+	return &fsm.Event{Name: e.Name, Place: e.Place, Wall: e.Wall}
+}
+
 // placeText returns a place in the log as clients see it.
 func placeText(p fsm.Place) string {
 	return strconv.FormatUint(p.Index, 10) + "-" + strconv.FormatUint(p.Number, 10)
@@ -186,7 +194,7 @@ func (s *Subscriber) WatchLocksWith(db uint8, name string, seen *fsm.Place, deta
 	pattern := lockChannel(db, name)
 	s.conn.StartPushes()
 	return s.change(nil, inPlace, func([]string) []reply.Value {
-		first, refusal := s.broker.locksSince(db, pattern, seen, detailed)
+		first, refusal := s.locksSince(db, pattern, seen, detailed)
 		if refusal.IsError() {
 			return []reply.Value{refusal}
 		}
@@ -217,15 +225,15 @@ func (s *Subscriber) mayWatch(pattern string) bool {
 }
 
 // locksSince returns the first messages for WatchLocks. The lock is held.
-func (b *Broker) locksSince(db uint8, pattern string, seen *fsm.Place, detailed bool) ([]reply.Value, reply.Value) {
-	last := b.locks.last()
+func (s *Subscriber) locksSince(db uint8, pattern string, seen *fsm.Place, detailed bool) ([]reply.Value, reply.Value) {
+	last := s.broker.locks.last()
 	if seen == nil {
 		return []reply.Value{message("pmessage", pattern, lockChannel(db, ""), lockMessage(&fsm.Event{Name: "watch", Place: last}, detailed))}, reply.Value{}
 	}
 	if last.Before(*seen) && last != (fsm.Place{}) {
 		return nil, errWatchAhead
 	}
-	events, ok := b.locks.after(*seen)
+	events, ok := s.broker.locks.after(*seen)
 	if !ok {
 		return nil, errWatchMissed
 	}
@@ -241,7 +249,7 @@ func (b *Broker) locksSince(db uint8, pattern string, seen *fsm.Place, detailed 
 			return nil, errWatchMissed
 		}
 		if matched || isFlushOf(pattern, e, channel) {
-			missed = append(missed, message("pmessage", pattern, channel, lockMessage(e, detailed)))
+			missed = append(missed, message("pmessage", pattern, channel, lockMessage(s.visible(e), detailed)))
 		}
 	}
 	return missed, reply.Value{}

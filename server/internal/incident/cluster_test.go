@@ -33,11 +33,14 @@ func TestCommands(t *testing.T) {
 	admin("setnx other:1 x")
 	admin("del team:1")
 	admin("lock.break other:1")
+	admin("acl setuser other on >pw ~other:* +@all")
+	admin("set team:2 x")
+	login(t, cluster.Addr(), "other")("flushdb")
 	for line, want := range map[string]string{
 		"lock.history":                           "event delete",
 		"lock.history prefix t count 1":          "nodes 3 members 3",
 		"lock.history since 9223372036854775807": "name team:1",
-		"lock.history prefix other":              "incidents []",
+		"lock.history prefix other":              "by <nil>",
 		"lock.contention":                        "name team:1 refusals 1",
 		"lock.history name other:1":              "NOPERM",
 		"lock.contention name other:1":           "NOPERM",
@@ -61,7 +64,8 @@ func TestCommands(t *testing.T) {
 	admin("lock.contention") // waits until the node has caught up
 	cluster.Nodes[1].Stop()
 	cluster.Nodes[2].Stop()
-	if got := admin("lock.history"); strings.Count(got, "event ") != 2 || !strings.Contains(got, "gaps [] more 0 nodes 1 members 3") {
+	if got := admin("lock.history"); strings.Count(got, "event ") != 3 || !strings.Contains(got, "user other") ||
+		!strings.Contains(got, "gaps [] more 0 nodes 1 members 3") {
 		t.Errorf("after restarts, without a quorum: %s", got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/model"
 )
@@ -86,6 +87,12 @@ func (p *page) filter(q *query, user *acl.User) {
 	})
 	if extra := len(p.Records) - max(sel.Count, 0); extra > 0 {
 		p.Dropped, p.Records, p.More = positionOf(p.Records[extra-1]), p.Records[extra:], true
+	}
+	for i, x := range p.Records {
+		if x.Event == model.Flush && !user.ReadsAllKeys(fsm.Match) {
+			p.Records[i] = new(*x)
+			p.Records[i].By = nil
+		}
 	}
 	p.Spans = slices.DeleteFunc(p.Spans, func(s span) bool { return s.To.Index < p.Dropped.Index })
 	for i := range p.Spans {
