@@ -178,3 +178,11 @@ func TestLocksWithoutAGrantOnSeats(t *testing.T) {
 		expect(t, exit.OK, "break --yes "+name, want, "Broke")
 	}
 }
+
+func TestBreakOnSeatsWithoutReadingMembers(t *testing.T) {
+	l := nodeFor(t)
+	l.onSeats(t, "zadd permits 1 a")
+	l.onSeats(t, "expire permits 600")
+	l.do(t, "acl setuser breaker on nopass ~* +lock.info +lock.break +eval")
+	expect(t, exit.OK, "break --yes --user breaker permits", "Broke")
+}

@@ -30,5 +30,6 @@ const (
 	InvalidPlace = "invalid place"
 	CantResume   = "can't resume"
 	ReplyTooLong = "reply exceeds"
+	ScriptDenied = "The user executing the script"
 	NotMember    = "is no member of this cluster" // must end the reply
 )

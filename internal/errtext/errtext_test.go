@@ -44,6 +44,7 @@ func TestReleasedTexts(t *testing.T) {
 		errtext.CantResume:     "can't resume",
 		errtext.ReplyTooLong:   "reply exceeds",
 		errtext.NotMember:      "is no member of this cluster",
+		errtext.ScriptDenied:   "The user executing the script",
 	} {
 		if got != want {
 			t.Errorf("%q, but released clients match %q", got, want)

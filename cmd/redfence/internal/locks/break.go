@@ -14,6 +14,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/printable"
 )
@@ -172,6 +173,10 @@ func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any,
 		if result, ok := v.([]any); ok && len(result) == 2 {
 			fields, _ = result[0].([]any)
 			newest, _ = result[1].(int64)
+		}
+		// On seats, releases up to fadba25e needed no permission to read members. Without it, only the votes are compared.
+		if err != nil && l.OnSeats() && strings.Contains(err.Error(), errtext.ScriptDenied) {
+			err = nil
 		}
 	}
 	return l, fields, newest, err
