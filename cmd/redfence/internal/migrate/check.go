@@ -62,7 +62,7 @@ func (m *migration) checkKeys(p page) error {
 // checkLocks adds the source's native locks to the report, and the names on its other kind of port, shared or seat. These exclude the
 // source's clients now, and would not after the move.
 func (m *migration) checkLocks() error {
-	if !m.from.isRedfence() || m.from.seat() != 0 && m.from.info["locks_shared"] == "0" {
+	if !m.from.isRedfence() {
 		return nil
 	}
 	for db := range fsm.Databases {
@@ -121,20 +121,20 @@ func (m *migration) checkTarget() error {
 
 // checkReplaced counts the keys that --replace deletes, and refuses those that can hardly be left from a move.
 func (m *migration) checkReplaced() error {
-	var deleted report
+	deleted := &m.replaced
 	err := m.scan(m.to, func(p page) error {
 		return m.to.read(p.names, func(keys []key) error {
 			for _, k := range keys {
 				if deleted.count(&k); k.obstacle(m.to) != "" || k.ttl == noTTL && m.report.Keys == 0 {
 					return fmt.Errorf("--replace would delete the target's %s, which the source can't replace: "+
-						"check the order of --from and --to, and --exclude or delete the key", describe(p.db, k.name))
+						"check the order of --from and --to, then delete the key, or keep it by --exclude", describe(p.db, k.name))
 				}
 			}
 			return nil
 		})
 	})
 	if err == nil && deleted.Keys > 0 {
-		m.print(fmt.Sprintf("--replace deletes %v from the target", &deleted))
+		m.print(fmt.Sprintf("--replace deletes %v from the target", deleted))
 	}
 	return err
 }
@@ -143,11 +143,16 @@ func (m *migration) checkReplaced() error {
 func (m *migration) checkMemory() error {
 	limit, _ := strconv.ParseInt(m.to.info["maxmemory"], 10, 64)
 	used, _ := strconv.ParseInt(m.to.info["used_memory_dataset"], 10, 64)
-	if m.replace {
+	if m.replaced.Keys > 0 { // their share is unknown
 		used = 0
 	}
-	if needed := m.report.Bytes + m.report.Keys*keyBytesMin; m.to.isRedfence() && limit > 0 && used+needed > limit {
+	seats, _ := strconv.ParseInt(m.to.info["seats"], 10, 64)
+	switch needed := m.report.Bytes + m.report.Keys*keyBytesMin; {
+	case !m.to.isRedfence() || limit == 0:
+	case used+needed > limit:
 		return fmt.Errorf("the keys need at least %s, and the target has room for %s: raise its --maxmemory", terminal.Bytes(needed), terminal.Bytes(max(0, limit-used)))
+	case m.to.seat() != 0 && seats*needed > limit:
+		m.warn(fmt.Sprintf("%d masters of this size need at least %s: raise the target's --maxmemory", seats, terminal.Bytes(seats*needed)))
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ type migration struct {
 	*progress
 	from, to *server
 	report   report
+	replaced report // the keys that --replace deletes
 }
 
 // run makes the passes. Its error says in which state it has left the target.

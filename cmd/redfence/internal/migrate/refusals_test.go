@@ -107,9 +107,9 @@ func TestMemoryLimit(t *testing.T) {
 	t.Parallel()
 	from, to := startRedis(t), redfencetest.Start(t, 1, func(c *node.Config) { c.MaxMemory = 1 << 20 }).Nodes[0]
 	send(t, from, "eval for\ti=1,3000\tdo\tredis.call('set',i,i)end 0")
-	invocation{from: from, to: to.Seats[0]}.succeeds(t)
+	invocation{from: from, to: to.Seats[0]}.succeeds(t, "warning: 3 masters")
 	expectReply(t, to.Seats[0], "memory usage 1", fmt.Sprint(keyBytesMin+2))
-	invocation{from: from, to: to.Seats[1], flags: "--dry-run"}.fails(t, "raise its --maxmemory")
+	invocation{from: from, to: to.Seats[1], flags: "--replace"}.fails(t, "raise its --maxmemory")
 	send(t, to.Seats[1], "flushall") // as the guide advises for an abandoned target
 	expectReply(t, to.Seats[0], "dbsize", "3000")
 }
