@@ -151,7 +151,7 @@ func (c *call) put(rec *record) {
 	c.s.tokens++
 	c.s.version++
 	rec.token, rec.version, rec.since = c.s.tokens, c.s.version, c.s.clock.now
-	rec.client, rec.script = c.grantee(old, rec), c.s.script.fingerprint()
+	rec.client, rec.plain = c.grantee(old, rec), !c.s.script.comparesOwner()
 	rec.grant = c.s.grantFor(c.db, rec)
 	c.s.put(c.db, rec)
 	if known != nil && old == nil && c.db.space == SharedSpace {

@@ -40,15 +40,16 @@ type Observation struct {
 	Space, DB uint8
 	Reader    bool // of an expiry: other SHARED holders don't conflict with this one
 	Release   bool // of OwnerMissed: the command is known to be a release, not an extend
-	// Script is a fingerprint of a script, or of all plain commands, and 0 for none. An expiry has that which created the string, unless it
-	// came from a snapshot. A script has its own if it can acquire the key, but may be a renewal that found its lock gone.
-	Script  uint8
-	Events  int // how many of Result.Events came before; a script's own come after
-	Key     string
-	Command string
-	Owners  []string // of an expired grant, or the arguments of a command that may be owners
-	Client  *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed without a Script
-	Session uint64
+	// PlainAcquire marks the expiry of a string whose acquire could not also be a renewal. Snapshots don't keep that.
+	PlainAcquire bool
+	// MayRenew marks a script that can acquire the key, but may be a renewal that found its lock gone.
+	MayRenew bool
+	Events   int // how many of Result.Events came before; a script's own come after
+	Key      string
+	Command  string
+	Owners   []string // of an expired grant, or the arguments of a command that may be owners
+	Client   *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed without MayRenew
+	Session  uint64
 	// Of an expiry: the token, and the microseconds from the grant to its deadline, since then, and of its last lease (0 if unknown).
 	Token                uint64
 	Held, Overdue, Lease int64
@@ -74,7 +75,7 @@ type observer struct {
 }
 
 // scriptRole is what a node has learned about a script. A refused acquire and a late release look alike: both name the key and an owner,
-// and change nothing. But a release never creates the key. Some renewals do, so Observation.Script decides those for each grant.
+// and change nothing. But a release never creates the key. Some renewals do, so Observation.PlainAcquire decides those for each grant.
 type scriptRole struct {
 	acquires uint64 // bit i: it has created KEYS[i+1], or NX has kept it from that
 	releases bool   // it has removed KEYS[1]
@@ -82,13 +83,8 @@ type scriptRole struct {
 	writes, creates, compares bool
 }
 
-// fingerprint returns the Observation.Script of the command at hand. A collision can hide an overrun, but never invents one.
-func (r *scriptRun) fingerprint() uint8 {
-	if r.sha1 == "" {
-		return 1
-	}
-	return max(2, r.sha1[0]*101+r.sha1[1]*11+r.sha1[2])
-}
+// comparesOwner reports whether the command at hand is a script that may renew a lock as well as acquire it.
+func (r *scriptRun) comparesOwner() bool { return r.role != nil && r.role.compares }
 
 func (o *observer) reset() {
 	o.list, o.owners, o.clients = emptied(o.list), emptied(o.owners), emptied(o.clients)
@@ -202,8 +198,8 @@ func (c *call) isTaken(key string) bool {
 }
 
 // observeScript observes a script that began at start.
-func (c *call) observeScript(p *script.Program, keys, args []string, start savepoint) {
-	run, role := &c.s.script, c.s.observer.roleOf(p)
+func (c *call) observeScript(keys, args []string, start savepoint) {
+	run, role := &c.s.script, c.s.script.role
 	if !role.writes && !run.wrote {
 		return
 	}
@@ -231,7 +227,7 @@ func (c *call) observeScript(p *script.Program, keys, args []string, start savep
 		o := c.observe(outcome, key, owners)
 		o.Release, o.Events = role.releases, start.events
 		if role.compares && outcome != OwnerMissed && (at < 0 || changes[at].old == nil) {
-			o.Script, o.Client = run.fingerprint(), c.s.observer.keepClient(c.client)
+			o.MayRenew, o.Client = true, c.s.observer.keepClient(c.client)
 		}
 	}
 }
@@ -254,7 +250,7 @@ func (s *State) observeExpiredRecord(num uint8, r *record, token uint64) {
 		x := holder{token: token, since: r.since, deadline: r.deadline, client: r.client, options: r.options, ttl: r.ttl}
 		s.observeExpiry(num, r.key, &x, false, owners...)
 		if isString(r) {
-			s.observer.list[len(s.observer.list)-1].Script = r.script
+			s.observer.list[len(s.observer.list)-1].PlainAcquire = r.plain
 		}
 	}
 }

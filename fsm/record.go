@@ -36,7 +36,7 @@ type record struct {
 	options  *lockOptions          // of a lock of one owner made by LOCK.ACQUIRE, else nil
 	kind     valueKind
 	source   source
-	script   uint8  // see Observation.Script
+	plain    bool   // see Observation.PlainAcquire
 	db       uint8  // the order of the database that has it
 	ttl      uint32 // see State.LeaseTTL
 }

@@ -13,12 +13,12 @@ import (
 // scriptRun is one script while it runs: the script.Host that its redis.call
 // reaches. What SELECT chooses holds for this script only.
 type scriptRun struct {
-	inner    call // the command that the script is calling
-	sha1     string
-	args     []string // ARGV
-	found    *record  // by the last EXISTS
-	version  uint64   // State.version when the script began
-	noMemory bool     // State.isFull was true when the script began
+	inner    call        // the command that the script is calling
+	role     *scriptRole // nil unless the script is observed
+	args     []string    // ARGV
+	found    *record     // by the last EXISTS
+	version  uint64      // State.version when the script began
+	noMemory bool        // State.isFull was true when the script began
 	allowOOM bool
 	wrote    bool // and so may go on writing, as in Redis
 	denied   bool // a command was refused to its user
@@ -39,7 +39,10 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	}
 	run := &c.s.script // one at a time, and nothing is kept of it
 	defer func() { *run = scriptRun{} }()
-	run.noMemory, run.allowOOM, run.version, run.sha1, run.args = noMemory, p.Flags.AllowOOM, c.s.version, p.SHA1, args
+	run.noMemory, run.allowOOM, run.version, run.args = noMemory, p.Flags.AllowOOM, c.s.version, args
+	if c.s.Observes && !readOnly {
+		run.role = c.s.observer.roleOf(p)
+	}
 	run.inner.reset(c.s, c.db, c.client)
 	start := c.s.savepoint()
 	limits := c.scriptLimits()
@@ -64,8 +67,8 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 	if len(args) > 0 && !run.wrote {
 		run.inner.noteQuorumAsked(run.found, args[0])
 	}
-	if c.s.Observes && !readOnly && !run.denied {
-		c.observeScript(p, keys, args, start)
+	if run.role != nil && !run.denied {
+		c.observeScript(keys, args, start)
 	}
 	if g := run.inner.grant; g != 0 && (c.grant == 0 || g < c.grant) {
 		c.grant = g

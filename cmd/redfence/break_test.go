@@ -177,6 +177,8 @@ func TestLocksWithoutAGrantOnSeats(t *testing.T) {
 		expect(t, exit.OK, "explain "+name, want, "at the latest, in 8h", "Make sure that every holder has stopped", "redfence break")
 		expect(t, exit.OK, "break --yes "+name, want, "Broke")
 	}
+	l.onSeats(t, "set counter 500#")
+	expect(t, exit.OK, "explain --json counter", `"undecided"`)
 }
 
 func TestBreakOnSeatsWithoutReadingMembers(t *testing.T) {

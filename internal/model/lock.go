@@ -162,13 +162,13 @@ func (l *Lock) State() State {
 }
 
 // hasOwnerPerSeat reports whether three or more seats all have different owners. Some libraries lock that way, while clients that split
-// the votes release them at once.
+// the votes release them at once. Values without a lease are rather counters.
 func (l *Lock) hasOwnerPerSeat() bool {
 	owners := map[string]bool{}
 	for _, vote := range l.Votes {
 		owners[vote.Owner] = true
 	}
-	return len(owners) >= 3 && len(owners) == len(l.Votes)
+	return l.Left >= 0 && len(owners) >= 3 && len(owners) == len(l.Votes)
 }
 
 // field returns a field of a map, or null.

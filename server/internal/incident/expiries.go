@@ -23,7 +23,8 @@ type expiry struct {
 	next        *successor
 	reported    position // of the first late command
 	lateSeats   uint16   // bit i: seat i has got a late command
-	db, script  uint8
+	db          uint8
+	plain       bool // see fsm.Observation.PlainAcquire
 	reader      bool
 	overlapped  bool // reported with a successor
 }
@@ -63,8 +64,7 @@ func stallOf(overdue int64) time.Duration {
 // isRenewedBy reports whether a script that can acquire the lock is the holder's late renewal, after a rival's turn. A client that reuses
 // its owner for a new acquire sends the same command as for the expired grant.
 func (x *expiry) isRenewedBy(o *fsm.Observation) bool {
-	return x.next != nil && x.script != 0 && o.Script != 0 && o.Script != x.script &&
-		o.Client.Name == x.holder.Name && o.Client.Library == x.holder.Library
+	return x.next != nil && x.plain && o.MayRenew && o.Client.Name == x.holder.Name && o.Client.Library == x.holder.Library
 }
 
 // expiries is the table of recent expiries. Most keys that expire are never used again, so they can't push out the contested ones.
@@ -74,7 +74,7 @@ type expiries struct {
 }
 
 func (t *expiries) add(id uint64, o *fsm.Observation, at instant) {
-	x := &expiry{id: id, holder: o.Client, token: o.Token, held: o.Held, lease: o.Lease, overdue: o.Overdue, at: at, db: o.DB, script: o.Script, reader: o.Reader}
+	x := &expiry{id: id, holder: o.Client, token: o.Token, held: o.Held, lease: o.Lease, overdue: o.Overdue, at: at, db: o.DB, plain: o.PlainAcquire, reader: o.Reader}
 	for _, owner := range o.Owners {
 		if !isCounter(owner) {
 			x.owners = append(x.owners, maphash.String(seed, owner))

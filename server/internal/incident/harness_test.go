@@ -21,6 +21,7 @@ var scripts = map[string]string{
 	"unlock":  `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0`,
 	"renew":   `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('set', KEYS[1], ARGV[1], 'px', 1000) end return 0`,
 	"retake":  `if (redis.call('get', KEYS[1]) or ARGV[1]) == ARGV[1] then return redis.call('set', KEYS[1], ARGV[1], 'px', 1000) end`,
+	"relock":  `if (redis.call('get', KEYS[1]) or ARGV[1]) == ARGV[1] then return redis.call('set', KEYS[1], ARGV[1], 'px', 2000) end`,
 	"holds":   `return redis.call('get', KEYS[1]) == ARGV[1]`,
 	"nxlock":  `return redis.call('set', KEYS[1], ARGV[1], 'nx', 'px', 1000)`,
 	"probe":   `if redis.call('exists', KEYS[1]) == 1 then return 0 end return redis.call('set', KEYS[1], ARGV[1], 'px', 1000)`,

@@ -136,10 +136,11 @@ func (r *Recorder) observation(o *fsm.Observation) {
 	id := nameID(o.DB, o.Key)
 	switch o.Outcome {
 	case fsm.KeyUsed, fsm.AcquireRefused:
-		if x := r.expiries.find(id, o.Owners); x != nil && x.isRenewedBy(o) {
+		switch x := r.expiries.find(id, o.Owners); {
+		case x == nil:
+		case x.isRenewedBy(o) && !x.overlapped: // only once: the client then knows of its loss, and may poll with the same script
 			r.overrun(x, o.Key, o)
-			return
-		} else if x != nil {
+		case !x.isRenewedBy(o) || o.Outcome == fsm.KeyUsed:
 			r.expiries.forget(id, o.Owners)
 		}
 		if o.Outcome == fsm.AcquireRefused && !r.entry.replayed && r.contention.refused(id, o, &r.entry) {

@@ -53,6 +53,8 @@ func TestIncidents(t *testing.T) {
 		"acquired by a script":    {"c retake j C; a nxlock k A; 1s; 1s; b set k B; 2s; a retake k A", overlap},
 		"retake without a rival":  {expired + "1s; a retake k A; a unlock k A", ""},
 		"owner is reused":         {"a retake k A; a retake k A; 1s; b retake k B; a retake k A; b unlock k B; a retake k A", ""},
+		"TTL in the script":       {"a retake k A; 1s; b retake k B; 1s; a relock k A", ""},
+		"standby polls":           {"c retake j C;" + takenOver + "a retake k A; 1s; a retake k A; b unlock k B; a retake k A", overlap},
 		"key was copied":          {"copier set k A px 1000; 1s; b retake k B; a retake k A", ""},
 
 		"left to expire":         {takenOver + "b unlock k B", ""},
