@@ -4,25 +4,24 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/redlockcompat"
-	"github.com/redfence/redfence/server/internal/closing"
-	"github.com/redfence/redfence/server/topology"
 )
 
-// Workarounds for single drivers and tools. Package redlockcompat knows the drivers by name.
+// Workarounds for single drivers and tools. Package redlockcompat knows the drivers by name. roles.go has the failover of
+// StackExchange.Redis.
 
 // driverState is what the workarounds remember of a connection.
 type driverState struct {
-	asksSettings bool         // see noteGreeting
-	knownRole    atomic.Int32 // of this node, as the driver remembers it: see watchRole
-	returned     bool         // the client connected while mustLeave was true, and it has been since: see redirection
-	closesEarly  atomic.Bool  // see sendDriversAway
-	debugRefused bool         // see noteScriptDebug
+	asksSettings bool        // see noteGreeting
+	asksChannel  atomic.Bool // see noteGreeting
+	knowsReplica atomic.Bool // the last role that roleForDriver returned is replica
+	knewMaster   atomic.Bool // any of them was master
+	returned     bool        // the client connected while mustLeave was true, and it has been since: see redirection
+	closesEarly  atomic.Bool // see sendDriversAway
+	debugRefused bool        // see noteScriptDebug
 }
 
 // asksEveryServer reports whether the driver sends CLUSTER or SENTINEL to learn the kind of server, whatever its user has configured.
@@ -30,59 +29,14 @@ func (c *connection) asksEveryServer() bool {
 	return c.driver.asksSettings || redlockcompat.AsksEveryServer(c.libName)
 }
 
-// noteGreeting recognises StackExchange.Redis without its library name by a setting that it asks for before SENTINEL and CLUSTER. It
-// must run before the permission check: most users may not run CONFIG.
+// noteGreeting recognises StackExchange.Redis without its library name by a setting that it asks for before SENTINEL and CLUSTER, and by
+// its channel. It must run before the permission check: most users may not run CONFIG.
 func (c *connection) noteGreeting(spec *fsm.Spec, args []string) {
 	if spec.Name == "config|get" && (strings.EqualFold(args[2], "slave-read-only") || strings.EqualFold(args[2], "replica-read-only")) {
 		c.driver.asksSettings = true
 	}
-}
-
-// StackExchange.Redis asks a node for its role when it connects, and then once a minute. So a node closes its connections when the role
-// changes, as Redis Sentinel does with the servers that it reconfigures. The former master closes them first: if version 2.8.58 sees two
-// masters at once, it doesn't use one of them again while that is a master.
-
-// Values of driverState.knownRole.
-const (
-	noKnownRole = iota // the driver has not asked, or doesn't keep the answer
-	knownAsMaster
-	knownAsReplica
-)
-
-// noteRole records the role that the connection is told.
-func (c *connection) noteRole(r topology.Replication) {
-	switch {
-	case !c.driver.asksSettings && !redlockcompat.RemembersRoles(c.libName):
-	case r.IsReplica:
-		c.driver.knownRole.Store(knownAsReplica)
-	default:
-		c.driver.knownRole.Store(knownAsMaster)
-	}
-}
-
-// watchRole closes the connections that know an outdated role of this node, until the server shuts down.
-func (s *Server) watchRole() {
-	var promoted time.Time // when this node began to lead; zero once the connections are closed
-	for last := ""; sleep.For(rolePoll, s.ctx.Done()); {
-		leader, _ := s.backend.Leader()
-		switch {
-		case leader != last && leader == s.cfg.NodeID:
-			promoted = time.Now()
-		case leader != last:
-			promoted = time.Time{}
-			s.closeKnownAs(knownAsMaster)
-		case !promoted.IsZero() && time.Since(promoted) >= promotionDelay:
-			promoted = time.Time{}
-			s.closeKnownAs(knownAsReplica)
-		}
-		last = leader
-	}
-}
-
-// closeKnownAs ends the connections that know a role, once the requests that were read are answered. Their ephemeral locks keep their leases.
-func (s *Server) closeKnownAs(role int32) {
-	for _, c := range s.conns.matching(func(c *connection) bool { return c.driver.knownRole.Load() == role }) {
-		c.Close(closing.RoleChanged, closing.AfterPipeline)
+	if spec.Name == "subscribe" && strings.HasSuffix(args[1], reconfigureChannel) { // behind the driver's channelPrefix
+		c.driver.asksChannel.Store(true)
 	}
 }
 

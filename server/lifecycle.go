@@ -74,9 +74,6 @@ func New(backend Backend, cfg Config) (*Server, error) {
 		Ready: s.ready, IsFull: s.admission.IsFull, Registry: s.reporter.Registry, Console: newConsole(s), Profiles: cfg.Profiles,
 		Lobby: lobby.New(HTTPConnectionsMax), Log: s.log,
 	}
-	if hasRoles(cfg.RedisMode) {
-		go s.watchRole()
-	}
 	return s, nil
 }
 

@@ -42,6 +42,14 @@ const (
 	// one to close its connections.
 	rolePoll       = 50 * time.Millisecond
 	promotionDelay = 300 * time.Millisecond
+	// transferGrace is the time that StackExchange.Redis has to find a new master while the former one still serves it. demotionDelay holds
+	// back the former master's role, so that the new master's arrives first and the driver is never without one.
+	transferGrace = 2 * time.Second
+	demotionDelay = 200 * time.Millisecond
+	// A leader repeats its message to that driver every reconfigureEvery. For a silent member it does so for reconfigureFor, which
+	// outlasts a choice in progress.
+	reconfigureEvery = time.Second
+	reconfigureFor   = 7 * time.Second
 )
 
 // Memory. The memory of replies, from when they are made until they are written, is bounded by the

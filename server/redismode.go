@@ -46,12 +46,13 @@ func (c *connection) serverMode() string {
 
 // replication returns the role of the node for ROLE, INFO, HELLO and CONFIG.
 func (c *connection) replication() topology.Replication {
+	if c.remembersRoles() {
+		return c.roleForDriver()
+	}
 	if !hasRoles(c.redisMode()) {
 		return topology.Replication{}
 	}
-	r := c.view().Replication(c.tls)
-	c.noteRole(r)
-	return r
+	return c.view().Replication(c.tls)
 }
 
 // hasRoles reports whether only one node is the master in a mode.

@@ -116,6 +116,7 @@ type Server struct {
 	idleSeconds  atomic.Int64 // the setting timeout; 0 for none
 	failing      atomic.Bool  // see isFailing
 	leaving      atomic.Bool  // see Leave
+	watchesRoles sync.Once    // starts the polling of roles.go, which only StackExchange.Redis needs
 	announcing   sync.Mutex   // keeps the announcements of LeaderChanged in order
 	sweeping     sync.Mutex   // held while UsersChanged looks at all connections
 	usersChanged atomic.Bool  // since the last look
