@@ -286,9 +286,9 @@ compat-restarts: build ## four lock libraries through kills and rolling restarts
 	$(GOTEST) -timeout 30m -count=1 -v ./tests/compat -run TestRestarts -restarts $(or $(RESTARTS),8)
 
 .PHONY: compat-moving
-compat-moving: build ## docs/moving.md there and back under three lock libraries, about six minutes; needs redis-server, Java, Maven and Node
+compat-moving: build ## docs/moving.md there and back under three lock libraries, about seven minutes; needs redis-server, Java, Maven and Node
 	@$(NEEDS) redis java node
-	$(GOTEST) -timeout 30m -count=1 -parallel 4 -v ./tests/compat -run TestMoving -moving
+	$(GOTEST) -timeout 30m -count=1 -parallel 2 -v ./tests/compat -run TestMoving -moving
 
 .PHONY: compat-overrun
 compat-overrun: build ## the history names the paused holders of four lock libraries after full load and a kill of the leader: TIME=1m; needs Java, Maven, Python and Node
@@ -439,7 +439,7 @@ bench-micro: ## what a script, a batch and a read cost
 	$(GOTEST) -run '^$$' -bench . -benchmem ./fsm/script ./server/replica
 
 .PHONY: bench-migrate
-bench-migrate: build ## time and memory of redfence migrate, from Redis to three nodes and back; needs redis-server
+bench-migrate: build ## time and memory of redfence migrate, from Redis to three nodes and back, about five minutes; needs redis-server
 	$(GOTEST) -run '^$$' -bench Migrate -benchtime 1x ./tests/process
 
 .PHONY: bench-guard

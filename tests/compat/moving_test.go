@@ -80,7 +80,7 @@ func followGuide(t *testing.T, chains []preparedChain, masters int, killed bool)
 			}
 			s.run(rest, "")
 			c.Ready()
-			logAt(t, "%s was away for %v", s.public, time.Since(began).Round(time.Millisecond))
+			logAt(t, "moved %s in %v", s.public, time.Since(began).Round(time.Millisecond))
 			s.checkServer(block == move)
 			waitInFullRun(movingLease)
 			f.awaitProgress()
