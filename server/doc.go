@@ -21,8 +21,8 @@
 //	resp.Conn -> connection.processCommand -> batch -> Backend.DoSome -> resp.Conn
 //
 // Read serve.go first, then dispatch.go (a command), batch.go (a pipeline), blocking.go (a wait) and transaction.go (MULTI). handlers.go
-// lists the commands that never reach the state machine. Every connection ends through connection.Close, and drivers.go has the workarounds
-// for single drivers. State that connections share belongs to the packages under internal, which New puts together.
+// lists the commands that never reach the state machine. Every connection ends through connection.Close, and drivers.go and roles.go have
+// the workarounds for single drivers. State that connections share belongs to the packages under internal, which New puts together.
 //
 // # Internal packages
 //

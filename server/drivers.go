@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -32,11 +33,16 @@ func (c *connection) asksEveryServer() bool {
 // noteGreeting recognises StackExchange.Redis without its library name by a setting that it asks for before SENTINEL and CLUSTER, and by
 // its channel. It must run before the permission check: most users may not run CONFIG.
 func (c *connection) noteGreeting(spec *fsm.Spec, args []string) {
-	if spec.Name == "config|get" && (strings.EqualFold(args[2], "slave-read-only") || strings.EqualFold(args[2], "replica-read-only")) {
-		c.driver.asksSettings = true
+	isChannel := func(name string) bool { // the driver may have a channelPrefix
+		return name == reconfigureChannel || redlockcompat.RemembersRoles(c.libName) && strings.HasSuffix(name, reconfigureChannel)
 	}
-	if spec.Name == "subscribe" && strings.HasSuffix(args[1], reconfigureChannel) { // behind the driver's channelPrefix
+	switch {
+	case spec.Name == "config|get" && (strings.EqualFold(args[2], "slave-read-only") || strings.EqualFold(args[2], "replica-read-only")):
+		c.driver.asksSettings = true
+	case spec.Name == "subscribe" && isChannel(args[1]):
 		c.driver.asksChannel.Store(true)
+	case spec.Name == "reset", spec.Name == "unsubscribe" && (len(args) == 1 || slices.ContainsFunc(args[1:], isChannel)):
+		c.driver.asksChannel.Store(false)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // Failover of StackExchange.Redis. The driver connects to all nodes that it knows, and chooses the first master that answers within 5 s.
-// It chooses again only if a connection ends, a role changes or a message arrives on reconfigureChannel, and ignores these events while it
+// It chooses again only if a connection closes, a role changes or a message arrives on reconfigureChannel, and ignores these events while it
 // is choosing. Without a master its writes fail at once, and DistributedLock gives up a lock after one failed renewal.
 
 // reconfigureChannel is where any message makes the driver ask all nodes for their roles.
@@ -63,7 +63,7 @@ func knowsReplica(c *connection) bool { return c.driver.knowsReplica.Load() }
 func knewMaster(c *connection) bool   { return c.driver.knewMaster.Load() }
 
 // watchQuorum runs until shutdown. Without a quorum it makes drivers reconnect regularly, since a load balancer may have a better node.
-// If all nodes are masters, it also does so when the quorum is back, and reports silent members: a silent host ends no connection.
+// If all nodes are masters, it also does so when the quorum is back, and reports silent members: a silent host closes no connection.
 func (s *Server) watchQuorum(oneMaster bool) {
 	isNewlySilent := func(m replica.MemberStatus) bool {
 		over := m.Heard - max(reconfigureEvery, s.cfg.Heartbeat)
@@ -125,7 +125,7 @@ func (s *Server) watchLeader(leader string, term uint64) {
 	}
 }
 
-// closeForRole ends connections once the requests that were read are answered. Their ephemeral locks keep their leases.
+// closeForRole closes connections once the requests that were read are answered. Their ephemeral locks keep their leases.
 func (s *Server) closeForRole(outdated func(*connection) bool) {
 	for _, c := range s.conns.matching(outdated) {
 		c.Close(closing.RoleChanged, closing.AfterPipeline)

@@ -113,13 +113,17 @@ func TestSilentMemberIsReported(t *testing.T) {
 	inRoleScene(t, RedisModeAuto, func(s *roleScene) {
 		commands := s.greet(asDotnet, "ACL SETUSER team on >pw +@lock ~team:*").wantRole("master")
 		wanted := map[*peer]string{
-			s.greet("HELLO 3", asDotnet):                  ">" + reconfigure,
-			s.greet(subscribes):                           "*" + reconfigure,
-			s.greet("AUTH team pw", asDotnet, subscribes): "*" + reconfigure,
-			s.greet("AUTH team pw", subscribes):           "",
-			s.greet(subscribes, "UNSUBSCRIBE"):            "",
-			s.greet("HELLO 3", asOldDotnet):               "",
-			s.greet("PSUBSCRIBE *"):                       "",
+			s.greet("HELLO 3", asDotnet):                   ">" + reconfigure,
+			s.greet(subscribes):                            "*" + reconfigure,
+			s.greet("AUTH team pw", asDotnet, subscribes):  "*" + reconfigure,
+			s.greet("AUTH team pw", subscribes):            "",
+			s.greet(subscribes, "UNSUBSCRIBE"):             "",
+			s.greet("HELLO 3", asOldDotnet):                "",
+			s.greet(asDotnet, subscribes, "UNSUBSCRIBE"):   "",
+			s.greet(asDotnet, subscribes, "RESET"):         "",
+			s.greet("SUBSCRIBE app:" + reconfigureChannel): "",
+			s.greet(asDotnet, subscribes, "UNSUBSCRIBE x"): "*" + reconfigure,
+			s.greet("PSUBSCRIBE *"):                        "",
 		}
 		for heard, messages := range map[time.Duration]int{0: 0, 2 * time.Second: 2, 7 * time.Second: 2, time.Minute: 0} {
 			s.set("n1", heard)

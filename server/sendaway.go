@@ -48,7 +48,7 @@ func (c *connection) noteError(v reply.Value) {
 		failed = true
 		c.server.failing.Store(true)
 	}
-	// StackExchange.Redis reads a key in its greeting, and would reconnect in a tight loop. watchQuorum closes its connection.
+	// StackExchange.Redis reads a key in its handshake, and would reconnect in a tight loop. watchQuorum closes its connection.
 	if failed && c.mustLeave() && !(knowsReplica(c) && c.server.directory.HasLostQuorum()) {
 		c.sendAway()
 	}
