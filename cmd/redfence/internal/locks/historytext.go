@@ -69,7 +69,7 @@ func writeIncident(b *strings.Builder, x *model.Incident) {
 		line("lease", "%v", x.Lease)
 	}
 	if x.Stall > 0 {
-		line("stall", "the cluster was stalled until %v after the expiry, and may have delayed a punctual release or renewal", x.Stall)
+		line("stall", "the cluster was stalled until %v after the expiry, and may have delayed a release or renewal that was sent in time", x.Stall)
 	}
 	if x.By != nil {
 		line("by", "%s", clientText(x.By))

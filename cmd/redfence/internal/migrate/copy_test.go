@@ -90,7 +90,7 @@ func TestInterruption(t *testing.T) {
 	from, to := startNode(t).Seats[0], startNode(t).Addr
 	send(t, from, "rpush queue a b")
 	stop := map[string]func(func()){"verifying the source": func(interrupt func()) { interrupt() }}
-	invocation{from: from, to: to, before: stop}.fails(t, "incomplete", "To go back", "--replace")
+	invocation{from: from, to: to, before: stop}.fails(t, "incomplete", "To roll back", "--replace")
 	invocation{from: from, to: to, flags: "--replace"}.succeeds(t)
 	expectReply(t, to, "lrange queue 0 -1", "[a b]")
 }

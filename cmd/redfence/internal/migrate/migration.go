@@ -45,15 +45,15 @@ func (m *migration) run() error {
 		err = m.checkWrites(writes)
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nNothing was written. To go back, reopen the source to its clients, unless they have already used the target", err)
+		return fmt.Errorf("%w\nNothing was written. To roll back, reopen the source to its clients, unless they have already used the target", err)
 	}
 	if err = m.copy(); err == nil {
 		err = m.checkWrites(writes)
 	}
 	if err != nil {
 		return fmt.Errorf("%w\nThe copy is incomplete: keep clients away from the target. The source is unchanged.\n"+
-			"To go on, repeat the command with --replace, which first deletes the target's matching keys.\n"+
-			"To go back, copy nothing: reopen the source to its clients, and delete the target's copies (docs/moving.md#if-the-copy-fails)", err)
+			"To retry, repeat the command with --replace, which first deletes the target's matching keys.\n"+
+			"To roll back, copy nothing: reopen the source to its clients, and delete the target's copies (docs/moving.md#if-the-copy-fails)", err)
 	}
 	return nil
 }
