@@ -74,9 +74,10 @@ func followGuide(t *testing.T, chains []preparedChain, masters int, killed bool)
 		for _, s := range sites {
 			began, rest := time.Now(), block
 			if killed {
-				s.run(block, map[string]string{move: s.private, back: s.closed}[block])
+				at := strings.LastIndex(block, "redfence migrate")
+				s.run(block[:at+strings.Index(block[at:], "&&")], map[string]string{move: s.private, back: s.closed}[block])
 				waitInFullRun(movingLease / 3)
-				rest = strings.Replace(block[strings.LastIndex(block, "redfence migrate"):], "migrate", "migrate --replace", 1)
+				rest = strings.Replace(block[at:], "migrate", "migrate --replace", 1)
 			}
 			s.run(rest, "")
 			c.Ready()
@@ -154,12 +155,12 @@ func (s *site) run(block, killAt string) {
 			s.killHalfway(pid, killAt)
 		}
 	}
-	if err := cmd.Wait(); (err != nil) != (killAt != "") || err != nil && cmd.ProcessState.ExitCode() != 128+int(syscall.SIGKILL) {
+	if err := cmd.Wait(); err != nil && (killAt == "" || cmd.ProcessState.ExitCode() != 128+int(syscall.SIGKILL)) {
 		s.t.Fatalf("%v\n%s\n%s", err, block, log)
 	}
 }
 
-// killHalfway kills the command once the target has keys. The command runs only between two polls, so that it can't finish first.
+// killHalfway kills the command once the target has keys. The command runs only between two polls, so it rarely finishes first.
 func (s *site) killHalfway(pid int, target string) {
 	client := process.NewClient(target)
 	defer client.Close()
@@ -171,7 +172,8 @@ func (s *site) killHalfway(pid int, target string) {
 			return false
 		}
 		s.t.Logf("killing the copy at %d keys", keys)
-		return syscall.Kill(pid, syscall.SIGKILL) == nil
+		_ = syscall.Kill(pid, syscall.SIGKILL)
+		return true
 	})
 }
 

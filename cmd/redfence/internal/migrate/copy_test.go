@@ -95,6 +95,20 @@ func TestInterruption(t *testing.T) {
 	expectReply(t, to, "lrange queue 0 -1", "[a b]")
 }
 
+// TestFailoverIsNoChange pauses the source's leases by a loss of quorum, while those of the target run.
+func TestFailoverIsNoChange(t *testing.T) {
+	t.Parallel()
+	c, to := redfencetest.Start(t, 2, func(c *node.Config) { c.NoLeaderWait = time.Minute }), startNode(t).Addr
+	from := c.Addr()
+	send(t, from, "set lock a px 600000")
+	failover := func(func()) {
+		leader := c.StopLeader()
+		send(t, to, "blpop nothing 0.3") // longer than slackMillis
+		leader.Restart()
+	}
+	invocation{from: from, to: to, before: map[string]func(func()){"verifying the source": failover}}.succeeds(t)
+}
+
 func TestLogins(t *testing.T) {
 	dir := t.TempDir()
 	ca, err := securetest.New(dir, "ca")

@@ -120,8 +120,9 @@ func (k *key) obstacle(to *server) string {
 }
 
 // isCopyOf reports whether only time can have made k differ from the source's key, which was read later. The copy began so many
-// milliseconds ago, so no lease has grown by more. A missing item counts as one without time left.
-func (k *key) isCopyOf(source *key, elapsed int64) bool {
+// milliseconds ago, so no lease has grown by more. The source's leases may have paused for up to paused milliseconds.
+// A missing item counts as one without time left.
+func (k *key) isCopyOf(source *key, elapsed, paused int64) bool {
 	type identity struct {
 		kind, text, value string
 		position          int
@@ -139,7 +140,7 @@ func (k *key) isCopyOf(source *key, elapsed int64) bool {
 	add(k, 1)
 	add(source, -1)
 	for _, by := range grown {
-		if by < -slackMillis || by > elapsed+slackMillis {
+		if by < -paused-slackMillis || by > elapsed+slackMillis {
 			return false
 		}
 	}

@@ -154,10 +154,11 @@ func (m *migration) compare(of *server, p page, began time.Time) error {
 		if err != nil {
 			return err
 		}
+		elapsed := time.Since(began).Milliseconds()
 		for i, k := range originals {
-			if k.obstacle(m.to) != "" || !copies[i].isCopyOf(&k, time.Since(began).Milliseconds()) {
-				return fmt.Errorf("%s differs between the source and the target: a client still uses one of them, "+
-					"the key was evicted, or a failover has lengthened its lease on the source", describe(p.db, k.name))
+			same := copies[i].isCopyOf(&k, elapsed, 0) || copies[i].isCopyOf(&k, elapsed, elapsed) && m.from.hasFailedOver()
+			if !same || k.obstacle(m.to) != "" {
+				return fmt.Errorf("%s differs between the source and the target: a client still uses one of them, or the key was evicted", describe(p.db, k.name))
 			}
 		}
 	}

@@ -27,10 +27,11 @@ type command = []any
 // It is not safe for concurrent use.
 type server struct {
 	endpoint
-	ctx       context.Context // its end closes the connection
-	conn      *redis.Conn
-	info      map[string]string // INFO at the start
-	fieldTTLs bool              // the server has HPTTL
+	ctx        context.Context // its end closes the connection
+	conn       *redis.Conn
+	info       map[string]string // INFO at the start
+	fieldTTLs  bool              // the server has HPTTL
+	failedOver bool              // see hasFailedOver
 }
 
 // connect waits until a server accepts commands, and checks that it is a whole master.
@@ -155,6 +156,15 @@ func (s *server) explain(err error) error {
 func (s *server) readInfo(section string) (map[string]string, error) {
 	v, err := s.do("info", section)
 	return pairs(v.Str, "\r\n", ":"), err
+}
+
+// hasFailedOver reports whether Redfence has had an election since the start, during which leases pause.
+func (s *server) hasFailedOver() bool {
+	if !s.failedOver {
+		info, err := s.readInfo("redfence")
+		s.failedOver = err == nil && info["term"] != s.info["term"]
+	}
+	return s.failedOver
 }
 
 // pairs parses a list of names and values, such as the lines of INFO.
