@@ -66,6 +66,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	setWall(s.events, e.Stamp.Wall)
 	res.Events, res.Woken, res.Faults, res.Steps = s.events, s.woken, s.faults, s.spent
 	res.StoppedScripts = s.budget.stopped
+	s.noteUsedBudget()
 	if s.Observes {
 		res.Observed = Observed{
 			List: s.observer.list, Cluster: s.cluster.Cluster, Majority: s.majority(),

@@ -36,6 +36,7 @@ var goldenEntries = map[string]*Entry{
 	"birth": {Kind: Bootstrap, Bootstrap: BootstrapRecord{Cluster: "c-1", Seats: 3, Tokens: 1 << 45}},
 	"batch": {
 		Kind: Batches, Stamp: Stamp{Term: 9, Now: 1 << 40, Wall: 1, Agreed: true}, Seed: 77, MemoryMax: 1 << 30, ScriptBudget: 3_000_000, Throttled: true,
+		SharesBudget: true,
 		Batches: []Batch{
 			{Producer: 5, Sequence: 300, Acked: 299, Nonce: 1 << 63, Clients: []Client{{Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9", Node: "n1", User: "billing"}}, Commands: []Command{
 				{Space: 2, DB: 15, Args: []string{"set", "k\x00", "", "nx"}},
@@ -78,6 +79,7 @@ func TestGoldenEntryBytes(t *testing.T) {
 			if version < entry.AgreedVersion {
 				want.Stamp.Agreed, want.ScriptBudget, want.Throttled = false, 0, false
 			}
+			want.SharesBudget = e.SharesBudget && version >= SharedBudgetVersion
 			if version < entry.PromotionVersion {
 				want.Promotions = nil
 			}

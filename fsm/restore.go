@@ -72,6 +72,9 @@ func (sr *snapshotReader) state() (*State, error) {
 	if s.format >= entry.UserVersion {
 		s.readUsers(sr)
 	}
+	if s.format >= SharedBudgetVersion {
+		s.used = usedBudget{min(sr.uint(), math.MaxInt32), min(sr.uint(), math.MaxInt32)}
+	}
 	sum := sr.sum()
 	if tail := sr.raw(4); sr.err == nil && binary.BigEndian.Uint32([]byte(tail)) != sum {
 		return nil, fmt.Errorf("%w: its checksum does not fit its content", ErrSnapshot)

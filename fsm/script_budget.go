@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"strings"
 
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
@@ -26,7 +27,24 @@ var defaultBudget uint64 = ScriptBudgetDefault
 type scriptBudget struct {
 	instructions int64
 	stopped      []StoppedScript
-	overruns     int // stopped and deferred scripts; 0 without rule.BudgetReplicated
+	overruns     int   // stopped and deferred scripts; 0 without rule.BudgetReplicated
+	inherited    int64 // steps of the earlier entries that share the budget
+}
+
+// SharedBudgetVersion is the first version of entries that has Entry.SharesBudget.
+const SharedBudgetVersion = entry.SharedBudgetVersion
+
+// stepsUnit is the unit of usedBudget.steps. It is coarse, so that ordinary entries leave nothing in the state.
+const stepsUnit = 1 << 18
+
+// usedBudget is what the last entry has used, together with the entries whose budget it shared.
+type usedBudget struct{ overruns, steps uint64 }
+
+// noteUsedBudget ends the entry at hand.
+func (s *State) noteUsedBudget() {
+	if s.format >= SharedBudgetVersion {
+		s.used = usedBudget{uint64(s.budget.overruns), uint64(s.budget.inherited+s.spent) / stepsUnit}
+	}
 }
 
 // budgetOf returns the script budget of the entry at hand.
@@ -35,8 +53,11 @@ func (s *State) budgetOf(e *Entry) scriptBudget {
 		return scriptBudget{instructions: scriptLimits.Instructions}
 	}
 	b := scriptBudget{instructions: int64(min(cmp.Or(e.ScriptBudget, defaultBudget), ScriptBudgetMax))}
+	if e.SharesBudget {
+		b.overruns, b.inherited = int(s.used.overruns), int64(s.used.steps)*stepsUnit
+	}
 	if e.Throttled {
-		b.overruns = 1
+		b.overruns = max(b.overruns, 1)
 	}
 	return b
 }
@@ -51,7 +72,7 @@ func (b *scriptBudget) ofExec() int64 { return max(ExecInstructionsMax, b.instru
 // many locks still runs behind a few of them.
 func (s *State) stepsMax() int {
 	switch b := &s.budget; {
-	case s.spent >= EntryStepsMax:
+	case b.inherited+s.spent >= EntryStepsMax:
 		return SmallSteps
 	case b.overruns > 0:
 		return max(SmallSteps, int(b.instructions/16>>b.overruns))

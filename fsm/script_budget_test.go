@@ -160,3 +160,23 @@ func TestScriptsPayForCopiedTrees(t *testing.T) {
 		t.Errorf("in an entry of version 12: %s", got[0].Value.Str)
 	}
 }
+
+// TestSharedBudget checks that an entry inherits the stopped scripts and the steps of those before it, also across a snapshot.
+func TestSharedBudget(t *testing.T) {
+	const medium = "for i = 1, 200000 do end"
+	for script, runs := range map[string]int{endlessLoop: 1, "for i = 1, 600000 do end": 80} {
+		m := newMachine(t, 0)
+		isDeferred := func(script string, shares bool) bool {
+			b := m.batch("eval")
+			b.Commands[0].Args = []string{"eval", script, "0"}
+			return Deferred(&m.apply(&Entry{Kind: Batches, SharesBudget: shares, Batches: []Batch{b}}).Batches[0].Answers[0])
+		}
+		for range runs {
+			isDeferred(script, true)
+		}
+		m.state = restored(t, m.state)
+		if isDeferred("return 1", true) || !isDeferred(medium, true) || isDeferred(medium, false) || isDeferred(medium, true) {
+			t.Errorf("after %q, only an expensive script that shares its budget should be deferred", script)
+		}
+	}
+}

@@ -61,7 +61,7 @@ func (s *State) Snapshot() *Snapshot {
 	sn := &Snapshot{
 		state: State{
 			applied: s.applied, format: s.format, clock: s.clock, tokens: s.tokens, version: s.version,
-			cluster: s.cluster, removed: slices.Clone(s.removed), users: s.users,
+			cluster: s.cluster, removed: slices.Clone(s.removed), users: s.users, used: s.used,
 			sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(),
 			voters: Membership{s.voters.Index, slices.Clone(s.voters.Voters), slices.Clone(s.voters.Others)},
 		},
@@ -122,6 +122,10 @@ func (sn *Snapshot) write(sw *snapshotWriter) (int64, error) {
 	sn.writeWaiters(sw)
 	if sn.state.format >= entry.UserVersion {
 		sn.state.writeUsers(sw)
+	}
+	if sn.state.format >= SharedBudgetVersion {
+		sw.uint(sn.state.used.overruns)
+		sw.uint(sn.state.used.steps)
 	}
 	sw.flush()
 	sw.buf = binary.BigEndian.AppendUint32(sw.buf, sw.crc)

@@ -39,6 +39,7 @@ type State struct {
 	scripts       scriptcache.Cache
 	waiters       waiters
 	users         *acl.Users
+	used          usedBudget
 
 	// What one entry needs while it is applied.
 	entry     byte // see has

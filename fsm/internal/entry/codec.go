@@ -22,6 +22,8 @@ const (
 	AgreedVersion = 13
 	// NonceVersion is the first version whose batches have a nonce.
 	NonceVersion = 14
+	// SharedBudgetVersion is the first version whose entries have SharesBudget.
+	SharedBudgetVersion = 14
 )
 
 // ErrCorrupt is returned for bytes that no encoder of ours made.
@@ -53,6 +55,9 @@ func Append(b []byte, version byte, e *Entry) []byte {
 	if version >= AgreedVersion {
 		b = binary.AppendUvarint(append(b, Flag(e.Stamp.Agreed)), e.ScriptBudget)
 		b = append(b, Flag(e.Throttled))
+	}
+	if version >= SharedBudgetVersion {
+		b = append(b, Flag(e.SharesBudget))
 	}
 	switch e.Kind {
 	case Batches:
@@ -189,6 +194,9 @@ func Decode(data []byte, in *Arena) (*Entry, error) {
 	e.Seed, e.MemoryMax = d.uint(), d.uint()
 	if data[0] >= AgreedVersion {
 		e.Stamp.Agreed, e.ScriptBudget, e.Throttled = d.flag(), d.uint(), d.flag()
+	}
+	if data[0] >= SharedBudgetVersion {
+		e.SharesBudget = d.flag()
 	}
 	switch e.Kind {
 	case Batches:

@@ -28,6 +28,7 @@
 //	stamp agreed  flag  since version 13: the wall time derives from the clocks of a quorum
 //	script budget uint  since version 13: the leader's
 //	throttled     flag  since version 13: expensive commands are deferred
+//	shares budget flag  since version 14: the costs of the previous entry count, too
 //	body                depends on the kind
 //
 // If the stamp's term differs from the entry's term in the log, the stamp moves no clock. Since version 5 the batches are also refused.

@@ -44,7 +44,9 @@ type Entry struct {
 	ScriptBudget uint64
 	// Throttled defers expensive commands, as if the entry began with a script that exceeded its budget. It is false before version 13.
 	Throttled bool
-	Batches   []Batch
+	// SharesBudget defers expensive commands as if the entry were a part of the previous one. It is false before version 14.
+	SharesBudget bool
+	Batches      []Batch
 	// Promotions change the order of the batches' commands. They are in the order of Before. Entries before version 10 have none.
 	Promotions []Promotion
 	Open       Open

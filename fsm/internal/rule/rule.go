@@ -4,8 +4,8 @@
 // replicas must reach the same state. A new command needs a rule, too: older nodes reply that they don't know it.
 //
 // Versions 6 and 10 have no rule, since they only add fields: see entry.FloorVersion and entry.PromotionVersion. Versions 7, 13 and 14
-// also add fields (entry.UserVersion, entry.AgreedVersion, entry.NonceVersion). The other versions change the effect of entries, but not
-// their layout. fsm/snapshot_format.go lists the fields that each version adds to snapshots.
+// also add fields (entry.UserVersion, entry.AgreedVersion, entry.NonceVersion, entry.SharedBudgetVersion). The other versions change the
+// effect of entries, but not their layout. fsm/snapshot_format.go lists the fields that each version adds to snapshots.
 package rule
 
 // Rule is a change in the effect of entries. Its value is the first version of an entry that has it.
