@@ -40,7 +40,7 @@ tls:
   certificateUsers: false # a client's certificate names its user
   raftSecretName: "" # mTLS between the nodes. Its CA must sign nothing but nodes
 
-# Further settings of docs/config.md, such as {entries-in-flight: 64, log-format: json}.
+# Further settings of docs/config.md, such as {heartbeat: 500ms, log-format: json}.
 settings: {}
 
 # --maxmemory is a quarter of the memory limit. The memory request is the limit unless you set it. A CPU limit below 1 also lowers the

@@ -43,7 +43,7 @@ type Config struct {
 	LeaderPriority int
 
 	LogStore        string // replica.LogStoreWAL or replica.LogStoreBolt
-	EntriesInFlight int    // that the leader has proposed and not yet applied
+	EntriesInFlight int    // that the leader has proposed and not yet applied; 0 adapts to the network and the disk
 	SnapshotBytes   int64  // of log, after which a snapshot is taken; 0 for the default
 
 	TLS                 secure.Files // of addresses with tls://; CA is that of clients, "" to require no certificate
@@ -100,7 +100,6 @@ func DefaultConfig() Config {
 		RedisMode:         server.RedisModeAuto,
 		Heartbeat:         replica.DefaultHeartbeat,
 		LogStore:          replica.LogStoreWAL,
-		EntriesInFlight:   1,
 		NoLeaderWait:      replica.DefaultNoLeaderWait,
 		MaxClients:        server.DefaultMaxClients,
 		ScriptBudget:      fsm.ScriptBudgetDefault,

@@ -136,8 +136,8 @@ func (c *Config) checkLimits() error {
 		return fmt.Errorf("--snapshot-bytes %s: at least 1mb, or 0", bytesize.Size(c.SnapshotBytes))
 	case c.NoLeaderWait < time.Millisecond || c.NoLeaderWait > time.Minute:
 		return fmt.Errorf("--no-leader-wait %s: expected 1ms to 60s", c.NoLeaderWait)
-	case c.EntriesInFlight < 1 || c.EntriesInFlight > replica.EntriesInFlightMax:
-		return fmt.Errorf("--entries-in-flight %d: expected 1 to %d", c.EntriesInFlight, replica.EntriesInFlightMax)
+	case c.EntriesInFlight < 0 || c.EntriesInFlight > replica.EntriesInFlightMax:
+		return fmt.Errorf("--entries-in-flight %d: expected 1 to %d, or 0 for automatic", c.EntriesInFlight, replica.EntriesInFlightMax)
 	case c.LeaderPriority < 0 || c.LeaderPriority > replica.LeaderPriorityMax:
 		return fmt.Errorf("--leader-priority %d: expected 0 to %d; the highest leads, so raise it on the nodes that should", c.LeaderPriority, replica.LeaderPriorityMax)
 	case c.Heartbeat < replica.HeartbeatMin || c.Heartbeat > replica.HeartbeatMax:

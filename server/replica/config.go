@@ -92,9 +92,9 @@ type Config struct {
 	// waits for its answer while there is a leader; 0 is 10 s.
 	NoLeaderWait time.Duration
 	AnswerWait   time.Duration
-	// EntriesInFlight limits the entries that the leader has proposed and not yet applied; 0 is 1. BatchesInFlight limits the
-	// batches that a node has sent to the leader without a result; 0 is two more than EntriesInFlight, up to 48. The maximum is
-	// fsm.CachedBatches.
+	// EntriesInFlight limits the entries that the leader has proposed and not yet applied; 0 adapts to the network and the disk.
+	// BatchesInFlight limits the batches that a node sends to a leader that has owed a result for Heartbeat; 0 is two more than
+	// EntriesInFlight, from 3 to 48. The maximum is fsm.CachedBatches.
 	EntriesInFlight int
 	BatchesInFlight int
 	// QueueBytes and QueueCommands limit the commands that wait on this node; 0 is 256 MiB and 200,000.
@@ -167,8 +167,7 @@ func (c *Config) setDefaults() {
 	c.HashCheckInterval = cmp.Or(c.HashCheckInterval, DefaultHashCheckInterval)
 	c.NoLeaderWait = cmp.Or(c.NoLeaderWait, DefaultNoLeaderWait)
 	c.AnswerWait = cmp.Or(c.AnswerWait, defaultAnswerWait)
-	c.EntriesInFlight = cmp.Or(c.EntriesInFlight, defaultEntriesInFlight)
-	c.BatchesInFlight = cmp.Or(c.BatchesInFlight, min(c.EntriesInFlight+spareBatches, producer.SeatBatchesMax))
+	c.BatchesInFlight = cmp.Or(c.BatchesInFlight, min(max(c.EntriesInFlight, 1)+spareBatches, producer.SeatBatchesMax))
 	c.QueueBytes = cmp.Or(c.QueueBytes, QueueBytesMax)
 	c.QueueCommands = cmp.Or(c.QueueCommands, defaultQueueCommands)
 	if c.OnEvents == nil {
@@ -232,8 +231,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("hash check interval %v: at least %v", c.HashCheckInterval, HashCheckIntervalMin)
 	case c.LeaderPriority < 0 || c.LeaderPriority > LeaderPriorityMax:
 		return fmt.Errorf("leader priority %d: expected 0 to %d", c.LeaderPriority, LeaderPriorityMax)
-	case c.EntriesInFlight < 1 || c.EntriesInFlight > EntriesInFlightMax:
-		return fmt.Errorf("%d entries in flight: expected 1 to %d", c.EntriesInFlight, EntriesInFlightMax)
+	case c.EntriesInFlight < 0 || c.EntriesInFlight > EntriesInFlightMax:
+		return fmt.Errorf("%d entries in flight: expected 0 to %d", c.EntriesInFlight, EntriesInFlightMax)
 	case c.BatchesInFlight < 1 || c.BatchesInFlight > fsm.CachedBatches:
 		return fmt.Errorf("%d batches in flight: expected 1 to %d", c.BatchesInFlight, fsm.CachedBatches)
 	case c.TokenFloor > TokenFloorMax:

@@ -33,7 +33,7 @@
 //
 //	goroutine                        work                                             may wait for
 //	one per connection (in server)   reads, dispatches, writes replies                the log, the client
-//	one on the leader                stamps and proposes entries                      a commit, at --entries-in-flight
+//	one on the leader                stamps and proposes entries                      the disk, a commit
 //	raft's own                       log, votes, replication                          disk, network
 //	one that applies                 applies entries in order, takes snapshots        the state's lock, which reads share
 //	two per follower, on the leader  send new entries, receive answers                network

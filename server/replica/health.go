@@ -23,6 +23,9 @@ func (n *Node) health() *health.State { return n.monitor.state.Load() }
 func (n *Node) noteVote(took time.Duration) { n.assess(health.Event{Vote: took}) }
 
 func (n *Node) noteAppend(since, until time.Duration) {
+	if t := n.leader.Term(); t != nil {
+		t.Written(until - since)
+	}
 	if until-since >= health.SlowWrite {
 		n.assess(health.Event{Append: until - since})
 	}

@@ -13,12 +13,11 @@ import (
 const (
 	// DefaultHeartbeat: 200 ms caused elections on two busy processors, where processes paused for 200 to 375 ms. With 300 ms a
 	// failover takes well below 700 ms.
-	DefaultHeartbeat       = 300 * time.Millisecond
-	DefaultNoLeaderWait    = health.NoLeaderWait
-	defaultAnswerWait      = 10 * time.Second
-	defaultSnapshotBytes   = 64 << 20
-	defaultEntriesInFlight = 1
-	defaultQueueCommands   = 200_000
+	DefaultHeartbeat     = 300 * time.Millisecond
+	DefaultNoLeaderWait  = health.NoLeaderWait
+	defaultAnswerWait    = 10 * time.Second
+	defaultSnapshotBytes = 64 << 20
+	defaultQueueCommands = 200_000
 	// spareBatches is how many batches a node may have in flight beyond one for each entry: the next entry takes them.
 	spareBatches = 2
 	// HeartbeatMin and HeartbeatMax limit Config.Heartbeat, EntriesInFlightMax limits Config.EntriesInFlight.

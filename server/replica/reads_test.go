@@ -13,8 +13,8 @@ func TestOldAnswersDoNotConfirmReads(t *testing.T) { inVirtualTime(t, testOldAns
 
 func testOldAnswersDoNotConfirmReads(t *testing.T) {
 	v := newPausableNetwork()
-	// With this timeout no other node is elected while the leader is paused.
-	c := newCluster(t, 3, v.inject, func(cfg *Config) { cfg.Heartbeat = 3 * time.Second })
+	// With this timeout no other node is elected while the leader is paused. Its pipelines are full after two messages.
+	c := newCluster(t, 3, v.inject, func(cfg *Config) { cfg.Heartbeat, cfg.EntriesInFlight = 3*time.Second, 1 })
 	leader := c.nodes[c.leader()]
 	do(t, leader, "set", "k", "v")
 	defer v.set(true, true)

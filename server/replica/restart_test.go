@@ -126,7 +126,7 @@ func TestFormerLeaderServesAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		last, err := s.Log.LastIndex()
-		for i := range uint64(former.cfg.EntriesInFlight + 4) {
+		for i := range uint64(5) {
 			entry := fsm.AppendEntry(nil, &fsm.Entry{Kind: fsm.Batches})
 			err = errors.Join(err, s.Log.StoreLog(&raft.Log{Index: last + 1 + i, Term: term, Data: entry}))
 		}

@@ -24,7 +24,7 @@ var (
 	faultCount = flag.Int("faults", 0, "how many faults a run under the nemesis has; 0 takes each test's own number")
 	seedFlag   = flag.Uint64("seed", 0, "of a run under the nemesis; 0 takes TEST_SEED or a random one")
 
-	entriesInFlight = flag.Int("entries-in-flight", 0, "the nodes' setting under the nemesis; 0 takes 1 for an even seed and 64 for an odd one")
+	entriesInFlight = flag.Int("entries-in-flight", 0, "the nodes' setting under the nemesis; 0 takes the default for an even seed and 64 for an odd one")
 )
 
 // TestNativeLocksUnderNemesis: promises 1, 3 and 6, as Jepsen tested Hazelcast's
@@ -108,7 +108,7 @@ func underNemesis(t *testing.T, faults int, grants func() int,
 	n := &nemesis{t: t, seed: seed.New(t, *seedFlag)}
 	n.rng = rand.New(rand.NewPCG(n.seed, 0))
 	n.c, n.nw = process.StartApart(t, 3, frequentHashChecks,
-		fmt.Sprint("--entries-in-flight=", cmp.Or(*entriesInFlight, []int{1, 64}[n.seed%2])))
+		fmt.Sprint("--entries-in-flight=", cmp.Or(*entriesInFlight, []int{0, 64}[n.seed%2])))
 	defer n.report(grants)
 	var clients sync.WaitGroup
 	defer clients.Wait()

@@ -78,11 +78,11 @@ func newClusterOf(t *testing.T, rng *rand.Rand, size int) *cluster {
 	return c
 }
 
-// chooseSettings gives the nodes the settings of a seed. Hash checks are frequent. Half of the seeds put the nodes into zones, where
+// chooseSettings gives the nodes the settings of a seed. Hash checks are frequent. Most seeds put the nodes into zones, where
 // entries overlap on the network and leaders have priorities.
 func (c *cluster) chooseSettings(s uint64) {
 	rng := rand.New(rand.NewPCG(s, 2000))
-	c.entriesInFlight = cmp.Or(*entriesInFlight, []int{1, 1, 4, replica.EntriesInFlightMax}[rng.IntN(4)])
+	c.entriesInFlight = cmp.Or(*entriesInFlight, []int{1, 0, 0, replica.EntriesInFlightMax}[rng.IntN(4)])
 	c.hashCheckInterval = time.Second
 	if c.entriesInFlight == 1 {
 		return

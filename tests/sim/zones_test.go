@@ -5,87 +5,203 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
 // zoneRoundTrip is the round trip between two zones.
 const zoneRoundTrip = 30 * time.Millisecond
 
-// TestRoundTripsOfAnAcquire checks that with entries in flight an acquire doesn't wait for the commit of an earlier one. It logs the
-// table of docs/zones.md.
-func TestRoundTripsOfAnAcquire(t *testing.T) {
-	bubble.Parallel(t)
-	for _, entries := range []int{1, replica.EntriesInFlightMax} {
-		t.Run(fmt.Sprint("entries=", entries), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
-				c := newCluster(t, rand.New(rand.NewPCG(*seed, 0)))
-				c.entriesInFlight, c.roundTrip = entries, zoneRoundTrip
-				c.start()
-				defer c.stop()
-				leader := c.leader()
-				follower := c.nodes[(slices.Index(c.nodes, leader)+1)%3]
-				seats := []string{c.nodes[0].seatAddr, c.nodes[1].seatAddr, c.nodes[2].seatAddr}
-				for _, way := range []struct {
-					name  string
-					addrs []string
-					pause time.Duration
-					limit float64
-				}{
-					{"leader", []string{leader.addr}, 200 * time.Millisecond, 1.3},
-					{"leader, no pause", []string{leader.addr}, 0, 1.3},
-					{"follower", []string{follower.addr}, 200 * time.Millisecond, 2.3},
-					{"seats", seats, 200 * time.Millisecond, 2.5},
-				} {
-					median := float64(c.medianAcquire(way.name, way.addrs, way.pause)) / float64(zoneRoundTrip)
-					t.Logf("%s: %.2f round trips", way.name, median)
-					if entries > 1 && median > way.limit {
-						t.Errorf("%s: want at most %.1f", way.name, way.limit)
-					}
-				}
-			})
+// inZones runs a subtest on three nodes with default settings. Its first node leads.
+func inZones(t *testing.T, roundTrip, fsync time.Duration, run func(s *sweep, nodes []*node)) {
+	t.Run(fmt.Sprintf("rtt=%v,fsync=%v", roundTrip, fsync), func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
+			t.Log("seed", *seed)
+			s := newSweep(t, *seed, 3)
+			s.roundTrip, s.entriesInFlight = roundTrip, *entriesInFlight
+			s.start()
+			defer s.stop()
+			for _, n := range s.nodes {
+				s.net.Delay(n.host, n.host, time.Microsecond)
+			}
+			time.Sleep(3 * time.Second)
+			s.setSync(fsync, s.nodes...)
+			leader := s.awaitLeader()
+			run(s, append([]*node{leader}, s.except(leader)...))
 		})
-	}
+	})
 }
 
-// medianAcquire returns the median time in which 32 clients acquire a free name at all of some ports at once. Each pauses for a random time
-// of up to pause before an acquire. The clients are 1 ms away from every port.
-func (c *cluster) medianAcquire(prefix string, addrs []string, pause time.Duration) time.Duration {
-	const clients, acquires = 32, 10
-	took := make([]time.Duration, clients*acquires)
+// voter is a client on the host of a node, with a connection to each of some ports.
+type voter []*redis.Client
+
+func (c *cluster) newVoter(at *node, addrs ...string) (v voter) {
+	for _, addr := range addrs {
+		conn := c.redisAt(at.host, addr)
+		c.t.Cleanup(func() { _ = conn.Close() })
+		if err := conn.Ping(c.t.Context()).Err(); err != nil {
+			c.t.Error(err)
+		}
+		v = append(v, conn)
+	}
+	return v
+}
+
+// acquire asks all ports at once, and returns how many have granted the name.
+func (v voter) acquire(t *testing.T, name, owner string) int {
+	var granted atomic.Int32
+	var votes sync.WaitGroup
+	for _, conn := range v {
+		votes.Go(func() {
+			if ok, err := conn.SetNX(t.Context(), name, owner, time.Minute).Result(); err != nil {
+				t.Error(err)
+			} else if ok {
+				granted.Add(1)
+			}
+		})
+	}
+	votes.Wait()
+	return int(granted.Load())
+}
+
+func seatsOf(nodes []*node) []string {
+	return []string{nodes[0].seatAddr, nodes[1].seatAddr, nodes[2].seatAddr}
+}
+
+// medianAcquire returns the median time in which some clients acquire a free name, and the leader's entries for each acquire. A client
+// waits for a random time before each, with the mean pause.
+func (s *sweep) medianAcquire(clients int, pause time.Duration, at *node, addrs ...string) (time.Duration, float64) {
+	took, drawn := make([]time.Duration, 320), s.rng.Uint64()
+	entries := &s.leader().replica.Stats().EntriesProposed
+	before := entries.Load()
 	var all sync.WaitGroup
 	for i := range clients {
 		all.Go(func() {
-			rng := rand.New(rand.NewPCG(*seed, uint64(i)))
-			var conns []*redis.Client
-			for _, addr := range addrs {
-				conn := c.redisAt("10.0.1.1", addr)
-				defer func() { _ = conn.Close() }()
-				conns = append(conns, conn)
-			}
-			time.Sleep(time.Duration(rng.Int64N(int64(zoneRoundTrip))))
-			for at := i * acquires; at < (i+1)*acquires; at++ {
-				time.Sleep(time.Duration(rng.Int64N(int64(pause) + 1)))
+			rng, v := rand.New(rand.NewPCG(drawn, uint64(i))), s.newVoter(at, addrs...)
+			for n := i; n < len(took); n += clients {
+				time.Sleep(time.Duration(rng.ExpFloat64() * float64(pause)))
 				began := time.Now()
-				var votes sync.WaitGroup
-				for _, conn := range conns {
-					votes.Go(func() {
-						if ok, err := conn.SetNX(c.t.Context(), fmt.Sprint(prefix, at), "owner", time.Minute).Result(); !ok {
-							c.t.Errorf("a free name was not granted: %v", err)
-						}
-					})
+				if v.acquire(s.t, fmt.Sprint(drawn, n), "owner") != len(v) {
+					s.t.Error("a free name was not granted")
 				}
-				votes.Wait()
-				took[at] = time.Since(began)
+				took[n] = time.Since(began)
 			}
 		})
 	}
 	all.Wait()
 	slices.Sort(took)
-	return took[len(took)/2]
+	return took[len(took)/2], float64(entries.Load()-before) / float64(len(took))
+}
+
+// TestRoundTripsOfAnAcquire checks that an acquire takes the round trips of its path, its own fsync, and at most one more for other
+// entries. About two acquires arrive during a commit.
+func TestRoundTripsOfAnAcquire(t *testing.T) {
+	bubble.Parallel(t)
+	const us = time.Microsecond
+	for _, c := range [][2]time.Duration{{200 * us, 500 * us}, {2000 * us, 500 * us}, {2000 * us, 1500 * us}, {2000 * us, 5000 * us}, {20_000 * us, 500 * us}} {
+		roundTrip, fsync := c[0], c[1]
+		inZones(t, roundTrip, fsync, func(s *sweep, nodes []*node) {
+			for _, way := range []struct {
+				name  string
+				trips time.Duration
+				at    *node
+				addrs []string
+			}{
+				{"leader", 1, nodes[0], []string{nodes[0].addr}},
+				{"follower", 2, nodes[1], []string{nodes[1].addr}},
+				{"seats from the leader", 3, nodes[0], seatsOf(nodes)},
+				{"seats from a follower", 3, nodes[1], seatsOf(nodes)},
+			} {
+				median, entries := s.medianAcquire(16, 6*(roundTrip+fsync), way.at, way.addrs...)
+				fsyncs := float64(median-way.trips*roundTrip) / float64(fsync)
+				s.t.Logf("%s: %d round trips and %.1f fsyncs; %.2f entries", way.name, way.trips, fsyncs, entries)
+				if fsyncs > 2 {
+					s.t.Errorf("%s: the median is %v", way.name, median)
+				}
+			}
+		})
+	}
+}
+
+// TestFollowersShareAnFsync: the leader's disk is 20 times as fast as those of its followers, so entries arrive during each of their writes.
+func TestFollowersShareAnFsync(t *testing.T) {
+	const roundTrip, slow = 20 * time.Millisecond, 10 * time.Millisecond
+	inZones(t, roundTrip, slow/20, func(s *sweep, nodes []*node) {
+		s.setSync(slow, nodes[1:]...)
+		if median, _ := s.medianAcquire(16, roundTrip, nodes[0], nodes[0].addr); median > roundTrip+2*slow {
+			s.t.Errorf("the median is %v", median)
+		}
+	})
+}
+
+// TestBusyClientsShareAnEntry checks that clients that hardly pause don't split into two groups that wait for each other's commits.
+func TestBusyClientsShareAnEntry(t *testing.T) {
+	const roundTrip, fsync = 100 * time.Microsecond, 2 * time.Millisecond
+	inZones(t, roundTrip, fsync, func(s *sweep, nodes []*node) {
+		for _, clients := range []int{2, 8} {
+			for _, addrs := range [][]string{{nodes[0].addr}, {nodes[1].addr}, seatsOf(nodes)} {
+				if median, _ := s.medianAcquire(clients, roundTrip, nodes[0], addrs...); median > fsync*3/2 {
+					s.t.Errorf("%d clients of %v: the median is %v", clients, addrs, median)
+				}
+			}
+		}
+	})
+}
+
+// TestRacesAcrossZones checks that a race of clients in all zones has a winner, although its votes are in several entries in flight.
+func TestRacesAcrossZones(t *testing.T) {
+	bubble.Parallel(t)
+	for _, roundTrip := range []time.Duration{2 * time.Millisecond, zoneRoundTrip} {
+		inZones(t, roundTrip, 300*time.Microsecond, func(s *sweep, nodes []*node) {
+			var voters []voter
+			for i := range 6 {
+				voters = append(voters, s.newVoter(nodes[i%3], seatsOf(nodes)...))
+			}
+			shared := s.newVoter(nodes[0], nodes[0].addr)
+			for race := range 100 {
+				won := make([]int, 7)
+				var all sync.WaitGroup
+				for i, v := range append([]voter{shared}, voters[:3+race%4]...) {
+					late := time.Duration(s.rng.Int64N(int64(roundTrip)))
+					all.Go(func() {
+						time.Sleep(late)
+						won[i] = v.acquire(s.t, fmt.Sprint(race, len(v)), fmt.Sprint(i))
+					})
+				}
+				if all.Wait(); slices.Max(won) < 2 {
+					s.t.Errorf("race %d has no winner: %v", race, won[1:])
+				}
+			}
+		})
+	}
+}
+
+// TestEndlessScriptsInFlight checks that the entries of a window don't run an endless script each.
+func TestEndlessScriptsInFlight(t *testing.T) {
+	inZones(t, zoneRoundTrip, time.Millisecond, func(s *sweep, nodes []*node) {
+		const script = "while ARGV[1] do end return 1"
+		var conns []*redis.Client
+		for i := range 5 {
+			conns = append(conns, s.newVoter(nodes[0], nodes[0].addr)...)
+			conns[i].Eval(s.t.Context(), script, nil) // the node learns that it is cheap
+		}
+		var stopped atomic.Int32
+		var all sync.WaitGroup
+		defer all.Wait()
+		for _, conn := range conns {
+			all.Go(func() {
+				conn.Eval(s.t.Context(), script, nil, "for ever")
+				stopped.Add(1)
+			})
+			time.Sleep(2 * time.Millisecond)
+		}
+		if time.Sleep(zoneRoundTrip * 3 / 2); stopped.Load() < 1 || stopped.Load() > 2 {
+			s.t.Errorf("%d scripts got a whole budget within one commit, want 1 or 2", stopped.Load())
+		}
+	})
 }

@@ -2,7 +2,5 @@
 nodes: 5
 seats: 5
 leaderPriority: [2, 1]
-settings:
-  entries-in-flight: 64
 resources:
   limits: {memory: 4Gi}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/server/replica/internal/health"
-	"github.com/redfence/redfence/server/replica/producer"
 	"github.com/redfence/redfence/server/replica/wake"
 	"github.com/redfence/redfence/server/replica/wire"
 )
@@ -149,8 +148,6 @@ func (c *connection) sendBatches() {
 	alive := time.NewTicker(wire.AliveInterval)
 	defer alive.Stop()
 	var batches health.Meter
-	var sent time.Time
-	var delay producer.Delay
 	p := c.f.Producer
 	for {
 		select {
@@ -158,12 +155,9 @@ func (c *connection) sendBatches() {
 			return
 		case <-c.due:
 			runtime.Gosched() // callers that were just answered may have more for the same batch
-			p.SkipSingleCaller()
-			p.DelayBatch(c.due, c.broken, time.Since(sent), &delay)
 			for b := p.NextBatch(c); b != nil; b = p.NextBatch(c) {
 				c.Send(wire.Submit{Batch: b})
 				c.asked.Notify()
-				sent = time.Now()
 			}
 		case <-alive.C:
 			c.Send(wire.Alive{})

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/memory"
@@ -38,10 +37,6 @@ type follower struct {
 	batches   atomic.Int64                     // without a result
 	reads     atomic.Int64
 	keyEvents atomic.Bool // it wants KeyChanged events
-
-	sent     atomic.Uint64 // number of batches that it has sent
-	answered atomic.Int64  // when it got its last result, since the process began
-	prompt   atomic.Bool   // its last batch came soon after a result: see delayForFollowers
 }
 
 // ServeFollower serves the connection of another node until it breaks.
@@ -113,8 +108,6 @@ func (f *follower) submit(b *fsm.Batch) error {
 		return wire.ErrMessage
 	}
 	f.l.Counters.BatchesForwarded.Add(1)
-	f.sent.Add(1)
-	f.prompt.Store(sinceStart()-time.Duration(f.answered.Load()) < followerDelayMax)
 	f.l.followers.setProducer(b.Producer, f)
 	t := f.l.serving.Load()
 	if t == nil {
@@ -135,7 +128,6 @@ func (s *submittedBatch) giveBack(notProposed bool) {
 // sendResult sends the result of a batch.
 func (f *follower) sendResult(res *fsm.BatchResult) {
 	f.countResult()
-	f.answered.Store(int64(sinceStart()))
 	size := 0
 	for i := range res.Answers {
 		size += res.Answers[i].Value.Size()

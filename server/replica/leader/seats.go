@@ -8,25 +8,22 @@ import (
 )
 
 const (
-	// roundDelayCommits is how many times as long as the last commit an entry waits for commands of seats, within roundDelayMin and
-	// roundDelayMax. It waits roundDelayMax for the favorite of a race.
-	roundDelayCommits = 3
-	roundDelayMin     = time.Millisecond
-	roundDelayMax     = 8 * time.Millisecond
 	// Favorites delay the shared port for one part in sharedDelayPart of the time at most, after a first sharedDelayBurst.
 	sharedDelayPart  = 20
 	sharedDelayBurst = 20 * time.Millisecond
 )
 
-// awaitRounds adds batches to an entry until it has the clients that the last entry answered, the rest of their rounds, and the votes that
-// decide its races. Package rounds has the terms. An entry without commands of seats doesn't wait.
+// awaitRounds adds batches to an entry until it has the rest of its rounds, and the votes that decide its races. Package rounds has the
+// terms. An entry without commands of seats doesn't wait.
 func (t *Term) awaitRounds(d *draft) {
-	limit := min(max(roundDelayCommits*t.lastCommit, roundDelayMin), roundDelayMax)
-	if left := limit - time.Since(t.rounds.CommittedAt()); left > 0 {
-		t.gatherWhile(d, t.rounds.LacksClients, left)
+	lacks := t.rounds.LacksRound
+	if t.window.size == 1 { // a command that misses this entry waits for its commit
+		t.rounds.BeginWait()
+		lacks = t.rounds.LacksCommands
 	}
-	t.rounds.BeginWait()
-	t.gatherWhile(d, t.rounds.LacksCommands, limit)
+	t.gatherWhile(d, lacks, t.delayLimit())
+	// A favorite's votes are up to a round trip apart, which may exceed delayMax.
+	t.gatherWhile(d, func() bool { return t.window.inflight > 0 && t.rounds.LacksFavorite() }, t.window.roundTrip)
 	t.awaitFavorites(d)
 }
 
@@ -38,7 +35,7 @@ func (t *Term) awaitFavorites(d *draft) {
 	}
 	began := time.Now()
 	mayDelayShared := t.sharedRepaid.Sub(began) < sharedDelayBurst*sharedDelayPart
-	t.gatherWhile(d, func() bool { return t.rounds.LacksFavorite() && (mayDelayShared || !t.rounds.HasShared()) }, roundDelayMax)
+	t.gatherWhile(d, func() bool { return t.rounds.LacksFavorite() && (mayDelayShared || !t.rounds.HasShared()) }, delayMax)
 	if mayDelayShared && t.rounds.HasShared() {
 		t.sharedRepaid = began.Add(max(t.sharedRepaid.Sub(began), 0) + time.Since(began)*sharedDelayPart)
 	}
@@ -49,27 +46,11 @@ func (t *Term) gatherWhile(d *draft, lacks func() bool, limit time.Duration) {
 	if !lacks() {
 		return
 	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	for d.canGrow() && lacks() {
-		select {
-		case <-t.due:
-			t.gather(d)
-		case <-timer.C:
-			t.gather(d)
-			return
-		case <-t.end:
-			return
-		}
-	}
-}
-
-// noteCommit records when an entry was committed, if it was.
-func (t *Term) noteCommit(f *flight) {
-	if !f.committed.IsZero() {
-		t.lastCommit = f.committed.Sub(f.began)
-		t.rounds.Committed(f.number, f.committed)
-	}
+	t.waitWhile(limit, func() bool {
+		t.gather(d)
+		return d.canGrow() && lacks()
+	})
+	t.gather(d)
 }
 
 // seatState is the state machine as a rounds.State.

@@ -1,6 +1,10 @@
 package producer
 
-import "github.com/redfence/redfence/fsm"
+import (
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+)
 
 // Take returns the next batch for a route, or nil if there is none or if room is less than fsm.BatchBytes.
 //
@@ -11,3 +15,18 @@ func (p *Producer) Take(route Route, room int) *fsm.Batch {
 	}
 	return p.NextBatch(route)
 }
+
+// Delay is an argument of DelayBatch.
+//
+// Deprecated: Package leader decides when an entry waits for more commands.
+type Delay struct{}
+
+// DelayBatch returns at once.
+//
+// Deprecated: See [Delay].
+func (*Producer) DelayBatch(_, _ <-chan struct{}, _ time.Duration, _ *Delay) {}
+
+// SkipSingleCaller does nothing.
+//
+// Deprecated: See [Delay].
+func (*Producer) SkipSingleCaller() {}

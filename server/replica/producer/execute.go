@@ -115,7 +115,6 @@ func (p *Producer) executeBatch(r *request) ([]fsm.Answer, error) {
 	}
 	for {
 		if done := <-r.done; done {
-			p.received()
 			return r.answers, p.count(r.err, r)
 		}
 		if answers, err, over := p.checkWait(r); over {

@@ -120,6 +120,19 @@ func TestBatchesInFlight(t *testing.T) {
 	}
 }
 
+// TestOverdueResultStopsBatches checks that a distant leader gets many batches, and a silent one no more.
+func TestOverdueResultStopsBatches(t *testing.T) {
+	b := newTestProducer(t)
+	b.Overdue = time.Hour
+	for i := range 2 * b.BatchesInFlight {
+		b.submitKeys("a")
+		b.wantBatch(fmt.Sprint(i+1, ":a"))
+	}
+	b.inflight[0].made = time.Now().Add(-b.Overdue)
+	b.submitKeys("b")
+	b.wantBatch("")
+}
+
 // TestBatchesKeepTheirNumbers checks that batches without a result are sent again under the same numbers, after a change of
 // the leader and after a refusal.
 func TestBatchesKeepTheirNumbers(t *testing.T) {

@@ -12,9 +12,7 @@ import "github.com/hashicorp/raft"
 // its term. That ends when the disk counts as hung: see health.State.Hung.
 
 // SetHeartbeatHandler is called by raft. Its handler is not used.
-func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {
-	t.NetworkTransport.SetHeartbeatHandler(t.heartbeat)
-}
+func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // heartbeat answers a heartbeat, or passes it to raft.
 func (t *Transport) heartbeat(rpc raft.RPC) {

@@ -53,5 +53,5 @@ func (t *Transport) connectForHeartbeats(id raft.ServerID, target raft.ServerAdd
 
 // Close closes the stream layer, and stops both pools.
 func (t *Transport) Close() error {
-	return errors.Join(t.NetworkTransport.Close(), t.heartbeatPool.Close())
+	return errors.Join(t.NetworkTransport.Close(), t.heartbeatPool.Close(), t.closeStream())
 }

@@ -26,10 +26,10 @@ import (
 //   - Membership changes are not sent early, because a member obeys them as soon as it has them.
 //   - The commit index in a message refers to the sender's own entries, never to those that a newer leader committed in their place.
 //
-// Entries in flight. With --entries-in-flight n, the leader has up to n uncommitted entries, and up to n+1 unanswered messages to each
-// follower. No promise depends on n:
+// Entries in flight. The leader may have many uncommitted entries (window.go of package leader), and an unanswered message to each
+// follower for each of them. No promise depends on their number:
 //
-//   - The messages to a follower share one connection, and the follower writes and answers them one at a time. So an answer belongs to
+//   - The messages to a follower share one connection, and the follower answers them in order (serve.go). So an answer belongs to
 //     the oldest open message, and the leader counts a follower's copy only by the answer to the message that carried it.
 //   - Each message names the entry before its own, and a follower that lacks that entry refuses it. After the first refusal or error,
 //     raft gets no success from that connection. It opens another one, and continues after the last acknowledged entry.
@@ -53,6 +53,8 @@ type pipeline struct {
 	changed wake.Signal // a request may have its answer
 	closed  chan struct{}
 	once    sync.Once
+	// open, if not nil, has an element for each unanswered message. A member that takes an fsync for each must get few and large ones.
+	open chan struct{}
 
 	// sending has one element while a message is sent, which may take long. The goroutine that has put it there may use the next
 	// five fields. A Mutex would stop the time in a bubble of testing/synctest.
@@ -97,6 +99,9 @@ func newPipeline(t *Transport, id string, inner raft.AppendPipeline) *pipeline {
 	p := &pipeline{
 		AppendPipeline: inner, t: t, id: id, early: make(chan []*raft.Log, 1), answers: make(chan raft.AppendFuture),
 		changed: wake.New(), closed: make(chan struct{}), sending: make(chan struct{}, 1),
+	}
+	if t.EntriesInFlight == 0 && t.ReadsAhead != nil && !t.ReadsAhead(id) {
+		p.open = make(chan struct{}, raft.DefaultMaxRPCsInFlight)
 	}
 	go p.sendEarly()
 	go p.receive()
@@ -168,6 +173,12 @@ func (p *pipeline) messageWith(index uint64) uint64 {
 
 // send sends a message and returns its number. The caller has put an element into p.sending.
 func (p *pipeline) send(args *raft.AppendEntriesRequest) uint64 {
+	if p.open != nil {
+		select {
+		case p.open <- struct{}{}:
+		case <-p.closed:
+		}
+	}
 	m := message{read: p.t.Reads.Next()}
 	if args.PrevLogEntry > p.sent {
 		p.sent, p.sentTerm = args.PrevLogEntry, args.PrevLogTerm
@@ -239,6 +250,10 @@ func (p *pipeline) take(f raft.AppendFuture) {
 	}
 	p.answered = m.number
 	p.mu.Unlock()
+	select {
+	case <-p.open:
+	default:
+	}
 	if f.Error() == nil {
 		p.t.acknowledge(p.id, m.read, f.Request(), f.Response())
 	}

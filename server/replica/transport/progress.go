@@ -2,11 +2,15 @@ package transport
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/redfence/redfence/server/replica/internal/health"
 )
+
+// roundTripKept is after how long a longer round trip replaces the shortest one.
+const roundTripKept = 10 * time.Second
 
 // Progress records how far each member's log has come, by the answers to this node's messages as a leader. It is safe for
 // concurrent use.
@@ -25,6 +29,9 @@ type MemberProgress struct {
 	Answered time.Time // the last time
 	Since    time.Time // its first answer after a silence
 	asked    uint64    // last index of the log when it was asked to take over, 0 if it was not
+
+	roundTrip time.Duration // the shortest recent one
+	measured  time.Time     // when that ended
 }
 
 // NewProgress returns a progress without members.
@@ -62,6 +69,33 @@ func (p *Progress) Member(id string, term uint64) (MemberProgress, bool) {
 	defer p.mu.Unlock()
 	m, ok := p.members[id]
 	return m, ok && p.term == term
+}
+
+// noteRoundTrip records how long a member took to answer a call. The shortest time, usually a heartbeat's, excludes disks and queues.
+func (p *Progress) noteRoundTrip(id string, took time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if m, ok := p.members[id]; ok && (took <= m.roundTrip || time.Since(m.measured) > roundTripKept) {
+		m.roundTrip, m.measured = took, time.Now()
+		p.members[id] = m
+	}
+}
+
+// RoundTrip returns the network's round trip to the nearest of the other voters that complete a quorum, or 0 if too few answer.
+func (p *Progress) RoundTrip(others []string) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var trips []time.Duration
+	for _, id := range others {
+		if m := p.members[id]; time.Since(m.Answered) < health.SilenceMax {
+			trips = append(trips, m.roundTrip)
+		}
+	}
+	slices.Sort(trips)
+	if needed := (len(others) + 1) / 2; needed > 0 && needed <= len(trips) {
+		return trips[needed-1]
+	}
+	return 0
 }
 
 // next returns a channel that is closed with a member's next answer.

@@ -96,3 +96,24 @@ func TestMessagesAreFilled(t *testing.T) {
 		t.Errorf("%d entries, want 64", len(args.Entries))
 	}
 }
+
+func TestRoundTripToTheQuorum(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		p := NewProgress()
+		for _, c := range []struct {
+			pause      time.Duration
+			member     string
+			took, want time.Duration
+		}{
+			{0, "far", 30, 30}, {0, "near", 2, 2}, {0, "near", 9, 2},
+			{health.SilenceMax, "far", 40, 30}, {roundTripKept, "far", 40, 40},
+		} {
+			time.Sleep(c.pause)
+			p.Update(c.member, 1, 1)
+			p.noteRoundTrip(c.member, c.took)
+			if got := p.RoundTrip([]string{"near", "far"}); got != c.want {
+				t.Errorf("%+v: got %v", c, got)
+			}
+		}
+	})
+}

@@ -13,6 +13,8 @@ const (
 	SubscriberLeases Version = 11
 	// Clocks is the first version whose nodes answer a ClockQuery.
 	Clocks Version = 15
+	// ReadAhead is the first version whose followers write all messages that have arrived with one fsync.
+	ReadAhead Version = 16
 	// Latest is the newest version.
 	Latest Version = 16
 )

@@ -77,7 +77,7 @@ var badSettings = map[string][]string{
 	"sentinel-name":           {"a b", strings.Repeat("x", 257)},
 	"http-listen":             {"8379", "127.0.0.1:7379"},
 	"cluster":                 {"n1", "n1=host", "n2=127.0.0.1:1", "n1=127.0.0.1:1,n1=127.0.0.1:2", "n1=127.0.0.1:1,n2=127.0.0.1:1", "n1=127.0.0.1:0", "n1=:1"},
-	"entries-in-flight":       {"0", "65", "many"},
+	"entries-in-flight":       {"-1", "65", "many"},
 	"leader-priority":         {"-1", "101", "high", "1.5", "n1=", "=1", "n1=1,2", "n2=101", "n1=1,n1=2"},
 	"redis-mode":              {"", "sentinel"},
 	"log-store":               {"", "memory"},

@@ -17,6 +17,7 @@ type round struct {
 	connection uint64 // of its first command
 	began      time.Time
 	entry      uint64 // number of the entry with its first command
+	lastEntry  uint64 // and of the last one that was proposed with a command of it
 	expected   int    // how many commands its client sends at once, 0 if that is unknown
 	together   int    // how many it has sent before the first reply
 
@@ -49,8 +50,13 @@ func (r *race) find(id uint64, seat seats) *round {
 	return nil
 }
 
-// setFree records which seats don't have the key.
-func (r *race) setFree(free seats) {
+// setFree records which seats don't have the key after the entry committed. The votes of later entries keep their seats.
+func (r *race) setFree(free seats, committed uint64) {
+	for _, x := range r.rounds {
+		if x.lastEntry > committed {
+			free &^= x.won
+		}
+	}
 	r.taken = ^free
 	for _, x := range r.rounds {
 		x.won &^= free

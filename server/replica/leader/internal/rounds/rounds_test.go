@@ -256,30 +256,8 @@ func TestHabitsAreLearned(t *testing.T) {
 		l.send("c", seat, "del", "in turn")
 	}
 	l.commit()
-	if l.send("c", 1, "del", "next"); l.waits() || l.LacksClients() {
+	if l.send("c", 1, "del", "next"); l.waits() || l.LacksRound() {
 		t.Error("an entry waits for a client that asks the seats in turn")
-	}
-}
-
-// TestAnsweredClientsAreAwaited: an entry waits until the clients of the last one are back.
-func TestAnsweredClientsAreAwaited(t *testing.T) {
-	l := newLeader(t, 3)
-	round := func(client, key string) {
-		for seat := 1; seat <= 3; seat++ {
-			l.send(client, seat, "del", key)
-		}
-	}
-	round("a", "1")
-	round("b", "2")
-	l.commit()
-	if l.LacksClients() {
-		t.Error("an empty entry waits")
-	}
-	if round("a", "3"); !l.LacksClients() {
-		t.Error("the entry doesn't wait for the second client")
-	}
-	if round("b", "4"); l.LacksClients() {
-		t.Error("the entry waits though both clients are back")
 	}
 }
 

@@ -27,6 +27,9 @@ type State interface {
 
 // Tracker follows the rounds of the entry that the leader fills, and of the last ones that it has proposed.
 type Tracker struct {
+	// RoundTrip is that to the quorum. No reply takes less.
+	RoundTrip time.Duration
+
 	state State
 	seed  maphash.Seed
 	races map[uint64]*race
@@ -37,9 +40,6 @@ type Tracker struct {
 
 	committed   uint64 // number of the last entry that was committed
 	committedAt time.Time
-	// returning is how many commands would come if each client that the last entry answers sent its next round at once, less those
-	// that have come.
-	returning int
 
 	// The entry that is filled.
 	entry    uint64
@@ -70,9 +70,6 @@ func (t *Tracker) Add(b *fsm.Batch, n int, arrived time.Time) {
 			t.shared = true
 			continue
 		}
-		if !arrived.Before(t.committedAt) {
-			t.returning--
-		}
 		id, seat := identify(t.seed, c), seats(1)<<c.Space
 		r := t.races[id.race]
 		if r == nil {
@@ -92,7 +89,7 @@ func (t *Tracker) Add(b *fsm.Batch, n int, arrived time.Time) {
 		t.commands = append(t.commands, command{fsm.Position{Batch: uint32(n), Command: uint32(i)}, seat, r, x})
 		if len(r.rounds) > 1 && r.key != "" && r.checked != t.entry {
 			r.checked = t.entry
-			r.setFree(seats(t.state.FreeSeats(r.db, r.key)))
+			r.setFree(seats(t.state.FreeSeats(r.db, r.key)), t.committed)
 			t.contests = append(t.contests, r)
 		}
 	}
@@ -102,7 +99,8 @@ func (t *Tracker) Add(b *fsm.Batch, n int, arrived time.Time) {
 func (t *Tracker) join(x *round, seat seats, arrived time.Time) {
 	x.asked |= seat
 	x.pending |= seat
-	if x.entry < t.committed || x.entry == t.committed && !arrived.Before(t.committedAt) {
+	answered := x.entry < t.committed || x.entry == t.committed && !arrived.Before(t.committedAt)
+	if answered && arrived.Sub(x.began) >= t.RoundTrip {
 		return // its client may have waited for a reply
 	}
 	x.together++
@@ -123,13 +121,14 @@ func (t *Tracker) learn(x *round) {
 	t.together[x.connection] = uint8(x.together)
 }
 
-// CommittedAt returns when the last entry was committed.
-func (t *Tracker) CommittedAt() time.Time { return t.committedAt }
-
-// LacksClients returns true if fewer commands have come since the last commit than its clients send at once. Without a wait for them,
-// clients that send one round after the other split into groups that take turns, and each round waits for two commits.
-func (t *Tracker) LacksClients() bool {
-	return t.returning > 0 && t.committed == t.entry-1 && len(t.commands) > 0 && !t.shared
+// LacksRound returns true if the next entry has only rounds whose clients still wait for other commands to arrive. No reply would be
+// earlier if it were proposed now.
+func (t *Tracker) LacksRound() bool {
+	isDue := func(c command) bool {
+		x := c.round
+		return x == nil || x.together >= x.expected || x.together < x.asked.count()
+	}
+	return len(t.commands) > 0 && !t.shared && !slices.ContainsFunc(t.commands, isDue)
 }
 
 // BeginWait marks the rounds that the next entry waits for: those that begin in it and have fewer commands than their clients usually
@@ -163,7 +162,6 @@ func (t *Tracker) Seal(batches []fsm.Batch, now time.Time) (entry uint64, promot
 		}
 	}
 	promotions = t.promote(batches)
-	t.returning = 0
 	for _, c := range t.commands {
 		t.seal(c)
 	}
@@ -179,10 +177,7 @@ func (t *Tracker) Seal(batches []fsm.Batch, now time.Time) (entry uint64, promot
 func (t *Tracker) seal(c command) {
 	x := c.round
 	if x != nil && x.pending != 0 {
-		x.pending, x.awaited = 0, false
-		if x.together >= x.expected {
-			t.returning += x.together
-		}
+		x.pending, x.awaited, x.lastEntry = 0, false, t.entry
 		if x.entry == t.entry && x.together != x.expected {
 			t.learn(x)
 		}
@@ -198,7 +193,7 @@ func (t *Tracker) prune(now time.Time) {
 	all := t.state.Seats()
 	visit := func(r *race) {
 		r.pending = 0
-		r.rounds = slices.DeleteFunc(r.rounds, func(x *round) bool { return x.asked.count() >= all || now.Sub(x.began) > roundKept })
+		r.rounds = slices.DeleteFunc(r.rounds, func(x *round) bool { return x.asked.count() >= all || now.Sub(x.began) > roundKept+2*t.RoundTrip })
 		if len(r.rounds) == 0 {
 			delete(t.races, r.id)
 		}
