@@ -406,12 +406,13 @@ packages: build kubernetes ## a release from a tag: install and start its archiv
 ##@ Benchmarks
 
 .PHONY: bench
-bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 35 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=commit
+bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 50 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=commit, RTT=2ms, ROUNDS=5
 	@$(NEEDS) redis
 	@$(NEEDS) etcd || echo "NOT RUN: the rows of etcd"
 	mkdir -p '$(or $(OUT),tmp/bench)'
 	$(WITH_CACHE) cd tests/bench && $(GO) vet -tags $(TAGS) . && $(GOTEST) -timeout 90m -count=1 -v . \
 		-out '$(abspath $(or $(OUT),tmp/bench))' $(if $(QUICK),-quick) $(if $(PART),-part $(PART)) \
+		$(if $(RTT),-rtt $(RTT)) $(if $(ROUNDS),-rounds $(ROUNDS)) \
 		$(if $(OLD),-old "$$(git rev-parse --short '$(OLD)')")
 
 # Today's workers of tests/clients with the clients of a commit.

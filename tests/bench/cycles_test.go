@@ -29,6 +29,8 @@ var parts = []struct {
 	{"hung", measureHangs, (*report).hangs},
 	{"seats", measureSeats, (*report).seats},
 	{"one-grant", measureOneGrant, (*report).granted},
+	{"open-loop", measureOpenLoop, (*report).openLoop},
+	{"overload", measureOverload, (*report).overload},
 }
 
 // TestLockCycles measures all parts, or those that -part names.

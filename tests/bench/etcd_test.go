@@ -14,21 +14,22 @@ import (
 )
 
 // startEtcd starts a cluster of three with etcd's own settings, and returns where
-// its clients connect.
-func startEtcd(t *testing.T, path string) []string {
+// its clients connect. advertise maps the nodes' peer addresses to those that the other nodes dial.
+func startEtcd(t *testing.T, path string, advertise func([]string) []string) []string {
 	t.Helper()
 	const n = 3
 	addrs := freeport.Addrs(t, 2*n)
 	clients, peers := addrs[:n], addrs[n:]
+	advertised := advertise(peers)
 	var cluster []string
-	for i, p := range peers {
+	for i, p := range advertised {
 		cluster = append(cluster, fmt.Sprintf("e%d=http://%s", i+1, p))
 	}
 	for i := range n {
 		startPeer(t, fmt.Sprintf("etcd e%d", i+1), path,
 			"--name", fmt.Sprintf("e%d", i+1), "--data-dir", t.TempDir(),
 			"--listen-client-urls", "http://"+clients[i], "--advertise-client-urls", "http://"+clients[i],
-			"--listen-peer-urls", "http://"+peers[i], "--initial-advertise-peer-urls", "http://"+peers[i],
+			"--listen-peer-urls", "http://"+peers[i], "--initial-advertise-peer-urls", "http://"+advertised[i],
 			"--initial-cluster", strings.Join(cluster, ","))
 	}
 	process.Until(t, "etcd serves", func() bool {

@@ -82,6 +82,48 @@ const (
 	latencyDigits = 3
 )
 
+// The parts open-loop and overload.
+const (
+	// goalRoundTrip is the distance at which openGoals and recoveryGoal apply.
+	goalRoundTrip = 2 * time.Millisecond
+	// A round trip is measured for pingLength, up to pingTries times, until it is within pingTolerance or 2 %.
+	pingTries     = 12
+	pingTolerance = 20 * time.Microsecond
+	pingLength    = 300 * time.Millisecond
+	// A proxy has up to proxySegments reads in flight in each direction of a connection, like a TCP window.
+	proxySegments  = 256
+	proxyReadBytes = 16 << 10
+	// A request holds its lock for up to holdMax. A poller tries a held lock every pollEvery on average.
+	holdMax   = 40 * time.Millisecond
+	pollEvery = 100 * time.Millisecond
+	// redsync has a pool of openConnections for each server. A run starts with at least openBurst requests at once and openWarmUp of its load.
+	openConnections = 256
+	openBurst       = 48
+	openWarmUp      = 100 * time.Millisecond
+	// A rate is sustained if the p99 is under sustainedP99 in one of probeTries. The bounds of the search are locks a second.
+	sustainedP99 = 50 * time.Millisecond
+	probeLength  = 1500 * time.Millisecond
+	probeTries   = 2
+	searchFrom   = 100
+	searchTo     = 25_600
+	// After an overload, latency is checked every recoveryStep for recoveryLength. It is normal if the p50 is at most normalP50Most times
+	// that before the overload, and the rate is sustained for normalLength.
+	overloadLength = 10 * time.Second
+	recoveryStep   = 100 * time.Millisecond
+	recoveryLength = 6 * time.Second
+	recoveryGoal   = 2 * time.Second
+	normalLength   = time.Second
+	normalP50Most  = 1.5
+)
+
+var (
+	roundTrips = []time.Duration{200 * time.Microsecond, goalRoundTrip, 20 * time.Millisecond}
+	// The low rates run longer, to get samples. A run with pollers must end before the held lock expires.
+	openLoads = []phase{{Rate: 30, Length: 2500 * time.Millisecond}, {Rate: 300, Length: time.Second}, {Rate: 30, Pollers: 30, Length: 2500 * time.Millisecond}}
+	// openGoals are the highest p50 of an acquire, as a multiple of durable Redlock's.
+	openGoals = map[string]float64{leaderName: 1.3, followerName: 2.2, seatsName: 3.3}
+)
+
 // workerCounts are the numbers of workers that lock at once.
 var workerCounts = []int{1, 16, 64, 256}
 
@@ -103,9 +145,13 @@ type scale struct {
 	FloorBlocks   int           `json:"floor_blocks"`
 	ToolRounds    int           `json:"tool_rounds"`
 	ToolLength    time.Duration `json:"tool_length_ns"`
+	OpenRounds    int           `json:"open_loop_rounds"`
+	GoalRounds    int           `json:"open_loop_goal_rounds"` // at goalRoundTrip
+	OpenDivisor   time.Duration `json:"open_loop_divisor"`     // of the lengths of open-loop runs
+	SearchSteps   int           `json:"search_steps"`
 }
 
 var (
-	fullScale  = scale{Rounds: 5, Length: 3 * time.Second, OfferedRounds: 3, Contended: 3, Held: 3, AccessRounds: 20, BuildRounds: 10, Kills: 50, Stops: 50, HeldLocks: []int{1_000, 100_000, 2_000_000}, Snapshots: 20 * time.Second, HandOvers: 1000, Lines: []int{1, 10, 1_000, 10_000}, FloorBlocks: 40, ToolRounds: 3, ToolLength: 2 * time.Second}
-	quickScale = scale{Rounds: 2, Length: 700 * time.Millisecond, OfferedRounds: 1, Contended: 1, Held: 2, AccessRounds: 2, BuildRounds: 2, Kills: 5, Stops: 5, HeldLocks: []int{1_000, 100_000}, Snapshots: 3 * time.Second, HandOvers: 200, Lines: []int{1, 10, 1_000}, FloorBlocks: 8, ToolRounds: 1, ToolLength: 500 * time.Millisecond}
+	fullScale  = scale{Rounds: 5, Length: 3 * time.Second, OfferedRounds: 3, Contended: 3, Held: 3, AccessRounds: 20, BuildRounds: 10, Kills: 50, Stops: 50, HeldLocks: []int{1_000, 100_000, 2_000_000}, Snapshots: 20 * time.Second, HandOvers: 1000, Lines: []int{1, 10, 1_000, 10_000}, FloorBlocks: 40, ToolRounds: 3, ToolLength: 2 * time.Second, OpenRounds: 3, GoalRounds: 5, OpenDivisor: 1, SearchSteps: 6}
+	quickScale = scale{Rounds: 2, Length: 700 * time.Millisecond, OfferedRounds: 1, Contended: 1, Held: 2, AccessRounds: 2, BuildRounds: 2, Kills: 5, Stops: 5, HeldLocks: []int{1_000, 100_000}, Snapshots: 3 * time.Second, HandOvers: 200, Lines: []int{1, 10, 1_000}, FloorBlocks: 8, ToolRounds: 1, ToolLength: 500 * time.Millisecond, OpenRounds: 1, GoalRounds: 1, OpenDivisor: 6, SearchSteps: 2}
 )

@@ -85,33 +85,34 @@ func (l *plainLock) release(ctx context.Context) error {
 type redlockFleet struct {
 	*redsync.Redsync
 	clients plainFleet
+	options []redsync.Option
 }
 
 func openRedlock(addrs []string, workers int) fleet {
-	f := &redlockFleet{}
-	var pools []redsyncredis.Pool
-	for _, addr := range addrs {
-		c := redisClient(addr, workers)
-		f.clients = append(f.clients, c)
-		pools = append(pools, goredis.NewPool(c))
-	}
-	f.Redsync = redsync.New(pools...)
-	return f
+	return redlockOn(openPlain(addrs, workers), redsync.WithExpiry(lease))
 }
 
-func (f *redlockFleet) worker(_ int, name string) locker { return &redlock{f.Redsync, name, nil} }
+func redlockOn(clients plainFleet, options ...redsync.Option) fleet {
+	var pools []redsyncredis.Pool
+	for _, c := range clients {
+		pools = append(pools, goredis.NewPool(c))
+	}
+	return &redlockFleet{redsync.New(pools...), clients, options}
+}
+
+func (f *redlockFleet) worker(_ int, name string) locker { return &redlock{f, name, nil} }
 
 func (f *redlockFleet) close() { f.clients.close() }
 
 type redlock struct {
-	redsync *redsync.Redsync
-	name    string
-	held    *redsync.Mutex
+	fleet *redlockFleet
+	name  string
+	held  *redsync.Mutex
 }
 
 func (l *redlock) acquire(ctx context.Context) error {
-	l.held = l.redsync.NewMutex(l.name, redsync.WithExpiry(lease), redsync.WithTries(1))
-	err := l.held.LockContext(ctx)
+	l.held = l.fleet.NewMutex(l.name, l.fleet.options...)
+	err := l.held.TryLockContext(ctx)
 	var taken *redsync.ErrTaken
 	var nodeTaken *redsync.ErrNodeTaken
 	if errors.As(err, &taken) || errors.As(err, &nodeTaken) {

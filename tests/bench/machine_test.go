@@ -76,4 +76,4 @@ func fileSystem(folder string) string {
 	return fmt.Sprintf("a file system of type %#x", uint32(s.Type))
 }
 
-func sortedKeys(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

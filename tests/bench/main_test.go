@@ -20,10 +20,13 @@ import (
 var (
 	outFlag   = flag.String("out", "", "folder for runs.json and report.md; without it nothing is measured")
 	quickFlag = flag.Bool("quick", false, "short runs, to see that all of it works")
-	partFlag  = flag.String("part", "", "one part alone: cycles, handover, floor, tool, idle, lag, held, access, failover, hung, seats, one-grant or builds")
-	oldFlag   = flag.String("old", "", "commit of an earlier build, for the parts builds, failover, hung and seats")
+	partFlag  = flag.String("part", "", "one part alone: cycles, handover, floor, tool, idle, lag, held, access, failover, hung, seats, one-grant, open-loop, overload or builds")
+	oldFlag   = flag.String("old", "", "commit of an earlier build, for the parts builds, failover, hung, seats, open-loop and overload")
 	etcdFlag  = flag.String("etcd", "etcd", "etcd's binary")
 	redisFlag = flag.String("redis-server", "redis-server", "redis-server's binary")
+
+	rttFlag    = flag.Duration("rtt", 0, "only this round trip between the hosts, for the parts open-loop and overload")
+	roundsFlag = flag.Int("rounds", 0, "number of rounds of the part open-loop")
 )
 
 func TestMain(m *testing.M) {
@@ -44,6 +47,10 @@ func TestMain(m *testing.M) {
 	}
 	if addr := os.Getenv(bareRedconEnv); addr != "" {
 		fmt.Fprintln(os.Stderr, bareRedcon(addr))
+		os.Exit(1)
+	}
+	if spec := os.Getenv(delayEnv); spec != "" {
+		fmt.Fprintln(os.Stderr, serveDelay(spec))
 		os.Exit(1)
 	}
 	flag.Parse()

@@ -134,8 +134,11 @@ func (r *report) judged(b *strings.Builder) {
 func (r *report) troubles(b *strings.Builder) {
 	b.WriteString("\n## What went wrong\n\n")
 	bad := r.troubled()
-	if len(bad) == 0 {
-		b.WriteString("Nothing: no acquire or release failed, and no leader changed.\n")
+	if len(bad)+len(r.Troubles) == 0 {
+		b.WriteString("Nothing: no acquire or release failed, except in a deliberate overload, and no leader changed.\n")
+	}
+	for _, text := range r.Troubles {
+		fmt.Fprintf(b, "- %s\n", text)
 	}
 	for _, x := range bad {
 		fmt.Fprintf(b, "- run %d, %s, %d workers: %d failed of %d", x.Order, x.System, x.Workers, x.Failed, x.Cycles+x.Failed)

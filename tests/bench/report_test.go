@@ -29,6 +29,10 @@ type report struct {
 	Failovers []failover        `json:"failovers"`
 	Hangs     []failover        `json:"hangs"`
 	OneGrant  oneGrant          `json:"one_grant"`
+	Seed      uint64            `json:"seed,string"`
+	OpenLoop  []openLoop        `json:"open_loop"`
+	Overload  []overload        `json:"overload"`
+	Troubles  []string          `json:"open_loop_troubles"`
 	NotRun    map[string]string `json:"not_run"` // system to reason
 	Runs      []run             `json:"runs"`    // in the order in which they ran
 }

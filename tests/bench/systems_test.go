@@ -101,7 +101,7 @@ func redisSystems(t *testing.T, path string) []system {
 }
 
 func etcdSystems(t *testing.T, path string) []system {
-	addrs := startEtcd(t, path)
+	addrs := startEtcd(t, path, func(peers []string) []string { return peers })
 	open := func(bare bool) func(int) (fleet, error) {
 		return func(int) (fleet, error) { return openEtcd(addrs, 1, bare) }
 	}
