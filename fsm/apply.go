@@ -35,6 +35,9 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	// The events of the last entry belong to its Result. This entry will have about as many.
 	s.events = make([]Event, 0, min(len(s.events), usualEvents))
 	s.woken, s.faults, s.spent, s.replied, s.served = nil, nil, 0, 0, serveCosts{}
+	if e.SharesBudget {
+		s.replied = int(s.used.replied) * repliedUnit
+	}
 	if e.Kind != TermStart {
 		res.WallGap = s.clock.advance(e.Stamp, term, s.IsEmpty(), s.has(rule.WallStepsBack))
 		s.expire()

@@ -73,7 +73,7 @@ func (sr *snapshotReader) state() (*State, error) {
 		s.readUsers(sr)
 	}
 	if s.format >= SharedBudgetVersion {
-		s.used = usedBudget{min(sr.uint(), math.MaxInt32), min(sr.uint(), math.MaxInt32)}
+		s.used = usedBudget{min(sr.uint(), math.MaxInt32), min(sr.uint(), math.MaxInt32), min(sr.uint(), math.MaxInt32)}
 	}
 	sum := sr.sum()
 	if tail := sr.raw(4); sr.err == nil && binary.BigEndian.Uint32([]byte(tail)) != sum {

@@ -34,16 +34,19 @@ type scriptBudget struct {
 // SharedBudgetVersion is the first version of entries that has Entry.SharesBudget.
 const SharedBudgetVersion = entry.SharedBudgetVersion
 
-// stepsUnit is the unit of usedBudget.steps. It is coarse, so that ordinary entries leave nothing in the state.
-const stepsUnit = 1 << 18
+// The units of a usedBudget are coarse, so that ordinary entries leave nothing in the state.
+const (
+	stepsUnit   = 1 << 18
+	repliedUnit = 1 << 16
+)
 
 // usedBudget is what the last entry has used, together with the entries whose budget it shared.
-type usedBudget struct{ overruns, steps uint64 }
+type usedBudget struct{ overruns, steps, replied uint64 }
 
 // noteUsedBudget ends the entry at hand.
 func (s *State) noteUsedBudget() {
 	if s.format >= SharedBudgetVersion {
-		s.used = usedBudget{uint64(s.budget.overruns), uint64(s.budget.inherited+s.spent) / stepsUnit}
+		s.used = usedBudget{uint64(s.budget.overruns), uint64(s.budget.inherited+s.spent) / stepsUnit, uint64(s.replied) / repliedUnit}
 	}
 }
 

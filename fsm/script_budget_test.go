@@ -161,10 +161,10 @@ func TestScriptsPayForCopiedTrees(t *testing.T) {
 	}
 }
 
-// TestSharedBudget checks that an entry inherits the stopped scripts and the steps of those before it, also across a snapshot.
+// TestSharedBudget checks that an entry inherits the stopped scripts, steps and replies of those before it, also across a snapshot.
 func TestSharedBudget(t *testing.T) {
-	const medium = "for i = 1, 200000 do end"
-	for script, runs := range map[string]int{endlessLoop: 1, "for i = 1, 600000 do end": 80} {
+	const medium = "for i = 1, 200000 do end return ('x'):rep(1e5)"
+	for script, runs := range map[string]int{endlessLoop: 1, "for i = 1, 600000 do end": 80, "return ('x'):rep(1e6)": 20} {
 		m := newMachine(t, 0)
 		isDeferred := func(script string, shares bool) bool {
 			b := m.batch("eval")

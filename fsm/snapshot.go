@@ -126,6 +126,7 @@ func (sn *Snapshot) write(sw *snapshotWriter) (int64, error) {
 	if sn.state.format >= SharedBudgetVersion {
 		sw.uint(sn.state.used.overruns)
 		sw.uint(sn.state.used.steps)
+		sw.uint(sn.state.used.replied)
 	}
 	sw.flush()
 	sw.buf = binary.BigEndian.AppendUint32(sw.buf, sw.crc)

@@ -27,7 +27,7 @@ package fsm
 //	ready       list of place, in the order of service: keys whose waiters an entry had no room to serve
 //	freed       list of place: the same for locks
 //	users       since level 3: list of user, by name
-//	budget      since level 10: overruns uint, steps uint (see usedBudget)
+//	budget      since level 10: overruns uint, steps uint, replied uint (see usedBudget)
 //	checksum    CRC-32C (Castagnoli) of all bytes before it; 4 bytes, big-endian
 //
 // # Items
