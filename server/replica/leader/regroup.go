@@ -2,28 +2,34 @@ package leader
 
 import (
 	"slices"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/producer"
 )
 
-// Group commit for busy clients. With a window of 1, clients that send the next command as soon as they have a reply split into two groups
-// that take turns. Each command then waits for two commits, and 2 to 16 clients lose a third of their throughput.
+// Group commit for busy clients. Clients that send the next command as soon as they have a reply split into groups, which wait for each
+// other's entries. 2 to 16 such clients lose a third of their throughput.
 //
-// Such a closed loop has about the same number of open calls at every commit, and the next entry waits until that many have arrived. If
-// requests arrive at random, the number varies, and no entry waits.
+// Such a closed loop has about the same number of open calls at every commit, and the next entry waits until that many are open again. If
+// requests arrive at random, the number varies, and entries rarely wait.
 
 const (
 	// steadyCommits is how many commits are compared.
 	steadyCommits = 8
 	// steadyPercent is how many calls each of them must have had, compared with their mean.
 	steadyPercent = 70
+	// An entry waits as long as a commit takes, up to returnMax, and returnTime more for each call that was answered.
+	returnTime = 100 * time.Microsecond
+	returnMax  = 2 * time.Millisecond
 )
 
 // calls counts commands or pipelines whose clients wait for the reply.
 type calls struct{ shared, seats int }
 
 func (c calls) plus(other calls) calls { return calls{c.shared + other.shared, c.seats + other.seats} }
+
+func (c calls) minus(other calls) calls { return calls{c.shared - other.shared, c.seats - other.seats} }
 
 func callsOf(b *fsm.Batch) (c calls) {
 	for i := range b.Commands {
@@ -41,10 +47,13 @@ func callsOf(b *fsm.Batch) (c calls) {
 // openCalls has the number of open calls at each of the last commits.
 type openCalls [steadyCommits]int
 
-// expected records a commit, and returns how many calls the next entry should wait for.
-func (o *openCalls) expected(open int) int {
+func (o *openCalls) add(open int) {
 	copy(o[1:], o[:])
 	o[0] = open
+}
+
+// expected returns how many calls should be open before the next entry.
+func (o *openCalls) expected() int {
 	sum := 0
 	for _, n := range o {
 		sum += n
@@ -76,15 +85,21 @@ func (t *Term) BeforeReplies() {
 
 // regroup waits for the expected calls after an applied entry. The shared port doesn't wait for seats.
 func (t *Term) regroup(f *flight) {
-	t.mu.Lock()
-	open := f.calls.plus(t.behind)
-	t.mu.Unlock()
-	shared, seats := t.openShared.expected(open.shared), t.openSeats.expected(open.seats)
-	if t.window.size > 1 || shared <= 1 && seats <= 1 {
+	if !f.sharesBudget { // once a round trip: entries in flight together have nearly the same calls open
+		t.mu.Lock()
+		open := f.calls.plus(t.behind).plus(t.window.calls)
+		t.mu.Unlock()
+		t.openShared.add(open.shared)
+		t.openSeats.add(open.seats)
+	}
+	shared, seats := t.openShared.expected(), t.openSeats.expected()
+	if shared <= 1 && seats <= 1 {
 		return
 	}
-	t.waitWhile(t.delayLimit(), func() bool {
+	limit := min(t.lastCommit, returnMax) + time.Duration(f.calls.shared+f.calls.seats)*returnTime
+	t.waitWhile(min(limit, delayMax), func() bool {
 		c, stalled := t.queued()
-		return !stalled && (c.shared < shared || c.shared == 0 && c.seats < seats)
+		all := c.plus(t.window.calls)
+		return !stalled && (all.shared < shared || c.shared == 0 && all.seats < seats)
 	})
 }

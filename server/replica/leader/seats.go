@@ -8,6 +8,10 @@ import (
 )
 
 const (
+	// roundDelayCommits is how many times as long as the last commit an entry waits for commands of seats, within roundDelayMin and
+	// delayMax. It waits delayMax for the favorite of a race.
+	roundDelayCommits = 3
+	roundDelayMin     = time.Millisecond
 	// Favorites delay the shared port for one part in sharedDelayPart of the time at most, after a first sharedDelayBurst.
 	sharedDelayPart  = 20
 	sharedDelayBurst = 20 * time.Millisecond
@@ -21,7 +25,7 @@ func (t *Term) awaitRounds(d *draft) {
 		t.rounds.BeginWait()
 		lacks = t.rounds.LacksCommands
 	}
-	t.gatherWhile(d, lacks, t.delayLimit())
+	t.gatherWhile(d, lacks, min(max(roundDelayCommits*t.lastCommit, roundDelayMin), delayMax))
 	// A favorite's votes are up to a round trip apart, which may exceed delayMax.
 	t.gatherWhile(d, func() bool { return t.window.inflight > 0 && t.rounds.LacksFavorite() }, t.window.roundTrip)
 	t.awaitFavorites(d)

@@ -9,9 +9,6 @@ const throttleMax = 2 * time.Second
 // for up to four entries, and clients that repeat an endless script would otherwise fill each of them. The pause is three times as long as
 // the entry took, since the followers spend its first part applying that entry.
 func (t *Term) throttleAfter(f *flight) {
-	if t.budget == f {
-		t.budget = nil
-	}
 	if f.stoppedScript {
 		t.throttleEnd = time.Now().Add(min(3*time.Since(f.committed), throttleMax))
 	}
@@ -20,10 +17,8 @@ func (t *Term) throttleAfter(f *flight) {
 // shareBudget returns true if a new entry must share the budget of the entries before it. One entry in flight has a budget of its own.
 // Otherwise each entry of the window could run an endless script before the leader learns of the first.
 func (t *Term) shareBudget(f *flight) bool {
-	if t.budget == nil {
-		t.budget = f
-	}
-	return t.budget != f
+	f.sharesBudget, t.hasBudget = t.hasBudget, true
+	return f.sharesBudget
 }
 
 // expectsEndlessScripts returns true until the commands that were throttled have had time to run. The entries of a window may span two

@@ -25,6 +25,7 @@ const (
 type window struct {
 	size      int
 	inflight  int           // entries that are proposed and not yet applied
+	calls     calls         // in them
 	writing   bool          // the last of them is not on this node's disk yet
 	write     time.Duration // the moving average
 	roundTrip time.Duration // to the quorum

@@ -1,6 +1,8 @@
 package producer
 
 import (
+	"time"
+
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/memory"
 )
@@ -9,8 +11,10 @@ const (
 	// window is the weight of a class that may be in flight before further requests of that class wait. An entry takes all batches that
 	// have arrived, so the windows of the nodes bound the work that is ahead of a new request.
 	window = fsm.BatchBytes * 3 / 2
-	// largeBatchesMax is how many batches whose replies may be large can be in flight.
+	// largeBatchesMax is how many batches whose replies may be large can be in flight. Those within largeTogether count as one, since they
+	// usually share an entry and its limit for replies.
 	largeBatchesMax = 3
+	largeTogether   = 2 * time.Millisecond
 )
 
 // draft is the next batch while it is filled.
@@ -33,11 +37,12 @@ func (d *draft) hasRoomFor(r *request) bool {
 
 func (p *Producer) newDraft() *draft {
 	d, large := &draft{batch: batch{number: p.next}}, 0
+	var counted time.Time
 	for _, b := range p.inflight {
 		d.inflight[light] += b.weight[light]
 		d.inflight[heavy] += b.weight[heavy]
-		if b.large {
-			large++
+		if b.large && b.made.Sub(counted) >= largeTogether {
+			large, counted = large+1, b.made
 		}
 	}
 	d.largeReplies = large == 0 || large < largeBatchesMax && !p.Replies.HalfUsed()

@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica/counters"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // testProducer is a producer whose route is the test.
@@ -131,6 +132,21 @@ func TestOverdueResultStopsBatches(t *testing.T) {
 	b.inflight[0].made = time.Now().Add(-b.Overdue)
 	b.submitKeys("b")
 	b.wantBatch("")
+}
+
+// TestBatchesWithLargeReplies checks that their limit counts batches once that are made together.
+func TestBatchesWithLargeReplies(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newTestProducer(t)
+		b.Overdue = time.Hour
+		for _, want := range []string{"1:k", "2:k", "3:k", "4:k", "5:k", ""} {
+			if err := b.submit(newRequest(t.Context(), cmds("getdel", "k"))); err != nil {
+				t.Fatal(err)
+			}
+			b.wantBatch(want)
+			time.Sleep(largeTogether / 2)
+		}
+	})
 }
 
 // TestBatchesKeepTheirNumbers checks that batches without a result are sent again under the same numbers, after a change of
