@@ -86,6 +86,7 @@ const (
 	// whatever else waits. Once so much is spent, a command that takes more than
 	// SmallSteps is put off to another entry (see ErrDeferred), so that one entry costs
 	// at most EntryStepsMax, one costly command, and SmallSteps for each other one.
+	// Entries that share a budget (Entry.SharesBudget) count as one.
 	EntryStepsMax = 1 << 25
 	SmallSteps    = 1 << 11
 

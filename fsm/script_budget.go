@@ -43,7 +43,7 @@ const (
 // usedBudget is what the last entry has used, together with the entries whose budget it shared.
 type usedBudget struct{ overruns, steps, replied uint64 }
 
-// noteUsedBudget ends the entry at hand.
+// noteUsedBudget records the costs of the entry at hand for the next one.
 func (s *State) noteUsedBudget() {
 	if s.format >= SharedBudgetVersion {
 		s.used = usedBudget{uint64(s.budget.overruns), uint64(s.budget.inherited+s.spent) / stepsUnit, uint64(s.replied) / repliedUnit}

@@ -93,7 +93,7 @@ type Config struct {
 	NoLeaderWait time.Duration
 	AnswerWait   time.Duration
 	// EntriesInFlight limits the entries that the leader has proposed and not yet applied; 0 adapts to the network and the disk.
-	// BatchesInFlight limits the batches that a node sends to a leader that has owed a result for Heartbeat; 0 is two more than
+	// BatchesInFlight limits the batches that a node sends to the leader while a result is overdue; 0 is two more than
 	// EntriesInFlight, from 3 to 48. The maximum is fsm.CachedBatches.
 	EntriesInFlight int
 	BatchesInFlight int

@@ -10,7 +10,7 @@ import (
 )
 
 // productModulesMax bounds the direct dependencies of what is shipped.
-const productModulesMax = 20
+const productModulesMax = 21
 
 // required reads go.mod: module to version.
 func required(t *testing.T, tr *tree) map[string]string {

@@ -354,7 +354,7 @@ var mutants = []mutant{
 	},
 	{
 		name: "favorite-is-not-awaited", promise: "P7", file: "server/replica/leader/seats.go",
-		find: "HasShared()) }, roundDelayMax)", replace: "HasShared()) }, 0)",
+		find: "HasShared()) }, delayMax)", replace: "HasShared()) }, 0)",
 		pkg: "./server/replica", run: "TestRaceOnSeats",
 	},
 	{

@@ -153,6 +153,29 @@ func TestBusyClientsShareAnEntry(t *testing.T) {
 	})
 }
 
+// TestBusyClientsAtTheLeader checks that they keep the latency of one commit beside busy clients in another zone, and with slow followers.
+func TestBusyClientsAtTheLeader(t *testing.T) {
+	const roundTrip, fsync, pause = 2 * time.Millisecond, 1500 * time.Microsecond, 50 * time.Microsecond
+	inZones(t, roundTrip, fsync, func(s *sweep, nodes []*node) {
+		var distant sync.WaitGroup
+		for i := range 3 {
+			v := s.newVoter(nodes[1], nodes[1].addr)
+			distant.Go(func() {
+				for range 50 {
+					v.acquire(s.t, fmt.Sprint(i), "owner")
+				}
+			})
+		}
+		for _, theirs := range []time.Duration{fsync, 8 * fsync} {
+			s.setSync(theirs, nodes[1:]...)
+			if median, _ := s.medianAcquire(3, pause, nodes[0], nodes[0].addr); median > (roundTrip+theirs)*5/4 {
+				s.t.Errorf("with an fsync of %v on the followers, the median is %v", theirs, median)
+			}
+			distant.Wait()
+		}
+	})
+}
+
 // TestRacesAcrossZones checks that a race of clients in all zones has a winner, although its votes are in several entries in flight.
 func TestRacesAcrossZones(t *testing.T) {
 	bubble.Parallel(t)

@@ -24,21 +24,24 @@ const (
 	returnMax  = 2 * time.Millisecond
 )
 
-// calls counts commands or pipelines whose clients wait for the reply.
-type calls struct{ shared, seats int }
+// calls counts commands or pipelines whose clients wait for the reply. No entry waits for the shared port of a distant follower.
+type calls struct{ shared, seats, distant int }
 
-func (c calls) plus(other calls) calls { return calls{c.shared + other.shared, c.seats + other.seats} }
+func (c calls) plus(o calls) calls {
+	return calls{c.shared + o.shared, c.seats + o.seats, c.distant + o.distant}
+}
+func (c calls) minus(o calls) calls { return c.plus(calls{-o.shared, -o.seats, -o.distant}) }
 
-func (c calls) minus(other calls) calls { return calls{c.shared - other.shared, c.seats - other.seats} }
-
-func callsOf(b *fsm.Batch) (c calls) {
+func callsOf(b *fsm.Batch, distant bool) (c calls) {
 	for i := range b.Commands {
 		switch cmd := &b.Commands[i]; {
 		case i > 0 && cmd.Client == b.Commands[i-1].Client:
-		case cmd.Space == fsm.SharedSpace:
-			c.shared++
-		default:
+		case cmd.Space != fsm.SharedSpace:
 			c.seats++
+		case distant:
+			c.distant++
+		default:
+			c.shared++
 		}
 	}
 	return c
@@ -76,7 +79,8 @@ func (t *Term) queued() (c calls, stalled bool) {
 }
 
 // BeforeReplies is called for each applied entry, before its clients can send their next commands.
-func (t *Term) BeforeReplies() {
+func (t *Term) BeforeReplies(res *fsm.Result) {
+	t.noteExhaustion(res)
 	c, _ := t.queued()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -85,21 +89,30 @@ func (t *Term) BeforeReplies() {
 
 // regroup waits for the expected calls after an applied entry. The shared port doesn't wait for seats.
 func (t *Term) regroup(f *flight) {
+	t.mu.Lock()
+	others := t.behind.plus(t.window.calls)
+	t.mu.Unlock()
 	if !f.sharesBudget { // once a round trip: entries in flight together have nearly the same calls open
-		t.mu.Lock()
-		open := f.calls.plus(t.behind).plus(t.window.calls)
-		t.mu.Unlock()
-		t.openShared.add(open.shared)
-		t.openSeats.add(open.seats)
+		t.openShared.add(f.calls.shared + others.shared)
+		t.openSeats.add(f.calls.seats + others.seats)
 	}
 	shared, seats := t.openShared.expected(), t.openSeats.expected()
-	if shared <= 1 && seats <= 1 {
+	if shared+others.distant <= 1 && seats <= 1 {
 		return
 	}
-	limit := min(t.lastCommit, returnMax) + time.Duration(f.calls.shared+f.calls.seats)*returnTime
-	t.waitWhile(min(limit, delayMax), func() bool {
+	t.waitWhile(t.returnLimit(f.calls.shared+f.calls.seats, others.shared+others.seats), func() bool {
 		c, stalled := t.queued()
 		all := c.plus(t.window.calls)
 		return !stalled && (all.shared < shared || c.shared == 0 && all.seats < seats)
 	})
+}
+
+// returnLimit returns how long an entry waits for the answered calls. The others have arrived during the commit. Clients that react to
+// their replies come at least twice as fast, and a steady stream of independent requests doesn't.
+func (t *Term) returnLimit(answered, others int) time.Duration {
+	limit := min(min(t.lastCommit, returnMax)+time.Duration(answered)*returnTime, delayMax)
+	if others > 0 {
+		limit = min(limit, t.lastCommit*time.Duration(answered)/time.Duration(2*others))
+	}
+	return limit
 }

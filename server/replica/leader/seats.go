@@ -12,7 +12,7 @@ const (
 	// delayMax. It waits delayMax for the favorite of a race.
 	roundDelayCommits = 3
 	roundDelayMin     = time.Millisecond
-	// Favorites delay the shared port for one part in sharedDelayPart of the time at most, after a first sharedDelayBurst.
+	// awaitFavorites delays the shared port for one part in sharedDelayPart of the time at most, after a first sharedDelayBurst.
 	sharedDelayPart  = 20
 	sharedDelayBurst = 20 * time.Millisecond
 )
@@ -26,7 +26,8 @@ func (t *Term) awaitRounds(d *draft) {
 		lacks = t.rounds.LacksCommands
 	}
 	t.gatherWhile(d, lacks, min(max(roundDelayCommits*t.lastCommit, roundDelayMin), delayMax))
-	// A favorite's votes are up to a round trip apart, which may exceed delayMax.
+	// A favorite's votes are up to a round trip apart, which may exceed delayMax. So a race also waits for the entries in flight, as every
+	// entry does with a window of 1.
 	t.gatherWhile(d, func() bool { return t.window.inflight > 0 && t.rounds.LacksFavorite() }, t.window.roundTrip)
 	t.awaitFavorites(d)
 }

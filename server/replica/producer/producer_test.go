@@ -124,12 +124,12 @@ func TestBatchesInFlight(t *testing.T) {
 // TestOverdueResultStopsBatches checks that a distant leader gets many batches, and a silent one no more.
 func TestOverdueResultStopsBatches(t *testing.T) {
 	b := newTestProducer(t)
-	b.Overdue = time.Hour
+	b.Overdue, b.lastResult = time.Hour, time.Minute
 	for i := range 2 * b.BatchesInFlight {
 		b.submitKeys("a")
 		b.wantBatch(fmt.Sprint(i+1, ":a"))
 	}
-	b.inflight[0].made = time.Now().Add(-b.Overdue)
+	b.inflight[0].made = time.Now().Add(-overdueFactor * b.lastResult)
 	b.submitKeys("b")
 	b.wantBatch("")
 }
@@ -138,7 +138,7 @@ func TestOverdueResultStopsBatches(t *testing.T) {
 func TestBatchesWithLargeReplies(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		b := newTestProducer(t)
-		b.Overdue = time.Hour
+		b.Overdue, b.lastResult = time.Hour, time.Minute
 		for _, want := range []string{"1:k", "2:k", "3:k", "4:k", "5:k", ""} {
 			if err := b.submit(newRequest(t.Context(), cmds("getdel", "k"))); err != nil {
 				t.Fatal(err)

@@ -32,6 +32,7 @@ type Barrier struct {
 	acked   map[string]uint64 // by member: the latest message that it has answered in this term
 	waiting []*Read
 	round   round
+	delay   delay     // of the next round, so that it confirms more reads
 	hold    hold      // of heartbeats to members that the reads don't need
 	pool    sync.Pool // of reads: a new channel would take as much time as the answer to the read
 }
@@ -135,6 +136,7 @@ func (b *Barrier) Acknowledge(member string, term, number uint64) {
 			keep = append(keep, r)
 		}
 	}
+	b.delay.confirmed(len(b.waiting)-len(keep), len(keep))
 	clear(b.waiting[len(keep):])
 	b.waiting = keep
 	b.requestRound()
@@ -191,8 +193,13 @@ func (b *Barrier) Expire(limit time.Time) {
 // then sends them.
 func (b *Barrier) RoundDue() <-chan struct{} { return b.due }
 
-// BeginRound begins a round of heartbeats. Its argument is unused.
-func (b *Barrier) BeginRound(<-chan struct{}) {
+// BeginRound waits for reads that are about to arrive, unless stop is closed, and begins a round of heartbeats.
+func (b *Barrier) BeginRound(stop <-chan struct{}) {
+	b.wait(stop)
+	b.beginRound()
+}
+
+func (b *Barrier) beginRound() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
@@ -204,10 +211,12 @@ func (b *Barrier) BeginRound(<-chan struct{}) {
 }
 
 // requestRound requests a round if reads wait for one. There is one at a time, but one that takes longer than roundMax
-// may be lost. The caller holds the lock.
+// may be lost. While the next round is delayed, BeginRound waits for the reads and needs no request. The caller holds the lock.
 func (b *Barrier) requestRound() {
 	if len(b.waiting) == 0 || b.round.number != 0 && time.Since(b.round.began) < roundMax {
 		return
 	}
-	b.due.Notify()
+	if b.delay.isOver(len(b.waiting)) {
+		b.due.Notify()
+	}
 }

@@ -10,7 +10,7 @@
 // package fsm). One round of heartbeats confirms all reads that arrived before it.
 //
 // Package replica lets reads enter and sends the heartbeats; package transport reports the answers. All methods may be
-// called from any goroutine. Read barrier.go first; hold.go only makes the rounds cheaper.
+// called from any goroutine. Read barrier.go first; delay.go and hold.go only make the rounds fewer and cheaper.
 //
 // # Why reads are linearizable
 //

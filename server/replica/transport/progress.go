@@ -71,7 +71,7 @@ func (p *Progress) Member(id string, term uint64) (MemberProgress, bool) {
 	return m, ok && p.term == term
 }
 
-// noteRoundTrip records how long a member took to answer a call. The shortest time, usually a heartbeat's, excludes disks and queues.
+// noteRoundTrip records how long a member took to answer a heartbeat. The shortest time excludes queues.
 func (p *Progress) noteRoundTrip(id string, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

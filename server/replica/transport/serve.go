@@ -22,7 +22,7 @@ import (
 // A call is a byte for its type, and the request in MessagePack. A snapshot follows its request. An answer is an error text and the response.
 
 const (
-	// readAheadMax is how many calls of a connection wait for raft. messageBytes limits their size.
+	// readAheadMax is how many calls of a connection wait for raft. The reader also waits for the answers after each messageBytes.
 	readAheadMax = 64
 	// acceptWait is the pause after an error of the stream layer.
 	acceptWait = 100 * time.Millisecond
@@ -141,8 +141,8 @@ func readCall(r *bufio.Reader, dec *codec.Decoder) (*inbound, error) {
 	return call, nil
 }
 
-// mergeWaiting merges the waiting calls that continue a call into it. It returns how many calls that stands for, and the next one if it
-// has taken that.
+// mergeWaiting merges the waiting calls that continue a call into it. It returns the number of merged calls, and the first waiting call
+// that could not be merged, or nil.
 func mergeWaiting(call *inbound, waiting <-chan *inbound) (count int, next *inbound) {
 	for count = 1; len(waiting) > 0; count++ {
 		if next = <-waiting; call.kind != "AppendEntries" || next.kind != call.kind {

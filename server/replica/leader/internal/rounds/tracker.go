@@ -27,7 +27,7 @@ type State interface {
 
 // Tracker follows the rounds of the entry that the leader fills, and of the last ones that it has proposed.
 type Tracker struct {
-	// RoundTrip is that to the quorum. No reply takes less.
+	// RoundTrip is the leader's round trip to the quorum. No reply takes less.
 	RoundTrip time.Duration
 
 	state State
