@@ -55,16 +55,17 @@ func (o *openCalls) add(open int) {
 	o[0] = open
 }
 
-// expected returns how many calls should be open before the next entry.
-func (o *openCalls) expected() int {
-	sum := 0
-	for _, n := range o {
+// steady returns the lowest number and the median, or zeros if the numbers vary.
+func (o *openCalls) steady() (least, median int) {
+	sorted, sum := *o, 0
+	slices.Sort(sorted[:])
+	for _, n := range sorted {
 		sum += n
 	}
-	if least := slices.Min(o[:]); least*len(o)*100 >= sum*steadyPercent {
-		return least
+	if sorted[0]*len(o)*100 < sum*steadyPercent {
+		return 0, 0
 	}
-	return 0
+	return sorted[0], sorted[len(o)/2]
 }
 
 // queued returns the calls that are in no entry yet. stalled says that a follower can send no more until it has results.
@@ -96,7 +97,8 @@ func (t *Term) regroup(f *flight) {
 		t.openShared.add(f.calls.shared + others.shared)
 		t.openSeats.add(f.calls.seats + others.seats)
 	}
-	shared, seats := t.openShared.expected(), t.openSeats.expected()
+	shared, _ := t.openShared.steady()
+	_, seats := t.openSeats.steady() // a round that spans two entries lowers the count at the second
 	if shared+others.distant <= 1 && seats <= 1 {
 		return
 	}
