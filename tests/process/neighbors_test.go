@@ -83,8 +83,8 @@ func liveBeside(t *testing.T, noisy []neighbor, roundTrip, duration, lease time.
 			atFollowers = append(atFollowers, u.renewals...)
 		}
 	}
-	checkRenewals(t, "at the leader", atLeader)
-	checkRenewals(t, "at followers", atFollowers)
+	checkRenewals(t, "at the leader", atLeader, roundTrip)
+	checkRenewals(t, "at followers", atFollowers, roundTrip)
 }
 
 func quietName(i int) string { return "quiet" + strconv.Itoa(i) }
@@ -209,14 +209,15 @@ func (u *quietUser) checkSubscriber(t *testing.T) {
 }
 
 // checkRenewals logs the waits, and fails if the median is more than 4 entries. The slowest ones depend on the machine's scheduler.
-func checkRenewals(t *testing.T, where string, renewals []renewal) {
+// Entries that overlap on the network don't wait for each other, so at most one counts for each round trip.
+func checkRenewals(t *testing.T, where string, renewals []renewal, roundTrip time.Duration) {
 	if len(renewals) == 0 {
 		t.Fatalf("no renewal %s", where)
 	}
 	var entries []int
 	var took []time.Duration
 	for _, r := range renewals {
-		entries, took = append(entries, r.entries), append(took, r.took.Round(time.Millisecond))
+		entries, took = append(entries, min(r.entries, int(r.took/roundTrip))), append(took, r.took.Round(time.Millisecond))
 	}
 	slices.Sort(entries)
 	slices.Sort(took)
