@@ -18,6 +18,9 @@ type phase struct {
 	Length  time.Duration `json:"length_ns"`
 }
 
+// requests returns the locks and polls a second.
+func (p phase) requests() float64 { return p.Rate + float64(p.Pollers)/pollEvery.Seconds() }
+
 // arrival is a request and its result.
 type arrival struct {
 	due, hold time.Duration // due counts from the end of the warm-up
@@ -32,7 +35,7 @@ func schedule(seed uint64, phases ...phase) (all []arrival) {
 	from, to := -openWarmUp, time.Duration(0)
 	for _, p := range phases {
 		to += p.Length
-		rate := p.Rate + float64(p.Pollers)/pollEvery.Seconds()
+		rate := p.requests()
 		gap := func() time.Duration { return time.Duration(rng.ExpFloat64() / rate * float64(time.Second)) }
 		for due := from + gap(); due < to; due += gap() {
 			all = append(all, arrival{due: due, hold: time.Duration(rng.Int64N(int64(holdMax))), poll: rng.Float64()*rate > p.Rate})
@@ -101,12 +104,19 @@ func (l latencies) percentile(p int) float64 {
 	return slices.Sorted(slices.Values(l.Took))[(len(l.Took)*p+99)/100-1]
 }
 
+func (l latencies) mean() (ms float64) {
+	for _, took := range l.Took {
+		ms += took / float64(len(l.Took))
+	}
+	return ms
+}
+
 func (l latencies) summary() string {
 	return fmt.Sprintf("p50 %.2f ms, p99 %.2f ms, %d of %d failed", l.percentile(50), l.percentile(99), l.Failed, len(l.Took))
 }
 
-// offer runs phases on new connections. It returns the arrivals, and each node's fsyncs a second. The report notes a change of leader.
-func (s hostedSystem) offer(t *testing.T, r *report, seed uint64, phases ...phase) (all []arrival, fsyncs []float64) {
+// offer runs phases on new connections. It returns the arrivals, and the nodes' usage. The report notes a change of leader.
+func (s hostedSystem) offer(t *testing.T, r *report, seed uint64, phases ...phase) (all []arrival, used usage) {
 	leader := s.leader()
 	f, err := s.open(leader)
 	if err != nil {
@@ -125,7 +135,7 @@ func (s hostedSystem) offer(t *testing.T, r *report, seed uint64, phases ...phas
 
 	// A burst opens the connections, whose handshakes would otherwise be the p99. A request uses one twice.
 	held := fmt.Sprint("open:", time.Now().UnixNano())
-	burst := min(openBurst+int(2*phases[0].Rate*sustainedP99.Seconds()), openConnections)
+	burst := min(openBurst+int(2*phases[0].requests()*openSlowest.Seconds()), openConnections)
 	play(ctx, f, held+":burst", make([]arrival, burst), func(time.Time) {})
 	if phases[0].Pollers > 0 {
 		lock := f.worker(0, held)
@@ -134,13 +144,11 @@ func (s hostedSystem) offer(t *testing.T, r *report, seed uint64, phases ...phas
 		}
 		defer lock.release(ctx)
 	}
-	before := s.fsyncs(t, leader)
+	stop := s.meter(t, leader)
 	play(ctx, f, held, all, timer.waitUntil)
-	for i, after := range s.fsyncs(t, leader) {
-		fsyncs = append(fsyncs, (after-before[i])/length.Seconds())
-	}
+	used = stop()
 	if s.leader() != leader {
 		r.Troubles = append(r.Troubles, fmt.Sprintf("%s, %s, %+v: the leader changed", t.Name(), s.name, phases))
 	}
-	return all, fsyncs
+	return all, used
 }

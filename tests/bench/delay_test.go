@@ -80,16 +80,19 @@ func copyDelayed(dst, src net.Conn, delay time.Duration) {
 }
 
 // calibrate returns the delay that gives a round trip, together with the proxy's own system calls and wake-ups. Each try corrects half
-// of the error, since wake-ups vary and get faster with a shorter delay.
+// of the error, since wake-ups vary and get faster with a shorter delay. If no try is within the tolerance, it returns the closest one.
 func calibrate(t *testing.T, r *report, trip time.Duration) (delay, measured time.Duration) {
-	delay, measured = trip/2, trip
-	for range pingTries {
-		delay = max(0, delay-(measured-trip)/4)
-		measured = measureRoundTrip(t, delay)
-		t.Logf("a delay of %v gives a round trip of %v", delay, measured)
+	next := trip / 2
+	for try := range pingTries {
+		got := measureRoundTrip(t, next)
+		t.Logf("a delay of %v gives a round trip of %v", next, got)
+		if try == 0 || (got-trip).Abs() < (measured-trip).Abs() {
+			delay, measured = next, got
+		}
 		if (measured - trip).Abs() <= max(pingTolerance, trip/50) {
 			return delay, measured
 		}
+		next = max(next/2, next-(got-trip)/4)
 	}
 	r.Troubles = append(r.Troubles, fmt.Sprintf("the round trip is %v instead of %v", measured, trip))
 	return delay, measured

@@ -2,11 +2,8 @@ package bench_test
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -115,39 +112,9 @@ func openDefaultRedlock(addrs ...string) fleet {
 func leaderByMetric(t *testing.T, addrs []string, name string) func() int {
 	return func() (host int) {
 		process.Until(t, "there is a leader", func() bool {
-			host = slices.IndexFunc(addrs, func(addr string) bool { return sumMetrics(t, addr, name) == 1 })
+			host = slices.IndexFunc(addrs, func(addr string) bool { return scrape(t, addr)[name] == 1 })
 			return host >= 0
 		})
 		return host
 	}
-}
-
-// fsyncs returns how often each node has fsynced its log, the leader first. Raft times each call of StoreLogs, which is one fsync for
-// any number of entries.
-func (s hostedSystem) fsyncs(t *testing.T, leader int) (counts []float64) {
-	for i := range s.metrics {
-		counts = append(counts, sumMetrics(t, s.metrics[(leader+i)%3], "redfence_raft_leader_dispatchLog_count",
-			"redfence_raft_rpc_appendEntries_storeLogs_count", "etcd_disk_wal_fsync_duration_seconds_count"))
-	}
-	return counts
-}
-
-// sumMetrics returns the sum of those named metrics that a node has.
-func sumMetrics(t *testing.T, addr string, names ...string) (sum float64) {
-	resp, err := (&http.Client{Timeout: hangWait}).Get("http://" + addr + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.SplitSeq(string(text), "\n") {
-		name, value, _ := strings.Cut(line, " ")
-		if n, err := strconv.ParseFloat(value, 64); err == nil && slices.Contains(names, name) {
-			sum += n
-		}
-	}
-	return sum
 }

@@ -100,6 +100,8 @@ const (
 	openConnections = 256
 	openBurst       = 48
 	openWarmUp      = 100 * time.Millisecond
+	// The burst opens enough connections for commands that take openSlowest.
+	openSlowest = 100 * time.Millisecond
 	// A rate is sustained if the p99 is under sustainedP99 in one of probeTries. The bounds of the search are locks a second.
 	sustainedP99 = 50 * time.Millisecond
 	probeLength  = 1500 * time.Millisecond

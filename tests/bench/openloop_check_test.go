@@ -42,13 +42,13 @@ func TestRecoveryIsFound(t *testing.T) {
 func TestOpenLoopPoolsRounds(t *testing.T) {
 	rounds := func(took ...float64) (all []openRun) {
 		for _, ms := range took {
-			all = append(all, openRun{latencies: latencies{Took: []float64{ms}}})
+			all = append(all, openRun{latencies{Took: []float64{ms}}, usage{Command: ms - 1, Commit: 2, Write: 1, Busy: 10 * ms}})
 		}
 		return all
 	}
 	runs := map[string][]openRun{redlock3FsyncName: rounds(1, 4, 3), leaderName: rounds(2, 4, 9), leaderName + oldSuffix: rounds(18, 1, 1)}
 	r := report{Part: "open-loop", OpenLoop: []openLoop{{distance{RoundTrip: goalRoundTrip}, []openLoad{{Runs: runs}}}}}
-	want := "`redfence-leader` | 3 | 4.00 | 9.00 | 0 | 2.00 (1.00 to 3.00) | 1.3: not met | 0.50 | - |"
+	want := "`redfence-leader` | 3 | 4.00 | 9.00 | 0 | 2.00 (1.00 to 3.00) | 1.3: not met | 0.50 | - | 4.00, 3.00, 2.00, 1.00 | 40 % |"
 	if page := r.markdown(); !strings.Contains(page, want) {
 		t.Errorf("the page doesn't say %q:\n%s", want, page)
 	}

@@ -23,7 +23,7 @@ type openLoad struct {
 
 type openRun struct {
 	latencies
-	Fsyncs []float64 `json:"fsyncs_per_second"` // of each node, the leader first
+	usage
 }
 
 // measureOpenLoop gives all systems the same arrivals within a round. Each round has the reverse order of the one before.
@@ -41,8 +41,8 @@ func measureOpenLoop(t *testing.T, r *report, size scale) {
 		for round := range cmp.Or(*roundsFlag, rounds) {
 			for _, l := range result.Loads {
 				for _, s := range all {
-					arrivals, fsyncs := s.offer(t, r, r.Seed+uint64(round), l.phase)
-					x := openRun{dueBetween(arrivals, 0, l.Length), fsyncs}
+					arrivals, used := s.offer(t, r, r.Seed+uint64(round), l.phase)
+					x := openRun{dueBetween(arrivals, 0, l.Length), used}
 					l.Runs[s.name] = append(l.Runs[s.name], x)
 					text := fmt.Sprintf("%v, round %d, %g/s, %d pollers, %s: %s", d.RoundTrip, round+1, l.Rate, l.Pollers, s.name, x.summary())
 					t.Log(text)
@@ -61,8 +61,8 @@ func (r *report) openLoop(b *strings.Builder) {
 	fmt.Fprintf(b, "\n## Open loop\n\nRequests arrive at random (TEST_SEED=%d), and each holds its own lock for up to %v. p50 and p99 are those of the acquires\n"+
 		"of all rounds, from when each was due. The ratio to Redlock is taken within a round.\n", r.Seed, holdMax)
 	for _, d := range r.OpenLoop {
-		b.WriteString(d.heading() + "| locks/s | pollers | system | samples | p50, ms | p99, ms | failed | p50 over Redlock's | goal | p99 over the old build's | fsyncs/s: leader, followers |\n|" +
-			strings.Repeat(" --- |", 11) + "\n")
+		b.WriteString(d.heading() + "| locks/s | pollers | system | samples | p50, ms | p99, ms | failed | p50 over Redlock's | goal | p99 over the old build's | fsyncs/s: leader, followers |" +
+			" mean ms: acquire, command, commit, write | CPUs busy |\n|" + strings.Repeat(" --- |", 13) + "\n")
 		for _, l := range d.Loads {
 			for _, name := range sortedKeys(l.Runs) {
 				all, ratio, goal, overOld := l.pooled(name), l.overRedlock(name), "-", "-"
@@ -72,8 +72,8 @@ func (r *report) openLoop(b *strings.Builder) {
 				if old := l.pooled(name + oldSuffix).percentile(99); old > 0 {
 					overOld = fmt.Sprintf("%.2f", all.percentile(99)/old)
 				}
-				fmt.Fprintf(b, "| %g | %d | `%s` | %d | %.2f | %.2f | %d | %s | %s | %s | %s |\n", l.Rate, l.Pollers, name, len(all.Took),
-					all.percentile(50), all.percentile(99), all.Failed, ratio.show("%.2f"), goal, overOld, l.showFsyncs(name))
+				fmt.Fprintf(b, "| %g | %d | `%s` | %d | %.2f | %.2f | %d | %s | %s | %s | %s | %s |\n", l.Rate, l.Pollers, name, len(all.Took),
+					all.percentile(50), all.percentile(99), all.Failed, ratio.show("%.2f"), goal, overOld, l.showFsyncs(name), l.showUsage(name))
 			}
 		}
 	}
@@ -106,6 +106,22 @@ func (l openLoad) showFsyncs(name string) string {
 		return "-"
 	}
 	return fmt.Sprintf("%.0f, %.0f, %.0f", mean[0], mean[1], mean[2])
+}
+
+// showUsage returns two cells with the medians of the rounds.
+func (l openLoad) showUsage(name string) string {
+	var acquire, command, commit, write, busy []float64
+	for _, x := range l.Runs[name] {
+		acquire, command, commit = append(acquire, x.mean()), append(command, x.Command), append(commit, x.Commit)
+		write, busy = append(write, x.Write), append(busy, x.Busy)
+	}
+	var times []string
+	for _, rounds := range [][]float64{acquire, command, commit, write} {
+		if ms := spreadOf(rounds).median; ms > 0 {
+			times = append(times, fmt.Sprintf("%.2f", ms))
+		}
+	}
+	return fmt.Sprintf("%s | %.0f %%", strings.Join(times, ", "), spreadOf(busy).median)
 }
 
 func metIf(ok bool) string {
