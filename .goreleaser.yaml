@@ -1,7 +1,11 @@
-# A release, which `make release` builds from the tag that is checked out. `make packages` tests it.
+# A release, which `make release` builds from the tag that is checked out, or as a snapshot with the number in the source.
+# `make packages` tests it.
 version: 2
 project_name: redfence
 dist: tmp/release
+
+snapshot:
+  version_template: "{{ .Env.NUMBER }}"
 
 before:
   hooks:
@@ -13,7 +17,7 @@ builds:
     env: [CGO_ENABLED=0]
     flags: [-trimpath]
     tags: [hashicorpmetrics]
-    ldflags: ["-s -w -X main.version={{ .Summary }}"]
+    ldflags: ["-s -w -X main.version={{ if not .IsSnapshot }}{{ .Summary }}{{ end }}"]
     goos: [linux, darwin]
     goarch: [amd64, arm64]
 

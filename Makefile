@@ -6,7 +6,9 @@ SHELL      := /bin/bash
 .DEFAULT_GOAL := help
 
 TAGS    := hashicorpmetrics
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+NUMBER  := $(shell sed -n 's/^const number = "\(.*\)"/\1/p' cmd/redfence/version.go)
+# The tag of this commit. Without one, the binary reports NUMBER and its commit.
+VERSION ?= $(shell git describe --tags --exact-match --match 'v[0-9]*' --dirty 2>/dev/null)
 LDFLAGS := -X main.version=$(VERSION)
 GO      := go
 GOTEST  := $(GO) test -tags $(TAGS)
@@ -360,7 +362,7 @@ fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md
 	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call tests,.,-parallel 8 -timeout 10m -v,standard-verbose)
 
 .PHONY: recipes
-recipes: build tmp/drivers/installed ## the code of README.md and of recipes.md, python-node.md, java.md, security.md and tls.md in docs: QUICK=1 without the Maven projects of java.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+recipes: build tmp/drivers/installed ## the code of README.md and of tutorial.md, recipes.md, python-node.md, java.md, security.md and tls.md in docs: QUICK=1 without the Maven projects of java.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
 	@$(NEEDS) redis openssl java cc
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
 	$(call tests,./tests/recipes,-timeout 15m -v $(if $(QUICK),-skip JavaPage) $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)
@@ -405,15 +407,18 @@ packages: build kubernetes ## a release from a tag: install and start its archiv
 
 ##@ Benchmarks
 
+# $(call commit,0.4.0) is the commit of a version.
+commit = $(shell awk '$$2 == "$(1)" { print $$4 }' docs/format.md)
+
 .PHONY: bench
-bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 50 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=commit, RTT=2ms, ROUNDS=5
+bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 50 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=0.4.0 or a commit, RTT=2ms, ROUNDS=5
 	@$(NEEDS) redis
 	@$(NEEDS) etcd || echo "NOT RUN: the rows of etcd"
 	mkdir -p '$(or $(OUT),tmp/bench)'
 	$(WITH_CACHE) cd tests/bench && $(GO) vet -tags $(TAGS) . && $(GOTEST) -timeout 90m -count=1 -v . \
 		-out '$(abspath $(or $(OUT),tmp/bench))' $(if $(QUICK),-quick) $(if $(PART),-part $(PART)) \
 		$(if $(RTT),-rtt $(RTT)) $(if $(ROUNDS),-rounds $(ROUNDS)) \
-		$(if $(OLD),-old "$$(git rev-parse --short '$(OLD)')")
+		$(if $(OLD),-old "$$(git rev-parse --short '$(or $(call commit,$(OLD)),$(OLD))')")
 
 # Today's workers of tests/clients with the clients of a commit.
 GO_WORKER   := tests/clients/goworker_test.go
@@ -456,7 +461,7 @@ ARCH   ?= $(shell $(GO) env GOARCH)
 image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64
 	rm -rf tmp/image && mkdir -p tmp/image/data && touch tmp/image/redfence.yaml
 	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
-	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
+	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(or $(VERSION),$(NUMBER))' \
 		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image
 
 .PHONY: pages
@@ -468,9 +473,9 @@ pages: build ## the manual pages and completions of packages, in ./tmp/pages
 	gzip -9n tmp/pages/*.1
 
 .PHONY: release
-release: ## archives, Debian packages, images and the chart of the tag that is checked out, in ./tmp/release: ENGINE=podman, PUBLISH=1
+release: ## archives, Debian packages, images and the chart, in ./tmp/release: ENGINE=podman, PUBLISH=1 for a tag
 	@$(NEEDS) goreleaser helm
-	ENGINE='$(ENGINE)' '$(GORELEASER)' release --clean $(if $(PUBLISH),,--skip=publish)
+	NUMBER=$(NUMBER) ENGINE='$(ENGINE)' '$(GORELEASER)' release --clean $(if $(PUBLISH),,$(if $(VERSION),--skip=publish,--snapshot))
 	cp tmp/assets/* tmp/release
 
 .PHONY: clean

@@ -2,19 +2,37 @@ package main
 
 import (
 	"runtime/debug"
+	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 func TestRecordedVersion(t *testing.T) {
-	revision, dirty := debug.BuildSetting{Key: "vcs.revision", Value: "cf53a89"}, debug.BuildSetting{Key: "vcs.modified", Value: "true"}
-	for want, info := range map[string]*debug.BuildInfo{
-		"unknown":       nil,
-		"v1.2.3":        {Main: debug.Module{Version: "v1.2.3"}, Settings: []debug.BuildSetting{revision}},
-		"cf53a89":       {Main: debug.Module{Version: "(devel)"}, Settings: []debug.BuildSetting{revision, {Key: "vcs.modified", Value: "false"}}},
-		"cf53a89-dirty": {Settings: []debug.BuildSetting{revision, dirty}},
+	for module, want := range map[string]string{
+		"":                                   number,
+		"(devel)":                            number,
+		"v1.2.3":                             "v1.2.3",
+		"v0.0.0-20261230230822-fadba25e05f2": number + "+fadba25e",
+		"v0.4.1-0.20261230230822-fadba25e05f2+dirty": number + "+fadba25e-dirty",
 	} {
-		if got := recordedVersion(info); got != want {
-			t.Errorf("%+v: got %s, want %s", info, got, want)
+		if got := recordedVersion(&debug.BuildInfo{Main: debug.Module{Version: module}}); got != want {
+			t.Errorf("module version %q: got %s, want %s", module, got, want)
+		}
+	}
+	if got := recordedVersion(nil); got != number {
+		t.Errorf("without build information: got %s, want %s", got, number)
+	}
+}
+
+func TestFilesHaveTheVersionNumber(t *testing.T) {
+	for file, want := range map[string]string{
+		"deploy/helm/Chart.yaml": "\nversion: " + number + "\nappVersion: " + number + "\n",
+		"CHANGELOG.md":           "\n## " + number + " (",
+		"docs/format.md":         "\n| " + number + " |",
+	} {
+		if !strings.Contains(testenv.ReadFile(t, "../../"+file), want) {
+			t.Errorf("%s lacks %q", file, want)
 		}
 	}
 }

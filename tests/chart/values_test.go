@@ -87,7 +87,7 @@ func blank(schema, definitions map[string]any, depth int, empty bool) map[string
 func TestNullAndEmptyAreTheDefault(t *testing.T) {
 	t.Parallel()
 	schema := readYAML(t, chart+"/values.schema.json")
-	const dependency = "{name: redfence, version: 0.0.0}"
+	const dependency = "{name: redfence, version: 0.x}"
 	// These values bring all defaults into the output, and restore the items that null removes.
 	const full = `{auth: {password: &s {secretName: a}, clusterSecret: *s, users: *s}, tls: {secretName: a, clientCASecretName: b},
 		backup: {claimName: a, certificateSecretName: a, password: *s}, monitoring: {podMonitor: true},
@@ -173,8 +173,8 @@ func TestInexactNumbersAreRefused(t *testing.T) {
 
 func TestSubchart(t *testing.T) {
 	t.Parallel()
-	dir := parent(t, `{name: redfence, version: 0.0.0, condition: redfence.enabled},
-		{name: redfence, version: 0.0.0, alias: jobLocks, condition: jobLocks.enabled, tags: [jobs]}`,
+	dir := parent(t, `{name: redfence, version: 0.x, condition: redfence.enabled},
+		{name: redfence, version: 0.x, alias: jobLocks, condition: jobLocks.enabled, tags: [jobs]}`,
 		"{global: {team: shop, imagePullSecrets: [a]}, redfence: {enabled: true}, tags: {jobs: false}}")
 	for values, want := range map[string][]string{
 		"":                           {"shop-redfence"},

@@ -60,8 +60,8 @@ func TestTwoAliases(t *testing.T) {
 	u := newUser(t, "aliases")
 	u.copyReleased("e061b41")
 	u.sh(`mkdir -p shop/charts && mv released shop/charts/redfence
-		echo '{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: redfence, version: 0.0.0, alias: a},
-			{name: redfence, version: 0.0.0, alias: b, condition: second}]}' >shop/Chart.yaml
+		echo '{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: redfence, version: 0.x, alias: a},
+			{name: redfence, version: 0.x, alias: b, condition: second}]}' >shop/Chart.yaml
 		echo '{second: false, a: {nodeSelector: &s {host: none}}, b: {nodeSelector: *s, fullnameOverride: jobs}}' >shop/values.yaml
 		helm install shop shop && rm -r shop/charts/redfence && cp -r deploy/helm shop/charts/redfence`)
 	for _, flags := range []string{"--reuse-values", "--set second=true", "--reuse-values"} {

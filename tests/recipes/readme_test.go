@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -78,12 +79,12 @@ func TestReadmeGo(t *testing.T) {
 	}
 }
 
-// TestGoInstall runs the go install of docs/install.md in the repository.
+// TestGoInstall runs the go install of docs/install.md in the repository. The binary must report a version number.
 func TestGoInstall(t *testing.T) {
 	bin := t.TempDir()
 	install := exec.Command("sh", "-ec", pageCommands(t, "docs/install.md", "go install")[0]+"\n\"$GOBIN/redfence\" version")
 	install.Dir, install.Env = testenv.Root(t), append(os.Environ(), "GOBIN="+bin)
-	if out, err := install.CombinedOutput(); err != nil {
+	if out, err := install.CombinedOutput(); err != nil || !regexp.MustCompile(`redfence v?(0\.[1-9]|[1-9]\d*\.)`).Match(out) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

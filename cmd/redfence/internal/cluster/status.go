@@ -74,8 +74,8 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 		return writeUnloaded(w, st)
 	}
 	t := terminal.Table{Columns: []terminal.Column{
-		{Title: "NODE", Min: 8}, {Title: "ROLE"}, {Title: "LAG"}, {Title: "HEARD", Drop: 4}, {Title: "CLIENTS"},
-		{Title: "SEATS", Drop: 1}, {Title: "RAFT", Drop: 3}, {Title: "HTTP", Drop: 5}, {Title: "VERSION", Drop: 2},
+		{Title: "NODE", Min: 8}, {Title: "ROLE"}, {Title: "LAG"}, {Title: "HEARD", Drop: 3}, {Title: "CLIENTS"},
+		{Title: "SEATS", Drop: 1}, {Title: "RAFT", Drop: 2}, {Title: "HTTP", Drop: 4}, {Title: "VERSION", Drop: 5},
 	}}
 	ranked := slices.ContainsFunc(st.Members, func(m Member) bool { return m.Priority > 0 })
 	if ranked {
