@@ -8,7 +8,7 @@ import (
 	"github.com/redfence/redfence/server/tracking"
 )
 
-// Names of release cf53a89. docs/go-api.md lists those that could not be kept.
+// Names of release 0.1.0. docs/upgrading.md lists those that could not be kept.
 
 const (
 	// Deprecated: Use [resp.BulkMax].
@@ -41,7 +41,7 @@ const (
 	WalkWait = TurnWait
 )
 
-// Limits with their values in release cf53a89.
+// Limits with their values in release 0.1.0.
 //
 // Deprecated: These limits are private to packages resp, pubsub and tracking.
 const (

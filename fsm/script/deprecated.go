@@ -1,6 +1,6 @@
 package script
 
-// Names of release cf53a89. docs/go-api.md lists those that could not be kept.
+// Names of release 0.1.0. docs/upgrading.md lists those that could not be kept.
 
 // Check returns an [*Error] if text doesn't compile within lim.
 //
@@ -15,7 +15,7 @@ func Check(text string, lim Limits) error {
 // Deprecated: The engine converts replies itself.
 func (b *Budget) RESP3() bool { return b.resp3 }
 
-// Fields returns the limits of release cf53a89 in a fixed order.
+// Fields returns the limits of release 0.1.0 in a fixed order.
 //
 // Deprecated: Use the fields by name.
 func (l *Limits) Fields() []*int64 {

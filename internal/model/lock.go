@@ -63,7 +63,7 @@ type Lock struct {
 	Votes                    []Grant
 	Waiting                  int64
 	Waiters                  []Client // the first ones, in the order of the queue
-	Native                   bool     // LOCK.ACQUIRE created it. Up to fadba25e, only a lock with options shows that
+	Native                   bool     // LOCK.ACQUIRE created it. Up to 0.4.0, only a lock with options shows that
 }
 
 // Session is a lease over many locks. Of its Grant, only Client and Left are set.

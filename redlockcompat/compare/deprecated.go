@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Names of release cf53a89, whose nodes polled a file of faults.
+// Names of release 0.1.0, whose nodes polled a file of faults.
 
 const (
 	// Deprecated: No node reads this environment variable. A node started by [NodeCommand] reads [Faults] from its standard input.

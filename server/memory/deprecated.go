@@ -1,6 +1,6 @@
 package memory
 
-// Methods that Share had as replica.Share in release cf53a89.
+// Methods that Share had as replica.Share in release 0.1.0.
 
 // Add adds size bytes and returns true, or returns false if there is no room.
 //

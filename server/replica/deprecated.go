@@ -7,7 +7,7 @@ import (
 	"github.com/redfence/redfence/server/replica/storage"
 )
 
-// Names of release cf53a89.
+// Names of release 0.1.0.
 
 type (
 	// Deprecated: Use [memory.Budget].

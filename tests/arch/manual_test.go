@@ -27,6 +27,23 @@ func TestEveryPageIsLinked(t *testing.T) {
 	}
 }
 
+// TestVersionsHaveNumbers checks that only the version table names the commits of versions.
+func TestVersionsHaveNumbers(t *testing.T) {
+	pages := repo(t).others
+	table := regexp.MustCompile(`(?m)^(\| \d+\.\d+\.\d+ \|.*\n)+`).FindString(pages["docs/format.md"])
+	commits := regexp.MustCompile(`\b[0-9a-f]{7}`).FindAllString(table, -1)
+	if len(commits) == 0 {
+		t.Fatal("docs/format.md has no table of versions and commits")
+	}
+	for name, text := range pages {
+		for _, commit := range commits {
+			if path.Ext(name) == ".md" && strings.Contains(strings.Replace(text, table, "", 1), commit) {
+				t.Errorf("%s names a version by the commit %s", name, commit)
+			}
+		}
+	}
+}
+
 var pageReference = regexp.MustCompile(`\b(docs/[a-z-]+\.md)(?:#([a-z0-9-]+))?`)
 
 // TestCodeNamesExistingPages checks the pages and headings that source files and deployment files name.

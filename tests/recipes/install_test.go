@@ -40,12 +40,11 @@ func runExamples(t *testing.T, language, dir, interpreter, file string) {
 }
 
 // TestInstall installs the packages outside the checkout, by each command of the page, and runs the page's programs.
-// The source is a new repository with the files of the working tree. The drivers have the pinned versions.
+// The source is a copy of the working tree. The drivers have the pinned versions.
 func TestInstall(t *testing.T) {
 	t.Parallel()
 	python, root, clone := drivers.Python(t), testenv.Root(t), t.TempDir()
-	runScript(t, root, fmt.Sprintf(`tar -c --exclude node_modules --exclude dist client/python client/node | tar -x -C %s && cd %[1]s
-		git init -q && git add . && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test`, quoted(clone)))
+	runScript(t, root, "tar -c --exclude node_modules --exclude dist client/python client/node | tar -x -C "+quoted(clone))
 	for i, command := range pageCommands(t, packagesPage, "pip") {
 		t.Run(fmt.Sprint("pip ", i+1), func(t *testing.T) {
 			t.Parallel()

@@ -1,4 +1,4 @@
-// Package recipes_test runs the code of README.md and of recipes.md, python-node.md, java.md, security.md and tls.md in docs on real nodes.
+// Package recipes_test runs the code of README.md and of tutorial.md, recipes.md, python-node.md, java.md, security.md and tls.md in docs.
 // In recipes.md the blocks of a language, in their order, are one program, and check.* calls what they define. In security.md and tls.md
 // each section is a program, and on the other pages each block.
 package recipes_test
@@ -109,8 +109,14 @@ func runGo(t *testing.T, addr, file string) {
 	run(t, addr, "../..", "go", "run", "-tags", "hashicorpmetrics", file)
 }
 
+// addressList starts a node, and returns a REDFENCE_ADDR with several addresses, like that of docs/install.md.
+func addressList(t *testing.T) string {
+	addr := process.Start(t, 1).Nodes[0].Client
+	return addr + "," + addr
+}
+
 func TestGo(t *testing.T) {
-	runGo(t, process.Start(t, 1).Nodes[0].Client, program(t, "go", "main.go.txt", goFolder(t)))
+	runGo(t, addressList(t), program(t, "go", "main.go.txt", goFolder(t)))
 }
 
 // TestGoFence runs the page's fence on SQLite, in the module that has its driver.
@@ -126,16 +132,16 @@ func TestGoFence(t *testing.T) {
 func TestPython(t *testing.T) {
 	t.Parallel()
 	python := drivers.Python(t)
-	run(t, process.Start(t, 1).Nodes[0].Client, "", python, program(t, "python", "check.py.txt", t.TempDir()))
+	run(t, addressList(t), "", python, program(t, "python", "check.py.txt", t.TempDir()))
 }
 
 func TestNode(t *testing.T) {
 	t.Parallel()
-	run(t, process.Start(t, 1).Nodes[0].Client, "", "node", program(t, "js", "check.mjs.txt", drivers.NodeDir(t)))
+	run(t, addressList(t), "", "node", program(t, "js", "check.mjs.txt", drivers.NodeDir(t)))
 }
 
 func TestJava(t *testing.T) {
 	t.Parallel()
 	jars := filepath.Join(drivers.Path(t, "java"), "*")
-	run(t, process.Start(t, 1).Nodes[0].Client, "", "java", "-cp", jars, program(t, "java", "Check.java.txt", t.TempDir()))
+	run(t, addressList(t), "", "java", "-cp", jars, program(t, "java", "Check.java.txt", t.TempDir()))
 }

@@ -174,7 +174,7 @@ func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any,
 			fields, _ = result[0].([]any)
 			newest, _ = result[1].(int64)
 		}
-		// On seats, releases up to fadba25e needed no permission to read members. Without it, only the votes are compared.
+		// On seats, releases up to 0.4.0 needed no permission to read members. Without it, only the votes are compared.
 		if err != nil && l.OnSeats() && strings.Contains(err.Error(), errtext.ScriptDenied) {
 			err = nil
 		}

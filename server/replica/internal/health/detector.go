@@ -109,7 +109,7 @@ func (d *Detector) NoteCandidate(node string, term uint64) {
 // Bars returns true if a node gets no pre-vote, for one of two reasons:
 //
 //   - It has just been replaced for a stall. Its log is often the longest.
-//   - It has just had two elections in a row. Versions up to fadba25e time out while they write their own vote to a slow disk, and retry
+//   - It has just had two elections in a row. Versions up to 0.4.0 time out while they write their own vote to a slow disk, and retry
 //     at once for ever. Each of their terms restarts the voters' timers, so no other node would become a candidate.
 func (d *Detector) Bars(node string) bool {
 	c, now := d.candidate, d.view.Now
