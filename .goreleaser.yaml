@@ -17,7 +17,7 @@ builds:
     env: [CGO_ENABLED=0]
     flags: [-trimpath]
     tags: [hashicorpmetrics]
-    ldflags: ["-s -w -X main.version={{ if not .IsSnapshot }}{{ .Summary }}{{ end }}"]
+    ldflags: ["-s -w -X main.version={{ if .IsSnapshot }}{{ .Env.VERSION }}{{ else }}{{ .Summary }}{{ end }}"]
     goos: [linux, darwin]
     goarch: [amd64, arm64]
 

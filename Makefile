@@ -7,8 +7,8 @@ SHELL      := /bin/bash
 
 TAGS    := hashicorpmetrics
 NUMBER  := $(shell sed -n 's/^const number = "\(.*\)"/\1/p' cmd/redfence/version.go)
-# The tag of this commit. Without one, the binary reports NUMBER and its commit.
-VERSION ?= $(shell git describe --tags --exact-match --match 'v[0-9]*' --dirty 2>/dev/null)
+GIT_TAG := $(shell git describe --tags --exact-match --match '*[0-9].[0-9]*.[0-9]*' --dirty 2>/dev/null)
+VERSION ?= $(or $(GIT_TAG),$(NUMBER)$(addprefix +,$(shell git describe --always --abbrev=8 --exclude '*' --dirty 2>/dev/null)))
 LDFLAGS := -X main.version=$(VERSION)
 GO      := go
 GOTEST  := $(GO) test -tags $(TAGS)
@@ -461,7 +461,7 @@ ARCH   ?= $(shell $(GO) env GOARCH)
 image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64
 	rm -rf tmp/image && mkdir -p tmp/image/data && touch tmp/image/redfence.yaml
 	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
-	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(or $(VERSION),$(NUMBER))' \
+	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
 		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image
 
 .PHONY: pages
@@ -475,7 +475,7 @@ pages: build ## the manual pages and completions of packages, in ./tmp/pages
 .PHONY: release
 release: ## archives, Debian packages, images and the chart, in ./tmp/release: ENGINE=podman, PUBLISH=1 for a tag
 	@$(NEEDS) goreleaser helm
-	NUMBER=$(NUMBER) ENGINE='$(ENGINE)' '$(GORELEASER)' release --clean $(if $(PUBLISH),,$(if $(VERSION),--skip=publish,--snapshot))
+	NUMBER=$(NUMBER) VERSION='$(VERSION)' ENGINE='$(ENGINE)' '$(GORELEASER)' release --clean $(if $(PUBLISH),,$(if $(GIT_TAG),--skip=publish,--snapshot))
 	cp tmp/assets/* tmp/release
 
 .PHONY: clean

@@ -8,7 +8,7 @@ import (
 // number is the version of this source. The Makefile reads this line.
 const number = "0.5.0"
 
-// version is the version of this binary. The linker sets it for a tag or for make's VERSION.
+// version is the version of this binary. The Makefile sets it through the linker.
 var version string
 
 func init() {

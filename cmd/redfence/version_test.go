@@ -27,7 +27,8 @@ func TestRecordedVersion(t *testing.T) {
 
 func TestFilesHaveTheVersionNumber(t *testing.T) {
 	for file, want := range map[string]string{
-		"deploy/helm/Chart.yaml": "\nversion: " + number + "\nappVersion: " + number + "\n",
+		"deploy/helm/Chart.yaml": "\nversion: " + number + "\n",
+		"README.md":              "This is version " + number,
 		"CHANGELOG.md":           "\n## " + number + " (",
 		"docs/format.md":         "\n| " + number + " |",
 	} {

@@ -1,6 +1,6 @@
 # docs/kubernetes.md explains these values, and examples/ has sets of them.
 
-# The image is in no public registry: push it to yours. The default tag is latest in a clone, and the appVersion in a packaged release.
+# The image is in no public registry: push it to yours. The default tag is the chart's appVersion.
 image:
   repository: redfence
   tag: "" # may end with @sha256:...

@@ -89,6 +89,30 @@ func TestNodeThatNeverJoined(t *testing.T) {
 	}
 }
 
+// TestKeepingTheHaltedNode follows the steps by which a halted node's error and docs/recovery.md keep that node's data.
+func TestKeepingTheHaltedNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newSeparateNodes(t, 3, 2)
+		do(t, c.nodes[1], "set", "lock", "bob", "nx")
+		c.stop(1)
+		c.setClusterLine()
+		wantHalted(t, c.start(1), "and then restart this node")
+		for i := range c.nodes {
+			c.stop(i)
+		}
+		c.wipe(0)
+		c.wipe(2)
+		for _, i := range []int{0, 2, 1} {
+			c.start(i)
+			time.Sleep(time.Minute) // the operator moves to the next machine
+		}
+		for _, n := range c.nodes {
+			ready(t, n)
+			wantReply(t, do(t, n, "get", "lock"), reply.String("bob"))
+		}
+	})
+}
+
 // TestTwoClustersOfOne checks that of two clusters of one node each, which start while the network is cut, only the older one
 // serves when it is whole again (promise 1).
 func TestTwoClustersOfOne(t *testing.T) { inVirtualTime(t, testTwoClustersOfOne) }

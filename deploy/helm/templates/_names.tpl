@@ -16,7 +16,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "redfence.image" -}}
-{{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default (index .Chart.Annotations "redfence/image-tag") | default .Chart.AppVersion | toString) | quote }}
+{{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | toString) | quote }}
 {{- end }}
 
 {{/* The ports for clients as a YAML map of lists, with the preferred port of each kind first. */}}

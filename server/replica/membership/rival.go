@@ -80,7 +80,8 @@ func yieldsTo(id *peers.Identity, a *answer, members int) bool {
 func (m *Manager) rivalError(id *peers.Identity, a *answer, addr string) error {
 	dir, who := m.Disk.Path(""), connect.NodeAt(a.Node, addr)
 	const keepOne = "both would grant the same locks. Empty this directory if that cluster is the one to keep, and start the node with its usual flags " +
-		"and --join or --cluster. Otherwise stop its nodes, empty their directories, and start this node again, then them"
+		"and --join or --cluster. Otherwise stop its nodes, empty their directories, start them with a --cluster list " +
+		"that includes this node, and then restart this node"
 	_, isMember := a.Members[id.Node]
 	switch {
 	case slices.Contains(a.ReplacedClusters, id.Cluster):
