@@ -1,11 +1,13 @@
 package simnet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -15,10 +17,14 @@ import (
 // after its link's delay; a cut link holds them until it is mended, as TCP does
 // while it sends again. All of it lives in one synctest bubble.
 type Network struct {
+	delay      time.Duration // of a link, until Delay changes it
+	unbuffered bool
+
 	mu        sync.Mutex
 	listeners map[string]*listener
 	links     map[link]*linkState
 	conns     map[*conn]bool
+	isolated  map[string]bool
 	port      int
 }
 
@@ -28,20 +34,40 @@ type linkState struct {
 	cut     bool
 	rejects bool // new connections
 	blocked bool // the connections that from has dialed, in both directions
+	held    Flow // of the connections that from has dialed
 	mtu     int  // a longer write is held, and all behind it; 0 for no limit
 	delay   time.Duration
 	jitter  func() time.Duration
 }
 
+// Flow is a set of the directions of a connection.
+type Flow int
+
+// Requests flow from the host that has dialed, and Replies to it.
+const (
+	Requests Flow = 1 << iota
+	Replies
+)
+
 // New returns a network in which every link has the same delay.
 func New() *Network {
-	return &Network{listeners: map[string]*listener{}, links: map[link]*linkState{}, conns: map[*conn]bool{}}
+	return &Network{
+		delay:     500 * time.Microsecond,
+		listeners: map[string]*listener{}, links: map[link]*linkState{}, conns: map[*conn]bool{}, isolated: map[string]bool{},
+	}
+}
+
+// NewUnbuffered returns a network without latency or buffers: a write waits for its reader, or for its deadline.
+func NewUnbuffered() *Network {
+	n := New()
+	n.delay, n.unbuffered = 0, true
+	return n
 }
 
 func (n *Network) state(l link) *linkState {
 	s := n.links[l]
 	if s == nil {
-		s = &linkState{delay: 500 * time.Microsecond}
+		s = &linkState{delay: n.delay}
 		n.links[l] = s
 	}
 	return s
@@ -56,6 +82,31 @@ func (n *Network) Mend(from, to string) { n.set(from, to, func(s *linkState) { s
 // Block sets whether a firewall drops the connections that one host dials to another.
 func (n *Network) Block(from, to string, blocked bool) {
 	n.set(from, to, func(s *linkState) { s.blocked = blocked })
+}
+
+// Hold stops these directions of the connections that one host dials to another, and resumes the others. Dials still succeed.
+func (n *Network) Hold(from, to string, held Flow) {
+	n.set(from, to, func(s *linkState) { s.held = held })
+}
+
+// Isolate breaks all connections of a host. Dials from and to it fail at once until Rejoin.
+func (n *Network) Isolate(host string) {
+	n.mu.Lock()
+	n.isolated[host] = true
+	conns := n.all()
+	n.mu.Unlock()
+	for _, c := range conns {
+		if c.local == host || c.remote == host {
+			c.reset()
+		}
+	}
+}
+
+// Rejoin ends an Isolate.
+func (n *Network) Rejoin(host string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.isolated, host)
 }
 
 // SetMTU sets the longest write that passes from one host to another, 0 for no limit.
@@ -139,18 +190,15 @@ func (n *Network) Reset(a, b string) {
 	}
 }
 
-// Listen opens an address ("host:port") of a host.
+// Listen opens an address ("host:port" or "host") of a host.
 func (n *Network) Listen(addr string) (net.Listener, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.listeners[addr] != nil {
 		return nil, errors.New("address in use: " + addr)
 	}
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
-	}
-	l := &listener{net: n, addr: addr, host: host, queue: make(chan net.Conn, 64), done: make(chan struct{})}
+	host, _, _ := strings.Cut(addr, ":")
+	l := &listener{net: n, addr: addr, host: host, queue: make(chan *conn, 64), done: make(chan struct{})}
 	n.listeners[addr] = l
 	return l, nil
 }
@@ -164,7 +212,7 @@ func (n *Network) Dial(from, addr string, timeout time.Duration) (net.Conn, erro
 		refused := l == nil || n.state(link{from, l.host}).rejects
 		n.mu.Unlock()
 		if refused {
-			<-time.After(time.Millisecond)
+			<-time.After(2 * n.delay)
 			return nil, fmt.Errorf("%s: %w", addr, syscall.ECONNREFUSED)
 		}
 		if there := n.stateOf(link{from, l.host}); !there.cut && !there.blocked && !n.stateOf(link{l.host, from}).cut {
@@ -180,19 +228,27 @@ func (n *Network) Dial(from, addr string, timeout time.Duration) (net.Conn, erro
 func (n *Network) connect(from string, l *listener) (net.Conn, error) {
 	<-time.After(n.stateOf(link{from, l.host}).delay)
 	n.mu.Lock()
+	if n.isolated[from] || n.isolated[l.host] {
+		n.mu.Unlock()
+		return nil, fmt.Errorf("%s: %w", l.addr, syscall.EHOSTUNREACH)
+	}
 	n.port++
-	there := newStream(n, link{from, l.host}, link{from, l.host})
-	back := newStream(n, link{l.host, from}, there.link)
+	there := newStream(n, link{from, l.host}, link{from, l.host}, Requests)
+	back := newStream(n, link{l.host, from}, there.link, Replies)
 	a := &conn{net: n, local: from, remote: l.host, addr: address(l.addr), port: n.port, in: back, out: there}
 	b := &conn{net: n, local: l.host, remote: from, addr: address(fmt.Sprintf("%s:%d", from, n.port)), port: n.port, in: there, out: back}
 	n.conns[a], n.conns[b] = true, true
 	n.mu.Unlock()
 	select {
 	case l.queue <- b:
-		return a, nil
+	case <-l.done:
+	}
+	select {
 	case <-l.done:
 		a.reset()
 		return nil, fmt.Errorf("%s: %w", l.addr, syscall.ECONNRESET)
+	default:
+		return a, nil
 	}
 }
 
@@ -205,7 +261,7 @@ type listener struct {
 	net   *Network
 	addr  string
 	host  string
-	queue chan net.Conn
+	queue chan *conn
 	once  sync.Once
 	done  chan struct{}
 }
@@ -228,7 +284,14 @@ func (l *listener) Close() error {
 		l.net.mu.Unlock()
 		close(l.done)
 	})
-	return nil
+	for {
+		select {
+		case c := <-l.queue:
+			c.reset()
+		default:
+			return nil
+		}
+	}
 }
 
 func (l *listener) Addr() net.Addr { return address(l.addr) }
@@ -265,21 +328,25 @@ func (c *conn) reset() {
 
 func (c *conn) LocalAddr() net.Addr                { return address(c.local + ":0") }
 func (c *conn) RemoteAddr() net.Addr               { return c.addr }
-func (c *conn) SetReadDeadline(t time.Time) error  { c.in.setDeadline(t); return nil }
-func (c *conn) SetWriteDeadline(t time.Time) error { return nil }
-func (c *conn) SetDeadline(t time.Time) error      { return c.SetReadDeadline(t) }
+func (c *conn) SetReadDeadline(t time.Time) error  { return c.in.setDeadline(&c.in.readBy, t) }
+func (c *conn) SetWriteDeadline(t time.Time) error { return c.out.setDeadline(&c.out.writeBy, t) }
+func (c *conn) SetDeadline(t time.Time) error {
+	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
 
 // stream is one direction of a connection.
 type stream struct {
 	net    *Network
 	link   link
 	dialed link // of its connection
+	flow   Flow
 
 	mu       sync.Mutex
 	chunks   []chunk
 	readErr  error // after the chunks
 	writeErr error
-	deadline time.Time
+	readBy   time.Time
+	writeBy  time.Time
 	changed  chan struct{} // closed at the next change
 }
 
@@ -288,8 +355,8 @@ type chunk struct {
 	b  []byte
 }
 
-func newStream(n *Network, l, dialed link) *stream {
-	return &stream{net: n, link: l, dialed: dialed, changed: make(chan struct{})}
+func newStream(n *Network, l, dialed link, flow Flow) *stream {
+	return &stream{net: n, link: l, dialed: dialed, flow: flow, changed: make(chan struct{})}
 }
 
 func (s *stream) wake() {
@@ -317,11 +384,12 @@ func (s *stream) shut(readErr, writeErr error) {
 	s.broadcast()
 }
 
-func (s *stream) setDeadline(t time.Time) {
+func (s *stream) setDeadline(deadline *time.Time, t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.deadline = t
+	*deadline = t
 	s.broadcast()
+	return nil
 }
 
 func (s *stream) write(p []byte) (int, error) {
@@ -337,6 +405,16 @@ func (s *stream) write(p []byte) (int, error) {
 	}
 	s.chunks = append(s.chunks, chunk{at, append([]byte(nil), p...)})
 	s.broadcast()
+	for s.net.unbuffered && len(s.chunks) > 0 {
+		wait, changed := time.Until(s.writeBy), s.changed // negative without a deadline
+		if s.writeErr != nil || !s.writeBy.IsZero() && wait <= 0 {
+			s.chunks = nil
+			return 0, cmp.Or(s.writeErr, os.ErrDeadlineExceeded)
+		}
+		s.mu.Unlock()
+		await(changed, wait)
+		s.mu.Lock()
+	}
 	return len(p), nil
 }
 
@@ -346,25 +424,28 @@ func (s *stream) read(p []byte) (int, error) {
 		if n > 0 || err != nil || len(p) == 0 {
 			return n, err
 		}
-		if wait < 0 {
-			<-changed
-			continue
-		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-changed:
-		case <-timer.C:
-		}
-		timer.Stop()
+		await(changed, wait)
+	}
+}
+
+// await waits for a change, at most for wait unless that is negative.
+func await(changed <-chan struct{}, wait time.Duration) {
+	var timeout <-chan time.Time
+	if wait >= 0 {
+		timeout = time.After(wait)
+	}
+	select {
+	case <-changed:
+	case <-timeout:
 	}
 }
 
 // poll reads what has arrived, or says how long to wait (negative: until changed).
 func (s *stream) poll(p []byte) (int, error, time.Duration, chan struct{}) {
-	state := s.net.stateOf(s.link)
-	cut := state.cut || s.net.stateOf(s.dialed).blocked
-	s.mu.Lock()
+	s.mu.Lock() // first, or the wake-up for a change of the link could be lost
 	defer s.mu.Unlock()
+	state, dialed := s.net.stateOf(s.link), s.net.stateOf(s.dialed)
+	cut := state.cut || dialed.blocked || dialed.held&s.flow != 0
 	now := time.Now()
 	wait := time.Duration(-1)
 	if len(s.chunks) > 0 && !cut && (state.mtu == 0 || len(s.chunks[0].b) <= state.mtu) {
@@ -373,6 +454,7 @@ func (s *stream) poll(p []byte) (int, error, time.Duration, chan struct{}) {
 			n := copy(p, c.b)
 			if c.b = c.b[n:]; len(c.b) == 0 {
 				s.chunks = s.chunks[1:]
+				s.broadcast()
 			}
 			return n, nil, 0, nil
 		}
@@ -382,8 +464,8 @@ func (s *stream) poll(p []byte) (int, error, time.Duration, chan struct{}) {
 	} else if s.readErr != nil && s.readErr != io.EOF {
 		return 0, s.readErr, 0, nil
 	}
-	if !s.deadline.IsZero() {
-		left := s.deadline.Sub(now)
+	if !s.readBy.IsZero() {
+		left := s.readBy.Sub(now)
 		if left <= 0 {
 			return 0, os.ErrDeadlineExceeded, 0, nil
 		}
