@@ -9,70 +9,9 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/testenv/simnet"
-	"github.com/redfence/redfence/server/replica/connect"
 	"github.com/redfence/redfence/server/replica/storage"
 	"github.com/redfence/redfence/tests/bubble"
 )
-
-// pipes is a network in virtual time without latency or buffers: a write waits for its reader.
-type pipes struct {
-	mu     sync.Mutex
-	listen map[string]*pipeListener
-}
-
-type pipeListener struct {
-	addr   string
-	conns  chan net.Conn
-	closed chan struct{}
-	once   sync.Once
-}
-
-func newPipes() *pipes { return &pipes{listen: map[string]*pipeListener{}} }
-
-func (p *pipes) Listen(addr string) (net.Listener, error) {
-	l := &pipeListener{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.listen[addr] = l
-	return l, nil
-}
-
-func (p *pipes) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	p.mu.Lock()
-	l := p.listen[addr]
-	p.mu.Unlock()
-	if l == nil {
-		return nil, errors.New("connection refused")
-	}
-	here, there := net.Pipe()
-	select {
-	case l.conns <- there:
-		return here, nil
-	case <-l.closed:
-		return nil, errors.New("connection refused")
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-func (l *pipeListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (l *pipeListener) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	return nil
-}
-
-func (l *pipeListener) Addr() net.Addr { return connect.NodeID(l.addr) }
-
-// connect puts a node on the network.
-func (p *pipes) connect(cfg *Config) { cfg.Listen, cfg.Dial = p.Listen, p.Dial }
 
 // networks has the *simnet.Network of each *testing.T that runs in virtual time.
 var networks sync.Map
@@ -99,7 +38,7 @@ func runInVirtualTime(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { inVirtualTime(t, test) })
 }
 
-// localhost is the host of all nodes.
+// localhost is the host of all nodes, except for those of onOwnHost.
 const localhost = "127.0.0.1"
 
 // networkOf returns the virtual network of a test, or nil in real time.
@@ -125,10 +64,40 @@ func listen(t *testing.T, addr string) (net.Listener, error) {
 	return net.Listen("tcp", addr)
 }
 
-// inBubble runs f with a cluster in virtual time, with disks in memory.
+// onOwnHost puts each node of a cluster on a host of its own, for faults of the test's network. Its id is its host and its address.
+//
+// A failed dial has no errno, as if the host were gone. ECONNREFUSED would start an early election, which hides a missing handover.
+func onOwnHost(t *testing.T) func(*Config) {
+	return func(cfg *Config) {
+		network, host := networkOf(t), cfg.NodeID
+		for i, p := range cfg.Cluster {
+			cfg.Cluster[i].Addr = p.ID
+		}
+		cfg.RaftListen = host
+		cfg.Dial = func(_ context.Context, addr string) (net.Conn, error) {
+			conn, err := network.Dial(host, addr, 0)
+			if err != nil {
+				return nil, errors.New(err.Error())
+			}
+			return conn, nil
+		}
+	}
+}
+
+// hold applies simnet's Hold to all connections that these nodes dial.
+func (c *cluster) hold(held simnet.Flow, from ...*Node) {
+	for _, n := range from {
+		for _, to := range c.cfgs {
+			networkOf(c.t).Hold(n.cfg.NodeID, to.NodeID, held)
+		}
+	}
+}
+
+// inBubble runs f with a cluster in virtual time, with disks in memory and a network without latency.
 func inBubble(t *testing.T, size int, change func(*Config), f func(t *testing.T, nodes []*Node)) {
 	bubble.Test(t, func(t *testing.T) {
-		network := newPipes()
+		networks.Store(t, simnet.NewUnbuffered())
+		t.Cleanup(func() { networks.Delete(t) })
 		var line []Peer
 		for _, id := range []string{"n1", "n2", "n3", "n4", "n5"}[:size] {
 			line = append(line, Peer{id, id})
@@ -136,9 +105,9 @@ func inBubble(t *testing.T, size int, change func(*Config), f func(t *testing.T,
 		var nodes []*Node
 		for _, p := range line {
 			cfg := testConfig(t, p.ID, "")
-			cfg.Held, cfg.Cluster, cfg.RaftListen = storage.NewMemory(), line, p.Addr
+			cfg.Held, cfg.Cluster = storage.NewMemory(), line
 			cfg.Heartbeat = 200 * time.Millisecond
-			network.connect(&cfg)
+			onOwnHost(t)(&cfg)
 			if change != nil {
 				change(&cfg)
 			}

@@ -18,11 +18,15 @@ import (
 // earlyWithin is the virtual time in which an early election ends: a quarter of the heartbeat timeout of inBubble.
 const earlyWithin = 50 * time.Millisecond
 
-// firewall decides what becomes of the dials of nodes in a bubble. The port of a node that is closed refuses them.
+// firewall decides what becomes of the dials of nodes, also on real sockets. The port of a node that is closed refuses them.
 type firewall struct {
 	mu    sync.Mutex
-	rules map[[2]string]rule // by dialing and dialed node
+	rules map[[2]string]rule // by the addresses of the dialing and the dialed node
 	conns map[[2]string][]net.Conn
+}
+
+func newFirewall() *firewall {
+	return &firewall{rules: map[[2]string]rule{}, conns: map[[2]string][]net.Conn{}}
 }
 
 // rule returns the error of a dial, nil to let it pass. It may wait.
@@ -30,11 +34,11 @@ type rule func(context.Context) error
 
 func rejects(context.Context) error   { return syscall.ECONNREFUSED }
 func resets(context.Context) error    { return syscall.ECONNRESET }
+func noRoute(context.Context) error   { return syscall.EHOSTUNREACH }
 func drops(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 
 func (f *firewall) install(cfg *Config) {
-	dial, from := cfg.Dial, cfg.NodeID
-	cfg.Secrets = []string{"a secret that only the members of this cluster have"}
+	dial, from := cfg.Dial, cfg.RaftListen
 	cfg.Dial = func(ctx context.Context, to string) (net.Conn, error) {
 		link := [2]string{from, to}
 		f.mu.Lock()
@@ -61,7 +65,7 @@ func (f *firewall) set(r rule, to *Node, from ...*Node) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, n := range from {
-		link := [2]string{n.cfg.NodeID, to.cfg.NodeID}
+		link := [2]string{n.cfg.RaftListen, to.cfg.RaftListen}
 		f.rules[link] = r
 		for _, conn := range f.conns[link] {
 			conn.Close()
@@ -79,8 +83,9 @@ type failover struct {
 }
 
 func behindFirewall(t *testing.T, size int, change func(*Config), run func(f *failover)) {
-	w := &firewall{rules: map[[2]string]rule{}, conns: map[[2]string][]net.Conn{}}
+	w := newFirewall()
 	inBubble(t, size, func(cfg *Config) {
+		cfg.Secrets = []string{"a secret that only the members of this cluster have"}
 		if w.install(cfg); change != nil {
 			change(cfg)
 		}

@@ -17,9 +17,7 @@ func TestReleaseFollowsItsAcquire(t *testing.T) {
 		acquire = "return redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', 30000)"
 		release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
 	)
-	network := newFaultyNetwork()
-	change := func(cfg *Config) { cfg.Seats, cfg.Dial = 3, network.wrap(cfg.RaftListen, cfg.Dial) }
-	inBubble(t, 3, change, func(t *testing.T, nodes []*Node) {
+	inBubble(t, 3, func(cfg *Config) { cfg.Seats = 3 }, func(t *testing.T, nodes []*Node) {
 		leader, others := roles(t, nodes)
 		var calls sync.WaitGroup
 		send := func(script string, want reply.Value) {
@@ -36,10 +34,10 @@ func TestReleaseFollowsItsAcquire(t *testing.T) {
 		}
 		send(release, reply.Integer(0)) // now the nodes know its cost
 		calls.Wait()
-		network.cut(leader.cfg.RaftListen)
+		networkOf(t).Isolate(leader.cfg.RaftListen)
 		send(acquire, reply.OK)
 		send(release, reply.Integer(1))
 		calls.Wait()
-		network.heal(leader.cfg.RaftListen)
+		networkOf(t).Rejoin(leader.cfg.RaftListen)
 	})
 }

@@ -10,17 +10,13 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/testenv/simnet"
 )
 
-// newFaultyCluster returns a cluster on a faulty network. Commands wait this long for a leader, and half as long again for an
+// newFaultyCluster returns a cluster for network faults. Commands wait this long for a leader, and half as long again for an
 // answer.
-func newFaultyCluster(t *testing.T, wait time.Duration) (*cluster, *faultyNetwork) {
-	s := newFaultyNetwork()
-	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Dial = s.wrap(cfg.RaftListen, cfg.Dial)
-		cfg.NoLeaderWait, cfg.AnswerWait = wait, wait+wait/2
-	})
-	return c, s
+func newFaultyCluster(t *testing.T, wait time.Duration) *cluster {
+	return newCluster(t, 3, onOwnHost(t), func(cfg *Config) { cfg.NoLeaderWait, cfg.AnswerWait = wait, wait+wait/2 })
 }
 
 // TestCommandsOfACutOffLeader checks that commands that a leader has appended have an unknown outcome if it is cut off: they
@@ -28,7 +24,7 @@ func newFaultyCluster(t *testing.T, wait time.Duration) (*cluster, *faultyNetwor
 func TestCommandsOfACutOffLeader(t *testing.T) { inVirtualTime(t, testCommandsOfACutOffLeader) }
 
 func testCommandsOfACutOffLeader(t *testing.T) {
-	c, s := newFaultyCluster(t, 400*time.Millisecond)
+	c := newFaultyCluster(t, 400*time.Millisecond)
 	var total outcomes
 	for range 3 {
 		l := c.leader()
@@ -42,7 +38,7 @@ func testCommandsOfACutOffLeader(t *testing.T) {
 			})
 		}
 		eventually(t, 5*time.Second, "some are acknowledged", func() bool { return total.acked.Load() > before+100 })
-		s.cut(addr)
+		networkOf(t).Isolate(addr)
 		wg.Wait()
 		if _, err := leader.Do(t.Context(), client("x"), cmds("get", "c")); !errors.Is(err, ErrNoLeader) {
 			t.Fatalf("a read on a leader that is cut off: %v", err)
@@ -52,7 +48,7 @@ func testCommandsOfACutOffLeader(t *testing.T) {
 			_, err := other.Do(t.Context(), client("x"), cmds("incrby", "c", "0"))
 			return err == nil
 		})
-		s.heal(addr)
+		networkOf(t).Rejoin(addr)
 		ready(t, leader)
 		// The outcome of all earlier commands is known once a later one is answered.
 		eventually(t, 5*time.Second, "the node that was cut off has caught up", func() bool {
@@ -74,11 +70,8 @@ func testCommandsOfACutOffLeader(t *testing.T) {
 func TestLostAnswersAreUnknown(t *testing.T) { inVirtualTime(t, testLostAnswersAreUnknown) }
 
 func testLostAnswersAreUnknown(t *testing.T) {
-	s, network := newFaultyNetwork(), newPipes()
-	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Listen, cfg.Dial = network.Listen, s.wrap(cfg.RaftListen, network.Dial)
-		cfg.NoLeaderWait, cfg.AnswerWait = 400*time.Millisecond, 600*time.Millisecond
-	})
+	networks.Store(t, simnet.NewUnbuffered())
+	c := newFaultyCluster(t, 400*time.Millisecond)
 	l := c.leader()
 	leader, addr := c.nodes[l], c.cfgs[l].RaftListen
 	var total outcomes
@@ -91,18 +84,19 @@ func testLostAnswersAreUnknown(t *testing.T) {
 	arrived(leader.raft.LastIndex()) // also on the slowest node
 	// No answer may be in flight: the leader would wait for it, and not send the next entry to that node.
 	synctest.Wait()
-	s.loseReplies(addr)
+	c.hold(simnet.Replies, leader)
 	before := leader.raft.LastIndex()
 	wg := total.incrConcurrently(t, leader, "c", 4, 1)
 	arrived(before + 1)
-	s.cut(addr)
+	networkOf(t).Isolate(addr)
 	wg.Wait()
 	other := c.nodes[c.another(l)]
 	eventually(t, 5*time.Second, "another leader serves", func() bool {
 		_, err := other.Do(t.Context(), client("x"), cmds("get", "c"))
 		return err == nil
 	})
-	s.heal(addr)
+	c.hold(0, leader)
+	networkOf(t).Rejoin(addr)
 	ready(t, leader)
 	final := do(t, leader, "incrby", "c", "0").Int
 	total.check(t, final)
@@ -116,7 +110,7 @@ func testLostAnswersAreUnknown(t *testing.T) {
 func TestCommandsOfACutOffFollower(t *testing.T) { inVirtualTime(t, testCommandsOfACutOffFollower) }
 
 func testCommandsOfACutOffFollower(t *testing.T) {
-	c, s := newFaultyCluster(t, 5*time.Second)
+	c := newFaultyCluster(t, 5*time.Second)
 	l := c.leader()
 	f := c.another(l)
 	var total outcomes
@@ -124,9 +118,9 @@ func testCommandsOfACutOffFollower(t *testing.T) {
 		before := total.acked.Load()
 		wg := total.incrConcurrently(t, c.nodes[f], "c", 20, 20)
 		eventually(t, 5*time.Second, "some are acknowledged", func() bool { return total.acked.Load() > before+50 })
-		s.cut(c.cfgs[f].RaftListen)
+		networkOf(t).Isolate(c.cfgs[f].RaftListen)
 		<-time.After(30 * time.Millisecond)
-		s.heal(c.cfgs[f].RaftListen)
+		networkOf(t).Rejoin(c.cfgs[f].RaftListen)
 		wg.Wait()
 		if u := total.unknown.Load() + total.refused.Load(); u > 0 {
 			t.Errorf("%d commands have no answer", u)
@@ -139,9 +133,9 @@ func testCommandsOfACutOffFollower(t *testing.T) {
 func TestContextEndsAWait(t *testing.T) { inVirtualTime(t, testContextEndsAWait) }
 
 func testContextEndsAWait(t *testing.T) {
-	c, s := newFaultyCluster(t, 400*time.Millisecond)
+	c := newFaultyCluster(t, 400*time.Millisecond)
 	l := c.leader()
-	s.cut(c.cfgs[l].RaftListen)
+	networkOf(t).Isolate(c.cfgs[l].RaftListen)
 	eventually(t, 5*time.Second, "the node no longer leads", func() bool { return c.nodes[l].leader.Term() == nil })
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -159,11 +153,10 @@ func testContextEndsAWait(t *testing.T) {
 // TestLossOfTheMajority checks that a command returns an error within 4 s if the majority is lost, also on the leader. Most
 // lock libraries hang up after 1 to 5 s.
 func TestLossOfTheMajority(t *testing.T) {
-	s := newFaultyNetwork()
-	inBubble(t, 3, func(cfg *Config) { cfg.Dial = s.wrap(cfg.NodeID, cfg.Dial) }, func(t *testing.T, nodes []*Node) {
+	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
 		leader := leaderOf(nodes)
 		for _, n := range nodes {
-			s.cut(n.cfg.NodeID)
+			networkOf(t).Isolate(n.cfg.NodeID)
 		}
 		var wg sync.WaitGroup
 		for _, n := range nodes {
@@ -180,7 +173,7 @@ func TestLossOfTheMajority(t *testing.T) {
 		}
 		wg.Wait()
 		for _, n := range nodes {
-			s.heal(n.cfg.NodeID)
+			networkOf(t).Rejoin(n.cfg.NodeID)
 		}
 	})
 }
@@ -189,23 +182,22 @@ func TestLossOfTheMajority(t *testing.T) {
 // that took. Then the next node may be stopped.
 func TestNodeCatchesUpAtOnce(t *testing.T) {
 	for _, away := range []time.Duration{time.Second, 5 * time.Second, 10 * time.Second, 20 * time.Second, 30 * time.Second, 64 * time.Second} {
-		s := newFaultyNetwork()
-		inBubble(t, 3, func(cfg *Config) { cfg.Dial = s.wrap(cfg.NodeID, cfg.Dial) }, func(t *testing.T, nodes []*Node) {
+		inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
 			leader, others := roles(t, nodes)
-			s.cut(others[0].cfg.NodeID)
+			networkOf(t).Isolate(others[0].cfg.NodeID)
 			for range 10 {
 				do(t, leader, "incr", "c")
 				<-time.After(away / 10)
 			}
-			s.heal(others[0].cfg.NodeID)
+			networkOf(t).Rejoin(others[0].cfg.NodeID)
 			ready(t, others[0])
-			s.cut(others[1].cfg.NodeID)
+			networkOf(t).Isolate(others[1].cfg.NodeID)
 			began := time.Now()
 			wantReply(t, do(t, leader, "incr", "c"), reply.Integer(11))
 			if took := time.Since(began); took > 100*time.Millisecond {
 				t.Errorf("with one node back after %v and the other gone, a command took %v", away, took)
 			}
-			s.heal(others[1].cfg.NodeID)
+			networkOf(t).Rejoin(others[1].cfg.NodeID)
 		})
 	}
 }
@@ -213,15 +205,14 @@ func TestNodeCatchesUpAtOnce(t *testing.T) {
 // TestBrokenConnections checks that neither the next command nor the next handover is delayed if all connections between the
 // nodes break at once, as after a restart of a switch or a firewall.
 func TestBrokenConnections(t *testing.T) {
-	s := newFaultyNetwork()
-	inBubble(t, 3, func(cfg *Config) { cfg.Dial = s.wrap(cfg.NodeID, cfg.Dial) }, func(t *testing.T, nodes []*Node) {
+	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
 		for i := range 20 {
 			<-time.After(2*time.Second + time.Duration(i)*37*time.Millisecond)
 			for _, n := range nodes {
-				s.cut(n.cfg.NodeID)
+				networkOf(t).Isolate(n.cfg.NodeID)
 			}
 			for _, n := range nodes {
-				s.heal(n.cfg.NodeID)
+				networkOf(t).Rejoin(n.cfg.NodeID)
 			}
 			leader, _ := roles(t, nodes)
 			began := time.Now()

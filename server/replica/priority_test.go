@@ -137,15 +137,14 @@ func TestPriorityInARollingUpgrade(t *testing.T) {
 func TestPreferredNodeThatKeepsFailing(t *testing.T) {
 	for _, fault := range []string{"crash", "link"} {
 		t.Run(fault, func(t *testing.T) {
-			network := newFaultyNetwork()
-			inRankedBubble(t, func(cfg *Config) { cfg.Dial = network.wrap(cfg.NodeID, cfg.Dial) }, func(t *testing.T, nodes []*Node) {
+			inRankedBubble(t, nil, func(t *testing.T, nodes []*Node) {
 				for _, wait := range []time.Duration{5 * time.Second, 5 * time.Second, 20 * time.Second, 80 * time.Second} {
 					if fault == "crash" {
 						crashAndRestart(t, nodes, 0)
 					} else {
-						network.cut("n1")
+						networkOf(t).Isolate("n1")
 						roles(t, nodes[1:])
-						network.heal("n1")
+						networkOf(t).Rejoin("n1")
 					}
 					back := time.Now()
 					if wait > takeOverMax {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/testenv/simnet"
 )
 
 // TestOldAnswersDoNotConfirmReads checks that a leader that was stopped and continued doesn't confirm a read by the answers
@@ -12,20 +13,19 @@ import (
 func TestOldAnswersDoNotConfirmReads(t *testing.T) { inVirtualTime(t, testOldAnswersDoNotConfirmReads) }
 
 func testOldAnswersDoNotConfirmReads(t *testing.T) {
-	v := newPausableNetwork()
 	// With this timeout no other node is elected while the leader is paused. Its pipelines are full after two messages.
-	c := newCluster(t, 3, v.inject, func(cfg *Config) { cfg.Heartbeat, cfg.EntriesInFlight = 3*time.Second, 1 })
+	c := newCluster(t, 3, onOwnHost(t), func(cfg *Config) { cfg.Heartbeat, cfg.EntriesInFlight = 3*time.Second, 1 })
 	leader := c.nodes[c.leader()]
 	do(t, leader, "set", "k", "v")
-	defer v.set(true, true)
+	defer c.hold(0, c.nodes...)
 
-	v.set(false, true) // answers stay in the sockets
+	c.hold(simnet.Replies, c.nodes...) // answers stay in the sockets
 	eventually(t, 5*time.Second, "heartbeats were sent and not answered", func() bool {
 		before := leader.reads.Next()
 		<-time.After(700 * time.Millisecond)
 		return leader.reads.Next() == before+1
 	})
-	v.set(false, false)
+	c.hold(simnet.Requests|simnet.Replies, c.nodes...)
 	got := make(chan reply.Value, 1)
 	go func() {
 		answers, err := leader.Do(t.Context(), client("x"), cmds("get", "k"))
@@ -39,12 +39,12 @@ func testOldAnswersDoNotConfirmReads(t *testing.T) {
 	eventually(t, 5*time.Second, "the read waits", func() bool {
 		return leader.reads.Waiting() == 1
 	})
-	v.set(true, false) // the old answers arrive, and no new heartbeat is sent
+	c.hold(simnet.Requests, c.nodes...) // the old answers arrive, and no new heartbeat is sent
 	select {
 	case v := <-got:
 		t.Fatalf("the read returned %v after answers to older heartbeats", v)
 	case <-time.After(500 * time.Millisecond):
 	}
-	v.set(true, true)
+	c.hold(0, c.nodes...)
 	wantReply(t, <-got, reply.String("v"))
 }

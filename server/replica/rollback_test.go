@@ -23,11 +23,11 @@ func TestRolledBackMemory(t *testing.T) {
 
 func testRolledBackMemory(t *testing.T, forgotten uint64) {
 	var lagging atomic.Value // the id of the node that applies no entries
-	network, log, resumed := newFaultyNetwork(), new(logBuffer), make(chan struct{})
+	log, resumed := new(logBuffer), make(chan struct{})
 	resume := sync.OnceFunc(func() { close(resumed) })
 	defer resume()
-	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Dial, cfg.Log = network.wrap(cfg.RaftListen, cfg.Dial), slog.New(slog.NewTextHandler(log, nil))
+	c := newCluster(t, 3, onOwnHost(t), func(cfg *Config) {
+		cfg.Log = slog.New(slog.NewTextHandler(log, nil))
 		cfg.OnApplied = func(*fsm.Result, bool) {
 			if lagging.Load() == cfg.NodeID {
 				<-resumed
@@ -38,7 +38,7 @@ func testRolledBackMemory(t *testing.T, forgotten uint64) {
 	wantReply(t, do(t, vm, "set", "job", "alice", "nx"), reply.OK)
 
 	// The log gets the batches that the VM would have sent between its snapshot and the rollback.
-	network.cut(vm.cfg.RaftListen)
+	networkOf(t).Isolate(vm.cfg.RaftListen)
 	lagging.Store(vm.cfg.NodeID)
 	eventually(t, time.Second, "the connection breaks", func() bool { return !vm.producer.HasRoute() })
 	id, last := vm.producer.LastBatch()
@@ -51,7 +51,7 @@ func testRolledBackMemory(t *testing.T, forgotten uint64) {
 	if _, err := leader.leader.Propose(e); err != nil {
 		t.Fatal(err)
 	}
-	network.heal(vm.cfg.RaftListen)
+	networkOf(t).Rejoin(vm.cfg.RaftListen)
 
 	answers, err := vm.Do(t.Context(), fsm.Client{}, []fsm.Command{command("set", "job", "bob", "nx")})
 	if !errors.Is(err, ErrUnknownOutcome) {

@@ -27,7 +27,7 @@ const soakCounters = 8
 // soak is a cluster on real disks under load while faults happen.
 type soak struct {
 	*cluster
-	network *faultyNetwork
+	network *firewall // -soak uses real sockets
 	rng     *rand.Rand
 	counts  [soakCounters]outcomes
 	stop    atomic.Bool
@@ -52,9 +52,8 @@ func TestFaultsOfEveryKind(t *testing.T) {
 }
 
 func runSoak(t *testing.T, duration time.Duration) {
-	s := &soak{network: newFaultyNetwork(), rng: rand.New(rand.NewPCG(seed.New(t, *soakSeed), 0))}
-	s.cluster = newCluster(t, 3, func(cfg *Config) {
-		cfg.Dial = s.network.wrap(cfg.RaftListen, cfg.Dial)
+	s := &soak{network: newFirewall(), rng: rand.New(rand.NewPCG(seed.New(t, *soakSeed), 0))}
+	s.cluster = newCluster(t, 3, s.network.install, func(cfg *Config) {
 		cfg.NoLeaderWait, cfg.AnswerWait, cfg.SnapshotBytes = time.Second, 2*time.Second, 200_000
 	})
 	defer s.stop.Store(true) // after a failure
@@ -97,16 +96,23 @@ func (s *soak) fault() {
 	case dice < 4:
 		s.restart(i, dice == 0)
 	case dice < 7:
-		addr := s.cfgs[i].RaftListen
-		s.network.cut(addr)
+		s.setLinks(i, noRoute)
 		s.wait(900)
-		s.network.heal(addr)
+		s.setLinks(i, nil)
 	case dice < 10:
 		for _, n := range s.nodes {
 			_ = n.Handover(context.Background()) // it may fail while a node is away
 		}
 	default:
 		_ = s.nodes[i].Snapshot() // there may be nothing new
+	}
+}
+
+// setLinks applies a rule to the dials from and to a node.
+func (s *soak) setLinks(i int, r rule) {
+	for _, n := range s.nodes {
+		s.network.set(r, n, s.nodes[i])
+		s.network.set(r, s.nodes[i], n)
 	}
 }
 
