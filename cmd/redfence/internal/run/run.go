@@ -122,7 +122,7 @@ func (o *options) validate() error {
 	if o.grace == 0 {
 		o.grace = min(o.ttl/gracePart, graceMax)
 	}
-	if o.ttl < client.MinTTL || o.margin() > o.ttl/2 {
+	if o.ttl < client.MinTTL || max(o.grace, o.margin()) > o.ttl/2 { // the margin of a huge grace overflows
 		return exit.Usagef("--ttl %v is too short: it must be at least %v, and 2.2 times the --grace of %v", o.ttl, client.MinTTL, o.grace)
 	}
 	if o.ttl%time.Millisecond != 0 {
