@@ -126,12 +126,8 @@ func (b *Barrier) rounds(ctx context.Context) (map[string]string, error) {
 
 // checkBarrier validates the number of participants and the options of a barrier.
 func (l *lock) checkBarrier() error {
-	t := &l.terms
-	switch {
-	case l.together < 1 || l.together > BarrierMax:
+	if l.together < 1 || l.together > BarrierMax {
 		return errors.New("client: a barrier has 1 to " + strconv.Itoa(BarrierMax) + " participants")
-	case t.session != nil || t.delay != 0 || t.note != "" || t.owner != "":
-		return errors.New("client: a Barrier has no session, delay, note or owner")
 	}
-	return nil
+	return l.terms.checkGroup("Barrier")
 }

@@ -87,10 +87,10 @@ func New(addresses ...string) (*Client, error) { return Open(Options{Addresses: 
 // are opened on first use.
 func Open(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
-		return nil, errors.New("client: no address of a node was given")
+		return nil, errors.New("client: Options.Addresses: no address of a node was given")
 	}
 	if err := o.parseAddresses(); err != nil {
-		return nil, fmt.Errorf("client: %w", err)
+		return nil, fmt.Errorf("client: Options.Addresses: %w", err)
 	}
 	c := &Client{
 		opt: o, now: uptime.Elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,

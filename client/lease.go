@@ -216,7 +216,7 @@ func (l *lease) keep() {
 			renewed = nil
 			if l.took(a) != nil {
 				// The server refused: asking at once would change nothing.
-				retry = l.c.now() + l.terms.try()
+				retry = l.c.now() + l.terms.attemptTimeout()
 			}
 		case <-pause.C:
 		}
@@ -224,9 +224,9 @@ func (l *lease) keep() {
 		if l.over != nil || l.inner.Err() != nil {
 			continue
 		}
-		if renewed == nil && !l.terms.still && l.due(renewPart) && l.c.now() >= retry {
+		if renewed == nil && !l.terms.noRenewal && l.due(renewPart) && l.c.now() >= retry {
 			renewed = make(chan answer, 1)
-			go func() { renewed <- l.c.askAs(l.inner, urgent, l.terms.try(), l.renew) }()
+			go func() { renewed <- l.c.askAs(l.inner, urgent, l.terms.attemptTimeout(), l.renew) }()
 		}
 		if l.due(jeopardyPart) {
 			l.become(Jeopardy)
@@ -249,7 +249,7 @@ func (l *lease) nextLook(renewing bool, retry time.Duration) time.Duration {
 	if l.over != nil {
 		return max(d, 0)
 	}
-	if !renewing && !l.terms.still {
+	if !renewing && !l.terms.noRenewal {
 		d = min(d, max(l.dueIn(renewPart), retry-l.c.now()))
 	}
 	if in := l.dueIn(jeopardyPart); in > 0 {
@@ -296,7 +296,7 @@ func (l *lease) extend(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(l.inner, func() { cancel(context.Cause(l.inner)) })()
-	err := l.took(l.c.askAs(ctx, urgent, l.terms.try(), l.renew))
+	err := l.took(l.c.askAs(ctx, urgent, l.terms.attemptTimeout(), l.renew))
 	if err != nil && l.inner.Err() != nil { // the lease has ended meanwhile
 		return context.Cause(l.inner)
 	}

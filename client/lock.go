@@ -24,16 +24,17 @@ func (l *lock) newRequest() (*lockRequest, error) {
 	if err := checkNames(l.names...); err != nil {
 		return nil, err
 	}
-	switch t := l.terms; {
+	var err error
+	switch {
 	case l.counted && l.permits < 1:
-		return nil, errors.New("client: a semaphore has at least one permit")
-	case l.all && (t.session != nil || t.delay != 0 || t.note != "" || t.owner != ""):
-		return nil, errors.New("client: a MultiLock has no session, delay, note or owner")
+		err = errors.New("client: a semaphore has at least one permit")
+	case l.all:
+		err = l.terms.checkGroup("MultiLock")
+	case l.barrier:
+		err = l.checkBarrier()
 	}
-	if l.barrier {
-		if err := l.checkBarrier(); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, err
 	}
 	k := l.c.newLockRequest(l.terms, l.names...)
 	k.shared, k.permits, k.all, k.together = l.shared, l.permits, l.all, l.together

@@ -103,7 +103,7 @@ func withWait(args []any, wait time.Duration) []any {
 // acquire retries until the lock is granted. If wait is false, or the time of WithMaxWait
 // has passed, it returns ErrHeld when another owner holds the lock.
 func (k *lockRequest) acquire(ctx context.Context, wait bool) (*Grant, error) {
-	if err := k.terms.settle(); err != nil {
+	if err := k.terms.validate(); err != nil {
 		return nil, err
 	}
 	if !k.c.enter() {
@@ -186,13 +186,13 @@ func (k *lockRequest) settled(ctx context.Context, sent time.Duration, renew cal
 	if k.terms.session != nil || k.c.now()-sent < k.terms.ttl/renewPart {
 		return sent, true
 	}
-	a := k.c.askAs(ctx, urgent, k.terms.try(), renew)
+	a := k.c.askAs(ctx, urgent, k.terms.attemptTimeout(), renew)
 	return a.sent, a.err == nil && a.value == int64(1)
 }
 
 // ask sends the request, to one node after another until one replies.
 func (k *lockRequest) ask(ctx context.Context) answer {
-	return k.c.askAs(ctx, limited, k.terms.try(), command(k.args(0)...))
+	return k.c.askAs(ctx, limited, k.terms.attemptTimeout(), command(k.args(0)...))
 }
 
 // errWaitOver is the cause with which WithMaxWait ends a wait.
@@ -323,7 +323,7 @@ func (k *lockRequest) unlock(ctx context.Context, l *lease) error {
 		return ErrClosed
 	}
 	defer k.c.exit()
-	released := k.c.ask(ctx, k.terms.try(), k.release())
+	released := k.c.ask(ctx, k.terms.attemptTimeout(), k.release())
 	for _, name := range k.names {
 		notify(k.c.signals.of(topic{name: name}))
 	}
@@ -360,7 +360,7 @@ func (k *lockRequest) abandon() {
 			ctx, cancel := context.WithTimeout(ctx, tryMax) // a reservation has expired by then
 			defer cancel()
 			if !k.place.leftUnserved(probeEvery) {
-				k.c.ask(ctx, k.terms.try(), release)
+				k.c.ask(ctx, k.terms.attemptTimeout(), release)
 			}
 		})
 	}
@@ -381,10 +381,10 @@ func (k *lockRequest) cleanUp(waited bool) {
 		for k.open(pause) {
 			for _, name := range k.names {
 				if waited && (k.last.late != nil || len(k.strays) > 0) {
-					k.c.ask(ctx, k.terms.try(), command("LOCK.CANCEL", name, k.owner))
+					k.c.ask(ctx, k.terms.attemptTimeout(), command("LOCK.CANCEL", name, k.owner))
 				}
 			}
-			if released := k.c.ask(ctx, k.terms.try(), k.release()); released.err != nil || len(k.strays) > 0 {
+			if released := k.c.ask(ctx, k.terms.attemptTimeout(), k.release()); released.err != nil || len(k.strays) > 0 {
 				k.orphan()
 			}
 			for k.silent(ctx) {

@@ -74,7 +74,7 @@ func (k *lockRequest) unlockAfter(ctx context.Context, l *lease, d time.Duration
 		return ErrClosed
 	}
 	defer k.c.exit()
-	a := k.c.ask(ctx, k.terms.try(), k.extension(d))
+	a := k.c.ask(ctx, k.terms.attemptTimeout(), k.extension(d))
 	switch {
 	case a.err != nil:
 		return a.err

@@ -21,9 +21,9 @@ type terms struct {
 	session *Session
 	onState func(State)
 	onAsk   func(who string)
-	still   bool // not renewed in the background
 
-	maxWait *time.Duration // nil for no limit
+	maxWait   *time.Duration // nil for no limit
+	noRenewal bool
 }
 
 // WithTTL sets the length of the lease: how long the cluster keeps the lock after the
@@ -96,7 +96,7 @@ func WithAsk(f func(who string)) Option { return func(t *terms) { t.onAsk = f } 
 // WithoutRenewal disables background renewal. The caller renews the lease with
 // [Grant.Extend] or [Session.Extend], and these calls or [Grant.Confirm] detect a lost
 // lock.
-func WithoutRenewal() Option { return func(t *terms) { t.still = true } }
+func WithoutRenewal() Option { return func(t *terms) { t.noRenewal = true } }
 
 func newTerms(options []Option) terms {
 	var t terms
@@ -106,26 +106,37 @@ func newTerms(options []Option) terms {
 	return t
 }
 
-// settle applies the defaults and validates the options.
-func (t *terms) settle() error {
+// validate applies the defaults and checks the options. Its errors name the option.
+func (t *terms) validate() error {
+	const setBySession = "client: %s can't be combined with WithSession: the lock has the session's lease"
 	switch {
-	case t.delay < 0 || t.atMost < 0 || t.atLeast < 0:
-		return fmt.Errorf("client: a time is negative")
+	case t.delay < 0:
+		return fmt.Errorf("client: WithDelay: %v is negative", t.delay)
+	case t.atMost < 0:
+		return fmt.Errorf("client: WithAtMost: %v is negative", t.atMost)
+	case t.atLeast < 0:
+		return fmt.Errorf("client: WithAtLeast: %v is negative", t.atLeast)
 	case t.owner != "" && t.atLeast > 0:
-		return fmt.Errorf("client: a lock with WithOwner can't be held for WithAtLeast")
+		return fmt.Errorf("client: WithOwner can't be combined with WithAtLeast")
 	case len(t.note) > NoteMax:
-		return fmt.Errorf("client: a note of %d bytes is longer than %d", len(t.note), NoteMax)
+		return fmt.Errorf("client: WithNote: a note of %d bytes is longer than %d", len(t.note), NoteMax)
 	case t.session == nil:
-		return t.settleLease()
-	case t.ttl != 0 || t.margin != 0 || t.atLeast != 0 || t.still:
-		return fmt.Errorf("client: the lease of a lock with WithSession is the session's")
+		return t.validateLease()
+	case t.ttl != 0:
+		return fmt.Errorf(setBySession, "WithTTL")
+	case t.margin != 0:
+		return fmt.Errorf(setBySession, "WithMargin")
+	case t.atLeast != 0:
+		return fmt.Errorf(setBySession, "WithAtLeast")
+	case t.noRenewal:
+		return fmt.Errorf(setBySession, "WithoutRenewal")
 	}
 	t.ttl = t.session.lease.terms.ttl
 	return nil
 }
 
-// settleLease is settle for a lease of its own.
-func (t *terms) settleLease() error {
+// validateLease is validate for a lease of its own.
+func (t *terms) validateLease() error {
 	if t.ttl == 0 {
 		t.ttl = DefaultTTL
 	}
@@ -134,14 +145,34 @@ func (t *terms) settleLease() error {
 	}
 	switch {
 	case t.ttl < MinTTL:
-		return fmt.Errorf("client: a lease of %v is shorter than %v", t.ttl, MinTTL)
+		return fmt.Errorf("client: WithTTL: a lease of %v is shorter than %v", t.ttl, MinTTL)
+	case t.ttl%time.Millisecond != 0 && t.ttl == t.atLeast: // Once has made it the lease
+		return fmt.Errorf("client: WithAtLeast: %v is not a whole number of milliseconds", t.ttl)
 	case t.ttl%time.Millisecond != 0:
-		return fmt.Errorf("client: a lease of %v is no whole number of milliseconds", t.ttl)
-	case t.margin < 0 || t.margin > t.ttl/2:
-		return fmt.Errorf("client: a margin of %v is more than half of the lease of %v", t.margin, t.ttl)
+		return fmt.Errorf("client: WithTTL: %v is not a whole number of milliseconds", t.ttl)
+	case t.margin < 0:
+		return fmt.Errorf("client: WithMargin: %v is negative", t.margin)
+	case t.margin > t.ttl/2:
+		return fmt.Errorf("client: WithMargin: %v is more than half of the lease of %v", t.margin, t.ttl)
 	}
 	return nil
 }
 
-// try returns the timeout of one attempt on one node.
-func (t *terms) try() time.Duration { return min(max(t.ttl/tryPart, tryMin), tryMax) }
+// checkGroup refuses the options that a MultiLock and a Barrier don't support. kind is the name of the type.
+func (t *terms) checkGroup(kind string) error {
+	const unsupported = "client: %s can't be used with a %s"
+	switch {
+	case t.session != nil:
+		return fmt.Errorf(unsupported, "WithSession", kind)
+	case t.delay != 0:
+		return fmt.Errorf(unsupported, "WithDelay", kind)
+	case t.note != "":
+		return fmt.Errorf(unsupported, "WithNote", kind)
+	case t.owner != "":
+		return fmt.Errorf(unsupported, "WithOwner", kind)
+	}
+	return nil
+}
+
+// attemptTimeout returns the timeout of one attempt on one node.
+func (t *terms) attemptTimeout() time.Duration { return min(max(t.ttl/tryPart, tryMin), tryMax) }

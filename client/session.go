@@ -38,7 +38,7 @@ type Session struct {
 func (c *Client) OpenSession(ctx context.Context, options ...Option) (*Session, error) {
 	t := newTerms(options)
 	t.session = nil
-	if err := t.settle(); err != nil {
+	if err := t.validate(); err != nil {
 		return nil, err
 	}
 	args := []any{"SESSION.OPEN", millis(t.ttl)}
@@ -47,7 +47,7 @@ func (c *Client) OpenSession(ctx context.Context, options ...Option) (*Session, 
 	}
 	bound, cancel := c.untilClosed(ctx)
 	defer cancel()
-	a := c.ask(bound, t.try(), command(args...))
+	a := c.ask(bound, t.attemptTimeout(), command(args...))
 	if a.err != nil {
 		return nil, a.err
 	}
@@ -106,10 +106,10 @@ func (s *Session) Close(ctx context.Context) error {
 		}
 		defer s.c.exit()
 		shut := command("SESSION.CLOSE", s.id)
-		a := s.c.ask(ctx, s.lease.terms.try(), shut)
+		a := s.c.ask(ctx, s.lease.terms.attemptTimeout(), shut)
 		switch {
 		case a.err != nil:
-			s.c.background(func(ctx context.Context) { s.c.ask(ctx, s.lease.terms.try(), shut) })
+			s.c.background(func(ctx context.Context) { s.c.ask(ctx, s.lease.terms.attemptTimeout(), shut) })
 			err = a.err
 		case a.value != int64(1) && len(a.strays) == 0:
 			err = ErrLost

@@ -50,7 +50,7 @@ func (k *lockRequest) decided(a answer) bool {
 
 // join is like ask, but the answer is waiting if the lock is held. It is null if the node takes no asynchronous wait.
 func (k *lockRequest) join(ctx context.Context, class class) answer {
-	return k.c.askNodes(ctx, class, k.terms.try(), func(n *node) awaited {
+	return k.c.askNodes(ctx, class, k.terms.attemptTimeout(), func(n *node) awaited {
 		most := joinMax
 		if end, ok := ctx.Deadline(); ok { // in case LOCK.LEAVE doesn't arrive
 			most = min(most, max(time.Until(end), 0)) + lateFirst
@@ -116,7 +116,9 @@ func (k *lockRequest) wakeOwner() {
 	name := slices.Min(k.names)
 	others := k.c.signals.of(topic{name, k.owner})
 	if notify(others); others != nil && k.blocked {
-		k.c.background(func(ctx context.Context) { k.c.ask(ctx, k.terms.try(), command("LOCK.CANCEL", name, k.owner)) })
+		k.c.background(func(ctx context.Context) {
+			k.c.ask(ctx, k.terms.attemptTimeout(), command("LOCK.CANCEL", name, k.owner))
+		})
 	}
 }
 
