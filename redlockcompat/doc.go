@@ -7,9 +7,10 @@
 // [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
 //
 // It promises nothing but constants and pure functions: no socket, no clock, no
-// state, no raft. Package server uses it when it speaks to a driver. It never
-// decides who holds a lock: that seats are masters of their own, the majority
-// token and the rule that one name is one lock are the machine's, in package fsm.
+// state, no raft. Package server uses it when it speaks to a driver.
+//
+// The logic of seats is elsewhere. fsm/seats.go decides who holds a lock, and with which token. Package
+// server/replica/leader/internal/rounds orders the votes of competing clients, so that one of them wins a majority.
 //
 // Read identity.go first, then seats.go.
 package redlockcompat
