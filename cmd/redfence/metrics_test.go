@@ -58,7 +58,11 @@ func metricsPage(t *testing.T, text string) string {
 			name, what, _ := strings.Cut(strings.TrimSpace(rest), " ")
 			kind[name] = what
 		}
-		if name, rest, ok := strings.Cut(line, "{"); ok && kind[name] != "" {
+		name, rest, ok := strings.Cut(line, "{")
+		if kind[name] == "" {
+			name = strings.TrimSuffix(name, "_count") // a histogram has no sample of its own name
+		}
+		if ok && kind[name] != "" {
 			labels[name] = nil
 			for _, m := range labelName.FindAllStringSubmatch(rest, -1) {
 				labels[name] = append(labels[name], m[1])
