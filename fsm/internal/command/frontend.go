@@ -49,7 +49,7 @@ var frontEndRows = []Spec{
 		Summary: "Tells which library the client uses."},
 	{Name: "client|setname", Arity: 3, Flags: NoScript | Loading, Group: "connection", Since: "2.6.9", Args: "name",
 		Summary: "Names the connection; locks that it takes show the name."},
-	{Name: "client|tracking", Arity: -3, Flags: NoScript | Loading, Group: "connection", Since: "6.0.0", Args: "ON | OFF [REDIRECT id] [PREFIX p ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
+	{Name: "client|tracking", Arity: -3, Flags: NoScript | Loading, Group: "connection", Since: "6.0.0", Args: "ON | OFF [REDIRECT id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
 		Summary: "Tells the client when keys that it has read change."},
 	{Name: "client|trackinginfo", Arity: 2, Flags: NoScript | Loading, Group: "connection", Since: "6.2.0",
 		Summary: "Returns the tracking options of the connection."},

@@ -17,12 +17,12 @@ import (
 var zsetAlgebraRows = []Row{
 	{Run: runZUNION, Spec: &command.Spec{
 		Name: "zunion", Arity: -3, Flags: command.Read | command.MovableKeys,
-		Group: "sorted-set", Since: "6.2.0", Args: "numkeys key [key ...] [WEIGHTS weight [WEIGHTS weight ...]] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]",
+		Group: "sorted-set", Since: "6.2.0", Args: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]",
 		Summary: "Add multiple sorted sets",
 	}},
 	{Run: runZINTER, Spec: &command.Spec{
 		Name: "zinter", Arity: -3, Flags: command.Read | command.MovableKeys,
-		Group: "sorted-set", Since: "6.2.0", Args: "numkeys key [key ...] [WEIGHTS weight [WEIGHTS weight ...]] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]",
+		Group: "sorted-set", Since: "6.2.0", Args: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]",
 		Summary: "Intersect multiple sorted sets",
 	}},
 	{Run: runZDIFF, Spec: &command.Spec{
@@ -32,12 +32,12 @@ var zsetAlgebraRows = []Row{
 	}},
 	{Run: runZUNIONSTORE, Spec: &command.Spec{
 		Name: "zunionstore", Arity: -4, Flags: command.Write | command.DenyOOM | command.MovableKeys, First: 1, Last: 1, Step: 1,
-		Group: "sorted-set", Since: "2.0.0", Args: "destination numkeys key [key ...] [WEIGHTS weight [WEIGHTS weight ...]] [AGGREGATE SUM | MIN | MAX]",
+		Group: "sorted-set", Since: "2.0.0", Args: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX]",
 		Summary: "Add multiple sorted sets and store the resulting sorted set in a new key",
 	}},
 	{Run: runZINTERSTORE, Spec: &command.Spec{
 		Name: "zinterstore", Arity: -4, Flags: command.Write | command.DenyOOM | command.MovableKeys, First: 1, Last: 1, Step: 1,
-		Group: "sorted-set", Since: "2.0.0", Args: "destination numkeys key [key ...] [WEIGHTS weight [WEIGHTS weight ...]] [AGGREGATE SUM | MIN | MAX]",
+		Group: "sorted-set", Since: "2.0.0", Args: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX]",
 		Summary: "Intersect multiple sorted sets and store the resulting sorted set in a new key",
 	}},
 	{Run: runZDIFFSTORE, Spec: &command.Spec{
