@@ -76,6 +76,7 @@ Names, arguments and replies are those of Redis where Redis has the command. [re
 		}
 		b.WriteString("\n")
 	}
+	b.WriteString(commandDetails(t))
 	b.WriteString("## Internal commands\n\nNodes write these to the Raft log. Clients can't send them.\n\n| command | description |\n| --- | --- |\n")
 	for _, s := range internal {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", cell(spelled(s)), cell(s.Summary))
