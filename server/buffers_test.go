@@ -43,7 +43,10 @@ func TestFullOutputBuffersSpareOtherUsers(t *testing.T) {
 	bad.do("SUBSCRIBE bad")
 	ts.stats.Traffic.OutputHeld.Add(8 << 20)
 	message := strings.Repeat("m", 100_000)
-	for ts.notifier.Broker.Dropped.Load() == 0 {
+	for sent := 0; ts.notifier.Broker.Dropped.Load() == 0; sent += len(message) {
+		if sent > 32<<20 { // more than the socket buffers take, and less than resp.UnreadMax
+			t.Fatalf("the subscriber that doesn't read is still connected after %d bytes", sent)
+		}
 		for _, channel := range []string{"bad", "good"} {
 			publisher.write(bulk("PUBLISH", channel, message))
 			publisher.read()
