@@ -126,7 +126,7 @@ func openTerminal(t *testing.T, dir string) terminal {
 	}
 	bash := exec.Command("bash", "--norc", "--noediting", "+o", "history")
 	bash.Dir, bash.Env = dir, append(os.Environ(), "PS1="+prompt, "PROMPT_COMMAND=")
-	tty, err := pty.StartWithSize(bash, &pty.Winsize{Rows: 24, Cols: 80})
+	tty, err := pty.StartWithSize(bash, &pty.Winsize{Rows: 24, Cols: 85}) // status has the page's columns, whatever the version's length
 	if err != nil {
 		t.Fatal(err)
 	}
