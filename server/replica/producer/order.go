@@ -18,7 +18,8 @@ import (
 // The claims end when the request enters a batch, since batches run in their order. They last until its result if it is likely to
 // return: the state machine may defer a new or expensive script, and a pipeline may have further commands. Any other request that is
 // deferred claims its keys when its result arrives, so only requests that were sent by then overtake it. Those of its own batch
-// can overtake a new script, too.
+// can overtake a new script, too, and on a seat so can further calls of that script: they are the rival votes of a race, and the
+// leader needs them all to choose a winner.
 
 const (
 	// claimsMax bounds the memory of all claims, at about 50 MB. Beyond it a request claims only claimsEach keys, and the order of
@@ -63,6 +64,12 @@ func (h *claims) Pop() any {
 	c := (*h)[last]
 	*h = slices.Delete(*h, last, last+1)
 	return c
+}
+
+// areRivalsOf returns true if all claims are of votes in flight that run the same new script as r.
+func (h claims) areRivalsOf(r *request) bool {
+	script := r.voteScript()
+	return script != "" && !slices.ContainsFunc(h, func(c *claim) bool { return c.request.newVote != script })
 }
 
 // keysOf yields the keys that commands name, each with the index of its command, from the last command to the first.
@@ -110,7 +117,7 @@ func appendKeys(keys []key, db uint8, args []string) []key {
 func (q *queue) isBlocked(r *request) bool {
 	if q.claimed > 0 && len(r.claims) == 0 {
 		for _, k := range keysOf(r.rest) {
-			if q.keys[k] != nil {
+			if h := q.keys[k]; h != nil && !h.areRivalsOf(r) {
 				q.claim(r)
 				break
 			}
@@ -187,6 +194,7 @@ func (q *queue) removeClaim(c *claim) {
 // answered updates the claims of a request whose batch has a result. answers is nil if the outcome is unknown. The commands that
 // were not executed keep their place until the caller submits them or leaves.
 func (q *queue) answered(r *request, answers []fsm.Answer) {
+	r.newVote = ""
 	done := executed(answers)
 	if answers == nil || r.abandoned || done == len(r.rest) {
 		q.release(r, 0)
