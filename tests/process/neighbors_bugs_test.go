@@ -33,10 +33,10 @@ var neighbors = []neighbor{
 		text := fmt.Sprintf("if redis.call('get', KEYS[1]) == '%d' then return redis.call('del', KEYS[1]) end return 0", n)
 		return c.Eval(t.Context(), text, []string{"texts:lock"}).Err() == nil
 	}},
-	{"sessions", 1, func(t *testing.T, c *redis.Client, _ int64) bool {
+	{"sessions", 1, func(t *testing.T, c *redis.Client, n int64) bool {
 		session := c.Do(t.Context(), "SESSION.OPEN", 600_000).Val()
 		err := pipeline(t, c, 10_000, func(i int) []any {
-			return []any{"LOCK.ACQUIRE", fmt.Sprint("sessions:", i), "o", 0, "SESSION", session}
+			return []any{"LOCK.ACQUIRE", fmt.Sprint("sessions:", n, ":", i), "o", 0, "SESSION", session}
 		})
 		return c.Do(t.Context(), "SESSION.CLOSE", session).Err() == nil && err == nil
 	}},
