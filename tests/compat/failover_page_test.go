@@ -2,6 +2,8 @@ package compat_test
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"testing"
 )
@@ -43,7 +45,27 @@ func failoverPage(t *testing.T) string {
 	return render(t, "failover.tmpl", page)
 }
 
-// summary returns the cells of a fault in docs/clients.md: the libraries with default settings, the libraries with tuned settings where
+const performanceFile = "../../docs/performance.md"
+
+// performancePage returns performanceFile with the recorded results in its failover table. The column of the seats is from make bench.
+func performancePage(t *testing.T) string {
+	t.Helper()
+	page, err := os.ReadFile(performanceFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	table := readFailovers(t)
+	for fault, title := range map[string]string{"kill": "is killed", "partition": "is partitioned", "silent machine": "hangs"} {
+		row := regexp.MustCompile(`(?m)^(\| ` + title + `[^|]*\|[^|]*\| ).*`)
+		if !row.Match(page) {
+			t.Fatalf("%s has no row that begins with %q", performanceFile, title)
+		}
+		page = row.ReplaceAll(page, []byte("${1}"+table.summary(fault)+" |"))
+	}
+	return string(page)
+}
+
+// summary returns the cells of a fault in that table: the libraries with default settings, the libraries with tuned settings where
 // they have any, and Redfence's Go client.
 func (table failovers) summary(name string) string {
 	f := faults[slices.IndexFunc(faults, func(f *fault) bool { return f.name == name })]

@@ -12,7 +12,7 @@ import (
 	"text/template"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/clients.md, MATRIX.md and FAILOVER.md (make generate)")
+var rewrite = flag.Bool("rewrite", false, "write docs/clients.md, MATRIX.md, FAILOVER.md and its summary (make generate)")
 
 // clientsWords is the most words that docs/clients.md may have, code included. Reference material belongs in MATRIX.md.
 const clientsWords = 1900
@@ -24,7 +24,9 @@ func TestPage(t *testing.T) {
 	if words := len(strings.Fields(clients)); words > clientsWords {
 		t.Errorf("docs/clients.md has %d words, and the limit is %d", words, clientsWords)
 	}
-	for file, want := range map[string]string{"../../docs/clients.md": clients, "MATRIX.md": matrixPage(t, r), "FAILOVER.md": failoverPage(t)} {
+	for file, want := range map[string]string{
+		"../../docs/clients.md": clients, "MATRIX.md": matrixPage(t, r), "FAILOVER.md": failoverPage(t), performanceFile: performancePage(t),
+	} {
 		if *rewrite || *record {
 			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 				t.Fatal(err)
@@ -35,10 +37,10 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// render executes a template file. Templates can call excerpt and failovers.summary.
+// render executes a template file. Templates can call excerpt.
 func render(t *testing.T, file string, data any) string {
 	t.Helper()
-	page, err := template.New(file).Funcs(template.FuncMap{"excerpt": excerpt, "summary": readFailovers(t).summary}).ParseFiles(file)
+	page, err := template.New(file).Funcs(template.FuncMap{"excerpt": excerpt}).ParseFiles(file)
 	if err != nil {
 		t.Fatal(err)
 	}
