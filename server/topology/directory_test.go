@@ -182,7 +182,10 @@ func TestEveryNewMasterIsAChange(t *testing.T) {
 	}
 	c.set("n2", 0, second, third)
 	change(" n2 true")
-	if got := d.told["n2"].Clients; len(got) != 2 {
+	d.mu.Lock() // the survey may still be running
+	got := d.told["n2"].Clients
+	d.mu.Unlock()
+	if len(got) != 2 {
 		t.Errorf("the first leader is announced with the addresses %q", got)
 	}
 	change("n2 n2 false")
