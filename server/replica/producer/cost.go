@@ -160,6 +160,9 @@ func (c *costs) update(key uint64, now cost) (known bool) {
 	return known
 }
 
+// isExpensive returns true if a command was deferred, or may have caused that for others.
+func isExpensive(a fsm.Answer) bool { return a.Cost >= expensiveScript || fsm.Deferred(&a) }
+
 // scriptOf returns the script that a command names by its text or SHA1, "" if it runs none.
 func scriptOf(args []string) string {
 	if len(args) < 2 {

@@ -74,7 +74,9 @@ func (p *Producer) gather() *batch {
 	for _, r := range d.requests {
 		if r.guessed {
 			q.claim(r) // it may return; only now, so that new scripts with one key share a batch
-			r.newVote = r.voteScript()
+			if !time.Now().Before(p.strictEnd) {
+				r.newVote = r.voteScript()
+			}
 		}
 	}
 	return &d.batch

@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 )
@@ -18,14 +19,21 @@ import (
 // The claims end when the request enters a batch, since batches run in their order. They last until its result if it is likely to
 // return: the state machine may defer a new or expensive script, and a pipeline may have further commands. Any other request that is
 // deferred claims its keys when its result arrives, so only requests that were sent by then overtake it. Those of its own batch
-// can overtake a new script, too, and on a seat so can further calls of that script: they are the rival votes of a race, and the
-// leader needs them all to choose a winner.
+// can overtake a new script, too.
+//
+// On a seat, further calls of a new script don't wait for its result: they are usually the rival votes of a race, and the leader needs
+// them all to choose a winner. But one script may both acquire and release, so they do wait if a deferral is to be expected. Entries
+// defer commands only behind expensive ones, and each node sees the results of all entries.
 
 const (
 	// claimsMax bounds the memory of all claims, at about 50 MB. Beyond it a request claims only claimsEach keys, and the order of
 	// its other keys is not kept.
 	claimsMax  = 1 << 18
 	claimsEach = 8
+
+	// strictOrderFor is how long after an expensive or deferred command of any node further deferrals are expected. It spans the pauses
+	// of a job that runs every minute.
+	strictOrderFor = 2 * time.Minute
 )
 
 // key is a name in a database. It has no keyspace: a name is one lock on the shared port and on all seats.

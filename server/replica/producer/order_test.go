@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/tests/bubble"
@@ -302,13 +303,6 @@ func TestCommandsInOrderClaimNothing(t *testing.T) {
 // TestRivalVotesFollowANewScript checks that the votes of a race reach the leader while their script's first call is in flight, and
 // that all other commands keep their order.
 func TestRivalVotesFollowANewScript(t *testing.T) {
-	onSeat := func(text string) []fsm.Command {
-		commands := parse(text)
-		for i := range commands {
-			commands[i].Space = 2
-		}
-		return commands
-	}
 	for name, c := range map[string]struct {
 		deferred bool
 		release  []fsm.Command
@@ -347,4 +341,38 @@ func TestRivalVotesFollowANewScript(t *testing.T) {
 			b.run("b")
 		})
 	})
+}
+
+// TestVotesKeepTheirOrderBesideExpensiveCommands checks that a release by the acquire's own script can't overtake it while entries may
+// defer commands, whichever node has sent the expensive one.
+func TestVotesKeepTheirOrderBesideExpensiveCommands(t *testing.T) {
+	for name, seen := range map[string]fsm.Answer{"expensive": {Cost: endlessCost}, "deferred": fsm.DeferredAnswer(0)} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(b *testProducer) {
+				b.Resolve(&fsm.BatchResult{Producer: 99, Sequence: 1, Answers: []fsm.Answer{{}, seen}})
+				b.call(onSeat("eval new 1 k a"))
+				acquire := b.take("a")
+				b.call(onSeat("eval new 1 k r"))
+				b.take("")
+				b.answer(acquire, func(*fsm.Command) bool { return true })
+				b.run("a", "r")
+
+				<-time.After(strictOrderFor)
+				b.call(onSeat("eval newer 1 k a"))
+				first := b.take("a")
+				b.call(onSeat("eval newer 1 k b"))
+				b.run("b")
+				b.answer(first, nil)
+			})
+		})
+	}
+}
+
+// onSeat parses commands that came through a seat port.
+func onSeat(text string) []fsm.Command {
+	commands := parse(text)
+	for i := range commands {
+		commands[i].Space = 2
+	}
+	return commands
 }
