@@ -98,7 +98,7 @@ ci: ## the gate, under 25 minutes on two cores with warm caches, which .ci/run c
 	@echo "make ci passed. make ci-full also runs what QUICK=1 left out of test-long, process, clients, recipes and race."
 
 .PHONY: ci-full
-ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about two hours; needs make deps FULL=1
+ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about four hours on two cores; needs make deps FULL=1
 	@QUICK= KILLS=20 MAKE='$(MAKE)' tools/gate $(patsubst clients,clients-full,$(GATE:compat-one=compat)) sim explore round-trip server-tls renewals gray balancer race-sim \
 		clients-released compat-moving vet-darwin bench-test dashboards console compare packages mutants
 
