@@ -58,7 +58,7 @@ cluster: build ## three local nodes, data in ./tmp/cluster; Ctrl-C stops all
 	exec ./deploy/local-cluster ./bin/redfence ./tmp/cluster
 
 .PHONY: test unit
-test: unit ## the tests that need only Go and make, about 90 s on two cores after the first build
+test: unit ## the tests that need only Go and make, about two minutes on two cores after the first build
 	@echo "make test passed. make test-long runs what -short skipped; make help lists the tests that need more tools."
 unit: build
 	@rm tmp/test/complete 2>/dev/null || rm -rf tmp/test # Go would reuse a binary that a kill has truncated
