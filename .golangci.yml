@@ -1,7 +1,7 @@
 # The Go linters of make lint, for editors that run golangci-lint.
 version: "2"
 run:
-  build-tags: [hashicorpmetrics, slew]
+  build-tags: [slew]
 linters:
   default: none
   enable: [govet, staticcheck, unused]

@@ -16,7 +16,6 @@ builds:
   - main: ./cmd/redfence
     env: [CGO_ENABLED=0]
     flags: [-trimpath]
-    tags: [hashicorpmetrics]
     ldflags: ["-s -w -X main.version={{ if .IsSnapshot }}{{ .Env.VERSION }}{{ else }}{{ .Summary }}{{ end }}"]
     goos: [linux, darwin]
     goarch: [amd64, arm64]

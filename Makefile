@@ -5,13 +5,12 @@ SHELL      := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 
-TAGS    := hashicorpmetrics
 NUMBER  := $(shell sed -n 's/^const number = "\(.*\)"/\1/p' cmd/redfence/version.go)
 GIT_TAG := $(shell git describe --tags --exact-match --match '*[0-9].[0-9]*.[0-9]*' --dirty 2>/dev/null)
 VERSION ?= $(or $(GIT_TAG),$(NUMBER)$(addprefix +,$(shell git describe --always --abbrev=8 --exclude '*' --dirty 2>/dev/null)))
 LDFLAGS := -X main.version=$(VERSION)
 GO      := go
-GOTEST  := $(GO) test -tags $(TAGS)
+GOTEST  := $(GO) test
 
 # What `make deps` unpacks, and the libraries of `make compat`. All clones share it.
 export TEST_CACHE ?= $(HOME)/.cache/redfence-tests
@@ -30,13 +29,13 @@ NEEDS := $(WITH_CACHE) tools/deps check
 GOTESTSUM := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' gotestsum
 
 # $(call tests,packages,flags of go test,gotestsum's format) runs each test once. Many mostly wait, so four of a package run at a time.
-tests = $(GOTESTSUM) --format $(or $(3),standard-quiet) -- -tags $(TAGS) -count=1 -parallel 4 $(1) $(2)
+tests = $(GOTESTSUM) --format $(or $(3),standard-quiet) -- -count=1 -parallel 4 $(1) $(2)
 
 export REDFENCE_BIN := $(CURDIR)/bin/redfence
 
 # The packages of make test, the slowest first. The other tests of the whole stack have targets of their own.
 SLOW := $(addprefix github.com/redfence/redfence/,cmd/redfence server/replica fsm server tests/sim tests/smoke client)
-UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -tags $(TAGS) -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./... | \
+UNIT = $(SLOW) $(filter-out $(SLOW),$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./... | \
 	grep -vE '/tests/(process|run|compat|compare|differential|recipes|clients|chart|kubernetes)$$'))
 # With their small heaps, these tests would spend much of their CPU time in the garbage collector.
 LESS_GC := GOGC=400 GOMEMLIMIT=1GiB
@@ -47,7 +46,7 @@ KEEP_BINARIES := -ldflags '-s -w' -o tmp/test/
 
 .PHONY: build
 build: ## bin/redfence
-	$(GO) build -tags $(TAGS) -ldflags '$(LDFLAGS)' -o bin/redfence ./cmd/redfence
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/redfence ./cmd/redfence
 
 .PHONY: run
 run: build ## one node on 127.0.0.1:6379, data in ./redfence-data
@@ -64,7 +63,7 @@ unit: build
 	@rm tmp/test/complete 2>/dev/null || rm -rf tmp/test # Go would reuse a binary that a kill has truncated
 	@$(LESS_GC) $(call tests,$(UNIT),-short -p 4 -vet=off -timeout 15m $(KEEP_BINARIES)) # make lint runs go vet
 	@touch tmp/test/complete
-	$(GO) test -count=1 ./server/replica/raftmetrics # as go install builds it, without the tag
+	$(GO) test -tags hashicorpmetrics -count=1 ./server/replica/raftmetrics # a program that embeds a node may set this tag of raft
 
 .PHONY: check
 check: lint test ## before a commit: make lint and make test
@@ -111,7 +110,7 @@ soak: ## what takes longer: hundreds of kills, thousands of seeds, all packages 
 	$(GOTEST) -timeout 60m -count=1 -parallel 4 -v ./tests/process -run 'MistakesWithDisks|HarmlessEvents|CutOffRestarts|RestartsOnASlowDisk|RemovedNode|LeftOver' -disks -alarms 12
 	$(MAKE) sim RUNS=5000
 	$(MAKE) explore DEPTH=5
-	$(GO) run -tags $(TAGS) ./tests/mutants -search
+	$(GO) run ./tests/mutants -search
 	$(MAKE) slew
 	$(GOTEST) -timeout 30m -count=1 ./server/replica/storage -run TestPowerCuts -cuts 3000
 	$(GOTEST) -timeout 30m -count=1 ./server/replica -run FaultsOfEveryKind -soak=10m
@@ -131,8 +130,8 @@ lint: ## gofmt, go mod tidy, go vet, staticcheck, the rules of tests/arch, and a
 	@$(NEEDS) git
 	@files=$$(git ls-files '*.go'); unformatted=$$(gofmt -l $$files); [ -z "$$unformatted" ] || { echo "gofmt: $$unformatted" >&2; exit 1; }
 	$(GO) mod tidy -diff
-	$(GO) vet -tags $(TAGS),slew ./...
-	$(STATICCHECK) -tags $(TAGS),slew ./...
+	$(GO) vet -tags slew ./...
+	$(STATICCHECK) -tags slew ./...
 	$(GOTEST) ./tests/arch
 	cd tests/api && $(GO) vet . && $(STATICCHECK) . && $(GO) test -count=1 .
 
@@ -152,7 +151,7 @@ lint-clients: tmp/drivers/installed ## ruff, mypy --strict, eslint, tsc --strict
 VULNDB := https://vuln.go.dev
 .PHONY: vuln
 vuln: ## govulncheck: known vulnerabilities in what redfence and the Go client call (asks vuln.go.dev)
-	$(GO) tool -modfile=tools/go.mod govulncheck -db $(VULNDB) -tags $(TAGS) ./client/... ./cmd/...
+	$(GO) tool -modfile=tools/go.mod govulncheck -db $(VULNDB) ./client/... ./cmd/...
 
 .PHONY: vuln-online
 vuln-online: ## make vuln, if its database is reachable
@@ -162,7 +161,7 @@ vuln-online: ## make vuln, if its database is reachable
 
 .PHONY: vet-darwin
 vet-darwin: ## go vet for macOS
-	GOOS=darwin GOARCH=arm64 $(GO) vet -tags $(TAGS) ./...
+	GOOS=darwin GOARCH=arm64 $(GO) vet ./...
 
 ##@ State machine and replication
 
@@ -189,7 +188,7 @@ explore: ## every sequence of steps in small worlds of the state machine, the fu
 
 # Under the race detector, tests in virtual time run one by one on one CPU (see tests/bubble), and server/replica takes four minutes.
 # So it starts first, and QUICK=1 runs only those of its tests in which operations overlap.
-RACE = $(filter-out %/server/replica github.com/redfence/redfence/tests/%,$(if $(ALL),$(UNIT),$(shell $(GO) list -tags $(TAGS) ./server/... ./client/...)))
+RACE = $(filter-out %/server/replica github.com/redfence/redfence/tests/%,$(if $(ALL),$(UNIT),$(shell $(GO) list ./server/... ./client/...)))
 .PHONY: race
 race: ## what runs in parallel, under the race detector: QUICK=1; needs a C compiler
 	@$(NEEDS) cc
@@ -220,7 +219,7 @@ fuzz: ## every fuzz target for FUZZTIME=5000x inputs, or a time such as 5m
 
 .PHONY: mutants
 mutants: ## break one promise at a time and see that a test notices; needs only Go
-	$(GO) run -tags $(TAGS) ./tests/mutants
+	$(GO) run ./tests/mutants
 
 ##@ Real nodes under faults
 
@@ -254,7 +253,7 @@ balancer: build ## three nodes behind the HAProxy configuration of docs/cluster.
 
 .PHONY: slew
 slew: build ## leases while this machine's clock is slewed as NTP clients do it (needs root, and sets the clock right again)
-	$(GO) test -tags $(TAGS),slew -count=1 -v ./tests/slew
+	$(GO) test -tags slew -count=1 -v ./tests/slew
 
 ##@ Compatibility with Redis and lock libraries
 
@@ -415,7 +414,7 @@ bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 50 minut
 	@$(NEEDS) redis
 	@$(NEEDS) etcd || echo "NOT RUN: the rows of etcd"
 	mkdir -p '$(or $(OUT),tmp/bench)'
-	$(WITH_CACHE) cd tests/bench && $(GO) vet -tags $(TAGS) . && $(GOTEST) -timeout 90m -count=1 -v . \
+	$(WITH_CACHE) cd tests/bench && $(GO) vet . && $(GOTEST) -timeout 90m -count=1 -v . \
 		-out '$(abspath $(or $(OUT),tmp/bench))' $(if $(QUICK),-quick) $(if $(PART),-part $(PART)) \
 		$(if $(RTT),-rtt $(RTT)) $(if $(ROUNDS),-rounds $(ROUNDS)) \
 		$(if $(OLD),-old "$$(git rev-parse --short '$(or $(call commit,$(OLD)),$(OLD))')")
@@ -438,7 +437,7 @@ bench-waits: build tmp/drivers/installed tmp/workers/e061b41/worker tmp/workers/
 
 .PHONY: bench-test
 bench-test: ## the tests of make bench's load generator and report, without measuring
-	cd tests/bench && $(GO) vet -tags $(TAGS) . && $(call tests,.,-skip TestLockCycles)
+	cd tests/bench && $(GO) vet . && $(call tests,.,-skip TestLockCycles)
 
 .PHONY: bench-micro
 bench-micro: ## what a script, a batch and a read cost
@@ -460,7 +459,7 @@ ARCH   ?= $(shell $(GO) env GOARCH)
 .PHONY: image
 image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64
 	rm -rf tmp/image && mkdir -p tmp/image/data && touch tmp/image/redfence.yaml
-	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -tags $(TAGS) -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
+	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
 	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
 		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image
 

@@ -39,7 +39,7 @@ type soak struct {
 // TestFaultsOfEveryKind checks that each acknowledged INCR counts once, that no read is stale, and that all state machines
 // are equal in the end, while nodes are killed, wiped, cut off and made to hand over at random.
 //
-//	go test -tags hashicorpmetrics -run FaultsOfEveryKind ./server/replica -seed=7 -soak=1m
+//	go test -run FaultsOfEveryKind ./server/replica -seed=7 -soak=1m
 func TestFaultsOfEveryKind(t *testing.T) {
 	if *soakTime > 0 {
 		runSoak(t, *soakTime)

@@ -37,7 +37,7 @@ func load(t *testing.T, dir string) api {
 	a := api{token.NewFileSet(), map[string]*types.Package{}}
 	loaded, err := packages.Load(&packages.Config{
 		Mode: packages.NeedName | packages.NeedTypes, Dir: dir, Fset: a.fset,
-		Env: append(os.Environ(), "GOOS=linux"), BuildFlags: []string{"-tags=hashicorpmetrics"},
+		Env: append(os.Environ(), "GOOS=linux"),
 	}, "./...")
 	if err != nil {
 		t.Fatal(err)

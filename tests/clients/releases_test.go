@@ -120,7 +120,7 @@ func releasedGo(t *testing.T, dir string) []string {
 	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
 	check(t, err)
 	check(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o644))
-	return []string{"go", "test", "-tags", "hashicorpmetrics", "-vet=off", "-count=1", "-overlay", filepath.Join(dir, "overlay.json"), "./client", "./client/fence"}
+	return []string{"go", "test", "-vet=off", "-count=1", "-overlay", filepath.Join(dir, "overlay.json"), "./client", "./client/fence"}
 }
 
 // releasedNode puts today's package around the tests.

@@ -103,7 +103,7 @@ func (m *mutant) caught() error {
 		return err
 	}
 	// Three times, since a fault that takes a race can stay away once. The first failure is enough.
-	args := []string{"test", "-tags", "hashicorpmetrics", "-overlay", overlay, "-count=3", "-timeout=5m", "-failfast", "-run", m.run, m.pkg}
+	args := []string{"test", "-overlay", overlay, "-count=3", "-timeout=5m", "-failfast", "-run", m.run, m.pkg}
 	cmd := exec.Command("go", append(args, m.flags...)...)
 	// Tests of real nodes build their binary, with the mutant in it. Each of the three runs has a seed of its own.
 	cmd.Env = append(os.Environ(), "GOFLAGS=-overlay="+overlay, "REDFENCE_BIN=", "TEST_SEED=", "RAPID_SEED=0")

@@ -106,7 +106,7 @@ func goFolder(t *testing.T) string {
 }
 
 func runGo(t *testing.T, addr, file string) {
-	run(t, addr, "../..", "go", "run", "-tags", "hashicorpmetrics", file)
+	run(t, addr, "../..", "go", "run", file)
 }
 
 // addressList starts a node, and returns a REDFENCE_ADDR with several addresses, like that of docs/install.md.
@@ -126,7 +126,7 @@ func TestGoFence(t *testing.T) {
 	}
 	t.Setenv("CGO_ENABLED", "1")
 	dir := t.TempDir()
-	run(t, "", "../fence", "go", "run", "-tags", "hashicorpmetrics", program(t, "go", "deposit.go.txt", dir), filepath.Join(dir, "bank.db"))
+	run(t, "", "../fence", "go", "run", program(t, "go", "deposit.go.txt", dir), filepath.Join(dir, "bank.db"))
 }
 
 func TestPython(t *testing.T) {

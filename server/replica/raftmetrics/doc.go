@@ -5,7 +5,7 @@
 // [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
 //
 // It guarantees the same metrics under the same names whether raft counts with hashicorp/go-metrics
-// (build tag hashicorpmetrics) or with armon/go-metrics (without it, as after go install).
+// (build tag hashicorpmetrics) or with armon/go-metrics (the default).
 //
 // server/node makes the sink with NewSink, and server/replica passes it to SetGlobal before it starts
 // raft. Every function may be called from any goroutine.

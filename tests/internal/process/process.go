@@ -44,7 +44,7 @@ var build = sync.OnceValues(func() (string, error) {
 	_, here, _, _ := runtime.Caller(0)
 	root := filepath.Join(filepath.Dir(here), "..", "..", "..")
 	bin := filepath.Join(os.TempDir(), fmt.Sprintf("redfence-test-%d", os.Getpid()))
-	cmd := exec.Command("go", "build", "-tags", "hashicorpmetrics", "-o", bin, "./cmd/redfence")
+	cmd := exec.Command("go", "build", "-o", bin, "./cmd/redfence")
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build: %v\n%s", err, out)

@@ -32,7 +32,7 @@ func Released(tb testing.TB, commit string) string {
 	if _, err := os.Stat(bin); err == nil {
 		return bin
 	}
-	build := exec.Command("go", "build", "-C", source, "-buildvcs=false", "-tags", "hashicorpmetrics",
+	build := exec.Command("go", "build", "-C", source, "-buildvcs=false",
 		"-ldflags", "-X main.version="+commit, "-o", bin+".partial", "./cmd/redfence")
 	if out, err := build.CombinedOutput(); err != nil {
 		tb.Fatalf("the binary of commit %s: %v\n%s", commit, err, out)
