@@ -42,15 +42,22 @@ func TestUsersOfReleases(t *testing.T) {
 	}
 }
 
-// TestHashOfLastRelease checks with commands of the whole table that the snapshots of the last release open, and that a mixed cluster has
-// one hash.
-func TestHashOfLastRelease(t *testing.T) {
+// TestHashOfReleases checks with commands of the whole table that the snapshots of the releases since 0.4.0 open, and that a mixed cluster
+// has one hash.
+func TestHashOfReleases(t *testing.T) {
 	testenv.Long(t)
-	last, rng := earlier[len(earlier)-1], rand.New(rand.NewPCG(seed.New(t, 0), 0))
-	p := startPlayer(t, last.commit)
+	for _, r := range earlier {
+		if r.entries >= 13 {
+			t.Run(r.commit, r.hashesAgree)
+		}
+	}
+}
+
+func (r version) hashesAgree(t *testing.T) {
+	p, rng := startPlayer(t, r.commit), rand.New(rand.NewPCG(seed.New(t, 0), 0))
 	p.restore = 0
 	for n := range 40 {
-		m := newMachineOf(t, 0, last.entries)
+		m := newMachineOf(t, 0, r.entries)
 		u := &upgrade{machine: m, rng: rng, changed: changedCommands(t), generator: newGenerator(m, rng)}
 		for range CachedBatches {
 			u.step()

@@ -63,6 +63,18 @@ var releasedReplies = map[string]map[string]reply.Value{
 		"lock.token seatlock": reply.Integer(58939140829693), "lock.token h f3": reply.Integer(58939140829690),
 		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
 	},
+	"c6669693-log": {
+		"lock.token door alice": reply.Integer(58944083729283), "lock.token native": reply.Integer(58944083729288),
+		"lock.token insession": reply.Integer(58944083729289), "session.keepalive 58944083729282": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58944083729297), "lock.token h f3": reply.Integer(58944083729294),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
+	"c6669693-snapshot": {
+		"lock.token door alice": reply.Integer(58944083879259), "lock.token native": reply.Integer(58944083879264),
+		"lock.token insession": reply.Integer(58944083879265), "session.keepalive 58944083879258": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58944083879273), "lock.token h f3": reply.Integer(58944083879270),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
 }
 
 // TestReleasedDataOpens checks that the whole data of a released version can be read, and that its tokens continue. Each

@@ -109,7 +109,7 @@ func TestNullAndEmptyAreTheDefault(t *testing.T) {
 // TestReleasedDefaults renders the templates with the values.yaml of each release, as helm upgrade --reuse-values does.
 func TestReleasedDefaults(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{"e061b41", "fadba25e"} {
+	for _, commit := range []string{"e061b41", "fadba25e", "c6669693"} {
 		released, err := os.ReadFile(testenv.Source(t, commit) + "/deploy/helm/values.yaml")
 		dir := t.TempDir()
 		check(t, errors.Join(err, os.CopyFS(dir, os.DirFS(chart)), os.WriteFile(dir+"/values.yaml", released, 0o600)))
@@ -153,7 +153,7 @@ func TestOrdinaryValues(t *testing.T) {
 		{"podSecurityContext: {runAsUser: , runAsGroup: , fsGroup: }", noIDs, 2},
 		{"podSecurityContext:", `"securityContext":{}`, 2},
 	} {
-		t.Run("", func(t *testing.T) {
+		t.Run(c.values, func(t *testing.T) {
 			t.Parallel()
 			if got := objects(t, chart, c.values, "--set", allObjects); strings.Count(got, c.want) != c.count {
 				t.Errorf("%s: want %d of %s in\n%s", c.values, c.count, c.want, got)

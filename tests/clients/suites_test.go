@@ -112,4 +112,8 @@ var suites = []suite{
 		"interruptedWaitsLeaveNothing":                oneWaiter,
 		"closingEndsGrantsAndWaitsAndReleasesNothing": oneWaiter,
 	}},
+	{"c6669693", goClient, nil, nil},
+	{"c6669693", "Python", nil, nil},
+	{"c6669693", "Node", nil, nil},
+	{"c6669693", javaClient, nil, nil},
 }

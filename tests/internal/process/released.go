@@ -1,6 +1,7 @@
 package process
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,13 +17,14 @@ const (
 	SecondRelease = "3b3ef40"
 	ThirdRelease  = "e061b41"
 	FourthRelease = "fadba25e"
+	FifthRelease  = "c6669693"
 )
 
 // building is held while one is built: tests that run in parallel need the same.
 var building sync.Mutex
 
-// Released returns the binary of an earlier commit, built from the repository's history and kept below tmp. It skips the test without
-// that history.
+// Released returns the binary of an earlier commit, built from the repository's history and kept with its source. It skips the test
+// without that history.
 func Released(tb testing.TB, commit string) string {
 	tb.Helper()
 	building.Lock()
@@ -32,12 +34,13 @@ func Released(tb testing.TB, commit string) string {
 	if _, err := os.Stat(bin); err == nil {
 		return bin
 	}
+	partial := fmt.Sprint(bin, ".", os.Getpid()) // another process may build it at the same time
 	build := exec.Command("go", "build", "-C", source, "-buildvcs=false",
-		"-ldflags", "-X main.version="+commit, "-o", bin+".partial", "./cmd/redfence")
+		"-ldflags", "-X main.version="+commit, "-o", partial, "./cmd/redfence")
 	if out, err := build.CombinedOutput(); err != nil {
 		tb.Fatalf("the binary of commit %s: %v\n%s", commit, err, out)
 	}
-	if err := os.Rename(bin+".partial", bin); err != nil {
+	if err := os.Rename(partial, bin); err != nil {
 		tb.Fatal(err)
 	}
 	return bin

@@ -1,4 +1,4 @@
-// The names, members and signatures of releases e061b41 and fadba25e. This file must compile: add to it, but change nothing.
+// The names, members and signatures of releases 0.3.0 to 0.5.0. This file must compile: add to it, but change nothing.
 import type { Cluster, Redis } from "ioredis";
 import * as redfence from "redfence";
 
