@@ -3,6 +3,7 @@ package testenv
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"errors"
 	"os"
 	"os/exec"
@@ -10,14 +11,15 @@ import (
 	"testing"
 )
 
-// Source returns a directory below tmp with the source of an earlier commit. It skips the test without git or that commit, as in a
+// Source returns a directory with the source of an earlier commit. It skips the test without git or that commit, as in a
 // shallow clone. Concurrent tests and processes may call it.
 //
+// The directory is in TEST_CACHE, which make sets for all clones, or else below tmp.
 // Build there without -trimpath, which would compile the standard library and all dependencies a second time.
 func Source(tb testing.TB, commit string) string {
 	tb.Helper()
 	root := Root(tb)
-	dir := filepath.Join(root, "tmp", "releases", commit)
+	dir := filepath.Join(cmp.Or(os.Getenv("TEST_CACHE"), filepath.Join(root, "tmp")), "releases", commit)
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}

@@ -1,7 +1,7 @@
 // Package testenv finds what tests need beside Go: programs of the machine, files, and the source of earlier releases.
 //
 // A test whose program is missing is skipped with a line that begins with "NOT RUN". If the environment variable CI is set, it fails
-// instead. The package installs nothing, and caches only below the repository's tmp. Only tests may import it.
+// instead. The package installs nothing. Only tests may import it.
 package testenv
 
 import (
