@@ -227,7 +227,11 @@ func TestConsoleHostileNames(t *testing.T) {
 	w := httptest.NewRecorder()
 	ts.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/", nil))
 	policy := w.Header().Get("Content-Security-Policy")
-	for _, part := range regexp.MustCompile(`(?s)<(style|script)>(.*?)</`).FindAllStringSubmatch(page, -1) {
+	parts := regexp.MustCompile(`(?s)<(style|script)[^>]*>(.*?)</`).FindAllStringSubmatch(page, -1)
+	if len(parts) == 0 {
+		t.Error("the page has no style or script")
+	}
+	for _, part := range parts {
 		sum := sha256.Sum256([]byte(part[2]))
 		if want := part[1] + "-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"; !strings.Contains(policy, want) {
 			t.Errorf("%q doesn't allow the page's own %s", policy, part[1])

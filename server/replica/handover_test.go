@@ -15,7 +15,7 @@ import (
 )
 
 // TestLeaderAfterAFailedHandover checks that a leader serves when it leads again after a handover in vain to a member that
-// takes no entries (promise 8).
+// takes no entries.
 func TestLeaderAfterAFailedHandover(t *testing.T) {
 	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
 		leader, others := roles(t, nodes)
@@ -207,7 +207,7 @@ func TestHandoverToAMemberThatStops(t *testing.T) {
 }
 
 // TestLateHandover checks that a handover that arrives late, after this node or another one has begun to lead, changes
-// nothing (promise 8).
+// nothing.
 func TestLateHandover(t *testing.T) {
 	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
 		leader, others := roles(t, nodes)

@@ -103,14 +103,10 @@ func TestCloseInterruptsASlowWrite(t *testing.T) {
 // stop the cluster (promise 8).
 func TestLargeEntryOnASlowNetwork(t *testing.T) {
 	inBubble(t, 3, onSlowNetwork, func(t *testing.T, nodes []*Node) {
-		for _, n := range nodes {
-			if n.leader.Term() == nil {
-				continue
-			}
-			for _, c := range [][]fsm.Command{cmds("set", "k", strings.Repeat("x", 4<<20)), cmds("incr", "c")} {
-				if _, err := n.Do(t.Context(), client("x"), c); err != nil {
-					t.Errorf("%s: %v", c[0].Args[0], err)
-				}
+		n, _ := roles(t, nodes)
+		for _, c := range [][]fsm.Command{cmds("set", "k", strings.Repeat("x", 4<<20)), cmds("incr", "c")} {
+			if _, err := n.Do(t.Context(), client("x"), c); err != nil {
+				t.Errorf("%s: %v", c[0].Args[0], err)
 			}
 		}
 	})

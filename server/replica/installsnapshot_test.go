@@ -16,7 +16,7 @@ import (
 
 // TestSnapshotReplacesUncommittedEntries checks that a node whose log ended with uncommitted entries follows the leader that
 // sent it a snapshot, wherever the log ended. The node keeps the entries that it has accepted since then, also after an older
-// snapshot that comes late, and after a restart (promises 4 and 8).
+// snapshot that comes late, and after a restart (promise 4).
 func TestSnapshotReplacesUncommittedEntries(t *testing.T) {
 	for _, kind := range []string{LogStoreWAL, LogStoreBolt} {
 		for _, tail := range []int{1, 2, 5} {

@@ -57,7 +57,7 @@ func TestIncompleteVote(t *testing.T) {
 }
 
 // TestVoteForANewVoter checks that a majority elects a leader, also if one of its members lacks the entry that gave the other
-// one its vote (promise 8).
+// one its vote.
 func TestVoteForANewVoter(t *testing.T) {
 	inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
 		leader, others := roles(t, nodes)

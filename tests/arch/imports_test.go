@@ -179,7 +179,7 @@ func rowOf(pkg string) ([]string, bool) {
 
 func under(pkg, dir string) bool { return pkg == dir || strings.HasPrefix(pkg, dir+"/") }
 
-// TestLibrariesStayBehindTheirSeam: raft in replica, redcon in resp, Lua in script.
+// TestLibrariesStayBehindTheirSeam: raft in replica, redcon in resp.
 func TestLibrariesStayBehindTheirSeam(t *testing.T) {
 	tr := repo(t)
 	for _, s := range tr.sources {
@@ -191,7 +191,7 @@ func TestLibrariesStayBehindTheirSeam(t *testing.T) {
 				if !under(i, lib) || nearer(i, lib) {
 					continue
 				}
-				if !slices.ContainsFunc(places, func(p string) bool { return under(s.pkg, p) && !(p == "server" && s.pkg == "server/replica") }) {
+				if !slices.ContainsFunc(places, func(p string) bool { return under(s.pkg, p) && !(p == "server" && under(s.pkg, "server/replica")) }) {
 					t.Errorf("%s: %s may be imported only in %v", s.path, i, places)
 				}
 			}

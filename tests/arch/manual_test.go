@@ -1,6 +1,7 @@
 package arch
 
 import (
+	"fmt"
 	"path"
 	"regexp"
 	"strings"
@@ -81,6 +82,29 @@ func TestReleasedLinksResolve(t *testing.T) {
 		for heading := range strings.FieldsSeq(headings) {
 			if !hasHeading(repo(t).others[page], heading) {
 				t.Errorf("%s has no heading %s", page, heading)
+			}
+		}
+	}
+}
+
+// TestNamedTestsExist: each test that a page names is there. A page may name the beginning of a name, as `go test -run` takes it.
+func TestNamedTestsExist(t *testing.T) {
+	tr := repo(t)
+	var names strings.Builder
+	for _, s := range tr.sources {
+		if s.test {
+			for _, m := range regexp.MustCompile(`(?m)^func (Test\w+)`).FindAllStringSubmatch(s.text, -1) {
+				fmt.Fprintln(&names, m[1])
+			}
+		}
+	}
+	for page, text := range tr.others {
+		if !strings.HasSuffix(page, ".md") {
+			continue
+		}
+		for _, name := range regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(text, -1) {
+			if !strings.Contains(names.String(), name) {
+				t.Errorf("%s names %s, which is no test", page, name)
 			}
 		}
 	}

@@ -9,10 +9,9 @@ import (
 )
 
 // pureImports are the packages that the state machine may import directly. None
-// of them reads a clock, a random source, a file, a socket or the environment
-// unless asked to by a name that is banned below.
+// of them reads a clock, a random source, a file, a socket or the environment.
 var pureImports = []string{
-	"bytes", "bufio", "cmp", "container/heap", "container/list", "context", "crypto/sha1", "crypto/sha256", "encoding/binary",
+	"bytes", "bufio", "cmp", "container/heap", "container/list", "crypto/sha1", "crypto/sha256", "encoding/binary",
 	"encoding/hex", "encoding/json", "errors", "fmt", "hash", "hash/crc32", "hash/crc64", "hash/fnv", "io", "iter", "maps",
 	"math", "math/big", "math/bits", "slices", "sort", "strconv", "strings", "unicode/utf8", "unsafe",
 }
@@ -24,10 +23,11 @@ var pureModules = map[string][]string{
 	"fsm/internal/datatype":   {"github.com/zeebo/xxh3"},
 	"fsm/internal/nametree":   {"github.com/tidwall/btree"},
 	"fsm/reply":               {},
+	"internal/bytesize":       {"regexp"},
 	"fsm/script":              {},
 }
 
-func isFSM(pkg string) bool { return under(pkg, "fsm") }
+func isFSM(pkg string) bool { return under(pkg, "fsm") || pkg == "internal/bytesize" }
 
 // TestMachineIsPure: the same entries give the same state on every machine, so
 // nothing in fsm may read anything but the entry.
@@ -79,15 +79,8 @@ func TestMachineCallsNoLocks(t *testing.T) {
 // TestDataTypesHandleNoTokens: the keyspace issues fencing tokens. The commands of data types only pass its Issuer to a collection, whose
 // methods for tokens are exported for package fsm.
 func TestDataTypesHandleNoTokens(t *testing.T) {
-	const pkg = "fsm/internal/datatype"
 	tr := repo(t)
-	if !hasPackage(tr, pkg) {
-		t.Fatalf("there is no package %s", pkg)
-	}
-	for _, s := range tr.sources {
-		if s.test || !under(s.pkg, pkg) {
-			continue
-		}
+	for _, s := range tr.productFiles(t, "fsm/internal/datatype") {
 		ast.Inspect(s.ast, func(n ast.Node) bool {
 			if id, ok := n.(*ast.Ident); ok && strings.Contains(id.Name, "Token") {
 				t.Errorf("%s: %s: only package fsm reads and issues tokens", tr.line(n), id.Name)
@@ -100,10 +93,7 @@ func TestDataTypesHandleNoTokens(t *testing.T) {
 // TestFailureDetectorIsPure: package health does no I/O, reads no clock and starts no goroutine.
 func TestFailureDetectorIsPure(t *testing.T) {
 	tr := repo(t)
-	for _, s := range tr.sources {
-		if s.test || s.pkg != "server/replica/internal/health" {
-			continue
-		}
+	for _, s := range tr.productFiles(t, "server/replica/internal/health") {
 		for _, i := range s.imports() {
 			if !pureImport(s.pkg, i) && i != "time" && i != "sync" {
 				t.Errorf("%s: the failure detector must not import %s", s.path, i)

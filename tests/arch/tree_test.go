@@ -58,7 +58,9 @@ func repo(t *testing.T) *tree {
 }
 
 // notOurs are folders with nothing that is written by hand.
-var notOurs = map[string]bool{".git": true, "tmp": true, "bin": true, "redfence-data": true, "node_modules": true, "testdata": true}
+var notOurs = map[string]bool{
+	".git": true, "tmp": true, "bin": true, "redfence-data": true, "node_modules": true, "testdata": true, "dist": true, "target": true,
+}
 
 func (t *tree) visit(file string, d fs.DirEntry, err error) error {
 	if err != nil {
@@ -102,10 +104,11 @@ func (t *tree) visit(file string, d fs.DirEntry, err error) error {
 
 func isText(rel string) bool {
 	switch path.Ext(rel) {
-	case ".go", ".md", ".yml", ".yaml", ".sh", ".mod", ".service", ".txt", ".py", ".js", ".mjs", ".rb", ".php":
+	case ".go", ".md", ".yml", ".yaml", ".sh", ".mk", ".mod", ".service", ".txt", ".py", ".js", ".mjs", ".rb", ".php",
+		".java", ".cts", ".tpl", ".tmpl":
 		return true
 	}
-	return rel == "Makefile" || rel == ".ci/run" || rel == "Dockerfile" || rel == ".gitignore"
+	return rel == "Makefile" || rel == ".ci/run" || path.Base(rel) == "Dockerfile" || rel == ".gitignore"
 }
 
 // line says where a node stands, as an editor jumps to it.
@@ -173,4 +176,14 @@ func (s *source) selectors() []selector {
 		return true
 	})
 	return out
+}
+
+// productFiles returns the sources in and below a package, without tests. It fails the test if there are none.
+func (t *tree) productFiles(tb testing.TB, pkg string) []source {
+	tb.Helper()
+	files := slices.DeleteFunc(slices.Clone(t.sources), func(s source) bool { return s.test || !under(s.pkg, pkg) })
+	if len(files) == 0 {
+		tb.Fatalf("there is no package %s", pkg)
+	}
+	return files
 }

@@ -2,6 +2,7 @@ package compare_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -25,10 +26,9 @@ func library(t *testing.T, addrs []string) *redsync.Redsync {
 	return redsync.New(pools...)
 }
 
-// TestMovingAFleet: P1. As docs/redlock.md has it, one Redis master after another
-// becomes a seat at the same address, while programs that know nothing of it hold locks.
+// TestMovingAFleet checks promise 1 while each Redis master is replaced by a seat at the same address, and programs hold locks.
 func TestMovingAFleet(t *testing.T) {
-	const lease = 2 * time.Second
+	const lease = time.Hour // no lease expires during the test
 	var masters []string
 	var kills []func()
 	for range 3 {
@@ -37,36 +37,40 @@ func TestMovingAFleet(t *testing.T) {
 	}
 	c := process.Start(t, 3)
 	one, other := library(t, masters), library(t, masters)
-	lock := func(lease time.Duration) *redsync.Mutex {
+	mutex := func(of *redsync.Redsync) *redsync.Mutex { return of.NewMutex("job", redsync.WithExpiry(lease)) }
+	lock := func() *redsync.Mutex {
 		t.Helper()
-		m := one.NewMutex("job", redsync.WithExpiry(lease), redsync.WithTimeoutFactor(0.3))
-		process.Until(t, "the lock is had", func() bool { return m.TryLock() == nil })
+		m := mutex(one)
+		process.Until(t, "the lock is granted", func() bool { return m.TryLock() == nil })
 		return m
 	}
-	refused := func(held *redsync.Mutex, when string) {
+	checkAndRelease := func(held *redsync.Mutex, when string) {
 		t.Helper()
-		m := other.NewMutex("job", redsync.WithExpiry(lease), redsync.WithTimeoutFactor(0.3))
-		if err := m.TryLock(); err == nil && time.Now().Before(held.Until()) {
-			t.Fatalf("two hold the lock %s", when)
+		process.Until(t, "a quorum reports the lock as taken "+when, func() bool {
+			err := mutex(other).TryLock()
+			if err == nil {
+				t.Fatalf("the lock has two holders %s", when)
+			}
+			return errors.As(err, new(*redsync.ErrTaken))
+		})
+		if ok, err := held.Unlock(); !ok {
+			t.Fatalf("the release fails %s: %v", when, err)
 		}
 	}
 	for i, n := range c.Nodes {
-		held := lock(lease)
+		held := lock()
 		kills[i]()
-		for time.Now().Before(held.Until()) {
-			refused(held, "while a master is away")
-		}
-		held = lock(lease) // by the two others alone
+		checkAndRelease(held, "while a master is down")
+		held = lock() // on the other two masters
 		n.Seats[i] = masters[i]
 		if err := n.Terminate(); err != nil {
 			t.Fatal(err)
 		}
 		n.Start()
 		n.Ready()
-		refused(held, "when a seat has taken a master's place")
-		_, _ = held.Unlock() // its lease may have ended meanwhile
+		checkAndRelease(held, "after a seat has replaced a master")
 	}
-	held := lock(time.Minute)
+	held := lock()
 	ctx, shared := context.Background(), c.Nodes[0].Redis()
 	if token, err := shared.Do(ctx, "LOCK.TOKEN", "job", held.Value()).Int64(); err != nil || token == 0 {
 		t.Errorf("on seats alone the lock has the token %d: %v", token, err)

@@ -53,17 +53,17 @@ var mutants = []mutant{
 		pkg: "./fsm", run: "TestWaitOfARefusedBatch",
 	},
 	{
-		name: "dead-nodes-keep-their-waits", promise: "P10", file: "server/replica/leader/liveness.go",
+		name: "dead-nodes-keep-their-waits", promise: "P10", file: "server/replica/leader/liveness.go", quick: true,
 		find: "silence <= SilenceMax", replace: "silence >= 0",
 		pkg: "./server/replica", run: "TestWaitsOfADeadNodeEnd",
 	},
 	{
-		name: "expiry-without-bound", promise: "P8", file: "fsm/apply.go",
+		name: "expiry-without-bound", promise: "P8", file: "fsm/apply.go", quick: true,
 		find: "for left := ExpirePerEntry; left > 0; {", replace: "for left := ExpirePerEntry; left > -1_000_000; {",
 		pkg: "./fsm", run: "TestExpiryIsBounded",
 	},
 	{
-		name: "release-by-anybody", promise: "P1", file: "fsm/cmd_lock_acquire.go",
+		name: "release-by-anybody", promise: "P1", file: "fsm/cmd_lock_acquire.go", quick: true,
 		find: "if !ok || !c.releaseHold", replace: "if !ok && l.state != lockExclusive || !c.releaseHold",
 		pkg: "./fsm", run: "TestNativeLocks", flags: []string{"-rapid.nofailfile"},
 	},
@@ -118,7 +118,7 @@ var mutants = []mutant{
 		pkg: "./fsm", run: "TestDamagedSnapshotIsRefused",
 	},
 	{
-		name: "clock-steps-uncapped", promise: "P2", file: "server/replica/leaseclock/clock.go",
+		name: "clock-steps-uncapped", promise: "P2", file: "server/replica/leaseclock/clock.go", quick: true,
 		find: "counted := min(passed, stepMax)", replace: "counted := passed",
 		pkg: "./server/replica/leaseclock", run: "TestClockCapsItsSteps",
 	},
@@ -143,9 +143,9 @@ var mutants = []mutant{
 		pkg: "./fsm", run: "MemberTokens",
 	},
 	{
-		name: "tokens-stand-still", promise: "P3", file: "fsm/call.go",
+		name: "tokens-stand-still", promise: "P3", file: "fsm/call.go", quick: true,
 		find: "c.s.tokens++", replace: "c.s.tokens = max(c.s.tokens, 1)",
-		pkg: "./fsm", run: "Test", flags: []string{"-short"},
+		pkg: "./fsm", run: "TestTraces",
 	},
 	{
 		name: "seats-don't-see-the-shared-port", promise: "P1", file: "fsm/seats.go",
@@ -158,7 +158,7 @@ var mutants = []mutant{
 		pkg: "./server/replica", run: "TestOldAnswersDoNotConfirmReads",
 	},
 	{
-		name: "sent-counts-as-never-sent", promise: "P6", file: "server/replica/producer/take.go",
+		name: "sent-counts-as-never-sent", promise: "P6", file: "server/replica/producer/take.go", quick: true,
 		find: "b.sent, b.retried, b.exposed = true, b.exposed, true", replace: "b.sent, b.retried, b.exposed = true, b.exposed, false",
 		pkg: "./server/replica/producer", run: "TestWithdrawIsCertainOnlyIfNotProposed",
 	},
@@ -178,7 +178,7 @@ var mutants = []mutant{
 		pkg: "./server", run: "TestListenersAreTold",
 	},
 	{
-		name: "read-without-confirmation", promise: "P5", file: "server/replica/reads.go",
+		name: "read-without-confirmation", promise: "P5", file: "server/replica/reads.go", quick: true,
 		find: "if w != nil && !w.Confirmed() {", replace: "if w != nil && term == 0 && !w.Confirmed() {",
 		pkg: "./server/replica", run: "TestOldAnswersDoNotConfirmReads",
 	},
@@ -193,7 +193,7 @@ var mutants = []mutant{
 		pkg: "./server/replica", run: "TestLostAnswersAreUnknown",
 	},
 	{
-		name: "rights-of-yesterday", promise: "P9", file: "fsm/run.go",
+		name: "rights-of-yesterday", promise: "P9", file: "fsm/run.go", quick: true,
 		find: "if v := c.refused(spec, args); v.IsError() {", replace: "if v := c.refused(spec, args); v.IsError() && cap(args) < 0 {",
 		pkg: "./fsm", run: "TestRightsEndWithTheirEntry",
 	},
@@ -243,7 +243,7 @@ var mutants = []mutant{
 		pkg: "./server/replica", run: "TestStalledLeaderWaits",
 	},
 	{
-		name: "term-of-a-refusal-is-not-written", promise: "P4", file: "server/replica/storage/stable.go",
+		name: "term-of-a-refusal-is-not-written", promise: "P4", file: "server/replica/storage/stable.go", quick: true,
 		find: "return s.votes.write(s.votes.values)", replace: "return nil",
 		pkg: "./server/replica", run: "TestVotesOnASlowDisk",
 	},
@@ -318,7 +318,7 @@ var mutants = []mutant{
 		pkg: "./server/replica", run: "TestEarlyElectionAfterARestart",
 	},
 	{
-		name: "campaign-in-a-newer-term", promise: "P7", file: "server/replica/transport/election.go",
+		name: "campaign-in-a-newer-term", promise: "P7", file: "server/replica/transport/election.go", quick: true,
 		find: "r.Term == term &&", replace: "r.Term >= term &&",
 		pkg: "./server/replica/transport", run: "TestCampaignAfterAVote",
 	},
@@ -361,5 +361,35 @@ var mutants = []mutant{
 		name: "favorites-stall-the-shared-port", promise: "P7", file: "server/replica/leader/seats.go",
 		find: "if mayDelayShared && t.rounds.HasShared() {", replace: "if !mayDelayShared {",
 		pkg: "./server/replica", run: "TestMissingFavoritesSpareTheSharedPort",
+	},
+	{
+		name: "messages-are-not-filled", promise: "P7", file: "server/replica/transport/transport.go",
+		find: "t.fill(args)", replace: "",
+		pkg: "./server/replica/transport", run: "TestMessagesAreFilled",
+	},
+	{
+		name: "broken-connection-fails-a-call", promise: "P7", file: "server/replica/transport/transport.go",
+		find: "err := retryIdle(send)", replace: "err := send()",
+		pkg: "./server/replica/transport", run: "TestCallAfterARestart",
+	},
+	{
+		name: "single-call-is-not-checked", promise: "P1", file: "server/replica/transport/transport.go",
+		find: "t.prepare(args); err != nil", replace: "t.prepare(args); false",
+		pkg: "./server/replica/transport", run: "TestFormerLeaderSendsNoNewerEntries",
+	},
+	{
+		name: "transfer-is-repeated-at-once", promise: "P7", file: "server/replica/leader/handover.go",
+		find: "l.Progress.AskedToLead(successor, l.Raft.LastIndex())", replace: "",
+		pkg: "./server/replica", run: "TestLeaderAfterAFailedHandover",
+	},
+	{
+		name: "vote-is-not-batched", promise: "P7", file: "server/replica/build.go",
+		find: "BatchVote: s.BatchVote, ", replace: "",
+		pkg: "./server/replica", run: "TestVotesOnASlowDisk",
+	},
+	{
+		name: "diverged-node-stays", promise: "P1", file: "server/replica/build.go",
+		find: "Diverged: n.haltDiverged, Heartbeat", replace: "Heartbeat",
+		pkg: "./tests/sim", run: "TestRolledBackDisks",
 	},
 }

@@ -4,7 +4,7 @@
 // an overlay: nothing in the tree is touched. A mutant that survives its test, or
 // whose words are no longer in the file, fails the run.
 //
-//	go run ./tests/mutants [-only NAME] [-search]
+//	go run ./tests/mutants [-only NAME] [-quick] [-search]
 //
 // With -search the complete search of small worlds alone must notice each bug of the state machine.
 package main
@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -34,13 +35,18 @@ type mutant struct {
 	pkg     string
 	run     string // the -run pattern
 	flags   []string
+	quick   bool // the gate runs it; its test must not depend on real time
 }
 
 // atOnce is how many mutants are tested at a time: each waits for the linker and for its test's nodes.
 const atOnce = 3
 
+// timeout limits the runs of one mutant's test together.
+const timeout = 10 * time.Minute
+
 func main() {
 	only := flag.String("only", "", "run the mutant of this name alone")
+	quick := flag.Bool("quick", false, "run one mutant for each promise")
 	search := flag.Bool("search", false, "run TestSmallWorlds against each mutant of package fsm")
 	flag.Parse()
 	if *search {
@@ -50,7 +56,7 @@ func main() {
 	var all errgroup.Group
 	all.SetLimit(atOnce)
 	for _, m := range mutants {
-		if *only != "" && m.name != *only {
+		if *only != "" && m.name != *only || *quick && !m.quick {
 			continue
 		}
 		all.Go(func() error {
@@ -102,20 +108,31 @@ func (m *mutant) caught() error {
 	if err != nil {
 		return err
 	}
+	out, err := m.test(overlay, timeout)
+	switch {
+	case err == nil:
+		return fmt.Errorf("%s passes with the bug", m.run)
+	case strings.Contains(out, "--- FAIL"):
+		return nil
+	case !strings.Contains(out, "panic: test timed out"):
+		return fmt.Errorf("the test did not run: %s", out)
+	}
+	// The bug may have made the test hang, or the machine is too slow.
+	if _, err := m.test("", timeout/2); err != nil {
+		return fmt.Errorf("the test timed out, and doesn't pass within %v without the bug", timeout/2)
+	}
+	return nil
+}
+
+// test runs the mutant's test with an overlay, or with none if that is "", and returns the output.
+func (m *mutant) test(overlay string, limit time.Duration) (string, error) {
 	// Three times, since a fault that takes a race can stay away once. The first failure is enough.
-	args := []string{"test", "-overlay", overlay, "-count=3", "-timeout=5m", "-failfast", "-run", m.run, m.pkg}
+	args := []string{"test", "-vet=off", "-count=3", "-timeout", limit.String(), "-failfast", "-run", m.run, m.pkg}
 	cmd := exec.Command("go", append(args, m.flags...)...)
 	// Tests of real nodes build their binary, with the mutant in it. Each of the three runs has a seed of its own.
 	cmd.Env = append(os.Environ(), "GOFLAGS=-overlay="+overlay, "REDFENCE_BIN=", "TEST_SEED=", "RAPID_SEED=0")
 	out, err := cmd.CombinedOutput()
-	if err == nil {
-		return fmt.Errorf("%s passes with the bug", m.run)
-	}
-	noticed := strings.Contains(string(out), "--- FAIL") || strings.Contains(string(out), "panic: test timed out") // it may hang by the bug
-	if strings.Contains(string(out), "[build failed]") || !noticed {
-		return fmt.Errorf("the test did not run: %s", out)
-	}
-	return nil
+	return string(out), err
 }
 
 func (m *mutant) overlay(dir string, source []byte) (string, error) {

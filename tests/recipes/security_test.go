@@ -87,7 +87,11 @@ func TestSecureCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)` \\|").FindAllStringSubmatch(section(t, "Handshake errors"), -1) {
+	rows := regexp.MustCompile("(?m)^\\| `(.+?)` \\|").FindAllStringSubmatch(section(t, "Handshake errors"), -1)
+	if len(rows) == 0 {
+		t.Error("the page has no table of handshake errors")
+	}
+	for _, row := range rows {
 		if !strings.Contains(string(check), row[1]) {
 			t.Errorf("nothing checks the message %q", row[1])
 		}

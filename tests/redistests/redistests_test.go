@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 // TestUnits: every test of Redis's that isn't left out passes against Redfence.
 func TestUnits(t *testing.T) {
 	if *source == "" {
-		t.Skip("say by -source where the source of Redis 7.0.15 is")
+		t.Skip("NOT RUN: Redis's own tests need its source: see make redis-tests")
 	}
 	if _, err := exec.LookPath("tclsh"); err != nil {
 		t.Fatal("this needs tclsh (Debian: tcl)")
@@ -74,7 +74,7 @@ var tclUnits = regexp.MustCompile(`(?s)set ::all_tests \{(.*?)\}`)
 // TestEveryUnitIsListed: Redis has no unit that is neither run nor left out.
 func TestEveryUnitIsListed(t *testing.T) {
 	if *source == "" {
-		t.Skip("say by -source where the source of Redis 7.0.15 is")
+		t.Skip("NOT RUN: Redis's own tests need its source: see make redis-tests")
 	}
 	text, err := os.ReadFile(filepath.Join(*source, "tests/test_helper.tcl"))
 	if err != nil {

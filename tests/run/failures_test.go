@@ -29,10 +29,8 @@ func TestReportsAProcessThatItMayNotSignal(t *testing.T) {
 	install(t, filepath.Join(r.bin, "tests"), become, "-o", "65533", "-g", "65534", "-m", "4750")
 	c := newCases(t, 4)
 	defer c.wait()
-	for _, e := range ends {
-		if e.name != "lease lost" && e.name != "break" {
-			continue
-		}
+	for _, cause := range []string{"lease lost", "break"} {
+		e := ends[slices.IndexFunc(ends, func(e end) bool { return e.name == cause })]
 		for name, command := range map[string]string{
 			"command": `sh -c 'writer a & exec ` + become + ` other'`,
 			"child":   `sh -c '` + become + ` other & exec writer a'`,

@@ -15,7 +15,7 @@ type noopFSM struct{ raft.FSM }
 func (noopFSM) Apply(*raft.Log) any { return nil }
 
 // TestRaftMetrics checks that the registry has a raft node's metrics, a timer as a summary and a counter with its value.
-// `make test` runs it with and without the build tag hashicorpmetrics.
+// `make lint` also runs it with the build tag hashicorpmetrics.
 func TestRaftMetrics(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	sink, err := NewSink(registry)

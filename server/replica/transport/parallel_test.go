@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -111,6 +112,13 @@ func TestCommitIndexIsLimited(t *testing.T) {
 		if got := m.got[0].LeaderCommitIndex; got != 9 {
 			t.Fatalf("a message up to entry 9 has the commit index %d", got)
 		}
+		trans, peer := connectPeer(t, raft.NewInmemStore())
+		if err := send(trans, &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 9, LeaderCommitIndex: 12}); err != nil {
+			t.Fatal(err)
+		}
+		if got := (<-peer.calls).(*raft.AppendEntriesRequest).LeaderCommitIndex; got != 9 {
+			t.Fatalf("without a pipeline, it has the commit index %d", got)
+		}
 	})
 }
 
@@ -123,8 +131,13 @@ func TestFormerLeaderSendsNoNewerEntries(t *testing.T) {
 		defer p.Close()
 		r.term.Store(2)
 		args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 9, PrevLogTerm: 1, Entries: []*raft.Log{{Index: 10, Term: 1}, {Index: 11, Term: 2}}}
-		if _, err := p.AppendEntries(args, new(raft.AppendEntriesResponse)); err == nil || len(m.got) > 0 {
+		if _, err := p.AppendEntries(args, new(raft.AppendEntriesResponse)); !errors.Is(err, errOldTerm) || len(m.got) > 0 {
 			t.Fatalf("sent %+v, %v", m.got, err)
+		}
+		trans, peer := connectPeer(t, raft.NewInmemStore())
+		trans.Raft = r
+		if err := send(trans, args); !errors.Is(err, errOldTerm) || len(peer.calls) > 0 {
+			t.Fatalf("without a pipeline: sent %d messages, %v", len(peer.calls), err)
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 // pipeStream connects a transport to itself.
 type pipeStream chan net.Conn
 
-func (s pipeStream) Addr() net.Addr { return nil }
+func (s pipeStream) Addr() net.Addr { return new(net.TCPAddr) }
 func (s pipeStream) Close() error   { close(s); return nil }
 
 func (s pipeStream) Accept() (net.Conn, error) {

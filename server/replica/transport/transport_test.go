@@ -2,14 +2,12 @@ package transport
 
 import (
 	"errors"
-	"io"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/tests/bubble"
 )
@@ -28,14 +26,6 @@ func TestVoteWaitsForThePreviousCall(t *testing.T) {
 		rpc.Respond(new(raft.AppendEntriesResponse), nil)
 		<-batched
 	})
-}
-
-// TestHungLeaderSendsNothing checks what lets followers without trials replace it.
-func TestHungLeaderSendsNothing(t *testing.T) {
-	trans := newTransport(Config{Health: func() *health.State { return &health.State{Hung: true} }})
-	if err := trans.prepare(&raft.AppendEntriesRequest{Term: 1}); !errors.Is(err, errHung) {
-		t.Errorf("a heartbeat was prepared with the error %v", err)
-	}
 }
 
 func TestPipelineEndsForAMemberThatIsBehind(t *testing.T) {
@@ -60,40 +50,6 @@ func TestSecondTransferNeedsAnEntry(t *testing.T) {
 		if got := p.Successor(1, []string{"n2"}, "", time.Minute); got != want {
 			t.Errorf("after %d new entries the successor is %q, want %q", i, got, want)
 		}
-	}
-}
-
-// TestCallAfterARestart checks that a call succeeds although all idle connections are broken.
-func TestCallAfterARestart(t *testing.T) {
-	broken := idleConnections
-	err := retryIdle(func() error {
-		if broken--; broken >= 0 {
-			return io.EOF
-		}
-		return nil
-	})
-	if err != nil {
-		t.Error(err)
-	}
-}
-
-// longLog is the raft of a node with 100 entries.
-type longLog struct{ Raft }
-
-func (longLog) LastIndex() uint64 { return 100 }
-
-func TestMessagesAreFilled(t *testing.T) {
-	var entries []*raft.Log
-	log, data := raft.NewInmemStore(), make([]byte, messageBytes/64)
-	for i := range (longLog{}).LastIndex() {
-		entries = append(entries, &raft.Log{Index: i + 1, Data: data})
-	}
-	if err := log.StoreLogs(entries); err != nil {
-		t.Fatal(err)
-	}
-	args := &raft.AppendEntriesRequest{Entries: entries[:consensus.EntriesPerMessage]}
-	if newTransport(Config{Raft: longLog{}, Log: log}).fill(args); len(args.Entries) != 64 {
-		t.Errorf("%d entries, want 64", len(args.Entries))
 	}
 }
 
