@@ -21,7 +21,7 @@ import (
 
 var (
 	only   = flag.String("only", "", "run the libraries whose name or folder has this in it")
-	where  = flag.String("topology", "follower of three", "run the topologies whose name has this in it; empty for all")
+	where  = flag.String("topology", mainTopologies, "run the topologies whose name has one of these strings, separated by |; empty for all")
 	record = flag.Bool("record", false, "write results.json from what ran")
 )
 
@@ -40,6 +40,7 @@ func TestMain(m *testing.M) {
 
 // TestLibraries runs every library in those of the topologies of -topology that fit it.
 func TestLibraries(t *testing.T) {
+	checkSelection(t)
 	ran := newResults()
 	t.Run("run", func(t *testing.T) { runAll(t, ran) })
 	passed := 0
@@ -55,22 +56,45 @@ func TestLibraries(t *testing.T) {
 	}
 }
 
-func runAll(t *testing.T, ran *results) {
-	var chains []preparedChain
+// checkSelection fails the test if a part of -topology selects no row, together with -only.
+func checkSelection(t *testing.T) {
+	for part := range strings.SplitSeq(*where, "|") {
+		rows := 0
+		for _, top := range topologies {
+			for _, chain := range toolchains {
+				if top.matches(part) {
+					rows += len(chain.selected(top))
+				}
+			}
+		}
+		if rows == 0 {
+			t.Fatalf("no library with %q in its name runs in a topology with %q in its name", *only, part)
+		}
+	}
+}
+
+// prepareAll returns the toolchains that -only selects and that this machine can run.
+func prepareAll(t *testing.T) (chains []preparedChain) {
 	for _, chain := range toolchains {
 		if !wanted(chain) {
 			continue
 		}
-		run, err := chain.prepare(t)
-		if err != nil {
+		if run, err := chain.prepare(t); err != nil {
 			notRun(t, chain, err)
-			continue
+		} else {
+			chains = append(chains, preparedChain{chain, run})
 		}
-		t.Run("snippets of "+chain.name, func(t *testing.T) { runSnippets(t, chain, run) })
-		chains = append(chains, preparedChain{chain, run})
 	}
-	if !slices.ContainsFunc(topologies, topology.wanted) {
-		t.Fatalf("no topology has %q in its name", *where)
+	return chains
+}
+
+func runAll(t *testing.T, ran *results) {
+	chains := prepareAll(t)
+	for _, chain := range chains {
+		t.Run("snippets of "+chain.name, func(t *testing.T) {
+			t.Parallel()
+			runSnippets(t, chain.toolchain, chain.run)
+		})
 	}
 	for _, top := range topologies {
 		if !top.wanted() {
@@ -105,7 +129,7 @@ type preparedChain struct {
 }
 
 // selected returns the libraries that are to be run in a topology.
-func (c preparedChain) selected(top topology) (out []*library) {
+func (c *toolchain) selected(top topology) (out []*library) {
 	for i := range c.libraries {
 		if l := &c.libraries[i]; strings.Contains(c.name+" "+l.Name, *only) && l.runsIn(top) {
 			out = append(out, l)

@@ -18,26 +18,26 @@ var pttlRequest = regexp.MustCompile(`(?i)\$4\r\npttl\r\n\$\d+\r\n(.+)\r\n`)
 
 // TestExplain runs redfence explain while each library holds the lock of the case acquire.
 func TestExplain(t *testing.T) {
+	chains, rows := prepareAll(t), 0
 	for _, top := range topologies {
-		if !top.wanted() || top.name != "one node" && top.name != "seats of three nodes" {
+		if !top.wanted() || !top.matches(mainTopologies) {
 			continue
 		}
 		t.Run(top.name, func(t *testing.T) {
 			addresses := top.start(t)
-			for _, chain := range toolchains {
-				if !wanted(chain) {
-					continue
-				}
-				run, err := chain.prepare(t)
-				if err != nil {
-					notRun(t, chain, err)
-					continue
-				}
-				for _, l := range (preparedChain{chain, run}).selected(top) {
-					t.Run(l.Name, func(t *testing.T) { explainHeld(t, l, addresses, run) })
+			for _, chain := range chains {
+				for _, l := range chain.selected(top) {
+					rows++
+					t.Run(l.Name, func(t *testing.T) {
+						t.Parallel()
+						explainHeld(t, l, addresses, chain.run)
+					})
 				}
 			}
 		})
+	}
+	if rows == 0 {
+		t.Skipf("NOT RUN: redfence explain, since no library is selected in the topologies %q", mainTopologies)
 	}
 }
 

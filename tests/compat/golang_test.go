@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 const (
@@ -41,7 +43,7 @@ var golang = &toolchain{
 }
 
 func prepareGo(t *testing.T) (runner, error) {
-	program := filepath.Join(t.TempDir(), "golang")
+	program := filepath.Join(testenv.Root(t), "tmp", "compat", "golang") // Go links it again only after a change
 	cmd := exec.Command("go", "build", "-o", program, ".")
 	cmd.Dir = "golang"
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -62,6 +62,8 @@ func (o observer) check(r *report) {
 	// Refusals are kept for about a minute.
 	if locks := model.ParseContention(ask("LOCK.CONTENTION")); time.Since(o.began) < 45*time.Second {
 		r.checkContention(locks)
+	} else {
+		r.t.Logf("NOT RUN: the check of LOCK.CONTENTION for %s, since its program took over 45 s", r.library.Name)
 	}
 	r.checkHistory(model.ParseHistory(ask("LOCK.HISTORY")))
 }

@@ -128,6 +128,13 @@ func (r *results) compare(t *testing.T) {
 			}
 		}
 	}
+	for _, l := range allLibraries() {
+		for _, top := range topologies {
+			if recorded.of(l.Name).Topologies[top.name] != nil && !l.runsIn(top) {
+				t.Errorf("%s has %s, %s, which no longer runs: remove it", resultsFile, l.Name, top.name)
+			}
+		}
+	}
 	names := listed()
 	for name := range recorded.Libraries {
 		if !names[name] {

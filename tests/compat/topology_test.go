@@ -1,6 +1,7 @@
 package compat_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -50,7 +51,15 @@ var topologies = []topology{
 	{name: "several endpoints", finds: ofEndpoints},
 }
 
-func (top topology) wanted() bool { return strings.Contains(top.name, *where) }
+// mainTopologies are those of the gate: the shared port and the seats of a cluster.
+const mainTopologies = "follower of three|seats of three nodes"
+
+func (top topology) wanted() bool { return top.matches(*where) }
+
+// matches reports whether the name contains one of the strings of a list, which | separates.
+func (top topology) matches(list string) bool {
+	return slices.ContainsFunc(strings.Split(list, "|"), func(part string) bool { return strings.Contains(top.name, part) })
+}
 
 func urls(addresses string) string {
 	return "redis://" + strings.ReplaceAll(addresses, ",", ",redis://")
