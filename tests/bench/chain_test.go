@@ -1,232 +1,103 @@
-package bench_test
+package main
 
 import (
+	"bytes"
 	"math"
+	"runtime/trace"
 	"slices"
-	"strings"
+	"testing"
 	"time"
 
-	"golang.org/x/exp/trace"
+	exptrace "golang.org/x/exp/trace"
 )
 
-// step is the part of one goroutine in a request, from its wake-up until it wakes the
-// goroutine of the next step. Times are in µs.
-type step struct {
-	Node      string  `json:"node"`
-	Goroutine string  `json:"goroutine"` // the function that it runs
-	Waited    string  `json:"waited_for"`
-	Woke      float64 `json:"woke_up_after_us"` // from the wake-up until it ran; of a message, from when its sender went to wait
-	Ran       float64 `json:"ran_us"`
-	Called    float64 `json:"system_calls_us"`
-	Call      string  `json:"longest_system_call"`
-	CallTook  float64 `json:"longest_system_call_us"`
+func echo(in <-chan int, out chan<- int) {
+	for x := range in {
+		out <- x
+	}
 }
 
-// endpoint is a goroutine of one of the traced processes.
-type endpoint struct {
-	in *timeline
-	g  trace.GoID
+// TestHandOversAreRead: a real trace of two goroutines that hand over by channels.
+func TestHandOversAreRead(t *testing.T) {
+	var text bytes.Buffer
+	if err := trace.Start(&text); err != nil {
+		t.Skip(err) // go test -trace
+	}
+	there, back := make(chan int), make(chan int)
+	go echo(there, back)
+	for i := range 20 {
+		<-time.After(grantPause)
+		trace.WithRegion(t.Context(), "hand over", func() {
+			there <- i
+			<-back
+		})
+	}
+	close(there)
+	trace.Stop()
+	l, err := readTimeline("client", &text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	took, chains := newTracedNodes([]*timeline{l}).grants()
+	if len(took) != 20 {
+		t.Errorf("%d regions were read, want 20", len(took))
+	}
+	got := typical(largestGroup(chains, goroutines))
+	for i := range got { // the times depend on the machine
+		got[i].Woke, got[i].Ran, got[i].Called, got[i].Call, got[i].CallTook = 0, 0, 0, "", 0
+	}
+	own := step{Node: "client", Goroutine: "bench.TestHandOversAreRead", Waited: "-"}
+	want := []step{own, {Node: "client", Goroutine: "bench.echo", Waited: "chan receive"}, own}
+	want[2].Waited = "chan receive"
+	if !slices.Equal(got, want) {
+		t.Errorf("%+v, want %+v", got, want)
+	}
 }
 
-// tracedNodes has the traces of processes that send one another messages. Each tier
-// sends requests to the next one and gets its answers: clients, the leader, the followers.
-type tracedNodes struct {
-	tiers   [][]*timeline
-	senders map[endpoint]endpoint // what sender has found
+// awake is an activation from woken on that runs a µs later, until it waits again.
+func awake(woken exptrace.Time, by exptrace.GoID, name, waited string, until exptrace.Time) *activation {
+	const micro = exptrace.Time(time.Microsecond)
+	return &activation{woken: woken * micro, by: by, name: name, waited: waited, states: []state{
+		{since: woken * micro, is: exptrace.GoRunnable}, {since: (woken + 1) * micro, is: exptrace.GoRunning}, {since: until * micro, is: exptrace.GoWaiting},
+	}}
 }
 
-func newTracedNodes(tiers ...[]*timeline) *tracedNodes {
-	return &tracedNodes{tiers: tiers, senders: map[endpoint]endpoint{}}
+// TestMessagesAreFollowed: from the client to the leader, to the follower and back,
+// though the trace doesn't say which goroutine sent a message.
+func TestMessagesAreFollowed(t *testing.T) {
+	const nobody = exptrace.NoGoroutine
+	client := &timeline{node: "client", end: 200_000, regions: []region{{goroutine: 1, begin: 6_000, end: 110_000}}, activations: map[exptrace.GoID][]*activation{
+		1: {awake(5, nobody, "main", "sleep", 25), awake(100, nobody, "main", onNetwork, 120)},
+	}}
+	leader := &timeline{node: "leader", end: 200_000, activations: map[exptrace.GoID][]*activation{
+		1: {awake(20, nobody, "serve", onNetwork, 40), awake(80, 2, "serve", "select", 95)},
+		2: {awake(70, nobody, "receive", onNetwork, 85)},
+		3: {awake(96, 1, "clean up", "select", 99)},
+	}}
+	follower := &timeline{node: "follower", end: 200_000, activations: map[exptrace.GoID][]*activation{9: {awake(35, nobody, "store", onNetwork, 65)}}}
+	took, chains := newTracedNodes([]*timeline{client}, []*timeline{leader}, []*timeline{follower}).grants()
+	if len(took) != 1 || len(chains) != 1 {
+		t.Fatalf("%v ms, %d chains, want one of each", took, len(chains))
+	}
+	want := []step{
+		{Node: "client", Goroutine: "main", Waited: "-", Ran: 14}, {Node: "leader", Goroutine: "serve", Waited: onNetwork, Woke: 1, Ran: 14},
+		// The answer is 5 µs on its way after the follower has gone to wait.
+		{Node: "follower", Goroutine: "store", Waited: onNetwork, Woke: 1, Ran: 29}, {Node: "leader", Goroutine: "receive", Waited: onNetwork, Woke: 6, Ran: 9},
+		{Node: "leader", Goroutine: "serve", Waited: "select", Woke: 1, Ran: 14}, {Node: "client", Goroutine: "main", Waited: onNetwork, Woke: 6, Ran: 9},
+	}
+	if !slices.Equal(chains[0], want) {
+		t.Errorf("steps %+v, want %+v", chains[0], want)
+	}
+	if sum := total(chains[0]); math.Abs(sum-took[0]) > 1e-9 {
+		t.Errorf("the steps take %v ms, the region %v", sum, took[0])
+	}
 }
 
-// grants returns how many ms each region of the client took, and the steps of those of
-// which they are known. Regions during which a process was not traced are left out.
-func (n *tracedNodes) grants() (took []float64, chains [][]step) {
-	client, all := n.tiers[0][0], slices.Concat(n.tiers...)
-	for _, r := range client.regions {
-		if slices.ContainsFunc(all, func(l *timeline) bool { return r.begin < l.begin || r.end > l.end || r.end == 0 }) {
-			continue
-		}
-		took = append(took, micros(r.end-r.begin)/1000)
-		if steps := n.chain(client, r); steps != nil {
-			chains = append(chains, steps)
-		}
+// TestTypicalSteps: medians of the chains that most have in common.
+func TestTypicalSteps(t *testing.T) {
+	store := func(ran float64) []step { return []step{{Goroutine: "serve", Ran: 1}, {Goroutine: "store", Ran: ran}} }
+	got := typical(largestGroup([][]step{{{Goroutine: "serve", Ran: 9}}, store(30), store(10), store(20)}, goroutines))
+	if want := store(20); !slices.Equal(got, want) {
+		t.Errorf("%+v, want %+v", got, want)
 	}
-	return took, chains
-}
-
-// chain returns the steps that led to the end of a region of a client, from its begin
-// on. It walks backwards: from a goroutine to the one that woke it. It returns nil if that
-// doesn't lead to the region's begin: a goroutine was busy and took its work without a wait.
-func (n *tracedNodes) chain(client *timeline, r region) []step {
-	var steps []step
-	for at, t := (endpoint{client, r.goroutine}), r.end; t > r.begin; {
-		a := at.in.before(at.g, t)
-		if a == nil {
-			return nil
-		}
-		s, waits := a.step(at.in.node, max(a.woken, r.begin), t)
-		if len(steps) > 0 {
-			steps[len(steps)-1].Woke += waits
-		}
-		steps = append(steps, s)
-		if a.woken <= r.begin {
-			if at.in != client {
-				return nil
-			}
-			steps[len(steps)-1].Waited = "-"
-			break
-		}
-		switch t = a.woken; {
-		case a.by != trace.NoGoroutine:
-			at.g = a.by
-		case a.waited == onNetwork:
-			if at = n.sender(at); at.in == nil {
-				return nil
-			}
-		default: // a timer
-			return nil
-		}
-	}
-	slices.Reverse(steps)
-	return steps
-}
-
-// step returns what the goroutine did between two times, and apart from it for how many µs
-// it had already gone to wait again.
-func (a *activation) step(node string, from, to trace.Time) (s step, waits float64) {
-	s = step{Node: node, Goroutine: a.name, Waited: a.waited}
-	calls := map[string]float64{}
-	for i, x := range a.states {
-		end := to
-		if i+1 < len(a.states) {
-			end = min(to, a.states[i+1].since)
-		}
-		took := micros(max(0, end-max(from, x.since)))
-		switch x.is {
-		case trace.GoRunnable:
-			s.Woke += took
-		case trace.GoRunning:
-			s.Ran += took
-		case trace.GoSyscall:
-			s.Called += took
-			if calls[x.why] += took; calls[x.why] > s.CallTook {
-				s.Call, s.CallTook = x.why, calls[x.why]
-			}
-		case trace.GoWaiting:
-			waits += took
-		}
-	}
-	return s, waits
-}
-
-func micros(t trace.Time) float64 { return float64(t) / float64(time.Microsecond) }
-
-// sender returns the goroutine that sends the messages which wake a goroutine of another
-// process. The traces don't name it and don't show each write, so sender takes the one that
-// was woken the shortest time before the messages came, on average. Any goroutine may send
-// a request; an answer comes from one that reads requests.
-func (n *tracedNodes) sender(to endpoint) endpoint {
-	if s, ok := n.senders[to]; ok {
-		return s
-	}
-	tier := slices.IndexFunc(n.tiers, func(t []*timeline) bool { return slices.Contains(t, to.in) })
-	best, least := endpoint{}, math.Inf(1)
-	for i, peers := range n.tiers {
-		if i != tier-1 && i != tier+1 {
-			continue
-		}
-		for _, peer := range peers {
-			for g := range peer.activations {
-				if i > tier && !peer.usesNetwork(g) {
-					continue
-				}
-				if from := (endpoint{peer, g}); delay(from, to) < least {
-					best, least = from, delay(from, to)
-				}
-			}
-		}
-	}
-	n.senders[to] = best
-	return best
-}
-
-// delay returns the mean time between the last wake-up of one goroutine and the messages
-// that woke the other.
-func delay(from, to endpoint) float64 {
-	var sum trace.Time
-	count := 0
-	for _, a := range to.in.activations[to.g] {
-		if a.waited != onNetwork || a.woken < from.in.begin {
-			continue
-		}
-		since := from.in.begin
-		if sent := from.in.before(from.g, a.woken); sent != nil {
-			since = sent.woken
-		}
-		sum, count = sum+a.woken-since, count+1
-	}
-	if count == 0 {
-		return math.Inf(1)
-	}
-	return float64(sum) / float64(count)
-}
-
-// goroutines names the goroutines of a chain.
-func goroutines(steps []step) string {
-	var b strings.Builder
-	for _, s := range steps {
-		b.WriteString(s.Node + " " + s.Goroutine + "\n")
-	}
-	return b.String()
-}
-
-// total returns how many ms the steps take together.
-func total(steps []step) float64 {
-	sum := 0.0
-	for _, s := range steps {
-		sum += s.Woke + s.Ran + s.Called
-	}
-	return sum / 1000
-}
-
-// largestGroup returns the elements that have the most frequent key.
-func largestGroup[T any](all []T, key func(T) string) []T {
-	groups := map[string][]T{}
-	var largest []T
-	for _, x := range all {
-		k := key(x)
-		if groups[k] = append(groups[k], x); len(groups[k]) > len(largest) {
-			largest = groups[k]
-		}
-	}
-	return largest
-}
-
-// typical returns the median times of chains with the same goroutines, and what most of
-// them waited for and called.
-func typical(chains [][]step) (steps []step) {
-	if len(chains) == 0 {
-		return nil
-	}
-	for i := range chains[0] {
-		var all []step
-		for _, c := range chains {
-			all = append(all, c[i])
-		}
-		median := func(of func(*step) float64) float64 {
-			var times []float64
-			for j := range all {
-				times = append(times, of(&all[j]))
-			}
-			return spreadOf(times).median
-		}
-		s := largestGroup(all, func(s step) string { return s.Waited + "\n" + s.Call })[0]
-		s.Woke = median(func(s *step) float64 { return s.Woke })
-		s.Ran = median(func(s *step) float64 { return s.Ran })
-		s.Called = median(func(s *step) float64 { return s.Called })
-		s.CallTook = median(func(s *step) float64 { return s.CallTook })
-		steps = append(steps, s)
-	}
-	return steps
 }

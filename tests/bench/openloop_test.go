@@ -1,132 +1,55 @@
-package bench_test
+package main
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/redfence/redfence/tests/seed"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
-// openLoop has the results of the part open-loop at one distance.
-type openLoop struct {
-	distance
-	Loads []openLoad `json:"loads"`
-}
+type instantFleet struct{ fleet }
 
-type openLoad struct {
-	phase
-	Runs map[string][]openRun `json:"runs"` // by system and round
-}
+func (instantFleet) worker(int, string) locker { return &slowLock{} }
 
-type openRun struct {
-	latencies
-	usage
-}
-
-// measureOpenLoop gives all systems the same arrivals within a round. Each round has the reverse order of the one before.
-func measureOpenLoop(t *testing.T, r *report, size scale) {
-	r.Seed = seed.New(t, r.Seed)
-	atEachDistance(t, r, func(t *testing.T, d distance, all []hostedSystem) {
-		result, rounds := openLoop{distance: d}, size.OpenRounds
-		if d.RoundTrip == goalRoundTrip {
-			rounds = size.GoalRounds
+func TestLateGeneratorHidesNoLatency(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		all := schedule(1, phase{Rate: 1000, Length: time.Second})
+		play(t.Context(), instantFleet{}, "x", all, func(due time.Time) { time.Sleep(time.Until(due) + time.Second) })
+		if l := dueBetween(all, 0, time.Second); l.percentile(50) != 1000 || len(l.Took) < 900 || len(l.Took) > 1100 {
+			t.Error(l.summary())
 		}
-		for _, p := range openLoads {
-			p.Length /= size.OpenDivisor
-			result.Loads = append(result.Loads, openLoad{p, map[string][]openRun{}})
-		}
-		for round := range cmp.Or(*roundsFlag, rounds) {
-			for _, l := range result.Loads {
-				for _, s := range all {
-					arrivals, used := s.offer(t, r, r.Seed+uint64(round), l.phase)
-					x := openRun{dueBetween(arrivals, 0, l.Length), used}
-					l.Runs[s.name] = append(l.Runs[s.name], x)
-					text := fmt.Sprintf("%v, round %d, %g/s, %d pollers, %s: %s", d.RoundTrip, round+1, l.Rate, l.Pollers, s.name, x.summary())
-					t.Log(text)
-					if x.Failed > 0 {
-						r.Troubles = append(r.Troubles, fmt.Sprintf("%s (%q)", text, x.Error))
-					}
-				}
-			}
-			slices.Reverse(all)
-		}
-		r.OpenLoop = append(r.OpenLoop, result)
 	})
 }
 
-func (r *report) openLoop(b *strings.Builder) {
-	fmt.Fprintf(b, "\n## Open loop\n\nRequests arrive at random (TEST_SEED=%d), and each holds its own lock for up to %v. p50 and p99 are those of the acquires\n"+
-		"of all rounds, from when each was due. The ratio to Redlock is taken within a round.\n", r.Seed, holdMax)
-	for _, d := range r.OpenLoop {
-		b.WriteString(d.heading() + "| locks/s | pollers | system | samples | p50, ms | p99, ms | failed | p50 over Redlock's | goal | p99 over the old build's | fsyncs/s: leader, followers |" +
-			" mean ms: acquire, command, commit, write | CPUs busy |\n|" + strings.Repeat(" --- |", 13) + "\n")
-		for _, l := range d.Loads {
-			for _, name := range sortedKeys(l.Runs) {
-				all, ratio, goal, overOld := l.pooled(name), l.overRedlock(name), "-", "-"
-				if most := openGoals[name]; most > 0 && ratio.n > 0 && d.RoundTrip == goalRoundTrip {
-					goal = fmt.Sprintf("%g: %s", most, metIf(ratio.median <= most))
-				}
-				if old := l.pooled(name + oldSuffix).percentile(99); old > 0 {
-					overOld = fmt.Sprintf("%.2f", all.percentile(99)/old)
-				}
-				fmt.Fprintf(b, "| %g | %d | `%s` | %d | %.2f | %.2f | %d | %s | %s | %s | %s | %s |\n", l.Rate, l.Pollers, name, len(all.Took),
-					all.percentile(50), all.percentile(99), all.Failed, ratio.show("%.2f"), goal, overOld, l.showFsyncs(name), l.showUsage(name))
+func TestRecoveryIsFound(t *testing.T) {
+	for _, bad := range []arrival{{took: 2 * time.Millisecond}, {took: time.Second}, {err: errLost}} {
+		all := schedule(1, phase{Rate: 1000, Length: 8 * time.Second})
+		for i, a := range all {
+			if all[i].took = time.Millisecond; a.due >= time.Second && a.due < 5*time.Second {
+				all[i].took, all[i].err = bad.took, bad.err
 			}
 		}
-	}
-}
-
-func (l openLoad) pooled(name string) (all latencies) {
-	for _, x := range l.Runs[name] {
-		all.Took, all.Failed = append(all.Took, x.Took...), all.Failed+x.Failed
-	}
-	return all
-}
-
-func (l openLoad) overRedlock(name string) spread {
-	var ratios []float64
-	for round, x := range l.Runs[redlock3FsyncName] {
-		ratios = append(ratios, l.Runs[name][round].percentile(50)/x.percentile(50))
-	}
-	return spreadOf(ratios)
-}
-
-// showFsyncs returns the mean of each node, or "-" if a node has no count.
-func (l openLoad) showFsyncs(name string) string {
-	mean := make([]float64, 3)
-	for _, x := range l.Runs[name] {
-		for node, rate := range x.Fsyncs {
-			mean[node] += rate / float64(len(l.Runs[name]))
+		if x := findRecovery(all, time.Second, 2*time.Second, 8*time.Second); !x.Recovered || x.Took != 3*time.Second {
+			t.Errorf("%+v: %+v, want a recovery after 3 s", bad, x)
+		}
+		if x := findRecovery(all, time.Second, 2*time.Second, 5*time.Second); x.Recovered {
+			t.Errorf("%+v: %+v, want no recovery", bad, x)
 		}
 	}
-	if slices.Contains(mean, 0) {
-		return "-"
-	}
-	return fmt.Sprintf("%.0f, %.0f, %.0f", mean[0], mean[1], mean[2])
 }
 
-// showUsage returns two cells with the medians of the rounds.
-func (l openLoad) showUsage(name string) string {
-	var acquire, command, commit, write, busy []float64
-	for _, x := range l.Runs[name] {
-		acquire, command, commit = append(acquire, x.mean()), append(command, x.Command), append(commit, x.Commit)
-		write, busy = append(write, x.Write), append(busy, x.Busy)
-	}
-	var times []string
-	for _, rounds := range [][]float64{acquire, command, commit, write} {
-		if ms := spreadOf(rounds).median; ms > 0 {
-			times = append(times, fmt.Sprintf("%.2f", ms))
+func TestOpenLoopPoolsRounds(t *testing.T) {
+	rounds := func(took ...float64) (all []openRun) {
+		for _, ms := range took {
+			all = append(all, openRun{latencies{Took: []float64{ms}}, usage{Command: ms - 1, Commit: 2, Write: 1, Busy: 10 * ms}})
 		}
+		return all
 	}
-	return fmt.Sprintf("%s | %.0f %%", strings.Join(times, ", "), spreadOf(busy).median)
-}
-
-func metIf(ok bool) string {
-	if ok {
-		return "met"
+	runs := map[string][]openRun{redlock3FsyncName: rounds(1, 4, 3), leaderName: rounds(2, 4, 9), leaderName + oldSuffix: rounds(18, 1, 1)}
+	r := report{Part: "open-loop", OpenLoop: []openLoop{{distance{RoundTrip: goalRoundTrip}, []openLoad{{Runs: runs}}}}}
+	want := "`redfence-leader` | 3 | 4.00 | 9.00 | 0 | 2.00 (1.00 to 3.00) | 1.3: not met | 0.50 | - | 4.00, 3.00, 2.00, 1.00 | 40 % |"
+	if page := r.markdown(); !strings.Contains(page, want) {
+		t.Errorf("the page doesn't say %q:\n%s", want, page)
 	}
-	return "not met"
 }

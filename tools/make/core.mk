@@ -1,0 +1,61 @@
+##@ State machine and replication
+
+# The test files that -short affects, their packages, and their tests outside fsm. make sim runs tests/sim in full.
+LONG_FILES = $(shell grep -lF -e 'testing.Short()' -e testenv.Long $(patsubst github.com/redfence/redfence/%,./%/*_test.go,$(filter-out %/tests/sim,$(UNIT))))
+LONG = $(sort $(dir $(LONG_FILES)))
+LONG_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(filter-out ./fsm/%,$(LONG_FILES)) | cut -c6- | paste -sd '|' -)
+.PHONY: test-long
+test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands; QUICK=1 for fsm, and elsewhere the files with such tests
+	@$(LESS_GC) $(call tests,$(filter $(if $(QUICK),./fsm/%,%),$(LONG)),-p 3 -timeout 20m)
+	@$(if $(QUICK),$(LESS_GC) $(call tests,$(filter-out ./fsm/%,$(LONG)),-p 3 -run '^($(LONG_TESTS))$$'))
+
+.PHONY: sim
+sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, QUICK=1 for 40, IN_FLIGHT=64 for that setting in all; needs only Go
+	$(LESS_GC) $(call tests,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1),$(if $(QUICK),40),200))
+
+.PHONY: sweep
+sweep: ## one fault on disks and links of random speeds, in virtual time: 1,000 seeds from SEED=1, or five for each of RUNS; needs only Go
+	$(call tests,./tests/sim,-timeout 60m -run TestSweep -args -seed $(or $(SEED),1) -runs $(or $(RUNS),200))
+
+.PHONY: round-trip
+round-trip: ## random commands of the whole table, on a replica that keeps restarting from its snapshot and on one that doesn't: COMMANDS=1000000
+	$(LESS_GC) $(GOTEST) -timeout 0 -count=1 -v ./fsm -run TestSnapshotChangesNothing -commands $(or $(COMMANDS),1000000)
+
+.PHONY: explore
+explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5
+	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
+
+# Under the race detector, tests in virtual time run one by one on one CPU (see tests/bubble), and server/replica takes four minutes.
+# So it starts first, and QUICK=1 runs only those of its tests in which operations overlap.
+RACE = $(filter-out %/server/replica github.com/redfence/redfence/tests/%,$(if $(ALL),$(UNIT),$(shell $(GO) list ./server/... ./client/...)))
+.PHONY: race
+race: ## what runs in parallel, under the race detector: QUICK=1; needs a C compiler
+	@$(NEEDS) cc
+	@export CGO_ENABLED=1; $(LESS_GC) $(call tests,$(if $(QUICK),,./server/replica) $(RACE),-race -short -p 3 -timeout 30m)
+	$(if $(QUICK),CGO_ENABLED=1 $(LESS_GC) $(call tests,./server/replica,-race -short -run 'During|UnderLoad|FaultsOfEveryKind|RollingUpgrade'))
+
+.PHONY: race-sim
+race-sim: ## some seeds of the simulation under the race detector; needs a C compiler
+	@$(NEEDS) cc
+	export CGO_ENABLED=1; $(call tests,./tests/sim,-race -timeout 20m -args -runs 10)
+
+.PHONY: server-tls
+server-tls: ## the tests of package server, with every connection over TLS
+	$(call tests,./server,-timeout 5m -args -over-tls)
+
+# A count, not a time: a fuzzer that is stopped by the clock while it starts an
+# input reports that as a failure.
+FUZZTIME ?= 5000x
+
+.PHONY: fuzz
+fuzz: ## every fuzz target for FUZZTIME=5000x inputs, or a time such as 5m
+	@for pkg in $(UNIT); do \
+		for target in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
+			echo "$$pkg $$target"; \
+			$(GOTEST) -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 3x $$pkg; \
+		done; \
+	done
+
+.PHONY: mutants
+mutants: ## break one promise at a time and see that a test notices: QUICK=1 for one bug for each promise, ONLY=a name; needs only Go
+	$(GO) run ./tests/mutants $(if $(QUICK),-quick) -only "$(ONLY)"
