@@ -1,21 +1,72 @@
+# The jobs divide the stages of make ci and make ci-full among them. tests/arch checks that none is left out.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  # As on a newcomer's machine: only Go and make, without root.
-  test:
+  ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { cache: core, stages: test test-long+differential sim+mutants }
+          - { cache: lint, stages: lint lint-shell chart bench-test race }
+          - { cache: nodes, stages: process test-run compat }
+          - { cache: clients, stages: lint-clients clients recipes fence }
+    uses: ./.github/workflows/stages.yml
+    with:
+      gate: ci
+      stages: ${{ matrix.stages }}
+      cache: ${{ matrix.cache }}
+
+  ci-full:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { cache: core, stages: test-long sim explore round-trip server-tls }
+          - { cache: core, stages: mutants }
+          - { cache: lint, stages: race race-sim vet-darwin }
+          - { cache: nodes, stages: process renewals gray balancer compare }
+          - { cache: nodes, stages: compat compat-moving }
+          - { cache: nodes, stages: dashboards console packages }
+          - { cache: clients, stages: clients-full }
+          - { cache: clients, stages: clients-released recipes }
+    uses: ./.github/workflows/stages.yml
+    with:
+      gate: ci-full
+      stages: ${{ matrix.stages }}
+      cache: ${{ matrix.cache }}
+
+  # Unlike the gate's stage vuln-online, this fails if the database is unreachable.
+  vuln:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26" # with its latest security fixes, as in the other jobs' image
+          check-latest: true
+      - run: make vuln
+
+  # As on a newcomer's machine: only Go and make, without root or caches.
+  first-run:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -23,28 +74,6 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
+          cache: false
       # With CI set, a test that needs redis-server would fail instead of being skipped.
       - run: env -u CI make test
-
-  gate:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    container:
-      image: golang:1.26-bookworm # make deps installs the packages of Debian 12
-      options: --privileged --init # the tests mount file systems, and leave orphans to init
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # the upgrade tests build earlier releases
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 20
-      - uses: mamba-org/setup-micromamba@v2
-      - run: make deps
-      - run: make ci
-      - uses: actions/upload-artifact@v5
-        if: failure()
-        with:
-          name: gate-logs
-          path: tmp/gate

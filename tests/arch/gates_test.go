@@ -1,0 +1,92 @@
+package arch
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+func targetsOf(stages string) []string { return strings.Fields(strings.ReplaceAll(stages, "+", " ")) }
+
+// makeList returns the targets in a variable of the Makefile.
+func makeList(t *testing.T, name string) []string {
+	m := regexp.MustCompile(`\n` + name + ` := (.+)`).FindStringSubmatch(strings.ReplaceAll(repo(t).others["Makefile"], "\\\n", ""))
+	if m == nil {
+		t.Fatalf("the Makefile has no variable %s", name)
+	}
+	return targetsOf(m[1])
+}
+
+// makeRule returns the rule of a target, with its help and its commands.
+func makeRule(t *testing.T, target string) string {
+	rule := regexp.MustCompile(`\n` + target + `:.*## .*(\n\t.*)*`)
+	for name, text := range repo(t).others {
+		if (name == "Makefile" || under(name, "tools/make")) && rule.MatchString(text) {
+			return rule.FindString(text)
+		}
+	}
+	t.Errorf("make has no target %s", target)
+	return ""
+}
+
+// TestWorkflowRunsEachStage checks that the hosted jobs run each stage once. The nightly ones repeat the stages that QUICK=1 shortens.
+func TestWorkflowRunsEachStage(t *testing.T) {
+	var workflow struct {
+		Jobs map[string]struct {
+			Strategy struct {
+				Matrix struct{ Include []struct{ Stages string } }
+			}
+		}
+	}
+	if err := yaml.Unmarshal([]byte(repo(t).others[".github/workflows/ci.yml"]), &workflow); err != nil {
+		t.Fatal(err)
+	}
+	gate := slices.DeleteFunc(makeList(t, "GATE"), func(target string) bool { return target == "vuln-online" }) // the job vuln replaces it
+	full := makeList(t, "FULL_ONLY")
+	for _, target := range gate {
+		if strings.Contains(makeRule(t, target), "QUICK") && !slices.Contains(full, target+"-full") {
+			full = append(full, target)
+		}
+	}
+	for job, want := range map[string][]string{"ci": gate, "ci-full": full} {
+		var got []string
+		for _, part := range workflow.Jobs[job].Strategy.Matrix.Include {
+			got = append(got, targetsOf(part.Stages)...)
+		}
+		slices.Sort(got)
+		if slices.Sort(want); !slices.Equal(got, want) {
+			t.Errorf("the job %s runs\n%v, want\n%v", job, got, want)
+		}
+	}
+}
+
+// TestFoldersAreListed checks that tests/README.md has each folder, with a target and the gate that runs that target.
+func TestFoldersAreListed(t *testing.T) {
+	folders, err := os.ReadDir("..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, folder := range folders {
+		if !folder.IsDir() {
+			continue
+		}
+		row := regexp.MustCompile("\n\\| `" + folder.Name() + "` .*\\| `(.+)` \\| (.+) \\|").FindStringSubmatch(repo(t).others["tests/README.md"])
+		if row == nil {
+			t.Errorf("tests/README.md has no row for %s", folder.Name())
+			continue
+		}
+		target, want := row[1], "none"
+		if slices.Contains(makeList(t, "GATE"), target) {
+			want = "`ci`"
+		} else if slices.Contains(makeList(t, "FULL_ONLY"), target) {
+			want = "`ci-full`"
+		}
+		if makeRule(t, target) != "" && row[2] != want {
+			t.Errorf("tests/README.md: the gate of %s is %s, not %s", folder.Name(), want, row[2])
+		}
+	}
+}
