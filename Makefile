@@ -102,7 +102,7 @@ STAGES :=
 
 .PHONY: ci
 ci: ## the gate, under 35 minutes on two cores with warm caches, which .ci/run calls: STAGES='sim compat'; needs make deps
-	@QUICK=1 MAKE='$(MAKE)' tools/gate $(or $(STAGES),$(GATE))
+	@QUICK=1 KILLS= MAKE='$(MAKE)' tools/gate $(or $(STAGES),$(GATE))
 
 .PHONY: ci-full
 ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about four hours on two cores: STAGES=; needs make deps FULL=1

@@ -18,9 +18,10 @@ var pttlRequest = regexp.MustCompile(`(?i)\$4\r\npttl\r\n\$\d+\r\n(.+)\r\n`)
 
 // TestExplain runs redfence explain while each library holds the lock of the case acquire.
 func TestExplain(t *testing.T) {
+	const explained = "one node|" + mainTopologies
 	chains, rows := prepareAll(t), 0
 	for _, top := range topologies {
-		if !top.wanted() || !top.matches(mainTopologies) {
+		if !top.wanted() || !top.matches(explained) {
 			continue
 		}
 		t.Run(top.name, func(t *testing.T) {
@@ -37,7 +38,7 @@ func TestExplain(t *testing.T) {
 		})
 	}
 	if rows == 0 {
-		t.Skipf("NOT RUN: redfence explain, since no library is selected in the topologies %q", mainTopologies)
+		t.Skipf("NOT RUN: redfence explain, since no library is selected in the topologies %q", explained)
 	}
 }
 

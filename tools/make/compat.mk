@@ -15,6 +15,10 @@ compat: build ## real lock libraries in every topology: QUICK=1 for the shared p
 	$(call tests,./tests/compat,-timeout 30m -v -args $(if $(QUICK),,-topology=) $(if $(TOPOLOGY),-topology='$(TOPOLOGY)') $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record),standard-verbose)
 	@$(if $(QUICK)$(TOPOLOGY),,$(MAKE) compat-failover)
 
+.PHONY: compat-one
+compat-one: ## every lock library in one topology
+	@$(MAKE) compat TOPOLOGY='follower of three'
+
 .PHONY: compat-failover
 compat-failover: build ## Sentinel, Cluster and Go clients through faults of their node: ONLY=Jedis, FAULT=partition, REDIS=1, BIN=another binary, RECORD=1; needs root on Linux, redis-server, Java, Python and Node
 	$(if $(BIN),REDFENCE_BIN='$(abspath $(BIN))') $(GOTEST) -timeout 60m -count=1 -v ./tests/compat -run 'TestFailover$$$(if $(RECORD),|TestPage$$)' -failover \

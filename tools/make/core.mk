@@ -1,7 +1,8 @@
 ##@ State machine and replication
 
 # The test files that -short affects, their packages, and their tests outside fsm. make sim runs tests/sim in full.
-LONG_FILES = $(shell grep -lF -e 'testing.Short()' -e testenv.Long $(patsubst github.com/redfence/redfence/%,./%/*_test.go,$(filter-out %/tests/sim,$(UNIT))))
+LONG_FILES = $(shell grep -lF -e 'testing.Short()' -e testenv.Long -e ' repeats(' \
+	$(patsubst github.com/redfence/redfence/%,./%/*_test.go,$(filter-out %/tests/sim,$(UNIT))))
 LONG = $(sort $(dir $(LONG_FILES)))
 LONG_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(filter-out ./fsm/%,$(LONG_FILES)) | cut -c6- | paste -sd '|' -)
 .PHONY: test-long
@@ -27,7 +28,8 @@ explore: ## every sequence of steps in small worlds of the state machine, the fu
 
 # Under the race detector, tests in virtual time run one by one on one CPU (see tests/bubble), and server/replica takes four minutes.
 # So it starts first, and QUICK=1 runs only those of its tests in which operations overlap.
-RACE = $(filter-out %/server/replica github.com/redfence/redfence/tests/%,$(if $(ALL),$(UNIT),$(shell $(GO) list ./server/... ./client/...)))
+RACE = $(filter-out %/server/replica github.com/redfence/redfence/tests/%,\
+	$(filter $(if $(ALL),%,github.com/redfence/redfence/server% github.com/redfence/redfence/client%),$(UNIT)))
 .PHONY: race
 race: ## what runs in parallel, under the race detector: QUICK=1; needs a C compiler
 	@$(NEEDS) cc
