@@ -153,7 +153,7 @@ func TestOrdinaryValues(t *testing.T) {
 		{"podSecurityContext: {runAsUser: , runAsGroup: , fsGroup: }", noIDs, 2},
 		{"podSecurityContext:", `"securityContext":{}`, 2},
 	} {
-		t.Run(c.values, func(t *testing.T) {
+		t.Run(strings.ReplaceAll(c.values, ",", ""), func(t *testing.T) { // Helm splits the path of t.TempDir at commas
 			t.Parallel()
 			if got := objects(t, chart, c.values, "--set", allObjects); strings.Count(got, c.want) != c.count {
 				t.Errorf("%s: want %d of %s in\n%s", c.values, c.count, c.want, got)

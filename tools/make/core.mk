@@ -1,7 +1,7 @@
 ##@ State machine and replication
 
 # The test files that -short affects, their packages, and their tests outside fsm. make sim runs tests/sim in full.
-LONG_FILES = $(shell grep -lF -e 'testing.Short()' -e testenv.Long -e ' repeats(' \
+LONG_FILES = $(shell grep -lF -e 'testing.Short()' -e testenv.Long -e 'range repeats' \
 	$(patsubst github.com/redfence/redfence/%,./%/*_test.go,$(filter-out %/tests/sim,$(UNIT))))
 LONG = $(sort $(dir $(LONG_FILES)))
 LONG_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(filter-out ./fsm/%,$(LONG_FILES)) | cut -c6- | paste -sd '|' -)
