@@ -138,5 +138,5 @@ func releasedJava(t *testing.T, dir string) []string {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}
 	junit[slices.Index(junit, "-cp")+1] = classpath
-	return append([]string{"java"}, junit...)
+	return append([]string{"sh", "-c", `cd client/java && exec java "$@"`, "java"}, junit...) // ApiTest reads files there
 }
