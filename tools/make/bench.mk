@@ -4,7 +4,7 @@
 commit = $(shell awk '$$2 == "$(1)" { print $$4 }' docs/format.md)
 
 .PHONY: bench
-bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 50 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=0.4.0 or a commit, RTT=2ms, ROUNDS=5
+bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 50 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=0.4.0 or a commit, RTT=2ms, ROUNDS=5; needs redis-server, and etcd for its rows
 	@$(NEEDS) redis
 	@$(NEEDS) etcd || echo "NOT RUN: the rows of etcd"
 	$(WITH_CACHE) cd tests/bench && $(GO) run . \

@@ -16,7 +16,7 @@ compat: build ## real lock libraries in every topology: QUICK=1 for the shared p
 	@$(if $(QUICK)$(TOPOLOGY),,$(MAKE) compat-failover)
 
 .PHONY: compat-one
-compat-one: ## every lock library in one topology
+compat-one: ## every lock library on a follower's shared port
 	@$(MAKE) compat TOPOLOGY='follower of three'
 
 .PHONY: compat-failover

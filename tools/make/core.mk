@@ -6,12 +6,12 @@ LONG_FILES = $(shell grep -lF -e 'testing.Short()' -e testenv.Long -e 'range rep
 LONG = $(sort $(dir $(LONG_FILES)))
 LONG_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(filter-out ./fsm/%,$(LONG_FILES)) | cut -c6- | paste -sd '|' -)
 .PHONY: test-long
-test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands; QUICK=1 for fsm, and elsewhere the files with such tests
+test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands; outside fsm, QUICK=1 runs only the files with shortened tests
 	@$(LESS_GC) $(call tests,$(filter $(if $(QUICK),./fsm/%,%),$(LONG)),-p 3 -timeout 20m)
 	@$(if $(QUICK),$(LESS_GC) $(call tests,$(filter-out ./fsm/%,$(LONG)),-p 3 -run '^($(LONG_TESTS))$$'))
 
 .PHONY: sim
-sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, QUICK=1 for 40, IN_FLIGHT=64 for that setting in all; needs only Go
+sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, QUICK=1 for 40, IN_FLIGHT=64 for --entries-in-flight of all nodes; needs only Go
 	$(LESS_GC) $(call tests,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1),$(if $(QUICK),40),200))
 
 .PHONY: sweep
