@@ -81,3 +81,21 @@ func TestSelectorsRefuseDifferentArguments(t *testing.T) {
 		(&tally{rows: map[string]int{}, ruled: map[string]int{}}).compare(t, n, commands, want, got)
 	}
 }
+
+// TestDryRunOfACommandOfRedis covers a rare draw: SYNC is an option of FLUSHALL, and a command that only Redis has.
+func TestDryRunOfACommandOfRedis(t *testing.T) {
+	at, _ := startRedfence(t)
+	commands := [][]string{strings.Fields("acl dryrun default sYNC"), strings.Fields("acl dryrun default sync x")}
+	want, err := startRedis(t).dial(t).pipeline(commands)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := at.dial(t).pipeline(commands)
+	if err != nil {
+		t.Fatal(err)
+	}
+	(&tally{rows: map[string]int{}, ruled: map[string]int{}}).compare(t, 0, commands, want, got)
+	if unknownCommand.same(strings.Fields("acl dryrun default PING"), &want[0], &answer{Text: "ERR Command 'PING' not found"}) {
+		t.Error("the rule accepts that PING is not found")
+	}
+}

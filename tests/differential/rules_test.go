@@ -43,6 +43,12 @@ var clientLine = rule{"the same fields, and since Redis 7.2 the library's", func
 // ruleText is the rule for descriptions of users. ACL DRYRUN compares what they may do.
 var ruleText = rule{"Redis 7.0 shows other rules for the same commands", sameKind}
 
+// unknownCommand is the rule for ACL DRYRUN of a command that only Redis has.
+var unknownCommand = rule{"Redfence doesn't have the command", func(args []string, _, redfence *answer) bool {
+	return len(args) > 3 && redfence.Text == "ERR Command '"+args[3]+"' not found" &&
+		!slices.ContainsFunc(fsm.Table(), func(s *fsm.Spec) bool { return s.Where != fsm.Absent && strings.EqualFold(s.Name, args[3]) })
+}}
+
 // storedUsers is the rule for the commands about a file of users.
 var storedUsers = rule{"the cluster stores users: each says why it uses no file", func(_ []string, redis, redfence *answer) bool {
 	return redis.IsError() && redfence.IsError()
@@ -116,7 +122,7 @@ var rules = map[string]rule{
 	"config|set":              {"a setting that can't be changed: Redfence says why", sameFailure},
 	"latency|histogram":       own,
 	"acl|log":                 own, "acl|load": storedUsers, "acl|save": storedUsers, "acl|cat": own, "acl|genpass": {"drawn at random", sameKind},
-	"acl|getuser": ruleText, "acl|list": ruleText,
+	"acl|getuser": ruleText, "acl|list": ruleText, "acl|dryrun": unknownCommand,
 	"wait":     {"a Redis alone has no replicas, of three nodes a majority has it: a count both times", sameKind},
 	"acl|help": help, "function|help": help, "client|help": help, "command|help": help, "config|help": help, "latency|help": help,
 	"memory|help": help, "module|help": help, "pubsub|help": help, "script|help": help, "slowlog|help": help,
