@@ -135,8 +135,12 @@ func (c *call) acquireAll(all []acquisition) reply.Value {
 // reserveAll reserves all locks that a waiter wants, once it is the first in the queue of each and each can be had. Until then a
 // free lock stays out of reach for others, which are behind the waiter in its queue. It reports whether the wait has ended.
 func (s *State) reserveAll(w *waiter) bool {
+	if s.has(rule.BlockedWaitersSkipped) && s.blocked(w) {
+		s.countServed(callCost, 0)
+		return false
+	}
 	for i, name := range w.want.keys {
-		if _, first, _ := s.waiters.queues[queueID{place{w.db.order, name}, lockQueue}].Min(); first != w {
+		if !s.isFirst(w, name) {
 			meter := s.newMeter()
 			s.countReservations(callCost*meter.ByRule(0, i+1), 0)
 			return false
@@ -171,6 +175,35 @@ func (s *State) reserveAll(w *waiter) bool {
 	}
 	s.commit()
 	return v.IsError() || served
+}
+
+// blocked reports whether one of a waiter's names is out of its reach. It is called for each name that becomes free, so it resumes at the
+// name that blocked the waiter last: all calls for one handover then pass each name twice, in any order of the releases.
+func (s *State) blocked(w *waiter) bool {
+	for range w.want.keys {
+		name := w.want.keys[w.blockedAt]
+		if !s.isFirst(w, name) || s.keptFrom(w.db, name, ownerOfWait(w)) {
+			return true
+		}
+		w.blockedAt = (w.blockedAt + 1) % len(w.want.keys)
+	}
+	return false
+}
+
+// isFirst reports whether w is the first in the queue of one of its names.
+func (s *State) isFirst(w *waiter, name string) bool {
+	_, first, _ := s.waiters.queues[queueID{place{w.db.order, name}, lockQueue}].Min()
+	return first == w
+}
+
+// keptFrom reports whether a name is in use on either kind of port, and owner is not among its holders.
+func (s *State) keptFrom(d *database, name, owner string) bool {
+	r := s.get(d, name)
+	if r == nil {
+		return s.other(d, name) != nil
+	}
+	_, holds := s.holder(lockOf(r), owner)
+	return !holds
 }
 
 // countReservations charges the entry for an attempt to reserve several locks. Without rule.FullCosts the attempt doesn't count as a

@@ -63,6 +63,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level7.bin":                         11,
 		"v4-level8.bin":                         12,
 		"v4-level9.bin":                         13,
+		"v4-level10.bin":                        14,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

@@ -189,8 +189,14 @@ func (s *State) held(l lock) bool {
 	if l.holders == nil {
 		return s.endOfRecord(l.record) > s.clock.now
 	}
-	found := false
-	l.holders.byEnd.Reverse(func(x *holder) bool {
+	if s.sessions.overdue(s.clock.now) && s.has(rule.SessionEndsReservations) { // older entries have another result: see mayEndEarly
+		return l.holders.held.get(s.clock.now, func() bool { return s.anyLeaseRuns(l.holders) })
+	}
+	return s.anyLeaseRuns(l.holders)
+}
+
+func (s *State) anyLeaseRuns(h *holders) (found bool) {
+	h.byEnd.Reverse(func(x *holder) bool {
 		found = s.endOfHolder(x) > s.clock.now
 		return !found && s.mayEndEarly(x)
 	})
@@ -203,15 +209,17 @@ func (s *State) delayEnd(l lock) int64 {
 	if l.holders == nil {
 		return l.record.options.delayAfter(s.endOfRecord(l.record))
 	}
-	until := l.holders.delayedUntil
-	l.holders.byEnd.Scan(func(x *holder) bool {
-		end := s.endOfHolder(x)
-		if end <= s.clock.now && !x.reserved {
-			until = max(until, x.options.delayAfter(end))
-		}
-		return true
+	return l.holders.delayEnd.get(s.clock.now, func() int64 {
+		until := l.holders.delayedUntil
+		l.holders.byEnd.Scan(func(x *holder) bool {
+			end := s.endOfHolder(x)
+			if end <= s.clock.now && !x.reserved {
+				until = max(until, x.options.delayAfter(end))
+			}
+			return true
+		})
+		return until
 	})
-	return until
 }
 
 // seen returns the record of a native lock (one that LOCK.ACQUIRE made) as commands see it, nil if it has ended. A record whose lease has run out, but which no

@@ -149,8 +149,7 @@ func (s *State) endExclusive(d *database, r *record, expired bool) {
 
 // endOverdue ends the leases of a lock with several holders that have passed their end, and returns their number.
 func (s *State) endOverdue(d *database, l lock) int {
-	first, ok := s.sessions.ends.Min()
-	overdue := ok && first.deadline <= s.clock.now // holders with such a session are later in the order
+	overdue := s.sessions.overdueSince(l.holders.sweptAt, s.clock.now) // holders with such a session are later in the order
 	var due []*holder
 	l.holders.byEnd.Scan(func(x *holder) bool {
 		if s.endOfHolder(x) <= s.clock.now {
@@ -160,6 +159,8 @@ func (s *State) endOverdue(d *database, l lock) int {
 	})
 	if len(due) > 0 {
 		s.endHolders(d, l, due, true)
+	} else {
+		l.holders.sweptAt = s.clock.now
 	}
 	return len(due)
 }

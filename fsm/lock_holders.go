@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"math"
+	"sync/atomic"
 
 	"github.com/tidwall/btree"
 )
@@ -33,6 +34,29 @@ type holders struct {
 	byEnd        *btree.BTreeG[*holder] // by deadline and owner
 	byToken      *btree.Map[uint64, *holder]
 	size         int64
+
+	// An entry ends a limited number of leases. While others are overdue, these caches save each command a scan of all holders. They
+	// change no effect or charge.
+	sweptAt  int64 // lease clock at which endOverdue last found no overdue holder
+	held     atInstant[bool]
+	delayEnd atInstant[int64]
+}
+
+// atInstant caches a value for one time of the lease clock. It is safe for concurrent use, as by reads.
+type atInstant[T any] struct{ last atomic.Pointer[timedValue[T]] }
+
+type timedValue[T any] struct {
+	at    int64
+	value T
+}
+
+func (c *atInstant[T]) get(now int64, compute func() T) T {
+	v := c.last.Load()
+	if v == nil || v.at != now {
+		v = &timedValue[T]{now, compute()}
+		c.last.Store(v)
+	}
+	return v.value
 }
 
 func newHolders(permits int64) *holders {
@@ -55,9 +79,10 @@ func (h *holders) Len() int     { return h.byOwner.Len() }
 func (h *holders) Bytes() int64 { return h.size }
 
 func (h *holders) copy() *holders {
-	c := *h
-	c.byOwner, c.byEnd, c.byToken = h.byOwner.Copy(), h.byEnd.Copy(), h.byToken.Copy()
-	return &c
+	return &holders{
+		permits: h.permits, exclusive: h.exclusive, delayedUntil: h.delayedUntil, size: h.size, sweptAt: h.sweptAt,
+		byOwner: h.byOwner.Copy(), byEnd: h.byEnd.Copy(), byToken: h.byToken.Copy(),
+	}
 }
 
 // put adds x, in the place of the holder with the same owner if there is one.

@@ -94,6 +94,23 @@ func (t *sessions) end(id uint64) int64 {
 	return 0
 }
 
+// overdue reports whether a session has passed its deadline, and no entry has ended it yet.
+func (t *sessions) overdue(now int64) bool {
+	first, ok := t.ends.Min()
+	return ok && first.deadline <= now
+}
+
+// overdueSince is overdue for the sessions that were live at since.
+func (t *sessions) overdueSince(since, now int64) (found bool) {
+	if t.overdue(now) {
+		t.ends.Ascend(&session{deadline: since + 1}, func(x *session) bool {
+			found = x.deadline <= now
+			return false
+		})
+	}
+	return found
+}
+
 // replace puts fresh in the place of old. Either may be nil.
 func (t *sessions) replace(old, fresh *session) {
 	if old != nil {

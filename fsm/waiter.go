@@ -36,7 +36,7 @@ var Waits = reply.Simple("WAITS")
 // IsWaiting reports whether an answer is Waits.
 func IsWaiting(a *Answer) bool { return a.Value.Kind == Waits.Kind && a.Value.Str == Waits.Str }
 
-// waiter is a command that waits until one of its keys can serve it. It never changes, so that a snapshot can keep it.
+// waiter is a command that waits until one of its keys can serve it. The fields that a snapshot reads never change.
 type waiter struct {
 	arrival   uint64 // first come, first served
 	producer  uint64 // id of the producer that sent the command
@@ -49,6 +49,8 @@ type waiter struct {
 	// effect or reply may depend on them.
 	since int64
 	timed bool
+	// blockedAt is the index of the name at which State.blocked begins. No effect or charge may depend on it either.
+	blockedAt int
 }
 
 // want says what a blocking command waits for.

@@ -44,6 +44,7 @@ func reset(c *connection, _ []string) reply.Value {
 		c.subs.Leave() // RESET has one reply, and no confirmations
 	}
 	c.waits.Clear()
+	c.pushesReady.Store(false)
 	c.endEphemeral()
 	c.resetState()
 	c.logInWithoutPassword()

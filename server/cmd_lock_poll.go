@@ -3,10 +3,12 @@ package server
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/internal/waits"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/resp"
@@ -15,7 +17,8 @@ import (
 // Asynchronous waits for locks: the option ASYNC, LOCK.POLL and LOCK.LEAVE. See package waits.
 //
 // Notices are replies to a poll, not pushes: in RESP2 a driver sends no other commands on a subscribed connection, and behind a load
-// balancer a second connection may lead to another node.
+// balancer a second connection may lead to another node. But a poll's reply waits for the commit of the commands before it, so a client can
+// ask for a push in addition.
 
 var (
 	replyWaiting  = reply.Simple("WAITING")
@@ -103,7 +106,10 @@ func (c *connection) sendJoins(cmds []fsm.Command) ([]fsm.Answer, error) {
 }
 
 // waitEnded is called from any goroutine when an asynchronous wait has ended.
-func (c *connection) waitEnded(waited time.Duration) {
+func (c *connection) waitEnded(id string, reserved bool, waited time.Duration) {
+	if reserved && c.pushesReady.Load() && c.conn.Protocol() == 3 {
+		c.conn.Push(resp.Append(nil, 3, reply.Value{Kind: reply.Push, Elems: []reply.Value{reply.String("lock.ready"), reply.String(id)}}))
+	}
 	c.server.stats.LockWait.Observe(waited.Seconds())
 	c.wakeWait()
 }
@@ -132,6 +138,13 @@ func lockPoll(c *connection, args []string) reply.Value {
 	timeout, refusal := waitTime(args[1])
 	if refusal.IsError() {
 		return refusal
+	}
+	if len(args) > 2 {
+		if len(args) > 3 || !strings.EqualFold(args[2], "push") {
+			return errs.Syntax
+		}
+		c.conn.StartPushes()
+		c.pushesReady.Store(true)
 	}
 	if c.waits.Unused() { // drivers reconnect and resend without telling the caller
 		return errNoWaits

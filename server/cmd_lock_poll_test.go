@@ -290,3 +290,19 @@ func TestAsyncRefusals(t *testing.T) {
 		}
 	})
 }
+
+// TestPushedReservation checks that a reservation is pushed without an open poll, only on request and in RESP3, and that its notice stays.
+func TestPushedReservation(t *testing.T) {
+	for _, c := range []struct{ protocol, option, next string }{{"3", "push", ">2\r\n$10\r\nlock.ready\r\n$1\r\n0\r\n"}, {"3", "", ""}, {"2", "PUSH", ""}} {
+		inAsyncScene(t, c.protocol+c.option, func(s *asyncScene) {
+			s.p.begins("HELLO "+c.protocol, "")
+			s.p.joinMany(1, "")
+			s.p.begins("LOCK.POLL 0 PULL\r\nLOCK.POLL 0 "+c.option, "-ERR syntax", "*0")
+			s.op.begins("LOCK.RELEASE k first", ":1")
+			if s.queued(0); c.next != "" {
+				s.p.begins("", c.next)
+			}
+			s.p.begins("LOCK.POLL 0", "*2\r\n$1\r\n0\r\n$5\r\nREADY")
+		})
+	}
+}

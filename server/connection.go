@@ -38,6 +38,7 @@ type connection struct {
 	client        fsm.Client // the connection as the state machine sees it
 	binding       ephemeral.Binding
 	waits         waits.Set
+	pushesReady   atomic.Bool // set by LOCK.POLL with PUSH
 	subs          *pubsub.Subscriber
 	cache         clientCache
 	tx            transaction

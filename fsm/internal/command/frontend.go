@@ -108,8 +108,8 @@ var frontEndRows = []Spec{
 	{Name: "lock.leave", Arity: 2, Flags: NoScript | NoMulti, Group: "lock", Since: "redfence", Added: rule.WaitsPolled, Text: UnknownInScript,
 		Args:    "id",
 		Summary: "Cancels an ASYNC wait of this connection, and drops its notice. Returns 1, or 0 if it no longer waited"},
-	{Name: "lock.poll", Arity: 2, Flags: NoScript | NoMulti, Group: "lock", Since: "redfence", Added: rule.WaitsPolled, Text: UnknownInScript,
-		Args:    "timeout-ms",
+	{Name: "lock.poll", Arity: -2, Flags: NoScript | NoMulti, Group: "lock", Since: "redfence", Added: rule.WaitsPolled, Text: UnknownInScript,
+		Args: "timeout-ms [PUSH]", Widened: rule.NoticesPushed,
 		Summary: "Returns the id and status of this connection's ASYNC waits that have ended. Blocks until there is one, the timeout, or the next command"},
 
 	{Name: "lock.watch", Arity: -2, Flags: NoScript | NoMulti | Loading | PubSub, Group: "lock", Since: "redfence",

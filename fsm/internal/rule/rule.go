@@ -108,4 +108,10 @@ const (
 	ServerAliased Rule = 14
 	// NativeLocksMarked: a string records that LOCK.ACQUIRE created it, and LOCK.INFO has the field native for all native locks.
 	NativeLocksMarked Rule = 14
+
+	// BlockedWaitersSkipped: no reservation is attempted for LOCK.ACQUIREALL while one of its names is out of reach. That changes the
+	// entry's charges and the versions of keys.
+	BlockedWaitersSkipped Rule = 15
+	// NoticesPushed: LOCK.POLL has the option PUSH. Scripts see it by the error that they get.
+	NoticesPushed Rule = 15
 )

@@ -29,7 +29,7 @@ type Set struct {
 	Context context.Context // of the server
 	Quota   *Quota
 	// Ended is called, without a lock, for each wait that has ended. There may be a notice then.
-	Ended func(waited time.Duration)
+	Ended func(id string, reserved bool, waited time.Duration)
 
 	opened uint64 // calls of Open
 
@@ -162,7 +162,7 @@ func (w *Wait) end(status string) {
 	}
 	s.mu.Unlock()
 	if first {
-		s.Ended(time.Since(w.began))
+		s.Ended(w.id, status == ready, time.Since(w.began))
 	}
 }
 
