@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -45,6 +46,8 @@ type Options struct {
 	// Redis URLs are still parsed. The client resolves no names then, so each address counts as
 	// one node. ctx ends after 3 seconds at the latest.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Logger gets one warning if waits fall back to blocking and polling. If nil, it is [slog.Default].
+	Logger *slog.Logger
 }
 
 // A Client is a handle to a Redfence cluster. It maintains a pool of connections to each
@@ -55,10 +58,9 @@ type Client struct {
 	nodes *nodeList
 	now   func() time.Duration // the clock that leases are counted by
 
-	signals    signals
-	waitSlots  chan struct{} // a semaphore for blocking waits
-	extraSlots chan struct{} // and one for each further blocking wait for the same name
-	pollers    atomic.Int64  // waiters that block or poll
+	queues    queues
+	fallback  fallback
+	roundTrip atomic.Int64 // nanoseconds that a lock request takes: see measure
 
 	turns   [classes]chan struct{} // a semaphore for each class that has a limit
 	failure atomic.Pointer[error]  // of the last failed attempt; nil if a node has answered since
@@ -94,7 +96,7 @@ func Open(o Options) (*Client, error) {
 	}
 	c := &Client{
 		opt: o, now: uptime.Elapsed, lookup: net.DefaultResolver.LookupHost, dial: o.Dial,
-		waitSlots: make(chan struct{}, waitsMax), extraSlots: make(chan struct{}, extraWaitsMax), idle: make(chan struct{}),
+		idle: make(chan struct{}),
 		turns: [classes]chan struct{}{
 			limited: make(chan struct{}, requestsMax), noticed: make(chan struct{}, noticedMax), blocking: make(chan struct{}, blockingMax),
 		},
@@ -155,14 +157,14 @@ func (c *Client) exit() {
 }
 
 // background runs a clean-up that the caller doesn't wait for. It may continue for
-// closeMax after Close. It requires that the caller has called enter.
-func (c *Client) background(f func(ctx context.Context)) {
+// closeMax after Close. It requires that the caller has called enter. The result is closed at its end.
+func (c *Client) background(f func(ctx context.Context)) <-chan struct{} {
 	c.mu.Lock()
 	c.busy++
 	c.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), cleanUpMax)
 	go func() {
 		defer c.exit()
-		ctx, cancel := context.WithTimeout(context.Background(), cleanUpMax)
 		defer cancel()
 		stop := context.AfterFunc(c.life, func() {
 			bound := time.AfterFunc(closeMax, cancel)
@@ -171,6 +173,7 @@ func (c *Client) background(f func(ctx context.Context)) {
 		defer stop()
 		f(ctx)
 	}()
+	return ctx.Done()
 }
 
 // untilClosed returns a copy of ctx that is also canceled when the client is closed.

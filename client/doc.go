@@ -54,10 +54,14 @@
 // across all clients. All waits of a [Client] share one connection. A process that is paused
 // when its turn comes loses its places, and its waiters rejoin when it resumes.
 //
+// A waiter leaves the queue 2.5 round trips before its context's deadline, and tries once more.
+// It could not take a later reservation, which would only delay the waiters behind it.
+//
 // On a node without LOCK.POLL, or for a user that may not run it, up to 16 waiters block a
 // connection each, at most 5 of them for one name. Further waiters poll, as do waiters beyond the
 // user's limit of waits: after 50 ms at first, later about once a second, and less often if there
-// are thousands. A poll succeeds only if no other client waits in the cluster's queue.
+// are thousands. A poll succeeds only if no other client waits in the cluster's queue, so four
+// of the connections rotate among the names. [Options.Logger] gets one warning about this fallback.
 //
 // # Connections
 //
@@ -82,9 +86,10 @@
 //   - two fifths of the first limit or of the time to ctx's deadline (at least 160 ms),
 //     if another node passes a health check meanwhile. For a wait only the deadline counts.
 //
-// A waiter that moves to another node joins the end of the queue. It stays on a node that
-// passes its health checks. Behind a load balancer the client can't compare the nodes, so
-// the load balancer must close the connections to a node that hangs.
+// A waiter that moves to another node joins the end of the queue, behind the client's earlier
+// waiters for the name. It stays on a node that passes its health checks. Behind a load balancer
+// the client can't compare the nodes, so the load balancer must close the connections to a node
+// that hangs.
 //
 // The package reads no environment variables and doesn't panic on any reply. It reports
 // failures through errors and [State]. The underlying driver, go-redis, also logs a line

@@ -94,6 +94,9 @@ type errorReply string
 func (e errorReply) Error() string { return string(e) }
 func (errorReply) RedisError()     {}
 
+// pushMessage is a message that replies to no command.
+type pushMessage []any
+
 // readReply reads a reply of the types that waits have, with arrays nested up to depth. The driver doesn't export its reader.
 func readReply(in *bufio.Reader, depth int) (any, error) {
 	line, err := in.ReadString('\n')
@@ -115,10 +118,13 @@ func readReply(in *bufio.Reader, depth int) (any, error) {
 		bulk := make([]byte, n+2)
 		_, err = io.ReadFull(in, bulk)
 		return string(bulk[:n]), err
-	case kind == '*' && depth > 0:
+	case (kind == '*' || kind == '>') && depth > 0:
 		list := make([]any, n)
 		for i := 0; i < len(list) && err == nil; i++ {
 			list[i], err = readReply(in, depth-1)
+		}
+		if kind == '>' {
+			return pushMessage(list), err
 		}
 		return list, err
 	}

@@ -87,6 +87,9 @@ const (
 	waitsMax     = 16
 	// extraWaitsMax of the blocking waits may be for a name that has another.
 	extraWaitsMax = 4
+	// The newest sharedWaitsMax of them give way to a name that has none, after firstTurn at the earliest.
+	sharedWaitsMax = 4
+	firstTurn      = 2 * time.Second
 	// Commands that share a pipeline are at most batchMax, with strings of pipelineBytes.
 	pipelineBytes = 32 << 10
 	// requestsMax is how many lock requests and reads are in flight. More would time out in a queue, and blame the node.

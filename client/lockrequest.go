@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -31,8 +30,9 @@ type lockRequest struct {
 	// strays are the nodes that were sent the request and didn't reply. They may execute it
 	// at any time, even after a release.
 	strays []*node
-	last   answer // of the last request, whose caller may not have waited for it
-	place  *place // its last asynchronous wait; may be nil
+	last   answer  // of the last request, whose caller may not have waited for it
+	place  *place  // its last asynchronous wait; may be nil
+	waiter *waiter // nil if it has not waited
 	// queued and blocked say that it has had an asynchronous wait, and a blocking one.
 	queued, blocked bool
 	// surrendered is set before tooLong releases the lock. The cluster answers a repeated release with 1, which would hide the loss.
@@ -126,9 +126,9 @@ func (k *lockRequest) acquire(ctx context.Context, wait bool) (*Grant, error) {
 		var a answer
 		final := !wait || errors.Is(context.Cause(waiting), errWaitOver)
 		if final {
-			a = k.ask(ctx)
+			a = k.try(ctx)
 		} else {
-			a = k.wait(waiting)
+			a = k.wait(waiting, ctx)
 		}
 		k.last = a
 		k.astray(a.strays...)
@@ -136,20 +136,18 @@ func (k *lockRequest) acquire(ctx context.Context, wait bool) (*Grant, error) {
 		switch {
 		case errors.Is(err, errWaitOver) && ctx.Err() == nil:
 			// The final request has the same owner, so a grant or a reservation for this one can't refuse it.
-			k.place.leftUnserved(lateFirst)
 			if a.late != nil && k.open(lateFirst) {
 				k.astray(a.from)
 			}
 			continue
-		case err != nil, tokens == nil && final:
+		case tokens == nil:
 			k.abandon()
 			if err == nil {
 				err = ErrHeld
 			}
 			return nil, k.why(err)
-		case tokens == nil:
-			continue
 		}
+		k.c.queues.forget(k.waiter)
 		if k.hold != "" {
 			k.wakeOwner()
 		}
@@ -192,7 +190,7 @@ func (k *lockRequest) settled(ctx context.Context, sent time.Duration, renew cal
 
 // ask sends the request, to one node after another until one replies.
 func (k *lockRequest) ask(ctx context.Context) answer {
-	return k.c.askAs(ctx, limited, k.terms.attemptTimeout(), command(k.args(0)...))
+	return k.c.measure(k.c.askAs(ctx, limited, k.terms.attemptTimeout(), command(k.args(0)...)))
 }
 
 // errWaitOver is the cause with which WithMaxWait ends a wait.
@@ -323,10 +321,8 @@ func (k *lockRequest) unlock(ctx context.Context, l *lease) error {
 		return ErrClosed
 	}
 	defer k.c.exit()
-	released := k.c.ask(ctx, k.terms.attemptTimeout(), k.release())
-	for _, name := range k.names {
-		notify(k.c.signals.of(topic{name: name}))
-	}
+	released := k.handOver(ctx)
+	k.c.queues.released(k.names)
 	if released.err != nil || len(k.strays) > 0 {
 		k.cleanUp(false)
 	}
@@ -349,110 +345,6 @@ func (k *lockRequest) tooLong(l *lease) {
 	rest(k.c.life, k.terms.session.lease.terms.margin)
 	k.surrendered.Store(true)
 	k.cleanUp(false)
-}
-
-// abandon cleans up after a caller that has given up. Its last request may have been
-// granted, may have a reservation, or may still wait in the queue.
-func (k *lockRequest) abandon() {
-	if k.queued {
-		release := k.release() // cleanUp changes the fields that it reads
-		k.c.background(func(ctx context.Context) {
-			ctx, cancel := context.WithTimeout(ctx, tryMax) // a reservation has expired by then
-			defer cancel()
-			if !k.place.leftUnserved(probeEvery) {
-				k.c.ask(ctx, k.terms.attemptTimeout(), release)
-			}
-		})
-	}
-	if len(k.strays) > 0 || k.last.late != nil {
-		k.cleanUp(k.blocked)
-	}
-}
-
-// cleanUp releases the lock in the background, and repeats that while a request without a
-// reply is likely to be executed. This only frees the lock sooner: a request that is
-// later still gets a lease that expires, or is released by its session.
-func (k *lockRequest) cleanUp(waited bool) {
-	k.c.background(func(ctx context.Context) {
-		began, pause := k.c.now(), lateFirst
-		if waited && !errors.Is(k.last.err, context.DeadlineExceeded) {
-			pause = 0 // the request named no end that is now: nothing will come by itself
-		}
-		for k.open(pause) {
-			for _, name := range k.names {
-				if waited && (k.last.late != nil || len(k.strays) > 0) {
-					k.c.ask(ctx, k.terms.attemptTimeout(), command("LOCK.CANCEL", name, k.owner))
-				}
-			}
-			if released := k.c.ask(ctx, k.terms.attemptTimeout(), k.release()); released.err != nil || len(k.strays) > 0 {
-				k.orphan()
-			}
-			for k.silent(ctx) {
-				rest(k.c.life, strayEvery)
-				began = k.c.now()
-			}
-			over := k.last.late == nil && (len(k.strays) == 0 || k.c.now()-began >= min(strayMax, k.terms.ttl))
-			if over || ctx.Err() != nil || k.c.life.Err() != nil {
-				return
-			}
-			if pause = strayEvery; k.last.late == nil {
-				rest(k.c.life, pause)
-			}
-		}
-	})
-}
-
-// orphan leaves the request to its session, if it has one. The session would otherwise keep the lock alive for good, whereas a lease
-// of its own expires.
-func (k *lockRequest) orphan() {
-	if s := k.terms.session; s != nil {
-		s.adopt(orphan{k.c, k.names[0], k.owner, k.hold})
-	}
-}
-
-// open reports whether the request may hold the lock now or later. It waits up to pause
-// for the reply that the caller didn't wait for, which usually comes at once.
-func (k *lockRequest) open(pause time.Duration) bool {
-	if k.last.late == nil {
-		return true
-	}
-	bound := time.NewTimer(pause)
-	defer bound.Stop()
-	select {
-	case r := <-k.last.late:
-		k.last.late = nil
-		if fateOf(r.err) == unknown {
-			k.astray(k.last.from)
-		}
-		if r.value == waiting && k.place.leftUnserved(pause) {
-			r.value = nil
-		}
-		return r.value != nil || len(k.strays) > 0
-	case <-bound.C:
-	case <-k.c.life.Done():
-	}
-	return true
-}
-
-// silent reports whether a node with a stray request is unresponsive. When that node
-// resumes or rejoins the cluster, it executes the requests that it has read, however old.
-func (k *lockRequest) silent(ctx context.Context) bool {
-	for _, n := range k.strays {
-		err := n.ask(k.c.life, tryMax)
-		if fateOf(err) != answered && !errors.Is(err, syscall.ECONNREFUSED) {
-			return ctx.Err() == nil && k.c.life.Err() == nil
-		}
-	}
-	return false
-}
-
-// astray records nodes on which the outcome of the request is unknown.
-func (k *lockRequest) astray(nodes ...*node) {
-	for _, n := range nodes {
-		if !slices.Contains(k.strays, n) {
-			k.strays = append(k.strays, n)
-		}
-	}
 }
 
 // checkNames rejects an empty list and duplicate names.

@@ -60,13 +60,23 @@ func (p *pool) sender(class class) sender {
 func (p *pool) admit(r *request) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r.taken = p.busy == 0 || p.busy < pipelinesMax && p.now() >= p.fullUntil; r.taken {
+	if r.taken = p.admits(); r.taken {
 		p.busy++
 	} else {
 		p.queue[r.class] = append(p.queue[r.class], r)
 	}
 	return r.taken
 }
+
+// hasRoom reports whether a command would be sent at once.
+func (p *pool) hasRoom() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.admits()
+}
+
+// admits is hasRoom for a caller that holds mu.
+func (p *pool) admits() bool { return p.busy == 0 || p.busy < pipelinesMax && p.now() >= p.fullUntil }
 
 // await returns the replies to r. Like the driver, it returns context.Canceled only for commands that it never sends, and waits for the
 // others until the deadline.

@@ -3,43 +3,107 @@ package client
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
 )
 
-// wait repeats the request until it is granted or fails, or ctx is done. It joins the cluster's queue, and after any notice sends the
-// request again, which takes a reservation or rejoins. A name without other waiters is tried on the pool first, since it is usually free.
-func (k *lockRequest) wait(ctx context.Context) (a answer) {
+// waiter is a request while it waits.
+type waiter struct {
+	*lockRequest
+	name   string          // the lowest one
+	caller context.Context // a grant is useful until it ends, also after the time of WithMaxWait
+	queue  *queue
+
+	moved      chan struct{} // the waiter before it has joined or left
+	ownerHolds chan struct{} // another call has acquired the lock for its owner
+	offers     chan *offer
+	forgotten  chan struct{}
+
+	position
+	turn
+}
+
+// wait repeats the request until it is granted or fails, or ctx is done. ctx is caller with the limit of WithMaxWait. A name without other
+// waiters is tried on the pool first, since it is usually free.
+func (k *lockRequest) wait(ctx, caller context.Context) (a answer) {
 	name := slices.Min(k.names)
-	if k.c.signals.of(topic{name: name}) == nil {
+	if !k.c.queues.has(name) {
 		if a = k.ask(ctx); k.decided(a) {
 			return a
 		}
 	}
-	released, stop := k.c.signals.listen(topic{name: name})
-	defer stop()
-	ownerHolds, stop := k.c.signals.listen(topic{name, k.owner})
-	defer stop()
-	defer func() { k.place.leave() }()
+	w := &waiter{
+		lockRequest: k, name: name, caller: caller, moved: make(chan struct{}, 1), ownerHolds: make(chan struct{}, 1),
+		offers: make(chan *offer, 1), forgotten: make(chan struct{}), turn: turn{admitted: make(chan struct{}, 1)},
+	}
+	k.waiter = w
+	for {
+		if a = w.waitInQueue(ctx); k.decided(a) {
+			return a
+		}
+		if a = k.ask(ctx); k.decided(a) {
+			return a
+		}
+		if w.patience() <= 0 { // otherwise that request has measured a shorter round trip
+			<-ctx.Done()
+			return answer{err: gaveUp(ctx, context.Canceled, nil)}
+		}
+	}
+}
+
+// waitInQueue joins the cluster's queue, and after any notice sends the request again, which takes a reservation or rejoins. It returns a
+// null answer when the waiter's patience has run out.
+func (w *waiter) waitInQueue(ctx context.Context) (a answer) {
+	w.c.queues.enter(w)
+	defer func() {
+		w.place.leave()
+		w.c.queues.leave(w)
+		w.c.fallback.leave(w)
+		w.dropOffer(a.value != nil)
+	}()
 	var lost error // why the last place was lost
-	for class, pause := limited, pollFirst; ; {
-		switch a = k.join(ctx, class); {
+	for reserved, pause := false, pollFirst; !w.decided(a) && (reserved || w.patience() > 0); {
+		if reserved {
+			a = w.takeReservation()
+		} else {
+			a = w.joinInTurn(ctx)
+		}
+		switch reserved = false; {
 		case a.value == waiting:
-			k.astray(a.strays...)
-			k.queued, class = true, noticed
-			if a, lost = k.awaitNotice(ctx, ownerHolds.due); lost != nil {
-				class = limited
-			}
-		case !k.decided(a):
-			a, pause, lost = k.blockOrPoll(ctx, pause, released, ownerHolds.due), min(2*pause, pollLast), nil
+			w.astray(a.strays...)
+			w.c.fallback.leave(w)
+			a, lost = w.awaitNotice(ctx)
+			w.queued, reserved = true, w.place.ended() && w.place.ready
+		case !w.decided(a):
+			a, pause, lost = w.blockOrPoll(ctx, pause), min(2*pause, pollLast), nil
 		case a.err != nil && ctx.Err() != nil && lost != nil && !errors.Is(a.err, ErrUnreachable):
 			a.err = gaveUp(ctx, context.Canceled, lost)
 		}
-		if k.decided(a) {
-			return a
-		}
 	}
+	return a
+}
+
+// patience returns how long the waiter may stay in the queue. A reservation must leave it time for the notice and the acquire: in overload
+// the first waiter is always the one whose deadline is next, and no lock would be granted. Half a round trip allows for jitter.
+func (w *waiter) patience() time.Duration {
+	return (timeLeft(w.caller) - time.Duration(w.c.roundTrip.Load())*5/2).Truncate(time.Millisecond)
+}
+
+// timeLeft returns the time until the deadline of ctx, at most joinMax.
+func timeLeft(ctx context.Context) time.Duration {
+	if end, ok := ctx.Deadline(); ok {
+		return min(max(time.Until(end), 0), joinMax)
+	}
+	return joinMax
+}
+
+// measure updates roundTrip with the answer to a lock request. It falls at once and rises slowly, so that a dial or an election doesn't
+// shorten later waits.
+func (c *Client) measure(a answer) answer {
+	if took, before := int64(c.now()-a.sent), c.roundTrip.Load(); a.err == nil {
+		c.roundTrip.Store(min(took, before+(took-before)/8))
+	}
+	return a
 }
 
 // decided records the strays of a request, and reports whether its answer ends the wait.
@@ -48,53 +112,88 @@ func (k *lockRequest) decided(a answer) bool {
 	return a.value != nil || a.err != nil
 }
 
-// join is like ask, but the answer is waiting if the lock is held. It is null if the node takes no asynchronous wait.
-func (k *lockRequest) join(ctx context.Context, class class) answer {
-	return k.c.askNodes(ctx, class, k.terms.attemptTimeout(), func(n *node) awaited {
-		most := joinMax
-		if end, ok := ctx.Deadline(); ok { // in case LOCK.LEAVE doesn't arrive
-			most = min(most, max(time.Until(end), 0)) + lateFirst
-		}
-		k.place.leave()
-		p := n.join(k.args(most))
-		k.place = p
-		return func(context.Context) (any, error) {
-			if p == nil {
-				return nil, nil
+// outOfTurn is the answer of a join that was not sent.
+type outOfTurn struct{}
+
+// joinInTurn joins behind the client's earlier waiters for the name. Their retries may be too slow for its deadline, so it waits for them
+// for only half of its time.
+func (w *waiter) joinInTurn(ctx context.Context) answer {
+	for ordered, half := true, time.After(timeLeft(ctx)/2); ; {
+		for ordered && !w.c.queues.inTurn(w) {
+			select {
+			case <-w.moved:
+			case <-half:
+				ordered = false
+			case <-ctx.Done():
+				return answer{err: gaveUp(ctx, context.Canceled, w.c.outage(answer{}))}
 			}
+		}
+		a := w.join(ctx, limited, ordered)
+		if a.value != (outOfTurn{}) {
+			return a
+		}
+		w.astray(a.strays...)
+	}
+}
+
+// join is like ask, but the answer is waiting if the lock is held. It is null if the node takes no asynchronous wait.
+func (w *waiter) join(ctx context.Context, class class, ordered bool) answer {
+	attempts := 0
+	a := w.c.askNodes(ctx, class, w.terms.attemptTimeout(), func(n *node) awaited {
+		if attempts++; attempts > 1 && ordered {
+			w.c.queues.displace(w)
+		}
+		if w.place.leave(); ordered && !w.c.queues.inTurn(w) {
+			return func(context.Context) (any, error) { return outOfTurn{}, nil }
+		}
+		// LOCK.LEAVE ends the wait at the time of WithMaxWait, unless it doesn't arrive.
+		p := n.join(w.args(max(min(timeLeft(ctx)+lateFirst, w.patience()), time.Millisecond)))
+		if w.place = p; p == nil {
+			return func(context.Context) (any, error) { return nil, nil }
+		}
+		w.c.queues.settle(w, p)
+		return func(context.Context) (any, error) {
 			r := <-p.joined
 			return r.value, r.err
 		}
 	})
+	if a.value == waiting {
+		w.c.measure(a)
+	}
+	return a
 }
 
-// awaitNotice returns a null answer after the notice of the request's place, or when that is lost with its node or connection.
+// awaitNotice returns a null answer after the notice of the waiter's place, or when that is lost with its node or connection.
 //
 // The waiters ahead would wait for the request's own owner if that got the lock by another call, or by a stray. So it tries then.
-func (k *lockRequest) awaitNotice(ctx context.Context, ownerHolds <-chan struct{}) (a answer, lost error) {
-	conn, n := k.place.conn, k.place.conn.n
+func (w *waiter) awaitNotice(ctx context.Context) (a answer, lost error) {
+	conn, n := w.place.conn, w.place.conn.n
 	up, stop := n.untilFailover(ctx, waitMax)
 	defer stop()
 	up, stop = n.whileUp(up)
 	defer stop()
 	for lost == nil {
 		var poll <-chan time.Time
-		if k.mayBlockItself() {
+		if w.mayBlockItself() {
 			poll = time.After(pollLast)
 		}
 		select {
-		case <-k.place.notice:
-			return answer{}, nil
+		case o := <-w.offers:
+			a = w.accept(o)
+		case <-w.place.notice:
+			if len(w.offers) == 0 {
+				return answer{}, nil
+			}
 		case <-conn.life.Done():
 			lost = context.Cause(conn.life)
-			continue
 		case <-up.Done():
 			lost = errNodeDown
-			continue
 		case <-poll:
-		case <-ownerHolds:
+			a = w.ask(ctx)
+		case <-w.ownerHolds:
+			a = w.ask(ctx)
 		}
-		if a = k.ask(ctx); k.decided(a) {
+		if w.decided(a) {
 			return a, nil
 		}
 	}
@@ -104,83 +203,9 @@ func (k *lockRequest) awaitNotice(ctx context.Context, ownerHolds <-chan struct{
 		}
 		return answer{err: gaveUp(ctx, context.Canceled, lost)}, nil
 	}
-	k.c.nodes.leave(n)
+	w.c.nodes.leave(n)
 	return answer{}, lost
 }
 
 // mayBlockItself reports whether a stray may acquire the lock in a session, which would keep it from the whole queue forever.
 func (k *lockRequest) mayBlockItself() bool { return k.terms.session != nil && len(k.strays) > 0 }
-
-// wakeOwner lets the other waiters with the request's owner, which now holds the lock, pass the queue.
-func (k *lockRequest) wakeOwner() {
-	name := slices.Min(k.names)
-	others := k.c.signals.of(topic{name, k.owner})
-	if notify(others); others != nil && k.blocked {
-		k.c.background(func(ctx context.Context) {
-			k.c.ask(ctx, k.terms.attemptTimeout(), command("LOCK.CANCEL", name, k.owner))
-		})
-	}
-}
-
-// blockOrPoll is the fallback for asynchronous waits. It blocks one of waitsMax connections or, if it gets none within about pause, tries
-// once. Only extraWaitsMax of them go to names that have one already, so that a crowd for one name starves no other name.
-func (k *lockRequest) blockOrPoll(ctx context.Context, pause time.Duration, released *signal, ownerHolds <-chan struct{}) answer {
-	pause = max(pause, time.Duration(k.c.pollers.Add(1))*pollGap)
-	defer k.c.pollers.Add(-1)
-	poll := time.After(pause*3/4 + rand.N(pause/2))
-	// take returns the semaphore that it has acquired, or nil if it is time to poll.
-	take := func(one, other chan struct{}) chan struct{} {
-		if len(one) < cap(one) {
-			other = nil
-		}
-		select {
-		case one <- struct{}{}:
-			return one
-		case other <- struct{}{}:
-			return other
-		case <-ctx.Done():
-		case <-poll:
-		case <-released.due:
-		case <-ownerHolds:
-		}
-		return nil
-	}
-	if k.place != nil && k.place.full {
-		take(nil, nil)
-	} else if turn := take(released.first, k.c.extraSlots); turn != nil {
-		defer func() { <-turn }()
-		if take(k.c.waitSlots, nil) != nil {
-			a, waited := k.askAndWait(ctx)
-			if <-k.c.waitSlots; k.decided(a) || waited {
-				return a
-			}
-			take(nil, nil)
-		}
-	}
-	if ctx.Err() != nil {
-		return answer{err: gaveUp(ctx, context.Canceled, k.c.outage(answer{}))}
-	}
-	return k.ask(ctx)
-}
-
-// askAndWait is like ask, but the request blocks a connection until ctx is done, for at most waitMax. If there is no connection for
-// that, waited is false and the answer is null.
-func (k *lockRequest) askAndWait(ctx context.Context) (a answer, waited bool) {
-	most := waitMax
-	if k.blocked = true; k.mayBlockItself() {
-		most = strayMax
-	}
-	a = k.c.retry(ctx, waitMax, func() answer {
-		return k.c.attempt(ctx, waitMax, func(ctx context.Context, n *node) (any, error) {
-			if end, ok := ctx.Deadline(); ok {
-				most = min(most, max(time.Until(end), time.Millisecond))
-			}
-			v, err := n.wait(ctx, most, command(k.args(most)...))
-			if waited = !isFull(err); !waited {
-				return nil, nil
-			}
-			return v, err
-		})
-	})
-	return a, waited
-}

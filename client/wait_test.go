@@ -196,8 +196,8 @@ func TestAbandonedWaitsLeaveNothing(t *testing.T) {
 		n := cl.nodes.all[0]
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		if len(cl.signals.topics)+len(cl.waitSlots)+len(n.waits.places)+n.blocked > 0 {
-			t.Errorf("%d topics, %d slots, %d places, %d connections in use", len(cl.signals.topics), len(cl.waitSlots), len(n.waits.places), n.blocked)
+		if len(cl.queues.byName)+len(cl.fallback.blocking)+len(n.waits.places)+n.blocked > 0 {
+			t.Errorf("%d queues, %d slots, %d places, %d connections in use", len(cl.queues.byName), len(cl.fallback.blocking), len(n.waits.places), n.blocked)
 		}
 	})
 }

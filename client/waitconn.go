@@ -18,17 +18,21 @@ type waitConn struct {
 	duplex
 	silence time.Duration // counted in ticks: by a clock, a pause of this process would look like a hung node
 	lastID  int
+	writes  int  // acquires and leaves without a reply
+	pushes  bool // the node has been asked to push reservations
 	places  map[string]*place
 	pending []func(result) // for each command without a reply, in order
 }
 
 // place is one asynchronous wait.
 type place struct {
-	conn   *waitConn
-	id     string
-	joined chan result   // the reply to the acquire
-	full   bool          // that reply was WAITFULL
-	notice chan struct{} // closed when the node has ended the wait
+	conn    *waitConn
+	id      string
+	joined  chan result   // the reply to the acquire
+	full    bool          // that reply was WAITFULL
+	refusal string        // why that reply calls for the fallback
+	notice  chan struct{} // closed when the wait has ended, or was not begun
+	ready   bool          // the lock is reserved or granted; set before notice is closed
 
 	left     chan struct{} // closed by the reply to LOCK.LEAVE; nil if none was sent
 	unserved bool          // that reply
@@ -54,7 +58,7 @@ func (n *node) join(args []any) *place {
 	w.lastID++
 	p := &place{conn: w, id: strconv.Itoa(w.lastID), joined: make(chan result, 1), notice: make(chan struct{})}
 	w.places[p.id] = p
-	w.call(p.answer, append(args, "ASYNC", p.id)...)
+	w.commit(p.answer, append(args, "ASYNC", p.id)...)
 	return p
 }
 
@@ -63,23 +67,49 @@ func (p *place) answer(r result) {
 	n, text := p.conn.n, fmt.Sprint(r.err)
 	if r.value != waiting {
 		delete(p.conn.places, p.id)
+		p.end(r.err == nil)
 	}
 	switch {
 	case strings.HasPrefix(text, errtext.Syntax):
 		n.blockingUntil, r.err = n.c.now()+oldNodePause, nil
+		p.refusal = "the node is older than 0.5.0"
 		p.conn.end(errFull)
 	case strings.HasPrefix(text, errtext.NoAsync):
 		n.blockingUntil, r.err = n.c.now()+blockingPause, nil
+		p.refusal = "the user may not run LOCK.POLL and LOCK.LEAVE"
 		p.conn.end(errFull)
 	case strings.HasPrefix(text, errtext.WaitFull):
-		p.full, r.err = true, nil
+		p.full, p.refusal, r.err = true, text, nil
 	case isFull(r.err):
+		if r.err != errFull {
+			p.refusal = text
+		}
 		r.err = nil
 	case fateOf(r.err) == answered:
 		n.noteAnswer()
 	}
 	p.joined <- r
 }
+
+// end closes notice, unless it is closed. The caller holds the node's mutex.
+func (p *place) end(ready bool) {
+	if !p.ended() {
+		p.ready = ready
+		close(p.notice)
+	}
+}
+
+func (p *place) ended() bool {
+	select {
+	case <-p.notice:
+		return true
+	default:
+		return false
+	}
+}
+
+// lost reports whether the waiter needs another place. p may be nil.
+func (p *place) lost() bool { return p == nil || p.conn.life.Err() != nil || p.ended() && !p.ready }
 
 // leave cancels the wait, unless it has ended or p is nil.
 func (p *place) leave() {
@@ -88,10 +118,11 @@ func (p *place) leave() {
 	}
 	p.conn.n.mu.Lock()
 	defer p.conn.n.mu.Unlock()
-	if p.conn.places[p.id] != nil {
+	if p.conn.places[p.id] != nil && !p.ended() {
 		delete(p.conn.places, p.id)
+		p.end(false)
 		p.left = make(chan struct{})
-		p.conn.call(func(r result) { p.unserved = r.value == int64(1); close(p.left) }, "LOCK.LEAVE", p.id)
+		p.conn.commit(func(r result) { p.unserved = r.value == int64(1); close(p.left) }, "LOCK.LEAVE", p.id)
 	}
 }
 
@@ -117,23 +148,45 @@ func (w *waitConn) call(onReply func(result), args ...any) {
 	w.queue(args...)
 }
 
+// commit is call for a command that goes through the log.
+func (w *waitConn) commit(onReply func(result), args ...any) {
+	w.writes++
+	w.call(func(r result) { w.writes--; onReply(r) }, args...)
+}
+
+// slowerThanPool reports whether a command would wait here for the commit of others, and not on the pool.
+func (w *waitConn) slowerThanPool() bool {
+	w.n.mu.Lock()
+	defer w.n.mu.Unlock()
+	return w.writes > 0 && w.n.pool != nil && w.n.pool.hasRoom()
+}
+
 // poll queues a LOCK.POLL if there are waits and the last command is no open poll. The caller holds the node's mutex.
 func (w *waitConn) poll() {
 	if len(w.places) == 0 || len(w.unsent) == 0 && len(w.pending) > 0 {
 		return
 	}
+	if !w.pushes {
+		w.pushes = true
+		w.call(w.notices, "LOCK.POLL", 0, "PUSH") // a node of 0.5.0 replies with an error
+	}
 	w.call(func(r result) {
-		pairs, ok := r.value.([]any)
-		if !ok {
+		if _, ok := r.value.([]any); !ok {
 			w.end(fmt.Errorf("client: LOCK.POLL failed: %v", r.err)) // not wrapped: it is no reply to the commands behind it
 		}
-		for i := 0; i < len(pairs); i += 2 {
-			if p := w.places[fmt.Sprint(pairs[i])]; p != nil {
-				delete(w.places, p.id)
-				close(p.notice)
-			}
-		}
+		w.notices(r)
 	}, "LOCK.POLL", millis(probeEvery))
+}
+
+// notices ends the waits in the reply to a poll. The caller holds the node's mutex.
+func (w *waitConn) notices(r result) {
+	pairs, _ := r.value.([]any)
+	for ; len(pairs) > 1; pairs = pairs[2:] {
+		if p := w.places[fmt.Sprint(pairs[0])]; p != nil {
+			delete(w.places, p.id)
+			p.end(pairs[1] == "READY")
+		}
+	}
 }
 
 // watch closes the connection after silenceMax.
@@ -178,6 +231,12 @@ func (w *waitConn) read(conn net.Conn) error {
 func (w *waitConn) deliver(v any) {
 	w.n.mu.Lock()
 	defer w.n.mu.Unlock()
+	if m, ok := v.(pushMessage); ok {
+		if len(m) == 2 && m[0] == "lock.ready" && w.places[fmt.Sprint(m[1])] != nil {
+			w.places[fmt.Sprint(m[1])].end(true) // it stays until its notice, for which the node expects a poll
+		}
+		return
+	}
 	r := result{value: v}
 	if err, ok := v.(error); ok {
 		r = result{err: err}

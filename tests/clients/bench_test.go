@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -23,12 +24,10 @@ import (
 
 var benchTime = flag.Duration("bench-waits", 0, "run TestBenchWaits, and measure each figure for about this long")
 
-// The versions of the clients, whose workers make bench-waits builds.
-const (
-	today       = "today"
-	baseline    = process.ThirdRelease  // a connection for each wait, and no Java client
-	localQueues = process.FourthRelease // one place in the queue for each client
-)
+const today = "today"
+
+// benchReleases are the versions whose workers make bench-waits builds. The first has no Java client.
+var benchReleases = []string{process.ThirdRelease, process.FourthRelease, process.FifthRelease}
 
 const (
 	grantRate = "grants/s"
@@ -43,42 +42,40 @@ type sample struct {
 
 type benchRow struct {
 	name, unit string
-	distance   time.Duration // added to each round trip of the client
 	round      func(*waitScene) sample
 }
 
 var benchRows = []benchRow{
-	{"standby", grantRate, 0, benchStandby},
-	{"readers", grantRate, 0, benchReaders},
-	{"semaphore", grantRate, 10 * time.Millisecond, func(s *waitScene) sample {
+	{"standby", grantRate, benchStandby},
+	{"readers", grantRate, benchReaders},
+	{"semaphore", grantRate, func(s *waitScene) sample {
 		return rateSince(time.Now(), s.loops(60, "50", process.Wait, 100*time.Millisecond, time.Second))
 	}},
-	{"own-names", latency, 0, benchOwnNames},
-	{"later-clients", grantRate, 0, benchLaterClients},
-	{"mutex", grantRate, 0, benchMutex},
-	{"distant-mutex", grantRate, 10 * time.Millisecond, benchMutex},
+	{"own-names", latency, benchOwnNames},
+	{"later-clients", grantRate, benchLaterClients},
+	{"mutex", grantRate, benchMutex},
 }
 
-// TestBenchWaits measures three versions of each client on one of today's nodes, and prints the medians of their rounds.
+// TestBenchWaits measures four versions of each client on one of today's nodes, and prints the medians of their rounds.
 func TestBenchWaits(t *testing.T) {
 	if *benchTime == 0 {
 		t.Skip("make bench-waits runs it")
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer table.Flush()
-	fmt.Fprintf(table, "client\trow\tunit\t%s\t%s\tratio\t%s\tratio (above 1 is better than %[1]s)\n", baseline, localQueues, today)
+	fmt.Fprintf(table, "client\tdistance\trow\tunit\t%s\t%s\tratio to the best release\n", strings.Join(benchReleases, "\t"), today)
 	for _, client := range clients {
 		t.Run(client, func(t *testing.T) {
 			node := process.Start(t, 1).Nodes[0]
-			workersAt := map[time.Duration]map[string]*worker{}
-			s, parent := &waitScene{scene: scene{observer: node}}, t
-			for _, row := range benchRows {
-				t.Run(row.name, func(t *testing.T) {
-					if workersAt[row.distance] == nil {
-						workersAt[row.distance] = startVersions(parent, client, distant(parent, node.Client, row.distance))
+			for _, distance := range []time.Duration{0, 10 * time.Millisecond, 100 * time.Millisecond} {
+				t.Run(distance.String(), func(t *testing.T) {
+					workers := startVersions(t, client, distant(t, node.Client, distance))
+					for _, row := range benchRows {
+						t.Run(row.name, func(t *testing.T) {
+							samples := row.measure(&waitScene{scene: scene{t: t, observer: node}, distance: distance}, workers)
+							fmt.Fprintf(table, "%s\t%v\t%s\t%s\t%s\n", client, distance, row.name, row.unit, row.cells(samples))
+						})
 					}
-					s.t = t
-					fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", client, row.name, row.unit, row.cells(row.measure(s, workersAt[row.distance])))
 				})
 			}
 		})
@@ -88,7 +85,7 @@ func TestBenchWaits(t *testing.T) {
 // startVersions returns a warm worker for each version of a client.
 func startVersions(t *testing.T, client, addr string) map[string]*worker {
 	workers := map[string]*worker{today: startWorker(t, client, single, addr)}
-	for _, version := range []string{baseline, localQueues} {
+	for _, version := range benchReleases {
 		dir, command := filepath.Join(testenv.Root(t), "tmp/workers", version), program(t, client, workerArgument)
 		switch client {
 		case goClient:
@@ -96,7 +93,7 @@ func startVersions(t *testing.T, client, addr string) map[string]*worker {
 		case "Node":
 			command[len(command)-1] = filepath.Join(dir, "client/node/test/worker.js")
 		case javaClient:
-			if version == baseline {
+			if version == process.ThirdRelease {
 				continue
 			}
 			command[slices.Index(command, "-cp")+1] = filepath.Join(dir, "classes") + ":" + drivers.Jars(t)
@@ -121,7 +118,7 @@ func (row benchRow) measure(s *waitScene, workers map[string]*worker) map[string
 		more = false
 		for version, w := range workers {
 			if began := time.Now(); used[version] < *benchTime {
-				s.app, s.name, w.t, more = w, fmt.Sprint(row.name, ":", version, ":", round), s.t, true
+				s.app, s.name, w.t, more = w, fmt.Sprint(row.name, s.distance, ":", version, ":", round), s.t, true
 				samples[version] = append(samples[version], row.round(s))
 				used[version] += time.Since(began)
 			}
@@ -131,21 +128,22 @@ func (row benchRow) measure(s *waitScene, workers map[string]*worker) map[string
 }
 
 func (row benchRow) cells(samples map[string][]sample) string {
-	cells, base := []string{"-"}, 0.0
-	if samples[baseline] != nil {
-		base, cells[0] = summarize(samples[baseline])
-	}
-	for _, version := range []string{localQueues, today} {
-		figure, text := summarize(samples[version])
-		ratio := fmt.Sprintf("%.3f", figure/base)
-		if base == 0 {
-			ratio = "-"
-		} else if row.unit == latency {
-			ratio = fmt.Sprintf("%.3f", base/figure)
+	var cells []string
+	own, ownText := summarize(samples[today])
+	worst := math.Inf(1)
+	for _, version := range benchReleases {
+		if samples[version] == nil {
+			cells = append(cells, "-")
+			continue
 		}
-		cells = append(cells, text, ratio)
+		figure, text := summarize(samples[version])
+		ratio := own / figure
+		if row.unit == latency {
+			ratio = 1 / ratio
+		}
+		cells, worst = append(cells, text), min(worst, ratio)
 	}
-	return strings.Join(cells, "\t")
+	return fmt.Sprintf("%s\t%s\t%.2f", strings.Join(cells, "\t"), ownText, worst)
 }
 
 func summarize(samples []sample) (figure float64, text string) {
@@ -222,7 +220,7 @@ func benchStandby(s *waitScene) sample {
 
 // benchMutex: eight tasks take turns at a lock, without any work.
 func benchMutex(s *waitScene) sample {
-	return rateSince(time.Now(), s.loops(8, "mutex", process.Wait, 0, 300*time.Millisecond))
+	return rateSince(time.Now(), s.loops(8, "mutex", process.Wait, 0, 300*time.Millisecond+10*s.distance))
 }
 
 // benchReaders: 40 readers wait for up to 6 s beside two writers.

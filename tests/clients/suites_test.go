@@ -112,7 +112,7 @@ var suites = []suite{
 		"interruptedWaitsLeaveNothing":                oneWaiter,
 		"closingEndsGrantsAndWaitsAndReleasesNothing": oneWaiter,
 	}},
-	{"c6669693", goClient, nil, nil},
+	{"c6669693", goClient, []string{"cl.signals.topics", "cl.queues.byName", "cl.waitSlots", "cl.fallback.blocking"}, nil},
 	{"c6669693", "Python", nil, nil},
 	{"c6669693", "Node", nil, nil},
 	{"c6669693", javaClient, nil, nil},

@@ -31,6 +31,8 @@ type waitScene struct {
 	name   string  // the scenario's lock, and the prefix of its other locks
 	app    *worker // the client under test
 	other  *worker // a Go client
+
+	distance time.Duration // added to each round trip of app, in a benchmark
 }
 
 var waitScenarios = []struct {
@@ -42,10 +44,12 @@ var waitScenarios = []struct {
 	{"semaphore", allPermits},
 	{"own names", ownNames},
 	{"later clients", laterClients},
+	{"own handover", ownHandover},
 	{"paused", pausedWaiters},
 	{"paused before the turn", pausedBeforeTheTurn},
 	{"fallback", fallback},
 	{"limit", beyondLimit},
+	{"rejoin", rejoin},
 	{"leader killed with one name", func(s *waitScene) { manyWaiters(s, sentinel, s.same(sized(300, 10_000))) }},
 	{"leader killed with many names", func(s *waitScene) { manyWaiters(s, cluster, s.distinct(sized(300, 10_000))) }},
 }
@@ -267,10 +271,12 @@ func fallback(s *waitScene) {
 	others := each(s.distinct(blockingWaitsMax-blockingNameMax), func(name string) string { return name + ":other" })
 	holds = append(holds, s.behindRival(w, others)...)
 	s.untilQueued(others) // the crowd leaves room for other names
+	s.beyondStandbys(w)
 	s.polls(w)
 	s.untilWaiting(s.name, blockingNameMax)
 	s.unblock(append(others, s.name)...)
 	s.served(holds)
+	w.warnedOnce()
 }
 
 // polls requires that waiters which can't join a queue still time out with "held", and get a lock that is released.

@@ -35,11 +35,12 @@ import (
 // and an event: "granted TOKEN", "signal" when it is told of a loss, "true" or "false" after
 // a check, and at the end "ok", "lost", "held", "cancelled" or "error ...". A loop prints only "looped GRANTS TIMEOUTS".
 type worker struct {
-	name string // also the name of its own lock
-	user string
-	t    *testing.T
-	cmd  *exec.Cmd
-	in   io.Writer
+	name   string // also the name of its own lock
+	user   string
+	t      *testing.T
+	cmd    *exec.Cmd
+	in     io.Writer
+	stderr strings.Builder
 
 	mu    sync.Mutex
 	holds []*hold
@@ -81,8 +82,7 @@ func startProgram(t *testing.T, command []string, client, mode, user string, add
 	t.Helper()
 	w := &worker{name: client + "/" + mode, user: user, t: t}
 	w.cmd = exec.Command(command[0], slices.Concat(command[1:], []string{mode, user}, addrs)...)
-	var stderr strings.Builder
-	w.cmd.Stderr, w.cmd.SysProcAttr = &stderr, testenv.ChildAttr()
+	w.cmd.Stderr, w.cmd.SysProcAttr = &w.stderr, testenv.ChildAttr()
 	var err error
 	w.in, err = w.cmd.StdinPipe()
 	check(t, err)
@@ -90,10 +90,8 @@ func startProgram(t *testing.T, command []string, client, mode, user string, add
 	check(t, err)
 	check(t, w.cmd.Start())
 	t.Cleanup(func() {
-		_ = w.cmd.Process.Kill() // it may have exited
-		_ = w.cmd.Wait()
-		if t.Failed() {
-			t.Logf("stderr of %s:\n%s", w.name, &stderr)
+		if stderr := w.stop(); t.Failed() {
+			t.Logf("stderr of %s:\n%s", w.name, stderr)
 		}
 	})
 	go w.listen(out)
@@ -101,6 +99,13 @@ func startProgram(t *testing.T, command []string, client, mode, user string, add
 		w.hold("read", "team:warm-up", longLease, forever).granted(0).release()
 	}
 	return w
+}
+
+// stop kills the worker, and returns its standard error.
+func (w *worker) stop() string {
+	_ = w.cmd.Process.Kill() // it may have exited
+	_ = w.cmd.Wait()
+	return w.stderr.String()
 }
 
 func check(t *testing.T, err error) {

@@ -20,6 +20,8 @@ export type Priority = "renewal" | "handover" | "other";
 export interface Attempt {
   reply?: unknown;
   notice?: Promise<string | void>;
+  /** Why the node has refused the wait. */
+  refusal?: string;
 }
 
 export class Connection {
@@ -63,11 +65,11 @@ export class Connection {
         const reply = await this.transport.call(...command, "WAIT", waitTime(deadline), "ASYNC", id);
         return reply === "WAITING" && !this.error ? { notice: this.#notice(id, signal) } : { reply };
       } catch (error) {
-        if (replyOf(error).startsWith("WAITFULL")) return {};
+        if (replyOf(error).startsWith("WAITFULL")) return { refusal: replyOf(error) };
         if (!/^(ERR syntax error|NOPERM ASYNC)/.test(replyOf(error))) throw error;
         this.blockingOnly = true;
         this.#pollSoon();
-        return send();
+        return { ...(await send()), refusal: replyOf(error).startsWith("ERR") ? "the node is older than 0.5.0" : replyOf(error) };
       }
     };
     await this.ready;

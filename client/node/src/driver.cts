@@ -24,6 +24,8 @@ const drivers = new WeakMap<Client, Record<string, Driver>>();
 
 export class Driver {
   readonly fallback = new Fallback();
+  /** The waiters in the cluster's queue of each name, oldest first. Each sends its acquire when called, or returns false. */
+  readonly queues = new Map<string, Set<() => boolean>>();
   readonly #search: Search;
   readonly #users = new Set<() => void>();
   readonly #connections = new Set<Connection>();
@@ -41,6 +43,7 @@ export class Driver {
   #failovers = 0;
   #nextWaitDial = 0;
   #releasing = 0;
+  #pause: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   /** Returns the driver of the client's current database and user. A grant stays there after a select() or an auth(). */
@@ -77,9 +80,11 @@ export class Driver {
     await release.finally(() => this.#releasing--);
   }
 
-  /** The pause of an acquire after a fault. It grows with the requests, so that an outage doesn't saturate the CPU. */
-  get retryPause(): number {
-    return RETRY_PAUSE * Math.min(Math.ceil(this.#users.size / 1_000), 10);
+  /** The pause of all acquires after a fault, which keeps their order. It grows with them, so that an outage doesn't saturate the CPU. */
+  retryPause(): Promise<void> {
+    return (this.#pause ??= new Promise((resolve) => {
+      setTimeout(() => resolve((this.#pause = undefined)), RETRY_PAUSE * Math.min(Math.ceil(this.#users.size / 1_000), 10)).unref();
+    }));
   }
 
   /** Runs request on the main connection. It is about name, doesn't block, and is useless after limit. */

@@ -1,10 +1,14 @@
 // The waiters that can't wait on the main connection. The oldest may block a connection each, and the others poll.
+// A poll never gets a lock that other clients queue for, so a lock without a connection takes over one of the newest.
 
-import { settles } from "./time.cjs";
+import { now, settles } from "./time.cjs";
 
 const BLOCKING_MAX = 16;
 /** How many of those may be for a lock that has another, so that a crowd for one lock doesn't starve the others. */
 const EXTRA_MAX = 4;
+/** How many of those give way. A waiter leaves them FIRST_TURN milliseconds, doubled for each time that it has given way itself. */
+const SHARED_MAX = 4;
+const FIRST_TURN = 2_000;
 const PAUSE_MIN = 50;
 const PAUSE_MAX = 1_000;
 /** The milliseconds between two attempts of all pollers together, on average. */
@@ -13,29 +17,60 @@ const POLL_GAP = 2;
 export interface Waiter {
   lock: string;
   polls: number;
+  gaveWay: number;
+  /** Makes its blocking wait return null. */
+  cancel: () => void;
   wake?: () => void;
 }
 
 export class Fallback {
-  readonly #blocking = new Set<Waiter>();
+  /** Each with the time when it was admitted or last asked to give way, and the waiter that gets its connection. */
+  readonly #blocking = new Map<Waiter, { since: number; heir?: Waiter }>();
   readonly #polling = new Set<Waiter>();
+  #warned = false;
+
+  /** Logs the first reason for the fallback. */
+  warn(reason: string): void {
+    if (!this.#warned) process.emitWarning(`lock waits fall back to blocking and polling: ${reason}`, "RedfenceWarning");
+    this.#warned = true;
+  }
 
   /** Adds a waiter unless it has a place. Reports whether it may block a connection. */
   enter(waiter: Waiter): boolean {
-    if (this.#admits()(waiter)) this.#blocking.add(waiter);
+    if (this.#heirs(waiter).length > 0) {
+      waiter.gaveWay++;
+      this.leave(waiter);
+    }
+    if (!this.#blocking.has(waiter) && this.#admits()(waiter)) this.#blocking.set(waiter, { since: now() });
     if (this.#blocking.has(waiter)) this.#polling.delete(waiter);
     else this.#polling.add(waiter);
     return this.#blocking.has(waiter);
   }
 
+  /** Asks another waiter to give way to this one, if its turn is over. */
+  claim(heir: Waiter): void {
+    const turns = [...this.#blocking];
+    const [other] = turns.slice(BLOCKING_MAX - SHARED_MAX).find(([, { since }]) => now() - since >= FIRST_TURN * 2 ** heir.gaveWay) ?? [];
+    if (!other || turns.some(([{ lock }]) => lock === heir.lock)) return;
+    this.#blocking.set(other, { since: now(), heir });
+    other.cancel();
+  }
+
+  /** Passes the waiter's connection, if it has one, to its heir or to the oldest poller that may block. */
   leave(waiter: Waiter): void {
     this.#polling.delete(waiter);
-    const next = this.#blocking.delete(waiter) && [...this.#polling].find(this.#admits());
+    const heirs = this.#heirs(waiter);
+    const next = this.#blocking.delete(waiter) && [...heirs, ...this.#polling].find(this.#admits());
     if (next && this.enter(next)) next.wake?.();
   }
 
+  #heirs(waiter: Waiter): Waiter[] {
+    const heir = this.#blocking.get(waiter)?.heir;
+    return heir && this.#polling.has(heir) ? [heir] : [];
+  }
+
   #admits(): (waiter: Waiter) => boolean {
-    const [{ size }, locks] = [this.#blocking, new Set([...this.#blocking].map(({ lock }) => lock))];
+    const [{ size }, locks] = [this.#blocking, new Set([...this.#blocking.keys()].map(({ lock }) => lock))];
     return ({ lock }) => size < BLOCKING_MAX && (!locks.has(lock) || size - locks.size < EXTRA_MAX);
   }
 

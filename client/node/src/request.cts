@@ -37,7 +37,8 @@ export class Request {
 
   constructor(readonly driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments, readonly atMost?: number) {
     this.#label = `lock ${JSON.stringify(names.length > 1 ? names : names[0])}`;
-    this.#waiter = { lock: this.#label, polls: 0 };
+    const cancel = (): void => void this.#call(["LOCK.CANCEL", this.#keys[0], this.#owner]).catch(() => {});
+    this.#waiter = { lock: this.#label, polls: 0, gaveWay: 0, cancel };
     this.#keys = names.map((name) => driver.client.prefix + name) as Names;
     this.#command = names.length > 1
       ? ["LOCK.ACQUIREALL", this.#owner, ttl, names.length, ...this.#keys]
@@ -114,15 +115,17 @@ export class Request {
         this.#mayHold++;
         // A busy event loop that misses one reservation may miss them all. So it then blocks, and the node takes the lock for it.
         const reserved: boolean = priority === "handover";
-        const { reply, notice, sent, connection }: Sent = await this.#attempt(priority, deadline);
+        const { reply, notice, refusal, sent, connection }: Sent = await this.#attempt(priority, deadline);
         this.#failure = undefined;
         if (Array.isArray(reply)) {
           if (priority === "renewal" || now() - sent <= this.ttl / 3) return this.#lease(reply.flat(), sent);
           priority = "renewal"; // it was queued behind other commands
           continue;
         }
-        if (notice) this.driver.fallback.leave(this.#waiter);
-        priority = (await notice) === "READY" ? "handover" : "other";
+        if (refusal) this.driver.fallback.warn(refusal);
+        const status: Lease | string | void = notice && (await this.#wait(notice));
+        if (status instanceof Lease) return status;
+        priority = status === "READY" ? "handover" : "other";
         stop.throwIfAborted(); // the owner may have a reservation
         this.#mayHold--;
         if (notice) continue; // also at the deadline: one more attempt tells a held lock from an outage
@@ -132,9 +135,35 @@ export class Request {
       } catch (error) {
         if (stop.aborted || !transient(error)) throw error;
         this.#failure = error;
-        await sleep(this.driver.retryPause, stop);
+        await settles(this.driver.retryPause(), Infinity, stop);
       }
     }
+  }
+
+  /**
+   * Returns the status of a wait, or the lease from a handover: a holder of this client has the acquire sent behind its release, which saves
+   * the round trip after the notice. If another client is next, the waiter just keeps its place.
+   */
+  async #wait(notice: Promise<string | void>): Promise<Lease | string | void> {
+    const [{ queues, fallback }, [key]] = [this.driver, this.#keys];
+    let offered: Promise<Sent | void> | undefined;
+    const offer = (): boolean => {
+      if (offered || this.#stop.signal.aborted) return false;
+      this.#mayHold++;
+      offered = this.#attempt("handover", Infinity).then((attempt) => {
+        if (Array.isArray(attempt.reply)) return attempt;
+        this.#mayHold--;
+        return (offered = undefined);
+      }, () => {});
+      return true;
+    };
+    const queue = queues.get(key) ?? new Set();
+    queues.set(key, queue.add(offer));
+    fallback.leave(this.#waiter);
+    const status = await notice;
+    if (queue.delete(offer) && queue.size === 0) queues.delete(key);
+    const taken = await offered;
+    return taken && now() - taken.sent <= this.ttl / 3 ? this.#lease((taken.reply as unknown[]).flat(), taken.sent) : status;
   }
 
   #attempt(priority: Priority, deadline: number): Promise<Sent> {
@@ -164,6 +193,7 @@ export class Request {
   async #fallBack(deadline: number, mayBlock: boolean): Promise<boolean> {
     const { fallback } = this.driver;
     const connection = fallback.enter(this.#waiter) && mayBlock && this.driver.takeSpare();
+    if (!connection && mayBlock) fallback.claim(this.#waiter);
     if (!connection) return fallback.pause(this.#waiter, deadline - now(), this.#stop.signal).then(() => false);
     const done = new AbortController();
     const undo = onAbort(this.#stop.signal, () => void this.#cancel(connection, done.signal));
@@ -231,7 +261,10 @@ export class Request {
   async #release(): Promise<boolean> {
     // FINAL has the cluster refuse the owner from now on. An older node lacks the option, so the plain release follows.
     if (this.#orphaned) await this.#each("LOCK.RELEASE", "handover", () => [this.#owner, "FINAL"]).catch(unlessDenied);
-    return (await this.#each("LOCK.RELEASE", "handover", () => [this.#owner])).every(Boolean);
+    const released = this.#each("LOCK.RELEASE", "handover", () => [this.#owner]);
+    // Of several readers only the last one frees the lock.
+    if (this.#command[4] !== "SHARED") for (const offer of this.driver.queues.get(this.#keys[0]) ?? []) if (offer()) break;
+    return (await released).every(Boolean);
   }
 
   /** Sends a command for each name. Returns which replies were positive. */

@@ -9,7 +9,7 @@ import itertools
 import math
 import os
 import threading
-from collections import deque
+from collections import OrderedDict, deque
 from collections.abc import Generator
 from enum import IntEnum
 from time import monotonic
@@ -33,6 +33,7 @@ CHECK = 0.05  # seconds between two checks of the silence, while a reply is due
 PAUSE_MIN = 0.2  # seconds by which a sleep may last longer, before the rest counts as a pause of this process
 BORROW_MAX = 5.0  # seconds after which a borrowed connection is returned, and an own one is tried again
 FULL_DELAYS = 3  # failover delays after which a silent connection makes room in a full quota
+RETRY_PAUSE = 0.1  # seconds after a failure
 RETRY_RATE = 10_000  # acquires a second that are retried during an outage
 
 
@@ -59,6 +60,7 @@ class Dispatcher:
         self.sent: float | None = None  # when the commands were sent whose replies a job receives, or None if they never were
         self.retry = 0.0  # when acquires are retried after a failure: all at once, which keeps their order
         self.waits: dict[str, Job] = {}  # the connection's open waits by id. Each job sleeps, and receives its notice or an error.
+        self.queues: dict[bytes, OrderedDict[Any, None]] = {}  # their requests by first name, oldest first
         self._driver, self._shared, self.nodes = driver, driver.shared, Nodes(driver, identity, self._notify)
         self.fallback = Fallback(driver, self.nodes, self.wake)
         self._running, self._signal = threading.Lock(), driver.signal()
@@ -263,7 +265,7 @@ class Dispatcher:
     async def _disconnect(self, error: Exception | None) -> None:
         """End the waits and commands with the error, oldest first. Without one they are sent again: all commands are idempotent."""
         waits, pending = self.waits, [*self._flights, (None, 0, [part for queue in self._outbox for part in queue])]
-        self.retry = monotonic() + (len(waits) + sum(len(parts) for _, _, parts in pending)) / RETRY_RATE
+        self.retry = monotonic() + max((len(waits) + sum(len(parts) for _, _, parts in pending)) / RETRY_RATE, RETRY_PAUSE)
         self.waits, self._outbox = {}, [deque() for _ in Priority]
         self._flights, self._replies, self._unanswered, self._silence = deque(), [], 0, 0
         for job in waits.values():

@@ -1,8 +1,14 @@
-"""Waits on a node that refuses ASYNC, or after a missed reservation: the oldest ones block a connection each, and the others poll."""
+"""Waits on a node that refuses ASYNC, or after a missed reservation: the oldest ones block a connection each, and the others poll.
 
+A poll never gets a lock that other clients queue for, so a name without a connection takes over one of the newest.
+"""
+
+import itertools
+import logging
 import math
 from collections import OrderedDict, deque
 from collections.abc import Callable
+from dataclasses import dataclass
 from time import monotonic
 from typing import Any
 
@@ -12,37 +18,75 @@ from ._nodes import Nodes
 
 CONNECTIONS_MAX = 16
 EXTRA_MAX = 4  # of those, for a name that has another, so that a crowd for one name doesn't starve the others
+SHARED_MAX = 4  # of those, which give way
+FIRST_TURN = 2.0  # seconds that a job leaves them, doubled for each time that it has given way itself
 IDLE_MAX = 1.0  # seconds for which a connection is kept. One for each wait would use up the local ports under contention.
+
+
+@dataclass
+class Turn:
+    name: bytes
+    owner: str
+    gave_way: int = 0
+    since: float = 0.0  # when the job was admitted, or last asked to give way
+    heir: object = None  # the job that gets its connection
 
 
 class Fallback:
     """Only the dispatcher and its jobs call it."""
 
     def __init__(self, driver: Driver, nodes: Nodes, wake: Callable[[Any], None]) -> None:
-        self.polling: OrderedDict[object, bytes] = OrderedDict()  # the jobs that have no place in a queue and their names, oldest first
+        self.polling: OrderedDict[object, Turn] = OrderedDict()  # the jobs that have no place in a queue, oldest first
         self._driver, self._nodes, self._wake = driver, nodes, wake
-        self._admitted: dict[object, bytes] = {}
+        self._admitted: dict[object, Turn] = {}
         self._idle: deque[tuple[float, Connection]] = deque()
+        self._warned = False
+
+    def warn(self, reason: str) -> None:
+        """Log the first reason for the fallback."""
+        if not self._warned:
+            self._warned = True
+            logging.getLogger("redfence").warning("lock waits fall back to blocking and polling: %s", reason)
+
+    def enter(self, job: object, name: bytes, owner: str) -> None:
+        """Add a job unless it is there. One that was asked to give way does so."""
+        if not (turn := self._admitted.get(job)):
+            self.polling.setdefault(job, Turn(name, owner))
+        elif turn.heir in self.polling:
+            self.leave(job)
+            self.polling[job] = Turn(name, owner, turn.gave_way + 1)
 
     def admit(self, job: object) -> bool:
         """Report whether the job may use a connection. If not, it is woken when it may."""
         if not self._nodes.connection or isinstance(self._nodes.connection, Borrowed):
             return False
-        if job in self._admitted or len(self._admitted) < CONNECTIONS_MAX and self.polling[job] not in self._served():
+        if job in self.polling and len(self._admitted) < CONNECTIONS_MAX and self.polling[job].name not in self._served():
             self._admitted[job] = self.polling.pop(job)
+            self._admitted[job].since = monotonic()
         return job in self._admitted
 
+    def claim(self, job: object) -> Turn | None:
+        """Return the turn that must give way to the job. The caller cancels its wait."""
+        own, turns = self.polling.get(job), [*self._admitted.values()]
+        if own and all(turn.name != own.name for turn in turns):
+            for turn in turns[CONNECTIONS_MAX - SHARED_MAX :]:
+                if math.ldexp(monotonic() - turn.since, -own.gave_way) >= FIRST_TURN:
+                    turn.heir, turn.since = job, monotonic()
+                    return turn
+        return None
+
     def leave(self, job: object) -> None:
+        """Pass the job's connection, if it has one, to its heir or to the oldest poller that may block."""
         self.polling.pop(job, None)
-        if self._admitted.pop(job, None) is not None and self._nodes.blocking:
-            served = self._served()
-            oldest = next((other for other, name in self.polling.items() if name not in served), None)
-            if oldest and self.admit(oldest):
-                self._wake(oldest)
+        if (turn := self._admitted.pop(job, None)) and self._nodes.blocking:
+            served, jobs = self._served(), itertools.chain([turn.heir], self.polling)
+            heir = next((other for other in jobs if other in self.polling and self.polling[other].name not in served), None)
+            if heir and self.admit(heir):
+                self._wake(heir)
 
     def _served(self) -> set[bytes]:
         """Return the names that get no further connection."""
-        names = set(self._admitted.values())
+        names = {turn.name for turn in self._admitted.values()}
         return names if len(self._admitted) - len(names) >= EXTRA_MAX else set()
 
     def send(self, job: object, command: Command, wanted: Callable[[], bool]) -> list[Exception | None]:

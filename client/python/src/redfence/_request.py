@@ -3,11 +3,12 @@
 import logging
 import math
 import secrets
+from collections import OrderedDict
 from concurrent.futures import CancelledError
 from time import monotonic
 from typing import Any
 
-from ._dispatcher import Dispatcher, Job, Priority, Steps
+from ._dispatcher import RETRY_PAUSE, Dispatcher, Job, Priority, Steps
 from ._driver import Command, text
 from ._errors import LockHeld, transient
 from ._grant import TAKEN, Lease
@@ -15,7 +16,6 @@ from ._identity import Identity
 from ._locks import BaseLock
 
 # All times are in seconds.
-RETRY_PAUSE = 0.1
 POLL_FIRST, POLL_LAST = 0.05, 0.8  # the pause between two polls doubles
 POLL_RATE = 500  # polls a second of all waiters that have no place in a queue
 BLOCKING_CHECK = 5.0  # how often a blocking wait checks its node and its lock
@@ -68,6 +68,8 @@ class Request(Query):
         self.may_hold = self.finished = False
         self.confirmed: bool | None = None  # whether the cluster still had the lock at the release
         self._orphaned = False  # an acquire got no reply, so a hung node may still run it
+        self._offered = False  # its acquire is on its way behind another command
+        self._taken: tuple[list[int], Lease] | None = None  # by that acquire
         self._owner, self._millis = secrets.token_hex(16), math.ceil(lock.ttl * 1000)
         self._acquire: Command = ("LOCK.ACQUIRE", self._names[0], self._owner, self._millis, *lock.options)
         if len(self._names) > 1:
@@ -101,10 +103,11 @@ class Request(Query):
                 if text(reply) == "WAITING":
                     if (yield from self._wait(may_hold)) == "READY":
                         priority = Priority.RESERVED
+                    if self._taken and self._taken[1].left():
+                        return self._taken
                 elif reply:
-                    if (lease := Lease(self.lock.ttl, self.dispatcher.sent or 0)).left():
-                        lease.limit = monotonic() + (self.lock.at_most or math.inf)
-                        return reply[0] if isinstance(reply[0], list) else [reply[0]], lease
+                    if granted := self._granted(reply):
+                        return granted
                 elif monotonic() >= self.deadline:
                     raise LockHeld(f"lock {self.lock.name!r} is held")
                 elif not (yield from self._block(may_block)) and not self.stopped:
@@ -114,7 +117,25 @@ class Request(Query):
                 if not transient(error):
                     raise
                 self._failed(error)
-                yield max(_next(RETRY_PAUSE), self.dispatcher.retry)
+                yield self.dispatcher.retry if self.dispatcher.retry > monotonic() else _next(RETRY_PAUSE)
+
+    def _granted(self, reply: list[Any]) -> tuple[list[int], Lease] | None:
+        """Return the tokens and the lease in the reply that has just arrived, unless the lease has ended."""
+        if not (lease := Lease(self.lock.ttl, self.dispatcher.sent or 0)).left():
+            return None
+        lease.limit = monotonic() + (self.lock.at_most or math.inf)
+        return reply[0] if isinstance(reply[0], list) else [reply[0]], lease
+
+    def _acquire_behind(self, commands: list[Command]) -> Steps[list[Any]]:
+        """Return the replies to commands and to this waiter's acquire, which takes a reservation without waiting for the notice."""
+        self._offered = True
+        replies: list[Any] = yield Priority.RELEASE, [*commands, self._acquire]
+        if isinstance(reply := replies[-1], Exception):
+            self._orphaned |= self.dispatcher.sent is not None and transient(reply)
+        elif reply:
+            self._taken = self._granted(reply)
+        self._offered = self._taken is not None
+        return replies
 
     def _try(self, priority: Priority) -> Steps[Any]:
         """Send the acquire. Return a grant, WAITING, or None if the lock is held and the request is not in its queue."""
@@ -122,9 +143,11 @@ class Request(Query):
         (reply,) = yield priority, [(*self._acquire, "WAIT", millis, "ASYNC", self._owner) if millis else self._acquire]
         error = str(reply) if isinstance(reply, Exception) else ""
         if millis and error.startswith(("syntax error", "ASYNC ")):  # without "ERR " and "NOPERM "
+            self.dispatcher.fallback.warn(error if error.startswith("ASYNC ") else "the node is older than 0.5.0")
             self.may_hold, self.dispatcher.nodes.blocking = may_hold, True
             return (yield from self._try(priority))
         if error.startswith("WAITFULL"):
+            self.dispatcher.fallback.warn(error)
             reply = None
         if reply is None or self.dispatcher.sent is None:
             self.may_hold = may_hold
@@ -150,11 +173,20 @@ class Request(Query):
         """Sleep in the cluster's queue, and return the notice if there is one. may_hold is as before the wait."""
         self.dispatcher.fallback.leave(self.job)
         self.dispatcher.waits[self._owner] = self.job
+        queue = self.dispatcher.queues.setdefault(self._names[0], OrderedDict())
+        queue[self], self._taken, self._offered = None, None, False
         notice: str | Exception | None = None
         while self._owner in self.dispatcher.waits and not self.stopped and monotonic() < self.deadline:
             notice = yield self.deadline
-        if self.dispatcher.waits.pop(self._owner, None) and (yield Priority.RELEASE, [("LOCK.LEAVE", self._owner)]) == [1]:
-            self.may_hold = may_hold
+        del queue[self]
+        if not queue:
+            del self.dispatcher.queues[self._names[0]]
+        if self.dispatcher.waits.pop(self._owner, None):
+            # In overload each reservation goes to a waiter at its deadline.
+            leave: list[Command] = [("LOCK.LEAVE", self._owner)]
+            replies = (yield Priority.RELEASE, leave) if self.stopped else (yield from self._acquire_behind(leave))
+            if replies in ([1], [1, None]):
+                self.may_hold = may_hold
         if isinstance(notice, Exception):
             raise notice.with_traceback(None)
         return notice
@@ -162,7 +194,9 @@ class Request(Query):
     def _block(self, may_block: bool) -> Steps[bool]:
         """Wait on a connection of the fallback, or return False. The next acquire returns the token, and a lease whose start is known."""
         fallback, wanted, patience = self.dispatcher.fallback, True, math.inf
-        fallback.polling[self.job] = self._names[0]
+        fallback.enter(self.job, self._names[0], self._owner)
+        if self.dispatcher.nodes.blocking and not fallback.admit(self.job) and (other := fallback.claim(self.job)):
+            yield Priority.OTHER, [("LOCK.CANCEL", other.name, other.owner)]
         if not may_block or not fallback.admit(self.job):
             return False
         self._expose()
@@ -211,16 +245,26 @@ class Request(Query):
             try:
                 if self._orphaned and not self.keep:
                     yield from _release_finally(commands)
-                self.confirmed = all((yield from _send(Priority.RELEASE, *commands)))
+                self.confirmed = all((yield from self._hand_over(commands)))
             except Exception as error:  # noqa: BLE001 - the caller reports it
                 self.failure = error
                 if not transient(error):
                     return
                 yield _next(pause := min(pause * 2, POLL_LAST))
 
+    def _hand_over(self, releases: list[Command]) -> Steps[list[Any]]:
+        """Send the releases, and the acquire of the client's next waiter. If another client is next, that waiter keeps its place."""
+        queue = () if self.keep or "SHARED" in self.lock.options else self.dispatcher.queues.get(self._names[0], ())
+        if waiter := next((other for other in queue if not other._offered and not other.stopped), None):
+            return _checked((yield from waiter._acquire_behind(releases))[:-1])
+        return (yield from _send(Priority.RELEASE, *releases))
+
 
 def _send(priority: Priority, *commands: Command) -> Steps[list[Any]]:
-    replies: list[Any] = yield priority, list(commands)
+    return _checked((yield priority, list(commands)))
+
+
+def _checked(replies: list[Any]) -> list[Any]:
     for reply in replies:
         if isinstance(reply, Exception):
             raise reply.with_traceback(None)  # all jobs of a pipeline may raise it

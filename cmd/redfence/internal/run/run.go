@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"math"
 	"os"
 	"os/exec"
@@ -162,6 +163,7 @@ func (o *options) run(cmd *cobra.Command, name string, argv []string) error {
 
 	operator.MuteRedis()
 	c, err := client.Open(client.Options{
+		Logger:    slog.New(slog.DiscardHandler), // a single wait loses nothing by blocking
 		Addresses: strings.Split(o.Addr, ","), TLS: o.TLS, Username: o.User, Password: o.Password, DB: o.DB,
 		Name: "redfence-run@" + clientname.Default(),
 	})

@@ -12,6 +12,7 @@ import java.util.concurrent.Future;
 public final class Locks implements AutoCloseable {
     final Driver driver;
     final Fallback fallback = new Fallback();
+    final Rejoins rejoins = new Rejoins();
     final Map<FencedLock.Key, FencedLock.Hold> holds = new ConcurrentHashMap<>();
 
     /** Takes the addresses, credentials and TLS settings of a RedisClient or RedisClusterClient. It connects at the first acquire. */

@@ -6,17 +6,19 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.NestedMultiOutput;
+import io.lettuce.core.protocol.AsyncCommand;
+import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import java.nio.charset.StandardCharsets;
-import java.util.HashSet;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** A pipelined connection to one node. It never reconnects or resends: a fault fails all its commands. Only the driver's loop uses it. */
@@ -28,17 +30,18 @@ final class NodeConnection {
     final RedisURI node;
     /** Completed when Lettuce has closed the socket. */
     final CompletableFuture<Void> gone = new CompletableFuture<>();
+    final Handover handover = new Handover(this);
     /** The node is too old for ASYNC, or the user may not use it. */
     boolean blockingOnly;
     private final Executor loop;
     private final CompletableFuture<StatefulRedisConnection<String, String>> opened;
-    private final Set<CompletableFuture<List<Object>>> pending = new HashSet<>();
+    private final Set<CompletableFuture<List<Object>>> pending = new LinkedHashSet<>();
     /** The notice of each open wait, by its id. */
     private final Map<String, CompletableFuture<Object>> waits = new LinkedHashMap<>();
-    /** Completed when the last command is sent. Commands form a chain, since the dependents of one future run in any order. */
-    private CompletableFuture<?> sent;
+    /** The commands of the current burst. In one write they share a commit. */
+    private final List<AsyncCommand<String, String, List<Object>>> unsent = new ArrayList<>();
     private long nextId;
-    private boolean pollDue;
+    private boolean flushDue;
     private Throwable error;
     private boolean failedCommands;
     private long silence;
@@ -53,7 +56,6 @@ final class NodeConnection {
                 close(failure);
             }
         }, loop);
-        sent = opened;
     }
 
     /** Sends a command that the server may block for blockTime. A reply that is no array becomes a list of one element. */
@@ -65,10 +67,10 @@ final class NodeConnection {
         silence = Math.max(overdue(), 0);
         blocks = blockTime;
         pending.add(result);
-        var dispatched = sent.thenApply(none -> result.isDone() ? result : dispatch(opened.join(), command));
-        sent = dispatched;
-        pollSoon();
-        dispatched.thenCompose(Function.identity()).whenCompleteAsync((reply, failure) -> {
+        var encoded = encode(command);
+        unsent.add(encoded);
+        flushSoon();
+        encoded.whenCompleteAsync((reply, failure) -> {
             silence = 0;
             if (failure == null) {
                 result.complete(reply);
@@ -86,26 +88,34 @@ final class NodeConnection {
      * Sends an acquire command, which joins the queue until the deadline if the node allows it.
      * After the reply WAITING, notice gets the status of the wait, or null if the connection closes. Cancelling it leaves the queue.
      */
-    CompletableFuture<List<Object>> acquire(Object[] command, long deadline, CompletableFuture<Object> notice) {
+    CompletableFuture<List<Object>> acquire(Owner owner, long ttl, long deadline, CompletableFuture<Object> notice) {
+        Object[] command = owner.acquireCommand(ttl);
         if (blockingOnly || Time.now() >= deadline) {
             return call(0, command);
         }
         String id = Long.toString(nextId++);
-        var joined = call(0, Stream.concat(Stream.of(command), Stream.of("WAIT", Time.waitTime(deadline), "ASYNC", id)).toArray());
+        var joined = call(0, owner.acquireCommand(ttl, "WAIT", Time.waitTime(deadline), "ASYNC", id));
+        handover.add(owner, notice, loop);
         return joined.whenComplete((reply, failure) -> {
             if (WAITING.equals(reply)) {
                 waits.put(id, notice);
-                notice.whenCompleteAsync((status, cancelled) -> leave(id), loop);
+                notice.exceptionallyAsync(cancelled -> {
+                    leave(id);
+                    return null;
+                }, loop);
                 if (waits.size() == 1) {
-                    pollSoon();
+                    flushSoon();
                 }
             }
         }).exceptionallyCompose(failure -> {
-            if (Errors.message(failure).matches("(ERR syntax error|NOPERM ASYNC).*")) {
-                blockingOnly = true;
-                return call(0, command);
+            String message = Errors.message(failure);
+            if (!message.matches("(ERR syntax error|NOPERM ASYNC|WAITFULL).*")) {
+                return joined;
             }
-            return Errors.message(failure).startsWith("WAITFULL") ? CompletableFuture.completedFuture(List.of()) : joined;
+            Locks locks = owner.lock.locks;
+            locks.fallback.warn(message.startsWith("ERR") ? "the node is older than 0.5.0" : message, locks.driver.pool);
+            blockingOnly |= !message.startsWith("WAITFULL");
+            return blockingOnly ? call(0, command) : CompletableFuture.completedFuture(List.of());
         });
     }
 
@@ -115,11 +125,27 @@ final class NodeConnection {
         }
     }
 
-    /** Ends the current burst of commands with LOCK.POLL if waits are open. Any command ends the poll before it. */
-    private void pollSoon() {
-        if (!pollDue && !waits.isEmpty()) {
-            pollDue = true;
-            loop.execute(this::poll);
+    private void flushSoon() {
+        if (!flushDue) {
+            flushDue = true;
+            opened.thenAcceptAsync(this::flush, loop);
+        }
+    }
+
+    /** Sends the current burst of commands, and LOCK.POLL behind them if waits are open. Any command ends the poll before it. */
+    private void flush(StatefulRedisConnection<String, String> connection) {
+        if (!waits.isEmpty()) {
+            poll();
+        }
+        var burst = List.copyOf(unsent);
+        unsent.clear();
+        flushDue = false;
+        try {
+            if (error == null && !burst.isEmpty()) {
+                connection.dispatch(burst);
+            }
+        } catch (RuntimeException e) {
+            close(e);
         }
     }
 
@@ -132,10 +158,9 @@ final class NodeConnection {
                 }
             }
             if (pending.size() == 1) { // no command has followed this poll
-                pollSoon();
+                flushSoon();
             }
         });
-        pollDue = false;
     }
 
     private CompletableFuture<List<Object>> callOrClose(long blockTime, Object... command) {
@@ -197,10 +222,16 @@ final class NodeConnection {
     }
 
     static CompletableFuture<List<Object>> dispatch(StatefulRedisConnection<String, String> connection, Object... command) {
+        var encoded = encode(command);
+        connection.dispatch(encoded);
+        return encoded;
+    }
+
+    private static AsyncCommand<String, String, List<Object>> encode(Object... command) {
         var arguments = new CommandArgs<>(StringCodec.UTF8);
         Stream.of(command).skip(1).forEach(argument -> arguments.add(argument.toString().getBytes(StandardCharsets.UTF_8)));
         var keyword = new Keyword(command[0].toString());
-        return connection.async().dispatch(keyword, new NestedMultiOutput<>(StringCodec.UTF8), arguments).toCompletableFuture();
+        return new AsyncCommand<>(new Command<>(keyword, new NestedMultiOutput<>(StringCodec.UTF8), arguments));
     }
 
     /** Returns a field of a reply that alternates names and values, or null. */

@@ -29,6 +29,8 @@ final class Owner {
     volatile Thread task;
     /** An acquire command got no reply, so a hung node may still run it. */
     volatile boolean orphaned;
+    /** A Handover may have acquired the lock. */
+    volatile boolean offered;
     /** The token of each name, after the grant. */
     final Map<String, Long> tokens = new LinkedHashMap<>();
     private final String id = UUID.randomUUID().toString().replace("-", "");
@@ -58,6 +60,12 @@ final class Owner {
         Iterator<?> each = (reply instanceof List<?> list ? list : List.of(reply)).iterator();
         lock.names.forEach(name -> tokens.put(name, (Long) each.next()));
         return Collections.max(tokens.values());
+    }
+
+    void noteOrphan(List<Object> result, Throwable error) {
+        if (error != null && Errors.retryable(error)) {
+            orphaned = true;
+        }
     }
 
     /** Reports whether any client holds any of the names. It retries until the deadline. */
@@ -107,8 +115,18 @@ final class Owner {
         return forAll(name -> {
             // FINAL has the cluster refuse the owner from now on. An older node lacks the option, so the plain release follows.
             var first = orphaned ? confirm("LOCK.RELEASE", name, id, "FINAL") : CompletableFuture.completedFuture(true);
-            return first.handle((reply, error) -> error != null && Errors.retryable(error) ? first : confirm("LOCK.RELEASE", name, id))
+            return first.handle((reply, error) -> error != null && Errors.retryable(error) ? first : release(name))
                 .thenCompose(Function.identity());
+        });
+    }
+
+    private CompletableFuture<Boolean> release(String name) {
+        return confirm(connection -> {
+            var reply = connection.call(0, "LOCK.RELEASE", name, id);
+            if (name.equals(lock.names.get(lock.names.size() - 1))) {
+                connection.handover.offer(lock);
+            }
+            return reply;
         });
     }
 
@@ -124,7 +142,11 @@ final class Owner {
 
     /** Sends a command, and reports whether its reply is above 0. */
     private CompletableFuture<Boolean> confirm(Object... command) {
-        return driver.onMain(this, ttl(), connection -> connection.call(0, command))
+        return confirm(connection -> connection.call(0, command));
+    }
+
+    private CompletableFuture<Boolean> confirm(Function<NodeConnection, CompletableFuture<List<Object>>> send) {
+        return driver.onMain(this, ttl(), send)
             .whenComplete((reply, error) -> failure = Errors.unwrap(error)).thenApply(reply -> (Long) reply.get(0) > 0);
     }
 }

@@ -1,5 +1,6 @@
 package io.github.redfence;
 
+import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import java.util.List;
 import java.util.Optional;
@@ -8,18 +9,23 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** One attempt to get a lock, on the caller's thread. If it fails, it leaves neither a lock nor a place in a queue. */
 final class Request {
     static final long FAILOVER_TIMEOUT = 8_000;
     /** How often a blocking wait checks that the cluster still has it. */
     private static final long QUEUE_CHECK = 5_000;
+    private static final AtomicLong BEGUN = new AtomicLong();
 
     /** Ends a pause between two attempts. */
     final Semaphore woken = new Semaphore(0);
+    final long order = BEGUN.getAndIncrement();
+    volatile boolean ended;
     private final NamedLock lock;
     private final Driver driver;
     private final Fallback fallback;
+    private final Rejoins rejoins;
     private final Owner owner;
     private final long deadline;
     private final long giveUp;
@@ -39,6 +45,7 @@ final class Request {
         lock = owner.lock;
         driver = lock.locks.driver;
         fallback = lock.locks.fallback;
+        rejoins = lock.locks.rejoins;
         deadline = Time.now() + wait;
         giveUp = deadline + timeout;
         driver.nodes.requireSameDatabase();
@@ -57,7 +64,9 @@ final class Request {
             grant = obtain();
             return Optional.ofNullable(grant);
         } finally {
-            if (grant == null && (mayHold > 0 || joined)) {
+            ended = true;
+            rejoins.remove(this);
+            if (grant == null && (mayHold > 0 || joined || owner.offered)) {
                 long until = Math.min(Time.now() + Time.CLEANUP_TIMEOUT, giveUp);
                 Time.uninterruptibly(() -> abandon(until));
             }
@@ -74,8 +83,11 @@ final class Request {
                 if (joined) {
                     fallback.leave(this);
                     // The node's timeout should come first. One more attempt then tells a held lock from an outage.
-                    boolean ready = await(notice, deadline + Time.RETRY_PAUSE) && "READY".equals(notice.join());
-                    inFlight = ready ? driver.handovers : driver.joins;
+                    Object status = await(notice, deadline + Time.RETRY_PAUSE) ? notice.join() : null;
+                    if (status instanceof Handover.Granted granted && Time.now() - granted.sent() <= granted.ttl() / 3) {
+                        return new Grant(new Lease(owner, owner.granted(granted.tokens()), granted.sent(), granted.ttl()));
+                    }
+                    inFlight = "READY".equals(status) || status instanceof Handover.Granted ? driver.handovers : driver.joins;
                 } else if (grant != null || Time.now() >= deadline) {
                     return grant;
                 } else {
@@ -96,13 +108,17 @@ final class Request {
     /** Returns null if the lock is held. Without inFlight, the command doesn't queue behind those of other threads. */
     private Grant tryOnce(Semaphore inFlight, CompletableFuture<Object> notice) throws InterruptedException {
         boolean urgent = inFlight == null;
+        while (mustGiveWay(inFlight)) {
+            sleepUntil(deadline);
+        }
         requireInTime(Time.now() < giveUp);
         requireInTime(urgent || block(() -> inFlight.tryAcquire(giveUp - Time.now(), TimeUnit.MILLISECONDS)));
         long ttl = owner.ttl();
         long sent = Time.now();
         mayHold++;
-        reply = driver.onMain(owner, Math.min(ttl, giveUp - sent), connection ->
-            connection.acquire(owner.acquireCommand(ttl), deadline, notice).whenComplete(this::noteOrphan));
+        reply = driver.onMain(owner, Math.min(ttl, giveUp - sent), connection -> mustGiveWay(inFlight)
+            ? CompletableFuture.failedFuture(new RedisCommandExecutionException("TRYAGAIN earlier waiters rejoin first"))
+            : send(connection, ttl, notice));
         if (!urgent) {
             reply.whenComplete((result, error) -> inFlight.release());
         }
@@ -120,19 +136,39 @@ final class Request {
         return new Grant(new Lease(owner, owner.granted(reply.join().get(0)), sent, ttl));
     }
 
+    private boolean mustGiveWay(Semaphore inFlight) {
+        return inFlight == driver.joins && Time.now() < deadline && !rejoins.inTurn(this);
+    }
+
+    /** Runs on the driver's loop, which reports lost places oldest first. */
+    private CompletableFuture<List<Object>> send(NodeConnection connection, long ttl, CompletableFuture<Object> notice) {
+        rejoins.remove(this);
+        notice.thenAccept(status -> {
+            if (status == null || status instanceof String text && text.startsWith("WAITLOST")) {
+                rejoins.add(this);
+            }
+        });
+        return connection.acquire(owner, ttl, deadline, notice).whenComplete(owner::noteOrphan).whenComplete((result, error) -> {
+            if (error != null && Errors.nodeFault(error)) {
+                rejoins.add(this);
+            }
+        });
+    }
+
     /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
     private boolean fallBack() throws InterruptedException {
         if (fallback.enter(this, lock.name)) {
             long time = Time.waitTime(deadline);
             mayHold++;
             reply = driver.block(time, owner.acquireCommand(owner.ttl(), "WAIT", time));
-            reply.whenComplete(this::noteOrphan);
+            reply.whenComplete(owner::noteOrphan);
             watch(reply);
             // After a fault of this connection, the main one decides whether that is an error.
             if (reply.handle((result, error) -> error == null || !Errors.retryable(error)).join()) {
                 return !refused();
             }
         }
+        fallback.claim(this).ifPresent(other -> other.owner.cancel());
         sleepUntil(Math.min(Time.now() + fallback.pause(polls++), deadline));
         return false;
     }
@@ -161,12 +197,6 @@ final class Request {
             Time.await(reply, Time.now() + Time.RETRY_PAUSE);
         }
         return Time.await(owner.releaseAfter(reply), until);
-    }
-
-    private void noteOrphan(List<Object> result, Throwable error) {
-        if (error != null && Errors.retryable(error)) {
-            owner.orphaned = true;
-        }
     }
 
     private void sleepUntil(long time) throws InterruptedException {
