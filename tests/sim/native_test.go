@@ -15,6 +15,7 @@ import (
 
 // TestNativeLocksUnderFaults: promises 1, 3 and 6. Fenced, owner-aware mutexes and a
 // semaphore of 2 permits, some of whose clients wait, blocking or with ASYNC, judged by porcupine.
+// The ASYNC waits are also for read locks, locks of sessions and overlapping sets. None may be stuck after the faults.
 func TestNativeLocksUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
 	granted, waited := 0, 0
@@ -25,7 +26,7 @@ func TestNativeLocksUnderFaults(t *testing.T) {
 			var f *faults
 			bubble.Test(t, func(t *testing.T) { f = linearRun(t, s, nativeClient, &h) })
 			h.Each(func(in linear.Request, out linear.Answer, took time.Duration) {
-				if in.Op != "release" && out.Text != "" {
+				if !in.Releases() && out.Text != "" {
 					granted++
 					if in.Op == "wait" && took > 50*time.Millisecond {
 						waited++
@@ -35,9 +36,6 @@ func TestNativeLocksUnderFaults(t *testing.T) {
 			for event, n := range h.Waits() {
 				async[event] += n
 			}
-			if h.Waits()[linear.Served] == 0 {
-				t.Errorf("no grant after a READY; %s", f.again(s))
-			}
 			h.Check(t, linear.Native, fmt.Sprint("sim-native-", s), f.again(s))
 		})
 	}
@@ -45,8 +43,20 @@ func TestNativeLocksUnderFaults(t *testing.T) {
 	if granted == 0 {
 		t.Error("nothing was granted")
 	}
+	var events []string
+	for _, kind := range linear.Kinds {
+		events = append(events, linear.Served+" "+kind)
+	}
+	if *runs >= 40 { // a few seeds may lack these
+		events = append(events, linear.EarlyGrant, linear.EarlyRefusal)
+	}
+	for _, event := range events {
+		if async[event] == 0 {
+			t.Errorf("no seed had the event %q", event)
+		}
+	}
 }
 
 func nativeClient(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, h *linear.History) {
-	linear.NativeClient(ctx, id, conn, rng, 150*time.Millisecond, h)
+	linear.MixedClient(ctx, id, conn, rng, 150*time.Millisecond, h)
 }

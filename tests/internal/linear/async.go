@@ -3,6 +3,7 @@ package linear
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,8 @@ const (
 	pausedAfter = 1500 * time.Millisecond
 	// overdue is longer than any fault delays a reply or a notice.
 	overdue = 30 * time.Second
+	// forever is a wait that no run outlives.
+	forever = time.Hour
 )
 
 // asyncConn is one connection that carries several waits: LOCK.ACQUIRE with ASYNC, LOCK.POLL and LOCK.LEAVE.
@@ -36,34 +39,40 @@ type asyncConn struct {
 	retries []Request                     // commands that failed
 }
 
-// wait is one LOCK.ACQUIRE with ASYNC.
+// wait is one acquire with ASYNC.
 type wait struct {
 	Request
 	id           string
 	limit        time.Duration
 	sent, queued time.Time
-	leaves       bool
-	behind       []string // owners whose first join follows in the same pipeline
+	eager        bool      // see tryEarly
+	ignoresReady bool      // LOCK.LEAVE or an early acquire deals with the reservation
+	behind       []Request // those whose first join follows in the same pipeline
 }
 
 // runAsync runs rounds on one connection after another until ctx ends.
-func (c *client) runAsync() {
+func (c *client) runAsync(ctx context.Context) {
 	c.acquire(Request{wall, "acquire", "mason"})
-	for ; c.ctx.Err() == nil; c.pause() {
+	for ; ctx.Err() == nil; c.pause() {
 		socket, err := c.conn.Options().Dialer(c.ctx, "tcp", c.conn.Options().Addr)
 		if err != nil {
 			continue
 		}
 		a := &asyncConn{client: c, socket: socket, replies: bufio.NewReader(socket), open: map[string]*wait{}}
-		for a.err == nil && c.ctx.Err() == nil {
+		for a.err == nil && ctx.Err() == nil {
 			a.round()
+		}
+		if a.err == nil && c.mixed {
+			a.lastRound()
 		}
 		socket.Close()
 		for len(a.pending) > 0 {
 			a.handle(resptest.Reply{}, net.ErrClosed)
 		}
 		for _, in := range a.retries {
-			if in.Op == "release" || c.acquire(in) {
+			if in.Releases() {
+				c.ask(in)
+			} else if c.acquire(in) {
 				c.release(in)
 			}
 		}
@@ -74,24 +83,35 @@ func (c *client) runAsync() {
 func (a *asyncConn) round() {
 	stalls, disconnects := a.rng.IntN(16) == 0, a.rng.IntN(8) == 0
 	if disconnects {
-		a.join(Request{wall, "acquire", a.unique()}, time.Hour, nil)
+		a.join(Request{wall, "acquire", a.unique()}, forever, nil)
 	}
 	var leaving []*wait
-	owners := []string{a.unique(), a.unique(), a.unique(), a.unique()}[a.rng.IntN(3):]
-	for i, owner := range owners {
-		in := Request{Keys[a.rng.IntN(len(Keys))], "acquire", owner}
-		if a.rng.IntN(8) == 0 {
-			in.Key = wall
+	var requests []Request
+	for range 2 + a.rng.IntN(3) {
+		switch {
+		case a.rng.IntN(8) == 0:
+			requests = append(requests, Request{wall, "acquire", a.unique()})
+		case a.mixed && a.rng.IntN(4) > 0:
+			requests = append(requests, a.request(Kinds[a.rng.IntN(len(Kinds))]))
+		default:
+			requests = append(requests, a.request("acquire"))
 		}
+	}
+	for i, in := range requests {
 		switch n := a.rng.IntN(8); {
 		case n == 0:
-			a.leave(a.join(in, time.Hour, nil))
+			a.leave(a.join(in, forever, nil))
 		case n == 1:
-			leaving = append(leaving, a.join(in, time.Hour, nil))
+			leaving = append(leaving, a.join(in, forever, nil))
 		case stalls:
 			a.join(in, 2*pausedAfter, nil)
 		default:
-			a.join(in, time.Duration(1+a.rng.IntN(500))*time.Millisecond, nil).behind = owners[i+1:]
+			limit := time.Duration(1+a.rng.IntN(500)) * time.Millisecond
+			if a.mixed && n < 5 && in.Key != wall {
+				limit = forever
+			}
+			w := a.join(in, limit, nil)
+			w.behind, w.eager = requests[i+1:], a.mixed && a.rng.IntN(2) == 0
 		}
 	}
 	a.exchange()
@@ -101,13 +121,22 @@ func (a *asyncConn) round() {
 	for _, w := range leaving {
 		a.leave(w)
 	}
+	a.drain(disconnects)
+}
+
+// drain polls until all waits have ended, or until few are left if it disconnects.
+func (a *asyncConn) drain(disconnects bool) {
 	for start := time.Now(); a.err == nil && len(a.open)+len(a.unsent) > 0; {
 		switch {
 		case disconnects && len(a.unsent) == 0 && len(a.open) <= 2:
 			a.h.count("disconnect")
 			a.err = net.ErrClosed
 		case time.Since(start) > overdue:
-			a.breach("%d waits got no notice", len(a.open))
+			var stuck []Request
+			for _, w := range a.open {
+				stuck = append(stuck, w.Request)
+			}
+			a.breach("still waiting after %v: %v", overdue, stuck)
 		default:
 			a.exchange()
 		}
@@ -167,24 +196,51 @@ func (a *asyncConn) breach(format string, args ...any) {
 func (a *asyncConn) join(in Request, limit time.Duration, ready *wait) *wait {
 	w := &wait{Request: in, id: a.unique(), limit: limit, sent: time.Now()}
 	a.send(func(r resptest.Reply, err error) {
-		token := ""
+		tokens := ""
 		switch {
 		case err != nil:
 		case r.Text == "WAITING":
 			w.queued, a.open[w.id] = time.Now(), w
 		case len(r.Elems) == 2:
-			token = r.Elems[0].Text
+			tokens = a.granted(in, r)
 			if ready != nil {
-				a.h.served(ready, token)
+				a.h.served(ready, tokens)
 			}
-			release, sent := Request{in.Key, "release", in.Value}, time.Now()
-			a.send(func(r resptest.Reply, err error) { a.record(release, sent, r.Text, err) }, "LOCK.RELEASE", in.Key, in.Value)
 		default:
 			a.breach("join %s returned %q", w.id, r.Raw)
 		}
-		a.record(in, w.sent, token, err)
-	}, append(acquireArgs(in), "WAIT", fmt.Sprint(limit.Milliseconds()), "ASYNC", w.id)...)
+		a.record(in, w.sent, tokens, err)
+	}, append(in.args(), "WAIT", fmt.Sprint(limit.Milliseconds()), "ASYNC", w.id)...)
 	return w
+}
+
+// granted returns the tokens of a grant, and starts to release its locks.
+func (a *asyncConn) granted(in Request, r resptest.Reply) string {
+	op := "release"
+	if in.Op == "session" && a.rng.IntN(2) == 0 {
+		op = "close"
+	}
+	a.releaseEach(in.names(), op, in.Value)
+	if in.Op != "all" {
+		return r.Elems[0].Text
+	}
+	var tokens []string
+	for _, token := range r.Elems[0].Elems {
+		tokens = append(tokens, token.Text)
+	}
+	return strings.Join(tokens, " ")
+}
+
+// releaseEach releases one name per round trip, so that other clients find a set partly free.
+func (a *asyncConn) releaseEach(names []string, op, owner string) {
+	in, sent := Request{names[0], op, owner}, time.Now()
+	a.send(func(r resptest.Reply, err error) {
+		a.record(in, sent, r.Text, err)
+		if len(names) > 1 {
+			a.releaseEach(names[1:], op, owner)
+		}
+	}, in.args()...)
+	a.tryEarly(in.Key)
 }
 
 // leave ends a wait, unless it has had its turn, and hands over its reservation. The model has no reservations, so nothing is recorded.
@@ -192,7 +248,7 @@ func (a *asyncConn) leave(w *wait) {
 	if !w.queued.IsZero() && a.open[w.id] == nil {
 		return
 	}
-	w.leaves = true
+	w.ignoresReady = true
 	a.send(func(r resptest.Reply, err error) {
 		switch {
 		case err != nil:
@@ -200,7 +256,9 @@ func (a *asyncConn) leave(w *wait) {
 		case r.Text == "1" && a.open[w.id] == nil:
 			a.breach("LOCK.LEAVE returned 1 for %s, which is not open", w.id)
 		case r.Text == "0" && !w.queued.IsZero():
-			a.send(func(resptest.Reply, error) {}, "LOCK.RELEASE", w.Key, w.Value)
+			for _, name := range w.names() {
+				a.send(func(resptest.Reply, error) {}, "LOCK.RELEASE", name, w.Value)
+			}
 		}
 		a.h.count("LEAVE " + r.Text)
 		delete(a.open, w.id)
@@ -220,8 +278,8 @@ func (a *asyncConn) notices(r resptest.Reply, err error) {
 			a.breach("%s for %s, which is not open", status, id)
 		case status == "TIMEOUT" && time.Since(w.sent) < w.limit, status == "READY" && w.Key == wall, status == "CANCELED":
 			a.breach("%s for %s after %v of a wait of %v for %s", status, id, time.Since(w.sent), w.limit, w.Key)
-		case status == "READY" && !w.leaves:
-			a.join(w.Request, a.rest, w)
+		case status == "READY" && !w.ignoresReady:
+			a.join(w.Request, w.limit, w)
 		}
 		a.h.count(status)
 		delete(a.open, id)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -28,17 +29,22 @@ const ReleaseScript = `if redis.call("get",KEYS[1]) == ARGV[1] then return redis
 // The clients with the ids 3 to 5 wait with ASYNC, and the others block.
 func NativeClient(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, rest time.Duration, h *History) {
 	c := client{ctx: ctx, id: id, conn: conn, rng: rng, rest: rest, h: h}
-	if id/3 == 1 {
-		c.runAsync()
+	c.runNative(ctx)
+}
+
+// runNative starts new acquires until ctx ends.
+func (c *client) runNative(ctx context.Context) {
+	if c.id/3 == 1 {
+		c.runAsync(ctx)
 		return
 	}
 	for ctx.Err() == nil {
-		in := Request{Keys[rng.IntN(len(Keys))], "acquire", c.unique()}
-		if rng.IntN(6) == 0 {
+		in := c.request("acquire")
+		if c.rng.IntN(6) == 0 {
 			c.release(in)
 			continue
 		}
-		if rng.IntN(2) == 0 {
+		if c.rng.IntN(2) == 0 {
 			in.Op = "wait"
 		}
 		if c.acquire(in) {
@@ -89,6 +95,8 @@ type client struct {
 	rest time.Duration
 	h    *History
 	last int // see unique
+
+	mixed bool // see MixedClient
 }
 
 // unique returns a new owner or wait id.
@@ -97,8 +105,21 @@ func (c *client) unique() string {
 	return fmt.Sprintf("c%d-%d", c.id, c.last)
 }
 
-func acquireArgs(in Request) []string {
+// args returns the command of a request for a native lock.
+func (in Request) args() []string {
 	args := []string{"LOCK.ACQUIRE", in.Key, in.Value, strconv.Itoa(leaseMillis)}
+	switch in.Op {
+	case "release":
+		return []string{"LOCK.RELEASE", in.Key, in.Value}
+	case "close":
+		return []string{"SESSION.CLOSE", in.Value}
+	case "all":
+		return append([]string{"LOCK.ACQUIREALL", in.Value, strconv.Itoa(leaseMillis), strconv.Itoa(len(in.names()))}, in.names()...)
+	case "session":
+		return []string{"LOCK.ACQUIRE", in.Key, in.Value, "0", "SESSION", in.Value}
+	case "shared":
+		return append(args, "SHARED")
+	}
 	if in.Key == "pool" {
 		args = append(args, "PERMITS", "2")
 	}
@@ -109,16 +130,14 @@ func acquireArgs(in Request) []string {
 }
 
 func (c *client) acquire(in Request) (granted bool) {
-	var args []any
-	for _, arg := range acquireArgs(in) {
-		args = append(args, arg)
-	}
-	out := c.ask(in, args...)
+	out := c.ask(in)
 	return out.Text != "" && !out.Unknown
 }
 
 func (c *client) release(in Request) {
-	c.ask(Request{in.Key, "release", in.Value}, "LOCK.RELEASE", in.Key, in.Value)
+	for _, name := range in.names() {
+		c.ask(Request{name, "release", in.Value})
+	}
 }
 
 func (c *client) pause() { c.sleep(time.Duration(c.rng.Int64N(int64(c.rest)))) }
@@ -130,7 +149,11 @@ func (c *client) sleep(d time.Duration) {
 	}
 }
 
-func (c *client) ask(in Request, args ...any) Answer {
+func (c *client) ask(in Request) Answer {
+	var args []any
+	for _, arg := range in.args() {
+		args = append(args, arg)
+	}
 	for {
 		out := c.h.Do(c.id, in, func() (string, error) {
 			v, err := c.conn.Do(c.ctx, args...).Result()
@@ -140,7 +163,7 @@ func (c *client) ask(in Request, args ...any) Answer {
 			if v == nil {
 				return "", err
 			}
-			return fmt.Sprint(v), err
+			return strings.Trim(fmt.Sprint(v), "[]"), err // LOCK.ACQUIREALL returns a list of tokens
 		})
 		if !out.Unknown || c.ctx.Err() != nil {
 			return out

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -30,7 +31,7 @@ func (h *History) Do(id int, in Request, call func() (string, error)) Answer {
 	return h.record(id, in, sent, text, err)
 }
 
-// record adds a command that has just returned.
+// record adds a command that has just returned, as one operation for each of its names.
 func (h *History) record(id int, in Request, sent time.Time, text string, err error) Answer {
 	out := Answer{Text: text, Unknown: err != nil && err != redis.Nil}
 	returned := time.Now().UnixNano()
@@ -40,7 +41,11 @@ func (h *History) record(id int, in Request, sent time.Time, text string, err er
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !out.Unknown || in.Op != "look" && !NotExecuted(err) {
-		h.operations = append(h.operations, porcupine.Operation{ClientId: id, Input: in, Output: out, Call: sent.UnixNano(), Return: returned})
+		for _, in.Key = range in.names() {
+			part := out
+			part.Text, text, _ = strings.Cut(text, " ")
+			h.operations = append(h.operations, porcupine.Operation{ClientId: id, Input: in, Output: part, Call: sent.UnixNano(), Return: returned})
+		}
 	}
 	return out
 }
@@ -67,7 +72,7 @@ func (h *History) Counts() (grants, unknown int) {
 		switch {
 		case out.Unknown:
 			unknown++
-		case out.Text != "" && (in.Op == "take" || in.Op == "acquire" || in.Op == "wait"):
+		case out.Text != "" && (in.Op == "take" || in.Op == "wait" || slices.Contains(Kinds, in.Op)):
 			grants++
 		}
 	})

@@ -2,13 +2,21 @@ package linear
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/anishathalye/porcupine"
 )
 
 // Request is one command on one lock: of a plain lock take (SET NX), free
 // (compare-and-delete) or look (GET), of a native one acquire, wait or release.
+// MixedClient adds shared, session (Value is the owner and the session's id), close (SESSION.CLOSE) and all (LOCK.ACQUIREALL).
+// For all, Key lists the names and the answer lists the tokens, with spaces between them.
 type Request struct{ Key, Op, Value string }
+
+func (in Request) names() []string { return strings.Fields(in.Key) }
+
+// Releases reports whether the command frees a native lock.
+func (in Request) Releases() bool { return in.Op == "release" || in.Op == "close" }
 
 // Answer is what it came to: a text, "" for nil. Unknown stands for every error.
 type Answer struct {

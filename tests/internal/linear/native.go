@@ -14,6 +14,7 @@ type nativeState struct {
 	holders string // "owner=token owner=token", sorted; token ? where nobody was told
 	last    int64  // the highest token that anybody was told
 	gone    string // owners that released, each with a blank behind it
+	shared  bool   // the holders are readers
 }
 
 func (s nativeState) tokenOf(owner string) (token string, holds bool) {
@@ -33,22 +34,25 @@ func (s nativeState) with(owner, token string) nativeState {
 	}
 	slices.Sort(fields)
 	s.holders = strings.Join(fields, " ")
+	s.shared = s.shared && len(fields) > 0
 	if n, err := strconv.ParseInt(token, 10, 64); err == nil {
 		s.last = max(s.last, n)
 	}
 	return s
 }
 
-// acquire is LOCK.ACQUIRE for at most so many holders. A new token is above all
+// acquire is LOCK.ACQUIRE for one name. A new token is above all
 // that the lock has had; who holds it is told its own again.
-func (s nativeState) acquire(owner string, most int, out Answer) []any {
-	token, holds := s.tokenOf(owner)
-	free := len(strings.Fields(s.holders)) < most
+func (s nativeState) acquire(in Request, out Answer) []any {
+	token, holds := s.tokenOf(in.Value)
+	after := s
+	after.shared = in.Op == "shared"
+	free := s.holders == "" || s.shared && after.shared || strings.HasPrefix(in.Key, "pool") && len(strings.Fields(s.holders)) < 2
 	switch {
 	case out.Unknown && (holds || !free):
 		return []any{s}
 	case out.Unknown:
-		return []any{s, s.with(owner, "?")}
+		return []any{s, after.with(in.Value, "?")}
 	case out.Text == "":
 		// Also while it is free: it may be offered to one who waits.
 		if holds {
@@ -67,7 +71,7 @@ func (s nativeState) acquire(owner string, most int, out Answer) []any {
 	if n, _ := strconv.ParseInt(out.Text, 10, 64); n <= s.last && token != "?" {
 		return nil
 	}
-	return []any{s.with(owner, out.Text)}
+	return []any{after.with(in.Value, out.Text)}
 }
 
 // release is LOCK.RELEASE, which answers 1 again when it is asked again.
@@ -91,20 +95,21 @@ func (s nativeState) release(owner string, out Answer) []any {
 }
 
 // Native is one native lock of any number of owners, each used once. A key that begins
-// with "pool" has 2 permits, any other is exclusive.
+// with "pool" has 2 permits, any other has one writer or any number of readers.
 var Native = porcupine.NondeterministicModel{
 	Partition: Lock.Partition,
 	Init:      func() []any { return []any{nativeState{}} },
 	Step: func(state, input, output any) []any {
 		s, in, out := state.(nativeState), input.(Request), output.(Answer)
-		if in.Op == "release" {
+		switch {
+		case in.Op == "release":
 			return s.release(in.Value, out)
+		case in.Op == "close" && out.Unknown:
+			return []any{s, s.with(in.Value, "")}
+		case in.Op == "close":
+			return []any{s.with(in.Value, "")}
 		}
-		most := 1
-		if strings.HasPrefix(in.Key, "pool") {
-			most = 2
-		}
-		return s.acquire(in.Value, most, out)
+		return s.acquire(in, out)
 	},
 	DescribeOperation: Lock.DescribeOperation,
 }

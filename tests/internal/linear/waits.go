@@ -6,15 +6,21 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
-// Served is the key in [History.Waits] of the grants that followed a READY.
-const Served = "grant after READY"
+// Keys of [History.Waits].
+const (
+	Served       = "grant after READY" // followed by a space and one of Kinds, it counts only that kind
+	EarlyGrant   = "early grant"       // an acquire without WAIT, sent while its owner's wait was open
+	EarlyRefusal = "early refusal"
+)
 
-// turn is a wait for a mutex whose owner took its reservation.
+// turn is one name of a wait whose owner took its reservation.
 type turn struct {
 	*wait
+	name  string
 	token int64
 }
 
@@ -42,14 +48,17 @@ func (h *History) fail(err error) {
 }
 
 // served records a grant that followed the READY of w.
-func (h *History) served(w *wait, token string) {
+func (h *History) served(w *wait, tokens string) {
 	h.count(Served)
+	h.count(Served + " " + w.Op)
 	// A late owner may have lost its reservation, and the permits of a semaphore are taken in any order.
 	if time.Since(w.sent) < pausedAfter && w.Key != "pool" {
-		n, _ := strconv.ParseInt(token, 10, 64)
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.turns = append(h.turns, turn{w, n})
+		for i, token := range strings.Fields(tokens) {
+			n, _ := strconv.ParseInt(token, 10, 64)
+			h.turns = append(h.turns, turn{w, w.names()[i], n})
+		}
 	}
 }
 
@@ -61,11 +70,15 @@ func (h *History) checkOrder() error {
 		in := o.Input.(Request)
 		asked[in.Value] = cmp.Or(asked[in.Value], o.Call)
 		token, err := strconv.ParseInt(o.Output.(Answer).Text, 10, 64)
-		if err != nil || in.Op == "release" {
+		if err != nil || in.Releases() {
 			continue
 		}
+		sameOwner := func(r Request) bool { return r.Value == in.Value }
 		for _, t := range h.turns {
-			if token < t.token && in.Key == t.Key && (asked[in.Value] > t.queued.UnixNano() || slices.Contains(t.behind, in.Value)) {
+			if in.Op == "shared" && t.Op == "shared" {
+				continue // readers take their reservations in any order
+			}
+			if token < t.token && in.Key == t.name && (asked[in.Value] > t.queued.UnixNano() || slices.ContainsFunc(t.behind, sameOwner)) {
 				return fmt.Errorf("%s overtook %s in the queue of %s", in.Value, t.Value, in.Key)
 			}
 		}
