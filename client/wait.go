@@ -76,8 +76,8 @@ func (w *waiter) waitInQueue(ctx context.Context) (a answer) {
 			w.queued, reserved = true, w.place.ended() && w.place.ready
 		case !w.decided(a):
 			a, pause, lost = w.blockOrPoll(ctx, pause), min(2*pause, pollLast), nil
-		case a.err != nil && ctx.Err() != nil && lost != nil && !errors.Is(a.err, ErrUnreachable):
-			a.err = gaveUp(ctx, context.Canceled, lost)
+		default:
+			a.err = withOutage(ctx, a.err, lost)
 		}
 	}
 	return a
@@ -118,7 +118,7 @@ type outOfTurn struct{}
 // joinInTurn joins behind the client's earlier waiters for the name. Their retries may be too slow for its deadline, so it waits for them
 // for only half of its time.
 func (w *waiter) joinInTurn(ctx context.Context) answer {
-	for ordered, half := true, time.After(timeLeft(ctx)/2); ; {
+	for ordered, half, retried := true, time.After(timeLeft(ctx)/2), false; ; retried = true {
 		for ordered && !w.c.queues.inTurn(w) {
 			select {
 			case <-w.moved:
@@ -127,13 +127,26 @@ func (w *waiter) joinInTurn(ctx context.Context) answer {
 			case <-ctx.Done():
 				return answer{err: gaveUp(ctx, context.Canceled, w.c.outage(answer{}))}
 			}
+			retried = true // by the waiters before it
 		}
 		a := w.join(ctx, limited, ordered)
-		if a.value != (outOfTurn{}) {
-			return a
+		if a.value == (outOfTurn{}) {
+			w.astray(a.strays...)
+			continue
 		}
-		w.astray(a.strays...)
+		if retried {
+			a.err = withOutage(ctx, a.err, w.c.outage(answer{}))
+		}
+		return a
 	}
+}
+
+// withOutage returns err, or ErrUnreachable with an earlier failure if the end of ctx has cut the last attempt short.
+func withOutage(ctx context.Context, err, earlier error) error {
+	if err == nil || earlier == nil || ctx.Err() == nil || errors.Is(err, ErrUnreachable) {
+		return err
+	}
+	return gaveUp(ctx, context.Canceled, earlier)
 }
 
 // join is like ask, but the answer is waiting if the lock is held. It is null if the node takes no asynchronous wait.

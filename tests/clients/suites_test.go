@@ -112,7 +112,11 @@ var suites = []suite{
 		"interruptedWaitsLeaveNothing":                oneWaiter,
 		"closingEndsGrantsAndWaitsAndReleasesNothing": oneWaiter,
 	}},
-	{"c6669693", goClient, []string{"cl.signals.topics", "cl.queues.byName", "cl.waitSlots", "cl.fallback.blocking"}, nil},
+	{"c6669693", goClient, []string{
+		"cl.signals.topics", "cl.queues.byName",
+		"cl.waitSlots", "cl.fallback.blocking",
+		`c.count("HELLO") > 100`, `c.count("HELLO") > 200`, // in four hours; each long turn in the fallback costs a connection
+	}, nil},
 	{"c6669693", "Python", nil, nil},
 	{"c6669693", "Node", nil, nil},
 	{"c6669693", javaClient, nil, nil},
