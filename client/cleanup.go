@@ -131,7 +131,7 @@ func (k *lockRequest) try(ctx context.Context) answer {
 		return a
 	}
 	k.place.leftUnserved(lateFirst)
-	if len(abandoned) > 0 && awaitAll(ctx, timeLeft(ctx)/2, abandoned) {
+	if len(abandoned) > 0 && awaitAll(ctx, timeLeft(ctx)-2*(k.c.now()-a.sent), abandoned) {
 		return k.ask(ctx)
 	}
 	return a
@@ -148,5 +148,5 @@ func awaitAll(ctx context.Context, d time.Duration, channels []<-chan struct{}) 
 			return false
 		}
 	}
-	return true
+	return ctx.Err() == nil
 }

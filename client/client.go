@@ -58,9 +58,9 @@ type Client struct {
 	nodes *nodeList
 	now   func() time.Duration // the clock that leases are counted by
 
-	queues    queues
-	fallback  fallback
-	roundTrip atomic.Int64 // nanoseconds that a lock request takes: see measure
+	queues     queues
+	fallback   fallback
+	roundTrips roundTrips
 
 	turns   [classes]chan struct{} // a semaphore for each class that has a limit
 	failure atomic.Pointer[error]  // of the last failed attempt; nil if a node has answered since

@@ -13,14 +13,16 @@ import (
 
 // fallback has the waiters that can't wait asynchronously. Up to waitsMax of them block a connection each, and the others poll.
 //
-// A poll never gets a lock that other clients queue for, and standbys may block forever. So a name without a connection takes over one of
-// the newest. Each time a waiter gives way, it leaves the others twice as much time: the turns grow until they outlast any queue, while a
-// new waiter gets one soon.
+// A poll never gets a lock that other clients queue for, and standbys may block forever. So the last slots rotate while a name has none:
+//
+//   - The very last is for first turns, so that a new waiter needn't wait for all standbys.
+//   - The others go to the oldest poller. Each turn that a waiter has used up makes its next one longer, until it outlasts any queue. A
+//     poller waits for at most cutTurns times its own turn, since those of standbys grow without end.
 type fallback struct {
 	logged sync.Once
 
 	mu       sync.Mutex
-	blocking []*waiter // in the order of their admission
+	blocking []*waiter // by slot
 	polling  list.List // of *waiter, oldest first
 }
 
@@ -28,8 +30,9 @@ type fallback struct {
 type turn struct {
 	polls    *list.Element // nil unless it polls
 	since    time.Duration // when it was admitted, or last asked to give way
-	heir     *waiter       // gets its connection
-	gaveWay  int
+	heir     *waiter       // has asked it to give way
+	slot     int
+	length   time.Duration
 	admitted chan struct{}
 }
 
@@ -45,7 +48,6 @@ func (f *fallback) enter(w *waiter) (mayBlock bool, waiters int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if w.heir != nil && w.heir.polls != nil {
-		w.gaveWay++
 		f.remove(w)
 	}
 	switch {
@@ -71,19 +73,27 @@ func (f *fallback) admits() func(*waiter) bool {
 
 func (f *fallback) admit(w *waiter) {
 	f.remove(w)
-	f.blocking, w.since = append(f.blocking, w), w.c.now()
+	for w.slot = 0; w.slot < len(f.blocking) && f.blocking[w.slot].slot == w.slot; {
+		w.slot++
+	}
+	f.blocking, w.since = slices.Insert(f.blocking, w.slot, w), w.c.now()
 }
 
-// claim returns the waiter that must give way to w, or nil. The caller cancels its wait.
+// claim returns the waiter that must give way for w, or nil. The caller cancels its wait.
 func (f *fallback) claim(w *waiter) *waiter {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.blocking) < waitsMax || slices.ContainsFunc(f.blocking, func(other *waiter) bool { return other.name == w.name }) {
 		return nil
 	}
-	for _, other := range f.blocking[waitsMax-sharedWaitsMax:] {
-		if now := w.c.now(); (now-other.since)>>w.gaveWay >= firstTurn {
-			other.heir, other.since = w, now
+	for _, other := range slices.Backward(f.blocking[waitsMax-sharedWaitsMax:]) {
+		used := w.c.now() - other.since
+		over := used >= other.length || used/cutTurns >= w.length
+		if other.slot == waitsMax-1 {
+			over = w.length == firstTurn && used >= firstTurn
+		}
+		if over {
+			other.heir, other.since, other.length = w, w.c.now(), max(other.length, turnGrowth*min(used, other.length))
 			return other
 		}
 	}
@@ -96,7 +106,7 @@ func (f *fallback) leave(w *waiter) {
 	f.remove(w)
 }
 
-// remove passes the connection of w, if it has one, to its heir or to the oldest poller that may block.
+// remove passes the slot of w, if it has one, to the oldest poller that may block. The last slot goes to the heir.
 func (f *fallback) remove(w *waiter) {
 	if w.polls != nil {
 		f.polling.Remove(w.polls)
@@ -107,7 +117,7 @@ func (f *fallback) remove(w *waiter) {
 	}
 	f.blocking = slices.Delete(f.blocking, i, i+1)
 	e, admits := f.polling.Front(), f.admits()
-	if heir != nil && heir.polls != nil && admits(heir) {
+	if w.slot == waitsMax-1 && heir != nil && heir.polls != nil && admits(heir) {
 		e = heir.polls
 	}
 	for ; e != nil; e = e.Next() {

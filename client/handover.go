@@ -55,6 +55,7 @@ func (w *waiter) accept(o *offer) answer {
 		}
 	}
 	if r.err == nil {
+		w.outliveClose(max(w.c.now()-o.sent, lateFirst))
 		return answer{value: r.value, from: o.from, sent: o.sent}
 	}
 	if fateOf(r.err) == unknown {
@@ -62,6 +63,28 @@ func (w *waiter) accept(o *offer) answer {
 	}
 	w.c.queues.declined(w)
 	return answer{}
+}
+
+// outliveClose lets Unlock release the lock if the client is closed within d. A program that calls Unlock and then Close would otherwise
+// leave the lock to its next waiter, for a whole lease.
+func (k *lockRequest) outliveClose(d time.Duration) {
+	unlocked := make(chan bool, 1)
+	k.unlocked = unlocked
+	k.c.background(func(ctx context.Context) {
+		for over, closed := time.After(d), k.c.life.Done(); ; {
+			select {
+			case <-over:
+				return
+			case <-closed:
+				over, closed = time.After(handedOverMax), nil
+			case entered := <-unlocked:
+				if !entered {
+					k.c.ask(ctx, k.terms.attemptTimeout(), k.release())
+				}
+				return
+			}
+		}
+	})
 }
 
 // dropOffer accounts for an offer that was made while the wait ended. Unless its reply follows a grant at once, it is a stray.

@@ -103,6 +103,67 @@ func TestHandoverLeavesNothing(t *testing.T) {
 	})
 }
 
+// TestCloseAfterHandover checks that Unlock and Close leave no lock behind, and that Close takes none from running work.
+func TestCloseAfterHandover(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		nw := newNetwork(t, 1)
+		for _, d := range []time.Duration{0, handedOverMax / 2, closeMax} {
+			cl := away(nw.direct(), 20*time.Millisecond)
+			held := taken(t, cl.Mutex("door"))
+			go cl.Mutex("door").Do(t.Context(), work(d))
+			time.Sleep(time.Second)
+			succeeds(t, "Unlock", held.Unlock(t.Context()))
+			time.Sleep(time.Millisecond)
+			cl.Close()
+			if n, err := nw.direct().Do(t.Context(), "EXISTS", "door"); err != nil || (n == int64(1)) != (d == closeMax) {
+				t.Errorf("work of %v: EXISTS returns %v, %v", d, n, err)
+			}
+		}
+	})
+}
+
+// TestStallShortensNoWait checks that many requests that were slow together don't count as a long round trip.
+func TestStallShortensNoWait(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		nw := newNetwork(t, 1)
+		cl, rival := withSlowJoins(nw.direct()), nw.direct()
+		held := taken(t, rival.Mutex("door"))
+		queued(t, cl.Mutex("door").Lock)
+		standBy(t, cl, rival, 1)
+		for range 20 {
+			queued(t, cl.Mutex("door").Lock)
+		}
+		time.Sleep(time.Second)
+		go cl.Mutex("door").Lock(within(t, 3*time.Second))
+		joins := nw.count("LOCK.ACQUIRE")
+		time.Sleep(3*time.Second - atOnce)
+		if joins() > 1 {
+			t.Errorf("the waiter for %s has left the queue early", held.Names())
+		}
+	})
+}
+
+// TestShortLeaseFarAway checks that waiters settle in the queue although their first attempts time out.
+func TestShortLeaseFarAway(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		nw := newNetwork(t, 1)
+		held, m := taken(t, nw.direct().Mutex("door")), away(nw.direct(), 250*time.Millisecond).Mutex("door", WithTTL(900*time.Millisecond))
+		waiters := []func(time.Duration) *Grant{queued(t, m.Lock)}
+		time.Sleep(10 * time.Second)
+		for range 10 {
+			waiters = append(waiters, queued(t, m.Lock))
+		}
+		time.Sleep(5 * time.Second)
+		if info, err := held.request.c.Do(t.Context(), "LOCK.INFO", "door"); err != nil || info.(map[any]any)["waiting"] != int64(len(waiters)) {
+			t.Errorf("%v, %v", info, err)
+		}
+		joins := nw.count("LOCK.ACQUIRE")
+		if time.Sleep(5 * time.Second); joins() > 0 {
+			t.Errorf("%d further joins", joins())
+		}
+	})
+}
+
 // TestDelayedOffer checks that an offer that arrives after its waiter has had the lock acquires nothing.
 func TestDelayedOffer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
@@ -282,13 +343,31 @@ func TestTryAfterCancel(t *testing.T) {
 	})
 }
 
+// TestShortTryAfterCancel checks that a TryLock without time for a second request still reports a held lock.
+func TestShortTryAfterCancel(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		m := away(newNetwork(t, 1).direct(), 10*time.Millisecond).Mutex("door")
+		taken(t, m)
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second/2, cancel)
+		_, _ = m.Lock(ctx)
+		if _, err := m.TryLock(within(t, 18*time.Millisecond)); !errors.Is(err, ErrHeld) {
+			t.Error(err)
+		}
+	})
+}
+
 // TestFallbackStarvesNoName checks that a waiter beside standbys gets a lock that other clients always queue for, also if their queue
 // outlasts its first turns. The oldest standby keeps its place, and the log has one line.
 func TestFallbackStarvesNoName(t *testing.T) {
 	for _, c := range []struct {
 		standbys    int
 		work, limit time.Duration
-	}{{waitsMax, 200 * time.Millisecond, time.Second}, {waitsMax + 8, 200 * time.Millisecond, 10 * time.Second}, {waitsMax + 8, 5 * time.Second, 5 * time.Minute}} {
+		newcomers   bool
+	}{
+		{waitsMax, 200 * time.Millisecond, time.Second, false}, {waitsMax + 8, 200 * time.Millisecond, 20 * time.Second, false},
+		{waitsMax + 8, 5 * time.Second, 10 * time.Minute, false}, {waitsMax - 1, 2 * time.Second, time.Minute, true},
+	} {
 		bubble.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			nw := newNetwork(t, 1)
@@ -303,6 +382,13 @@ func TestFallbackStarvesNoName(t *testing.T) {
 				}()
 			}
 			time.Sleep(firstTurn)
+			go func() {
+				for i := 0; c.newcomers && t.Context().Err() == nil; i++ {
+					rest(t.Context(), time.Second)
+					_, _ = rival.Mutex(fmt.Sprint(i % 10)).TryLock(t.Context())
+					go cl.Mutex(fmt.Sprint(i%10), WithMaxWait(5*time.Second)).Lock(t.Context())
+				}
+			}()
 			began := time.Now()
 			queued(t, cl.Mutex("busy").Lock)(c.limit)
 			t.Logf("%+v: granted after %v", c, time.Since(began))

@@ -78,6 +78,8 @@ const (
 	batchBytes = 1 << 20
 	// closeMax is how long Close waits for what is being released.
 	closeMax = 3 * time.Second
+	// handedOverMax is how long it waits for the Unlock of a lock that has just been handed over.
+	handedOverMax = time.Second
 
 	// The connections to a node are a pool, one for asynchronous waits or up to waitsMax for blocking ones, and one for events. The pool
 	// has pipelinesMax for the client's own commands and blockingMax for those of Client.Do. The package's documentation gives these numbers.
@@ -87,9 +89,11 @@ const (
 	waitsMax     = 16
 	// extraWaitsMax of the blocking waits may be for a name that has another.
 	extraWaitsMax = 4
-	// The newest sharedWaitsMax of them give way to a name that has none, after firstTurn at the earliest.
+	// The last sharedWaitsMax of them give way to a name that has none, after a turn: see fallback.
 	sharedWaitsMax = 4
 	firstTurn      = 2 * time.Second
+	turnGrowth     = 4
+	cutTurns       = 32
 	// Commands that share a pipeline are at most batchMax, with strings of pipelineBytes.
 	pipelineBytes = 32 << 10
 	// requestsMax is how many lock requests and reads are in flight. More would time out in a queue, and blame the node.

@@ -33,6 +33,8 @@ type lockRequest struct {
 	last   answer  // of the last request, whose caller may not have waited for it
 	place  *place  // its last asynchronous wait; may be nil
 	waiter *waiter // nil if it has not waited
+	// unlocked, after a handover, gets whether Unlock has come before Close.
+	unlocked chan<- bool
 	// queued and blocked say that it has had an asynchronous wait, and a blocking one.
 	queued, blocked bool
 	// surrendered is set before tooLong releases the lock. The cluster answers a repeated release with 1, which would hide the loss.
@@ -317,7 +319,12 @@ func (k *lockRequest) unlock(ctx context.Context, l *lease) error {
 	surrendered := k.surrendered.Load()
 	ctx, cancel := l.finish(ctx)
 	defer cancel()
-	if !k.c.enter() {
+	entered := k.c.enter()
+	select {
+	case k.unlocked <- entered:
+	default:
+	}
+	if !entered {
 		return ErrClosed
 	}
 	defer k.c.exit()

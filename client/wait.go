@@ -10,9 +10,10 @@ import (
 // waiter is a request while it waits.
 type waiter struct {
 	*lockRequest
-	name   string          // the lowest one
-	caller context.Context // a grant is useful until it ends, also after the time of WithMaxWait
-	queue  *queue
+	name        string          // the lowest one
+	caller      context.Context // a grant is useful until it ends, also after the time of WithMaxWait
+	queue       *queue
+	joinTimeout time.Duration // grows with each failed join, so that a distant waiter stops displacing those behind it
 
 	moved      chan struct{} // the waiter before it has joined or left
 	ownerHolds chan struct{} // another call has acquired the lock for its owner
@@ -33,8 +34,9 @@ func (k *lockRequest) wait(ctx, caller context.Context) (a answer) {
 		}
 	}
 	w := &waiter{
-		lockRequest: k, name: name, caller: caller, moved: make(chan struct{}, 1), ownerHolds: make(chan struct{}, 1),
-		offers: make(chan *offer, 1), forgotten: make(chan struct{}), turn: turn{admitted: make(chan struct{}, 1)},
+		lockRequest: k, name: name, caller: caller, joinTimeout: k.terms.attemptTimeout(),
+		moved: make(chan struct{}, 1), ownerHolds: make(chan struct{}, 1),
+		offers: make(chan *offer, 1), forgotten: make(chan struct{}), turn: turn{length: firstTurn, admitted: make(chan struct{}, 1)},
 	}
 	k.waiter = w
 	for {
@@ -79,29 +81,6 @@ func (w *waiter) waitInQueue(ctx context.Context) (a answer) {
 		default:
 			a.err = withOutage(ctx, a.err, lost)
 		}
-	}
-	return a
-}
-
-// patience returns how long the waiter may stay in the queue. A reservation must leave it time for the notice and the acquire: in overload
-// the first waiter is always the one whose deadline is next, and no lock would be granted. Half a round trip allows for jitter.
-func (w *waiter) patience() time.Duration {
-	return (timeLeft(w.caller) - time.Duration(w.c.roundTrip.Load())*5/2).Truncate(time.Millisecond)
-}
-
-// timeLeft returns the time until the deadline of ctx, at most joinMax.
-func timeLeft(ctx context.Context) time.Duration {
-	if end, ok := ctx.Deadline(); ok {
-		return min(max(time.Until(end), 0), joinMax)
-	}
-	return joinMax
-}
-
-// measure updates roundTrip with the answer to a lock request. It falls at once and rises slowly, so that a dial or an election doesn't
-// shorten later waits.
-func (c *Client) measure(a answer) answer {
-	if took, before := int64(c.now()-a.sent), c.roundTrip.Load(); a.err == nil {
-		c.roundTrip.Store(min(took, before+(took-before)/8))
 	}
 	return a
 }
@@ -152,9 +131,10 @@ func withOutage(ctx context.Context, err, earlier error) error {
 // join is like ask, but the answer is waiting if the lock is held. It is null if the node takes no asynchronous wait.
 func (w *waiter) join(ctx context.Context, class class, ordered bool) answer {
 	attempts := 0
-	a := w.c.askNodes(ctx, class, w.terms.attemptTimeout(), func(n *node) awaited {
+	a := w.c.askNodes(ctx, class, w.joinTimeout, func(n *node) awaited {
 		if attempts++; attempts > 1 && ordered {
 			w.c.queues.displace(w)
+			w.joinTimeout = min(2*w.joinTimeout, tryMax)
 		}
 		if w.place.leave(); ordered && !w.c.queues.inTurn(w) {
 			return func(context.Context) (any, error) { return outOfTurn{}, nil }

@@ -59,6 +59,24 @@ func ownHandover(s *waitScene) {
 	next.granted(held.token).release()
 }
 
+// lostHandover: the waiters keep their order if the connection breaks with the release on it.
+func lostHandover(s *waitScene) {
+	var armed atomic.Bool
+	w := startWorker(s.t, s.client, single, relay.Start(s.t, s.observer.Client, func() (request, reply relay.Hook) {
+		return func(data []byte) relay.Action {
+			if bytes.Contains(data, []byte("LOCK.RELEASE")) && armed.Swap(false) {
+				return relay.Disconnect
+			}
+			return relay.Forward
+		}, func([]byte) relay.Action { return relay.Forward }
+	}).Addr())
+	held := w.hold("mutex", s.name, longLease, forever).granted(0)
+	holds := s.enqueue("mutex", s.name, w.times(4)...)
+	armed.Store(true)
+	held.release()
+	s.inOrder(slices.Collect(slices.Chunk(holds, 1))...)
+}
+
 // rejoin: the waiters of a client keep their order through a restart of their node.
 func rejoin(s *waitScene) {
 	s.block(s.name)

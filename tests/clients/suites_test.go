@@ -39,6 +39,8 @@ var (
 		`cl.connections("a", 1)`, "cl.nodes.all[0].connection()",
 		"waitShort", "2 * time.Second",
 	}
+	// The connections opened in four hours. The driver replaces one after each long turn in the fallback.
+	goTurns       = []string{`c.count("HELLO") > 100`, `c.count("HELLO") > 200`}
 	pythonAdapted = []string{
 		`"QUEUE_CHECK"`, `"BLOCKING_CHECK"`,
 		`_request, "CLEANUP_TIMEOUT"`, `"redfence._hold.CLEANUP_TIMEOUT"`,
@@ -62,7 +64,7 @@ var suites = []suite{
 	}},
 	{"3b3ef40", goClient, goAdapted, map[string]string{"TestFarCluster": serialFake, "TestCrowd": serialFake, "TestGivenUpGrant": hungNode}},
 	{"e061b41", goClient, goAdapted, map[string]string{"TestCrowd": serialFake, "TestRequestStaysOnASlowCluster": extraTry}},
-	{"fadba25e", goClient, slices.Concat(goAdapted, []string{
+	{"fadba25e", goClient, slices.Concat(goAdapted, goTurns, []string{
 		`slices.Contains(args, "WAIT")`, `slices.Contains(args, "WAIT") && !slices.Contains(args, "ASYNC")`,
 	}), map[string]string{
 		"TestAbandonedWaitsLeaveNothing": privateQueues,
@@ -112,11 +114,7 @@ var suites = []suite{
 		"interruptedWaitsLeaveNothing":                oneWaiter,
 		"closingEndsGrantsAndWaitsAndReleasesNothing": oneWaiter,
 	}},
-	{"c6669693", goClient, []string{
-		"cl.signals.topics", "cl.queues.byName",
-		"cl.waitSlots", "cl.fallback.blocking",
-		`c.count("HELLO") > 100`, `c.count("HELLO") > 200`, // in four hours; each long turn in the fallback costs a connection
-	}, nil},
+	{"c6669693", goClient, append([]string{"cl.signals.topics", "cl.queues.byName", "cl.waitSlots", "cl.fallback.blocking"}, goTurns...), nil},
 	{"c6669693", "Python", nil, nil},
 	{"c6669693", "Node", nil, nil},
 	{"c6669693", javaClient, nil, nil},

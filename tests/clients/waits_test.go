@@ -45,6 +45,7 @@ var waitScenarios = []struct {
 	{"own names", ownNames},
 	{"later clients", laterClients},
 	{"own handover", ownHandover},
+	{"lost handover", lostHandover},
 	{"paused", pausedWaiters},
 	{"paused before the turn", pausedBeforeTheTurn},
 	{"fallback", fallback},

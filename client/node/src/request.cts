@@ -3,7 +3,7 @@
 import { type Arguments, type Attempt, type Command, type Connection, fields, type Priority } from "./connection.cjs";
 import type { Driver } from "./driver.cjs";
 import { LockHeldError, LockLostError, transient, UnavailableError, unlessDenied } from "./errors.cjs";
-import type { Waiter } from "./fallback.cjs";
+import { FIRST_TURN, type Waiter } from "./fallback.cjs";
 import { Lease, lost, RELEASED, TAKEN } from "./grant.cjs";
 import { now, onAbort, RETRY_PAUSE, settles, sleep, waitTime } from "./time.cjs";
 import { flushed, lastPending } from "./writes.cjs";
@@ -38,7 +38,7 @@ export class Request {
   constructor(readonly driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments, readonly atMost?: number) {
     this.#label = `lock ${JSON.stringify(names.length > 1 ? names : names[0])}`;
     const cancel = (): void => void this.#call(["LOCK.CANCEL", this.#keys[0], this.#owner]).catch(() => {});
-    this.#waiter = { lock: this.#label, polls: 0, gaveWay: 0, cancel };
+    this.#waiter = { lock: this.#label, polls: 0, turn: FIRST_TURN, cancel };
     this.#keys = names.map((name) => driver.client.prefix + name) as Names;
     this.#command = names.length > 1
       ? ["LOCK.ACQUIREALL", this.#owner, ttl, names.length, ...this.#keys]
@@ -162,7 +162,7 @@ export class Request {
     fallback.leave(this.#waiter);
     const status = await notice;
     if (queue.delete(offer) && queue.size === 0) queues.delete(key);
-    const taken = await offered;
+    const taken = status === "READY" && (await offered); // after a fault, a delay would change the order of the waiters
     return taken && now() - taken.sent <= this.ttl / 3 ? this.#lease((taken.reply as unknown[]).flat(), taken.sent) : status;
   }
 

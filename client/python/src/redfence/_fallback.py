@@ -1,6 +1,7 @@
 """Waits on a node that refuses ASYNC, or after a missed reservation: the oldest ones block a connection each, and the others poll.
 
-A poll never gets a lock that other clients queue for, so a name without a connection takes over one of the newest.
+A poll never gets a lock that other clients queue for, so a name without a slot makes the last ones rotate.
+The very last is for first turns, and the others go to the oldest poller.
 """
 
 import itertools
@@ -8,7 +9,7 @@ import logging
 import math
 from collections import OrderedDict, deque
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from time import monotonic
 from typing import Any
 
@@ -19,7 +20,9 @@ from ._nodes import Nodes
 CONNECTIONS_MAX = 16
 EXTRA_MAX = 4  # of those, for a name that has another, so that a crowd for one name doesn't starve the others
 SHARED_MAX = 4  # of those, which give way
-FIRST_TURN = 2.0  # seconds that a job leaves them, doubled for each time that it has given way itself
+FIRST_TURN = 2.0  # seconds
+TURN_GROWTH = 4  # each turn that a job has used up makes its next one longer, until it outlasts any queue
+CUT_TURNS = 32  # a job waits for at most so many times its own turn, since those of standbys grow without end
 IDLE_MAX = 1.0  # seconds for which a connection is kept. One for each wait would use up the local ports under contention.
 
 
@@ -27,9 +30,16 @@ IDLE_MAX = 1.0  # seconds for which a connection is kept. One for each wait woul
 class Turn:
     name: bytes
     owner: str
-    gave_way: int = 0
+    length: float = FIRST_TURN
     since: float = 0.0  # when the job was admitted, or last asked to give way
-    heir: object = None  # the job that gets its connection
+    heir: object = None  # the job that has asked it to give way
+    slot: int = 0
+
+    def over_for(self, poller: "Turn") -> bool:
+        used = monotonic() - self.since
+        if self.slot == CONNECTIONS_MAX - 1:
+            return used >= poller.length == FIRST_TURN
+        return self.slot >= CONNECTIONS_MAX - SHARED_MAX and used >= min(self.length, CUT_TURNS * poller.length)
 
 
 class Fallback:
@@ -54,23 +64,24 @@ class Fallback:
             self.polling.setdefault(job, Turn(name, owner))
         elif turn.heir in self.polling:
             self.leave(job)
-            self.polling[job] = Turn(name, owner, turn.gave_way + 1)
+            self.polling[job] = Turn(name, owner, turn.length)
 
     def admit(self, job: object) -> bool:
         """Report whether the job may use a connection. If not, it is woken when it may."""
         if not self._nodes.connection or isinstance(self._nodes.connection, Borrowed):
             return False
         if job in self.polling and len(self._admitted) < CONNECTIONS_MAX and self.polling[job].name not in self._served():
-            self._admitted[job] = self.polling.pop(job)
-            self._admitted[job].since = monotonic()
+            slot = min(set(range(CONNECTIONS_MAX)) - {turn.slot for turn in self._admitted.values()})
+            self._admitted[job] = replace(self.polling.pop(job), since=monotonic(), slot=slot)
         return job in self._admitted
 
     def claim(self, job: object) -> Turn | None:
         """Return the turn that must give way to the job. The caller cancels its wait."""
-        own, turns = self.polling.get(job), [*self._admitted.values()]
-        if own and all(turn.name != own.name for turn in turns):
-            for turn in turns[CONNECTIONS_MAX - SHARED_MAX :]:
-                if math.ldexp(monotonic() - turn.since, -own.gave_way) >= FIRST_TURN:
+        own, turns = self.polling.get(job), self._admitted.values()
+        if own and len(turns) == CONNECTIONS_MAX and all(turn.name != own.name for turn in turns):
+            for turn in sorted(turns, key=lambda turn: -turn.slot):
+                if turn.over_for(own):
+                    turn.length = max(turn.length, TURN_GROWTH * min(monotonic() - turn.since, turn.length))
                     turn.heir, turn.since = job, monotonic()
                     return turn
         return None
@@ -79,7 +90,7 @@ class Fallback:
         """Pass the job's connection, if it has one, to its heir or to the oldest poller that may block."""
         self.polling.pop(job, None)
         if (turn := self._admitted.pop(job, None)) and self._nodes.blocking:
-            served, jobs = self._served(), itertools.chain([turn.heir], self.polling)
+            served, jobs = self._served(), itertools.chain([turn.heir] if turn.slot == CONNECTIONS_MAX - 1 else [], self.polling)
             heir = next((other for other in jobs if other in self.polling and self.polling[other].name not in served), None)
             if heir and self.admit(heir):
                 self._wake(heir)

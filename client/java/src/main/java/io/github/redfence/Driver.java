@@ -31,6 +31,8 @@ final class Driver {
     private static final long SPARE_IDLE_MAX = 1_000;
     /** After so many failover delays, a silent connection makes room in a full quota. */
     private static final int FULL_DELAYS = 3;
+    /** How long a close waits for the release of a lock that has just been handed over. */
+    private static final long HANDED_OVER_MAX = 1_000;
     /** Completed by the first reply or error in this JVM. Loading the classes for it takes seconds on a small CPU. */
     private static final CompletableFuture<Void> WARM = new CompletableFuture<>();
 
@@ -39,6 +41,8 @@ final class Driver {
         new ThreadPoolExecutor(0, Integer.MAX_VALUE, SPARE_IDLE_MAX, TimeUnit.MILLISECONDS, new SynchronousQueue<>(), Driver::daemon);
     /** They keep the main connection open. Those of running tasks outlive the close of the driver. */
     final Set<Lease> leases = ConcurrentHashMap.newKeySet();
+    /** The owners in a handover. They may release after a close, which would otherwise leave them the lock for a whole lease. */
+    final Set<Owner> heirs = ConcurrentHashMap.newKeySet();
     /** These limit the acquire commands that a renewal can find ahead of it. Those for reserved locks don't queue behind the others. */
     final Semaphore joins = new Semaphore(64, true);
     final Semaphore handovers = new Semaphore(64, true);
@@ -99,7 +103,7 @@ final class Driver {
     /** Runs send on the loop with the main connection, in the order of the calls. Its reply is useless after limit. owner may be null. */
     CompletableFuture<List<Object>> onMain(Owner owner, long limit, Function<NodeConnection, CompletableFuture<List<Object>>> send) {
         return CompletableFuture.supplyAsync(() -> {
-            if ((closed || dialer.isShutDown()) && (owner == null || owner.task == null || terminating)) {
+            if ((closed || dialer.isShutDown()) && (owner == null || owner.task == null && !heirs.contains(owner) || terminating)) {
                 throw new LockException(Lease.End.CLOSED.text, null);
             }
             var connection = new CompletableFuture<NodeConnection>();
@@ -145,8 +149,16 @@ final class Driver {
         return CompletableFuture.supplyAsync(() -> {
             disconnect();
             terminateIfDone();
-            return terminating ? terminated : CompletableFuture.<Void>completedFuture(null);
+            heirs.forEach(heir -> after(HANDED_OVER_MAX, () -> forget(heir)));
+            return terminating || leases.isEmpty() ? terminated : CompletableFuture.<Void>completedFuture(null);
         }, loop).thenCompose(Function.identity());
+    }
+
+    /** Ends the handover to an owner. */
+    void forget(Owner heir) {
+        if (heirs.remove(heir) && closed) {
+            loop.execute(this::terminateIfDone);
+        }
     }
 
     private void disconnect() {
@@ -157,7 +169,7 @@ final class Driver {
 
     /** Closes the connections before their client, since Lettuce would otherwise log errors. */
     private void terminateIfDone() {
-        if (closed && leases.isEmpty() && !terminating) {
+        if (closed && leases.isEmpty() && heirs.isEmpty() && !terminating) {
             terminating = true;
             disconnect();
             var gone = CompletableFuture.allOf(connections.stream().map(each -> each.gone).toArray(CompletableFuture<?>[]::new));

@@ -1,5 +1,6 @@
 package io.github.redfence;
 
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -12,15 +13,19 @@ import java.util.stream.Stream;
 
 /**
  * The requests that can't wait on the main connection. The oldest may block a connection each, and the others poll.
- * A poll never gets a lock that other clients queue for, so a name without a connection takes over one of the newest.
+ * A poll never gets a lock that other clients queue for, so a name without a slot makes the last ones rotate.
+ * The very last is for first turns, and the others go to the oldest poller.
  */
 final class Fallback {
     private static final int BLOCKING_MAX = 16;
     /** How many of those may be for a name that has another, so that a crowd for one name doesn't starve the others. */
     private static final int EXTRA_MAX = 4;
-    /** How many of those give way. A request leaves them FIRST_TURN, doubled for each time that it has given way itself. */
+    /** How many of those give way. Each turn that a request has used up makes its next one longer, until it outlasts any queue. */
     private static final int SHARED_MAX = 4;
     private static final long FIRST_TURN = 2_000;
+    private static final long TURN_GROWTH = 4;
+    /** A request waits for at most so many times its own turn, since those of standbys grow without end. */
+    private static final long CUT_TURNS = 32;
     private static final long PAUSE_MIN = 50;
     private static final long PAUSE_MAX = 1_000;
     /** The time between two attempts of all pollers together, on average. */
@@ -32,15 +37,22 @@ final class Fallback {
 
     private static final class Turn {
         final String name;
-        final int gaveWay;
+        long length;
         /** When the request was admitted, or last asked to give way. */
         long since;
-        /** Gets its connection. */
+        int slot;
+        /** Has asked it to give way. */
         Request heir;
 
-        Turn(String name, int gaveWay) {
+        Turn(String name, long length) {
             this.name = name;
-            this.gaveWay = gaveWay;
+            this.length = length;
+        }
+
+        boolean isOverFor(Turn poller) {
+            long used = Time.now() - since;
+            return slot == BLOCKING_MAX - 1 ? poller.length == FIRST_TURN && used >= FIRST_TURN
+                : slot >= BLOCKING_MAX - SHARED_MAX && used >= Math.min(length, CUT_TURNS * poller.length);
         }
     }
 
@@ -60,7 +72,7 @@ final class Fallback {
         } else if (turn != null) {
             leave(request);
         }
-        polling.putIfAbsent(request, new Turn(name, turn == null ? 0 : turn.gaveWay + 1));
+        polling.putIfAbsent(request, new Turn(name, turn == null ? FIRST_TURN : turn.length));
         if (admits().test(name)) {
             admit(request);
         }
@@ -73,9 +85,10 @@ final class Fallback {
         if (own == null || names().contains(own.name)) {
             return Optional.empty();
         }
-        Optional<Request> found = blocking.keySet().stream().skip(BLOCKING_MAX - SHARED_MAX)
-            .filter(other -> Time.now() - blocking.get(other).since >= Math.scalb((double) FIRST_TURN, own.gaveWay)).findFirst();
+        Optional<Request> found = blocking.keySet().stream().filter(other -> blocking.get(other).isOverFor(own))
+            .max(Comparator.comparing(other -> blocking.get(other).slot));
         found.map(blocking::get).ifPresent(turn -> {
+            turn.length = Math.max(turn.length, TURN_GROWTH * Math.min(Time.now() - turn.since, turn.length));
             turn.heir = request;
             turn.since = Time.now();
         });
@@ -88,7 +101,8 @@ final class Fallback {
         Turn turn = blocking.remove(request);
         if (turn != null) {
             Predicate<String> admits = admits();
-            Stream.concat(Stream.ofNullable(turn.heir).filter(polling::containsKey), polling.keySet().stream())
+            Request heir = turn.slot == BLOCKING_MAX - 1 ? turn.heir : null;
+            Stream.concat(Stream.ofNullable(heir).filter(polling::containsKey), polling.keySet().stream())
                 .filter(next -> admits.test(polling.get(next).name)).findFirst().ifPresent(next -> {
                     admit(next);
                     next.woken.release();
@@ -97,8 +111,12 @@ final class Fallback {
     }
 
     private void admit(Request request) {
-        blocking.put(request, polling.remove(request));
-        blocking.get(request).since = Time.now();
+        Turn turn = polling.remove(request);
+        while (blocking.values().stream().anyMatch(other -> other.slot == turn.slot)) {
+            turn.slot++;
+        }
+        turn.since = Time.now();
+        blocking.put(request, turn);
     }
 
     private Set<String> names() {

@@ -36,7 +36,7 @@ final class Handover {
 
     /** Follows the release of a lock. Of several readers only the last one frees it, so they offer nothing. */
     void offer(NamedLock released) {
-        if (!released.mode.equals(NamedLock.SHARED)) {
+        if (!released.mode.equals(NamedLock.SHARED) && !released.locks.driver.closed) {
             queues.getOrDefault(released.name, Map.of()).entrySet().stream()
                 .filter(wait -> !wait.getKey().isDone() && !wait.getValue().offered).findFirst()
                 .ifPresent(wait -> offer(wait.getValue(), wait.getKey()));
@@ -50,11 +50,17 @@ final class Handover {
         }
         long sent = Time.now();
         long ttl = owner.ttl();
+        Driver driver = owner.lock.locks.driver;
+        driver.heirs.add(owner);
         connection.call(0, owner.acquireCommand(ttl)).whenComplete(owner::noteOrphan).thenAccept(reply -> {
             owner.offered = reply.size() > 1;
             if (owner.offered) {
                 notice.complete(new Granted(reply.get(0), sent, ttl));
             }
-        });
+        }).whenComplete((none, error) -> driver.after(owner.offered ? Math.max(Time.now() - sent, Time.RETRY_PAUSE) : 0, () -> {
+            if (!driver.closed) {
+                driver.forget(owner);
+            }
+        }));
     }
 }

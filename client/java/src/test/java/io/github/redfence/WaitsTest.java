@@ -105,6 +105,16 @@ class WaitsTest {
     }
 
     @Test
+    void closeDuringAHandoverLeavesNothing() throws Exception {
+        Support.call("LOCK.RELEASE", name, "rival");
+        Grant held = locks.mutex(name).acquire();
+        start(1, 1);
+        locks.driver.after(0, () -> held.lease.release().thenRun(locks.driver::close));
+        until(() -> locks.driver.closed && waits.get(0).result().isDone());
+        assertFalse(Support.exists(name));
+    }
+
+    @Test
     void pausedClientRejoins() throws Exception {
         start(20, 20);
         var resume = new CompletableFuture<Void>();
