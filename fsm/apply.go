@@ -40,6 +40,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	}
 	if e.Kind != TermStart {
 		res.WallGap = s.clock.advance(e.Stamp, term, s.IsEmpty(), s.has(rule.WallStepsBack))
+		s.scans.active = true
 		s.expire()
 		s.serve()
 		s.serveLocks()
@@ -65,6 +66,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 		}
 	}
 	s.serveLocks()
+	s.scans = holderScans{}
 	SetPlaces(s.events, index)
 	setWall(s.events, e.Stamp.Wall)
 	res.Events, res.Woken, res.Faults, res.Steps = s.events, s.woken, s.faults, s.spent

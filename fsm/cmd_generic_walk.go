@@ -145,23 +145,24 @@ func runDBSize(c *call) reply.Value {
 // endedBySession counts the records of c.db whose session is past its end but was
 // not ended yet, of those whose own lease is not.
 func (c *call) endedBySession() int {
-	ended := map[string]bool{}
+	ended, seen := 0, map[string]bool{} // a shared lock may be in each session, and gone scans its holders
 	c.s.sessions.ends.Scan(func(x *session) bool {
 		if x.deadline > c.s.clock.now || c.Exhausted() {
 			return false
 		}
 		c.Pass(1 + x.locks)
 		for _, l := range c.s.sessions.locksOf(x.id) {
-			if l.db != c.db.order {
+			if l.db != c.db.order || seen[l.key] {
 				continue
 			}
+			seen[l.key] = true
 			if r := c.db.keys.Get(l.key); r != nil && r.dueAt() > c.s.clock.now && c.s.gone(r) {
-				ended[l.key] = true
+				ended++
 			}
 		}
 		return true
 	})
-	return len(ended)
+	return ended
 }
 
 // flushArgs checks the arguments of a FLUSH: both ways to do it are one here.

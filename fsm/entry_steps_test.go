@@ -186,10 +186,10 @@ func TestHoldersWithSessionsCost(t *testing.T) {
 	}
 }
 
-// TestLookAtAllNamesCosts: P8. Each time that one of many names is freed the machine looks whether
-// who waits for all of them can have them.
+// TestLookAtAllNamesCosts: P8. Entries up to version 14 visit all names of a waiter each time one is freed, and are charged for that.
+// TestCostsAreLinear covers later ones.
 func TestLookAtAllNamesCosts(t *testing.T) {
-	m := newMachine(t, 0)
+	m := newMachineOf(t, 0, 14)
 	m.doArgs([]string{"lock.acquire", "held", "x", "60000"})
 	args := []string{"lock.acquireall", "y", "1000", strconv.Itoa(LockNamesMax)}
 	for i := range LockNamesMax - 1 {

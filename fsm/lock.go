@@ -189,8 +189,8 @@ func (s *State) held(l lock) bool {
 	if l.holders == nil {
 		return s.endOfRecord(l.record) > s.clock.now
 	}
-	if s.sessions.overdue(s.clock.now) && s.has(rule.SessionEndsReservations) { // older entries have another result: see mayEndEarly
-		return l.holders.held.get(s.clock.now, func() bool { return s.anyLeaseRuns(l.holders) })
+	if s.sessions.overdue(s.clock.now) {
+		return scanOnce(s, &s.scans.held, l.holders, func() bool { return s.anyLeaseRuns(l.holders) })
 	}
 	return s.anyLeaseRuns(l.holders)
 }
@@ -209,7 +209,7 @@ func (s *State) delayEnd(l lock) int64 {
 	if l.holders == nil {
 		return l.record.options.delayAfter(s.endOfRecord(l.record))
 	}
-	return l.holders.delayEnd.get(s.clock.now, func() int64 {
+	return scanOnce(s, &s.scans.delayEnd, l.holders, func() int64 {
 		until := l.holders.delayedUntil
 		l.holders.byEnd.Scan(func(x *holder) bool {
 			end := s.endOfHolder(x)

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"math"
-	"sync/atomic"
 
 	"github.com/tidwall/btree"
 )
@@ -34,30 +33,35 @@ type holders struct {
 	byEnd        *btree.BTreeG[*holder] // by deadline and owner
 	byToken      *btree.Map[uint64, *holder]
 	size         int64
-
-	// An entry ends a limited number of leases. While others are overdue, these caches save each command a scan of all holders. They
-	// change no effect or charge.
-	sweptAt  int64 // lease clock at which endOverdue last found no overdue holder
-	held     atInstant[bool]
-	delayEnd atInstant[int64]
+	// sweptAt is the lease clock at which endOverdue last found no overdue holder. It is a cache that only entries use, and may change.
+	sweptAt int64
 }
 
-// atInstant caches a value for one time of the lease clock. It is safe for concurrent use, as by reads.
-type atInstant[T any] struct{ last atomic.Pointer[timedValue[T]] }
-
-type timedValue[T any] struct {
-	at    int64
-	value T
+// holderScans has the results of held and delayEnd during one entry, in which the lease clock stands still. An entry ends a limited number
+// of leases, and while others are overdue each command would scan all holders. It changes no effect or charge.
+type holderScans struct {
+	active   bool // false between entries, when reads run concurrently
+	held     map[*holders]bool
+	delayEnd map[*holders]int64
 }
 
-func (c *atInstant[T]) get(now int64, compute func() T) T {
-	v := c.last.Load()
-	if v == nil || v.at != now {
-		v = &timedValue[T]{now, compute()}
-		c.last.Store(v)
+// scanOnce returns the result of scan, which it calls once an entry for a large lock.
+func scanOnce[T any](s *State, results *map[*holders]T, h *holders, scan func() T) T {
+	if !s.scans.active || h.Len() < scannedHoldersMin {
+		return scan()
 	}
-	return v.value
+	v, known := (*results)[h]
+	if !known {
+		if v = scan(); len(*results)%scansKept == 0 {
+			*results = map[*holders]T{}
+		}
+		(*results)[h] = v
+	}
+	return v
 }
+
+// Each change of a lock makes new holders, so an entry keeps only scansKept results.
+const scannedHoldersMin, scansKept = 64, 1024
 
 func newHolders(permits int64) *holders {
 	return &holders{
@@ -79,10 +83,9 @@ func (h *holders) Len() int     { return h.byOwner.Len() }
 func (h *holders) Bytes() int64 { return h.size }
 
 func (h *holders) copy() *holders {
-	return &holders{
-		permits: h.permits, exclusive: h.exclusive, delayedUntil: h.delayedUntil, size: h.size, sweptAt: h.sweptAt,
-		byOwner: h.byOwner.Copy(), byEnd: h.byEnd.Copy(), byToken: h.byToken.Copy(),
-	}
+	c := *h
+	c.byOwner, c.byEnd, c.byToken = h.byOwner.Copy(), h.byEnd.Copy(), h.byToken.Copy()
+	return &c
 }
 
 // put adds x, in the place of the holder with the same owner if there is one.

@@ -64,11 +64,16 @@ var scalings = []scaling{
 		return func() { m.inBacklog(min(n/10, HoldersMax/1000), "lock.acquire k new%d 60000 shared") }
 	}},
 	{"checks while the sessions of readers expire", SessionsMax, 10_000, func(m *machine, n int) func() {
-		first := int(m.do("session.open 1000").Int)
-		m.repeat(n-1, "session.open 1000 name s%d", 0)
-		m.repeat(n, "lock.acquire k r%d 0 shared session %[1]d", first)
-		m.expireLate()
+		expireReaders(m, n)
 		return func() { m.inBacklog(min(n/10, 1000), "lock.check k %d") }
+	}},
+	{"DBSIZE while the sessions of readers expire", SessionsMax, 10_000, func(m *machine, n int) func() {
+		expireReaders(m, n)
+		return func() {
+			if a := m.state.Read(&Command{Args: []string{"dbsize"}}, &Client{}, At{Now: m.now}); a.Value.IsError() || a.Value.Int != 0 {
+				m.tb.Fatal(spelled(a.Value))
+			}
+		}
 	}},
 }
 
@@ -103,12 +108,20 @@ func (m *machine) expireLate() {
 
 // inBacklog runs n commands as a part of the last entry, so that its expiries don't count toward their time.
 func (m *machine) inBacklog(n int, format string) {
+	m.state.scans.active = true
 	for i := range n {
 		a := m.state.runCommand(new(call), &Command{Args: strings.Fields(fmt.Sprintf(format, i))}, &Client{}, nil)
 		if m.state.commit(); a.Value.IsError() && !Deferred(&a) {
 			m.tb.Fatal(a.Value.Str)
 		}
 	}
+}
+
+func expireReaders(m *machine, n int) {
+	first := int(m.do("session.open 1000").Int)
+	m.repeat(n-1, "session.open 1000 name s%d", 0)
+	m.repeat(n, "lock.acquire k r%d 0 shared session %[1]d", first)
+	m.expireLate()
 }
 
 func queueUp(m *machine, n int, options string) {

@@ -52,6 +52,7 @@ type State struct {
 	spent     int64 // steps and instructions of its commands so far
 	replied   int   // bytes of their replies so far
 	served    serveCosts
+	scans     holderScans
 	seed      uint64
 	memoryMax uint64
 	budget    scriptBudget

@@ -53,6 +53,7 @@ eval "return {redis.pcall('_disconnect', 5), redis.pcall('cluster', 'nodes'), re
 del K J; hset K x 1; hset K V 1; lock.token K V; hdel K x; lock.check K 1; rename K J; set K V; lock.token K
 del K; zadd K 1 x; zadd K 2 V; eval "return redis.call('lock.token',KEYS[1],ARGV[1])" 1 K V; zinterstore K 1 K; copy K J replace; lock.token J
 del K; set K x; lock.acquire K V 90 wait 9; del K; _take K V 90; lock.acquireall y 90 1 K wait 9; del K; _takeall y 90 1 K
+del K J M; lock.acquireall x 90 3 K J M; lock.acquireall y 90 3 K J M wait 9; lock.release K x; lock.release J x; lock.release M x
 object help; script help; spublish K V; evalsha_ro x 0
 `
 
