@@ -55,7 +55,7 @@ func (f fault) apply(socket any, r route) error {
 	return nil
 }
 
-// Drop drops packets of a node's present and future connections to its peers, until heal is called. It needs Linux, but no privileges.
+// Drop drops packets of a node's present and future connections to its peers, until heal is called. It needs Linux, and may need root.
 // Only one Drop or Reject is in effect at a time. The relay learns the dialer from the handshake, so an outbound SYN always passes.
 func (nw *Network) Drop(tb testing.TB, n *Node, d Direction, filter relay.Filter) (heal func()) {
 	nw.setFault(tb, fault{node: n.ID, direction: d, filter: filter})

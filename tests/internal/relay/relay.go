@@ -1,5 +1,5 @@
 // Package relay puts the TCP ports of a simulated machine in front of its servers. A test can close the ports, drop their packets,
-// refuse some senders, and see or intercept their traffic. It needs no privileges. Only tests may import it.
+// refuse some senders, and see or intercept their traffic. Dropping packets may need root. Only tests may import it.
 package relay
 
 import (
