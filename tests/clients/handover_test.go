@@ -77,6 +77,23 @@ func lostHandover(s *waitScene) {
 	s.inOrder(slices.Collect(slices.Chunk(holds, 1))...)
 }
 
+// oldPlace: a waiter that has rejoined gets the lock through its place on a dead node, and leaves its new place.
+func oldPlace(s *waitScene) {
+	held := s.app.hold("mutex", s.name, longLease, forever).granted(0)
+	next := s.enqueue("mutex", s.name, s.app)[0]
+	waiters := func() []any { return s.info(s.name)["waiters"].([]any) }
+	owner := waiters()[0].(map[any]any)["owner"]
+	old := process.NewClient(s.observer.Client)
+	defer old.Close()
+	check(s.t, old.Do(s.t.Context(), "LOCK.ACQUIRE", s.name, owner, 1000, "WAIT", longLease.Milliseconds(), "ASYNC", "old").Err())
+	later := s.enqueue("mutex", s.name, s.other)[0]
+	s.do("CLIENT", "KILL", "USER", s.app.user)
+	process.Until(s.t, "the waiter has rejoined", func() bool { all := waiters(); return len(all) == 3 && all[2].(map[any]any)["owner"] == owner })
+	s.app.hold("mutex", s.name, longLease, 0).expect("held") // so the reply to the waiter has arrived
+	held.release()
+	s.inOrder([]*hold{next}, []*hold{later})
+}
+
 // rejoin: the waiters of a client keep their order through a restart of their node.
 func rejoin(s *waitScene) {
 	s.block(s.name)

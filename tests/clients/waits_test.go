@@ -46,6 +46,7 @@ var waitScenarios = []struct {
 	{"later clients", laterClients},
 	{"own handover", ownHandover},
 	{"lost handover", lostHandover},
+	{"handover to an old place", oldPlace},
 	{"paused", pausedWaiters},
 	{"paused before the turn", pausedBeforeTheTurn},
 	{"fallback", fallback},

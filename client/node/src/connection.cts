@@ -20,6 +20,8 @@ export type Priority = "renewal" | "handover" | "other";
 export interface Attempt {
   reply?: unknown;
   notice?: Promise<string | void>;
+  /** Ends the wait with a status, unless it has ended. */
+  leave?: (status: string) => void;
   /** Why the node has refused the wait. */
   refusal?: string;
 }
@@ -63,7 +65,8 @@ export class Connection {
       const id = String(this.#nextId++);
       try {
         const reply = await this.transport.call(...command, "WAIT", waitTime(deadline), "ASYNC", id);
-        return reply === "WAITING" && !this.error ? { notice: this.#notice(id, signal) } : { reply };
+        if (reply !== "WAITING" || this.error) return { reply };
+        return { notice: this.#notice(id, signal), leave: (status) => this.#leave(id, status) };
       } catch (error) {
         if (replyOf(error).startsWith("WAITFULL")) return { refusal: replyOf(error) };
         if (!/^(ERR syntax error|NOPERM ASYNC)/.test(replyOf(error))) throw error;
@@ -107,15 +110,17 @@ export class Connection {
 
   async #notice(id: string, signal: AbortSignal): Promise<string | void> {
     const notice = new Promise<string | void>((end) => this.#waits.set(id, end));
-    const undo = onAbort(signal, () => {
-      this.call(["LOCK.LEAVE", id], "handover").catch(() => this.close());
-      this.#waits.get(id)?.();
-    });
+    const undo = onAbort(signal, () => this.#leave(id));
     if (this.#waits.size === 1) this.#pollSoon();
     const status = await notice;
     this.#waits.delete(id);
     undo();
     return status;
+  }
+
+  #leave(id: string, status?: string): void {
+    if (this.#waits.has(id)) this.call(["LOCK.LEAVE", id], "handover").catch(() => this.close());
+    this.#waits.get(id)?.(status);
   }
 
   /** Ends the current burst of commands with LOCK.POLL if waits are open. Any command ends the poll before it. */

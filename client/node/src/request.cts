@@ -115,7 +115,7 @@ export class Request {
         this.#mayHold++;
         // A busy event loop that misses one reservation may miss them all. So it then blocks, and the node takes the lock for it.
         const reserved: boolean = priority === "handover";
-        const { reply, notice, refusal, sent, connection }: Sent = await this.#attempt(priority, deadline);
+        const { reply, notice, leave, refusal, sent, connection }: Sent = await this.#attempt(priority, deadline);
         this.#failure = undefined;
         if (Array.isArray(reply)) {
           if (priority === "renewal" || now() - sent <= this.ttl / 3) return this.#lease(reply.flat(), sent);
@@ -123,7 +123,7 @@ export class Request {
           continue;
         }
         if (refusal) this.driver.fallback.warn(refusal);
-        const status: Lease | string | void = notice && (await this.#wait(notice));
+        const status: Lease | string | void = notice && (await this.#wait(notice, leave));
         if (status instanceof Lease) return status;
         priority = status === "READY" ? "handover" : "other";
         stop.throwIfAborted(); // the owner may have a reservation
@@ -144,14 +144,17 @@ export class Request {
    * Returns the status of a wait, or the lease from a handover: a holder of this client has the acquire sent behind its release, which saves
    * the round trip after the notice. If another client is next, the waiter just keeps its place.
    */
-  async #wait(notice: Promise<string | void>): Promise<Lease | string | void> {
+  async #wait(notice: Promise<string | void>, leave: Attempt["leave"]): Promise<Lease | string | void> {
     const [{ queues, fallback }, [key]] = [this.driver, this.#keys];
     let offered: Promise<Sent | void> | undefined;
     const offer = (): boolean => {
       if (offered || this.#stop.signal.aborted) return false;
       this.#mayHold++;
       offered = this.#attempt("handover", Infinity).then((attempt) => {
-        if (Array.isArray(attempt.reply)) return attempt;
+        if (Array.isArray(attempt.reply)) {
+          leave?.("READY"); // no notice comes if the reservation was for the owner's earlier place on a dead node
+          return attempt;
+        }
         this.#mayHold--;
         return (offered = undefined);
       }, () => {});

@@ -134,6 +134,7 @@ class Request(Query):
             self._orphaned |= self.dispatcher.sent is not None and transient(reply)
         elif reply:
             self._taken = self._granted(reply)
+            self.dispatcher.wake(self.job)
         self._offered = self._taken is not None
         return replies
 
@@ -176,11 +177,13 @@ class Request(Query):
         queue = self.dispatcher.queues.setdefault(self._names[0], OrderedDict())
         queue[self], self._taken, self._offered = None, None, False
         notice: str | Exception | None = None
-        while self._owner in self.dispatcher.waits and not self.stopped and monotonic() < self.deadline:
+        while self._owner in self.dispatcher.waits and not self.stopped and not self._taken and monotonic() < self.deadline:
             notice = yield self.deadline
         del queue[self]
         if not queue:
             del self.dispatcher.queues[self._names[0]]
+        if self._taken and self._taken[1].left() and self.dispatcher.waits.pop(self._owner, None):
+            self.dispatcher.wake(self._leave(), new=True)
         if self.dispatcher.waits.pop(self._owner, None):
             # In overload each reservation goes to a waiter at its deadline.
             leave: list[Command] = [("LOCK.LEAVE", self._owner)]
@@ -190,6 +193,10 @@ class Request(Query):
         if isinstance(notice, Exception):
             raise notice.with_traceback(None)
         return notice
+
+    def _leave(self) -> Job:
+        """End the wait after a handover, which may have used the owner's earlier place on a dead node."""
+        yield Priority.RELEASE, [("LOCK.LEAVE", self._owner)]
 
     def _block(self, may_block: bool) -> Steps[bool]:
         """Wait on a connection of the fallback, or return False. The next acquire returns the token, and a lease whose start is known."""

@@ -99,10 +99,8 @@ final class NodeConnection {
         return joined.whenComplete((reply, failure) -> {
             if (WAITING.equals(reply)) {
                 waits.put(id, notice);
-                notice.exceptionallyAsync(cancelled -> {
-                    leave(id);
-                    return null;
-                }, loop);
+                // Also after a handover, which may have used the owner's earlier place on a dead node.
+                notice.whenCompleteAsync((status, cancelled) -> leave(id), loop);
                 if (waits.size() == 1) {
                     flushSoon();
                 }
