@@ -194,8 +194,10 @@ func TestAbandonedWaitsLeaveNothing(t *testing.T) {
 			}
 		}
 		n := cl.nodes.all[0]
-		n.mu.Lock()
-		defer n.mu.Unlock()
+		for _, mu := range []*sync.Mutex{&cl.queues.mu, &cl.fallback.mu, &n.mu} {
+			mu.Lock()
+			defer mu.Unlock()
+		}
 		if len(cl.queues.byName)+len(cl.fallback.blocking)+len(n.waits.places)+n.blocked > 0 {
 			t.Errorf("%d queues, %d slots, %d places, %d connections in use", len(cl.queues.byName), len(cl.fallback.blocking), len(n.waits.places), n.blocked)
 		}
