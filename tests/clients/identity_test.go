@@ -15,16 +15,17 @@ func (s *scene) setUser(name, rules string) {
 	s.do(arguments("ACL", strings.Fields("SETUSER "+name+" "+rules))...)
 }
 
-// clientChanges: new locks follow SELECT and AUTH, and a grant stays where it was taken.
+// clientChanges: new locks follow SELECT and AUTH, and a lock object stays where it is held.
 func clientChanges(s *scene) {
 	s.setUser("billing", "on >secret ~* +@lock")
 	for _, client := range sharingClients {
 		w := startWorker(s.t, client, single, s.observer.Client)
 		first := w.mutex(longLease).granted(0)
 		w.command("SELECT", "2")
-		second := w.mutex(longLease).granted(first.token)
-		w.command("SELECT", "0")
 		w.hold("mutex", w.name, longLease, 0).expect("held")
+		second := w.mutex(2 * longLease).granted(first.token) // a worker has one lock object for each TTL
+		w.command("SELECT", "0")
+		w.hold("mutex", w.name, 3*longLease, 0).expect("held")
 		w.command("AUTH", "billing secret")
 		first.release()
 		second.release()

@@ -11,6 +11,8 @@ const (
 	serialFake    = "its fake node charges a round trip for each command of a pipeline; today's test of that name doesn't"
 	extraTry      = "it counts requests, and a node without ASYNC gets one more before a blocking wait"
 	hungNode      = "it expects an error while one of two nodes hangs; the other now grants the lock"
+	earlyAuth     = "it expects locks to have the user of an auth() before Locks; an own connection now comes before borrowing"
+	newConnection = "it expects a new connection of the client to change the locks' database, which gave one lock two holders"
 )
 
 var (
@@ -115,7 +117,15 @@ var suites = []suite{
 		"closingEndsGrantsAndWaitsAndReleasesNothing": oneWaiter,
 	}},
 	{"c6669693", goClient, append([]string{"cl.signals.topics", "cl.queues.byName", "cl.waitSlots", "cl.fallback.blocking"}, goTurns...), nil},
-	{"c6669693", "Python", nil, nil},
-	{"c6669693", "Node", nil, nil},
+	// No hook sees these two forms of SELECT.
+	{"c6669693", "Python", []string{`"one string":`, "#", `"another client of the pool":`, "#"}, map[string]string{
+		"test_a_connection_is_asked_once_and_a_reconnect_undoes_select":       newConnection,
+		"test_connections_in_two_databases_are_an_error":                      newConnection,
+		"test_locks_have_the_user_of_auth":                                    earlyAuth,
+		"test_a_dead_connection_of_the_application_is_given_up":               "it expects the package to close a private socket of the application",
+		"test_the_task_and_the_socket_end_with_the_client":                    "it raises the private idle limit, which now ends the connection",
+		"test_the_commands_of_the_application_wait_for_a_borrowed_connection": "that took a replaced method of the application's pool",
+	}},
+	{"c6669693", "Node", nil, map[string]string{"${kind}: locks have the user of an auth() before new Locks()": earlyAuth}},
 	{"c6669693", javaClient, nil, nil},
 }

@@ -1,10 +1,12 @@
 // The settings and the state of the application's client.
 
 import type { Cluster, Redis } from "ioredis";
+import { Database } from "./database.cjs";
 import { LockError } from "./errors.cjs";
-import { IdentityWatcher } from "./identity.cjs";
-import { internals } from "./internals.cjs";
+import { isClosing, nodeClient } from "./internals.cjs";
+import { Login } from "./login.cjs";
 import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, FAILOVER_DELAY_PART, TIMEOUT } from "./time.cjs";
+import { isBlocked } from "./writes.cjs";
 
 /** In milliseconds. It bounds the dials that are open at a time. */
 const CONNECT_TIMEOUT_MAX = 30_000;
@@ -29,9 +31,11 @@ export class Client {
   readonly prefix: string;
   /** Has the settings for a connection to a node. */
   readonly model: Redis;
-  readonly identity: IdentityWatcher;
+  readonly database: Database;
+  readonly login: Login;
+  readonly #warnings = new Set<string>();
   /** ioredis 5 can keep manuallyClosing from before a connect(). */
-  #staleFlag: boolean | undefined;
+  #staleFlag: boolean;
   /** The ACL forbids CLIENT SETNAME. Each further attempt would be logged. */
   #nameRefused = false;
 
@@ -43,13 +47,11 @@ export class Client {
 
   private constructor(readonly redis: Redis | Cluster) {
     this.prefix = String(redis.options.keyPrefix ?? "");
-    // A Cluster has no nodes while it is lazy or failing, and an import might find another version of ioredis.
-    this.model = "nodes" in redis
-      ? new (internals(redis).connectionPool.constructor)({ ...redis.options.redisOptions, lazyConnect: true }).findOrCreate({})
-      : redis;
-    this.identity = new IdentityWatcher(redis);
-    this.#staleFlag = internals(redis).manuallyClosing;
-    redis.on("connect", () => (this.#staleFlag = internals(redis).manuallyClosing));
+    this.model = "nodes" in redis ? nodeClient(redis) : redis;
+    this.database = new Database(redis);
+    this.login = new Login(redis);
+    this.#staleFlag = isClosing(redis);
+    redis.on("connect", () => (this.#staleFlag = isClosing(redis)));
     redis.on("end", () => this.onEnd.forEach((listener) => listener()));
   }
 
@@ -67,8 +69,16 @@ export class Client {
     return Math.max(Math.min(limit * FAILOVER_DELAY_PART, FAILOVER_DELAY_MAX, ...own), FAILOVER_DELAY_MIN);
   }
 
-  isReadyAs(user: string): boolean {
-    return this.redis.status === "ready" && this.identity.current.user === user;
+  /** Whether to repeat a command on the client after NOPERM. Behind a blocking command, that takes a sign of another user. */
+  get mayHavePermission(): boolean {
+    const { used, user } = this.database;
+    return this.redis.status === "ready" && (!isBlocked(this.redis) || (user === undefined ? used : user !== this.login.user));
+  }
+
+  /** Logs a message once. */
+  warn(message: string, detail: string): void {
+    if (!this.#warnings.has(message)) process.emitWarning(`${message}: ${detail}`, "RedfenceWarning");
+    this.#warnings.add(message);
   }
 
   /** Names a connection of this package, unless its settings have a name. It never rejects. */
@@ -81,7 +91,7 @@ export class Client {
   closed(cause?: unknown): LockError | undefined {
     const { status } = this.redis;
     // After disconnect() between two attempts ioredis 5 never reaches "end".
-    const closing = internals(this.redis).manuallyClosing && (status === "ready" ? !this.#staleFlag : /^(re|dis)connecting$/.test(status));
+    const closing = isClosing(this.redis) && (status === "ready" ? !this.#staleFlag : /^(re|dis)connecting$/.test(status));
     return status === "end" || closing ? new LockError("the client of ioredis is closed", { cause }) : undefined;
   }
 }

@@ -3,6 +3,7 @@
 import type { RedisOptions } from "ioredis";
 import type { Client } from "./client.cjs";
 import { nodeFault, replyOf } from "./errors.cjs";
+import { socket } from "./internals.cjs";
 import { now, onAbort, waitTime } from "./time.cjs";
 import type { Transport } from "./transport.cjs";
 
@@ -83,7 +84,7 @@ export class Connection {
     if (this.error) return;
     this.error = error;
     this.transport.redis?.disconnect();
-    this.transport.redis?.stream?.destroy();
+    socket(this.transport.redis)?.destroy();
     for (const end of this.#waits.values()) end();
     for (const reject of this.#pending) reject(error);
   }
@@ -127,11 +128,11 @@ export class Connection {
   #pollSoon(): void {
     if (this.#pollDue || this.#waits.size === 0) return;
     this.#pollDue = true;
-    this.transport.redis?.stream.cork(); // the commands of one write share a commit
+    socket(this.transport.redis)?.cork(); // the commands of one write share a commit
     process.nextTick(() => {
       // An error of the poll, such as NOPERM, must not become that of the other commands.
       this.#poll().catch(() => this.close());
-      this.transport.redis?.stream.uncork();
+      socket(this.transport.redis)?.uncork();
       this.#pollDue = false;
     });
   }

@@ -4,8 +4,7 @@ import type { RedisOptions } from "ioredis";
 import type { Client } from "./client.cjs";
 import { Connection } from "./connection.cjs";
 import { Fallback } from "./fallback.cjs";
-import type { Identity } from "./identity.cjs";
-import { Search } from "./search.cjs";
+import { type Identity, Search } from "./search.cjs";
 import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, now, RETRY_PAUSE } from "./time.cjs";
 import type { Transport } from "./transport.cjs";
 
@@ -46,16 +45,12 @@ export class Driver {
   #pause: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  /** Returns the driver of the client's current database and user. A grant stays there after a select() or an auth(). */
-  static of(client: Client): Driver {
-    const { current } = client.identity;
+  static of(client: Client, identity: Identity): Driver {
     if (!drivers.has(client)) drivers.set(client, {});
-    const [known, key] = [drivers.get(client)!, `${current.db} ${current.user}`];
-    const driver = known[key];
-    return driver && driver.#search.identity.user === current.user ? driver : (known[key] = new Driver(client, current));
+    return (drivers.get(client)![`${identity.db} ${identity.borrows} ${identity.user}`] ??= new Driver(client, identity));
   }
 
-  private constructor(readonly client: Client, identity: Identity) {
+  private constructor(readonly client: Client, readonly identity: Identity) {
     this.#search = new Search(client, identity, (transport, node) => this.#open(transport, node), (error) => {
       if (error) this.#fail(error);
       else this.#chooseMain();

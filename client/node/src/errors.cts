@@ -44,11 +44,8 @@ export const nodeFault = (error: unknown): boolean => NODE_FAULT.test(replyOf(er
 /** Reports whether a connection failed because there are too many. */
 export const tooMany = (error: unknown): boolean => /max number of clients|E[MN]FILE/.test(String(error));
 
-export const NO_CREDENTIALS = "the client's options lack the credentials of its user";
-
 /** Reports whether a new connection is over a limit or can't log in, while open ones may still work. */
-export const refused = (error: Error): boolean =>
-  tooMany(error) || ["NOAUTH", "WRONGPASS", NO_CREDENTIALS].some((start) => error.message.startsWith(start));
+export const refused = (error: Error): boolean => tooMany(error) || /^(NOAUTH|WRONGPASS)/.test(error.message);
 
 /** Reports whether a retry may succeed, on the same node or another. */
 export function transient(error: unknown): boolean {

@@ -6,3 +6,4 @@ export { HeldTooLongError, LockError, LockHeldError, LockLostError, OldTokenErro
 export { type Queryable, Row, type RowOptions } from "./fence.cjs";
 export type { AcquiredGrant, Grant, GrantWithTokens } from "./grant.cjs";
 export { type AcquireOptions, type Lock, type LockOptions, Locks, type RunOptions } from "./locks.cjs";
+export type { LocksOptions } from "./scope.cjs";

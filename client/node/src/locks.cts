@@ -4,8 +4,10 @@ import type { Cluster, Redis } from "ioredis";
 import { Client } from "./client.cjs";
 import type { Arguments } from "./connection.cjs";
 import { Driver } from "./driver.cjs";
-import type { AcquiredGrant, GrantWithTokens } from "./grant.cjs";
-import { type Names, Request } from "./request.cjs";
+import type { AcquiredGrant, GrantWithTokens, Lease } from "./grant.cjs";
+import { FAILOVER_TIMEOUT, type Names, Request } from "./request.cjs";
+import { type LocksOptions, Scope } from "./scope.cjs";
+import { now } from "./time.cjs";
 
 const DEFAULT_TTL = 30_000;
 const MIN_TTL = 100;
@@ -54,9 +56,10 @@ function refuseGenerator<T>(value: T): T {
 export class Lock {
   /** Of several names, the first. */
   readonly name: string;
-  readonly #request: () => Promise<Request>;
+  readonly #scope: Scope;
+  readonly #request: (db: number) => Request;
 
-  constructor(client: Client, names: Names, mode: Arguments, options?: LockOptions) {
+  constructor(scope: Scope, names: Names, mode: Arguments, options?: LockOptions) {
     const { ttl = DEFAULT_TTL, note, atMost } = known(options, "ttl", "note", "atMost");
     for (const name of names) {
       if (typeof name !== "string") throw new TypeError(`the name of a lock must be a string, not ${typeof name}`);
@@ -66,9 +69,10 @@ export class Lock {
       throw new RangeError(`atMost must be a number of milliseconds above 0, not the ${typeof atMost} ${atMost}`);
     }
     this.name = names[0];
-    this.#request = async () => {
-      if (client.identity.asking) await client.identity.asking;
-      return new Request(Driver.of(client), names, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode, atMost);
+    this.#scope = scope;
+    this.#request = (db) => {
+      const driver = Driver.of(scope.client, { db, user: scope.client.login.user, borrows: false });
+      return new Request(driver, names, Math.ceil(ttl), note ? [...mode, "NOTE", note] : mode, atMost);
     };
   }
 
@@ -79,8 +83,7 @@ export class Lock {
   async run<T>(work: (grant: GrantWithTokens) => T | Promise<T>, options?: RunOptions): Promise<T> {
     const { wait, signal, keep = false } = known(options, "wait", "signal", "keep");
     if (typeof refuseGenerator(work) !== "function") throw new TypeError("the first argument must be the work, a function");
-    const request = await this.#request();
-    const lease = await request.acquire(wait, signal);
+    const [lease, finish] = await this.#acquire(wait, signal);
     let failed: ErrorOptions | undefined;
     try {
       return refuseGenerator(await work(lease));
@@ -88,52 +91,75 @@ export class Lock {
       failed = { cause };
       throw cause;
     } finally {
-      await request.finish(lease, keep, failed);
+      await finish(keep, failed);
     }
   }
 
   /** Acquires the lock, and renews it until the grant is released or the client is closed. */
   async acquire(options?: AcquireOptions): Promise<AcquiredGrant> {
     const { wait, signal } = known(options, "wait", "signal");
-    const request = await this.#request();
-    const lease = await request.acquire(wait, signal);
+    const [lease, finish] = await this.#acquire(wait, signal);
     let released: Promise<void> | undefined;
-    const release = (): Promise<void> => released?.catch(() => {}) ?? (released = request.finish(lease, false));
+    const release = (): Promise<void> => released?.catch(() => {}) ?? (released = finish(false));
     return Object.assign(lease, { release, [Symbol.asyncDispose]: release });
   }
 
   /** Reports whether any client holds any of the lock's names, in any mode. */
   async locked(): Promise<boolean> {
-    return (await this.#request()).locked();
+    const db = await this.#scope.enter(now() + FAILOVER_TIMEOUT);
+    this.#scope.leave();
+    return this.#request(db).locked();
+  }
+
+  /** Returns the lease, and the function that ends it. */
+  async #acquire(wait = Infinity, signal?: AbortSignal): Promise<[Lease, (keep: boolean, failed?: ErrorOptions) => Promise<void>]> {
+    if (typeof wait !== "number" || !(wait >= 0)) throw new RangeError(`wait must be a number of at least 0, not ${wait}`);
+    signal?.throwIfAborted();
+    const [scope, deadline] = [this.#scope, now() + wait];
+    const request = this.#request(await scope.enter(deadline + FAILOVER_TIMEOUT, signal));
+    try {
+      const lease = await request.acquire(deadline - now(), signal);
+      return [lease, (keep, failed) => request.finish(lease, keep, scope.options.flushTimeout, failed).finally(() => scope.leave())];
+    } catch (error) {
+      scope.leave();
+      throw error;
+    }
   }
 }
 
 /** Makes locks on a client of ioredis: single, Sentinel or Cluster. It needs no closing. */
 export class Locks {
-  readonly #client: Client;
+  readonly #scope: () => Scope;
 
-  constructor(client: Redis | Cluster) {
-    this.#client = Client.of(client);
+  constructor(client: Redis | Cluster, options?: LocksOptions) {
+    const { db, flushTimeout } = known(options, "db", "flushTimeout");
+    if (db !== undefined && !(Number.isInteger(db) && db >= 0)) throw new RangeError(`db must be the number of a database, not the ${typeof db} ${db}`);
+    if (flushTimeout !== undefined && !(typeof flushTimeout === "number" && flushTimeout >= 0)) {
+      throw new RangeError(`flushTimeout must be a number of at least 0, not the ${typeof flushTimeout} ${flushTimeout}`);
+    }
+    const watched = Client.of(client);
+    this.#scope = () => new Scope(watched, { db, flushTimeout });
   }
 
   /** Returns an exclusive lock. */
   mutex(name: string, options?: LockOptions): Lock {
-    return new Lock(this.#client, [name], [], options);
+    return new Lock(this.#scope(), [name], [], options);
   }
 
   /** Returns an exclusive lock on up to 1,024 names. It takes all or none, without deadlocks, and is lost with any of them. */
   multi(names: readonly string[], options?: Pick<LockOptions, "ttl" | "atMost">): Lock {
     if (!Array.isArray(names) || names.length === 0) throw new TypeError("the names must be an array of at least one string");
-    return new Lock(this.#client, [...new Set<string>(names)] as Names, [], known(options, "ttl", "atMost"));
+    return new Lock(this.#scope(), [...new Set<string>(names)] as Names, [], known(options, "ttl", "atMost"));
   }
 
   /** Returns a lock for any number of readers or one writer. Readers don't overtake a waiting writer. The mutex of that name is its write lock. */
   rwlock(name: string, options?: LockOptions): { read: Lock; write: Lock } {
-    return { read: new Lock(this.#client, [name], ["SHARED"], options), write: this.mutex(name, options) };
+    const scope = this.#scope();
+    return { read: new Lock(scope, [name], ["SHARED"], options), write: new Lock(scope, [name], [], options) };
   }
 
   /** Returns a lock for up to permits holders. All clients must name the same number. */
   semaphore(name: string, permits: number, options?: LockOptions): Lock {
-    return new Lock(this.#client, [name], ["PERMITS", permits], options);
+    return new Lock(this.#scope(), [name], ["PERMITS", permits], options);
   }
 }

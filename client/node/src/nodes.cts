@@ -3,7 +3,7 @@
 import type { Cluster, Redis, RedisOptions } from "ioredis";
 import { type Connection, fields } from "./connection.cjs";
 import { tooMany, transient } from "./errors.cjs";
-import { internals } from "./internals.cjs";
+import { knownSentinels, startupNodes } from "./internals.cjs";
 import { now, RETRY_PAUSE, settles, TIMEOUT } from "./time.cjs";
 
 /** Milliseconds for which a node that has failed is the last choice. */
@@ -34,7 +34,7 @@ export class Nodes {
 
   async #ofCluster(cluster: Cluster, dial: Dial): Promise<RedisOptions> {
     const known = [...this.#learned, ...cluster.nodes().map(({ options: { host, port } }) => ({ host, port }))];
-    const lookup = internals(cluster).resolveStartupNodeHostnames().then((nodes) => (this.#startup = nodes));
+    const lookup = startupNodes(cluster).then((nodes) => (this.#startup = nodes));
     await (known.length > 0 ? settles(lookup, this.#startup.length > 0 ? RETRY_PAUSE : TIMEOUT) : lookup);
     const chosen = await this.#ask([...known, ...this.#startup], dial, async (seed) => {
       const [[, , ...nodes]] = (await seed.call(["CLUSTER", "SLOTS"])) as [unknown[][]];
@@ -47,7 +47,7 @@ export class Nodes {
 
   async #ofSentinels(redis: Redis, dial: Dial): Promise<RedisOptions> {
     const { name = "", sentinels, sentinelUsername: username, sentinelPassword: password, sentinelTLS, ...options } = redis.options;
-    const seeds = [...this.#learned, ...(internals(redis).connector.sentinelIterator?.sentinels ?? sentinels ?? [])].map(
+    const seeds = [...this.#learned, ...(knownSentinels(redis) ?? sentinels ?? [])].map(
       (node) => ({ ...node, port: node.port ?? 26379, username, password, tls: sentinelTLS, sentinels: undefined }),
     );
     const chosen = await this.#ask(seeds, dial, async (seed) => {

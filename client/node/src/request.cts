@@ -1,15 +1,15 @@
 // One acquisition, from its first command to its release. All times are in milliseconds.
 
 import { type Arguments, type Attempt, type Command, type Connection, fields, type Priority } from "./connection.cjs";
-import type { Driver } from "./driver.cjs";
-import { LockHeldError, LockLostError, transient, UnavailableError, unlessDenied } from "./errors.cjs";
+import { Driver } from "./driver.cjs";
+import { LockHeldError, LockLostError, replyOf, transient, UnavailableError, unlessDenied } from "./errors.cjs";
 import { FIRST_TURN, type Waiter } from "./fallback.cjs";
 import { Lease, lost, RELEASED, TAKEN } from "./grant.cjs";
 import { now, onAbort, RETRY_PAUSE, settles, sleep, waitTime } from "./time.cjs";
 import { flushed, lastPending } from "./writes.cjs";
 
 /** Added to the wait. */
-const FAILOVER_TIMEOUT = 8_000;
+export const FAILOVER_TIMEOUT = 8_000;
 /** How long a caller that has an error waits for the release. */
 const CLEANUP_TIMEOUT = 3_000;
 /** How often a blocking wait checks that the cluster still has it. */
@@ -35,7 +35,7 @@ export class Request {
   /** The application's pending commands at the time of the grant. */
   #earlier: ReturnType<typeof lastPending> = [];
 
-  constructor(readonly driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments, readonly atMost?: number) {
+  constructor(private driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments, readonly atMost?: number) {
     this.#label = `lock ${JSON.stringify(names.length > 1 ? names : names[0])}`;
     const cancel = (): void => void this.#call(["LOCK.CANCEL", this.#keys[0], this.#owner]).catch(() => {});
     this.#waiter = { lock: this.#label, polls: 0, turn: FIRST_TURN, cancel };
@@ -46,8 +46,7 @@ export class Request {
   }
 
   /** Returns a lease that is being renewed. After an error or an abort it cleans up by itself. */
-  async acquire(wait = Infinity, signal?: AbortSignal): Promise<Lease> {
-    if (typeof wait !== "number" || !(wait >= 0)) throw new RangeError(`wait must be a number of at least 0, not ${wait}`);
+  async acquire(wait: number, signal?: AbortSignal): Promise<Lease> {
     signal?.throwIfAborted();
     const stop = (): void => this.#stop.abort();
     const undo = [onAbort(signal, stop), this.driver.use(stop)];
@@ -74,8 +73,8 @@ export class Request {
   }
 
   /** Releases the lock, or only stops its renewal. Throws LockLostError if it was lost. failed has the error of the work. */
-  async finish(lease: Lease, keep: boolean, failed?: ErrorOptions): Promise<void> {
-    const writes = !keep && flushed(this.driver.client.redis, this.#earlier, this.ttl);
+  async finish(lease: Lease, keep: boolean, flushTimeout: number | undefined, failed?: ErrorOptions): Promise<void> {
+    const writes = !keep && flushed(this.driver.client.redis, this.#earlier, this.ttl, flushTimeout);
     if (!writes) return this.#end(lease, keep, failed);
     if (lease.held) lease.limit(Infinity); // the work has ended in time
     return this.driver.outliveClient(writes.then(() => this.#end(lease, keep, failed)));
@@ -170,7 +169,7 @@ export class Request {
   }
 
   #attempt(priority: Priority, deadline: number): Promise<Sent> {
-    return this.driver.send(this.#keys[0], Math.min(this.ttl, deadline + FAILOVER_TIMEOUT - now()), async (connection) => {
+    return this.#send(Math.min(this.ttl, deadline + FAILOVER_TIMEOUT - now()), async (connection) => {
       const [sent, until] = [now(), priority === "handover" ? 0 : deadline];
       try {
         return { sent, connection, ...(await connection.acquire(this.#command, priority, until, this.#stop.signal)) };
@@ -178,6 +177,19 @@ export class Request {
         this.#orphaned ||= transient(error);
         throw error;
       }
+    });
+  }
+
+  /** After NOPERM, the request moves to the application's client, which may have another user. After NOPERM there, it moves back. */
+  #send<T>(limit: number, request: (main: Connection) => Promise<T>): Promise<T> {
+    const { driver } = this;
+    return driver.send(this.#keys[0], limit, request).catch((error: unknown) => {
+      if (!replyOf(error).startsWith("NOPERM")) throw error;
+      const borrows = !driver.identity.borrows && driver.client.mayHavePermission;
+      driver.fallback.leave(this.#waiter);
+      this.driver = Driver.of(driver.client, { ...driver.identity, borrows });
+      if (!borrows) throw error;
+      return this.#send(limit, request);
     });
   }
 
@@ -272,7 +284,7 @@ export class Request {
 
   /** Sends a command for each name. Returns which replies were positive. */
   async #each(command: string, priority: Priority, args: (name: string) => Arguments): Promise<boolean[]> {
-    const replies = this.names.map((name, i) => this.#call([command, this.#keys[i]!, ...args(name)], priority));
+    const replies = this.names.map((name, i) => this.#send(this.ttl, (main) => main.call([command, this.#keys[i]!, ...args(name)], priority)));
     return (await Promise.all(replies)).map((reply) => Number(reply) > 0);
   }
 

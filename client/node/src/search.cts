@@ -3,14 +3,22 @@
 import type { RedisOptions } from "ioredis";
 import type { Client } from "./client.cjs";
 import type { Connection } from "./connection.cjs";
-import { NO_CREDENTIALS, refused, tooMany, unlessDenied } from "./errors.cjs";
-import { type Identity, infoField } from "./identity.cjs";
+import { infoField } from "./database.cjs";
+import { refused, tooMany, unlessDenied } from "./errors.cjs";
+import type { Credentials } from "./login.cjs";
 import { Nodes } from "./nodes.cjs";
 import { now, RETRY_PAUSE } from "./time.cjs";
 import { borrowed, own, type Transport } from "./transport.cjs";
 
 /** The longest time between two dials that get no reply. */
 const DIAL_GAP_MAX = 2_000;
+
+export interface Identity {
+  db: number;
+  user: string;
+  /** The user got NOPERM, so the commands go through the application's client while that is connected. */
+  borrows: boolean;
+}
 
 /** One attempt to get a connection. */
 interface Dial {
@@ -25,6 +33,7 @@ export class Search {
   full = false;
   readonly #nodes: Nodes;
   readonly #dials = new Set<Dial>();
+  #credentials: Credentials;
   #lastDial = -Infinity;
   /** A full node lets an operator log in, and refuses only its commands. */
   #refused = false;
@@ -32,19 +41,18 @@ export class Search {
   /** onEnd is called when a dial has ended, with its error if it has one. */
   constructor(
     readonly client: Client,
-    public identity: Identity,
+    readonly identity: Identity,
     readonly open: (transport: Transport, node: RedisOptions) => Connection,
     readonly onEnd: (error?: Error) => void,
   ) {
     this.#nodes = new Nodes(client.redis);
+    this.#credentials = client.login.credentials;
   }
 
-  /** Opens a connection with the user's latest password. If that is unknown and the client has left the user, it follows the client. */
+  /** Opens a connection with the user's latest password. */
   dial(node: RedisOptions, { discovery = false } = {}): Connection {
-    const { current } = this.client.identity;
-    const { user, configured, credentials } = this.identity;
-    if (current.user === user || (!configured && credentials.username !== user)) this.identity = { ...current, db: this.identity.db };
-    return this.open(own(this.client, { ...this.identity.credentials, ...node }, discovery ? undefined : this.identity.db), node);
+    if (this.client.login.user === this.identity.user) this.#credentials = this.client.login.credentials;
+    return this.open(own(this.client, { ...this.#credentials, ...node }, discovery ? undefined : this.identity.db), node);
   }
 
   /** Takes note of a main connection that has failed. */
@@ -91,7 +99,7 @@ export class Search {
     try {
       const connection = await this.#connect(dial, probed).catch((error: Error) => {
         for (const opened of dial.opened) opened.close();
-        if (!mayBorrow || !refused(error) || !this.client.isReadyAs(this.identity.user)) throw error;
+        if (!mayBorrow || !(refused(error) || this.identity.borrows) || this.client.redis.status !== "ready") throw error;
         return this.#borrow(dial, error);
       });
       dial.result = { connection, at: now() };
@@ -112,19 +120,19 @@ export class Search {
   }
 
   async #connect(dial: Dial, probed: string | undefined): Promise<Connection> {
+    if (this.identity.borrows && this.client.redis.status === "ready") throw new Error(`NOPERM for the user ${this.identity.user}`);
     dial.node = await this.#nodes.choose((seed) => this.#add(dial, this.dial(seed, { discovery: true })));
-    const [connection, { user, configured, credentials }] = [this.#add(dial, this.dial(dial.node)), this.identity];
+    const connection = this.#add(dial, this.dial(dial.node));
     await connection.ready;
-    // A certificate or the URL of a node may have logged it in.
-    if (!configured && ((await userOf(connection)) ?? credentials.username) !== user) throw new Error(`${NO_CREDENTIALS} ${user}`);
     if (probed !== undefined) await connection.call(["LOCK.CANCEL", probed, "redfence-health-check"]).catch(unlessDenied);
     return connection;
   }
 
   async #borrow(dial: Dial, why: Error): Promise<Connection> {
-    const connection = this.#add(dial, this.open(borrowed(this.client, this.identity, why), {}));
+    const connection = this.#add(dial, this.open(borrowed(this.client, this.identity.db, why), {}));
     // After a wrong password, ioredis 5 continues as the default user.
-    if (!tooMany(why) && this.identity.configured && this.identity.user !== "default" && (await userOf(connection)) === "default") throw why;
+    if (refused(why) && !tooMany(why) && this.identity.user !== "default" && (await userOf(connection)) === "default") throw why;
+    this.client.warn("lock commands use the client's connection, where a blocking command can cost a lock", why.message);
     return connection;
   }
 }

@@ -4,7 +4,7 @@ import type { Redis, RedisOptions } from "ioredis";
 import type { Client } from "./client.cjs";
 import type { Command } from "./connection.cjs";
 import { refused, tooMany } from "./errors.cjs";
-import type { Identity } from "./identity.cjs";
+import { socket } from "./internals.cjs";
 
 /** Replaces these settings of the application's client. */
 const SETTINGS: RedisOptions = {
@@ -41,7 +41,7 @@ export function own(client: Client, node: RedisOptions, db?: number): Transport 
     async open(fail) {
       redis.on("error", fail).on("end", () => fail()).on("connect", () => {
         // ioredis 6 drops the reply of a full node, which closes the connection during the handshake.
-        redis.stream.unref().once("data", (reply) => tooMany(reply) && fail(new Error(String(reply).slice(1).trim())));
+        socket(redis)?.unref().once("data", (reply) => tooMany(reply) && fail(new Error(String(reply).slice(1).trim())));
       });
       await redis.connect();
       // ioredis 5 doesn't wait for the reply to AUTH. After a refusal, commands would run as the default user.
@@ -52,19 +52,15 @@ export function own(client: Client, node: RedisOptions, db?: number): Transport 
 }
 
 /** why is the error of this package's own connection. */
-export function borrowed(client: Client, { db, user }: Identity, why: Error): Transport {
-  const { redis } = client;
+export function borrowed(client: Client, db: number, why: Error): Transport {
   let close: (error: Error) => void;
   return {
     awaited: `the client's connection, after: ${why.message}`,
     open: (fail) => Promise.resolve(void (close = fail)),
     async call(name, ...args) {
-      if (!client.isReadyAs(user)) return close(new Error(`the client is no longer connected as ${user}`));
-      const selected = client.identity.current.db;
-      if (selected === db) return redis.call(name, ...args);
-      const replies = (await redis.pipeline().select(db).call(name, ...args).select(selected).exec())!;
-      for (const [error] of replies) if (error) throw error;
-      return replies[1]![1];
+      if (client.redis.status !== "ready") return close(new Error("the client is no longer connected"));
+      const reply = await client.database.visit(db, name, args);
+      return reply === "QUEUED" ? close(new Error("the client is in a transaction")) : reply;
     },
   };
 }

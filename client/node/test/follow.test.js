@@ -3,22 +3,27 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { Locks } from "redfence";
-import { connect, info, Redis, server, token, url } from "./support.js";
+import { connect, info, Redis, server, token, until, url } from "./support.js";
 
 const user = (name, ...rules) => server.call("ACL", "SETUSER", name, "on", ">secret", "+@all", "~*", ...rules);
 const userOf = (lock) => lock.run(() => info(lock.name, "user"), { wait: 0 });
 const kinds = {
-  single: () => connect(),
-  pipelining: () => connect({ enableAutoPipelining: true }),
-  cluster: () => connect({}, new Redis.Cluster([url])),
+  single: (options) => connect(options),
+  pipelining: (options) => connect({ ...options, enableAutoPipelining: true }),
+  cluster: ({ lazyConnect, ...redisOptions } = {}) => connect({}, new Redis.Cluster([url], { lazyConnect, redisOptions })),
 };
 
 for (const [kind, make] of Object.entries(kinds)) {
-  test(`${kind}: locks have the user of an auth() before new Locks()`, async () => {
-    const [client, name] = [make(), `before:${kind}`];
-    await user(name);
+  test(`${kind}: after an auth() before new Locks(), locks borrow the client only for NOPERM`, async () => {
+    const [client, name] = [make({ username: "guest", password: "secret", lazyConnect: true }), `before:${kind}`];
+    await Promise.all([user(name), user("guest", "resetkeys", "~open")]);
+    await client.connect();
     await client.auth(name, "secret");
-    assert.equal(await userOf(new Locks(client).mutex(name)), name);
+    const locks = new Locks(client);
+    assert.equal(await userOf(locks.mutex(name)), name);
+    assert.equal(await userOf(locks.mutex("open")), "guest");
+    await locks.mutex("open").run(() => user("guest", "resetkeys"));
+    assert.equal(await server.exists("open"), 0);
   });
 
   test(`${kind}: after a later auth(), a BLPOP delays no lock`, async () => {
@@ -57,11 +62,11 @@ test("a reconnect undoes auth() for new locks", async () => {
   assert.equal(await userOf(lock), "default");
 });
 
-test("locks follow every form of SELECT, but not one that fails", async () => {
+test("locks follow a SELECT, but not one that fails", async () => {
   const client = connect();
   await client.call("SELECT", 5);
   const lock = new Locks(client).mutex("forms");
-  const moves = [() => {}, () => client.select(6), () => client.call("Select", 7), () => assert.rejects(client.select(99_999))];
+  const moves = [() => {}, () => client.select(6), () => client.call("select", 7), () => assert.rejects(client.select(99_999))];
   for (const move of [...moves, () => client.pipeline().select(8).exec()]) {
     await move();
     assert.equal(await lock.run(() => client.exists("forms")), 1, `${move}`);
@@ -131,3 +136,104 @@ for (const event of ["connect", "ready"]) {
     assert.equal(await new Locks(client).mutex(event).run(() => client.exists(event)), 1);
   });
 }
+
+test("a lock object stays in its database while it is held or awaited", async (t) => {
+  const [client, warned] = [connect(), t.mock.method(process, "emitWarning", () => {})];
+  const { read, write } = new Locks(client).rwlock("pinned");
+  const [grant, waiter] = [await write.acquire(), write.acquire()];
+  await client.select(1);
+  await assert.rejects(read.acquire({ wait: 0 }), { name: "LockHeldError" });
+  await grant.release();
+  await assert.rejects(write.acquire({ wait: 0 }), { name: "LockHeldError" });
+  await (await waiter).release();
+  for (const lock of [read, write]) assert.equal(await lock.run(() => client.exists("pinned")), 1);
+  assert.equal(warned.mock.calls.filter((call) => /fragile/.test(call.arguments[0])).length, 1);
+});
+
+test("a SELECT in an aborted transaction moves no lock, and the next one does", async () => {
+  const client = connect();
+  const lock = new Locks(client).mutex("aborted");
+  await client.watch("aborted:key");
+  await server.set("aborted:key", 1);
+  assert.equal(await client.multi().select(2).exec(), null);
+  assert.equal(await lock.run(() => server.exists("aborted")), 1);
+  await client.select(2);
+  assert.equal(await lock.run(() => client.exists("aborted")), 1);
+});
+
+test("a blocked client delays an acquire only if its SELECT has no reply", async () => {
+  const client = connect();
+  const lock = new Locks(client).mutex("unsure");
+  await client.select(2);
+  client.blpop("never", 0).catch(() => {});
+  assert.equal(await lock.run(() => connect({ db: 2 }).exists("unsure")), 1);
+  client.select(3).catch(() => {});
+  await assert.rejects(lock.run(assert.fail, { signal: AbortSignal.timeout(1) }), { name: "TimeoutError" });
+  await assert.rejects(lock.run(assert.fail, { wait: 0 }), { name: "UnavailableError", message: /SELECT/ });
+});
+
+for (const quota of [1, 9]) {
+  test(`the option db turns following off, with a quota of ${quota}`, async () => {
+    await user(`fixed${quota}`, `maxclients=${quota}`);
+    const client = connect({ username: `fixed${quota}`, password: "secret" });
+    await client.call("SELECT", 2);
+    assert.equal(await new Locks(client, { db: 0 }).mutex("fixed").run(() => server.exists("fixed")), 1);
+    assert.match(await client.client("INFO"), / db=2 /);
+  });
+}
+
+test("bad options are refused", () => {
+  for (const options of [{ db: -1 }, { db: "2" }, { db: 0.5 }, { flushTimeout: NaN }, { flushTimeout: "0" }]) {
+    assert.throws(() => new Locks(server, options), RangeError);
+  }
+});
+
+for (const flushTimeout of [0, 50]) {
+  test(`a flushTimeout of ${flushTimeout} lets a release overtake`, { timeout: 30_000 }, async () => {
+    const client = connect();
+    const lock = new Locks(client, { flushTimeout }).mutex("flush", { ttl: 600_000 });
+    await lock.run(() => void Promise.allSettled([client.blpop("never", 600), client.set("flush:value", 1)]));
+    assert.equal(await server.exists("flush", "flush:value"), 0);
+  });
+}
+
+test("locks, waits and a failover leave the client untouched", async () => {
+  const [client, control] = [connect(), connect()];
+  const [id] = await Promise.all([client.client("ID"), control.ping()]);
+  const methods = (object) => Object.entries(object).filter(([name, value]) => typeof value === "function" && name !== "auth");
+  const before = [client, Redis.prototype].map(methods);
+  await client.multi({ pipeline: false });
+  const lock = new Locks(client).mutex("untouched");
+  assert.deepEqual(await client.exec(), []);
+  const [grant, waiter] = [await lock.acquire(), lock.run(token)];
+  await until(async () => (await info("untouched", "waiting")) === 1);
+  await server.client("KILL", "ADDR", await info("untouched", "client-addr"));
+  const write = new Redis.Command("set", ["untouched:value", 1]);
+  const [written, callbacks] = [client.sendCommand(write), methods(write)];
+  await Promise.all([grant.release(), waiter, written]);
+  assert.deepEqual([client, Redis.prototype, write].map(methods), [...before, callbacks]);
+  assert.equal(await client.client("ID"), id);
+  const [calls, expected] = [client, control].map((one) => {
+    let stack;
+    one.stream.write = () => (stack = new Error().stack);
+    one.get("key").catch(() => {});
+    return stack;
+  });
+  assert.equal(calls, expected);
+});
+
+test("a lazy proxy of the client works", async () => {
+  const real = connect();
+  const client = new Proxy({}, { get: (_, key) => real[key]?.bind?.(real) ?? real[key], set: (_, key, value) => Reflect.set(real, key, value) });
+  const lock = new Locks(client).mutex("proxied");
+  await user("proxied");
+  await client.auth("proxied", "secret");
+  assert.equal(await userOf(lock), "proxied");
+});
+
+test("iovalkey works, and a Cluster without a private member is refused", async () => {
+  const { default: Valkey } = await import("iovalkey");
+  for (const client of [new Valkey(url), new Valkey.Cluster([url])]) assert(await new Locks(connect({}, client)).mutex("valkey").run(token));
+  const odd = Object.assign(new Redis.Cluster([url], { lazyConnect: true }), { connectionPool: {} });
+  assert.throws(() => new Locks(odd), /not supported.*connectionPool/);
+});

@@ -63,7 +63,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   const [command, id, ...args] = line.split(" ");
   if (command === "hold") run(id, ...args).then((outcome) => console.log(id, outcome));
   if (command === "loop") loop(...args).then((outcome) => console.log(id, outcome));
-  if (command === "send") client.call(...args).then(() => console.log(id, "ok"));
+  if (command === "send") client[args[0].toLowerCase()](...args.slice(1)).then(() => console.log(id, "ok"));
   if (command === "check") console.log(id, String(holds[id].grant.held));
   if (command === "leave") holds[id].leave();
   if (command === "cancel") holds[id].controller.abort();

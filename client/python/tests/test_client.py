@@ -2,6 +2,7 @@
 
 import asyncio
 import copy
+import os
 import socket
 import threading
 from concurrent.futures import CancelledError, ThreadPoolExecutor
@@ -12,13 +13,13 @@ import redis.asyncio
 from helpers import connections, token_of, until
 
 import redfence.asyncio
-from redfence import LockError, LockHeld, Locks, _dispatcher
+from redfence import LockError, LockHeld, Locks, Unavailable, _dispatcher, _inquiry, _private
 
 MOVES = {
     "select": lambda client: client.select(2),
-    "one string": lambda client: client.execute_command("select 2"),
+    "lower case": lambda client: client.execute_command("select", b"2"),
     "pipeline": lambda client: client.pipeline(transaction=False).ping().select(2).execute(),
-    "another client of the pool": lambda client: redis.Redis(connection_pool=client.connection_pool).select(2),
+    "transaction": lambda client: client.pipeline().select(1).select(2).ping().execute(),
     "new pool": lambda client: setattr(client, "connection_pool", redis.ConnectionPool(**client.get_connection_kwargs() | {"db": 2})),
 }
 
@@ -41,7 +42,7 @@ def test_locks_follow_the_database_and_a_grant_stays(address, server, name, held
     assert client.get(name) == b"rival" and not server.exists(name)
 
 
-def test_a_connection_is_asked_once_and_a_reconnect_undoes_select(login, server, name, held_in_2):
+def test_a_connection_is_asked_once_and_a_reconnect_moves_no_lock(login, server, name, held_in_2, caplog):
     client = redis.Redis(**login())
     client.select(2)
     lock = Locks(client).mutex(name)
@@ -49,18 +50,70 @@ def test_a_connection_is_asked_once_and_a_reconnect_undoes_select(login, server,
     own = str(client.client_id())
     assert lock.locked() and [c["cmd"] for c in server.client_list() if c["id"] == own] == ["client|id"]
     server.client_kill_filter(_id=own)
-    until(lambda: not lock.locked())
-    assert not client.exists(name)
+    client.connection_pool.disconnect()
+    assert not client.exists(name) and lock.locked() and caplog.text.count("fragile") == 1
 
 
-def test_connections_in_two_databases_are_an_error(address, name):
-    client = redis.Redis(**address)
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_select_outlasts_its_connection_before_any_acquire(address, name, held_in_2):
+    lock = Locks(client := redis.Redis(**address)).mutex(name)
     client.select(2)
-    token_of(lock := Locks(client).mutex(name))
+    if not (child := os.fork()):
+        try:
+            os._exit(0 if lock.locked() else 1)
+        finally:
+            os._exit(2)
     with client.client():
-        client.ping()
-        with pytest.raises(LockError, match="databases 0 and 2"):
-            token_of(lock)
+        assert not client.exists(name) and lock.locked() and os.waitpid(child, 0)[1] == 0
+
+
+def test_asyncio_follows_select(address, name, held_in_2):
+    async def main():
+        async with redis.asyncio.Redis(**address) as client:
+            await client.select(2)
+            assert await (lock := redfence.asyncio.Locks(client).mutex(name)).locked()
+            for db, move in (1, client.select(1)), (2, client.pipeline().select(2).execute()):
+                await move
+                await client.connection_pool.disconnect()
+                assert await lock.locked() == (db == 2)
+
+    asyncio.run(main())
+
+
+def test_a_lock_object_stays_in_its_database_while_it_is_held_or_awaited(address, name, info):
+    lock = Locks(client := redis.Redis(**address)).rwlock(name)
+    with lock.write:
+        client.select(1)
+        with pytest.raises(LockHeld):
+            token_of(lock.read, 0)
+    with ThreadPoolExecutor(1) as threads, Locks(client, db=0).mutex(name):
+        client.select(0)
+        waiter = threads.submit(token_of, lock.read)
+        until(lambda: info()["waiting"])
+        client.select(1)
+        assert lock.write.locked()
+    with lock.write:
+        assert waiter.result() and client.exists(name)
+
+
+@pytest.mark.parametrize("quota", [1, 9])
+def test_the_option_db_turns_following_off(login, server, name, caplog, quota):
+    (client := redis.Redis(**login(f"maxclients={quota}"))).select(2)
+    with Locks(client, db=0).mutex(name):
+        assert server.exists(name)
+    assert client.client_info()["db"] == 2 and "fragile" not in caplog.text
+    for bad in -1, "2", True:
+        with pytest.raises(ValueError, match="db must"):
+            Locks(client, db=bad)
+
+
+def test_a_select_whose_argument_is_unknown_needs_a_reply(address, name, held_in_2, monkeypatch):
+    monkeypatch.setattr(_private, "CALLERS_MAX", 0)
+    lock = Locks(client := redis.Redis(**address)).mutex(name)
+    client.select(2)
+    with client.client(), pytest.raises(Unavailable, match="SELECT"):
+        lock.locked()
+    assert lock.locked()
 
 
 def test_without_client_info_only_an_earlier_select_is_an_error(login, name, held_in_2):
@@ -95,24 +148,6 @@ def test_after_a_later_auth_a_busy_pool_delays_no_lock(address, login, name, inf
         assert info()["user"] == name
 
 
-def test_the_commands_of_the_application_wait_for_a_borrowed_connection(address, login, name):
-    async def in_task():
-        async with redis.asyncio.Redis(**address) as client:
-            await client.auth("secret", name)
-            task = asyncio.create_task(redfence.asyncio.Locks(client).mutex(name).locked())
-            while not task.done():
-                assert (await client.client_info())["user"] == name
-            return task.result()
-
-    (client := redis.Redis(**address)).auth("secret", login()["username"])
-    lock = Locks(client).mutex(name)
-    with ThreadPoolExecutor(1) as threads:
-        future = threads.submit(lambda: [token_of(lock, 0) for _ in range(20)])
-        while not future.done():
-            assert client.client_info()["user"] == name
-    assert future.result() and not asyncio.run(in_task())
-
-
 def test_a_cluster_client_learns_of_nodes_that_are_named_later(address, name, monkeypatch):
     locks, both = Locks(redis.RedisCluster(**address)), "return {{0, 16383, {ARGV[1], ARGV[2]}, {'localhost', ARGV[2]}}}"
     monkeypatch.setattr(_dispatcher, "SLOTS", ("EVAL", both, 0, *address.values()))
@@ -121,18 +156,29 @@ def test_a_cluster_client_learns_of_nodes_that_are_named_later(address, name, mo
 
 
 @pytest.mark.parametrize("kind", ["Redis", "RedisCluster"])
-def test_locks_have_the_user_of_auth(address, login, name, info, kind):
-    async def in_task():
-        async with getattr(redis.asyncio, kind)(**address) as client:
-            await client.auth("secret", name)
-            async with redfence.asyncio.Locks(client).mutex(name):
+@pytest.mark.parametrize("when", ["early", "late"])
+def test_after_auth_locks_borrow_the_client_only_for_noperm(login, server, name, info, caplog, kind, when):
+    def configured(keys):
+        server.execute_command("ACL", "SETUSER", "guest", "reset", "on", ">secret", "+@all", keys)
+        return login() | {"username": "guest"}
+
+    def in_thread(keys):
+        with getattr(redis, kind)(**configured(keys)) as client:
+            locks = when == "late" and Locks(client)
+            client.auth("secret", name)
+            with (locks or Locks(client)).mutex(name):
                 return info()["user"]
 
-    login()
-    (client := getattr(redis, kind)(**address)).auth("secret", name)
-    with Locks(client).mutex(name):
-        assert info()["user"] == name
-    assert asyncio.run(in_task()) == name
+    async def in_task(keys):
+        async with getattr(redis.asyncio, kind)(**configured(keys)) as client:
+            locks = when == "late" and redfence.asyncio.Locks(client)
+            await client.auth("secret", name)
+            async with (locks or redfence.asyncio.Locks(client)).mutex(name):
+                return info()["user"]
+
+    for keys in "~*", "resetkeys":
+        assert in_thread(keys) == asyncio.run(in_task(keys)) == ("guest" if (when, keys) == ("early", "~*") else name)
+        assert ("client's connection" in caplog.text) == ((when, keys) == ("early", "resetkeys"))
 
 
 def test_a_grant_gets_the_password_of_a_new_pool(login, server, name):
@@ -151,7 +197,8 @@ def test_a_grant_stays_in_its_database_on_a_borrowed_connection(login, server, n
     assert client.get(name) == b"rival" and not server.exists(name)
 
 
-def test_a_dead_connection_of_the_application_is_given_up(address, name):
+def test_a_dead_connection_of_the_application_stays_open_and_stops_no_lock(address, name, monkeypatch, caplog):
+    monkeypatch.setattr(_inquiry, "ASK_TIMEOUT", 0.3)
     client, (near, far) = redis.Redis(**address, socket_timeout=600), socket.socketpair()
     client.ping()
     (connection,) = client.connection_pool._available_connections
@@ -160,8 +207,7 @@ def test_a_dead_connection_of_the_application_is_given_up(address, name):
         (cancel := threading.Event()).set()
         with pytest.raises(CancelledError):
             Locks(client).mutex(name, ttl=3).acquire(cancel=cancel)
-        until(lambda: connection._sock is not near)
-        assert token_of(Locks(client).mutex(name), 0)
+        assert token_of(Locks(client).mutex(name), 0) and connection._sock is near and "no reply to CLIENT INFO" in caplog.text
     assert client.ping()
 
 
@@ -195,19 +241,25 @@ def test_the_timeouts_of_the_client_apply(address):
 
 
 @pytest.mark.parametrize("kind", ["Redis", "RedisCluster"])
-def test_the_task_and_the_socket_end_with_the_client(login, server, name, monkeypatch, kind):
+def test_the_task_and_the_socket_end_with_close(login, server, name, monkeypatch, kind):
     def aged(locks):
         locks._driver.shared.since -= 600
-        return locks.mutex(name)
+        return locks
 
     async def in_task():
-        async with getattr(redis.asyncio, kind)(**login()) as client, aged(redfence.asyncio.Locks(client)):
-            pass
+        async with getattr(redis.asyncio, kind)(**login()) as client:
+            await (locks := aged(redfence.asyncio.Locks(client))).mutex(name).locked()
         await asyncio.wait_for(asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()}), 30)
+        until(lambda: len(connections(server, name)) == 1)
+        idle = connections(server, name)
+        assert not await locks.mutex(name).locked() and connections(server, name) == idle
+        await locks.aclose()
+        await asyncio.to_thread(until, lambda: not connections(server, name))
 
     monkeypatch.setattr(_dispatcher, "IDLE_MAX", 600)
     threads = set(threading.enumerate())
     asyncio.run(in_task())
     with getattr(redis, kind)(**login()) as client:
-        token_of(aged(Locks(client)))
+        token_of((locks := aged(Locks(client))).mutex(name))
+        locks.close()
     until(lambda: not connections(server, name) and set(threading.enumerate()) <= threads)

@@ -1,4 +1,4 @@
-"""Sends lock commands on the application's connections, while the package can't open its own."""
+"""Sends lock commands through the application's client, while the package's own connection is refused."""
 
 from collections import deque
 from collections.abc import Iterator
@@ -6,20 +6,23 @@ from typing import Any
 
 import redis
 
-from ._driver import Command, Driver, Signal, countdown
+from ._driver import Command, Driver, Signal, resolved
 from ._identity import Identity
-from ._pool import Pool
+from ._private import is_connected, is_idle
+
+IDLE_POLL = 0.001  # seconds between two checks for an idle connection
 
 
 class Borrowed:
-    """Stands in for the package's connection. Each pipeline takes a connection of the application for one round trip."""
+    """Stands in for the package's connection, with one pipeline of the client at a time."""
 
-    def __init__(self, driver: Driver, source: Any, identity: Identity, why: Exception) -> None:
+    def __init__(self, driver: Driver, db: int, why: Exception) -> None:
         self.why = why  # the package has no connection of its own
-        self._driver, self._source, self._identity = driver, source, identity
+        self._driver, self._db = driver, db
         self._unsent: list[Command] = []
         self._replies: deque[Any] = deque()
         self._running = False
+        self._may_ask = not driver.cluster
         self._error: Exception | None = None
 
     async def send(self, commands: list[Command]) -> None:
@@ -42,26 +45,46 @@ class Borrowed:
         await signal.wait_for(seconds)
 
     async def _run(self, commands: list[Command]) -> None:
+        source, loop = self._driver.source, self._driver.loop()
         try:
+            while not is_idle(source, loop):  # the pool would open a connection that is refused too, or lacks the application's AUTH
+                if self._error or not is_connected(source, loop):
+                    raise redis.ConnectionError("it is closed")
+                await self._driver.signal().wait_for(IDLE_POLL)
             self._replies += await self._exchange(commands)
         except BaseException as error:  # noqa: BLE001 - replies raises it, also after a cancellation
             self._error = redis.ConnectionError(f"{self.why}, and the client's connection failed: {error}")
 
     async def _exchange(self, commands: list[Command]) -> list[Any]:
-        pool, waiting, replies = Pool.of(self._driver, self._source), countdown(self._driver.timeouts.reply), []
-        states = pool.of_user(self._identity.user, configured := Identity.configured(self._source))
-        async with pool.borrow([*states], lambda: bool(states) and not self._error) as (raw, connection):
-            if not (state := pool.state(raw)) or state.db is None or (state.user or configured.user) != self._identity.user:
-                return [redis.ConnectionError("the client's user has changed")] * len(commands)
-            moved, verified = state.db != self._identity.db, state.verified
-            await connection.send([("SELECT", self._identity.db), *commands, ("SELECT", state.db)] if moved else commands)
-            state.verified = verified
-            for _ in range(len(commands) + 2 * moved):
-                try:
-                    replies.append(await connection.read(waiting))
-                except redis.ResponseError as error:
-                    replies.append(error)
-        return replies[1:-1] if moved else replies
+        driver = self._driver
+        pipeline = driver.client.pipeline(transaction=False)
+        options = {"target_nodes": driver.client.get_primaries()[0]} if driver.cluster else {}
+        if not driver.cluster:
+            pipeline.connection_pool = driver.source  # the client may have a new one, for other nodes
+        db = await self._database(pipeline)
+        # A retry of the pipeline begins in the configured database. As one string, a SELECT has no callback.
+        moves = not db == self._db == Identity.configured(driver.source).db
+        for command in [(f"SELECT {self._db}",), *commands, (f"SELECT {db}",)] if moves else commands:
+            pipeline.execute_command(*command, **options)
+        replies: list[Any] = await resolved(pipeline.execute(raise_on_error=False))
+        if moves and isinstance(replies[0], Exception):
+            return replies[:1] * len(commands)
+        return replies[1:-1] if moves else replies
+
+    async def _database(self, pipeline: Any) -> int:
+        """Return the database of the connection, which the pipeline then keeps."""
+        try:
+            if self._may_ask:
+                return Identity.parse(await resolved(pipeline.immediate_execute_command("CLIENT", "INFO"))).db
+        except redis.ResponseError:
+            self._may_ask = False
+        except BaseException:
+            await resolved(pipeline.reset())
+            raise
+        return Identity.chosen(self._driver).db
+
+    def pause(self) -> None:
+        pass
 
     async def close(self) -> None:
         self._error = redis.ConnectionError("the connection was closed")

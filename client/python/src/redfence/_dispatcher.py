@@ -4,6 +4,7 @@ Callers only set flags and wait for signals. So a hung node can't block a caller
 """
 
 import asyncio
+import contextvars
 import heapq
 import itertools
 import math
@@ -27,6 +28,7 @@ from ._nodes import SLOTS, Nodes
 PIPELINE_MAX = 256  # commands without a reply, which is all that a renewal can find ahead of it, apart from other renewals
 RENEWALS_MAX = 1024  # likewise, up to which renewals are sent
 IDLE_MAX = 10.0  # seconds for which the connection is kept without a request
+PARK = 0.02  # seconds without a request after which a task leaves the connection to a timer, since a shutdown may await all tasks
 TICK = 0.01  # seconds to which timers are rounded up, so that their commands share a pipeline
 HEARTBEAT = 1.0  # seconds for which LOCK.POLL blocks, unless a notice or another command arrives
 CHECK = 0.05  # seconds between two checks of the silence, while a reply is due
@@ -45,14 +47,17 @@ class Priority(IntEnum):
 
 
 T = TypeVar("T")
-Steps = Generator[float | tuple[Priority, list[Command]], Any, T]
-"""Yields commands and receives their replies, errors included. Or yields a time and sleeps, until then or until it is woken."""
+Steps = Generator["float | tuple[Priority, list[Command]] | Dispatcher", Any, T]
+"""Yields commands and receives their replies, errors included. Or yields a time and sleeps, until then or until it is woken.
+
+Or yields another dispatcher, and continues there.
+"""
 Job = Steps[None]
 Part = tuple[Job, list[Command]]
 
 
 class Dispatcher:
-    """Any thread may call start, wake and close_when_idle. The rest belongs to the background job, which ends when it is idle."""
+    """Any thread may call start, wake and close. The rest belongs to the background job, which ends when it is idle."""
 
     def __init__(self, driver: Driver, identity: Identity) -> None:
         self.pid, self.loop = os.getpid(), driver.loop()
@@ -76,16 +81,14 @@ class Dispatcher:
         self._needs: dict[Job, tuple[float, bytes]] = {}  # each job's failover delay, and a name that it may write
         self._failovers = 0  # since the last reply. Each doubles the delay, in case a command is slow on every node.
         self._linger = self._active = 0.0
+        self._parked: asyncio.TimerHandle | None = None
 
     @classmethod
     def of(cls, driver: Driver, identity: Identity | None = None) -> "Dispatcher":
         """Return the client's dispatcher in this process and event loop, by default for the database and user of its settings."""
-        driver.watch_close()
         identity = identity or Identity.configured(driver.source)
         key, known = (os.getpid(), id(driver.loop()), endpoint(driver.source), identity), driver.shared.dispatchers
         dispatcher: Dispatcher = known.get(key) or known.setdefault(key, cls(driver, identity))
-        if dispatcher.nodes.outdated:
-            dispatcher = known[key] = cls(driver, identity)
         return dispatcher
 
     def start(self, job: Job, failover_delay: float, name: bytes) -> None:
@@ -98,11 +101,15 @@ class Dispatcher:
         self._inbox.append((job, new))
         self._notify()
 
-    def close_when_idle(self, seconds: float) -> object:
-        """Limit the idle time until the next start. Return the runner if it ends at once."""
-        self._linger = min(self._linger, seconds)
+    async def close(self) -> None:
+        """Close the connection now, or after the last open job."""
+        self._linger = 0
         self._signal.set()
-        return None if seconds or self._needs else self.runner
+        if self._parked:
+            self._spawn()
+        until = monotonic() + DELAY_MAX
+        while (self.runner or self._parked) and not self._needs and monotonic() < until:
+            await self._driver.signal().wait_for(TICK / 10)
 
     def _notify(self) -> None:
         self._signal.set()
@@ -115,19 +122,24 @@ class Dispatcher:
     def _resume(self) -> None:
         """Start the background job if there is work. That includes after a cancellation: blocks that are exiting still need renewals."""
         if not self._running.locked() and self._busy() and os.getpid() == self.pid:
-            self._driver.spawn(self._run(), self._resume)
+            self._spawn()
+
+    def _spawn(self) -> None:
+        self._driver.spawn(self._run(), self._resume)
 
     async def _run(self) -> None:
         if not self._running.acquire(blocking=False):
             return
         try:
-            self.runner = self._driver.caller()
+            if self._parked:
+                self._parked.cancel()
+            self.runner, self._parked = self._driver.caller(), None
             try:
                 while os.getpid() == self.pid and await self._turn():
                     pass
             except asyncio.CancelledError:  # the event loop is about to close
                 self._linger = 0
-            if os.getpid() == self.pid:
+            if os.getpid() == self.pid and not self._parked:
                 await self._disconnect(None)
                 await self.nodes.stop_search()
         finally:
@@ -180,6 +192,12 @@ class Dispatcher:
         if until <= now:
             return False
         seconds = max(min(until, await self.fallback.close_idle(), self._timers[0][0] if self._timers else until) - now, 0)
+        if self.loop and connection and not self._busy():
+            if now >= self._active + PARK:
+                connection.pause()
+                self._parked = asyncio.get_running_loop().call_later(seconds, self._spawn, context=contextvars.Context())
+                return False
+            seconds = min(seconds, PARK)
         if self._flights and connection:
             seconds = min(seconds, CHECK if self._unanswered else max(HEARTBEAT + DELAY_MIN - self._silence, CHECK))
             await connection.wait(self._signal, seconds)
@@ -210,6 +228,10 @@ class Dispatcher:
             return
         if isinstance(step, tuple):
             self._outbox[step[0]].append((job, step[1]))
+        elif isinstance(step, Dispatcher):
+            self._active = monotonic()
+            self.fallback.leave(job)
+            step.start(job, *self._needs.pop(job))
         else:
             self._sleeping[job] = step + -step % TICK if math.isfinite(step) else step, next(self._order), job
             heapq.heappush(self._timers, self._sleeping[job])

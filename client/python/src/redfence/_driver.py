@@ -2,13 +2,15 @@
 
 import inspect
 import itertools
-import os
+import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Iterator
+from contextlib import suppress
+from copy import copy
 from dataclasses import dataclass, field
 from time import monotonic
 from typing import Any, NamedTuple, Protocol
-from weakref import WeakKeyDictionary, WeakValueDictionary, ref
+from weakref import WeakKeyDictionary, WeakValueDictionary
 
 Command = tuple[bytes | str | int, ...]
 Address = tuple[str, int]
@@ -19,7 +21,6 @@ TIMEOUT = 7.0  # for a connection or a reply, unless the client allows more. It 
 CONNECT_TIMEOUT_MAX = 30.0  # bounds the dials that are open at a time
 # The failover delay is the silence after which another connection is tried: a part of the TTL or of the caller's time, within bounds.
 DELAY_PART, DELAY_MIN, DELAY_MAX = 0.1, 0.2, 1.0
-CLOSED_IDLE_MAX = 1.0  # for the connection after a client was closed, but not its pool. Other clients may share both.
 SINGLE_CONNECTION = "single_connection_client is not supported: locks need their own connections, which would lack its SELECT or AUTH"
 
 
@@ -52,6 +53,9 @@ class Connection(Protocol):
     async def wait(self, signal: Any, seconds: float) -> None:
         """Like signal.wait_for, but a new reply also ends it."""
 
+    def pause(self) -> None:
+        """Stop reading until the next wait."""
+
 
 @dataclass
 class Shared:
@@ -63,6 +67,26 @@ class Shared:
     name_refused: bool = False  # the ACL forbids CLIENT SETNAME; each further attempt would be logged
     dispatchers: WeakValueDictionary[object, Any] = field(default_factory=WeakValueDictionary)
     inquiries: WeakValueDictionary[tuple[int, int], Any] = field(default_factory=WeakValueDictionary)  # by process and event loop
+    known: bool = False  # the database needs no inquiry
+    moved: bool = False  # a SELECT has chosen an unknown one
+    selected: dict[int, int] = field(default_factory=dict)  # the last choice, by the configured database. A new setting overrides it.
+    login: Callable[[], str | None] = lambda: None  # returns the user of the last AUTH
+    passwords: dict[str, tuple[Any, Any]] = field(default_factory=dict, repr=False)  # by user: of its AUTH, and of the settings then
+    other_user: bool | None = None  # whether the client may have logged in unseen
+    warnings: set[str] = field(default_factory=set)
+
+    @staticmethod
+    def of(source: Any) -> "Shared":
+        return _shared.get(source) or _shared.setdefault(source, Shared())
+
+    def select(self, source: Any, db: int) -> None:
+        self.selected, self.moved, self.known = {int(settings(source).get("db") or 0): db}, False, True
+
+    def warn(self, message: str, detail: object) -> None:
+        """Log a message once."""
+        if message not in self.warnings:
+            self.warnings.add(message)
+            logging.getLogger("redfence").warning(message, detail)
 
 
 class Timeouts(NamedTuple):
@@ -74,30 +98,25 @@ class Timeouts(NamedTuple):
 _shared: WeakKeyDictionary[Any, Shared] = WeakKeyDictionary()
 
 
-def shorten_idle_time(closed: Any, loop: object) -> list[Any]:
-    """Tell the dispatchers of a client or pool that it was closed. Return the threads or tasks that end at once."""
-    source = getattr(closed, "connection_pool", closed)
-    found = [weak() for weak in _shared[source].dispatchers.valuerefs()] if source in _shared else []
-    own = [dispatcher for dispatcher in found if dispatcher and dispatcher.pid == os.getpid() and dispatcher.loop is loop]
-    return [runner for dispatcher in own if (runner := dispatcher.close_when_idle(0 if source is closed else CLOSED_IDLE_MAX))]
-
-
 class Driver(ABC):
-    """The coroutines of the driver for threads block, and never suspend."""
+    """A client with the pool that it had at one moment. The coroutines of the driver for threads block, and never suspend."""
 
-    def __init__(self, client: Any, cluster: bool) -> None:
-        self.client, self.cluster = client, cluster
-        self.encode: Callable[[Any], bytes] = lambda value: client.get_encoder().encode(value)
-        _shared.setdefault(self.source, Shared())
+    def __init__(self, client: Any, cluster: bool, db: int | None) -> None:
+        self._proxy, self.client, self.cluster, self.db = client, _unwrapped(client), cluster, db
+        self.source = source_of(self.client)
+        self.shared = Shared.of(self.source)
 
-    @property
-    def source(self) -> Any:
-        """The client's current pool, or the Cluster client."""
-        return self.client if self.cluster else self.client.connection_pool
+    def latest(self, client: Any = None) -> "Driver":
+        """Return a driver with the client's present pool. A framework's proxy has a target only in the thread of a request."""
+        with suppress(RuntimeError, LookupError, AttributeError):
+            return type(self)(self.client if client is None else client, self.cluster, self.db)
+        return copy(self)
 
-    @property
-    def shared(self) -> Shared:
-        return _shared.get(self.source) or _shared.setdefault(self.source, Shared())
+    def current(self) -> "Driver":
+        """Return the driver for one acquire. Call it on that of Locks, in the application's thread."""
+        if (now := self.latest(self._proxy)).client is self.client:
+            self.source, self.shared = now.source, now.shared  # a replaced pool must not stay open
+        return now
 
     @property
     def timeouts(self) -> Timeouts:
@@ -108,10 +127,6 @@ class Driver(ABC):
     def failover_delay(self, seconds: float) -> float:
         """Return the failover delay of a command that is useless after so many seconds."""
         return max(min(seconds * DELAY_PART, self.timeouts.shortest, DELAY_MAX), DELAY_MIN)
-
-    @abstractmethod
-    def watch_close(self) -> None:
-        """Have the client and its current pool call shorten_idle_time. redis-py has no event for that."""
 
     @staticmethod
     @abstractmethod
@@ -135,30 +150,21 @@ class Driver(ABC):
     def connection(self, source: Any, address: Address | None, changed: dict[str, Any]) -> Connection:
         """Return a closed connection with the settings of a pool or of the Cluster client, apart from the changed ones."""
 
-    @staticmethod
-    @abstractmethod
-    def adapt(connection: Any, address: Address | None) -> Connection:
-        """Wrap a connection of redis-py."""
 
-    @staticmethod
-    @abstractmethod
-    def socket(connection: Any) -> object:
-        """Return the socket of a connection of redis-py, or None if it is closed."""
+def _unwrapped(proxy: Any) -> Any:
+    """Return the client or pool behind a proxy, which passes on its bound methods."""
+    return getattr(getattr(proxy, "get_encoder", None), "__self__", proxy)
 
-    @staticmethod
-    @abstractmethod
-    def is_local(connection: Any) -> bool:
-        """Report whether an open connection belongs to this process and event loop."""
 
-    @staticmethod
-    @abstractmethod
-    def readable(connection: Any) -> bool:
-        """Report whether the node may have closed an open connection, without reading from it."""
+def source_of(client: Any, pool: Any = None) -> Any:
+    """Return a Cluster client itself. Otherwise return the pool, by default the client's."""
+    return client if hasattr(client, "nodes_manager") else _unwrapped(pool or client.connection_pool)
 
-    @staticmethod
-    @abstractmethod
-    def native(function: Callable[..., Coroutine[Any, Any, Any]]) -> Callable[..., Any]:
-        """Return the function in the form that the client's methods have."""
+
+def wrong_client(client: object, wanted: str) -> TypeError:
+    if any(kind.__module__.startswith("valkey.") for kind in client.__class__.__mro__):
+        return TypeError("valkey-py is not supported: give Locks a client of redis-py with the same settings")
+    return TypeError(wanted)
 
 
 def settings(source: Any) -> dict[str, Any]:
@@ -175,29 +181,6 @@ def countdown(seconds: float, wanted: Callable[[], bool] = lambda: True) -> Call
     """Return a function waiting for a timeout. It counts its calls: with a clock, a blocked event loop would look like a hung node."""
     calls = itertools.count(1)
     return lambda: wanted() and next(calls) * POLL < seconds
-
-
-def wrap_method(target: Any, name: str, wrapper: Callable[..., Any]) -> None:
-    """Route the calls of one object's method through wrapper(target, method, ...), once. It makes no reference cycle."""
-    if (marker := f"_redfence_{name}") in vars(target) and name in vars(target):
-        return
-    own, weak, kind = vars(target).get(name), ref(target), type(target)
-
-    def call(*args: Any, **kwargs: Any) -> Any:
-        return None if (alive := weak()) is None else wrapper(alive, own or getattr(kind, name).__get__(alive), *args, **kwargs)
-
-    async def call_async(*args: Any, **kwargs: Any) -> Any:
-        return await resolved(call(*args, **kwargs))
-
-    vars(target).update({marker: True, name: call_async if inspect.iscoroutinefunction(wrapper) else call})
-    wrap_method(target, "__getstate__", _without_wrappers)
-
-
-def _without_wrappers(target: Any, getstate: Callable[[], Any]) -> Any:
-    """Return the state for copy and pickle. The wrappers of a copy would call the original."""
-    if not isinstance(state := getstate(), dict):
-        return state
-    return {name: value for name, value in state.items() if not name.startswith("_redfence_") and f"_redfence_{name}" not in state}
 
 
 async def resolved(value: Any) -> Any:

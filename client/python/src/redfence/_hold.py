@@ -12,13 +12,12 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from time import monotonic
 from typing import Any, TypeVar
 
-from ._driver import POLL
+from ._driver import POLL, Driver
 from ._errors import LockError, LockLost, Unavailable
 from ._grant import RELEASED, TAKEN, Grant, Lease, lost
-from ._identity import Identity
-from ._inquiry import Inquiry
+from ._identity import Identity, watch
+from ._inquiry import Inquiry, database
 from ._locks import BaseLock
-from ._pool import Pool
 from ._request import Query, Request
 
 # All times are in seconds.
@@ -42,8 +41,12 @@ class BaseHold:
     async def _acquire(self, cancel: threading.Event | None = None) -> Lease:
         if not self._used.acquire(blocking=False):
             raise RuntimeError("the result of hold() can be entered only once: call hold() for each block")
-        deadline = monotonic() + self._wait
-        self._request = Request(self._lock, deadline, await _identity(self._lock, deadline, cancel))
+        deadline, driver = monotonic() + self._wait, self._lock.driver.current()
+        try:
+            self._request = Request(self._lock, driver, deadline, await _identity(self._lock, driver, self, deadline, cancel))
+        except BaseException:
+            self._lock._pin.holds.discard(self)
+            raise
         try:
             tokens, lease = await _result(self._request, cancel)
             self.grant = Grant(self._lock.name, max(tokens), lease)
@@ -56,6 +59,7 @@ class BaseHold:
     async def _finish(self, error: BaseException | None) -> None:
         """Release the lock. Raise LockLost if it was lost, unless error is an interrupt."""
         request, lease, driver = self._request, self._lease, self._lock.driver
+        self._lock._pin.holds.discard(self)
         # A forked child's parent still holds the lock. While the interpreter exits, daemon threads and child processes may still work.
         if sys.is_finalizing() or os.getpid() != request.dispatcher.pid:
             return
@@ -92,31 +96,37 @@ class BaseHold:
 
 
 async def locked(lock: BaseLock) -> bool:
-    query = Query(lock, now := monotonic(), await _identity(lock, now, None))
+    driver, now, call = lock.driver.current(), monotonic(), object()
+    identity = await _identity(lock, driver, call, now, None)
+    lock._pin.holds.discard(call)
+    query = Query(lock, driver, now, identity)
     try:
         return bool(await _result(query))
     finally:
         query.stopped = True
 
 
-async def _identity(lock: BaseLock, deadline: float, cancel: threading.Event | None) -> Identity:
-    """Return the database and the user that the application's client has now."""
-    pool = Pool.of(lock.driver, lock.driver.source)
-    if inquiry := Inquiry.needed(lock, pool):
-        inquiry.waiters.append(signal := lock.driver.signal())
-        while not inquiry.done:
+async def _identity(lock: BaseLock, driver: Driver, hold: object, deadline: float, cancel: threading.Event | None) -> Identity:
+    """Return the database and the user for a hold, and add it to the lock's pin."""
+    watch(driver)
+    if driver.db is None and (inquiry := Inquiry.needed(lock, driver)):
+        if not inquiry.done:
+            inquiry.waiters.append(signal := driver.signal())
+        while not inquiry.done and monotonic() < deadline + REPLY_TIMEOUT:
             if cancel and cancel.is_set():
                 raise CancelledError
-            if monotonic() > deadline + REPLY_TIMEOUT:
-                raise Unavailable(f"lock {lock.name!r}: no node served the request in time: no reply on the client's connection")
             await signal.wait_for(POLL)
-    return pool.identity(Identity.configured(lock.driver.source))
+        if not inquiry.done:
+            raise Unavailable(f"lock {lock.name!r}: no node served the request in time: no reply on the client's connection")
+        if inquiry.error:
+            raise inquiry.error
+    return Identity(lock._pin.enter(hold, database(lock, driver) if driver.db is None else driver.db), Identity.chosen(driver).user)
 
 
 async def _result(query: Query, cancel: threading.Event | None = None) -> Any:
     cancelled = cancel.is_set if cancel else bool
     if not cancelled():
-        query.start(query.lock.driver.failover_delay(min(query.lock.ttl, query.deadline + REPLY_TIMEOUT - monotonic())))
+        query.start(query.driver.failover_delay(min(query.lock.ttl, query.deadline + REPLY_TIMEOUT - monotonic())))
     while not cancelled() and query.result is None:
         if (patience := query.deadline + REPLY_TIMEOUT - monotonic()) <= 0:
             why = query.failure or "no reply"

@@ -1,21 +1,20 @@
-"""The database and the user of a connection. redis-py records neither select() nor auth()."""
+"""The database and the user of locks: what the application has chosen for its client, and what a lock object keeps."""
 
-import io
-import re
+import os
+import threading
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, NamedTuple
+from weakref import ref
 
-import redis
-
-from ._driver import Connection, settings, text
-
-_CHANGE = re.compile(rb"\*\d\r\n\$\d\r\n(?i:select|auth|hello|reset)\r\n")
+from ._driver import Driver, Shared, settings, source_of, text
+from ._private import Call, current_call, is_connected, socket_of
 
 
 class Identity(NamedTuple):
     db: int
     user: str
+    borrows: bool = False  # the user got NOPERM, so the commands go through the application's client
 
     @classmethod
     def configured(cls, source: Any) -> "Identity":
@@ -23,64 +22,92 @@ class Identity(NamedTuple):
         return cls(int(settings(source).get("db") or 0), text(settings(source).get("username") or "default"))
 
     @classmethod
-    async def of(cls, connection: Connection, waiting: Callable[[], bool]) -> "Identity | None":
-        """Ask the node. Return None if the user may not ask."""
-        try:
-            info = text(await connection.ask(("CLIENT", "INFO"), waiting))
-        except (redis.ResponseError, redis.AuthenticationError):
-            return None
-        fields = dict(word.partition("=")[::2] for word in info.strip().split(" "))
+    def parse(cls, info: Any) -> "Identity":
+        """Return that of a reply to CLIENT INFO."""
+        fields = dict(word.partition("=")[::2] for word in text(info).strip().split(" "))
         return cls(int(fields["db"]), fields["user"])
+
+    @classmethod
+    def chosen(cls, driver: Driver) -> "Identity":
+        """Return that of the client's last SELECT, and of its last AUTH while that connection is open."""
+        configured, shared = cls.configured(driver.source), driver.shared
+        return cls(shared.selected.get(configured.db, configured.db), shared.login() or configured.user)
+
+
+def credentials(source: Any, user: str) -> dict[str, Any]:
+    """Return the settings that log in like the user's last AUTH, unless the client's own are newer."""
+    if not (known := Shared.of(source).passwords.get(user)):
+        return {}
+    outdated = user == Identity.configured(source).user and known[1] != settings(source).get("password")
+    return {} if outdated else {"username": user if known[0] else None, "password": known[0]}
+
+
+def watch(driver: Driver) -> None:
+    """Add the response callbacks to the client, unless it has them."""
+    client, shared = driver.client, driver.shared
+    callbacks = getattr(client, "cluster_response_callbacks", None) or client.response_callbacks
+    for command in "SELECT", "AUTH", "HELLO", "RESET":
+        if not isinstance(previous := callbacks.get(command), _Callback):
+            client.set_response_callback(command, _Callback(command, previous, ref(client), driver.loop))
+    if shared.other_user is None:
+        shared.other_user = is_connected(driver.source, driver.loop())
 
 
 @dataclass
-class State:
-    """What is known about one socket of the application."""
+class _Callback:
+    """Takes note of a command that has succeeded. It must not keep the client alive."""
 
-    socket: object
-    db: int | None  # None if it has left that of its settings for one that the package can't follow
-    user: str | None = None  # None is that of its settings
-    verified: bool = True  # false if it was open before the package saw it, or after a change that the node may have refused
-    awaited: bool = False  # an acquire has waited in vain for it to be idle
-    passwords: dict[str, bytes] = field(default_factory=dict, repr=False)  # that it has sent for other users
+    command: str
+    previous: Callable[..., Any] | None
+    client: Callable[[], Any]
+    loop: Callable[[], object]
 
-    def __post_init__(self) -> None:
-        self.former_db = self.db  # before the last SELECT
+    def __call__(self, reply: Any, **options: Any) -> Any:
+        call = None if text(reply) == "QUEUED" else current_call(self.command)
+        if (client := self.client()) is not None:
+            # A copy of a client shares its callbacks, but may have another pool.
+            self._note(source_of(client, call and call.pool), call)
+        return self.previous(reply, **options) if self.previous else reply
 
-    def differs(self, raw: Any) -> bool:
-        """Report whether it differs from the settings of its connection."""
-        return bool(self.user) or self.db != int(raw.db or 0)
+    def _note(self, source: Any, call: Call | None) -> None:
+        shared = Shared.of(source)
+        match self.command, call and call.args:
+            case "SELECT", (db,):
+                shared.select(source, int(db))
+            case "SELECT", _:
+                shared.known, shared.moved = False, True
+            case "RESET", _:
+                shared.select(source, 0)
+                self._log_in(source, call, "default", None)
+            case "AUTH", (password,):
+                self._log_in(source, call, "default", password)
+            case "AUTH", (user, password):
+                self._log_in(source, call, text(user), password)
+            case "HELLO", (_, option, user, password, *_) if str(text(option)).upper() == "AUTH":
+                self._log_in(source, call, text(user), password)
 
-    def set_user(self, raw: Any, user: str) -> None:
-        self.user = None if raw.credential_provider or user == text(raw.username or "default") else user
-
-    def note(self, raw: Any, command: list[bytes]) -> None:
-        """Apply a command that the connection raw has sent."""
-        before = self.db, self.user
-        match command[0].upper(), *command[1:]:
-            case b"SELECT", db if db.isdigit():
-                self.former_db, self.db = self.db, int(db)
-            case (b"RESET",):
-                self.db = 0
-                self.set_user(raw, "default")
-            case b"AUTH", password:
-                self.note(raw, [b"AUTH", b"default", password])
-            case b"AUTH", user, password:
-                self.set_user(raw, text(user))
-                if self.user:
-                    self.passwords[text(user)] = password
-            case b"HELLO", _, option, *rest if option.upper() == b"AUTH":
-                self.note(raw, [option, *rest[:2]])
-        if (self.db, self.user) != before:
-            self.verified = self.awaited = False
+    def _log_in(self, source: Any, call: Call | None, user: str, password: Any) -> None:
+        if call and call.raw and not settings(source).get("credential_provider"):
+            shared, loop, raw = Shared.of(source), self.loop, ref(call.raw)
+            socket = socket_of(call.raw, loop())
+            shared.passwords[user] = password, settings(source).get("password")
+            shared.login = lambda: user if socket_of(raw(), loop()) is socket else None
 
 
-def changes(packed: Any) -> list[list[bytes]]:
-    """Return the commands in the argument of send_packed_command, or none unless one of them may change an identity."""
-    chunks = packed if isinstance(packed, list | tuple) else [packed]
-    if not any(isinstance(chunk, bytes) and _CHANGE.search(chunk) for chunk in chunks):
-        return []
-    stream, commands = io.BytesIO(b"".join(chunks)), []
-    while (head := stream.readline()).startswith(b"*"):
-        commands.append([stream.read(int(stream.readline()[1:]) + 2)[:-2] for _ in range(int(head[1:]))])
-    return commands
+_mutexes: dict[int, Any] = {}  # by process, since a fork may happen while one is locked
+
+
+class Pin:
+    """Keeps a lock object in one database while it is held or awaited."""
+
+    def __init__(self) -> None:
+        self.holds: set[object] = set()
+        self._db = 0
+
+    def enter(self, hold: object, db: int) -> int:
+        """Add a hold, and return its database: that of the others, if there are any."""
+        with _mutexes.setdefault(os.getpid(), threading.RLock()):
+            if not self.holds:
+                self._db = db
+            self.holds.add(hold)
+            return self._db

@@ -1,13 +1,14 @@
 """The kinds of lock and their options."""
 
+import os
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Generic, TypeVar
 
 from ._driver import Command, Driver
 from ._errors import LockError
 from ._grant import Grant
-from ._pool import Pool
+from ._identity import Pin, watch
 
 DEFAULT_TTL = 30.0
 MIN_TTL = 0.1
@@ -24,6 +25,7 @@ class BaseLock:
     options: Command
     _more_names: tuple[str, ...] = field(default=(), repr=False)
     at_most: float | None = field(default=None, kw_only=True)
+    _pin: Pin = field(default_factory=Pin, kw_only=True, repr=False, compare=False)
     # The holds of acquire() and of "with lock", each with its thread or task, and with the frame of its with statement.
     _open: dict[Any, tuple[object, object]] = field(default_factory=dict, init=False, repr=False, compare=False)
 
@@ -37,9 +39,10 @@ class BaseLock:
     def names(self) -> tuple[str, ...]:
         return self.name, *self._more_names
 
-    def _encoded_names(self) -> list[bytes]:
+    def _encoded_names(self, driver: Driver) -> list[bytes]:
         """Return the names as they are sent. Bad input fails here, and not in a pipeline with other locks' commands."""
-        words = [bytes(self.driver.encode(word)) for word in (*self.names, *self.options)]
+        encoder = driver.source.get_encoder()
+        words = [bytes(encoder.encode(word)) for word in (*self.names, *self.options)]
         if sum(map(len, words)) > MAX_BYTES:
             raise ValueError(f"the names and the note of a lock must have at most {MAX_BYTES >> 20} MiB")
         return words[: len(self.names)]
@@ -75,8 +78,15 @@ class RWLock(Generic[L]):
 
 class BaseLocks(Generic[L]):
     def __init__(self, driver: Driver, kind: type[L]) -> None:
+        if driver.db is not None and (isinstance(driver.db, bool) or not isinstance(driver.db, int) or driver.db < 0):
+            raise ValueError(f"db must be None or the number of a database, not {driver.db!r}")
         self._driver, self._kind = driver, kind
-        Pool.of(driver, driver.source)  # watches it from now on
+        watch(driver)
+
+    async def _close(self) -> None:
+        for weak in self._driver.current().shared.dispatchers.valuerefs():
+            if (dispatcher := weak()) and dispatcher.pid == os.getpid() and dispatcher.loop is self._driver.loop():
+                await dispatcher.close()
 
     def mutex(self, name: str, *, ttl: float = DEFAULT_TTL, note: str = "", at_most: float | None = None) -> L:
         """Return an exclusive lock with a lease of ttl seconds. LOCK.INFO shows the holder's note.
@@ -95,7 +105,8 @@ class BaseLocks(Generic[L]):
 
     def rwlock(self, name: str, *, ttl: float = DEFAULT_TTL, at_most: float | None = None) -> RWLock[L]:
         """Return a read-write lock. A mutex of the same name is its write lock."""
-        return RWLock(self._kind(self._driver, name, ttl, ("SHARED",), at_most=at_most), self.mutex(name, ttl=ttl, at_most=at_most))
+        write = self.mutex(name, ttl=ttl, at_most=at_most)
+        return RWLock(replace(write, options=("SHARED",)), write)
 
     def semaphore(self, name: str, permits: int, *, ttl: float = DEFAULT_TTL, at_most: float | None = None) -> L:
         """Return a lock for up to permits holders. All clients must name the same number."""

@@ -8,14 +8,14 @@ from dataclasses import dataclass, field
 from time import monotonic
 from typing import Any
 
-from redis.exceptions import AuthenticationError, NoPermissionError, ResponseError
+from redis.exceptions import NoPermissionError, ResponseError
 from redis.sentinel import MasterNotFoundError
 
 from ._borrowed import Borrowed
-from ._driver import POLL, Address, Command, Connection, Driver, countdown, endpoint, text
-from ._errors import refused, transient
-from ._identity import Identity, State
-from ._pool import Pool
+from ._driver import POLL, Address, Command, Connection, Driver, countdown, endpoint, settings, text
+from ._errors import LockError, refused, transient
+from ._identity import Identity, credentials
+from ._private import forced_host, is_connected
 
 # All times are in seconds.
 AVOID = 30.0  # for so long, a node that has failed is the last choice
@@ -42,10 +42,9 @@ class Nodes:
         self.connection: Connection | Borrowed | None = None
         self.blocking = False  # whether it can't use ASYNC
         self.since = 0.0  # when it was opened
-        self.outdated = False  # it has followed the client to another user
         self.full = False  # a quota has refused the last dial beside it
         self.dials: list[Dial] = []
-        self._driver, self._shared, self._first_source, self._identity, self._wake = driver, driver.shared, driver.source, identity, wake
+        self._driver, self._shared, self._identity, self._wake = driver, driver.shared, identity, wake
         self._sentinel = getattr(driver.source, "sentinel_manager", None)
         self._address: Address | None = None
         self._last_dial, self._slots_after = 0.0, POLL
@@ -54,21 +53,15 @@ class Nodes:
     @property
     def _source(self) -> Any:
         """The pool or the Cluster client. A new pool for the same nodes and user replaces it, since its password is newer."""
-        first, now = self._first_source, self._driver.source
+        first, now = self._driver.source, self._driver.latest().source
         return now if endpoint(now) == endpoint(first) and Identity.configured(now).user == self._identity.user else first
 
     def new_connection(self) -> Connection:
         """Return a closed connection to the current node."""
         return self._driver.connection(self._source, self._address, self._settings())
 
-    def _of_user(self) -> list[State]:
-        return [*Pool.of(self._driver, self._source).of_user(self._identity.user, Identity.configured(self._source)).values()]
-
     def _settings(self) -> dict[str, Any]:
-        """Return the database, and the credentials of an auth() as another user."""
-        db, user = self._identity
-        passwords = [state.passwords[user] for state in self._of_user() if user in state.passwords]
-        return {"db": db} | ({"username": user, "password": passwords[0]} if passwords else {})
+        return {"db": self._identity.db} | credentials(self._source, self._identity.user)
 
     async def open(self, connection: Connection, waiting: Callable[[], bool] | None = None) -> None:
         """Open a connection, and name it. With client_name, redis-py would fail if the name is refused."""
@@ -134,10 +127,10 @@ class Nodes:
                 dial.connection = await self._connect(dial, probe)
             except Exception as error:  # noqa: BLE001 - search raises it
                 dial.error = error
-                if dial.wanted:
+                if dial.wanted and not self._identity.borrows:
                     self._shared.failures[dial.address] = monotonic()
-                if refused(error) and not self.connection and self._of_user():
-                    dial.connection = Borrowed(self._driver, self._source, self._identity, error)
+                if (refused(error) or self._identity.borrows) and not self.connection:
+                    dial.connection = self._borrow(error)
 
         def done() -> None:
             dial.ended = monotonic()
@@ -147,14 +140,24 @@ class Nodes:
         self.dials.append(dial)
         self._last_dial = dial.began
 
+    def _borrow(self, why: Exception) -> Borrowed | None:
+        now = self._driver.latest()
+        driver = now if now.source is self._source else self._driver
+        if not is_connected(driver.source, driver.loop()):
+            return None
+        self._shared.warn("lock commands use the client's connection, where a blocking command can cost a lock: %s", why)
+        return Borrowed(driver, self._identity.db, why)
+
     async def _connect(self, dial: Dial, probe: Command | None) -> Connection:
+        if self._identity.borrows:
+            raise NoPermissionError(f"NOPERM for the user {self._identity.user!r}")
         if self._sentinel or self._driver.cluster:
             nodes, dial.address = await self._discover(dial), None
             dial.address = min(nodes, key=self._rank)
         connection, waiting = self._driver.connection(self._source, dial.address, self._settings()), self._waiting(dial)
         try:
             await self.open(connection, waiting)
-            await self._check_user(connection, waiting)
+            await self._check_database(connection, waiting)
             if probe:
                 await _ask_unless_denied(connection, probe, waiting)
         except BaseException:
@@ -162,14 +165,12 @@ class Nodes:
             raise
         return connection
 
-    async def _check_user(self, connection: Connection, waiting: Callable[[], bool]) -> None:
-        """Require the application's user. A certificate or a connect function may have logged the connection in."""
-        if (user := self._identity.user) == Identity.configured(self._source).user or "username" in self._settings():
-            return
-        if await Identity.of(connection, waiting) != self._identity:
-            if self._of_user():
-                raise AuthenticationError(f"the client's settings lack the credentials of its user {user!r}")
-            self.outdated = True
+    async def _check_database(self, connection: Connection, waiting: Callable[[], bool]) -> None:
+        chosen = self._driver.db is not None or self._shared.selected
+        if chosen and settings(self._source).get("redis_connect_func"):
+            info = await _ask_unless_denied(connection, ("CLIENT", "INFO"), waiting)
+            if info and Identity.parse(info).db != self._identity.db:
+                raise LockError(f"can't lock in database {self._identity.db}: the client's redis_connect_func selects another")
 
     def _waiting(self, dial: Dial) -> Callable[[], bool]:
         return countdown(self._driver.timeouts.connect, lambda: dial.wanted)
@@ -209,7 +210,7 @@ class Nodes:
 
     async def _ask_sentinel(self, connection: Connection, waiting: Callable[[], bool]) -> list[Address]:
         def address(host: Any, port: Any) -> Address:
-            return getattr(self._sentinel, "_force_master_ip", None) or text(host), int(port)
+            return forced_host(self._sentinel) or text(host), int(port)
 
         nodes = [address(*await _ask(connection, ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", self._source.service_name), waiting))]
         if self.connection or self._shared.failures or len(self.dials) > 1:  # otherwise the leader is chosen

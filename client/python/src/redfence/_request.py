@@ -8,12 +8,15 @@ from concurrent.futures import CancelledError
 from time import monotonic
 from typing import Any
 
+from redis.exceptions import NoPermissionError
+
 from ._dispatcher import RETRY_PAUSE, Dispatcher, Job, Priority, Steps
-from ._driver import Command, text
+from ._driver import Command, Driver, text
 from ._errors import LockHeld, transient
 from ._grant import TAKEN, Lease
 from ._identity import Identity
 from ._locks import BaseLock
+from ._private import is_connected, is_idle
 
 # All times are in seconds.
 POLL_FIRST, POLL_LAST = 0.05, 0.8  # the pause between two polls doubles
@@ -26,15 +29,16 @@ log = logging.getLogger("redfence")
 
 
 class Query:
-    """Asks whether a lock is held. The caller sets stopped, and reads the other public fields."""
+    """Sends one command, by default to ask whether a lock is held. The caller sets stopped, and reads the other public fields."""
 
-    def __init__(self, lock: BaseLock, deadline: float, identity: Identity | None) -> None:
-        self.lock, self.deadline = lock, deadline
-        self.dispatcher, self.changed = Dispatcher.of(lock.driver, identity), lock.driver.signal()
+    def __init__(self, lock: BaseLock, driver: Driver, deadline: float, identity: Identity, command: Command = ()) -> None:
+        self.lock, self.driver, self.deadline, self._identity = lock, driver, deadline, identity
+        self.dispatcher, self.changed = Dispatcher.of(driver, identity), driver.signal()
         self.stopped = False
         self.result: Any = None  # or an exception
         self.failure: Exception | None = None  # the last error of the driver
-        self._names = lock._encoded_names()
+        self._names = lock._encoded_names(driver)
+        self._command = command or ("EXISTS", *self._names)
         self.job = self._run()
 
     def start(self, failover_delay: float) -> None:
@@ -43,14 +47,26 @@ class Query:
     def _run(self) -> Job:
         while self.result is None and not self.stopped:
             try:
-                self.result = any((yield from _send(Priority.OTHER, ("EXISTS", *self._names))))
+                self.result = any((yield from _send(Priority.OTHER, self._command)))
             except Exception as error:  # noqa: BLE001 - the caller raises it
                 if transient(error):
                     self._failed(error)
                     yield _next(RETRY_PAUSE)
-                else:
+                elif not (yield from self._borrow(error)):
                     self.result = error
         self.changed.set()
+
+    def _borrow(self, error: Exception) -> Steps[bool]:
+        """After NOPERM, move to the application's client, which may have another user, and return True. After NOPERM there, move back."""
+        if not isinstance(error, NoPermissionError):
+            return False
+        usable = is_connected if self.driver.shared.other_user else is_idle
+        borrows = not self._identity.borrows and usable(self.driver.source, self.driver.loop())
+        if borrows != self._identity.borrows:
+            self._identity = self._identity._replace(borrows=borrows)
+            self.dispatcher = Dispatcher.of(self.driver, self._identity)
+            yield self.dispatcher
+        return borrows
 
     def _failed(self, error: Exception) -> None:
         if self.failure is None and not vars(error).get("logged"):  # all waiters of a connection get the same error
@@ -62,8 +78,8 @@ class Query:
 class Request(Query):
     """Has one owner for all its commands, which makes their retries idempotent. Its result is the tokens and the lease."""
 
-    def __init__(self, lock: BaseLock, deadline: float, identity: Identity) -> None:
-        super().__init__(lock, deadline, identity)
+    def __init__(self, lock: BaseLock, driver: Driver, deadline: float, identity: Identity) -> None:
+        super().__init__(lock, driver, deadline, identity)
         self.keep = False  # the caller sets it before stopped
         self.may_hold = self.finished = False
         self.confirmed: bool | None = None  # whether the cluster still had the lock at the release
@@ -93,7 +109,7 @@ class Request(Query):
         self.changed.set()
 
     def _obtain(self) -> Steps[tuple[list[int], Lease]]:
-        fallback, priority, pause = self.dispatcher.fallback, Priority.OTHER, POLL_FIRST
+        priority, pause = Priority.OTHER, POLL_FIRST
         while True:
             try:
                 may_hold = self.may_hold
@@ -111,9 +127,11 @@ class Request(Query):
                 elif monotonic() >= self.deadline:
                     raise LockHeld(f"lock {self.lock.name!r} is held")
                 elif not (yield from self._block(may_block)) and not self.stopped:
-                    yield min(monotonic() + max(pause, len(fallback.polling) / POLL_RATE), self.deadline)
+                    yield min(monotonic() + max(pause, len(self.dispatcher.fallback.polling) / POLL_RATE), self.deadline)
                     pause = min(pause * 2, POLL_LAST)
             except Exception as error:
+                if (yield from self._borrow(error)):
+                    continue
                 if not transient(error):
                     raise
                 self._failed(error)
@@ -241,6 +259,7 @@ class Request(Query):
                     lease.end(TAKEN)
             except Exception as error:  # noqa: BLE001 - retried while the lease lasts
                 self._failed(error)
+                yield from self._borrow(error)
                 yield _next(min(RETRY_PAUSE, lease.ttl / 10))
 
     def _release(self) -> Job:
@@ -255,7 +274,7 @@ class Request(Query):
                 self.confirmed = all((yield from self._hand_over(commands)))
             except Exception as error:  # noqa: BLE001 - the caller reports it
                 self.failure = error
-                if not transient(error):
+                if not transient(error) and not (isinstance(self.result, tuple) and (yield from self._borrow(error))):
                     return
                 yield _next(pause := min(pause * 2, POLL_LAST))
 

@@ -17,10 +17,12 @@ from redis.backoff import NoBackoff
 from redis.cluster import ClusterNode, RedisCluster
 from redis.retry import Retry
 
-from ._driver import POLL, SINGLE_CONNECTION, Address, Command, Connection, Driver, shorten_idle_time, wrap_method
+from ._driver import POLL, SINGLE_CONNECTION, Address, Command, Connection, Driver, wrong_client
+from ._errors import LockError
 from ._grant import RELEASED, Grant, Lease
 from ._hold import BaseHold, completed, locked, uncovered
 from ._locks import BaseLock, BaseLocks
+from ._private import socket_of
 
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
@@ -113,12 +115,18 @@ class Lock(BaseLock):
 class Locks(BaseLocks[Lock]):
     """Makes locks on a client of redis-py: Redis, Sentinel.master_for() or RedisCluster. It needs no closing."""
 
-    def __init__(self, client: Redis | RedisCluster) -> None:
+    def __init__(self, client: Redis | RedisCluster, *, db: int | None = None) -> None:
+        """db: the database of the locks. By default they follow the client."""
         if not isinstance(client, (Redis, RedisCluster)):
-            raise TypeError(f"want redis.Redis, Sentinel.master_for() or RedisCluster, not {type(client)}; redfence.asyncio is for tasks")
+            wanted = f"want redis.Redis, Sentinel.master_for() or RedisCluster, not {type(client)}; redfence.asyncio is for tasks"
+            raise wrong_client(client, wanted)
         if isinstance(client, Redis) and client.connection:
             raise ValueError(SINGLE_CONNECTION)
-        super().__init__(_Driver(client, isinstance(client, RedisCluster)), Lock)
+        super().__init__(_Driver(client, isinstance(client, RedisCluster), db), Lock)
+
+    def close(self) -> None:
+        """End the idle connection and its thread early. Held locks are still renewed, and a later acquire connects again."""
+        _run(self._close())
 
 
 def _watch(lease: Lease, on_lost: Callable[[], object]) -> None:
@@ -200,9 +208,11 @@ class _Connection(Connection):
                 yield error
 
     async def wait(self, signal: _Signal, seconds: float) -> None:
+        if not (own := socket_of(self._connection, None)):
+            raise LockError(f"can't find the socket of a {type(self._connection).__name__}: this version of redis-py is not supported")
         signal.pipe = self._pipe = self._pipe or _Pipe()
         with _selector() as selector:
-            selector.register(self._connection._sock, selectors.EVENT_READ)
+            selector.register(own, selectors.EVENT_READ)
             woken = selector.register(self._pipe.reader, selectors.EVENT_READ)
             events = selector.select(seconds) if signal.unset.locked() else []
         signal.pipe = None
@@ -210,20 +220,15 @@ class _Connection(Connection):
             self._pipe.reader.recv(4096)
         await signal.wait_for(0)
 
+    def pause(self) -> None:
+        pass
+
     async def close(self) -> None:
         self._pipe = None
         self._connection.disconnect()
 
 
-def _close_watched(target: Any, close: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
-    shorten_idle_time(target, None)
-    return close(*args, **kwargs)
-
-
 class _Driver(Driver):
-    def watch_close(self) -> None:
-        wrap_method(self.source, "close" if self.cluster else "disconnect", _close_watched)
-
     @staticmethod
     def loop() -> None:
         return None
@@ -249,27 +254,4 @@ class _Driver(Driver):
         if self.cluster:
             source = source.get_redis_connection(cast(Any, ClusterNode)(*address or ())).connection_pool
         own = {"socket_timeout": self.timeouts.connect, "socket_connect_timeout": self.timeouts.connect, "retry": Retry(NoBackoff(), 0)}
-        return self.adapt(source.connection_class(**source.connection_kwargs | own | changed), address)
-
-    @staticmethod
-    def adapt(connection: Any, address: Address | None) -> _Connection:
-        return _Connection(connection, address)
-
-    @staticmethod
-    def socket(connection: Any) -> object:
-        return getattr(connection, "_sock", None)
-
-    @staticmethod
-    def is_local(connection: Any) -> bool:
-        return bool(connection.pid == os.getpid())
-
-    @staticmethod
-    def readable(connection: Any) -> bool:
-        with _selector() as selector, suppress(ValueError, OSError):  # another thread may close it
-            selector.register(connection._sock, selectors.EVENT_READ)
-            return bool(selector.select(0))
-        return True
-
-    @staticmethod
-    def native(function: Callable[..., Coroutine[Any, Any, Any]]) -> Callable[..., Any]:
-        return lambda *args, **kwargs: _run(function(*args, **kwargs))
+        return _Connection(source.connection_class(**source.connection_kwargs | own | changed), address)

@@ -4,14 +4,15 @@ import asyncio
 import contextvars
 import functools
 import inspect
+import os
 import sys
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import asynccontextmanager, suppress
 from time import monotonic
 from types import TracebackType
 from typing import Any, TypeVar, cast
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, finalize, ref
 
 from redis import exceptions
 from redis.asyncio import Redis, RedisCluster
@@ -19,10 +20,11 @@ from redis.asyncio.cluster import ClusterNode
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
-from ._driver import POLL, SINGLE_CONNECTION, TIMEOUT, Address, Command, Connection, Driver, countdown, shorten_idle_time, wrap_method
+from ._driver import POLL, SINGLE_CONNECTION, TIMEOUT, Address, Command, Connection, Driver, countdown, wrong_client
 from ._grant import Grant
 from ._hold import BaseHold, completed, locked, uncovered
-from ._locks import BaseLock, BaseLocks
+from ._locks import MAX_TTL, BaseLock, BaseLocks
+from ._private import abandon, hide_task
 
 __all__ = ["Grant", "Lock", "Locks"]
 
@@ -123,12 +125,17 @@ class Lock(BaseLock):
 class Locks(BaseLocks[Lock]):
     """Makes locks on a client of redis.asyncio: Redis, Sentinel.master_for() or RedisCluster. It needs no closing."""
 
-    def __init__(self, client: Redis | RedisCluster) -> None:
+    def __init__(self, client: Redis | RedisCluster, *, db: int | None = None) -> None:
+        """db: the database of the locks. By default they follow the client."""
         if not isinstance(client, (Redis, RedisCluster)):
-            raise TypeError(f"want Redis, Sentinel.master_for() or RedisCluster of redis.asyncio, not {type(client)}")
+            raise wrong_client(client, f"want Redis, Sentinel.master_for() or RedisCluster of redis.asyncio, not {type(client)}")
         if isinstance(client, Redis) and client.single_connection_client:
             raise ValueError(SINGLE_CONNECTION)
-        super().__init__(_Driver(client, isinstance(client, RedisCluster)), Lock)
+        super().__init__(_Driver(client, isinstance(client, RedisCluster), db), Lock)
+
+    async def aclose(self) -> None:
+        """End the idle connection early. Held locks are still renewed, and a later acquire connects again."""
+        await self._close()
 
 
 class _Signal(asyncio.Event):
@@ -147,11 +154,14 @@ class _Connection(Connection):
         self.named = bool(connection.client_name)
         self._reader: asyncio.Task[Exception] | None = None
         self._replies: deque[Any] = deque()
+        self._guard: AsyncGenerator[None, None] | None = None
 
     async def open(self, waiting: Callable[[], bool] | None) -> None:
         async with self._timeout(waiting):
             sentinel = hasattr(self._connection, "connect_to")  # connect would ask the Sentinels again
             await (self._connection.connect_to(self._address) if sentinel else self._connection.connect())
+        self._guard = _close_with_loop(self._connection)
+        await anext(self._guard)
 
     async def send(self, commands: list[Command]) -> None:
         async with self._timeout():
@@ -177,6 +187,8 @@ class _Connection(Connection):
                 self._replies.append(await self._connection.read_response(disconnect_on_error=False))
             except exceptions.ResponseError as error:
                 self._replies.append(error)
+            except asyncio.CancelledError:  # a shutdown that gathers all tasks would raise it
+                return exceptions.ConnectionError("the connection's task was cancelled")
             except Exception as error:  # noqa: BLE001 - replies raises it
                 signal.set()
                 return error
@@ -199,39 +211,56 @@ class _Connection(Connection):
             async with scope:
                 yield
         except TimeoutError:
-            raise exceptions.TimeoutError(f"Timeout waiting for {self._connection._host_error()}") from None
+            node = getattr(self._connection, "path", None) or f"{self._connection.host}:{self._connection.port}"
+            raise exceptions.TimeoutError(f"Timeout waiting for {node}") from None
         except asyncio.CancelledError:
             await self.close()
             raise
         finally:
             timer.cancel()
 
+    def pause(self) -> None:
+        if self._reader and self._reader.cancel():
+            self._reader = None
+
     async def close(self) -> None:
-        if self._reader:
-            self._reader.cancel()
+        self.pause()
         await self._connection.disconnect(nowait=True)
+        if self._guard:
+            await self._guard.aclose()
+
+
+async def _close_with_loop(connection: Any) -> AsyncGenerator[None, None]:
+    """Close a connection with its event loop. That has no event, but asyncio.run closes its generators, and loop.close drops its timers."""
+    weak, loop, pid = ref(connection), ref(asyncio.get_running_loop()), os.getpid()
+
+    def marker() -> None:
+        pass
+
+    def close() -> None:
+        if os.getpid() == pid and (stopped := loop()) and not stopped.is_running():
+            abandon(weak(), running=False)
+
+    finalize(marker, close)
+    timer = ref(asyncio.get_running_loop().call_later(MAX_TTL, marker, context=contextvars.Context()))
+    del marker  # only the loop may keep it alive
+    try:
+        yield
+    finally:
+        if pending := timer():
+            pending.cancel()
+        if os.getpid() == pid:
+            abandon(connection, running=True)
 
 
 def _start(job: Coroutine[Any, Any, Any]) -> Any:
     """Return a new task, which doesn't keep its first caller's context variables."""
     task: Any = asyncio.create_task(job, name="redfence", context=contextvars.Context())
-    task._log_destroy_pending = False  # a program may close its loop while it holds a lock
+    hide_task(task)  # a program may close its loop while it holds a lock
     return task
 
 
-async def _close_watched(target: Any, close: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
-    result = await close(*args, **kwargs)
-    if tasks := shorten_idle_time(target, asyncio.get_running_loop()):
-        await asyncio.wait(tasks, timeout=POLL)  # the event loop may close next
-    return result
-
-
 class _Driver(Driver):
-    def watch_close(self) -> None:
-        wrap_method(self.client, "aclose", _close_watched)
-        if not self.cluster:
-            wrap_method(self.source, "disconnect", _close_watched)
-
     @staticmethod
     def loop() -> object:
         with suppress(RuntimeError):
@@ -258,24 +287,4 @@ class _Driver(Driver):
             if source not in _tls or monotonic() > _tls[source][0]:
                 _tls[source] = monotonic() + TLS_AGE_MAX, connection.ssl_context
             connection.ssl_context = _tls[source][1]
-        return self.adapt(connection, address)
-
-    @staticmethod
-    def adapt(connection: Any, address: Address | None) -> _Connection:
         return _Connection(connection, address)
-
-    @staticmethod
-    def socket(connection: Any) -> object:
-        return connection._reader
-
-    @staticmethod
-    def is_local(connection: Any) -> bool:
-        return connection._reader._loop is _Driver.loop()
-
-    @staticmethod
-    def readable(connection: Any) -> bool:
-        return bool(connection._reader.at_eof() or connection._reader.exception())
-
-    @staticmethod
-    def native(function: Callable[..., Coroutine[Any, Any, Any]]) -> Callable[..., Any]:
-        return function

@@ -1,0 +1,121 @@
+// The database of the application's client. Its event "select" tells that a SELECT was sent, but not whether it has run.
+
+import type { Cluster, Command, Redis } from "ioredis";
+import { LockError, replyOf, UnavailableError, unlessDenied } from "./errors.cjs";
+import { heads, queues, replyTo, reportsEverySelect, sentDatabase, socket } from "./internals.cjs";
+import { optionsOf } from "./login.cjs";
+import { FAILOVER_DELAY_MAX, RETRY_PAUSE, settles } from "./time.cjs";
+import { isBlocked } from "./writes.cjs";
+
+/** Returns a field of the reply to CLIENT INFO. */
+export const infoField = (info: unknown, name: string): string | undefined => new RegExp(` ${name}=([^ \\n]*)`).exec(String(info))?.[1];
+
+/** The time from one event to the next. The first has no event. */
+interface Period {
+  select?: { db: number; command?: Command };
+  known?: { db: number; socket: unknown };
+  asking?: Promise<number>;
+}
+
+export class Database {
+  /** The user in the last reply to CLIENT INFO. */
+  user: string | undefined;
+  /** The client may have sent commands before this package saw it. */
+  readonly used: boolean;
+  #period: Period = {};
+  #visiting = false;
+  /** Where the client's connection is, which after a reconnect or a refusal may not be what it has selected. */
+  #home: { period: Period; socket: unknown; db: Promise<number> } | undefined;
+
+  constructor(readonly redis: Redis | Cluster) {
+    this.used = !/^(wait|connecting)$/.test(redis.status) || heads(redis).length > 0;
+    redis.on("select", (db: number) => {
+      const command = queues(redis).map((at) => at(-1)).find((last) => /^select$/i.test(last?.name ?? "") && Number(last?.args[0]) === db);
+      if (!this.#visiting) this.#period = { select: { db, command } };
+    });
+  }
+
+  /** Returns the database that the client has last selected. After an event, that may take as long as the client's next command. */
+  selected(): number | Promise<number> {
+    const period = this.#period;
+    if (period.asking) return period.asking;
+    // If ioredis is wrong about the database, a SELECT of that one causes no event.
+    if (period.known && (period.known.db === this.#sent || period.known.socket !== socket(this.redis))) return period.known.db;
+    const asking = period.select && !period.known ? this.#confirm(period, period.select) : this.#check(period);
+    return (period.asking = asking.finally(() => (period.asking = undefined)));
+  }
+
+  /** Sends a command on the client in a database, and leaves the client where it is. */
+  async visit(db: number, name: string, args: (string | number)[]): Promise<unknown> {
+    const period = this.#period;
+    const home = await this.#locate();
+    if (period !== this.#period) return this.visit(db, name, args);
+    if (home === db) return this.redis.call(name, ...args);
+    this.#visiting = true;
+    const sent = this.redis.pipeline().select(db).call(name, ...args).select(home).exec();
+    this.#visiting = false;
+    const replies = (await sent)!;
+    for (const [error] of replies) if (error) throw error;
+    return replies[1]![1];
+  }
+
+  #locate(): Promise<number> {
+    if (this.#home?.period !== this.#period || this.#home.socket !== socket(this.redis)) {
+      const db = this.#ask().catch((error: Error) => (unlessDenied(error), this.#sent));
+      this.#home = { period: this.#period, socket: socket(this.redis), db };
+      db.catch(() => (this.#home = undefined));
+    }
+    return this.#home.db;
+  }
+
+  get #sent(): number {
+    return Number(sentDatabase(this.redis) ?? optionsOf(this.redis).db ?? 0);
+  }
+
+  #learn(period: Period, db: number): number {
+    period.known = { db, socket: socket(this.redis) };
+    return db;
+  }
+
+  async #ask(): Promise<number> {
+    const info = await this.redis.client("INFO");
+    const db = infoField(info, "db");
+    if (!db) throw new LockError("the client is in a transaction");
+    this.user = infoField(info, "user");
+    return Number(db);
+  }
+
+  async #confirm(period: Period, { db, command }: NonNullable<Period["select"]>): Promise<number> {
+    const ran = async (): Promise<boolean> => String(await replyTo(command)) === "OK";
+    try {
+      return this.#learn(period, replyTo(command) && (await ran()) ? db : await this.#ask());
+    } catch (cause) {
+      if (await ran()) return this.#learn(period, db);
+      const Kind = replyOf(cause) || cause instanceof LockError ? LockError : UnavailableError;
+      throw new Kind(`can't tell the client's database after its SELECT, so pass db to Locks: ${(cause as Error).message}`, { cause });
+    }
+  }
+
+  /** Asks without an event. If the reply is late, the database is the one that ioredis has noted. */
+  async #check(period: Period): Promise<number> {
+    const { redis } = this;
+    if (redis.status === "connecting" || redis.status === "connect") {
+      // The application's listeners may select or log in. Its connection also comes first in a quota.
+      await briefly(new Promise((resolve) => ["ready", "reconnecting", "end"].forEach((event) => redis.once(event, resolve))));
+      if (this.#period !== period) return this.selected();
+    }
+    const [sent, again] = [this.#sent, period.known !== undefined];
+    if (redis.status === "ready" && (again ? !isBlocked(redis) : this.used || !reportsEverySelect(redis))) {
+      // If its configured database is refused, ioredis continues in 0. Locks must fail instead.
+      const configured = sent === Number(optionsOf(redis).db);
+      const asked = this.#ask().then((db) => this.#learn(period, db === 0 && configured ? sent : db), () => {});
+      if (!isBlocked(redis)) await briefly(asked);
+    }
+    return period.known?.db ?? this.#learn(period, sent);
+  }
+}
+
+/** Waits for at most a failover delay. It counts the time in steps, since the start of a program may block the event loop. */
+async function briefly(promise: Promise<unknown>): Promise<void> {
+  for (let left = FAILOVER_DELAY_MAX; left > 0 && !(await settles(promise, RETRY_PAUSE)); ) left -= RETRY_PAUSE;
+}

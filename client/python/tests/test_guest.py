@@ -1,0 +1,110 @@
+"""The application's client behaves as it would without locks."""
+
+import contextvars
+import gc
+import subprocess
+import sys
+import weakref
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+import pytest
+import redis
+from helpers import token_of, until
+
+from redfence import Locks
+
+
+def calls_of_get(client):
+    calls = []
+    gc.collect()
+    sys.setprofile(lambda frame, event, _: event == "call" and calls.append(frame.f_code))
+    try:
+        client.get("key")
+    finally:
+        sys.setprofile(None)
+    return calls
+
+
+MODES = {
+    "single": lambda address: redis.Redis(**address),
+    "sentinel": lambda address: redis.Sentinel([tuple(address.values())]).master_for("mymaster"),
+    "cluster": lambda address: redis.RedisCluster(**address),
+}
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_locks_waits_and_a_failover_leave_the_client_untouched(address, server, name, info, mode):
+    def state():
+        objects = client, pool, *pool._available_connections
+        members = [{key: callable(value) and value for key, value in vars(one).items()} for one in objects]
+        return members, [dict(vars(type(one))) for one in objects], [raw._sock for raw in objects[2:]], calls_of_get(client)
+
+    (client := MODES[mode](address)).get("key")
+    pool = (client.get_primaries()[0].redis_connection if mode == "cluster" else client).connection_pool
+    before, lock = state(), Locks(client).mutex(name)
+    with ThreadPoolExecutor(1) as threads, lock:
+        waiter = threads.submit(token_of, lock)
+        until(lambda: info()["waiting"])
+        assert server.client_kill_filter(addr=info()["client-addr"])
+    assert waiter.result() and state() == before
+
+
+def test_callbacks_and_mocks_of_the_application_still_run(address, name):
+    (client := redis.Redis(**address)).set_response_callback("SELECT", lambda reply: "mine")
+    token_of(Locks(client).mutex(name))
+    assert client.select(0) == "mine"
+    with mock.patch.object(redis.Connection, "send_packed_command", side_effect=KeyError), pytest.raises(KeyError):
+        client.ping()
+
+
+def test_a_replaced_pool_is_not_kept(address, name):
+    lock = Locks(client := redis.Redis(**address)).mutex(name)
+    old, client.connection_pool = weakref.ref(client.connection_pool), redis.ConnectionPool(**address)
+    token_of(lock)
+    gc.collect()
+    assert not old()
+
+
+def test_a_proxy_is_read_in_the_thread_of_each_request(address, name):
+    target = contextvars.ContextVar("client")
+
+    class Proxy:
+        def __getattribute__(self, member):
+            return getattr(target.get(), member)
+
+    target.set(redis.Redis(**address))
+    lock = Locks(Proxy()).mutex(name)
+    with ThreadPoolExecutor(1) as threads:
+        assert threads.submit(token_of, lock).result()
+    target.set(redis.Redis(**address, db=2))
+    with lock:
+        assert Proxy().exists(name)
+
+
+def test_valkey_py_gets_a_clear_error():
+    with pytest.raises(TypeError, match="valkey-py is not supported"):
+        Locks(type("Valkey", (), {"__module__": "valkey.client"})())
+
+
+def test_an_idle_connection_ends_with_its_event_loop_and_prints_nothing(address):
+    program = f"""
+import asyncio, gc, os, redis.asyncio, redfence.asyncio
+redfence._dispatcher.IDLE_MAX = 600
+async def main(awaits_tasks):
+    async with redis.asyncio.Redis(**{address}) as client:
+        locks = redfence.asyncio.Locks(client)
+        locks._driver.shared.since -= 600
+        await locks.mutex("idle").locked()
+    if awaits_tasks:
+        await asyncio.gather(*asyncio.all_tasks() - {{asyncio.current_task()}})
+for awaits_tasks in False, True:
+    files = len(os.listdir("/dev/fd"))
+    asyncio.run(main(awaits_tasks))
+    (loop := asyncio.new_event_loop()).run_until_complete(main(awaits_tasks))
+    loop.close()
+    assert len(os.listdir("/dev/fd")) == files
+    gc.collect()
+"""
+    result = subprocess.run([sys.executable, "-W", "error", "-c", program], capture_output=True, text=True, timeout=60, check=False)
+    assert (result.returncode, result.stderr) == (0, "")
