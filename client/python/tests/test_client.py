@@ -67,6 +67,25 @@ def test_a_select_outlasts_its_connection_before_any_acquire(address, name, held
         assert not client.exists(name) and lock.locked() and os.waitpid(child, 0)[1] == 0
 
 
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_child_keeps_the_database_of_a_hold_until_it_selects(address, name):
+    with (lock := Locks(client := redis.Redis(**address)).mutex(name)):
+        client.select(1)
+        if not (child := os.fork()):
+            try:
+                os._exit(0 if lock.locked() and client.select(2) and not lock.locked() else 1)
+            finally:
+                os._exit(2)
+        assert os.waitpid(child, 0)[1] == 0
+
+
+@pytest.mark.parametrize("transaction", [False, True])
+def test_a_visit_within_a_pipeline_moves_no_lock(address, name, held_in_2, transaction):
+    lock = Locks(client := redis.Redis(**address)).mutex(name)
+    client.set_response_callback("ECHO", lambda reply: lock.locked())
+    assert client.pipeline(transaction).select(2).echo("").select(0).execute() == [True, False, True]
+
+
 def test_asyncio_follows_select(address, name, held_in_2):
     async def main():
         async with redis.asyncio.Redis(**address) as client:

@@ -1,18 +1,22 @@
 """The application's client behaves as it would without locks."""
 
+import asyncio
 import contextvars
 import gc
 import subprocess
 import sys
+import threading
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import pytest
 import redis
+import redis.asyncio
 from helpers import token_of, until
 
-from redfence import Locks
+import redfence.asyncio
+from redfence import Locks, Unavailable, _hold
 
 
 def calls_of_get(client):
@@ -56,6 +60,56 @@ def test_callbacks_and_mocks_of_the_application_still_run(address, name):
     assert client.select(0) == "mine"
     with mock.patch.object(redis.Connection, "send_packed_command", side_effect=KeyError), pytest.raises(KeyError):
         client.ping()
+
+
+def test_a_mock_client_is_accepted():
+    assert Locks(mock.MagicMock(spec=redis.Redis, connection=None, connection_pool=mock.MagicMock())).mutex("mock").name == "mock"
+
+
+@pytest.mark.parametrize("use", ["inquiry", "borrowed"])
+def test_a_command_beside_ours_does_not_displace_the_connection(address, login, server, name, use):
+    server.execute_command("ACL", "SETUSER", "keyless", "reset", "on", ">secret", "+@all")
+
+    async def main():
+        async with redis.asyncio.Redis(**login() | ({"username": "keyless"} if use == "borrowed" else {})) as client:
+            await client.auth("secret", name)
+            await client.select(2)
+            own, busy = await client.client_id(), client.connection_pool._in_use_connections
+            task = asyncio.create_task(redfence.asyncio.Locks(client, db=2 if use == "borrowed" else None).mutex(name).locked())
+            while not busy:
+                await asyncio.sleep(0)
+            for _ in range(20):
+                await client.ping()
+            await task
+            await asyncio.to_thread(until, lambda: not busy)
+            assert await client.client_id() == own
+
+    asyncio.run(main())
+
+
+def test_the_inquiry_outlasts_a_short_socket_timeout(address, server, name):
+    class Slow(redis.Connection):
+        def send_packed_command(self, packed, *args, **options):
+            if b"\nINFO" in b"".join(packed):
+                return threading.Timer(1, super().send_packed_command, [packed]).start()
+            super().send_packed_command(packed, *args, **options)
+
+    (client := redis.Redis(connection_pool=redis.ConnectionPool(Slow, **address, socket_timeout=0.5))).select(2)
+    with Locks(client).mutex(name):
+        assert not server.exists(name)
+
+
+def test_borrowing_guesses_no_database(login, server, name, monkeypatch):
+    monkeypatch.setattr(_hold, "REPLY_TIMEOUT", 1)
+    (client := redis.Redis(**login("maxclients=1", "-client|info"))).select(2)
+    with pytest.raises(Unavailable):
+        token_of(Locks(client, db=2).mutex(name), 0)
+    assert [one["db"] for one in server.client_list() if one["user"] == name] == ["2"]
+
+
+def test_a_busy_client_delays_no_noperm(login, name):
+    with (client := redis.Redis(**login("resetkeys"))).client(), pytest.raises(redis.exceptions.NoPermissionError):
+        token_of(Locks(client).mutex(name), 0)
 
 
 def test_a_replaced_pool_is_not_kept(address, name):

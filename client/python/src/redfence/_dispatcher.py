@@ -111,6 +111,9 @@ class Dispatcher:
         while (self.runner or self._parked) and not self._needs and monotonic() < until:
             await self._driver.signal().wait_for(TICK / 10)
 
+    def has_jobs(self) -> bool:
+        return bool(self._needs)
+
     def _notify(self) -> None:
         self._signal.set()
         self._resume()
@@ -165,7 +168,8 @@ class Dispatcher:
     async def _choose_connection(self) -> None:
         """Search for a connection while commands have none, or theirs is silent."""
         nodes = self.nodes
-        if isinstance(nodes.connection, Borrowed) and not self._flights and monotonic() > nodes.since + BORROW_MAX:
+        returnable = isinstance(nodes.connection, Borrowed) and not nodes.connection.running and not self._flights
+        if returnable and monotonic() > nodes.since + BORROW_MAX:
             await nodes.disconnect()
         silence = self._silence if self._unanswered else self._silence - HEARTBEAT
         if silence >= DELAY_MIN if nodes.connection else any(self._outbox):

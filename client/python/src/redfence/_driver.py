@@ -3,6 +3,7 @@
 import inspect
 import itertools
 import logging
+import os
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
@@ -10,7 +11,7 @@ from copy import copy
 from dataclasses import dataclass, field
 from time import monotonic
 from typing import Any, NamedTuple, Protocol
-from weakref import WeakKeyDictionary, WeakValueDictionary
+from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
 
 Command = tuple[bytes | str | int, ...]
 Address = tuple[str, int]
@@ -70,16 +71,20 @@ class Shared:
     known: bool = False  # the database needs no inquiry
     moved: bool = False  # a SELECT has chosen an unknown one
     selected: dict[int, int] = field(default_factory=dict)  # the last choice, by the configured database. A new setting overrides it.
+    selected_by: tuple[int, object] = 0, None  # its process and socket
     login: Callable[[], str | None] = lambda: None  # returns the user of the last AUTH
     passwords: dict[str, tuple[Any, Any]] = field(default_factory=dict, repr=False)  # by user: of its AUTH, and of the settings then
-    other_user: bool | None = None  # whether the client may have logged in unseen
+    used: bool | None = None  # the client was connected before it had the callbacks
+    other_user: bool = False  # it has turned out to have logged in unseen
+    extras: WeakSet[Any] = field(default_factory=WeakSet)  # the connections that the pool has opened during a loan
     warnings: set[str] = field(default_factory=set)
 
     @staticmethod
     def of(source: Any) -> "Shared":
         return _shared.get(source) or _shared.setdefault(source, Shared())
 
-    def select(self, source: Any, db: int) -> None:
+    def select(self, source: Any, db: int, socket: object = None) -> None:
+        self.selected_by = os.getpid(), socket
         self.selected, self.moved, self.known = {int(settings(source).get("db") or 0): db}, False, True
 
     def warn(self, message: str, detail: object) -> None:

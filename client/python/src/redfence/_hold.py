@@ -45,7 +45,7 @@ class BaseHold:
         try:
             self._request = Request(self._lock, driver, deadline, await _identity(self._lock, driver, self, deadline, cancel))
         except BaseException:
-            self._lock._pin.holds.discard(self)
+            self._lock._pin.leave(self)
             raise
         try:
             tokens, lease = await _result(self._request, cancel)
@@ -59,7 +59,7 @@ class BaseHold:
     async def _finish(self, error: BaseException | None) -> None:
         """Release the lock. Raise LockLost if it was lost, unless error is an interrupt."""
         request, lease, driver = self._request, self._lease, self._lock.driver
-        self._lock._pin.holds.discard(self)
+        self._lock._pin.leave(self)
         # A forked child's parent still holds the lock. While the interpreter exits, daemon threads and child processes may still work.
         if sys.is_finalizing() or os.getpid() != request.dispatcher.pid:
             return
@@ -98,7 +98,7 @@ class BaseHold:
 async def locked(lock: BaseLock) -> bool:
     driver, now, call = lock.driver.current(), monotonic(), object()
     identity = await _identity(lock, driver, call, now, None)
-    lock._pin.holds.discard(call)
+    lock._pin.leave(call)
     query = Query(lock, driver, now, identity)
     try:
         return bool(await _result(query))
@@ -120,7 +120,8 @@ async def _identity(lock: BaseLock, driver: Driver, hold: object, deadline: floa
             raise Unavailable(f"lock {lock.name!r}: no node served the request in time: no reply on the client's connection")
         if inquiry.error:
             raise inquiry.error
-    return Identity(lock._pin.enter(hold, database(lock, driver) if driver.db is None else driver.db), Identity.chosen(driver).user)
+    db = database(lock, driver) if driver.db is None else driver.db
+    return Identity(lock._pin.enter(hold, db, driver.shared), Identity.chosen(driver).user)
 
 
 async def _result(query: Query, cancel: threading.Event | None = None) -> Any:

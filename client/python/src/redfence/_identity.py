@@ -23,7 +23,9 @@ class Identity(NamedTuple):
 
     @classmethod
     def parse(cls, info: Any) -> "Identity":
-        """Return that of a reply to CLIENT INFO."""
+        """Return that of a reply to CLIENT INFO, or raise that."""
+        if isinstance(info, Exception):
+            raise info
         fields = dict(word.partition("=")[::2] for word in text(info).strip().split(" "))
         return cls(int(fields["db"]), fields["user"])
 
@@ -45,12 +47,12 @@ def credentials(source: Any, user: str) -> dict[str, Any]:
 def watch(driver: Driver) -> None:
     """Add the response callbacks to the client, unless it has them."""
     client, shared = driver.client, driver.shared
-    callbacks = getattr(client, "cluster_response_callbacks", None) or client.response_callbacks
+    callbacks = getattr(client, "cluster_response_callbacks", None) or getattr(client, "response_callbacks", {})
     for command in "SELECT", "AUTH", "HELLO", "RESET":
         if not isinstance(previous := callbacks.get(command), _Callback):
             client.set_response_callback(command, _Callback(command, previous, ref(client), driver.loop))
-    if shared.other_user is None:
-        shared.other_user = is_connected(driver.source, driver.loop())
+    if shared.used is None:
+        shared.used = is_connected(driver.source, driver.loop())
 
 
 @dataclass
@@ -70,14 +72,14 @@ class _Callback:
         return self.previous(reply, **options) if self.previous else reply
 
     def _note(self, source: Any, call: Call | None) -> None:
-        shared = Shared.of(source)
+        shared, socket = Shared.of(source), socket_of(call and call.raw, self.loop())
         match self.command, call and call.args:
-            case "SELECT", (db,):
-                shared.select(source, int(db))
+            case "SELECT", (db,) if str(text(db)).isdecimal():
+                shared.select(source, int(db), socket)
             case "SELECT", _:
                 shared.known, shared.moved = False, True
             case "RESET", _:
-                shared.select(source, 0)
+                shared.select(source, 0, socket)
                 self._log_in(source, call, "default", None)
             case "AUTH", (password,):
                 self._log_in(source, call, "default", password)
@@ -101,13 +103,18 @@ class Pin:
     """Keeps a lock object in one database while it is held or awaited."""
 
     def __init__(self) -> None:
-        self.holds: set[object] = set()
-        self._db = 0
+        self._holds: dict[object, int] = {}  # each with its process
+        self._db, self._pid = 0, os.getpid()
 
-    def enter(self, hold: object, db: int) -> int:
+    def enter(self, hold: object, db: int, shared: Shared) -> int:
         """Add a hold, and return its database: that of the others, if there are any."""
         with _mutexes.setdefault(os.getpid(), threading.RLock()):
-            if not self.holds:
+            if self._pid != os.getpid() == shared.selected_by[0]:  # a child never learns when the holds of its parent end
+                self._pid, self._holds = os.getpid(), {own: pid for own, pid in self._holds.copy().items() if pid == os.getpid()}
+            if not self._holds:
                 self._db = db
-            self.holds.add(hold)
+            self._holds[hold] = os.getpid()
             return self._db
+
+    def leave(self, hold: object) -> None:
+        self._holds.pop(hold, None)

@@ -3,6 +3,7 @@
 import os
 import secrets
 from contextlib import suppress
+from typing import Any
 
 from redis.exceptions import NoPermissionError
 
@@ -10,6 +11,7 @@ from ._driver import DELAY_MAX, POLL, Driver, Signal, countdown, resolved
 from ._errors import LockError, Unavailable
 from ._identity import Identity
 from ._locks import BaseLock
+from ._pool import Loan
 from ._private import is_connected, is_idle
 from ._request import Query
 
@@ -30,12 +32,14 @@ class Inquiry:
     @classmethod
     def needed(cls, lock: BaseLock, driver: Driver) -> "Inquiry | None":
         """Return the inquiry that an acquire must wait for. Start it if need be."""
-        if (shared := driver.shared).known:
+        if (shared := driver.shared).known and not shared.inquiries:
             return None
         new = cls(lock, driver)
-        if not shared.moved and (driver.cluster or not is_connected(driver.source, driver.loop())):
+        # Only a rare form of SELECT escapes the callbacks. That is not worth taking a connection which the application can't replace.
+        precious = not shared.used and (shared.passwords or getattr(driver.source, "max_connections", 0) == 1)
+        if not shared.moved and (driver.cluster or precious or not is_connected(driver.source, driver.loop())):
             shared.known = True
-        elif is_idle(driver.source, driver.loop()) and shared.inquiries.setdefault(new._key, new) == new:
+        elif not shared.known and is_idle(driver.source, driver.loop()) and shared.inquiries.setdefault(new._key, new) == new:
             driver.spawn(new._ask(), new._forget)
             driver.spawn(new._time_out(), new._end)
             return new
@@ -53,26 +57,30 @@ class Inquiry:
 
     async def _time_out(self) -> None:
         self.waiters.append(signal := self._driver.signal())
-        waiting = countdown(ASK_TIMEOUT, lambda: not self.done)
+        shared = self._driver.shared
+        seconds = ASK_TIMEOUT if shared.used or shared.moved else self._driver.failover_delay(self._lock.ttl)
+        waiting = countdown(seconds, lambda: not self.done)
         while waiting():
             await signal.wait_for(POLL)
-        if not self.done:
-            self._driver.shared.warn("can't tell the client's database: %s. Pass db= to Locks", "no reply to CLIENT INFO")
+        if not self.done and not shared.known:
+            shared.warn("can't tell the client's database: %s. Pass db= to Locks", "no reply to CLIENT INFO")
 
     async def _ask(self) -> None:
         driver, shared, configured = self._driver, self._driver.shared, Identity.configured(self._driver.source)
-        try:
-            found = Identity.parse(await resolved(driver.client.execute_command("CLIENT", "INFO")))
-        except Exception as error:  # noqa: BLE001 - the package's own connection may still work
-            if isinstance(error, NoPermissionError) and await self._has_left(configured):
-                self.error = LockError("the client has selected another database, and its user lacks CLIENT INFO: pass db= to Locks")
-            elif not shared.moved:
-                shared.known = True
-            return
-        shared.other_user = found.user != Identity.chosen(driver).user
-        if not shared.known and (shared.moved or found.db != configured.db):
-            shared.select(driver.source, found.db)
-        shared.known = True
+        info: Any = None
+        with suppress(Exception):  # the package's own connection may still work
+            async with Loan(driver) as loan:
+                (info,) = await loan.exchange([("CLIENT", "INFO")])
+                found = Identity.parse(info)
+                shared.other_user = found.user != Identity.chosen(driver).user
+                if not shared.known and (shared.moved or found.db != configured.db):
+                    shared.select(driver.source, found.db)
+                while found != configured and await loan.lasts():
+                    pass
+        if isinstance(info, NoPermissionError) and await self._has_left(configured):
+            self.error = LockError("the client has selected another database, and its user lacks CLIENT INFO: pass db= to Locks")
+        elif not shared.moved:
+            shared.known = True
 
     async def _has_left(self, configured: Identity) -> bool:
         """Report whether a lock that the client takes is missing in its configured database."""

@@ -2,6 +2,7 @@
 
 import os
 import sys
+from collections.abc import Container
 from contextlib import suppress
 from types import FrameType
 from typing import Any, NamedTuple
@@ -32,18 +33,28 @@ def _idle(pool: Any) -> list[Any] | None:
     return None if found is None else [*found]
 
 
-def is_idle(source: Any, loop: object) -> bool:
-    """Report whether the client's next command gets an open connection, or may."""
+def is_idle(source: Any, loop: object, extras: Container[Any] = ()) -> bool:
+    """Report whether the client's next command gets an open connection, or may. Extras don't count while another one is in use."""
     if (idle := _idle(pool := pool_of(source))) is None:
         return pool is not None
+    if idle and idle[-1] in extras and any(raw not in extras for raw in in_use(source)):
+        return False
     return bool(idle and socket_of(idle[-1], loop))
+
+
+def in_use(source: Any) -> set[Any]:
+    pool = pool_of(source)
+    return {*getattr(pool, "_in_use_connections", ()), *getattr(pool, "_connections", ())} - {*(_idle(pool) or ())}
+
+
+def open_connections(source: Any, loop: object) -> list[Any]:
+    before = _idle(pool_of(source)) or ()  # another thread may take or return one meanwhile
+    return [raw for raw in {*before, *in_use(source), *(_idle(pool_of(source)) or ())} if socket_of(raw, loop)]
 
 
 def is_connected(source: Any, loop: object) -> bool:
     """Report whether the client has an open connection, or may."""
-    if (idle := _idle(pool := pool_of(source))) is None:
-        return pool is not None
-    return any(socket_of(raw, loop) for raw in [*getattr(pool, "_in_use_connections", ()), *idle, *getattr(pool, "_connections", ())])
+    return is_idle(source, loop) or bool(open_connections(source, loop))
 
 
 class Call(NamedTuple):
@@ -53,7 +64,7 @@ class Call(NamedTuple):
 
 
 def current_call(command: str) -> Call | None:
-    """Return the call whose response callback is running.
+    """Return the call whose response callback is running. In a pipeline, return the last of that command.
 
     redis-py passes a callback only the reply. Asking the node later fails after a fork or a reconnect, and in a pool of many connections.
     """
@@ -66,7 +77,8 @@ def current_call(command: str) -> Call | None:
             names = frame.f_locals
             raw, pool = raw or names.get("connection"), pool or getattr(names.get("self"), "connection_pool", None)
             if isinstance(args := names.get("args"), tuple) and args and str(args[0]).upper() == command:
-                return Call(args[1:], raw, pool)
+                stack = [entry[0] for entry in names.get("commands", ()) if isinstance(entry, tuple)]
+                return Call(next((last for last in reversed(stack) if str(last[0]).upper() == command), args)[1:], raw, pool)
     return None
 
 

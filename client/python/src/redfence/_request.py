@@ -60,7 +60,9 @@ class Query:
         """After NOPERM, move to the application's client, which may have another user, and return True. After NOPERM there, move back."""
         if not isinstance(error, NoPermissionError):
             return False
-        usable = is_connected if self.driver.shared.other_user else is_idle
+        # Waiting for a busy client would delay an error that is most likely final.
+        others = Dispatcher.of(self.driver, self._identity._replace(borrows=True)).has_jobs()
+        usable = is_connected if self.driver.shared.other_user or others else is_idle
         borrows = not self._identity.borrows and usable(self.driver.source, self.driver.loop())
         if borrows != self._identity.borrows:
             self._identity = self._identity._replace(borrows=borrows)

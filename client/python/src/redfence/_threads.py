@@ -7,7 +7,6 @@ import selectors
 import socket
 import sys
 import threading
-import weakref
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
 from typing import Any, TypeVar, cast
@@ -158,7 +157,10 @@ class _Pipe:
         self.reader, self.writer = ends = socket.socketpair()
         for end in ends:
             end.setblocking(False)
-            weakref.finalize(self, end.close).atexit = False  # an exit handler may still release a lock
+
+    def __del__(self) -> None:
+        for end in vars(self).values():
+            end.close()
 
 
 class _Signal:
