@@ -6,7 +6,6 @@ import { LockError } from "./errors.cjs";
 import { isClosing, nodeClient } from "./internals.cjs";
 import { Login } from "./login.cjs";
 import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, FAILOVER_DELAY_PART, TIMEOUT } from "./time.cjs";
-import { isBlocked } from "./writes.cjs";
 
 /** In milliseconds. It bounds the dials that are open at a time. */
 const CONNECT_TIMEOUT_MAX = 30_000;
@@ -67,12 +66,6 @@ export class Client {
     const { connectTimeout, socketTimeout, commandTimeout } = this.model.options;
     const own = [connectTimeout, socketTimeout, commandTimeout].map((timeout) => timeout || Infinity);
     return Math.max(Math.min(limit * FAILOVER_DELAY_PART, FAILOVER_DELAY_MAX, ...own), FAILOVER_DELAY_MIN);
-  }
-
-  /** Whether to repeat a command on the client after NOPERM. Behind a blocking command, that takes a sign of another user. */
-  get mayHavePermission(): boolean {
-    const { used, user } = this.database;
-    return this.redis.status === "ready" && (!isBlocked(this.redis) || (user === undefined ? used : user !== this.login.user));
   }
 
   /** Logs a message once. */

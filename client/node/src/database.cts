@@ -4,8 +4,11 @@ import type { Cluster, Command, Redis } from "ioredis";
 import { LockError, replyOf, UnavailableError, unlessDenied } from "./errors.cjs";
 import { heads, queues, replyTo, reportsEverySelect, sentDatabase, socket } from "./internals.cjs";
 import { optionsOf } from "./login.cjs";
+import { blocks, blockTime, ended, pending } from "./pending.cjs";
 import { FAILOVER_DELAY_MAX, RETRY_PAUSE, settles } from "./time.cjs";
-import { isBlocked } from "./writes.cjs";
+
+/** Milliseconds for which a command that got NOPERM waits to learn the client's user. */
+const USER_TIMEOUT = 5_000;
 
 /** Returns a field of the reply to CLIENT INFO. */
 export const infoField = (info: unknown, name: string): string | undefined => new RegExp(` ${name}=([^ \\n]*)`).exec(String(info))?.[1];
@@ -19,17 +22,22 @@ interface Period {
 
 export class Database {
   /** The user in the last reply to CLIENT INFO. */
-  user: string | undefined;
+  #user: string | undefined;
   /** The client may have sent commands before this package saw it. */
-  readonly used: boolean;
+  readonly #used: boolean;
   #period: Period = {};
+  /** The last database that the client is known to have had. ioredis selects it again after a reconnect, maybe behind a BLPOP. */
+  #last: number;
   #visiting = false;
   /** Where the client's connection is, which after a reconnect or a refusal may not be what it has selected. */
   #home: { period: Period; socket: unknown; db: Promise<number> } | undefined;
 
   constructor(readonly redis: Redis | Cluster) {
-    this.used = !/^(wait|connecting)$/.test(redis.status) || heads(redis).length > 0;
+    this.#used = !/^(wait|connecting)$/.test(redis.status) || heads(redis).length > 0;
+    this.#last = this.#sent;
     redis.on("select", (db: number) => {
+      const { select } = this.#period;
+      void replyTo(select?.command)?.then((reply) => select && String(reply) === "OK" && (this.#last = select.db));
       const command = queues(redis).map((at) => at(-1)).find((last) => /^select$/i.test(last?.name ?? "") && Number(last?.args[0]) === db);
       if (!this.#visiting) this.#period = { select: { db, command } };
     });
@@ -50,20 +58,29 @@ export class Database {
     const period = this.#period;
     const home = await this.#locate();
     if (period !== this.#period) return this.visit(db, name, args);
-    if (home === db) return this.redis.call(name, ...args);
+    const pipeline = this.redis.pipeline(); // a SELECT can overtake a call that is pipelined automatically
     this.#visiting = true;
-    const sent = this.redis.pipeline().select(db).call(name, ...args).select(home).exec();
+    const sent = (home === db ? pipeline.call(name, ...args) : pipeline.select(db).call(name, ...args).select(home)).exec();
     this.#visiting = false;
     const replies = (await sent)!;
     for (const [error] of replies) if (error) throw error;
-    return replies[1]![1];
+    return replies[home === db ? 0 : 1]![1];
+  }
+
+  /** Reports whether the client may have logged in as another user, unseen. */
+  async hasOtherUser(user: string): Promise<boolean> {
+    if (this.redis.status !== "ready") return false;
+    if ((this.#user ?? user) !== user) return true;
+    if (pending(this.redis).some((command) => blocks(command) && (this.#user !== undefined || blockTime(command) === 0))) return false;
+    const differs = this.#ask().then(() => this.#user !== user, (error) => replyOf(error).startsWith("NOPERM"));
+    return (await settles(differs, USER_TIMEOUT)) && differs;
   }
 
   #locate(): Promise<number> {
     if (this.#home?.period !== this.#period || this.#home.socket !== socket(this.redis)) {
       const db = this.#ask().catch((error: Error) => (unlessDenied(error), this.#sent));
       this.#home = { period: this.#period, socket: socket(this.redis), db };
-      db.catch(() => (this.#home = undefined));
+      void db.then(() => reportsEverySelect(this.redis), () => false).then((lasts) => lasts || (this.#home = undefined));
     }
     return this.#home.db;
   }
@@ -74,23 +91,24 @@ export class Database {
 
   #learn(period: Period, db: number): number {
     period.known = { db, socket: socket(this.redis) };
-    return db;
+    return (this.#last = db);
   }
 
   async #ask(): Promise<number> {
     const info = await this.redis.client("INFO");
     const db = infoField(info, "db");
     if (!db) throw new LockError("the client is in a transaction");
-    this.user = infoField(info, "user");
+    this.#user = infoField(info, "user");
     return Number(db);
   }
 
   async #confirm(period: Period, { db, command }: NonNullable<Period["select"]>): Promise<number> {
     const ran = async (): Promise<boolean> => String(await replyTo(command)) === "OK";
     try {
-      return this.#learn(period, replyTo(command) && (await ran()) ? db : await this.#ask());
+      if ((await ran()) || db === this.#last) return this.#learn(period, db);
+      if (command) await ended(this.redis, [command], Infinity, { ref: false });
+      return this.#learn(period, (await ran()) ? db : await this.#ask());
     } catch (cause) {
-      if (await ran()) return this.#learn(period, db);
       const Kind = replyOf(cause) || cause instanceof LockError ? LockError : UnavailableError;
       throw new Kind(`can't tell the client's database after its SELECT, so pass db to Locks: ${(cause as Error).message}`, { cause });
     }
@@ -104,12 +122,12 @@ export class Database {
       await briefly(new Promise((resolve) => ["ready", "reconnecting", "end"].forEach((event) => redis.once(event, resolve))));
       if (this.#period !== period) return this.selected();
     }
-    const [sent, again] = [this.#sent, period.known !== undefined];
-    if (redis.status === "ready" && (again ? !isBlocked(redis) : this.used || !reportsEverySelect(redis))) {
+    const [sent, again, blocked] = [this.#sent, period.known !== undefined, pending(redis).some(blocks)];
+    if (redis.status === "ready" && (again ? !blocked : this.#used || !reportsEverySelect(redis))) {
       // If its configured database is refused, ioredis continues in 0. Locks must fail instead.
       const configured = sent === Number(optionsOf(redis).db);
       const asked = this.#ask().then((db) => this.#learn(period, db === 0 && configured ? sent : db), () => {});
-      if (!isBlocked(redis)) await briefly(asked);
+      if (!blocked) await briefly(asked);
     }
     return period.known?.db ?? this.#learn(period, sent);
   }

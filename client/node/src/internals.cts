@@ -12,7 +12,7 @@ interface Deque {
   peekAt?(index: number): { command: Command } | undefined;
 }
 
-interface Internals extends Partial<Pick<Redis, "condition" | "stream">> {
+interface Internals extends Partial<Pick<Redis, "condition" | "stream" | "status">> {
   manuallyClosing?: boolean;
   prevCondition?: Redis["condition"];
   connector?: { sentinelIterator?: { sentinels: RedisOptions[] } };
@@ -34,6 +34,8 @@ function missing(member: string): never {
 }
 
 export const socket = (redis: Either | undefined): Redis["stream"] | undefined => redis && internals(redis).stream;
+/** Omits those of a handshake, where a listener for data could start the flow before ioredis reads it. */
+export const sockets = (redis: Either): Redis["stream"][] => withNodes(redis).flatMap((node) => (node.status === "ready" && node.stream) || []);
 export const isClosing = (redis: Either): boolean => internals(redis).manuallyClosing ?? false;
 export const knownSentinels = (redis: Redis): RedisOptions[] | undefined => internals(redis).connector?.sentinelIterator?.sentinels;
 

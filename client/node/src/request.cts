@@ -32,6 +32,7 @@ export class Request {
   #mayHold = 0;
   /** An acquire command got no reply, so a hung node may still run it. */
   #orphaned = false;
+  #mayBorrow: Promise<boolean> | undefined;
   /** The application's pending commands at the time of the grant. */
   #earlier: ReturnType<typeof lastPending> = [];
 
@@ -183,9 +184,9 @@ export class Request {
   /** After NOPERM, the request moves to the application's client, which may have another user. After NOPERM there, it moves back. */
   #send<T>(limit: number, request: (main: Connection) => Promise<T>): Promise<T> {
     const { driver } = this;
-    return driver.send(this.#keys[0], limit, request).catch((error: unknown) => {
+    return driver.send(this.#keys[0], limit, request).catch(async (error: unknown) => {
       if (!replyOf(error).startsWith("NOPERM")) throw error;
-      const borrows = !driver.identity.borrows && driver.client.mayHavePermission;
+      const borrows = !driver.identity.borrows && (await (this.#mayBorrow ??= driver.client.database.hasOtherUser(driver.identity.user)));
       driver.fallback.leave(this.#waiter);
       this.driver = Driver.of(driver.client, { ...driver.identity, borrows });
       if (!borrows) throw error;

@@ -237,3 +237,45 @@ test("iovalkey works, and a Cluster without a private member is refused", async 
   const odd = Object.assign(new Redis.Cluster([url], { lazyConnect: true }), { connectionPool: {} });
   assert.throws(() => new Locks(odd), /not supported.*connectionPool/);
 });
+
+test("a BLPOP behind a SELECT delays no acquire, also after a reconnect", { timeout: 30_000 }, async () => {
+  const [client, observer] = [connect(), connect({ db: 2 })];
+  const lock = new Locks(client).mutex("behind");
+  void Promise.allSettled([client.select(2), client.blpop("never", 0)]);
+  assert.equal(await lock.run(() => observer.exists("behind")), 1);
+  client.stream.destroy();
+  await once(client.once("connect", () => client.get("key").catch(() => {})), "ready");
+  assert.equal(await lock.run(() => observer.exists("behind")), 1);
+});
+
+test("no SELECT moves a borrowed command, and that moves no client", async () => {
+  await user("overtaken", "maxclients=1");
+  const client = connect({ username: "overtaken", password: "secret", enableAutoPipelining: true });
+  await client.ping();
+  const lock = new Locks(client, { db: 0 }).mutex("overtaken");
+  await lock.run(token);
+  const selected = new Promise((resolve) => setImmediate(() => resolve(client.select(2))));
+  assert.equal(await lock.run(() => server.exists("overtaken")), 1);
+  await selected.then(() => client.call("SELECT", 3));
+  await lock.run(token);
+  assert.match(await client.client("INFO"), / db=3 /);
+});
+
+test("a NOPERM of the client's own user doesn't reach the client, or wait for it", { timeout: 30_000 }, async () => {
+  await user("denied", "resetkeys", "~never");
+  for (const blocked of [false, true]) {
+    const client = connect({ username: "denied", password: "secret", reconnectOnError: ({ message }) => assert.doesNotMatch(message, /NOPERM/) });
+    await client.ping();
+    if (blocked) client.blpop("never", 0).catch(() => {});
+    await assert.rejects(new Locks(client).mutex("denied").run(token), /NOPERM/);
+  }
+});
+
+test("a release follows a write under fake timers", { timeout: 30_000 }, async (t) => {
+  const client = connect();
+  const grant = await new Locks(client).mutex("fake").acquire();
+  t.mock.method(globalThis, "setTimeout", () => ({ unref() {} }));
+  t.mock.method(globalThis, "setInterval", () => ({ unref() {} }));
+  await Promise.all([client.set("fake:value", 1), grant.release()]);
+  assert.equal(await server.exists("fake"), 0);
+});
