@@ -241,11 +241,13 @@ test("iovalkey works, and a Cluster without a private member is refused", async 
 test("a BLPOP behind a SELECT delays no acquire, also after a reconnect", { timeout: 30_000 }, async () => {
   const [client, observer] = [connect(), connect({ db: 2 })];
   const lock = new Locks(client).mutex("behind");
-  void Promise.allSettled([client.select(2), client.blpop("never", 0)]);
+  void Promise.allSettled([client.select(2), client.blpop("behind:jobs", 0)]);
   assert.equal(await lock.run(() => observer.exists("behind")), 1);
   client.stream.destroy();
   await once(client.once("connect", () => client.get("key").catch(() => {})), "ready");
   assert.equal(await lock.run(() => observer.exists("behind")), 1);
+  // At a close, ioredis 5 would leave the rejection of its own SELECT unhandled.
+  await Promise.all([observer.lpush("behind:jobs", 1, 2), client.ping()]);
 });
 
 test("no SELECT moves a borrowed command, and that moves no client", async () => {
