@@ -102,9 +102,10 @@ def test_the_inquiry_outlasts_a_short_socket_timeout(address, server, name):
 def test_borrowing_guesses_no_database(login, server, name, monkeypatch):
     monkeypatch.setattr(_hold, "REPLY_TIMEOUT", 1)
     (client := redis.Redis(**login("maxclients=1", "-client|info"))).select(2)
+    own = str(client.client_id())
     with pytest.raises(Unavailable):
         token_of(Locks(client, db=2).mutex(name), 0)
-    assert [one["db"] for one in server.client_list() if one["user"] == name] == ["2"]
+    assert [one["db"] for one in server.client_list() if one["id"] == own] == ["2"]
 
 
 def test_a_busy_client_delays_no_noperm(login, name):
