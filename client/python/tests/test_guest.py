@@ -13,10 +13,10 @@ from unittest import mock
 import pytest
 import redis
 import redis.asyncio
-from helpers import token_of, until
+from helpers import connections, token_of, until
 
 import redfence.asyncio
-from redfence import Locks, Unavailable, _hold
+from redfence import Locks, Unavailable, _hold, _inquiry
 
 
 def calls_of_get(client):
@@ -87,14 +87,15 @@ def test_a_command_beside_ours_does_not_displace_the_connection(address, login, 
     asyncio.run(main())
 
 
-def test_the_inquiry_outlasts_a_short_socket_timeout(address, server, name):
+def test_the_inquiry_outlasts_a_short_socket_timeout(address, server, name, monkeypatch):
     class Slow(redis.Connection):
         def send_packed_command(self, packed, *args, **options):
             if b"\nINFO" in b"".join(packed):
-                return threading.Timer(1, super().send_packed_command, [packed]).start()
+                return threading.Timer(0.6, super().send_packed_command, [packed]).start()
             super().send_packed_command(packed, *args, **options)
 
     (client := redis.Redis(connection_pool=redis.ConnectionPool(Slow, **address, socket_timeout=0.5))).select(2)
+    monkeypatch.setattr(_inquiry, "DELAY_MIN", 60)
     with Locks(client).mutex(name):
         assert not server.exists(name)
 
@@ -106,6 +107,33 @@ def test_borrowing_guesses_no_database(login, server, name, monkeypatch):
     with pytest.raises(Unavailable):
         token_of(Locks(client, db=2).mutex(name), 0)
     assert [one["db"] for one in server.client_list() if one["id"] == own] == ["2"]
+
+
+def test_borrowing_keeps_both_databases_after_a_reconnect(login, server, name):
+    lock = Locks(client := redis.Redis(**login("maxclients=1", "-client|info"))).mutex(name)
+    client.select(2)
+    client.close()
+    until(lambda: not connections(server, name))
+    own = str(client.client_id())
+    with lock:
+        assert not server.exists(name)
+    assert [one["db"] for one in server.client_list() if one["id"] == own] == ["0"]
+
+
+def test_a_dead_connection_delays_the_first_acquire_only_for_a_failover(address, name, monkeypatch):
+    class Dead(redis.Connection):
+        def send_packed_command(self, packed, *args, **options):
+            if b"\nINFO" in b"".join(packed):
+                revived.wait()
+            super().send_packed_command(packed, *args, **options)
+
+    monkeypatch.setattr(_inquiry, "ASK_TIMEOUT", 600)
+    revived = threading.Event()
+    (client := redis.Redis(connection_pool=redis.ConnectionPool(Dead, **address))).ping()
+    try:
+        assert token_of(Locks(client).mutex(name, ttl=3), 0)
+    finally:
+        revived.set()
 
 
 def test_a_busy_client_delays_no_noperm(login, name):
@@ -142,9 +170,11 @@ def test_valkey_py_gets_a_clear_error():
         Locks(type("Valkey", (), {"__module__": "valkey.client"})())
 
 
-def test_an_idle_connection_ends_with_its_event_loop_and_prints_nothing(address):
+@pytest.mark.parametrize("loops", ["asyncio", "uvloop"])
+def test_an_idle_connection_ends_with_its_event_loop_and_prints_nothing(address, loops):
     program = f"""
-import asyncio, gc, os, redis.asyncio, redfence.asyncio
+import asyncio, gc, os, redis.asyncio, redfence.asyncio, {loops}
+{loops}.run(asyncio.sleep(0))  # libuv keeps some files
 redfence._dispatcher.IDLE_MAX = 600
 async def main(awaits_tasks):
     async with redis.asyncio.Redis(**{address}) as client:
@@ -155,8 +185,8 @@ async def main(awaits_tasks):
         await asyncio.gather(*asyncio.all_tasks() - {{asyncio.current_task()}})
 for awaits_tasks in False, True:
     files = len(os.listdir("/dev/fd"))
-    asyncio.run(main(awaits_tasks))
-    (loop := asyncio.new_event_loop()).run_until_complete(main(awaits_tasks))
+    {loops}.run(main(awaits_tasks))
+    (loop := {loops}.new_event_loop()).run_until_complete(main(awaits_tasks))
     loop.close()
     assert len(os.listdir("/dev/fd")) == files
     gc.collect()

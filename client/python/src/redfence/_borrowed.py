@@ -86,9 +86,11 @@ class Borrowed:
         try:
             return Identity.parse(*await loan.exchange([("CLIENT", "INFO")])).db
         except redis.ResponseError:
-            if socket_of(loan.raw, self._driver.loop()) is self._driver.shared.selected_by[1]:
-                return Identity.chosen(self._driver).db
-            if self._db == Identity.configured(self._driver.source).db:
+            driver, configured = self._driver, Identity.configured(self._driver.source).db
+            # A new socket is in the configured database. With db=, the application may use a SELECT that no callback sees.
+            if (home := driver.shared.homes.get(socket_of(loan.raw, driver.loop()), configured if driver.db is None else None)) is not None:
+                return home
+            if self._db == configured:
                 return self._db
             raise  # a wrong guess would leave the application in another database
 

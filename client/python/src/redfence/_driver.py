@@ -71,7 +71,8 @@ class Shared:
     known: bool = False  # the database needs no inquiry
     moved: bool = False  # a SELECT has chosen an unknown one
     selected: dict[int, int] = field(default_factory=dict)  # the last choice, by the configured database. A new setting overrides it.
-    selected_by: tuple[int, object] = 0, None  # its process and socket
+    selected_by: int = 0  # its process
+    homes: WeakKeyDictionary[Any, int | None] = field(default_factory=WeakKeyDictionary)  # by socket: its SELECT, or None if unknown
     login: Callable[[], str | None] = lambda: None  # returns the user of the last AUTH
     passwords: dict[str, tuple[Any, Any]] = field(default_factory=dict, repr=False)  # by user: of its AUTH, and of the settings then
     used: bool | None = None  # the client was connected before it had the callbacks
@@ -84,7 +85,9 @@ class Shared:
         return _shared.get(source) or _shared.setdefault(source, Shared())
 
     def select(self, source: Any, db: int, socket: object = None) -> None:
-        self.selected_by = os.getpid(), socket
+        self.selected_by = os.getpid()
+        with suppress(TypeError):  # there is no socket
+            self.homes[socket] = db
         self.selected, self.moved, self.known = {int(settings(source).get("db") or 0): db}, False, True
 
     def warn(self, message: str, detail: object) -> None:

@@ -3,12 +3,13 @@
 import os
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 from weakref import ref
 
 from ._driver import Driver, Shared, settings, source_of, text
-from ._private import Call, current_call, is_connected, socket_of
+from ._private import Call, current_call, is_connected, open_connections, socket_of
 
 
 class Identity(NamedTuple):
@@ -53,6 +54,9 @@ def watch(driver: Driver) -> None:
             client.set_response_callback(command, _Callback(command, previous, ref(client), driver.loop))
     if shared.used is None:
         shared.used = is_connected(driver.source, driver.loop())
+        for raw in open_connections(driver.source, driver.loop()):
+            with suppress(TypeError):  # it was closed meanwhile
+                shared.homes.setdefault(socket_of(raw, driver.loop()), None)
 
 
 @dataclass
@@ -109,7 +113,7 @@ class Pin:
     def enter(self, hold: object, db: int, shared: Shared) -> int:
         """Add a hold, and return its database: that of the others, if there are any."""
         with _mutexes.setdefault(os.getpid(), threading.RLock()):
-            if self._pid != os.getpid() == shared.selected_by[0]:  # a child never learns when the holds of its parent end
+            if self._pid != os.getpid() == shared.selected_by:  # a child never learns when the holds of its parent end
                 self._pid, self._holds = os.getpid(), {own: pid for own, pid in self._holds.copy().items() if pid == os.getpid()}
             if not self._holds:
                 self._db = db

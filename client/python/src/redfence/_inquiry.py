@@ -7,7 +7,7 @@ from typing import Any
 
 from redis.exceptions import NoPermissionError
 
-from ._driver import DELAY_MAX, POLL, Driver, Signal, countdown, resolved
+from ._driver import DELAY_MAX, DELAY_MIN, POLL, Driver, Signal, countdown, resolved
 from ._errors import LockError, Unavailable
 from ._identity import Identity
 from ._locks import BaseLock
@@ -15,7 +15,7 @@ from ._pool import Loan
 from ._private import is_connected, is_idle
 from ._request import Query
 
-ASK_TIMEOUT = 6.0  # seconds. It leaves an acquire without a wait the time for a failover.
+ASK_TIMEOUT = 6.0  # seconds, after a SELECT of an unknown database
 PROBE_MILLIS = 60_000
 
 
@@ -56,12 +56,16 @@ class Inquiry:
             waiter.set()
 
     async def _time_out(self) -> None:
-        self.waiters.append(signal := self._driver.signal())
-        shared = self._driver.shared
-        seconds = ASK_TIMEOUT if shared.used or shared.moved else self._driver.failover_delay(self._lock.ttl)
-        waiting = countdown(seconds, lambda: not self.done)
-        while waiting():
+        """Give up on a silent connection, but only after the cluster has served another."""
+        driver, shared = self._driver, self._driver.shared
+        self.waiters.append(signal := driver.signal())
+        probe, early, grace = None, countdown(DELAY_MIN), countdown(ASK_TIMEOUT if shared.moved else driver.failover_delay(self._lock.ttl))
+        while not self.done and (not probe or probe.result is None or grace()):
+            if not probe and not early():
+                (probe := Query(self._lock, driver, 0, Identity.chosen(driver))).start(DELAY_MIN)
             await signal.wait_for(POLL)
+        if probe:
+            probe.stopped = True
         if not self.done and not shared.known:
             shared.warn("can't tell the client's database: %s. Pass db= to Locks", "no reply to CLIENT INFO")
 

@@ -1,7 +1,10 @@
 """The private members of redis-py and asyncio. Those of the application's objects are only read. A connection of redis-py is called raw."""
 
+import gc
 import os
+import re
 import sys
+import warnings
 from collections.abc import Container
 from contextlib import suppress
 from types import FrameType
@@ -90,10 +93,14 @@ def abandon(raw: Any, running: bool) -> None:
     """Close a connection of this package as its event loop ends. A TLS shutdown would outlast that, and a stopped loop closes no socket."""
     with suppress(AttributeError):
         writer, raw._writer = raw._writer, None
+        handles = writer.transport, *gc.get_referents(writer.get_extra_info("uvloop.sslproto"))
         plain = getattr(getattr(writer.transport, "_ssl_protocol", None), "_transport", writer.transport)
         with suppress(RuntimeError):
             writer.transport.abort()
         if not running:
+            for handle in handles:  # uvloop closes it next, and offers no way to do that earlier
+                if type(handle).__name__ in ("TCPTransport", "UnixTransport"):
+                    warnings.filterwarnings("ignore", re.escape(f"unclosed resource {handle!r}"), ResourceWarning)
             plain._sock.close()
             plain._sock = None
 
