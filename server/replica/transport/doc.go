@@ -7,7 +7,7 @@
 //
 // It guarantees what raft expects of a network, also where the library itself would go wrong: no late or repeated snapshot
 // undoes entries, no heartbeat changes the term beside raft's main loop, no member waits minutes for its next entries.
-// docs/architecture.md lists these workarounds. It also makes a commit take one write to disk instead
+// server/replica/WORKAROUNDS.md lists these workarounds. It also makes a commit take one write to disk instead
 // of two in a row: see parallel.go. A follower writes all messages that have arrived with one fsync: see serve.go. It carries out the
 // early elections that package health decides: see election.go.
 //
