@@ -64,6 +64,7 @@ networkPolicy: true
 commonLabels: {} # of all objects and pods, but not of the volumes
 service:
   annotations: {} # of the clients' Service
+  preferSameZone: false # true routes clients to a node in their zone. Needs Kubernetes 1.31; see docs/kubernetes.md#same-zone-routing
 
 # For the pods of the nodes.
 podAnnotations: {}

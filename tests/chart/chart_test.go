@@ -113,6 +113,8 @@ func TestHarmfulValuesAreRefused(t *testing.T) {
 		"enabled=false":                         "condition: redfence.enabled",
 		"commonLabels.app=shop":                 "belongs to the chart",
 		"affinity.podAntiAffinity.a=b":          "spread=none",
+		"service.preferSameZone=true":           "needs Kubernetes 1.31",
+		"service.preferSameZone=no":             "boolean",
 		"backup.keep=0":                         "keep",
 		"preStopSeconds=0":                      "preStopSeconds",
 		"resources.requests.cpu=1,resources.limits.cpu=500m,resources.limits.memory=2Gi":         "above resources.limits.cpu=500m",

@@ -162,6 +162,19 @@ func TestOrdinaryValues(t *testing.T) {
 	}
 }
 
+// TestPreferSameZone checks that the value adds one field to the clients' Service, and changes nothing else.
+func TestPreferSameZone(t *testing.T) {
+	t.Parallel()
+	for version, name := range map[string]string{"1.31.0-eks-1": "PreferClose", "1.34.2": "PreferClose", "1.35.0-gke.1": "PreferSameZone"} {
+		got := objects(t, chart, "service: {preferSameZone: true}", "--kube-version", version)
+		before, after, found := strings.Cut(got, `,"trafficDistribution":"`+name+`"`)
+		object := before[strings.LastIndex(before, "\n")+1:]
+		if !found || !strings.Contains(object, `"port":6379`) || before+after != objects(t, chart, "", "--kube-version", version) {
+			t.Errorf("Kubernetes %s: want the default objects, with %s in the clients' Service:\n%s", version, name, got)
+		}
+	}
+}
+
 func TestInexactNumbersAreRefused(t *testing.T) {
 	t.Parallel()
 	for _, values := range []string{"image: {tag: 1.10}", "podLabels: {commit: 1234e56}", "settings: {token-floor: 9007199254740993}"} {

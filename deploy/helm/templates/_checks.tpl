@@ -92,6 +92,9 @@ config: it mounts no settings file, so put each key into settings
 {{- if and $mTLS (eq $mTLS $v.tls.raftSecretName) }}
 {{- fail "tls.clientCASecretName and tls.raftSecretName are one Secret, so each client could act as a node: give the clients another CA" }}
 {{- end }}
+{{- if and $v.service.preferSameZone (semverCompare "<1.31.0-0" .Capabilities.KubeVersion.Version) }}
+{{- fail "service.preferSameZone needs Kubernetes 1.31: by default, earlier versions drop a Service's trafficDistribution" }}
+{{- end }}
 {{- if $v.backup.claimName }}
 {{- if ne (empty $mTLS) (empty $v.backup.certificateSecretName) }}
 {{- fail "the backup job needs a client certificate if, and only if, the nodes ask for one: set both or neither of backup.certificateSecretName and tls.clientCASecretName" }}

@@ -15,6 +15,10 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
+  {{- if .Values.service.preferSameZone }}
+  {{- /* Both names mean the same. PreferClose is deprecated, but PreferSameZone depends on a feature gate before 1.35. */}}
+  trafficDistribution: {{ semverCompare ">=1.35.0-0" .Capabilities.KubeVersion.Version | ternary "PreferSameZone" "PreferClose" }}
+  {{- end }}
   selector: { {{- include "redfence.selector" . -}} }
   ports:
     {{- range concat $ports.redis $ports.seats $ports.sentinel }}
