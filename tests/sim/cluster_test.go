@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -50,7 +52,10 @@ type node struct {
 	roundTrip time.Duration // to the other nodes, if it is longer than the cluster's
 	seatAddr  string
 	raft      string
+	join      string // empty for an initial member
 	disk      *storage.Memory
+	fsync     atomic.Int64                  // nanoseconds
+	stalled   atomic.Pointer[chan struct{}] // fsyncs wait until it is closed
 	born      time.Time
 	rate      float64      // of its monotonic clock, within a thousandth of 1
 	wallJump  atomic.Int64 // nanoseconds that its wall clock is off
@@ -74,8 +79,27 @@ func newClusterOf(t *testing.T, rng *rand.Rand, size int) *cluster {
 			born: time.Now(), rate: 1 + (rng.Float64()*2-1)/1000, rng: rand.New(rand.NewPCG(rng.Uint64(), 0)),
 			snapshotBytes: int64(i) * 20_000, // 0 is more than a run writes
 		})
+		c.nodes[i].disk.Sync = c.nodes[i].syncRaft
 	}
 	return c
+}
+
+// syncRaft is sync, except for truncations and the files of package peers. Those hold a mutex, and a wait for that stops virtual time.
+func (n *node) syncRaft() {
+	var callers [8]uintptr
+	for _, pc := range callers[:runtime.Callers(2, callers[:])] {
+		if name := runtime.FuncForPC(pc).Name(); strings.Contains(name, "/peers.") || strings.HasSuffix(name, ".DeleteRange") {
+			return
+		}
+	}
+	n.sync()
+}
+
+func (n *node) sync() {
+	time.Sleep(time.Duration(n.fsync.Load()))
+	if over := n.stalled.Load(); over != nil {
+		<-*over
+	}
 }
 
 // chooseSettings gives the nodes the settings of a seed. Hash checks are frequent. Most seeds put the nodes into zones, where
@@ -170,10 +194,16 @@ func (n *node) start() {
 	n.c.t.Helper()
 	var peers []replica.Peer
 	for _, p := range n.c.nodes {
-		peers = append(peers, replica.Peer{ID: p.id, Addr: p.raft})
+		if p.join == "" {
+			peers = append(peers, replica.Peer{ID: p.id, Addr: p.raft})
+		}
+	}
+	seats := uint8(len(peers))
+	if n.join != "" {
+		peers = nil
 	}
 	r, err := replica.Start(context.Background(), replica.Config{
-		NodeID: n.id, RaftListen: n.raft, Cluster: peers, Seats: uint8(len(n.c.nodes)), Held: n.disk, SnapshotBytes: n.snapshotBytes,
+		NodeID: n.id, RaftListen: n.raft, Cluster: peers, Join: n.join, Seats: seats, Held: n.disk, SnapshotBytes: n.snapshotBytes,
 		EntriesInFlight: n.c.entriesInFlight, LeaderPriority: n.priority, HashCheckInterval: n.c.hashCheckInterval,
 		Addresses: replica.Addresses{Client: n.addr},
 		Listen:    n.c.net.Listen,

@@ -16,7 +16,12 @@ type faults struct {
 }
 
 func (f *faults) run(d time.Duration) {
-	f.runKinds(d, []func(*node){f.partition, f.oneWay, f.crash, f.wallJump, f.handover, f.slow, f.reset, f.reject, f.restart, f.mtu, f.firewall})
+	if f.rng.IntN(3) > 0 {
+		f.unequal(nil)
+	}
+	f.runKinds(d, []func(*node){
+		f.partition, f.oneWay, f.crash, f.wallJump, f.handover, f.slow, f.reset, f.reject, f.restart, f.mtu, f.firewall, f.unequal,
+	})
 }
 
 func (f *faults) runKinds(d time.Duration, kinds []func(*node)) {

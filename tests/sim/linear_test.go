@@ -26,7 +26,7 @@ func TestLinearizableUnderFaults(t *testing.T) {
 		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
 			var h linear.History
 			var f *faults
-			bubble.Test(t, func(t *testing.T) { f = linearRun(t, s, plainClient, &h) })
+			bubble.Test(t, func(t *testing.T) { f = linearRun(t, s, plainClient, anyFaults, &h) })
 			h.Each(func(_ linear.Request, out linear.Answer, _ time.Duration) {
 				if out.Unknown {
 					unknown++
@@ -46,7 +46,9 @@ func TestLinearizableUnderFaults(t *testing.T) {
 // worker is one client of a run, until ctx ends.
 type worker func(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, h *linear.History)
 
-func linearRun(t *testing.T, s uint64, work worker, h *linear.History) *faults {
+func anyFaults(f *faults) { f.run(runTime / 2) }
+
+func linearRun(t *testing.T, s uint64, work worker, inject func(*faults), h *linear.History) *faults {
 	rng := rand.New(rand.NewPCG(s, 7))
 	c := newCluster(t, rng)
 	c.chooseSettings(s)
@@ -61,8 +63,12 @@ func linearRun(t *testing.T, s uint64, work worker, h *linear.History) *faults {
 		own := rand.New(rand.NewPCG(s, uint64(i+1)))
 		clients.Go(func() { work(ctx, i, conn, own, h) })
 	}
+	for _, n := range c.nodes {
+		conns = append(conns, c.redis("10.0.2.1", n))
+	}
+	clients.Go(func() { c.readAfterWrites(ctx, conns[6:]) })
 	f := &faults{c: c, rng: rand.New(rand.NewPCG(s, 1000))}
-	f.run(runTime / 2)
+	inject(f)
 	c.ready()
 	cancel()
 	clients.Wait()

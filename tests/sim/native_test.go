@@ -24,7 +24,7 @@ func TestNativeLocksUnderFaults(t *testing.T) {
 		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
 			var h linear.History
 			var f *faults
-			bubble.Test(t, func(t *testing.T) { f = linearRun(t, s, nativeClient, &h) })
+			bubble.Test(t, func(t *testing.T) { f = linearRun(t, s, nativeClient, anyFaults, &h) })
 			h.Each(func(in linear.Request, out linear.Answer, took time.Duration) {
 				if !in.Releases() && out.Text != "" {
 					granted++

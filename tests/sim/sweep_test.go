@@ -30,44 +30,29 @@ const (
 	sweepsPerRun = 5
 )
 
-// timedDisk decides how long the fsyncs of a node take.
-type timedDisk struct {
-	takes   atomic.Int64
-	stalled atomic.Pointer[chan struct{}]
-}
-
-func (d *timedDisk) sync() {
-	time.Sleep(time.Duration(d.takes.Load()))
-	if over := d.stalled.Load(); over != nil {
-		<-*over
-	}
-}
-
 // sweep is a cluster with default settings, and with disks and links of chosen speeds.
 type sweep struct {
 	*cluster
-	rng   *rand.Rand
-	disks map[*node]*timedDisk
-	keys  atomic.Int64
+	rng  *rand.Rand
+	keys atomic.Int64
 }
 
 func newSweep(t *testing.T, seed uint64, size int) *sweep {
-	s := &sweep{rng: rand.New(rand.NewPCG(seed, 3000)), disks: map[*node]*timedDisk{}}
+	s := &sweep{rng: rand.New(rand.NewPCG(seed, 3000))}
 	s.cluster = newClusterOf(t, s.rng, size)
 	s.roundTrip = fastest
 	if *nodeLogs {
 		s.log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	for _, n := range s.nodes {
-		s.disks[n] = new(timedDisk)
-		n.disk.Sync, n.snapshotBytes = s.disks[n].sync, 0
+		n.disk.Sync, n.snapshotBytes = n.sync, 0
 	}
 	return s
 }
 
 func (s *sweep) setSync(takes time.Duration, nodes ...*node) {
 	for _, n := range nodes {
-		s.disks[n].takes.Store(int64(takes))
+		n.fsync.Store(int64(takes))
 	}
 }
 
@@ -75,7 +60,7 @@ func (s *sweep) setSync(takes time.Duration, nodes ...*node) {
 func (s *sweep) stall(nodes ...*node) (resume func()) {
 	over := make(chan struct{})
 	for _, n := range nodes {
-		s.disks[n].stalled.Store(&over)
+		n.stalled.Store(&over)
 	}
 	return sync.OnceFunc(func() { close(over) })
 }
