@@ -54,7 +54,7 @@
 //   - memory.go and memory_limit.go: the memory of each user, and the limits on it
 //   - lock.go: the states of a lock; lock_change.go: how it moves from one to another; lock_holds.go: re-entrant locks; lock_ephemeral.go:
 //     locks that end with a connection; session.go: leases over many locks
-//   - producer.go: each batch runs exactly once; run.go: how its commands run, and which are deferred
+//   - producer.go: each batch runs exactly once; run.go and deferral.go: how its commands run, and which are deferred
 //   - seats.go: one name on two kinds of port
 //   - row.go and table.go: the command table, whose rows stand beside their functions, here and in internal/datatype
 //   - keyspace_view.go: the interface through which the commands of Redis's data types reach the keyspace

@@ -47,6 +47,9 @@ func goldenStory(t *testing.T, version byte) *machine {
 	waits.Commands[0].RequestID, waits.Commands[1].RequestID = 1, 2
 	m.setUp(&Entry{Kind: Batches, Seed: 8, Batches: []Batch{waits}})
 	m.do("rpush nothing reply-that-is-kept")
+	if version >= OrderedDeferralsVersion {
+		m.deferScript("j", "k")
+	}
 	return m
 }
 
@@ -64,6 +67,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level8.bin":                         12,
 		"v4-level9.bin":                         13,
 		"v4-level10.bin":                        14,
+		"v4-level11.bin":                        15,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

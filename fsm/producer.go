@@ -16,6 +16,7 @@ type producer struct {
 	lastNumber uint64          // the last sequence number that was executed or cancelled
 	cached     []cachedReplies // of the numbers lastNumber-len(cached)+1 to lastNumber
 	cachedSize int             // bytes of the cached replies
+	deferred   deferredKeys
 
 	waiting   *btree.Map[uint64, *waiter] // by request id
 	woken     *btree.Map[uint64, Answer]  // cached replies to commands that waited, by request id
@@ -24,7 +25,7 @@ type producer struct {
 
 func newProducer(id uint64, node, disk string, epoch uint64) *producer {
 	return &producer{
-		id: id, node: node, disk: disk, epoch: epoch,
+		id: id, node: node, disk: disk, epoch: epoch, deferred: deferredKeys{},
 		waiting: new(btree.Map[uint64, *waiter]), woken: new(btree.Map[uint64, Answer]),
 	}
 }
@@ -94,6 +95,7 @@ func (s *State) runBatch(b *Batch, n int, c *call, pr *promoter, late bool) Batc
 		p.cache(newCachedReplies(res.Answers, b.Nonce))
 	}
 	p.acknowledge(b.Acked)
+	p.deferred.acknowledge(b.Acked)
 	return res
 }
 

@@ -147,6 +147,9 @@ func TestPromotionKeepsDeferral(t *testing.T) {
 	other := m.batch("get large", "set j v")
 	last := Position{Batch: 0, Command: 40}
 	res := m.apply(&Entry{Kind: Batches, Batches: []Batch{greedy, other}, Promotions: []Promotion{{From: position(1, 0), Before: last}, {From: position(1, 1), Before: last}}})
+	acknowledges := m.batch()
+	acknowledges.Acked = acknowledges.Sequence - 1
+	m.setUp(&Entry{Kind: Batches, Batches: []Batch{acknowledges}})
 	if !Deferred(&res.Batches[0].Answers[40]) || !Deferred(&res.Batches[1].Answers[1]) || m.do("exists k j").Int != 0 {
 		t.Error("a command has overtaken a deferred one of its client")
 	}

@@ -123,6 +123,13 @@ func (s *State) readProducers(sr *snapshotReader) {
 				p.wokenSize += a.Value.Size()
 			}
 		}
+		if s.format >= OrderedDeferralsVersion {
+			for k := sr.uint(); k > 0 && sr.err == nil; k-- {
+				if hash, last := sr.uint(), sr.uint(); sr.stores() {
+					p.deferred[hash] = last
+				}
+			}
+		}
 		if !sr.endRecord(func() string { return fmt.Sprintf("the reply cache of node %.200q", p.node) }) {
 			p.cached, p.cachedSize = nil, 0 // the producer stays, or its later batches would not run
 		}

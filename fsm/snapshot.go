@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/tidwall/btree"
@@ -78,7 +79,7 @@ func (s *State) Snapshot() *Snapshot {
 	for _, o := range s.producers {
 		c := *o
 		c.cached = slices.Clone(o.cached)
-		c.waiting, c.woken = nil, o.woken.Copy()
+		c.waiting, c.woken, c.deferred = nil, o.woken.Copy(), maps.Clone(o.deferred)
 		sn.producers = append(sn.producers, c)
 	}
 	slices.SortFunc(sn.producers, func(a, b producer) int { return int(int64(a.id - b.id)) })
@@ -181,6 +182,13 @@ func (sn *Snapshot) writeProducers(sw *snapshotWriter) {
 			sw.answer(&a)
 			return sw.err == nil
 		})
+		if sw.format >= OrderedDeferralsVersion {
+			sw.uint(uint64(len(o.deferred)))
+			for _, hash := range slices.Sorted(maps.Keys(o.deferred)) {
+				sw.uint(hash)
+				sw.uint(o.deferred[hash])
+			}
+		}
 	}
 }
 

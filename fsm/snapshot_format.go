@@ -12,7 +12,7 @@ package fsm
 // # Parts
 //
 //	magic       the 8 bytes "REDFENCE"
-//	versions    three uints: snapshot (4), feature level (11), script engine (1)
+//	versions    three uints: snapshot (4), feature level (12), script engine (1)
 //	head        index of the last entry uint, lease clock int, wall clock int, last fencing token uint, last key version uint,
 //	            cluster id string, number of seats uint
 //	membership  index uint, voters strings, non-voters strings
@@ -33,7 +33,8 @@ package fsm
 // # Items
 //
 //	producer      id uint, node string, disk id string, epoch uint, last sequence number uint, list of cached batch,
-//	              list of cached wait
+//	              list of cached wait; since level 12, list of deferred key, by hash
+//	deferred key  hash of the name plus the database number uint, sequence number uint
 //	cached batch  status uint (a BatchStatus); since level 10, nonce uint; list of answer
 //	cached wait   request id uint, answer
 //	answer        grant int (-1 for a deferred command), cost int, the output of reply.Append as a string

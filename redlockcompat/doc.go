@@ -10,7 +10,7 @@
 // state, no raft. Package server uses it when it speaks to a driver.
 //
 // The logic of seats is elsewhere. fsm/seats.go decides who holds a lock, and with which token. Package
-// server/replica/leader/internal/rounds orders the votes of competing clients, so that one of them wins a majority.
+// server/replica/internal/schedule/rounds orders the votes of competing clients, so that one of them wins a majority.
 //
 // Read identity.go first, then seats.go.
 package redlockcompat

@@ -90,22 +90,22 @@ func TestDataTypesHandleNoTokens(t *testing.T) {
 	}
 }
 
-// TestFailureDetectorIsPure: package health does no I/O, reads no clock and starts no goroutine.
-func TestFailureDetectorIsPure(t *testing.T) {
+// TestDecisionsArePure: the packages health and schedule do no I/O, read no clock and start no goroutine.
+func TestDecisionsArePure(t *testing.T) {
 	tr := repo(t)
-	for _, s := range tr.productFiles(t, "server/replica/internal/health") {
+	for _, s := range append(tr.productFiles(t, "server/replica/internal/health"), tr.productFiles(t, "server/replica/internal/schedule")...) {
 		for _, i := range s.imports() {
-			if !pureImport(s.pkg, i) && i != "time" && i != "sync" {
-				t.Errorf("%s: the failure detector must not import %s", s.path, i)
+			if !pureImport(s.pkg, i) && !slices.Contains([]string{"time", "sync", "hash/maphash", "container/heap"}, i) {
+				t.Errorf("%s: it must not import %s", s.path, i)
 			}
 		}
 		ast.Inspect(s.ast, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.GoStmt:
-				t.Errorf("%s: the failure detector must not start a goroutine", tr.line(n))
+				t.Errorf("%s: it must not start a goroutine", tr.line(n))
 			case *ast.CallExpr:
 				if name := types.ExprString(n.Fun); strings.HasPrefix(name, "time.") && name != "time.Duration" {
-					t.Errorf("%s: the failure detector must not call %s", tr.line(n), name)
+					t.Errorf("%s: it must not call %s", tr.line(n), name)
 				}
 			}
 			return true

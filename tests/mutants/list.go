@@ -323,13 +323,13 @@ var mutants = []mutant{
 		pkg: "./server/replica/transport", run: "TestCampaignAfterAVote",
 	},
 	{
-		name: "release-overtakes-acquire", promise: "P6", file: "server/replica/producer/order.go",
+		name: "release-overtakes-acquire", promise: "P6", file: "server/replica/internal/schedule/queue/order.go",
 		find: "return r.behind > 0", replace: "return false",
 		pkg: "./server/replica/producer", run: "TestReleaseWaitsForItsAcquire",
 	},
 	{
-		name: "deferred-loses-its-place", promise: "P6", file: "server/replica/producer/order.go",
-		find: "done == len(r.rest) {", replace: "done <= len(r.rest) {",
+		name: "deferred-loses-its-place", promise: "P6", file: "server/replica/internal/schedule/queue/queue.go",
+		find: "done == len(r.Rest) {", replace: "done <= len(r.Rest) {",
 		pkg: "./server/replica/producer", run: "TestDeferredCommandKeepsItsPlace",
 	},
 	{
@@ -348,18 +348,23 @@ var mutants = []mutant{
 		pkg: "./fsm", run: "TestSmallWorldsOfPromotions",
 	},
 	{
-		name: "vote-passes-any-command", promise: "P6", file: "server/replica/leader/internal/rounds/promote.go",
-		find: "if r.race != c.race {", replace: "if r.race == nil {",
-		pkg: "./server/replica/leader/internal/rounds", run: "TestPromotionsKeepOrder",
+		name: "deferred-is-overtaken", promise: "P6", file: "fsm/deferral.go",
+		find: "len(p.deferred) > 0", replace: "len(p.deferred) < 0",
+		pkg: "./tests/sim", run: "TestReleaseFollowsItsDeferredAcquire",
 	},
 	{
-		name: "favorite-is-not-awaited", promise: "P7", file: "server/replica/leader/seats.go",
-		find: "HasShared()) }, delayMax)", replace: "HasShared()) }, 0)",
+		name: "vote-passes-any-command", promise: "P6", file: "server/replica/internal/schedule/rounds/promote.go",
+		find: "if r.race != c.race {", replace: "if r.race == nil {",
+		pkg: "./server/replica/internal/schedule/rounds", run: "TestPromotionsKeepOrder",
+	},
+	{
+		name: "favorite-is-not-awaited", promise: "P7", file: "server/replica/internal/schedule/batching/seats.go",
+		find: "HasShared()), schedule.DelayMax", replace: "HasShared()), 0",
 		pkg: "./server/replica", run: "TestRaceOnSeats",
 	},
 	{
-		name: "favorites-stall-the-shared-port", promise: "P7", file: "server/replica/leader/seats.go",
-		find: "if mayDelayShared && t.rounds.HasShared() {", replace: "if !mayDelayShared {",
+		name: "favorites-stall-the-shared-port", promise: "P7", file: "server/replica/internal/schedule/batching/seats.go",
+		find: "h.mayDelayShared() && p.Rounds.HasShared() {", replace: "!h.mayDelayShared() {",
 		pkg: "./server/replica", run: "TestMissingFavoritesSpareTheSharedPort",
 	},
 	{

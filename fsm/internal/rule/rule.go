@@ -114,4 +114,7 @@ const (
 	BlockedWaitersSkipped Rule = 15
 	// NoticesPushed: LOCK.POLL has the option PUSH. Scripts see it by the error that they get.
 	NoticesPushed Rule = 15
+
+	// DeferralsOrdered: behind a deferred command, those of its node for the same keys are deferred too. See fsm/deferral.go.
+	DeferralsOrdered Rule = 16
 )

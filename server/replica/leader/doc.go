@@ -10,6 +10,6 @@
 // of a client that is there (promise 10). Each leadership is a Term, whose one goroutine stamps and proposes.
 //
 // Package replica begins and ends the terms, and passes the connections of followers and the results of entries. All methods
-// may be called from any goroutine. Read leader.go first, then term.go and follower.go; window.go and regroup.go are about
-// batching, seats.go about the commands of Redlock clients, and priority.go about which node should lead.
+// may be called from any goroutine. Read leader.go first, then term.go and follower.go; schedule.go is about
+// batching, and priority.go about which node should lead.
 package leader

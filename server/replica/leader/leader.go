@@ -29,7 +29,7 @@ import (
 type Config struct {
 	Node            string // its id
 	Version         wire.Version
-	EntriesInFlight int          // entries that are proposed and not yet applied; 0 is automatic: see window.go
+	EntriesInFlight int          // entries that are proposed and not yet applied; 0 is automatic: see package batching
 	Priority        int          // a member with a higher one gets the leadership
 	MemoryMax       uint64       // bytes of records, 0 for no limit
 	ScriptBudget    uint64       // see fsm.Entry

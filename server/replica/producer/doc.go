@@ -7,12 +7,11 @@
 // A Producer is one start of a node as a source of numbered batches, like an idempotent producer of Kafka. It gathers what
 // all clients have sent, numbers the batches, sends them to the present leader, and sends them again until it knows their
 // results. It guarantees that a command runs at most once, that an error without ErrUnknownOutcome means that it never ran
-// and never will, and that the commands of one call run in their order (promise 6 of package fsm). Calls that name the same key
-// keep their order, too, within the limits that order.go gives. Otherwise users take turns, and light commands overtake heavy ones.
+// and never will, and that the commands of one call run in their order (promise 6 of package fsm). Package schedule decides which
+// commands travel together, and states the order between calls.
 //
 // Package replica passes commands to Execute and Block, from any number of goroutines, and results to Resolve. The leader's
-// side is a Route: it takes the batches. Read execute.go first, then producer.go; gather.go and flow.go decide which
-// commands travel together.
+// side is a Route: it takes the batches. Read execute.go first, then producer.go.
 //
 // # Exactly once
 //
@@ -28,15 +27,4 @@
 // The outcome is also unknown if a cached reply was dropped, or was too large to cache. If a node dies, its clients lose their
 // connections and don't know the outcome of the commands in flight, as with any server. rollback.go covers a node that reuses
 // sequence numbers.
-//
-// # Queueing
-//
-// A node's batches run in the order of their sequence numbers, so a command can overtake another only before it is in a batch. Therefore
-// each node limits its own commands in flight and shares them among users by fair queueing (flow.go). The leader queues nothing: an entry
-// takes all batches that have arrived. These alternatives were rejected:
-//
-//   - Fair queueing at the leader could reorder nodes but not users. A renewal would wait behind the large values that its node sent
-//     earlier.
-//   - Priority for renewals requires recognizing them, and most libraries renew by a script of their own.
-//   - Rate limits need configuration, and leave capacity unused.
 package producer

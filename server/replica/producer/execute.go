@@ -9,6 +9,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/replica/internal/schedule/queue"
 )
 
 // CommandMax is the largest command. The log can store entries of 64 MiB.
@@ -20,7 +21,7 @@ const CommandMax = 40 << 20
 //
 // Commands of other clients don't run between those of one call, unless their size and the expected cost of their scripts are
 // more than a batch carries, or the leader gives another client's vote on a seat precedence. Calls that name the same key run in
-// their order: see order.go.
+// their order: see package schedule.
 //
 // The texts of cmds must not change any more, even after Execute has returned. The error is one
 // of this package's, or that of ctx if nothing was executed.
@@ -29,9 +30,9 @@ func (p *Producer) Execute(ctx context.Context, client fsm.Client, cmds []fsm.Co
 		return nil, ErrTooLarge
 	}
 	r := newRequest(ctx, cmds)
-	r.client = client
+	r.Client = client
 	answers, err := p.executeParts(r, share)
-	if err != nil || len(answers) < len(cmds) || r.deferred || len(r.cmds) < len(cmds) { // else its result has ended its claims
+	if err != nil || len(answers) < len(cmds) || r.repeated { // else its result has ended its claims
 		p.leave(r)
 	}
 	return answers, err
@@ -39,16 +40,16 @@ func (p *Producer) Execute(ctx context.Context, client fsm.Client, cmds []fsm.Co
 
 // executeParts submits a request again and again, until its commands are executed or Execute has to return.
 func (p *Producer) executeParts(r *request, share *memory.Share) ([]fsm.Answer, error) {
-	cmds := r.rest
+	cmds := r.Rest
 	var all []fsm.Answer
 	var since time.Time // since when every answer was "deferred"
 	for {
-		r.rest = cmds[len(all):]
-		r.cmds = r.rest[:p.together(r.client.User, r.rest)]
+		r.Rest = cmds[len(all):]
+		r.Cmds = r.Rest[:p.queue.Costs.Together(r.Client.User, r.Rest)]
 		if len(all) > 0 {
 			// If their result stays unknown, they may be sent again after Execute has returned without an error, and the caller
 			// uses its slice for other commands.
-			r.cmds = slices.Clone(r.cmds)
+			r.Cmds = slices.Clone(r.Cmds)
 		}
 		answers, err := p.executeBatch(r)
 		if err != nil {
@@ -61,7 +62,7 @@ func (p *Producer) executeParts(r *request, share *memory.Share) ([]fsm.Answer, 
 			}
 			return all, nil // the caller sends the rest again, and gets the error for it
 		}
-		done := executed(answers)
+		done := queue.Executed(answers)
 		switch {
 		case done == len(answers):
 			since = time.Time{}
@@ -78,7 +79,7 @@ func (p *Producer) executeParts(r *request, share *memory.Share) ([]fsm.Answer, 
 		if len(all) == len(cmds) || len(all) > 0 && (share.Full() || p.Replies.Exhausted()) {
 			return all, nil
 		}
-		r.began, r.deferred = time.Now(), !since.IsZero()
+		r.began, r.repeated = time.Now(), true
 	}
 }
 
@@ -88,21 +89,6 @@ func Fill(answers []fsm.Answer, n int, v reply.Value) []fsm.Answer {
 		answers = append(answers, fsm.Answer{Value: v})
 	}
 	return answers
-}
-
-// together returns how many of a user's commands may travel in one batch, at least one.
-func (p *Producer) together(user string, cmds []fsm.Command) int {
-	if len(cmds) == 1 {
-		return 1
-	}
-	weight := 0
-	for i := range cmds {
-		weight += cmds[i].Size() + int(p.costs.of(user, &cmds[i]).instructions)*instructionWeight
-		if i > 0 && weight > fsm.BatchBytes {
-			return i
-		}
-	}
-	return len(cmds)
 }
 
 // executeBatch executes the commands of a request that travel together.
@@ -166,8 +152,8 @@ func (p *Producer) abandon(r *request, reason error) ([]fsm.Answer, error) {
 
 // count counts the commands of clients that end with an error, and returns it.
 func (p *Producer) count(err error, r *request) error {
-	switch cmds := len(r.cmds); {
-	case r.client.User == fsm.System:
+	switch cmds := len(r.Cmds); {
+	case r.Client.User == fsm.System:
 	case errors.Is(err, ErrNoLeader):
 		p.Counters.NoLeader.Add(uint64(cmds))
 	case errors.Is(err, ErrUnknownOutcome):
@@ -202,12 +188,12 @@ func (p *Producer) wakeCallers(due func(*request) bool) {
 			r.wake()
 		}
 	}
-	for r := range p.queue.all() {
-		wake(r)
+	for r := range p.queue.All() {
+		wake(callerOf(r))
 	}
 	for _, b := range p.inflight {
 		for _, r := range b.requests {
-			wake(r)
+			wake(callerOf(r))
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestRetriedBatchIsUnchanged(t *testing.T) {
 	eventually(t, 5*time.Second, "the rest", func() bool {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		return b.queue.len == 1
+		return b.queue.Requests == 1
 	})
 	b.submitKeys("c")
 	b.wantBatch("2:bc")

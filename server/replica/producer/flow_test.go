@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/schedule"
 )
 
 // submitAs submits n requests of a user. In the text, # stands for the number of each.
@@ -14,7 +15,7 @@ func (b *testProducer) submitAs(user string, n int, text string) {
 	b.t.Helper()
 	for i := range n {
 		r := newRequest(b.t.Context(), parse(strings.Replace(text, "#", strconv.Itoa(i), 1)))
-		r.client.User = user
+		r.Client.User = user
 		if err := b.submit(r); err != nil {
 			b.t.Fatal(err)
 		}
@@ -58,7 +59,7 @@ func TestRenewalPassesEveryFlood(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newTestProducer(t)
 			b.knowEndless()
-			b.costs.note("", &parse("evalsha renew 0")[0], &fsm.Answer{Cost: 50})
+			b.know("", "evalsha renew 0", 50)
 			b.submitAs("flood", flood.n, flood.text)
 			b.takeAll()
 			users := []string{"a", "b", "a", "c", "a", "d", "e"}
@@ -86,7 +87,7 @@ func TestUsersGetEqualShares(t *testing.T) {
 	sent := map[string]int{}
 	for range 30 {
 		commands, size := b.entry()
-		if size == 0 || size > window+sizes["first"] {
+		if size == 0 || size > schedule.InFlightWeight+sizes["first"] {
 			t.Fatalf("an entry has %d bytes", size)
 		}
 		for user, n := range commands {
@@ -153,8 +154,8 @@ func TestOneUserNeedsNoTurns(t *testing.T) {
 	for next := 0; next < 50_000; {
 		for _, x := range b.takeAll() {
 			for _, c := range b.answer(x, nil) {
-				if c.Args[1] != "k"+strconv.Itoa(next) || b.queue.claimed != 0 {
-					t.Fatalf("command %d is %v, beside %d claims", next, c.Args, b.queue.claimed)
+				if c.Args[1] != "k"+strconv.Itoa(next) || b.queue.Claims != 0 {
+					t.Fatalf("command %d is %v, beside %d claims", next, c.Args, b.queue.Claims)
 				}
 				next++
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/replica/internal/schedule"
 )
 
 // orderWorld makes random calls and plays the leader and the state machine for them.
@@ -80,7 +81,7 @@ func (w *orderWorld) step() {
 	}
 }
 
-var padding = strings.Repeat("v", window)
+var padding = strings.Repeat("v", schedule.InFlightWeight)
 
 func (w *orderWorld) newCall() {
 	var texts []string

@@ -8,9 +8,10 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/replica/internal/schedule"
+	"github.com/redfence/redfence/server/replica/internal/schedule/queue"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -90,18 +91,16 @@ func (b *testProducer) run(batches ...string) {
 // wantEmpty checks that nothing is left of the requests.
 func (b *testProducer) wantEmpty() {
 	b.t.Helper()
-	q := &b.queue
-	if q.len != 0 || q.claimed != 0 || q.keys != nil || b.queued != 0 || b.bytes != 0 {
-		b.t.Fatalf("%d requests, %d claims, %d keys, %d commands and %d bytes are left", q.len, q.claimed, len(q.keys), b.queued, b.bytes)
-	}
-	if len(b.inflight) == 0 && (q.owed != 0 || len(q.byKey) > 1 || q.last != nil && (!q.last.isIdle() || q.last.weight != 0)) {
-		b.t.Fatalf("%d flows are left, %d of them owed, the last one %+v", len(q.byKey), q.owed, q.last)
+	if q := b.queue; q.Usage != (queue.Usage{}) || len(b.inflight) == 0 && !q.IsIdle() {
+		b.t.Fatalf("the queue is not empty: %+v", q)
 	}
 }
 
 // knowEndless records the cost of the endless script.
-func (b *testProducer) knowEndless() {
-	b.costs.note("first", &parse("eval loop 0")[0], &fsm.Answer{Cost: endlessCost})
+func (b *testProducer) knowEndless() { b.know("first", "eval loop 0", endlessCost) }
+
+func (b *testProducer) know(user, call string, cost int64) {
+	b.queue.Costs.Learn(&queue.Request{Client: fsm.Client{User: user}, Cmds: parse(call)}, []fsm.Answer{{Cost: cost}})
 }
 
 // inBubble runs f with a producer in a bubble. f must end all calls.
@@ -116,7 +115,7 @@ func inBubble(t *testing.T, f func(b *testProducer)) {
 }
 
 // TestReleaseWaitsForItsAcquire checks that a command waits for an older one with a new script that names its key, and that
-// commands with other keys don't.
+// commands with other keys don't. That applies while a member lacks fsm.OrderedDeferralsVersion.
 func TestReleaseWaitsForItsAcquire(t *testing.T) {
 	multi := func(watched []fsm.Watched, queued ...string) []fsm.Command {
 		exec := &fsm.Exec{Watched: watched}
@@ -156,7 +155,7 @@ func TestReleaseWaitsForItsAcquire(t *testing.T) {
 // the same key, also if they are of different users.
 func TestLightCommandWaitsForAnOlderOne(t *testing.T) {
 	inBubble(t, func(b *testProducer) {
-		value := strings.Repeat("v", window)
+		value := strings.Repeat("v", schedule.InFlightWeight)
 		b.call(parse("set j " + value + " o"))
 		b.call(parse("set k " + value + " a"))
 		b.callAs("other", parse("del k r"))
@@ -273,106 +272,32 @@ func TestClaimsAreBounded(t *testing.T) {
 	inBubble(t, func(b *testProducer) {
 		b.call(parse("eval loop 0 l"))
 		first := b.take("l")
-		args := []string{"eval", endless, strconv.Itoa(claimsMax + 100)}
-		for i := range claimsMax + 100 {
+		args := []string{"eval", endless, strconv.Itoa(schedule.ClaimsMax + 100)}
+		for i := range schedule.ClaimsMax + 100 {
 			args = append(args, strconv.Itoa(i))
 		}
 		b.call(cmds(append(args, "m")...))
 		b.call(parse("eval loop 1 k a"))
 		b.call(parse("del k r"))
 		b.take("")
-		if b.queue.claimed > claimsMax+2*claimsEach {
-			t.Errorf("%d claims", b.queue.claimed)
+		if b.queue.Claims > schedule.ClaimsMax+2*schedule.ClaimsEach {
+			t.Errorf("%d claims", b.queue.Claims)
 		}
 		b.answer(first, nil)
 		b.run("m", "a", "r")
 	})
 }
 
-// TestCommandsInOrderClaimNothing checks that the order per key takes no work while no request is held back.
-func TestCommandsInOrderClaimNothing(t *testing.T) {
+// TestResentBatchKeepsItsAcked checks that a failover doesn't tell the state machine that a batch was made after a deferral.
+func TestResentBatchKeepsItsAcked(t *testing.T) {
 	b := newTestProducer(t)
-	r := b.submitKeys("a", "a")[0]
-	if n := testing.AllocsPerRun(10, func() { b.queue.isBlocked(r) }); n != 0 {
-		t.Errorf("%v allocations", n)
+	b.submitKeys("a")
+	b.wantBatch("1:a")
+	b.submitKeys("a")
+	b.wantBatch("2:a")
+	b.result(1, fsm.Done, 1)
+	b.SetRoute(toAnother)
+	if x := b.NextBatch(toAnother); x.Sequence != 2 || x.Acked != 0 {
+		t.Errorf("got %+v", x)
 	}
-	b.wantBatch("1:aa")
-	b.wantEmpty()
-}
-
-// TestRivalVotesFollowANewScript checks that the votes of a race reach the leader while their script's first call is in flight, and
-// that all other commands keep their order.
-func TestRivalVotesFollowANewScript(t *testing.T) {
-	for name, c := range map[string]struct {
-		deferred bool
-		release  []fsm.Command
-		rest     []string
-	}{
-		"command":      {false, onSeat("del k r"), []string{"r c"}},
-		"other script": {false, onSeat("eval other 1 k r"), []string{"r c"}},
-		"pipeline":     {false, onSeat("eval new 1 k r; del k r"), []string{"r r c"}},
-		"shared port":  {false, parse("eval new 1 k r"), []string{"r c"}},
-		"deferred":     {true, onSeat("del k r"), []string{"a", "b", "r c"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(b *testProducer) {
-				b.call(onSeat("eval new 1 k a"))
-				first := b.take("a")
-				b.call(onSeat("eval new 1 k b"))
-				second := b.take("b")
-				b.call(c.release)
-				b.call(onSeat("eval new 1 k c"))
-				b.take("")
-				for _, x := range []*fsm.Batch{first, second} {
-					b.answer(x, func(*fsm.Command) bool { return c.deferred })
-				}
-				b.run(c.rest...)
-			})
-		})
-	}
-	t.Run("deferred vote", func(t *testing.T) {
-		inBubble(t, func(b *testProducer) {
-			b.call(onSeat("eval new 1 k a"))
-			b.answer(b.take("a"), func(*fsm.Command) bool { return true })
-			again := b.take("a")
-			b.call(onSeat("eval new 1 k b"))
-			b.take("")
-			b.answer(again, nil)
-			b.run("b")
-		})
-	})
-}
-
-// TestVotesKeepTheirOrderBesideExpensiveCommands checks that a release by the acquire's own script can't overtake it while entries may
-// defer commands, whichever node has sent the expensive one.
-func TestVotesKeepTheirOrderBesideExpensiveCommands(t *testing.T) {
-	for name, seen := range map[string]fsm.Answer{"expensive": {Cost: endlessCost}, "deferred": fsm.DeferredAnswer(0)} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(b *testProducer) {
-				b.Resolve(&fsm.BatchResult{Producer: 99, Sequence: 1, Answers: []fsm.Answer{{}, seen}})
-				b.call(onSeat("eval new 1 k a"))
-				acquire := b.take("a")
-				b.call(onSeat("eval new 1 k r"))
-				b.take("")
-				b.answer(acquire, func(*fsm.Command) bool { return true })
-				b.run("a", "r")
-
-				<-time.After(strictOrderFor)
-				b.call(onSeat("eval newer 1 k a"))
-				first := b.take("a")
-				b.call(onSeat("eval newer 1 k b"))
-				b.run("b")
-				b.answer(first, nil)
-			})
-		})
-	}
-}
-
-// onSeat parses commands that came through a seat port.
-func onSeat(text string) []fsm.Command {
-	commands := parse(text)
-	for i := range commands {
-		commands[i].Space = 2
-	}
-	return commands
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica/counters"
+	"github.com/redfence/redfence/server/replica/internal/schedule"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -129,7 +130,7 @@ func TestOverdueResultStopsBatches(t *testing.T) {
 		b.submitKeys("a")
 		b.wantBatch(fmt.Sprint(i+1, ":a"))
 	}
-	b.inflight[0].made = time.Now().Add(-overdueFactor * b.lastResult)
+	b.inflight[0].Made = time.Now().Add(-schedule.OverdueFactor * b.lastResult)
 	b.submitKeys("b")
 	b.wantBatch("")
 }
@@ -144,7 +145,7 @@ func TestBatchesWithLargeReplies(t *testing.T) {
 				t.Fatal(err)
 			}
 			b.wantBatch(want)
-			time.Sleep(largeTogether / 2)
+			time.Sleep(schedule.LargeTogether / 2)
 		}
 	})
 }
@@ -291,21 +292,21 @@ func TestCloseEndsWaiting(t *testing.T) {
 func TestQueueIsBounded(t *testing.T) {
 	for name, limit := range map[string]func(*Producer){
 		"commands": func(p *Producer) { p.QueueCommands = 3 },
-		"bytes":    func(p *Producer) { p.QueueBytes = lightMax },
+		"bytes":    func(p *Producer) { p.QueueBytes = schedule.LightMax },
 	} {
 		b := newTestProducer(t)
 		limit(b.Producer)
 		submit := func(user string, size int) error {
 			r := newRequest(context.Background(), cmds("set", "k", string(make([]byte, size))))
-			r.client.User = user
+			r.Client.User = user
 			return b.submit(r)
 		}
 		for range 3 {
-			if err := submit("busy", lightMax/3); err != nil {
+			if err := submit("busy", schedule.LightMax/3); err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
 		}
-		if busy, large, small := submit("busy", 1), submit("other", lightMax), submit("other", 1); busy != ErrTooBusy || large != ErrTooBusy || small != nil {
+		if busy, large, small := submit("busy", 1), submit("other", schedule.LightMax), submit("other", 1); busy != ErrTooBusy || large != ErrTooBusy || small != nil {
 			t.Errorf("%s: the busy user got %v, another one %v for a heavy request and %v for a light one", name, busy, large, small)
 		}
 		b.wantBatch("1:kkkk")

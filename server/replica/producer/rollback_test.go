@@ -47,7 +47,7 @@ func TestForeignResults(t *testing.T) {
 func TestForeignWakeUp(t *testing.T) {
 	b := newTestProducer(t)
 	w := b.openWait(func() {})
-	b.submitKeys("a")[0].cmds[0].RequestID = w.requestID
+	b.submitKeys("a")[0].Cmds[0].RequestID = w.requestID
 	for _, sent := range []bool{false, true} {
 		b.Woken(&fsm.Woken{Producer: 9, RequestID: w.requestID, Answer: fsm.Answer{Value: reply.OK}})
 		if _, answered := w.Answer(); answered != sent {

@@ -187,12 +187,12 @@ func (ws *waits) finish(requestID uint64, a fsm.Answer) *Wait {
 // noteWaits records which commands of a request wait now, under the id and the number of their batch. If a snapshot has
 // replaced the state machine since they were sent, they may have been served in one of the entries that it covers.
 func (p *Producer) noteWaits(r *request, answers []fsm.Answer, id, number uint64) {
-	for i := range r.cmds {
-		if r.cmds[i].RequestID == 0 || !fsm.IsWaiting(&answers[i]) {
+	for i := range r.Cmds {
+		if r.Cmds[i].RequestID == 0 || !fsm.IsWaiting(&answers[i]) {
 			continue
 		}
 		p.mu.Lock()
-		w := p.waits.open[r.cmds[i].RequestID]
+		w := p.waits.open[r.Cmds[i].RequestID]
 		check := false
 		if w != nil {
 			w.id, w.number = id, number

@@ -13,7 +13,7 @@ func TestAbandonedWaitIsAcknowledged(t *testing.T) {
 	b := newTestProducer(t)
 	w := b.openWait(func() {})
 	p := newRequest(context.Background(), cmds("blpop", "l", "0"))
-	p.cmds[0].RequestID = w.requestID
+	p.Cmds[0].RequestID = w.requestID
 	if err := b.submit(p); err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestWaitsOfAClosedProducer(t *testing.T) {
 	calls := 0
 	w := b.openWait(func() { calls++ })
 	p := newRequest(context.Background(), cmds("blpop", "l", "0"))
-	p.cmds[0].RequestID = w.requestID
+	p.Cmds[0].RequestID = w.requestID
 	if err := b.submit(p); err != nil {
 		t.Fatal(err)
 	}

@@ -1,21 +1,14 @@
-package producer
+package queue
 
 import (
 	"container/heap"
 	"slices"
+
+	"github.com/redfence/redfence/server/replica/internal/schedule"
 )
 
 // Requests are sent in the order of their arrival while the next batch has room for all. Otherwise flows take turns, by self-clocked
 // fair queueing: each gets an equal share of weight, and a flow with a light request goes before one with a heavy request.
-
-const (
-	// instructionWeight is the weight of one expected instruction of a script. A byte weighs 1.
-	instructionWeight = 2
-	// lightMax is the weight of the heaviest light request.
-	lightMax = 64 << 10
-	// guaranteed is how many requests each light flow may have in flight, whatever the other flows have.
-	guaranteed = 3
-)
 
 // class separates light requests from heavy ones, so that neither waits for room that the other has taken.
 type class uint8
@@ -46,7 +39,7 @@ type flow struct {
 }
 
 // isOwed returns true if a request of the flow may be sent beyond the usual limits.
-func (f *flow) isOwed() bool { return f.class == light && f.queued > 0 && f.sent < guaranteed }
+func (f *flow) isOwed() bool { return f.class == light && f.queued > 0 && f.sent < schedule.Guaranteed }
 
 func (f *flow) isIdle() bool { return f.queued == 0 && f.sent == 0 }
 
@@ -65,7 +58,7 @@ func (h *turns) Pop() any {
 	return f
 }
 
-// flows has the flows that have requests. The producer's lock guards it.
+// flows has the flows that have requests.
 type flows struct {
 	byKey map[flowKey]*flow
 	last  *flow // stays in byKey while it is idle, so that a single user needs no allocation and no lookup
@@ -90,7 +83,7 @@ func (fs *flows) flowOf(k flowKey) *flow {
 }
 
 // countSent counts a request that enters a batch, or with -1 one that leaves it.
-func (fs *flows) countSent(r *request, sign int) { fs.count(r.flow, 0, 0, sign) }
+func (fs *flows) countSent(r *Request, sign int) { fs.count(r.flow, 0, 0, sign) }
 
 // count adds to the counters of a flow, and forgets a flow without requests.
 func (fs *flows) count(f *flow, queued, weight, sent int) {

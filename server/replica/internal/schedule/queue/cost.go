@@ -1,4 +1,4 @@
-package producer
+package queue
 
 import (
 	"hash/maphash"
@@ -8,20 +8,12 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/replica/internal/schedule"
 )
 
-const (
-	// expensiveScript is from how many instructions on a script counts as likely to be deferred.
-	expensiveScript = 50_000
-	// firstScript is how many instructions are expected of a user's first script: some dozens of those share a window.
-	firstScript = 20_000
-	// generationMax is how many scripts and users a generation of the cost table has.
-	generationMax = 10_000
-)
-
-// costs records the cost of each script's last runs, so that a hundred clients with endless loops share the node with all others. A
+// Costs records the cost of each script's last runs, so that a hundred clients with endless loops share the node with all others. A
 // script that has not run yet is expected to cost what the last new scripts of its user did: some clients write values into the text.
-type costs struct {
+type Costs struct {
 	mu       sync.Mutex
 	scripts  maphash.Seed
 	users    maphash.Seed
@@ -46,25 +38,58 @@ func (e *expectation) add(other expectation) {
 	*e = expectation{e.instructions + other.instructions, e.large || other.large, e.guessed || other.guessed}
 }
 
-func newCosts() *costs {
-	return &costs{scripts: maphash.MakeSeed(), users: maphash.MakeSeed(), seen: map[uint64]cost{}}
+func newCosts() *Costs {
+	return &Costs{scripts: maphash.MakeSeed(), users: maphash.MakeSeed(), seen: map[uint64]cost{}}
+}
+
+// Weigh prepares a request for Queue.Push.
+func (c *Costs) Weigh(r *Request) {
+	r.size = 64 + len(r.Client.Name) + len(r.Client.Addr) + len(r.Client.Library) + len(r.Client.Node) + len(r.Client.User)
+	for i := range r.Cmds {
+		r.size += r.Cmds[i].Size()
+	}
+	c.estimate(r)
+}
+
+// Together returns how many of a user's commands may travel in one batch, at least one.
+func (c *Costs) Together(user string, cmds []fsm.Command) int {
+	if len(cmds) == 1 {
+		return 1
+	}
+	weight := 0
+	for i := range cmds {
+		weight += cmds[i].Size() + int(c.of(user, &cmds[i]).instructions)*schedule.InstructionWeight
+		if i > 0 && weight > fsm.BatchBytes {
+			return i
+		}
+	}
+	return len(cmds)
+}
+
+// Learn records the costs of a request's commands.
+func (c *Costs) Learn(r *Request, answers []fsm.Answer) {
+	for i := range r.Cmds {
+		if r.guessed || r.cost > 0 || answers[i].Cost > 0 {
+			c.note(r.Client.User, &r.Cmds[i], &answers[i])
+		}
+	}
 }
 
 // estimate sets the expected cost and the weight of a request.
-func (c *costs) estimate(r *request) {
+func (c *Costs) estimate(r *Request) {
 	var e expectation
-	for i := range r.cmds {
-		e.add(c.of(r.client.User, &r.cmds[i]))
+	for i := range r.Cmds {
+		e.add(c.of(r.Client.User, &r.Cmds[i]))
 	}
 	r.cost, r.large, r.guessed = e.instructions, e.large, e.guessed
-	r.weight = r.size + int(r.cost)*instructionWeight
-	if r.deferred {
-		r.weight = max(r.weight, window)
+	r.weight = r.size + int(r.cost)*schedule.InstructionWeight
+	if r.tooCostly {
+		r.weight = max(r.weight, schedule.InFlightWeight)
 	}
 }
 
 // of returns what is expected of a user's command.
-func (c *costs) of(user string, cmd *fsm.Command) (e expectation) {
+func (c *Costs) of(user string, cmd *fsm.Command) (e expectation) {
 	if cmd.Exec == nil {
 		return c.ofArgs(user, cmd.Args)
 	}
@@ -81,7 +106,7 @@ var returnsValue = map[string]bool{
 	"blpop": true, "brpop": true, "blmpop": true, "blmove": true, "brpoplpush": true, "bzpopmin": true, "bzpopmax": true, "bzmpop": true,
 }
 
-func (c *costs) ofArgs(user string, args []string) expectation {
+func (c *Costs) ofArgs(user string, args []string) expectation {
 	if len(args) == 0 {
 		return expectation{}
 	}
@@ -97,7 +122,7 @@ func (c *costs) ofArgs(user string, args []string) expectation {
 	return expectation{large: spec.Has(fsm.Read) || returnsValue[spec.Name]}
 }
 
-func (c *costs) ofScript(user, script string) expectation {
+func (c *Costs) ofScript(user, script string) expectation {
 	key := maphash.String(c.scripts, script)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,14 +130,14 @@ func (c *costs) ofScript(user, script string) expectation {
 	if !known {
 		var ok bool
 		if r, ok = c.find(maphash.String(c.users, user)); !ok {
-			r = cost{firstScript, memory.Free + 1}
+			r = cost{schedule.FirstScript, memory.Free + 1}
 		}
 	}
 	return expectation{r.instructions, r.reply > memory.Free, !known}
 }
 
 // find returns a row of the table. The lock is held.
-func (c *costs) find(key uint64) (r cost, ok bool) {
+func (c *Costs) find(key uint64) (r cost, ok bool) {
 	if r, ok = c.seen[key]; !ok {
 		r, ok = c.previous[key]
 	}
@@ -120,7 +145,7 @@ func (c *costs) find(key uint64) (r cost, ok bool) {
 }
 
 // note records the cost of a user's command that has run.
-func (c *costs) note(user string, cmd *fsm.Command, a *fsm.Answer) {
+func (c *Costs) note(user string, cmd *fsm.Command, a *fsm.Answer) {
 	if fsm.Deferred(a) { // it was stopped early, so its cost would lower the estimate
 		return
 	}
@@ -134,7 +159,7 @@ func (c *costs) note(user string, cmd *fsm.Command, a *fsm.Answer) {
 	}
 }
 
-func (c *costs) noteScript(user, script string, now cost) {
+func (c *Costs) noteScript(user, script string, now cost) {
 	if script == "" {
 		return
 	}
@@ -148,9 +173,9 @@ func (c *costs) noteScript(user, script string, now cost) {
 
 // update puts a cost into a row, and returns false if the row is new. An expected cost falls slowly, since the next arguments may be the
 // expensive ones again. The lock is held.
-func (c *costs) update(key uint64, now cost) (known bool) {
+func (c *Costs) update(key uint64, now cost) (known bool) {
 	before, known := c.find(key)
-	if len(c.seen) >= generationMax {
+	if len(c.seen) >= schedule.GenerationMax {
 		c.previous, c.seen = c.seen, map[uint64]cost{}
 	}
 	c.seen[key] = cost{
@@ -159,9 +184,6 @@ func (c *costs) update(key uint64, now cost) (known bool) {
 	}
 	return known
 }
-
-// isExpensive returns true if a command was deferred, or may have caused that for others.
-func isExpensive(a fsm.Answer) bool { return a.Cost >= expensiveScript || fsm.Deferred(&a) }
 
 // scriptOf returns the script that a command names by its text or SHA1, "" if it runs none.
 func scriptOf(args []string) string {

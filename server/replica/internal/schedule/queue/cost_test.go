@@ -1,4 +1,4 @@
-package producer
+package queue
 
 import (
 	"testing"
@@ -8,7 +8,8 @@ import (
 
 // TestDeferredScriptStaysExpensive checks that the calls that were deferred behind an endless one don't make the script look cheap.
 func TestDeferredScriptStaysExpensive(t *testing.T) {
-	c, cmd, deferred := newCosts(), &parse("eval loop 0")[0], fsm.DeferredAnswer(fsm.SmallSteps)
+	const endlessCost = 1_000_000
+	c, cmd, deferred := newCosts(), &fsm.Command{Args: []string{"eval", "loop", "0"}}, fsm.DeferredAnswer(fsm.SmallSteps)
 	c.note("", cmd, &fsm.Answer{Cost: endlessCost})
 	c.note("", cmd, &deferred)
 	if got := c.of("", cmd).instructions; got != endlessCost {

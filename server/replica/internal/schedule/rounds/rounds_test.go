@@ -10,6 +10,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/internal/schedule"
 	"github.com/redfence/redfence/tests/seed"
 )
 
@@ -264,17 +265,17 @@ func TestHabitsAreLearned(t *testing.T) {
 // TestMemoryIsBounded: rounds that never get all seats are dropped, and a race keeps a limited number.
 func TestMemoryIsBounded(t *testing.T) {
 	l := newLeader(t, 3)
-	for i := range 4 * rivalsMax {
+	for i := range 4 * schedule.RivalsMax {
 		l.send("c", 1, "setnx", "k", fmt.Sprint(i))
 		l.send("c", 1, "del", fmt.Sprint(i))
 	}
 	for _, r := range l.races {
-		if len(r.rounds) > rivalsMax {
+		if len(r.rounds) > schedule.RivalsMax {
 			t.Errorf("a race has %d rounds", len(r.rounds))
 		}
 	}
 	l.commit()
-	l.now = l.now.Add(2 * roundKept)
+	l.now = l.now.Add(2 * schedule.RoundKept)
 	if l.commit(); len(l.races) > 0 {
 		t.Errorf("%d races are left", len(l.races))
 	}
