@@ -38,7 +38,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { cache: core, stages: test-long sim explore round-trip server-tls }
+          - { cache: core, stages: test-long sim explore model round-trip server-tls }
           - { cache: core, stages: mutants }
           - { cache: lint, stages: race race-sim vet-darwin }
           - { cache: nodes, stages: process renewals gray balancer compare }

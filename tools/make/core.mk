@@ -26,6 +26,11 @@ round-trip: ## random commands of the whole table, on a replica that keeps resta
 explore: ## every sequence of steps in small worlds of the state machine, the further the longer: DEPTH=5
 	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
 
+.PHONY: model
+model: ## every state of a small model of replication and reads, and a counterexample without each of its guards; needs Spin and a C compiler
+	@$(NEEDS) spin cc
+	tests/model/check
+
 # Under the race detector, tests in virtual time run one by one on one CPU (see tests/bubble), and server/replica takes four minutes.
 # So it starts first, and QUICK=1 runs only those of its tests in which operations overlap.
 RACE = $(filter-out %/server/replica github.com/redfence/redfence/tests/%,\
