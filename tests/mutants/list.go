@@ -397,4 +397,64 @@ var mutants = []mutant{
 		find: "Diverged: n.haltDiverged, Heartbeat", replace: "Heartbeat",
 		pkg: "./tests/sim", run: "TestRolledBackDisks",
 	},
+	{
+		name: "early-commit-is-not-read", promise: "P5", file: "server/replica/reads.go",
+		find: "n.progress.EarlyCommit(term)", replace: "0",
+		pkg: "./tests/sim", run: "TestReadAfterAnEarlyReply",
+	},
+	{
+		name: "early-commit-escapes-the-simulation", promise: "P5", file: "server/replica/transport/commit.go",
+		find: "return p.early", replace: "return 0",
+		pkg: "./tests/sim", run: "TestLinearizableUnderFaults", flags: []string{"-runs=40"},
+	},
+	{
+		name: "early-commit-before-the-write", promise: "P4", file: "server/replica/transport/parallel.go",
+		find: "args.LeaderCommitIndex = p.t.Raft.CommitIndex()", replace: "p.t.commitEarly(p.id, &args)",
+		pkg: "./tests/sim", run: "TestEarlyReplyNeedsTheLeadersDisk",
+	},
+	{
+		name: "early-commit-among-four", promise: "P4", file: "server/replica/transport/commit.go",
+		find: "<= 2", replace: "<= 3",
+		pkg: "./server/replica/transport", run: "TestGuardsOfTheEarlyCommit",
+	},
+	{
+		name: "early-commit-at-a-non-voter", promise: "P4", file: "server/replica/transport/commit.go",
+		find: "slices.Contains(others, member)", replace: "!slices.Contains(others, t.Node)",
+		pkg: "./server/replica/transport", run: "TestGuardsOfTheEarlyCommit",
+	},
+	{
+		name: "early-commit-by-a-non-voter", promise: "P4", file: "server/replica/transport/commit.go",
+		find: "self &&", replace: "(self || n > 0) &&",
+		pkg: "./server/replica/transport", run: "TestGuardsOfTheEarlyCommit",
+	},
+	{
+		name: "early-commit-of-an-old-term", promise: "P4", file: "server/replica/transport/commit.go",
+		find: "last.Term == args.Term", replace: "last.Term > 0",
+		pkg: "./server/replica/transport", run: "TestGuardsOfTheEarlyCommit",
+	},
+	{
+		name: "early-commit-of-a-membership", promise: "P4", file: "server/replica/transport/commit.go",
+		find: " && last.Type == raft.LogCommand", replace: "",
+		pkg: "./server/replica/transport", run: "TestGuardsOfTheEarlyCommit",
+	},
+	{
+		name: "early-commit-by-a-former-leader", promise: "P4", file: "server/replica/transport/commit.go",
+		find: " || t.Raft.Term() != args.Term", replace: "",
+		pkg: "./server/replica/transport", run: "TestGuardsOfTheEarlyCommit",
+	},
+	{
+		name: "early-commit-is-not-recorded", promise: "P4", file: "server/replica/transport/commit.go",
+		find: "return p.term == term", replace: "return true",
+		pkg: "./server/replica/transport", run: "TestGuardsOfTheEarlyCommit",
+	},
+	{
+		name: "early-replies-drop-the-link", promise: "P7", file: "server/replica/leader/follower.go",
+		find: "2 * fsm.CachedBatches", replace: "fsm.CachedBatches",
+		pkg: "./tests/sim", run: "TestEarlyRepliesKeepTheConnection",
+	},
+	{
+		name: "early-reply-joins-a-round", promise: "P7", file: "server/replica/internal/schedule/rounds/tracker.go",
+		find: "t.EarlyReply > 0", replace: "t.EarlyReply < 0",
+		pkg: "./tests/sim", run: "TestSeatsInTurn",
+	},
 }

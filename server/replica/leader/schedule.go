@@ -21,7 +21,10 @@ func (t *Term) Written(took time.Duration) {
 
 func (t *Term) noteWrite(took time.Duration) {
 	_, others := t.l.Raft.Voters()
-	w := batching.Write{Took: took, RoundTrip: t.l.Progress.RoundTrip(others), FixedWindow: t.l.EntriesInFlight, EntryVersion: byte(t.version.Load())}
+	w := batching.Write{
+		Took: took, RoundTrip: t.l.Progress.RoundTrip(others), Voters: len(others) + 1,
+		FixedWindow: t.l.EntriesInFlight, EntryVersion: byte(t.version.Load()),
+	}
 	t.mu.Lock()
 	w.Exhausted = t.exhausted
 	t.mu.Unlock()

@@ -28,7 +28,8 @@ type window struct {
 type Write struct {
 	Took         time.Duration
 	RoundTrip    time.Duration // to the quorum
-	FixedWindow  int           // 0 is automatic
+	Voters       int
+	FixedWindow  int // 0 is automatic
 	EntryVersion byte
 	Exhausted    time.Time // when an entry last used up its budget: see IsExhausted
 }
@@ -48,6 +49,9 @@ func (w *window) slowerWrite() time.Duration { return max(w.write, w.quorumWrite
 func (p *Planner) Written(o Write, now time.Time) {
 	p.writing, p.roundTrip, p.Rounds.RoundTrip = false, o.RoundTrip, o.RoundTrip
 	p.write += (min(o.Took, 4*max(p.write, schedule.WriteMin)) - p.write) / schedule.WriteSamples // a single stall counts little
+	if p.Rounds.EarlyReply = 0; o.Voters <= 3 && p.roundTrip >= p.DistantFrom() {
+		p.Rounds.EarlyReply = p.write + p.roundTrip/2
+	}
 	switch {
 	case o.FixedWindow > 0:
 		p.size = o.FixedWindow

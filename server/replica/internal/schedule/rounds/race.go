@@ -16,10 +16,11 @@ type round struct {
 	id         uint64
 	connection uint64 // of its first command
 	began      time.Time
-	entry      uint64 // number of the entry with its first command
-	lastEntry  uint64 // and of the last one that was proposed with a command of it
-	expected   int    // how many commands its client sends at once, 0 if that is unknown
-	together   int    // how many it has sent before the first reply
+	entry      uint64    // number of the entry with its first command
+	proposed   time.Time // of that entry
+	lastEntry  uint64    // number of the last one that was proposed with a command of it
+	expected   int       // how many commands its client sends at once, 0 if that is unknown
+	together   int       // how many it has sent before the first reply
 
 	asked   seats // that have got its command
 	pending seats // of those, the ones whose command is in the next entry
