@@ -22,7 +22,7 @@
 //	P1  One holder: at every point of the log an exclusive lock has at most one holder, and a key of a seat at most one value.
 //	P2  Never early: a relative TTL doesn't expire before its time has passed on the leader's monotonic clock, whatever wall clocks do.
 //	P3  Tokens only rise: each grant's fencing token is greater than every token before it, through restarts and snapshots.
-//	P4  Acknowledged is durable: a reply to a write means that a majority has it on disk and the leader applied it.
+//	P4  Acknowledged is durable: a reply to a write means that a majority has it on disk. The leader may not have applied it yet.
 //	P5  Reads are linearizable: a read reflects every write that was acknowledged before the read was sent.
 //	P6  Exactly once through a failover: a command on a node that survives is executed once, or its error says "outcome unknown".
 //	P7  Any node, any command: a follower forwards, a client need not know the leader.

@@ -19,8 +19,8 @@
 // node still led after the read arrived, and every write acknowledged by then was committed in its term or an earlier one.
 //
 // The leader serves only after it has applied the first entry of its own term, so it has applied the entries of earlier terms. The read
-// also waits until everything that was committed at its arrival is applied. It therefore sees a write that a follower has answered before
-// the leader applied it.
+// also waits until everything is applied that was committed at its arrival, or sent as an early commit (commit.go of package transport). It
+// therefore sees a write that a follower has answered before the leader applied it.
 //
 // # Rejected alternatives
 //
