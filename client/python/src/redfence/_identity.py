@@ -24,7 +24,7 @@ class Identity(NamedTuple):
 
     @classmethod
     def parse(cls, info: Any) -> "Identity":
-        """Return that of a reply to CLIENT INFO, or raise that."""
+        """Parse a reply to CLIENT INFO. Raise it if it is an error."""
         if isinstance(info, Exception):
             raise info
         fields = dict(word.partition("=")[::2] for word in text(info).strip().split(" "))
@@ -113,7 +113,7 @@ class Pin:
     def enter(self, hold: object, db: int, shared: Shared) -> int:
         """Add a hold, and return its database: that of the others, if there are any."""
         with _mutexes.setdefault(os.getpid(), threading.RLock()):
-            if self._pid != os.getpid() == shared.selected_by:  # a child never learns when the holds of its parent end
+            if self._pid != os.getpid() and shared.selected_by == os.getpid():  # a child never learns when its parent's holds end
                 self._pid, self._holds = os.getpid(), {own: pid for own, pid in self._holds.copy().items() if pid == os.getpid()}
             if not self._holds:
                 self._db = db
