@@ -24,7 +24,7 @@
 //   - The rest of a long pipeline counts as read when the front end passes it on.
 //   - The memory for keys is limited: see ClaimsMax, and deferredKeysMax in package fsm.
 //   - While a member lacks fsm.OrderedDeferralsVersion, commands in flight overtake a deferred one. The queue then holds commands back
-//     behind each new script, whose cost it can't know.
+//     behind each new script, except its rival votes (queue/upgrade.go).
 //
 // # Rejected alternatives
 //

@@ -23,6 +23,7 @@ type Observation struct {
 	Replies    *memory.Budget
 	// OrderedDeferrals says that the log has fsm.OrderedDeferralsVersion.
 	OrderedDeferrals bool
+	LastExpensive    time.Time // of the last answer of any node for which IsExpensive is true
 }
 
 // IsFull returns true if no other batch may be in flight. A result is overdue after the time overdue at the latest, and the limit is
@@ -89,7 +90,7 @@ func (q *Queue) Gather(o *Observation) ([]*Request, Load) {
 	}
 	for _, r := range d.requests {
 		if r.keepsPlace = o.OrderedDeferrals; r.guessed && !r.keepsPlace {
-			q.claim(r) // only now, so that new scripts with one key share a batch
+			q.claimForNewScript(r, o) // only now, so that new scripts with one key share a batch
 		}
 	}
 	return d.requests, d.Load

@@ -31,13 +31,13 @@ func TestOrderOfAKey(t *testing.T) {
 		ordered bool
 		steps   string
 	}{
-		"rivals follow a new script":  {true, "eval s 1 k a; batch a; eval s 1 k b; batch b; done a b"},
-		"old members make them wait":  {false, "eval s 1 k a; batch a; eval s 1 k b; batch; done a; batch b; done b"},
-		"followers return together":   {true, three + "costly a; behind b c; del k d; batch a; batch; done a; batch b c d; done b c d"},
-		"costly ones return alone":    {true, three + "costly a b; behind c; batch a; done a; batch b; done b; batch c; done c"},
-		"with old members all do":     {false, three + "costly a; behind b c; batch a; done a; batch b; done b; batch c; done c"},
-		"other keys pass":             {true, "del k a; batch a; costly a; batch a; del k b; del j c; batch c; done a c; batch b; done b"},
-		"results arrive out of order": {true, "del k a; batch a; del k b; batch b; behind b; costly a; batch a; done a; batch b; done b"},
+		"rivals follow a new script":   {true, "eval s 1 k a; batch a; eval s 1 k b; batch b; done a b"},
+		"old members make others wait": {false, "eval s 1 k a; batch a; eval t 1 k b; batch; done a; batch b; done b"},
+		"followers return together":    {true, three + "costly a; behind b c; del k d; batch a; batch; done a; batch b c d; done b c d"},
+		"costly ones return alone":     {true, three + "costly a b; behind c; batch a; done a; batch b; done b; batch c; done c"},
+		"with old members all do":      {false, three + "costly a; behind b c; batch a; done a; batch b; done b; batch c; done c"},
+		"other keys pass":              {true, "del k a; batch a; costly a; batch a; del k b; del j c; batch c; done a c; batch b; done b"},
+		"results arrive out of order":  {true, "del k a; batch a; del k b; batch b; behind b; costly a; batch a; done a; batch b; done b"},
 	} {
 		q, requests := New(), map[string]*Request{}
 		for step := range strings.SplitSeq(c.steps, ";") {

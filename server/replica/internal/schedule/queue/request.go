@@ -26,6 +26,7 @@ type Request struct {
 	arrival uint64   // its number in the queue
 	claims  []*claim // in the order of claim.left
 	behind  int      // number of its keys that an older request claims
+	newVote string   // its voteScript while it is in flight and rivals may follow it: see upgrade.go
 }
 
 // flowKey returns the key of the flow that the request belongs to.
