@@ -169,7 +169,7 @@ func (c *call) renew(old *record, deadline int64) {
 	}
 	fresh := *old
 	c.s.version++
-	fresh.version = c.s.version
+	fresh.version, fresh.client = c.s.version, c.adopt(old.client)
 	if deadline != lease.Keep {
 		fresh.deadline = deadline
 		if c.s.has(rule.SessionsLeft) {

@@ -256,12 +256,16 @@ func (c *call) seatVotes(key string) reply.Value {
 		if r == nil {
 			continue
 		}
-		votes = append(votes, reply.Pairs(
+		vote := []reply.Value{
 			reply.String("seat"), reply.Integer(int64(seat)),
 			reply.String("owner"), c.ownerOf(r),
 			reply.String("token"), tokenOrNull(r.token),
 			reply.String("pttl"), reply.Integer(c.pttl(r.deadline)),
-		))
+		}
+		if c.s.has(rule.CopiesAdopted) {
+			vote = append(vote, reply.String("copy"), reply.Truth(r.client.Name == CopierName))
+		}
+		votes = append(votes, reply.Pairs(vote...))
 	}
 	return reply.List(votes...)
 }

@@ -68,6 +68,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level9.bin":                         13,
 		"v4-level10.bin":                        14,
 		"v4-level11.bin":                        15,
+		"v4-level12.bin":                        16,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

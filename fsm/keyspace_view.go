@@ -123,9 +123,9 @@ func (k keyspaceView) Update(key string, v collection.Collection) reply.Value {
 		k.create(key, v)
 	} else {
 		fresh := *old
-		fresh.obj = v
+		fresh.obj, fresh.client = v, k.c.adopt(old.client)
 		if grows(old, &fresh) {
-			fresh.client = k.c.takeOver(old.client)
+			fresh.client = k.c.takeOver(fresh.client)
 		}
 		k.c.s.putNew(k.c.db, &fresh)
 	}

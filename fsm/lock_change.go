@@ -68,7 +68,7 @@ func (c *call) renewHolder(l lock, x holder) lock {
 		return lockOf(c.s.replaceHolder(c.db, *l.record, l.holders, x))
 	}
 	r := *l.record
-	r.deadline, r.options, r.client = x.deadline, x.options, x.client
+	r.deadline, r.options, r.client = x.deadline, x.options, c.adopt(x.client)
 	c.s.putNew(c.db, &r)
 	return lockOf(&r)
 }

@@ -12,7 +12,7 @@ package fsm
 // # Parts
 //
 //	magic       the 8 bytes "REDFENCE"
-//	versions    three uints: snapshot (4), feature level (12), script engine (1)
+//	versions    three uints: snapshot (4), feature level (13), script engine (1)
 //	head        index of the last entry uint, lease clock int, wall clock int, last fencing token uint, last key version uint,
 //	            cluster id string, number of seats uint
 //	membership  index uint, voters strings, non-voters strings

@@ -18,7 +18,7 @@
 //
 // # Entry
 //
-//	version       byte  16
+//	version       byte  17
 //	kind          byte  see below
 //	stamp term    uint  the term in which the leader made the stamp
 //	stamp now     int   the lease clock

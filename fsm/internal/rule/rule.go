@@ -117,4 +117,7 @@ const (
 
 	// DeferralsOrdered: behind a deferred command, those of its node for the same keys are deferred too. See fsm/deferral.go.
 	DeferralsOrdered Rule = 16
+
+	// CopiesAdopted: a key of `redfence migrate` passes to its next writer, and the votes of LOCK.INFO have the field "copy".
+	CopiesAdopted Rule = 17
 )

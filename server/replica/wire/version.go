@@ -16,7 +16,7 @@ const (
 	// ReadAhead is the first version whose followers write all messages that have arrived with one fsync.
 	ReadAhead Version = 16
 	// Latest is the newest version.
-	Latest Version = 18
+	Latest Version = 19
 )
 
 // EntryVersion returns the newest version of entries that a node with this protocol reads. So far each version of entries
