@@ -1,10 +1,8 @@
 package migrate
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/redis/go-redis/v9"
 
@@ -14,28 +12,52 @@ import (
 	"github.com/redfence/redfence/internal/model"
 )
 
-// checkClients refuses a source that is in use, and --replace on such a target. A dry run precedes the closing, so it only warns.
+// checkClients refuses a source that is in use, and --replace on such a target.
 func (m *migration) checkClients() error {
-	onSource, err := m.otherClients(m.from)
-	switch {
-	case err != nil:
+	if err := m.checkSourceClients(); err != nil {
 		return err
-	case onSource != "" && !m.dryRun:
-		return fmt.Errorf("%s. %s", onSource, closeSource)
-	case onSource != "":
-		m.warn(onSource + ": close it to clients before the copy")
 	}
 	onTarget, err := m.otherClients(m.to)
 	switch {
-	case err != nil && !m.replace && redis.IsPermissionError(err):
-		m.warn("the target's connections were not checked: " + err.Error())
-		return nil
+	case isDenied(err):
+		m.unseen = err
 	case onTarget != "" && m.replace:
 		return fmt.Errorf("%s. --replace could delete their locks", onTarget)
 	case onTarget != "":
 		m.warn(onTarget + ": no client may use the copied keys before this command has succeeded")
 	}
+	return m.warnIfDenied("the target's connections", err)
+}
+
+// checkSourceClients refuses a source that is in use. A dry run precedes the closing, so it only warns.
+func (m *migration) checkSourceClients() error {
+	onSource, err := m.otherClients(m.from)
+	switch {
+	case onSource != "" && !m.dryRun:
+		return fmt.Errorf("%s. %s", onSource, closeSource)
+	case onSource != "":
+		m.warn(onSource + ": close it to clients before the copy")
+	case !m.from.isRedfence(): // the operator of Redfence can grant the permission
+		return m.warnIfDenied("the source's connections and their users", err)
+	}
 	return err
+}
+
+// warnIfDenied turns the error of a denied command into a warning, and returns any other.
+func (m *migration) warnIfDenied(things string, err error) error {
+	if !isDenied(err) {
+		return err
+	}
+	m.warn(fmt.Sprintf("%s were not checked: %v", things, err))
+	return nil
+}
+
+// checkSource is the first pass.
+func (m *migration) checkSource() error {
+	if err := m.pass("checking the source", m.from, m.checkKeys); err != nil {
+		return err
+	}
+	return m.warnIfDenied("the sizes of keys before reading them", m.from.noSizes)
 }
 
 // checkKeys counts the keys of the source, and adds those that can't be copied to the report.
@@ -48,14 +70,24 @@ func (m *migration) checkKeys(p page) error {
 	} else if err != nil {
 		return err
 	}
-	return m.from.read(p.names, func(keys []key) error {
+	m.checked.add(p)
+	return m.from.read(p.names, func(keys []key) (err error) {
+		var fitting []key
 		for _, k := range keys {
 			m.report.count(&k)
-			if why := k.obstacle(m.to); why != "" && k.kind != "lock" { // checkLocks reports that type
+			switch why := k.obstacle(m.to); {
+			case why == "" && len(k.items) > 0:
+				fitting = append(fitting, k)
+			case why != "" && k.kind != "lock": // checkLocks reports that type
 				m.report.addProblem(describe(p.db, k.name), why)
 			}
 		}
-		return nil
+		if m.dryRun {
+			if fitting, err = m.tryWrites(p.db, fitting); err != nil {
+				return err
+			}
+		}
+		return m.checkOtherPort(p.db, fitting)
 	})
 }
 
@@ -97,81 +129,6 @@ func (m *migration) checkSessions() error {
 		if s := model.ParseSession(v); !slices.Contains(m.allowedUsers, s.User) {
 			m.report.addProblem(fmt.Sprint("session ", s.ID), "a session can't move: stop its client, and wait until it has expired")
 		}
-	})
-}
-
-// checkTarget refuses a target that permits no transaction, or has selected keys that may not be replaced.
-func (m *migration) checkTarget() error {
-	if _, err := m.to.doAll([]command{{"multi"}, {"exec"}}); err != nil {
-		return err
-	}
-	if m.replace {
-		return m.checkReplaced()
-	}
-	err := m.scan(m.to, func(p page) error {
-		return fmt.Errorf("the target already has matching keys, such as %s. Check the order of --from and --to. "+
-			"If the keys are left from an interrupted or earlier move, add --replace, which deletes them first. "+
-			"Don't if clients have used the target since the source was closed: then its keys are the newer ones", describe(p.db, p.names[0]))
-	})
-	if err != nil {
-		return err
-	}
-	return m.checkOtherPort()
-}
-
-// checkReplaced counts the keys that --replace deletes, and refuses those that can hardly be left from a move.
-func (m *migration) checkReplaced() error {
-	deleted := &m.replaced
-	err := m.scan(m.to, func(p page) error {
-		return m.to.read(p.names, func(keys []key) error {
-			for _, k := range keys {
-				if deleted.count(&k); k.obstacle(m.to) != "" || k.ttl == noTTL && m.report.Keys == 0 {
-					return fmt.Errorf("--replace would delete the target's %s, which the source can't replace: "+
-						"check the order of --from and --to, then delete the key, or keep it by --exclude", describe(p.db, k.name))
-				}
-			}
-			return nil
-		})
-	})
-	if err == nil && deleted.Keys > 0 {
-		m.print(fmt.Sprintf("--replace deletes %v from the target", deleted))
-	}
-	return err
-}
-
-// checkMemory refuses keys that certainly exceed the --maxmemory of Redfence: a full cluster would refuse locks on its other seats too.
-func (m *migration) checkMemory() error {
-	limit, _ := strconv.ParseInt(m.to.info["maxmemory"], 10, 64)
-	used, _ := strconv.ParseInt(m.to.info["used_memory_dataset"], 10, 64)
-	if m.replaced.Keys > 0 { // their share is unknown
-		used = 0
-	}
-	seats, _ := strconv.ParseInt(m.to.info["seats"], 10, 64)
-	switch needed := m.report.Bytes + m.report.Keys*keyBytesMin; {
-	case !m.to.isRedfence() || limit == 0:
-	case used+needed > limit:
-		return fmt.Errorf("the keys need at least %s, and the target has room for %s: raise its --maxmemory", terminal.Bytes(needed), terminal.Bytes(max(0, limit-used)))
-	case m.to.seat() != 0 && seats*needed > limit:
-		m.warn(fmt.Sprintf("%d masters of this size need at least %s: raise the target's --maxmemory", seats, terminal.Bytes(seats*needed)))
-	}
-	return nil
-}
-
-// checkOtherPort refuses names that exist on the target's other kind of port, shared or seat. SCAN omits them, but reads return them, so
-// they could pass for copies. It requires that the target itself has no selected key.
-func (m *migration) checkOtherPort() error {
-	if !m.to.isRedfence() {
-		return nil
-	}
-	return m.scan(m.from, func(p page) error {
-		if err := m.to.use(p.db); err != nil {
-			return err
-		}
-		found, err := m.to.do(p.command("exists")...)
-		if found.Int > 0 {
-			return errors.New("the target's cluster has some of these names on its other kind of port (shared or seat): redfence locks lists them")
-		}
-		return err
 	})
 }
 

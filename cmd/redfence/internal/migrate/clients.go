@@ -1,9 +1,11 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +17,24 @@ import (
 	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/internal/model"
 )
+
+// connection has the fields of a line of CLIENT LIST.
+type connection map[string]string
+
+var sentinelName = regexp.MustCompile(`^sentinel-[0-9a-f]{8}-(cmd|pubsub)$`)
+
+// isForFailover reports whether the connection is that of a replica or a Sentinel, which take no locks.
+func (c connection) isForFailover() bool {
+	return strings.Contains(c["flags"], "S") || sentinelName.MatchString(c["name"])
+}
+
+// user returns the connection's user. Redis 5 names none.
+func (c connection) user() string { return cmp.Or(c["user"], defaultUser) }
+
+// String returns the fields that identify the client.
+func (c connection) String() string {
+	return fmt.Sprintf("addr=%s laddr=%s name=%s user=%s cmd=%s", c["addr"], c["laddr"], c["name"], c.user(), c["cmd"])
+}
 
 // otherClients describes the other connections to a server's keys, or returns "" if there are none.
 func (m *migration) otherClients(s *server) (string, error) {
@@ -29,8 +49,8 @@ func (m *migration) otherClients(s *server) (string, error) {
 }
 
 // clientsOfAllNodes is clients for a whole cluster, in which each node serves the same keys. It warns of a node that it can't ask.
-func (m *migration) clientsOfAllNodes(s *server) ([]string, error) {
-	clients, err := s.clients(m.allowedUsers)
+func (m *migration) clientsOfAllNodes(s *server) ([]connection, error) {
+	clients, err := m.clients(s)
 	if err != nil || !s.isRedfence() {
 		return clients, err
 	}
@@ -40,7 +60,7 @@ func (m *migration) clientsOfAllNodes(s *server) ([]string, error) {
 		if member.Node == s.info["node_id"] || s.seat() >= len(ports) {
 			continue
 		}
-		more, err := s.clientsOfPeer(member.Node, ports[s.seat()], m.allowedUsers)
+		more, err := m.clientsOfPeer(s, member.Node, ports[s.seat()])
 		if err != nil && s.ctx.Err() == nil {
 			m.warn(fmt.Sprintf("the connections of node %s were not checked: %v", member.Node, err))
 		}
@@ -49,7 +69,7 @@ func (m *migration) clientsOfAllNodes(s *server) ([]string, error) {
 	return clients, err
 }
 
-func (s *server) clientsOfPeer(node, addr string, allowedUsers []string) ([]string, error) {
+func (m *migration) clientsOfPeer(s *server, node, addr string) ([]connection, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, peerTimeout)
 	defer cancel()
 	e := s.endpoint
@@ -61,18 +81,36 @@ func (s *server) clientsOfPeer(node, addr string, allowedUsers []string) ([]stri
 	if peer.id() != s.id() || peer.info["node_id"] != node || peer.seat() != s.seat() {
 		return nil, peer.explain(errors.New("another server answers at its advertised address"))
 	}
-	return peer.clients(allowedUsers)
+	return m.clients(peer)
 }
 
-// clients describes the other connections of one process, except those of allowed users and of users without any command. For a seat it
-// looks only at that port.
-func (s *server) clients(allowedUsers []string) (clients []string, err error) {
+// clients returns the other connections of one process, except those of replicas, Sentinels, allowed users and users without any command.
+// For a seat it looks only at that port.
+func (m *migration) clients(s *server) (clients []connection, err error) {
+	self, others, err := s.connections()
+	harmless := map[string]bool{}
+	for _, c := range others {
+		user := c.user()
+		if _, known := harmless[user]; !known {
+			rules, _ := s.do("acl", "getuser", user) // after an error the user counts
+			harmless[user] = slices.Contains(m.allowedUsers, user) || hasNoCommand(rules)
+		}
+		switch {
+		case c.isForFailover():
+			m.warn("the " + s.role + " has replicas or Sentinels: turn automatic failover off, or a promoted replica will grant the same locks")
+		case !harmless[user] && (s.seat() == 0 || address.Port(c["laddr"]) == address.Port(self["laddr"])):
+			clients = append(clients, c)
+		}
+	}
+	return clients, err
+}
+
+// connections returns the lines of CLIENT LIST.
+func (s *server) connections() (self connection, others []connection, err error) {
 	replies, err := s.doAll([]command{{"client", "id"}, {"client", "list"}})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var self map[string]string
-	var others []map[string]string
 	for line := range strings.Lines(replies[1].Str) {
 		if c := pairs(strings.TrimSpace(line), " ", "="); c["id"] == strconv.FormatInt(replies[0].Int, 10) {
 			self = c
@@ -80,18 +118,13 @@ func (s *server) clients(allowedUsers []string) (clients []string, err error) {
 			others = append(others, c)
 		}
 	}
-	harmless := map[string]bool{}
-	for _, c := range others {
-		user := c["user"]
-		if _, known := harmless[user]; !known {
-			rules, _ := s.do("acl", "getuser", user) // after an error the user counts
-			harmless[user] = slices.Contains(allowedUsers, user) || field(rules, "commands").Str == "-@all"
-		}
-		if !harmless[user] && (s.seat() == 0 || address.Port(c["laddr"]) == address.Port(self["laddr"])) {
-			clients = append(clients, fmt.Sprintf("addr=%s laddr=%s name=%s user=%s cmd=%s", c["addr"], c["laddr"], c["name"], user, c["cmd"]))
-		}
-	}
-	return clients, nil
+	return self, others, nil
+}
+
+// hasNoCommand reports whether a reply of ACL GETUSER permits no command, not even in a selector.
+func hasNoCommand(rules reply.Value) bool {
+	hasSome := func(v reply.Value) bool { return field(v, "commands").Str != "-@all" }
+	return !hasSome(rules) && !slices.ContainsFunc(field(rules, "selectors").Elems, hasSome)
 }
 
 // sourceWrites returns how many writes and scripts the source has executed. That reveals clients which connect for each request.

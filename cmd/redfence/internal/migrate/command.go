@@ -27,7 +27,10 @@ Close the source to its clients first, and open the target to them only after ex
 docs/moving.md has the steps. CLIENT PAUSE is not enough. The command refuses a source that has other
 connections or changes during the copy, and a target that has matching keys.
 
-All databases are copied, unless --from names one. Then --to may name another.`,
+All databases are copied, unless --from names one. Then --to may name another.
+
+For a URL without credentials, REDFENCE_USER names the user. If a server refuses that user, the
+command tries the default user.`,
 		Example: `  redfence migrate --from 10.0.0.1:6379 --to 10.0.0.1:6381 --dry-run
   redfence migrate --from redis://old:6390/2 --to new:6380 --match 'lock:*'`,
 		Args: cobra.NoArgs,
@@ -40,6 +43,9 @@ All databases are copied, unless --from names one. Then --to may name another.`,
 			if to.HasDB && !from.HasDB {
 				return exit.Usagef("only --to names a database: name one in --from too, or in neither to copy all")
 			}
+			if o.discardWrites && !o.replace {
+				return exit.Usagef("--discard-writes requires --replace")
+			}
 			if !to.HasDB {
 				to.DB, to.HasDB = from.DB, from.HasDB
 			}
@@ -49,12 +55,13 @@ All databases are copied, unless --from names one. Then --to may name another.`,
 	fs := cmd.Flags()
 	settings.InGroup(fs, settings.GroupConnection, from.bind)
 	settings.InGroup(fs, settings.GroupConnection, to.bind)
-	settings.UseVariables(cmd, settings.PasswordVariable)
+	settings.UseVariables(cmd, settings.PasswordVariable, userVariable)
 	fs.StringArrayVar(&o.match, "match", nil, "copy only the keys that match this glob `pattern`; can be repeated")
 	fs.StringArrayVar(&o.exclude, "exclude", nil, "leave out the keys that match this `pattern`; can be repeated")
 	fs.StringArrayVar(&o.allowedUsers, "allow-user", nil, "accept connections and sessions of this `user`, which must not touch the copied keys; can be repeated")
-	fs.BoolVar(&o.dryRun, "dry-run", false, "write nothing, and name the keys that can't be copied; the source may still be in use")
+	fs.BoolVar(&o.dryRun, "dry-run", false, "write nothing, and name the keys, users and commands that would fail on the target; run it while the source is in use")
 	fs.BoolVar(&o.replace, "replace", false, "first delete all matching keys of the target, as after an interrupted copy")
+	fs.BoolVar(&o.discardWrites, "discard-writes", false, "let --replace also delete keys that clients have written to the target: their locks are lost, and counters go back")
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
 }

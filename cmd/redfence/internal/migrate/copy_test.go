@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"crypto/x509"
 	"fmt"
 	"os"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
 	"github.com/redfence/redfence/server/secure/securetest"
+	"github.com/redfence/redfence/tests/freeport"
 )
 
 // TestThereAndBack copies each type from Redis to a seat, to another Redis, to a shared port, and to Redis again.
@@ -64,7 +66,7 @@ func TestExpiryIsNoChange(t *testing.T) {
 	end return redis.call('incr', 'counter')`
 	for range 2 {
 		send(t, a, "eval "+strings.ReplaceAll(fill, " ", "\t")+" 0")
-		invocation{from: a, to: b, flags: "--replace"}.succeeds(t)
+		invocation{from: a, to: b, flags: "--replace --discard-writes"}.succeeds(t)
 		a, b = b, a
 	}
 	expectReply(t, a, "get counter", "2")
@@ -77,7 +79,7 @@ func TestPatternsAndDatabases(t *testing.T) {
 	send(t, to, "set lock:0 kept", "select 3", "mset lock:b kept lock:old v")
 	v := invocation{from: "redis://" + from + "/2", to: "redis://" + to + "/3", flags: "--match lock:* --match job,? --exclude *b"}
 	v.fails(t, `already has matching keys, such as key "lock:old" in database 3`, "--replace", "Nothing was written")
-	v.flags += " --replace --json"
+	v.flags += " --replace --discard-writes --json"
 	v.succeeds(t, `"keys": 2`)
 	expectReply(t, to+"/3", "mget lock:a job,1 lock:b lock:old cache", "[v v kept <nil> <nil>]")
 	invocation{from: v.from, to: to, flags: "--match c*"}.succeeds(t)
@@ -132,6 +134,60 @@ func TestLogins(t *testing.T) {
 	invocation{from: from, to: "rediss://" + to, flags: certs}.fails(t, "WRONGPASS", "--to-password-file")
 	certs += " --to-password-file " + testenv.WriteFile(t, dir, "password", "\ufeffhunter2\r\n")
 	invocation{from: "redis://mover:hunter3@" + from, to: "rediss://" + to, flags: certs}.succeeds(t, "Copied 1 key")
+}
+
+func TestUserOfTheEnvironment(t *testing.T) {
+	from, to := startRedis(t, "--requirepass", "hunter1"), startNode(t).Addr
+	send(t, to, "acl setuser ops on >hunter1 ~* +@all", "acl setuser default off")
+	t.Setenv("REDFENCE_PASSWORD", "hunter1")
+	t.Setenv("REDFENCE_USER", "ops")
+	invocation{from: from, to: to}.succeeds(t)
+	invocation{from: from, to: "redis://:hunter1@" + to}.fails(t, "target", "WRONGPASS")
+	t.Setenv("REDFENCE_USER", "other")
+	invocation{from: from, to: to}.fails(t, "target", "WRONGPASS")
+	invocation{from: from, to: "redis://ops@" + to}.succeeds(t)
+}
+
+func TestServerName(t *testing.T) {
+	t.Parallel()
+	ca, err := securetest.New(t.TempDir(), "ca")
+	if err != nil {
+		t.Fatal(err)
+	}
+	to := startNode(t).Addr
+	for _, c := range []struct {
+		dns          []string
+		right, wrong string
+	}{{[]string{"redis.test"}, "redis.test", "Generic-cert"}, {nil, "generic-cert", "redis.test"}} {
+		files, err := ca.IssueWith("Generic-cert", func(x *x509.Certificate) { x.DNSNames, x.IPAddresses = c.dns, nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		addr := freeport.Addrs(t, 1)[0]
+		startRedis(t, "--tls-port", strings.Split(addr, ":")[1], "--tls-cert-file", files.Cert, "--tls-key-file", files.Key, "--tls-auth-clients", "no")
+		with := func(flags string) invocation { return invocation{from: "rediss://" + addr, to: to, flags: flags} }
+		with("--from-cacert "+ca.File).fails(t, "--from-server-name")
+		with("--from-cacert "+ca.File+" --from-server-name "+c.wrong).fails(t, "x509")
+		with("--from-server-name "+c.right).fails(t, "x509")
+		with("--from-cacert " + ca.File + " --from-server-name " + c.right).succeeds(t)
+	}
+}
+
+// TestScans has a source that one SCAN returns whole.
+func TestScans(t *testing.T) {
+	t.Parallel()
+	from, to := startRedis(t), startNode(t).Addr
+	const keys = 20
+	for _, c := range []struct{ nameBytes, scans int }{{10, 2}, {namesBytesMax / keys, 3}} {
+		send(t, from, "flushall", "config resetstat")
+		for i := range keys {
+			send(t, from, fmt.Sprintf("set %0*d v", c.nameBytes, i))
+		}
+		invocation{from: from, to: to, flags: "--replace"}.succeeds(t, "Copied 20 keys")
+		if stats := send(t, from, "info commandstats").(string); !strings.Contains(stats, fmt.Sprintf("cmdstat_scan:calls=%d,", c.scans)) {
+			t.Errorf("want %d scans:\n%s", c.scans, stats)
+		}
+	}
 }
 
 // sourceRules permit no write.

@@ -88,6 +88,7 @@ func (v *invocation) Write(b []byte) (int, error) {
 func (v invocation) succeeds(t *testing.T, parts ...string) { t.Helper(); v.expect(t, true, parts) }
 func (v invocation) fails(t *testing.T, parts ...string)    { t.Helper(); v.expect(t, false, parts) }
 
+// expect checks that the output has the parts, and lacks those that begin with "!".
 func (v invocation) expect(t *testing.T, success bool, parts []string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -101,8 +102,8 @@ func (v invocation) expect(t *testing.T, success bool, parts []string) {
 		t.Fatalf("unexpected result:\n%s", v.output)
 	}
 	for _, part := range parts {
-		if !strings.Contains(v.output, part) {
-			t.Errorf("no %q in:\n%s", part, v.output)
+		if text, absent := strings.CutPrefix(part, "!"); strings.Contains(v.output, text) == absent {
+			t.Errorf("want %q in:\n%s", part, v.output)
 		}
 	}
 	if strings.Contains(v.output, "hunter") {

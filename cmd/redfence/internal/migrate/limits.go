@@ -9,6 +9,11 @@ const (
 	batchBytes = 1 << 20
 	// readBytesMax is the MEMORY USAGE above which a key isn't read. No key that fits into a MULTI takes as much.
 	readBytesMax = 128 << 20
+	// guessedBytes stands for the MEMORY USAGE of a key on a server that denies it.
+	guessedBytes = batchBytes / 100
+	// namesBytesMax bounds the memory for the names of the first scan, at nameOverhead more than each name. Beyond it the copy scans again.
+	namesBytesMax = 8 << 20
+	nameOverhead  = 16
 	// keyBytesMin is the least that Redfence counts for a key, beside its name and value.
 	keyBytesMin = 200
 	// problemsShown is how many problems a report names.

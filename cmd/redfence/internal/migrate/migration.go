@@ -11,13 +11,13 @@ import (
 )
 
 // closeSource is the remedy for a source that is in use.
-const closeSource = "Close the source to clients and replicas first (docs/moving.md), or pass --allow-user for users that never touch these keys"
+const closeSource = "Close the source to clients first (docs/moving.md), or pass --allow-user for users that never touch these keys"
 
 // options are the flags beside the endpoints.
 type options struct {
 	selection
-	allowedUsers    []string
-	dryRun, replace bool
+	allowedUsers                   []string
+	dryRun, replace, discardWrites bool
 }
 
 // migration is one run of the command.
@@ -26,7 +26,9 @@ type migration struct {
 	*progress
 	from, to *server
 	report   report
-	replaced report // the keys that --replace deletes
+	replaced report  // the keys that --replace deletes
+	checked  listing // the source's keys
+	unseen   error   // why the target's connections are unknown
 }
 
 // run makes the passes. Its error says in which state it has left the target.
@@ -59,8 +61,11 @@ func (m *migration) run() error {
 }
 
 func (m *migration) check() error {
-	checkKeys := func() error { return m.pass("checking the source", m.from, m.checkKeys) }
-	for _, step := range []func() error{m.checkClients, checkKeys, m.checkLocks, m.checkSessions, m.report.refusal, m.checkTarget, m.checkMemory} {
+	steps := []func() error{m.checkClients, m.checkSource, m.checkLocks, m.checkSessions, m.report.refusal, m.checkTarget, m.checkMemory}
+	if m.dryRun {
+		steps = slices.Concat([]func() error{m.checkCommands}, steps, []func() error{m.checkQuota, m.checkUsers})
+	}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}
@@ -84,13 +89,10 @@ func (m *migration) copy() error {
 		if err := m.pass("emptying the target", m.to, remove); err != nil {
 			return err
 		}
-		if err := m.checkOtherPort(); err != nil {
-			return err
-		}
 	}
 	began := time.Now()
 	m.report = report{} // keys may have expired since the check
-	if err := m.pass("copying", m.from, m.copyKeys); err != nil {
+	if err := m.copyAll(); err != nil {
 		return err
 	}
 	if err := m.pass("verifying the source", m.from, func(p page) error { return m.compare(m.from, p, began) }); err != nil {
@@ -99,11 +101,26 @@ func (m *migration) copy() error {
 	if err := m.pass("verifying the target", m.to, func(p page) error { return m.compareSurplus(p, began) }); err != nil {
 		return err
 	}
-	clients, err := m.otherClients(m.from)
-	if clients != "" {
-		return fmt.Errorf("%s. %s", clients, closeSource)
+	return m.checkSourceClients()
+}
+
+// copyAll copies the keys that the check has found. A scan can take far longer than that, if few keys match. The verification finds any
+// key that was created since.
+func (m *migration) copyAll() error {
+	if !m.checked.isComplete() {
+		return m.pass("copying", m.from, m.copyKeys)
 	}
-	return err
+	m.begin("copying")
+	for _, p := range m.checked.pages {
+		if err := m.from.use(p.db); err != nil {
+			return err
+		}
+		if err := m.copyKeys(p); err != nil {
+			return err
+		}
+		m.advance(len(p.names))
+	}
+	return nil
 }
 
 // pass is scan with progress.

@@ -7,18 +7,23 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// inspect returns keys with their sizes, in batches that load can hold in memory.
+// inspect returns keys with their sizes, in batches that load can hold in memory. It guesses the sizes if the server denies MEMORY.
 func (s *server) inspect(names []string) ([][]key, error) {
-	commands := make([]command, len(names))
+	keys, commands := make([]key, len(names)), make([]command, len(names))
 	for i, name := range names {
-		commands[i] = command{"memory", "usage", name, "samples", "0"}
+		keys[i], commands[i] = key{name: name, memory: guessedBytes}, command{"memory", "usage", name, "samples", "0"}
 	}
-	replies, err := s.doAll(commands)
-	keys := make([]key, len(replies))
-	for i, v := range replies {
-		keys[i] = key{name: names[i], memory: int(v.Int)}
+	if s.noSizes == nil {
+		replies, err := s.doAll(commands)
+		if err != nil && !isDenied(err) {
+			return nil, err
+		}
+		s.noSizes = err
+		for i, v := range replies {
+			keys[i].memory = int(v.Int)
+		}
 	}
-	return batches(keys, func(k key) int { return k.memory }), err
+	return batches(keys, func(k key) int { return k.memory }), nil
 }
 
 // load returns a batch of inspect with the types, items and TTLs that this server has. It reads no key over readBytesMax.

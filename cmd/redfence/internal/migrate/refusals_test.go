@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
 )
@@ -45,6 +47,7 @@ func TestRedisInUse(t *testing.T) {
 	t.Parallel()
 	from, to := startRedis(t), startNode(t).Addr
 	send(t, from, "set lock a", "acl setuser app on >p ~* +@all")
+	send(t, to, "acl setuser app on >p ~* +@all")
 	write := map[string]func(func()){"checking the source": func(func()) { send(t, from, "set brief a", "del brief") }}
 	invocation{from: from, to: to, before: write}.fails(t, "a client has written to the source", "Nothing was written")
 	connect := map[string]func(func()){"copying": func(func()) { open(t, "app:p@"+from) }}
@@ -53,7 +56,9 @@ func TestRedisInUse(t *testing.T) {
 	invocation{from: from, to: to, flags: "--replace"}.fails(t, "user=app", "Nothing was written")
 	invocation{from: from, to: to, flags: "--replace --dry-run"}.succeeds(t, "warning: the source has 1 other connection")
 	invocation{from: from, to: to, flags: "--replace --allow-user app"}.succeeds(t)
-	send(t, from, "acl setuser app -@all")
+	send(t, from, "acl setuser app -@all (+set)")
+	invocation{from: from, to: to, flags: "--replace"}.fails(t, "user=app")
+	send(t, from, "acl setuser app clearselectors (~*)")
 	invocation{from: from, to: to, flags: "--replace"}.succeeds(t)
 	open(t, to)
 	invocation{from: from, to: to, flags: "--replace"}.fails(t, "the target has 1 other connection")
@@ -81,12 +86,13 @@ func TestChangesDuringTheCopy(t *testing.T) {
 		t.Log(pass, addr, command)
 		send(t, from, "flushall", "set lock a px 600000", "incr counter", "hset readers a 1 b 1", "rpush queue a b", "zadd permits 1 a")
 		change := map[string]func(func()){pass: func(func()) { send(t, addr, command) }}
-		invocation{from: from, to: to, flags: "--replace --allow-user default", before: change}.fails(t, "differs", "incomplete")
+		invocation{from: from, to: to, flags: "--replace --discard-writes --allow-user default", before: change}.fails(t, "differs", "incomplete")
 	}
 	for _, command := range []string{"set new a px 600000", "set lock b keepttl", "pexpire lock 900000", "persist lock", "del lock", "incr counter",
 		"hdel readers a", "hpexpire readers 600000 fields 1 a", "lmove queue queue left right", "zadd permits 2 a", "copy lock lock db 5"} {
 		try("verifying the source", from, command)
 	}
+	try("copying", from, "set new a")
 	for _, command := range []string{"set lock rival nx px 600000", "hset readers rival 1", "set new a"} {
 		try("copying", to, command)
 	}
@@ -101,6 +107,48 @@ func TestReplace(t *testing.T) {
 	expectReply(t, to, "dbsize", "2")
 	invocation{from: from, to: to, flags: "--replace --exclude events"}.succeeds(t, "no matching keys")
 	expectReply(t, to, "keys *", "[events]")
+}
+
+// TestReplaceKeepsWritesOfClients uses clients that disconnect after each command.
+func TestReplaceKeepsWritesOfClients(t *testing.T) {
+	t.Parallel()
+	from, n := startRedis(t), startNode(t)
+	fill := []string{"set lock a px 600000", "incr counter", "hset hash a 1", "rpush list a b", "zadd permits 1 a"}
+	send(t, n.Seats[0], fill...) // the other masters have moved, and are in use
+	send(t, n.Seats[1], fill...)
+	for _, to := range []string{startNode(t).Addr, n.Seats[2]} {
+		send(t, from, fill...)
+		invocation{from: from, to: to}.succeeds(t)
+		for _, write := range []string{"set new a nx", "pexpire lock 900000", "incr counter", "hincrby hash a 1", "lpop list", "zadd permits 2 a"} {
+			send(t, from, write) // a changed source is no reason to refuse
+			send(t, to, "set lock rival nx", "get counter")
+			invocation{from: from, to: to, flags: "--replace --exclude new"}.succeeds(t)
+			send(t, to, "del new", strings.Replace(write, " 2 ", " 3 ", 1))
+			for _, flags := range []string{"--replace", "--replace --dry-run"} {
+				invocation{from: from, to: to, flags: flags}.fails(t, `a client has written the target's key "`+strings.Fields(write)[1])
+			}
+			invocation{from: from, to: to, flags: "--replace --discard-writes"}.succeeds(t)
+			send(t, from, fill[3])
+		}
+	}
+	invocation{from: from, to: n.Addr, flags: "--discard-writes"}.fails(t, "requires --replace")
+}
+
+func TestReplicasAndSentinels(t *testing.T) {
+	t.Parallel()
+	from, to := startRedis(t, "--repl-diskless-sync-delay", "0"), startNode(t).Addr
+	host, port, _ := strings.Cut(from, ":")
+	startRedis(t, "--replicaof", host, port)
+	startRedis(t, testenv.WriteFile(t, t.TempDir(), "sentinel.conf", "sentinel monitor m "+host+" "+port+" 2\n"), "--sentinel")
+	for _, sign := range []string{"flags=S", "-cmd ", "-pubsub "} {
+		for began, tick := time.Now(), time.Tick(10*time.Millisecond); !strings.Contains(send(t, from, "client list").(string), sign); <-tick {
+			if time.Since(began) > time.Minute {
+				t.Fatalf("no connection has %q", sign)
+			}
+		}
+	}
+	hello := map[string]func(func()){"copying": func(func()) { send(t, from, "publish __sentinel__:hello x") }}
+	invocation{from: from, to: to, before: hello}.succeeds(t, "turn automatic failover off")
 }
 
 func TestMemoryLimit(t *testing.T) {
@@ -124,7 +172,7 @@ func TestWrongServers(t *testing.T) {
 	invocation{from: master + "," + master, to: n.Addr}.fails(t, "one master at a time")
 	invocation{from: master, to: "redis://" + n.Addr + "/1"}.fails(t, "only --to names a database")
 	invocation{from: master, to: n.Addr}.succeeds(t, "Copied 1 key")
-	for _, flags := range []string{"", "--replace"} {
+	for _, flags := range []string{"", "--replace", "--replace --dry-run"} {
 		invocation{from: master, to: n.Seats[0], flags: flags}.fails(t, "other kind of port")
 	}
 	send(t, master, "replicaof "+strings.Replace(n.HTTP, ":", " ", 1))

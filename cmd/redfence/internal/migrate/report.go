@@ -46,11 +46,16 @@ func (r *report) refusal() error {
 	if r.ProblemCount == 0 {
 		return nil
 	}
-	text := "the source can't be copied:\n  " + strings.Join(r.Problems, "\n  ")
+	return errors.New("the source can't be copied:" + r.problemLines() + "\n--match and --exclude leave keys out")
+}
+
+// problemLines returns the problems, each after a line break.
+func (r *report) problemLines() string {
+	text := "\n  " + strings.Join(r.Problems, "\n  ")
 	if more := r.ProblemCount - problemsShown; more > 0 {
 		text += "\n  and " + terminal.Count(more) + " more"
 	}
-	return errors.New(text + "\n--match and --exclude leave keys out")
+	return text
 }
 
 // String returns the amount of data.

@@ -53,25 +53,45 @@ func (sel selection) scanDatabase(s *server, db int, visit func(page) error) err
 	if len(sel.match) == 1 {
 		args = append(args, "match", sel.match[0])
 	}
+	var names []string
 	for {
 		v, err := s.do(args...)
 		if err != nil {
 			return err
 		}
-		var names []string
 		for _, name := range v.Elems[1].Elems {
 			if sel.has(name.Str) {
 				names = append(names, name.Str)
 			}
+		}
+		if args[1] = v.Elems[0].Str; args[1] != "0" && len(names) < pageKeys/2 {
+			continue // each visit takes several round trips, however few keys match
 		}
 		for _, names := range batches(names, func(name string) int { return len(name) }) {
 			if err := visit(page{db, names}); err != nil {
 				return err
 			}
 		}
-		if args[1] = v.Elems[0].Str; args[1] == "0" {
+		if names = nil; args[1] == "0" {
 			return nil
 		}
+	}
+}
+
+// listing has the pages of one scan, or none if they exceed namesBytesMax.
+type listing struct {
+	pages []page
+	bytes int
+}
+
+func (l *listing) isComplete() bool { return l.bytes <= namesBytesMax }
+
+func (l *listing) add(p page) {
+	for _, name := range p.names {
+		l.bytes += nameOverhead + len(name)
+	}
+	if l.pages = append(l.pages, p); !l.isComplete() {
+		l.pages = nil
 	}
 }
 

@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,25 +32,31 @@ type server struct {
 	conn       *redis.Conn
 	info       map[string]string // INFO at the start
 	fieldTTLs  bool              // the server has HPTTL
+	noSizes    error             // why MEMORY USAGE is not sent any more
 	failedOver bool              // see hasFailedOver
 }
 
 // connect waits until a server accepts commands, and checks that it is a whole master.
 func connect(ctx context.Context, e endpoint) (*server, error) {
-	s, err := dial(ctx, e)
+	s, err := logIn(ctx, e)
 	for began := time.Now(); isStarting(err) && time.Since(began) < startWait && operator.Pause(ctx) == nil; {
-		s, err = dial(ctx, e)
+		s, err = logIn(ctx, e)
 	}
 	switch {
 	case err != nil:
 		return nil, err
 	case s.isRedfence():
+		_, err = s.do("hello", "2", "setname", fsm.CopierName) // no ACL denies HELLO
 	case s.info["cluster_enabled"] == "1":
 		return nil, s.explain(errors.New("this is a node of a Redis Cluster, which has only a part of the keys: use the cut-over of docs/migrating.md"))
 	case s.info["role"] != "master":
 		return nil, s.explain(errors.New("this is a replica: use its master"))
+	default:
+		_, _ = s.do("client", "setname", fsm.CopierName) // optional
 	}
-	_, _ = s.do("client", "setname", "redfence-migrate") // optional: the copied locks show it as their holder
+	if err != nil {
+		return nil, err
+	}
 	_, err = s.do("hpttl")
 	s.fieldTTLs = !redis.HasErrorPrefix(err, "unknown command")
 	return s, nil
@@ -58,6 +65,25 @@ func connect(ctx context.Context, e endpoint) (*server, error) {
 func isStarting(err error) bool {
 	var refusal redis.Error
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &refusal) && operator.CantServe(refusal)
+}
+
+// isDenied reports whether a server has refused a command by its ACL, or lacks it. Managed services have their own texts for that.
+func isDenied(err error) bool {
+	var refusal redis.Error
+	return errors.As(err, &refusal) && !operator.CantServe(refusal) && (redis.IsPermissionError(refusal) || strings.HasPrefix(refusal.Error(), "ERR"))
+}
+
+// logIn is dial with the user of the environment. Often only one of the two servers has that user.
+func logIn(ctx context.Context, e endpoint) (*server, error) {
+	named := e
+	named.User = cmp.Or(e.User, e.envUser)
+	s, err := dial(ctx, named)
+	if e.envUser != "" && (redis.IsAuthError(err) || isDenied(err)) {
+		if s, second := dial(ctx, e); !redis.IsAuthError(second) {
+			return s, second
+		}
+	}
+	return s, err
 }
 
 func dial(ctx context.Context, e endpoint) (*server, error) {
@@ -113,13 +139,18 @@ func (s *server) do(args ...any) (reply.Value, error) {
 	return replies[0], nil
 }
 
-// doAll sends a pipeline, and returns its replies or its first error, which may be one inside the reply of EXEC.
-func (s *server) doAll(commands []command) ([]reply.Value, error) {
+// send sends a pipeline, and returns its commands with their results, and the first error.
+func (s *server) send(commands []command) ([]redis.Cmder, error) {
 	pipe := s.conn.Pipeline()
 	for _, args := range commands {
 		pipe.Do(s.ctx, args...)
 	}
-	sent, failed := pipe.Exec(s.ctx)
+	return pipe.Exec(s.ctx)
+}
+
+// doAll sends a pipeline, and returns its replies or its first error, which may be one inside the reply of EXEC.
+func (s *server) doAll(commands []command) ([]reply.Value, error) {
+	sent, failed := s.send(commands)
 	if failed != nil && failed != redis.Nil {
 		return nil, s.explain(failed)
 	}
@@ -147,6 +178,8 @@ func (s *server) explain(err error) error {
 		return context.Cause(s.ctx)
 	case operator.IsLoginRefused(err):
 		err = fmt.Errorf("%w Put the user and password into the URL of --%s, or use --%[2]s-password-file", err, s.flag)
+	case errors.As(err, new(x509.HostnameError)):
+		err = fmt.Errorf("%w. Pass the certificate's name as --%s-server-name", err, s.flag)
 	case !errors.Is(err, syscall.ECONNREFUSED) && !strings.HasPrefix(err.Error(), errtext.NoPerm):
 		return fmt.Errorf("%s %w", s.role, (&operator.Target{Addr: s.addr}).Explain(err))
 	}
