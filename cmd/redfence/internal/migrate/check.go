@@ -12,15 +12,10 @@ import (
 	"github.com/redfence/redfence/internal/model"
 )
 
-// checkClients refuses a source that is in use, and --replace on such a target.
-func (m *migration) checkClients() error {
-	if err := m.checkSourceClients(); err != nil {
-		return err
-	}
+// checkTargetClients refuses --replace on a target that is in use.
+func (m *migration) checkTargetClients() error {
 	onTarget, err := m.otherClients(m.to)
-	switch {
-	case isDenied(err):
-		m.unseen = err
+	switch m.unseen = err; {
 	case onTarget != "" && m.replace:
 		return fmt.Errorf("%s. --replace could delete their locks", onTarget)
 	case onTarget != "":
@@ -70,6 +65,9 @@ func (m *migration) checkKeys(p page) error {
 	} else if err != nil {
 		return err
 	}
+	if _, err := m.from.do("exists", p.names[0]); err != nil { // the verification needs the permission
+		return err
+	}
 	m.checked.add(p)
 	return m.from.read(p.names, func(keys []key) (err error) {
 		var fitting []key
@@ -83,9 +81,10 @@ func (m *migration) checkKeys(p page) error {
 			}
 		}
 		if m.dryRun {
-			if fitting, err = m.tryWrites(p.db, fitting); err != nil {
-				return err
-			}
+			fitting, err = m.tryWrites(p.db, fitting, m.trial)
+		}
+		if err != nil || m.replace && !m.dryRun { // copyKeys checks the other port then
+			return err
 		}
 		return m.checkOtherPort(p.db, fitting)
 	})

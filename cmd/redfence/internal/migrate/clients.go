@@ -36,16 +36,16 @@ func (c connection) String() string {
 	return fmt.Sprintf("addr=%s laddr=%s name=%s user=%s cmd=%s", c["addr"], c["laddr"], c["name"], c.user(), c["cmd"])
 }
 
-// otherClients describes the other connections to a server's keys, or returns "" if there are none.
+// otherClients describes the other connections to a server's keys, or returns "" if there are none. After an error there may be more.
 func (m *migration) otherClients(s *server) (string, error) {
 	clients, err := m.clientsOfAllNodes(s)
-	if err == nil && len(clients) > 0 && operator.Pause(s.ctx) == nil { // a server lists a closed connection a moment longer
+	if len(clients) > 0 && operator.Pause(s.ctx) == nil { // a server lists a closed connection a moment longer
 		clients, err = m.clientsOfAllNodes(s)
 	}
-	if err != nil || len(clients) == 0 {
+	if len(clients) == 0 {
 		return "", err
 	}
-	return fmt.Sprintf("the %s has %s, such as %s", s.role, terminal.Plural(int64(len(clients)), "other connection"), clients[0]), nil
+	return fmt.Sprintf("the %s has %s, such as %s", s.role, terminal.Plural(int64(len(clients)), "other connection"), clients[0]), err
 }
 
 // clientsOfAllNodes is clients for a whole cluster, in which each node serves the same keys. It warns of a node that it can't ask.
@@ -96,8 +96,9 @@ func (m *migration) clients(s *server) (clients []connection, err error) {
 			harmless[user] = slices.Contains(m.allowedUsers, user) || hasNoCommand(rules)
 		}
 		switch {
+		case c.isForFailover() && s == m.to:
 		case c.isForFailover():
-			m.warn("the " + s.role + " has replicas or Sentinels: turn automatic failover off, or a promoted replica will grant the same locks")
+			m.warn("the source has replicas or Sentinels: turn automatic failover off, or a promoted replica will grant the same locks")
 		case !harmless[user] && (s.seat() == 0 || address.Port(c["laddr"]) == address.Port(self["laddr"])):
 			clients = append(clients, c)
 		}
@@ -105,20 +106,19 @@ func (m *migration) clients(s *server) (clients []connection, err error) {
 	return clients, err
 }
 
-// connections returns the lines of CLIENT LIST.
+// connections returns the lines of CLIENT LIST. If CLIENT ID is denied, the command's own is one that has just sent CLIENT.
 func (s *server) connections() (self connection, others []connection, err error) {
-	replies, err := s.doAll([]command{{"client", "id"}, {"client", "list"}})
-	if err != nil {
-		return nil, nil, err
-	}
-	for line := range strings.Lines(replies[1].Str) {
-		if c := pairs(strings.TrimSpace(line), " ", "="); c["id"] == strconv.FormatInt(replies[0].Int, 10) {
+	id, noID := s.do("client", "id")
+	list, err := s.do("client", "list")
+	for line := range strings.Lines(list.Str) {
+		c := pairs(strings.TrimSpace(line), " ", "=")
+		if c["id"] == strconv.FormatInt(id.Int, 10) || noID != nil && self == nil && c["idle"] == "0" && strings.HasPrefix(c["cmd"], "client") {
 			self = c
 		} else {
 			others = append(others, c)
 		}
 	}
-	return self, others, nil
+	return self, others, err
 }
 
 // hasNoCommand reports whether a reply of ACL GETUSER permits no command, not even in a selector.

@@ -38,7 +38,7 @@ func (m *migration) checkCommands() error {
 
 // tryWrites adds the keys that the target refuses to the report, and returns the others. A server checks its ACL when it queues a command
 // in a MULTI, and Redis also its memory, its last save and its replicas. The transaction is discarded.
-func (m *migration) tryWrites(db int, keys []key) (accepted []key, err error) {
+func (m *migration) tryWrites(db int, keys []key, trial func(key) []command) (accepted []key, err error) {
 	if _, err := m.to.do("discard"); !redis.HasErrorPrefix(err, "DISCARD without MULTI") {
 		return keys, m.warnIfDenied("the permissions for writes", err)
 	}
@@ -47,7 +47,7 @@ func (m *migration) tryWrites(db int, keys []key) (accepted []key, err error) {
 	}
 	trials := make([][]command, len(keys))
 	for i, k := range keys {
-		trials[i] = k.trial(m.to, m.replace)
+		trials[i] = trial(k)
 	}
 	sent, err := m.to.send(slices.Concat(trials...))
 	if err != nil && !errors.As(err, new(redis.Error)) {
@@ -66,7 +66,7 @@ func (m *migration) tryWrites(db int, keys []key) (accepted []key, err error) {
 }
 
 // trial returns one of each command that the copy and its verification send to the target for the key, without its values.
-func (k *key) trial(to *server, replace bool) []command {
+func (m *migration) trial(k key) []command {
 	sample := item{value: "0", ttl: noTTL}
 	for _, x := range k.items {
 		sample.ttl = max(sample.ttl, x.ttl)
@@ -76,11 +76,8 @@ func (k *key) trial(to *server, replace bool) []command {
 	if kind := kinds[k.kind]; kind.read != "" {
 		commands = append(commands, command{"type", k.name}, append(command{kind.read, k.name}, kind.readArgs...))
 	}
-	if k.kind == "hash" && to.fieldTTLs {
+	if k.kind == "hash" && m.to.fieldTTLs {
 		commands = append(commands, command{"hpttl", k.name, "fields", "1", ""})
-	}
-	if replace {
-		commands = append(commands, command{"del", k.name})
 	}
 	return commands
 }

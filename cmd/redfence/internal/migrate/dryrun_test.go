@@ -1,6 +1,8 @@
 package migrate
 
 import (
+	"fmt"
+	"net"
 	"strings"
 	"testing"
 )
@@ -22,6 +24,11 @@ func TestDryRunTriesWrites(t *testing.T) {
 		as(to, "~* -discard").succeeds(t, "permissions for writes were not checked")
 		as(to, "~*").succeeds(t, "!warning")
 		expectReply(t, to, "dbsize", "0")
+		send(t, to, "set old v")
+		v := as(to, "~lock:* ~job:* %R~old")
+		v.flags += " --replace --discard-writes"
+		v.fails(t, `"old" in database 0: the target refuses it`)
+		send(t, to, "del old")
 	}
 	as(node, "~* maxmemory=100kb").fails(t, `raise the maxmemory of its user "mover"`)
 	send(t, master, "config set min-replicas-to-write 1")
@@ -36,20 +43,28 @@ func TestDryRunChecksUsers(t *testing.T) {
 		ok             bool
 		want           string
 	}{
-		"the same":         {"app on >a", "app on >b >a", "app:a@", "", true, `!user "app"`},
-		"missing":          {"app on >a", "other on", "app:a@", "", false, "the target lacks this user"},
-		"disabled":         {"default on", "default off", "", "", false, "has disabled it"},
-		"another password": {"app on >a", "app on >b", "app:a@", "", false, "another password"},
-		"no password":      {"default on", "default >b", "", "", false, "the target needs one"},
-		"named, with none": {"app on nopass", "app on >b", "app:x@", "", false, "the target needs one"},
-		"open target":      {"default >a", "default on", ":a@", "", true, "the target has no password"},
-		"allowed":          {"app on >a", "other on", "app:a@", "--allow-user app", true, "!warning"},
-		"own login":        {"app on", "other on", "reader:p@", "", true, `warning: user "reader"`},
+		"the same":           {"app on >a", "app on >b >a +@all", "app:a@", "", true, `!user "app"`},
+		"missing":            {"app on >a", "other on", "app:a@", "", false, "the target lacks this user"},
+		"disabled":           {"default on", "default off", "", "", false, "has disabled it"},
+		"another password":   {"app on >a", "app on >b", "app:a@", "", false, "another password"},
+		"forgotten password": {"app on >a", "app on", "app:a@", "", false, "or none"},
+		"other keys":         {"app on >a ~*", "app on >a ~x +@all", "app:a@", "", true, "other permissions"},
+		"no password":        {"default on", "default >b", "", "", false, "the target needs one"},
+		"named, with none":   {"app on nopass", "app on >b", "app:x@", "", false, "the target needs one"},
+		"open target":        {"default >a", "default on", ":a@", "", true, "the target has no password"},
+		"allowed":            {"app on >a", "other on", "app:a@", "--allow-user app", true, `!user "app"`},
+		"health check":       {"app on", "default off", "reader:p@", "", true, `!user "default"`},
+		"own login":          {"app on", "other on", "reader:p@", "", true, `warning: user "reader"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			from, to := startRedis(t), startNode(t).Seats[0]
 			send(t, from, "set lock a", "acl setuser reader on >p "+sourceRules, "acl setuser "+c.source+" +@all")
 			send(t, to, "acl setuser writer on >p ~* +@all", "acl setuser "+c.target)
+			healthCheck, err := net.Dial("tcp", from)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer healthCheck.Close()
 			open(t, c.client+from)
 			invocation{from: "redis://reader:p@" + from, to: "redis://writer:p@" + to, flags: "--dry-run " + c.flags}.expect(t, c.ok, []string{c.want})
 		})
@@ -75,6 +90,38 @@ func TestDryRunNamesMissingCommands(t *testing.T) {
 		send(t, from, "xgroup create jobs g $ mkstream", "eval return\tredis.call('pfadd','seen',1) 0", "del jobs")
 		v.succeeds(t, "Redfence lacks: PFADD (calls: 1), XGROUP CREATE (calls: 1). ")
 	}
+}
+
+// TestMemoryEstimate requires a lower bound that grows with the members.
+func TestMemoryEstimate(t *testing.T) {
+	t.Parallel()
+	for _, add := range []string{"'sadd','k',i", "'rpush','k',i", "'hset','k',i,i", "'zadd','k',i/7,i"} {
+		from, to := startRedis(t), startNode(t).Addr
+		send(t, from, "eval for\ti=1,1000\tdo\tredis.call("+add+")end 0")
+		invocation{from: from, to: to}.succeeds(t)
+		size, v := send(t, to, "memory usage k").(int64), invocation{from: from, to: to, flags: "--replace --dry-run --match k"}
+		send(t, to, fmt.Sprint("acl setuser default maxmemory=", size))
+		v.succeeds(t)
+		send(t, to, fmt.Sprint("acl setuser default maxmemory=", 2*size), fmt.Sprint("setrange other ", size*3/4, " x"), fmt.Sprint("acl setuser default maxmemory=", size))
+		v.fails(t, "the keys need at least")
+	}
+}
+
+func TestPartialPermissions(t *testing.T) {
+	t.Parallel()
+	from, to := startRedis(t), startNode(t).Addr
+	send(t, from, "set lock a", "acl setuser default -client +client|list")
+	send(t, to, "acl setuser default -lock.info")
+	invocation{from: from, to: to}.succeeds(t, "!warning")
+	invocation{from: from, to: to}.fails(t, "already has matching keys")
+	for _, flags := range []string{"--replace --dry-run", "--replace"} {
+		invocation{from: from, to: to, flags: flags}.succeeds(t, "writers of the target's keys were not checked")
+	}
+	send(t, to, "acl setuser default -redfence")
+	connect := map[string]func(func()){"emptying the target": func(func()) { open(t, to) }}
+	invocation{from: from, to: to, flags: "--replace --discard-writes", before: connect}.fails(t, "the target has 1 other connection")
+	open(t, from)
+	invocation{from: from, to: to}.fails(t, "the source has 1 other connection")
 }
 
 func TestManagedRedis(t *testing.T) {

@@ -16,6 +16,8 @@ const (
 	nameOverhead  = 16
 	// keyBytesMin is the least that Redfence counts for a key, beside its name and value.
 	keyBytesMin = 200
+	// memberBytesMin is the same for a member of a collection, less the longest text of a score, which Redfence doesn't store.
+	memberBytesMin = 100 - 24
 	// problemsShown is how many problems a report names.
 	problemsShown = 20
 

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -61,7 +62,9 @@ func (m *migration) run() error {
 }
 
 func (m *migration) check() error {
-	steps := []func() error{m.checkClients, m.checkSource, m.checkLocks, m.checkSessions, m.report.refusal, m.checkTarget, m.checkMemory}
+	steps := []func() error{
+		m.checkSourceClients, m.checkTargetClients, m.checkSource, m.checkLocks, m.checkSessions, m.report.refusal, m.checkTarget, m.checkMemory,
+	}
 	if m.dryRun {
 		steps = slices.Concat([]func() error{m.checkCommands}, steps, []func() error{m.checkQuota, m.checkUsers})
 	}
@@ -85,8 +88,7 @@ func (m *migration) checkWrites(before int) error {
 // copy writes the keys, and verifies them.
 func (m *migration) copy() error {
 	if m.replace {
-		remove := func(p page) error { _, err := m.to.do(p.command("del")...); return err }
-		if err := m.pass("emptying the target", m.to, remove); err != nil {
+		if err := m.emptyTarget(); err != nil {
 			return err
 		}
 	}
@@ -137,6 +139,11 @@ func (m *migration) copyKeys(p page) error {
 		return err
 	}
 	return m.from.read(p.names, func(keys []key) error {
+		if m.replace { // cheaper than in the check, now that the target's own keys are gone
+			if err := cmp.Or(m.checkOtherPort(p.db, keys), m.report.refusal()); err != nil {
+				return err
+			}
+		}
 		var writes [][]command
 		for _, k := range keys {
 			writes = append(writes, k.writes())

@@ -19,6 +19,9 @@ type report struct {
 	ProblemCount int64    `json:"problem-count"`
 	Problems     []string `json:"problems,omitempty"` // the first ones
 	Error        string   `json:"error,omitempty"`
+
+	members int64 // of collections
+	memory  int64 // MEMORY USAGE
 }
 
 func (r *report) count(k *key) {
@@ -26,6 +29,10 @@ func (r *report) count(k *key) {
 		return
 	}
 	r.Keys++
+	r.memory += int64(k.memory)
+	if k.kind != "string" {
+		r.members += int64(len(k.items))
+	}
 	if k.ttl == noTTL {
 		r.WithoutTTL++
 	}

@@ -173,13 +173,16 @@ func (s *server) doAll(commands []command) ([]reply.Value, error) {
 
 // explain adds the server and a remedy to an error. It passes to package operator only those whose remedy names no flag.
 func (s *server) explain(err error) error {
+	var mismatch x509.HostnameError
 	switch {
 	case s.ctx.Err() != nil:
 		return context.Cause(s.ctx)
 	case operator.IsLoginRefused(err):
 		err = fmt.Errorf("%w Put the user and password into the URL of --%s, or use --%[2]s-password-file", err, s.flag)
-	case errors.As(err, new(x509.HostnameError)):
-		err = fmt.Errorf("%w. Pass the certificate's name as --%s-server-name", err, s.flag)
+	case errors.As(err, &mismatch):
+		err = fmt.Errorf("%w. Its common name is %q. --%s-server-name sets the expected name", err, mismatch.Certificate.Subject.CommonName, s.flag)
+	case s.envUser != "" && s.User != "" && redis.IsPermissionError(err):
+		err = fmt.Errorf("%w (user %q of %s)", err, s.User, userVariable)
 	case !errors.Is(err, syscall.ECONNREFUSED) && !strings.HasPrefix(err.Error(), errtext.NoPerm):
 		return fmt.Errorf("%s %w", s.role, (&operator.Target{Addr: s.addr}).Explain(err))
 	}

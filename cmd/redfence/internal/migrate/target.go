@@ -1,11 +1,11 @@
 package migrate
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
-	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/model"
 )
@@ -25,81 +25,25 @@ func (m *migration) checkTarget() error {
 	})
 }
 
-// checkReplaced counts the keys that --replace deletes, and refuses those that can hardly be left from a move.
-func (m *migration) checkReplaced() error {
-	deleted := &m.replaced
-	err := m.scan(m.to, func(p page) error {
-		if err := m.checkWriters(p); err != nil {
-			return err
-		}
-		return m.to.read(p.names, func(keys []key) error {
-			for _, k := range keys {
-				if deleted.count(&k); k.obstacle(m.to) != "" || k.ttl == noTTL && m.report.Keys == 0 {
-					return fmt.Errorf("--replace would delete the target's %s, which the source can't replace: "+
-						"check the order of --from and --to, then delete the key, or keep it by --exclude", describe(p.db, k.name))
-				}
-			}
-			return nil
-		})
-	})
-	if err == nil && deleted.Keys > 0 {
-		m.print(fmt.Sprintf("--replace deletes %v from the target", deleted))
-	}
-	return err
-}
-
-// checkWriters refuses to replace keys that clients may use. Redfence knows which keys they have written; of Redis only the connections tell.
-func (m *migration) checkWriters(p page) error {
-	const remedy = "Add --discard-writes only if no client relies on the target's keys: --replace frees their locks, and sets their counters back"
-	switch {
-	case m.discardWrites:
-		return nil
-	case m.unseen != nil:
-		return fmt.Errorf("the target has matching keys, and hides whether clients are connected. %s", remedy)
-	case !m.to.isRedfence():
-		return nil
-	}
-	infos, err := m.to.lockInfos(p.names)
-	for i, v := range infos {
-		if m.isWrittenByClient(v) {
-			return fmt.Errorf("a client has written the target's %s, so the source may be out of date. %s", describe(p.db, p.names[i]), remedy)
-		}
-	}
-	return err
-}
-
-// isWrittenByClient reports whether a reply of LOCK.INFO shows that another program was the last writer of the target's key.
-func (m *migration) isWrittenByClient(info reply.Value) bool {
-	if m.to.isSharedPort() {
-		return !info.IsNull() && field(info, "client-name").Str != fsm.CopierName
-	}
-	for _, vote := range field(info, "seats").Elems {
-		switch isCopy := field(vote, "copy"); {
-		case isCopy.IsNull():
-			m.warn("the writers of the target's keys were not checked: upgrade its nodes")
-		case field(vote, "seat").Int == int64(m.to.seat()):
-			return isCopy.Int == 0
-		}
-	}
-	return false
-}
-
 // checkMemory refuses keys that certainly exceed the --maxmemory of Redfence: a full cluster would refuse locks on its other seats too.
 func (m *migration) checkMemory() error {
 	limit, _ := strconv.ParseInt(m.to.info["maxmemory"], 10, 64)
 	used, _ := strconv.ParseInt(m.to.info["used_memory_dataset"], 10, 64)
-	if !m.to.isRedfence() || limit == 0 {
+	if limit == 0 {
 		return nil
+	}
+	if !m.to.isRedfence() {
+		used, _ = strconv.ParseInt(m.to.info["used_memory"], 10, 64)
 	}
 	return m.checkRoom(used, limit, "its --maxmemory")
 }
 
 func (m *migration) checkRoom(used, limit int64, setting string) error {
-	if m.replaced.Keys > 0 { // their share is unknown
-		used = 0
-	}
+	used = max(0, used-m.replaced.memory)
 	seats, _ := strconv.ParseInt(m.to.info["seats"], 10, 64)
-	switch needed := m.report.Bytes + m.report.Keys*keyBytesMin; {
+	switch needed := m.report.Bytes + m.report.Keys*keyBytesMin + m.report.members*memberBytesMin; {
+	case used+needed > limit && !m.to.isRedfence(): // Redis may need less
+		m.warn(fmt.Sprintf("the keys may not fit into the target's free %s: raise %s", terminal.Bytes(max(0, limit-used)), setting))
 	case used+needed > limit:
 		return fmt.Errorf("the keys need at least %s, and the target has room for %s: raise %s", terminal.Bytes(needed), terminal.Bytes(max(0, limit-used)), setting)
 	case m.to.seat() != 0 && seats*needed > limit:
@@ -140,12 +84,15 @@ func (m *migration) checkOtherPort(db int, keys []key) error {
 		return err
 	}
 	infos, err := m.to.lockInfos(p.names)
+	if isDenied(err) && !(m.dryRun && m.replace) {
+		return errors.New("the target already has matching keys, perhaps on its other kind of port (shared or seat): redfence locks lists them")
+	}
 	for _, v := range infos {
 		if l := model.ParseLock(v); l != nil && l.OnSeats() == m.to.isSharedPort() {
 			m.report.addProblem(describe(db, l.Key), "the target's cluster has this name on its other kind of port, the "+l.Through)
 		}
 	}
-	return err
+	return m.warnIfDenied("the names on the target's other kind of port", err)
 }
 
 // lockInfos returns the replies of LOCK.INFO.

@@ -17,7 +17,7 @@ const defaultUser = "default"
 // account is what a server tells of a user's login.
 type account struct {
 	enabled, noPassword bool
-	hashes              []string // SHA-256 of its passwords, if they are known
+	rules               reply.Value // of ACL GETUSER, unless that is denied
 }
 
 // checkUsers refuses a target at which the source's clients could not log in.
@@ -28,9 +28,9 @@ func (m *migration) checkUsers() error {
 	}
 	seen := map[string]bool{}
 	for _, c := range clients {
-		if !seen[c.user()] {
+		if !seen[c.user()] && c["cmd"] != "NULL" { // a TCP health check sends no command
 			seen[c.user()] = true
-			if err := m.warnIfDenied(fmt.Sprintf("the logins of user %q", c.user()), m.checkUser(c)); err != nil {
+			if err := m.warnIfDenied(fmt.Sprintf("the passwords of user %q", c.user()), m.checkUser(c)); err != nil {
 				return err
 			}
 		}
@@ -56,6 +56,8 @@ func (m *migration) checkUser(c connection) error {
 	switch why := target.refuses(source); {
 	case why == "" && c.user() == defaultUser && target.noPassword && !source.noPassword:
 		m.warn(subject + ": the target has no password, and refuses the AUTH of some drivers")
+	case why == "" && target.mayPermitLess(source):
+		m.warn(subject + ": it has other permissions on the target")
 	case why == "":
 	case c.user() == cmp.Or(m.from.User, defaultUser) && !source.noPassword: // the operator's other tools may use the command's login
 		m.warn(subject + ": " + why)
@@ -67,16 +69,23 @@ func (m *migration) checkUser(c connection) error {
 
 // refuses returns why a login that the source accepts would fail, or "".
 func (a account) refuses(source account) string {
+	hashes, used := field(a.rules, "passwords"), texts(field(source.rules, "passwords"))
 	switch {
 	case !a.enabled:
 		return "the target lacks this user, or has disabled it"
 	case a.noPassword:
 	case source.noPassword:
 		return "it has no password, and the target needs one"
-	case len(a.hashes) > 0 && len(source.hashes) > 0 && !slices.ContainsFunc(a.hashes, func(h string) bool { return slices.Contains(source.hashes, h) }):
-		return "it has another password on the target"
+	case !hashes.IsNull() && len(used) > 0 && !slices.ContainsFunc(texts(hashes), func(h string) bool { return slices.Contains(used, h) }):
+		return "it has another password on the target, or none"
 	}
 	return ""
+}
+
+// mayPermitLess reports whether the user has no command, or other key patterns than on the source.
+func (a account) mayPermitLess(source account) bool {
+	keys := field(a.rules, "keys").Str
+	return hasNoCommand(a.rules) || keys != "~*" && len(a.rules.Elems) > 0 && keys != field(source.rules, "keys").Str
 }
 
 func (s *server) account(user string) (account, error) {
@@ -85,7 +94,7 @@ func (s *server) account(user string) (account, error) {
 		return s.probeDefaultUser()
 	}
 	flags := texts(field(rules, "flags"))
-	return account{slices.Contains(flags, "on"), slices.Contains(flags, "nopass"), texts(field(rules, "passwords"))}, err
+	return account{slices.Contains(flags, "on"), slices.Contains(flags, "nopass"), rules}, err
 }
 
 // probeDefaultUser connects without a password, for a server that doesn't show its users.
