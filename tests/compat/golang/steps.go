@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// runSteps acquires and releases one lock on request, and prints the result and the times of each call.
+// runSteps acquires, extends and releases one lock on request, and prints the result and the times of each call.
 func runSteps(library string, addrs []string, name string) error {
 	newLocker, err := open(library, addrs, nil)
 	if err != nil {
@@ -18,8 +18,11 @@ func runSteps(library string, addrs []string, name string) error {
 	for requests := bufio.NewScanner(os.Stdin); requests.Scan(); {
 		call := locker.unlock
 		var ms int64
-		if _, err := fmt.Sscanf(requests.Text(), "acquire %d", &ms); err == nil {
-			l, call = newLocker(name, time.Duration(ms)*time.Millisecond), locker.tryLock
+		var suffix string
+		if n, _ := fmt.Sscanf(requests.Text(), "acquire %d %s", &ms, &suffix); n > 0 {
+			l, call = newLocker(name+suffix, time.Duration(ms)*time.Millisecond), locker.tryLock
+		} else if requests.Text() == "extend" {
+			call = locker.extend
 		}
 		start := time.Now()
 		ok, err := call(l, context.Background())

@@ -2,6 +2,7 @@
 // and in how a resource and an instance are named.
 
 import { ioredis } from "./drivers.mjs";
+import { withoutTies } from "./ties.mjs";
 
 const once = { retryCount: 0 };
 // The instance's count is also that of a release that finds nothing, so waiting has
@@ -54,10 +55,10 @@ class Dialect {
   #refusal; // the name of the error that says no
   #faults = []; // what the servers answered instead of a yes or no
 
-  constructor(Redlock, clients, { resource, refusal, faults, tellsRelease = true }) {
+  constructor(Redlock, clients, { resource, refusal, faults, tellsRelease = true, entries = Array.from }) {
     this.client = clients[0];
-    this.once = new Redlock(clients, once);
-    this.patient = new Redlock(clients, patient);
+    this.once = new Redlock(entries(clients), once);
+    this.patient = new Redlock(entries(clients), patient);
     this.resource = resource;
     this.tellsRelease = tellsRelease;
     this.#refusal = refusal;
@@ -92,10 +93,11 @@ function opener(redlockOf, style) {
 
 const one = (name) => name;
 const list = (name) => [name];
+const version5 = { resource: list, refusal: "ExecutionError", faults: "error", entries: withoutTies };
 
 export const redlock3 = opener((library) => library.default, {
   resource: one, refusal: "LockError", faults: "clientError", tellsRelease: false,
 });
 export const redlock4 = opener((library) => library.default, { resource: one, refusal: "LockError", faults: "clientError" });
-export const redlock5 = opener((library) => library.default, { resource: list, refusal: "ExecutionError", faults: "error" });
-export const sesame = opener((library) => library.Redlock, { resource: list, refusal: "ExecutionError", faults: "error" });
+export const redlock5 = opener((library) => library.default, version5);
+export const sesame = opener((library) => library.Redlock, version5);

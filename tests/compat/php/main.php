@@ -6,7 +6,7 @@ declare(strict_types=1);
 // named on the command line. ../README.md says what it prints and what each case asks.
 
 require 'vendor/autoload.php';
-foreach (['locker', 'connect', 'drivers', 'symfony', 'laravel', 'malkusch', 'spoken_single', 'spoken_masters', 'turns', 'cases'] as $file) {
+foreach (['locker', 'connect', 'drivers', 'symfony', 'laravel', 'malkusch', 'spoken_single', 'spoken_masters', 'turns', 'steps', 'cases'] as $file) {
     require __DIR__ . "/$file.php";
 }
 
@@ -54,6 +54,10 @@ function packageVersion(string $package): string
 
 function main(array $args): int
 {
+    if (array_slice($args, 4) === ['steps']) {
+        steps(new (LIBRARIES[$args[1]][0])(explode(',', $args[2])), $args[3]);
+        return 0;
+    }
     if (count($args) !== 4 || !isset(LIBRARIES[$args[1]])) {
         fwrite(STDERR, "usage: main.php LIBRARY ADDRESS[,ADDRESS...] PREFIX\n");
         return 2;

@@ -73,7 +73,7 @@ class AsyncPotteryLock(Locker):
 def redlock(addresses):
     masters = [redis.Redis.from_url(address, retry=Retry(NoBackoff(), 0)) for address in addresses]
     return lambda name, lease: PotteryLock(
-        masters[0], Redlock(key=name, masters=set(masters), auto_release_time=lease, raise_on_redis_errors=True))
+        masters[0], Redlock(key=name, masters=set(masters), auto_release_time=lease, num_extensions=10_000, raise_on_redis_errors=True))
 
 
 def async_redlock(addresses):

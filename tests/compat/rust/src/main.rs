@@ -5,6 +5,7 @@ mod holder;
 mod probe;
 mod redis_holder;
 mod rslock_holder;
+mod steps;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -17,6 +18,10 @@ const CASE_LIMIT: Duration = Duration::from_secs(60);
 #[tokio::main(worker_threads = 2)]
 async fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
+    if args.len() == 4 && args[0] == "rslock" && args[3] == "steps" {
+        steps::run(&args[1], &args[2]).await;
+        return ExitCode::SUCCESS;
+    }
     let [name, addresses, prefix] = args.as_slice() else {
         return usage();
     };

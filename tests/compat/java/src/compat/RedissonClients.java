@@ -74,7 +74,7 @@ final class RedissonClients {
     private static Config config(String address) {
         Config config = small();
         config.useSingleServer().setAddress(address).setConnectionMinimumIdleSize(1)
-                .setConnectionPoolSize(4).setTimeout(30_000);
+                .setConnectionPoolSize(4).setTimeout(Integer.getInteger("redisson.timeout", 30_000));
         return config;
     }
 

@@ -3,20 +3,35 @@ package compat;
 import java.time.Duration;
 import java.util.Scanner;
 
-/** Acquires and releases one lock on request, and prints the result and the times of each call. */
+/** Acquires, extends and releases one lock of Redisson on request, and prints the result and the times of each call. */
 final class Steps {
     private Steps() {
     }
 
     static void run(Library library, String name) throws Exception {
         Locker locker = null;
+        int holds = 0; // an extension re-enters the lock, so it needs a release of its own
         for (Scanner requests = new Scanner(System.in); requests.hasNext(); ) {
-            boolean acquire = requests.next().equals("acquire");
-            if (acquire) {
-                locker = library.locker(name, Duration.ofMillis(requests.nextLong()));
+            String request = requests.next();
+            if (request.equals("acquire")) {
+                Duration lease = Duration.ofMillis(requests.nextLong());
+                locker = library.locker(name + requests.nextLine().strip(), lease);
+                holds = 0;
             }
             long start = System.currentTimeMillis();
-            boolean ok = acquire ? locker.tryLock() : locker.unlock() == Locker.Answer.YES;
+            boolean ok = false;
+            try {
+                if (request.equals("release")) {
+                    do {
+                        ok = locker.unlock() == Locker.Answer.YES;
+                    } while (--holds > 0);
+                } else {
+                    ok = request.equals("acquire") ? locker.tryLock() : locker.extend();
+                    holds += ok ? 1 : 0;
+                }
+            } catch (Exception e) {
+                System.err.println(request + ": " + e);
+            }
             long end = System.currentTimeMillis();
             System.out.println(ok + " " + start + " " + end);
         }
