@@ -42,7 +42,7 @@ jobs:
           - { cache: core, stages: mutants }
           - { cache: lint, stages: race race-sim vet-darwin }
           - { cache: nodes, stages: process renewals gray balancer compare }
-          - { cache: nodes, stages: compat compat-moving }
+          - { cache: nodes, stages: compat compat-moving compat-lists }
           - { cache: nodes, stages: dashboards console packages }
           - { cache: clients, stages: clients-full }
           - { cache: clients, stages: clients-released recipes }

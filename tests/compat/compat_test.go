@@ -128,6 +128,15 @@ type preparedChain struct {
 	run runner
 }
 
+// mustPrepare returns how to run the program, or ends the test if the machine can't.
+func (c *toolchain) mustPrepare(t *testing.T) runner {
+	run, err := c.prepare(t)
+	if err != nil {
+		testenv.Missing(t, err.Error())
+	}
+	return run
+}
+
 // selected returns the libraries that are to be run in a topology.
 func (c *toolchain) selected(top topology) (out []*library) {
 	for i := range c.libraries {

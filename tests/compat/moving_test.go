@@ -19,9 +19,10 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-var movingFull = flag.Bool("moving", false, "run TestMoving with three libraries, and with the waits of the guide")
+var movingFull = flag.Bool("moving", false, "run the tests of docs/moving.md with all their libraries and waits")
 
 const (
+	movingGuide = "../../docs/moving.md"
 	movingLease = 30 * time.Second
 	// fillerKeys make a copy long enough to be killed halfway.
 	fillerKeys = 5_000
@@ -36,11 +37,7 @@ func TestMoving(t *testing.T) {
 	}
 	var prepared []preparedChain
 	for _, chain := range chains {
-		run, err := chain.prepare(t)
-		if err != nil {
-			testenv.Missing(t, err.Error())
-		}
-		prepared = append(prepared, preparedChain{chain, run})
+		prepared = append(prepared, preparedChain{chain, chain.mustPrepare(t)})
 	}
 	for _, masters := range []int{3, 1} {
 		for _, killed := range variants {
@@ -53,7 +50,7 @@ func TestMoving(t *testing.T) {
 }
 
 func followGuide(t *testing.T, chains []preparedChain, masters int, killed bool) {
-	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(testenv.ReadFile(t, "../../docs/moving.md"), -1)
+	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(testenv.ReadFile(t, movingGuide), -1)
 	prepare, move, back := blocks[0][1], blocks[1][1], blocks[2][1]
 	c := process.Start(t, 3)
 	var sites []*site

@@ -30,9 +30,14 @@ compat-restarts: build ## four lock libraries through kills and rolling restarts
 	$(GOTEST) -timeout 30m -count=1 -v ./tests/compat -run TestRestarts -restarts $(or $(RESTARTS),8)
 
 .PHONY: compat-moving
-compat-moving: build ## docs/moving.md there and back under three lock libraries, about seven minutes; needs redis-server, Java, Maven and Node
+compat-moving: build ## the move by ports of docs/moving.md there and back under three lock libraries, about seven minutes; needs redis-server, Java, Maven and Node
 	@$(NEEDS) redis java node
 	$(GOTEST) -timeout 30m -count=1 -parallel 2 -v ./tests/compat -run TestMoving -moving
+
+.PHONY: compat-lists
+compat-lists: build ## the move by lists of docs/moving.md with every Redlock library, and through kills with four, about 12 minutes; needs redis-server and each library's language
+	@$(NEEDS) redis java python node
+	$(GOTEST) -timeout 45m -count=1 -parallel 3 -v ./tests/compat -run TestLists -moving
 
 .PHONY: compat-overrun
 compat-overrun: build ## the history names the paused holders of four lock libraries after full load and a kill of the leader: TIME=1m; needs Java, Maven, Python and Node
