@@ -73,7 +73,7 @@ func followGuide(t *testing.T, chains []preparedChain, masters int, killed bool)
 			if killed {
 				at := strings.LastIndex(block, "redfence migrate")
 				s.run(block[:at+strings.Index(block[at:], "&&")], map[string]string{move: s.private, back: s.closed}[block])
-				waitInFullRun(movingLease / 3)
+				waitInFullRun(movingLease/3 - time.Since(began)) // a vote may have only two thirds left, and the retry needs the other
 				rest = strings.Replace(block[at:], "migrate", "migrate --replace", 1)
 			}
 			s.run(rest, "")
