@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
@@ -16,6 +17,7 @@ func New() *cobra.Command {
 	from, to := endpoint{flag: "from", role: "source"}, endpoint{flag: "to", role: "target"}
 	var o options
 	var asJSON bool
+	var user string
 	cmd := &cobra.Command{
 		Use:   "migrate",
 		Short: "Copy the locks of a Redis master to Redfence, or back",
@@ -27,16 +29,13 @@ Close the source to its clients first, and open the target to them only after ex
 docs/moving.md has the steps. CLIENT PAUSE is not enough. The command refuses a source that has other
 connections or changes during the copy, and a target that has matching keys.
 
-All databases are copied, unless --from names one. Then --to may name another.
-
-For a URL without credentials, REDFENCE_USER names the user. If a server refuses that user, the
-command tries the default user.`,
+All databases are copied, unless --from names one. Then --to may name another.`,
 		Example: `  redfence migrate --from 10.0.0.1:6379 --to 10.0.0.1:6381 --dry-run
   redfence migrate --from redis://old:6390/2 --to new:6380 --match 'lock:*'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, e := range []*endpoint{&from, &to} {
-				if err := e.read(cmd); err != nil {
+				if err := e.read(cmd, user); err != nil {
 					return err
 				}
 			}
@@ -55,7 +54,10 @@ command tries the default user.`,
 	fs := cmd.Flags()
 	settings.InGroup(fs, settings.GroupConnection, from.bind)
 	settings.InGroup(fs, settings.GroupConnection, to.bind)
-	settings.UseVariables(cmd, settings.PasswordVariable, userVariable)
+	settings.InGroup(fs, settings.GroupConnection, func(fs *pflag.FlagSet) {
+		fs.StringVar(&user, "user", "", "user for a URL without credentials; if a server refuses it, the default user is tried (environment: "+settings.VariableOf("user")+")")
+	})
+	settings.UseVariables(cmd, settings.PasswordVariable)
 	fs.StringArrayVar(&o.match, "match", nil, "copy only the keys that match this glob `pattern`; can be repeated")
 	fs.StringArrayVar(&o.exclude, "exclude", nil, "leave out the keys that match this `pattern`; can be repeated")
 	fs.StringArrayVar(&o.allowedUsers, "allow-user", nil, "accept connections and sessions of this `user`, which must not touch the copied keys; can be repeated")

@@ -136,16 +136,14 @@ func TestLogins(t *testing.T) {
 	invocation{from: "redis://mover:hunter3@" + from, to: "rediss://" + to, flags: certs}.succeeds(t, "Copied 1 key")
 }
 
-func TestUserOfTheEnvironment(t *testing.T) {
+func TestCommonUser(t *testing.T) {
 	from, to := startRedis(t, "--requirepass", "hunter1"), startNode(t).Addr
 	send(t, to, "acl setuser ops on >hunter1 ~* +@all", "acl setuser default off")
 	t.Setenv("REDFENCE_PASSWORD", "hunter1")
-	t.Setenv("REDFENCE_USER", "ops")
-	invocation{from: from, to: to}.succeeds(t)
-	invocation{from: from, to: "redis://:hunter1@" + to}.fails(t, "target", "WRONGPASS")
-	t.Setenv("REDFENCE_USER", "other")
-	invocation{from: from, to: to}.fails(t, "target", "WRONGPASS")
-	invocation{from: from, to: "redis://ops@" + to}.succeeds(t)
+	invocation{from: from, to: to, flags: "--user ops"}.succeeds(t)
+	invocation{from: from, to: "redis://:hunter1@" + to, flags: "--user ops"}.fails(t, "target", "WRONGPASS")
+	invocation{from: from, to: to, flags: "--user other"}.fails(t, "target", "WRONGPASS")
+	invocation{from: from, to: "redis://ops@" + to, flags: "--user other"}.succeeds(t)
 }
 
 func TestServerName(t *testing.T) {

@@ -16,9 +16,6 @@ import (
 	"github.com/redfence/redfence/server/secure"
 )
 
-// userVariable names the user for both servers.
-var userVariable = settings.VariableOf("user")
-
 // endpoint is the address and the credentials of the source or the target.
 type endpoint struct {
 	flag, role        string // "from" and "source", or "to" and "target"
@@ -28,9 +25,9 @@ type endpoint struct {
 
 	// read sets the rest.
 	redisurl.Login
-	envUser string // of userVariable, if the URL has no credentials
-	addr    string
-	tls     *tls.Config
+	commonUser string // of --user, if the URL has no credentials
+	addr       string
+	tls        *tls.Config
 }
 
 func (e *endpoint) bind(fs *pflag.FlagSet) {
@@ -46,7 +43,7 @@ func (e *endpoint) bind(fs *pflag.FlagSet) {
 }
 
 // read parses the URL, and reads the password and the certificates. It returns a usage error.
-func (e *endpoint) read(cmd *cobra.Command) error {
+func (e *endpoint) read(cmd *cobra.Command, user string) error {
 	if e.url == "" {
 		return exit.Usagef("missing --%s: see redfence migrate --help", e.flag)
 	}
@@ -71,7 +68,7 @@ func (e *endpoint) read(cmd *cobra.Command) error {
 		})
 		settings.PrintWarnings(cmd, settings.PasswordWarnings(e.passwordFile, e.Password))
 		if e.User == "" && e.Password != "" {
-			e.envUser = os.Getenv(userVariable)
+			e.commonUser = user
 		}
 	}
 	if err == nil && c.TLS {

@@ -73,12 +73,12 @@ func isDenied(err error) bool {
 	return errors.As(err, &refusal) && !operator.CantServe(refusal) && (redis.IsPermissionError(refusal) || strings.HasPrefix(refusal.Error(), "ERR"))
 }
 
-// logIn is dial with the user of the environment. Often only one of the two servers has that user.
+// logIn is dial with --user. Often only one of the two servers has that user.
 func logIn(ctx context.Context, e endpoint) (*server, error) {
 	named := e
-	named.User = cmp.Or(e.User, e.envUser)
+	named.User = cmp.Or(e.User, e.commonUser)
 	s, err := dial(ctx, named)
-	if e.envUser != "" && (redis.IsAuthError(err) || isDenied(err)) {
+	if e.commonUser != "" && (redis.IsAuthError(err) || isDenied(err)) {
 		if s, second := dial(ctx, e); !redis.IsAuthError(second) {
 			return s, second
 		}
@@ -181,8 +181,8 @@ func (s *server) explain(err error) error {
 		err = fmt.Errorf("%w Put the user and password into the URL of --%s, or use --%[2]s-password-file", err, s.flag)
 	case errors.As(err, &mismatch):
 		err = fmt.Errorf("%w. Its common name is %q. --%s-server-name sets the expected name", err, mismatch.Certificate.Subject.CommonName, s.flag)
-	case s.envUser != "" && s.User != "" && redis.IsPermissionError(err):
-		err = fmt.Errorf("%w (user %q of %s)", err, s.User, userVariable)
+	case s.commonUser != "" && s.User != "" && redis.IsPermissionError(err):
+		err = fmt.Errorf("%w (user %q of --user or REDFENCE_USER)", err, s.User)
 	case !errors.Is(err, syscall.ECONNREFUSED) && !strings.HasPrefix(err.Error(), errtext.NoPerm):
 		return fmt.Errorf("%s %w", s.role, (&operator.Target{Addr: s.addr}).Explain(err))
 	}

@@ -40,6 +40,7 @@ var readersByName = map[string]reader{
 	"cacert": readInput, "cert": readInput, "key": readInput, "redis-server": readInput,
 	"from": readPlain, "from-password-file": readInput, "from-cacert": readInput, "from-cert": readInput, "from-key": readInput,
 	"to": readPlain, "to-password-file": readInput, "to-cacert": readInput, "to-cert": readInput, "to-key": readInput,
+	"from-server-name": readOptional, "to-server-name": readOptional,
 }
 
 // readValue is the value of a flag with its reader in front.

@@ -85,6 +85,7 @@ var kinds = map[string]kind{
 	"raft-tls-cert-file": inputs, "raft-tls-key-file": inputs, "raft-tls-ca-file": inputs,
 	"from": {plain: "a:1"}, "from-password-file": inputs, "from-cacert": inputs, "from-cert": inputs, "from-key": inputs,
 	"to": {plain: "a:1"}, "to-password-file": inputs, "to-cacert": inputs, "to-cert": inputs, "to-key": inputs,
+	"from-server-name": optionalAddress, "to-server-name": optionalAddress,
 }
 
 // literalFlags take any text as it is, or check it themselves.
