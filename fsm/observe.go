@@ -6,6 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/internal/ascii"
 	"github.com/redfence/redfence/fsm/internal/collection"
+	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/fsm/script"
 )
 
@@ -15,6 +16,7 @@ const (
 	observedKeys    = 64
 	observedOwners  = 64
 	observedChanges = 256
+	observedWaiters = 256
 	observedScripts = 4096
 )
 
@@ -26,7 +28,7 @@ const (
 	KeyUsed Outcome = iota
 	// AcquireRefused: a command tried to acquire the key, which was taken.
 	AcquireRefused
-	// OwnerMissed: a command that may be a release or an extend left the key unchanged.
+	// OwnerMissed: a command that may be a release or an extend left the key unchanged, or is a SET XX, which compares no owner.
 	OwnerMissed
 	// SessionMissed: a command tried to renew or close a session that doesn't exist.
 	SessionMissed
@@ -39,7 +41,8 @@ type Observation struct {
 	Outcome   Outcome
 	Space, DB uint8
 	Reader    bool // of an expiry: other SHARED holders don't conflict with this one
-	Release   bool // of OwnerMissed: the command is known to be a release, not an extend
+	Release   bool // of OwnerMissed: the command is known to be a release, or has overwritten the key
+	Queued    bool // of an acquire: Owners[0] joins the lock's queue, or is in it already
 	// PlainAcquire marks the expiry of a string whose acquire could not also be a renewal. Snapshots don't keep that.
 	PlainAcquire bool
 	// MayRenew marks a script that can acquire the key, but may be a renewal that found its lock gone.
@@ -146,19 +149,21 @@ func (c *call) observe(outcome Outcome, key string, owners []string) *Observatio
 	return x
 }
 
-// observeCommand observes a write that is no script and has succeeded. changed says whether it changed anything, and null whether its
-// reply is null.
-func (c *call) observeCommand(changed, null bool) {
+// observeCommand observes a write that is no script and has succeeded. v is its reply, changed says whether it changed anything,
+// and events is the number of events before it.
+func (c *call) observeCommand(v *reply.Value, changed bool, events int) {
 	args, outcome := c.args, KeyUsed
+	null, waits := v.IsNull(), v.Kind == Waits.Kind && v.Str == Waits.Str
 	switch name := c.spec.Name; {
 	case name == "lock.acquireall":
 		names, _ := c.spec.Keys(args)
 		owner := c.s.observer.keep(args[1:2])
+		queued := waits || null && c.isQueued(names[0], args[1])
 		for _, key := range names {
 			if outcome = KeyUsed; null && c.isTaken(key) {
 				outcome = AcquireRefused
 			}
-			c.observe(outcome, key, owner)
+			c.observe(outcome, key, owner).Queued = queued
 		}
 		return
 	case !changed && (name == "session.keepalive" || name == "session.close"):
@@ -168,7 +173,15 @@ func (c *call) observeCommand(changed, null bool) {
 	case c.spec.First != 1 || len(args) < 3:
 		return
 	case name == "lock.acquire" && null:
-		outcome = AcquireRefused
+		c.observe(AcquireRefused, args[1], c.s.observer.keep(args[2:])).Queued = c.isQueued(args[1], args[2])
+		return
+	case name == "lock.acquire" && waits:
+		c.observe(KeyUsed, args[1], c.s.observer.keep(args[2:])).Queued = true
+		return
+	case name == "set" && optionAt(args, 3, "xx") > 0 && optionAt(args, 3, "ifeq") == 0:
+		o := c.observe(OwnerMissed, args[1], c.s.observer.keep(args[2:3]))
+		o.Release, o.Events = changed, events // its own grant is not that of a rival
+		return
 	case changed:
 	case name == "setnx", name == "set" && optionAt(args, 3, "nx") > 0:
 		outcome = AcquireRefused
@@ -195,6 +208,18 @@ func optionAt(args []string, from int, option string) int {
 // isTaken is call.taken without its cost.
 func (c *call) isTaken(key string) bool {
 	return c.s.get(c.db, key) != nil || c.awaited(key) || c.s.other(c.db, key) != nil
+}
+
+// isQueued reports whether an owner is among the first observedWaiters waiters of a lock.
+func (c *call) isQueued(key, owner string) (found bool) {
+	if q := c.s.waiters.queues[queueID{place{c.db.order, key}, lockQueue}]; q != nil {
+		left := observedWaiters
+		q.Scan(func(_ uint64, w *waiter) bool {
+			found, left = ownerOfWait(w) == owner, left-1
+			return !found && left > 0
+		})
+	}
+	return found
 }
 
 // observeScript observes a script that began at start.

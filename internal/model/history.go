@@ -29,13 +29,15 @@ type Incident struct {
 	Stall  time.Duration // of an expiry or an overrun: for how long a stall of the cluster lasted beyond the lease; 0 for none
 	By     *Client       // the client that deleted, broke or flushed
 
-	// The rest describes an overrun, as of the holder's last late command.
-	Command   string        // the name of that command
-	Late      time.Duration // since the expiry
-	Next      *Client       // the first client that acquired the lock after the expiry
+	Next      *Client // of an expiry or an overrun: the first client that acquired the lock after the expiry
 	NextToken uint64
-	Overlap   time.Duration // for how long Next held the lock before that command
-	Grants    int64         // between the expiry and that command, including that to Next
+	NextAfter time.Duration // of an expiry: from the end of the lease to that grant
+
+	// The rest describes an overrun, as of the holder's last late command.
+	Command string        // the name of that command
+	Late    time.Duration // since the expiry
+	Overlap time.Duration // for how long Next held the lock before that command
+	Grants  int64         // between the expiry and that command, including that to Next
 }
 
 // Gap is a time for which records of some events may be missing.
@@ -86,6 +88,12 @@ func (x *Incident) reply() reply.Value {
 		)
 	}
 	v.Elems = append(v.Elems, reply.String("stall-ms"), reply.Integer(x.Stall.Milliseconds()))
+	if x.Event == Expire {
+		v.Elems = append(v.Elems,
+			reply.String("next"), x.Next.reply(), reply.String("next-token"), reply.Integer(int64(x.NextToken)),
+			reply.String("next-after-ms"), reply.Integer(x.NextAfter.Milliseconds()),
+		)
+	}
 	return v
 }
 
@@ -96,7 +104,7 @@ func parseIncident(v reply.Value) Incident {
 		Held: millis(field(v, "held-ms")), Lease: millis(field(v, "lease-ms")), By: optionalClient(field(v, "by")),
 		Command: field(v, "command").Str, Late: millis(field(v, "late-ms")), Next: optionalClient(field(v, "next")),
 		NextToken: uint64(field(v, "next-token").Int), Overlap: millis(field(v, "overlap-ms")), Grants: field(v, "grants").Int,
-		Stall: millis(field(v, "stall-ms")),
+		Stall: millis(field(v, "stall-ms")), NextAfter: millis(field(v, "next-after-ms")),
 	}
 }
 

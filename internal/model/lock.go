@@ -3,6 +3,7 @@ package model
 import (
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
@@ -134,6 +135,20 @@ func (l *Lock) NewestVote() (token int64) {
 		}
 	}
 	return token
+}
+
+// BreakToken returns the token that ties `redfence break` to the present holders. It returns 0 if there is none, or if members may have
+// newer ones; that command then shows the holders and asks for confirmation.
+func (l *Lock) BreakToken() int64 {
+	if l.HasMembers() {
+		return 0
+	}
+	return l.Token
+}
+
+// PatternContaining returns the pattern of LOCK.LIST for the names that contain a string.
+func PatternContaining(s string) string {
+	return "*" + strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(s) + "*"
 }
 
 // HasMembers reports whether the key has a type in which libraries store their holders.

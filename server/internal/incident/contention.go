@@ -35,13 +35,29 @@ type contended struct {
 	last     int64                   // lease time of the last refusal
 	since    int64                   // of the first refusal or the last grant, whichever is later
 	pollers  []poller
-	overflow int64 // when a poller was last left out
+	attempts []attempt // the latest refusals, oldest first
+	overflow int64     // when a poller was last left out
 }
 
 type poller struct {
 	id     uint64
 	client *fsm.Client
-	last   int64
+	last   int64 // lease time of its last refusal
+	older  int64 // of its last refusal that is no longer in attempts; 0 for none
+}
+
+// attempt is a refusal that is withdrawn if its owner joins the queue. The Go client, for one, tries a lock before it waits.
+type attempt struct {
+	owner, poller uint64
+	at            int64
+}
+
+// ownerID identifies the owner of an acquire.
+func ownerID(o *fsm.Observation) uint64 {
+	if len(o.Owners) == 0 {
+		return 0
+	}
+	return maphash.String(seed, o.Owners[0])
 }
 
 // setOf returns the first place of a name's set.
@@ -91,7 +107,7 @@ func (t *contention) refused(id uint64, o *fsm.Observation, e *entry) bool {
 	if c == nil {
 		c = t.insert(id, o, now)
 	}
-	if now-c.last > window {
+	if now-c.last > window || len(c.pollers) == 0 {
 		c.since = now
 	}
 	for b := max(c.last/bucket, now/bucket-buckets) + 1; b <= now/bucket; b++ {
@@ -105,8 +121,61 @@ func (t *contention) refused(id uint64, o *fsm.Observation, e *entry) bool {
 		return false
 	}
 	c.counts[now/bucket%buckets]++
-	c.notePoller(o, now)
+	c.noteAttempt(attempt{ownerID(o), c.notePoller(o, now), now})
 	return true
+}
+
+func (c *contended) noteAttempt(a attempt) {
+	if len(c.attempts) == attemptsKept {
+		oldest := c.attempts[0]
+		if i := slices.IndexFunc(c.pollers, func(p poller) bool { return p.id == oldest.poller }); i >= 0 {
+			c.pollers[i].older = oldest.at
+		}
+		c.attempts = slices.Delete(c.attempts, 0, 1)
+	}
+	c.attempts = append(c.attempts, a)
+}
+
+// queued withdraws the refusals of an owner that is in the lock's queue.
+func (t *contention) queued(id uint64, o *fsm.Observation) {
+	c := t.find(id)
+	if c == nil {
+		return
+	}
+	owner := ownerID(o)
+	for i := len(c.attempts) - 1; i >= 0; i-- {
+		if a := c.attempts[i]; a.owner == owner {
+			c.attempts = slices.Delete(c.attempts, i, i+1)
+			c.withdraw(a)
+		}
+	}
+}
+
+// withdraw undoes a refusal that has been removed from attempts.
+func (c *contended) withdraw(a attempt) {
+	if n := &c.counts[a.at/bucket%buckets]; *n > 0 && c.last/bucket-a.at/bucket < buckets {
+		*n--
+	}
+	if i := slices.IndexFunc(c.pollers, func(p poller) bool { return p.id == a.poller }); i >= 0 {
+		if last, found := c.lastRefusal(&c.pollers[i]); found {
+			c.pollers[i].last = last
+		} else {
+			c.pollers = slices.Delete(c.pollers, i, i+1)
+		}
+	}
+	c.last = c.overflow
+	for _, p := range c.pollers {
+		c.last = max(c.last, p.last)
+	}
+}
+
+func (c *contended) lastRefusal(p *poller) (at int64, found bool) {
+	for _, a := range slices.Backward(c.attempts) {
+		if a.poller == p.id {
+			return a.at, true
+		}
+	}
+	return p.older, p.older > 0
 }
 
 // completesMajority counts a seat's refusal. A majority takes one from every seat, so those that have yet to refuse go below zero.
@@ -127,7 +196,8 @@ func (c *contended) completesMajority(seat uint8, majority int) bool {
 }
 
 // notePoller identifies a client by its user, its host and its name. Without a name each connection of the shared port counts as one.
-func (c *contended) notePoller(o *fsm.Observation, now int64) {
+// It returns the id of the poller.
+func (c *contended) notePoller(o *fsm.Observation, now int64) uint64 {
 	addr := o.Client.Addr
 	if o.Client.Name != "" || o.Space != fsm.SharedSpace {
 		addr = addr[:strings.LastIndexByte(addr, ':')+1]
@@ -136,7 +206,7 @@ func (c *contended) notePoller(o *fsm.Observation, now int64) {
 	for i := range c.pollers {
 		if c.pollers[i].id == id {
 			c.pollers[i].last = now
-			return
+			return id
 		}
 		if c.pollers[i].last < c.pollers[oldest].last {
 			oldest = i
@@ -144,13 +214,14 @@ func (c *contended) notePoller(o *fsm.Observation, now int64) {
 	}
 	switch {
 	case len(c.pollers) < pollersMax:
-		c.pollers = append(c.pollers, poller{id, cloneClient(o.Client), now})
+		c.pollers = append(c.pollers, poller{id: id, client: cloneClient(o.Client), last: now})
 	case now-c.pollers[oldest].last > bucket:
 		c.overflow = max(c.overflow, c.pollers[oldest].last)
-		c.pollers[oldest] = poller{id, cloneClient(o.Client), now}
+		c.pollers[oldest] = poller{id: id, client: cloneClient(o.Client), last: now}
 	default:
 		c.overflow = now
 	}
+	return id
 }
 
 // Queues visits the locks with waiters, as fsm.State.EachLockQueue does. Entries wait for it.

@@ -89,7 +89,7 @@ func (n *demoNode) records(t *testing.T, prefix string) (texts []string) {
 		if x.By != nil {
 			text += " by " + x.By.Name
 		}
-		if x.Next != nil {
+		if x.Event == model.Overrun && x.Next != nil {
 			text += fmt.Sprintf(" overlaps %s for %v", x.Next.Name, x.Overlap.Round(time.Second))
 		}
 		texts = append(texts, text)

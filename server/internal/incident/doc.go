@@ -9,6 +9,7 @@
 //
 //	recorder.go    turns results into counts and records
 //	expiries.go    the recently expired grants, in which overruns are found
+//	handovers.go   the records of expiries that lack their next holder
 //	contention.go  refused acquires and queues
 //	journal.go     the records of one kind; files.go saves them; history.go merges those of all nodes
 //	metrics.go     the counters
@@ -35,5 +36,6 @@ const (
 	stallMin, backlogMax = 50 * time.Millisecond, time.Second
 
 	contendedMax, pollersMax = 1024, 32 // names, and clients of each
+	attemptsKept             = 128      // refusals of a name that can still be withdrawn
 	logsPerMinute            = 20
 )

@@ -107,7 +107,7 @@ const sessionNameMax = 256
 func isCounter(value string) bool { return len(value) <= 3 && strings.Trim(value, "-0123456789") == "" }
 
 // push appends x to a queue. If that exceeds limit, it removes the oldest element and returns it.
-func push(queue *[]*expiry, x *expiry, limit int) (oldest *expiry) {
+func push[T any](queue *[]*T, x *T, limit int) (oldest *T) {
 	q := append(*queue, x)
 	if len(q) > limit {
 		oldest, q[0], q = q[0], nil, q[1:]

@@ -166,7 +166,7 @@ func (w *world) story() string {
 		switch {
 		case x.By != nil:
 			lines = append(lines, fmt.Sprint(x.Event, " by ", x.By.Name))
-		case x.Next != nil:
+		case x.Event == model.Overrun && x.Next != nil:
 			lines = append(lines, fmt.Sprint(x.Holder.Name, " ", x.Late, " late, ", x.Overlap, " with ", x.Next.Name))
 		case x.Event == model.Overrun:
 			lines = append(lines, fmt.Sprint(x.Holder.Name, " ", x.Late, " late"))

@@ -117,7 +117,7 @@ func merge(nodes [][]page, journal int) (all page) {
 			id := identity{positionOf(x), x.Token, x.Event, x.Name}
 			if i, known := places[id]; !known {
 				places[id], all.Records = len(all.Records), append(all.Records, x)
-			} else if x.Late > all.Records[i].Late {
+			} else if supersedes(x, all.Records[i]) {
 				all.Records[i] = x
 			}
 		}

@@ -78,10 +78,21 @@ func (j *journal) put(x *model.Incident) {
 		j.dropped++
 		return
 	}
-	if x.Event == model.Overrun && j.update(x) || x.Index <= j.loadedUpTo || len(j.Records) > 0 && x.Index < j.Records[len(j.Records)-1].Index {
+	if x.Event == model.Overrun {
+		if i := j.find(x.Index, x.Token, x.Name); i >= 0 {
+			j.update(i, x)
+			return
+		}
+	}
+	if x.Index <= j.loadedUpTo || len(j.Records) > 0 && x.Index < j.Records[len(j.Records)-1].Index {
 		return
 	}
 	j.Records, j.bytes = append(j.Records, x), j.bytes+sizeOf(x)
+	j.changed()
+}
+
+// changed counts a change, and drops the oldest records beyond the limits.
+func (j *journal) changed() {
 	j.puts++
 	for len(j.Records) > RecordsMax || j.bytes > recordBytesMax {
 		oldest := j.Records[0]
@@ -91,19 +102,28 @@ func (j *journal) put(x *model.Incident) {
 	}
 }
 
-// update replaces the record of the same overrun if x is later. It returns false if there is none.
-func (j *journal) update(x *model.Incident) bool {
-	i, _ := slices.BinarySearchFunc(j.Records, x.Index, func(y *model.Incident, index uint64) int { return cmp.Compare(y.Index, index) })
-	for ; i < len(j.Records) && j.Records[i].Index == x.Index; i++ {
-		if old := j.Records[i]; old.Token == x.Token {
-			if x.Late > old.Late || x.Grants > old.Grants {
-				j.Records[i], j.bytes = x, j.bytes+sizeOf(x)-sizeOf(old)
-				j.puts++
-			}
-			return true
+// find returns the place of an entry's record of a grant, or -1.
+func (j *journal) find(index, token uint64, name string) int {
+	i, _ := slices.BinarySearchFunc(j.Records, index, func(y *model.Incident, index uint64) int { return cmp.Compare(y.Index, index) })
+	for ; i < len(j.Records) && j.Records[i].Index == index; i++ {
+		if x := j.Records[i]; x.Token == token && x.Name == name {
+			return i
 		}
 	}
-	return false
+	return -1
+}
+
+// update replaces the record at a place if x supersedes it.
+func (j *journal) update(i int, x *model.Incident) {
+	if old := j.Records[i]; supersedes(x, old) {
+		j.Records[i], j.bytes = x, j.bytes+sizeOf(x)-sizeOf(old)
+		j.changed()
+	}
+}
+
+// supersedes reports whether x is a later version of the same incident.
+func supersedes(x, old *model.Incident) bool {
+	return x.Late > old.Late || x.Grants > old.Grants || x.Next != nil && old.Next == nil
 }
 
 func positionOf(x *model.Incident) position { return position{x.Index, x.Time.UnixMicro()} }

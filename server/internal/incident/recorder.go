@@ -30,6 +30,7 @@ type Recorder struct {
 	mu         sync.Mutex
 	journals   [len(journalEvents)]journal
 	expiries   expiries
+	handovers  handovers
 	contention contention
 	counts     counts
 	entry      entry
@@ -61,7 +62,7 @@ func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond 
 // New returns a Recorder with the saved journals. It logs and ignores those that it can't read.
 func New(cfg Config) *Recorder {
 	r := &Recorder{cfg: cfg, log: ratelog.New(cfg.Log), counts: newCounts(cfg.MetricsPrefixes)}
-	r.expiries.byID = map[uint64][]*expiry{}
+	r.expiries.byID, r.handovers.byID = map[uint64][]*expiry{}, map[uint64][]*handover{}
 	r.entry.appliedAt = time.Now()
 	if cfg.Dir != "" {
 		r.load()
@@ -79,6 +80,9 @@ func (r *Recorder) Applied(res *fsm.Result, replayed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	seen := &res.Observed
+	if seen.Previous > r.entry.index { // the entries that a snapshot has skipped may have had the next grant
+		clear(r.handovers.byID)
+	}
 	r.entry = entry{instant{seen.Now, seen.Wall}, res.Index, time.Now(), seen.Majority, replayed}
 	for i := range r.journals {
 		r.journals[i].cover(seen.Cluster, span{position{seen.Previous, seen.PreviousWall}, position{res.Index, seen.Wall}})
@@ -105,6 +109,7 @@ func (r *Recorder) events(events []fsm.Event) {
 		switch e.Name {
 		case "grant":
 			r.expiries.granted(id, e, r.entry.instant)
+			r.recordNextHolder(id, e)
 			r.contention.granted(id, r.entry.lease)
 			r.count(acquires, e.Key)
 		case "release", "expire":
@@ -146,8 +151,13 @@ func (r *Recorder) observation(o *fsm.Observation) {
 		if o.Outcome == fsm.AcquireRefused && !r.entry.replayed && r.contention.refused(id, o, &r.entry) {
 			r.count(refusals, o.Key)
 		}
+		if o.Queued {
+			r.contention.queued(id, o)
+		}
 	case fsm.LeaseExpired:
-		r.expiries.add(id, o, instant{r.entry.lease - o.Overdue, r.entry.wall - o.Overdue})
+		at := instant{r.entry.lease - o.Overdue, r.entry.wall - o.Overdue}
+		r.expiries.add(id, o, at)
+		r.handovers.add(&handover{id: id, index: r.entry.index, token: o.Token, expired: at, reader: o.Reader})
 		x := r.newRecord(model.Expire, o.DB, o.Key)
 		x.Token, x.Holder, x.Held, x.Lease = o.Token, clientOf(o.Client), micros(o.Held), micros(o.Lease)
 		x.Stall = stallOf(o.Overdue)

@@ -31,6 +31,10 @@ func TestIncidents(t *testing.T) {
 		"DELEX":                {takenOver + "a delex k IFEQ A", overlap},
 		"DELIFEQ":              {takenOver + "a delifeq k A", overlap},
 		"SET IFEQ":             {takenOver + "a set k A px 5 IFEQ A", overlap},
+		"SET XX":               {takenOver + "a set k A xx px 5000; 1s; a set k A xx px 5000; a unlock k A", overlap},
+		"SET XX on seats":      {onSeats + "a@123 set k A xx px 5000", overlap},
+		"SET XX without a key": {expired + "1s; a set k A px 5 XX", "a 1s late"},
+		"SET XX in time":       {expired + "a set k A nx px 1000; a set k A xx px 1000", ""},
 		"release with EXISTS":  {takenOver + "a careful k A", overlap},
 		"repeated release":     {"a nxlock j A; a unlock j A;" + takenOver + "a unlock k A; 1s; a unlock k A", overlap},
 		"session closed later": {"a session.open 1000; a lock.acquire k A 0 session 1; 2s; a lock.release k A; 1s; a session.close 1", "a 1s late"},
@@ -197,6 +201,12 @@ func TestContention(t *testing.T) {
 		"a set k A; b setnx k B; 40s; c setnx k C; 40s":                               "k: 1 by 1, 0 queued",
 		"a set k A; b setnx k B; 1m; c setnx k C; 1m":                                 "",
 		"a mset j A k A; b setnx j B; b lock.acquire k B 5 wait 9; c set k C nx px 5": "k: 1 by 1, 1 queued; j: 1 by 1, 0 queued",
+
+		"a set k A; b lock.acquire k B 5; b lock.acquire k B 5 wait 9; b lock.acquire k B 5":     "k: 0 by 0, 1 queued",
+		"a set k A; b lock.acquire k B 5; b lock.acquire k C 5; 6s; b lock.acquire k B 5 wait 9": "k: 1 by 1, 1 queued",
+		"a set k A; h: lock.acquire k B 5; c setnx k C; h: lock.acquire k B 5 wait 9":            "k: 1 by 1, 1 queued",
+		"a set k A; b lock.acquire k B 5; 1m; c setnx k C; b lock.acquire k B 5 wait 9":          "k: 1 by 1, 1 queued",
+		"a set k A; b lock.acquireall B 5 1 k; b lock.acquireall B 5 1 k wait 9":                 "k: 0 by 0, 1 queued",
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, Config{})
@@ -205,6 +215,12 @@ func TestContention(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWaiterIsNotPolling(t *testing.T) {
+	w := newWorld(t, Config{})
+	w.play("a set k A; 1s; c setnx k C; 2s; c setnx k C; 20s; b lock.acquire k B 5; b lock.acquire k B 5 wait 9")
+	w.expectMetrics(map[string]float64{"lock_oldest_poll_seconds": 2, "lock_refusals_total": 3})
 }
 
 func TestContendedNameSurvivesAFlood(t *testing.T) {
