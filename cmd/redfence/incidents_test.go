@@ -35,6 +35,7 @@ func TestHistory(t *testing.T) {
 	l.as(t, "slow", "set job:1 owner-one px 1")
 	awaitOutput(t, "history job:1", `expire +job:1\n +holder +slow `)
 	l.as(t, "rival", "lock.acquire job:1 owner-two 600000")
+	awaitOutput(t, "history job:1", `next +rival .*\n +acquired \S+ after the expiry`)
 	l.as(t, "slow", "lock.release job:1 owner-one")
 	l.as(t, "janitor", "del job:1")
 	awaitOutput(t, "history --prefix job: --since 2d", `(?s)overrun +job:1\n +holder +slow .*LOCK.RELEASE.*next +rival .*delete .*by +janitor `)

@@ -255,8 +255,8 @@ func TestExplanations(t *testing.T) {
 		"door":     {"door is held by alice.", "redfence break --token "},
 		"value":    {"value has the value text without a lease", "only when somebody releases or deletes it"},
 		"named":    {"named has the value text without a lease", "\n  owner  text\n"},
-		"list":     {"list is a list. It may be ordinary data", "DEL list"},
-		"hash":     {"hash is a hash. It may be ordinary data, or a lock"},
+		"list":     {"list is a list. It may be ordinary data", "LREM list 1 ELEMENT"},
+		"hash":     {"hash is a hash. It may be ordinary data, or a lock", "HKEYS hash", "HDEL hash FIELD"},
 		"redisson": {"redisson is held: it is a hash", "it is free at"},
 		"readers":  {"readers is held: it is a set"},
 		"half":     {"1 of 2 permits are taken, 1 free"},
@@ -264,7 +264,7 @@ func TestExplanations(t *testing.T) {
 		"read":     {"read is read-locked by 2 clients", "  a\n", "  b\n"},
 		"again":    {"again is held by a.", "2: it is re-entrant"},
 		"brief":    {"brief is held by a.", "when the connection that took it closes"},
-		"late":     {"Nobody holds late, and it can't be acquired for another"},
+		"late":     {"Nobody holds late, and it can't be acquired for another", "redfence break late"},
 	} {
 		got := retryOutput(t, want[0], "explain", name)
 		for _, part := range want {

@@ -101,16 +101,15 @@ Exit status:
   4  the lock has another token or holder now, and was not broken`,
 		Example: `  redfence break order:17
   redfence break order:17 --token 58921804300021`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("token") && b.token < 1 {
-				return exit.Usagef("--token %d: expected a positive fencing token", b.token)
-			}
-			defer b.Close()
-			return b.run(cmd, args[0])
-		},
 	}
 	b.BindLocks(cmd)
+	runWithName(cmd, func(name string) error {
+		if cmd.Flags().Changed("token") && b.token < 1 {
+			return exit.Usagef("--token %d: expected a positive fencing token", b.token)
+		}
+		defer b.Close()
+		return b.run(cmd, name)
+	})
 	f := cmd.Flags()
 	f.Int64Var(&b.token, "token", 0, "break the lock only if it has this fencing token, without confirmation")
 	f.BoolVarP(&b.yes, "yes", "y", false, "break the current grant without confirmation")

@@ -15,7 +15,6 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/model"
-	"github.com/redfence/redfence/server/printable"
 )
 
 // NewExplain returns `redfence explain`.
@@ -29,30 +28,35 @@ func NewExplain() *cobra.Command {
 and for how long, when it is free at the latest, and what an operator can do. It also shows the
 clients that were refused in the last minute, and a possible deadlock among native locks.
 
+Frameworks add prefixes to names. So for a name without a key, it searches all databases for held
+keys that contain the name, and says if that search was cut short.
+
 With --json the output has the fields of LOCK.INFO, the state (free, held, offered, delayed,
-undecided, or value for a key that doesn't look like a lock), "contention" and "deadlock" (null if
-none is known), the suggested commands, and the URL of the lock in the web console. An undecided
-lock has no owner on a majority of the seats, but may be held.`,
+undecided, or value for a key that doesn't look like a lock), "contention", "deadlock" and "search"
+(null if there is none), the suggested commands, and the URL of the lock in the web console. An
+undecided lock has no owner on a majority of the seats, but may be held.`,
 		Example: `  redfence explain order:17`,
-		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			defer l.Close()
-			v, err := l.Do(cmd.Context(), "lock.info", args[0])
-			if err != nil {
-				return err
-			}
-			x := &explanation{name: args[0], lock: parseLock(v), node: &l.Node, page: consolePage(cmd.Context(), &l, args[0]), now: time.Now()}
-			x.readContention(cmd.Context(), &l)
-			if asJSON {
-				return terminal.WriteJSON(cmd.OutOrStdout(), x.object())
-			}
-			columns, _ := terminal.Size(cmd.OutOrStdout())
-			x.short = columns > 0
-			_, err = io.WriteString(cmd.OutOrStdout(), x.text())
-			return err
-		},
 	}
 	l.BindLocks(cmd)
+	runWithName(cmd, func(name string) error {
+		defer l.Close()
+		v, err := l.Do(cmd.Context(), "lock.info", name)
+		if err != nil {
+			return err
+		}
+		x := &explanation{name: name, lock: parseLock(v), node: &l.Node, page: consolePage(cmd.Context(), &l, name), now: time.Now()}
+		x.readContention(cmd.Context(), &l)
+		if x.lock == nil {
+			x.search = searchKeys(cmd.Context(), &l, name)
+		}
+		if asJSON {
+			return terminal.WriteJSON(cmd.OutOrStdout(), x.object())
+		}
+		columns, _ := terminal.Size(cmd.OutOrStdout())
+		x.short = columns > 0
+		_, err = io.WriteString(cmd.OutOrStdout(), x.text())
+		return err
+	})
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
 }
@@ -67,8 +71,9 @@ type explanation struct {
 	short bool // names only some of many clients
 
 	contention       model.Contention
-	contentionFields any       // its reply, for --json
-	deadlock         *deadlock // nil if none was found
+	contentionFields any        // its reply, for --json
+	deadlock         *deadlock  // nil if none was found
+	search           *keySearch // nil if the name has a key
 }
 
 func (x *explanation) state() model.State {
@@ -76,14 +81,6 @@ func (x *explanation) state() model.State {
 		return model.Free
 	}
 	return x.lock.State()
-}
-
-// command returns the line for a shell that sends a command about the lock. Bytes that can't be typed are decoded by redis-cli.
-func (x *explanation) command(name string) string {
-	if quoted := printable.Name(x.name); quoted != x.name {
-		return terminal.ShellLine(slices.Concat(x.node.RedisCLI(), []string{"--quoted-input", name, quoted}))
-	}
-	return terminal.ShellLine(slices.Concat(x.node.RedisCLI(), []string{name, x.name}))
 }
 
 // object returns the explanation for programs.
@@ -94,6 +91,7 @@ func (x *explanation) object() any {
 	}
 	out["state"], out["console"] = x.state(), x.page
 	out["contention"], out["deadlock"] = x.contentionFields, x.deadlock.object()
+	out["search"] = x.search.object()
 	commands := map[any]any{}
 	for _, do := range x.remedies() {
 		commands[do.key] = do.command
@@ -102,39 +100,13 @@ func (x *explanation) object() any {
 	return out
 }
 
-// remedy is a command by which an operator changes something.
-type remedy struct{ key, effect, command string }
-
-func (x *explanation) remedies() []remedy {
-	ask := remedy{"ask", "Ask the holder to release it. Its client must listen for that, as with WithAsk or redfence run --on-ask:", x.command("LOCK.ASK")}
-	take := remedy{"break", "Break it. Make sure that every holder has stopped, unless the resource rejects stale fencing tokens:", x.command("LOCK.BREAK")}
-	switch x.state() {
-	case model.Held, model.Undecided:
-		switch {
-		case printable.Name(x.name) != x.name: // only redis-cli decodes it
-		case x.lock.HasMembers(), x.lock.Token == 0: // break reads the members or votes, and asks for confirmation
-			take.command = x.node.CommandLine("break", x.name)
-		default:
-			take.command = x.node.CommandLine("break --token "+tokenText(x.lock.Token), x.name)
-		}
-		return []remedy{ask, take}
-	case model.Reserved:
-		return []remedy{{"break", "Offer it to the next client:", take.command}}
-	case model.Delayed:
-		return []remedy{{"break", "End the delay, if the former holder has certainly stopped:", take.command}}
-	case model.Value:
-		return []remedy{{"delete", "Delete it, if you are sure that no client uses it:", x.command("DEL")}}
-	}
-	return nil
-}
-
 // text returns the explanation in words.
 func (x *explanation) text() string {
 	parts := []string{x.headline()}
 	if x.lock != nil {
 		parts = append(parts, x.holders(), x.waiters())
 	}
-	parts = append(parts, x.pollers(), x.deadlock.text(), x.end())
+	parts = append(parts, x.pollers(), x.deadlock.text(), x.end(), x.search.text())
 	for _, do := range x.remedies() {
 		parts = append(parts, do.effect+"\n  "+do.command+"\n")
 	}

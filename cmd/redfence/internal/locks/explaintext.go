@@ -26,6 +26,9 @@ func (x *explanation) headline() string {
 		if x.contention.Refusals > 0 {
 			return fmt.Sprintf("%s is free at this moment, but was contended.\n", name)
 		}
+		if len(x.search.matches) > 0 {
+			return fmt.Sprintf("%s is free in database %d, but your program may use one of the keys below.\n", name, x.node.DB)
+		}
 		return fmt.Sprintf("%s is free: nobody holds it, and nobody waits for it.\n", name)
 	case model.Delayed:
 		return fmt.Sprintf("Nobody holds %s, and it can't be acquired for another %s: a lease expired without a release, and its holder's last requests may still arrive.\n",

@@ -28,7 +28,7 @@ func NewHistory() *cobra.Command {
 first. They come from all nodes, and survive restarts.
 
   overrun  a holder tried to release or extend the lock after its lease had expired
-  expire   its lease or session ended without a release
+  expire   its lease or session ended without a release; it names the next holder, if known
   delete   another client than the holder deleted it
   break    an operator broke it
   flush    the database was flushed

@@ -29,6 +29,8 @@ func historyText(h model.History, q model.Selection) string {
 		fmt.Fprintf(&b, "No overrun, expiry, break or delete by another client was found in database %d.\n", q.DB)
 		if prefix, _, found := strings.Cut(q.Name, "*"); found && printable.Name(q.Name) == q.Name {
 			fmt.Fprintf(&b, "A * is taken literally. For all names with a prefix, use %s\n", terminal.ShellLine([]string{"--prefix", prefix}))
+		} else if q.Exact {
+			b.WriteString("A framework may add a prefix to the name, or use another --db. Omit the name to see all locks.\n")
 		}
 	}
 	if h.More {
@@ -73,6 +75,10 @@ func writeIncident(b *strings.Builder, x *model.Incident) {
 	}
 	if x.By != nil {
 		line("by", "%s", clientText(x.By))
+	}
+	if x.Event == model.Expire && x.Next != nil {
+		line("next", "%s%s", clientText(x.Next), withToken(x.NextToken))
+		line("acquired", "%v after the expiry: both ran at once if the holder was still working", x.NextAfter)
 	}
 	if x.Event == model.Overrun {
 		line("late", "the holder tried to release or extend it (%s) %v after the lease had expired", printable.Name(strings.ToUpper(x.Command)), x.Late)

@@ -3,6 +3,7 @@ package locks
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
@@ -22,6 +23,7 @@ type lockScan struct {
 	pattern string
 	cursor  string // "" before the first page, "0" after the last
 	count   int
+	before  [][]any // commands that precede each page, such as SELECT
 }
 
 func newLockScan(c *operator.Conn, pattern string) *lockScan {
@@ -38,7 +40,7 @@ func (s *lockScan) next(ctx context.Context) ([]*lock, error) {
 		if s.cursor != "" {
 			args = append(args, "cursor", s.cursor)
 		}
-		v, err := s.Do(ctx, args...)
+		replies, err := s.DoAll(ctx, append(slices.Clip(s.before), args))
 		if err != nil {
 			if s.count > 1 && strings.Contains(err.Error(), errtext.ReplyTooLong) {
 				s.count = max(1, s.count/8)
@@ -46,7 +48,7 @@ func (s *lockScan) next(ctx context.Context) ([]*lock, error) {
 			}
 			return nil, err
 		}
-		reply, _ := v.([]any)
+		reply, _ := replies[len(s.before)].([]any)
 		if len(reply) != 2 {
 			return nil, s.Node.Explain(errNoRedfence)
 		}

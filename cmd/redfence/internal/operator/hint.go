@@ -34,6 +34,15 @@ func (t *Target) CommandLine(command string, args ...string) string {
 	return terminal.ShellLine(slices.Concat(words, args, flags))
 }
 
+// InDB returns the Target for a CommandLine about another database.
+func (t Target) InDB(db int) *Target {
+	if env, _ := parseAddr(os.Getenv(settings.AddrVariable)); env.HasDB && env.DB != db {
+		t.urlInEnv = false // --db can't override the URL's database
+	}
+	t.DB = db
+	return &t
+}
+
 // RedisCLI returns how redis-cli is called for the node and the database.
 func (t *Target) RedisCLI() []string {
 	words := []string{"redis-cli"}
