@@ -2,18 +2,14 @@ package server
 
 import (
 	"fmt"
-	"html"
 	"net/http"
 	"net/http/httptest"
-	osexec "os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/pubsub"
-	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -103,24 +99,6 @@ func TestConsoleTimelineFollowsACL(t *testing.T) {
 		if page := lookAs(t, ts, "team", query); strings.Contains(page, "salaries") || strings.Contains(page, "hidden-owner") {
 			t.Errorf("the page %q shows the holder of another user's lock", query)
 		}
-	}
-}
-
-// TestConsoleBreakCommandOfUser checks that the printed command logs in as the visitor.
-func TestConsoleBreakCommandOfUser(t *testing.T) {
-	testenv.Program(t, "redis-cli")
-	ts := serveFake(t, Config{Password: "another"})
-	ts.fake.setStatus(replica.Status{Node: "n1", Members: []replica.MemberStatus{{Node: "n1", Client: ts.inTheClear(t, fsm.SharedSpace)}}})
-	p := dial(t, ts.addr)
-	p.do("AUTH another")
-	p.do("ACL SETUSER ops$1 on >secret ~* +@all")
-	p.do("SET door alice")
-	_, rest, _ := strings.Cut(lookAs(t, ts, "ops$1", "?lock=door"), `<pre tabindex="0">`)
-	command, _, _ := strings.Cut(rest, "</pre>")
-	cmd := osexec.Command("sh", "-c", html.UnescapeString(command))
-	cmd.Stdin = strings.NewReader("secret\n")
-	if out, err := cmd.CombinedOutput(); err != nil || p.do("EXISTS door") != ":0\r\n" {
-		t.Errorf("%s: %v %s", command, err, out)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	osexec "os/exec"
 	"regexp"
 	"strconv"
 	"strings"
@@ -19,7 +18,6 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
@@ -100,8 +98,8 @@ func TestConsole(t *testing.T) {
 		t.Error("the page has locks of another database")
 	}
 	says(t, look(t, ts, "?db=2"), "elsewhere exclusive lock billing owner carol")
-	says(t, look(t, ts, "?lock=door"), "door", "billing owner alice 127.0.0.1", "dave", "redis-cli -h 10.0.0.1 LOCK.BREAK door")
-	says(t, look(t, ts, "?lock=nosuch"), "This lock is free.")
+	says(t, look(t, ts, "?lock=door"), "door", "billing owner alice 127.0.0.1", "dave", "redfence break --token 1 door --addr 10.0.0.1:6379")
+	says(t, look(t, ts, "?lock=nosuch"), "This lock is free.", "Search for keys that contain the name in database 0")
 	says(t, look(t, ts, "?match=zzz"), "No lock matches.")
 	if code, _ := get(t, ts.Handler(), "http://localhost/?db=16"); code != http.StatusBadRequest {
 		t.Errorf("a database that isn't there: %d", code)
@@ -239,30 +237,6 @@ func TestConsoleHostileNames(t *testing.T) {
 	}
 	if !strings.HasPrefix(policy, "default-src 'none'") || w.Header().Get("X-Frame-Options") != "DENY" || w.Header().Get("Cache-Control") != "no-store" {
 		t.Errorf("headers: %v", w.Header())
-	}
-}
-
-// What the console tells to type frees just that lock, whatever its name is.
-func TestConsoleBreakCommand(t *testing.T) {
-	testenv.Program(t, "redis-cli")
-	ts := serveFake(t, Config{})
-	ts.fake.setStatus(replica.Status{Node: "n1", Members: []replica.MemberStatus{{Node: "n1", Client: ts.inTheClear(t, fsm.SharedSpace)}}})
-	p := dial(t, ts.addr)
-	for _, name := range []string{"door", "a b", "it's; rm $HOME `id` \"x\"", "-n", "*", "", "\x00\xff\n'\"\\", "ключ", "!x"} {
-		p.do("FLUSHALL")
-		p.do("SELECT 3")
-		p.do("SET other x")
-		set(p, name, "v")
-		query := "?db=3&lock="
-		for i := range len(name) {
-			query += fmt.Sprintf("%%%02x", name[i])
-		}
-		_, rest, _ := strings.Cut(look(t, ts, query), `<pre tabindex="0">`)
-		command, _, _ := strings.Cut(rest, "</pre>")
-		out, err := osexec.Command("sh", "-c", html.UnescapeString(command)).CombinedOutput()
-		if err != nil || string(out) != "1\n" || p.do("KEYS *") != "*1\r\n$5\r\nother\r\n" {
-			t.Errorf("%q: %s: %v %s", name, command, err, out)
-		}
 	}
 }
 

@@ -10,12 +10,16 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 )
 
 // actions has the commands that a page offers for a lock, by the value of "do".
 var actions = map[string]string{"ask": "lock.ask", "break": "lock.break"}
 
-var errOtherHolder = errors.New("the holder has changed since the confirmation page was loaded")
+var (
+	errOtherHolder = errors.New("the holder has changed since the confirmation page was loaded")
+	errValue       = errors.New("this key doesn't look like a lock, and a break would delete all of its data")
+)
 
 // outcomes tell what a form has done, by the value of "done".
 var outcomes = map[string]string{
@@ -51,7 +55,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, q *query) {
 	defer cancel()
 	done, err := c.execute(ctx, q, command, strings.Fields(r.PostForm.Get("tokens")))
 	switch {
-	case errors.Is(err, errOtherHolder):
+	case errors.Is(err, errOtherHolder), errors.Is(err, errValue):
 		c.write(r.Context(), w, http.StatusConflict, &asked, "Nothing was done: "+err.Error()+".")
 		return
 	case err != nil:
@@ -78,6 +82,8 @@ func (c *Console) execute(ctx context.Context, q *query, command string, tokens 
 			return "", err
 		case l == nil:
 			return "free", nil
+		case q.Doing == "break" && l.Value:
+			return "", errValue
 		case !l.heldBy(tokens), q.Doing == "break" && l.joinedAfter(tokens):
 			return "", errOtherHolder
 		}
@@ -151,6 +157,17 @@ func (l *lockView) joinedAfter(tokens []string) bool {
 	})
 }
 
+// advice returns the command of redfence that a page suggests. A break without a token shows the holders and asks first. l may be nil.
+func (l *lockView) advice() string {
+	switch {
+	case l != nil && l.Value:
+		return "explain"
+	case l != nil && l.breakToken != 0:
+		return "break --token " + tokenText(l.breakToken)
+	}
+	return "break"
+}
+
 // readLock fills in one lock.
 func (c *Console) readLock(ctx context.Context, p *page) {
 	type result struct {
@@ -169,7 +186,8 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 		p.Problem = got.err.Error()
 	}
 	p.Name, p.Held, p.Self = visible(p.Lock, cursorMax), got.lock, link(p.DB, "lock", p.Lock)
-	p.Command = shellCommand(p.cli, "LOCK.BREAK", p.Lock)
+	p.Command, p.LoggedIn = shellCommand(p.Held.advice(), p.Lock)+p.cliFlags, !c.visitor.Anonymous
+	p.Similar = model.PatternContaining(p.Lock)
 	p.MayAsk, p.MayBreak = c.may("lock.ask", p.Lock), c.may("lock.break", p.Lock)
 	events, covered := c.recentEvents(p, timelineEventsMax, func(e *lockEvent) bool { return e.DB == p.DB && (e.Key == p.Lock || e.Name == "flush") })
 	p.Events, p.Covered = viewEvents(events[:min(len(events), eventsMax)], p.clock), covered

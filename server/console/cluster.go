@@ -48,7 +48,7 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 	s, ok := within(ctx, c.nodeQueries, func() state {
 		return state{c.cfg.Backend.Status(), c.cfg.Backend.Ready(), c.cfg.Backend.Loading()}
 	})
-	p.cli = c.cli(&s.status, p.DB)
+	p.cliFlags = c.cliFlags(&s.status, p.DB)
 	switch {
 	case !ok:
 		p.Trouble = "This node doesn't answer in time."
@@ -233,33 +233,18 @@ func mergeMembers(members []replica.MemberStatus, fromLeader []model.Member) {
 	}
 }
 
-// cli returns how redis-cli is called for a database of this node.
-func (c *Console) cli(st *replica.Status, db uint8) string {
-	words := []string{"redis-cli"}
+// cliFlags returns the flags with which redfence connects to a database of this node, as the visitor.
+func (c *Console) cliFlags(st *replica.Status, db uint8) (flags string) {
 	for _, m := range st.Members {
-		addr, tls := secure.Address(m.Client)
-		host, port, err := net.SplitHostPort(addr)
-		if m.Node != st.Node || err != nil {
-			continue
-		}
-		if ip := net.ParseIP(host); ip == nil || !ip.IsLoopback() && !ip.IsUnspecified() {
-			words = append(words, "-h", host)
-		}
-		if port != "6379" {
-			words = append(words, "-p", port)
-		}
-		if tls {
-			words = append(words, "--tls")
+		if m.Node == st.Node && m.Client != "" {
+			flags = " --addr " + shellWord(m.Client)
 		}
 	}
 	if db != 0 {
-		words = append(words, "-n", strconv.Itoa(int(db)))
+		flags += " --db " + strconv.Itoa(int(db))
 	}
 	if user := c.client().User; user != "" {
-		words = append(words, "--user", shellWord(user))
+		flags += " --user " + shellWord(user)
 	}
-	if !c.visitor.Anonymous {
-		words = append(words, "--askpass")
-	}
-	return strings.Join(words, " ")
+	return flags
 }

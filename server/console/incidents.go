@@ -22,7 +22,7 @@ type incidentView struct {
 	What, Name, Link, Token    string
 	Holder, By, Next           *clientView
 	Held, Lease, Late, Overlap string
-	Command, Stall             string
+	Command, Stall, NextAfter  string
 	Missing, Since             string // the events of a gap, and its start unless it includes all earlier time
 
 	time time.Time
@@ -122,7 +122,7 @@ func viewIncident(x *model.Incident, clock eventClock) incidentView {
 	v := incidentView{
 		When: clock.wallMoment(x.Time), time: x.Time, What: x.Event, Token: tokenText(x.Token), Command: optional(strings.ToUpper(x.Command)),
 		Holder: client(x.Holder), By: client(x.By), Next: client(x.Next),
-		Held: fineDuration(x.Held), Late: fineDuration(x.Late), Overlap: fineDuration(x.Overlap),
+		Held: fineDuration(x.Held), Late: fineDuration(x.Late), Overlap: fineDuration(x.Overlap), NextAfter: fineDuration(x.NextAfter),
 	}
 	if x.Event != model.Flush {
 		v.Name, v.Link = visible(x.Name, textMax), lockLink(x.DB, x.Name)

@@ -20,7 +20,10 @@ type lockView struct {
 	Votes       []grantView
 	Waiting     int64
 	Waiters     []clientView
+	Value       bool // the key doesn't look like a lock, so the console doesn't break it
+	Collection  bool // a break deletes members that the page doesn't show
 
+	breakToken uint64 // see model.Lock.BreakToken
 	newest     uint64 // the highest token of any holder, listed or not; see findTarget for that of members
 	hasMembers bool   // it is a hash or a sorted set
 }
@@ -51,6 +54,7 @@ func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
 		Name: visible(m.Key, textMax), Link: lockLink(db, m.Key), Kind: kindOf(m), Held: duration(m.Held),
 		Left: viewLease(m.Left, c.leaseTTL(db, m.Key, &m.Grant)), Waiting: m.Waiting, Votes: c.viewGrants(db, m.Key, m.Votes, limit),
 		newest: uint64(max(m.Token, m.NewestVote())), hasMembers: m.Type == "hash" || m.Type == "zset",
+		Value: m.State() == model.Value, Collection: m.HasMembers() || m.Type == "list", breakToken: uint64(m.BreakToken()),
 	}
 	if m.Delay > 0 {
 		l.Delay = duration(m.Delay)

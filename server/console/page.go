@@ -56,7 +56,9 @@ type page struct {
 	Held     *lockView // nil if the lock is free
 	Problem  string    // why it isn't known
 	Self     string    // link to the page
-	Command  string    // the command that breaks the lock
+	Command  string    // the command that breaks the lock, or explains a value
+	LoggedIn bool      // that command needs credentials
+	Similar  string    // the pattern of the names that contain this one
 	Limited  bool      // there may be locks that the visitor may not read
 	MayAsk   bool
 	MayBreak bool
@@ -75,8 +77,8 @@ type page struct {
 	Events   []eventView
 	Covered  coverage // of Events and Timeline
 
-	cli   string // how redis-cli is called for this database
-	clock eventClock
+	cliFlags string // see Console.cliFlags
+	clock    eventClock
 }
 
 // Title returns the heading of the browser's window.

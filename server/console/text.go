@@ -33,13 +33,13 @@ func isPlain(s, without string) bool {
 	return s != ""
 }
 
-// shellCommand returns a command about a name as it is typed into a shell. redis-cli decodes the characters that aren't ASCII, so that
-// whatever is pasted is one line and one word. The page of a lock shows it, which tells names apart that look alike.
-func shellCommand(cli, command, name string) string {
-	if name == "" || isPlain(name, "") {
-		return cli + " " + command + " " + shellWord(name)
+// shellCommand returns a command of redfence about a name, as it is typed into a shell. Characters that aren't ASCII are escaped, so that
+// the name is one word on one line, and differs from names that look alike.
+func shellCommand(command, name string) string {
+	if isPlain(name, "") && name[0] != '-' {
+		return "redfence " + command + " " + shellWord(name)
 	}
-	return cli + " --quoted-input " + command + " '" + strings.ReplaceAll(printable.ASCII(name), "'", `\x27`) + "'"
+	return "redfence " + command + " --quoted-input '" + strings.ReplaceAll(printable.ASCII(name), "'", `\x27`) + "'"
 }
 
 // shellWord returns s as one word of a shell command, in quotes if it needs them.

@@ -49,7 +49,7 @@ func TestIncidents(t *testing.T) {
 	b.open(lockPage(lock))
 	b.says("Incidents")
 	fillIncidents(t, leader, lock)
-	b.partMatches("incidents", "delete.*by cleanup-job.*break.*by cleanup-job.*overrun.*slow-job.*overlap of .* with next-job.*expire")
+	b.partMatches("incidents", "delete.*by cleanup-job.*break.*by cleanup-job.*overrun.*slow-job.*overlap of .* with next-job.*expire.*later by next-job")
 	b.partMatches("polling", "1 acquire was refused.*<img>poller")
 	b.partMatches("timeline", `deleted\s+by cleanup-job`)
 	b.partMatches("events", `delete\s+by cleanup-job`)

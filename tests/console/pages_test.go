@@ -24,7 +24,7 @@ var onPages = map[string]struct {
 	"locks": {"/", []string{"invoices:2026", "worker-17", "nightly run of the invoices",
 		"cron:cleanup", "no lease", "reports", "redlock:stock", "n1", "n2", "n3", "Latest incidents", "Most contended locks"}},
 	"incidents": {lockPage("payroll"), []string{"This lock is free", "possible overlap", "deleted", "by cleanup-job"}},
-	"lock":      {lockPage("invoices:2026"), []string{"invoices:2026", "worker-17", "worker-18", "billing", "Break lock", "LOCK.BREAK"}},
+	"lock":      {lockPage("invoices:2026"), []string{"invoices:2026", "worker-17", "worker-18", "billing", "Break lock", "redfence break"}},
 	"history":   {lockPage("deploy"), []string{"Recent holders", "holding", "lease expired", "broken", "released", "The history goes back to"}},
 	"seats":     {lockPage("redlock:stock"), []string{"Redlock on seats", "Votes on the seats"}},
 	"break":     {lockPage("invoices:2026") + "&do=break", []string{"invoices:2026", "worker-17", "Break lock", "Back to the lock"}},
