@@ -21,6 +21,9 @@ func (b *boltFile) firstError() error { return nil }
 
 func (b *boltFile) fileOf(uint64) string { return b.path }
 
+// appendSyncs counts the fsyncs of the pages and of the meta page.
+func (b *boltFile) appendSyncs() int { return 2 }
+
 // begunFile returns true each segmentBytes, as if the file had segments.
 func (b *boltFile) begunFile(written uint64) bool {
 	if b.written += written; b.written < segmentBytes {
@@ -42,6 +45,7 @@ func openBoltLog(path string, mark *highWaterMark, readOnly bool) (logStore, ent
 			return nil, nil, err
 		}
 	}
+	mark.syncFirst = true // or the removal above could hit acknowledged entries
 	store, err := openBolt(path, readOnly)
 	if err != nil {
 		return nil, nil, fmt.Errorf("log %s: %w; %s", path, err, RejoinAdvice)

@@ -129,21 +129,26 @@ func (d *Directory) Write(name string, data []byte) error {
 		return fmt.Errorf("%s: %w", d.Path(name), errReadOnly)
 	}
 	tmp := d.Path(name + tempSuffix)
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(fmt.Appendf(data[:len(data):len(data)], checksumLine, crc32.Checksum(data, castagnoli)))
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	if err := writeSmallFile(tmp, data); err != nil {
 		return err
 	}
 	if err := os.Rename(tmp, d.Path(name)); err != nil {
 		return err
 	}
 	return SyncDir(d.dir)
+}
+
+// writeSmallFile writes data and its checksum to a file, and fsyncs it.
+func writeSmallFile(path string, data []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(fmt.Appendf(data[:len(data):len(data)], checksumLine, crc32.Checksum(data, castagnoli)))
+	if err == nil {
+		err = errors.Join(f.Sync(), afterFileOp(opSync, path, 0, nil))
+	}
+	return errors.Join(err, f.Close())
 }
 
 func exists(path string) bool {

@@ -11,7 +11,8 @@
 //
 // Package replica calls it. The package uses neither the network nor the state machine, and of raft only the interfaces of
 // its stores. Read storage.go and open.go first; then log.go for the structure of the log, history.go for the checks at a start,
-// readonly.go for the same checks without a write, and watchdog.go for disks that fail or hang.
+// readonly.go for the same checks without a write, housekeeping.go for the fsyncs of rotation and compaction, and watchdog.go
+// for disks that fail or hang.
 //
 // # Durability
 //

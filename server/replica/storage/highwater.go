@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,7 +16,7 @@ import (
 // The file is written after each append, without an fsync, so it never records an entry that the log lacks. After a killed
 // process it is exact. After a power failure it is as of the last fsync or later.
 //
-// The file is fsynced with the first append to a segment, at least every 16 MiB, before the log is shortened, when a snapshot replaces
+// The file is fsynced after the first append to a segment, at least every 16 MiB, before the log is shortened, when a snapshot replaces
 // the log, and when the process exits. A node whose log and snapshots end before the mark has lost data, and refuses to start.
 //
 // The file has two sectors, at bytes 0 and 512. They are written in turn, so one is always intact, and the intact one with more writes is
@@ -27,12 +28,17 @@ import (
 //	lastIndex  8 bytes  the last entry of the log, or 0 if a snapshot has replaced the whole log
 //	checksum   4 bytes  CRC-32C (Castagnoli) of the fields above
 type highWaterMark struct {
-	mu        sync.Mutex
-	path      string
-	file      *os.File // nil in a read-only directory
-	writes    uint64   // the newer sector has the higher number
-	index     uint64   // of the last entry in the log or in a snapshot
-	lastIndex uint64   // of the log, 0 after a snapshot replaced all of it
+	path       string
+	file       *os.File      // nil in a read-only directory
+	syncFirst  bool          // the first append waits until its record is durable
+	syncing    chan struct{} // full during an fsync: the kernel would report an error to only one of two at a time
+	background sync.WaitGroup
+
+	mu        sync.Mutex // never held during an fsync, since each append needs it
+	syncErr   error      // of the first fsync that failed
+	writes    uint64     // the newer sector has the higher number
+	index     uint64     // of the last entry in the log or in a snapshot
+	lastIndex uint64     // of the log, 0 after a snapshot replaced all of it
 }
 
 const (
@@ -47,8 +53,8 @@ func createHighWaterMark(path string) (*highWaterMark, error) {
 	if err != nil {
 		return nil, fmt.Errorf("log high-water mark: %w", err)
 	}
-	m := &highWaterMark{path: path, file: f}
-	err = errors.Join(f.Truncate(2*highWaterSectorBytes), m.write(), m.fsync())
+	m := &highWaterMark{path: path, file: f, syncing: make(chan struct{}, 1)}
+	err = errors.Join(f.Truncate(2*highWaterSectorBytes), m.write(), m.sync())
 	if err == nil {
 		err = os.Rename(path+tempSuffix, path)
 	}
@@ -68,7 +74,7 @@ func loadHighWaterMark(path string, readOnly bool) (*highWaterMark, error) {
 	if err != nil {
 		return nil, fmt.Errorf("log high-water mark: %w", err)
 	}
-	m := &highWaterMark{path: path, file: f}
+	m := &highWaterMark{path: path, file: f, syncing: make(chan struct{}, 1)}
 	whole := false
 	for sector := range int64(2) {
 		var b [highWaterRecordBytes]byte
@@ -89,7 +95,7 @@ func loadHighWaterMark(path string, readOnly bool) (*highWaterMark, error) {
 		return m, f.Close()
 	}
 	if m.writes > 1 {
-		err = errors.Join(m.write(), m.fsync()) // for the reason that rewriteAndSync gives
+		err = errors.Join(m.write(), m.sync()) // for the reason that rewriteAndSync gives
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("log high-water mark %s: %w", path, err), f.Close())
@@ -110,10 +116,6 @@ func (m *highWaterMark) write() error {
 	return errors.Join(err, afterFileOp(opWrite, m.path, at, b[:]))
 }
 
-func (m *highWaterMark) fsync() error {
-	return errors.Join(m.file.Sync(), afterFileOp(opSync, m.path, 0, nil))
-}
-
 // get returns the last index of log and snapshots, the last index of the log, and whether the log has ever had an entry.
 func (m *highWaterMark) get() (index, lastIndex uint64, begun bool) {
 	m.mu.Lock()
@@ -121,35 +123,56 @@ func (m *highWaterMark) get() (index, lastIndex uint64, begun bool) {
 	return m.index, m.lastIndex, m.writes > 1
 }
 
-// advance records the last entry of a durable append. The first record is fsynced in any case.
-func (m *highWaterMark) advance(index uint64, sync bool) error { return m.record(index, index, sync) }
-
-// truncate records that index will be the last entry of the log.
-func (m *highWaterMark) truncate(index uint64) error { return m.record(index, index, true) }
-
-// clear records that the log will be empty, because a snapshot replaces it.
-func (m *highWaterMark) clear(snapshotIndex uint64) error { return m.record(snapshotIndex, 0, true) }
-
-func (m *highWaterMark) record(index, lastIndex uint64, sync bool) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	sync = sync || m.writes == 1
-	m.index, m.lastIndex = index, lastIndex
-	if err := m.write(); err != nil || !sync {
+// advance records the last entry of a durable append. With sync it starts an fsync, and a later call returns its error.
+//
+// The append doesn't wait for that fsync. A power failure meanwhile leaves a lower mark, as after any other append. The entries are
+// durable without the mark, and a start accepts a log that is longer.
+func (m *highWaterMark) advance(index uint64, sync bool) error {
+	_, _, begun := m.get()
+	switch err := m.record(index, index); {
+	case err != nil:
 		return err
+	case !begun && m.syncFirst:
+		return m.sync()
+	case sync:
+		m.background.Go(func() { _ = m.sync() })
 	}
-	return m.fsync()
+	return nil
 }
 
-func (m *highWaterMark) sync() error {
+// truncate records durably that index will be the last entry of the log.
+func (m *highWaterMark) truncate(index uint64) error { return cmp.Or(m.record(index, index), m.sync()) }
+
+// clear records durably that the log will be empty, because a snapshot replaces it.
+func (m *highWaterMark) clear(snapshotIndex uint64) error {
+	return cmp.Or(m.record(snapshotIndex, 0), m.sync())
+}
+
+func (m *highWaterMark) record(index, lastIndex uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.fsync()
+	m.index, m.lastIndex = index, lastIndex
+	return cmp.Or(m.syncErr, m.write())
+}
+
+// sync makes the earlier records durable. It returns an error if this fsync or an earlier one has failed.
+func (m *highWaterMark) sync() error {
+	if m.file == nil {
+		return errReadOnly
+	}
+	m.syncing <- struct{}{}
+	defer func() { <-m.syncing }()
+	err := errors.Join(m.file.Sync(), afterFileOp(opSync, m.path, 0, nil))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.syncErr = cmp.Or(m.syncErr, err)
+	return m.syncErr
 }
 
 func (m *highWaterMark) close() error {
 	if m.file == nil {
 		return nil
 	}
+	m.background.Wait()
 	return errors.Join(m.sync(), m.file.Close())
 }

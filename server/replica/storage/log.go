@@ -17,15 +17,14 @@ import (
 //
 // Only one goroutine at a time may append entries or truncate the end of the log. The other methods are safe for concurrent use.
 type Log struct {
-	store       raft.LogStore
-	files       entryFiles     // beneath store; nil in memory
-	mark        *highWaterMark // nil in memory
-	path        string         // for messages
-	snapshots   raft.SnapshotStore
-	cache       entryCache
-	appendSyncs int        // fsyncs of one append; 0 is 1
-	truncating  sync.Mutex // held by DeleteRange, which raft calls from two goroutines
-	watchdog    *Watchdog  // nil while no node uses the log
+	store      raft.LogStore
+	files      entryFiles     // beneath store; nil in memory
+	mark       *highWaterMark // nil in memory
+	path       string         // for messages
+	snapshots  raft.SnapshotStore
+	cache      entryCache
+	truncating sync.Mutex // held by DeleteRange, which raft calls from two goroutines
+	watchdog   *Watchdog  // nil while no node uses the log
 
 	// Hooks of package replica, which may be nil.
 	BeforeAppend func([]*raft.Log) // is called with entries right before they are written
@@ -38,8 +37,10 @@ type entryFiles interface {
 	firstError() error
 	// fileOf returns the path of the file that holds an entry.
 	fileOf(index uint64) string
-	// begunFile returns true if the last append, of written bytes, was the first one to a new file. Then the high-water mark must be
-	// on disk, too: the new file could get lost without a trace.
+	// appendSyncs returns the number of fsyncs that the next append takes at least.
+	appendSyncs() int
+	// begunFile returns true if the last append, of written bytes, was the first one to a new file. Then the high-water mark must
+	// reach the disk, too: the new file could get lost without a trace.
 	begunFile(written uint64) bool
 }
 
@@ -75,7 +76,11 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	if l.BeforeAppend != nil {
 		l.BeforeAppend(logs)
 	}
-	err := l.watchdog.runAppend(max(l.appendSyncs, 1), "append to the log "+l.path, func() error { return l.write(logs) })
+	syncs := 1
+	if l.files != nil {
+		syncs = l.files.appendSyncs()
+	}
+	err := l.watchdog.runAppend(syncs, "append to the log "+l.path, func() error { return l.write(logs) })
 	if err == nil {
 		l.cache.add(logs)
 	}

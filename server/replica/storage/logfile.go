@@ -46,14 +46,21 @@ func (v logFS) OpenWriter(dir, name string) (types.WritableFile, error) {
 	}
 	file := f.(*os.File)
 	info, err := file.Stat()
-	if err == nil {
-		err = SyncDir(dir) // the process that created the file may have ended before that
-	}
 	if err != nil {
 		file.Close()
 		return nil, err
 	}
 	return &logFile{WritableFile: f, path: file.Name(), file: file, allocated: info.Size()}, nil
+}
+
+// Delete removes the file of a segment, if it exists, without an fsync. A power failure may bring the file back, but no list names it,
+// and no later segment has its id. raft-wal removes such files at the start.
+func (logFS) Delete(dir, name string) error {
+	path := filepath.Join(dir, name)
+	if err := os.Remove(path); err != nil && !IsNotExist(err) {
+		return err
+	}
+	return afterFileOp(opRemove, path, 0, nil)
 }
 
 // logFile is the file of the newest segment. The bytes behind the last append have no meaning.
@@ -63,7 +70,7 @@ type logFile struct {
 	file      *os.File
 	allocated int64 // length in bytes
 	zeroed    int64 // end of the blocks that have been written
-	synced    bool  // raft-wal's Sync has succeeded once: it also makes the name of a new file durable
+	synced    bool  // the file's metadata is durable
 }
 
 var zeros [zeroAheadBytes]byte
@@ -71,6 +78,11 @@ var zeros [zeroAheadBytes]byte
 // WriteAt appends b at an offset, and zeros behind it if b ends in new blocks. It ignores an error of the zeros, which the
 // next append returns.
 func (f *logFile) WriteAt(b []byte, at int64) (int, error) {
+	if f.zeroed == 0 { // the first write: see rule 2 in housekeeping.go
+		if err := SyncDir(filepath.Dir(f.path)); err != nil {
+			return 0, err
+		}
+	}
 	n, err := f.write(b, at)
 	end := at + int64(n)
 	if err != nil || end <= f.zeroed {
@@ -89,7 +101,7 @@ func (f *logFile) write(b []byte, at int64) (int, error) {
 
 // Sync makes all writes durable.
 func (f *logFile) Sync() error {
-	sync := f.WritableFile.Sync
+	sync := f.file.Sync // raft-wal's Sync would fsync the directory again
 	if f.synced {
 		sync = func() error { return fdatasync(f.file) }
 	}

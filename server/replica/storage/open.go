@@ -35,12 +35,8 @@ func (d *Directory) Open(kind string, log *slog.Logger, raftLog hclog.Logger) (*
 	if err != nil {
 		return nil, errors.Join(err, mark.close())
 	}
-	appendSyncs := 1
-	if kind == Bolt {
-		appendSyncs = 2 // of the pages, then of the meta page
-	}
 	return &Stores{
-		Log:    &Log{store: store, files: files, mark: mark, path: d.Path(LogName(kind)), snapshots: snapshots, appendSyncs: appendSyncs},
+		Log:    &Log{store: store, files: files, mark: mark, path: d.Path(LogName(kind)), snapshots: snapshots},
 		Stable: stable, Snapshots: snapshots,
 		Close: func() error { return errors.Join(store.Close(), mark.close()) },
 		disk:  d, votes: stable, readOnly: d.readOnly,

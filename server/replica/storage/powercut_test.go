@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -29,7 +30,8 @@ type unsyncedWrite struct {
 
 // diskFile is a file as the disk has it.
 type diskFile struct {
-	nameDurable bool
+	nameDurable bool // false from its creation or removal until the fsync of the directory
+	removed     bool
 	durable     []byte
 	pending     []unsyncedWrite
 }
@@ -42,6 +44,8 @@ type powerCutDisk struct {
 
 	mu     sync.Mutex
 	files  map[string]*diskFile // by path
+	lists  [][]byte             // of segments: the durable one, and those that have replaced it since
+	whole  map[string]bool      // contents of the lists that were fsynced
 	calls  int                  // of afterFileOp
 	cutAt  int                  // the power fails after this call
 	failAt int                  // the first fsync after this call fails; 0 means none
@@ -51,6 +55,20 @@ type powerCutDisk struct {
 	acknowledged, acknowledgedAtCut map[uint64][]byte
 }
 
+// watch takes the present files as durable.
+func (d *powerCutDisk) watch() {
+	d.files, d.whole, d.acknowledged = map[string]*diskFile{}, map[string]bool{}, map[uint64][]byte{}
+	d.lists = [][]byte{readFile(filepath.Join(d.dir, walDir, segmentListFile))}
+	for _, path := range append(segmentsIn(d.dir), filepath.Join(d.dir, highWaterFile)) {
+		d.files[path] = &diskFile{nameDurable: true, durable: readFile(path)}
+	}
+}
+
+func segmentsIn(dir string) []string {
+	names, _ := filepath.Glob(filepath.Join(dir, walDir, "*.wal"))
+	return names
+}
+
 var errDiskFault = errors.New("input/output error")
 
 // observe records an operation, as afterFileOp. It fails one fsync: the disk then lacks the writes before it, though the kernel
@@ -58,7 +76,7 @@ var errDiskFault = errors.New("input/output error")
 func (d *powerCutDisk) observe(op fileOp, path string, at int64, data []byte) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if filepath.Ext(path) != ".wal" && filepath.Base(path) != highWaterFile {
+	if !strings.HasPrefix(path, filepath.Join(d.dir, walDir)) { // also of highWaterFile
 		return nil
 	}
 	d.calls++
@@ -69,10 +87,25 @@ func (d *powerCutDisk) observe(op fileOp, path string, at int64, data []byte) er
 		d.files[path] = &diskFile{durable: readFile(path)}
 	case op == opWrite:
 		f.pending = append(f.pending, unsyncedWrite{at, bytes.Clone(data)})
-	case op == opSync && d.failAt > 0 && d.calls > d.failAt:
-		d.failAt, f.pending, err = 0, nil, errDiskFault
-	case op == opSync:
-		f.nameDurable = true
+	case op == opRemove:
+		f.nameDurable, f.removed = false, true
+	case op == opRename && d.whole[string(readFile(path))]:
+		d.lists = append(d.lists, readFile(path))
+	case op == opRename:
+		d.lists = append(d.lists, nil)
+	case d.failAt > 0 && d.calls > d.failAt:
+		if d.failAt, err = 0, errDiskFault; f != nil {
+			f.pending = nil
+		}
+	case filepath.Ext(path) == tempSuffix:
+		d.whole[string(readFile(path))] = true
+	case filepath.Base(path) == walDir:
+		d.lists = d.lists[len(d.lists)-1:]
+		maps.DeleteFunc(d.files, func(_ string, f *diskFile) bool { return f.removed })
+		for _, f := range d.files {
+			f.nameDurable = true
+		}
+	default:
 		for _, w := range f.pending {
 			f.durable = patched(f.durable, w.at, w.data)
 		}
@@ -80,7 +113,7 @@ func (d *powerCutDisk) observe(op fileOp, path string, at int64, data []byte) er
 	}
 	if d.calls >= d.cutAt && !d.failed {
 		d.failed, d.acknowledgedAtCut = true, maps.Clone(d.acknowledged)
-		d.writeImage()
+		d.writeImage(d.image, d.lists[d.rng.IntN(len(d.lists))], 0.5)
 	}
 	return err
 }
@@ -102,20 +135,20 @@ func readFile(path string) []byte {
 	return data
 }
 
-// writeImage writes the image: all durable bytes, and a random share of the other sectors.
-func (d *powerCutDisk) writeImage() {
+// writeImage writes an image with a list of segments, all durable bytes, and a random share of the other sectors. survival is the
+// probability that it has a file without a durable name.
+func (d *powerCutDisk) writeImage(image string, list []byte, survival float64) {
 	write := func(path string, data []byte) {
-		to := filepath.Join(d.image, path[len(d.dir):])
+		to := filepath.Join(image, path[len(d.dir):])
 		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o700), os.WriteFile(to, data, 0o600)); err != nil {
 			panic(err)
 		}
 	}
-	list := filepath.Join(d.dir, walDir, segmentListFile)
-	write(list, readFile(list))
+	write(filepath.Join(d.dir, walDir, segmentListFile), list)
 	share := d.rng.Float64()
 	for _, path := range slices.Sorted(maps.Keys(d.files)) {
 		f := d.files[path]
-		if !exists(path) || !f.nameDurable && d.rng.IntN(2) == 0 {
+		if !f.nameDurable && d.rng.Float64() >= survival {
 			continue
 		}
 		content := bytes.Clone(f.durable)
@@ -145,7 +178,7 @@ func openSmallSegments(t *testing.T, dir string) *Stores {
 }
 
 // TestPowerCuts checks that after a power cut the log has all acknowledged entries and takes new ones (promise 4). The power fails
-// after a random operation, and a random share of the unsynced sectors is lost.
+// after a random operation, and a random share of the unsynced sectors and names is lost.
 //
 // Library assumption (promise 4): a batch of raft-wal is durable when StoreLogs returns, because Append calls appendCommit, which calls
 // sync (segment/writer.go). Its rotation is crash safe, because rotateSegmentLocked and createNextSegment commit the list of segments
@@ -169,8 +202,7 @@ func cutPower(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	root := t.TempDir()
 	d := &powerCutDisk{
-		rng: rng, dir: filepath.Join(root, "disk"), image: filepath.Join(root, "image"), files: map[string]*diskFile{},
-		cutAt: 10 + rng.IntN(250), acknowledged: map[uint64][]byte{},
+		rng: rng, dir: filepath.Join(root, "disk"), image: filepath.Join(root, "image"), cutAt: 10 + rng.IntN(250),
 	}
 	if err := errors.Join(os.Mkdir(d.dir, 0o700), os.Mkdir(d.image, 0o700)); err != nil {
 		t.Fatal(err)
@@ -179,15 +211,21 @@ func cutPower(t *testing.T, seed uint64) {
 		d.failAt = 1 + rng.IntN(d.cutAt)
 	}
 	work := logWorkload{t: t, disk: d, rng: rand.New(rand.NewPCG(seed, 2)), stores: openSmallSegments(t, d.dir), term: 1}
-	for _, path := range append(work.segments(), filepath.Join(d.dir, highWaterFile)) {
-		d.files[path] = &diskFile{nameDurable: true, durable: readFile(path)}
-	}
+	d.watch()
 	afterFileOp = d.observe
 	for !d.hasFailed() {
 		work.step()
 	}
 	_ = work.stores.Close()
 	afterFileOp = func(fileOp, string, int64, []byte) error { return nil }
+	checkStarts(t, d)
+	if err := os.RemoveAll(root); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// checkStarts opens the image read-only, and then twice as a node does.
+func checkStarts(t *testing.T, d *powerCutDisk) {
 	seen := openStores(t, &Directory{dir: d.image, readOnly: true}, WAL)
 	seenFirst, seenLast := checkEntries(t, d, seen)
 	if err := seen.Close(); err != nil {
@@ -197,9 +235,6 @@ func cutPower(t *testing.T, seed uint64) {
 		t.Errorf("the log has the entries %d to %d, but %d to %d if it is opened read-only", first, last, seenFirst, seenLast)
 	}
 	checkImage(t, d) // the second start finds what the first one wrote
-	if err := os.RemoveAll(root); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // logWorkload appends and deletes random entries, as raft does.
@@ -209,14 +244,6 @@ type logWorkload struct {
 	disk   *powerCutDisk
 	stores *Stores
 	term   uint64
-}
-
-func (l *logWorkload) segments() []string {
-	names, err := filepath.Glob(filepath.Join(l.disk.dir, walDir, "*.wal"))
-	if err != nil || len(names) == 0 {
-		l.t.Fatal("no segments", err)
-	}
-	return names
 }
 
 func (l *logWorkload) step() {

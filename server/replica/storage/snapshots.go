@@ -183,7 +183,7 @@ func (k *fileSnapshotSink) Close() error {
 	k.done = true
 	err := k.Finish()
 	if err == nil {
-		err = k.file.Sync()
+		err = errors.Join(k.file.Sync(), afterFileOp(opSync, k.file.Name(), 0, nil))
 	}
 	temp := k.file.Name()
 	if err = errors.Join(err, k.file.Close()); err != nil {

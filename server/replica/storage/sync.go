@@ -14,6 +14,8 @@ type fileOp string
 const (
 	opCreate fileOp = "create"
 	opWrite  fileOp = "write"
+	opRename fileOp = "rename"
+	opRemove fileOp = "remove"
 	opSync   fileOp = "sync"
 )
 

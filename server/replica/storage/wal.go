@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,9 +38,14 @@ type walBackend struct {
 	dir         *Directory // of the log
 	segmentSize int        // in bytes
 	mark        *highWaterMark
-	state       atomic.Pointer[types.PersistentState] // as last read or written
-	firstErr    atomic.Pointer[error]                 // see firstError
-	newSegment  atomic.Bool                           // a segment was created or opened, and nothing is appended yet
+	log         hclog.Logger
+	tail        types.SegmentWriter   // of the newest segment; used under the lock of raft-wal
+	firstErr    atomic.Pointer[error] // see firstError
+	newSegment  atomic.Bool           // a segment was created or opened, and nothing is appended yet
+	compacting  atomic.Bool           // the durable list may have segments that state lacks
+
+	renaming sync.Mutex                            // keeps an older list from replacing a newer one; never held during an fsync
+	state    atomic.Pointer[types.PersistentState] // the current list
 }
 
 var (
@@ -56,8 +62,12 @@ func openWAL(path string, size int, mark *highWaterMark, readOnly bool, log hclo
 		files = &readOnlyFS{FS: walfs.New()}
 	} else if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, nil, fmt.Errorf("log %s: %w", path, err)
+	} else if err := SyncDir(path); err != nil { // the last process may have ended before its list or its newest segment was durable
+		return nil, nil, fmt.Errorf("log %s: %w", path, err)
 	}
-	b := &walBackend{Filer: segment.NewFiler(path, files), fs: files, dir: &Directory{dir: path, readOnly: readOnly}, segmentSize: size, mark: mark}
+	b := &walBackend{
+		Filer: segment.NewFiler(path, files), fs: files, dir: &Directory{dir: path, readOnly: readOnly}, segmentSize: size, mark: mark, log: log,
+	}
 	if err := b.repairTail(); err != nil {
 		return nil, nil, fmt.Errorf("log %s: %w", path, err)
 	}
@@ -65,7 +75,7 @@ func openWAL(path string, size int, mark *highWaterMark, readOnly bool, log hclo
 	if err != nil {
 		return nil, nil, fmt.Errorf("log %s: %w", path, err)
 	}
-	return w, b, nil
+	return walStore{w, b}, b, nil
 }
 
 // Load returns the list of segments. It returns an error if there is none though the log has had entries.
@@ -88,19 +98,6 @@ func (b *walBackend) Load(string) (state types.PersistentState, err error) {
 	}
 	b.state.Store(&state)
 	return state, nil
-}
-
-// CommitState replaces the list of segments, in a read-only directory only in memory.
-func (b *walBackend) CommitState(state types.PersistentState) error {
-	data, err := json.Marshal(state)
-	if err == nil && !b.dir.readOnly {
-		err = b.dir.Write(segmentListFile, append(data, '\n'))
-	}
-	if err != nil {
-		return b.recordError(fmt.Errorf("write %s: %w", b.dir.Path(segmentListFile), err))
-	}
-	b.state.Store(&state)
-	return nil
 }
 
 func (b *walBackend) recordError(err error) error {
@@ -138,6 +135,7 @@ func (b *walBackend) Create(info types.SegmentInfo) (types.SegmentWriter, error)
 	if err != nil {
 		return nil, b.recordError(fmt.Errorf("create the segment %s: %w", b.segmentPath(&info), err))
 	}
+	b.tail = w
 	b.newSegment.Store(true)
 	return w, nil
 }
@@ -157,6 +155,7 @@ func (b *walBackend) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, e
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, b.damaged(&info, err)
 	}
+	b.tail = w
 	b.newSegment.Store(true)
 	return w, err
 }
@@ -171,6 +170,14 @@ func (b *walBackend) damaged(info *types.SegmentInfo, err error) error {
 
 // begunFile returns true for the first append to a segment.
 func (b *walBackend) begunFile(uint64) bool { return b.newSegment.Load() && b.newSegment.Swap(false) }
+
+// appendSyncs counts the fsync of the directory before the first append to a segment.
+func (b *walBackend) appendSyncs() int {
+	if b.newSegment.Load() {
+		return 2
+	}
+	return 1
+}
 
 // fileOf returns the path of the segment that contains an entry.
 func (b *walBackend) fileOf(index uint64) string {
