@@ -248,6 +248,11 @@ var mutants = []mutant{
 		pkg: "./server/replica", run: "TestVotesOnASlowDisk",
 	},
 	{
+		name: "name-of-a-segment-is-not-synced", promise: "P4", file: "server/replica/storage/logfile.go",
+		find: "if f.zeroed == 0 {", replace: "if false {",
+		pkg: "./server/replica/storage", run: "TestPowerCutsInHousekeeping",
+	},
+	{
 		name: "late-pre-vote-is-granted", promise: "P7", file: "server/replica/transport/vote.go",
 		find: "= false, call.Term", replace: "= r.Granted, call.Term",
 		pkg: "./server/replica", run: "TestVotesOnASlowDisk",

@@ -9,8 +9,8 @@ nemesis: build ## native locks, plain ones and Redlock on real nodes that are ki
 	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run Nemesis $(if $(FAULTS),-faults $(FAULTS)) $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT))
 
 .PHONY: gray
-gray: build ## the table of partial faults, about five minutes: ONLY=slow-disk,leader,3; needs root on Linux, git, and strace for the slow disk
-	$(call tests,./tests/process,-timeout 20m -parallel 5 -v -run 'PartialFaults/$(ONLY)' -args -all-partial-faults,standard-verbose)
+gray: build ## the table of partial faults, and both log stores on slow disks, about six minutes: ONLY=slow-disk,leader,3; needs root on Linux, git, and strace for the slow disk
+	$(call tests,./tests/process,-timeout 20m -parallel 5 -v -run '(PartialFaults|Housekeeping)/$(ONLY)' -args -all-partial-faults -all-housekeeping,standard-verbose)
 
 .PHONY: stable
 stable: build ## no election under four loads, on two cores: TIME=10m each, ONLY=saturation, snapshots, scripts or latency
