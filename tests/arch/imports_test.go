@@ -104,7 +104,7 @@ var mayImport = map[string][]string{
 	cmd + "compare":    {cmd + "exit", cmd + "serve", cmd + "settings", cmd + "terminal", "redlockcompat/compare", "server/node", "server/replica"},
 	cmd + "serve":      {cmd + "exit", cmd + "logqueue", cmd + "settings", cmd + "terminal", "internal/address", "internal/bytesize", "internal/model", "server/node", "server/procs"},
 	cmd + "run":        {cmd + "exit", cmd + "logqueue", cmd + "operator", cmd + "settings", cmd + "supervisor", cmd + "terminal", "client", "internal/clientname", "internal/errtext", "internal/sleep"},
-	cmd + "locks":      {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "fsm/acl", "internal/bytesize", "internal/errtext", "internal/model", "internal/sleep", "server/printable"},
+	cmd + "locks":      {cmd + "cluster", cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "fsm", "fsm/acl", "internal/bytesize", "internal/errtext", "internal/model", "internal/sleep", "server/printable"},
 	cmd + "cluster":    {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "internal/address", "internal/errtext", "internal/model", "server/node", "server/replica"},
 	cmd + "backup":     {cmd + "exit", cmd + "operator", cmd + "settings", cmd + "terminal", "internal/model", "server/node", "server/replica"},
 	cmd + "operator":   {cmd + "exit", cmd + "settings", cmd + "terminal", "fsm", "fsm/reply", "internal/address", "internal/errtext", "internal/redisurl", "internal/sleep", "server/secure"},
