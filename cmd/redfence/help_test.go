@@ -34,6 +34,38 @@ func TestHelpFits(t *testing.T) {
 	expect(t, exit.OK, "help cluster add", "\nConnection:\n  --addr ")
 }
 
+// TestDashH checks that the -h HOST of redis-cli is never a success, and that -h alone is.
+func TestDashH(t *testing.T) {
+	settings.EachCommand(cli.NewRoot(version), func(cmd *cobra.Command) {
+		name := strings.TrimPrefix(cmd.CommandPath(), "redfence")
+		expect(t, exit.OK, name+" -h", "Usage:")
+		expect(t, exit.Usage, name+" -h host", "takes no value")
+	})
+	for _, line := range []string{"-h serve", "cluster -h status", "status -h --json", "run door -h", "run --help door"} {
+		expect(t, exit.OK, line, "Usage:")
+	}
+	for _, line := range []string{
+		"run door -h locks -- true", "-h locks run door -- true", "cluster status --check -h host", "-h host -p 1 status", "status -h=host", "status -h127.0.0.1",
+	} {
+		expect(t, exit.Usage, line, "use --addr host:port")
+	}
+	for _, line := range []string{"run door -- du -h dir", "run --note -h door -- true"} {
+		if err := settings.CheckArguments(cli.NewRoot(version), strings.Fields(line)); err != nil {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+func TestMistypedFlag(t *testing.T) {
+	for line, want := range map[string]string{
+		"serve --listne a:1": "listen", "serve --TLS_CERT_FILE=a": "tls-cert-file", "serve -heartbeat 1s": "heartbeat", "status -addr=a": "addr",
+		"status --address a": "addr", "cluster status --chekc": "check", "run door --tll 1s -- true": "ttl", "locks -json": "json", "--hlep": "help",
+	} {
+		expect(t, exit.Usage, line, "(did you mean --"+want+"?)")
+	}
+	expect(t, exit.Usage, "status --colour", "unknown flag: --colour; see")
+}
+
 func TestWrongNumberOfArguments(t *testing.T) {
 	for line, want := range map[string]string{
 		"explain": "missing NAME", "break": "missing NAME", "backup": "missing FILE", "restore": "missing FILE", "cluster remove": "missing NODE",

@@ -12,13 +12,16 @@ import (
 )
 
 // CheckArguments returns an error for a command line that pflag would take in another sense than it was written: a flag in the
-// place of a missing value, or a switch with its value as the next argument.
-func CheckArguments(root *cobra.Command, args []string) error {
-	cmd, args, err := root.Find(args)
-	if err != nil {
-		return nil // cobra reports it
+// place of a missing value, a switch with its value as the next argument, a long flag with one dash, or -h with a host.
+func CheckArguments(root *cobra.Command, line []string) error {
+	cmd, args, err := root.Find(line)
+	if err != nil || isHelpRequest(root, line) {
+		return nil // cobra reports the error, or prints the help
 	}
-	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
+	for i := 0; i < len(args) && args[i] != "--"; i++ {
+		if err := checkShorthand(cmd, args[i:]); err != nil || i+1 == len(args) {
+			return err
+		}
 		name, isFlag := strings.CutPrefix(args[i], "--")
 		flag, next := cmd.Flags().Lookup(name), args[i+1]
 		if !isFlag || flag == nil {
@@ -39,6 +42,35 @@ func CheckArguments(root *cobra.Command, args []string) error {
 		i++
 	}
 	return nil
+}
+
+// isHelpRequest reports whether a command line has nothing but -h and the name of a command, as in "redfence -h serve".
+func isHelpRequest(root *cobra.Command, line []string) bool {
+	words := slices.DeleteFunc(slices.Clone(line), func(arg string) bool { return arg == "-h" })
+	_, rest, err := root.Find(words)
+	return err == nil && len(rest) == 0 && len(words) < len(line)
+}
+
+// checkShorthand returns an error if args begin with a long flag that has one dash, or with the -h HOST of redis-cli. The latter would
+// print the help and exit with 0, which cron or a probe takes for success.
+func checkShorthand(cmd *cobra.Command, args []string) error {
+	written, isFlag := strings.CutPrefix(args[0], "-")
+	name, _, _ := strings.Cut(written, "=")
+	isBare := written == "h" && (len(args) == 1 || strings.HasPrefix(args[1], "-"))
+	const noValue = "-h prints the help and takes no value"
+	switch {
+	case !isFlag:
+		return nil
+	case name == "help" || cmd.Flags().Lookup(name) != nil:
+		return fmt.Errorf("unknown flag: -%s (did you mean --%[1]s?)", name)
+	case isBare || !strings.HasPrefix(name, "h"):
+		return nil
+	case isServe(cmd):
+		return fmt.Errorf("%s: %s", noValue, redisDirectives["bind"])
+	case cmd.Flags().Lookup("addr") != nil:
+		return fmt.Errorf("%s: %s", noValue, redisCLIFlags["host"])
+	}
+	return fmt.Errorf("%s; see %s --help", noValue, cmd.CommandPath())
 }
 
 // BeforeRun sets the flags of a command from their variables, and prints the warnings about both. It leaves that to serve, which also has

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/redfence/redfence/internal/oddspace"
 )
 
 // People write values as other programs take them, and files of variables keep quotes and carriage returns that a shell removes.
@@ -73,6 +75,9 @@ func (v *readValue) Set(written string) error {
 	before := v.String()
 	if err := v.Value.Set(text); err != nil {
 		return err
+	}
+	if err := oddspace.Check(v.String()); err != nil {
+		v.warnings = append(v.warnings, err.Error()+", unless it is part of the value")
 	}
 	switch {
 	case !isList(v) || before == v.String() || before == "" || before == "none":

@@ -77,8 +77,8 @@ func counterpart(name string) string {
 	return ""
 }
 
-// FlagError explains an invalid value, and names the counterpart of an unknown flag that redis-server or redis-cli has. It is for
-// cobra.Command.SetFlagErrorFunc.
+// FlagError explains an invalid value, and names the counterpart of an unknown flag that redis-server or redis-cli has, or else a similar
+// flag. It is for cobra.Command.SetFlagErrorFunc.
 func FlagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
@@ -98,10 +98,13 @@ func FlagError(cmd *cobra.Command, err error) error {
 	case cmd.Flags().Lookup("addr") != nil:
 		advice = redisCLIFlags[name]
 	}
-	if advice == "" {
-		return err
+	if advice != "" {
+		return fmt.Errorf("%w: %s", err, advice)
 	}
-	return fmt.Errorf("%w: %s", err, advice)
+	if like, near := nearestFlag(cmd.Flags(), name, func(f *pflag.Flag) bool { return !f.Hidden }); near {
+		return fmt.Errorf("%w (did you mean --%s?)", err, like)
+	}
+	return err
 }
 
 // ServeArgs rejects arguments of serve. redis-server takes its configuration file as one.

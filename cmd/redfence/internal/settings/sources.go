@@ -1,19 +1,21 @@
 package settings
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/internal/oddspace"
+	"github.com/redfence/redfence/server/secure"
 )
 
 // Names of the flags of serve that are not settings themselves.
@@ -57,7 +59,7 @@ func Load(fs *pflag.FlagSet, file string, lookup func(string) (string, bool)) er
 		}
 		if !f.Changed {
 			if err = fs.Set(f.Name, value); err != nil {
-				err = exit.Usagef("%s: %v", source, valueError(err))
+				err = exit.Usagef("%s: %v", source, cmp.Or(oddspace.Check(value), valueError(err)))
 			}
 		}
 	})
@@ -102,11 +104,11 @@ func fileLayer(fs *pflag.FlagSet, file string) (layer, error) {
 	if file == "" {
 		return layer{}, nil
 	}
-	data, err := os.ReadFile(file)
+	data, err := secure.ReadText(file)
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
-	l, err := parseLayer(fs, file, data)
+	l, err := parseLayer(fs, file, string(data))
 	if err != nil {
 		return nil, exit.Usagef("%w", cmp.Or(redisConfError(fs, file, string(data)), err))
 	}
@@ -114,57 +116,56 @@ func fileLayer(fs *pflag.FlagSet, file string) (layer, error) {
 }
 
 // parseLayer parses the contents of a YAML file of settings.
-func parseLayer(fs *pflag.FlagSet, file string, data []byte) (l layer, err error) {
-	l = layer{}
-	var keys map[string]yaml.Node
-	text := yaml.NewDecoder(bytes.NewReader(data))
-	if err := text.Decode(&keys); err != nil && !errors.Is(err, io.EOF) {
-		return nil, exit.Usagef("%s: %v", file, plainly(err))
+func parseLayer(fs *pflag.FlagSet, file, text string) (layer, error) {
+	mapping, err := parseMapping(text)
+	if err != nil {
+		return nil, syntaxError(fs, file, text, err)
 	}
-	var more any
-	if err := text.Decode(&more); !errors.Is(err, io.EOF) && (err != nil || more != nil) {
-		return nil, exit.Usagef("%s: expected one YAML document: remove the --- between settings", file)
+	var values map[string]yaml.Node
+	if err := mapping.Decode(&values); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, plainly(err))
 	}
-	for written, node := range keys {
-		name := strings.ToLower(written)
-		flag := fs.Lookup(name)
-		if advice := counterpart(name); advice != "" {
-			return nil, exit.Usagef("%s:%d: %s", file, node.Line, advice)
-		}
+	l := layer{}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		name, value := strings.ToLower(key), values[key]
+		flag, line := fs.Lookup(name), cmp.Or(lineOfKey(mapping, key), value.Line)
 		if flag == nil || !isSetting(flag) {
-			return nil, exit.Usagef("%s:%d: unknown setting %q (did you mean %s?)", file, node.Line, written, nearestSetting(fs, name))
+			return nil, fmt.Errorf("%s:%d: %w", file, line, unknownKey(fs, key, &value))
 		}
 		if _, ok := l[name]; ok {
-			return nil, exit.Usagef("%s:%d: %s is set twice", file, node.Line, name)
+			return nil, fmt.Errorf("%s:%d: %s is set twice", file, line, name)
 		}
-		if l[name], err = valueOf(flag, &node); err != nil {
-			return nil, exit.Usagef("%s:%d: %s: %v", file, node.Line, name, err)
+		if l[name], err = valueOf(flag, &value); err != nil {
+			return nil, fmt.Errorf("%s:%d: %s: %w", file, line, name, err)
 		}
 	}
 	return l, nil
 }
 
-// nearestSetting returns the name of the setting that is most like a key.
-func nearestSetting(fs *pflag.FlagSet, key string) string {
+// unknownKey returns the error for a key of the file that is no setting.
+func unknownKey(fs *pflag.FlagSet, key string, value *yaml.Node) error {
+	if advice := counterpart(key); advice != "" {
+		return errors.New(advice)
+	}
+	if err := oddspace.Check(key); err != nil {
+		return fmt.Errorf("unknown setting %q: %w", key, err)
+	}
+	if value.Kind == yaml.MappingNode {
+		return fmt.Errorf("unknown setting %q: the file has no sections; write each setting at the top level, with the name of its flag", key)
+	}
+	like, _ := nearestFlag(fs, key, isSetting)
+	return fmt.Errorf("unknown setting %q (did you mean %s?)", key, like)
+}
+
+// nearestFlag is nearest for the names of the eligible flags. It ignores letter case, and takes an underscore for a dash.
+func nearestFlag(fs *pflag.FlagSet, name string, eligible func(*pflag.Flag) bool) (best string, near bool) {
 	var names []string
 	fs.VisitAll(func(f *pflag.Flag) {
-		if isSetting(f) {
+		if eligible(f) {
 			names = append(names, f.Name)
 		}
 	})
-	name, _ := nearest(key, names)
-	return name
-}
-
-// plainly returns an error of the YAML decoder in one line, without the types of this program.
-func plainly(err error) error {
-	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
-		err = errors.New(wrong.Errors[0])
-	}
-	if text := err.Error(); strings.Contains(text, "cannot unmarshal") || strings.Contains(text, "unhashable type") {
-		return errors.New(`expected lines of the form "name: value", with a space after the colon`)
-	}
-	return err // a syntax error, or a duplicate key
+	return nearest(strings.ToLower(strings.ReplaceAll(name, "_", "-")), names)
 }
 
 // valueOf returns a value of the file as the text that the flag takes. A list becomes its items with commas
@@ -176,12 +177,12 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 			return "", nil
 		}
 		if !strings.HasPrefix(node.Tag, "!!") || node.Tag == "!!binary" {
-			return "", fmt.Errorf("expected a plain value, without the tag %s", node.Tag)
+			return "", fmt.Errorf("expected a plain value, without the tag %s: quote a value that begins with !", node.Tag)
 		}
 		return node.Value, nil
 	case yaml.SequenceNode:
 		if !isList(flag.Value) {
-			return "", errors.New("expected a plain value, not a list")
+			return "", errors.New("expected a plain value, not a list: quote a value that begins with [")
 		}
 		items := make([]string, len(node.Content))
 		for i, item := range node.Content {
@@ -198,7 +199,7 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 		}
 		return strings.Join(items, ","), nil
 	}
-	return "", errors.New("expected a plain value or a list")
+	return "", errors.New("expected a plain value or a list: quote a value that begins with { or *")
 }
 
 // Print writes the settings in force as a file for --config.
