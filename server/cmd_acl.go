@@ -84,7 +84,7 @@ func aclLoad(c *connection, _ []string) reply.Value {
 	if c.server.cfg.ACLFile == "" {
 		return errACLLoad
 	}
-	lines, err := auth.ReadACLFile(c.server.cfg.ACLFile)
+	lines, err := auth.LoadACLFile(c.server.cfg.ACLFile, c.server.log.Logger)
 	if err != nil {
 		return errs.Line(err.Error())
 	}

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/json"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -165,11 +166,29 @@ func TestACLFile(t *testing.T) {
 		"user":       ":1: a line must begin with", "\nbilling on": ":2: a line must begin with", "user a on\nuser a off": ":2: user a has a line already: line 1",
 		"user a +nosuch": ":1: Error in ACL SETUSER modifier '+nosuch': Unknown command", "user a (~x": "Unmatched parenthesis",
 		"user a on # billing": ":1: a comment needs a line of its own", "user a on #billing team": ":1: a comment needs a line of its own",
-		"user a on #5e884898": "must be exactly 64 characters",
+		"user a on #5e884898": "must be exactly 64 characters", "user\u00a0a on": ":1: found a no-break space (U+00A0)",
+		"# a\u00a0b\nuser a on\u00a0>secret": ":2: found a no-break space", "user a on\n\ufeffuser b": ":2: found a zero-width space",
 	} {
 		if _, err := read(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
+	}
+}
+
+// TestNoBreakSpaceInPassword checks that a valid line keeps its meaning, with a warning at the start and at ACL LOAD.
+func TestNoBreakSpaceInPassword(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "users.acl")
+	if err := os.WriteFile(path, []byte("# a\u00a0b\nuser ops on >hunter\u00a0~* +@all\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var log lines
+	ts := serveFake(t, Config{ACLFile: path, Log: slog.New(slog.NewTextHandler(&log, nil))})
+	if err := ts.SeedUsers(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	dial(t, ts.addr).want("ACL LOAD", "+OK\r\n")
+	if got := log.String(); strings.Count(got, `line=2 hint="found a no-break space`) != 2 || strings.Contains(got, "hunter") {
+		t.Errorf("the log has:\n%s", got)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/internal/address"
+	"github.com/redfence/redfence/internal/oddspace"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -53,6 +54,9 @@ func (c *Config) unguarded(aclLines []string) (open []string) {
 			flag = "--seats "
 		}
 		remedy := "set REDFENCE_PASSWORD, --password-file, or --acl-file with the line \"user default off\""
+		if err := oddspace.Check(strings.Join(aclLines, " ")); err != nil {
+			remedy += " (in --acl-file, " + err.Error() + ")"
+		}
 		if restored {
 			remedy = "the restored default user has none. Replace the users by --acl-replace and an --acl-file with the line \"user default off\""
 		}

@@ -1,14 +1,18 @@
 package auth
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/bytesize"
+	"github.com/redfence/redfence/internal/oddspace"
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/secure"
@@ -16,6 +20,11 @@ import (
 
 // ReadACLFile implements server.ReadACLFile.
 func ReadACLFile(path string) ([]string, error) {
+	return LoadACLFile(path, slog.New(slog.DiscardHandler))
+}
+
+// LoadACLFile is ReadACLFile that logs each valid line with a no-break space. Names, patterns and passwords may have one, as in Redis.
+func LoadACLFile(path string, log *slog.Logger) ([]string, error) {
 	text, err := secure.ReadText(path)
 	if err != nil {
 		return nil, err
@@ -23,8 +32,11 @@ func ReadACLFile(path string) ([]string, error) {
 	var lines []string
 	known := map[string]int{}
 	for i, line := range strings.Split(strings.ReplaceAll(strings.ReplaceAll(string(text), "\r\n", "\n"), "\r", "\n"), "\n") {
-		words := acl.Fields(line)
-		fail := func(reason string) error { return fmt.Errorf("%s:%d: %s", path, i+1, reason) }
+		words, oddSpace := acl.Fields(line), oddspace.Check(line)
+		// The reason could quote a password that such a space has joined to the rule before it.
+		fail := func(reason string) error {
+			return fmt.Errorf("%s:%d: %w", path, i+1, cmp.Or(oddSpace, errors.New(reason)))
+		}
 		switch {
 		case len(words) == 0 || strings.HasPrefix(words[0], "#"):
 			continue
@@ -38,6 +50,9 @@ func ReadACLFile(path string) ([]string, error) {
 		rules := WithRedisUnits(words[2:])
 		if _, err := acl.NewUser(words[1]).With(rules, fsm.ACLCommands); err != nil {
 			return nil, fail(err.Error())
+		}
+		if oddSpace != nil {
+			log.Warn("an unusual space in --acl-file is taken as part of a name, pattern or password", "file", path, "line", i+1, "hint", oddSpace)
 		}
 		known[words[1]] = i + 1
 		lines = append(lines, strings.Join(append([]string{words[1]}, acl.HidePasswords(rules)...), " "))
@@ -93,7 +108,7 @@ func (a *Authenticator) SeedUsers(ctx context.Context) error {
 	if a.cfg.ACLFile == "" {
 		return nil
 	}
-	lines, err := ReadACLFile(a.cfg.ACLFile)
+	lines, err := LoadACLFile(a.cfg.ACLFile, a.cfg.Log)
 	if err != nil {
 		return err
 	}
