@@ -19,13 +19,22 @@ import (
 type parameter struct {
 	name string
 	get  func(*connection) string
-	set  func(*Server, string) error // nil: it can't be changed
+	set  func(*Server, string) error // nil: it can't be changed while the node runs
 }
 
 // fixed returns a parameter of Redis that has one value here. Setting it to that value is no
 // error.
 func fixed(name, value string) parameter {
-	return parameter{name: name, get: func(*connection) string { return value }}
+	return parameter{
+		name: name,
+		get:  func(*connection) string { return value },
+		set: func(_ *Server, text string) error {
+			if !strings.EqualFold(text, value) {
+				return fmt.Errorf("can't be changed: it is always '%s' in Redfence", value)
+			}
+			return nil
+		},
+	}
 }
 
 // number returns a parameter that holds a number from min to max. The optional apply is called after a change, and its error undoes it.
