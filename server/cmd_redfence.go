@@ -62,6 +62,9 @@ func redfenceStatus(c *connection, _ []string) reply.Value {
 	add("members", model.MemberList(st.Members))
 	add("fsync_ms", reply.Integer(st.Fsync.Milliseconds()))
 	add("failed_elections", reply.Integer(int64(st.FailedElections)))
+	if hint, age := c.server.stats.Misdirected.Recent(st.Members); hint != "" {
+		add("misdirected", reply.Pairs(reply.String("hint"), reply.String(hint), reply.String("age_ms"), reply.Integer(age.Milliseconds())))
+	}
 	return out
 }
 

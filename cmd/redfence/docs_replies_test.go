@@ -29,7 +29,9 @@ const (
 | | 'holder', 'by' | the client that held it, and the one that deleted, broke or flushed it |
 | | 'held-ms', 'lease-ms', 'stall-ms' | the time held, the length of the lease, and how long a stall of the cluster outlasted the lease |
 | an overrun, also | 'command', 'late-ms', 'grants' | the last late command of the holder; the time and the grants between the expiry and that command |
-| | 'next', 'next-token', 'overlap-ms' | the next holder, its token, and how long it held the lock before that command |
+| | 'overlap-ms' | how long the next holder held the lock before that command |
+| an overrun or an expiry, also | 'next', 'next-token' | the next holder and its token |
+| an expiry, also | 'next-after-ms' | the time from the end of the lease to the next grant |
 | a client | 'client-name', 'client-addr', 'client-library', 'node', 'user' | an unknown client is null |
 | a gap | 'events', 'from-ms', 'to-ms' | events that may be missing between two Unix times; a null start means all earlier time |
 
@@ -45,6 +47,7 @@ const (
 | | 'locks', 'locks_without_lease' | the number of keys by port, and of keys that never expire |
 | | 'memory_bytes', 'maxmemory' | the size of the data, and its limit |
 | | 'fsync_ms', 'lost_time_ms', 'failed_elections' | the current fsync time, time that pauses of the leader added to leases, and elections since a leader last served this node |
+| | 'misdirected' | present for 10 minutes after a Redlock client used the same port of several nodes: a 'hint' with the client and the right ports, and its 'age_ms' |
 | a member | 'node', 'version', 'leader', 'voter', 'priority' | its id, version, role and leader priority |
 | | 'raft', 'client', 'seats', 'http' | its addresses |
 | | 'lag', 'heard_ms', 'clock_offset_ms' | missing entries, time since its last reply, and how far its clock is ahead; null except on the leader |
@@ -58,14 +61,14 @@ func commandDetails(t *testing.T) string {
 	node := redis.NewClient(&redis.Options{Addr: redfencetest.Start(t, 1).Addr()})
 	defer node.Close()
 
-	history := model.History{Incidents: []model.Incident{{Event: model.Overrun, Holder: new(model.Client)}}, Gaps: []model.Gap{{}}}
-	wantFields(t, historyFields, fieldNames(history.Reply()))
+	history := model.History{Incidents: []model.Incident{{Event: model.Overrun, Holder: new(model.Client)}, {Event: model.Expire}}, Gaps: []model.Gap{{}}}
+	wantFields(t, historyFields, slices.Compact(slices.Sorted(slices.Values(fieldNames(history.Reply())))))
 
 	status := redis.NewMapStringInterfaceCmd(t.Context(), "REDFENCE", "STATUS")
 	if err := node.Process(t.Context(), status); err != nil {
 		t.Fatal(err)
 	}
-	names := append(fieldNames(model.MemberList([]replica.MemberStatus{{}})), "not_ready", "diverged") // a healthy node omits both
+	names := append(fieldNames(model.MemberList([]replica.MemberStatus{{}})), "not_ready", "diverged", "misdirected", "hint", "age_ms") // a healthy node omits these
 	wantFields(t, statusFields, slices.AppendSeq(names, maps.Keys(status.Val())))
 
 	text := historyFields + statusFields + "## Settings of CONFIG SET\n\n" +

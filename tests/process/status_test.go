@@ -41,14 +41,14 @@ func TestStatusNamesTheDead(t *testing.T) {
 	c := process.Start(t, 3)
 	dead := c.Leader()
 	left := c.Others(dead)
-	silent := func(n *process.Node, number int) bool {
+	down := func(n *process.Node, number int) bool {
 		out, _ := exec.Command(process.Binary(t), "status", "--addr", left[0].Client).CombinedOutput()
-		return strings.Count(string(out), "silent") == number && regexp.MustCompile(n.ID+` +silent`).MatchString(string(out))
+		return strings.Count(string(out), "down") == number && regexp.MustCompile(n.ID+` +down`).MatchString(string(out))
 	}
 	dead.Kill()
-	process.Until(t, "status calls the dead node silent, and no other", func() bool { return silent(dead, 1) })
+	process.Until(t, "status calls the dead node down, and no other", func() bool { return down(dead, 1) })
 	left[1].Kill()
-	process.Until(t, "status calls both dead nodes silent", func() bool { return silent(left[1], 2) })
+	process.Until(t, "status calls both dead nodes down", func() bool { return down(left[1], 2) })
 }
 
 // TestEventsAreCountedOnce: what a node reads in its log again when it starts happened before.

@@ -4,8 +4,10 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -16,6 +18,8 @@ import (
 const (
 	// HintEvery is the shortest time between two warnings.
 	HintEvery = time.Minute
+	// hintAgeMax is how long the status reports an attempt. The alert RedfenceMisdirectedLocks lasts as long.
+	hintAgeMax = 10 * time.Minute
 	// HintClientsMax is how many clients are counted by name, and HintLocksMax for how many locks a failed attempt is remembered.
 	HintClientsMax, HintLocksMax = 32, 1000
 )
@@ -29,6 +33,15 @@ type Misdirected struct {
 	partial  bool // the last warning lacked the addresses of a node
 	unlogged int64
 	asked    map[uint64]time.Time // when a client last failed to get a lock, by a hash of both: names may be long
+
+	latest atomic.Pointer[misdirectedAttempt]
+}
+
+// misdirectedAttempt omits the lock's name, since a user that may read the status may lack access to that key.
+type misdirectedAttempt struct {
+	client string
+	space  uint8
+	at     time.Time
 }
 
 var askedSeed = maphash.MakeSeed()
@@ -77,22 +90,38 @@ func (m *Misdirected) all() map[string]int64 {
 }
 
 // Note takes the event that a client, of this node or another, lists several nodes as
-// masters. The node that refused the lock logs it.
+// masters. Every node remembers it for Recent, and the node that refused the lock logs it.
 func (m *Misdirected) Note(e *fsm.Event, st replica.Status, log *slog.Logger) {
 	now := time.Now()
-	if !m.again(e.Name, e.Key, now) || e.Payload != st.Node {
+	if !m.again(e.Name, e.Key, now) {
 		return
 	}
-	var nodes []redlockcompat.Node
-	partial := false
-	for _, m := range st.Members {
-		nodes = append(nodes, redlockcompat.Node{Name: m.Node, Seats: m.Seats})
-		partial = partial || m.Client == ""
+	m.latest.Store(&misdirectedAttempt{client: strings.Clone(e.Name), space: e.Space, at: now})
+	if e.Payload != st.Node {
+		return
 	}
+	partial := slices.ContainsFunc(st.Members, func(m replica.MemberStatus) bool { return m.Client == "" })
 	times := m.count(e.Name, now, partial)
 	if times == 0 {
 		return
 	}
 	log.Warn("a Redlock client lists replicas of one keyspace as independent masters, and can never get a quorum; hint has the addresses to use",
-		"lock", e.Key, "times", times, "hint", redlockcompat.Hint(e.Name, e.Space, nodes))
+		"lock", e.Key, "times", times, "hint", seatHint(e.Name, e.Space, st.Members))
+}
+
+// Recent returns the hint for the latest attempt at any node, and its age. The hint is "" if there was none within hintAgeMax.
+func (m *Misdirected) Recent(members []replica.MemberStatus) (hint string, age time.Duration) {
+	latest := m.latest.Load()
+	if latest == nil || time.Since(latest.at) >= hintAgeMax {
+		return "", 0
+	}
+	return seatHint(latest.client, latest.space, members), time.Since(latest.at)
+}
+
+func seatHint(client string, space uint8, members []replica.MemberStatus) string {
+	var nodes []redlockcompat.Node
+	for _, m := range members {
+		nodes = append(nodes, redlockcompat.Node{Name: m.Node, Seats: m.Seats})
+	}
+	return redlockcompat.Hint(client, space, nodes)
 }

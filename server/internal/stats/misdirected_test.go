@@ -43,6 +43,14 @@ func TestHintOnceAMinute(t *testing.T) {
 		if n := m.all()["worker 192.0.2.1"]; n != 6 {
 			t.Errorf("%d were counted", n)
 		}
+		time.Sleep(hintAgeMax / 2)
+		if hint, age := m.Recent(st.Members); !strings.Contains(hint, "a:1, b:2") || age != hintAgeMax/2 {
+			t.Errorf("the status has %q, %v old", hint, age)
+		}
+		time.Sleep(hintAgeMax / 2)
+		if hint, _ := m.Recent(st.Members); hint != "" {
+			t.Errorf("the status still has %q", hint)
+		}
 	})
 }
 
@@ -83,7 +91,7 @@ func TestNoHintForARetry(t *testing.T) {
 		}
 		time.Sleep(HintEvery)
 		m.Note(&fsm.Event{Kind: fsm.QuorumAsked, Name: "worker", Key: "1", Payload: "n2"}, st, logger)
-		if log.Len() > 0 || len(m.all()) > 0 {
+		if hint, _ := m.Recent(nil); hint != "" || log.Len() > 0 || len(m.all()) > 0 {
 			t.Errorf("told %q, counted %v", &log, m.all())
 		}
 	})

@@ -20,6 +20,7 @@ func newClusterStatus() *cobra.Command {
 		Short: "Diagnose the nodes: quorum, faults, and how to fix them",
 		Long: `Diagnose a cluster: whether it has a quorum, which nodes are down and since when, and how to fix
 each fault. It also shows the leader, and each node's vote, lag and version. Any node can answer.
+It warns if healthy nodes refuse locks: at --maxmemory, or to a Redlock client with the wrong ports.
 
 Use this command when something is wrong, and between the steps of a rolling restart. For an
 overview of ports and lock counts, use redfence status.
@@ -101,6 +102,9 @@ func writeCluster(w io.Writer, st *Status, o *operator.Target) error {
 	}
 	if slow := st.slowStorage(); slow != "" {
 		fmt.Fprintf(w, "\n%s\n  If that lasts, see docs/operations.md#a-slow-disk\n", slow)
+	}
+	for _, warning := range st.grantWarnings(o) {
+		fmt.Fprintf(w, "\nwarning: %s\n", warning)
 	}
 	return nil
 }

@@ -72,6 +72,9 @@ func (st *Status) adopt(from *Status, names ...string) {
 	for _, name := range append(names, "members", "commit_index", "tokens", "locks", "locks_without_lease", "memory_bytes", "maxmemory") {
 		st.fields[name] = from.fields[name]
 	}
+	if misdirected, ok := from.fields["misdirected"]; ok { // a node of an older version reports none
+		st.fields["misdirected"] = misdirected
+	}
 	*st = *ParseStatus(st.fields)
 }
 
@@ -100,8 +103,7 @@ func gather(ctx context.Context, t *operator.Target) (*Status, error) {
 }
 
 // Diagnose returns the status of the cluster, with the state of each member. If the node that t chooses knows no leader, it takes leader
-// and term from a member that does. It asks each member that is silent towards the leader for the reason, and every member if there is
-// no leader.
+// and term from a member that does.
 func Diagnose(ctx context.Context, t *operator.Target) (*Status, error) {
 	st, err := gather(ctx, t)
 	if err != nil {
@@ -110,6 +112,13 @@ func Diagnose(ctx context.Context, t *operator.Target) (*Status, error) {
 	if st.Leader == "" {
 		st.findLeader(ctx, *t)
 	}
+	st.diagnoseMembers(ctx, *t)
+	return st, nil
+}
+
+// diagnoseMembers sets the state of each member. It asks those that are silent towards the leader for the reason, and all if there is no
+// leader.
+func (st *Status) diagnoseMembers(ctx context.Context, t operator.Target) {
 	var asked sync.WaitGroup
 	for i := range st.Members {
 		switch m := &st.Members[i]; {
@@ -120,13 +129,12 @@ func Diagnose(ctx context.Context, t *operator.Target) (*Status, error) {
 				m.State = stateCutOff
 			}
 		case m.State == stateDown || st.Leader == "":
-			asked.Go(func() { m.diagnose(ctx, *t, st) })
+			asked.Go(func() { m.diagnose(ctx, t, st) })
 		case !m.Leader && m.Heard < 0: // a follower's report has no health
 			m.State = stateUnknown
 		}
 	}
 	asked.Wait()
-	return st, nil
 }
 
 // findLeader adopts the status of the first other member that knows a leader.

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -43,9 +42,8 @@ follower. Without a leader it checks which nodes respond.`,
 			if asJSON {
 				return terminal.WriteJSON(cmd.OutOrStdout(), st.fields)
 			}
-			return writeStatus(cmd.OutOrStdout(), st, func(m *Member) bool {
-				return st.Leader == "" && m.Node != st.Node && isUnreachable(cmd.Context(), o, m)
-			})
+			st.diagnoseMembers(cmd.Context(), o)
+			return writeStatus(cmd.OutOrStdout(), st, &o)
 		},
 	}
 	o.Bind(cmd)
@@ -54,22 +52,7 @@ follower. Without a leader it checks which nodes respond.`,
 	return cmd
 }
 
-// isUnreachable reports whether a member doesn't answer. Without a leader, such members are what the quorum lacks. A member whose address
-// is unknown, or leads to another node from here, is unreachable.
-func isUnreachable(ctx context.Context, t operator.Target, m *Member) bool {
-	client, err := t.Member(m.Client).Connect(ctx)
-	if err != nil {
-		return true
-	}
-	defer client.Close()
-	if !operator.Answers(ctx, client) {
-		return true
-	}
-	own, err := StatusOf(ctx, t, m.Client)
-	return err == nil && own.Node != m.Node
-}
-
-func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error {
+func writeStatus(w io.Writer, st *Status, o *operator.Target) error {
 	if st.hasStartedDiverged() {
 		return writeUnloaded(w, st)
 	}
@@ -85,8 +68,8 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 		role, heard := m.Role(), "-"
 		if m.Diverged == replica.HashHalted {
 			role = stateHalted
-		} else if unreachable(&m) || !m.Leader && m.IsSilent() {
-			role = "silent"
+		} else if m.IsAway() && (m.State != stateUnknown || st.Leader == "") {
+			role = m.State
 		}
 		if m.Heard >= 0 {
 			heard = m.Heard.String()
@@ -118,6 +101,9 @@ func writeStatus(w io.Writer, st *Status, unreachable func(*Member) bool) error 
 	}
 	if slow := st.slowStorage(); slow != "" {
 		_, _ = fmt.Fprintf(w, "warning: %s\n", slow)
+	}
+	for _, warning := range st.grantWarnings(o) {
+		_, _ = fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 	_, _ = fmt.Fprintln(w)
 	columns, _ := terminal.Size(w)

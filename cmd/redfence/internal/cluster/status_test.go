@@ -56,9 +56,16 @@ func TestFullNodeIsHealthy(t *testing.T) {
 // TestAnotherNodeAtTheAddress checks a member whose address leads to the node that was asked, as a published port does inside a container.
 func TestAnotherNodeAtTheAddress(t *testing.T) {
 	n := redfencetest.Start(t, 1).Nodes[0]
+	own, err := StatusOf(t.Context(), operator.Target{}, n.Addr)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for id, want := range map[string]bool{n.ID: false, "dead": true} {
-		if got := isUnreachable(t.Context(), operator.Target{}, &Member{Member: model.Member{Node: id, Client: n.Addr}}); got != want {
-			t.Errorf("%s: unreachable is %v", id, got)
+		st := &Status{Cluster: own.Cluster, Members: []Member{{Member: model.Member{Node: id, Client: n.Addr}}}}
+		st.diagnoseMembers(t.Context(), operator.Target{})
+		var out strings.Builder
+		if err := writeStatus(&out, st, nil); err != nil || strings.Contains(out.String(), stateDown) != want {
+			t.Errorf("%s: got %v and:\n%s", id, err, &out)
 		}
 	}
 }
@@ -90,7 +97,7 @@ func TestStatusShowsClockOffsets(t *testing.T) {
 		st.Members = append(st.Members, Member{Member: m})
 	}
 	var out strings.Builder
-	if writeStatus(&out, st, func(*Member) bool { return false }) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
+	if writeStatus(&out, st, new(operator.Target)) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
 		t.Fatal("can't write the status")
 	}
 	for text, want := range map[string]int{"n1's clock": 0, "n2's clock is 1m0s ahead of TIME": 2, "n3's clock is 2s behind TIME": 2} {
@@ -119,7 +126,7 @@ func TestStatusShowsFaults(t *testing.T) {
 			m.diagnose(t.Context(), operator.Target{}, st)
 		}
 		var out strings.Builder
-		if writeStatus(&out, st, func(*Member) bool { return false }) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
+		if writeStatus(&out, st, new(operator.Target)) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
 			t.Fatal("can't write the status")
 		}
 		for text, want := range map[string]int{"can't serve: " + fault: 2, "2 of 3": 1, "down": 0, "start it": 0} {
@@ -141,7 +148,7 @@ func TestStatusShowsSlowStorage(t *testing.T) {
 	for fsync, want := range map[any]int{nil: 0, int64(99): 0, int64(150): 2} {
 		st := ParseStatus(map[any]any{"node": "n1", "fsync_ms": fsync})
 		var out strings.Builder
-		if writeStatus(&out, st, func(*Member) bool { return false }) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
+		if writeStatus(&out, st, new(operator.Target)) != nil || writeCluster(&out, st, new(operator.Target)) != nil {
 			t.Fatal("can't write the status")
 		}
 		if strings.Count(out.String(), "n1 has slow storage") != want {
