@@ -11,7 +11,7 @@ import (
 //go:embed report.html.tmpl
 var pageText string
 
-var pageTemplate = template.Must(template.New("report").Parse(pageText))
+var pageTemplate = template.Must(template.New("report").Funcs(template.FuncMap{"displayed": displayed}).Parse(pageText))
 
 // page is what the template shows.
 type page struct {
@@ -54,8 +54,7 @@ type bar struct {
 	System string
 	Class  string
 	Width  float64 // percent of the group's longest
-	Text   string
-	Range  string
+	speedCell
 }
 
 func (r *Report) html() ([]byte, error) {
@@ -70,12 +69,12 @@ func (r *Report) html() ([]byte, error) {
 	}
 	p.Rounds = "the figure is the median of the rounds"
 	if r.Quick {
-		p.Rounds = "each figure is of one round, shorter than a second: another run may say half or double. Without --quick there are more and longer ones"
+		p.Rounds = "each figure is from one round, shorter than a second: another run may differ by a factor of two. Without --quick there are more and longer ones"
 	}
 	p.Charts = []chart{
-		r.chart("Lock cycles a second", "Longer is better; a cycle is one lock and one release. A worker locks and releases a name of its own, again and again, through redsync; on the shared port the connections are spread over all nodes", "%.0f", (*SpeedRun).PerSecond),
-		r.chart("Acquire latency, median", "Milliseconds, shorter is better", "%.2f ms", p50),
-		r.chart("Acquire latency, slowest 1 %", "Milliseconds, shorter is better", "%.2f ms", p99),
+		r.chart("Throughput, lock cycles per second", "Longer is better; a cycle is one acquire and one release. Each worker loops on its own lock through redsync; on the shared port the connections are spread over all nodes", "%.0f", throughput),
+		r.chart("Acquire latency, p50", "Milliseconds, shorter is better", "%.2f ms", p50),
+		r.chart("Acquire latency, p99", "Milliseconds, shorter is better", "%.2f ms", p99),
 	}
 	var b bytes.Buffer
 	err := pageTemplate.Execute(&b, p)
@@ -147,25 +146,22 @@ func cellOf(v verdict, k FaultKind) faultCell {
 	return c
 }
 
-func (r *Report) chart(title, note, format string, figure func(*SpeedRun) float64) chart {
+func (r *Report) chart(title, note, format string, figure measure) chart {
 	c := chart{Title: title, Note: note}
 	for _, w := range r.workers() {
 		g := barGroup{Label: workersWord(w)}
 		longest := 0.0
 		for _, s := range r.Systems {
-			longest = max(longest, r.speedOf(s, w, figure).Median)
+			longest = max(longest, r.speedOf(s, w, format, figure).Median)
 		}
 		for _, s := range r.Systems {
-			v := r.speedOf(s, w, figure)
-			b := bar{System: s, Class: "plain", Text: fmt.Sprintf(format, v.Median)}
+			v := r.speedOf(s, w, format, figure)
+			b := bar{System: s, Class: "plain", speedCell: v}
 			if strings.HasPrefix(s, "Redfence") {
 				b.Class = "ours"
 			}
 			if longest > 0 {
 				b.Width = 100 * v.Median / longest
-			}
-			if v.Min != v.Max {
-				b.Range = fmt.Sprintf(format+" to "+format, v.Min, v.Max)
 			}
 			g.Bars = append(g.Bars, b)
 		}

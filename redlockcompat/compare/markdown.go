@@ -52,7 +52,7 @@ func (r *Report) markdown() string {
 	fmt.Fprintf(&b, "# Plain Redlock and Redfence, side by side\n\n")
 	fmt.Fprintf(&b, "%s run of %s, %.0f s, seed %d. Redfence %s, redis-server %s, redsync on go-redis; %s.\n",
 		r.mode(), r.Began.Format("2006-01-02 15:04 MST"), r.Took, r.Seed, r.Version, r.Redis, r.Machine)
-	b.WriteString("Every figure was counted in this run. The clients and all servers shared this one machine.\n\n## Faults\n\n")
+	b.WriteString("Every figure was measured in this run. The clients and all servers shared this one machine.\n\n## Faults\n\n")
 	b.WriteString("| fault |")
 	systems := r.faultSystems()
 	for _, s := range systems {
@@ -66,15 +66,15 @@ func (r *Report) markdown() string {
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString("\nA holder is in the resource from when its library said yes until the end of its lease as the library counts it.\n" +
-		"A gap is the longest time in which no client got a lock of its own.\n")
+	b.WriteString("\nA client is a holder from its acquire until it releases the lock, or its lease expires by its own clock.\n" +
+		"A gap is the longest time in which no client acquired an uncontended lock.\n")
 	for _, t := range r.tables() {
 		t.markdown(&b)
 	}
-	r.markdownSpeed(&b, "Lock cycles a second", "%.0f", (*SpeedRun).PerSecond)
+	r.markdownSpeed(&b, "Throughput, lock cycles per second", "%.0f", throughput)
 	r.markdownSpeed(&b, "Acquire latency, p50 in ms", "%.2f", p50)
 	r.markdownSpeed(&b, "Acquire latency, p99 in ms", "%.2f", p99)
-	return b.String()
+	return displayed(b.String())
 }
 
 func (t table) markdown(b *strings.Builder) {
@@ -85,8 +85,8 @@ func (t table) markdown(b *strings.Builder) {
 	}
 }
 
-func (r *Report) markdownSpeed(b *strings.Builder, title, format string, figure func(*SpeedRun) float64) {
-	fmt.Fprintf(b, "\n## %s\n\nMedian of the rounds, with the least and the greatest where there were several.\n\n| system |", title)
+func (r *Report) markdownSpeed(b *strings.Builder, title, format string, figure measure) {
+	fmt.Fprintf(b, "\n## %s\n\nMedian of the rounds, with the range if there were several.\n\n| system |", title)
 	workers := r.workers()
 	for _, w := range workers {
 		fmt.Fprintf(b, " %s |", workersWord(w))
@@ -95,10 +95,10 @@ func (r *Report) markdownSpeed(b *strings.Builder, title, format string, figure 
 	for _, s := range r.Systems {
 		fmt.Fprintf(b, "| %s |", s)
 		for _, w := range workers {
-			v := r.speedOf(s, w, figure)
-			fmt.Fprintf(b, " "+format, v.Median)
-			if v.Min != v.Max {
-				fmt.Fprintf(b, " ("+format+" to "+format+")", v.Min, v.Max)
+			cell := r.speedOf(s, w, format, figure)
+			b.WriteString(" " + cell.Text)
+			if cell.More != "" {
+				fmt.Fprintf(b, " (%s)", cell.More)
 			}
 			b.WriteString(" |")
 		}

@@ -2,9 +2,11 @@ package compare
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -76,19 +78,44 @@ func (r *Report) workers() []int {
 	return out
 }
 
-// speedOf is a figure of a system's runs with so many workers.
-func (r *Report) speedOf(system string, workers int, figure func(*SpeedRun) float64) span {
-	var values []float64
-	for _, run := range r.Speed {
-		if run.System == system && run.Workers == workers {
-			values = append(values, figure(run))
-		}
-	}
-	return spanOf(values)
+// measure returns a figure of a round, and whether the round has that figure.
+type measure func(*SpeedRun) (float64, bool)
+
+func throughput(r *SpeedRun) (float64, bool) { return r.PerSecond(), true }
+func p50(r *SpeedRun) (float64, bool)        { return r.P50, r.Cycles > 0 }
+func p99(r *SpeedRun) (float64, bool)        { return r.P99, r.Cycles > 0 }
+
+// speedCell is a figure over the rounds of one system and number of workers.
+type speedCell struct {
+	Median     float64 // 0 if no round has the figure
+	Text, More string  // the median; the range, and the rounds that lack the figure
 }
 
-func p50(r *SpeedRun) float64 { return r.P50 }
-func p99(r *SpeedRun) float64 { return r.P99 }
+// speedOf summarizes the rounds of a system with so many workers. format is that of one number.
+func (r *Report) speedOf(system string, workers int, format string, figure measure) speedCell {
+	var values []float64
+	rounds := 0
+	for _, run := range r.Speed {
+		if run.System == system && run.Workers == workers {
+			rounds++
+			if value, ok := figure(run); ok {
+				values = append(values, value)
+			}
+		}
+	}
+	if len(values) == 0 {
+		return speedCell{Text: "no cycle completed"}
+	}
+	var more []string
+	v := spanOf(values)
+	if v.Min != v.Max {
+		more = append(more, fmt.Sprintf(format+" to "+format, v.Min, v.Max))
+	}
+	if len(values) < rounds {
+		more = append(more, "no cycle in "+partOf(rounds-len(values), rounds)+" rounds")
+	}
+	return speedCell{v.Median, fmt.Sprintf(format, v.Median), strings.Join(more, "; ")}
+}
 
 // verdict is what a fault did to a system over all its runs.
 type verdict struct {

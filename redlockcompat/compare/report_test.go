@@ -52,7 +52,8 @@ func TestReportSaysWhatWasSeen(t *testing.T) {
 		"report.html": {
 			"two holders at once, up to 1234 ms", "2 times in 2 runs", "A &lt;crash&gt;", "libfaketime isn&#39;t installed",
 			"<b>two holders at once</b>", "in 1 of 2 experiments, for up to 1234 ms", "refused 67 times", "never two holders", "100 to 300", "longest gap 0.50 s", "one round, shorter than a second",
-			"<h2>Races without a winner</h2>", "<th>Redlock</th><td>1.5 % (3 of 200)</td>", "<td>1 of 2</td><td>2 of 70</td><td>1 of 68</td><td>101 ms</td>",
+			"<h2>Races without a winner</h2>", `<th>Redlock</th><td data-label="SET NX">1.5 % (3 of 200)</td>`, `<td class="bad" data-label="Redlock">`,
+			`>1 of 2</td><td data-label="failed acquires">2 of 70</td><td data-label="failed extends">1 of 68</td><td data-label="longest call">101 ms</td>`,
 		},
 	} {
 		b, err := os.ReadFile(filepath.Join(dir, file))
@@ -72,6 +73,42 @@ func TestReportSaysWhatWasSeen(t *testing.T) {
 	var back Report
 	if err := json.Unmarshal(b, &back); err != nil || len(back.Speed) != 4 || len(back.Runs) != 7 || len(back.Races) != 4 || len(back.Kills) != 2 {
 		t.Errorf("report.json has not every run: %v", err)
+	}
+}
+
+// wantPages checks how often the Markdown and the HTML of a report each have some texts.
+func wantPages(t *testing.T, r *Report, counts map[string]int) {
+	t.Helper()
+	html, err := r.html()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, page := range []string{r.markdown(), string(html)} {
+		for text, want := range counts {
+			if strings.Count(page, text) != want {
+				t.Errorf("want %q %d times in:\n%s", text, want, page)
+			}
+		}
+	}
+}
+
+func TestEmptyRoundHasNoLatency(t *testing.T) {
+	r := &Report{Systems: []string{"idle", "slow"}, Speed: []*SpeedRun{
+		{System: "idle", Seconds: 1}, {System: "slow", Seconds: 1}, {System: "slow", Seconds: 1}, {System: "slow", Seconds: 1, Cycles: 5, P50: 7, P99: 9},
+	}}
+	wantPages(t, r, map[string]int{"0.00": 0, "no cycle completed": 2, "7.00": 1, "9.00": 1, "(no cycle in 2 of 3 rounds)": 2, "(0 to 5)": 1})
+}
+
+func TestTermsOfPagesAndJSON(t *testing.T) {
+	r := &Report{
+		Systems: []string{redlock3}, Speed: []*SpeedRun{{System: redlock3, Seconds: 1}}, Runs: []*FaultRun{{System: redlock3}}, Kills: []*KillRun{{System: redlock3}},
+	}
+	for _, f := range faults {
+		r.Faults = append(r.Faults, FaultKind{Title: f.title, What: f.what})
+	}
+	wantPages(t, r, map[string]int{"kept": 0, "goes on": 0, "cut off": 0, "crashes and restarts": 1, "paused and resumed": 1})
+	if raw, err := json.Marshal(r); err != nil || !strings.Contains(string(raw), `"system":"Redlock, 3 masters, nothing kept"`) {
+		t.Errorf("report.json lacks the released name: %s, %v", raw, err)
 	}
 }
 

@@ -34,7 +34,7 @@ type Options struct {
 	Progress func(line string)
 }
 
-// Names of the systems, as the report shows them.
+// Names of the systems, as report.json has them. See displayed.
 const (
 	redlock3     = "Redlock, 3 masters, nothing kept"
 	redlock3Sync = "Redlock, 3 masters, fsync always"
@@ -130,7 +130,7 @@ type bench struct {
 
 func (b *bench) say(format string, args ...any) {
 	if b.Progress != nil {
-		b.Progress(fmt.Sprintf(format, args...))
+		b.Progress(displayed(fmt.Sprintf(format, args...)))
 	}
 }
 
@@ -138,7 +138,7 @@ func (b *bench) say(format string, args ...any) {
 func (b *bench) start(ctx context.Context) error {
 	lib := faketimeLibrary()
 	if lib == "" {
-		b.say("%s: the faults of clocks will not be run on redis-servers", noFaketime)
+		b.say("%s: skipping the clock faults on Redis", noFaketime)
 	}
 	for _, s := range []struct {
 		name    string

@@ -18,7 +18,7 @@ type SpeedRun struct {
 	Seconds float64 `json:"seconds"`
 	Cycles  int64   `json:"cycles"`
 	Failed  int64   `json:"failed"` // locks that were not had at the first try, and releases that failed
-	P50     float64 `json:"p50_ms"` // of what an acquire took
+	P50     float64 `json:"p50_ms"` // acquire latency; like P99, it is 0 and meaningless if Cycles is 0
 	P99     float64 `json:"p99_ms"`
 }
 
