@@ -88,7 +88,7 @@ func TestLocalClusterOutlivesANode(t *testing.T) {
 
 	syscall.Kill(pids[0], syscall.SIGKILL)
 	again := "n1 has stopped. To start it again: " + binary + " serve --node-id n1 "
-	if text := retry(func() (string, bool) { return said(), strings.Contains(said(), "To start it again") }); !strings.Contains(text, again) {
+	if text := retry(func() (string, bool) { return said(), strings.Contains(said(), "To start it again") }); !strings.HasPrefix(text, again) {
 		t.Errorf("after n1 was killed: %s", text)
 	}
 	if err := errors.Join(syscall.Kill(pids[1], 0), syscall.Kill(pids[2], 0)); err != nil {
