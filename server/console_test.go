@@ -85,13 +85,13 @@ func TestConsole(t *testing.T) {
 	eventually(t, func() bool { return strings.Contains(p.do("LOCK.INFO door")+look(t, ts, "?lock=door"), "dave") })
 
 	page := look(t, ts, "")
-	says(t, page, "n1 leader n2 follower n3 follower, silent for 1 min 00 s", "Database 2 (1 key)",
+	says(t, page, "n1 leader n2 follower n3 follower, down for 1 min 00 s", "Database 2 (1 key)",
 		"door exclusive lock billing owner alice nightly run 1 ", "readers shared lock billing owner r1 and 1 more", "plain exclusive lock billing owner bob", "no lease")
 	cluster := look(t, ts, "cluster")
 	if link := `<a href="https://10.0.0.2:8379/">n2</a>`; !strings.Contains(cluster, link) {
 		t.Errorf("the page lacks %s", link)
 	}
-	says(t, cluster, "Leader n1", "n2 follower reachable 1,234", "n3 follower silent for 1 min 00 s")
+	says(t, cluster, "Leader n1", "n2 follower reachable 1,234", "n3 follower down for 1 min 00 s")
 	says(t, look(t, ts, "events"), "UTC grant plain billing owner bob 4")
 	says(t, look(t, ts, "events?match=doo"), "UTC grant door billing owner alice 1")
 	if strings.Contains(page, "carol") && !strings.Contains(page, "database 2</small>") {

@@ -145,7 +145,7 @@ func viewMembers(st *replica.Status, proxied bool) (views []memberView) {
 		case v.Here:
 			v.Health = "this node"
 		case m.IsSilent():
-			v.Health, v.Bad = "silent for "+duration(m.Heard), true
+			v.Health, v.Bad = "down for "+duration(m.Heard), true
 		case m.Heard >= 0:
 			v.Health = "reachable"
 		}
