@@ -96,11 +96,7 @@ func (n *Node) assemble(ctx context.Context) (err error) {
 		n.fail(err)
 		select {} // if this returned, raft would panic over some errors
 	}
-	settings.OnHungAlone = func(hung bool) {
-		if err := n.ports.pause(hung); err != nil {
-			n.fail(err)
-		}
-	}
+	settings.OnHungAlone = n.ports.pause
 	var front atomic.Pointer[server.Server]
 	forwardEvents(&settings, &front)
 	frontSettings := n.cfg.serverConfig(advertised, n.certs.clients)

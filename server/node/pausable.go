@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"net"
 	"sync"
 
@@ -14,7 +15,8 @@ type pausable struct {
 
 	mu      sync.Mutex
 	changed sync.Cond
-	open    net.Listener // nil while it is paused, and after Close
+	open    net.Listener // nil while it is paused or its port is taken, and after Close
+	paused  bool
 	closed  bool
 }
 
@@ -25,44 +27,57 @@ func newPausable(ln net.Listener) *pausable {
 }
 
 // pause closes the socket, or opens it again.
-func (p *pausable) pause(paused bool) (err error) {
+func (p *pausable) pause(paused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.paused = paused
+	_ = p.update() // Accept tries again, and reports the error
+}
+
+// update opens or closes the socket, as paused and closed require. The lock is held.
+func (p *pausable) update() (err error) {
 	defer p.changed.Broadcast()
-	switch {
-	case paused && p.open != nil:
+	switch listens := !p.paused && !p.closed; {
+	case !listens && p.open != nil:
 		p.open, err = nil, p.open.Close()
-	case !paused && p.open == nil && !p.closed:
+	case listens && p.open == nil:
 		p.open, err = server.Listen(p.addr.String())
 	}
 	return err
 }
 
-// await returns the socket once it is open, or nil after Close.
-func (p *pausable) await() net.Listener {
+// await returns the socket once there is no pause.
+func (p *pausable) await() (net.Listener, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for p.open == nil && !p.closed {
+	for p.paused && !p.closed {
 		p.changed.Wait()
 	}
-	return p.open
+	if p.closed {
+		return nil, net.ErrClosed
+	}
+	err := p.update()
+	return p.open, err
 }
 
-// Accept waits for the next connection, also through a pause.
+// Accept waits for the next connection, also through a pause. It fails while another socket has the port; the server logs that and retries.
 func (p *pausable) Accept() (net.Conn, error) {
-	for ln := p.await(); ln != nil; ln = p.await() {
-		if conn, err := ln.Accept(); err == nil || ln == p.await() {
+	for {
+		ln, err := p.await()
+		if err != nil {
+			return nil, err
+		}
+		if conn, err := ln.Accept(); !errors.Is(err, net.ErrClosed) {
 			return conn, err
 		}
 	}
-	return nil, net.ErrClosed
 }
 
 func (p *pausable) Addr() net.Addr { return p.addr }
 
 func (p *pausable) Close() error {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.closed = true
-	p.mu.Unlock()
-	return p.pause(true)
+	return p.update()
 }

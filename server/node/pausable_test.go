@@ -14,11 +14,9 @@ import (
 	"github.com/redfence/redfence/tests/freeport"
 )
 
-// TestPortsOfAHungNode checks that new connections are refused while open ones go on, that the port returns, and that the node can stop
-// while its ports are closed.
-func TestPortsOfAHungNode(t *testing.T) {
-	var setHung func(bool)
-	addrs := freeport.Addrs(t, 1)
+// startPausable starts a node with two shared ports.
+func startPausable(t *testing.T) (addrs []string, setHung func(bool)) {
+	addrs = freeport.Addrs(t, 2)
 	redfencetest.Start(t, 1, func(cfg *node.Config) {
 		configure := cfg.ConfigureReplica
 		cfg.Listen, cfg.Seats = addrs, nil
@@ -28,6 +26,31 @@ func TestPortsOfAHungNode(t *testing.T) {
 			}
 		}
 	})
+	return addrs, setHung
+}
+
+// TestPortTakenDuringAStall checks that a node serves its other ports meanwhile, and listens again once the port is free.
+func TestPortTakenDuringAStall(t *testing.T) {
+	addrs, setHung := startPausable(t)
+	setHung(true)
+	other, err := net.Listen("tcp", addrs[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	setHung(false)
+	for _, addr := range []string{addrs[1], addrs[0]} {
+		conn := redis.NewClient(&redis.Options{Addr: addr, DialerRetries: 100})
+		if err := errors.Join(conn.Incr(t.Context(), "c").Err(), conn.Close()); err != nil {
+			t.Error(err)
+		}
+		other.Close()
+	}
+}
+
+// TestPortsOfAHungNode checks that new connections are refused while open ones go on, that the port returns, and that the node can stop
+// while its ports are closed.
+func TestPortsOfAHungNode(t *testing.T) {
+	addrs, setHung := startPausable(t)
 	for range 3 {
 		setHung(false)
 		conn := redis.NewClient(&redis.Options{Addr: addrs[0]})

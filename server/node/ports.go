@@ -78,15 +78,12 @@ func (ps ports) close() {
 }
 
 // pause makes the TCP ports for Redis clients refuse new connections, or accept them again.
-func (ps ports) pause(paused bool) error {
+func (ps ports) pause(paused bool) {
 	for _, p := range ps {
 		if ln, ok := p.Listener.(*pausable); ok {
-			if err := ln.pause(paused); err != nil {
-				return fmt.Errorf("--%s: %w", p.kind, err)
-			}
+			ln.pause(paused)
 		}
 	}
-	return nil
 }
 
 func (ps ports) addrs() (a Addrs) {
