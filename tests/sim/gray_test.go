@@ -130,6 +130,17 @@ func TestStalledLeaderIsReplaced(t *testing.T) {
 	}
 }
 
+// TestFormerLeaderIsNotReady checks that an election doesn't restart the time after which a node with stuck commands is not ready.
+func TestFormerLeaderIsNotReady(t *testing.T) {
+	withRoles(t, time.Millisecond, func(c *cluster, leader *node, followers []*node) {
+		c.setMTU(leader, smallMTU)
+		_ = leader.write(4000, 4400*time.Millisecond)
+		if c.wantWrites(100*time.Millisecond, followers...); leader.replica.Ready() == nil {
+			c.t.Error("the former leader is ready")
+		}
+	})
+}
+
 // TestFollowerWithABrokenLink checks that only that follower is not ready, that the leader stays, and that it names the link.
 func TestFollowerWithABrokenLink(t *testing.T) {
 	for want, fault := range map[string]func(c *cluster, l, f *node){

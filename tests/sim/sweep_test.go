@@ -152,6 +152,11 @@ func (s *sweep) longestOutage(lasts time.Duration, nodes ...*node) (longest time
 
 // TestSweep checks that a cluster that can commit can also elect (promise 7). After one fault, on any disks and links, every healthy node
 // grants locks again in time, and goes on doing so.
+//
+// A seed determines the cluster, its speeds and the fault. It doesn't determine raft's random timeouts, which come from the process's global
+// source and decide which node leads, nor the order of goroutines that wake at the same virtual time. So repeat a failed seed many times:
+//
+//	go test ./tests/sim -run TestSweep/seed=N, -seed N -count 200 -logs
 func TestSweep(t *testing.T) {
 	bubble.Parallel(t)
 	for s := *seed; s < *seed+uint64(*runs*sweepsPerRun); s++ {

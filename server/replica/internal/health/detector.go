@@ -53,6 +53,7 @@ type suspect struct {
 	probe      probe
 	trial      trial
 	polls      [2]tally // by Failure
+	campaigns  bool     // this node has won a poll; raft shows the next term only once that is on disk
 }
 
 // Step takes a view and an event, which calls another method or none, and returns what the node must do.

@@ -28,6 +28,7 @@ const (
 	SuccessorWriteMax = SlowWrite * 4 / 5     // a member's priority doesn't count
 	unreadyWrite      = SlowWrite * 8 / 5     // a follower is not ready
 	HungAfter         = SlowWrite * 10        // the node withdraws: see State.Hung
+	lateFor           = HungAfter * 2         // State.SlowDisk lasts; it covers the pauses of an election
 	unfitFor          = 20*SlowWrite + 2*Tick // after a slow append or CPU starvation; it covers the lease clock's next window of 10 s
 )
 

@@ -32,6 +32,7 @@ type Observation struct {
 	Appends, Deliveries             uint64 // count the begins and ends of appends and of a leader's messages: odd during one
 	Inflow                          uint64 // rises while a long message arrives
 	Loading, Replaying, OutOfMemory bool
+	SavesMembers                    bool // the state machine waits for the file of the members, as it does on the leader
 
 	Write                        string        // the oldest one in progress
 	WriteTime, AppendTime, Fsync time.Duration // of that write, of the append in progress, and of a recent fsync
@@ -47,6 +48,7 @@ type State struct {
 	Fault     string
 	WorkWaits bool // for the leader: see Detector.CheckProgress
 	Fit       bool // to lead; else the leader would transfer leadership to a node that loses it again
+	SlowDisk  bool // a recent write was slow, and none is Hung: work that waits for it is late, but will succeed
 	Resign    bool // transfer leadership now; only one State has it
 
 	// Hung means that the node neither sends nor answers heartbeats, and steps down. Raft would not notice a hung append, since heartbeats
@@ -98,7 +100,9 @@ type Monitor struct {
 	last                                        State
 	timer                                       timer
 	commands, commits, entries, catchUp, silent Meter
-	loadedAt, unfitUntil, slowUntil             time.Duration
+	unanswered                                  Meter         // like commands, but on the clock withLeader
+	withLeader                                  time.Duration // stands still while no leader is known
+	loadedAt, unfitUntil, slowUntil, lateUntil  time.Duration
 	covered, slowAppends                        uint64 // see Event.Covers; the last value of Appends at which a slow append counts
 	caughtUp, resignedInReplay                  bool
 }
@@ -161,6 +165,10 @@ func (m *Monitor) checkDisk(s *State) (slow string) {
 	}
 	blocked := s.WriteTime > HungAfter && s.Silence > lagMax || m.last.HungAlone && slow != ""
 	s.Hung, s.HungAlone = s.AppendTime > HungAfter, blocked && s.ServedBy != "" && s.ServedBy != m.Node
+	if s.WriteTime >= SlowWrite {
+		m.lateUntil = s.Now + lateFor
+	}
+	s.SlowDisk = s.Now < m.lateUntil && !s.Hung
 	return slow
 }
 
@@ -168,12 +176,17 @@ func (m *Monitor) checkProgress(s *State, slow string) {
 	leads, limit := s.Leader == m.Node, stuckCommits*slowCommit(m.Heartbeat)
 	follows := s.Leader != "" && !leads
 	commands := m.commands.StuckFor(s.Now, s.Batch, s.Batch != 0 && s.Leader != "")
+	if s.Leader != "" {
+		m.withLeader += s.Now - m.last.Now
+	}
+	// A new leader gets the full time before commands are refused, but only a result makes the node ready again.
+	unanswered := m.unanswered.StuckFor(m.withLeader, s.Batch, s.Batch != 0)
 	commits := m.commits.StuckFor(s.Now, s.Applied, leads && (s.Applied < s.Last || s.Appends%2 == 1))
 	entries := m.entries.StuckFor(s.Now, s.Deliveries+s.Inflow, follows) // it gets a message every second, if only an empty one
 	catchUp := m.catchUp.StuckFor(s.Now, 0, follows && m.covered != s.Lapses)
 	// A node that the leader doesn't serve is not ready, and gets no work that could wait.
 	s.WorkWaits = max(commands, commits, s.ReadDelay, s.Now-s.ServedAt) >= slowCommit(m.Heartbeat)-Tick || s.LinkSilence > SilenceMax
-	s.Refuses = s.Refuses || follows && commands > limit
+	s.Refuses = s.Refuses || follows && commands > max(limit, stuckCommits*s.Fsync)
 	switch {
 	case s.Hung:
 		s.Fault = fmt.Sprintf("the disk is slow or hung: %s has taken over %v", slow, HungAfter)
@@ -185,7 +198,7 @@ func (m *Monitor) checkProgress(s *State, slow string) {
 		s.Fault = fmt.Sprintf("it is behind: a snapshot or an entry has taken over %v", limit)
 	case entries > limit:
 		s.Fault = fmt.Sprintf("the link %s -> %s carries heartbeats but no entries: check its MTU and its packet loss", s.Leader, m.Node)
-	case follows && commands > limit:
+	case follows && unanswered > limit:
 		s.Fault = fmt.Sprintf("commands on the link %s -> %s have had no result for over %v", m.Node, s.Leader, limit)
 	case catchUp > limit/2:
 		s.Fault = "it is behind: new clients wait until it has caught up"

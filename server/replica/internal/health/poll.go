@@ -111,7 +111,7 @@ func (d *Detector) advance(f Failure, timeout time.Duration) bool {
 		if t.quorumAt = cmp.Or(t.quorumAt, d.view.Now); t.pending > 0 && !d.hasPassed(t.quorumAt, objectionWait) {
 			return true
 		}
-		d.out.Won, t.due = append(d.out.Won, p), false
+		d.out.Won, t.due, d.campaigns = append(d.out.Won, p), false, true
 		return false
 	case !t.sent && (own == Agrees || d.hasPassed(t.began, d.Patience())): // the probes of all voters time out side by side
 		t.sent, d.out.Polls = true, append(d.out.Polls, p)
@@ -148,7 +148,8 @@ func (d *Detector) Examine(p Poll) Opinion {
 // candidate's. Of two equal logs the higher id wins, in all versions.
 //
 // Logs can't be compared during a stall, since they grow, so ahead is 0. If the candidate lacks entries, its term still deposes the
-// leader, and raft's timers elect another node. A voter that has long found the stall gives way: its own poll has failed.
+// leader, and raft's timers elect another node. A voter that has long found the stall gives way: its own poll has failed. Two such
+// voters must not both win, since a split vote costs an election timeout.
 func (d *Detector) Answer(p Poll, candidate string, ahead int) Opinion {
 	stands := d.mayStand() && p.Leadership == d.of
 	if p.Failure == Stalled {
@@ -160,8 +161,10 @@ func (d *Detector) Answer(p Poll, candidate string, ahead int) Opinion {
 	case stands && cmp.Or(ahead, cmp.Compare(d.Node, candidate)) > 0:
 		d.polls[p.Failure].due = true
 		return Objects
-	case ahead > 0:
-		return Abstains // it can't be the candidate, and would refuse its vote
+	case ahead > 0 || p.Failure == Stalled && d.campaigns:
+		return Abstains // it would refuse its vote
+	case p.Failure == Stalled && d.Node < candidate: // their polls may have crossed
+		d.polls[Stalled].runs, d.polls[Stalled].due = false, false
 	}
 	return Agrees
 }

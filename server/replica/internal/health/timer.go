@@ -41,10 +41,11 @@ func (t *timer) observe(o *Observation, heartbeat time.Duration) Timeouts {
 		limit = min(2*limit, costMax)
 	}
 	cost := min(votesPerElection*max(syncsPerVote*o.Fsync, t.slowestVote), limit)
-	out := Timeouts{Follower: heartbeat, Candidate: heartbeat + cost, Cost: cost, Failures: failures}
+	wait := max(cost, min(votesPerElection*syncsPerVote*o.Fsync, costMax)) // a single stall doesn't count for Fsync
+	out := Timeouts{Follower: heartbeat, Candidate: heartbeat + wait, Cost: cost, Failures: failures}
 	if t.elections > 0 && o.Leader == "" {
 		// A voter waits for the other votes. If the candidate has lost, as for a short log, a voter becomes the next candidate.
-		out.Follower += cost / votesPerElection
+		out.Follower += wait / votesPerElection
 	}
 	return out
 }

@@ -38,7 +38,7 @@ func OwnDelay(a, b *Observation) time.Duration {
 	explains := b.ServedBy != "" && b.LinkSilence < wire.AliveInterval+Tick || b.AppendTime > 2*b.Fsync
 	appending := a.Appends == b.Appends && (a.Appends%2 == 1 && explains || a.Inflow != b.Inflow)
 	applying := a.Applied < a.Queued && (a.Applied == b.Applied || b.Replaying)
-	if appending || applying || b.OutOfMemory {
+	if appending || applying || b.SavesMembers || b.OutOfMemory {
 		return b.Mono - a.Mono
 	}
 	return max(b.Mono-a.Mono-TrialSample, 0)
@@ -71,7 +71,7 @@ func (d *Detector) startTrials() {
 // Tried records the result of the trial that some Actions have asked for.
 func (d *Detector) Tried(a Actions, failed bool) {
 	switch t := &d.trial; {
-	case a.Leadership != d.of:
+	case a.Leadership != d.of || d.campaigns: // barReplaced needs the finding
 		return
 	case !failed || !d.follows():
 		*t = trial{}
