@@ -40,7 +40,7 @@ type backup struct {
 // Backup begins a backup and returns its id for BackupPart. The backup has every write that any node had acknowledged before
 // the call. The error is ErrNoLeader, ErrClosed, or describes the problem.
 func (n *Node) Backup(ctx context.Context) (id string, err error) {
-	if err := n.CatchUp(ctx); err != nil {
+	if err := n.catchUp(ctx, false, n.members.WithDiskTimeout); err != nil {
 		return "", err
 	}
 	snap, hasCluster := n.state.Capture(), false

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/redfence/redfence/server/replica/internal/hashcheck"
 	"github.com/redfence/redfence/server/replica/peers"
@@ -30,7 +31,7 @@ func (n *Node) Verify(ctx context.Context) (index uint64, members []MemberHash, 
 	if err := n.closedError(); err != nil {
 		return 0, nil, err
 	}
-	if err := n.CatchUpNow(ctx); err != nil {
+	if err := n.catchUp(ctx, true, n.members.WithDiskTimeout); err != nil {
 		return 0, nil, err
 	}
 	round, err := n.hashes.Verify(ctx)
@@ -49,6 +50,9 @@ func (n *Node) newChecker() *hashcheck.Checker {
 		Raft: n.raft, State: n.state, Leader: n.leader, Counters: &n.counters, Log: n.log, Context: n.context, Spawn: n.spawn,
 		Ask:      func(node string, r hashcheck.Request) hashcheck.Answer { return n.members.AskHash(node, r) },
 		Diverged: n.haltDiverged,
+		WithDiskTimeout: func(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+			return n.members.WithDiskTimeout(ctx, timeout)
+		},
 	})
 }
 

@@ -11,7 +11,8 @@ import (
 
 // monitor has the node's health. Package health decides; this file observes and acts.
 type monitor struct {
-	state atomic.Pointer[health.State]
+	state        atomic.Pointer[health.State]
+	savesMembers atomic.Bool
 
 	mu sync.Mutex
 	health.Monitor
@@ -37,7 +38,7 @@ func (n *Node) observe(e health.Event) health.Observation {
 		Term: n.raft.Term(), Leader: n.raft.Leader(), ServedBy: n.servedBy(), Silence: n.raft.SinceContact(),
 		LinkSilence: n.follower.Silence(), ReadDelay: n.follower.ReadDelay(),
 		Applied: n.state.Applied(), Queued: n.raft.AppliedIndex(), Last: n.raft.LastIndex(),
-		Loading: n.Loading(), Replaying: n.state.IsReplaying(), OutOfMemory: n.replies.Exhausted(),
+		Loading: n.Loading(), Replaying: n.state.IsReplaying(), OutOfMemory: n.replies.Exhausted(), SavesMembers: n.monitor.savesMembers.Load(),
 	}
 	o.Batch, _ = n.producer.OldestBatch()
 	o.Write, o.WriteTime = n.watchdog.OldestWrite()

@@ -26,7 +26,7 @@ func (n *Node) Remove(ctx context.Context, node string) error {
 	if err := n.refusal(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+removalTime)
+	ctx, cancel := n.members.WithDiskTimeout(ctx, n.cfg.NoLeaderWait+removalTime)
 	defer cancel()
 	return n.members.Remove(ctx, node)
 }
@@ -38,7 +38,7 @@ func (n *Node) TransferLeadership(ctx context.Context, node string) (newLeader s
 	if err := n.refusal(); err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.NoLeaderWait+2*n.transferTimeout())
+	ctx, cancel := n.members.WithDiskTimeout(ctx, n.cfg.NoLeaderWait+2*n.transferTimeout())
 	defer cancel()
 	return n.members.TransferLeadership(ctx, node)
 }
@@ -47,9 +47,10 @@ func (n *Node) TransferLeadership(ctx context.Context, node string) (newLeader s
 func (n *Node) RaftAddr() string { return n.port.Address() }
 
 // TokenFloor returns the number above which this node would issue fencing tokens as a new leader: the last token that it has
-// applied, or the floor by its clock and Config.TokenFloor.
+// applied, or the floor by the cluster time and Config.TokenFloor.
 func (n *Node) TokenFloor() uint64 {
-	floor, _ := membership.TokenFloor(n.cfg.Wall(), n.cfg.TokenFloor) // 0 if the clock is not set
+	now, _ := n.wall.Now()
+	floor, _ := membership.TokenFloor(now, n.cfg.TokenFloor) // 0 if the clock is not set
 	n.state.View(func(s *fsm.State) { floor = max(floor, s.Tokens()) })
 	return floor
 }

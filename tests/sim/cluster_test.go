@@ -84,11 +84,11 @@ func newClusterOf(t *testing.T, rng *rand.Rand, size int) *cluster {
 	return c
 }
 
-// syncRaft is sync, except for truncations and the files of package peers. Those hold a mutex, and a wait for that stops virtual time.
+// syncRaft is sync, except for truncations. Those hold a mutex, and a wait for that stops virtual time.
 func (n *node) syncRaft() {
 	var callers [8]uintptr
 	for _, pc := range callers[:runtime.Callers(2, callers[:])] {
-		if name := runtime.FuncForPC(pc).Name(); strings.Contains(name, "/peers.") || strings.HasSuffix(name, ".DeleteRange") {
+		if strings.HasSuffix(runtime.FuncForPC(pc).Name(), ".DeleteRange") {
 			return
 		}
 	}

@@ -32,16 +32,22 @@ func (f *faults) unequal(*node) {
 	}
 }
 
-// fourthVoter adds a voter, goes on with faults, and removes it.
-func (f *faults) fourthVoter() {
+// newFourth returns a node that joins by way of a member once it starts.
+func (c *cluster) newFourth(member *node, rng *rand.Rand) *node {
 	const host = "10.0.0.4"
-	c := f.c
 	n := &node{
-		c: c, id: "n4", host: host, addr: host + ":6379", raft: host + ":7379", seat: 1, seatAddr: host + ":6381", join: c.nodes[0].raft,
-		disk: storage.NewMemory(), born: time.Now(), rate: 1, rng: rand.New(rand.NewPCG(f.rng.Uint64(), 0)),
+		c: c, id: "n4", host: host, addr: host + ":6379", raft: host + ":7379", seat: 1, seatAddr: host + ":6381", join: member.raft,
+		disk: storage.NewMemory(), born: time.Now(), rate: 1, rng: rng,
 	}
 	n.disk.Sync = n.syncRaft
 	c.nodes = append(c.nodes, n)
+	return n
+}
+
+// fourthVoter adds a voter, goes on with faults, and removes it.
+func (f *faults) fourthVoter() {
+	c := f.c
+	n := c.newFourth(c.nodes[0], rand.New(rand.NewPCG(f.rng.Uint64(), 0)))
 	f.unequal(n)
 	n.start()
 	c.until("there are four voters", func() bool { return c.voters() == 4 })

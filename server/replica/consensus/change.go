@@ -9,8 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// changeTimeout is how long a change of the membership may wait until raft takes it up.
-const changeTimeout = 3 * time.Second
+// changeTimeout is how long a change of the membership may wait until raft takes it up. Raft may write several batches of entries
+// first.
+const changeTimeout = 30 * time.Second
 
 // Apply proposes an entry. Its future has the result once this node's state machine has applied the entry.
 func (r *Raft) Apply(data []byte) raft.ApplyFuture {

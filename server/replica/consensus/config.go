@@ -73,8 +73,16 @@ func (r *Raft) SetTimeouts(follower, candidate, fsync time.Duration) error {
 	leads := r.IsLeader()
 	if leads { // a transfer's timeout must not shrink when heartbeatFactor ceases to apply
 		candidate += time.Duration((heartbeatFactor - 1) * float64(follower))
+		candidate += time.Duration(r.extension.Load())
 	}
 	return r.setTimeouts(leads && fsync < follower/slowAppendDivisor, follower, candidate)
+}
+
+// ExtendTransfers adds to the timeout of leadership transfers, until undo and then SetTimeouts are called. Raft must have started.
+func (r *Raft) ExtendTransfers(by time.Duration) (undo func()) {
+	r.extension.Add(int64(by))
+	_ = r.tune(func(c *raft.ReloadableConfig) { c.ElectionTimeout += by }) // a longer one is always valid
+	return func() { r.extension.Add(-int64(by)) }
 }
 
 // setTimeouts sets raft's timeouts. A leader's raft sends heartbeats at a tenth of the first one, so it is raised if the node's clock

@@ -17,6 +17,8 @@ type Raft struct {
 	running atomic.Pointer[raft.Raft]
 	tuning  sync.Mutex // of its configuration
 	ended   atomic.Pointer[endedTerm]
+
+	extension atomic.Int64 // see ExtendTransfers
 }
 
 // New returns a raft that has not started, for the node id. Changes that it proposes end with an error when stop is closed.

@@ -56,6 +56,13 @@ type request struct {
 	Padding        string                  `json:",omitempty"` // the answer repeats it
 }
 
+// waitsForDisks returns true if a request is answered after several fsyncs, and a retry would not help.
+func (r *request) waitsForDisks() bool { return r.Op == opPrepare || r.changesRoles() }
+
+// changesRoles returns true for a removal or a transfer. Sent again, the one would be refused because of itself, and the other would move
+// leadership twice.
+func (r *request) changesRoles() bool { return r.Op == opRemove || r.Op == opTransfer }
+
 // answer is the answer to a request. Every answer describes the node that gives it.
 type answer struct {
 	Error            string `json:",omitempty"`
@@ -71,11 +78,14 @@ type answer struct {
 	Applied          uint64                  `json:",omitempty"`       // index of the last entry that it has applied
 	Version          wire.Version            `json:"Speaks,omitempty"` // 0 before version 8
 	TokenFloor       uint64                  `json:"Tokens,omitempty"` // of its cluster, or that a new cluster should have
+	Wall             int64                   `json:",omitempty"`       // its wall clock, until it has agreed to a bootstrap
+	ConfiguredFloor  uint64                  `json:",omitempty"`       // its --token-floor, for the same time
 	Process          string                  `json:",omitempty"`       // random, another one at each start
 	ReplacedClusters []string                `json:"Ended,omitempty"`  // clusters that an operator gave up for this one
 	Active           bool                    `json:"Runs,omitempty"`   // it takes part in its cluster, or tries to
 	You              knowledge               // about the node that asks
 	Removed          bool                    `json:",omitempty"` // the node that asks is no member; only a leader says so
+	SlowDisk         bool                    `json:",omitempty"` // see Hooks.HasSlowDisk; false up to 0.5.0
 	Hash             hashcheck.Answer        `json:",omitzero"`
 	Padding          string                  `json:",omitempty"`
 }
@@ -92,13 +102,22 @@ func (m *Manager) ask(node, addr string, r *request) (*answer, error) {
 }
 
 func (m *Manager) askWithin(limit time.Duration, node, addr string, r *request) (*answer, error) {
-	ctx, cancel := context.WithTimeout(m.Context, limit)
+	return m.askUntil(m.Context, limit, node, addr, r)
+}
+
+// askUntil is ask with a limit for the dial and for the answer. The answer to a request that waits for disks may take until ctx ends.
+func (m *Manager) askUntil(ctx context.Context, limit time.Duration, node, addr string, r *request) (*answer, error) {
+	dial, cancel := context.WithTimeout(m.Context, limit)
 	defer cancel()
-	conn, err := m.Port.DialControl(ctx, node, addr)
+	conn, err := m.Port.DialControl(dial, node, addr)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
+	if r.waitsForDisks() {
+		limit += diskWaitMax
+		defer context.AfterFunc(ctx, func() { conn.Close() })()
+	}
 	conn.SetDeadline(time.Now().Add(limit))
 	r.Version = m.Version
 	if err := wire.WriteRequest(conn, r); err != nil {
@@ -116,31 +135,41 @@ func (m *Manager) askWithin(limit time.Duration, node, addr string, r *request) 
 
 // askLeader has the leader execute a request, whether that is this node or another one. If another node returns an error, its
 // answer is returned, too. Without a leader until ctx ends the error is producer.ErrNoLeader. If a removal or a transfer gets no
-// answer, the error is producer.ErrUnknownOutcome: sent again, the one would be refused because of itself, and the other would
-// move leadership twice.
+// answer by then, the error is producer.ErrUnknownOutcome.
 func (m *Manager) askLeader(ctx context.Context, r *request) (*answer, error) {
-	for {
-		if err := m.execute(r); !errors.Is(err, readindex.ErrNotLeader) {
+	for began := time.Now(); ; {
+		if err := m.executeUntil(ctx, r); !errors.Is(err, readindex.ErrNotLeader) {
 			return m.describe(), err
 		}
 		leader := m.Raft.Leader()
 		for _, addr := range m.Peers.Addresses(leader) {
-			timeout := controlTimeout
-			if end, ok := ctx.Deadline(); ok && r.Op == opTransfer { // it waits for several fsyncs
-				timeout = max(timeout, time.Until(end))
-			}
-			a, err := m.askWithin(timeout, leader, addr, r)
+			a, err := m.askUntil(ctx, controlTimeout, leader, addr, r)
 			if err == nil || a != nil && a.Error != readindex.ErrNotLeader.Error() {
 				return a, err
 			}
-			if unanswered := (*unansweredError)(nil); (r.Op == opRemove || r.Op == opTransfer) && errors.As(err, &unanswered) {
+			if unanswered := (*unansweredError)(nil); r.changesRoles() && errors.As(err, &unanswered) {
 				return nil, producer.ErrUnknownOutcome
 			}
 		}
 		sleep.For(retryWait, ctx.Done())
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || leader == "" && m.NoLeaderWait > 0 && time.Since(began) > m.NoLeaderWait+2*m.transferTimeout() {
 			return nil, producer.ErrNoLeader
 		}
+	}
+}
+
+// executeUntil is execute, but ceases to wait for a removal or a transfer when ctx ends. That goes on, as it would at another node.
+func (m *Manager) executeUntil(ctx context.Context, r *request) error {
+	if !r.changesRoles() || m.Leader.Term() == nil {
+		return m.execute(r)
+	}
+	result := make(chan error, 1)
+	go func() { result <- m.execute(r) }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return producer.ErrUnknownOutcome
 	}
 }
 
@@ -214,9 +243,10 @@ func (m *Manager) describe() *answer {
 		Node: id.Node, Disk: id.Disk, Cluster: id.Cluster, Phase: id.Phase, Seats: m.Seats, Members: m.Peers.All(),
 		Applied: m.State.Applied(), Version: m.Version, Process: m.process, ReplacedClusters: id.ReplacedClusters, TokenFloor: id.TokenFloor,
 	}
-	a.Active = m.Raft.HasStarted() && !m.IsHalted()
+	a.Active, a.SlowDisk = m.Raft.HasStarted() && !m.IsHalted(), m.ownDiskIsSlow()
 	if a.TokenFloor == 0 && !id.Phase.HasCluster() {
 		a.TokenFloor, _ = m.tokenFloor() // another node's clock may be right
+		a.Wall, a.ConfiguredFloor = m.Wall(), m.Config.TokenFloor
 	}
 	if id.Cluster != "" {
 		a.Seats = id.Seats

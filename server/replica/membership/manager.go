@@ -38,6 +38,9 @@ type Config struct {
 	Disk       storage.Disk
 	History    storage.History // at the start
 
+	// NoLeaderWait, unless it is 0, limits a request's wait for a leader, beside the time of two leadership transfers.
+	NoLeaderWait time.Duration
+
 	Self     *peers.Self
 	Peers    *peers.Store
 	Port     *connect.Port
@@ -69,6 +72,8 @@ type Hooks struct {
 	AnswerHash func(hashcheck.Request) hashcheck.Answer
 	// IsHung, if not nil, returns true while raft waits for a hung disk, and notices no change of the leader.
 	IsHung func() bool
+	// HasSlowDisk, if not nil, returns true if this node's writes have been slow lately, but don't hang.
+	HasSlowDisk func() bool
 	// TransferTimeout returns how long a leadership transfer may take. If it is nil, that is leader.HandOverTimeout.
 	TransferTimeout func() time.Duration
 	// Fatal ends the node.

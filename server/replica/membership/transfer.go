@@ -15,6 +15,13 @@ import (
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
+// A transfer has two steps: the successor writes the entries in flight, and then its term. Each gets the time of stepEntries entries, up to
+// stepMax, beyond the usual timeout.
+const (
+	stepEntries = 4
+	stepMax     = 12 * time.Second
+)
+
 // TransferError says why leadership was not transferred.
 type TransferError struct{ reason string }
 
@@ -69,6 +76,7 @@ func (m *Manager) transfer(node string) error {
 	case node != "" && !m.isAlive(t, node):
 		return &TransferError{node + " does not answer the leader: redfence cluster status says why"}
 	}
+	began := time.Now()
 	// A member that was asked in vain is asked again only after it has taken a new entry: see transport.Progress.
 	if err := propose(t, fsm.Entry{Kind: fsm.Batches}); err != nil {
 		if leader.IsEnded(err) {
@@ -76,16 +84,39 @@ func (m *Manager) transfer(node string) error {
 		}
 		return &TransferError{err.Error()}
 	}
-	timeout := leader.HandOverTimeout
-	if m.TransferTimeout != nil {
-		timeout = m.TransferTimeout().Round(time.Second)
+	if node != "" && !m.awaitLog(t, node) {
+		return &TransferError{fmt.Sprintf("no other node took over within %v: %s is behind", time.Since(began).Truncate(time.Second), node)}
 	}
+	// That entry has measured the disks that the transfer waits for.
+	step := min(stepEntries*time.Since(began), stepMax)
+	defer m.Raft.ExtendTransfers(step)()
+	timeout := (m.transferTimeout() + 2*step).Round(time.Second)
 	ctx, cancel := context.WithTimeout(m.Context, timeout)
 	defer cancel()
 	if err := m.Leader.HandOver(ctx, node); err != nil {
 		return &TransferError{fmt.Sprintf("no other node took over within %v: %v", timeout, err)}
 	}
 	return nil
+}
+
+// awaitLog waits until a member has the entries that are committed now, or the term ends. It returns false after a timeout. Raft's own wait
+// for that would hold up the clients.
+func (m *Manager) awaitLog(t *leader.Term, node string) bool {
+	ctx, cancel := m.WithDiskTimeout(m.Context, m.transferTimeout())
+	defer cancel()
+	for index := m.Raft.CommitIndex(); ctx.Err() == nil; {
+		if p, _ := m.Progress.Member(node, t.Number); p.Index >= index || !sleep.For(retryWait, t.Ended()) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Manager) transferTimeout() time.Duration {
+	if m.TransferTimeout == nil {
+		return leader.HandOverTimeout
+	}
+	return m.TransferTimeout().Round(time.Second)
 }
 
 // Reaches returns an error unless a member reaches all of some other ones. A leader asks before it hands over for a priority: behind a

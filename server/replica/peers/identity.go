@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"sync"
 	"sync/atomic"
 
 	"github.com/redfence/redfence/server/replica/storage"
@@ -79,15 +78,15 @@ type Settings struct {
 
 // Self keeps this node's identity in memory and on disk. It is safe for concurrent use.
 type Self struct {
-	mu   sync.Mutex // updates don't overlap
-	disk storage.Disk
-	id   atomic.Pointer[Identity] // as it is on disk
+	writing turn
+	disk    storage.Disk
+	id      atomic.Pointer[Identity] // as it is on disk
 }
 
 // OpenSelf reads the identity of a directory, or creates one if the directory is new. It returns an error if the
 // directory can't be used with the settings.
 func OpenSelf(d storage.Disk, set Settings) (*Self, error) {
-	s := &Self{disk: d}
+	s := &Self{disk: d, writing: newTurn()}
 	data, err := d.Read(IdentityFile)
 	switch {
 	case storage.IsNotExist(err):
@@ -159,8 +158,7 @@ func (s *Self) Get() Identity {
 
 // Update changes the identity. The change is on disk when Update returns; after an error the identity is as before.
 func (s *Self) Update(change func(*Identity)) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.writing.take()()
 	id := s.Get()
 	change(&id)
 	return s.save(id)

@@ -28,8 +28,10 @@ type Record struct {
 // Store keeps the disks and addresses of the members. It is on disk, because after a restart the state machine learns the
 // members only from a leader, and without their addresses no leader could be found. It is safe for concurrent use.
 type Store struct {
-	mu         sync.Mutex
-	disk       storage.Disk
+	disk    storage.Disk
+	writing turn
+
+	mu         sync.Mutex // not held during a write, since every handshake needs it
 	members    map[string]Record
 	configured map[string]string // addresses of the --cluster line
 	announced  map[string]string // addresses that members have announced since this start
@@ -39,7 +41,9 @@ type Store struct {
 
 // OpenStore reads the members from disk. configured are the addresses of the --cluster line by node id.
 func OpenStore(d storage.Disk, configured map[string]string, id Identity) (*Store, error) {
-	s := &Store{disk: d, members: map[string]Record{}, configured: configured, announced: map[string]string{}, hosts: map[string]string{}}
+	s := &Store{
+		disk: d, writing: newTurn(), members: map[string]Record{}, configured: configured, announced: map[string]string{}, hosts: map[string]string{},
+	}
 	data, err := d.Read(File)
 	switch {
 	case storage.IsNotExist(err):
@@ -180,33 +184,36 @@ func (s *Store) All() map[string]Record {
 // true, if it is not nil. It returns the nodes that have left or have another disk than before. After an error the file is behind, and
 // the node must end.
 func (s *Store) Merge(news map[string]Record, gone func(node string, r Record) bool) (changed []string, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	touched := false
+	defer s.writing.take()()
+	members, touched := s.All(), false
 	for node, r := range news {
-		old, ok := s.members[node]
+		old, ok := members[node]
 		if ok && (old == r || r.Index < old.Index) {
 			continue
 		}
 		if ok && old.Disk != r.Disk {
 			changed = append(changed, node)
 		}
-		s.members[node], touched = r, true
+		members[node], touched = r, true
 	}
-	for node, r := range s.members {
+	for node, r := range members {
 		if gone != nil && gone(node, r) {
-			delete(s.members, node)
+			delete(members, node)
 			changed, touched = append(changed, node), true
 		}
 	}
 	if !touched {
 		return nil, nil
 	}
-	data, err := json.MarshalIndent(s.members, "", "  ")
+	data, err := json.MarshalIndent(members, "", "  ")
 	if err != nil {
 		return nil, err
 	}
-	return changed, s.disk.Write(File, append(data, '\n'))
+	err = s.disk.Write(File, append(data, '\n'))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.members = members
+	return changed, err
 }
 
 // Apply takes over the members that the state machine has at an index. It returns the nodes that have left or have

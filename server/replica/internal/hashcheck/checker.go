@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -43,6 +44,8 @@ type Config struct {
 
 	// Ask sends a request to another member. It returns an empty answer if the member is unreachable, or doesn't know the request.
 	Ask func(node string, r Request) Answer
+	// WithDiskTimeout is context.WithTimeout, extended while a member has a slow disk.
+	WithDiskTimeout func(context.Context, time.Duration) (context.Context, context.CancelFunc)
 	// Diverged halts the node.
 	Diverged func(why error)
 }
@@ -50,8 +53,9 @@ type Config struct {
 // Checker runs the checks of one node. It is safe for concurrent use.
 type Checker struct {
 	Config
-	due      wake.Signal
-	outvoted uint64 // index of the last check if a quorum had another hash in it, else 0; only Run uses it
+	due       wake.Signal
+	verifying atomic.Int32 // calls of Verify in progress
+	outvoted  uint64       // index of the last check if a quorum had another hash in it, else 0; only Run uses it
 
 	mu        sync.Mutex
 	next      *fsm.Snapshot // waits for Run; a newer one replaces it

@@ -73,7 +73,11 @@ func (c *Checker) ask(node string, r Request) Answer {
 
 // collect returns the hashes of all members at an index. took is how long this node needed for its own.
 func (c *Checker) collect(index uint64, took time.Duration) Round {
-	ctx, cancel := context.WithTimeout(c.Context, answerWait+slowerMax*took)
+	withTimeout := context.WithTimeout // a slow member must not delay the halt of one that has diverged
+	if c.verifying.Load() > 0 {
+		withTimeout = c.WithDiskTimeout
+	}
+	ctx, cancel := withTimeout(c.Context, answerWait+slowerMax*took)
 	defer cancel()
 	members := c.Raft.Members()
 	r := Round{Index: index, Members: make([]Member, len(members))}
@@ -101,6 +105,10 @@ func (c *Checker) RequestCheck() {
 
 // Verify returns the result of a check that follows the entries that this node has applied. The error is ErrNotBegun or that of ctx.
 func (c *Checker) Verify(ctx context.Context) (Round, error) {
+	c.verifying.Add(1)
+	defer c.verifying.Add(-1)
+	disks, cancel := c.WithDiskTimeout(c.Context, beginTimeout)
+	defer cancel()
 	after, waited := c.State.Applied(), time.Duration(0)
 	for {
 		c.mu.Lock()
@@ -109,7 +117,7 @@ func (c *Checker) Verify(ctx context.Context) (Round, error) {
 		switch {
 		case last.Index > after:
 			return last, nil
-		case waited >= beginTimeout || c.hasHalted() || c.Context.Err() != nil:
+		case waited >= beginTimeout && !isRunning && disks.Err() != nil || c.hasHalted() || c.Context.Err() != nil:
 			return Round{}, ErrNotBegun
 		case !isRunning:
 			if waited%pollMax == 0 {
