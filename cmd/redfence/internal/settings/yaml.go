@@ -107,6 +107,8 @@ func lineError(line string) error {
 		return errors.New("invalid UTF-8: save the file as UTF-8, and check the line for accents and no-break spaces")
 	case strings.HasPrefix(strings.TrimLeft(line, " "), "\t"):
 		return errors.New("YAML allows no tab in the indentation: use spaces")
+	case strings.HasPrefix(line, "```"):
+		return errors.New("remove the Markdown code fence")
 	case !keyLine.MatchString(line) && !itemLine.MatchString(line):
 		return errNotMapping
 	case yaml.Unmarshal([]byte(line), new(yaml.Node)) == nil:

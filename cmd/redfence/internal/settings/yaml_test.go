@@ -20,6 +20,7 @@ func TestFileErrors(t *testing.T) {
 		"  pprof: no\nnode-id: n1":                       ":2: node-id: wrong indentation",
 		"seats:\n\t- a:1":                                ":2: seats: YAML allows no tab",
 		"node-id:n1\npprof: no":                          ":1: node-id: expected lines",
+		"```yaml\npprof: no\n```":                        ":1: remove the Markdown code fence",
 		"hunter":                                         ":1: expected lines",
 		"redfence:\n  listen: a:1":                       `:1: unknown setting "redfence": the file has no sections`,
 		"node-id:\u00a0n1\npprof: no":                    ":1: node-id: " + noBreak,
