@@ -259,7 +259,7 @@ var mutants = []mutant{
 	},
 	{
 		name: "election-timeout-is-fixed", promise: "P7", file: "server/replica/internal/health/timer.go",
-		find: "Candidate: heartbeat + cost", replace: "Candidate: heartbeat",
+		find: "Candidate: heartbeat + wait", replace: "Candidate: heartbeat",
 		pkg: "./tests/sim", run: "TestElectionOnSlowDisks",
 	},
 	{
