@@ -150,7 +150,10 @@ func stream(ctx context.Context, o *operator.Target, to, warnings io.Writer) err
 
 // fetch writes the parts of a new backup and returns their total size in bytes.
 func fetch(ctx context.Context, o *operator.Target, client *redis.Client, to io.Writer) (size int64, err error) {
-	id, err := client.Do(ctx, "redfence", "backup").Text()
+	id, err := o.Send(ctx, client, operator.DiskTimeout, "redfence", "backup")
+	if err != nil && ctx.Err() == nil {
+		return 0, err
+	}
 	for err == nil {
 		var part string
 		part, err = client.Do(ctx, "redfence", "backup", id).Text()

@@ -95,6 +95,8 @@ func (t *Target) explain(err error, timeout time.Duration) error {
 		err = fmt.Errorf("%w: redfence cluster status lists the members", err)
 	case strings.Contains(err.Error(), errtext.InvalidPlace):
 		err = errors.New(`invalid place: --after takes the "place" field of an event from redfence watch --json`)
+	case strings.HasPrefix(err.Error(), errtext.Loading):
+		err = fmt.Errorf("%w: this node is behind, as after a start or on a slow disk. Set --addr to the leader, or to all nodes", err)
 	case strings.HasPrefix(err.Error(), errtext.NoLeader):
 		err = fmt.Errorf("%w: redfence cluster status shows which nodes are missing", err)
 	}
