@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -246,7 +247,8 @@ func (t *Target) DoWithin(ctx context.Context, timeout time.Duration, args ...an
 // Send is DoWithin for a client of Connect. A node that is hung from the start fails within Timeout, however long timeout is.
 func (t *Target) Send(ctx context.Context, client *redis.Client, timeout time.Duration, args ...any) (any, error) {
 	if timeout > Timeout {
-		if _, err := t.Send(ctx, client, Timeout, "hello"); err != nil { // unlike PING, it needs no permission
+		_, err := t.Send(ctx, client, Timeout, "hello") // unlike PING, it needs no permission
+		if reply := redis.Error(nil); err != nil && (!errors.As(err, &reply) || IsLoginRefused(reply)) {
 			return nil, err
 		}
 	}
