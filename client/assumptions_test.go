@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -117,6 +119,13 @@ func TestUnreadReplyIsDropped(t *testing.T) {
 			}
 			time.Sleep(time.Minute) // for what the node still thinks about
 		})
+	}
+}
+
+// TestTimeoutOfACanceledCommand checks the error that go-redis v9.24 returns for a sent command: its outcome is unknown.
+func TestTimeoutOfACanceledCommand(t *testing.T) {
+	if err := errors.Join(context.Canceled, os.ErrDeadlineExceeded); fateOf(err) != unknown || !nodeFailed(err) {
+		t.Errorf("fate %v, node failed %v", fateOf(err), nodeFailed(err))
 	}
 }
 

@@ -78,8 +78,8 @@ func fateOf(err error) fate {
 		return answered
 	case errors.As(err, new(unheard)):
 		return unknown
-	case errors.Is(err, context.Canceled):
-		return refused // the driver says so of what it hasn't sent yet
+	case canceledUnsent(err):
+		return refused
 	case errors.As(err, &said):
 		return fateOfReply(said.Error())
 	case errors.As(err, &op) && op.Op == "dial":
@@ -88,10 +88,16 @@ func fateOf(err error) fate {
 	return unknown
 }
 
+// canceledUnsent reports whether the driver dropped a command before sending it, because its context was canceled. From v9.24 on, go-redis
+// also wraps context.Canceled around the timeout of a command that it has sent.
+func canceledUnsent(err error) bool {
+	return errors.Is(err, context.Canceled) && !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
 // nodeFailed reports whether err casts doubt on a node or on the connection to it. TRYAGAIN is about one command, and context.Canceled
 // about its caller.
 func nodeFailed(err error) bool {
-	return fateOf(err) != answered && !isFull(err) && !errors.Is(err, context.Canceled) && !strings.HasPrefix(err.Error(), errtext.TryAgain)
+	return fateOf(err) != answered && !isFull(err) && !canceledUnsent(err) && !strings.HasPrefix(err.Error(), errtext.TryAgain)
 }
 
 func fateOfReply(text string) fate {
