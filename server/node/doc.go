@@ -14,5 +14,6 @@
 //
 // Any number of nodes can run in one process. The package reads no environment variable, handles no signal, changes neither GOMAXPROCS
 // nor the garbage collector, and never exits the process: a node that fails stops, and [Node.Err] returns the cause. As with any import
-// of net/http/pprof and expvar, http.DefaultServeMux gets handlers under /debug; a node never serves that mux.
+// of net/http/pprof and expvar, http.DefaultServeMux gets handlers under /debug; a node never serves that mux. The import resets
+// the standard logger to its defaults, so configure that in package main.
 package node
