@@ -37,7 +37,7 @@ type Config struct {
 
 	Cluster    []replica.Peer // all nodes with their raft addresses; empty for a cluster of one
 	Join       string         // raft address of a member, for a node without data; excludes Cluster
-	TokenFloor uint64         // above which the fencing tokens of a new cluster begin
+	TokenFloor uint64         // raises the fencing tokens above it, permanently
 	Heartbeat  time.Duration  // time without a leader after which a follower starts an election
 	// LeaderPriority is 0 to replica.LeaderPriorityMax. A leader hands over to a node with a higher one.
 	LeaderPriority int

@@ -63,7 +63,7 @@ type Config struct {
 	// without data bootstraps a cluster of its own.
 	Cluster []Peer
 	Join    string
-	// TokenFloor is a number above which the fencing tokens begin if this node bootstraps a cluster. See
+	// TokenFloor is a number above which the fencing tokens continue once this node bootstraps or leads a cluster. See
 	// membership.TokenFloor.
 	TokenFloor uint64
 	// SkipUnreadable makes RestoreBackup and Recover leave out and log the unreadable records of a snapshot: see fsm.Salvage. A node

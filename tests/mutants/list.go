@@ -24,7 +24,7 @@ var mutants = []mutant{
 	},
 	{
 		name: "leader-serves-without-the-time", promise: "P2", file: "server/replica/leader/term.go",
-		find: "\tt.awaitClocks()\n", replace: "",
+		find: "knowsTime := t.awaitClocks()", replace: "knowsTime := true",
 		pkg: "./tests/sim", run: "TestTimeUnderFaults",
 	},
 	{

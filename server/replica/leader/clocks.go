@@ -29,36 +29,72 @@ func (t *Term) stamp() fsm.Stamp {
 	return fsm.Stamp{Term: t.Number, Now: at.Now, Wall: at.Wall, Agreed: at.Agreed}
 }
 
-// awaitClocks waits until this node knows the cluster time, for at most clocksWait.
-func (t *Term) awaitClocks() {
-	if t.l.WallClock.Resume() || !t.hasClocks() {
-		return
+// awaitClocks waits until this node knows the cluster time, for at most clocksWait. It returns false if the time may lag.
+func (t *Term) awaitClocks() bool {
+	if resumed := t.l.WallClock.Resume(); resumed || !t.hasClocks() {
+		return resumed
 	}
 	timeout := time.After(clocksWait)
 	for !t.l.agreeOnTime(true) {
 		select {
 		case <-t.l.sampled:
 		case <-t.end:
-			return
+			return false
 		case <-timeout:
 			t.l.Log.Warn("timed out waiting for a quorum of wall clocks that agree, TIME may lag", "timeout", clocksWait)
 			t.l.agreeOnTime(false)
+			return false
+		}
+	}
+	return true
+}
+
+// raiseTokensLater records the token floor again once the wall clocks of a quorum confirm the cluster time.
+func (t *Term) raiseTokensLater() {
+	for range sleep.Every(wire.AliveInterval, t.end) {
+		if !t.l.isTimeConfirmed() {
+			continue
+		}
+		record, due := t.l.Cluster()
+		if !due {
+			return
+		}
+		if _, err := t.Propose(fsm.Entry{Kind: fsm.Bootstrap, Bootstrap: record}); err == nil {
 			return
 		}
 	}
 }
 
-// agreeOnTime corrects the cluster time by the latest samples. It returns false if it needs more of them.
-func (l *Leader) agreeOnTime(starting bool) bool {
-	_, others := l.Raft.Voters()
-	p := wallclock.Poll{Voters: []wallclock.Sample{l.WallClock.Own()}, Quorum: (len(others)+1)/2 + 1, Starting: starting}
-	for _, node := range others {
-		if s := l.sampleOf(node); s != nil {
-			p.Voters = append(p.Voters, *s)
+// isTimeConfirmed reports whether the wall clocks of a quorum are within wallclock.Tolerance of the cluster time.
+func (l *Leader) isTimeConfirmed() bool {
+	_, agreed := l.WallClock.Now()
+	voters, missing := l.voterSamples()
+	for i := range voters {
+		if offset := l.WallClock.Offset(&voters[i]); max(offset, -offset) <= wallclock.Tolerance.Microseconds() {
+			missing--
 		}
 	}
+	return agreed && missing <= 0
+}
+
+// agreeOnTime corrects the cluster time by the latest samples. It returns false if it needs more of them.
+func (l *Leader) agreeOnTime(starting bool) bool {
+	p := wallclock.Poll{Starting: starting}
+	p.Voters, p.Quorum = l.voterSamples()
 	l.State.View(func(s *fsm.State) { p.Logged, p.Empty = s.Wall(), s.IsEmpty() })
 	return l.WallClock.Agree(p)
+}
+
+// voterSamples returns the usable samples of the voters, this node's first, and the size of a quorum.
+func (l *Leader) voterSamples() (samples []wallclock.Sample, quorum int) {
+	_, others := l.Raft.Voters()
+	samples = append(samples, l.WallClock.Own())
+	for _, node := range others {
+		if s := l.sampleOf(node); s != nil {
+			samples = append(samples, *s)
+		}
+	}
+	return samples, (len(others)+1)/2 + 1
 }
 
 // sampleOf returns a usable sample of a member's clocks, or nil.

@@ -152,9 +152,8 @@ func (m *Manager) initiate(nodes []string, states map[string]*answer) (bool, err
 			r.Seats = a.Seats // of the first node that has any
 		}
 		r.InitialMembers[node] = peers.Record{Disk: a.Disk, Raft: addrs[node]}
-		r.TokenFloor = max(r.TokenFloor, a.TokenFloor) // one of the clocks may be behind
 	}
-	if r.TokenFloor == 0 { // no node has a clock that is set
+	if r.TokenFloor = initialFloor(states); r.TokenFloor == 0 { // no node has a clock that is set
 		_, err := m.tokenFloor()
 		return false, err
 	}

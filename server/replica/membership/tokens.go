@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -25,6 +26,8 @@ var (
 	clockUntil = time.Date(2065, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
+func isSet(wall int64) bool { return wall > clockFrom.UnixMicro() && wall < clockUntil.UnixMicro() }
+
 // tokensBy returns how many tokens there are for the time from 1970 to a wall clock's time, in microseconds.
 func tokensBy(wall int64) uint64 {
 	u := uint64(max(wall, 0))
@@ -44,7 +47,7 @@ func tokensBy(wall int64) uint64 {
 // numbers with 14, so a script would round 100 tokens to one value.
 func TokenFloor(wall int64, configured uint64) (uint64, error) {
 	from := tokensBy(clockFrom.UnixMicro())
-	if at := time.UnixMicro(wall); at.After(clockFrom) && at.Before(clockUntil) {
+	if isSet(wall) {
 		byClock := tokensBy(wall)
 		if configured == 0 {
 			return byClock, nil
@@ -60,8 +63,28 @@ func TokenFloor(wall int64, configured uint64) (uint64, error) {
 
 func (m *Manager) tokenFloor() (uint64, error) { return TokenFloor(m.Wall(), m.Config.TokenFloor) }
 
+// initialFloor returns the token floor of a new cluster, or 0 if no initial member has one. It uses the median of the clocks that are
+// set, and the highest configured floor. A member that reports no clock has a fixed floor, or none.
+func initialFloor(members map[string]*answer) uint64 {
+	var walls []int64
+	var configured, fixed uint64
+	for _, a := range members {
+		if isSet(a.Wall) {
+			walls, configured = append(walls, a.Wall), max(configured, a.ConfiguredFloor)
+		} else {
+			fixed = max(fixed, a.TokenFloor)
+		}
+	}
+	if len(walls) == 0 {
+		return fixed
+	}
+	slices.Sort(walls)
+	floor, _ := TokenFloor(walls[len(walls)/2], configured) // fails only for a clock that is not set
+	return max(floor, fixed)
+}
+
 // ClusterRecord returns the record of a new cluster, with its id and the floor of its fencing tokens, for its first entry. A
-// later term gets one with a floor by the clock: if old copies of disks have made up the majority, more tokens were given than
+// later term gets one with a higher floor: if old copies of disks have made up the majority, more tokens were given than
 // the log knows of. It returns false if no record is due.
 func (m *Manager) ClusterRecord() (fsm.BootstrapRecord, bool) {
 	id, exists, last := m.Self.Get(), false, uint64(0)
@@ -71,7 +94,22 @@ func (m *Manager) ClusterRecord() (fsm.BootstrapRecord, bool) {
 		if last < ClockedTokens {
 			return fsm.BootstrapRecord{}, false
 		}
-		floor, _ = m.tokenFloor() // 0 if the clock is not set: then the tokens go on where they are
+		floor = m.termFloor(last)
 	}
 	return fsm.BootstrapRecord{Cluster: id.Cluster, Seats: id.Seats, Tokens: floor}, true
+}
+
+// termFloor returns the token floor of a new leader, and logs if the configured floor raises it above the last token. It uses the cluster
+// time: a leader's fast clock would raise the tokens above those of a later restore.
+func (m *Manager) termFloor(last uint64) uint64 {
+	now, agreed := m.Leader.WallClock.Now()
+	if !agreed {
+		now = 0
+	}
+	floor, _ := TokenFloor(now, m.Config.TokenFloor) // 0 without a time and a configured floor: the tokens stay where they are
+	if floor > max(last, tokensBy(now)) {
+		m.Log.Info("--token-floor raises the fencing tokens permanently; pass it to restore and recover too",
+			"from", last, "to", floor, "token_floor", m.Config.TokenFloor)
+	}
+	return floor
 }

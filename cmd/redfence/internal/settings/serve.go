@@ -72,7 +72,7 @@ func (c *Serve) clusterFlags(fs *pflag.FlagSet) {
 	c.priority.own = &c.LeaderPriority
 	fs.Var(&c.priority, PriorityFlag, fmt.Sprintf("preference for this node as the leader, 0 to %d: a leader transfers leadership to a healthy node with a higher one. Nodes that share their settings take a list, as in n1=2,n2=1", replica.LeaderPriorityMax))
 	fs.IntVar(&c.EntriesInFlight, "entries-in-flight", c.EntriesInFlight, fmt.Sprintf("maximum number of uncommitted log entries, 1 to %d; the leader's value applies. 0 adapts to the latency of the network and the disk", replica.EntriesInFlightMax))
-	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "the fencing tokens of a new cluster begin above this number + 32768 for each second since 2026. Without it they begin above 32768 for each second since 1970"+RoundedHelp)
+	fs.Uint64Var(&c.TokenFloor, "token-floor", 0, "raise fencing tokens above this number: in a new cluster at once, in an existing one when this node leads. This is permanent, so pass it to restore and recover too"+RoundedHelp)
 }
 
 func (c *Serve) authFlags(fs *pflag.FlagSet) {
