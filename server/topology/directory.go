@@ -63,6 +63,7 @@ type Directory struct {
 	up     map[string]bool         // nodes that answered the last survey, false if unready; nil before the first one
 	asked  time.Duration           // when the last survey began, by elapsed
 	survey chan struct{}           // closed at the end of the survey that runs, nil while none does
+	voters []string                // in the last view
 	leader string                  // the last one
 	named  string                  // the last node that was named in the place of that leader, "" for none
 	former string                  // the one before, until it answers; a leader that lost its place is usually dead
@@ -130,10 +131,11 @@ func (d *Directory) QuorumTimeout() time.Duration {
 // View returns the cluster as this node sees it now. It may wait for the other nodes, until ctx ends or for surveyWait.
 func (d *Directory) View(ctx context.Context) *View {
 	leader, silent := d.backend.Leader()
+	st := d.backend.Status()
 	if leader != "" { // there is nobody to ask without one
+		d.noteVoters(st.Members)
 		d.await(ctx)
 	}
-	st := d.backend.Status()
 	v := &View{
 		Self: d.self.Node, Cluster: st.Cluster, Term: st.Term, Index: st.CommitIndex, Master: leader,
 		Serves: len(st.Members) > 0 && !d.isLost(leader, silent), unready: d.IsUnready(),
@@ -177,6 +179,22 @@ func (d *Directory) node(m *replica.MemberStatus, leader string, v *View) Node {
 // isUp reports whether a node has answered lately, and is no leader whose place is empty or taken. The lock is held.
 func (d *Directory) isUp(node, leader string) bool {
 	return (d.up == nil || d.up[node]) && node != d.former && (leader != "" || node != d.leader)
+}
+
+// noteVoters makes the last survey stale if the voters have changed. A node that has joined since would count as down, and many drivers
+// keep the first list that they get.
+func (d *Directory) noteVoters(members []replica.MemberStatus) {
+	var voters []string
+	for i := range members {
+		if members[i].Voter {
+			voters = append(voters, members[i].Node)
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !slices.Equal(voters, d.voters) {
+		d.voters, d.asked = voters, d.elapsed()-2*staleAfter
+	}
 }
 
 // await starts a survey if one is due, and waits for it if the last one is stale.

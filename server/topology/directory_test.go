@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/server/replica"
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // cluster is a Backend of node n1 among three.
@@ -19,13 +20,14 @@ type cluster struct {
 	silent  time.Duration
 	answers []string // nil for an error
 	asked   int
+	joining int // nodes that are no members yet
 }
 
 func (c *cluster) Status() replica.Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	st := replica.Status{Node: "n1", Cluster: "c", Term: 7, CommitIndex: 9}
-	for i := 1; i <= 3; i++ {
+	for i := 1; i <= 3-c.joining; i++ {
 		node := fmt.Sprint("n", i)
 		st.Members = append(st.Members, replica.MemberStatus{
 			Node: node, Voter: true, Leader: node == c.leader, Raft: fmt.Sprintf("10.0.0.%d:7379", i), Client: fmt.Sprintf("10.0.0.%d:6379", i),
@@ -90,6 +92,20 @@ const (
 	second = `{"node":"n2","clients":["10.0.0.2:6379","tls://second:6380"],"sentinels":["10.0.0.2:26379"]}`
 	third  = `{"node":"n3","clients":["10.0.0.3:6379"]}`
 )
+
+// TestNewMembersAreListedAtOnce checks that a survey from before the joins doesn't hide the new nodes from the next client.
+func TestNewMembersAreListedAtOnce(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := &cluster{leader: "n1", answers: []string{}, joining: 2}
+		d, _ := directory(c)
+		d.View(t.Context())
+		c.joining = 0
+		c.set("n1", 0, second, third)
+		if got := summary(d.View(t.Context())); got != "10.0.0.1:6379 10.0.0.2:6379 10.0.0.3:6379" {
+			t.Errorf("the nodes are %s", got)
+		}
+	})
+}
 
 // TestMasterFollowsTheLeader checks that clients learn of the leader, and after its death of another node at once. A node that has lost its
 // cluster names no master to Sentinel clients.
