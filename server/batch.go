@@ -133,6 +133,11 @@ func (c *connection) writeReplies(replies []pendingReply, unanswered int, answer
 				c.noteError(r.value)
 				c.auditReply(r.spec, r.value)
 				c.server.warnIfOutOfMemory(r.value)
+				c.warnIfMissing(r.value)
+			} else if r.spec.Name == "exec" {
+				for _, v := range r.value.Elems {
+					c.warnIfMissing(v)
+				}
 			}
 		}
 		if !r.silent {

@@ -125,6 +125,7 @@ func (c *connection) rejectUnresolved(args []string, refusal reply.Value) {
 		return
 	}
 	c.noteScriptDebug(args)
+	c.warnIfMissing(refusal)
 	c.rejectCommand(fsm.Find(strings.ToLower(args[0])), refusal)
 }
 

@@ -4,24 +4,25 @@ package errtext
 
 // Prefixes of replies.
 const (
-	ClusterDown    = "CLUSTERDOWN "
-	NoLeader       = "CLUSTERDOWN no leader"
-	TryAgain       = "TRYAGAIN "
-	Loading        = "LOADING "
-	MasterDown     = "MASTERDOWN " // only Redis sends it
-	Moved          = "MOVED "
-	WaitLost       = "WAITLOST "
-	WaitFull       = "WAITFULL "
-	Unblocked      = "UNBLOCKED force"
-	NoAuth         = "NOAUTH"
-	WrongPass      = "WRONGPASS"
-	NoPerm         = "NOPERM"
-	NoAsync        = "NOPERM ASYNC "
-	MaxClients     = "ERR max number of clients reached" // the node's limit, or the user's quota
-	OutcomeUnknown = "ERR outcome unknown"
-	LeaseEnded     = "ERR lease ended before the grant could be answered"
-	Syntax         = "ERR syntax error"
-	UnknownCommand = "ERR unknown command " // the name follows in quotes
+	ClusterDown     = "CLUSTERDOWN "
+	NoLeader        = "CLUSTERDOWN no leader"
+	TryAgain        = "TRYAGAIN "
+	Loading         = "LOADING "
+	MasterDown      = "MASTERDOWN " // only Redis sends it
+	Moved           = "MOVED "
+	WaitLost        = "WAITLOST "
+	WaitFull        = "WAITFULL "
+	Unblocked       = "UNBLOCKED force"
+	NoAuth          = "NOAUTH"
+	WrongPass       = "WRONGPASS"
+	NoPerm          = "NOPERM"
+	NoAsync         = "NOPERM ASYNC "
+	MaxClients      = "ERR max number of clients reached" // the node's limit, or the user's quota
+	OutcomeUnknown  = "ERR outcome unknown"
+	LeaseEnded      = "ERR lease ended before the grant could be answered"
+	Syntax          = "ERR syntax error"
+	UnknownCommand  = "ERR unknown command " // the name follows in quotes
+	UnknownInScript = "ERR Unknown Redis command called from script"
 )
 
 // Substrings of replies.
