@@ -150,7 +150,7 @@ func stream(ctx context.Context, o *operator.Target, to, warnings io.Writer) err
 
 // fetch writes the parts of a new backup and returns their total size in bytes.
 func fetch(ctx context.Context, o *operator.Target, client *redis.Client, to io.Writer) (size int64, err error) {
-	id, err := o.Send(ctx, client, operator.DiskTimeout, "redfence", "backup")
+	id, err := o.SendSlow(ctx, client, operator.Timeout, "redfence", "backup")
 	if err != nil && ctx.Err() == nil {
 		return 0, err
 	}

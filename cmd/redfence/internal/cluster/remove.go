@@ -20,7 +20,7 @@ the quorum. Any other node can take the request.
 A node that has only lost its data needs no removal: start it with its old id.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := o.DoWithin(cmd.Context(), operator.DiskTimeout, "redfence", "remove", args[0]); err != nil {
+			if _, err := o.DoSlow(cmd.Context(), "redfence", "remove", args[0]); err != nil {
 				return err
 			}
 			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]string{"removed": args[0]}, args[0]+" is no longer a member\n")

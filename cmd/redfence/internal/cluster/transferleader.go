@@ -29,7 +29,7 @@ three times or more within an hour.`,
 				words = append(words, node)
 			}
 			before, _ := gather(cmd.Context(), &o) // the new leader may not know the priorities yet; the transfer reports any error
-			leader, err := o.DoWithin(cmd.Context(), operator.DiskTimeout, words...)
+			leader, err := o.DoSlow(cmd.Context(), words...)
 			if err != nil {
 				return err
 			}

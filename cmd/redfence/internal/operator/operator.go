@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -50,8 +49,6 @@ const (
 	addrDefault = "127.0.0.1:6379"
 	// Timeout bounds an operator's command, including the election of a leader.
 	Timeout = 10 * time.Second
-	// DiskTimeout bounds a command that a node ends by itself, up to a minute later on slow disks.
-	DiskTimeout = 2 * time.Minute
 	// NodeTimeout bounds the reply of a node if others can be asked instead.
 	NodeTimeout = time.Second
 	// pollInterval is the time between two requests of a command that waits.
@@ -241,17 +238,11 @@ func (t *Target) DoWithin(ctx context.Context, timeout time.Duration, args ...an
 		return nil, err
 	}
 	defer client.Close()
-	return t.Send(ctx, client, timeout, args...)
+	return t.send(ctx, client, timeout, args...)
 }
 
-// Send is DoWithin for a client of Connect. A node that is hung from the start fails within Timeout, however long timeout is.
-func (t *Target) Send(ctx context.Context, client *redis.Client, timeout time.Duration, args ...any) (any, error) {
-	if timeout > Timeout {
-		_, err := t.Send(ctx, client, Timeout, "hello") // unlike PING, it needs no permission
-		if reply := redis.Error(nil); err != nil && (!errors.As(err, &reply) || IsLoginRefused(reply)) {
-			return nil, err
-		}
-	}
+// send is DoWithin for a client of Connect.
+func (t *Target) send(ctx context.Context, client *redis.Client, timeout time.Duration, args ...any) (any, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := redis.NewCmd(ctx, args...)
