@@ -22,6 +22,8 @@ const (
 type query struct {
 	Selection model.Selection
 	From      time.Time
+	// NextHolders asks for the next holders of expiries. The console of 0.5.0 would show each as an overlap.
+	NextHolders bool
 }
 
 // Cluster is the part of the replica that a history needs.
@@ -32,7 +34,7 @@ type Cluster interface {
 
 // History returns the selected records of all nodes that answer. Without a leader it has those of this node. The caller sets Members.
 func (r *Recorder) History(ctx context.Context, sel model.Selection, now time.Time, cluster Cluster) model.History {
-	q := query{Selection: sel}
+	q := query{Selection: sel, NextHolders: true}
 	if sel.Since > 0 {
 		q.From = now.Add(-sel.Since)
 	}
@@ -92,6 +94,10 @@ func (p *page) filter(q *query, user *acl.User) {
 		if x.Event == model.Flush && !user.ReadsAllKeys(fsm.Match) {
 			p.Records[i] = new(*x)
 			p.Records[i].By = nil
+		}
+		if x.Event == model.Expire && !q.NextHolders {
+			p.Records[i] = new(*x)
+			p.Records[i].Next, p.Records[i].NextToken = nil, 0
 		}
 	}
 	p.Spans = slices.DeleteFunc(p.Spans, func(s span) bool { return s.To.Index < p.Dropped.Index })
