@@ -46,6 +46,7 @@ func TestDashH(t *testing.T) {
 	}
 	for _, line := range []string{
 		"run door -h locks -- true", "-h locks run door -- true", "cluster status --check -h host", "-h host -p 1 status", "status -h=host", "status -h127.0.0.1",
+		"run door -h -- true", // an empty $HOST
 	} {
 		expect(t, exit.Usage, line, "use --addr host:port")
 	}

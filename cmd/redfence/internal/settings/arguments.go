@@ -56,7 +56,7 @@ func isHelpRequest(root *cobra.Command, line []string) bool {
 func checkShorthand(cmd *cobra.Command, args []string) error {
 	written, isFlag := strings.CutPrefix(args[0], "-")
 	name, _, _ := strings.Cut(written, "=")
-	isBare := written == "h" && (len(args) == 1 || strings.HasPrefix(args[1], "-"))
+	isBare := written == "h" && (len(args) == 1 || strings.HasPrefix(args[1], "-")) && !slices.Contains(args, "--")
 	const noValue = "-h prints the help and takes no value"
 	switch {
 	case !isFlag:
