@@ -86,7 +86,10 @@ func syntaxError(fs *pflag.FlagSet, file, text string, err error) error {
 			continue
 		}
 		place, key := fmt.Sprintf("%s:%d", file, i+1), firstWord.FindString(lines[i])
-		if n := len(before.Content); n > 0 && itemLine.MatchString(lines[i]) {
+		if n := len(before.Content); itemLine.MatchString(lines[i]) {
+			if n == 0 {
+				return fmt.Errorf("%s: %w", place, errNotMapping)
+			}
 			key = before.Content[n-2].Value
 		}
 		if fs.Lookup(strings.ToLower(key)) != nil {
