@@ -234,7 +234,9 @@ func TestNameOfTheLogIsDurable(t *testing.T) {
 			d := newDirectory(t)
 			synced := false
 			afterFileOp = func(op fileOp, path string, _ int64, _ []byte) error {
-				synced = synced || op == opSync && path == d.dir && exists(d.Path(LogName(kind)))
+				if op == opSync && path == d.dir && exists(d.Path(LogName(kind))) { // the high-water mark syncs on another goroutine
+					synced = true
+				}
 				return nil
 			}
 			s := openStores(t, d, kind)
