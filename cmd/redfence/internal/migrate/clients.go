@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -106,19 +108,28 @@ func (m *migration) clients(s *server) (clients []connection, err error) {
 	return clients, err
 }
 
-// connections returns the lines of CLIENT LIST. If CLIENT ID is denied, the command's own is one that has just sent CLIENT.
+// connections returns the lines of CLIENT LIST: that of the command's own connection, and the others.
 func (s *server) connections() (self connection, others []connection, err error) {
-	id, noID := s.do("client", "id")
+	id, _ := s.do("client", "id")
 	list, err := s.do("client", "list")
-	for line := range strings.Lines(list.Str) {
-		c := pairs(strings.TrimSpace(line), " ", "=")
-		if c["id"] == strconv.FormatInt(id.Int, 10) || noID != nil && self == nil && c["idle"] == "0" && strings.HasPrefix(c["cmd"], "client") {
-			self = c
-		} else {
-			others = append(others, c)
-		}
-	}
+	self, others = parseConnections(list.Str, id.Int)
 	return self, others, err
+}
+
+// parseConnections separates the connection with an id from the others. The id is 0 if CLIENT ID is denied: then it takes the one that
+// sent CLIENT LIST last. That one's idle time can be 1, since Redis counts whole seconds.
+func parseConnections(list string, id int64) (self connection, others []connection) {
+	leastIdle := math.MaxInt
+	for line := range strings.Lines(list) {
+		c := pairs(strings.TrimSpace(line), " ", "=")
+		idle, _ := strconv.Atoi(c["idle"])
+		hasListed := c["cmd"] == "client|list" || c["cmd"] == "client" // Redis 6 names no subcommand
+		if c["id"] == strconv.FormatInt(id, 10) || id == 0 && hasListed && idle <= leastIdle {
+			self, leastIdle = c, idle
+		}
+		others = append(others, c)
+	}
+	return self, slices.DeleteFunc(others, func(c connection) bool { return maps.Equal(c, self) })
 }
 
 // hasNoCommand reports whether a reply of ACL GETUSER permits no command, not even in a selector.
