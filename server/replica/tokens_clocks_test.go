@@ -142,27 +142,33 @@ func (s *clockSequence) restore() {
 	s.startAll()
 }
 
-// TestTokensOfOldDisksWithASlowClock checks that old disks raise their tokens as soon as a quorum of right clocks runs.
+// TestTokensOfOldDisksWithASlowClock checks that old disks raise their tokens before the first grant if the slow clock is behind their
+// log, and otherwise as soon as a quorum of right clocks runs.
 func TestTokensOfOldDisksWithASlowClock(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		c := newCluster(t, 3)
-		old := []string{c.copyData(0), c.copyData(1), c.copyData(2)}
-		time.Sleep(time.Minute) // virtual: the age of the copies
-		if _, err := c.nodes[0].TransferLeadership(t.Context(), ""); err != nil {
-			t.Fatal(err)
-		}
-		last := c.nextToken()
-		for i := range c.nodes {
-			c.kill(i)
-			c.cfgs[i].Dir = old[i]
-		}
-		c.cfgs[0].Wall = wallAhead(-time.Hour)
-		c.start(0)
-		c.start(1)
-		c.ready()
-		c.start(2)
-		eventually(t, 3*time.Second, "a higher token", func() bool { return c.nextToken() > last })
-	})
+	const age = time.Minute // of the copies
+	for _, lag := range []time.Duration{age / 2, 2 * age, time.Hour, 20 * 365 * 24 * time.Hour} {
+		runInVirtualTime(t, lag.String(), func(t *testing.T) {
+			c := newCluster(t, 3)
+			old := []string{c.copyData(0), c.copyData(1), c.copyData(2)}
+			time.Sleep(age) // virtual
+			if _, err := c.nodes[0].TransferLeadership(t.Context(), ""); err != nil {
+				t.Fatal(err)
+			}
+			last := c.nextToken()
+			for i := range c.nodes {
+				c.kill(i)
+				c.cfgs[i].Dir = old[i]
+			}
+			c.cfgs[0].Wall = wallAhead(-lag)
+			c.start(0)
+			c.start(1)
+			if token := c.nextToken(); lag > age && token <= last {
+				t.Errorf("token %d after %d", token, last)
+			}
+			c.start(2)
+			eventually(t, 3*time.Second, "a higher token", func() bool { return c.nextToken() > last })
+		})
+	}
 }
 
 // TestTokenFloorOfOneInitialMember checks that the median of the clocks doesn't outvote a floor that only one node has.

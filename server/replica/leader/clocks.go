@@ -49,6 +49,9 @@ func (t *Term) awaitClocks() bool {
 	return true
 }
 
+// TimeReached returns wallclock.Clock.Reached for the latest samples.
+func (l *Leader) TimeReached() int64 { return l.WallClock.Reached(l.voterSamples()) }
+
 // raiseTokensLater records the token floor again once the wall clocks of a quorum confirm the cluster time.
 func (t *Term) raiseTokensLater() {
 	for range sleep.Every(wire.AliveInterval, t.end) {

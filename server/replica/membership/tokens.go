@@ -99,13 +99,10 @@ func (m *Manager) ClusterRecord() (fsm.BootstrapRecord, bool) {
 	return fsm.BootstrapRecord{Cluster: id.Cluster, Seats: id.Seats, Tokens: floor}, true
 }
 
-// termFloor returns the token floor of a new leader, and logs if the configured floor raises it above the last token. It uses the cluster
-// time: a leader's fast clock would raise the tokens above those of a later restore.
+// termFloor returns the token floor of a new leader, and logs if the configured floor raises it above the last token. It doesn't use the
+// leader's own clock: a fast one would raise the tokens above those of a later restore.
 func (m *Manager) termFloor(last uint64) uint64 {
-	now, agreed := m.Leader.WallClock.Now()
-	if !agreed {
-		now = 0
-	}
+	now := m.Leader.TimeReached()
 	floor, _ := TokenFloor(now, m.Config.TokenFloor) // 0 without a time and a configured floor: the tokens stay where they are
 	if floor > max(last, tokensBy(now)) {
 		m.Log.Info("--token-floor raises the fencing tokens permanently; pass it to restore and recover too",

@@ -38,6 +38,28 @@ func (c *Clock) Agree(p Poll) bool {
 	return true
 }
 
+// Reached returns the latest time that has certainly come if the wall clocks of a quorum are right, or 0 without a cluster time. It is
+// later than the cluster time if that lags: a clock behind the cluster time is wrong, so one fewer of the others can be.
+func (c *Clock) Reached(voters []Sample, quorum int) int64 {
+	now, agreed := c.Now()
+	if !agreed {
+		return 0
+	}
+	var ahead []int64
+	for i := range voters {
+		if offset := c.Offset(&voters[i]); offset < -tolerance {
+			quorum--
+		} else if offset > 0 {
+			ahead = append(ahead, offset)
+		}
+	}
+	if quorum < 1 || len(ahead) < quorum {
+		return now
+	}
+	slices.Sort(ahead)
+	return now + ahead[len(ahead)-quorum]
+}
+
 // adoptNewest takes the cluster time of the node that has learned it last. A node that was cut off may have missed a step.
 func (c *Clock) adoptNewest(now int64, samples []Sample) {
 	for _, s := range samples {
