@@ -50,6 +50,7 @@ func TestDashH(t *testing.T) {
 	} {
 		expect(t, exit.Usage, line, "use --addr host:port")
 	}
+	expect(t, exit.Usage, "run door du -h dir", "put -- before")
 	for _, line := range []string{"run door -- du -h dir", "run --note -h door -- true"} {
 		if err := settings.CheckArguments(cli.NewRoot(version), strings.Fields(line)); err != nil {
 			t.Errorf("%s: %v", line, err)

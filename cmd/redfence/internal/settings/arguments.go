@@ -67,6 +67,8 @@ func checkShorthand(cmd *cobra.Command, args []string) error {
 		return nil
 	case isServe(cmd):
 		return fmt.Errorf("%s: %s", noValue, redisDirectives["bind"])
+	case cmd.Name() == "run" && !slices.Contains(args, "--"):
+		return fmt.Errorf("%s: %s, and put -- before the command to run", noValue, redisCLIFlags["host"])
 	case cmd.Flags().Lookup("addr") != nil:
 		return fmt.Errorf("%s: %s", noValue, redisCLIFlags["host"])
 	}
