@@ -28,7 +28,7 @@ type keySearch struct {
 	name       string
 	matches    []keyMatch
 	unfinished []int  // databases, the one of --db first
-	reason     string // why they are unfinished
+	reason     string // the limit or error that ended the search
 }
 
 type keyMatch struct {
@@ -52,7 +52,7 @@ func searchKeys(ctx context.Context, c *operator.Conn, name string) *keySearch {
 	return s
 }
 
-// run reads a page of each database in turn, so that a large one doesn't hide the others. It returns why it has stopped early, or "".
+// run reads a page of each database in turn, so that a large one doesn't hide the others. It returns the reason for an early stop, or "".
 func (s *keySearch) run(ctx context.Context, scans []*lockScan) (reason string) {
 	deadline := time.Now().Add(searchTimeout)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
@@ -94,7 +94,7 @@ func (s *keySearch) add(db int, locks []*lock) bool {
 	return found == len(s.matches)
 }
 
-// text says where the search has looked, and what it has found. s may be nil.
+// text describes the searched databases and the matches. s may be nil.
 func (s *keySearch) text() string {
 	if s == nil {
 		return ""
