@@ -70,3 +70,29 @@ func TestOlderNodeGetsNoNextHolder(t *testing.T) {
 		t.Errorf("sent %+v, kept %+v", p.Records, x)
 	}
 }
+
+func TestHandoverRing(t *testing.T) {
+	var table handovers
+	expect := func(id uint64, want int) {
+		t.Helper()
+		got := 0
+		if table.remove(id, func(*handover) bool { got++; return true }); got != want {
+			t.Fatalf("name %d has %d handovers, want %d", id, got, want)
+		}
+	}
+	const names, stride = 3 * RecordsMax, 8 // the stride makes names share chains
+	for i := range uint64(names) {
+		table.add(handover{id: i * stride})
+	}
+	for i := range uint64(names) {
+		if i >= names-RecordsMax {
+			expect(i*stride, 1)
+		}
+		expect(i*stride, 0)
+	}
+	if n := testing.AllocsPerRun(2*chainMax, func() { table.add(handover{id: 1}) }); n != 0 {
+		t.Errorf("%v allocations for an expiry", n)
+	}
+	expect(1, chainMax)
+	expect(1, 0)
+}

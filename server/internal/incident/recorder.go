@@ -62,7 +62,7 @@ func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond 
 // New returns a Recorder with the saved journals. It logs and ignores those that it can't read.
 func New(cfg Config) *Recorder {
 	r := &Recorder{cfg: cfg, log: ratelog.New(cfg.Log), counts: newCounts(cfg.MetricsPrefixes)}
-	r.expiries.byID, r.handovers.byID = map[uint64][]*expiry{}, map[uint64][]*handover{}
+	r.expiries.byID = map[uint64][]*expiry{}
 	r.entry.appliedAt = time.Now()
 	if cfg.Dir != "" {
 		r.load()
@@ -81,7 +81,7 @@ func (r *Recorder) Applied(res *fsm.Result, replayed bool) {
 	defer r.mu.Unlock()
 	seen := &res.Observed
 	if seen.Previous > r.entry.index { // the entries that a snapshot has skipped may have had the next grant
-		clear(r.handovers.byID)
+		clear(r.handovers.chains[:])
 	}
 	r.entry = entry{instant{seen.Now, seen.Wall}, res.Index, time.Now(), seen.Majority, replayed}
 	for i := range r.journals {
@@ -157,7 +157,7 @@ func (r *Recorder) observation(o *fsm.Observation) {
 	case fsm.LeaseExpired:
 		at := instant{r.entry.lease - o.Overdue, r.entry.wall - o.Overdue}
 		r.expiries.add(id, o, at)
-		r.handovers.add(&handover{id: id, index: r.entry.index, token: o.Token, expired: at, reader: o.Reader})
+		r.handovers.add(handover{id: id, index: r.entry.index, token: o.Token, expired: at, reader: o.Reader})
 		x := r.newRecord(model.Expire, o.DB, o.Key)
 		x.Token, x.Holder, x.Held, x.Lease = o.Token, clientOf(o.Client), micros(o.Held), micros(o.Lease)
 		x.Stall = stallOf(o.Overdue)
