@@ -52,7 +52,7 @@ func searchKeys(ctx context.Context, c *operator.Conn, name string) *keySearch {
 	return s
 }
 
-// run reads a page of each database in turn, so that a large one doesn't hide the others. It returns the reason for an early stop, or "".
+// run reads a page of each database in turn, so that a large one can't use up the limit. It returns the reason for an early stop, or "".
 func (s *keySearch) run(ctx context.Context, scans []*lockScan) (reason string) {
 	deadline := time.Now().Add(searchTimeout)
 	ctx, cancel := context.WithDeadline(ctx, deadline)

@@ -108,7 +108,7 @@ func (m *migration) clients(s *server) (clients []connection, err error) {
 	return clients, err
 }
 
-// connections returns the lines of CLIENT LIST: that of the command's own connection, and the others.
+// connections returns the lines of CLIENT LIST: the command's own connection, and the other connections.
 func (s *server) connections() (self connection, others []connection, err error) {
 	id, _ := s.do("client", "id")
 	list, err := s.do("client", "list")
@@ -116,7 +116,7 @@ func (s *server) connections() (self connection, others []connection, err error)
 	return self, others, err
 }
 
-// parseConnections separates the connection with an id from the others. The id is 0 if CLIENT ID is denied: then it takes the one that
+// parseConnections finds the own connection in a list by its id. The id is 0 if CLIENT ID is denied: then it takes the one that
 // sent CLIENT LIST last. That one's idle time can be 1, since Redis counts whole seconds.
 func parseConnections(list string, id int64) (self connection, others []connection) {
 	leastIdle := math.MaxInt

@@ -39,7 +39,7 @@ func (c *Clock) Agree(p Poll) bool {
 }
 
 // Reached returns the latest time that has certainly come if the wall clocks of a quorum are right, or 0 without a cluster time. It is
-// later than the cluster time if that lags: a clock behind the cluster time is wrong, so one fewer of the others can be.
+// later than the cluster time if that lags: a clock behind the cluster time is wrong, so one fewer of the other clocks can be.
 func (c *Clock) Reached(voters []Sample, quorum int) int64 {
 	now, agreed := c.Now()
 	if !agreed {
