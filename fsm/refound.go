@@ -1,8 +1,11 @@
 package fsm
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
-// Refounding is what makes the state of a backup that of a new cluster.
+// Refounding describes the new cluster that Refound creates from a backup.
 type Refounding struct {
 	Cluster string // the new one's id
 	Node    string // its only member
@@ -10,17 +13,18 @@ type Refounding struct {
 	Wall    int64  // microseconds since 1970
 }
 
-// Refound begins a new cluster with the state of a backup. Keys, locks and what their leases had left
-// are as they were; of the former members, and of the commands that waited for an answer through them,
-// nothing is left. An error changes nothing.
+// Refound begins a new cluster with the state of a backup. It keeps keys, locks and their remaining leases, and drops the former
+// members and their blocked commands. An error changes nothing.
 func (s *State) Refound(r *Refounding) error {
 	switch {
-	case s.cluster.Cluster == "" || s.applied == 0 || s.applied >= refoundIndexMax:
-		return fmt.Errorf("it is of no cluster that could go on: entry %d of %q", s.applied, s.cluster.Cluster)
+	case s.cluster.Cluster == "" || s.applied == 0:
+		return errors.New("the data is from a node that had not yet joined a cluster: use a later backup, or another node's data")
+	case s.applied >= refoundIndexMax:
+		return fmt.Errorf("the log index %d is too high to restore: it must be below %d", s.applied, uint64(refoundIndexMax))
 	case r.Tokens <= s.tokens:
-		return fmt.Errorf("fencing tokens can't go on above %d: the backup has come to %d", r.Tokens, s.tokens)
+		return fmt.Errorf("the token floor %d is too low: it must be above the last fencing token, %d", r.Tokens, s.tokens)
 	case r.Tokens > TokenFloorMax:
-		return fmt.Errorf("fencing tokens can't go on above %d: %d is the most", r.Tokens, uint64(TokenFloorMax))
+		return fmt.Errorf("the token floor %d is too high: the maximum is %d", r.Tokens, uint64(TokenFloorMax))
 	}
 	clear(s.members)
 	clear(s.producers)
@@ -30,7 +34,7 @@ func (s *State) Refound(r *Refounding) error {
 	s.voters = Membership{Index: 1, Voters: []string{r.Node}}
 	s.cluster.Cluster, s.tokens = r.Cluster, r.Tokens
 	s.clock.wall = max(s.clock.wall, r.Wall)
-	// Who watches locks and goes on after a place of the old cluster is told that it missed something.
+	// A watcher that resumes from a position of the old cluster sees this gap, and learns that it has missed events.
 	s.applied += RefoundGap
 	return nil
 }
