@@ -66,7 +66,7 @@ const (
 	// A grant that is given up is released in the background until the cluster has
 	// answered, for at most cleanUpMax. A request whose reply was lost may still be on
 	// its way: the release is repeated until strayMax has passed in which the node answered.
-	// An answer that the caller didn't wait for is, at first, waited for during lateFirst.
+	// Before the first release, the clean-up waits up to lateFirst for the reply to the abandoned request.
 	cleanUpMax = 5 * time.Minute
 	lateFirst  = 100 * time.Millisecond
 	strayEvery = time.Second

@@ -22,11 +22,11 @@ func command(args ...any) call {
 type answer struct {
 	value any
 	err   error
-	from  *node         // the last that was asked
-	sent  time.Duration // when that try began
-	// strays are the nodes of tries before it that may have been executed, or may yet be.
+	from  *node         // the node of the last attempt
+	sent  time.Duration // when that attempt began
+	// strays are the nodes of earlier attempts that may have been executed, or may yet be.
 	strays []*node
-	// late has what the last try comes to, if ctx ended before its node had answered.
+	// late delivers the result of the last attempt. It is nil unless ctx was done before the node replied.
 	late <-chan result
 }
 

@@ -81,8 +81,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	return res, nil
 }
 
-// bootstrap stores the id of the cluster and its number of seats. A second Birth only raises the number above which fencing tokens
-// go on.
+// bootstrap stores the id of the cluster and its number of seats. A second Bootstrap entry only raises the token floor.
 func (s *State) bootstrap(b *BootstrapRecord) {
 	s.tokens = max(s.tokens, min(b.Tokens, TokenFloorMax))
 	if s.cluster.Cluster != "" {

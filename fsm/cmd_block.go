@@ -62,8 +62,8 @@ func runUnwait(c *call) reply.Value {
 	return reply.Truth(waits)
 }
 
-// Timeout is after how many milliseconds a blocking command ends that Resolve
-// found right and that began to wait; 0 is never.
+// Timeout returns the timeout of a blocking command in milliseconds, or 0 if it has none. The command must have passed Resolve and
+// begun to wait.
 func Timeout(args []string) int64 {
 	at, name := len(args)-1, ascii.Lower(args[0])
 	if name == "lock.acquire" || name == "lock.acquireall" {

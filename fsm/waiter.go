@@ -40,7 +40,7 @@ func IsWaiting(a *Answer) bool { return a.Value.Kind == Waits.Kind && a.Value.St
 type waiter struct {
 	arrival   uint64 // first come, first served
 	producer  uint64 // id of the producer that sent the command
-	requestID uint64 // unique for the producer: see Command.Ticket
+	requestID uint64 // unique for the producer: see Command.RequestID
 	db        *database
 	args      []string
 	client    Client

@@ -52,8 +52,8 @@ func (l *Lobby) Enter(conn io.Closer) *Guest {
 	return g
 }
 
-// Attend says that the guest has said what it wants, and isn't closed for others until Dismiss. It
-// answers false if that has happened already.
+// Attend marks the connection as active, so that the lobby doesn't evict it for a new one until Dismiss. It returns false if the
+// connection is already gone.
 func (g *Guest) Attend() bool {
 	g.lobby.mu.Lock()
 	defer g.lobby.mu.Unlock()
@@ -64,7 +64,7 @@ func (g *Guest) Attend() bool {
 	return !g.gone
 }
 
-// Dismiss ends what Attend began: the guest is silent again.
+// Dismiss marks the connection as idle again, so that the lobby may evict it.
 func (g *Guest) Dismiss() {
 	g.lobby.mu.Lock()
 	defer g.lobby.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 
 const (
 	// heartbeatsPerTimeout is how many heartbeats a leader sends in the followers' timeout, so that a pause of two thirds of it
-	// goes unnoticed. They go to all followers at once, with the clock's ticks. Raft's own, ten to twenty by a timer for each
-	// follower, woke an idle node 150 times a second.
+	// goes unnoticed. They go to all followers at once, with the clock's ticks. Raft's own timers send ten to twenty to each
+	// follower, which would wake an idle node 150 times a second.
 	heartbeatsPerTimeout = 3
 	// requestsPerWrite is how often raft is asked for heartbeats during one write of its log: a quarter of what its queue holds.
 	requestsPerWrite = 16

@@ -11,8 +11,8 @@ import (
 
 // Defaults and limits of Config, which describes the settings.
 const (
-	// DefaultHeartbeat: 200 ms caused elections on two busy processors, where processes paused for 200 to 375 ms. With 300 ms a
-	// failover takes well below 700 ms.
+	// DefaultHeartbeat keeps a failover well below 700 ms. A value of 200 ms causes needless elections on two busy CPUs, where a
+	// process can pause for 200 to 375 ms.
 	DefaultHeartbeat     = 300 * time.Millisecond
 	DefaultNoLeaderWait  = health.NoLeaderWait
 	defaultAnswerWait    = 10 * time.Second
@@ -53,8 +53,8 @@ const (
 const (
 	// clockTick is how often the lease clock is stepped. Each stamp steps it, too, so the tick matters only on an idle node.
 	clockTick = health.Tick
-	// holdsPerTimeout: a follower that the last reads did not need gets no heartbeat for this part of the followers' timeout, which
-	// is less than the pause between two heartbeats of an idle leader.
+	// holdsPerTimeout divides the heartbeat timeout. The result is how long the leader delays heartbeats to a follower that recent
+	// reads didn't need for their quorum. It is shorter than the heartbeat interval of an idle leader.
 	holdsPerTimeout = 2 * heartbeatsPerTimeout
 	// openRetryWait is the pause before the next attempt to get a producer id.
 	openRetryWait = 250 * time.Millisecond

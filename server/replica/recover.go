@@ -28,25 +28,25 @@ const (
 )
 
 // Recover makes a surviving node's directory the data of a new cluster with this one member, after a majority was lost for
-// good. Lost nodes that come back are refused with the reason. With look, Recover writes nothing. No node starts while it
+// good. Lost nodes that come back are refused with the reason. With dryRun, Recover writes nothing. No node starts while it
 // replaces the data; if it is interrupted then, the next call goes on. It uses Dir, Wall, Log and SkipUnreadable of cfg; floor is
 // the one of RestoreBackup.
 //
 // Recover checks the directory as a starting node does, and falls back from a corrupt snapshot to an older one and the log. It accepts
 // a damaged stable.json or members.json, which a new cluster doesn't need.
-func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
+func Recover(cfg Config, floor uint64, dryRun bool) (out Recovered, err error) {
 	cfg.setDefaults()
 	newData := filepath.Join(cfg.Dir, peers.RecoveryDir)
 	_, err = os.Stat(newData)
 	interrupted := err == nil
-	d, err := openStopped(cfg.Dir, interrupted, look)
+	d, err := openStopped(cfg.Dir, interrupted, dryRun)
 	if err != nil {
 		return out, err
 	}
 	defer d.Close()
 	id, err := identityIn(d)
 	if storage.IsNotExist(err) && interrupted {
-		if look {
+		if dryRun {
 			return out, fmt.Errorf("the recovery of %s was interrupted: run redfence recover again without --look", cfg.Dir)
 		}
 		if id, err = readIdentity(newData); err == nil { // only the move remains
@@ -58,7 +58,7 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 	if err != nil {
 		return out, err
 	}
-	if id.Phase == peers.PhaseRestored && id.Rival == nil && !look {
+	if id.Phase == peers.PhaseRestored && id.Rival == nil && !dryRun {
 		return out, fmt.Errorf("%s is the new cluster %s already, and has not run since: start the node", cfg.Dir, id.Cluster)
 	}
 	state, err := stateIn(d, &id, &cfg)
@@ -66,7 +66,7 @@ func Recover(cfg Config, floor uint64, look bool) (out Recovered, err error) {
 		return out, err
 	}
 	out.Node, out.Former, out.Last = id.Node, id.Cluster, time.UnixMicro(state.Wall())
-	if out.Restored = summary(state); look {
+	if out.Restored = summary(state); dryRun {
 		return out, nil
 	}
 	// The data of an earlier call may be out of date: the node may have run since.

@@ -23,8 +23,8 @@ func Client(conn, through net.Conn, config *tls.Config) *Conn {
 	return &Conn{Conn: tls.Client(u, config), under: u}
 }
 
-// Conn is a connection of TLS. Its Close tells the other end, if there is room for that,
-// and waits for nothing: whoever closes one may hold what many wait for.
+// Conn is a TLS connection whose Close never blocks, since the caller may hold a mutex. Close sends close_notify only if the socket's
+// buffer has room.
 type Conn struct {
 	*tls.Conn
 	under *underneath
@@ -34,8 +34,7 @@ type Conn struct {
 func (c *Conn) Close() error {
 	c.under.closing.Store(true)
 	if !c.under.writing.TryLock() {
-		// Whoever writes holds what the last word would wait for: a reader does, too, who answers
-		// a client's wish for new keys.
+		// Skip close_notify, which would wait for the write in progress. A Read also writes when it answers a TLS KeyUpdate.
 		return c.under.Conn.Close()
 	}
 	c.under.writing.Unlock()

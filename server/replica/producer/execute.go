@@ -165,7 +165,7 @@ func (p *Producer) count(err error, r *request) error {
 }
 
 // Check wakes the callers that have waited long, and those whose context has ended, to decide whether they go on waiting. It
-// is to be called often. A timer and a select for each command took a twentieth of a busy leader's time.
+// is to be called often. A timer and a select for each command would take 5 % of a busy leader's CPU time.
 func (p *Producer) Check() {
 	late := time.Now().Add(-p.NoLeaderWait)
 	p.mu.Lock()

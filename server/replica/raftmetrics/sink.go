@@ -10,7 +10,7 @@ import (
 
 // sink keeps the last value of each gauge, the sum of each counter, and the number and the sum, in
 // milliseconds, of each timer. A commit updates some twenty of them. The sink that go-metrics has for
-// Prometheus also keeps quantiles, which took an eighth of a follower's processor time.
+// Prometheus also keeps quantiles, which would take an eighth of a follower's CPU time.
 type sink struct {
 	mu     sync.Mutex
 	series map[string]*series // by name and label values

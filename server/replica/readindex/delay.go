@@ -4,8 +4,7 @@ import "time"
 
 // A round of heartbeats costs every node more than the answer to a read. Clients that send the next read as soon as they
 // have their answer would cause a round for the first of them alone. So the next round waits until as many reads have
-// arrived as the last one confirmed. Unlike the producer's delay, this one doesn't depend on the commit time, and it backs off
-// when reads turn out to be independent, not when they are late.
+// arrived as the last one confirmed. The delay backs off when reads turn out to be independent.
 
 const (
 	// delayMax is how long a round waits for more reads.

@@ -4,10 +4,10 @@ import "time"
 
 // The thresholds derive from the configured heartbeat timeout and from these four.
 const (
-	Tick       = 100 * time.Millisecond // between two observations at most; every wake-up costs on an idle node
-	SilenceMax = 2 * time.Second        // without a message, until a node counts as unreachable
+	Tick       = 100 * time.Millisecond // the longest interval between two observations; each wake-up costs an idle node CPU time
+	SilenceMax = 2 * time.Second        // a node that sends nothing for this long is unreachable
 	SlowWrite  = 500 * time.Millisecond // an append or a commit that takes as long is slow
-	backoffMin = 5 * time.Second        // before a leader change that is not urgent
+	backoffMin = 5 * time.Second        // the shortest wait before a leader change that is not urgent
 )
 
 // A silent node.
@@ -19,17 +19,17 @@ const (
 	searchMemory = SilenceMax * 5 / 2 // a member that has searched for a leader counts as running
 
 	ElectionHeartbeats = 5 // the longest ordinary election, in heartbeat timeouts
-	steadyHeartbeats   = 2 // without an answer, until the priority of a member ceases to count
+	steadyHeartbeats   = 2 // a member's priority is ignored after this many heartbeat timeouts without an answer
 )
 
 // A slow disk.
 const (
-	SlowFsync         = SlowWrite / 5         // the log and the status warn
-	SuccessorWriteMax = SlowWrite * 4 / 5     // a member's priority doesn't count
-	unreadyWrite      = SlowWrite * 8 / 5     // a follower is not ready
-	HungAfter         = SlowWrite * 10        // the node withdraws: see State.Hung
-	lateFor           = HungAfter * 2         // State.SlowDisk lasts; it covers the pauses of an election
-	unfitFor          = 20*SlowWrite + 2*Tick // after a slow append or CPU starvation; it covers the lease clock's next window of 10 s
+	SlowFsync         = SlowWrite / 5         // the log and the status warn of a slower fsync
+	SuccessorWriteMax = SlowWrite * 4 / 5     // the priority of a member with slower writes is ignored
+	unreadyWrite      = SlowWrite * 8 / 5     // a follower with slower writes is not ready
+	HungAfter         = SlowWrite * 10        // a node withdraws if a write takes this long: see State.Hung
+	lateFor           = HungAfter * 2         // how long State.SlowDisk lasts; it covers the pauses of an election
+	unfitFor          = 20*SlowWrite + 2*Tick // how long a slow append or CPU starvation makes a node unfit; it covers the lease clock's 10 s window
 )
 
 // A leader that is down. A probe counts silence in steps.
@@ -37,17 +37,17 @@ const (
 	stepsPerHeartbeat = 30
 	patienceSteps     = 2               // the shortest Detector.Patience
 	timeoutSteps      = 12              // the shortest probe timeout; above the interval of heartbeats
-	roundTripFactor   = 3               // both take as many round trips at least: of the fastest, and of the slowest recent one
-	slowestHalfLife   = 10 * SilenceMax // of the weight of a slow round trip
-	objectionWait     = Tick * 2 / 5    // of a candidate with a quorum, for a better one; a split vote costs an election timeout
+	roundTripFactor   = 3               // patience is at least this many of the fastest round trip, and the timeout of the slowest recent one
+	slowestHalfLife   = 10 * SilenceMax // the weight of a slow round trip halves in this time
+	objectionWait     = Tick * 2 / 5    // a candidate with a quorum waits this long for a better one; a split vote costs an election timeout
 )
 
 // A leader that is stalled.
 const (
-	TrialWrites         = 4               // the length of a trial, in limits of one write
-	trialRoundTrips     = 6               // in that limit: to the leader, to a quorum, and behind other writes
-	TrialSample         = Tick / 2        // between two observations for OwnDelay
-	trialInterval       = 2 * SlowWrite   // between two requests for trials
+	TrialWrites         = 4               // a trial lasts this many write timeouts
+	trialRoundTrips     = 6               // a write timeout allows for this many: to the leader, to a quorum, and behind other writes
+	TrialSample         = Tick / 2        // the interval between two observations for OwnDelay
+	trialInterval       = 2 * SlowWrite   // the interval between two requests for trials
 	stuckCommits        = 2 * TrialWrites // slow commits without progress make a fault; a trial and an election take less
 	stallPollHeartbeats = 4               // the timeout of a poll, with its handshakes
 )
@@ -61,8 +61,8 @@ const (
 	votesPerElection = 3                                           // the candidate's, a voter's, and as much for the new leader's first two entries
 	firstCostMax     = votesPerElection * syncsPerVote * SlowWrite // doubles with each failure
 	costMax          = 8 * firstCostMax                            // above two votes on the slowest disk that can commit
-	voteMemory       = 12 * backoffMin                             // after the last vote; a node without a quorum fails in the pre-vote, and measures nothing
-	yieldCosts       = 2                                           // a candidate that keeps failing gets no pre-vote; a voter's timeout ends within that
+	voteMemory       = 12 * backoffMin                             // how long a vote's duration counts; a node without a quorum measures none
+	yieldCosts       = 2                                           // a failing candidate gets no pre-vote for this many costs, so that a voter can run
 	// A replaced leader gets no pre-vote for the sum of these two. That is short, since no other node may be able to win.
 	barHeartbeats, barCosts = 2 * ElectionHeartbeats, 3
 )
@@ -70,12 +70,12 @@ const (
 // Leader changes that don't help. Each multiplies the wait for the next by backoffFactor.
 const (
 	backoffFactor = 4
-	stallMemory   = 2 * backoffMin     // after barHeartbeats and barCosts: a stall within it begins the backoff
-	stallWaitMax  = 24 * backoffMin    // 2 minutes
-	backoffMemory = 5 * stallWaitMax   // without a stall, until that backoff starts over
-	stalledWait   = 12 * backoffMin    // the priority of a replaced leader doesn't count
+	stallMemory   = 2 * backoffMin     // the backoff begins if the next stall comes this soon after the replaced leader's bar
+	stallWaitMax  = 24 * backoffMin    // 2 minutes: the longest backoff
+	backoffMemory = 5 * stallWaitMax   // the backoff resets after this long without a stall
+	stalledWait   = 12 * backoffMin    // the priority of a replaced leader is ignored for this long
 	steadyMax     = 60 * backoffMin    // 5 minutes: the longest that a member must be healthy before its priority counts
-	setbackMemory = 12 * steadyMax     // an hour
-	setbacksFree  = 2                  // within it, before that backoff begins
-	betterWait    = backoffMin * 2 / 5 // for a member of an even higher priority, which saves a second transfer
+	setbackMemory = 12 * steadyMax     // an hour: how long a member's setbacks are counted
+	setbacksFree  = 2                  // a member may have this many setbacks before its backoff begins
+	betterWait    = backoffMin * 2 / 5 // the wait for a member of an even higher priority, which saves a second transfer
 )
