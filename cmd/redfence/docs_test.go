@@ -61,7 +61,7 @@ func TestCommandsPage(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(`# Commands
 
-Names, arguments and replies are those of Redis where Redis has the command. [redis.md](redis.md) lists the differences, and
+Names, arguments and replies are those of Redis where Redis has the command. [commands.md](commands.md#differences-from-redis) lists the differences, and
 [locks.md](locks.md) describes the lock commands. *Where* says how a command is executed:
 
 - **log**: on every replica, as an entry of the Raft log

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// TestPageHasTheExample checks that docs/go-api.md shows the test of redsync_test.go.
+// TestPageHasTheExample checks that docs/go.md shows the test of redsync_test.go.
 func TestPageHasTheExample(t *testing.T) {
 	source, err := os.ReadFile("redsync_test.go")
-	page, err2 := os.ReadFile("../../docs/go-api.md")
+	page, err2 := os.ReadFile("../../docs/go.md")
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatal(err)
 	}

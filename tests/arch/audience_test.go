@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// userPackages are the packages that docs/go-api.md recommends.
+// userPackages are the packages that docs/go.md recommends.
 var userPackages = []string{"client", "client/fence", "server/redfencetest", "server/node"}
 
 // implementationNotice is the second paragraph of the comment of every other importable package.
@@ -75,20 +75,20 @@ func TestPackagesNameTheirAudience(t *testing.T) {
 	}
 }
 
-// TestRecommendedNamesExist checks the first table of docs/go-api.md.
+// TestRecommendedNamesExist checks the first table of docs/go.md.
 func TestRecommendedNamesExist(t *testing.T) {
 	packages := importablePackages(t)
 	var listed []string
-	for _, row := range recommendedRow.FindAllStringSubmatch(repo(t).others["docs/go-api.md"], -1) {
+	for _, row := range recommendedRow.FindAllStringSubmatch(repo(t).others["docs/go.md"], -1) {
 		dir := row[1]
 		listed = append(listed, dir)
 		for name := range strings.SplitSeq(row[2], ", ") {
 			if p := packages[dir]; p == nil || !exports(p, strings.Trim(name, "`")) {
-				t.Errorf("docs/go-api.md recommends %s of %s, which doesn't exist", name, dir)
+				t.Errorf("docs/go.md recommends %s of %s, which doesn't exist", name, dir)
 			}
 		}
 	}
 	if listed = slices.Compact(listed); !slices.Equal(listed, userPackages) {
-		t.Errorf("docs/go-api.md recommends the packages %v, want %v", listed, userPackages)
+		t.Errorf("docs/go.md recommends the packages %v, want %v", listed, userPackages)
 	}
 }

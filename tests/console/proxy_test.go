@@ -23,7 +23,7 @@ const (
 	// proxyHost is a name that the browser maps to 127.0.0.1. It sends no Sec-Fetch-Site to such a name over plain HTTP, so the
 	// cross-origin check depends on the Host that the proxy passes on.
 	proxyHost = "proxy.test"
-	// prefix and documentedNode are the path prefix and the node's address in docs/console.md.
+	// prefix and documentedNode are the path prefix and the node's address in docs/incidents.md.
 	prefix         = "/redfence"
 	documentedNode = "127.0.0.1:8379"
 )
@@ -48,10 +48,10 @@ http {
 }
 `
 
-// documentedBlock returns the nginx block of docs/console.md.
+// documentedBlock returns the nginx block of docs/incidents.md.
 func documentedBlock(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "console.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "incidents.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func documentedBlock(t *testing.T) string {
 	_, block, _ := strings.Cut(section, "```nginx\n")
 	block, _, _ = strings.Cut(block, "```")
 	if !strings.Contains(block, documentedNode) {
-		t.Fatalf("docs/console.md has no nginx block with %s", documentedNode)
+		t.Fatalf("docs/incidents.md has no nginx block with %s", documentedNode)
 	}
 	return block
 }

@@ -129,7 +129,7 @@ func (b *queueBench) served(t *testing.T, expected int) (all []string) {
 }
 
 // waitsForAnotherType reports whether a connection waits for a key that exists, and so has another type. A transaction may then serve keys in
-// another order than Redis, as docs/redis.md says.
+// another order than Redis, as docs/commands.md says.
 func (b *queueBench) waitsForAnotherType(t *testing.T) bool {
 	t.Helper()
 	for who, args := range b.asked {

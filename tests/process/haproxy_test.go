@@ -181,12 +181,12 @@ func TestHolderBehindHAProxy(t *testing.T) {
 	}
 }
 
-// With the changes of docs/zones.md, clients use the node in their zone unless it is down.
+// With the changes of docs/cluster.md, clients use the node in their zone unless it is down.
 func TestZoneBehindHAProxy(t *testing.T) {
 	if !*withHAProxy {
 		t.Skip("make balancer runs it")
 	}
-	page, err := os.ReadFile("../../docs/zones.md")
+	page, err := os.ReadFile("../../docs/cluster.md")
 	if err != nil {
 		t.Fatal(err)
 	}

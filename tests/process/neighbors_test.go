@@ -29,7 +29,7 @@ const (
 // TestNoisyNeighbors checks that users with short leases keep their locks and subscriptions beside users with ordinary bugs, and logs how
 // many entries their renewals wait for.
 //
-// docs/teams.md has the method and the main results. In the same run, these were the renewals' median and maximum in milliseconds:
+// docs/security.md has the method and the main results. In the same run, these were the renewals' median and maximum in milliseconds:
 //
 //	neighbor                                  2 ms apart   30 ms apart
 //	100 connections put values into scripts   15, 152      67, 117

@@ -15,7 +15,7 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// teamRules are those of the team in docs/tls.md.
+// teamRules are those of the team in docs/security.md.
 const teamRules = "on >secret ~billing:* &billing:* +@lock +@read"
 
 // team is a client that is logged in as the team, beside an operator who defined it.

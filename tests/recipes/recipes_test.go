@@ -1,5 +1,5 @@
-// Package recipes_test runs the code of README.md and of tutorial.md, recipes.md, python-node.md, java.md, security.md and tls.md in docs.
-// In recipes.md the blocks of a language, in their order, are one program, and check.* calls what they define. In security.md and tls.md
+// Package recipes_test runs the code of README.md and of tutorial.md, recipes.md, python-node.md, java.md, security.md and security.md in docs.
+// In recipes.md the blocks of a language, in their order, are one program, and check.* calls what they define. In security.md and security.md
 // each section is a program, and on the other pages each block.
 package recipes_test
 

@@ -16,12 +16,12 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// docs/security.md and docs/tls.md have commands for a shell. Behind some is a comment with their output, in which "..." stands for any text.
+// docs/security.md and docs/security.md have commands for a shell. Behind some is a comment with their output, in which "..." stands for any text.
 
 // section returns the text below a heading of one of those pages, up to the next heading.
 func section(t *testing.T, heading string) string {
 	t.Helper()
-	_, text, ok := strings.Cut(readPage(t, "docs/security.md")+readPage(t, "docs/tls.md"), "## "+heading+"\n")
+	_, text, ok := strings.Cut(readPage(t, "docs/security.md")+readPage(t, "docs/security.md"), "## "+heading+"\n")
 	if !ok {
 		t.Fatalf("no page has the heading %q", heading)
 	}
@@ -79,7 +79,7 @@ func shell(t *testing.T, dir, addr, script string) {
 
 var examplePort = regexp.MustCompile(`\b[678][3-7]79\b`)
 
-// TestSecureCluster runs the three nodes of docs/tls.md on free ports, and rotates their CA.
+// TestSecureCluster runs the three nodes of docs/security.md on free ports, and rotates their CA.
 func TestSecureCluster(t *testing.T) {
 	testenv.Program(t, "openssl")
 	text := section(t, "A cluster with TLS and users")

@@ -16,7 +16,7 @@ import (
 
 func manual(t *testing.T) string {
 	t.Helper()
-	return testenv.ReadFile(t, filepath.Join(testenv.Root(t), "docs", "run.md"))
+	return testenv.ReadFile(t, filepath.Join(testenv.Root(t), "docs", "cli.md"))
 }
 
 // find returns the first group of the first match.
@@ -24,7 +24,7 @@ func find(t *testing.T, text, pattern string) string {
 	t.Helper()
 	match := regexp.MustCompile(pattern).FindStringSubmatch(text)
 	if match == nil {
-		t.Fatalf("docs/run.md has nothing that matches %s", pattern)
+		t.Fatalf("docs/cli.md has nothing that matches %s", pattern)
 	}
 	return match[1]
 }

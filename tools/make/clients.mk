@@ -49,7 +49,7 @@ clients-released: ## each release's own client tests against today's packages: O
 
 # Its tests start dozens of processes at once, so no other stage of the gate runs beside it.
 .PHONY: test-run
-test-run: build ## redfence run against flock, every kind of job through every end of its lock, and docs/run.md; needs Linux, util-linux, and root for jobs of other users
+test-run: build ## redfence run against flock, every kind of job through every end of its lock, and docs/cli.md; needs Linux, util-linux, and root for jobs of other users
 	$(call tests,./tests/run,-timeout 10m)
 
 .PHONY: fence
@@ -58,7 +58,7 @@ fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md
 	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call tests,.,-parallel 8 -timeout 10m -v,standard-verbose)
 
 .PHONY: recipes
-recipes: build tmp/drivers/installed ## the code of README.md and of tutorial.md, recipes.md, python-node.md, java.md, security.md and tls.md in docs: QUICK=1 without the Maven projects of java.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+recipes: build tmp/drivers/installed ## the code of README.md and of tutorial.md, recipes.md, python-node.md, java.md, security.md and security.md in docs: QUICK=1 without the Maven projects of java.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
 	@$(NEEDS) redis openssl java cc
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
 	$(call tests,./tests/recipes,-timeout 15m -v $(if $(QUICK),-skip JavaPage) $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)

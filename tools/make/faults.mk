@@ -17,7 +17,7 @@ stable: build ## no election under four loads, on two cores: TIME=10m each, ONLY
 	$(if $(shell command -v taskset),taskset -c 0-1) $(GOTEST) -timeout 0 -count=1 -v ./tests/process -run 'TestNoElection$$/$(ONLY)' -stable $(or $(TIME),10m)
 
 .PHONY: neighbors
-neighbors: build ## 50 users renew short leases beside each noisy neighbor of docs/teams.md, at 2 and 30 ms between the nodes: TIME=1m each
+neighbors: build ## 50 users renew short leases beside each noisy neighbor of docs/security.md, at 2 and 30 ms between the nodes: TIME=1m each
 	$(GOTEST) -timeout 60m -count=1 -v ./tests/process -run NoisyNeighbors -neighbors $(or $(TIME),1m)
 
 .PHONY: renewals
