@@ -17,14 +17,24 @@ func TestReadmeIsShort(t *testing.T) {
 	}
 }
 
-// TestEveryPageIsLinked checks that a reader can reach each page of the manual from the README or the contributing guide.
-func TestEveryPageIsLinked(t *testing.T) {
-	tr := repo(t)
-	index := tr.others["README.md"] + tr.others["CONTRIBUTING.md"]
-	for name := range tr.others {
-		if path.Dir(name) == "docs" && !strings.Contains(index, "]("+name) {
-			t.Errorf("neither README.md nor CONTRIBUTING.md links to %s", name)
+// pagesMax is the most pages that the manual may have beside its index.
+const pagesMax = 30
+
+// TestIndexListsEveryPage also checks that the manual stays small.
+func TestIndexListsEveryPage(t *testing.T) {
+	const index = "docs/README.md"
+	files, pages := repo(t).others, 0
+	for name := range files {
+		if path.Dir(name) != "docs" || path.Ext(name) != ".md" || name == index {
+			continue
 		}
+		pages++
+		if !strings.Contains(files[index], "]("+path.Base(name)+")") {
+			t.Errorf("%s doesn't list %s", index, name)
+		}
+	}
+	if pages > pagesMax {
+		t.Errorf("the manual has %d pages, want at most %d", pages, pagesMax)
 	}
 }
 
@@ -65,13 +75,22 @@ func TestCodeNamesExistingPages(t *testing.T) {
 	}
 }
 
-// TestReleasedLinksResolve checks the headings to which the alerts and the dashboard of each release link. Operators have copies of both.
+// TestReleasedLinksResolve checks the pages and headings that the alerts, dashboard, chart, packages and messages of each release name.
 func TestReleasedLinksResolve(t *testing.T) {
 	for page, headings := range map[string]string{
-		"docs/clients.md": "errors",
-		"docs/limits.md":  "connections disk memory",
-		"docs/locks.md":   "watching",
-		"docs/operations.md": `alerts connections disk memory what-an-error-means-to-a-client
+		"docs/commands.md": "", "docs/config.md": "", "docs/incidents.md": "", "docs/java.md": "", "docs/metrics.md": "",
+		"docs/performance.md": "", "docs/python-node.md": "",
+
+		"docs/clients.md":    "errors",
+		"docs/install.md":    "moving-the-data",
+		"docs/kubernetes.md": "same-zone-routing",
+		"docs/migrating.md":  "a-shared-redis cut-over",
+		"docs/moving.md":     "if-the-copy-fails",
+		"docs/recovery.md":   "a-rolled-back-vm-or-volume an-unreadable-snapshot diverged-replicas",
+		"docs/redlock.md":    "seats",
+		"docs/limits.md":     "connections disk memory",
+		"docs/locks.md":      "watching",
+		"docs/operations.md": `alerts connections disk memory what-an-error-means-to-a-client a-slow-disk partial-faults
 			redfencewithoutleader redfencenodewithoutleader redfencenodegone redfenceleaderchanges redfencenodelags
 			redfencelosestime redfenceslowcommits redfencelongwaits redfenceleasesrunout redfenceunknownoutcomes
 			redfencerefusescommands redfencemisdirectedlocks redfencecertificateexpires redfencefault redfencecertificaterefused
@@ -79,6 +98,9 @@ func TestReleasedLinksResolve(t *testing.T) {
 			redfenceclockoffset redfencehistorywritesfail redfencelockoverrun redfencelockstuck redfencenonodeready
 			redfencereplicasdiverged`,
 	} {
+		if repo(t).others[page] == "" {
+			t.Errorf("%s doesn't exist", page)
+		}
 		for heading := range strings.FieldsSeq(headings) {
 			if !hasHeading(repo(t).others[page], heading) {
 				t.Errorf("%s has no heading %s", page, heading)

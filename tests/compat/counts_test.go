@@ -13,7 +13,7 @@ const replayOnly = "*replay only*"
 // replayPrefix begins the version that the program of a replay prints.
 const replayPrefix = "replay of "
 
-// counts are the rows of MATRIX.md that have results: those in which the library ran, and the replays.
+// counts are the rows of the matrix that have results: those in which the library ran, and the replays.
 type counts struct{ Ran, Replayed int }
 
 func countRows(r *results) (c counts) {
@@ -29,7 +29,7 @@ func countRows(r *results) (c counts) {
 	return c
 }
 
-// TestReadmeCounts: the README gives both counts of MATRIX.md.
+// TestReadmeCounts: the README gives both counts of the matrix.
 func TestReadmeCounts(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	if err != nil {

@@ -1,6 +1,7 @@
 package compat_test
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -26,23 +27,41 @@ func (table failovers) cell(v variant, f *fault) string {
 func failoverPage(t *testing.T) string {
 	t.Helper()
 	table := readFailovers(t)
-	var page struct{ Faults, Rows, Settings []string }
+	var page struct{ Faults, Rows []string }
 	for _, f := range faults {
 		page.Faults = append(page.Faults, f.name)
 	}
-	rows := variants()
-	slices.SortStableFunc(rows, func(a, b variant) int { return a.library.rank() - b.library.rank() })
-	for _, v := range rows {
+	for _, v := range rankedVariants() {
 		cells := []string{v.library.Name, modeTitles[v.mode], v.settings()}
 		for _, f := range faults {
 			cells = append(cells, table.cell(v, f))
 		}
 		page.Rows = append(page.Rows, tableRow(cells...))
-		if v.tuned {
-			page.Settings = append(page.Settings, tableRow(v.library.Name, modeTitles[v.mode], v.tuning))
-		}
 	}
 	return render(t, "failover.tmpl", page)
+}
+
+// connectingPage returns docs/connecting.md, whose table has the best variant of each library and mode.
+func connectingPage(t *testing.T) string {
+	t.Helper()
+	table := readFailovers(t)
+	var rows []string
+	for _, v := range rankedVariants() {
+		if v.library != goClient && (v.tuned || v.tuning == "") {
+			seconds := table.cell(v, faultNamed("silent machine"))
+			rows = append(rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "Keep the defaults."), seconds))
+		}
+	}
+	return render(t, "connecting.tmpl", rows)
+}
+
+// rankedVariants returns the variants in the order of languages.
+func rankedVariants() []variant {
+	return slices.SortedStableFunc(slices.Values(variants()), func(a, b variant) int { return a.library.rank() - b.library.rank() })
+}
+
+func faultNamed(name string) *fault {
+	return faults[slices.IndexFunc(faults, func(f *fault) bool { return f.name == name })]
 }
 
 const performanceFile = "../../docs/performance.md"
@@ -68,7 +87,7 @@ func performancePage(t *testing.T) string {
 // summary returns the cells of a fault in that table: the libraries with default settings, the libraries with tuned settings where
 // they have any, and Redfence's Go client.
 func (table failovers) summary(name string) string {
-	f := faults[slices.IndexFunc(faults, func(f *fault) bool { return f.name == name })]
+	f := faultNamed(name)
 	var plain, tuned, own []outcome
 	for _, s := range setups() {
 		o := table[variant{s, false}.name()][name]

@@ -39,7 +39,7 @@ var java = &toolchain{
 				"Never use `getToken()`: it returns the latest holder's token.", Quirks: redissonKey},
 		{Name: "Redisson RFairLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
 			Quirks: "Its queue drops a waiter after 5 minutes, measured on the clients' wall clocks. " +
-				"Behind more than 13,000 expired waiters, an acquire needs a higher [`--script-budget`](../../docs/limits.md#scripts)."},
+				"Behind more than 13,000 expired waiters, an acquire needs a higher [`--script-budget`](limits.md#scripts)."},
 		{Name: "Redisson RSpinLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey},
 		{Name: "Redisson RReadWriteLock, write", Language: "Java", Access: redissonAccess, TokenCode: "redisson-write", Quirks: redissonDrops},
 		{Name: "Redisson RReadWriteLock, read", Language: "Java", Access: redissonAccess,

@@ -23,7 +23,7 @@ var known = []string{
 	"Deno DLM",
 }
 
-// TestKnownLibrariesHaveRows checks that MATRIX.md has a passing row, run or replayed, for every known library.
+// TestKnownLibrariesHaveRows checks that the matrix has a passing row, run or replayed, for every known library.
 func TestKnownLibrariesHaveRows(t *testing.T) {
 	if len(known) != 41 {
 		t.Errorf("%d libraries are listed, and 41 are known", len(known))
@@ -33,7 +33,7 @@ func TestKnownLibrariesHaveRows(t *testing.T) {
 		// The cell begins with the version or commit only if all cases passed.
 		row := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(name) + `([/ ,(][^|]*)? \| [0-9a-f]`)
 		if !row.MatchString(page) {
-			t.Errorf("MATRIX.md has no row that says that %s works", name)
+			t.Errorf("the matrix has no row that says that %s works", name)
 		}
 	}
 }

@@ -10,14 +10,14 @@ import (
 // cases are what every library must pass, in the order in which the programs run them.
 var cases = []string{"acquire", "contended", "extend", "release", "foreign", "expiry", tokenCase, "wait"}
 
-// library is one row of MATRIX.md: a lock library on a driver, and what its
+// library is one row of the matrix: a lock library on a driver, and what its
 // users need to know.
 type library struct {
 	// Name is how the program is asked for it, and unique: "redlock 5", "redsync/redigo".
 	Name string
-	// Language is the section of MATRIX.md: one of languages.
+	// Language is the section of the matrix: one of languages.
 	Language string
-	// None has a sentence for each case that the library doesn't support. MATRIX.md prints it without the name of the case.
+	// None has a sentence for each case that the library doesn't support. The matrix prints it without the name of the case.
 	None map[string]string
 	// Masters says that the library takes several masters, so that it also runs on
 	// seats. One that takes only several sets Several.
@@ -60,7 +60,7 @@ type toolchain struct {
 	// prepare installs and builds what the program needs, and returns how to run
 	// it, or why the machine can't.
 	prepare func(t *testing.T) (runner, error)
-	// snippets are the programs that MATRIX.md lists and docs/clients.md quotes. Each is run.
+	// snippets are the programs that the matrix lists and docs/clients.md quotes. Each is run.
 	snippets []snippet
 }
 
@@ -84,7 +84,7 @@ type snippet struct {
 // toolchains lists the programs of all languages.
 var toolchains = []*toolchain{golang, java, rust, python, php, ruby, perl, languageC, node}
 
-// languages has the sections of MATRIX.md, the most used first.
+// languages has the sections of the matrix, the most used first.
 var languages = []string{"Java", "Python", "Node", "Go", ".NET", "PHP", "Ruby", "Rust", "C++", "C", "Perl", "Deno"}
 
 // rank returns the position of the library's language in languages, or -1 for Redfence's own client.

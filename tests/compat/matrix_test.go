@@ -15,7 +15,7 @@ type languageTable struct {
 	Codes []tokenCode
 }
 
-// matrixPage returns MATRIX.md.
+// matrixPage returns the compatibility matrix, which ends docs/clients.md.
 func matrixPage(t *testing.T, r *results) string {
 	t.Helper()
 	page := struct {
@@ -52,7 +52,7 @@ func programRows() (rows []string) {
 	slices.SortFunc(chains, func(a, b *toolchain) int { return a.libraries[0].rank() - b.libraries[0].rank() })
 	for _, chain := range chains {
 		for _, s := range chain.snippets {
-			program := fmt.Sprintf("[%s](%s/%s)", s.Title, chain.name, s.File)
+			program := fmt.Sprintf("[%s](../tests/compat/%s/%s)", s.Title, chain.name, s.File)
 			rows = append(rows, tableRow(chain.libraries[0].Language, program, quoted(s.Install)))
 		}
 	}

@@ -1,6 +1,6 @@
 package compat_test
 
-// Notes in MATRIX.md that libraries of several languages share.
+// Notes in the matrix that libraries of several languages share.
 const (
 	alwaysWaits   = "An acquire always blocks until the lock is free."
 	cannotExtend  = "It can't extend a lease."

@@ -12,20 +12,21 @@ import (
 	"text/template"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/clients.md, MATRIX.md, FAILOVER.md and its summary (make generate)")
+var rewrite = flag.Bool("rewrite", false, "write docs/clients.md, docs/connecting.md, FAILOVER.md and its summary (make generate)")
 
-// clientsWords is the most words that docs/clients.md may have, code included. Reference material belongs in MATRIX.md.
+// clientsWords is the most words that docs/clients.md may have before its matrix, code included.
 const clientsWords = 1900
 
 // TestPage checks that the generated pages match their templates, the lists, the programs and the recorded results.
 func TestPage(t *testing.T) {
 	r := readResults(t)
-	clients := render(t, "page.tmpl", map[string]any{"Counts": countRows(r), "RedissonAccess": redissonAccess})
+	clients := render(t, "page.tmpl", map[string]any{"RedissonAccess": redissonAccess})
 	if words := len(strings.Fields(clients)); words > clientsWords {
-		t.Errorf("docs/clients.md has %d words, and the limit is %d", words, clientsWords)
+		t.Errorf("docs/clients.md has %d words before its matrix, and the limit is %d", words, clientsWords)
 	}
 	for file, want := range map[string]string{
-		"../../docs/clients.md": clients, "MATRIX.md": matrixPage(t, r), "FAILOVER.md": failoverPage(t), performanceFile: performancePage(t),
+		"../../docs/clients.md": clients + "\n" + matrixPage(t, r), "../../docs/connecting.md": connectingPage(t),
+		"FAILOVER.md": failoverPage(t), performanceFile: performancePage(t),
 	} {
 		if *rewrite || *record {
 			if err := os.WriteFile(file, []byte(want), 0o644); err != nil {

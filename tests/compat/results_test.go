@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// resultsFile is what the last recorded run saw. MATRIX.md is made from it
+// resultsFile is what the last recorded run saw. The matrix is made from it
 // and claims nothing else.
 const resultsFile = "results.json"
 

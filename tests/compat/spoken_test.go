@@ -42,7 +42,7 @@ var spokenLibraries = []library{
 		TokenCode: "command", Token: "The key is the job's lock digest followed by `:LOCKED`. The owner is the job's `jid`.",
 		Access: "~uniquejobs:*",
 		Quirks: "Keys contain a digest of the job instead of a name. Set `lock_ttl`, or the lock never expires. " +
-			"Before version 9, with `reaper = :lua` and over 200 waiting jobs, raise [`--script-budget`](../../docs/limits.md#scripts): 16000000 covers 600. " +
+			"Before version 9, with `reaper = :lua` and over 200 waiting jobs, raise [`--script-budget`](limits.md#scripts): 16000000 covers 600. " +
 			"The default reaper, `:ruby`, doesn't search in a script. " +
 			"It shares Sidekiq's Redis, and Sidekiq's own commands and keys were not replayed."},
 }

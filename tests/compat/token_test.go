@@ -13,7 +13,7 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// tokenCase is the case that runs the code which MATRIX.md prints for a library's fencing token.
+// tokenCase is the case that runs the code which the matrix prints for a library's fencing token.
 const tokenCase = "token"
 
 // inlineLimit is the length of the longest line of code that stands in a table.

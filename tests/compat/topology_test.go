@@ -23,7 +23,7 @@ type topology struct {
 	start func(t *testing.T) (addresses string)
 }
 
-// topologies lists all of them, in the order of the modes in MATRIX.md.
+// topologies lists all of them, in the order of the modes in the matrix.
 var topologies = []topology{
 	{name: "one node", start: func(t *testing.T) string {
 		return urls(process.Start(t, 1).Nodes[0].Client)

@@ -33,7 +33,7 @@ var unseenRefusals = exceptions{
 		reason: "Only on seats: it stops at the first refusal, and an attempt counts when a majority has refused it."},
 }
 
-// exception is a row of MATRIX.md. TestLibraries fails if a library is missing, or is listed without need.
+// exception is a row of the matrix. TestLibraries fails if a library is missing, or is listed without need.
 type exception struct {
 	libraries []string
 	onSeats   bool // only there

@@ -32,7 +32,7 @@ var finders = map[string]finder{
 	"RedLock.net":      redLockNet().withToken(byOwner).openAny,
 }
 
-// poolFinder makes such a client for redsync. tests/compat/FAILOVER.md gives the reasons for the tuned settings.
+// poolFinder makes such a client for redsync. docs/connecting.md gives the reasons for the tuned settings.
 type poolFinder func(mode string, addrs []string, tuned bool) (redsyncPool, error)
 
 var poolFinders = map[string]poolFinder{"redsync/go-redis": findByGoRedis, "redsync/rueidis": findByRueidis}

@@ -1,5 +1,5 @@
 // ioredis and node-redis as clients that are told three addresses and find a node by themselves.
-// tests/compat/FAILOVER.md gives the reasons for the tuned settings.
+// docs/connecting.md gives the reasons for the tuned settings.
 
 const name = "mymaster";
 // In milliseconds.

@@ -1,6 +1,6 @@
 """redis-py on clients that are told three addresses and find a node by themselves.
 
-tests/compat/FAILOVER.md gives the reasons for the tuned settings.
+docs/connecting.md gives the reasons for the tuned settings.
 """
 
 from redis import VERSION

@@ -3,9 +3,9 @@ from redis.retry import Retry
 from redis.sentinel import Sentinel
 
 nodes = [("node1", 26379), ("node2", 26379), ("node3", 26379)]
-# By default it retries a dead node for seconds before it tries the next.
-ask = {"retry": Retry(NoBackoff(), 0)}
-client = Sentinel(nodes, sentinel_kwargs=ask).master_for("mymaster")
+# By default it retries a dead node before it tries the next, and older versions have no timeout.
+ask = {"retry": Retry(NoBackoff(), 0), "socket_timeout": 1}
+client = Sentinel(nodes, sentinel_kwargs=ask).master_for("mymaster", socket_timeout=8)
 
 with client.lock("report", timeout=8) as lock:
     token = lock.redis.execute_command("LOCK.TOKEN", lock.name, lock.local.token)

@@ -7,7 +7,8 @@
 // order, so each seat could go to another round of a race, and none would win. One round, the favorite, gets precedence on all seats.
 //
 // A Tracker only decides when an entry is proposed, and the order of commands that are concurrent. It refuses no command and changes
-// none, so a wrong guess costs time or a winner, never safety.
+// none, so a wrong guess costs time or a winner, never safety. For example, a race across zones can end without a winner if it has a
+// user's first script: the node doesn't know the size of that script's replies yet, and may send its votes separately.
 //
 // One goroutine of package leader uses a Tracker. Read tracker.go first, then race.go and promote.go.
 //

@@ -18,7 +18,7 @@ import java.util.List;
 
 /** Lettuce. */
 final class LettuceStore implements Store {
-    // The tuned settings. tests/compat/FAILOVER.md gives the reasons.
+    // The tuned settings. docs/connecting.md gives the reasons.
     private static final Duration TIMEOUT = Duration.ofSeconds(8);
     private static final Duration REFRESH_PERIOD = Duration.ofSeconds(2);
 

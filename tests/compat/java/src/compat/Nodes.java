@@ -10,7 +10,7 @@ import java.util.stream.Stream;
  * The nodes that a client is told, and how it finds the right one of them by itself.
  *
  * @param mode "sentinel", "cluster", or "masterreplica" for that API of Lettuce over Sentinel
- * @param tuned whether the driver gets the settings that tests/compat/FAILOVER.md gives, or keeps its defaults
+ * @param tuned whether the driver gets the settings that docs/connecting.md gives, or keeps its defaults
  */
 record Nodes(String mode, List<URI> addresses, boolean tuned) {
     /** What the clients ask the Sentinels for. */

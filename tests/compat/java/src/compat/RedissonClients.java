@@ -8,7 +8,7 @@ import org.redisson.config.NameMapper;
 
 /** Clients of Redisson, each with few threads and connections: a program has several. */
 final class RedissonClients {
-    /** The tuned setting. tests/compat/FAILOVER.md gives the reason. */
+    /** The tuned setting. docs/connecting.md gives the reason. */
     private static final int SCAN_MILLIS = 1_000;
 
     /** Stores a lock under another key than its name: the token's code must work with a name mapper. */
