@@ -5,7 +5,7 @@ import (
 	"github.com/redfence/redfence/fsm/internal/number"
 )
 
-// Names of release 0.1.0. docs/upgrading.md lists those that could not be kept.
+// Names of release 0.1.0. CHANGELOG.md lists those that could not be kept.
 
 // BirthRecord is what a cluster is bootstrapped with.
 //

@@ -8,7 +8,7 @@ import (
 	"github.com/redfence/redfence/server/tracking"
 )
 
-// Names of release 0.1.0. docs/upgrading.md lists those that could not be kept.
+// Names of release 0.1.0. CHANGELOG.md lists those that could not be kept.
 
 const (
 	// Deprecated: Use [resp.BulkMax].

@@ -1,6 +1,6 @@
 package script
 
-// Names of release 0.1.0. docs/upgrading.md lists those that could not be kept.
+// Names of release 0.1.0. CHANGELOG.md lists those that could not be kept.
 
 // Check returns an [*Error] if text doesn't compile within lim.
 //

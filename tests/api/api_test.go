@@ -23,7 +23,7 @@ var (
 
 const (
 	// lostPage lists the names of firstRelease that can't return without breaking a later release.
-	lostPage     = "docs/upgrading.md"
+	lostPage     = "CHANGELOG.md"
 	firstRelease = "cf53a89"
 	// lostNames is the length of that list. Never raise it.
 	lostNames = 20
