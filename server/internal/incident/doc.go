@@ -7,6 +7,11 @@
 // Nothing here affects the replicated state or waits for the disk while an entry is applied. Every table is bounded, and owners are
 // stored only as hashes in memory.
 //
+// The table of expiries is not saved. So a restart loses the next holders, and the unsaved overruns, of the leases that expired before
+// the snapshot. A renewal script that re-creates an expired key is an overrun only if another client held the lock in between, and a later
+// overrun of that key looks like a new acquire. A new acquire can look like an overrun if the client uses one owner with SET NX and with
+// such a script, or if it is refused and the node has never seen its script succeed.
+//
 //	recorder.go    turns results into counts and records
 //	expiries.go    the recently expired grants, in which overruns are found
 //	handovers.go   the records of expiries that lack their next holder
