@@ -28,7 +28,7 @@ import (
 
 var withHAProxy = flag.Bool("haproxy", false, "run nodes behind the HAProxy configuration of the manual")
 
-// balancer is HAProxy with the configuration of docs/cluster.md, in front of three nodes.
+// balancer is HAProxy with the configuration of docs/connecting.md, in front of three nodes.
 type balancer struct {
 	t            *testing.T
 	front, stats string
@@ -37,7 +37,7 @@ type balancer struct {
 
 // startBalancer replaces pairs of texts in the configuration.
 func startBalancer(t *testing.T, c *process.Cluster, changes ...string) *balancer {
-	page, err := os.ReadFile("../../docs/cluster.md")
+	page, err := os.ReadFile("../../docs/connecting.md")
 	if err != nil {
 		t.Fatal(err)
 	}

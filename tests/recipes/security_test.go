@@ -16,14 +16,14 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// docs/security.md and docs/security.md have commands for a shell. Behind some is a comment with their output, in which "..." stands for any text.
+// docs/security.md has commands for a shell. Behind some is a comment with their output, in which "..." stands for any text.
 
-// section returns the text below a heading of one of those pages, up to the next heading.
+// section returns the text below a heading of that page, up to the next heading.
 func section(t *testing.T, heading string) string {
 	t.Helper()
-	_, text, ok := strings.Cut(readPage(t, "docs/security.md")+readPage(t, "docs/security.md"), "## "+heading+"\n")
+	_, text, ok := strings.Cut(readPage(t, "docs/security.md"), "## "+heading+"\n")
 	if !ok {
-		t.Fatalf("no page has the heading %q", heading)
+		t.Fatalf("the page has no heading %q", heading)
 	}
 	text, _, _ = strings.Cut(text, "\n##")
 	return text
