@@ -61,7 +61,7 @@ func TestCommandsPage(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(`# Commands
 
-Names, arguments and replies are those of Redis where Redis has the command. [commands.md](commands.md#differences-from-redis) lists the differences, and
+Names, arguments and replies are those of Redis where Redis has the command. See the [differences from Redis](#differences-from-redis).
 [locks.md](locks.md) describes the lock commands. *Where* says how a command is executed:
 
 - **log**: on every replica, as an entry of the Raft log
@@ -76,7 +76,11 @@ Names, arguments and replies are those of Redis where Redis has the command. [co
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString(commandDetails(t))
+	differences, err := os.ReadFile(filepath.Join("testdata", "differences.md.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	fmt.Fprintf(&b, "%s\n%s", differences, commandDetails(t))
 	b.WriteString("## Internal commands\n\nNodes write these to the Raft log. Clients can't send them.\n\n| command | description |\n| --- | --- |\n")
 	for _, s := range internal {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", cell(spelled(s)), cell(s.Summary))

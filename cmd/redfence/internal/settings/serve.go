@@ -68,7 +68,7 @@ func (c *Serve) clusterFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.RaftListen, "raft-listen", c.RaftListen, "address on which this node listens for the other nodes")
 	fs.StringVar(&c.RaftAdvertise, "raft-advertise", c.RaftAdvertise, "address at which other nodes reach --raft-listen; empty for this node's address in --cluster")
 	fs.DurationVar(&c.HashCheckInterval, "hash-check-interval", c.HashCheckInterval, fmt.Sprintf("time between two comparisons of the replicas' state hashes, at least %s; it grows in proportion to data over 64 MiB, and the leader's value applies", replica.HashCheckIntervalMin))
-	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, fmt.Sprintf("heartbeat timeout: a follower starts an election after this time without a leader, or sooner while commands wait; %s to %s, the same on each node", replica.HeartbeatMin, replica.HeartbeatMax))
+	fs.DurationVar(&c.Heartbeat, "heartbeat", c.Heartbeat, fmt.Sprintf("heartbeat timeout: a follower starts an election after one to three times this duration without a leader, or sooner while commands wait; %s to %s, the same on each node", replica.HeartbeatMin, replica.HeartbeatMax))
 	c.priority.own = &c.LeaderPriority
 	fs.Var(&c.priority, PriorityFlag, fmt.Sprintf("preference for this node as the leader, 0 to %d: a leader transfers leadership to a healthy node with a higher one. Nodes that share their settings take a list, as in n1=2,n2=1", replica.LeaderPriorityMax))
 	fs.IntVar(&c.EntriesInFlight, "entries-in-flight", c.EntriesInFlight, fmt.Sprintf("maximum number of uncommitted log entries, 1 to %d; the leader's value applies. 0 adapts to the latency of the network and the disk", replica.EntriesInFlightMax))
