@@ -29,15 +29,7 @@ const (
 // TestNoisyNeighbors checks that users with short leases keep their locks and subscriptions beside users with ordinary bugs, and logs how
 // many entries their renewals wait for.
 //
-// docs/security.md has the method and the main results. In the same run, these were the renewals' median and maximum in milliseconds:
-//
-//	neighbor                                  2 ms apart   30 ms apart
-//	100 connections put values into scripts   15, 152      67, 117
-//	closes sessions of 10,000 locks           12, 112      68, 265
-//	leaks connections                         9, 143       66, 114
-//	loads 10,000 scripts at a time            18, 110      67, 200
-//
-// The median renewal waited for at most 3 entries. The slowest waited for 5 at the leader, and for 23 at a follower.
+// docs/performance.md#noisy-neighbors has the results.
 func TestNoisyNeighbors(t *testing.T) {
 	if *neighborTime == 0 { // on a machine that may be busy: only the entries count
 		liveBeside(t, neighbors, 30*time.Millisecond, 2*shortLease, process.Wait)
