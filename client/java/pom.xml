@@ -3,8 +3,14 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.redfence</groupId>
   <artifactId>redfence</artifactId>
-  <version>0.1.0</version>
+  <version>0.6.0</version>
   <description>Fenced locks on Redfence, for Lettuce and ShedLock</description>
+  <licenses>
+    <license>
+      <name>Apache-2.0</name>
+      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
+    </license>
+  </licenses>
 
   <properties>
     <maven.compiler.release>17</maven.compiler.release>

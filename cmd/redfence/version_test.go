@@ -37,3 +37,23 @@ func TestFilesHaveTheVersionNumber(t *testing.T) {
 		}
 	}
 }
+
+// TestClientPackages checks that the packages have the product's version and a copy of its license, since npm packs no symbolic link.
+func TestClientPackages(t *testing.T) {
+	for _, c := range []struct{ file, want string }{
+		{"python/pyproject.toml", "\nversion = \"" + number + `"`},
+		{"node/package.json", "\n  \"version\": \"" + number + `"`},
+		{"node/package-lock.json", "\n  \"version\": \"" + number + `"`},
+		{"node/package-lock.json", "\"redfence\",\n      \"version\": \"" + number + `"`},
+		{"java/pom.xml", "\n  <version>" + number + "<"},
+	} {
+		if !strings.Contains(testenv.ReadFile(t, "../../client/"+c.file), c.want) {
+			t.Errorf("client/%s lacks %q", c.file, c.want)
+		}
+	}
+	for _, dir := range []string{"python", "node", "java/src/main/resources/META-INF"} {
+		if testenv.ReadFile(t, "../../client/"+dir+"/LICENSE") != testenv.ReadFile(t, "../../LICENSE") {
+			t.Errorf("client/%s/LICENSE differs from LICENSE", dir)
+		}
+	}
+}
