@@ -23,7 +23,7 @@ builds:
 archives:
   - name_template: "{{ .ProjectName }}_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
     wrap_in_directory: true
-    files: [LICENSE, README.md, CHANGELOG.md, docs/*.md, deploy/*, {src: "tmp/pages/*redfence*", dst: share}]
+    files: [{src: tmp/_archive, dst: .}] # tools/archive-files defines them
 
 nfpms:
   - formats: [deb]

@@ -48,13 +48,16 @@ KEEP_BINARIES := -ldflags '-s -w' -o tmp/test/
 build: ## bin/redfence
 	@tools/progress 'compiling bin/redfence' $(GO) build -ldflags '$(LDFLAGS)' -o bin/redfence ./cmd/redfence
 
+# Only make's command line can move the ports. A PORT in the environment is meant for another program.
+PORT :=
+
 .PHONY: run
-run: build ## one node on 127.0.0.1:6379, data in ./redfence-data
-	exec ./bin/redfence serve
+run: build ## one node on 127.0.0.1:6379, data in ./redfence-data: PORT=7379 moves all ports
+	exec ./deploy/local-node ./bin/redfence '$(PORT)'
 
 .PHONY: cluster
-cluster: build ## three local nodes, data in ./tmp/cluster; Ctrl-C stops all
-	exec ./deploy/local-cluster ./bin/redfence ./tmp/cluster
+cluster: build ## three local nodes until Ctrl-C, data in ./tmp/cluster: PORT=7379 moves all ports, with data in ./tmp/cluster-7379
+	exec ./deploy/local-cluster ./bin/redfence ./tmp/cluster '$(PORT)'
 
 .PHONY: test unit
 test: unit ## the tests that need only Go and make, about two minutes on two cores after the first build

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/redfence/redfence/tests/freeport"
 )
 
 // TestAlertsAskForWhatThereIs: each metric of deploy/alerts.yaml is one that a node has, and
@@ -68,7 +70,8 @@ func TestLocalClusterOutlivesANode(t *testing.T) {
 		text, _ := os.ReadFile(log.Name())
 		return string(text)
 	}
-	script := exec.Command("../../deploy/local-cluster", binary, dir)
+	port := strconv.Itoa(freeport.Cluster(t))
+	script := exec.Command("../../deploy/local-cluster", binary, dir+"/data", port)
 	script.Stderr = log
 	if err := script.Start(); err != nil {
 		t.Fatal(err)
@@ -77,7 +80,7 @@ func TestLocalClusterOutlivesANode(t *testing.T) {
 	var pids [3]int
 	retry(func() (string, bool) {
 		for i := range pids {
-			text, _ := os.ReadFile(fmt.Sprintf("%s/n%d/pid", dir, i+1))
+			text, _ := os.ReadFile(fmt.Sprintf("%s/data-%s/n%d/pid", dir, port, i+1))
 			pids[i], _ = strconv.Atoi(strings.TrimSpace(string(text)))
 		}
 		return "", !slices.Contains(pids[:], 0)

@@ -63,6 +63,28 @@ func Take(n int) ([]string, error) {
 	return addrs, nil
 }
 
+// Cluster returns a PORT for make cluster. Its ports span more than one range, so they lie above all ranges.
+func Cluster(tb testing.TB) int {
+	tb.Helper()
+	const first = lowest + ranges*size
+	for port := first; port < first+100; port += 5 {
+		// No node listens on PORT+1, so that port marks the others as taken.
+		taken, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+1))
+		if err != nil {
+			continue
+		}
+		tb.Cleanup(func() { taken.Close() })
+		for _, offset := range []int{0, 2, 3, 4, 1000, 2000} {
+			err = errors.Join(err, probe(port+offset), probe(port+offset+100), probe(port+offset+200))
+		}
+		if err == nil {
+			return port
+		}
+	}
+	tb.Fatal("no free ports for make cluster")
+	return 0
+}
+
 // probe returns an error if a socket listens on the port. It doesn't listen itself: a child process that is about to start
 // shares the sockets of this process until its exec, and the port would be in use for as long.
 func probe(port int) error {

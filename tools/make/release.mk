@@ -1,25 +1,34 @@
 ##@ Release
 
+HOST_OS   = $(shell $(GO) env GOHOSTOS)
+HOST_ARCH = $(shell $(GO) env GOHOSTARCH)
+.PHONY: archive
+archive: ## the archive for this machine, with the manual, in ./tmp/archive; needs only Go and make
+	rm -rf tmp/archive
+	@CGO_ENABLED=0 GOOS=$(HOST_OS) GOARCH=$(HOST_ARCH) tools/progress 'compiling tmp/archive/redfence' \
+		$(GO) build -trimpath -ldflags '-s -w $(LDFLAGS)' -o tmp/archive/redfence ./cmd/redfence
+	tools/archive tmp/archive/redfence 'tmp/archive/redfence_$(or $(GIT_TAG:v%=%),$(NUMBER))_$(HOST_OS)_$(HOST_ARCH).tar.gz'
+
 # Docker or podman: ENGINE=podman.
 ENGINE ?= docker
 ARCH   ?= $(shell $(GO) env GOARCH)
 .PHONY: image
-image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64
+image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64; needs Docker or podman
 	rm -rf tmp/image && mkdir -p tmp/image/data && touch tmp/image/redfence.yaml
 	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
 	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
 		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image
 
+# The underscore hides the Go files that the manual links to from `go vet ./...`.
 .PHONY: pages
-pages: build ## the manual pages and completions of packages, in ./tmp/pages
-	rm -rf tmp/pages && env -i ./bin/redfence man tmp/pages
-	for shell in bash:redfence.bash zsh:_redfence fish:redfence.fish; do \
-		env -i ./bin/redfence completion "$${shell%:*}" >"tmp/pages/$${shell#*:}"; done
+pages: build ## for make release: the man pages and completions in ./tmp/pages, and the files of the archives in ./tmp/_archive
+	rm -rf tmp/pages tmp/_archive
+	tools/pages bin/redfence tmp/pages
 	gzip -9nc CHANGELOG.md >tmp/pages/CHANGELOG.md.gz
-	gzip -9n tmp/pages/*.1
+	tools/archive-files bin/redfence tmp/_archive
 
 .PHONY: release
-release: ## archives, Debian packages, images and the chart, in ./tmp/release: ENGINE=podman, PUBLISH=1 for a tag
+release: ## archives, Debian packages, images and the chart, in ./tmp/release: ENGINE=podman, PUBLISH=1 for a tag; needs git, GoReleaser, Helm, and Docker or podman
 	@$(NEEDS) goreleaser helm
 	NUMBER=$(NUMBER) VERSION='$(VERSION)' ENGINE='$(ENGINE)' '$(GORELEASER)' release --clean $(if $(PUBLISH),,$(if $(GIT_TAG),--skip=publish,--snapshot))
 	cp tmp/assets/* tmp/release

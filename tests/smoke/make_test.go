@@ -1,0 +1,138 @@
+package smoke_test
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/tests/freeport"
+	"github.com/redfence/redfence/tests/internal/process"
+)
+
+// command returns a command that runs in dir, without the variables of the make that runs the tests.
+func command(t *testing.T, dir, name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(t.Context(), name, args...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "MAKEFLAGS=")
+	return cmd
+}
+
+func output(t *testing.T, cmd *exec.Cmd) string {
+	t.Helper()
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+	return string(out)
+}
+
+// checkout returns a directory in which `make -o build` works, so that the developer's own data stays untouched.
+func checkout(t *testing.T) string {
+	dir := t.TempDir()
+	const script = `for f in Makefile tools deploy cmd client; do ln -s "$0/$f" .; done; mkdir bin; ln -s "$1" bin/redfence`
+	output(t, command(t, dir, "sh", "-ec", script, testenv.Root(t), process.Binary(t)))
+	return dir
+}
+
+// lockOn starts nodes with cmd, takes a lock at each, and requires that they use the ports that follow from port.
+func lockOn(t *testing.T, cmd *exec.Cmd, nodes, port int) {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	cmd.Stderr = log
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	said := func() string { return testenv.ReadFile(t, log.Name()) }
+	t.Cleanup(func() {
+		if _ = cmd.Wait(); t.Failed() {
+			t.Log(said())
+		}
+	})
+	process.UntilWithin(t, patience, "the nodes are ready", func() bool { return strings.Count(said(), "msg=ready") >= nodes })
+	for node := range nodes {
+		addr := func(offset int) string { return fmt.Sprint("127.0.0.1:", port+100*node+offset) }
+		for _, offset := range []int{0, 2, 3, 4, 1000, 2000} {
+			if !strings.Contains(said(), addr(offset)) {
+				t.Errorf("no node listens on %s", addr(offset))
+			}
+		}
+		client, try := process.NewClient(addr(0)), 0
+		process.Until(t, "a lock is granted", func() bool {
+			try++
+			return client.SetNX(t.Context(), fmt.Sprint(t.Name(), node, try), "alice", time.Minute).Val()
+		})
+		client.Close()
+	}
+}
+
+// TestMakeOnOtherPorts starts each target twice in one checkout, so the second start finds data from other ports.
+func TestMakeOnOtherPorts(t *testing.T) {
+	testenv.Long(t)
+	dir := checkout(t)
+	for _, port := range []int{freeport.Cluster(t), freeport.Cluster(t)} {
+		for target, nodes := range map[string]int{"run": 1, "cluster": 3} {
+			t.Run(target, func(t *testing.T) {
+				lockOn(t, command(t, dir, "make", "-o", "build", target, fmt.Sprint("PORT=", port)), nodes, port)
+			})
+		}
+	}
+}
+
+func TestMakeRefusesPorts(t *testing.T) {
+	dir, port := checkout(t), freeport.Cluster(t)
+	busy, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+2000))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	for _, target := range []string{"run", "cluster"} {
+		for value, want := range map[string]string{
+			"redis": "is invalid", "0": "is invalid", "07379": "is invalid", "65000": "is invalid",
+			fmt.Sprint(port): busy.Addr().String() + ": address already in use",
+		} {
+			out, err := command(t, dir, "make", "-o", "build", target, "PORT="+value).CombinedOutput()
+			if err == nil || !regexp.MustCompile(want+".* make "+target+" PORT=").Match(out) {
+				t.Errorf("make %s PORT=%s: %v\n%s", target, value, err, out)
+			}
+		}
+	}
+}
+
+func TestMakeIgnoresPortInTheEnvironment(t *testing.T) {
+	out := output(t, command(t, checkout(t), "env", "PORT=4567", "make", "--no-print-directory", "-n", "-o", "build", "run", "cluster"))
+	if strings.Contains(out, "4567") {
+		t.Error(out)
+	}
+}
+
+// TestArchive packs the binary of the tests as make archive does, unpacks it elsewhere, follows the manual's links, and takes a lock.
+func TestArchive(t *testing.T) {
+	testenv.Long(t)
+	dir := t.TempDir()
+	output(t, command(t, testenv.Root(t), "tools/archive", process.Binary(t), dir+"/unpacked.tar.gz"))
+	output(t, command(t, dir, "tar", "-xzf", "unpacked.tar.gz"))
+	dir += "/unpacked"
+	output(t, command(t, dir, "ls", "LICENSE", "docs/README.md", "docs/console.png", "share/redfence-serve.1.gz", "deploy/redfence.service"))
+	pages, _ := filepath.Glob(dir + "/docs/*.md")
+	links := regexp.MustCompile(`\]\(([\w./-]+)[)#]`)
+	for _, page := range append(pages, dir+"/README.md") {
+		for _, link := range links.FindAllStringSubmatch(testenv.ReadFile(t, page), -1) {
+			if _, err := os.Stat(filepath.Join(filepath.Dir(page), link[1])); err != nil {
+				t.Errorf("%s links to %s, which the archive lacks", filepath.Base(page), link[1])
+			}
+		}
+	}
+	port := freeport.Cluster(t)
+	lockOn(t, command(t, dir, "deploy/local-node", "./redfence", fmt.Sprint(port)), 1, port)
+}
