@@ -2,7 +2,6 @@ package recipes_test
 
 import (
 	"bytes"
-	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,35 +47,6 @@ var scripts = map[string]struct {
 	"Node": {"report", func(n *process.Node) []string { return n.Seats }, func(t *testing.T, addrs ...string) (string, string) {
 		return "node", readmeProgram(t, "js", filepath.Join(drivers.NodeDir(t), "lock.mjs"), addrs...)
 	}},
-}
-
-// readmeCommands returns the README's commands that begin with prefix, one a line.
-func readmeCommands(t *testing.T, prefix string) string {
-	t.Helper()
-	return strings.Join(pageCommands(t, "README.md", prefix), "\n")
-}
-
-// TestReadmeGo builds the README's Go program in a new module, by the README's commands. The program must take the lock, and must
-// exit with the reason when there is no server.
-func TestReadmeGo(t *testing.T) {
-	t.Parallel()
-	node, dir := process.Start(t, 1).Nodes[0], t.TempDir()
-	readmeProgram(t, "go", filepath.Join(dir, "main.go"), node.Client)
-	commands := strings.ReplaceAll(readmeCommands(t, "go mod"), "/path/to/clone", quoted(testenv.Root(t)))
-	build := exec.Command("sh", "-ec", strings.Replace(commands, "go run .", "go build -o app", 1))
-	build.Dir = dir
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", commands, err, out)
-	}
-	run(t, node.Client, dir, "./app")
-
-	node.Kill()
-	ctx, cancel := context.WithTimeout(t.Context(), process.Wait)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, filepath.Join(dir, "app")).CombinedOutput()
-	if err == nil || ctx.Err() != nil || !bytes.Contains(out, []byte("no node could serve")) {
-		t.Errorf("without a server the program must exit with the reason: %v\n%s", err, out)
-	}
 }
 
 // TestGoInstall runs the go install of docs/install.md in the repository. The binary must report a version number.

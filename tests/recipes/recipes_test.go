@@ -1,6 +1,6 @@
-// Package recipes_test runs the code of README.md and of tutorial.md, recipes.md, python-node.md, java.md, security.md and security.md in docs.
-// In recipes.md the blocks of a language, in their order, are one program, and check.* calls what they define. In security.md and security.md
-// each section is a program, and on the other pages each block.
+// Package recipes_test runs the code of README.md and of tutorial.md, go.md, python-node.md, java.md and security.md in docs.
+// Under a heading "Recipes" the blocks of a language, in their order, are one program, and a check in testdata calls what they define.
+// In security.md each section is a program, and elsewhere each block.
 package recipes_test
 
 import (
@@ -29,10 +29,28 @@ func readPage(t *testing.T, file string) string {
 	return testenv.ReadFile(t, "../../"+file)
 }
 
-// eachBlock returns the blocks of one language on a page, in order.
-func eachBlock(t *testing.T, file, language string) (code []string) {
+var recipesSection = regexp.MustCompile(`(?ms)^## Recipes$.*?(^## |\z)`)
+
+// eachBlock returns the blocks of one language on a page, in order, except its recipes.
+func eachBlock(t *testing.T, file, language string) []string {
 	t.Helper()
-	for _, m := range block.FindAllStringSubmatch(readPage(t, file), -1) {
+	return blocksIn(t, file, recipesSection.ReplaceAllString(readPage(t, file), "$1"), language)
+}
+
+// recipes returns the recipes of one language, in order.
+func recipes(t *testing.T, language string) string {
+	t.Helper()
+	file := packagesPage
+	if language == "go" {
+		file = goPage
+	}
+	return strings.Join(blocksIn(t, file, recipesSection.FindString(readPage(t, file)), language), "")
+}
+
+// blocksIn returns the blocks of one language in text, which is a part of file.
+func blocksIn(t *testing.T, file, text, language string) (code []string) {
+	t.Helper()
+	for _, m := range block.FindAllStringSubmatch(text, -1) {
 		if m[1] == language {
 			code = append(code, m[2]+"\n")
 		}
@@ -73,7 +91,7 @@ func program(t *testing.T, language, check, dir string) string {
 	// The mark's line is a comment, whatever the language calls one.
 	before = before[:strings.LastIndex(before, "\n")+1]
 	file := filepath.Join(dir, strings.TrimSuffix(check, ".txt"))
-	if err := os.WriteFile(file, []byte(before+blocks(t, "docs/recipes.md", language)+after), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(before+recipes(t, language)+after), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	return file
@@ -138,10 +156,4 @@ func TestPython(t *testing.T) {
 func TestNode(t *testing.T) {
 	t.Parallel()
 	run(t, addressList(t), "", "node", program(t, "js", "check.mjs.txt", drivers.NodeDir(t)))
-}
-
-func TestJava(t *testing.T) {
-	t.Parallel()
-	jars := filepath.Join(drivers.Path(t, "java"), "*")
-	run(t, addressList(t), "", "java", "-cp", jars, program(t, "java", "Check.java.txt", t.TempDir()))
 }

@@ -37,7 +37,7 @@ func block(t *testing.T, text string) string {
 
 // TestDifferencesAreDocumented checks that the manual's table and the scenarios have the same differences.
 func TestDifferencesAreDocumented(t *testing.T) {
-	table := find(t, manual(t), `(?s)\n## Differences from flock\n.*?--- \|\n(.*?)\n\n`)
+	table := find(t, manual(t), `(?s)\n### Differences from flock\n.*?--- \|\n(.*?)\n\n`)
 	rows, shown := strings.Split(table, "\n"), map[int]bool{}
 	for _, sc := range scenarios() {
 		if sc.want != "" && sc.flock+sc.run+sc.phrase == "" {

@@ -58,7 +58,7 @@ fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md
 	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call tests,.,-parallel 8 -timeout 10m -v,standard-verbose)
 
 .PHONY: recipes
-recipes: build tmp/drivers/installed ## the code of README.md and of tutorial.md, recipes.md, python-node.md, java.md, security.md and security.md in docs: QUICK=1 without the Maven projects of java.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+recipes: build tmp/drivers/installed ## the programs and commands of README.md and the manual: QUICK=1 without the Maven projects of java.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
 	@$(NEEDS) redis openssl java cc
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
 	$(call tests,./tests/recipes,-timeout 15m -v $(if $(QUICK),-skip JavaPage) $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)

@@ -25,7 +25,7 @@ renewals: build ## every wrong way to renew certificates, on three nodes under l
 	$(call tests,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
 
 .PHONY: balancer
-balancer: build ## three nodes behind the HAProxy configuration of docs/cluster.md; needs haproxy, of make deps FULL=1
+balancer: build ## three nodes behind the HAProxy configuration of docs/connecting.md; needs haproxy, of make deps FULL=1
 	$(call tests,./tests/process,-timeout 10m -run BehindHAProxy -args -haproxy)
 
 .PHONY: slew
