@@ -14,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -71,7 +72,11 @@ func TestLocalClusterOutlivesANode(t *testing.T) {
 		return string(text)
 	}
 	port := strconv.Itoa(freeport.Cluster(t))
-	script := exec.Command("../../deploy/local-cluster", binary, dir+"/data", port)
+	// The script must find the files beside it through a symbolic link, too.
+	if err := os.Symlink(testenv.Root(t)+"/deploy/local-cluster", dir+"/link"); err != nil {
+		t.Fatal(err)
+	}
+	script := exec.Command(dir+"/link", binary, dir+"/data", port)
 	script.Stderr = log
 	if err := script.Start(); err != nil {
 		t.Fatal(err)

@@ -109,6 +109,14 @@ func TestMakeRefusesPorts(t *testing.T) {
 	}
 }
 
+// The suggested PORT must be free too: 7379 is the raft port of a node on 6379.
+func TestMakeSuggestsFreePorts(t *testing.T) {
+	const script = `. deploy/local-ports; busy_port() { (($1 < 7390)) && echo "$1"; }; check_ports 6379 1 run`
+	if out, _ := command(t, testenv.Root(t), "bash", "-c", script).CombinedOutput(); !strings.HasSuffix(string(out), "make run PORT=7399\n") {
+		t.Errorf("%s", out)
+	}
+}
+
 func TestMakeIgnoresPortInTheEnvironment(t *testing.T) {
 	out := output(t, command(t, checkout(t), "env", "PORT=4567", "make", "--no-print-directory", "-n", "-o", "build", "run", "cluster"))
 	if strings.Contains(out, "4567") {
