@@ -24,7 +24,7 @@ func TestHangs(t *testing.T) {
 			for _, w := range workers {
 				w.signal(syscall.SIGKILL)
 			}
-			addrs := each(append([]*process.Node{leader}, s.Others(leader)...), func(n *process.Node) string { return n.Client })
+			addrs := s.addrsFrom(leader)
 			workers = append(s.withFailover(addrs), startWorker(t, goClient, cluster, addrs...))
 		}
 		holders, onLeader := s.holders(workers, ttl), 0
@@ -45,6 +45,35 @@ func TestHangs(t *testing.T) {
 		leader.Continue()
 		s.Ready()
 	}
+}
+
+// TestNextLockAfterAHang requires that each client with default settings leaves a hung leader by itself, and logs how long that took.
+func TestNextLockAfterAHang(t *testing.T) {
+	s := newScene(t)
+	for range sized(1, 5) {
+		leader := s.Leader()
+		s.observer = s.Others(leader)[0]
+		s.untilListed(leader)
+		workers := s.withFailover(s.addrsFrom(leader))
+		leader.Stop()
+		hung := time.Now()
+		for _, h := range each(workers, func(w *worker) *hold { return w.mutex(30 * time.Second) }) {
+			e := h.next()
+			if !strings.HasPrefix(e.text, "granted") {
+				t.Fatalf("%s reports %q, want a grant", h.name, e.text)
+			}
+			t.Logf("%s locked again after %.1f s", h.name, e.at.Sub(hung).Seconds())
+			h.release()
+			h.stop()
+		}
+		leader.Continue()
+		s.Ready()
+	}
+}
+
+// addrsFrom returns the client addresses of all nodes, beginning with that of first.
+func (s *scene) addrsFrom(first *process.Node) []string {
+	return each(append([]*process.Node{first}, s.Others(first)...), func(n *process.Node) string { return n.Client })
 }
 
 // untilListed returns when a node names all nodes to Cluster clients.
