@@ -73,7 +73,7 @@ func commandDetails(t *testing.T) string {
 
 	text := historyFields + statusFields + "## Settings of CONFIG SET\n\n" +
 		"These can be changed. Every other name of 'CONFIG GET *' accepts only its current value. A setting without a corresponding\n" +
-		"[flag](config.md), such as 'maxmemory-policy', can't be changed by a restart either.\n\n"
+		"[flag](config.md), such as 'maxmemory-policy', cannot be changed by a restart either.\n\n"
 	for _, name := range slices.Sorted(maps.Keys(node.ConfigGet(t.Context(), "*").Val())) {
 		if err := node.ConfigSet(t.Context(), name, "?").Err(); err == nil || !strings.Contains(err.Error(), "can't be changed") {
 			text += "- '" + name + "'\n"

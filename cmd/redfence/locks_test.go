@@ -226,7 +226,7 @@ func TestTopWithTheManualsRule(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := nodeFor(t)
-	l.do(t, regexp.MustCompile(`ACL SETUSER monitor .*`).FindString(string(page)))
+	l.do(t, strings.ReplaceAll(regexp.MustCompile(`ACL SETUSER monitor .*`).FindString(string(page)), "'", ""))
 	l.do(t, "acl log reset")
 	l.do(t, "lock.acquire door me 60000")
 	t.Setenv("REDFENCE_USER", "monitor")

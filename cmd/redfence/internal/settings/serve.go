@@ -58,7 +58,7 @@ func (c *Serve) clientFlags(fs *pflag.FlagSet) {
 	fs.Var(Choice(&c.RedisMode, server.RedisModes()...), "redis-mode", "kind of Redis server that the shared port presents itself as: auto, standalone, replicated or cluster; the same on each node")
 	fs.Var((*AddrList)(&c.SentinelListen), "sentinel-listen", "addresses of a port that answers as a Redis Sentinel, without authentication, or none; with --redis-mode auto or replicated the shared port answers as one, too")
 	fs.Var((*AddrList)(&c.SentinelAdvertise), "sentinel-advertise", "addresses at which clients reach --sentinel-listen, one plain and one with tls://; none for its own ports, on the host of --advertise if that is set")
-	fs.Var((*nameList)(&c.SentinelNames), "sentinel-name", "master names that Sentinel clients may ask for; empty for any name")
+	fs.Var((*nameList)(&c.SentinelNames), "sentinel-name", "master names that Sentinel clients may ask for; empty for any name, but redis-py then needs mymaster")
 	fs.StringVar(&c.NotifyKeyspaceEvents, "notify-keyspace-events", c.NotifyKeyspaceEvents, "keyspace notifications that this node publishes, with the same flag characters as in Redis; empty for none")
 }
 
