@@ -55,7 +55,7 @@ func documentedBlock(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Behind a reverse proxy\n")
+	_, section, _ := strings.Cut(string(page), "\n### Behind a reverse proxy\n")
 	_, block, _ := strings.Cut(section, "```nginx\n")
 	block, _, _ = strings.Cut(block, "```")
 	if !strings.Contains(block, documentedNode) {
