@@ -90,3 +90,20 @@ func TestFoldersAreListed(t *testing.T) {
 		}
 	}
 }
+
+// TestStagesBuildTheirBinary checks that a stage that runs alone doesn't start nodes from a missing or stale bin/redfence.
+func TestStagesBuildTheirBinary(t *testing.T) {
+	users := []string{"$(LONG)"} // has tests/smoke
+	for _, s := range repo(t).sources {
+		if strings.Contains(s.text, `"`+module+`/tests/internal/process"`) {
+			users = append(users, "./"+s.pkg)
+		}
+	}
+	builds := regexp.MustCompile(`^\n[^#]* build `)
+	for _, target := range slices.Concat(makeList(t, "GATE"), makeList(t, "FULL_ONLY")) {
+		rule := makeRule(t, target)
+		if slices.ContainsFunc(users, func(user string) bool { return strings.Contains(rule, user) }) && !builds.MatchString(rule) {
+			t.Errorf("make %s starts nodes, but doesn't depend on build", target)
+		}
+	}
+}

@@ -6,7 +6,7 @@ LONG_FILES = $(shell grep -lF -e 'testing.Short()' -e testenv.Long -e 'range rep
 LONG = $(sort $(dir $(LONG_FILES)))
 LONG_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(filter-out ./fsm/%,$(LONG_FILES)) | cut -c6- | paste -sd '|' -)
 .PHONY: test-long
-test-long: ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands; outside fsm, QUICK=1 runs only the files with shortened tests
+test-long: build ## in full, the packages whose tests make test shortens: more seeds, earlier releases, the costliest commands; outside fsm, QUICK=1 runs only the files with shortened tests
 	@$(LESS_GC) $(call tests,$(filter $(if $(QUICK),./fsm/%,%),$(LONG)),-p 3 -timeout 20m)
 	@$(if $(QUICK),$(LESS_GC) $(call tests,$(filter-out ./fsm/%,$(LONG)),-p 3 -run '^($(LONG_TESTS))$$'))
 

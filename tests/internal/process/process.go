@@ -203,6 +203,7 @@ func (n *Node) Start() {
 	}
 	n.cmd.SysProcAttr = testenv.ChildAttr()
 	if err := n.cmd.Start(); err != nil {
+		n.cmd = nil
 		n.tb.Fatal(err)
 	}
 }
