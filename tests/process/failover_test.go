@@ -45,33 +45,21 @@ func TestLeaderKilled(t *testing.T) {
 // if the votes make the busy node leader first.
 func TestLeaderKilledDuringAReplay(t *testing.T) {
 	t.Parallel()
-	c := process.Start(t, 3)
-	ctx := context.Background()
-	const work = "for i=1,300000 do local x=i*i end return redis.call('incr', KEYS[1])"
 	var outages []time.Duration
 	replaying := 0
 	for round := range max(2, *kills/5) {
-		leader := c.Leader()
-		busy, third := c.Others(leader)[round%2], c.Others(leader)[(round+1)%2]
-		for range 200 {
-			if err := third.Redis().Eval(ctx, work, []string{"n"}).Err(); err != nil {
-				t.Fatal(err)
+		// Each round has a new cluster. In one cluster, the replay would grow with each round, beyond the limit of a wait.
+		passed := t.Run(fmt.Sprint(round), func(t *testing.T) {
+			took, replays := killDuringReplay(t, round%2)
+			t.Logf("first success after %v; the other node replayed its log: %v", took, replays)
+			outages = append(outages, took)
+			if replays {
+				replaying++
 			}
+		})
+		if !passed {
+			return
 		}
-		process.Until(t, third.ID+" has applied them", func() bool { return third.Info("applied_index") == leader.Info("applied_index") })
-		busy.Kill()
-		busy.Start()
-		process.Until(t, busy.ID+" knows what to replay", func() bool { return busy.Info("commit_index") == leader.Info("commit_index") })
-		replays := busy.Info("applied_index") != busy.Info("commit_index")
-		leader.Kill()
-		took := firstSuccess(t, third)
-		t.Logf("first success after %v; the other node replayed its log: %v", took, replays)
-		outages = append(outages, took)
-		if replays {
-			replaying++
-		}
-		leader.Start()
-		c.Ready()
 	}
 	slices.Sort(outages)
 	t.Logf("first success after a kill: median %v, longest %v, of %d with %d during a replay",
@@ -82,6 +70,30 @@ func TestLeaderKilledDuringAReplay(t *testing.T) {
 	if worst := outages[len(outages)-1]; worst > 5*time.Second {
 		t.Errorf("the first success after a kill took %v, want under 5s", worst)
 	}
+}
+
+// killDuringReplay restarts follower 0 or 1 of a new cluster, and kills the leader. It returns the time until the third node serves,
+// and whether the follower was still replaying its log.
+func killDuringReplay(t *testing.T, follower int) (took time.Duration, replays bool) {
+	const work = "for i=1,300000 do local x=i*i end return redis.call('incr', KEYS[1])"
+	c := process.Start(t, 3)
+	leader := c.Leader()
+	busy, third := c.Others(leader)[follower], c.Others(leader)[1-follower]
+	for range 200 {
+		if err := third.Redis().Eval(context.Background(), work, []string{"n"}).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	process.Until(t, third.ID+" has applied them", func() bool { return third.Info("applied_index") == leader.Info("applied_index") })
+	busy.Kill()
+	busy.Start()
+	process.Until(t, busy.ID+" knows what to replay", func() bool { return busy.Info("commit_index") == leader.Info("commit_index") })
+	replays = busy.Info("applied_index") != busy.Info("commit_index")
+	leader.Kill()
+	took = firstSuccess(t, third)
+	leader.Start()
+	c.Ready()
+	return took, replays
 }
 
 // TestLeaderStopped: a leader that is frozen and goes on answers nothing stale.
