@@ -40,6 +40,9 @@ func TestRolledBackDisks(t *testing.T) {
 func rollbackRun(t *testing.T, s uint64) string {
 	c := newCluster(t, rand.New(rand.NewPCG(s, 0)))
 	c.chooseSettings(s)
+	if s%2 == 0 {
+		c.hashCheckInterval = time.Hour // a hash check would also halt the node, and hide that the log's check has failed
+	}
 	c.mayDiverge = true
 	c.start()
 	defer c.stop()
