@@ -209,7 +209,7 @@ func (l *Log) lastSnapshotEntry(index uint64, entry *raft.Log) error {
 	if err != nil || newest.Index != index || index == 0 {
 		return raft.ErrLogNotFound
 	}
-	*entry = raft.Log{Index: index, Type: raft.LogNoop}
+	*entry = raft.Log{Index: index, Type: raft.LogCommand} // without data, it is a placeholder; a no-op would be a real entry
 	last, err := l.LastIndex()
 	if last > 0 {
 		entry.Term = newest.Term

@@ -139,6 +139,9 @@ func TestGetLogReturnsTheLastSnapshotEntry(t *testing.T) {
 	if err := log.GetLog(298, &entry); err != nil || entry.Term != 7 || entry.Index != 298 {
 		t.Errorf("GetLog of the last entry in the snapshot returned %+v, %v", entry, err)
 	}
+	if entry.Type != raft.LogCommand || len(entry.Data) > 0 {
+		t.Errorf("%+v is no placeholder, so it would conflict with a leader's entry", entry)
+	}
 	if err := log.GetLog(297, &entry); err != raft.ErrLogNotFound {
 		t.Errorf("GetLog of an earlier entry in the snapshot returned %v, want %v", err, raft.ErrLogNotFound)
 	}

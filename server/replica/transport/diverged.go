@@ -70,12 +70,12 @@ func (t *Transport) checkApplied(command any) error {
 // forgotten its vote can give a term two leaders. Raft would keep this node's entry, applied or not, and append the leader's behind it.
 func (t *Transport) firstTwin(call *raft.AppendEntriesRequest) uint64 {
 	if bytes.HasPrefix(call.Leader, []byte(checksumPrefix)) {
-		if own := t.dataAt(call.PrevLogEntry, call.PrevLogTerm); len(own) > 0 && !bytes.Equal(checksum(own), call.Leader) {
+		if own := t.contentAt(call.PrevLogEntry, call.PrevLogTerm); len(own) > 0 && !bytes.Equal(checksum(own), call.Leader) {
 			return call.PrevLogEntry
 		}
 	}
 	for _, e := range call.Entries {
-		if own := t.dataAt(e.Index, e.Term); len(own) > 0 && len(e.Data) > 0 && !bytes.Equal(own, e.Data) {
+		if own := t.contentAt(e.Index, e.Term); len(own) > 0 && len(content(e)) > 0 && !bytes.Equal(own, content(e)) {
 			return e.Index
 		}
 	}
@@ -84,7 +84,7 @@ func (t *Transport) firstTwin(call *raft.AppendEntriesRequest) uint64 {
 
 // addChecksum lets a member compare the entry before a message. A pipeline needs none: it follows a message that was accepted.
 func (t *Transport) addChecksum(args *raft.AppendEntriesRequest) {
-	if data := t.dataAt(args.PrevLogEntry, args.PrevLogTerm); len(data) > 0 {
+	if data := t.contentAt(args.PrevLogEntry, args.PrevLogTerm); len(data) > 0 {
 		args.Leader = checksum(data)
 	}
 }
@@ -93,16 +93,25 @@ func checksum(data []byte) []byte {
 	return fmt.Appendf(nil, "%s%08x", checksumPrefix, crc32.ChecksumIEEE(data))
 }
 
-// dataAt returns the data of a command in this log, nil if there is none with that index and term.
-func (t *Transport) dataAt(index, term uint64) []byte {
+// content returns what tells entries of the same index and term apart. It is empty for the placeholder of a snapshot's last entry.
+// Only a command's data counts, since each node writes the first configuration itself.
+func content(e *raft.Log) []byte {
+	if e.Type != raft.LogCommand {
+		return []byte{byte(e.Type)}
+	}
+	return e.Data
+}
+
+// contentAt returns the content of an entry in this log, nil if there is none with that index and term.
+func (t *Transport) contentAt(index, term uint64) []byte {
 	if index == 0 || index > t.Raft.LastIndex() {
 		return nil
 	}
 	var e raft.Log
-	if t.Log.GetLog(index, &e) != nil || e.Term != term || e.Type != raft.LogCommand {
+	if t.Log.GetLog(index, &e) != nil || e.Term != term {
 		return nil
 	}
-	return e.Data
+	return content(&e)
 }
 
 // noteLeader returns the first leader that this node has seen in a term, itself included. It remembers only the newest term.

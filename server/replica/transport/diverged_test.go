@@ -80,6 +80,39 @@ func TestWhichCallsContradictTheLog(t *testing.T) {
 	}
 }
 
+// TestTwinsOfAnotherType checks that the first entry of a term's second leader, a no-op, is told apart from a command of the first.
+func TestTwinsOfAnotherType(t *testing.T) {
+	entries := map[string]raft.Log{
+		"command":       {Type: raft.LogCommand, Data: []byte("same")},
+		"no-op":         {Type: raft.LogNoop},
+		"barrier":       {Type: raft.LogBarrier},
+		"configuration": {Type: raft.LogConfiguration, Data: []byte("same")},
+		"placeholder":   {Type: raft.LogCommand},
+	}
+	with := func(e raft.Log) (*Transport, *raft.Log) {
+		e.Index, e.Term = 25, 4
+		node := followerAt20(t)
+		if err := node.Log.StoreLog(&e); err != nil {
+			t.Fatal(err)
+		}
+		return node, &e
+	}
+	for own := range entries {
+		for theirs := range entries {
+			follower, _ := with(entries[own])
+			leader, e := with(entries[theirs])
+			behind := &raft.AppendEntriesRequest{Term: 5, PrevLogEntry: 25, PrevLogTerm: 4}
+			leader.addChecksum(behind)
+			want := own != theirs && own != "placeholder" && theirs != "placeholder"
+			for _, call := range []*raft.AppendEntriesRequest{behind, {Term: 5, PrevLogEntry: 24, PrevLogTerm: 4, Entries: []*raft.Log{e}}} {
+				if err := follower.checkApplied(call); (err != nil) != want {
+					t.Errorf("own %s, the leader's %s, message after %d: %v, want a conflict: %v", own, theirs, call.PrevLogEntry, err, want)
+				}
+			}
+		}
+	}
+}
+
 func TestEntriesBehindOwnSnapshotCanBeContradicted(t *testing.T) {
 	follower := followerAt20(t)
 	if _, err := follower.Snapshots.Create(1, 20, 4, raft.Configuration{}, 1, nil); err != nil {
