@@ -3,6 +3,7 @@ package sim
 import (
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -82,4 +83,33 @@ func TestNewLeaderWithSlowHandshakes(t *testing.T) {
 			t.Errorf("%d of 20 new leaders lost their term", deposed)
 		}
 	})
+}
+
+// TestReturnWithANewerTerm cuts off the target of a leadership transfer, which begins a term that no other node sees. After its return it
+// refuses the leader's heartbeats, and the others refuse its pre-votes. Raft ignores a refusal that comes after a quorum's answers.
+func TestReturnWithANewerTerm(t *testing.T) {
+	for _, roundTrip := range []time.Duration{time.Millisecond, zoneRoundTrip} {
+		inZones(t, roundTrip, time.Millisecond, func(s *sweep, nodes []*node) {
+			f := &faults{c: s.cluster}
+			var transfer sync.WaitGroup
+			transfer.Go(func() { f.handover(nodes[0]) })
+			found := -1
+			for deadline := time.Now().Add(time.Second); found < 0; time.Sleep(100 * time.Microsecond) {
+				if time.Now().After(deadline) {
+					s.t.Fatal("the transfer has no candidate")
+				}
+				found = slices.IndexFunc(nodes, func(n *node) bool { return n.replica.Status().Role == replica.RoleCandidate })
+			}
+			target := nodes[found]
+			s.net.Isolate(target.host)
+			transfer.Wait()
+			time.Sleep(5 * time.Second) // the outage, in virtual time
+			if st := nodes[0].replica.Status(); st.Role != replica.RoleLeader || st.Term >= target.replica.Status().Term {
+				s.t.Fatalf("the old leader is %s in term %d, so it hasn't missed a term", st.Role, st.Term)
+			}
+			f.others(target, func(host string) { s.net.Delay(target.host, host, roundTrip+20*time.Millisecond) })
+			s.net.Rejoin(target.host)
+			s.ready()
+		})
+	}
 }
