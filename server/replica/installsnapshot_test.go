@@ -209,7 +209,11 @@ func TestEntriesBeforeTheFollowersLog(t *testing.T) {
 		p := newFakeLeader(t, n1, trans, others[1].cfg.NodeID, term+1)
 		var log []*raft.Log
 		for i := uint64(next); i <= last; i++ {
-			log = append(log, &raft.Log{Index: i, Term: term, Type: raft.LogNoop})
+			e := new(raft.Log)
+			if n1.stores.Log.GetLog(i, e) != nil { // compacted; any other entry must be the follower's own
+				e = &raft.Log{Index: i, Term: term, Type: raft.LogNoop}
+			}
+			log = append(log, e)
 		}
 		log = append(log, &raft.Log{Index: last + 1, Term: p.term, Type: raft.LogNoop})
 		for _, entries := range [][]*raft.Log{log[:3], log} {
