@@ -205,6 +205,7 @@ func TestEntriesBeforeTheFollowersLog(t *testing.T) {
 		}
 		trans := newFakeMember(t, others[1])
 		defer trans.Close()
+		synctest.Wait() // for the old leader's last messages
 		last, term := n1.raft.LastIndex(), n1.raft.Term()
 		p := newFakeLeader(t, n1, trans, others[1].cfg.NodeID, term+1)
 		var log []*raft.Log
