@@ -47,6 +47,7 @@ nfpms:
       - {src: deploy/redfence.service, dst: /usr/lib/systemd/system/redfence.service, file_info: {mode: 0644}}
       - {src: deploy/redfence.sysusers, dst: /usr/lib/sysusers.d/redfence.conf, file_info: {mode: 0644}}
       - {src: deploy/debian/copyright, dst: /usr/share/doc/redfence/copyright, file_info: {mode: 0644}}
+      - {src: tmp/_archive/THIRD_PARTY_LICENSES, dst: /usr/share/doc/redfence/THIRD_PARTY_LICENSES, file_info: {mode: 0644}}
       - {src: tmp/pages/CHANGELOG.md.gz, dst: /usr/share/doc/redfence/CHANGELOG.md.gz, file_info: {mode: 0644}}
       - {src: "tmp/pages/*.1.gz", dst: /usr/share/man/man1/, file_info: {mode: 0644}}
       - {src: tmp/pages/redfence.bash, dst: /usr/share/bash-completion/completions/redfence, file_info: {mode: 0644}}

@@ -10,7 +10,7 @@ LABEL org.opencontainers.image.title="Redfence" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="$VERSION" \
       org.opencontainers.image.revision="$REVISION"
-COPY redfence /redfence
+COPY redfence LICENSE THIRD_PARTY_LICENSES /
 COPY --chown=65532:65532 data /data
 # Empty: deploy/compose.yaml reads it.
 COPY --chown=65532:65532 redfence.yaml /redfence.yaml

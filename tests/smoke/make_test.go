@@ -1,6 +1,7 @@
 package smoke_test
 
 import (
+	"debug/buildinfo"
 	"fmt"
 	"net"
 	"os"
@@ -132,6 +133,7 @@ func TestArchive(t *testing.T) {
 	output(t, command(t, dir, "tar", "-xzf", "unpacked.tar.gz"))
 	dir += "/unpacked"
 	output(t, command(t, dir, "ls", "LICENSE", "docs/README.md", "docs/console.png", "share/redfence-serve.1.gz", "deploy/redfence.service"))
+	checkLicenses(t, dir)
 	pages, _ := filepath.Glob(dir + "/docs/*.md")
 	links := regexp.MustCompile(`\]\(([\w./-]+)[)#]`)
 	for _, page := range append(pages, dir+"/README.md") {
@@ -143,4 +145,19 @@ func TestArchive(t *testing.T) {
 	}
 	port := freeport.Cluster(t)
 	lockOn(t, command(t, dir, "deploy/local-node", "./redfence", fmt.Sprint(port)), 1, port)
+}
+
+// checkLicenses checks that an unpacked archive has a license text for each module in its binary.
+func checkLicenses(t *testing.T, dir string) {
+	info, err := buildinfo.ReadFile(dir + "/redfence")
+	if err != nil || len(info.Deps) == 0 {
+		t.Fatalf("the binary lists no modules: %v", err)
+	}
+	licenses := testenv.ReadFile(t, dir+"/THIRD_PARTY_LICENSES")
+	for _, module := range info.Deps {
+		name := module.Path + "@" + module.Version
+		if !regexp.MustCompile(regexp.QuoteMeta(name) + `/(?i:licen[sc]e|copying).*\n\s*[^=\s]`).MatchString(licenses) {
+			t.Errorf("THIRD_PARTY_LICENSES lacks the license of %s", name)
+		}
+	}
 }

@@ -15,6 +15,7 @@ ARCH   ?= $(shell $(GO) env GOARCH)
 .PHONY: image
 image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm64; needs Docker or podman
 	rm -rf tmp/image && mkdir -p tmp/image/data && touch tmp/image/redfence.yaml
+	cp LICENSE tmp/image && tools/licenses >tmp/image/THIRD_PARTY_LICENSES
 	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '-s -w $(LDFLAGS)' -o tmp/image/redfence ./cmd/redfence
 	BUILDAH_FORMAT=docker $(ENGINE) build --platform linux/$(ARCH) -t '$(or $(IMAGE),redfence)' --build-arg VERSION='$(VERSION)' \
 		--build-arg REVISION="$$(git rev-parse HEAD 2>/dev/null || echo unknown)" -f deploy/Dockerfile tmp/image
