@@ -29,6 +29,7 @@ func TestLimitsPage(t *testing.T) {
 	want("string value | %g MiB", fsm.ValueMax/mib)
 	want("hash list set or sorted set | %d elements %g MiB", fsm.ElementsMax, fsm.ObjectBytesMax/mib)
 	want("command | %d arguments %g MiB", fsm.ArgsMax, fsm.CommandMax/mib)
+	want("blocking command | %g MiB counting %d extra bytes per argument", fsm.WaiterBytesMax/mib, fsm.WaitCost([]string{""})-fsm.WaitCost(nil))
 	want("reply | %g MiB", fsm.ReplyMax/mib)
 	want("script source | %g KiB", float64(script.DefaultLimits().MaxText)/kib)
 	want("script cache | %d scripts %g MiB", fsm.ScriptCacheEntries, fsm.ScriptCacheBytes/mib)
