@@ -26,7 +26,9 @@ type version struct {
 // the later releases.
 var (
 	firstReleased = version{"cf53a89", EntryVersionMin}
-	earlier       = []version{firstReleased, {"3f1e7a5", 7}, {"3b3ef40", 8}, {"e061b41", 12}, {"fadba25e", 13}, {"c6669693", 14}}
+	earlier       = []version{
+		firstReleased, {"3f1e7a5", 7}, {"3b3ef40", 8}, {"e061b41", 12}, {"fadba25e", 13}, {"c6669693", 14}, {"584f7691", 17},
+	}
 )
 
 // player is the state machine of a release. It runs in a process of its own.

@@ -31,6 +31,8 @@ func TestFilesHaveTheVersionNumber(t *testing.T) {
 		"README.md":              "This is version " + number,
 		"CHANGELOG.md":           "\n## " + number + " (",
 		"docs/format.md":         "\n| " + number + " |",
+		"docs/java.md":           "<version>" + number + "<",
+		"docs/python-node.md":    "redfence-" + number + ".tgz",
 	} {
 		if !strings.Contains(testenv.ReadFile(t, "../../"+file), want) {
 			t.Errorf("%s lacks %q", file, want)

@@ -75,6 +75,18 @@ var releasedReplies = map[string]map[string]reply.Value{
 		"lock.token seatlock": reply.Integer(58944083879273), "lock.token h f3": reply.Integer(58944083879270),
 		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
 	},
+	"584f7691-log": {
+		"lock.token door alice": reply.Integer(58950971940397), "lock.token native": reply.Integer(58950971940402),
+		"lock.token insession": reply.Integer(58950971940403), "session.keepalive 58950971940396": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58950971940411), "lock.token h f3": reply.Integer(58950971940408),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
+	"584f7691-snapshot": {
+		"lock.token door alice": reply.Integer(58950972037008), "lock.token native": reply.Integer(58950972037013),
+		"lock.token insession": reply.Integer(58950972037014), "session.keepalive 58950972037007": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58950972037022), "lock.token h f3": reply.Integer(58950972037019),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
 }
 
 // TestReleasedDataOpens checks that the whole data of a released version can be read, and that its tokens continue. Each

@@ -35,7 +35,7 @@ func TestReleases(t *testing.T) {
 		write(t, filepath.Join("testdata", *release+".zip"), load(t, *record))
 	}
 	files, err := filepath.Glob("testdata/*.zip")
-	if err != nil || len(files) < 5 {
+	if err != nil || len(files) < 6 {
 		t.Fatalf("the API data of the releases is missing: %v %v", files, err)
 	}
 	current := load(t, "../..")

@@ -27,7 +27,7 @@ var benchTime = flag.Duration("bench-waits", 0, "run TestBenchWaits, and measure
 const today = "today"
 
 // benchReleases are the versions whose workers make bench-waits builds. The first has no Java client.
-var benchReleases = []string{process.ThirdRelease, process.FourthRelease, process.FifthRelease}
+var benchReleases = []string{process.ThirdRelease, process.FourthRelease, process.FifthRelease, process.SixthRelease}
 
 const (
 	grantRate = "grants/s"
@@ -56,7 +56,7 @@ var benchRows = []benchRow{
 	{"mutex", grantRate, benchMutex},
 }
 
-// TestBenchWaits measures four versions of each client on one of today's nodes, and prints the medians of their rounds.
+// TestBenchWaits measures each client, as it is today and in benchReleases, on one of today's nodes, and prints the medians of their rounds.
 func TestBenchWaits(t *testing.T) {
 	if *benchTime == 0 {
 		t.Skip("make bench-waits runs it")

@@ -128,4 +128,8 @@ var suites = []suite{
 	}},
 	{"c6669693", "Node", nil, map[string]string{"${kind}: locks have the user of an auth() before new Locks()": earlyAuth}},
 	{"c6669693", javaClient, nil, nil},
+	{"584f7691", goClient, nil, nil},
+	{"584f7691", "Python", nil, nil},
+	{"584f7691", "Node", nil, nil},
+	{"584f7691", javaClient, nil, nil},
 }

@@ -25,7 +25,7 @@ tmp/workers/%/worker: $(GO_WORKER) $(JAVA_WORKER) client/node/test/worker.js | t
 	$(GO) build -C $(@D) -buildvcs=false worker.go
 
 .PHONY: bench-waits
-bench-waits: build tmp/drivers/installed tmp/workers/e061b41/worker tmp/workers/fadba25e/worker tmp/workers/c6669693/worker ## the waits of today's clients beside those of three releases, and in overload, about half an hour: ONLY=Node/10ms/readers, TIME=3s for each figure; needs git, Python, Node, Java and Maven
+bench-waits: build tmp/drivers/installed $(patsubst %,tmp/workers/%/worker,e061b41 fadba25e c6669693 584f7691) ## the waits of today's clients beside those of the releases since 0.3.0, and in overload, about 40 minutes: ONLY=Node/10ms/readers, TIME=3s for each figure; needs git, Python, Node, Java and Maven
 	$(GOTEST) -timeout 0 -count=1 -v ./tests/clients -parallel 5 -run 'TestBench/$(ONLY)' -bench-waits $(or $(TIME),3s)
 
 .PHONY: bench-test

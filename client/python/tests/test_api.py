@@ -59,7 +59,7 @@ def breaks(old, new):
 
 def test_releases():
     releases = {file.stem: json.loads(file.read_text()) for file in Path(__file__).with_name("api").iterdir()}
-    assert {"e061b41", "fadba25e", "c6669693"} <= releases.keys()
+    assert {"e061b41", "fadba25e", "c6669693", "584f7691"} <= releases.keys()
     for release, api in releases.items():
         assert breaks(api, describe()) == [], release
 

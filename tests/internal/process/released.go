@@ -18,6 +18,7 @@ const (
 	ThirdRelease  = "e061b41"
 	FourthRelease = "fadba25e"
 	FifthRelease  = "c6669693"
+	SixthRelease  = "584f7691"
 )
 
 // building is held while one is built: tests that run in parallel need the same.

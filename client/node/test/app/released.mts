@@ -1,4 +1,4 @@
-// The names, members and signatures of releases 0.3.0 to 0.5.0. This file must compile: add to it, but change nothing.
+// The names, members and signatures of releases 0.3.0 to 0.6.0. This file must compile: add to it, but change nothing.
 import type { Cluster, Redis } from "ioredis";
 import * as redfence from "redfence";
 
@@ -64,3 +64,12 @@ export const mocks = (grants: [GrantWithTokens, AcquiredGrant]): [redfence.Grant
 
 const tooLong: Error = new redfence.HeldTooLongError("message", { cause: 1 });
 if (!(tooLong instanceof redfence.LockLostError) || tooLong.name !== "HeldTooLongError") throw new Error("HeldTooLongError has changed");
+
+// Since 584f7691.
+type LocksOptions = { db?: number; flushTimeout?: number };
+
+export function scoped(client: Redis | Cluster, db: number, flushTimeout: number, options?: LocksOptions): redfence.Locks[] {
+  return [new redfence.Locks(client, options), new redfence.Locks(client, { db, flushTimeout })];
+}
+
+export const locksMembers = (inputs: Members<[redfence.LocksOptions]>): Members<[LocksOptions]> => inputs;

@@ -26,7 +26,7 @@ class ApiTest {
     private static final String PACKAGE = "io.github.redfence.";
 
     @ParameterizedTest
-    @ValueSource(strings = {"fadba25e", "c6669693"})
+    @ValueSource(strings = {"fadba25e", "c6669693", "584f7691"})
     void releasedNamesRemain(String release) throws IOException, ClassNotFoundException {
         List<String> released = Files.readAllLines(Path.of("src/test/api", release + ".txt"));
         assertFalse(released.isEmpty());
