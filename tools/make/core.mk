@@ -27,7 +27,7 @@ explore: ## every sequence of steps in small worlds of the state machine, the fu
 	$(GOTEST) -timeout 24h -count=1 -v ./fsm -run TestSmallWorlds -deep $(if $(DEPTH),-depth $(DEPTH))
 
 .PHONY: model
-model: ## every state of a small model of replication and reads, and a counterexample without each of its guards; needs Spin and a C compiler
+model: ## every state of small models of replication, reads and membership, and a counterexample without each guard; needs Spin and a C compiler
 	@$(NEEDS) spin cc
 	tests/model/check
 
