@@ -22,7 +22,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { cache: core, stages: test test-long+differential sim+mutants }
+          - { cache: core, stages: test test-long+differential sim+sim-members+mutants }
           - { cache: lint, stages: lint lint-shell chart bench-test race }
           - { cache: nodes, stages: process test-run compat }
           - { cache: clients, stages: lint-clients clients recipes fence }
@@ -38,7 +38,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { cache: core, stages: test-long sim explore model round-trip server-tls }
+          - { cache: core, stages: test-long sim sim-members explore model round-trip server-tls }
           - { cache: core, stages: mutants }
           - { cache: lint, stages: race race-sim vet-darwin }
           - { cache: nodes, stages: process renewals gray balancer compare }

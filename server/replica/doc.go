@@ -21,7 +21,7 @@
 //
 //   - the way of a command: producer, follower, leader, statemachine, readindex, events;
 //   - the log: consensus and transport (raft and its network), storage (the files), leaseclock, internal/wallclock;
-//   - the cluster: membership, peers, connect, wire, internal/health (the failure detector), internal/hashcheck;
+//   - the cluster: membership, peers, connect, wire, internal/disks, internal/health (the failure detector), internal/hashcheck;
 //   - what all use: counters, logging, raftmetrics, wake, internal/sleep.
 //
 // # Terms

@@ -1,14 +1,10 @@
 package replica
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
@@ -140,40 +136,30 @@ func testUnknownLeader(t *testing.T) {
 }
 
 // TestJoinDuringAMembershipChange checks that the cluster knows the disk of a node that joins while another one gets its
-// vote, whichever change comes first. That happens if two nodes start with empty disks at once.
+// vote. That happens if two nodes start with empty disks at once.
 func TestJoinDuringAMembershipChange(t *testing.T) { inVirtualTime(t, testJoinDuringAMembershipChange) }
 
 func testJoinDuringAMembershipChange(t *testing.T) {
-	c := newCluster(t, 3)
-	l := c.leader()
-	n, other := c.nodes[l], raft.ServerID(c.cfgs[c.another(l)].NodeID)
-	stop := make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for {
-			select {
-			case <-stop:
-				return
-			default:
-			}
-			if err := errors.Join(n.raft.DemoteVoter(string(other)), n.raft.AddVoter(string(other))); err != nil {
-				t.Error(err)
-				return
-			}
-		}
+	c := newCluster(t, 3, func(cfg *Config) {
+		cfg.testFault = func(string) error { <-time.After(20 * time.Millisecond); return nil }
 	})
-	for i := range repeats(50, 10) {
-		m := fsm.Member{Node: fmt.Sprint("new", i), Disk: "disk"}
+	n := c.nodes[c.leader()]
+	join := func(node string) {
+		m := fsm.Member{Node: node, Disk: "disk"}
 		if refused := request(t, n, map[string]any{"Op": "join", "Speaks": wire.Latest, "Member": m}); refused != "" {
-			t.Fatal(refused)
-		}
-		if n.peers.Match(m.Node, m.Disk) != peers.SameDisk {
-			t.Fatalf("%s has joined and is unknown, after %d others", m.Node, i)
-		}
-		if err := n.raft.RemoveMember(m.Node); err != nil {
-			t.Fatal(err)
+			t.Error(refused)
 		}
 	}
-	close(stop)
+	join("first")
+	var wg sync.WaitGroup
+	wg.Go(func() { join("second") })
+	eventually(t, 10*time.Second, "the second node's record is being written", func() bool { return n.disks.Has("second", "disk") })
+	n.progress.Update("first", n.raft.Term(), n.raft.LastIndex())
+	if err := n.members.Promote(n.leader.Term()); err != nil {
+		t.Error(err)
+	}
 	wg.Wait()
+	if votes, _ := voter(n, "first"); !votes || n.peers.Match("second", "disk") != peers.SameDisk {
+		t.Errorf("the first node has a vote: %v; the members are %v", votes, n.peers.All())
+	}
 }

@@ -1,7 +1,7 @@
 package main
 
 // mutants are the seeded bugs, by the promise that each breaks.
-var mutants = []mutant{
+var mutants = append([]mutant{
 	{
 		name: "no-term-rule", promise: "P2", file: "fsm/clock.go",
 		find: "if st.Term != term {", replace: "if st.Term > term {",
@@ -462,4 +462,4 @@ var mutants = []mutant{
 		find: "t.EarlyReply > 0", replace: "t.EarlyReply < 0",
 		pkg: "./tests/sim", run: "TestSeatsInTurn",
 	},
-}
+}, diskMutants...)

@@ -1,8 +1,8 @@
 ##@ State machine and replication
 
-# The test files that -short affects, their packages, and their tests outside fsm. make sim runs tests/sim in full.
+# The test files that -short affects, their packages, and their tests outside fsm. make sim and make sim-members run tests/sim in full.
 LONG_FILES = $(shell grep -lF -e 'testing.Short()' -e testenv.Long -e 'range repeats' \
-	$(patsubst github.com/redfence/redfence/%,./%/*_test.go,$(filter-out %/tests/sim,$(UNIT))))
+	$(patsubst github.com/redfence/redfence/%,./%/*_test.go,$(filter-out %/tests/sim %/tests/sim/members,$(UNIT))))
 LONG = $(sort $(dir $(LONG_FILES)))
 LONG_TESTS = $(shell grep -ho '^func Test[A-Za-z0-9_]*' $(filter-out ./fsm/%,$(LONG_FILES)) | cut -c6- | paste -sd '|' -)
 .PHONY: test-long
@@ -13,6 +13,10 @@ test-long: build ## in full, the packages whose tests make test shortens: more s
 .PHONY: sim
 sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, QUICK=1 for 40, IN_FLIGHT=64 for --entries-in-flight of all nodes; needs only Go
 	$(LESS_GC) $(call tests,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1),$(if $(QUICK),40),200))
+
+.PHONY: sim-members
+sim-members: ## simulation of wiped, replaced, added and removed nodes, restores and recoveries under faults: SEED=1 for one run, RUNS=2000 for many, QUICK=1 for 40; needs only Go
+	$(LESS_GC) $(call tests,./tests/sim/members,-timeout 120m -args $(if $(SEED),-seed $(SEED)) -runs $(or $(RUNS),$(if $(SEED),1),$(if $(QUICK),40),500))
 
 .PHONY: sweep
 sweep: ## one fault on disks and links of random speeds, in virtual time: 1,000 seeds from SEED=1, or five for each of RUNS; needs only Go

@@ -52,7 +52,10 @@ func (p *Port) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn
 	ctx, cancel := context.WithTimeout(p.Context, timeout)
 	defer cancel()
 	conn, _, err := p.DialNode(ctx, wire.ForRaft, string(address))
-	return conn, err
+	if err != nil {
+		return nil, err
+	}
+	return p.whileCounted(conn), nil
 }
 
 // DialNode connects to a node at any of its addresses, and returns the version of the connection. An address that the node

@@ -66,6 +66,8 @@ type Hooks struct {
 	UnknownNode func()
 	// Refused is called when another node has refused this one, or this one the other.
 	Refused func(r *Refusal, purpose byte)
+	// Counts returns false while raft must not call a node that has a disk, or get its answers. It may be nil.
+	Counts func(node, disk string) bool
 }
 
 // Port accepts and makes the connections of a node. Raft knows a node by its id, and its address is looked up at each dial.

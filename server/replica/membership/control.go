@@ -186,6 +186,8 @@ func (m *Manager) ServeControl(conn net.Conn) {
 	a.You, a.Padding = m.knows(&r.Member), r.Padding
 	if r.Searches && m.Peers.Match(r.Member.Node, r.Member.Disk) == peers.SameDisk {
 		m.Leader.NoteSearch(r.Member.Node)
+	} else if r.Searches && m.Raft.Leader() == "" {
+		m.askBack(&r.Member) // it may not know yet that it has a vote, and then makes no call that this node would refuse
 	}
 	a.Removed = r.Member.Node != "" && m.Leader.Term() != nil && !m.isMember(r.Member.Node)
 	if r.Op == opHash && r.Cluster == a.Cluster && m.AnswerHash != nil {

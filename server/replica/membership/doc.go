@@ -20,7 +20,7 @@
 // misconfigured cluster can't both be bootstrapped. A node can't join, or be restored into, a cluster with another id.
 //
 // Raft would trust a voter that has forgotten what it acknowledged, and could then elect a leader that lacks acknowledged entries. So
-// every connection carries the cluster id, the node id and the disk id. A node whose disk id differs from the recorded one gets no vote
-// and no entry. When a node returns with an empty disk, the leader demotes it, records its new disk id, and promotes it once it has
+// every connection carries the cluster id, the node id and the disk id, and the log decides which disk's answers count: see package
+// internal/disks. When a node returns with an empty disk, the leader demotes it, records its new disk id, and promotes it once it has
 // caught up.
 package membership

@@ -76,7 +76,7 @@ func (m *Manager) add(r *request) error {
 	default:
 		return errors.New("another node is joining")
 	}
-	return m.addMember(t, &r.Member)
+	return m.edit(t, func() error { return m.addMember(t, &r.Member) })
 }
 
 // addMember adds a node, without a vote until it has the log. If a member has its id and another disk, that member has lost its
@@ -104,13 +104,6 @@ func (m *Manager) addMember(t *leader.Term, r *fsm.Member) error {
 	if !isMember {
 		if err := m.Raft.AddLearner(r.Node); err != nil {
 			return fmt.Errorf("add %s as non-voter: %w", r.Node, err)
-		}
-	}
-	// If another change of the membership came between the two, such as another node's vote, the state machine has dropped the
-	// record.
-	if !m.hasRecord(r) {
-		if err := propose(t, fsm.Entry{Kind: fsm.RecordMember, Member: *r}); err != nil {
-			return fmt.Errorf("record %s: %w", r.Node, err)
 		}
 	}
 	m.Log.Info("added member as non-voter", "member", r.Node)

@@ -8,9 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/connect"
 	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/server/replica/internal/disks"
 	"github.com/redfence/redfence/server/replica/internal/hashcheck"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/logging"
@@ -43,6 +46,7 @@ type Config struct {
 
 	Self     *peers.Self
 	Peers    *peers.Store
+	Disks    *disks.Log
 	Port     *connect.Port
 	Raft     *consensus.Raft
 	Reads    *readindex.Barrier
@@ -93,6 +97,7 @@ type Manager struct {
 	begin     chan struct{} // closed when a bootstrap may begin
 	beginOnce sync.Once
 	changing  chan struct{} // has an element while a node is added or removed
+	editing   chan struct{} // see edit
 	visiting  sync.Mutex    // held while this node asks back a node that refuses it
 
 	diagnosis
@@ -103,7 +108,7 @@ type Manager struct {
 func New(c Config) *Manager {
 	return &Manager{
 		Config: c, process: peers.RandomID(), news: map[string]fsm.Member{}, due: wake.New(), unseen: wake.New(),
-		begin: make(chan struct{}), changing: make(chan struct{}, 1),
+		begin: make(chan struct{}), changing: make(chan struct{}, 1), editing: make(chan struct{}, 1),
 	}
 }
 
@@ -126,6 +131,18 @@ func (m *Manager) LogIgnoredSettings() {
 			m.Log.Warn("ignoring a node in --cluster that is not a member of the cluster",
 				"named", node, "cluster", id.Cluster)
 		}
+	}
+}
+
+// edit runs a change of the members' votes or records when no other one runs. So no promotion comes between a demotion and the record of
+// the new disk, and what a change has checked holds until it is committed.
+func (m *Manager) edit(t *leader.Term, change func() error) error {
+	select {
+	case m.editing <- struct{}{}:
+		defer func() { <-m.editing }()
+		return change()
+	case <-t.Ended():
+		return raft.ErrNotLeader
 	}
 }
 

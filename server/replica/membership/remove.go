@@ -55,7 +55,7 @@ func (m *Manager) remove(node string) error {
 	if node == m.Record.Node || m.Reads.HasAnswered(node, began) {
 		return &RemovalError{fmt.Sprintf("%s is running: stop it first", node)}
 	}
-	switch err := m.Raft.RemoveMember(node); {
+	switch err := m.edit(t, func() error { return m.Raft.RemoveMember(node) }); {
 	case consensus.IsNotProposed(err):
 		return readindex.ErrNotLeader
 	case err != nil:

@@ -1,0 +1,80 @@
+package main
+
+// diskMutants each remove a guard of the invariant in server/replica/internal/disks, or one that keeps a quorum available under it.
+var diskMutants = []mutant{
+	{
+		name: "any-disk-votes", promise: "P4", file: "server/replica/build.go",
+		find: "n.disks.Has(node, disk) },", replace: "n.disks.Has(node, disk) || !n.raft.IsLeader() },",
+		pkg: "./tests/sim/members", run: "TestReplacementWithAStaleMembersFile",
+	},
+	{
+		name: "any-disk-acknowledges", promise: "P4", file: "server/replica/build.go",
+		find: "n.disks.Has(node, disk) },", replace: "n.disks.Has(node, disk) || n.raft.IsLeader() },",
+		pkg: "./server/replica", run: "TestLeaderCommitsNothingWithAnotherDisk",
+	},
+	{
+		name: "answer-of-a-replaced-disk", promise: "P4", file: "server/replica/connect/counted.go",
+		find: "n > 0 && !c.counts()", replace: "n < 0",
+		pkg: "./server/replica/connect", run: "TestCountedConnection",
+	},
+	{
+		name: "early-commit-to-a-replaced-disk", promise: "P4", file: "server/replica/connect/counted.go",
+		find: "if !c.counts() {", replace: "if false {",
+		pkg: "./server/replica/connect", run: "TestCountedConnection",
+	},
+	{
+		name: "wiped-node-times-out", promise: "P4", file: "server/replica/consensus/config.go",
+		find: "if r.abstains() || time", replace: "if time",
+		pkg: "./tests/sim/members", run: "TestWipedFirstNodeDoesNotLeadAlone/timeout",
+	},
+	{
+		name: "wiped-node-starts-with-a-timeout", promise: "P4", file: "server/replica/consensus/config.go",
+		find: "held := r.abstains()", replace: "held := false",
+		pkg: "./server/replica/consensus", run: "TestAbstainingVoterBeginsNoElection",
+	},
+	{
+		name: "wiped-node-takes-over", promise: "P4", file: "server/replica/transport/receive.go",
+		find: "case *raft.TimeoutNowRequest, *raft.RequestVoteRequest,", replace: "case *raft.RequestVoteRequest,",
+		pkg: "./tests/sim/members", run: "TestWipedFirstNodeDoesNotLeadAlone/early",
+	},
+	{
+		name: "wiped-node-votes", promise: "P4", file: "server/replica/transport/receive.go",
+		find: ", *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:", replace: ":",
+		pkg: "./server/replica/transport", run: "TestAbstainingNodeRefusesElections",
+	},
+	{
+		name: "voter-changes-its-disk", promise: "P4", file: "server/replica/membership/reconcile.go",
+		find: "if !m.Disks.Has(r.Node, r.Disk) {", replace: "if m.Peers.Match(r.Node, r.Disk) != peers.SameDisk {",
+		pkg: "./server/replica", run: "TestMemberCannotAnnounceAnotherDisk",
+	},
+	{
+		name: "promotion-during-a-join", promise: "P4", file: "server/replica/membership/join.go",
+		find: "m.edit(t, func() error { return m.addMember(t, &r.Member) })", replace: "m.addMember(t, &r.Member)",
+		pkg: "./server/replica", run: "TestJoinDuringAMembershipChange",
+	},
+	{
+		name: "promotion-before-the-record", promise: "P4", file: "server/replica/membership/reconcile.go",
+		find: " && p.Index >= m.Disks.Index(node)", replace: "",
+		pkg: "./tests/sim/members", run: "TestPromotionWaitsForTheRecord",
+	},
+	{
+		name: "truncated-record-counts", promise: "P4", file: "server/replica/internal/disks/log.go",
+		find: "n > 0 && l.entries[n-1].index >= entries[0].Index", replace: "n < 0",
+		pkg: "./server/replica/internal/disks", run: "TestRecordCountsFromItsAppendToItsTruncation",
+	},
+	{
+		name: "record-outlives-a-snapshot", promise: "P4", file: "server/replica/internal/disks/log.go",
+		find: "if installed {", replace: "if false {",
+		pkg: "./server/replica/internal/disks", run: "TestInstalledSnapshotReplacesTheRecords",
+	},
+	{
+		name: "refused-member-stays-unknown", promise: "P4", file: "server/replica/membership/duplicate.go",
+		find: "m.learn(a.Members)", replace: "m.learn(nil)",
+		pkg: "./tests/sim/members", run: "TestReplacementWithAStaleMembersFile",
+	},
+	{
+		name: "searching-member-stays-unknown", promise: "P4", file: "server/replica/membership/control.go",
+		find: "r.Searches && m.Raft.Leader() == \"\"", replace: "false",
+		pkg: "./tests/sim/members", run: "TestQuorumWithAVoterThatMissedItsPromotion",
+	},
+}
