@@ -77,4 +77,9 @@ var diskMutants = []mutant{
 		find: "r.Searches && m.Raft.Leader() == \"\"", replace: "false",
 		pkg: "./tests/sim/members", run: "TestQuorumWithAVoterThatMissedItsPromotion",
 	},
+	{
+		name: "invitation-is-ignored", promise: "P4", file: "server/replica/membership/bootstrap.go",
+		find: `addr != "" && id.Phase == peers.PhaseNew`, replace: "false",
+		pkg: "./tests/sim/members", run: "TestEmptyNodesJoinARecoveredOne",
+	},
 }

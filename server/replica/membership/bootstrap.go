@@ -71,8 +71,8 @@ func (m *Manager) bootstrapAlone() error {
 }
 
 // bootstrap asks every node of the --cluster line for its state. If one of them has data, the cluster exists, and this node asks
-// to be added. If none has, the first node by id initiates the cluster: all of them, the initial members, write its id and their
-// disks to disk before any of them begins.
+// to be added. So it does if a recovered node has invited one of them. Otherwise the first node by id initiates the cluster: all of them,
+// the initial members, write its id and their disks to disk before any of them begins.
 func (m *Manager) bootstrap() (bool, error) {
 	id := m.Self.Get()
 	states := map[string]*answer{id.Node: m.describe()}
@@ -97,6 +97,9 @@ func (m *Manager) bootstrap() (bool, error) {
 	}
 	nodes := sortedKeys(states)
 	for _, node := range nodes {
+		if addr := states[node].InvitedBy; addr != "" && id.Phase == peers.PhaseNew {
+			return m.join(addr)
+		}
 		if line := states[node].Configured; len(line) > 0 && !slices.Equal(line, nodes) {
 			return false, fmt.Errorf("node %s has a different --cluster list: %v, not %v", node, line, nodes)
 		}

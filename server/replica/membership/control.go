@@ -53,6 +53,7 @@ type request struct {
 	Nodes          []string                `json:",omitempty"`       // to be reached
 	Hash           hashcheck.Request       `json:",omitzero"`
 	Searches       bool                    `json:",omitempty"` // the node that asks runs raft and has no leader
+	Invites        bool                    `json:",omitempty"` // the node that asks was recovered: see invite.go; false up to 0.6.0
 	Padding        string                  `json:",omitempty"` // the answer repeats it
 }
 
@@ -86,6 +87,7 @@ type answer struct {
 	You              knowledge               // about the node that asks
 	Removed          bool                    `json:",omitempty"` // the node that asks is no member; only a leader says so
 	SlowDisk         bool                    `json:",omitempty"` // see Hooks.HasSlowDisk; false up to 0.5.0
+	InvitedBy        string                  `json:",omitempty"` // the address of a recovered node that invites it
 	Hash             hashcheck.Answer        `json:",omitzero"`
 	Padding          string                  `json:",omitempty"`
 }
@@ -205,6 +207,9 @@ func (m *Manager) execute(r *request) error {
 	switch r.Op {
 	case opState, opHash:
 		m.noteAddress(&r.Member)
+		if r.Invites {
+			m.invitation.Store(&invitation{r.Member.Raft, time.Now()})
+		}
 		return nil
 	case opPrepare:
 		return m.prepare(r)
@@ -253,7 +258,7 @@ func (m *Manager) describe() *answer {
 	if id.Cluster != "" {
 		a.Seats = id.Seats
 	}
-	a.Configured = sortedKeys(m.Configured)
+	a.Configured, a.InvitedBy = sortedKeys(m.Configured), m.invitedBy()
 	if leader := m.Raft.Leader(); leader != "" && (m.IsHung == nil || !m.IsHung()) {
 		a.Leader, a.LeaderAddrs = leader, m.Peers.Addresses(leader)
 	}

@@ -100,6 +100,8 @@ type Manager struct {
 	editing   chan struct{} // see edit
 	visiting  sync.Mutex    // held while this node asks back a node that refuses it
 
+	invitation atomic.Pointer[invitation]
+
 	diagnosis
 	removed atomic.Bool // a leader says that this node is no member
 }

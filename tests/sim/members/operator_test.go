@@ -111,7 +111,7 @@ func (w *world) restore() *machine {
 	w.note("restore on %v", m)
 	_, err := replica.RestoreBackupFrom(&backup, "backup", replica.Config{NodeID: m.name, Dir: dir, Wall: wall}, 0)
 	w.must(err)
-	return w.refound(m, dir)
+	return w.joinAll(w.startAlone(m, dir))
 }
 
 func (w *world) readBackup(to *bytes.Buffer) error {
@@ -129,7 +129,10 @@ func (w *world) readBackup(to *bytes.Buffer) error {
 }
 
 // recover follows "Quorum loss" of docs/recovery.md.
-func (w *world) recover() *machine {
+func (w *world) recover() *machine { return w.joinAll(w.startAlone(w.recoverLongestLog())) }
+
+// recoverLongestLog stops all machines, and returns the one that it has recovered, and a directory with its new data.
+func (w *world) recoverLongestLog() (*machine, string) {
 	for _, m := range w.machines {
 		w.crash(m)
 	}
@@ -139,7 +142,7 @@ func (w *world) recover() *machine {
 	w.withDirectory(dir, func(d storage.Disk) error { return copyDisk(d, m.disk) })
 	_, err := replica.Recover(replica.Config{Dir: dir, Wall: wall}, 0, false)
 	w.must(err)
-	return w.refound(m, dir)
+	return m, dir
 }
 
 func (w *world) withDirectory(dir string, use func(storage.Disk) error) {
@@ -149,8 +152,8 @@ func (w *world) withDirectory(dir string, use func(storage.Disk) error) {
 	w.must(use(d))
 }
 
-// refound stops the old nodes for good. It starts a machine on the data of a new cluster, and the others empty. It returns the last one.
-func (w *world) refound(first *machine, dir string) (last *machine) {
+// startAlone stops and empties all machines, and starts one of them on the data of a new cluster, with its usual flags.
+func (w *world) startAlone(first *machine, dir string) *machine {
 	for _, m := range w.machines {
 		w.crash(m)
 		m.disk = storage.NewMemory()
@@ -161,9 +164,16 @@ func (w *world) refound(first *machine, dir string) (last *machine) {
 	w.founded(first)
 	w.start(first)
 	w.awaitWrite([]*machine{first})
+	return first
+}
+
+// joinAll starts the other machines beside the first one of a cluster, and returns the last one.
+func (w *world) joinAll(first *machine) (last *machine) {
 	last = first
 	for _, m := range without(w.machines, first) {
-		m.cluster, m.join = nil, first.addr()
+		if !slices.Contains(m.cluster, replica.Peer{ID: first.name, Addr: first.addr()}) {
+			m.cluster, m.join = nil, first.addr()
+		}
 		w.start(m)
 		last = m
 	}

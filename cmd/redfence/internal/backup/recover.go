@@ -12,6 +12,9 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
+// joinHint ends the steps after a recovery or a restore. Empty nodes that don't know the new cluster would bootstrap another one.
+const joinHint = "give them --join with this node's raft address, unless their --cluster list names this node\n"
+
 // NewRecover returns `redfence recover`.
 func NewRecover() *cobra.Command {
 	c := node.DefaultConfig()
@@ -31,7 +34,7 @@ and writes nothing.
 The new cluster has all data of that node, with unchanged leases and higher fencing tokens. Writes
 that the other nodes acknowledged without it are lost. The former data stays in a subdirectory until
 you remove it. The lost nodes are rejected if they return with their data; with empty directories
-they join.`,
+they join. Give them --join with this node's raft address, unless their --cluster list names it.`,
 		Example: `  redfence recover --data-dir /var/lib/redfence --look
   redfence recover --data-dir /var/lib/redfence`,
 		Args: cobra.NoArgs,
@@ -70,5 +73,5 @@ func recoveryText(dir string, r *replica.Recovered) string {
 		return has
 	}
 	return has + fmt.Sprintf("created the new cluster %s; fencing tokens continue above %d; the former data is in %s\n"+
-		"start this node with its usual flags, then the others with empty directories\n", r.Cluster, r.Tokens, r.Kept)
+		"start this node with its usual flags, then the others with empty directories\n"+joinHint, r.Cluster, r.Tokens, r.Kept)
 }

@@ -26,7 +26,8 @@ func NewRestore() *cobra.Command {
 		Use:   "restore FILE",
 		Short: "Create a new single-node cluster from a backup",
 		Long: `Create the data directory of a new single-node cluster from a backup. Restore on one node only: the
-others join it when they start with empty directories.
+others join it when they start with empty directories, and with --join or a --cluster list that
+names it.
 
 FILE may be a pipe, or - for standard input. After a quorum loss it may also be the data directory
 of a stopped node, which is only read.
@@ -54,7 +55,7 @@ Otherwise --token-floor must be above every token that a resource has seen.`,
 			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{
 				"data_dir": c.DataDir, "node": c.NodeID, "cluster": r.Cluster, "keys": r.Keys, "former_cluster": r.Former, "entry": r.Index, "tokens_above": r.Tokens,
 			}, fmt.Sprintf("%s: node %s of the new cluster %s, restored with %s from cluster %s at entry %d\n"+
-				"fencing tokens continue above %d\nstart this node first; the others join it with empty directories\n",
+				"fencing tokens continue above %d\nstart this node first; the others join it with empty directories\n"+joinHint,
 				c.DataDir, c.NodeID, r.Cluster, terminal.Plural(int64(r.Keys), "key"), r.Former, r.Index, r.Tokens))
 		},
 	}
