@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -66,13 +67,21 @@ func (n *Node) ConfirmContact(ctx context.Context) error {
 		if err := n.closedError(); err != nil {
 			return err
 		}
-		if _, err := n.readOnce(ctx, time.Now(), &client, []fsm.Command{{Args: []string{"exists", ""}}}, share); err == nil {
+		if _, err := n.readOnce(ctx, time.Now(), &client, []fsm.Command{{Args: contactRead}}, share); err == nil {
 			return nil
 		}
 		if !sleep.For(retryWait, ctx.Done()) {
 			return ErrNoLeader
 		}
 	}
+}
+
+// contactRead is the command of ConfirmContact. Nodes since 0.3.0 send it as fsm.System, and ignore its answer.
+var contactRead = []string{"exists", ""}
+
+// isContactRead returns true for the read of a node's ConfirmContact, which may be answered from a stale state.
+func isContactRead(client *fsm.Client, cmds []fsm.Command) bool {
+	return client.User == fsm.System && len(cmds) == 1 && slices.Equal(cmds[0].Args, contactRead)
 }
 
 // IsAlone returns true if this node is the only member of its cluster. Config.OnEvents may call it.

@@ -408,6 +408,26 @@ var mutants = append([]mutant{
 		pkg: "./tests/sim", run: "TestReadAfterAnEarlyReply",
 	},
 	{
+		name: "subscriber-lease-waits-for-disks", promise: "P7", file: "server/replica/reads.go",
+		find: "confirm = (*Node).confirmLeader", replace: "confirm = (*Node).confirm",
+		pkg: "./tests/sim", run: "TestSubscribersOutlastStalledFollowers",
+	},
+	{
+		name: "subscriber-count-waits-for-disks", promise: "P7", file: "server/replica/build.go",
+		find: "Confirm: n.confirmLeader, Counts", replace: "Confirm: n.confirm, Counts",
+		pkg: "./server/replica", run: "TestContactDuringAnEarlyCommit",
+	},
+	{
+		name: "client-read-passes-as-contact", promise: "P5", file: "server/replica/survey.go",
+		find: "client.User == fsm.System && ", replace: "",
+		pkg: "./server/replica", run: "TestStateDuringAnEarlyCommit",
+	},
+	{
+		name: "node-read-passes-as-contact", promise: "P5", file: "server/replica/survey.go",
+		find: "slices.Equal(cmds[0].Args, contactRead)", replace: "slices.Contains(cmds[0].Args, contactRead[0])",
+		pkg: "./server/replica", run: "TestStateDuringAnEarlyCommit",
+	},
+	{
 		name: "early-commit-escapes-the-simulation", promise: "P5", file: "server/replica/transport/commit.go",
 		find: "return p.early", replace: "return 0",
 		pkg: "./tests/sim", run: "TestLinearizableUnderFaults", flags: []string{"-runs=40"},

@@ -20,7 +20,8 @@
 //
 // The leader serves only after it has applied the first entry of its own term, so it has applied the entries of earlier terms. The read
 // also waits until everything is applied that was committed at its arrival, or sent as an early commit (commit.go of package transport). It
-// therefore sees a write that a follower has answered before the leader applied it.
+// therefore sees a write that a follower has answered before the leader applied it. A read that only proves contact, such as the
+// renewal of a subscriber lease, returns no state and waits for no entry.
 //
 // # Rejected alternatives
 //
