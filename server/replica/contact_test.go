@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/tests/freeport"
 )
 
 // duringEarlyCommit runs a test on three distant nodes, while the leader has sent an early commit that no follower can write for 4 s.
@@ -88,4 +90,25 @@ func TestStateDuringAnEarlyCommit(t *testing.T) {
 func exists(ctx context.Context, n *Node, from fsm.Client, read []fsm.Command) (bool, error) {
 	answers, err := n.Do(ctx, from, read)
 	return err == nil && answers[0].Value.Int > 0, err
+}
+
+// TestRivalDuringAnEarlyCommit checks that a node with a cluster of its own halts beside one whose followers' disks stall (promise 1).
+func TestRivalDuringAnEarlyCommit(t *testing.T) {
+	duringEarlyCommit(t, func(t *testing.T, c *cluster) func(leader, follower *Node) {
+		cfg := testConfig(t, "n4", t.TempDir())
+		cfg.RaftListen = freeport.Addrs(t, 1)[0]
+		alone := start(t, cfg)
+		wantReply(t, do(t, alone, "set", "lock", "bob"), reply.OK)
+		if err := alone.Close(); err != nil {
+			t.Fatal(err)
+		}
+		return func(leader, _ *Node) {
+			cfg.Join = leader.cfg.RaftListen
+			began := time.Now()
+			startHalted(t, cfg, "both would grant the same locks")
+			if took := time.Since(began); took > time.Second {
+				t.Errorf("it halted only after %v", took)
+			}
+		}
+	})
 }

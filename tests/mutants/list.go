@@ -428,6 +428,16 @@ var mutants = append([]mutant{
 		pkg: "./server/replica", run: "TestStateDuringAnEarlyCommit",
 	},
 	{
+		name: "rival-waits-for-disks", promise: "P1", file: "server/replica/build.go",
+		find: "ConfirmLeader: n.confirmLeader", replace: "ConfirmLeader: n.confirm",
+		pkg: "./server/replica", run: "TestRivalDuringAnEarlyCommit",
+	},
+	{
+		name: "member-passes-as-a-rival", promise: "P5", file: "server/replica/connect/port.go",
+		find: " && c.cluster != p.Self.Get().Cluster", replace: "",
+		pkg: "./server/replica", run: "TestStateDuringAnEarlyCommit",
+	},
+	{
 		name: "early-commit-escapes-the-simulation", promise: "P5", file: "server/replica/transport/commit.go",
 		find: "return p.early", replace: "return 0",
 		pkg: "./tests/sim", run: "TestLinearizableUnderFaults", flags: []string{"-runs=40"},

@@ -185,8 +185,20 @@ func (p *Port) pass(conn net.Conn, theirs *wire.Handshake) {
 		p.identify(conn, theirs)
 		p.ServeFollower(conn, theirs.Node, theirs.Version)
 	case wire.ForControl:
-		p.ServeControl(conn)
+		p.ServeControl(controlConn{conn, theirs.Cluster})
 	}
+}
+
+// controlConn is an accepted connection for a control request.
+type controlConn struct {
+	net.Conn
+	cluster string // of the other node, "" if it has none yet
+}
+
+// IsForeign returns true if a connection that ServeControl got comes from a node of another cluster.
+func (p *Port) IsForeign(conn net.Conn) bool {
+	c, _ := conn.(controlConn)
+	return c.cluster != "" && c.cluster != p.Self.Get().Cluster
 }
 
 // handshake returns this node's side of a handshake.

@@ -55,6 +55,8 @@ type request struct {
 	Searches       bool                    `json:",omitempty"` // the node that asks runs raft and has no leader
 	Invites        bool                    `json:",omitempty"` // the node that asks was recovered: see invite.go; false up to 0.6.0
 	Padding        string                  `json:",omitempty"` // the answer repeats it
+
+	foreign bool // it comes from a node of another cluster
 }
 
 // waitsForDisks returns true if a request is answered after several fsyncs, and a retry would not help.
@@ -183,6 +185,7 @@ func (m *Manager) ServeControl(conn net.Conn) {
 	if err := wire.ReadControl(conn, r); err != nil {
 		return
 	}
+	r.foreign = m.Port.IsForeign(conn)
 	err := m.execute(r)
 	a := m.describe()
 	a.You, a.Padding = m.knows(&r.Member), r.Padding
@@ -227,6 +230,9 @@ func (m *Manager) execute(r *request) error {
 		m.askBack(&r.Member)
 		return nil
 	case opReached:
+		if r.foreign && m.ConfirmLeader != nil { // it has no use for an index of this log: see isServing
+			return m.ConfirmLeader(m.Context)
+		}
 		return m.Confirm(m.Context)
 	}
 	return fmt.Errorf("unknown request %q", r.Op)

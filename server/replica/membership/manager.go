@@ -69,6 +69,8 @@ type Hooks struct {
 	ServedBy func() string
 	// Confirm returns nil if this node leads, with the confirmation of a majority, and has applied every acknowledged entry.
 	Confirm func(context.Context) error
+	// ConfirmLeader, if not nil, is Confirm without the wait for entries, which may depend on the followers' disks.
+	ConfirmLeader func(context.Context) error
 	// Halt ends the service of this node for a reason, and IsHalted returns true after that.
 	Halt     func(reason error)
 	IsHalted func() bool
