@@ -83,6 +83,72 @@ func TestNoEarlyReplyAmongFive(t *testing.T) {
 	})
 }
 
+// wantEarlyReplies fails the test unless a node's counter rises by want while work runs.
+func (s *sweep) wantEarlyReplies(at *node, want uint64, work func()) {
+	s.t.Helper()
+	counter := &at.replica.Stats().EarlyReplies
+	before := counter.Load()
+	work()
+	last := at.replica.Status().LastIndex
+	s.until(at.id+" has applied its log", func() bool { return at.replica.Status().AppliedIndex >= last })
+	if got := counter.Load() - before; got != want {
+		s.t.Errorf("%s counts %d early replies, want %d", at.id, got, want)
+	}
+}
+
+// TestCountOfEarlyReplies checks that each command counts once, and only at the follower that has answered it.
+func TestCountOfEarlyReplies(t *testing.T) {
+	inZones(t, zoneRoundTrip, time.Millisecond, func(s *sweep, nodes []*node) {
+		ctx, c := s.t.Context(), s.newVoter(nodes[1], nodes[1].addr)[0]
+		s.answersWithin(time.Second, nodes[0], "warm")
+		s.wantEarlyReplies(nodes[1], 320, func() { s.medianAcquire(4, zoneRoundTrip, nodes[1], nodes[1].addr) })
+		s.wantEarlyReplies(nodes[1], 0, func() { c.Get(ctx, "warm") })
+		s.wantEarlyReplies(nodes[1], 2, func() {
+			var waiter sync.WaitGroup
+			waiter.Go(func() { c.BLPop(ctx, 0, "jobs") })
+			s.until("BLPOP waits", func() bool { return nodes[0].replica.Status().Waiting == 1 })
+			c.RPush(ctx, "jobs", "job")
+			waiter.Wait()
+		})
+		s.wantEarlyReplies(nodes[1], 0, func() { s.medianAcquire(4, zoneRoundTrip, nodes[0], nodes[0].addr) })
+		for _, n := range []*node{nodes[0], nodes[2]} {
+			if got := n.replica.Stats().EarlyReplies.Load(); got != 0 {
+				s.t.Errorf("%s counts %d early replies", n.id, got)
+			}
+		}
+	})
+}
+
+// TestLateResultIsNoEarlyReply: the follower answers from its own state machine because the leader's result is held up.
+func TestLateResultIsNoEarlyReply(t *testing.T) {
+	for _, c := range []struct {
+		voters    int
+		roundTrip time.Duration
+		nextEntry bool // brings the commit index; else a message without entries does
+	}{{3, fastest, true}, {5, zoneRoundTrip, false}} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newSweep(t, *seed, c.voters)
+			s.roundTrip = c.roundTrip
+			s.start()
+			defer s.stop()
+			s.setSync(time.Millisecond, s.nodes...)
+			leader := s.awaitLeader()
+			follower := s.except(leader)[0]
+			s.medianAcquire(4, time.Millisecond, leader, leader.addr) // the leader measures its disk and its links
+			s.net.Hold(follower.host, leader.host, simnet.Replies)
+			defer s.net.Hold(follower.host, leader.host, 0)
+			if c.nextEntry {
+				time.AfterFunc(20*time.Millisecond, func() { s.answersWithin(time.Second, leader, "next") })
+			}
+			s.wantEarlyReplies(follower, 0, func() {
+				if !s.answersWithin(3*time.Second, follower, "door") {
+					t.Error("the follower has not answered")
+				}
+			})
+		})
+	}
+}
+
 // TestEarlyRepliesKeepTheConnection: the follower sends further batches while the leader counts the answered ones as open.
 func TestEarlyRepliesKeepTheConnection(t *testing.T) {
 	inZones(t, zoneRoundTrip, 100*time.Microsecond, func(s *sweep, nodes []*node) {

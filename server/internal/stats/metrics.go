@@ -97,6 +97,7 @@ var counters = []plainMetric{
 	{"redfence_batches_resent_total", "Batches sent again after a leader change or a broken connection.", asFloat(func(r *reading) uint64 { return r.stats.BatchesResent.Load() })},
 	{"redfence_batches_cancelled_total", "Batches given up.", asFloat(func(r *reading) uint64 { return r.stats.BatchesCancelled.Load() })},
 	{"redfence_batches_forwarded_total", "Batches received from other nodes.", asFloat(func(r *reading) uint64 { return r.stats.BatchesForwarded.Load() })},
+	{"redfence_early_replies_total", "Commands that this follower answered by an early commit, before the leader's result arrived.", asFloat(func(r *reading) uint64 { return r.stats.EarlyReplies.Load() })},
 	{"redfence_reads_local_total", "Reads that this node answered from its state machine as the leader.", asFloat(func(r *reading) uint64 { return r.stats.ReadsLocal.Load() })},
 	{"redfence_reads_forwarded_total", "Reads sent to the leader.", asFloat(func(r *reading) uint64 { return r.stats.ReadsForwarded.Load() })},
 	{"redfence_read_rounds_total", "Quorum confirmations (ReadIndex rounds) for reads.", asFloat(func(r *reading) uint64 { return r.stats.ReadRounds.Load() })},

@@ -21,6 +21,7 @@ type Counters struct {
 	BatchesResent    atomic.Uint64
 	BatchesCancelled atomic.Uint64
 	BatchesForwarded atomic.Uint64 // received from other nodes
+	EarlyReplies     atomic.Uint64 // commands that this follower answered by an early commit, before the leader's result
 	ReadsLocal       atomic.Uint64
 	ReadsForwarded   atomic.Uint64 // sent to the leader
 	ReadRounds       atomic.Uint64 // confirmations asked for

@@ -149,11 +149,14 @@ func (p *Producer) closeWait(w *Wait, mayWait bool) {
 
 // Woken takes the answer of a command that waited. It may come more than once, from this node's state machine and from the
 // leader.
-func (p *Producer) Woken(x *fsm.Woken) {
+func (p *Producer) Woken(x *fsm.Woken) { p.woken(x) }
+
+// woken is Woken, and returns true if the command was still waiting for the answer.
+func (p *Producer) woken(x *fsm.Woken) bool {
 	p.mu.Lock()
 	if x.Producer != p.id || p.id == 0 {
 		p.mu.Unlock()
-		return
+		return false
 	}
 	w := p.waits.finish(x.RequestID, x.Answer)
 	if w != nil {
@@ -163,6 +166,7 @@ func (p *Producer) Woken(x *fsm.Woken) {
 	if w != nil {
 		w.onAnswer()
 	}
+	return w != nil
 }
 
 // noteSent records that a command is in a batch. requestID is 0 if it can't wait.

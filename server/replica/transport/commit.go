@@ -58,3 +58,21 @@ func (p *Progress) EarlyCommit(term uint64) uint64 {
 	}
 	return p.early
 }
+
+// noteCommit records the commit index of a leader's message that commits its own last entry, as an early commit does. An ordinary commit
+// arrives with later entries.
+func (t *Transport) noteCommit(args *raft.AppendEntriesRequest) {
+	if !isHeartbeat(args) && args.LeaderCommitIndex == lastOf(args) {
+		t.early.Store(args.LeaderCommitIndex)
+	}
+}
+
+// WasCommittedEarly returns true if an early commit has covered an entry that this node applies. It is only for metrics: the protocol
+// has no flag for an early commit, and a follower that lags or has an idle leader gets messages of the same form.
+func (t *Transport) WasCommittedEarly(index uint64) bool {
+	if index > t.early.Load() {
+		return false
+	}
+	self, others := t.Raft.Voters()
+	return len(others) < 3 && self
+}
