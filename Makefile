@@ -98,7 +98,7 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 # The README's `make test` comes first.
 GATE := test lint+lint-shell+chart bench-test test-long+lint-clients+differential sim+sim-members+mutants process test-run clients recipes race compat fence \
 	vuln-online
-FULL_ONLY := clients-full explore model round-trip server-tls renewals gray balancer race-sim clients-released compat-moving compat-lists \
+FULL_ONLY := clients-full explore model round-trip server-tls renewals upgrades gray balancer race-sim clients-released compat-moving compat-lists \
 	vet-darwin dashboards console compare packages
 # Only make's command line can select stages, not the environment.
 STAGES :=

@@ -41,7 +41,7 @@ jobs:
           - { cache: core, stages: test-long sim sim-members explore model round-trip server-tls }
           - { cache: core, stages: mutants }
           - { cache: lint, stages: race race-sim vet-darwin }
-          - { cache: nodes, stages: process renewals gray balancer compare }
+          - { cache: nodes, stages: process renewals upgrades gray balancer compare }
           - { cache: nodes, stages: compat compat-moving compat-lists }
           - { cache: nodes, stages: dashboards console packages }
           - { cache: clients, stages: clients-full }

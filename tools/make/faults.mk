@@ -24,6 +24,10 @@ neighbors: build ## 50 users renew short leases beside each noisy neighbor of do
 renewals: build ## every wrong way to renew certificates, on three nodes under load
 	$(call tests,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
 
+.PHONY: upgrades
+upgrades: build ## rolling upgrades of clusters that were restored, grew or had a disk replaced, with every history on 0.5.0 and 0.6.0; needs git
+	$(call tests,./tests/process,-timeout 20m -run UpgradeAfterMembershipChanges -args -all-upgrades)
+
 .PHONY: balancer
 balancer: build ## three nodes behind the HAProxy configuration of docs/connecting.md; needs haproxy, of make deps FULL=1
 	$(call tests,./tests/process,-timeout 10m -run BehindHAProxy -args -haproxy)
