@@ -86,6 +86,18 @@ func AppendBatch(b []byte, version byte, x *Batch) []byte { return entry.AppendB
 // DecodeBatch decodes the output of AppendBatch. It returns ErrCorrupt for any other bytes.
 func DecodeBatch(data []byte, version byte) (*Batch, error) { return entry.DecodeBatch(data, version) }
 
+// DecodeMember returns the record in an entry of the kind RecordMember. It returns false for a corrupt entry, and at once for another kind.
+func DecodeMember(data []byte) (Member, bool) {
+	if len(data) < 2 || EntryKind(data[1]) != RecordMember {
+		return Member{}, false
+	}
+	e, err := entry.Decode(data, new(entry.Arena))
+	if err != nil {
+		return Member{}, false
+	}
+	return e.Member, true
+}
+
 // HashCheck returns the entry at which the members compare their state hashes. It ends the waits of producer 0, which never exists, so
 // nodes of every version can apply it.
 func HashCheck() Entry { return Entry{Kind: LoseWaits} }

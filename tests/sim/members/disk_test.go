@@ -127,8 +127,8 @@ func (w *world) historyOf(m *machine) (h history) {
 	for _, e := range entries {
 		if h.term, h.index = e.Term, e.Index; e.Type == raft.LogConfiguration {
 			configure(e.Index, raft.DecodeConfiguration(e.Data))
-		} else if d, err := fsm.DecodeEntry(e.Data); err == nil && d.Kind == fsm.RecordMember {
-			disks[d.Member.Node] = d.Member.Disk
+		} else if m, ok := fsm.DecodeMember(e.Data); ok {
+			disks[m.Node] = m.Disk
 		}
 	}
 	return h

@@ -107,11 +107,11 @@ func (l *Log) note(entries ...*raft.Log) {
 		l.entries = l.entries[:n-1]
 	}
 	for _, e := range entries {
-		if e.Type != raft.LogCommand || len(e.Data) < 2 || fsm.EntryKind(e.Data[1]) != fsm.RecordMember {
+		if e.Type != raft.LogCommand {
 			continue
 		}
-		if d, err := fsm.DecodeEntry(e.Data); err == nil { // otherwise the state machine ends the node
-			l.entries = append(l.entries, record{d.Member.Node, d.Member.Disk, e.Index})
+		if m, ok := fsm.DecodeMember(e.Data); ok { // at a corrupt one, the state machine ends the node
+			l.entries = append(l.entries, record{m.Node, m.Disk, e.Index})
 		}
 	}
 }
