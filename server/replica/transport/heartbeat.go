@@ -41,6 +41,16 @@ func leaderlessHeartbeat(term uint64) *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term}
 }
 
+// forgetSilentLeader makes a node that abstains forget its leader if no call has come since an earlier count of contacts. Raft does that at
+// the election timeout, which such a node lacks. It returns the new count.
+func (t *Transport) forgetSilentLeader(before uint64) uint64 {
+	contacts := t.contacts.Load()
+	if contacts == before && t.Abstains() && t.Raft.Leader() != "" {
+		t.call(leaderlessHeartbeat(t.Raft.Term()), nil)
+	}
+	return contacts
+}
+
 // StepDown ends raft's leadership of a term as soon as its main loop is free. It may wait until then.
 func (t *Transport) StepDown(term uint64) {
 	select {

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/replica/peers"
@@ -139,6 +140,25 @@ func TestPromotionWaitsForTheRecord(t *testing.T) {
 		w.crash(added)
 		if within(electionTime, func() bool { return added.isVoterAt(leader) }) {
 			w.t.Errorf("%v is a voter, and would abstain", added)
+		}
+		w.settle()
+	})
+}
+
+// TestAbstainingNodeForgetsItsLeader checks a node that has no election timeout. Alerts, and its search for the members, rely on that.
+func TestAbstainingNodeForgetsItsLeader(t *testing.T) {
+	scripted(t, 3, func(w *world, leader *machine, followers []*machine) {
+		w.writeMuch()
+		w.awaitWrite(w.machines)
+		w.awaitWrite(w.machines)
+		wiped := w.joinEmpty(followers[0], leader)
+		w.awaitAppend(wiped)
+		w.cutOff(wiped)
+		if got := wiped.process.Status().Leader; got != leader.name {
+			w.t.Fatalf("%v has the leader %q, want %v", wiped, got, leader)
+		}
+		if !within(time.Second, func() bool { return wiped.process.Status().Leader == "" }) {
+			w.t.Errorf("%v still has a leader, and says: %v", wiped, wiped.process.Ready())
 		}
 		w.settle()
 	})
