@@ -82,4 +82,14 @@ var diskMutants = []mutant{
 		find: `addr != "" && id.Phase == peers.PhaseNew`, replace: "false",
 		pkg: "./tests/sim/members", run: "TestEmptyNodesJoinARecoveredOne",
 	},
+	{
+		name: "invitation-by-outdated-flags", promise: "P4", file: "server/replica/membership/invite.go",
+		find: " || len(m.Peers.All()) > 1", replace: "",
+		pkg: "./tests/sim/members", run: "TestRestartEndsInvitations",
+	},
+	{
+		name: "wiped-node-keeps-a-dead-leader", promise: "P4", file: "server/replica/transport/heartbeat.go",
+		find: "contacts == before &&", replace: "contacts < before &&",
+		pkg: "./tests/sim/members", run: "TestAbstainingNodeForgetsItsLeader",
+	},
 }

@@ -91,8 +91,8 @@ func (m *Manager) rivalError(id *peers.Identity, a *answer, addr string) error {
 		return fmt.Errorf("%s was recovered from cluster %s, which still serves clients according to %s: %s", dir, a.Cluster, who, keepOne)
 	case len(id.ReplacedClusters) > 0 && len(a.ReplacedClusters) == 0:
 		return fmt.Errorf("%s has the recovered data, and %s belongs to cluster %s, which lacks it: both would grant the same locks. Keep this "+
-			"directory. If empty nodes have bootstrapped that cluster, stop them, empty their directories, start them with --join %s "+
-			"instead of --cluster, and then restart this node", dir, who, a.Cluster, m.Record.Raft)
+			"directory. If empty nodes have bootstrapped that cluster, stop them and their clients, whose locks are then lost. Empty their "+
+			"directories, start them with --join %s instead of --cluster, and restart this node", dir, who, a.Cluster, m.Record.Raft)
 	case id.Phase == peers.PhaseRestored:
 		return fmt.Errorf("%s was restored from a backup, and %s has data of cluster %s: %s", dir, who, a.Cluster, keepOne)
 	case isMember:
@@ -107,9 +107,7 @@ func (m *Manager) rivalError(id *peers.Identity, a *answer, addr string) error {
 // nodes start at once, neither of two clusters serves yet while they ask each other. It also starts the invitations of a
 // recovered node, and runs until the node closes.
 func (m *Manager) WatchOtherClusters() {
-	for _, addr := range m.foreignAddresses() {
-		m.Spawn(func() { m.invite(addr) })
-	}
+	m.startInvitations()
 	for range sleep.Every(rivalInterval, m.Context.Done()) {
 		if m.IsHalted() || !m.HasLeader() {
 			continue

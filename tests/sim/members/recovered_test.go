@@ -46,6 +46,38 @@ func TestEmptyNodesJoinARecoveredOne(t *testing.T) {
 	}
 }
 
+// TestInvitationOutlastsAnotherJoin starts the initial members only after another node has joined the recovered one.
+func TestInvitationOutlastsAnotherJoin(t *testing.T) {
+	scripted(t, 3, func(w *world, leader *machine, _ []*machine) {
+		recovered, _ := w.recoverAdded(leader)
+		w.awaitReady(w.joinEmpty(w.newMachine(w.newName()), recovered))
+		w.start(leader)
+		time.Sleep(200 * time.Millisecond) // the operator goes to the next machine
+		w.connect(w.machines)
+		w.wantOneCluster(recovered)
+	})
+}
+
+// TestRestartEndsInvitations checks that the outdated flags of a node that was recovered long ago prevent no bootstrap at those addresses.
+func TestRestartEndsInvitations(t *testing.T) {
+	scripted(t, 3, func(w *world, leader *machine, _ []*machine) {
+		recovered, empty := w.recoverAdded(leader)
+		w.awaitReady(w.joinEmpty(w.newMachine(w.newName()), recovered))
+		w.crash(recovered)
+		w.start(recovered)
+		w.awaitReady(recovered)
+		w.ledger = newLedger(w.t)
+		w.start(leader)
+		time.Sleep(200 * time.Millisecond) // the operator goes to the next machine
+		w.connect(w.machines)
+		for _, m := range empty {
+			if w.awaitReady(m); identityOn(m.disk).Cluster == identityOn(recovered.disk).Cluster {
+				w.t.Errorf("%v has joined %v", m, recovered)
+			}
+		}
+	})
+}
+
 // TestRecoveredNodeBesideAnEmptyCluster follows the advice of a recovered node whose invitation has come too late.
 func TestRecoveredNodeBesideAnEmptyCluster(t *testing.T) {
 	scripted(t, 3, func(w *world, leader *machine, _ []*machine) {
