@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -131,8 +132,15 @@ func (l memoryLog) StoreLogs(logs []*raft.Log) error {
 	return l.LogStore.StoreLogs(logs)
 }
 
+// DeleteRange ignores the part of a range that is outside the log. raft.InmemStore would move the log's bounds there.
 func (l memoryLog) DeleteRange(from, to uint64) error {
 	l.disk.sync(truncationSyncs)
+	first, err1 := l.FirstIndex()
+	last, err2 := l.LastIndex()
+	from, to = max(from, first, 1), min(to, last)
+	if err := errors.Join(err1, err2); err != nil || from > to {
+		return err
+	}
 	return l.LogStore.DeleteRange(from, to)
 }
 
@@ -198,7 +206,8 @@ func (k *memorySink) Close() error {
 	defer m.mu.Unlock()
 	k.meta.Size = int64(k.Len())
 	m.snapshots = slices.DeleteFunc(m.snapshots, func(s memorySnapshot) bool { return s.meta.ID == k.meta.ID })
-	m.snapshots = slices.Insert(m.snapshots, 0, memorySnapshot{k.meta, slices.Clone(k.Bytes())})
+	m.snapshots = append(m.snapshots, memorySnapshot{k.meta, slices.Clone(k.Bytes())})
+	slices.SortFunc(m.snapshots, func(a, b memorySnapshot) int { return cmp.Compare(b.meta.ID, a.meta.ID) })
 	m.snapshots = m.snapshots[:min(SnapshotsKept, len(m.snapshots))]
 	return nil
 }
