@@ -48,14 +48,35 @@ func (s *scene) onLeader() (workers []*worker) {
 	for position := range s.Nodes {
 		addrs := each(slices.Insert(s.Others(leader), position, leader), func(n *process.Node) string { return n.Client })
 		if position == 0 {
-			workers = append(workers, startWorker(s.t, goClient, cluster, addrs...))
+			workers = append(workers, s.startOn(leader, goClient, cluster, addrs))
 		}
-		for _, w := range s.withFailover(addrs) {
-			w.name += fmt.Sprint("/", position)
-			workers = append(workers, w)
+		for _, client := range clients[1:] {
+			for _, mode := range []string{sentinel, cluster} {
+				w := s.startOn(leader, client, mode, addrs)
+				w.name += fmt.Sprint("/", position)
+				workers = append(workers, w)
+			}
 		}
 	}
 	return workers
+}
+
+// startOn starts a worker that uses the leader. A client takes another node if its first dial outlasts its failover delay, as that of a
+// JVM may on a busy machine. Such a worker is replaced.
+func (s *scene) startOn(leader *process.Node, client, mode string, addrs []string) *worker {
+	const startsMax = 5
+	for range startsMax {
+		w := startWorker(s.t, client, mode, addrs...)
+		h := w.mutex(longLease).granted(0)
+		node := s.info(h.lock)["node"]
+		if h.release(); node == leader.ID {
+			return w
+		}
+		s.t.Logf("%s began at node %v, and is replaced", w.name, node)
+		w.stop()
+	}
+	s.t.Fatalf("%s/%s did not begin at the leader in %d starts", client, mode, startsMax)
+	return nil
 }
 
 // withFailover starts the workers of the packages in Sentinel and in Cluster mode, one at a time: a crowd of them could cause an election.
