@@ -61,20 +61,24 @@ export class Connection {
   /** Sends an acquire command. If the node allows it, that waits in the queue until the deadline or the signal, and blocks nothing. */
   async acquire(command: Command, priority: Priority, deadline: number, signal: AbortSignal): Promise<Attempt> {
     const send = async (): Promise<Attempt> => {
-      if (signal.aborted) return {};
-      if (this.blockingOnly || !this.transport.redis || now() >= deadline) return { reply: await this.transport.call(...command) };
-      const id = String(this.#nextId++);
-      try {
-        const reply = await this.transport.call(...command, "WAIT", waitTime(deadline), "ASYNC", id);
-        if (reply !== "WAITING" || this.error) return { reply };
-        return { notice: this.#notice(id, signal), leave: (status) => this.#leave(id, status) };
-      } catch (error) {
-        if (replyOf(error).startsWith("WAITFULL")) return { refusal: replyOf(error) };
-        if (!/^(ERR syntax error|NOPERM ASYNC)/.test(replyOf(error))) throw error;
-        this.blockingOnly = true;
-        this.#pollSoon();
-        return { ...(await send()), refusal: replyOf(error).startsWith("ERR") ? "the node is older than 0.5.0" : replyOf(error) };
+      let refusal: string | undefined;
+      // With a nested call, a refused waiter would resume after the later ones whose replies arrive in the same read.
+      while (!signal.aborted) {
+        if (this.blockingOnly || !this.transport.redis || now() >= deadline) return { reply: await this.transport.call(...command), refusal };
+        const id = String(this.#nextId++);
+        try {
+          const reply = await this.transport.call(...command, "WAIT", waitTime(deadline), "ASYNC", id);
+          if (reply !== "WAITING" || this.error) return { reply };
+          return { notice: this.#notice(id, signal), leave: (status) => this.#leave(id, status) };
+        } catch (error) {
+          if (replyOf(error).startsWith("WAITFULL")) return { refusal: replyOf(error) };
+          if (!/^(ERR syntax error|NOPERM ASYNC)/.test(replyOf(error))) throw error;
+          this.blockingOnly = true;
+          this.#pollSoon();
+          refusal = replyOf(error).startsWith("ERR") ? "the node is older than 0.5.0" : replyOf(error);
+        }
       }
+      return { refusal };
     };
     await this.ready;
     return this.#schedule(send, priority);

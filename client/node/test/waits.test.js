@@ -116,17 +116,27 @@ test("the fallback follows the rights of each connection", async () => {
 });
 
 test("the fallback hands 16 connections to the oldest waiters, and a cancel frees one", async () => {
-  const [locks, controller] = [new Locks(connect(await user("standby", "-lock.poll"))), new AbortController()];
-  await take("standby");
+  // The last three wait for names that have a connection, so they never claim a turn, however long this test takes.
+  const names = Array.from({ length: 18 }, (_, i) => `standby:${i % 15}`);
+  let attempts = 0;
+  // The first waiter repeats its command after the refusal. That shares one write, and so one read, with the commands of the others.
+  const together = (command, { stream }, args) => {
+    if (command !== "LOCK.ACQUIRE" || args.includes("WAIT")) return;
+    if (++attempts === 1) stream.cork();
+    if (attempts === names.length + 1) setImmediate(() => stream.uncork());
+  };
+  const [locks, controller] = [new Locks(faulty(together, await user("standby", "-lock.poll"))), new AbortController()];
+  await Promise.all(["standby", ...names].map(take));
   const first = locks.mutex("standby").acquire({ signal: controller.signal });
-  const end = await standbys(locks, "standby", 18);
-  await Promise.all([queued("standby"), queued("standby:14")]);
+  await until(() => attempts > 0);
+  const waits = names.map((name) => locks.mutex(name).run(token));
+  await Promise.all(["standby", ...names.slice(0, 15)].map((name) => queued(name)));
   controller.abort();
   await assert.rejects(first, { name: "AbortError" });
-  await Promise.all([queued("standby", 0), queued("standby:15")]);
+  await Promise.all([queued("standby", 0), queued("standby:0", 2)]);
   await until(async () => (await connections("standby")) === 17);
-  assert.equal(await info("standby:16", "waiting"), 0);
-  await end();
+  assert.equal(await info("standby:1", "waiting"), 1);
+  await Promise.all([...waits, ...names.map(free)]);
 });
 
 test("at the quota, the fallback polls and makes room for a release", async () => {
