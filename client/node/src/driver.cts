@@ -5,7 +5,7 @@ import type { Client } from "./client.cjs";
 import { Connection } from "./connection.cjs";
 import { Fallback } from "./fallback.cjs";
 import { type Identity, Search } from "./search.cjs";
-import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, now, RETRY_PAUSE } from "./time.cjs";
+import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, now, RETRY_PAUSE, settles } from "./time.cjs";
 import type { Transport } from "./transport.cjs";
 
 const TICK = 100;
@@ -58,7 +58,7 @@ export class Driver {
     client.onEnd.push(() => this.#tick());
   }
 
-  /** Keeps the main connection open and the process alive, until the result is called or the client is closed. */
+  /** Keeps the main connection open and the process alive, until the result is called or the client is closed. onClose may run repeatedly. */
   use(onClose = (): void => {}): () => void {
     this.#users.add(onClose);
     this.#schedule();
@@ -68,11 +68,11 @@ export class Driver {
     };
   }
 
-  /** Keeps the connections for a release that has begun before the client was closed. */
-  async outliveClient(release: Promise<void>): Promise<void> {
-    if (this.client.closed()) return release;
+  /** Waits for a release for at most limit. Meanwhile it keeps the connections and the process, also if the client is closed. */
+  async outliveClient(release: Promise<unknown>, limit: number): Promise<void> {
     this.#releasing++;
-    await release.finally(() => this.#releasing--);
+    await settles(release, limit);
+    this.#releasing--;
   }
 
   /** The pause of all acquires after a fault, which keeps their order. It grows with them, so that an outage doesn't saturate the CPU. */
@@ -166,6 +166,7 @@ export class Driver {
   }
 
   #tick(): void {
+    if (this.client.closed()) for (const onClose of this.#users) onClose(); // it may begin a release
     const closed = this.#releasing === 0 ? this.client.closed() : undefined;
     const returned = !this.#main?.transport.redis && this.#sends.size === 0 && now() > this.#mainSince + BORROW_MAX;
     if (closed || returned || (this.#users.size === 0 && this.#main && this.#main.idle > MAIN_IDLE_MAX)) {
@@ -179,7 +180,6 @@ export class Driver {
     }
     if (closed) this.#fail(closed);
     this.#chooseMain();
-    if (closed) for (const onClose of this.#users) onClose();
     if (closed || this.#users.size + this.#connections.size + this.#sends.size === 0) {
       clearInterval(this.#timer);
       this.#timer = undefined;

@@ -5,6 +5,7 @@ import { DELAY_MAX, now } from "./time.cjs";
 
 /** The part of the TTL that a holder relies on. A tenth allows for a clock that NTP slows down, and the rest is its time to stop. */
 const SAFE_PART = 0.85;
+export const EXPIRED = "the lease was not renewed in time";
 export const TAKEN = "it was broken, deleted or expired";
 export const RELEASED = "it was released";
 const TOO_LONG = "it was held for longer than atMost";
@@ -78,7 +79,7 @@ export class Lease implements GrantWithTokens {
   left(): number {
     const safeUntil = this.sent + this.ttl * SAFE_PART;
     const left = Math.min(safeUntil, this.#limit) - now();
-    if (left <= 0) this.end(this.#limit <= safeUntil ? TOO_LONG : "the lease was not renewed in time");
+    if (left <= 0) this.end(this.#limit <= safeUntil ? TOO_LONG : EXPIRED);
     return this.reason ? 0 : left;
   }
 

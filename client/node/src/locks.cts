@@ -4,7 +4,7 @@ import type { Cluster, Redis } from "ioredis";
 import { Client } from "./client.cjs";
 import type { Arguments } from "./connection.cjs";
 import { Driver } from "./driver.cjs";
-import type { AcquiredGrant, GrantWithTokens, Lease } from "./grant.cjs";
+import { type AcquiredGrant, EXPIRED, type GrantWithTokens, type Lease } from "./grant.cjs";
 import { FAILOVER_TIMEOUT, type Names, Request } from "./request.cjs";
 import { type LocksOptions, Scope } from "./scope.cjs";
 import { now } from "./time.cjs";
@@ -83,9 +83,16 @@ export class Lock {
   async run<T>(work: (grant: GrantWithTokens) => T | Promise<T>, options?: RunOptions): Promise<T> {
     const { wait, signal, keep = false } = known(options, "wait", "signal", "keep");
     if (typeof refuseGenerator(work) !== "function") throw new TypeError("the first argument must be the work, a function");
-    const [lease, finish] = await this.#acquire(wait, signal);
+    const began = now();
+    let [lease, finish] = await this.#acquire(wait, signal);
+    // Other work may have blocked the event loop since the grant.
+    for (let left; !lease.held && lease.reason === EXPIRED && (left = (wait ?? Infinity) - (now() - began)) > 0; ) {
+      finish(false).catch(() => {});
+      [lease, finish] = await this.#acquire(left, signal);
+    }
     let failed: ErrorOptions | undefined;
     try {
+      lease.check();
       return refuseGenerator(await work(lease));
     } catch (cause) {
       failed = { cause };

@@ -10,7 +10,7 @@ import { flushed, lastPending } from "./writes.cjs";
 
 /** Added to the wait. */
 export const FAILOVER_TIMEOUT = 8_000;
-/** How long a caller that has an error waits for the release. */
+/** How long a caller that has an error waits for the release, and how long a release outlives the client. */
 const CLEANUP_TIMEOUT = 3_000;
 /** How often a blocking wait checks that the cluster still has it. */
 const QUEUE_CHECK = 5_000;
@@ -28,10 +28,12 @@ export class Request {
   readonly #waiter: Waiter;
   /** The last error of the driver. */
   #failure: unknown;
-  /** The number of acquire commands that weren't refused. */
+  /** The number of acquire commands that were sent and not refused. */
   #mayHold = 0;
   /** An acquire command got no reply, so a hung node may still run it. */
   #orphaned = false;
+  /** When it resumed after a handover. If the event loop was blocked until then, it needs time for another attempt. */
+  #handedOver = 0;
   #mayBorrow: Promise<boolean> | undefined;
   /** The application's pending commands at the time of the grant. */
   #earlier: ReturnType<typeof lastPending> = [];
@@ -49,36 +51,44 @@ export class Request {
   /** Returns a lease that is being renewed. After an error or an abort it cleans up by itself. */
   async acquire(wait: number, signal?: AbortSignal): Promise<Lease> {
     signal?.throwIfAborted();
-    const stop = (): void => this.#stop.abort();
-    const undo = [onAbort(signal, stop), this.driver.use(stop)];
+    let abandoned: Promise<void> | undefined;
+    const abandon = (): Promise<void> => (abandoned ??= this.#abandon(obtained));
+    const undo = [onAbort(signal, () => this.#stop.abort()), this.driver.use(() => void abandon())];
     const obtained = this.#obtain(now() + wait).finally(() => this.driver.fallback.leave(this.#waiter));
     try {
-      const settled = await settles(obtained, wait + FAILOVER_TIMEOUT, this.#stop.signal);
+      const settled = await settles(obtained, wait + FAILOVER_TIMEOUT, this.#stop.signal) ||
+        (this.#handedOver > 0 && await settles(obtained, this.#handedOver + FAILOVER_TIMEOUT - now(), this.#stop.signal));
       const lease = settled && (await obtained);
       signal?.throwIfAborted();
-      if (!lease) throw this.#unavailable();
+      if (!lease || this.driver.client.closed()) throw this.#unavailable();
       this.#earlier = lastPending(this.driver.client.redis);
       if (this.atMost) lease.limit(this.atMost);
       void this.#renew(lease).finally(this.driver.use()).finally(onAbort(signal, () => lease.interrupt(signal?.reason)));
       return lease;
     } catch (error) {
-      stop();
-      // A release must not overtake the request.
-      const ended = obtained.then((lease) => lease.end(RELEASED), () => {});
-      const released = ended.then(() => this.#mayHold > 0 && this.#confirm(() => this.#release()));
-      if (!(error instanceof UnavailableError)) await settles(released, CLEANUP_TIMEOUT);
+      const released = abandon();
+      if (!(error instanceof UnavailableError || this.driver.client.closed())) await released;
       throw error;
     } finally {
       for (const step of undo) step();
     }
   }
 
+  /** Ends the request, and releases what it may have acquired. The release must not overtake the request. */
+  async #abandon(obtained: Promise<Lease>): Promise<void> {
+    this.#stop.abort();
+    const ended = obtained.then((lease) => lease.end(RELEASED), () => {});
+    const released = ended.then(() => this.#mayHold > 0 && this.#confirm(() => this.#release()));
+    if (this.#mayHold > 0) await this.driver.outliveClient(released, CLEANUP_TIMEOUT);
+  }
+
   /** Releases the lock, or only stops its renewal. Throws LockLostError if it was lost. failed has the error of the work. */
   async finish(lease: Lease, keep: boolean, flushTimeout: number | undefined, failed?: ErrorOptions): Promise<void> {
     const writes = !keep && flushed(this.driver.client.redis, this.#earlier, this.ttl, flushTimeout);
-    if (!writes) return this.#end(lease, keep, failed);
-    if (lease.held) lease.limit(Infinity); // the work has ended in time
-    return this.driver.outliveClient(writes.then(() => this.#end(lease, keep, failed)));
+    if (writes && lease.held) lease.limit(Infinity); // the work has ended in time
+    const ended = writes ? writes.then(() => this.#end(lease, keep, failed)) : this.#end(lease, keep, failed);
+    if (!this.driver.client.closed()) void this.driver.outliveClient(ended, writes ? Infinity : CLEANUP_TIMEOUT);
+    return ended;
   }
 
   async #end(lease: Lease, keep: boolean, failed?: ErrorOptions): Promise<void> {
@@ -112,7 +122,6 @@ export class Request {
     for (let priority: Priority = "other"; ; ) {
       stop.throwIfAborted();
       try {
-        this.#mayHold++;
         // A busy event loop that misses one reservation may miss them all. So it then blocks, and the node takes the lock for it.
         const reserved: boolean = priority === "handover";
         const { reply, notice, leave, refusal, sent, connection }: Sent = await this.#attempt(priority, deadline);
@@ -149,7 +158,6 @@ export class Request {
     let offered: Promise<Sent | void> | undefined;
     const offer = (): boolean => {
       if (offered || this.#stop.signal.aborted) return false;
-      this.#mayHold++;
       offered = this.#attempt("handover", Infinity).then((attempt) => {
         if (Array.isArray(attempt.reply)) {
           leave?.("READY"); // no notice comes if the reservation was for the owner's earlier place on a dead node
@@ -166,11 +174,16 @@ export class Request {
     const status = await notice;
     if (queue.delete(offer) && queue.size === 0) queues.delete(key);
     const taken = status === "READY" && (await offered); // after a fault, a delay would change the order of the waiters
-    return taken && now() - taken.sent <= this.ttl / 3 ? this.#lease((taken.reply as unknown[]).flat(), taken.sent) : status;
+    if (!taken) return status;
+    await new Promise((resume) => process.nextTick(resume)); // the last holder's caller goes first, since it may block the event loop
+    this.#handedOver = now();
+    return now() - taken.sent <= this.ttl / 3 ? this.#lease((taken.reply as unknown[]).flat(), taken.sent) : status;
   }
 
   #attempt(priority: Priority, deadline: number): Promise<Sent> {
     return this.#send(Math.min(this.ttl, deadline + FAILOVER_TIMEOUT - now()), async (connection) => {
+      if (this.#stop.signal.aborted || this.driver.client.closed()) throw this.#unavailable(); // a release may keep the connection open
+      this.#mayHold++;
       const [sent, until] = [now(), priority === "handover" ? 0 : deadline];
       try {
         return { sent, connection, ...(await connection.acquire(this.#command, priority, until, this.#stop.signal)) };
@@ -181,12 +194,16 @@ export class Request {
     });
   }
 
-  /** After NOPERM, the request moves to the application's client, which may have another user. After NOPERM there, it moves back. */
-  #send<T>(limit: number, request: (main: Connection) => Promise<T>): Promise<T> {
+  /**
+   * After NOPERM, the request moves to the application's client, which may have another user. After NOPERM there, it moves back.
+   * patience limits the wait to learn that user, which a BLPOP of the application delays.
+   */
+  #send<T>(limit: number, request: (main: Connection) => Promise<T>, patience = Infinity): Promise<T> {
     const { driver } = this;
     return driver.send(this.#keys[0], limit, request).catch(async (error: unknown) => {
       if (!replyOf(error).startsWith("NOPERM")) throw error;
-      const borrows = !driver.identity.borrows && (await (this.#mayBorrow ??= driver.client.database.hasOtherUser(driver.identity.user)));
+      const other = !driver.identity.borrows && (this.#mayBorrow ??= driver.client.database.hasOtherUser(driver.identity.user));
+      const borrows = other && (await settles(other, patience)) && (await other);
       driver.fallback.leave(this.#waiter);
       this.driver = Driver.of(driver.client, { ...driver.identity, borrows });
       if (!borrows) throw error;
@@ -215,6 +232,7 @@ export class Request {
     const undo = onAbort(this.#stop.signal, () => void this.#cancel(connection, done.signal));
     try {
       await connection.ready;
+      this.#stop.signal.throwIfAborted();
       connection.blocks = waitTime(deadline);
       void this.#watch(connection, done.signal);
       this.#mayHold++;
@@ -254,6 +272,7 @@ export class Request {
   }
 
   async #renew(lease: Lease): Promise<void> {
+    const home = this.driver; // each renewal begins there, since a NOPERM may be brief
     for (let pause = 0; lease.held; ) {
       await sleep(Math.max(lease.sent + this.ttl / 3 - now(), pause), this.#stop.signal, { ref: false });
       if (!lease.held) return;
@@ -263,7 +282,7 @@ export class Request {
         const extended = await this.#each("LOCK.EXTEND", "renewal", () => [this.#owner, this.ttl]);
         if (extended.every(Boolean) && (await this.#check(lease, "renewal"))) lease.renewed(sent);
         else lease.end(TAKEN);
-        [this.#failure, pause] = [undefined, 0];
+        [this.driver, this.#failure, pause] = [home, undefined, 0];
       } catch (error) {
         [this.#failure, pause] = [error, Math.min(RETRY_PAUSE, this.ttl / 10)];
       }
@@ -285,7 +304,9 @@ export class Request {
 
   /** Sends a command for each name. Returns which replies were positive. */
   async #each(command: string, priority: Priority, args: (name: string) => Arguments): Promise<boolean[]> {
-    const replies = this.names.map((name, i) => this.#send(this.ttl, (main) => main.call([command, this.#keys[i]!, ...args(name)], priority)));
+    const patience = priority === "renewal" ? Math.min(RETRY_PAUSE, this.ttl / 10) : Infinity;
+    const replies = this.names.map((name, i) =>
+      this.#send(this.ttl, (main) => main.call([command, this.#keys[i]!, ...args(name)], priority), patience));
     return (await Promise.all(replies)).map((reply) => Number(reply) > 0);
   }
 
