@@ -73,7 +73,7 @@ class Borrowed:
             moved, *replies, _ = await exchange([(f"SELECT {self._db}",), *commands, (f"SELECT {db}",)])
             replies = [moved] * len(commands) if isinstance(moved, Exception) else replies
         if isinstance(self.why, redis.exceptions.NoPermissionError) and not isinstance(replies[0], Exception):
-            self._driver.shared.other_user = True
+            self._driver.shared.other_user = self._driver.shared.other_user is not False  # else the NOPERM was only brief
         return replies
 
     async def _through_cluster(self, commands: list[Command]) -> list[Any]:
@@ -84,7 +84,9 @@ class Borrowed:
 
     async def _database(self, loan: Loan) -> int:
         try:
-            return Identity.parse(*await loan.exchange([("CLIENT", "INFO")])).db
+            found = Identity.parse(*await loan.exchange([("CLIENT", "INFO")]))
+            self._driver.shared.other_user = self._driver.shared.other_user or found.user != Identity.chosen(self._driver).user
+            return found.db
         except redis.ResponseError:
             driver, configured = self._driver, Identity.configured(self._driver.source).db
             # A new socket is in the configured database. With db=, the application may use a SELECT that no callback sees.

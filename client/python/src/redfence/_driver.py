@@ -76,7 +76,7 @@ class Shared:
     login: Callable[[], str | None] = lambda: None  # returns the user of the last AUTH
     passwords: dict[str, tuple[Any, Any]] = field(default_factory=dict, repr=False)  # by user: of its AUTH, and of the settings then
     used: bool | None = None  # the client was connected before it had the callbacks
-    other_user: bool = False  # it has turned out to have logged in unseen
+    other_user: bool | None = None  # whether it has logged in unseen, once its connection has shown that
     extras: WeakSet[Any] = field(default_factory=WeakSet)  # the connections that the pool has opened during a loan
     warnings: set[str] = field(default_factory=set)
 

@@ -45,7 +45,8 @@ def transient(error: BaseException) -> bool:
     """Report whether a retry may succeed, on the same node or another."""
     if isinstance(error, (exceptions.AuthenticationError, exceptions.AuthorizationError)):
         return False
-    return isinstance(error, _TRANSIENT) or str(error).startswith(_TRANSIENT_REPLIES)
+    reset = isinstance(error, RuntimeError) and "the handler is closed" in str(error)  # uvloop's, which redis-py 8.1 passes on
+    return reset or isinstance(error, _TRANSIENT) or str(error).startswith(_TRANSIENT_REPLIES)
 
 
 def busy(error: BaseException) -> bool:

@@ -49,6 +49,9 @@ class BaseHold:
             raise
         try:
             tokens, lease = await _result(self._request, cancel)
+            while self._request.reject_stale():
+                tokens, lease = await _result(self._request, cancel, start=False)
+            lease.limit = monotonic() + (self._lock.at_most or math.inf)
             self.grant = Grant(self._lock.name, max(tokens), lease)
             self.grant.tokens, self._lease = dict(zip(self._lock.names, tokens, strict=True)), lease
         except BaseException as error:
@@ -124,9 +127,9 @@ async def _identity(lock: BaseLock, driver: Driver, hold: object, deadline: floa
     return Identity(lock._pin.enter(hold, db, driver.shared), Identity.chosen(driver).user)
 
 
-async def _result(query: Query, cancel: threading.Event | None = None) -> Any:
+async def _result(query: Query, cancel: threading.Event | None = None, start: bool = True) -> Any:
     cancelled = cancel.is_set if cancel else bool
-    if not cancelled():
+    if start and not cancelled():
         query.start(query.driver.failover_delay(min(query.lock.ttl, query.deadline + REPLY_TIMEOUT - monotonic())))
     while not cancelled() and query.result is None:
         if (patience := query.deadline + REPLY_TIMEOUT - monotonic()) <= 0:

@@ -12,11 +12,12 @@ from ._errors import LockError, Unavailable
 from ._identity import Identity
 from ._locks import BaseLock
 from ._pool import Loan
-from ._private import is_connected, is_idle
+from ._private import is_connected, is_idle, open_connections
 from ._request import Query
 
 ASK_TIMEOUT = 6.0  # seconds, after a SELECT of an unknown database
 PROBE_MILLIS = 60_000
+UNKNOWN = "can't tell the client's database: %s. Pass db= to Locks"
 
 
 class Inquiry:
@@ -36,9 +37,13 @@ class Inquiry:
             return None
         new = cls(lock, driver)
         # Only a rare form of SELECT escapes the callbacks. That is not worth taking a connection which the application can't replace.
-        precious = not shared.used and (shared.passwords or getattr(driver.source, "max_connections", 0) == 1)
+        size = getattr(driver.source, "max_connections", 0)
+        precious = not shared.used and (shared.passwords or size == 1)
         if not shared.moved and (driver.cluster or precious or not is_connected(driver.source, driver.loop())):
             shared.known = True
+        elif not shared.moved and not shared.known and 1 < size <= len(open_connections(driver.source, driver.loop())):
+            shared.known = True  # the application may need them all, and its pool would refuse a further command
+            shared.warn(UNKNOWN, "all connections of its pool are open")
         elif not shared.known and is_idle(driver.source, driver.loop()) and shared.inquiries.setdefault(new._key, new) == new:
             driver.spawn(new._ask(), new._forget)
             driver.spawn(new._time_out(), new._end)
@@ -67,7 +72,7 @@ class Inquiry:
         if probe:
             probe.stopped = True
         if not self.done and not shared.known:
-            shared.warn("can't tell the client's database: %s. Pass db= to Locks", "no reply to CLIENT INFO")
+            shared.warn(UNKNOWN, "no reply to CLIENT INFO")
 
     async def _ask(self) -> None:
         driver, shared, configured = self._driver, self._driver.shared, Identity.configured(self._driver.source)

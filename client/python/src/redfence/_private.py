@@ -95,6 +95,8 @@ def abandon(raw: Any, running: bool) -> None:
         writer, raw._writer = raw._writer, None
         handles = writer.transport, *gc.get_referents(writer.get_extra_info("uvloop.sslproto"))
         plain = getattr(getattr(writer.transport, "_ssl_protocol", None), "_transport", writer.transport)
+        if not running and hasattr(plain, "_call_connection_lost"):  # an exit handler may run the loop again, without the socket
+            plain._call_connection_lost = plain.get_protocol().connection_lost
         with suppress(RuntimeError):
             writer.transport.abort()
         if not running:

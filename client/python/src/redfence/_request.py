@@ -13,7 +13,7 @@ from redis.exceptions import NoPermissionError
 from ._dispatcher import RETRY_PAUSE, Dispatcher, Job, Priority, Steps
 from ._driver import Command, Driver, text
 from ._errors import LockHeld, transient
-from ._grant import TAKEN, Lease
+from ._grant import EXPIRED, TAKEN, Lease
 from ._identity import Identity
 from ._locks import BaseLock
 from ._private import is_connected, is_idle
@@ -23,6 +23,7 @@ POLL_FIRST, POLL_LAST = 0.05, 0.8  # the pause between two polls doubles
 POLL_RATE = 500  # polls a second of all waiters that have no place in a queue
 BLOCKING_CHECK = 5.0  # how often a blocking wait checks its node and its lock
 WAIT_MAX = 365 * 86400.0  # a longer wait is repeated
+LAST_RESORT = 0.25  # the part of the TTL that is left when a renewal that gets NOPERM tries a client that should have the same user
 RELEASE_MIN = 3.0  # a release is retried for the TTL, and at least so long
 
 log = logging.getLogger("redfence")
@@ -65,10 +66,14 @@ class Query:
         usable = is_connected if self.driver.shared.other_user or others else is_idle
         borrows = not self._identity.borrows and usable(self.driver.source, self.driver.loop())
         if borrows != self._identity.borrows:
-            self._identity = self._identity._replace(borrows=borrows)
-            self.dispatcher = Dispatcher.of(self.driver, self._identity)
-            yield self.dispatcher
+            yield self._move(borrows)
         return borrows
+
+    def _move(self, borrows: bool) -> Dispatcher:
+        """Return the dispatcher at which the job must continue."""
+        self._identity = self._identity._replace(borrows=borrows)
+        self.dispatcher = Dispatcher.of(self.driver, self._identity)
+        return self.dispatcher
 
     def _failed(self, error: Exception) -> None:
         if self.failure is None and not vars(error).get("logged"):  # all waiters of a connection get the same error
@@ -93,18 +98,31 @@ class Request(Query):
         if len(self._names) > 1:
             self._acquire = ("LOCK.ACQUIREALL", self._owner, self._millis, len(self._names), *self._names)
 
+    def reject_stale(self) -> bool:
+        """Acquire again and return True if the grant has become too old before its caller resumed, as in a blocked event loop."""
+        lease = self.result[1]
+        if self.result is self._taken and monotonic() > lease.sent + lease.ttl / 3:
+            self.deadline = max(self.deadline, monotonic())  # after a handover there is always time for another attempt
+        elif lease.left():
+            return False
+        lease.end(EXPIRED)
+        self.result = None
+        self.dispatcher.wake(self.job)
+        return True
+
     def _run(self) -> Job:
-        try:
-            self.result = yield from self._obtain()
-        except Exception as error:  # noqa: BLE001 - the caller raises it
-            self.result = error
-        self.changed.set()
-        self.dispatcher.fallback.leave(self.job)
-        if isinstance(self.result, tuple):
-            yield from self._renew(*self.result)
-        # After a loss the work may still run, and the cluster may still have the lock.
-        while isinstance(self.result, tuple) and not self.stopped:
-            yield math.inf
+        while self.result is None:
+            try:
+                self.result = granted = yield from self._obtain()
+            except Exception as error:  # noqa: BLE001 - the caller raises it
+                self.result, granted = error, None
+            self.changed.set()
+            self.dispatcher.fallback.leave(self.job)
+            if granted:
+                yield from self._renew(*granted)
+            # After a loss the work may still run, and the cluster may still have the lock.
+            while isinstance(self.result, tuple) and not self.stopped:
+                yield math.inf
         if self.may_hold:
             yield from self._release()
         self.finished = True
@@ -143,7 +161,6 @@ class Request(Query):
         """Return the tokens and the lease in the reply that has just arrived, unless the lease has ended."""
         if not (lease := Lease(self.lock.ttl, self.dispatcher.sent or 0)).left():
             return None
-        lease.limit = monotonic() + (self.lock.at_most or math.inf)
         return reply[0] if isinstance(reply[0], list) else [reply[0]], lease
 
     def _acquire_behind(self, commands: list[Command]) -> Steps[list[Any]]:
@@ -249,9 +266,12 @@ class Request(Query):
     def _renew(self, tokens: list[int], lease: Lease) -> Job:
         # LOCK.EXTEND alone also succeeds if a delayed copy of the request has acquired the lock again.
         commands = [*(("LOCK.EXTEND", name, self._owner, self._millis) for name in self._names), *self._checks(tokens)]
+        # A NOPERM may be brief, and a later BLPOP would block the client. So renewals begin there only if the grant needed its user.
+        shared = self.driver.shared
+        borrows = self._identity.borrows and bool(shared.other_user)
         while not self.stopped and lease.left():
             if monotonic() < (due := lease.sent + lease.ttl / 3):
-                yield due
+                yield due if self._identity.borrows == borrows else self._move(borrows)
                 continue
             try:
                 if all((yield from _send(Priority.RENEW, *commands))):
@@ -260,8 +280,11 @@ class Request(Query):
                 else:
                     lease.end(TAKEN)
             except Exception as error:  # noqa: BLE001 - retried while the lease lasts
+                may_differ = shared.used if shared.other_user is None else shared.other_user
+                if (may_differ or self._identity.borrows or lease.left() < lease.ttl * LAST_RESORT) and (yield from self._borrow(error)):
+                    self.failure = error
+                    continue
                 self._failed(error)
-                yield from self._borrow(error)
                 yield _next(min(RETRY_PAUSE, lease.ttl / 10))
 
     def _release(self) -> Job:

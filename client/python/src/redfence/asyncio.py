@@ -1,6 +1,7 @@
 """Locks for asyncio."""
 
 import asyncio
+import atexit
 import contextvars
 import functools
 import inspect
@@ -31,6 +32,10 @@ __all__ = ["Grant", "Lock", "Locks"]
 TLS_AGE_MAX = 60.0  # seconds after which new connections read the certificate files again
 
 _tls: WeakKeyDictionary[Any, tuple[float, Any]] = WeakKeyDictionary()  # the expiry and the SSL context of each pool
+_closers: set[Callable[[], None]] = set()  # of the open connections
+
+# Unlike the handler of weakref.finalize, it runs after those of the program, which may still use locks.
+atexit.register(lambda: [close() for close in _closers.copy()])
 
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
@@ -238,10 +243,12 @@ async def _close_with_loop(connection: Any) -> AsyncGenerator[None, None]:
         pass
 
     def close() -> None:
+        _closers.discard(close)
         if os.getpid() == pid and (stopped := loop()) and not stopped.is_running():
             abandon(weak(), running=False)
 
-    finalize(marker, close)
+    _closers.add(close)
+    finalize(marker, close).atexit = False
     timer = ref(asyncio.get_running_loop().call_later(MAX_TTL, marker, context=contextvars.Context()))
     del marker  # only the loop may keep it alive
     try:
@@ -254,8 +261,8 @@ async def _close_with_loop(connection: Any) -> AsyncGenerator[None, None]:
 
 
 def _start(job: Coroutine[Any, Any, Any]) -> Any:
-    """Return a new task, which doesn't keep its first caller's context variables."""
-    task: Any = asyncio.create_task(job, name="redfence", context=contextvars.Context())
+    """Return a new task, which doesn't keep its first caller's context variables. The loop's task factory might start it eagerly."""
+    task: Any = asyncio.Task(job, name="redfence", context=contextvars.Context())
     hide_task(task)  # a program may close its loop while it holds a lock
     return task
 
