@@ -14,7 +14,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -31,8 +30,8 @@ final class Driver {
     private static final long SPARE_IDLE_MAX = 1_000;
     /** After so many failover delays, a silent connection makes room in a full quota. */
     private static final int FULL_DELAYS = 3;
-    /** How long a close waits for the release of a lock that has just been handed over. */
-    private static final long HANDED_OVER_MAX = 1_000;
+    /** How long a close waits for the releases of unsettled owners. */
+    private static final long UNSETTLED_MAX = 1_000;
     /** Completed by the first reply or error in this JVM. Loading the classes for it takes seconds on a small CPU. */
     private static final CompletableFuture<Void> WARM = new CompletableFuture<>();
 
@@ -41,11 +40,11 @@ final class Driver {
         new ThreadPoolExecutor(0, Integer.MAX_VALUE, SPARE_IDLE_MAX, TimeUnit.MILLISECONDS, new SynchronousQueue<>(), Driver::daemon);
     /** They keep the main connection open. Those of running tasks outlive the close of the driver. */
     final Set<Lease> leases = ConcurrentHashMap.newKeySet();
-    /** The owners in a handover. They may release after a close, which would otherwise leave them the lock for a whole lease. */
-    final Set<Owner> heirs = ConcurrentHashMap.newKeySet();
+    /** The owners in an acquire, a handover or a release. They may release after a close, which would otherwise leave a whole lease. */
+    final Set<Owner> unsettled = ConcurrentHashMap.newKeySet();
     /** These limit the acquire commands that a renewal can find ahead of it. Those for reserved locks don't queue behind the others. */
-    final Semaphore joins = new Semaphore(64, true);
-    final Semaphore handovers = new Semaphore(64, true);
+    final InFlight joins = new InFlight();
+    final InFlight handovers = new InFlight();
     final Nodes nodes;
     volatile boolean closed;
     private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, Driver::daemon);
@@ -103,7 +102,7 @@ final class Driver {
     /** Runs send on the loop with the main connection, in the order of the calls. Its reply is useless after limit. owner may be null. */
     CompletableFuture<List<Object>> onMain(Owner owner, long limit, Function<NodeConnection, CompletableFuture<List<Object>>> send) {
         return CompletableFuture.supplyAsync(() -> {
-            if ((closed || dialer.isShutDown()) && (owner == null || owner.task == null && !heirs.contains(owner) || terminating)) {
+            if ((closed || dialer.isShutDown()) && (owner == null || owner.task == null && !unsettled.contains(owner) || terminating)) {
                 throw new LockException(Lease.End.CLOSED.text, null);
             }
             var connection = new CompletableFuture<NodeConnection>();
@@ -149,15 +148,21 @@ final class Driver {
         return CompletableFuture.supplyAsync(() -> {
             disconnect();
             terminateIfDone();
-            heirs.forEach(heir -> after(HANDED_OVER_MAX, () -> forget(heir)));
+            unsettled.forEach(owner -> after(UNSETTLED_MAX, () -> forget(owner)));
             return terminating || leases.isEmpty() ? terminated : CompletableFuture.<Void>completedFuture(null);
         }, loop).thenCompose(Function.identity());
     }
 
-    /** Ends the handover to an owner. */
-    void forget(Owner heir) {
-        if (heirs.remove(heir) && closed) {
+    /** Lets a close proceed without an owner. */
+    void forget(Owner owner) {
+        if (unsettled.remove(owner) && closed) {
             loop.execute(this::terminateIfDone);
+        }
+    }
+
+    void forgetUnlessClosed(Owner owner) {
+        if (!closed) {
+            forget(owner);
         }
     }
 
@@ -169,7 +174,7 @@ final class Driver {
 
     /** Closes the connections before their client, since Lettuce would otherwise log errors. */
     private void terminateIfDone() {
-        if (closed && leases.isEmpty() && heirs.isEmpty() && !terminating) {
+        if (closed && leases.isEmpty() && unsettled.isEmpty() && !terminating) {
             terminating = true;
             disconnect();
             var gone = CompletableFuture.allOf(connections.stream().map(each -> each.gone).toArray(CompletableFuture<?>[]::new));

@@ -51,16 +51,14 @@ final class Handover {
         long sent = Time.now();
         long ttl = owner.ttl();
         Driver driver = owner.lock.locks.driver;
-        driver.heirs.add(owner);
+        driver.unsettled.add(owner);
         connection.call(0, owner.acquireCommand(ttl)).whenComplete(owner::noteOrphan).thenAccept(reply -> {
             owner.offered = reply.size() > 1;
             if (owner.offered) {
                 notice.complete(new Granted(reply.get(0), sent, ttl));
-            }
-        }).whenComplete((none, error) -> driver.after(owner.offered ? Math.max(Time.now() - sent, Time.RETRY_PAUSE) : 0, () -> {
-            if (!driver.closed) {
+            } else {
                 driver.forget(owner);
             }
-        }));
+        });
     }
 }

@@ -101,6 +101,9 @@ final class Owner {
     /** Releases the lock after an earlier command, which it must not overtake. It retries for as long as a lease lasts. */
     CompletableFuture<Boolean> releaseAfter(CompletableFuture<?> earlier) {
         long deadline = Time.now() + Math.min(Math.max(lock.ttl, Time.CLEANUP_TIMEOUT), RELEASE_RETRY_MAX);
+        if (!driver.closed) {
+            driver.unsettled.add(this);
+        }
         return earlier.handle((reply, error) -> null).thenCompose(none -> retry(deadline, this::release))
             .whenComplete((held, error) -> driver.forget(this));
     }

@@ -21,17 +21,17 @@ final class Request {
     /** Ends a pause between two attempts. */
     final Semaphore woken = new Semaphore(0);
     final long order = BEGUN.getAndIncrement();
+    final Driver driver;
     volatile boolean ended;
+    /** The last acquire command. */
+    volatile CompletableFuture<List<Object>> reply = CompletableFuture.completedFuture(List.of());
     private final NamedLock lock;
-    private final Driver driver;
     private final Fallback fallback;
     private final Rejoins rejoins;
     private final Owner owner;
     private final long deadline;
-    private final long giveUp;
+    private volatile long giveUp;
     private boolean interruptible = true;
-    /** The last acquire command. */
-    private CompletableFuture<List<Object>> reply;
     /** The last reply was WAITING, so the owner may have a reservation. */
     private boolean joined;
     private boolean blocked;
@@ -75,7 +75,7 @@ final class Request {
     }
 
     private Grant obtain() throws InterruptedException {
-        for (Semaphore inFlight = driver.joins; ; ) {
+        for (InFlight inFlight = driver.joins; ; ) {
             var notice = new CompletableFuture<Object>();
             try {
                 Grant grant = tryOnce(inFlight, notice);
@@ -84,8 +84,11 @@ final class Request {
                     fallback.leave(this);
                     // The node's timeout should come first. One more attempt then tells a held lock from an outage.
                     Object status = await(notice, deadline + Time.RETRY_PAUSE) ? notice.join() : null;
-                    if (status instanceof Handover.Granted granted && Time.now() - granted.sent() <= granted.ttl() / 3) {
-                        return new Grant(new Lease(owner, owner.granted(granted.tokens()), granted.sent(), granted.ttl()));
+                    if (status instanceof Handover.Granted granted) {
+                        if (Time.now() - granted.sent() <= granted.ttl() / 3) {
+                            return grant(granted.tokens(), granted.sent(), granted.ttl());
+                        }
+                        giveUp = Math.max(giveUp, Time.now() + FAILOVER_TIMEOUT); // this thread may have been starved beyond it
                     }
                     inFlight = "READY".equals(status) || status instanceof Handover.Granted ? driver.handovers : driver.joins;
                 } else if (grant != null || Time.now() >= deadline) {
@@ -106,26 +109,31 @@ final class Request {
     }
 
     /** Returns null if the lock is held. Without inFlight, the command doesn't queue behind those of other threads. */
-    private Grant tryOnce(Semaphore inFlight, CompletableFuture<Object> notice) throws InterruptedException {
+    private Grant tryOnce(InFlight inFlight, CompletableFuture<Object> notice) throws InterruptedException {
         boolean urgent = inFlight == null;
         while (mustGiveWay(inFlight)) {
             sleepUntil(deadline);
         }
+        requireOpen();
         requireInTime(Time.now() < giveUp);
-        requireInTime(urgent || block(() -> inFlight.tryAcquire(giveUp - Time.now(), TimeUnit.MILLISECONDS)));
         long ttl = owner.ttl();
-        long sent = Time.now();
-        mayHold++;
-        reply = driver.onMain(owner, Math.min(ttl, giveUp - sent), connection -> mustGiveWay(inFlight)
+        var turn = urgent ? CompletableFuture.completedFuture(Time.now()) : inFlight.enter();
+        reply = turn.thenCompose(time -> driver.onMain(owner, Math.min(ttl, giveUp - time), connection -> mustGiveWay(inFlight)
             ? CompletableFuture.failedFuture(new RedisCommandExecutionException("TRYAGAIN earlier waiters rejoin first"))
-            : send(connection, ttl, notice));
-        if (!urgent) {
-            reply.whenComplete((result, error) -> inFlight.release());
+            : send(connection, ttl, notice)).whenComplete((result, error) -> {
+                if (!urgent) {
+                    inFlight.leave();
+                }
+            }));
+        try {
+            requireInTime(await(reply, giveUp));
+        } finally {
+            mayHold += turn.cancel(false) ? 0 : 1;
         }
-        requireInTime(await(reply, giveUp));
         if (refused()) {
             return null;
         }
+        long sent = turn.join();
         long took = Time.now() - sent;
         if (!urgent && took > ttl / 3) {
             return tryOnce(null, notice);
@@ -133,10 +141,26 @@ final class Request {
         if (took >= ttl * Lease.SAFE_PART) {
             throw new CompletionException(new RedisCommandTimeoutException("the lease ended before the reply arrived"));
         }
-        return new Grant(new Lease(owner, owner.granted(reply.join().get(0)), sent, ttl));
+        return grant(reply.join().get(0), sent, ttl);
     }
 
-    private boolean mustGiveWay(Semaphore inFlight) {
+    private Grant grant(Object tokens, long sent, long ttl) {
+        requireOpen();
+        if (owner.offered) { // the last holder may be about to close the client
+            driver.after(Math.max(Time.now() - sent, Time.RETRY_PAUSE), () -> driver.forgetUnlessClosed(owner));
+        } else {
+            driver.forgetUnlessClosed(owner);
+        }
+        return new Grant(new Lease(owner, owner.granted(tokens), sent, ttl));
+    }
+
+    private void requireOpen() {
+        if (driver.closed) {
+            throw new CompletionException(new LockException(Lease.End.CLOSED.text, null));
+        }
+    }
+
+    private boolean mustGiveWay(InFlight inFlight) {
         return inFlight == driver.joins && Time.now() < deadline && !rejoins.inTurn(this);
     }
 
@@ -148,9 +172,19 @@ final class Request {
                 rejoins.add(this);
             }
         });
-        return connection.acquire(owner, ttl, deadline, notice).whenComplete(owner::noteOrphan).whenComplete((result, error) -> {
+        return track(connection.acquire(owner, ttl, deadline, notice)).whenComplete((result, error) -> {
             if (error != null && Errors.nodeFault(error)) {
                 rejoins.add(this);
+            }
+        });
+    }
+
+    /** Takes note of an acquire command. Unless it is refused, a close must let the owner release, and a hung node may run it late. */
+    private CompletableFuture<List<Object>> track(CompletableFuture<List<Object>> sent) {
+        driver.unsettled.add(owner);
+        return sent.whenComplete(owner::noteOrphan).whenComplete((result, error) -> {
+            if (error == null && result.size() < 2 && !owner.offered) {
+                driver.forget(owner);
             }
         });
     }
@@ -161,7 +195,7 @@ final class Request {
             long time = Time.waitTime(deadline);
             mayHold++;
             reply = driver.block(time, owner.acquireCommand(owner.ttl(), "WAIT", time));
-            reply.whenComplete(owner::noteOrphan);
+            track(reply);
             watch(reply);
             // After a fault of this connection, the main one decides whether that is an error.
             if (reply.handle((result, error) -> error == null || !Errors.retryable(error)).join()) {

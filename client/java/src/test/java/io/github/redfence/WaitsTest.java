@@ -115,6 +115,21 @@ class WaitsTest {
     }
 
     @Test
+    void closeDuringABlockingWaitLeavesNothing() throws Exception {
+        rule("-lock.poll");
+        closeDuringAHandoverLeavesNothing();
+    }
+
+    @Test
+    void commandsBeyondTheLimitKeepTheirOrderAndNeedNoThread() {
+        var inFlight = new InFlight();
+        var turns = IntStream.range(0, 200).mapToObj(i -> inFlight.enter()).toList();
+        turns.get(100).cancel(false);
+        IntStream.range(0, 50).forEach(i -> inFlight.leave());
+        assertTrue(IntStream.range(0, 200).allMatch(i -> turns.get(i).isDone() == i < 64 + 50 + 1));
+    }
+
+    @Test
     void pausedClientRejoins() throws Exception {
         start(20, 20);
         var resume = new CompletableFuture<Void>();
