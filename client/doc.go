@@ -54,6 +54,10 @@
 // across all clients. All waits of a [Client] share one connection. A process that is paused
 // when its turn comes loses its places, and its waiters rejoin when it resumes.
 //
+// At shutdown, cancel the waits before you unlock. Otherwise the release hands the lock to a
+// waiter of the same Client. [Client.Close] waits up to 1 s for its Unlock; if the work lasts
+// longer, the lock stays for a whole lease.
+//
 // A waiter leaves the queue 2.5 round trips before its context's deadline, and tries once more.
 // It could not take a later reservation, which would only delay the waiters behind it.
 //

@@ -29,7 +29,7 @@ var (
 	// returns it in that case.
 	ErrLost = errors.New("client: the lock was lost")
 	// ErrExpired is the cause of a Grant's context when the lease could not be renewed in
-	// time. It wraps [ErrLost].
+	// time. An acquire returns it if the lease has ended before the reply arrived. It wraps [ErrLost].
 	ErrExpired = fmt.Errorf("%w: the lease was not renewed in time", ErrLost)
 	// ErrTooLong is the cause of a Grant's context when the limit set by [WithAtMost] has
 	// passed.

@@ -107,16 +107,19 @@ func TestHandoverLeavesNothing(t *testing.T) {
 func TestCloseAfterHandover(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		nw := newNetwork(t, 1)
-		for _, d := range []time.Duration{0, handedOverMax / 2, closeMax} {
-			cl := away(nw.direct(), 20*time.Millisecond)
-			held := taken(t, cl.Mutex("door"))
-			go cl.Mutex("door").Do(t.Context(), work(d))
-			time.Sleep(time.Second)
-			succeeds(t, "Unlock", held.Unlock(t.Context()))
-			time.Sleep(time.Millisecond)
-			cl.Close()
-			if n, err := nw.direct().Do(t.Context(), "EXISTS", "door"); err != nil || (n == int64(1)) != (d == closeMax) {
-				t.Errorf("work of %v: EXISTS returns %v, %v", d, n, err)
+		for _, rule := range []string{"+lock.poll", "-lock.poll"} {
+			for _, d := range []time.Duration{0, handedOverMax / 2, closeMax} {
+				cl, name := away(nw.user("~*", rule), 20*time.Millisecond), fmt.Sprint(rule, d)
+				cl.opt.Logger = slog.New(slog.DiscardHandler)
+				held := taken(t, cl.Mutex(name))
+				go cl.Mutex(name).Do(t.Context(), work(d))
+				time.Sleep(time.Second)
+				succeeds(t, "Unlock", held.Unlock(t.Context()))
+				time.Sleep(time.Millisecond)
+				cl.Close()
+				if n, err := nw.direct().Do(t.Context(), "EXISTS", name); err != nil || (n == int64(1)) != (d == closeMax) {
+					t.Errorf("%s, work of %v: EXISTS returns %v, %v", rule, d, n, err)
+				}
 			}
 		}
 	})

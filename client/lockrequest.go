@@ -155,20 +155,31 @@ func (k *lockRequest) acquire(ctx context.Context, wait bool) (*Grant, error) {
 		}
 		renew := k.renewal(tokens)
 		if sent, held := k.settled(ctx, a.sent, renew); held {
-			l := k.c.newLease(values, k.terms, sent, renew)
-			if s := k.terms.session; s != nil {
-				s.join(k, l, tokens[0])
-				if k.terms.atMost > 0 {
-					context.AfterFunc(l.inner, func() { k.tooLong(l) })
-				}
-			}
-			if k.terms.onAsk != nil {
-				k.hearAsks(l)
-			}
-			return newGrant(k, l, tokens), nil
+			return k.grant(k.c.newLease(values, k.terms, sent, renew), tokens)
 		}
 		k.astray(a.from) // it was granted, and who gives up now must release it
 	}
+}
+
+// grant returns the Grant for a new lease. If that has already expired, as after a pause of the process, it releases the lock instead.
+func (k *lockRequest) grant(l *lease, tokens []int64) (*Grant, error) {
+	if s := k.terms.session; s != nil {
+		s.join(k, l, tokens[0])
+		if k.terms.atMost > 0 {
+			context.AfterFunc(l.inner, func() { k.tooLong(l) })
+		}
+	} else if !l.check() && errors.Is(context.Cause(l.inner), ErrExpired) {
+		k.astray(k.last.from)
+		k.abandon()
+		return nil, ErrExpired
+	}
+	if k.blocked && k.unlocked == nil { // a release of this client may have ended its wait
+		k.outliveClose(lateFirst)
+	}
+	if k.terms.onAsk != nil {
+		k.hearAsks(l)
+	}
+	return newGrant(k, l, tokens), nil
 }
 
 // why returns the end of the session, if it has ended, in place of err.

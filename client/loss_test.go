@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,6 +39,28 @@ func must[T any](v T, err error) T {
 		panic(err)
 	}
 	return v
+}
+
+// TestExpiredGrant: the process is paused during each command of an acquire, for longer than the lease.
+func TestExpiredGrant(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newCluster(t, "a")
+		cl := c.client("a")
+		defer cl.Close()
+		var paused atomic.Int64
+		now := cl.now
+		cl.now = func() time.Duration { return now() + time.Duration(paused.Load()) }
+		c.refuse = func(_ string, args []string) string {
+			if args[0] == "LOCK.ACQUIRE" || args[0] == "LOCK.EXTEND" {
+				paused.Add(int64(DefaultTTL))
+			}
+			return ""
+		}
+		err := cl.Mutex("door").Do(t.Context(), func(context.Context, *Grant) error { return errors.New("the work has started") })
+		if time.Sleep(time.Second); !errors.Is(err, ErrExpired) || c.holder("door") != "" {
+			t.Errorf("Do returns %v, and the holder is %q", err, c.holder("door"))
+		}
+	})
 }
 
 // primitives take the lock with a name in each way that the package has. The options are a lease or a session.
