@@ -16,8 +16,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/redfence/redfence/internal/testenv"
-	"github.com/redfence/redfence/tests/internal/drivers"
 	"github.com/redfence/redfence/tests/internal/process"
 	"github.com/redfence/redfence/tests/internal/relay"
 )
@@ -86,20 +84,11 @@ func TestBenchWaits(t *testing.T) {
 func startVersions(t *testing.T, client, addr string) map[string]*worker {
 	workers := map[string]*worker{today: startWorker(t, client, single, addr)}
 	for _, version := range benchReleases {
-		dir, command := filepath.Join(testenv.Root(t), "tmp/workers", version), program(t, client, workerArgument)
-		switch client {
-		case goClient:
-			command[0] = filepath.Join(dir, "worker")
-		case "Node":
-			command[len(command)-1] = filepath.Join(dir, "client/node/test/worker.js")
-		case javaClient:
-			if version == process.ThirdRelease {
-				continue
-			}
-			command[slices.Index(command, "-cp")+1] = filepath.Join(dir, "classes") + ":" + drivers.Jars(t)
-		default:
-			command = append([]string{"env", "PYTHONPATH=" + filepath.Join(dir, "client/python/src")}, command...)
+		if client == javaClient && version == process.ThirdRelease {
+			continue
 		}
+		command := []string{"env", "PYTHONPATH=" + filepath.Join(releasedWorkers(t, version), "client/python/src")}
+		command = append(command, releasedProgram(t, program(t, client, workerArgument), client, version)...)
 		workers[version] = startProgram(t, command, client, single, "", addr)
 	}
 	var warmUp []*hold

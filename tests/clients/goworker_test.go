@@ -22,6 +22,7 @@ type goHold struct {
 	grant  atomic.Pointer[client.Grant]
 	leave  chan struct{}
 	cancel context.CancelFunc
+	closes atomic.Bool // the client is closed at its end
 }
 
 // workInGo is the worker of the Go client. worker_test.go describes the protocol. make bench-waits also compiles this file alone, with the
@@ -47,7 +48,22 @@ func workInGo() {
 			ctx, cancel := context.WithCancel(context.Background())
 			h, acquire := &goHold{leave: make(chan struct{}), cancel: cancel}, locks[key]
 			holds[id] = h
-			go func() { fmt.Println(id, outcome(h.run(ctx, id, acquire))) }()
+			go func() {
+				err := h.run(ctx, id, acquire)
+				if h.closes.Load() {
+					c.Close()
+				}
+				fmt.Println(id, outcome(err))
+			}()
+		case "send":
+			go func() {
+				_, err := c.Do(context.Background(), words[2], words[3], words[4])
+				fmt.Println(id, outcome(err))
+			}()
+		case "close":
+			fmt.Println(id, outcome(c.Close()))
+		case "then":
+			holds[id].closes.Store(true)
 		case "loop":
 			acquire := goLock(c, words[2], words[3], millis(words[4]), millis(words[5]))
 			go func() { fmt.Println(id, goLoop(acquire, millis(words[6]), millis(words[7]))) }()
@@ -107,7 +123,7 @@ func (h *goHold) run(ctx context.Context, id string, acquire acquireFunc) error 
 		return err
 	}
 	h.grant.Store(g)
-	fmt.Println(id, "granted", g.Token())
+	fmt.Println(id, "granted", fmt.Sprint(g.Token(), map[bool]string{true: " ended"}[g.Left() == 0]))
 	return g.Do(func(ctx context.Context) error {
 		select {
 		case <-h.leave:

@@ -27,20 +27,27 @@ import (
 //	check ID                              asks the grant whether it is held
 //	leave ID                              ends the work, also in advance
 //	cancel ID                             cancels the wait
-//	loop ID KIND NAME TTL WAIT WORK TIME  acquires, works and releases, at least once, until TIME has passed
-//	send ID COMMAND...                    in Python and Node, sends a command through the application's client
+//	loop ID KIND NAME TTL WAIT WORK TIME  acquires, works and releases, at least once, until TIME has passed; in asyncio, a further
+//	                                      time is a pause before each acquire
+//	send ID COMMAND...                    except in Java, sends a command through the application's client
+//	close ID                              closes the client; the worker then exits by itself when its input ends
+//	then ID ACTION                        right after the hold's next event, does close or, in an event loop, stop (SIGSTOP)
+//	starve ID HOLD                        in Java, takes the CPU from the thread of that hold
 //	task ID KIND NAME TTL AT-LEAST        in Java, like hold for a ShedLock task
 //
 // Holds with the same kind, name and TTL share one lock object. The worker prints the ID
 // and an event: "granted TOKEN", "signal" when it is told of a loss, "true" or "false" after
 // a check, and at the end "ok", "lost", "held", "cancelled" or "error ...". A loop prints only "looped GRANTS TIMEOUTS".
+// "granted TOKEN ended" says that the work has begun on a grant that was no longer held.
 type worker struct {
 	name   string // also the name of its own lock
 	user   string
 	t      *testing.T
 	cmd    *exec.Cmd
-	in     io.Writer
+	in     io.WriteCloser
 	stderr strings.Builder
+	closed bool          // it was told to close its client
+	exited chan struct{} // closed at the end of its output
 
 	mu    sync.Mutex
 	holds []*hold
@@ -51,6 +58,7 @@ const (
 	single   = "single"
 	sentinel = "sentinel"
 	cluster  = "cluster"
+	small    = "small" // as single, with a pool of four connections in Python, and from Java 21 with virtual threads on one carrier
 )
 
 const (
@@ -73,6 +81,23 @@ func program(t *testing.T, client, name string) []string {
 	}[client]
 }
 
+func releasedWorkers(t *testing.T, commit string) string {
+	return filepath.Join(testenv.Root(t), "tmp/workers", commit)
+}
+
+// releasedProgram changes the command line of a worker to use the client of a commit. Python needs PYTHONPATH instead.
+func releasedProgram(t *testing.T, command []string, client, commit string) []string {
+	switch dir := releasedWorkers(t, commit); client {
+	case goClient:
+		command[0] = filepath.Join(dir, "worker")
+	case "Node":
+		command[len(command)-1] = filepath.Join(dir, "client/node/test/worker.js")
+	case javaClient:
+		command[slices.Index(command, "-cp")+1] = filepath.Join(dir, "classes") + ":" + drivers.Jars(t)
+	}
+	return command
+}
+
 func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
 	t.Helper()
 	return startProgram(t, program(t, client, workerArgument), client, mode, "", addrs...)
@@ -80,7 +105,7 @@ func startWorker(t *testing.T, client, mode string, addrs ...string) *worker {
 
 func startProgram(t *testing.T, command []string, client, mode, user string, addrs ...string) *worker {
 	t.Helper()
-	w := &worker{name: client + "/" + mode, user: user, t: t}
+	w := &worker{name: client + "/" + mode, user: user, t: t, exited: make(chan struct{})}
 	w.cmd = exec.Command(command[0], slices.Concat(command[1:], []string{mode, user}, addrs)...)
 	w.cmd.Stderr, w.cmd.SysProcAttr = &w.stderr, testenv.ChildAttr()
 	var err error
@@ -115,7 +140,28 @@ func check(t *testing.T, err error) {
 	}
 }
 
+// untilExit ends the worker's input, and waits for its exit.
+func (w *worker) untilExit() {
+	w.t.Helper()
+	check(w.t, w.in.Close())
+	select {
+	case <-w.exited:
+	case <-time.After(process.Wait):
+		w.t.Fatalf("%s doesn't exit", w.name)
+	}
+}
+
+func (w *worker) untilStopped() {
+	w.t.Helper()
+	process.Until(w.t, w.name+" is stopped", func() bool {
+		var status syscall.WaitStatus
+		pid, _ := syscall.Wait4(w.cmd.Process.Pid, &status, syscall.WUNTRACED|syscall.WNOHANG, nil) // after an error it tries again
+		return pid > 0 && status.Stopped()
+	})
+}
+
 func (w *worker) listen(out io.Reader) {
+	defer close(w.exited)
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		first, text, _ := strings.Cut(lines.Text(), " ")
 		if id, err := strconv.Atoi(first); err == nil {
@@ -170,6 +216,7 @@ type hold struct {
 	id     int
 	lock   string
 	token  int64
+	left   bool
 	events chan event
 }
 
@@ -182,6 +229,14 @@ func (h *hold) tell(command string) *hold {
 	h.t.Helper()
 	h.send(command, h.id)
 	return h
+}
+
+// leave ends the work, unless it was told to before.
+func (h *hold) leave() {
+	h.t.Helper()
+	if !h.left {
+		h.tell("leave").left = true
+	}
 }
 
 func (h *hold) next() event {

@@ -35,13 +35,19 @@ clients: build tmp/drivers/installed ## the Go, Python, Node and Java clients th
 	$(call tests,./tests/clients,-timeout 30m -v $(if $(QUICK),-skip TestLoad) $(CLIENTS_FLAGS),standard-verbose)
 
 .PHONY: clients-full
-clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs Python, Node, Java and Maven
+clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs make deps FULL=1
+	@$(NEEDS) python313 java21
 	$(MVN) dependency:copy-dependencies -DoutputDirectory='$(DRIVERS)/jars/oldest' -Dlettuce.version=6.3.2.RELEASE -Dshedlock.version=5.16.0
 	cp tmp/drivers/jars/redfence-*.jar tmp/drivers/jars/oldest
 	$(VENV)/python3 -m pip install -q --disable-pip-version-check --upgrade --target tmp/drivers/oldest redis==5.0.1
 	$(MAKE) clients CLIENTS_FLAGS='-timeout 60m -args -slow -full'
 	IOREDIS=ioredis-5 $(MAKE) clients CLIENTS_FLAGS='-skip TestLoad -args -slow'
 	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest JARS=oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
+
+.PHONY: disturbances
+disturbances: $(if $(OLD),tmp/workers/$(OLD)/worker) ## each client under each disturbance, also with uvloop, eager tasks and virtual threads: ONLY=Node/restart, OLD=584f7691 for that commit's clients; needs make deps FULL=1
+	@$(NEEDS) python313 java21
+	$(MAKE) clients CLIENTS_FLAGS="-run 'TestDisturbances/$(ONLY)' -args -slow -packages=$(OLD)"
 
 .PHONY: clients-released
 clients-released: ## each release's own client tests against today's packages: ONLY=fadba25e/Node; needs git, Python, Node, Java and Maven

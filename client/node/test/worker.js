@@ -10,11 +10,20 @@ const nodes = addresses.map((address) => ({ host: address.split(":")[0], port: N
 const login = username ? { username, password: "secret" } : {};
 const client = {
   single: () => new Redis({ ...nodes[0], ...login }),
+  small: () => new Redis({ ...nodes[0], ...login }),
   sentinel: () => new Redis({ name: "mymaster", sentinels: nodes, ...login }),
   cluster: () => new Redis.Cluster(nodes, { redisOptions: login }),
 }[mode]();
-const locks = new Locks(client.on("error", (error) => console.error(error.message)));
-const [objects, holds] = [{}, {}];
+const locks = new Locks(client.on("error", (error) => console.error("the application's client:", error.message)));
+const [objects, holds, next] = [{}, {}, {}];
+let closed = false;
+const actions = { stop: () => process.kill(process.pid, "SIGSTOP"), close: () => (client.disconnect(), (closed = true)) };
+
+function say(id, ...words) {
+  console.log(id, ...words);
+  actions[next[id]]?.();
+  delete next[id];
+}
 
 function lockOf(kind, name, ttl) {
   if (Number(kind)) return locks.semaphore(name, Number(kind), { ttl });
@@ -29,17 +38,17 @@ async function run(id, kind, name, ttl, wait) {
     const signalled = () => console.log(id, "signal");
     hold.grant = grant;
     grant.signal.addEventListener("abort", signalled);
-    console.log(id, "granted", String(grant.token));
+    say(id, "granted", `${grant.token}${grant.held ? "" : " ended"}`);
     await left;
     grant.signal.removeEventListener("abort", signalled);
   };
   try {
     await lock.run(work, { wait: wait < 0 ? undefined : Number(wait), signal: hold.controller.signal });
-    return "ok";
+    say(id, "ok");
   } catch (error) {
-    if (error instanceof LockLostError) return "lost";
-    if (error instanceof LockHeldError) return "held";
-    return error === hold.controller.signal.reason ? "cancelled" : `error ${error}`;
+    if (error instanceof LockLostError) return say(id, "lost");
+    if (error instanceof LockHeldError) return say(id, "held");
+    say(id, error === hold.controller.signal.reason ? "cancelled" : `error ${error}`);
   }
 }
 
@@ -61,11 +70,13 @@ async function loop(kind, name, ...millis) {
 
 for await (const line of createInterface({ input: process.stdin })) {
   const [command, id, ...args] = line.split(" ");
-  if (command === "hold") run(id, ...args).then((outcome) => console.log(id, outcome));
+  if (command === "hold") run(id, ...args);
   if (command === "loop") loop(...args).then((outcome) => console.log(id, outcome));
-  if (command === "send") client[args[0].toLowerCase()](...args.slice(1)).then(() => console.log(id, "ok"));
+  if (command === "send") client[args[0].toLowerCase()](...args.slice(1)).then(() => say(id, "ok"), (error) => say(id, `error ${error}`));
+  if (command === "close") say(id, actions.close() && "ok");
+  if (command === "then") next[id] = args[0];
   if (command === "check") console.log(id, String(holds[id].grant.held));
   if (command === "leave") holds[id].leave();
   if (command === "cancel") holds[id].controller.abort();
 }
-process.exit();
+if (!closed) process.exit();

@@ -12,20 +12,55 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 
 /** The worker of tests/clients, whose worker_test.go describes the protocol. */
 final class Worker {
+    private static boolean virtual;
+
     private final Thread thread;
     private final Semaphore leave = new Semaphore(0);
     private volatile Grant grant;
+    private volatile boolean closes;
 
-    private Worker(String command, String id, NamedLock lock, long[] millis) {
-        thread = new Thread(() -> System.out.println(id + " " + switch (command) {
-            case "loop" -> loop(lock, millis[0], millis[1], millis[2]);
-            case "task" -> task(id, lock, millis[0]);
-            default -> hold(id, lock, millis[0]);
-        }));
-        thread.start();
+    private Worker(String command, String id, NamedLock lock, long[] millis) throws ReflectiveOperationException {
+        thread = start(() -> {
+            String outcome = switch (command) {
+                case "loop" -> loop(lock, millis[0], millis[1], millis[2]);
+                case "task" -> task(id, lock, millis[0]);
+                default -> hold(id, lock, millis[0]);
+            };
+            if (closes) {
+                lock.locks.close();
+            }
+            System.out.println(id + " " + outcome);
+        });
     }
 
-    public static void main(String[] args) {
+    private static Thread start(Runnable task) throws ReflectiveOperationException {
+        if (virtual) {
+            return (Thread) Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
+        }
+        var thread = new Thread(task);
+        thread.start();
+        return thread;
+    }
+
+    /** Suspends the thread, or takes the only carrier of virtual threads. Later holds get platform threads. */
+    private void starve() throws ReflectiveOperationException {
+        if (virtual) {
+            var spinning = new Semaphore(0);
+            start(() -> {
+                for (spinning.release(); ; ) {
+                    Thread.onSpinWait();
+                }
+            });
+            spinning.acquireUninterruptibly();
+            virtual = false;
+        } else {
+            Thread.class.getMethod("suspend").invoke(thread);
+        }
+    }
+
+    public static void main(String[] args) throws ReflectiveOperationException {
+        virtual = args[0].equals("small") && Runtime.version().feature() >= 21;
+        System.setProperty("jdk.virtualThreadScheduler.parallelism", "1");
         String login = args[1].isEmpty() ? "" : args[1] + ":secret@";
         List<String> nodes = List.of(args).subList(2, args.length);
         List<String> authorities = args[0].equals("sentinel") ? List.of(String.join(",", nodes)) : nodes;
@@ -39,6 +74,15 @@ final class Worker {
                 case "check" -> System.out.println(id + " " + holds.get(id).grant.isHeld());
                 case "leave" -> holds.get(id).leave.release();
                 case "cancel" -> holds.get(id).thread.interrupt();
+                case "then" -> holds.get(id).closes = true;
+                case "close" -> {
+                    locks.close();
+                    System.out.println(id + " ok");
+                }
+                case "starve" -> {
+                    holds.get(words[2]).starve();
+                    System.out.println(id + " ok");
+                }
                 default -> {
                     NamedLock lock = objects.computeIfAbsent(List.of(words).subList(2, 5),
                         key -> lock(locks, words[2], words[3]).withTtl(Duration.ofMillis(Long.parseLong(words[4]))));
@@ -77,7 +121,7 @@ final class Worker {
 
     private void work(String id, Grant granted) {
         grant = granted;
-        System.out.println(id + " granted " + grant.token());
+        System.out.println(id + " granted " + grant.token() + (grant.isHeld() ? "" : " ended"));
         grant.onLost(() -> System.out.println(id + " signal"));
         leave.acquireUninterruptibly();
     }
