@@ -111,7 +111,8 @@ func Open(o Options) (*Client, error) {
 
 // Close closes the client. Pending calls return [ErrClosed], renewal stops, and the
 // contexts of all Grants and Sessions are canceled. Close waits up to 3 seconds for
-// releases in progress, then closes the connections.
+// releases in progress, and up to 1 second for the Unlock of a waiter that a release has just
+// served. Then it closes the connections.
 //
 // Close doesn't release locks that are still held; they expire with their leases. Calls
 // after the first return nil.
