@@ -43,6 +43,7 @@ export class Connection {
   readonly #waits = new Map<string, (status?: string) => void>();
   #nextId = 0;
   #pollDue = false;
+  #yielding = 0;
   #polls = 0;
   #inFlight = 0;
   #silence = 0;
@@ -82,6 +83,13 @@ export class Connection {
     };
     await this.ready;
     return this.#schedule(send, priority);
+  }
+
+  /** Lets all promises that are ready run first. The caller's next commands still join the current burst. */
+  async yield(): Promise<void> {
+    this.#yielding++;
+    await new Promise((resume) => process.nextTick(resume));
+    this.#yielding--;
   }
 
   close(error = new Error("the connection was closed")): void {
@@ -133,12 +141,14 @@ export class Connection {
     if (this.#pollDue || this.#waits.size === 0) return;
     this.#pollDue = true;
     socket(this.transport.redis)?.cork(); // the commands of one write share a commit
-    process.nextTick(() => {
+    const end = (): void => {
+      if (this.#yielding > 0) return void Promise.resolve().then(() => process.nextTick(end));
       // An error of the poll, such as NOPERM, must not become that of the other commands.
       this.#poll().catch(() => this.close());
       socket(this.transport.redis)?.uncork();
       this.#pollDue = false;
-    });
+    };
+    process.nextTick(end);
   }
 
   async #poll(): Promise<void> {

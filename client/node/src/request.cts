@@ -175,7 +175,7 @@ export class Request {
     if (queue.delete(offer) && queue.size === 0) queues.delete(key);
     const taken = status === "READY" && (await offered); // after a fault, a delay would change the order of the waiters
     if (!taken) return status;
-    await new Promise((resume) => process.nextTick(resume)); // the last holder's caller goes first, since it may block the event loop
+    await taken.connection.yield(); // the last holder's caller goes first, since it may block the event loop
     this.#handedOver = now();
     return now() - taken.sent <= this.ttl / 3 ? this.#lease((taken.reply as unknown[]).flat(), taken.sent) : status;
   }
