@@ -5,7 +5,7 @@ import type { Client } from "./client.cjs";
 import { Connection } from "./connection.cjs";
 import { Fallback } from "./fallback.cjs";
 import { type Identity, Search } from "./search.cjs";
-import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, now, RETRY_PAUSE, settles } from "./time.cjs";
+import { FAILOVER_DELAY_MAX, FAILOVER_DELAY_MIN, now, RETRY_PAUSE } from "./time.cjs";
 import type { Transport } from "./transport.cjs";
 
 const TICK = 100;
@@ -41,7 +41,7 @@ export class Driver {
   /** Since the last reply. Each doubles the failover delay, in case a command is slow on every node. */
   #failovers = 0;
   #nextWaitDial = 0;
-  #releasing = 0;
+  readonly #releases = new Set<{ until: number }>();
   #pause: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -68,11 +68,12 @@ export class Driver {
     };
   }
 
-  /** Waits for a release for at most limit. Meanwhile it keeps the connections and the process, also if the client is closed. */
-  async outliveClient(release: Promise<unknown>, limit: number): Promise<void> {
-    this.#releasing++;
-    await settles(release, limit);
-    this.#releasing--;
+  /** Keeps the connections for a release if the client is closed, for at most limit from now. */
+  outliveClient(release: Promise<unknown>, limit: number): void {
+    const open = { until: now() + limit };
+    const end = (): boolean => this.#releases.delete(open);
+    this.#releases.add(open);
+    release.then(end, end);
   }
 
   /** The pause of all acquires after a fault, which keeps their order. It grows with them, so that an outage doesn't saturate the CPU. */
@@ -154,9 +155,16 @@ export class Driver {
     return connection;
   }
 
+  /** Returns an error if the client is closed, and no release outlives it. */
+  #closed(cause?: Error): Error | undefined {
+    const error = this.client.closed(cause);
+    if (error) for (const { until } of this.#releases) if (now() < until) return undefined;
+    return error;
+  }
+
   #throwIfClosed(): void {
-    const error = this.client.closed(this.#main?.error);
-    if (error && this.#releasing === 0) throw error;
+    const error = this.#closed(this.#main?.error);
+    if (error) throw error;
   }
 
   #schedule(): void {
@@ -167,7 +175,7 @@ export class Driver {
 
   #tick(): void {
     if (this.client.closed()) for (const onClose of this.#users) onClose(); // it may begin a release
-    const closed = this.#releasing === 0 ? this.client.closed() : undefined;
+    const closed = this.#closed();
     const returned = !this.#main?.transport.redis && this.#sends.size === 0 && now() > this.#mainSince + BORROW_MAX;
     if (closed || returned || (this.#users.size === 0 && this.#main && this.#main.idle > MAIN_IDLE_MAX)) {
       this.#main?.close(closed);

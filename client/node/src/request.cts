@@ -79,7 +79,9 @@ export class Request {
     this.#stop.abort();
     const ended = obtained.then((lease) => lease.end(RELEASED), () => {});
     const released = ended.then(() => this.#mayHold > 0 && this.#confirm(() => this.#release()));
-    if (this.#mayHold > 0) await this.driver.outliveClient(released, CLEANUP_TIMEOUT);
+    if (this.#mayHold === 0) return;
+    this.driver.outliveClient(released, CLEANUP_TIMEOUT);
+    await settles(released, CLEANUP_TIMEOUT); // its timer keeps the process alive
   }
 
   /** Releases the lock, or only stops its renewal. Throws LockLostError if it was lost. failed has the error of the work. */
@@ -87,7 +89,7 @@ export class Request {
     const writes = !keep && flushed(this.driver.client.redis, this.#earlier, this.ttl, flushTimeout);
     if (writes && lease.held) lease.limit(Infinity); // the work has ended in time
     const ended = writes ? writes.then(() => this.#end(lease, keep, failed)) : this.#end(lease, keep, failed);
-    if (!this.driver.client.closed()) void this.driver.outliveClient(ended, writes ? Infinity : CLEANUP_TIMEOUT);
+    if (!this.driver.client.closed()) this.driver.outliveClient(ended, writes ? Infinity : CLEANUP_TIMEOUT);
     return ended;
   }
 
