@@ -58,6 +58,7 @@ for (const close of ["quit", "disconnect"]) {
     const client = faulty((_, copy) => (connection = copy));
     const names = Array.from({ length: 200 }, (_, i) => `${close}:${i}`);
     const grants = await Promise.all(names.map((name) => new Locks(client).mutex(name).acquire()));
+    await new Locks(client).mutex(close).locked(); // so that is the main connection
     await Promise.all([once(connection, "end"), connection.stream.destroy()]);
     await Promise.all([...grants.map((grant) => grant.release()), client[close]()]);
     assert.equal(await server.exists(names), 0);
