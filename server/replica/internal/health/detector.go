@@ -10,38 +10,55 @@ type Leadership struct {
 
 // View is what a Detector knows of raft at one moment.
 type View struct {
-	Leadership // Leader is "" if none is known
-	Now        time.Time
-	Voter      bool
-	Others     []string      // the other voters
-	Contacts   uint64        // counts the messages of leaders, heartbeats included
-	Cost       time.Duration // see Timeouts
+	// Leadership is raft's leader and term. Leader is "" if no leader is known.
+	Leadership
+	Now   time.Time
+	Voter bool
+	// Others lists the other voters.
+	Others []string
+	// Contacts counts the messages received from leaders, heartbeats included.
+	Contacts uint64
+	// Cost is the cost of an election: see Timeouts.
+	Cost time.Duration
 }
 
 // Actions are the decisions of a Detector.
 type Actions struct {
-	Leadership // the leader that the actions concern
-	at         time.Time
-	Probe      bool          // send one, and then call Probed
-	Trial      bool          // run one, and then call Tried
-	RoundTrip  time.Duration // for its TrialLimit
-	Backoff    time.Duration // log that it delays an election, unless it is 0
-	Replaced   string        // call Ranking.NoteStall with it, unless it is ""
-	Polls      []Poll        // send each to the other voters but the leader, and call Count with each answer
-	Won        []Poll        // begin an election
-	Found      Opinion       // for all polls that Examine has left Undecided
-	Wake       time.Duration // call Step again after so long, unless it is 0
+	// Leadership is the leader that the actions concern.
+	Leadership
+	at time.Time
+	// Probe tells the caller to send a probe, and then to call Probed.
+	Probe bool
+	// Trial tells the caller to run a trial, and then to call Tried.
+	Trial bool
+	// RoundTrip is the round-trip time for the trial's TrialLimit.
+	RoundTrip time.Duration
+	// Backoff is the backoff that delays an election. The caller logs it unless it is 0.
+	Backoff time.Duration
+	// Replaced is the leader that was replaced for a stall. The caller passes it to Ranking.NoteStall unless it is "".
+	Replaced string
+	// Polls lists the polls to send to all other voters except the leader. The caller calls Count with each answer.
+	Polls []Poll
+	// Won lists the polls that this node has won. Each tells the caller to begin an election.
+	Won []Poll
+	// Found is the result for all polls that Examine has left Undecided.
+	Found Opinion
+	// Wake is the time after which the caller must call Step again, unless it is 0.
+	Wake time.Duration
 }
 
 // Detector decides when a node replaces its leader before raft's timers do. Call its other methods, except Patience, within Step.
 type Detector struct {
-	Node        string
-	Heartbeat   time.Duration // the configured timeout; if it is 0, probes don't time out
-	PollTimeout time.Duration // of a poll about a leader that is Down
+	Node string
+	// Heartbeat is the configured heartbeat timeout. If it is 0, probes don't time out.
+	Heartbeat time.Duration
+	// PollTimeout is the timeout of a poll about a leader that is Down.
+	PollTimeout time.Duration
 
-	view      View
-	out       Actions
-	suspect   // raft's leader; without one, that of the last term or poll
+	view View
+	out  Actions
+	// suspect is the evidence about raft's leader. If raft has none, it concerns the leader of the last term or poll.
+	suspect
 	stalls    stalls
 	candidate candidate
 }
@@ -52,8 +69,10 @@ type suspect struct {
 	roundTrips roundTrips
 	probe      probe
 	trial      trial
-	polls      [2]tally // by Failure
-	campaigns  bool     // this node has won a poll; raft shows the next term only once that is on disk
+	// polls holds this node's poll for each Failure.
+	polls [2]tally
+	// campaigns is true once this node has won a poll. Raft shows the next term only when that term is on disk.
+	campaigns bool
 }
 
 // Step takes a view and an event, which calls another method or none, and returns what the node must do.
@@ -96,8 +115,9 @@ func (d *Detector) hasPassed(since time.Time, wait time.Duration) bool {
 // candidate is the node that was first to ask for this node's vote in the newest term.
 type candidate struct {
 	Leadership
-	at      time.Time
-	retried bool // it asked in the term before, too
+	at time.Time
+	// retried is true if the same node was also the first to ask in the previous term.
+	retried bool
 }
 
 // NoteCandidate records a request for this node's vote.

@@ -7,35 +7,67 @@ import (
 
 // Event is what has just happened at a node. The zero value is the passing of time.
 type Event struct {
-	Vote     time.Duration // a write of this node's term and vote, or a request for a vote, has taken so long
-	Append   time.Duration // an append has taken so long; it matters from SlowWrite
-	Starved  bool          // the process has lost over half of its time
-	Elected  bool
-	CaughtUp bool   // after the start, or after a lapse
-	Covers   uint64 // with CaughtUp: State.Lapses when the catch-up began
+	// Vote is how long a write of this node's term and vote, or a request for a vote, has taken.
+	Vote time.Duration
+	// Append is how long an append has taken. It matters only if it is at least SlowWrite.
+	Append time.Duration
+	// Starved is true if the process has lost over half of its time, as by CPU starvation.
+	Starved bool
+	Elected bool
+	// CaughtUp is true if the node has just caught up, after its start or after a lapse.
+	CaughtUp bool
+	// Covers is the value that State.Lapses had when the catch-up began. It is valid only with CaughtUp.
+	Covers uint64
 }
 
 // Observation is what a node knows at one moment.
 type Observation struct {
 	Event
-	Now, Mono time.Duration // without and with the pauses of the process
-	Running   bool          // raft has started, and the node has not closed
+	// Now is the elapsed time without the pauses of the process.
+	Now time.Duration
+	// Mono is the elapsed time including the pauses of the process.
+	Mono time.Duration
+	// Running is true if raft has started and the node has not closed.
+	Running bool
 
-	Term             uint64
-	Leader, ServedBy string        // the leader that raft knows, and the one that takes this node's commands
-	Silence          time.Duration // since raft's last contact with a leader
-	LinkSilence      time.Duration // of the connection for commands
-	ReadDelay        time.Duration // for which reads have waited during that
-	Batch            uint64        // the oldest one without a result, 0 if there is none
+	Term uint64
+	// Leader is the leader that raft knows.
+	Leader string
+	// ServedBy is the leader that takes this node's commands.
+	ServedBy string
+	// Silence is the time since raft's last contact with a leader.
+	Silence time.Duration
+	// LinkSilence is how long the leader has sent nothing on the connection for commands.
+	LinkSilence time.Duration
+	// ReadDelay is how long reads have waited while the leader has sent nothing on that connection.
+	ReadDelay time.Duration
+	// Batch is the sequence number of the oldest batch without a result, or 0 if there is none.
+	Batch uint64
 
-	Last, Queued, Applied           uint64 // indexes: in the log, given to the state machine, and applied by it
-	Appends, Deliveries             uint64 // count the begins and ends of appends and of a leader's messages: odd during one
-	Inflow                          uint64 // rises while a long message arrives
+	// Last is the index of the last entry in the log.
+	Last uint64
+	// Queued is the index of the last entry that was given to the state machine.
+	Queued uint64
+	// Applied is the index of the last entry that the state machine has applied.
+	Applied uint64
+	// Appends counts the starts and ends of appends, so it is odd during an append.
+	Appends uint64
+	// Deliveries counts the starts and ends of the deliveries of a leader's messages, heartbeats aside, so it is odd during a delivery.
+	Deliveries uint64
+	// Inflow rises while a long message arrives.
+	Inflow                          uint64
 	Loading, Replaying, OutOfMemory bool
-	SavesMembers                    bool // the state machine waits for the file of the members, as it does on the leader
+	// SavesMembers is true while the state machine waits for the file of the members to be written, as it also does on the leader.
+	SavesMembers bool
 
-	Write                        string        // the oldest one in progress
-	WriteTime, AppendTime, Fsync time.Duration // of that write, of the append in progress, and of a recent fsync
+	// Write describes the oldest write in progress.
+	Write string
+	// WriteTime is how long that write has taken so far.
+	WriteTime time.Duration
+	// AppendTime is how long the append in progress has taken so far.
+	AppendTime time.Duration
+	// Fsync is the duration of a recent fsync.
+	Fsync time.Duration
 }
 
 // State is the health of a node, and the observation that led to it.
@@ -45,11 +77,15 @@ type State struct {
 
 	// Fault says why the node can't serve although it knows a leader, and stays the same while that lasts. Faults depend on progress,
 	// not on latency: under an overload that all nodes share, they stay ready, so that holders can release.
-	Fault     string
-	WorkWaits bool // for the leader: see Detector.CheckProgress
-	Fit       bool // to lead; else the leader would transfer leadership to a node that loses it again
-	SlowDisk  bool // a recent write was slow, and none is Hung: work that waits for it is late, but will succeed
-	Resign    bool // transfer leadership now; only one State has it
+	Fault string
+	// WorkWaits is true if work waits for the leader: see Detector.CheckProgress.
+	WorkWaits bool
+	// Fit is true if the node is fit to lead. Without it, the leader would transfer leadership to a node that loses it again.
+	Fit bool
+	// SlowDisk is true if a recent write was slow and the node is not Hung. Work that waits for the disk is late, but will succeed.
+	SlowDisk bool
+	// Resign tells the node to transfer leadership now. It is set in a single State, and is not repeated in the next.
+	Resign bool
 
 	// Hung means that the node neither sends nor answers heartbeats, and steps down. Raft would not notice a hung append, since heartbeats
 	// go on beside it: a leader would keep its followers, and leases would expire although no renewal can be committed.
@@ -58,14 +94,23 @@ type State struct {
 	// other node serves either, it stays reachable, and its status gives the reason.
 	HungAlone bool
 
-	// A lapse is a time without a leader, or a pause, after which a leader believes for a moment that it still leads. The node may then
-	// lack committed entries, on which logins depend.
-	Lapses             uint64
-	Current, CatchUp   bool          // it has caught up since its start and its last lapse; it should do so now
-	ServedAt           time.Duration // when it last had a leader
-	OutOfTouch, CutOff bool          // Silence exceeds SilenceMax, and CutOffAfter
-	Leaderless         bool          // for longer than a command waits, and than an election takes
-	Refuses            bool          // new commands would wait in vain; some Redlock clients wait for every seat
+	// Lapses counts the lapses. A lapse is a time without a leader, or a pause, after which a leader believes for a moment that it still
+	// leads. The node may then lack committed entries, on which logins depend.
+	Lapses uint64
+	// Current is true if the node has caught up since its start and its last lapse.
+	Current bool
+	// CatchUp is true if the node must catch up now.
+	CatchUp bool
+	// ServedAt is when a leader last served the node.
+	ServedAt time.Duration
+	// OutOfTouch is true if Silence has exceeded SilenceMax for at least a Tick.
+	OutOfTouch bool
+	// CutOff is true if the node is OutOfTouch and Silence exceeds CutOffAfter.
+	CutOff bool
+	// Leaderless is true if the node has had no leader for longer than a command waits, and longer than an election takes.
+	Leaderless bool
+	// Refuses is true if the node refuses new commands because they would wait in vain. Some Redlock clients wait for every seat.
+	Refuses bool
 }
 
 // HasLeader returns true if a leader serves a node. A connection to a hung leader stays open, so a silent leader doesn't count.
@@ -94,17 +139,25 @@ func (m *Meter) StuckFor(now time.Duration, position uint64, waits bool) time.Du
 
 // Monitor computes the State of one node.
 type Monitor struct {
-	Node, LogPath           string
-	Heartbeat, NoLeaderWait time.Duration // as configured
+	Node, LogPath string
+	// Heartbeat is the configured heartbeat timeout.
+	Heartbeat time.Duration
+	// NoLeaderWait is the configured time for which a command waits for a leader.
+	NoLeaderWait time.Duration
 
 	last                                        State
 	timer                                       timer
 	commands, commits, entries, catchUp, silent Meter
-	unanswered                                  Meter         // like commands, but on the clock withLeader
-	withLeader                                  time.Duration // stands still while no leader is known
-	loadedAt, unfitUntil, slowUntil, lateUntil  time.Duration
-	covered, slowAppends                        uint64 // see Event.Covers; the last value of Appends at which a slow append counts
-	caughtUp, resignedInReplay                  bool
+	// unanswered is like commands, but measures on the clock withLeader.
+	unanswered Meter
+	// withLeader is a clock that stands still while no leader is known.
+	withLeader                                 time.Duration
+	loadedAt, unfitUntil, slowUntil, lateUntil time.Duration
+	// covered is the Event.Covers of the last catch-up.
+	covered uint64
+	// slowAppends is the last value of Observation.Appends at which a slow append still counts.
+	slowAppends                uint64
+	caughtUp, resignedInReplay bool
 }
 
 // Observe returns the state from now on. It must be called with each Tick, and may be called more often.

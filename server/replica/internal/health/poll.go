@@ -51,7 +51,8 @@ const (
 type Poll struct {
 	Leadership
 	Failure Failure
-	Number  int // among this node's polls; 0 if it only starts trials
+	// Number identifies the poll among this node's polls. It is 0 if the poll only starts trials.
+	Number int
 }
 
 // tally is this node's poll about one Failure.
@@ -59,7 +60,10 @@ type tally struct {
 	due, runs, sent bool
 	number          int
 	began, quorumAt time.Time
-	needed, pending int // agreements, and answers
+	// needed is how many more voters must agree for a quorum.
+	needed int
+	// pending is how many voters have not answered yet.
+	pending int
 }
 
 // CheckLeader begins a poll if a node is the leader: its connection is lost, or a command has had no answer for Patience.

@@ -12,8 +12,10 @@ type probe struct {
 	runs    bool
 	began   time.Time
 	silence time.Duration
-	answer  Opinion // to the last one
-	due     int     // how many more measure the round trip
+	// answer is the answer to the last probe.
+	answer Opinion
+	// due is how many more probes must be sent to measure the round trip.
+	due int
 }
 
 // roundTrips are the times of the probes that the leader has answered.

@@ -13,32 +13,44 @@ import (
 type Ranking struct {
 	mu      sync.Mutex
 	members map[string]*Standing
-	leader  string // the last one that was known
-	asked   string // to take over for its priority, until a leader is known or the handover has failed
+	// leader is the last known leader.
+	leader string
+	// asked is the member that was asked to take over for its priority. It is cleared when a leader is known or the transfer has failed.
+	asked string
 }
 
 // Standing is what a ranking knows of one member.
 type Standing struct {
-	Priority    int // -1 until the member has sent it
+	// Priority is the member's priority as a leader; it is -1 until the member has sent it.
+	Priority    int
 	Unfit       bool
 	Connections int
 	setbacks    []setback
-	Fault       string        // as it has reported
-	Searched    time.Time     // when it last searched for a leader
-	notBefore   time.Duration // see NoteStall
+	// Fault is the State.Fault that the member has reported.
+	Fault string
+	// Searched is when the member last searched for a leader.
+	Searched time.Time
+	// notBefore is the time before which the member's priority is ignored: see NoteStall.
+	notBefore time.Duration
 
-	// The rest is about the present term of this node.
-	goal   uint64        // commit index that the member should reach
-	goalAt time.Duration // when it was set
+	// The remaining fields concern the current term of this node.
+
+	// goal is the commit index that the member should reach.
+	goal uint64
+	// goalAt is when goal was set.
+	goalAt time.Duration
 	behind bool
-	Steady bool          // in touch and caught up
-	since  time.Duration // when it became steady
+	// Steady is true if the member is reachable and has caught up.
+	Steady bool
+	// since is when the member became steady.
+	since time.Duration
 }
 
 // setback is a leadership that a member has lost, or did not get when it was asked to take over.
 type setback struct {
 	at time.Duration
-	to string // the node that led afterwards
+	// to is the node that led afterwards.
+	to string
 }
 
 // of returns the standing of a member. The caller holds the lock.
@@ -175,8 +187,12 @@ func (r *Ranking) NoteStall(node string, now time.Duration) {
 type Link struct {
 	Leader, Member string
 	Now            time.Time
-	Since, Until   time.Time     // the member's last unbroken run of answers to raft; without one, both are the begin of the term
-	Silence        time.Duration // of its connections for commands
+	// Since is when the member's last unbroken run of answers to raft began. Without such a run, it is the start of the term.
+	Since time.Time
+	// Until is the time of the last answer in that run. Without such a run, it is the start of the term.
+	Until time.Time
+	// Silence is how long the member has sent nothing on its connections for commands.
+	Silence time.Duration
 }
 
 // Diagnose returns why a running member can't serve, "" if no reason is known.

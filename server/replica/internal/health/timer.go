@@ -12,10 +12,14 @@ import "time"
 
 // Timeouts are for raft, which chooses a random time of up to twice Follower and Candidate.
 type Timeouts struct {
-	Follower  time.Duration // without a leader, until it asks for votes
-	Candidate time.Duration // without a quorum of votes, until it retries
-	Cost      time.Duration // how long a failover waits for the disks
-	Failures  int           // elections in a row that have brought no leader that serves
+	// Follower is how long a node without a leader waits before it asks for votes.
+	Follower time.Duration
+	// Candidate is how long a candidate without a quorum of votes waits before it retries.
+	Candidate time.Duration
+	// Cost is how long a failover waits for the disks.
+	Cost time.Duration
+	// Failures counts the consecutive elections that have brought no leader that serves.
+	Failures int
 }
 
 // timer is what a node has seen of the elections since a leader last served it.

@@ -11,18 +11,27 @@ import (
 // the other nodes: its disk is slow, its links drop large packets, or a firewall blocks its port. It is Stalled if no write of a trial is
 // committed within TrialLimit, unless the follower's OwnDelay reached that limit too. Trials are repeated until one succeeds.
 type trial struct {
-	began     time.Time     // of the first one in a row; zero if none runs
-	backoff   time.Duration // for which they must fail to count
-	logged    bool          // the backoff
-	stalledAt time.Time     // since when they count; zero if they don't
+	// began is when the first of the consecutive trials began; it is zero if none runs.
+	began time.Time
+	// backoff is how long the trials must fail before the leader counts as Stalled.
+	backoff time.Duration
+	// logged is true once the backoff has been reported for the log.
+	logged bool
+	// stalledAt is when the trials had failed for the whole backoff; it is zero until then.
+	stalledAt time.Time
 }
 
 // stalls is what a Detector remembers across leaders.
 type stalls struct {
-	checkedAt          time.Time // see CheckProgress
-	replaced           string    // the last leader that was Stalled at the end of its term
-	replacedAt, barEnd time.Time // see Bars
-	backoff            time.Duration
+	// checkedAt is when CheckProgress last asked for trials.
+	checkedAt time.Time
+	// replaced is the last leader that was Stalled at the end of its term.
+	replaced string
+	// replacedAt is when this node saw that term end.
+	replacedAt time.Time
+	// barEnd is when the replaced leader can get pre-votes again: see Bars.
+	barEnd  time.Time
+	backoff time.Duration
 }
 
 // TrialLimit returns how long a write of a trial may take. A trial is never shorter than an election.
