@@ -56,28 +56,36 @@ type Options struct {
 type Client struct {
 	opt   Options
 	nodes *nodeList
-	now   func() time.Duration // the clock that leases are counted by
+	// now reads the clock that measures leases.
+	now func() time.Duration
 
 	queues     queues
 	fallback   fallback
 	roundTrips roundTrips
 
-	turns   [classes]chan struct{} // a semaphore for each class that has a limit
-	failure atomic.Pointer[error]  // of the last failed attempt; nil if a node has answered since
+	// turns holds a semaphore for each class that has a limit.
+	turns [classes]chan struct{}
+	// failure is the error of the last failed attempt; it is nil if a node has answered since.
+	failure atomic.Pointer[error]
 
-	nameRefused atomic.Bool // the ACL forbids CLIENT SETNAME; each further attempt would be logged
+	// nameRefused is true once the ACL has refused CLIENT SETNAME. The server would log each further attempt.
+	nameRefused atomic.Bool
 
-	// lookup and dial are the network. Tests replace them.
+	// lookup resolves a host name. Tests replace it.
 	lookup func(ctx context.Context, host string) ([]string, error)
-	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	// dial opens a network connection. Tests replace it.
+	dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	life context.Context // ends with Close
+	// life is canceled by Close.
+	life context.Context
 	end  context.CancelCauseFunc
 
-	mu     sync.Mutex
-	busy   int // acquisitions and releases under way, those in the background included
+	mu sync.Mutex
+	// busy counts the acquisitions and releases in progress, including those in the background.
+	busy   int
 	closed bool
-	idle   chan struct{} // closed when busy comes to 0 after Close
+	// idle is closed when busy reaches 0 after Close.
+	idle chan struct{}
 }
 
 // New returns a Client for the cluster whose nodes have the given addresses. It is

@@ -20,9 +20,11 @@ type duplex struct {
 	life context.Context
 	end  context.CancelCauseFunc
 
-	unsent      []byte
-	due         chan struct{} // there may be commands to write
-	beforeWrite func()        // called with the node's mutex
+	unsent []byte
+	// due signals that there may be commands to write.
+	due chan struct{}
+	// beforeWrite is called before each write, with the node's mutex held.
+	beforeWrite func()
 }
 
 func newDuplex(n *node) duplex {

@@ -21,16 +21,21 @@ import (
 type fallback struct {
 	logged sync.Once
 
-	mu       sync.Mutex
-	blocking []*waiter // by slot
-	polling  list.List // of *waiter, oldest first
+	mu sync.Mutex
+	// blocking lists the waiters that block a connection, ordered by slot.
+	blocking []*waiter
+	// polling holds a *waiter for each waiter that polls, oldest first.
+	polling list.List
 }
 
 // turn is the state of a waiter in the fallback, whose mutex guards it.
 type turn struct {
-	polls    *list.Element // nil unless it polls
-	since    time.Duration // when it was admitted, or last asked to give way
-	heir     *waiter       // has asked it to give way
+	// polls is the waiter's element in fallback.polling; it is nil unless the waiter polls.
+	polls *list.Element
+	// since is when the waiter was admitted, or was last asked to give way.
+	since time.Duration
+	// heir is the waiter that has asked this one to give way, or nil.
+	heir     *waiter
 	slot     int
 	length   time.Duration
 	admitted chan struct{}

@@ -13,7 +13,8 @@ import (
 // lockEvent is an event of LOCK.WATCH. The zero value means that events may have been
 // missed.
 type lockEvent struct {
-	what string // "grant", "release", ...
+	// what is the kind of the event, such as "grant" or "release".
+	what string
 	who  string
 }
 

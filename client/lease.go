@@ -27,19 +27,24 @@ func (s State) String() string { return [...]string{"safe", "in jeopardy", "lost
 type lease struct {
 	c     *Client
 	terms terms
-	renew call // answers 1, or 0 when there is nothing to renew
+	// renew renews the lease. It returns 1, or 0 if there is nothing to renew.
+	renew call
 
 	// inner ends with the lease; its cause says why.
 	inner context.Context
 	stop  context.CancelCauseFunc
-	over  *lease // the session's, whose fate this one shares; nil for a lease of its own
-	most  time.Duration
-	kept  chan struct{} // closed when nothing renews any more
+	// over is the session's lease, with which this one is renewed and ends. It is nil for a lease that is not in a session.
+	over *lease
+	most time.Duration
+	// kept is closed when the background renewal has stopped.
+	kept chan struct{}
 
-	mu      sync.Mutex
-	sent    time.Duration // when the last renewal was sent that succeeded
-	state   State
-	untold  []State // changes that onState has not been told of
+	mu sync.Mutex
+	// sent is when the last successful renewal was sent or, before the first one, the request that was granted.
+	sent  time.Duration
+	state State
+	// untold queues the state changes that have not been passed to onState yet.
+	untold  []State
 	telling bool
 }
 
@@ -309,7 +314,8 @@ type leaseContext struct {
 	context.Context
 	lease *lease
 
-	caller context.Context // ends this context, too; nil if the grant outlives its caller
+	// caller is the caller's context, whose end also ends this one. It is nil if the grant outlives its caller.
+	caller context.Context
 	end    context.CancelCauseFunc
 }
 

@@ -17,12 +17,14 @@ import (
 // lockRequest is the request of one owner for one or more names, from the first attempt
 // until the release. Retries use the same owner, which makes them idempotent.
 type lockRequest struct {
-	c       *Client
-	terms   terms
-	names   []string
-	owner   string
-	hold    string // id of this request among those of the same owner; "" if the owner is its own
-	all     bool   // by LOCK.ACQUIREALL
+	c     *Client
+	terms terms
+	names []string
+	owner string
+	// hold identifies this request among those of the same owner. It is "" if the owner was generated for this request alone.
+	hold string
+	// all is true if the request uses LOCK.ACQUIREALL.
+	all     bool
 	shared  bool
 	permits int
 	// together is the number of participants of a Barrier, 0 for other locks.
@@ -30,13 +32,18 @@ type lockRequest struct {
 	// strays are the nodes that were sent the request and didn't reply. They may execute it
 	// at any time, even after a release.
 	strays []*node
-	last   answer  // of the last request, whose caller may not have waited for it
-	place  *place  // its last asynchronous wait; may be nil
-	waiter *waiter // nil if it has not waited
-	// unlocked, after a handover, gets whether Unlock has come before Close.
+	// last is the answer to the last request. Its caller may have stopped waiting before the reply.
+	last answer
+	// place is the request's last asynchronous wait, or nil.
+	place *place
+	// waiter is the state of the request's wait; it is nil if the request has not waited.
+	waiter *waiter
+	// unlocked receives, after a handover, whether Unlock was called before Close.
 	unlocked chan<- bool
-	// queued and blocked say that it has had an asynchronous wait, and a blocking one.
-	queued, blocked bool
+	// queued is true if the request has had an asynchronous wait.
+	queued bool
+	// blocked is true if the request has had a blocking wait.
+	blocked bool
 	// surrendered is set before tooLong releases the lock. The cluster answers a repeated release with 1, which would hide the loss.
 	surrendered atomic.Bool
 }

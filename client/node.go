@@ -17,27 +17,42 @@ import (
 
 // node is one network address of the cluster, and the connections to it.
 type node struct {
-	c        *Client
-	addr     string
-	host     string      // as given in Options.Addresses: the name that the node's certificate must have
-	checking atomic.Bool // a health check that check has started is in progress
+	c    *Client
+	addr string
+	// host is the host as given in Options.Addresses. The node's certificate must have this name.
+	host string
+	// checking is true while a health check that check has started is in progress.
+	checking atomic.Bool
 
-	mu      sync.Mutex
-	pool    *pool           // for the next command; nil if that needs a new one
-	users   map[*pool]int   // commands in progress, on pool and on its predecessors
-	idle    []*redis.Client // of one connection each, for the next blocking wait
-	blocked int             // connections that blocking waits have taken
-	events  *subscription   // the latest; nil if there was none
-	waits   *waitConn       // likewise
-	retired bool            // host no longer has this address, so no idle connection is kept
+	mu sync.Mutex
+	// pool is the pool for the next command; it is nil if that command needs a new one.
+	pool *pool
+	// users counts the commands in progress on pool and on each of its predecessors.
+	users map[*pool]int
+	// idle holds drivers of one connection each for the next blocking waits.
+	idle []*redis.Client
+	// blocked counts the connections that blocking waits have taken.
+	blocked int
+	// events is the latest subscription, or nil if there has been none.
+	events *subscription
+	// waits is the latest connection for asynchronous waits, or nil if there has been none.
+	waits *waitConn
+	// retired is true if host no longer resolves to this address. The node then keeps no idle connections.
+	retired bool
 	closed  bool
-	heard   time.Duration // when it last answered for the cluster; negative if never
-	waiting int           // waits on this node
-	well    time.Duration // when it last answered for the cluster, while there is a wait
-	down    chan struct{} // closed when the node is given up; nil while there is no wait
+	// heard is when the node last answered for the cluster; it is negative if it never has.
+	heard time.Duration
+	// waiting counts the waits and event listeners on this node: see whileUp.
+	waiting int
+	// well is when the node last passed a health check of probe, or when probe started. It is updated only while probe runs.
+	well time.Duration
+	// down is closed when the client gives up on the node. It is nil while probe doesn't watch the node for a wait or a listener.
+	down chan struct{}
 
-	fullUntil     time.Duration // a connection was refused, so waits and subscriptions open none before this time
-	blockingUntil time.Duration // an asynchronous wait was refused, so waits block until this time
+	// fullUntil is the time before which waits and subscriptions open no connection, because one was refused.
+	fullUntil time.Duration
+	// blockingUntil is the time until which waits block, because an asynchronous wait was refused.
+	blockingUntil time.Duration
 }
 
 func (c *Client) newNode(addr, host string) *node {

@@ -21,19 +21,28 @@ type nodeList struct {
 
 	mu      sync.Mutex
 	entries []*entry
-	all     []*node       // of all entries, in their order
-	current *node         // nil for the first of all
-	used    bool          // lookups have been started
-	looked  time.Duration // when that last happened
-	changed chan struct{} // closed and replaced when a lookup ends
+	// all lists the nodes of all entries, in the order of the entries.
+	all []*node
+	// current is the node for the next attempt; nil stands for the first node of all.
+	current *node
+	// used is true once lookups have been started.
+	used bool
+	// looked is when lookups were last started.
+	looked time.Duration
+	// changed is closed and replaced when a lookup ends.
+	changed chan struct{}
 }
 
 // entry is one of Options.Addresses.
 type entry struct {
-	host, port string // port is "" if the address needs no lookup
-	nodes      []*node
-	looking    bool
-	err        error // of the last lookup
+	// host is the name to resolve; it is "" if the address needs no lookup.
+	host string
+	// port is the port of the entry's nodes; it is "" if the address needs no lookup.
+	port    string
+	nodes   []*node
+	looking bool
+	// err is the error of the last lookup.
+	err error
 }
 
 func newNodeList(c *Client) *nodeList {

@@ -11,18 +11,23 @@ type Option func(*terms)
 
 // terms holds the options of a lock or a session.
 type terms struct {
-	ttl     time.Duration
-	margin  time.Duration // 0 for the usual part of ttl
-	atMost  time.Duration // 0 for no bound
-	atLeast time.Duration // of Once alone
+	ttl time.Duration
+	// margin is the time set by WithMargin; 0 selects the default fraction of ttl.
+	margin time.Duration
+	// atMost is the limit set by WithAtMost; 0 means no limit.
+	atMost time.Duration
+	// atLeast is the time set by WithAtLeast. It applies only to Once.
+	atLeast time.Duration
 	delay   time.Duration
 	note    string
-	owner   string // "" for a new one with each acquisition
+	// owner is the owner set by WithOwner; "" means a new owner for each acquisition.
+	owner   string
 	session *Session
 	onState func(State)
 	onAsk   func(who string)
 
-	maxWait   *time.Duration // nil for no limit
+	// maxWait is the limit set by WithMaxWait; nil means no limit.
+	maxWait   *time.Duration
 	noRenewal bool
 }
 

@@ -8,8 +8,8 @@ import (
 )
 
 // patience returns how long the waiter may stay in the queue. A reservation must leave it time for the notice and the acquire: in overload
-// the first waiter is always the one whose deadline is next, and no lock would be granted. That takes two round trips, or one for a blocking
-// wait, and a quarter more allows for jitter.
+// the first waiter is always the one whose deadline is next, and no lock would be granted. That takes two round trips, or one for a
+// blocking wait, and a quarter more allows for jitter.
 func (w *waiter) patience() time.Duration {
 	needed := w.c.roundTrips.least() * 5 / 4
 	if !w.inFallback {
@@ -29,9 +29,10 @@ func timeLeft(ctx context.Context) time.Duration {
 // roundTrips has the durations of the last lock requests. They don't overlap, and the least counts, so that a dial, a stall or an election
 // shortens no wait.
 type roundTrips struct {
-	mu    sync.Mutex
-	last  [4]time.Duration
-	ended time.Duration // of the newest
+	mu   sync.Mutex
+	last [4]time.Duration
+	// ended is when the newest measured request ended.
+	ended time.Duration
 }
 
 func (r *roundTrips) least() time.Duration {

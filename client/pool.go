@@ -27,10 +27,13 @@ type pool struct {
 	*redis.Client
 	now func() time.Duration
 
-	mu        sync.Mutex
-	busy      int           // pipelines in flight; at least 1 while the queue isn't empty
-	queue     [2][]*request // urgent and other
-	fullUntil time.Duration // a connection was refused, so busy doesn't grow beyond 1 before this time
+	mu sync.Mutex
+	// busy counts the pipelines in flight. It is at least 1 while the queue isn't empty.
+	busy int
+	// queue holds the requests that wait for a connection: the urgent ones at index 0, and all others at index 1.
+	queue [2][]*request
+	// fullUntil is the time before which busy doesn't grow beyond 1, because a connection was refused.
+	fullUntil time.Duration
 }
 
 // request is a list of commands in the queue of a pool. The pool's mutex guards taken.

@@ -14,17 +14,22 @@ type queues struct {
 
 // queue has the waiters for one name.
 type queue struct {
-	order    list.List        // of *waiter, oldest first; a MultiLock is only in that of its lowest name
-	all      map[*waiter]bool // also those that have given up, until their clean-up has ended
-	released chan struct{}    // wakes one poller after a release by this client
+	// order holds a *waiter for each waiter, oldest first. A MultiLock is only in the order of its lowest name.
+	order list.List
+	// all holds the waiters for the name, including those that have given up, until their clean-up has ended.
+	all map[*waiter]bool
+	// released wakes one poller after a release by this client.
+	released chan struct{}
 }
 
 // position is the state of a waiter in queues, whose mutex guards it.
 type position struct {
-	element    *list.Element // in queue.order, or nil
+	// element is the waiter's element in queue.order, or nil.
+	element    *list.Element
 	lastPlace  *place
 	inFallback bool
-	offered    bool // it has an offer, and has not seen the reply
+	// offered is true if the waiter has been given an offer, and has not yet seen it fail.
+	offered bool
 }
 
 // has reports whether a name has a waiter.

@@ -22,8 +22,10 @@ func command(args ...any) call {
 type answer struct {
 	value any
 	err   error
-	from  *node         // the node of the last attempt
-	sent  time.Duration // when that attempt began
+	// from is the node of the last attempt.
+	from *node
+	// sent is when the last attempt began.
+	sent time.Duration
 	// strays are the nodes of earlier attempts that may have been executed, or may yet be.
 	strays []*node
 	// late delivers the result of the last attempt. It is nil unless ctx was done before the node replied.
@@ -151,8 +153,9 @@ func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() an
 // unheard is the error of a command whose reply the caller no longer waits for.
 type unheard struct {
 	error
-	late   <-chan result
-	inLine bool // the command was a wait, for long enough to learn that the node serves
+	late <-chan result
+	// inLine is true if the command waited in a lock's queue long enough to show that the node is healthy.
+	inLine bool
 }
 
 func (u unheard) Unwrap() error { return u.error }

@@ -24,9 +24,12 @@ type Session struct {
 	lease *lease
 	ctx   *leaseContext
 	once  sync.Once
-	// checkDue and releaseDue start checkMembers and releaseOrphans.
-	checkDue, releaseDue chan struct{}
-	locks                *sessionLocks // a pointer keeps Session comparable
+	// checkDue triggers checkMembers.
+	checkDue chan struct{}
+	// releaseDue triggers releaseOrphans.
+	releaseDue chan struct{}
+	// locks is a pointer so that Session stays comparable.
+	locks *sessionLocks
 }
 
 // OpenSession opens a session, which outlives ctx. The options [WithTTL], [WithMargin],

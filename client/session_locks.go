@@ -21,10 +21,11 @@ import (
 
 // sessionLocks is the client's record of the locks in a session.
 type sessionLocks struct {
-	mu        sync.Mutex
-	members   map[*lease]member
-	orphans   map[orphan]bool
-	unclaimed map[int64]bool // tokens in the last keep-alive's reply that belonged to no member
+	mu      sync.Mutex
+	members map[*lease]member
+	orphans map[orphan]bool
+	// unclaimed holds the tokens in the last keep-alive's reply that belonged to no member.
+	unclaimed map[int64]bool
 }
 
 // member is a Grant of a session, as LOCK.CHECK names it.
@@ -166,8 +167,9 @@ func (s *Session) releaseOrphans() {
 
 // batch sends commands in pipelines of bounded size. A command that the server refuses is left to the next keep-alive.
 type batch struct {
-	ctx      context.Context
-	c        *Client // a lock may have another Client than its session, and so another database
+	ctx context.Context
+	// c is the client that sends the queued commands. A lock may have a different Client than its session, and so a different database.
+	c        *Client
 	commands [][]any
 	onZero   []func()
 	bytes    int

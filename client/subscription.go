@@ -10,15 +10,18 @@ import (
 // The node's mutex guards it.
 type subscription struct {
 	duplex
-	listeners map[string]map[*listener]bool // by pattern
-	pending   []*listener                   // for each command without a reply, in order; nil for PUNSUBSCRIBE
+	// listeners holds the listeners by pattern.
+	listeners map[string]map[*listener]bool
+	// pending holds the listener of each command that has no reply yet, in order. The entry for a PUNSUBSCRIBE is nil.
+	pending []*listener
 }
 
 // listener receives the events of one pattern.
 type listener struct {
 	pattern string
 	told    func(lockEvent)
-	reply   chan error // to its PSUBSCRIBE
+	// reply receives the result of the listener's PSUBSCRIBE.
+	reply chan error
 }
 
 // subscribe adds a listener to the node's subscription, which it opens if necessary.

@@ -10,13 +10,19 @@ import (
 // waiter is a request while it waits.
 type waiter struct {
 	*lockRequest
-	name        string          // the lowest one
-	caller      context.Context // a grant is useful until it ends, also after the time of WithMaxWait
-	queue       *queue
-	joinTimeout time.Duration // grows with each failed join, so that a distant waiter stops displacing those behind it
+	// name is the lowest of the request's names.
+	name string
+	// caller is the caller's context. A grant is useful until it is done, even after the time of WithMaxWait.
+	caller context.Context
+	queue  *queue
+	// joinTimeout is the timeout of an attempt to join the queue. It grows with each failed join, so that a distant waiter stops displacing
+	// the waiters behind it.
+	joinTimeout time.Duration
 
-	moved      chan struct{} // the waiter before it has joined or left
-	ownerHolds chan struct{} // another call has acquired the lock for its owner
+	// moved signals that the waiter before this one has joined or left.
+	moved chan struct{}
+	// ownerHolds signals that another call has acquired the lock for this waiter's owner.
+	ownerHolds chan struct{}
 	offers     chan *offer
 	forgotten  chan struct{}
 

@@ -16,26 +16,37 @@ import (
 // which the next command ends. It closes after silenceMax without a reply, also if it is idle. The node's mutex guards it.
 type waitConn struct {
 	duplex
-	silence time.Duration // counted in ticks: by a clock, a pause of this process would look like a hung node
+	// silence is the time without a reply. It is counted in ticks: by a clock, a pause of this process would look like a hung node.
+	silence time.Duration
 	lastID  int
-	writes  int  // acquires and leaves without a reply
-	pushes  bool // the node has been asked to push reservations
-	places  map[string]*place
-	pending []func(result) // for each command without a reply, in order
+	// writes counts the acquires and LOCK.LEAVE commands that have no reply yet.
+	writes int
+	// pushes is true once the node has been asked to push reservations.
+	pushes bool
+	places map[string]*place
+	// pending holds the reply handler of each command that has no reply yet, in order.
+	pending []func(result)
 }
 
 // place is one asynchronous wait.
 type place struct {
-	conn    *waitConn
-	id      string
-	joined  chan result   // the reply to the acquire
-	full    bool          // that reply was WAITFULL
-	refusal string        // why that reply calls for the fallback
-	notice  chan struct{} // closed when the wait has ended, or was not begun
-	ready   bool          // the lock is reserved or granted; set before notice is closed
+	conn *waitConn
+	id   string
+	// joined receives the reply to the acquire.
+	joined chan result
+	// full is true if the reply to the acquire was WAITFULL.
+	full bool
+	// refusal says why the reply to the acquire calls for the fallback; it is "" if it doesn't.
+	refusal string
+	// notice is closed when the wait has ended, or if it never began.
+	notice chan struct{}
+	// ready is true if the lock is reserved or granted. It is set before notice is closed.
+	ready bool
 
-	left     chan struct{} // closed by the reply to LOCK.LEAVE; nil if none was sent
-	unserved bool          // that reply
+	// left is closed when the reply to LOCK.LEAVE arrives; it is nil if no LOCK.LEAVE was sent.
+	left chan struct{}
+	// unserved is true if the reply to LOCK.LEAVE shows that no lock was reserved.
+	unserved bool
 }
 
 // waiting is the reply to an acquire that has joined the queue.
