@@ -33,8 +33,8 @@ func (c *connection) changeUsers(args ...string) reply.Value {
 	case auth.AwaitsUpgrade(v.Str):
 		return reply.Err(v.Str + "; the rule is accepted once all nodes of the cluster are upgraded to this version")
 	case !v.IsError():
-		_ = c.do("_acl", "sync")              // so that all nodes apply the change at once
-		_ = c.server.catchUpNow(c.server.ctx) // the change is made; if this node is late, AUTH waits for it
+		_ = c.do("_acl", "sync")                      // so that all nodes apply the change at once
+		_ = c.server.backend.CatchUpNow(c.server.ctx) // the change is made; if this node is late, AUTH waits for it
 	}
 	return v
 }
@@ -42,7 +42,7 @@ func (c *connection) changeUsers(args ...string) reply.Value {
 // withUsers returns the handler of a command that reads the cluster's current users.
 func withUsers(run func(*auth.Authenticator, *acl.Users, []string) reply.Value) handler {
 	return func(c *connection, args []string) reply.Value {
-		if err := c.server.catchUpNow(c.server.ctx); err != nil {
+		if err := c.server.backend.CatchUpNow(c.server.ctx); err != nil {
 			return errs.For(err)
 		}
 		return run(c.server.auth, c.server.backend.Users(), args)
@@ -55,7 +55,7 @@ func aclSetuser(c *connection, args []string) reply.Value {
 	if !acl.ValidName(name) { // it could be a password in the wrong place, which must not enter the log
 		return errUserName
 	}
-	if err := c.server.catchUpNow(c.server.ctx); err != nil {
+	if err := c.server.backend.CatchUpNow(c.server.ctx); err != nil {
 		return errs.For(err)
 	}
 	u := c.server.backend.Users().Find(name)

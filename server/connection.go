@@ -185,5 +185,5 @@ func (c *connection) awaitOwnWrites() {
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, ownWritesWaitMax)
 	defer cancel()
-	c.hasWritten = s.catchUpNow(ctx) != nil
+	c.hasWritten = s.backend.CatchUpNow(ctx) != nil
 }

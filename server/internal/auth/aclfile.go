@@ -112,7 +112,7 @@ func (a *Authenticator) SeedUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if a.starting != nil && !sleep.Until(a.starting.CaughtUp(), ctx.Done()) {
+	if !sleep.Until(a.backend.CaughtUp(), ctx.Done()) {
 		return nil
 	}
 	action := "seed"

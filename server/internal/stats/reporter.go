@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/admission"
@@ -29,6 +30,7 @@ type Backend interface {
 	Loading() bool
 	Replies() *memory.Budget
 	Users() *acl.Users
+	MemoryByUser() []fsm.UserMemory
 	Survey(ctx context.Context, question string) ([]string, error)
 }
 
