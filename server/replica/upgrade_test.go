@@ -17,7 +17,10 @@ import (
 func TestRollingUpgrade(t *testing.T) { inVirtualTime(t, testRollingUpgrade) }
 
 func testRollingUpgrade(t *testing.T) {
-	const older = wire.Latest - 1
+	older := wire.Latest
+	for older.EntryVersion() == fsm.EntryVersion {
+		older--
+	}
 	c := newCluster(t, 3, func(cfg *Config) { cfg.testVersion = older })
 	want := int64(0)
 	count := func() {

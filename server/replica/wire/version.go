@@ -19,9 +19,18 @@ const (
 	Latest Version = 19
 )
 
-// EntryVersion returns the newest version of entries that a node with this protocol reads. So far each version of entries
-// came with one of the protocol.
-func (v Version) EntryVersion() byte { return byte(v) - 2 }
+// entryVersions has the newest entry version that each protocol reads. A new entry version needs a new protocol, by which the leader
+// learns that all members read it. A protocol that only changes messages repeats the entry version of the one before.
+var entryVersions = [Latest + 1]byte{
+	5: 3, 6: 4, 7: 5, 8: 6, 9: 7, 10: 8, 11: 9, 12: 10, 13: 11, 14: 12, 15: 13, 16: 14, 17: 15, 18: 16, 19: 17,
+}
+
+// EntryVersion returns the newest version of entries that a node with this protocol reads, as far as this binary knows them.
+// It returns 0 for a protocol before Oldest.
+//
+// Several protocols may share an entry version. The log's version shows that all members have a protocol only if that protocol was the
+// first to read it; otherwise use the version of the connection.
+func (v Version) EntryVersion() byte { return entryVersions[min(v, Latest)] }
 
 // HasSecrets returns true if nodes with this version can prove that they have the cluster secret.
 func (v Version) HasSecrets() bool { return v >= 9 }
