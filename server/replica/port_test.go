@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,6 +70,7 @@ func testInvalidBytesOnThePort(t *testing.T) {
 	big := append([]byte{0, 0xc6, 0xff, 0xff, 0xff, 0xff}, bytes.Repeat([]byte{0x93}, 1000)...)
 	for _, bytes := range [][]byte{
 		nil, []byte("*1\r\n$4\r\nPING\r\n"), []byte("GET / HTTP/1.0\r\n\r\n"), []byte("RFNC\x01\x01\xff\xff"),
+		handshakeBytes(wire.Handshake{Version: wire.Latest, Code: wire.ForRaft, Node: strings.Repeat("n", 255)}),
 		append(raft[:len(raft):len(raft)], big...),
 		append(raft[:len(raft):len(raft)], []byte{2, 0xdf, 0xff, 0xff, 0xff, 0xff}...),
 		append(commands[:len(commands):len(commands)], []byte{0x0f, 0xff, 0xff, 0xff, submit, 1, 2}...),

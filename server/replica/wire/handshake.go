@@ -125,7 +125,8 @@ func ReadHandshake(r io.Reader) (h Handshake, err error) {
 		if len(body) == 0 || len(body) < 1+int(body[0]) {
 			return h, errHandshake
 		}
-		*field, body = string(body[1:1+body[0]]), body[1+body[0]:]
+		end := 1 + int(body[0])
+		*field, body = string(body[1:end]), body[end:]
 	}
 	if h.Version.HasSecrets() {
 		if len(body) == 0 || body[0] > 1 { // one form for one meaning: Prove appends what was read

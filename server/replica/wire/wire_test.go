@@ -8,6 +8,7 @@ import (
 	"io"
 	"reflect"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
@@ -17,7 +18,19 @@ import (
 // TestLatestHasNewestEntries: otherwise no cluster would write the newest version of entries, and its commands would stay unknown.
 func TestLatestHasNewestEntries(t *testing.T) {
 	if got := Latest.EntryVersion(); got != fsm.EntryVersion {
-		t.Errorf("protocol %d reads entries up to version %d, want %d: increase Latest", Latest, got, fsm.EntryVersion)
+		t.Errorf("protocol %d reads entries up to version %d, want %d: see entryVersions", Latest, got, fsm.EntryVersion)
+	}
+}
+
+// TestEntryVersions checks the table against the released nodes, which compute a protocol's entry version as its number minus 2.
+// They must not take a newer node for one that reads more than it does, and no protocol may read less than the one before.
+func TestEntryVersions(t *testing.T) {
+	const lastComputed Version = 19
+	for v := Oldest; v != 0; v++ {
+		got := v.EntryVersion()
+		if v <= lastComputed && got != byte(v)-2 || got < (v-1).EntryVersion() || got > fsm.EntryVersion {
+			t.Errorf("protocol %d reads entries up to version %d, and the one before up to %d", v, got, (v - 1).EntryVersion())
+		}
 	}
 }
 
@@ -169,6 +182,19 @@ func totalAlloc() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.TotalAlloc
+}
+
+// TestHandshakeFieldLengths checks that each field is read back at each length that its length byte can have.
+func TestHandshakeFieldLengths(t *testing.T) {
+	for field := range (&Handshake{Version: Latest}).texts() {
+		for length := range 256 {
+			h := Handshake{Version: Latest}
+			*h.texts()[field] = strings.Repeat("x", length)
+			if got, err := ReadHandshake(bytes.NewReader(h.Append(nil))); got != h || err != nil {
+				t.Fatalf("field %d with %d bytes: %+v, %v", field, length, got, err)
+			}
+		}
+	}
 }
 
 func FuzzHandshake(f *testing.F) {
