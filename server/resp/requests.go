@@ -59,7 +59,7 @@ func (r *requestReader) next(reqs []Request) ([]Request, error) {
 		if len(reqs) > 0 {
 			return reqs, nil
 		}
-		if r.err == nil {
+		if r.err == nil && len(r.frames) == 0 { // after empty requests, the buffer may have more
 			r.err = r.read()
 		}
 	}

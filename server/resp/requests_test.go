@@ -40,8 +40,11 @@ func newTestReader(conn net.Conn) *requestReader {
 }
 
 // readAll returns the requests in input, and the error behind them.
-func readAll(input []byte, size int) (reqs []Request, err error) {
+func readAll(input []byte, size int) (reqs []Request, err error) { return readAllAs(true, input, size) }
+
+func readAllAs(authenticated bool, input []byte, size int) (reqs []Request, err error) {
 	r := newTestReader(&chunks{rest: input, size: size})
+	r.framer.authenticated = authenticated
 	defer r.release()
 	for {
 		more, err := r.next(nil)
@@ -59,12 +62,14 @@ func FuzzRequests(f *testing.F) {
 		"*0\r\n*-1\r\n\r\nPING\r\n", "*abc\r\n", "*1\r\n$-1\r\n", "*1\r\n$99999999\r\nx", "\x16\x03\x01\x00",
 		"set 'a\\'b' \"\\x41\"\r\n", "*1048577\r\n$1\r\na\r\n",
 	} {
-		f.Add([]byte(seed), uint8(3))
+		f.Add([]byte(seed), uint8(3), true)
+		f.Add([]byte(seed), uint8(3), false)
 	}
-	f.Fuzz(func(t *testing.T, input []byte, piece uint8) {
+	f.Fuzz(func(t *testing.T, input []byte, piece uint8, authenticated bool) {
+		input = input[:min(len(input), inlineMax)] // as in Redis, a longer inline command passes only if it arrives at once
 		size := int(piece)%64 + 1
-		whole, wholeErr := readAll(input, len(input)+1)
-		pieces, piecesErr := readAll(input, size)
+		whole, wholeErr := readAllAs(authenticated, input, len(input)+1)
+		pieces, piecesErr := readAllAs(authenticated, input, size)
 		if len(whole) != len(pieces) || (wholeErr == io.EOF) != (piecesErr == io.EOF) {
 			t.Fatalf("whole: %d commands, %v; in pieces of %d: %d commands, %v", len(whole), wholeErr, size, len(pieces), piecesErr)
 		}
@@ -74,6 +79,20 @@ func FuzzRequests(f *testing.F) {
 			}
 		}
 	})
+}
+
+// TestCommandAfterEmptyRequests checks that the reader doesn't wait for more input while its buffer has a whole command.
+func TestCommandAfterEmptyRequests(t *testing.T) {
+	for _, authenticated := range []bool{false, true} {
+		for _, empty := range []string{"\n", "\r\n", " \r\n", "*0\r\n", "*-1\r\n", strings.Repeat(" ", inlineMax/2) + "\n"} {
+			for _, count := range []int{1, 2, 100, requestsMax, 3*requestsMax + 1} {
+				input := strings.Repeat(empty, min(count, 4*gatherMax/len(empty))) + "PING\r\n"
+				if reqs, err := readAllAs(authenticated, []byte(input), len(input)); len(reqs) != 1 || err != io.EOF {
+					t.Errorf("authenticated=%v, after %d of %.8q: %v, %v", authenticated, count, empty, reqs, err)
+				}
+			}
+		}
+	}
 }
 
 // TestManyArgumentsCostTheirBytes: a request that grows argument by argument must not be
