@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	osexec "os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -69,12 +68,9 @@ func TestTranscripts(t *testing.T) {
 // TestTranscriptsOfRedis plays them to a real redis-server 7.0, which must be there
 // when CI is set.
 func TestTranscriptsOfRedis(t *testing.T) {
-	out, err := osexec.Command(redisServer, "--version").Output()
-	if err != nil || !strings.Contains(string(out), " v=7.0.") {
-		testenv.Missing(t, "redis-server 7.0")
-	}
+	redisServer := redisserver.Reference(t)
 	eachTranscript(t, "testdata/redis/*.txt", func(t *testing.T, tr *transcript) {
-		tr.addr = startRedisIn(t, tr.mode, tr.password)
+		tr.addr = startRedisIn(t, redisServer, tr.mode, tr.password)
 		tr.play()
 	})
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // startRedisIn runs a redis-server in the mode of a transcript.
-func startRedisIn(t *testing.T, mode, password string) string {
+func startRedisIn(t *testing.T, redisServer, mode, password string) string {
 	t.Helper()
 	switch mode {
 	case "cluster":
@@ -39,6 +39,3 @@ func startRedisIn(t *testing.T, mode, password string) string {
 	}
 	return redisserver.Start(t, redisServer, "--requirepass", password).Addr
 }
-
-// redisServer is the program of the reference.
-const redisServer = "redis-server"

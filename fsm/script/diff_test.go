@@ -19,11 +19,10 @@ type realRedis struct {
 	r    *bufio.Reader
 }
 
-// startRedis starts a redis-server and connects to it. Where there is none the test
-// is skipped, but not in CI.
+// startRedis starts Redis 7.0 and connects to it.
 func startRedis(t *testing.T) *realRedis {
 	t.Helper()
-	s := redisserver.StartUnix(t, "redis-server")
+	s := redisserver.StartUnix(t, redisserver.Reference(t))
 	conn, err := net.Dial(s.Network, s.Addr)
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 
 // TestRulesOfOtherServers checks that a rule can name each command and category of the real servers, and that their users load.
 func TestRulesOfOtherServers(t *testing.T) {
-	t.Run("Redis "+redisVersion, func(t *testing.T) { checkRulesOf(t, startRedis(t).dial(t)) })
+	t.Run("Redis 7.0", func(t *testing.T) { checkRulesOf(t, startRedis(t).dial(t)) })
 	for variable := range references {
 		t.Run(nameOf(variable), func(t *testing.T) { checkRulesOf(t, startNewer(t, variable).dial(t)) })
 	}

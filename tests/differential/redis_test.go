@@ -2,12 +2,9 @@ package differential
 
 import (
 	"os"
-	"os/exec"
-	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/internal/testenv/redisserver"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -25,18 +22,11 @@ func (a address) dial(t *testing.T) *conn {
 	return c
 }
 
-// redisVersion is the Redis whose answers Redfence gives.
-const redisVersion = "7.0"
-
 // startRedis starts a redis-server that keeps nothing and listens on a unix
 // socket in a directory of its own.
 func startRedis(t *testing.T) address {
 	t.Helper()
-	path := testenv.Program(t, "redis-server")
-	if out, err := exec.Command(path, "--version").Output(); err != nil || !strings.Contains(string(out), " v="+redisVersion+".") {
-		testenv.Missing(t, "redis-server "+redisVersion)
-	}
-	return serve(t, path)
+	return serve(t, redisserver.Reference(t))
 }
 
 // serve starts a redis-server or valkey-server.

@@ -15,7 +15,7 @@ import (
 )
 
 func startRedis(t *testing.T, args ...string) string {
-	return redisserver.Start(t, "redis-server", args...).Addr
+	return redisserver.Start(t, redisserver.Reference(t), args...).Addr
 }
 
 // startNewer starts the server that a variable of the Makefile names.
