@@ -28,3 +28,17 @@ func New(tb testing.TB, given uint64) uint64 {
 	tb.Logf("to repeat: %s=%d go test -run '^%s$'", variable, seed, tb.Name())
 	return seed
 }
+
+// Range returns count seeds in a row, from the one that New returns. The seeds in kept, which have found bugs, come first unless a
+// seed is given.
+func Range(tb testing.TB, given uint64, count int, kept ...uint64) (seeds []uint64) {
+	tb.Helper()
+	if given == 0 {
+		seeds = append(seeds, kept...)
+	}
+	first := New(tb, given)
+	for i := range count {
+		seeds = append(seeds, first+uint64(i))
+	}
+	return seeds
+}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"runtime"
@@ -21,6 +20,7 @@ import (
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/replica/storage"
+	"github.com/redfence/redfence/tests/internal/timeline"
 )
 
 // hashChecks counts the hash checks of all nodes that have stopped.
@@ -33,8 +33,9 @@ type cluster struct {
 	net   *simnet.Network
 	nodes []*node
 
+	timeline *timeline.Timeline
+
 	// Set before start.
-	log               *slog.Logger
 	entriesInFlight   int
 	hashCheckInterval time.Duration
 	roundTrip         time.Duration // between two nodes
@@ -70,7 +71,7 @@ type node struct {
 func newCluster(t *testing.T, rng *rand.Rand) *cluster { return newClusterOf(t, rng, 3) }
 
 func newClusterOf(t *testing.T, rng *rand.Rand, size int) *cluster {
-	c := &cluster{t: t, net: simnet.New(), roundTrip: time.Millisecond}
+	c := &cluster{t: t, net: simnet.New(), timeline: timeline.New(t), roundTrip: time.Millisecond}
 	for i := range size {
 		id, host := fmt.Sprintf("n%d", i+1), fmt.Sprintf("10.0.0.%d", i+1)
 		c.nodes = append(c.nodes, &node{
@@ -217,13 +218,15 @@ func (n *node) start() {
 		Mono:  func() time.Duration { return time.Duration(float64(time.Since(n.born)) * n.rate) },
 		Wall:  func() int64 { return trueTime().Add(time.Duration(n.wallJump.Load())).UnixMicro() },
 		Seed:  n.rng.Uint64,
-		Log:   n.c.log,
+		Log:   n.c.timeline.Logger(),
 		Fatal: func(err error) { n.c.t.Errorf("%s can't go on: %v", n.id, err) },
 	})
 	if err != nil {
 		n.c.t.Fatalf("%s: %v", n.id, err)
 	}
-	s, err := server.New(r, server.Config{NodeID: n.id, Elapsed: func() time.Duration { return time.Since(n.born) }})
+	s, err := server.New(r, server.Config{
+		NodeID: n.id, Elapsed: func() time.Duration { return time.Since(n.born) }, Log: n.c.timeline.Logger().With("node", n.id),
+	})
 	if err != nil {
 		n.c.t.Fatal(err)
 	}
@@ -269,6 +272,7 @@ func (n *node) shut() {
 }
 
 func (c *cluster) stop() {
+	c.timeline.Note("end of the run")
 	for _, n := range c.nodes {
 		if n.replica != nil {
 			n.shut()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redfence/redfence/internal/testenv/simnet"
 	"github.com/redfence/redfence/tests/bubble"
+	"github.com/redfence/redfence/tests/seed"
 )
 
 // answersWithin returns true if a write at a node is answered in time.
@@ -69,7 +70,7 @@ func TestEarlyReplySurvivesTheLeader(t *testing.T) {
 // TestNoEarlyReplyAmongFive: promise 4. The leader and one follower are no quorum.
 func TestNoEarlyReplyAmongFive(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		s := newSweep(t, *seed, 5)
+		s := newSweep(t, seed.New(t, *seedFlag), 5)
 		s.roundTrip = 2 * time.Millisecond
 		s.start()
 		defer s.stop()
@@ -127,7 +128,7 @@ func TestLateResultIsNoEarlyReply(t *testing.T) {
 		nextEntry bool // brings the commit index; else a message without entries does
 	}{{3, fastest, true}, {5, zoneRoundTrip, false}} {
 		bubble.Test(t, func(t *testing.T) {
-			s := newSweep(t, *seed, c.voters)
+			s := newSweep(t, seed.New(t, *seedFlag), c.voters)
 			s.roundTrip = c.roundTrip
 			s.start()
 			defer s.stop()

@@ -14,6 +14,7 @@ import (
 	"github.com/redfence/redfence/server/replica/storage"
 	"github.com/redfence/redfence/tests/bubble"
 	"github.com/redfence/redfence/tests/internal/linear"
+	"github.com/redfence/redfence/tests/internal/timeline"
 )
 
 // unequal draws an fsync time for each node, and a delay for each direction of each link. They stay.
@@ -76,14 +77,12 @@ func (c *cluster) voters() (count int) {
 // TestFourthVoterUnderFaults: promises 1, 4, 5 and 6 while the quorum grows and shrinks.
 func TestFourthVoterUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
-	for s := *seed; s < *seed+uint64(max(1, *runs/10)); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
-			var h linear.History
-			var f *faults
-			bubble.Test(t, func(t *testing.T) { f = linearRun(t, s, plainClient, (*faults).fourthVoter, &h) })
-			h.Check(t, linear.Lock, fmt.Sprint("sim-voters-", s), f.again(s))
-		})
-	}
+	eachSeed(t, *runs/10, func(t *testing.T, s uint64) {
+		var h linear.History
+		var record *timeline.Timeline
+		bubble.Test(t, func(t *testing.T) { record = linearRun(t, s, plainClient, (*faults).fourthVoter, &h) })
+		h.Check(t, linear.Lock, fmt.Sprint("sim-voters-", s), record.String())
+	})
 }
 
 // readAfterWrites increments a counter at each node in turn, and then reads it at all nodes, until ctx ends. Random clients rarely read

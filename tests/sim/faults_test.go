@@ -4,15 +4,12 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
-
-	"github.com/redfence/redfence/tests/internal/belief"
 )
 
 // faults breaks things for a while, one after the other, as its seed says.
 type faults struct {
 	c   *cluster
 	rng *rand.Rand
-	log []string
 }
 
 func (f *faults) run(d time.Duration) {
@@ -40,9 +37,7 @@ func (f *faults) rest(minMillis, maxMillis int) {
 	time.Sleep(time.Duration(minMillis+f.rng.IntN(maxMillis-minMillis)) * time.Millisecond)
 }
 
-func (f *faults) note(what string, n *node) {
-	f.log = append(f.log, belief.Stamp(time.Now())+" "+what+" "+n.id)
-}
+func (f *faults) note(what string, n *node) { f.c.timeline.Note("%s %s", what, n.id) }
 
 func (f *faults) others(n *node, do func(host string)) {
 	for _, o := range f.c.nodes {

@@ -14,6 +14,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
+	"github.com/redfence/redfence/tests/seed"
 )
 
 const smallMTU = 1400
@@ -227,8 +228,7 @@ func TestHungLeaderIsReplacedEarly(t *testing.T) {
 func TestDistantLeaderStays(t *testing.T) {
 	withRoles(t, 150*time.Millisecond, func(c *cluster, _ *node, _ []*node) {
 		defer load(100*time.Millisecond, c.nodes...)()
-		c.t.Logf("seed %d", *seed)
-		rng := rand.New(rand.NewPCG(*seed, 0))
+		rng := rand.New(rand.NewPCG(seed.New(c.t, *seedFlag), 0))
 		c.wantTerm(func() {
 			for range 1200 {
 				c.net.Delay(c.nodes[rng.IntN(3)].host, c.nodes[rng.IntN(3)].host, time.Duration(50+rng.IntN(50))*time.Millisecond)

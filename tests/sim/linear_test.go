@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/redfence/redfence/tests/bubble"
 	"github.com/redfence/redfence/tests/internal/linear"
+	"github.com/redfence/redfence/tests/internal/timeline"
 )
 
 // TestLinearizableUnderFaults: promises 1, 4, 5 and 6, judged by porcupine.
@@ -22,21 +22,19 @@ import (
 func TestLinearizableUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
 	var known, unknown int
-	for s := *seed; s < *seed+uint64(max(1, *runs/4)); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
-			var h linear.History
-			var f *faults
-			bubble.Test(t, func(t *testing.T) { f = linearRun(t, s, plainClient, anyFaults, &h) })
-			h.Each(func(_ linear.Request, out linear.Answer, _ time.Duration) {
-				if out.Unknown {
-					unknown++
-				} else {
-					known++
-				}
-			})
-			h.Check(t, linear.Lock, fmt.Sprint("sim-", s), f.again(s))
+	eachSeed(t, *runs/4, func(t *testing.T, s uint64) {
+		var h linear.History
+		var record *timeline.Timeline
+		bubble.Test(t, func(t *testing.T) { record = linearRun(t, s, plainClient, anyFaults, &h) })
+		h.Each(func(_ linear.Request, out linear.Answer, _ time.Duration) {
+			if out.Unknown {
+				unknown++
+			} else {
+				known++
+			}
 		})
-	}
+		h.Check(t, linear.Lock, fmt.Sprint("sim-", s), record.String())
+	})
 	t.Logf("%d commands of known and %d of unknown outcome", known, unknown)
 	if known == 0 {
 		t.Error("nothing was done")
@@ -48,7 +46,8 @@ type worker func(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand
 
 func anyFaults(f *faults) { f.run(runTime / 2) }
 
-func linearRun(t *testing.T, s uint64, work worker, inject func(*faults), h *linear.History) *faults {
+// linearRun fills h, which the caller checks outside the bubble, where its timeout is in real time.
+func linearRun(t *testing.T, s uint64, work worker, inject func(*faults), h *linear.History) *timeline.Timeline {
 	rng := rand.New(rand.NewPCG(s, 7))
 	c := newCluster(t, rng)
 	c.chooseSettings(s)
@@ -77,14 +76,9 @@ func linearRun(t *testing.T, s uint64, work worker, inject func(*faults), h *lin
 	for _, conn := range conns {
 		conn.Close()
 	}
-	return f
+	return c.timeline
 }
 
 func plainClient(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, h *linear.History) {
 	linear.PlainClient(ctx, id, conn, rng, 40*time.Millisecond, h)
-}
-
-// again says how to run a seed again, and what happened in it.
-func (f *faults) again(seed uint64) string {
-	return fmt.Sprintf("repeat with: make sim SEED=%d RUNS=1\nfaults:\n%s", seed, strings.Join(f.log, "\n"))
 }

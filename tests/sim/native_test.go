@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/tests/bubble"
 	"github.com/redfence/redfence/tests/internal/linear"
+	"github.com/redfence/redfence/tests/internal/timeline"
 )
 
 // TestNativeLocksUnderFaults: promises 1, 3 and 6. Fenced, owner-aware mutexes and a
@@ -20,25 +21,23 @@ func TestNativeLocksUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
 	granted, waited := 0, 0
 	async := map[string]int{}
-	for s := *seed; s < *seed+uint64(max(1, *runs/4)); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
-			var h linear.History
-			var f *faults
-			bubble.Test(t, func(t *testing.T) { f = linearRun(t, s, nativeClient, anyFaults, &h) })
-			h.Each(func(in linear.Request, out linear.Answer, took time.Duration) {
-				if !in.Releases() && out.Text != "" {
-					granted++
-					if in.Op == "wait" && took > 50*time.Millisecond {
-						waited++
-					}
+	eachSeed(t, *runs/4, func(t *testing.T, s uint64) {
+		var h linear.History
+		var record *timeline.Timeline
+		bubble.Test(t, func(t *testing.T) { record = linearRun(t, s, nativeClient, anyFaults, &h) })
+		h.Each(func(in linear.Request, out linear.Answer, took time.Duration) {
+			if !in.Releases() && out.Text != "" {
+				granted++
+				if in.Op == "wait" && took > 50*time.Millisecond {
+					waited++
 				}
-			})
-			for event, n := range h.Waits() {
-				async[event] += n
 			}
-			h.Check(t, linear.Native, fmt.Sprint("sim-native-", s), f.again(s))
 		})
-	}
+		for event, n := range h.Waits() {
+			async[event] += n
+		}
+		h.Check(t, linear.Native, fmt.Sprint("sim-native-", s), record.String())
+	})
 	t.Logf("%d grants, %d of them after a blocking wait; ASYNC waits: %v", granted, waited, async)
 	if granted == 0 {
 		t.Error("nothing was granted")

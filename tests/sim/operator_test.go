@@ -77,7 +77,7 @@ func TestOperatorOnSlowDisks(t *testing.T) {
 			at, fast int // the leader is 0, and the first to be fast
 			busy     bool
 		}{{"busy leader", 0, 0, true}, {"busy follower", 1, 0, true}, {"idle follower", 1, 0, false}, {"fast leader", 0, 1, false}} {
-			onDisks(t, name+"/"+c.name, 3, func(s *sweep, leader *node, _ *messages) {
+			onDisks(t, name+"/"+c.name, 3, func(s *sweep, leader *node) {
 				nodes := append([]*node{leader}, s.except(leader)...)
 				if s.setSync(operatorSync, nodes[c.fast:]...); c.busy {
 					defer s.lockAt(nodes[:2]...)()
@@ -95,7 +95,7 @@ func TestOperatorOnSlowDisks(t *testing.T) {
 
 // TestOperatorDeadline checks that slow disks don't extend the caller's deadline.
 func TestOperatorDeadline(t *testing.T) {
-	onDisks(t, "transfer", 3, func(s *sweep, leader *node, _ *messages) {
+	onDisks(t, "transfer", 3, func(s *sweep, leader *node) {
 		s.slowDown(operatorSync)
 		for _, at := range []*node{leader, s.except(leader)[0]} {
 			ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)

@@ -25,9 +25,7 @@ const raceInterval = 400 * time.Millisecond
 // has two holders, tokens rise, and all nodes keep the same.
 func TestRedlockRacesUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
-	for s := *seed; s < *seed+uint64(max(1, *runs/20)); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { redlockRun(t, s) }) })
-	}
+	eachSeed(t, *runs/20, func(t *testing.T, s uint64) { bubble.Test(t, func(t *testing.T) { redlockRun(t, s) }) })
 }
 
 func redlockRun(t *testing.T, s uint64) {
@@ -53,10 +51,10 @@ func redlockRun(t *testing.T, s uint64) {
 	clients.Wait()
 	c.alike()
 	if grants, _ := l.Counts(); grants == 0 {
-		t.Errorf("nothing was granted\n%s", f.again(s))
+		t.Error("nothing was granted")
 	}
 	if breaches := l.Breaches(); len(breaches) > 0 {
-		t.Errorf("%s\n%s", strings.Join(breaches, "\n"), f.again(s))
+		t.Error(strings.Join(breaches, "\n"))
 	}
 }
 

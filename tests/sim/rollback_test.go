@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -25,11 +24,9 @@ import (
 func TestRolledBackDisks(t *testing.T) {
 	bubble.Parallel(t)
 	ends := map[string]int{}
-	for s := *seed; s < *seed+uint64(*runs); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) { ends[rollbackRun(t, s)]++ })
-		})
-	}
+	eachSeed(t, *runs, func(t *testing.T, s uint64) {
+		bubble.Test(t, func(t *testing.T) { ends[rollbackRun(t, s)]++ })
+	}, 973)
 	t.Logf("runs by their end: %v", ends)
 	if *runs >= 20 && ends["2 serve, 1 diverged"] == 0 {
 		t.Error("no node diverged: the runs show nothing")
@@ -64,7 +61,7 @@ func rollbackRun(t *testing.T, s uint64) string {
 
 	var serving []*node
 	diverged := 0
-	c.until("the nodes that serve are equal; faults:\n"+strings.Join(f.log, "\n"), func() bool {
+	c.until("the nodes that serve are equal", func() bool {
 		serving, diverged = nil, 0
 		for _, n := range c.nodes {
 			if st := n.replica.Status(); st.Diverged == replica.HashHalted {

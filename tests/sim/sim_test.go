@@ -17,11 +17,12 @@ import (
 
 	"github.com/redfence/redfence/tests/bubble"
 	"github.com/redfence/redfence/tests/internal/belief"
+	"github.com/redfence/redfence/tests/seed"
 )
 
 var (
-	seed = flag.Uint64("seed", 1, "seed of the first run")
-	runs = flag.Int("runs", 0, "how many runs, each with the next seed; 0 is 40, or 4 with -short")
+	seedFlag = flag.Uint64("seed", 0, "seed of the first run; 0 is TEST_SEED, or else a random one")
+	runs     = flag.Int("runs", 0, "how many runs, each with the next seed; 0 is 40, or 4 with -short")
 
 	entriesInFlight = flag.Int("entries-in-flight", 0, "the setting of all nodes; 0 lets each seed choose")
 )
@@ -42,6 +43,20 @@ type silence struct{}
 
 func (silence) Printf(context.Context, string, ...any) {}
 
+// eachSeed runs a subtest for each of count new seeds, but for one at least. kept are the seeds that have found bugs.
+func eachSeed(t *testing.T, count int, run func(t *testing.T, s uint64), kept ...uint64) {
+	for _, s := range seed.Range(t, *seedFlag, max(1, count), kept...) {
+		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
+			defer func() {
+				if t.Failed() {
+					t.Logf("the same faults again: make sim SEED=%d", s)
+				}
+			}()
+			run(t, s)
+		})
+	}
+}
+
 // runTime is how long the faults of one run go on, in virtual time.
 const runTime = 34 * time.Second
 
@@ -51,17 +66,15 @@ func TestLeasesUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
 	var mu sync.Mutex
 	grants, unsure := 0, 0
-	for s := *seed; s < *seed+uint64(*runs); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
-				granted, unknown := oneRun(t, s).Counts()
-				mu.Lock()
-				grants += granted
-				unsure += unknown
-				mu.Unlock()
-			})
+	eachSeed(t, *runs, func(t *testing.T, s uint64) {
+		bubble.Test(t, func(t *testing.T) {
+			granted, unknown := oneRun(t, s).Counts()
+			mu.Lock()
+			grants += granted
+			unsure += unknown
+			mu.Unlock()
 		})
-	}
+	})
 	t.Logf("%d runs, %d grants, %d answers of unknown outcome, %d hash checks", *runs, grants, unsure, hashChecks.Load())
 	if min(grants, int(hashChecks.Load())) < *runs*20 {
 		t.Error("too few grants or hash checks to show anything")
@@ -94,8 +107,7 @@ func oneRun(t *testing.T, s uint64) *belief.Ledger {
 		conn.Close()
 	}
 	if breaches := l.Breaches(); len(breaches) > 0 {
-		t.Errorf("repeat with: make sim SEED=%d RUNS=1\n%s\nfaults:\n%s", s,
-			strings.Join(breaches, "\n"), strings.Join(f.log, "\n"))
+		t.Error(strings.Join(breaches, "\n"))
 	}
 	return l
 }

@@ -2,10 +2,7 @@ package sim
 
 import (
 	"fmt"
-	"io"
-	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,37 +11,20 @@ import (
 	"github.com/redfence/redfence/tests/bubble"
 )
 
-// messages is the log of all nodes.
-type messages struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (m *messages) Write(p []byte) (int, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.text.Write(p)
-}
-
-func (m *messages) has(text string) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return strings.Contains(m.text.String(), text)
-}
-
 // onDisks runs a subtest on an idle cluster whose disks are fast so far.
-func onDisks(t *testing.T, name string, size int, run func(s *sweep, leader *node, log *messages)) {
+func onDisks(t *testing.T, name string, size int, run func(s *sweep, leader *node)) {
 	t.Run(name, func(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
-			s, log := newSweep(t, 1, size), new(messages)
-			s.log = slog.New(slog.NewTextHandler(io.MultiWriter(log, t.Output()), nil))
+			s := newSweep(t, 1, size)
 			s.start()
 			defer s.stop()
 			time.Sleep(time.Second)
-			run(s, s.awaitLeader(), log)
+			run(s, s.awaitLeader())
 		})
 	})
 }
+
+func (s *sweep) hasLogged(text string) bool { return strings.Contains(s.timeline.String(), text) }
 
 // slowDown sets the fsync time of all nodes, and writes until they have measured it.
 func (s *sweep) slowDown(fsync time.Duration) {
@@ -58,10 +38,10 @@ func (s *sweep) slowDown(fsync time.Duration) {
 // Library assumption (promise 7): hashicorp/raft sets a new term in the state Candidate only in electSelf (raft.go).
 func TestElectionOnSlowDisks(t *testing.T) {
 	for _, fsync := range []time.Duration{20 * time.Millisecond, 150 * time.Millisecond, slowestSync} {
-		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node, log *messages) {
+		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node) {
 			s.slowDown(fsync)
 			time.Sleep(time.Second)
-			if shown, logged := leader.replica.Status().Fsync, log.has("slow storage"); (shown-fsync).Abs() > fsync/100 || logged != (fsync >= replica.SlowFsync) {
+			if shown, logged := leader.replica.Status().Fsync, s.hasLogged("slow storage"); (shown-fsync).Abs() > fsync/100 || logged != (fsync >= replica.SlowFsync) {
 				s.t.Errorf("the status shows an fsync of %v; slow storage is logged: %v", shown, logged)
 			}
 			term := s.term()
@@ -87,7 +67,7 @@ func TestElectionOnSlowDisks(t *testing.T) {
 // Library assumption (promise 7): a candidate of hashicorp/raft restarts its timer if ReloadConfig (api.go) lowers the heartbeat timeout.
 func TestSlowVoter(t *testing.T) {
 	for fsync, elections := range map[time.Duration]uint64{slowestSync: 2, 4 * time.Second: 4} {
-		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node, log *messages) {
+		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node) {
 			voter, candidate := s.except(leader)[0], s.except(leader)[1]
 			s.net.Cut(leader.host, voter.host)
 			s.wantWrites(time.Second, candidate) // now only it can win
@@ -95,7 +75,7 @@ func TestSlowVoter(t *testing.T) {
 			term := s.term()
 			leader.crash()
 			s.until("the candidate reports a failure", func() bool {
-				return strings.Contains(fmt.Sprint(candidate.replica.Ready()), "elections are failing") && log.has("election failed")
+				return strings.Contains(fmt.Sprint(candidate.replica.Ready()), "elections are failing") && s.hasLogged("election failed")
 			})
 			if s.awaitLeader(); s.term() > term+elections {
 				s.t.Errorf("%d elections, want at most %d", s.term()-term, elections)
@@ -108,7 +88,7 @@ func TestSlowVoter(t *testing.T) {
 // TestShortPauseOnSlowDisks checks that a leader is not deposed for a pause that is shorter than an election.
 func TestShortPauseOnSlowDisks(t *testing.T) {
 	for _, fsync := range []time.Duration{60 * time.Millisecond, 150 * time.Millisecond, slowestSync} {
-		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node, _ *messages) {
+		onDisks(t, fsync.String(), 3, func(s *sweep, leader *node) {
 			s.slowDown(fsync)
 			defer s.lockAt(s.nodes...)()
 			s.wantTerm(func() {
@@ -127,7 +107,7 @@ func TestShortPauseOnSlowDisks(t *testing.T) {
 // TestStallOfAQuorum checks that no node is ready during a long stall, that all outlast it, and that leases pause as in an election.
 func TestStallOfAQuorum(t *testing.T) {
 	for name, size := range map[string]int{"single node": 1, "all": 3, "followers": 3} {
-		onDisks(t, name, size, func(s *sweep, leader *node, _ *messages) {
+		onDisks(t, name, size, func(s *sweep, leader *node) {
 			do := func(args ...string) string {
 				answers, err := leader.replica.Do(s.t.Context(), fsm.Client{}, []fsm.Command{{Args: args}})
 				if err != nil {
@@ -160,7 +140,7 @@ func TestStallOfAQuorum(t *testing.T) {
 
 // TestHungLeaderForwards checks that the commands at a leader with a hung disk reach its successor, once each.
 func TestHungLeaderForwards(t *testing.T) {
-	onDisks(t, "three nodes", 3, func(s *sweep, leader *node, _ *messages) {
+	onDisks(t, "three nodes", 3, func(s *sweep, leader *node) {
 		resume := s.stall(leader)
 		defer resume()
 		for i := range int64(60) {
@@ -185,7 +165,7 @@ func TestHungLeaderForwards(t *testing.T) {
 
 // TestFormerLeaderProbesItsSuccessor checks that failover stays early for a node that was served before it had written the leader's term.
 func TestFormerLeaderProbesItsSuccessor(t *testing.T) {
-	onDisks(t, "three nodes", 3, func(s *sweep, leader *node, _ *messages) {
+	onDisks(t, "three nodes", 3, func(s *sweep, leader *node) {
 		resume := s.stall(leader)
 		s.wantWrites(5*time.Second, leader)
 		resume()

@@ -2,9 +2,7 @@ package sim
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -15,9 +13,8 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/tests/bubble"
+	"github.com/redfence/redfence/tests/seed"
 )
-
-var nodeLogs = flag.Bool("logs", false, "print the logs of the nodes of a sweep")
 
 const (
 	fastest          = 100 * time.Microsecond
@@ -41,9 +38,6 @@ func newSweep(t *testing.T, seed uint64, size int) *sweep {
 	s := &sweep{rng: rand.New(rand.NewPCG(seed, 3000))}
 	s.cluster = newClusterOf(t, s.rng, size)
 	s.roundTrip = fastest
-	if *nodeLogs {
-		s.log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
-	}
 	for _, n := range s.nodes {
 		n.disk.Sync, n.snapshotBytes = n.sync, 0
 	}
@@ -156,10 +150,10 @@ func (s *sweep) longestOutage(lasts time.Duration, nodes ...*node) (longest time
 // A seed determines the cluster, its speeds and the fault. It doesn't determine raft's random timeouts, which come from the process's global
 // source and decide which node leads, nor the order of goroutines that wake at the same virtual time. So repeat a failed seed many times:
 //
-//	go test ./tests/sim -run TestSweep/seed=N, -seed N -count 200 -logs
+//	go test ./tests/sim -run TestSweep/seed=N, -seed N -count 200
 func TestSweep(t *testing.T) {
 	bubble.Parallel(t)
-	for s := *seed; s < *seed+uint64(*runs*sweepsPerRun); s++ {
+	for _, s := range seed.Range(t, *seedFlag, *runs*sweepsPerRun, 7000217) {
 		fault := sweepFaults[s%uint64(len(sweepFaults))]
 		t.Run(fmt.Sprintf("seed=%d,%s", s, fault.name), func(t *testing.T) {
 			bubble.Parallel(t)
@@ -197,7 +191,7 @@ func (s *sweep) run(fault sweepFault) {
 	if atLeader {
 		victim = s.awaitLeader()
 	}
-	s.t.Logf("%d nodes, fsync %v at %v, round trip %v at %v, handshake %v, busy %v; fault at %v, leader %v",
+	s.timeline.Note("%d nodes, fsync %v at %v, round trip %v at %v, handshake %v, busy %v; fault at %v, leader %v",
 		len(s.nodes), fsync, slow, roundTrip, distant, s.handshake, busy, victim, s.leader())
 	healthy := s.nodes
 	heal := fault.inject(s, victim)
@@ -222,6 +216,7 @@ func (s *sweep) run(fault sweepFault) {
 		s.t.Errorf("a healthy node granted no lock for %v, want at most %v", outage, limit)
 	}
 	if heal != nil {
+		s.timeline.Note("end of the fault")
 		heal()
 	}
 	s.ready()

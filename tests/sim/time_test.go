@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -23,9 +22,7 @@ func trueTime() time.Time { return time.Now().AddDate(30, 0, 0) }
 // jumps.
 func TestTimeUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
-	for s := *seed; s < *seed+uint64(*runs+1)/2; s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { timeRun(t, s) }) })
-	}
+	eachSeed(t, (*runs+1)/2, func(t *testing.T, s uint64) { bubble.Test(t, func(t *testing.T) { timeRun(t, s) }) }, 70, 80)
 }
 
 func timeRun(t *testing.T, s uint64) {
@@ -65,7 +62,7 @@ func timeRun(t *testing.T, s uint64) {
 	replies, worst, err := times.Result()
 	t.Logf("%d replies, off by at most %v", replies, worst)
 	if err != nil || replies < 20 {
-		t.Errorf("%v\nrepeat with: make sim SEED=%d RUNS=1\nfaults:\n%s", err, s, strings.Join(f.log, "\n"))
+		t.Errorf("%d replies: %v", replies, err)
 	}
 }
 

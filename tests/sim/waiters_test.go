@@ -124,14 +124,12 @@ func (v *conveyor) settle(left []string) {
 func TestWaitersUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
 	taken, waited, unsure, lost := 0, 0, 0, 0
-	for s := *seed; s < *seed+uint64(max(1, *runs/4)); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
-				v := waitersRun(t, s)
-				taken, waited, unsure, lost = taken+len(v.taken), waited+v.waited, unsure+v.unsure, lost+v.lost
-			})
+	eachSeed(t, *runs/4, func(t *testing.T, s uint64) {
+		bubble.Test(t, func(t *testing.T) {
+			v := waitersRun(t, s)
+			taken, waited, unsure, lost = taken+len(v.taken), waited+v.waited, unsure+v.unsure, lost+v.lost
 		})
-	}
+	})
 	t.Logf("%d were given, %d waits ended with nothing, %d without an answer, %d were lost to those", taken, waited, unsure, lost)
 	if taken < 20*max(1, *runs/4) || waited == 0 {
 		t.Error("too little to show anything")
@@ -178,7 +176,7 @@ func waitersRun(t *testing.T, s uint64) *conveyor {
 		conn.Close()
 	}
 	if len(v.breaches) > 0 {
-		t.Errorf("repeat with: make sim SEED=%d RUNS=1\n%s\nfaults:\n%s", s, strings.Join(v.breaches, "\n"), strings.Join(f.log, "\n"))
+		t.Error(strings.Join(v.breaches, "\n"))
 	}
 	return v
 }

@@ -3,8 +3,6 @@ package linear
 import (
 	"errors"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +11,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // History is what all clients asked and were told. It is safe for concurrent use.
@@ -79,8 +79,8 @@ func (h *History) Counts() (grants, unknown int) {
 	return grants, unknown
 }
 
-// Check fails the test unless an order explains what was recorded, and the ASYNC waits kept their protocol. The picture of
-// why not gets the given name; how says how to run it again.
+// Check fails the test unless an order explains what was recorded, and the ASYNC waits kept their protocol. After a failure it draws
+// the history into tmp/histories under the given name, and adds how, which describes the run, to the error.
 func (h *History) Check(t *testing.T, m porcupine.NondeterministicModel, name, how string) {
 	t.Helper()
 	h.mu.Lock()
@@ -93,7 +93,7 @@ func (h *History) Check(t *testing.T, m porcupine.NondeterministicModel, name, h
 	if result == porcupine.Ok {
 		return
 	}
-	picture := filepath.Join(os.TempDir(), "redfence-"+name+".html")
+	picture := testenv.WriteFile(t, testenv.Root(t), "tmp/histories/"+name+".html", "")
 	if err := porcupine.VisualizePath(model, info, picture); err != nil {
 		t.Error(err)
 	}

@@ -83,8 +83,6 @@ type elections struct {
 	won func(term uint64)
 }
 
-func (h elections) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
-
 func (h elections) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return elections{h.Handler.WithAttrs(attrs), h.won}
 }

@@ -53,15 +53,11 @@ func (w *world) start(m *machine) {
 	p, l := new(process), w.ledger
 	p.alive, p.kill = context.WithCancel(context.Background())
 	m.disk.Sync = func() { w.sync(m) }
-	var logs slog.Handler = slog.DiscardHandler
-	if *nodeLogs {
-		logs = slog.NewTextHandler(w.t.Output(), nil).WithAttrs([]slog.Attr{slog.String("host", m.host)})
-	}
 	n, err := replica.Start(p.alive, replica.Config{
 		NodeID: m.name, RaftListen: m.addr(), Cluster: m.cluster, Join: m.join, Held: m.disk, SnapshotBytes: m.snapshotBytes,
 		Listen: w.net.Listen, Wall: wall,
 		Dial: func(_ context.Context, addr string) (net.Conn, error) { return w.dial(m, addr) },
-		Log: slog.New(elections{logs, func(term uint64) {
+		Log: slog.New(elections{w.timeline.Logger().With("host", m.host).Handler(), func(term uint64) {
 			if p.alive.Err() == nil {
 				l.elected(m, term)
 			}

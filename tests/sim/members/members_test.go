@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/tests/bubble"
+	"github.com/redfence/redfence/tests/seed"
 )
 
 var (
-	seed     = flag.Uint64("seed", 1, "seed of the first run")
+	seedFlag = flag.Uint64("seed", 0, "seed of the first run; 0 is TEST_SEED, or else a random one")
 	runs     = flag.Int("runs", 0, "how many runs, each with the next seed; 0 is 40, or 4 with -short")
-	nodeLogs = flag.Bool("logs", false, "print the logs of the nodes")
 )
 
 // stepsPerRun is how many commands of the operator and faults a run has.
@@ -29,7 +29,7 @@ func TestMembersUnderFaults(t *testing.T) {
 			count = 4
 		}
 	}
-	for s := *seed; s < *seed+uint64(count); s++ {
+	for _, s := range seed.Range(t, *seedFlag, count) {
 		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
 			bubble.Parallel(t)
 			bubble.Test(t, func(t *testing.T) { run(t, s) })
@@ -37,12 +37,12 @@ func TestMembersUnderFaults(t *testing.T) {
 	}
 }
 
-func run(t *testing.T, seed uint64) {
-	w := newWorld(t, rand.New(rand.NewPCG(seed, 0)))
+func run(t *testing.T, s uint64) {
+	w := newWorld(t, rand.New(rand.NewPCG(s, 0)))
 	defer func() {
 		w.stop()
 		if t.Failed() {
-			t.Logf("repeat with: make sim-members SEED=%d", seed)
+			t.Logf("the same steps again: make sim-members SEED=%d", s)
 		}
 	}()
 	w.bootstrap([]int{1, 3, 3, 5}[w.rng.IntN(4)])

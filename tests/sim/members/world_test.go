@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/redfence/redfence/internal/testenv/simnet"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/replica/storage"
+	"github.com/redfence/redfence/tests/internal/timeline"
 )
 
 // patience is how long anything may take that must happen.
@@ -21,7 +21,6 @@ type world struct {
 	t        *testing.T
 	rng      *rand.Rand
 	net      *simnet.Network
-	began    time.Time
 	machines []*machine // including those that were replaced or removed
 	side     []*machine // of the partition
 	hosts    int        // ever used
@@ -29,24 +28,19 @@ type world struct {
 	founders map[string]string // disks of the initial members, by name
 	ledger   *ledger           // of the present cluster id
 	syncs    chan fsync        // while the test waits for one
-	steps    []string
+	timeline *timeline.Timeline
 
 	snapshotBytes []int64 // from which each machine chooses
 }
 
 func newWorld(t *testing.T, rng *rand.Rand) *world {
 	return &world{
-		t: t, rng: rng, net: simnet.New(), began: time.Now(), ledger: newLedger(t), syncs: make(chan fsync),
+		t: t, rng: rng, net: simnet.New(), timeline: timeline.New(t), ledger: newLedger(t), syncs: make(chan fsync),
 		snapshotBytes: []int64{0, 0, 2000},
 	}
 }
 
-func (w *world) note(format string, args ...any) {
-	line := fmt.Sprintf("%7.3fs ", time.Since(w.began).Seconds()) + fmt.Sprintf(format, args...)
-	if w.steps = append(w.steps, line); *nodeLogs {
-		w.t.Log(line)
-	}
-}
+func (w *world) note(format string, args ...any) { w.timeline.Note(format, args...) }
 
 // bootstrap begins a cluster. A single node has neither --cluster nor --join.
 func (w *world) bootstrap(size int) {
@@ -173,7 +167,7 @@ func (w *world) awaitWrite(among []*machine) {
 	})
 }
 
-// stop ends the run. After a failure it logs the steps, and the state of each node.
+// stop ends the run. After a failure it notes the state of each node.
 func (w *world) stop() {
 	for _, m := range w.where(isUp, func(*machine) bool { return w.t.Failed() }) {
 		st, voters := m.process.Status(), ""
@@ -186,9 +180,6 @@ func (w *world) stop() {
 	}
 	for _, m := range w.where(isUp) {
 		w.crash(m)
-	}
-	if w.t.Failed() {
-		w.t.Log("steps:\n" + strings.Join(w.steps, "\n"))
 	}
 	time.Sleep(time.Minute) // raft ends what it does beside its work
 }
