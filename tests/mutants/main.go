@@ -2,7 +2,8 @@
 //
 // Each mutant is a change of a few words in one file, given to the compiler as
 // an overlay: nothing in the tree is touched. A mutant that survives its test, or
-// whose words are no longer in the file, fails the run.
+// whose words are no longer in the file, fails the run. So does a test that fails
+// in its control run, without the bug.
 //
 //	go run ./tests/mutants [-only NAME] [-quick] [-search]
 //
@@ -14,11 +15,14 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -52,29 +56,41 @@ func main() {
 	if *search {
 		mutants = searched(mutants)
 	}
-	var passed, failed atomic.Int64
+	selected := slices.DeleteFunc(mutants, func(m mutant) bool { return *only != "" && m.name != *only || *quick && !m.quick })
+	if !check(selected, os.Stdout) {
+		os.Exit(1)
+	}
+}
+
+// check reports each mutant to out, and returns true if there are any and all were caught.
+func check(selected []mutant, out io.Writer) bool {
+	report := log.New(out, "", 0)
+	controls := map[string]func() error{} // mutants with the same test share its control run
+	var failed atomic.Int64
 	var all errgroup.Group
 	all.SetLimit(atOnce)
-	for _, m := range mutants {
-		if *only != "" && m.name != *only || *quick && !m.quick {
-			continue
+	for _, m := range selected {
+		test := fmt.Sprint(m.pkg, m.run, m.flags)
+		if controls[test] == nil {
+			controls[test] = sync.OnceValue(m.control)
 		}
+		control := controls[test]
 		all.Go(func() error {
-			if err := m.caught(); err != nil {
-				fmt.Printf("SURVIVED %-28s %s: %v\n", m.name, m.promise, err)
+			if err := control(); err != nil {
+				report.Printf("BROKEN   %-28s %s: %v", m.name, m.promise, err)
 				failed.Add(1)
-				return nil
+			} else if err := m.caught(); err != nil {
+				report.Printf("SURVIVED %-28s %s: %v", m.name, m.promise, err)
+				failed.Add(1)
+			} else {
+				report.Printf("caught   %-28s %s by %s %s", m.name, m.promise, m.pkg, m.run)
 			}
-			fmt.Printf("caught   %-28s %s by %s %s\n", m.name, m.promise, m.pkg, m.run)
-			passed.Add(1)
 			return nil
 		})
 	}
 	_ = all.Wait()
-	fmt.Printf("%d passed, %d failed\n", passed.Load(), failed.Load())
-	if failed.Load() > 0 || passed.Load() == 0 {
-		os.Exit(1)
-	}
+	report.Printf("%d passed, %d failed", int64(len(selected))-failed.Load(), failed.Load())
+	return failed.Load() == 0 && len(selected) > 0
 }
 
 // searched returns the bugs in package fsm, each once, with TestSmallWorlds as their test.
@@ -87,6 +103,15 @@ func searched(all []mutant) (found []mutant) {
 		}
 	}
 	return found
+}
+
+// control returns an error unless the mutant's test passes without the bug. It has half the time, so that a timeout with the bug shows
+// a hang, not a slow machine.
+func (m *mutant) control() error {
+	if out, err := m.test("", timeout/2); err != nil {
+		return fmt.Errorf("%s fails without the bug: %v\n%s", m.run, err, out)
+	}
+	return nil
 }
 
 // caught runs the mutant's test and returns an error unless the test failed, as
@@ -112,16 +137,10 @@ func (m *mutant) caught() error {
 	switch {
 	case err == nil:
 		return fmt.Errorf("%s passes with the bug", m.run)
-	case strings.Contains(out, "--- FAIL"):
+	case strings.Contains(out, "--- FAIL"), strings.Contains(out, "panic: test timed out"):
 		return nil
-	case !strings.Contains(out, "panic: test timed out"):
-		return fmt.Errorf("the test did not run: %s", out)
 	}
-	// The bug may have made the test hang, or the machine is too slow.
-	if _, err := m.test("", timeout/2); err != nil {
-		return fmt.Errorf("the test timed out, and doesn't pass within %v without the bug", timeout/2)
-	}
-	return nil
+	return fmt.Errorf("the test did not run: %s", out)
 }
 
 // test runs the mutant's test with an overlay, or with none if that is "", and returns the output.
