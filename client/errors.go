@@ -124,7 +124,7 @@ func (e ended) Unwrap() []error { return []error{e.cause, e.err} }
 func gaveUp(ctx context.Context, last, before error) error {
 	why := ended{context.Cause(ctx), ctx.Err()}
 	if cutShort(last, why) {
-		if u := (unheard{}); errors.As(last, &u) && u.inLine {
+		if u := (unheard{}); errors.As(last, &u) && u.queued {
 			before = nil
 		}
 		if last = before; errors.Is(before, context.DeadlineExceeded) || errors.Is(before, os.ErrDeadlineExceeded) {

@@ -190,7 +190,7 @@ func (n *node) wait(ctx context.Context, most time.Duration, f call) (any, error
 		if n.silence() > wellWithin {
 			u.error = errNodeDown // this was no wait in line
 		} else {
-			u.inLine = n.answeredAfter(began)
+			u.queued = n.answeredAfter(began)
 		}
 		err = u
 	}

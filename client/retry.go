@@ -112,7 +112,7 @@ func (c *Client) attempt(ctx context.Context, most time.Duration, send func(ctx 
 // an attempt, or the rest of ctx is short: a lease or a wait must not run out in a pause.
 func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() answer) answer {
 	var strays []*node
-	var before error // of the last try that had its time
+	var lastErr error // error of the last attempt that ctx did not cut short
 	pause := pauseFirst
 	for tries := 1; ; tries++ {
 		a := attempt()
@@ -132,11 +132,11 @@ func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() an
 		}
 		strays = a.strays
 		if ctx.Err() == nil {
-			before = a.err
+			lastErr = a.err
 			c.failure.Store(new(a.err))
 			c.nodes.leave(a.from)
-		} else if before == nil {
-			before = c.outage(a)
+		} else if lastErr == nil {
+			lastErr = c.outage(a)
 		}
 		if tries%c.nodes.count() == 0 {
 			pause = min(pause, 2*step(ctx, try))
@@ -144,7 +144,7 @@ func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() an
 			pause = min(2*pause, pauseLast)
 		}
 		if ctx.Err() != nil {
-			a.err = gaveUp(ctx, a.err, before)
+			a.err = gaveUp(ctx, a.err, lastErr)
 			return a
 		}
 	}
@@ -154,8 +154,8 @@ func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() an
 type unheard struct {
 	error
 	late <-chan result
-	// inLine is true if the command waited in a lock's queue long enough to show that the node is healthy.
-	inLine bool
+	// queued is true if the command waited in a lock's queue long enough to show that the node is healthy.
+	queued bool
 }
 
 func (u unheard) Unwrap() error { return u.error }
