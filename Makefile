@@ -101,18 +101,19 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 # The README's `make test` comes first.
 GATE := test lint+lint-shell+chart bench-test test-long+lint-clients+differential sim+sim-members+mutants process test-run clients recipes race compat fence \
 	vuln-online
-FULL_ONLY := clients-full explore model round-trip server-tls renewals upgrades gray balancer race-sim clients-released compat-moving compat-lists \
-	vet-darwin dashboards console compare packages
-# Only make's command line can select stages, not the environment.
+FULL_ONLY := clients-full explore fuzz model round-trip server-tls renewals upgrades gray balancer race-sim clients-released compat-moving \
+	compat-lists vet-darwin dashboards console compare packages
+# Only make's command line can select stages, or the seed of an earlier day, not the environment.
 STAGES :=
+DATE = $(shell date -u +%F)
 
 .PHONY: ci
 ci: ## the gate, under 35 minutes on two cores with warm caches, which .ci/run calls: STAGES='sim compat'; needs make deps
-	@QUICK=1 KILLS= MAKE='$(MAKE)' tools/gate $(or $(STAGES),$(GATE))
+	@QUICK=1 KILLS= SEED_DATE= MAKE='$(MAKE)' tools/gate $(or $(STAGES),$(GATE))
 
 .PHONY: ci-full
-ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about four hours on two cores: STAGES=; needs make deps FULL=1
-	@QUICK= KILLS=20 MAKE='$(MAKE)' tools/gate $(or $(STAGES),$(subst +, ,$(filter-out clients,$(GATE))) $(FULL_ONLY))
+ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the long tests, about four hours on two cores: STAGES=, DATE=2027-01-04 for the seed of that day; needs make deps FULL=1
+	@QUICK= KILLS=20 SEED_DATE='$(DATE)' MAKE='$(MAKE)' tools/gate $(or $(STAGES),$(subst +, ,$(filter-out clients,$(GATE))) $(FULL_ONLY))
 
 ##@ Linters
 

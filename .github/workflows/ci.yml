@@ -40,6 +40,7 @@ jobs:
         include:
           - { cache: core, stages: test-long sim sim-members explore model round-trip server-tls }
           - { cache: core, stages: mutants }
+          - { cache: core, stages: fuzz }
           - { cache: lint, stages: race race-sim vet-darwin }
           - { cache: nodes, stages: process renewals upgrades gray balancer compare }
           - { cache: nodes, stages: compat compat-moving compat-lists }

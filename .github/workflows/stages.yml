@@ -56,4 +56,8 @@ jobs:
         uses: actions/upload-artifact@v5
         with:
           name: logs of ${{ inputs.gate }} ${{ inputs.stages }}
-          path: tmp/gate
+          path: |
+            tmp/gate
+            tmp/histories
+            **/testdata/fuzz
+            **/testdata/rapid

@@ -2,12 +2,15 @@ package arch
 
 import (
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 func targetsOf(stages string) []string { return strings.Fields(strings.ReplaceAll(stages, "+", " ")) }
@@ -105,5 +108,49 @@ func TestStagesBuildTheirBinary(t *testing.T) {
 		if slices.ContainsFunc(users, func(user string) bool { return strings.Contains(rule, user) }) && !builds.MatchString(rule) {
 			t.Errorf("make %s starts nodes, but doesn't depend on build", target)
 		}
+	}
+}
+
+// TestEachFuzzTargetRuns checks that make fuzz lists each target with its package. go test passes if -fuzz matches nothing.
+func TestEachFuzzTargetRuns(t *testing.T) {
+	var want, got []string
+	for _, s := range repo(t).sources {
+		for _, m := range regexp.MustCompile(`\nfunc (Fuzz\w*)\(`).FindAllStringSubmatch(s.text, -1) {
+			want = append(want, s.pkg+"/"+m[1])
+		}
+	}
+	for _, m := range regexp.MustCompile(`(\S+/Fuzz\w*)=\d+`).FindAllStringSubmatch(repo(t).others["tools/make/core.mk"], -1) {
+		got = append(got, m[1])
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if len(want) == 0 || !slices.Equal(got, want) {
+		t.Errorf("FUZZ in tools/make/core.mk has\n%v, want\n%v", got, want)
+	}
+}
+
+// TestSeedsOfTheGates checks that make ci repeats its seed, that make ci-full has one for each day, and that both print it.
+func TestSeedsOfTheGates(t *testing.T) {
+	dir := t.TempDir() // a gate removes the logs of the last one
+	if err := os.CopyFS(dir+"/tools", os.DirFS("../../tools")); err != nil {
+		t.Fatal(err)
+	}
+	testenv.WriteFile(t, dir, "Makefile", repo(t).others["Makefile"]+"show:\n\t@echo got $$TEST_SEED $$RAPID_SEED\n")
+	seed := func(args ...string) string {
+		cmd := exec.Command("make", append(args, "STAGES=show")...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "MAKEFLAGS=")
+		out, err := cmd.CombinedOutput()
+		m := regexp.MustCompile(`TEST_SEED=(\d+),(?s:.*)got (\d+) (\d+)`).FindStringSubmatch(string(out))
+		if err != nil || m == nil || m[1] != m[2] || m[1] != m[3] {
+			t.Fatalf("make %v: %v\n%s", args, err, out)
+		}
+		return m[1]
+	}
+	gate, night := seed("ci"), seed("ci-full", "DATE=2020-01-01")
+	if seed("ci", "DATE=2020-01-02") != gate || seed("ci-full", "DATE=2020-01-01") != night {
+		t.Error("a repeated gate has another seed")
+	}
+	if night == gate || seed("ci-full") == night {
+		t.Error("make ci-full has no new seed today")
 	}
 }

@@ -11,16 +11,16 @@ test-long: build ## in full, the packages whose tests make test shortens: more s
 	@$(if $(QUICK),$(LESS_GC) $(call tests,$(filter-out ./fsm/%,$(LONG)),-p 3 -run '^($(LONG_TESTS))$$'))
 
 .PHONY: sim
-sim: ## simulation of the whole stack: SEED=1 for one run, RUNS=200 for many, QUICK=1 for 40, IN_FLIGHT=64 for --entries-in-flight of all nodes; needs only Go
+sim: ## simulation of the whole stack: 200 new seeds, SEED=1 for that run, RUNS=5000 for more, QUICK=1 for 40, IN_FLIGHT=64 for --entries-in-flight of all nodes; needs only Go
 	$(LESS_GC) $(call tests,./tests/sim,-timeout 60m -args $(if $(SEED),-seed $(SEED)) $(if $(IN_FLIGHT),-entries-in-flight $(IN_FLIGHT)) -runs $(or $(RUNS),$(if $(SEED),1),$(if $(QUICK),40),200))
 
 .PHONY: sim-members
-sim-members: ## simulation of wiped, replaced, added and removed nodes, restores and recoveries under faults: SEED=1 for one run, RUNS=2000 for many, QUICK=1 for 40; needs only Go
+sim-members: ## simulation of wiped, replaced, added and removed nodes, restores and recoveries under faults: 500 new seeds, SEED=1 for that run, RUNS=2000 for more, QUICK=1 for 40; needs only Go
 	$(LESS_GC) $(call tests,./tests/sim/members,-timeout 120m -args $(if $(SEED),-seed $(SEED)) -runs $(or $(RUNS),$(if $(SEED),1),$(if $(QUICK),40),500))
 
 .PHONY: sweep
-sweep: ## one fault on disks and links of random speeds, in virtual time: 1,000 seeds from SEED=1, or five for each of RUNS; needs only Go
-	$(call tests,./tests/sim,-timeout 60m -run TestSweep -args -seed $(or $(SEED),1) -runs $(or $(RUNS),200))
+sweep: ## one fault on disks and links of random speeds, in virtual time: 1,000 new seeds, or five for each of RUNS, SEED=1 for the first; needs only Go
+	$(call tests,./tests/sim,-timeout 60m -run TestSweep -args $(if $(SEED),-seed $(SEED)) -runs $(or $(RUNS),200))
 
 .PHONY: round-trip
 round-trip: ## random commands of the whole table, on a replica that keeps restarting from its snapshot and on one that doesn't: COMMANDS=1000000
@@ -54,19 +54,20 @@ race-sim: ## some seeds of the simulation under the race detector; needs a C com
 server-tls: ## the tests of package server, with every connection over TLS
 	$(call tests,./server,-timeout 5m -args -over-tls)
 
-# A count, not a time: a fuzzer that is stopped by the clock while it starts an
-# input reports that as a failure.
-FUZZTIME ?= 5000x
+# Each fuzz target, with the inputs that take about a minute on two cores. They are counted, not timed: a fuzzer that the clock stops
+# while it starts an input reports that as a failure.
+FUZZ := fsm/FuzzCommands=275000 fsm/FuzzEntry=1200000 fsm/FuzzSnapshot=600000 fsm/script/FuzzScript=2500000 server/FuzzRESP=110000 \
+	server/replica/wire/FuzzHandshake=2500000 server/replica/wire/FuzzMessages=2200000 server/resp/FuzzRequests=1400000
 
 .PHONY: fuzz
-fuzz: ## every fuzz target for FUZZTIME=5000x inputs, or a time such as 5m
-	@for pkg in $(UNIT); do \
-		for target in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
-			echo "$$pkg $$target"; \
-			$(GOTEST) -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 3x $$pkg; \
-		done; \
+fuzz: ## every fuzz target for about a minute: ONLY=FuzzRESP, FUZZTIME=5000x for a count of inputs, or a time such as 5m
+	$(if $(findstring $(ONLY)=,$(FUZZ)),,$(error there is no fuzz target $(ONLY)))
+	@for entry in $(FUZZ); do \
+		[[ $$entry == *'$(ONLY)='* ]] || continue; \
+		target=$${entry%=*}; echo "$$target"; \
+		$(GOTEST) -run '^$$' -fuzz "^$${target##*/}\$$" -fuzztime $(or $(FUZZTIME),$${entry#*=}x) -fuzzminimizetime 3x "./$${target%/*}"; \
 	done
 
 .PHONY: mutants
-mutants: ## break one promise at a time and see that a test notices: QUICK=1 for one bug for each promise, ONLY=a name; needs only Go
+mutants: ## break one promise at a time and see that a test notices, and passes without the bug: QUICK=1 for one bug for each promise, ONLY=a name; needs only Go
 	$(GO) run ./tests/mutants $(if $(QUICK),-quick) -only "$(ONLY)"
