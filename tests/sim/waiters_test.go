@@ -129,7 +129,7 @@ func TestWaitersUnderFaults(t *testing.T) {
 			v := waitersRun(t, s)
 			taken, waited, unsure, lost = taken+len(v.taken), waited+v.waited, unsure+v.unsure, lost+v.lost
 		})
-	})
+	}, 10278152576564465778)
 	t.Logf("%d were given, %d waits ended with nothing, %d without an answer, %d were lost to those", taken, waited, unsure, lost)
 	if taken < 20*max(1, *runs/4) || waited == 0 {
 		t.Error("too little to show anything")

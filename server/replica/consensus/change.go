@@ -40,15 +40,15 @@ func (r *Raft) RemoveMember(id string) error {
 
 // TransferLeadership hands leadership to a member. While it lasts raft takes no entries.
 func (r *Raft) TransferLeadership(id string) error {
-	return r.running.Load().LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error()
+	return withStop(r, r.running.Load().LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id))).Error()
 }
 
 // shutdownFields has the index of the field ShutdownCh in each type of raft's futures.
 var shutdownFields sync.Map // of []int, by reflect.Type
 
 // withStop makes a future end when the node stops, and returns it. Raft leaves a future without a result if it shuts down
-// between the commit of its entry and the state machine (hashicorp/raft#498). The futures have a channel for that, which
-// raft doesn't set.
+// between the commit of its entry and the state machine (hashicorp/raft#498), or while a transfer is queued. The futures
+// have a channel for that, which raft doesn't set.
 func withStop[F raft.Future](r *Raft, f F) F {
 	v := reflect.ValueOf(f)
 	if v.Kind() != reflect.Pointer {
