@@ -57,12 +57,15 @@ func main() {
 		mutants = searched(mutants)
 	}
 	selected := slices.DeleteFunc(mutants, func(m mutant) bool { return *only != "" && m.name != *only || *quick && !m.quick })
+	if len(selected) == 0 {
+		log.Fatalf("no mutant matches -only %q with -quick=%v", *only, *quick)
+	}
 	if !check(selected, os.Stdout) {
 		os.Exit(1)
 	}
 }
 
-// check reports each mutant to out, and returns true if there are any and all were caught.
+// check reports each mutant to out, and returns true if all were caught.
 func check(selected []mutant, out io.Writer) bool {
 	report := log.New(out, "", 0)
 	controls := map[string]func() error{} // mutants with the same test share its control run
@@ -90,7 +93,7 @@ func check(selected []mutant, out io.Writer) bool {
 	}
 	_ = all.Wait()
 	report.Printf("%d passed, %d failed", int64(len(selected))-failed.Load(), failed.Load())
-	return failed.Load() == 0 && len(selected) > 0
+	return failed.Load() == 0
 }
 
 // searched returns the bugs in package fsm, each once, with TestSmallWorlds as their test.

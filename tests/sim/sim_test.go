@@ -49,7 +49,7 @@ func eachSeed(t *testing.T, count int, run func(t *testing.T, s uint64), kept ..
 		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) {
 			defer func() {
 				if t.Failed() {
-					t.Logf("the same faults again: make sim SEED=%d", s)
+					t.Logf("to repeat: make sim SEED=%d", s)
 				}
 			}()
 			run(t, s)

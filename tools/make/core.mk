@@ -58,12 +58,13 @@ server-tls: ## the tests of package server, with every connection over TLS
 # while it starts an input reports that as a failure.
 FUZZ := fsm/FuzzCommands=275000 fsm/FuzzEntry=1200000 fsm/FuzzSnapshot=600000 fsm/script/FuzzScript=2500000 server/FuzzRESP=110000 \
 	server/replica/wire/FuzzHandshake=2500000 server/replica/wire/FuzzMessages=2200000 server/resp/FuzzRequests=1400000
+FUZZ_ONLY = $(if $(ONLY),/$(ONLY))=
 
 .PHONY: fuzz
 fuzz: ## every fuzz target for about a minute: ONLY=FuzzRESP, FUZZTIME=5000x for a count of inputs, or a time such as 5m
-	$(if $(findstring $(ONLY)=,$(FUZZ)),,$(error there is no fuzz target $(ONLY)))
+	$(if $(findstring $(FUZZ_ONLY),$(FUZZ)),,$(error there is no fuzz target $(ONLY)))
 	@for entry in $(FUZZ); do \
-		[[ $$entry == *'$(ONLY)='* ]] || continue; \
+		[[ $$entry == *'$(FUZZ_ONLY)'* ]] || continue; \
 		target=$${entry%=*}; echo "$$target"; \
 		$(GOTEST) -run '^$$' -fuzz "^$${target##*/}\$$" -fuzztime $(or $(FUZZTIME),$${entry#*=}x) -fuzzminimizetime 3x "./$${target%/*}"; \
 	done

@@ -42,7 +42,7 @@ func run(t *testing.T, s uint64) {
 	defer func() {
 		w.stop()
 		if t.Failed() {
-			t.Logf("the same steps again: make sim-members SEED=%d", s)
+			t.Logf("to repeat: make sim-members SEED=%d", s)
 		}
 	}()
 	w.bootstrap([]int{1, 3, 3, 5}[w.rng.IntN(4)])
