@@ -28,17 +28,17 @@ const readyTimeout = time.Minute
 // Durable has the arguments of a server that fsyncs before each reply. Without them, a server keeps nothing over a restart.
 var Durable = []string{"--appendonly", "yes", "--appendfsync", "always"}
 
-// Reference returns the path of Redis 7.0, whose replies Redfence follows. It calls testenv.Missing if the redis-server on PATH is any
-// other server, so that the result of a test doesn't depend on what is installed.
+// Reference returns the path of Redis 7.0.15, whose replies Redfence follows. It calls testenv.Missing if the redis-server on PATH is any
+// other server, so that no result depends on what is installed. Even earlier releases of 7.0 have other replies.
 func Reference(tb testing.TB) string {
 	tb.Helper()
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
-		testenv.Missing(tb, "redis-server 7.0")
+		testenv.Missing(tb, "redis-server 7.0.15")
 	}
 	version, _ := exec.Command(path, "--version").Output() // a program that doesn't run has no version
-	if found, _, _ := strings.Cut(strings.TrimSpace(string(version)), " sha="); !strings.HasPrefix(found, "Redis server v=7.0.") {
-		testenv.Missing(tb, fmt.Sprintf("redis-server 7.0, not %q", found))
+	if found, _, _ := strings.Cut(strings.TrimSpace(string(version)), " sha="); found != "Redis server v=7.0.15" {
+		testenv.Missing(tb, fmt.Sprintf("redis-server 7.0.15, not %q", found))
 	}
 	return path
 }
