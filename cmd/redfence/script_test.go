@@ -46,9 +46,17 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"redis": redisCmd, "get": getCmd, "higher": higherCmd, "sigterm": sigtermCmd, "askfor": askForCmd, "logged": loggedCmd,
-			"rewrite": rewriteCmd, "servebackup": serveBackupCmd,
+			"rewrite": rewriteCmd, "servebackup": serveBackupCmd, "shorten": shortenCmd,
 		},
 	})
+}
+
+// shortenCmd removes the last five bytes of a file: shorten FILE.
+func shortenCmd(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: shorten file")
+	}
+	ts.Check(os.Truncate(ts.MkAbs(args[0]), int64(len(ts.ReadFile(args[0]))-5)))
 }
 
 // loggedCmd waits until a file contains a text: logged FILE TEXT.
