@@ -140,7 +140,7 @@ func TestSeedsOfTheGates(t *testing.T) {
 		cmd := exec.Command("make", append(args, "STAGES=show")...)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "MAKEFLAGS=")
 		out, err := cmd.CombinedOutput()
-		m := regexp.MustCompile(`TEST_SEED=(\d+),(?s:.*)got (\d+) (\d+)`).FindStringSubmatch(string(out))
+		m := regexp.MustCompile(`TEST_SEED=(\d+) (?s:.*)got (\d+) (\d+)`).FindStringSubmatch(string(out))
 		if err != nil || m == nil || m[1] != m[2] || m[1] != m[3] {
 			t.Fatalf("make %v: %v\n%s", args, err, out)
 		}

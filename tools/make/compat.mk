@@ -1,7 +1,7 @@
 ##@ Compatibility with Redis and lock libraries
 
 .PHONY: differential
-differential: build ## the same commands to Redis and to Redfence: SEED=; needs Redis 7.0, and for newer commands Redis 8 and Valkey 9
+differential: build ## the same commands to Redis and to Redfence: SEED=; needs Redis 7.0.15, and for newer commands Redis 8 and Valkey 9
 	@$(NEEDS) redis
 	$(call tests,./tests/differential,-timeout 20m -v -args $(if $(SEED),-seed $(SEED)),standard-verbose)
 
