@@ -42,6 +42,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 		res.WallGap = s.clock.advance(e.Stamp, term, s.IsEmpty(), s.has(rule.WallStepsBack))
 		s.scans.active = true
 		s.expire()
+		s.streams.expire(s.clock.now)
 		s.serve()
 		s.serveLocks()
 	}
@@ -66,6 +67,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 		}
 	}
 	s.serveLocks()
+	s.streams.evict()
 	s.scans = holderScans{}
 	SetPlaces(s.events, index)
 	setWall(s.events, e.Stamp.Wall)

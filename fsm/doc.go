@@ -42,7 +42,8 @@
 //
 // A record ends with its lease, and so does a session. A release is remembered for a minute of the lease clock, in case its owner
 // retries. Releases, cached replies and scripts are bounded by count and bytes. The details of a client are dropped with its last record,
-// except for a bounded number of recent clients. A removed key leaves only a version in one of 4,096 buckets (promise 10).
+// except for a bounded number of recent clients. A removed key leaves only a hash among those of the last 65,536. The
+// lanes of proxies expire after a minute (promise 10).
 //
 // # Reading order
 //
@@ -55,6 +56,8 @@
 //   - lock.go: the states of a lock; lock_change.go: how it moves from one to another; lock_holds.go: re-entrant locks; lock_ephemeral.go:
 //     locks that end with a connection; session.go: leases over many locks
 //   - producer.go: each batch runs exactly once; run.go and deferral.go: how its commands run, and which are deferred
+//   - stream.go: each command of a proxy runs exactly once; stream_table.go: the lanes, their expiry and their limit
+//   - watch.go: how EXEC notices a change
 //   - seats.go: one name on two kinds of port
 //   - row.go and table.go: the command table, whose rows stand beside their functions, here and in internal/datatype
 //   - keyspace_view.go: the interface through which the commands of Redis's data types reach the keyspace

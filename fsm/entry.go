@@ -39,6 +39,9 @@ type Client = entry.Client
 // Command is one command, or the EXEC of a MULTI. Args[0] is its name in lower case. [entry.Command] has its fields and methods.
 type Command = entry.Command
 
+// Tag is the place of a command in the stream of a proxy. See [entry.Tag].
+type Tag = entry.Tag
+
 // Exec has the queued commands and the watched keys of a MULTI. See [entry.Exec].
 type Exec = entry.Exec
 

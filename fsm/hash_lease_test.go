@@ -168,7 +168,7 @@ func TestWatchNoticesOverdueFields(t *testing.T) {
 	seen := map[uint64]bool{}
 	for _, now := range []int64{99, 100, 200} {
 		s.clock.now = now
-		seen[s.versionOf(d, "k")] = true
+		seen[s.watchVersion(d, "k")] = true
 	}
 	if len(seen) != 3 {
 		t.Errorf("%d versions, want 3", len(seen))

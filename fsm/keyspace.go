@@ -243,36 +243,3 @@ func (s *State) commit() {
 		s.undo = nil
 	}
 }
-
-// removedAt notes the version at which key was removed, in a bucket that many keys share: see versionOf.
-func (s *State) removedAt(d *database, key string) {
-	s.version++
-	s.removed[bucketOf(d, key)] = s.version
-}
-
-// versionOf returns the version that WATCH compares: the record's, or without a record the version at which a key of the same
-// bucket was last removed. It can change without a change of the key, which makes EXEC fail and the client try again; it can't stay
-// the same through one.
-func (s *State) versionOf(d *database, key string) uint64 {
-	if r := s.get(d, key); r != nil {
-		v := r.version<<1 | 1
-		if h := hashIn(r); h != nil {
-			if last := h.LastExpired(s.clock.now); last > 0 { // no entry has removed those fields yet
-				v = mix(v, uint64(last))
-			}
-		}
-		return v
-	}
-	return s.removed[bucketOf(d, key)] << 1
-}
-
-func bucketOf(d *database, key string) uint32 {
-	h := uint32(2166136261) ^ uint32(d.order)*16777619
-	for i := 0; i < len(key); i++ {
-		h = (h ^ uint32(key[i])) * 16777619
-	}
-	return h % WatchBuckets
-}
-
-// mix returns a number that changes when one of two versions changes.
-func mix(a, b uint64) uint64 { return (a ^ b>>32 ^ b<<32) * 0x9E3779B97F4A7C15 }

@@ -70,9 +70,19 @@ const (
 	// BatchBytes is how much a batch gathers; a larger single command is a batch of its own.
 	BatchBytes = 1 << 20
 
-	// WatchBuckets is how many buckets remember when a key was last removed, so
-	// that WATCH notices a key that came and went without one record a name.
-	WatchBuckets = 4096
+	// WatchedRemovals is how many removals of keys are remembered, so that EXEC notices a watched key that came and went. Before
+	// rule.RemovalsListed, each of WatchBuckets buckets remembers the last removal of one of its keys.
+	WatchedRemovals = 1 << 16
+	WatchBuckets    = 4096
+
+	// laneKept is for how many microseconds a lane of a stream outlives its last use, and lanesExpiredMax how many expire in one entry.
+	laneKept        = 60_000_000
+	lanesExpiredMax = 10_000
+	// streamsBytesMax bounds the memory of all lanes that don't wait. A lane counts as laneBytes, and each cached reply as
+	// laneReplyBytes and its encoding. CachedReplyMax bounds the replies of one lane.
+	streamsBytesMax = 64 << 20
+	laneBytes       = 400
+	laneReplyBytes  = 48
 
 	// MatchStepsMax bounds what one text and a glob pattern may cost, KeysStepsMax
 	// what the walks of one command, script or MULTI may, over keys or elements: a

@@ -72,8 +72,9 @@ func (s *State) ReadWithin(cmd *Command, client *Client, at At, steps int) (a An
 // shared until one side changes; like Apply it must have s for itself.
 func (s *State) ReadCopy() *State {
 	out := &State{
-		entry: s.entry, applied: s.applied, clock: s.clock, tokens: s.tokens, version: s.version, memory: s.memory,
-		cluster: s.cluster, removed: slices.Clone(s.removed), clients: clients{busy: s.clients.busy},
+		entry: s.entry, format: s.format, applied: s.applied, clock: s.clock, tokens: s.tokens, version: s.version, memory: s.memory,
+		cluster: s.cluster, removed: removals{count: s.removed.count, buckets: slices.Clone(s.removed.buckets)},
+		clients:   clients{busy: s.clients.busy},
 		deadlines: s.deadlines.Copy(), voters: s.voters, memoryMax: s.memoryMax,
 		sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(), users: s.users,
 	}

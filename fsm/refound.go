@@ -14,7 +14,7 @@ type Refounding struct {
 }
 
 // Refound begins a new cluster with the state of a backup. It keeps keys, locks and their remaining leases, and drops the former
-// members and their blocked commands. An error changes nothing.
+// members, their blocked commands, and the streams of proxies. An error changes nothing.
 func (s *State) Refound(r *Refounding) error {
 	switch {
 	case s.cluster.Cluster == "" || s.applied == 0:
@@ -36,5 +36,6 @@ func (s *State) Refound(r *Refounding) error {
 	s.clock.wall = max(s.clock.wall, r.Wall)
 	// A watcher that resumes from a position of the old cluster sees this gap, and learns that it has missed events.
 	s.applied += RefoundGap
+	s.streams = streams{horizon: s.applied}
 	return nil
 }

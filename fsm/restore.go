@@ -75,6 +75,9 @@ func (sr *snapshotReader) state() (*State, error) {
 	if s.format >= SharedBudgetVersion {
 		s.used = usedBudget{min(sr.uint(), math.MaxInt32), min(sr.uint(), math.MaxInt32), min(sr.uint(), math.MaxInt32)}
 	}
+	if rule.CommandsTagged.In(s.format) {
+		s.readStreams(sr)
+	}
 	sum := sr.sum()
 	if tail := sr.raw(4); sr.err == nil && binary.BigEndian.Uint32([]byte(tail)) != sum {
 		return nil, fmt.Errorf("%w: its checksum does not fit its content", ErrSnapshot)
@@ -99,9 +102,7 @@ func (s *State) readHead(sr *snapshotReader) {
 		m.Removed = sr.uint() == 1
 		s.members[m.Node] = m
 	}
-	for i := range s.removed {
-		s.removed[i] = sr.uint()
-	}
+	s.removed.read(sr)
 }
 
 func (s *State) readProducers(sr *snapshotReader) {

@@ -110,7 +110,7 @@ func (m *machine) expireLate() {
 func (m *machine) inBacklog(n int, format string) {
 	m.state.scans.active = true
 	for i := range n {
-		a := m.state.runCommand(new(call), &Command{Args: strings.Fields(fmt.Sprintf(format, i))}, &Client{}, nil)
+		a := m.state.runCommand(new(call), &Command{Args: strings.Fields(fmt.Sprintf(format, i))}, &Client{}, nil, nil)
 		if m.state.commit(); a.Value.IsError() && !Deferred(&a) {
 			m.tb.Fatal(a.Value.Str)
 		}

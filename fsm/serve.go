@@ -93,6 +93,9 @@ func (s *State) serveOne(w *waiter, key string) {
 // wake ends a wait with its reply, which is cached until the producer has acknowledged it.
 func (s *State) wake(w *waiter, a Answer) {
 	s.unwait(w)
+	if lost := a.Value.IsError() && a.Value.Str == errWaitLost.Str; w.lane != nil && !lost && !IsReserved(&a) {
+		a = s.keepAnswer(w.lane, a)
+	}
 	p := s.producersByID[w.producer]
 	s.woken = append(s.woken, Woken{w.producer, p.node, w.requestID, a})
 	p.cacheWoken(w.requestID, a)

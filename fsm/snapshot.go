@@ -54,15 +54,16 @@ type Snapshot struct {
 	waiters   *btree.Map[uint64, *waiter]
 	ready     []place
 	freed     []place
+	streams   streamsCopy
 }
 
-// Snapshot returns a copy of the state. It takes time for producers and scripts, but not for records: both sides share the trees until one of
-// them changes.
+// Snapshot returns a copy of the state. It takes time for producers, lanes and scripts, but not for records: both sides share the trees
+// until one of them changes.
 func (s *State) Snapshot() *Snapshot {
 	sn := &Snapshot{
 		state: State{
 			applied: s.applied, format: s.format, clock: s.clock, tokens: s.tokens, version: s.version,
-			cluster: s.cluster, removed: slices.Clone(s.removed), users: s.users, used: s.used,
+			cluster: s.cluster, removed: s.removed.copy(), users: s.users, used: s.used,
 			sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(),
 			voters: Membership{s.voters.Index, slices.Clone(s.voters.Voters), slices.Clone(s.voters.Others)},
 		},
@@ -72,6 +73,7 @@ func (s *State) Snapshot() *Snapshot {
 		waiters:  s.waiters.all.Copy(),
 		ready:    slices.Clone(s.waiters.ready),
 		freed:    slices.Clone(s.waiters.freed),
+		streams:  s.streams.copy(),
 	}
 	for _, d := range s.databases {
 		sn.databases = append(sn.databases, d.keys.Copy())
@@ -129,6 +131,9 @@ func (sn *Snapshot) write(sw *snapshotWriter) (int64, error) {
 		sw.uint(sn.state.used.steps)
 		sw.uint(sn.state.used.replied)
 	}
+	if rule.CommandsTagged.In(sn.state.format) {
+		sn.streams.write(sw)
+	}
 	sw.flush()
 	sw.buf = binary.BigEndian.AppendUint32(sw.buf, sw.crc)
 	sw.flush()
@@ -151,9 +156,7 @@ func (sn *Snapshot) writeHead(sw *snapshotWriter) {
 	for i := range sn.members {
 		sw.buf = entry.AppendMember(sw.buf, &sn.members[i])
 	}
-	for _, v := range s.removed {
-		sw.uint(v)
-	}
+	s.removed.write(sw)
 }
 
 func (sn *Snapshot) writeProducers(sw *snapshotWriter) {

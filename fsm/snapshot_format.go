@@ -12,12 +12,13 @@ package fsm
 // # Parts
 //
 //	magic       the 8 bytes "REDFENCE"
-//	versions    three uints: snapshot (4), feature level (13), script engine (1)
+//	versions    three uints: snapshot (4), feature level (14), script engine (1)
 //	head        index of the last entry uint, lease clock int, wall clock int, last fencing token uint, last key version uint,
 //	            cluster id string, number of seats uint
 //	membership  index uint, voters strings, non-voters strings
 //	members     list, by name; each is the body of a RecordMember entry
-//	removals    4,096 uints: for each bucket of keys, the version at which one of its keys was last removed (for WATCH)
+//	removals    for WATCH: their number uint, then 4 bytes, big-endian, for each of removals.recent;
+//	            before level 14, 4,096 uints: for each bucket of keys, the version at which one of its keys was last removed
 //	producers   list of producer, by id
 //	scripts     list of script: EVAL's before loaded ones, then by user, then the least recently used first
 //	sessions    list of session, by id
@@ -28,6 +29,7 @@ package fsm
 //	freed       list of place: the same for locks
 //	users       since level 3: list of user, by name
 //	budget      since level 10: overruns uint, steps uint, replied uint (see usedBudget)
+//	streams     since level 14: horizon uint, list of lane: first those that don't wait, the least recently used first
 //	checksum    CRC-32C (Castagnoli) of all bytes before it; 4 bytes, big-endian
 //
 // # Items
@@ -44,6 +46,10 @@ package fsm
 //	release       database index uint, name string, owner string; since level 4, hold id string; until int
 //	waiter        arrival uint, producer uint, request id uint, database index uint,
 //	              client strings (name, address, library, node, and the user unless it is the default one), command strings
+//	lane          user string, the user's horizon uint, stream uint, the stream's fence uint, lane uint, round uint, attempt uint,
+//	              next uint, lost uint, arrival uint, waits flag, index of its last use uint, lease clock at that use int,
+//	              list of cached reply
+//	cached reply  number uint, grant int, lease clock int, the output of reply.Append as a string
 //	place         database index uint, key string
 //	user          name string, flag (1 if the password in a node's settings is valid for it), rules string (see acl.ParseStored)
 //

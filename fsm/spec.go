@@ -31,6 +31,8 @@ const (
 	MovableKeys  = command.MovableKeys  // First, Last and Step don't describe its keys
 	Script       = command.Script       // runs a script
 	Walks        = command.Walks        // visits the whole keyspace
+	Pins         = command.Pins         // ties a proxy's connection to its node
+	Unrepeatable = command.Unrepeatable // not run in a proxy's second attempt
 )
 
 // Where tells which part of a node executes a command.

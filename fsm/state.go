@@ -26,7 +26,7 @@ type State struct {
 	cluster       BootstrapRecord
 	databases     []*database
 	deadlines     *btree.BTreeG[due]
-	removed       []uint64 // by bucket: see versionOf
+	removed       removals
 	sessions      sessions
 	ephemeral     ephemeral // derived from the records
 	released      released
@@ -38,6 +38,7 @@ type State struct {
 	voters        Membership
 	scripts       scriptcache.Cache
 	waiters       waiters
+	streams       streams
 	users         *acl.Users
 	used          usedBudget
 
@@ -76,7 +77,7 @@ func New() *State {
 	s := &State{
 		entry:         EntryVersion,
 		deadlines:     btree.NewBTreeGOptions(dueBefore, btree.Options{NoLocks: true}),
-		removed:       make([]uint64, WatchBuckets),
+		removed:       removals{buckets: make([]uint64, WatchBuckets)},
 		sessions:      newSessions(),
 		ephemeral:     newEphemeral(),
 		released:      newReleased(),

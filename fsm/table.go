@@ -12,7 +12,7 @@ import (
 func init() {
 	var specs []*Spec
 	for _, r := range slices.Concat(
-		datatypeRows(), deleteRows, moveRows, walkRows, slotRows, memoryRows, unwaitRows, scriptRows, userRows, seatRows, serverRows,
+		datatypeRows(), deleteRows, moveRows, walkRows, slotRows, memoryRows, unwaitRows, streamRows, scriptRows, userRows, seatRows, serverRows,
 		lockRows, acquireRows, ephemeralRows, operatorRows, lockAllRows, sessionRows, lockListRows, lockWaitRows,
 	) {
 		if r.run == nil || r.Has(Blocking) && r.want == nil {

@@ -51,6 +51,8 @@ type waiter struct {
 	timed bool
 	// blockedAt is the index of the name at which State.blocked begins. No effect or charge may depend on it either.
 	blockedAt int
+	// lane is that of a command with a tag, else nil. A snapshot stores the relation with the lane.
+	lane *lane
 }
 
 // want says what a blocking command waits for.
@@ -268,21 +270,41 @@ func newWaiter(spec *row, args []string, client *Client) *waiter {
 	return w
 }
 
-// enqueue adds w to the waiters.
-func (s *State) enqueue(w *waiter) {
-	s.waiters.arrivals++
-	w.arrival, w.since, w.timed = s.waiters.arrivals, s.clock.now, true
+// enqueue adds w to the waiters. in is its lane, or nil. A resent command gets the place that it had.
+func (s *State) enqueue(w *waiter, in *lane) {
+	resent := in != nil && in.arrival != 0
+	if resent {
+		w.arrival = in.arrival
+	} else {
+		s.waiters.arrivals++
+		w.arrival = s.waiters.arrivals
+	}
+	w.since, w.timed = s.clock.now, true
 	s.waiters.add(w)
 	s.producersByID[w.producer].waiting.Set(w.requestID, w)
+	if in != nil {
+		s.streams.beginWait(in, w)
+	}
+	if resent {
+		s.noteQueueChanged(w)
+	}
 }
 
 // unwait takes w out of its queues without serving it.
 func (s *State) unwait(w *waiter) {
 	s.waiters.remove(w)
 	s.producersByID[w.producer].waiting.Delete(w.requestID)
+	if w.lane != nil {
+		s.streams.endWait(w.lane, s.moment())
+	}
+	s.noteQueueChanged(w)
+}
+
+// noteQueueChanged looks at the locks of w again: another waiter may be first now, and want less, such as SHARED or PERMITS.
+func (s *State) noteQueueChanged(w *waiter) {
 	if w.want.kind == lockQueue {
 		for _, name := range w.want.keys {
-			s.noteFreed(w.db, name) // the next in the queue may want less: SHARED or PERMITS
+			s.noteFreed(w.db, name)
 		}
 	}
 }

@@ -24,6 +24,8 @@ const (
 	MovableKeys                    // keys can't be told from First, Last and Step
 	Script                         // runs a script: its cost is not known before
 	Walks                          // visits the whole keyspace: a node runs few of them at once
+	Pins                           // gives its connection a state that a proxy can't take to another node
+	Unrepeatable                   // of the front end, with an effect beyond its connection: a proxy's second attempt doesn't run it
 )
 
 // Where tells which part of a node executes a command.

@@ -10,7 +10,7 @@ import (
 // Version is the newest version of the entry format, which a cluster writes when all of its members
 // read it. This binary reads and writes all versions from VersionMin on. The package comment has the layout.
 const (
-	Version    = 17
+	Version    = 18
 	VersionMin = 3
 	// FloorVersion is the first version whose Bootstrap says where fencing tokens begin.
 	FloorVersion = 6
@@ -24,6 +24,8 @@ const (
 	NonceVersion = 14
 	// SharedBudgetVersion is the first version whose entries have SharesBudget.
 	SharedBudgetVersion = 14
+	// TagVersion is the first version whose commands may have a Tag.
+	TagVersion = 18
 )
 
 // ErrCorrupt is returned for bytes that no encoder of ours made.
@@ -109,18 +111,28 @@ func AppendBatch(b []byte, version byte, x *Batch) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(len(x.Commands)))
 	for i := range x.Commands {
-		b = AppendCommand(b, &x.Commands[i])
+		b = appendCommand(b, version, &x.Commands[i])
 	}
 	return b
 }
 
 // AppendCommand appends one command's encoding to b.
-func AppendCommand(b []byte, c *Command) []byte {
-	b = append(b, c.Space, c.DB, Flag(c.Exec != nil)|Flag(c.RequestID != 0)<<1)
+func AppendCommand(b []byte, c *Command) []byte { return appendCommand(b, Version, c) }
+
+func appendCommand(b []byte, version byte, c *Command) []byte {
+	tagged := c.Tag != nil && version >= TagVersion
+	b = append(b, c.Space, c.DB, Flag(c.Exec != nil)|Flag(c.RequestID != 0)<<1|Flag(tagged)<<2)
 	b = binary.AppendUvarint(b, uint64(c.Client))
 	b = AppendStrings(b, c.Args)
 	if c.RequestID != 0 {
 		b = binary.AppendUvarint(b, c.RequestID)
+	}
+	if tagged {
+		t := c.Tag
+		for _, n := range [...]uint64{t.Stream, t.Fence, t.Lane, t.Round, t.Attempt, t.Since, t.Number} {
+			b = binary.AppendUvarint(b, n)
+		}
+		b = append(b, Flag(t.Resent))
 	}
 	if c.Exec == nil {
 		return b
@@ -364,7 +376,7 @@ func (d *decoder) batch(x *Batch) {
 func (d *decoder) command(c *Command, clients int) {
 	c.Space, c.DB = d.byte(), d.byte()
 	more := d.byte()
-	if more > 3 {
+	if more > 7 || more > 3 && d.version < TagVersion {
 		d.fail()
 	}
 	client := d.uint()
@@ -373,6 +385,9 @@ func (d *decoder) command(c *Command, clients int) {
 		if c.RequestID = d.uint(); c.RequestID == 0 {
 			d.fail()
 		}
+	}
+	if more&4 != 0 {
+		c.Tag = &Tag{d.uint(), d.uint(), d.uint(), d.uint(), d.uint(), d.uint(), d.uint(), d.flag()}
 	}
 	if client >= uint64(clients) || c.DB >= Databases || c.Space > SeatsMax || len(c.Args) == 0 {
 		d.fail()

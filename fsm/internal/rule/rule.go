@@ -3,9 +3,10 @@
 // Entries of older versions keep their effects: while a cluster is upgraded, nodes of an older release apply the same entries, and all
 // replicas must reach the same state. A new command needs a rule, too: older nodes reply that they don't know it.
 //
-// Versions 6 and 10 have no rule, since they only add fields: see entry.FloorVersion and entry.PromotionVersion. Versions 7, 13 and 14
-// also add fields (entry.UserVersion, entry.AgreedVersion, entry.NonceVersion, entry.SharedBudgetVersion). The other versions change the
-// effect of entries, but not their layout. fsm/snapshot_format.go lists the fields that each version adds to snapshots.
+// Versions 6 and 10 have no rule, since they only add fields: see entry.FloorVersion and entry.PromotionVersion. Versions 7, 13, 14
+// and 18 also add fields (entry.UserVersion, entry.AgreedVersion, entry.NonceVersion, entry.SharedBudgetVersion, entry.TagVersion). The
+// other versions change the effect of entries, but not their layout. fsm/snapshot_format.go lists the fields that each version adds to
+// snapshots.
 package rule
 
 // Rule is a change in the effect of entries. Its value is the first version of an entry that has it.
@@ -120,4 +121,9 @@ const (
 
 	// CopiesAdopted: a key of `redfence migrate` passes to its next writer, and the votes of LOCK.INFO have the field "copy".
 	CopiesAdopted Rule = 17
+
+	// CommandsTagged: a command may have an entry.Tag, and runs once however often a proxy sends it. See fsm/stream.go.
+	CommandsTagged Rule = 18
+	// RemovalsListed: the removal of other keys makes no EXEC fail. See fsm/watch.go.
+	RemovalsListed Rule = 18
 )

@@ -73,11 +73,11 @@ func (m *Machine) readSlowly(ctx context.Context, client *fsm.Client, cmd *fsm.C
 	return a, size, share.Reserve(size)
 }
 
-// OnlyReads returns true if Read can answer the commands: none of them writes, and none is a script. version is the newest one of an entry
-// so far. A command that came with a later one isn't sent as a read, since an older leader would take it for a broken message.
+// OnlyReads returns true if Read can answer the commands: none of them writes, is a script or has a tag. version is the newest one of an
+// entry so far. A command that came with a later one isn't sent as a read, since an older leader would take it for a broken message.
 func OnlyReads(cmds []fsm.Command, version byte) bool {
 	for i := range cmds {
-		if cmds[i].Exec != nil || len(cmds[i].Args) == 0 {
+		if cmds[i].Exec != nil || cmds[i].Tag != nil || len(cmds[i].Args) == 0 {
 			return false
 		}
 		spec := fsm.Find(cmds[i].Args[0])
