@@ -27,6 +27,7 @@ type fullBackend interface {
 	clusterMember
 	memoryCounter
 	addressStore
+	positioner
 }
 
 type (
@@ -67,6 +68,9 @@ type (
 		KeptAddresses() []byte
 		KeepAddresses(data []byte)
 	}
+	positioner interface {
+		Position() replica.Position
+	}
 )
 
 // adapt returns b, with the methods of singleNode for each feature that b lacks. ASYNC has no such substitute: without hasAsync,
@@ -88,9 +92,10 @@ func adapt(b Backend) (full fullBackend, hasAsync bool) {
 		clusterMember
 		memoryCounter
 		addressStore
+		positioner
 	}{
 		b, feature[follower](b), async, feature[observer](b), feature[verifier](b), feature[grantReader](b), feature[starter](b),
-		feature[ephemeralHolder](b), feature[clusterMember](b), feature[memoryCounter](b), feature[addressStore](b),
+		feature[ephemeralHolder](b), feature[clusterMember](b), feature[memoryCounter](b), feature[addressStore](b), feature[positioner](b),
 	}, hasAsync
 }
 
@@ -134,6 +139,9 @@ func (singleNode) MemoryByUser() []fsm.UserMemory { return nil }
 
 func (singleNode) KeptAddresses() []byte { return nil }
 func (singleNode) KeepAddresses([]byte)  {}
+
+// Position has no entry version, so that proxies are refused.
+func (singleNode) Position() replica.Position { return replica.Position{} }
 
 var closedChannel = func() chan struct{} {
 	c := make(chan struct{})

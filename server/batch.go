@@ -35,7 +35,7 @@ type batch struct {
 
 // pendingReply is the place of one reply.
 type pendingReply struct {
-	value  reply.Value                  // of the front end, if spec is nil
+	value  reply.Value                  // of the front end, if spec is nil; for _recall, the refusal
 	spec   *fsm.Spec                    // of the command that went to the state machine
 	cmd    int                          // its index in batch.cmds
 	after  func(fsm.Answer) reply.Value // makes the reply from the answer; nil takes the answer's value
@@ -48,6 +48,9 @@ func (c *connection) addReply(v reply.Value) {
 	silent := c.replyMode.isSilent()
 	if v.IsError() {
 		c.noteError(v)
+		if c.relay.inRound {
+			c.noteRefusal(v)
+		}
 	}
 	if len(c.batch.replies) > 0 {
 		c.batch.replies = append(c.batch.replies, pendingReply{value: v, silent: silent})
@@ -65,6 +68,7 @@ func (c *connection) addReply(v reply.Value) {
 // addToBatch appends a command to the batch. It flushes the batch first if it would become
 // larger than BatchBytesMax.
 func (c *connection) addToBatch(spec *fsm.Spec, cmd fsm.Command, after func(fsm.Answer) reply.Value) {
+	cmd.Tag = c.relay.tag()
 	size := cmd.Size()
 	if len(c.batch.cmds) > 0 && c.batch.size+size > BatchBytesMax {
 		c.flushBatch()
@@ -150,13 +154,19 @@ func (c *connection) writeReplies(replies []pendingReply, unanswered int, answer
 
 // replyTo returns the reply to a command of the state machine, given the answers from its own on.
 func (c *connection) replyTo(r *pendingReply, answers []fsm.Answer, err error) reply.Value {
-	if err != nil {
-		return errs.For(err)
+	got, answered := fsm.Answer{Value: errs.Internal}, err == nil && len(answers) > 0
+	if answered {
+		got = answers[0]
+	} else if err != nil {
+		got.Value = errs.For(err)
 	}
-	if len(answers) == 0 {
-		return errs.Internal
+	final := true
+	if c.relay.inRound {
+		got.Value, final = c.unseal(r, got.Value)
 	}
-	got := answers[0]
+	if !answered || !final {
+		return got.Value
+	}
 	c.server.stats.KeyHits.Add(int64(got.Hits))
 	c.server.stats.KeyMisses.Add(int64(got.Misses))
 	if c.server.clock.LeaseMayHaveEnded(got.Grant, c.batch.readAt) {
@@ -185,7 +195,8 @@ func (c *connection) releaseReplies() {
 // sendBatch sends commands of the batch to the state machine. It returns the answers to the
 // first of them, as many as there is memory for.
 func (c *connection) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err error) {
-	if c.closing.Dropped() && c.mustLeave() { // the rest of a pipeline doesn't wait for a leader again
+	// The rest of a pipeline doesn't wait for a leader again, and the rest of a round doesn't overtake what the proxy will resend.
+	if c.closing.Dropped() && (c.relay.inRound || c.mustLeave()) {
 		return nil, replica.ErrNoLeader
 	}
 	c.waits.SetBusy(true)
@@ -196,7 +207,7 @@ func (c *connection) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err er
 	if !c.batch.mayWait {
 		return c.server.backend.DoSome(c.server.ctx, c.client, cmds, c.replyMemory)
 	}
-	c.batch.sentAt = time.Now()
+	c.batch.sentAt = time.Now().Add(-c.relay.age())
 	answers, c.batch.waiting, err = c.server.backend.Block(c.server.ctx, c.client, cmds, c.replyMemory, c.wakeWait)
 	return answers, err
 }

@@ -188,7 +188,7 @@ func (c *connection) endWait(w replica.Waiting, v reply.Value) fsm.Answer {
 // log that starts the lease. The time until the reply counts from here on.
 func (c *connection) takeReservation(cmd *fsm.Command) fsm.Answer {
 	sent := c.server.clock.Elapsed()
-	a := c.sendOne(fsm.Command{Space: cmd.Space, DB: cmd.DB, Args: fsm.TakeArgs(cmd.Args)})
+	a := c.sendOne(fsm.Command{Space: cmd.Space, DB: cmd.DB, Args: fsm.TakeArgs(cmd.Args), Tag: cmd.Tag})
 	if c.server.clock.LeaseMayHaveEnded(a.Grant, sent) {
 		c.server.stats.LateGrants.Add(1)
 		return fsm.Answer{Value: errs.LeaseEnded}

@@ -10,7 +10,7 @@ func serverInfo(c *connection, args []string) reply.Value {
 		return stats.SentinelInfo(c.sentinelView(), c.server.masters.names(), portOf(c.localAddr))
 	}
 	return c.server.reporter.Info(stats.View{
-		Space: c.space, Port: portOf(c.localAddr), Mode: c.serverMode(), Cluster: c.answersCluster(),
+		Space: c.space, Proxied: c.proxied, Port: portOf(c.localAddr), Mode: c.serverMode(), Cluster: c.answersCluster(),
 		Replication: c.replication, ClientAddress: c.clientAddress, AwaitWrites: c.awaitOwnWrites,
 	}, args)
 }

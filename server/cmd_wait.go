@@ -84,7 +84,7 @@ func (c *connection) awaitCopies(args []string, wanted int64, timeout time.Durat
 		ctx, done := context.WithCancel(c.server.ctx)
 		defer done()
 		go c.wakeOften(ctx)
-		if a := c.awaitAnswer(&w, args, time.Now().Add(timeout)); a.Value.IsError() {
+		if a := c.awaitAnswer(&w, args, time.Now().Add(timeout-c.relay.age())); a.Value.IsError() {
 			return a.Value
 		}
 	}

@@ -43,6 +43,7 @@ type connection struct {
 	cache         clientCache
 	tx            transaction
 	batch         batch
+	relay         relayState
 	replyMode     replyMode
 	replyMemory   *memory.Share // memory of the replies that are not written yet
 	reserved      int           // bytes that the node keeps for the connection
@@ -52,12 +53,13 @@ type connection struct {
 	pushed        bool          // replies to the current requests were pushed
 }
 
-// origin says who has connected to which port. It never changes.
+// origin says who has connected to which port. Only RELAY HELLO changes it, under the connection's lock: see greetProxy.
 type origin struct {
 	id                        int64
 	addr, localAddr           string
 	space                     uint8
 	tls, sentinel, unixSocket bool
+	proxied                   bool
 	connectedAt               time.Time
 }
 
@@ -69,10 +71,14 @@ func (m replyMode) isSilent() bool { return m.off || m.skipThis }
 // Close is the only way in which a connection ends. It may be called more than once; the log and the metric show the first reason.
 func (c *connection) Close(why *closing.Reason, mode closing.Mode) {
 	c.closing.Set(why, mode)
-	switch mode {
-	case closing.AfterPipeline:
+	switch {
+	case mode == closing.AfterPipeline:
 		c.conn.Interrupt()
-	case closing.Now:
+	case mode == closing.Now && c.relay.framed.Load() && endsClient(why): // the proxy needs the End frame, or it would reconnect
+		c.closing.Set(why, closing.AfterCommand)
+		c.conn.Interrupt()
+		time.AfterFunc(FarewellTime, c.conn.Close)
+	case mode == closing.Now:
 		c.conn.Close()
 		c.wakeWait()
 	}

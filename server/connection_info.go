@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -36,6 +37,9 @@ func (c *connection) updateClient() {
 	if c.libName == "" || c.libVersion == "" {
 		library = c.libName + c.libVersion
 	}
+	if c.proxied { // the address is the proxy's
+		library = strings.TrimSpace(library + " (proxy)")
+	}
 	user := c.user
 	if user == acl.Default {
 		user = ""
@@ -57,7 +61,7 @@ func (c *connection) getsEvents() bool {
 // clientListLine returns the connection's line in CLIENT LIST and CLIENT INFO.
 func (c *connection) clientListLine() string {
 	c.mu.Lock()
-	s, waits := c.connectionInfo, c.waiting.active
+	s, waits, proxied := c.connectionInfo, c.waiting.active, c.proxied
 	c.mu.Unlock()
 	channels, patterns, shards := c.subs.Counts()
 	flags := ""
@@ -65,7 +69,7 @@ func (c *connection) clientListLine() string {
 		set    bool
 		letter string
 	}{
-		{c.subs.Active(), "P"}, {waits, "b"}, {s.queued >= 0, "x"}, {s.tracking, "t"}, {s.noEvict, "e"}, {s.noTouch, "T"},
+		{c.subs.Active(), "P"}, {waits, "b"}, {s.queued >= 0, "x"}, {s.tracking, "t"}, {s.noEvict, "e"}, {s.noTouch, "T"}, {proxied, "y"},
 	} {
 		if f.set {
 			flags += f.letter

@@ -30,6 +30,7 @@ func (c *connection) processCommand(req *resp.Request) {
 		return
 	}
 	c.lastCommand.Store(spec)
+	c.relay.spec = spec
 	c.noteGreeting(spec, args)
 	if v, refused := c.checkState(spec, args); refused {
 		c.rejectCommand(spec, v)
@@ -138,9 +139,14 @@ func (c *connection) rejectCommand(spec *fsm.Spec, v reply.Value) {
 	if spec != nil {
 		c.server.stats.Of(spec).Rejected.Add(1)
 	}
-	if spec != nil && spec.Name == "exec" {
+	if c.relay.inRound && isUnserved(v) {
+		c.leaveToProxy()
+	}
+	if tx := c.tx; spec != nil && spec.Name == "exec" {
 		c.leaveTransaction()
-		v = reply.Err("EXECABORT Transaction discarded because of: " + strings.TrimPrefix(v.Str, "ERR "))
+		v = c.refuseExec(&tx, reply.Err("EXECABORT Transaction discarded because of: "+strings.TrimPrefix(v.Str, "ERR ")))
+	} else if spec != nil && spec.Where == fsm.Machine && !tx.open {
+		v = c.refuse(v, nil)
 	}
 	c.addReply(v)
 }

@@ -21,7 +21,7 @@
 //	resp.Conn -> connection.processCommand -> batch -> Backend.DoSome -> resp.Conn
 //
 // Read serve.go first, then dispatch.go (a command), batch.go (a pipeline), blocking.go (a wait) and transaction.go (MULTI). handlers.go
-// lists the commands that never reach the state machine. Every connection ends through connection.Close, and drivers.go and roles.go have
+// lists the commands that never reach the state machine, and relay.go serves proxies. Every connection ends through connection.Close, and drivers.go and roles.go have
 // the workarounds for single drivers. State that connections share belongs to the packages under internal, which New puts together.
 //
 // # Internal packages
@@ -35,12 +35,10 @@
 //	waits      asynchronous waits for locks, their notices, and each user's limit
 //	incident   overruns, contention and the lock history
 //	stats      counters, the slow log, INFO and metrics
-//	web        HTTP routes and their connection limit
 //	catalog    the table of COMMAND
 //	errs       error replies
 //	closing    the reasons to close a connection
 //	clock      the clock that detects late grants
-//	ratelog    the rate limit of warnings
 //
 // Pipelines, transactions, blocking and client tracking stay in this package. Each flushes the same batch and changes the order of its
 // replies, so an interface between them would expose most of a connection. So would one for CLIENT, CONFIG or the driver workarounds.

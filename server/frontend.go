@@ -34,7 +34,7 @@ type frontEndCommand struct {
 
 // processFrontEnd executes a command of the front end and replies.
 func (c *connection) processFrontEnd(spec *fsm.Spec, args []string) {
-	cmd, stat := frontEnd[spec.Name], c.server.stats.Of(spec)
+	cmd, stat := c.handlerOf(spec), c.server.stats.Of(spec)
 	start := time.Now()
 	v := c.callHandler(cmd, args)
 	took := time.Since(start)

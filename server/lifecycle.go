@@ -10,9 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redfence/redfence/internal/ratelog"
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/internal/uptime"
+	"github.com/redfence/redfence/internal/web"
 	"github.com/redfence/redfence/server/audit"
+	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/internal/admission"
 	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/clock"
@@ -20,9 +23,7 @@ import (
 	"github.com/redfence/redfence/server/internal/ephemeral"
 	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/internal/notify"
-	"github.com/redfence/redfence/server/internal/ratelog"
 	"github.com/redfence/redfence/server/internal/stats"
-	"github.com/redfence/redfence/server/internal/web"
 	"github.com/redfence/redfence/server/lobby"
 	"github.com/redfence/redfence/server/topology"
 )
@@ -71,9 +72,10 @@ func New(backend Backend, cfg Config) (*Server, error) {
 		Notifier: s.notifier, Connections: s.conns.size, Subscribers: func() int { return len(s.conns.matching(isSubscriber)) }, Ready: s.ready,
 	})
 	s.reporter.Registry.MustRegister(incident.Collector{Recorder: cfg.Incidents, Queues: node.EachLockQueue})
+	s.console = newConsole(s)
 	s.web = web.Endpoints{
-		Ready: s.ready, IsFull: s.admission.IsFull, Registry: s.reporter.Registry, Console: newConsole(s), Profiles: cfg.Profiles,
-		Lobby: lobby.New(HTTPConnectionsMax), Log: s.log,
+		Ready: s.ready, IsFull: s.admission.IsFull, Registry: s.reporter.Registry, Console: s.console, Pages: console.Paths(),
+		Profiles: cfg.Profiles, Lobby: lobby.New(HTTPConnectionsMax), Log: s.log,
 	}
 	return s, nil
 }

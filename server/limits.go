@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/web"
 	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/internal/admission"
 	"github.com/redfence/redfence/server/internal/auth"
@@ -12,7 +13,6 @@ import (
 	"github.com/redfence/redfence/server/internal/ephemeral"
 	"github.com/redfence/redfence/server/internal/notify"
 	"github.com/redfence/redfence/server/internal/stats"
-	"github.com/redfence/redfence/server/internal/web"
 )
 
 // Limits of the front end. None of them decides what a log entry does: the limits of the state

@@ -34,6 +34,7 @@ func (c *connection) logIn(name, password string) reply.Value {
 		return v
 	}
 	c.login.credential, c.login.provisional = cr, provisional
+	c.keepPassword(name, password)
 	c.become(u)
 	return reply.OK
 }
@@ -41,7 +42,7 @@ func (c *connection) logIn(name, password string) reply.Value {
 // logInWithoutPassword makes the connection that of its certificate's user, or of the default user, or of none.
 func (c *connection) logInWithoutPassword() {
 	c.login.credential = auth.Credential{Certificate: c.conn.Certificate()}
-	c.login.provisional = !c.server.auth.HasCurrentUsers()
+	c.login.provisional, c.relay.login = !c.server.auth.HasCurrentUsers(), password{}
 	c.applyCredential()
 }
 

@@ -20,7 +20,7 @@ func (s *Server) Surveyed(question string) string {
 	case console.MembersQuery:
 		return s.tellMembers()
 	case console.DiskQuery:
-		return s.web.Console.TellDisk()
+		return s.console.TellDisk()
 	case topology.Query:
 		return s.directory.Answer()
 	case stats.ConnectionsQuery:

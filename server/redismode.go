@@ -26,11 +26,11 @@ func RedisModes() []string {
 	return []string{RedisModeAuto, RedisModeStandalone, RedisModeReplicated, RedisModeCluster}
 }
 
-// redisMode returns the mode of the connection. A seat is a master of its own. The client of a unix socket has only this node, and
-// would refuse to write to a replica.
+// redisMode returns the mode of the connection. A seat is a master of its own. The client of a unix socket or of a proxy has one
+// address, and would refuse to write to a replica.
 func (c *connection) redisMode() string {
 	mode := c.server.cfg.RedisMode
-	if c.space != fsm.SharedSpace || c.unixSocket && mode != RedisModeAuto {
+	if c.space != fsm.SharedSpace || c.proxied || c.unixSocket && mode != RedisModeAuto {
 		return RedisModeStandalone
 	}
 	return mode

@@ -16,14 +16,17 @@ import (
 //
 // An unready follower does the same, but only once a command has failed there: with a slow disk it may still serve its holders.
 
-// hasOtherNodes reports whether the client can go to another node. A seat is one master of several, and a unix socket has one node.
+// hasOtherNodes reports whether the client can go to another node. A seat is one master of several, a unix socket has one node, and a
+// proxy hides the nodes.
 func (c *connection) hasOtherNodes() bool {
-	return c.space == fsm.SharedSpace && !c.sentinel && !c.unixSocket
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.space == fsm.SharedSpace && !c.sentinel && !c.unixSocket && !c.proxied
 }
 
-// mustLeave reports whether the client should go to another node now.
+// mustLeave reports whether the client should go to another node now. A pinned client of a proxy gets there by reconnecting.
 func (c *connection) mustLeave() bool {
-	return c.hasOtherNodes() && (c.server.directory.HasLostQuorum() || c.server.isFailing())
+	return (c.hasOtherNodes() || c.relay.pinned.Load()) && (c.server.directory.HasLostQuorum() || c.server.isFailing())
 }
 
 // isFailing reports whether a command has failed on this node as an unready follower, and it still is one.

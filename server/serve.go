@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
@@ -114,7 +115,7 @@ func (c *connection) processRequests(reqs []resp.Request) {
 			break
 		}
 		c.moreRequests = i+1 < len(reqs)
-		c.processCommand(&reqs[i])
+		c.processRequest(&reqs[i])
 	}
 	c.flushBatch()
 	c.flushReplies()
@@ -148,10 +149,11 @@ func (c *connection) readFailed(err error) {
 func (c *connection) release() {
 	s := c.server
 	if r := recover(); r != nil {
-		c.Close(closing.Panic, closing.AfterCommand)
+		c.endWith(closing.Panic, fsm.ErrUnknownOutcome)
 		s.log.Error("closed a client connection after a panic; please report this bug", "client", c.addr, "panic", r, "stack", string(debug.Stack()))
 	}
 	s.stats.Closed[c.closing.Reason()].Add(1)
+	c.writeEnd()
 	s.log.Debug("closed client connection", "client", c.addr, "user", c.user, "reason", c.closing.Reason().Label)
 	c.waits.Clear()
 	c.endEphemeral()

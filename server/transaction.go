@@ -98,7 +98,8 @@ func watch(c *connection, args []string) reply.Value {
 		return errs.WatchInMulti
 	}
 	v := c.watchKeys(args)
-	c.tx.watchFailed = c.tx.watchFailed || v.IsError()
+	// The reads behind a resent WATCH may get cached replies, which are older than its versions.
+	c.tx.watchFailed = c.tx.watchFailed || v.IsError() || c.relay.mayHaveRun()
 	return v
 }
 
@@ -148,9 +149,9 @@ func exec(c *connection, _ []string) reply.Value {
 	c.leaveTransaction()
 	switch {
 	case tx.broken:
-		return errs.ExecAbort
+		return c.refuseExec(&tx, errs.ExecAbort)
 	case tx.watchFailed:
-		return reply.NullArray // as if a watched key had changed
+		return c.refuseExec(&tx, reply.NullArray) // as if a watched key had changed
 	}
 	e := &fsm.Exec{}
 	for k, version := range tx.watched {
@@ -220,7 +221,7 @@ func (c *connection) mergeExec(queue []queuedCommand, fromMachine []reply.Value)
 		switch {
 		case q.spec.Where != fsm.Machine:
 			if v = c.checkPermission(q.spec, q.args); !v.IsError() { // the right may be gone since the command was queued
-				v = c.callHandlerInExec(frontEnd[q.spec.Name], q.args, &size)
+				v = c.callHandlerInExec(c.handlerOf(q.spec), q.args, &size)
 			}
 			if c.conn.Protocol() != protocol {
 				for ; encoded < len(values); encoded++ {

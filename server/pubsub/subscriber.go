@@ -33,6 +33,9 @@ func (b *Broker) NewSubscriber(conn *resp.Conn, space uint8) *Subscriber {
 	return &Subscriber{broker: b, conn: conn, space: space}
 }
 
+// SetSpace changes the keyspace of the subscriber. It must be called before the first subscription.
+func (s *Subscriber) SetSpace(space uint8) { s.space = space }
+
 // SetUser limits the events of locks to those whose keys a user may read. user returns the connection's user with the rules in force, nil
 // if it was deleted. It is called from any goroutine, under the broker's lock. SetUser must be called before the first subscription.
 func (s *Subscriber) SetUser(user func() *acl.User) { s.user = user }

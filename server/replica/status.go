@@ -144,6 +144,20 @@ func (n *Node) Status() Status {
 	return s
 }
 
+// Position says how far a node has applied the log of which cluster.
+type Position struct {
+	Cluster      string
+	Seats        uint8
+	Applied      uint64
+	EntryVersion byte // the newest so far
+}
+
+// Position returns the node's position. Unlike Status it doesn't wait while an entry is applied.
+func (n *Node) Position() Position {
+	id := n.self.Get()
+	return Position{id.Cluster, id.Seats, n.state.Applied(), n.state.EntryVersion()}
+}
+
 // MemoryByUser returns the memory of each user that has any, as far as the node has applied the log.
 func (n *Node) MemoryByUser() (all []fsm.UserMemory) {
 	n.state.View(func(m *fsm.State) { all = m.MemoryByUser() })

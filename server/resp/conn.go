@@ -118,6 +118,16 @@ func (c *Conn) Write(v reply.Value) {
 	}
 }
 
+// WriteRaw is Write for bytes that are already encoded. It doesn't keep b.
+func (c *Conn) WriteRaw(b []byte) {
+	for len(b) > 0 {
+		n := min(len(b), writeChunk)
+		if c.encoder.buf, b = append(c.encoder.buf, b[:n]...), b[n:]; c.encoder.full() {
+			c.encoder.write(true)
+		}
+	}
+}
+
 // Flush writes the replies to the client, and waits until it has taken them.
 func (c *Conn) Flush() error { return c.encoder.flush() }
 

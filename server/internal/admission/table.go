@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redfence/redfence/server/internal/ratelog"
+	"github.com/redfence/redfence/internal/ratelog"
 )
 
 const (

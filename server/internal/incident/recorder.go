@@ -11,7 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/model"
-	"github.com/redfence/redfence/server/internal/ratelog"
+	"github.com/redfence/redfence/internal/ratelog"
 )
 
 // Config configures a Recorder.

@@ -55,6 +55,7 @@ type View struct {
 	Space         uint8
 	Port, Mode    string
 	Cluster       bool
+	Proxied       bool
 	Replication   func() topology.Replication
 	ClientAddress func(*replica.MemberStatus) string
 	AwaitWrites   func() // waits until the node has applied the connection's writes
@@ -106,7 +107,11 @@ func infoServer(b *infoText) {
 	b.number("arch_bits", strconv.IntSize)
 	b.text("go_version", strings.TrimPrefix(runtime.Version(), "go"))
 	b.number("process_id", int64(os.Getpid()))
-	b.text("run_id", topology.NodeID(b.status.Cluster, b.status.Node, b.view.Space))
+	node := b.status.Node
+	if b.view.Proxied { // a move is no restart
+		node = ""
+	}
+	b.text("run_id", topology.NodeID(b.status.Cluster, node, b.view.Space))
 	b.text("tcp_port", b.view.Port)
 	b.number("server_time_usec", time.Now().UnixMicro())
 	b.number("uptime_in_seconds", int64(up.Seconds()))

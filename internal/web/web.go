@@ -1,4 +1,4 @@
-// Package web serves the HTTP endpoints of a node: health checks, metrics, profiles and the console.
+// Package web serves the HTTP endpoints of a node or a proxy: health checks, metrics, profiles and the console.
 package web
 
 import (
@@ -14,8 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/redfence/redfence/server/console"
-	"github.com/redfence/redfence/server/internal/ratelog"
+	"github.com/redfence/redfence/internal/ratelog"
 	"github.com/redfence/redfence/server/lobby"
 )
 
@@ -26,12 +25,13 @@ const (
 	IdleTimeout  = 20 * time.Second
 )
 
-// Endpoints has what the routes serve. All fields are required and must not change.
+// Endpoints has what the routes serve. All fields but the console's are required, and none may change.
 type Endpoints struct {
 	Ready    func(context.Context) error
 	IsFull   func() bool // maxclients is reached
 	Registry *prometheus.Registry
-	Console  *console.Console
+	Console  http.Handler
+	Pages    []string // the paths of Console
 	Profiles bool
 	Lobby    *lobby.Lobby // bounds the connections of all listeners
 	Log      ratelog.Logger
@@ -54,13 +54,15 @@ func (e *Endpoints) Handler() http.Handler {
 		writeText(w, http.StatusOK, "ready")
 	})
 	mux.Handle("GET /metrics", promhttp.HandlerFor(e.Registry, promhttp.HandlerOpts{Registry: e.Registry}))
-	for _, path := range console.Paths() {
+	for _, path := range e.Pages {
 		if path == "/" {
 			path = "/{$}"
 		}
 		mux.Handle("GET "+path, e.Console)
 	}
-	mux.Handle("POST /{$}", http.NewCrossOriginProtection().Handler(e.Console))
+	if e.Console != nil {
+		mux.Handle("POST /{$}", http.NewCrossOriginProtection().Handler(e.Console))
+	}
 	if e.Profiles {
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)

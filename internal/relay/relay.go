@@ -1,0 +1,120 @@
+// Package relay is the protocol between `redfence proxy` and the shared port of a node. Both sides import it.
+//
+// The proxy passes on its clients' commands in RESP, and puts requests with the name RELAY between them. These describe the connection and
+// have no effect on data, so they are not in the command table and need no login. Each command of a client passes all checks of the node.
+//
+//	RELAY READY [MEMBERS]                   a probe: the node answers with a Ready frame
+//	RELAY HELLO cluster seat seats state    the first request of a client's connection; state is the last State frame, or empty
+//	RELAY ROUND round                       precedes the commands of a Round; the node follows their replies with a Done frame
+//	RELAY REFUSE error                      stands for a command that the proxy has refused: the node replies with the error
+//	RELAY PIN                               ends rounds and frames: from now on the connection is like a direct one
+//
+// The node writes frames between replies: "@", the kind, the length of the payload in decimal, CRLF, and the payload. A reply counts only
+// with the Done or End frame behind it. A node that can't serve a round closes the connection without one, and the proxy sends the round
+// again. So the proxy never interprets the text of a reply.
+//
+// Both sides ignore unknown kinds of frames, and fields behind those that they know. That is how the protocol can grow.
+package relay
+
+import (
+	"encoding/binary"
+	"strconv"
+
+	"github.com/redfence/redfence/fsm"
+)
+
+// Name is the name of the proxy's requests. Only this spelling counts.
+const Name = "RELAY"
+
+// The second word of a request.
+const (
+	Probe  = "READY"
+	Hello  = "HELLO"
+	Begin  = "ROUND"
+	Refuse = "REFUSE"
+	Pin    = "PIN"
+)
+
+// Mark is the first byte of a frame. No RESP value begins with it.
+const Mark = '@'
+
+// The kinds of frames.
+const (
+	// Ready has a Report as JSON.
+	Ready = 'R'
+	// Members has the addresses of all members' shared ports, separated by spaces. Only a connection that has logged in gets it.
+	Members = 'M'
+	// State has the connection's login and settings, whenever a round has changed them. Only nodes read it.
+	State = 'S'
+	// Done ends a round. While a MULTI is open, it has the number of requests since then, which another node would need again.
+	Done = 'D'
+	// End closes the client's connection, after the replies before it. If it has an error, that replaces those replies.
+	End = 'E'
+)
+
+// AppendFrame appends a frame to b.
+func AppendFrame(b []byte, kind byte, payload string) []byte {
+	b = strconv.AppendInt(append(b, Mark, kind), int64(len(payload)), 10)
+	return append(append(b, '\r', '\n'), payload...)
+}
+
+// Report is the answer to a probe.
+type Report struct {
+	Node    string `json:"node"`
+	Cluster string `json:"cluster"`
+	Index   uint64 `json:"index"` // of a committed entry
+	Seats   int    `json:"seats"`
+	Unready string `json:"unready,omitempty"` // why the node can't serve a proxy
+}
+
+// NotUpgraded is why a node of an older release, or of a cluster that has one, can't serve a proxy.
+const NotUpgraded = "the cluster is not fully upgraded: upgrade the nodes to 0.7.0 or later"
+
+// Round describes the commands that a client has sent together.
+type Round struct {
+	Tag      fsm.Tag // without a Number
+	Commands uint64
+	// Tagged is how many of the first commands get a tag. The rest only read, so they may run again and can skip the log.
+	Tagged uint64
+	// Age is the milliseconds since the first attempt. The timeout of a wait counts from then.
+	Age uint64
+	// Discover asks for a Members frame.
+	Discover bool
+}
+
+func (r *Round) numbers() []*uint64 {
+	t := &r.Tag
+	return []*uint64{&t.Stream, &t.Fence, &t.Lane, &t.Round, &t.Attempt, &t.Since, &r.Commands, &r.Tagged, &r.Age}
+}
+
+// Encode returns a byte with the flags Resent (1) and Discover (2), and then the numbers as varints.
+func (r *Round) Encode() string {
+	b := make([]byte, 1, 64)
+	if r.Tag.Resent {
+		b[0] |= 1
+	}
+	if r.Discover {
+		b[0] |= 2
+	}
+	for _, n := range r.numbers() {
+		b = binary.AppendUvarint(b, *n)
+	}
+	return string(b)
+}
+
+// Decode reads the output of Encode, and reports whether it was complete.
+func (r *Round) Decode(s string) bool {
+	if s == "" {
+		return false
+	}
+	*r = Round{Tag: fsm.Tag{Resent: s[0]&1 != 0}, Discover: s[0]&2 != 0}
+	b := []byte(s[1:])
+	for _, n := range r.numbers() {
+		value, size := binary.Uvarint(b)
+		if size <= 0 {
+			return false
+		}
+		*n, b = value, b[size:]
+	}
+	return true
+}
