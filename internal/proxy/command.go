@@ -1,0 +1,89 @@
+package proxy
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/server/resp"
+)
+
+// traits are what the proxy must know of a command, or of any command of a round. They come from the command table.
+type traits uint8
+
+const (
+	writes  traits = 1 << iota // it must not run twice
+	waits                      // it may block, so it is a round of its own
+	slow                       // its silence says nothing about the node
+	sets                       // it may change the state of the connection
+	pins                       // from here on the connection stays with its node
+	binding                    // it takes a lock or opens a session that ends with the connection
+)
+
+// classify returns the traits of a request. It replaces one that the node must not get by its refusal.
+func classify(req *resp.Request) traits {
+	if req.Refusal == "" && req.Args[0] == relay.Name {
+		req.Refusal = fsm.UnknownCommand(req.Args).Str
+	}
+	if req.Refusal != "" {
+		req.Args = []string{relay.Name, relay.Refuse, req.Refusal}
+		return 0
+	}
+	spec, _ := fsm.Resolve(req.Args)
+	switch {
+	case spec == nil: // a newer node may know it
+		return writes
+	case spec.Where == fsm.Machine:
+		return classifyData(spec, req.Args)
+	case spec.Has(fsm.Pins) && !(spec.Name == "client|tracking" && tracksNothingYet(req.Args[2:])):
+		return pins
+	case spec.Name == "exec":
+		return writes | sets
+	case spec.Name == "wait" || spec.Name == "waitaof":
+		return waits | slow
+	case spec.Has(fsm.Admin):
+		return slow | sets
+	case spec.Name == "ping":
+		return 0
+	}
+	return sets
+}
+
+// classifyData returns the traits of a command of the state machine.
+func classifyData(spec *fsm.Spec, args []string) (t traits) {
+	if !spec.Has(fsm.Read) || spec.Has(fsm.Write) || spec.Has(fsm.Script) {
+		t = writes
+	}
+	if fsm.MayWait(spec, args) {
+		t |= waits | slow
+	}
+	if spec.Group == "lock" {
+		args[0] = spec.Name
+		if _, ephemeral := fsm.BindLock(args, 1); ephemeral {
+			t |= pins | binding
+		}
+		if _, _, async := fsm.CutAsync(args); async {
+			t |= pins
+		}
+	}
+	return t
+}
+
+// tracksNothingYet reports whether options of CLIENT TRACKING leave the tracking to a later CLIENT CACHING, or turn it off. rueidis
+// begins each connection with ON OPTIN.
+func tracksNothingYet(options []string) bool {
+	is := func(word string) func(string) bool { return func(s string) bool { return strings.EqualFold(s, word) } }
+	return is("off")(options[0]) || slices.ContainsFunc(options, is("optin")) && !slices.ContainsFunc(options, is("redirect"))
+}
+
+// appendRequest appends a request in RESP to b.
+func appendRequest(b []byte, args ...string) []byte {
+	b = append(strconv.AppendInt(append(b, '*'), int64(len(args)), 10), '\r', '\n')
+	for _, a := range args {
+		b = append(strconv.AppendInt(append(b, '$'), int64(len(a)), 10), '\r', '\n')
+		b = append(append(b, a...), '\r', '\n')
+	}
+	return b
+}

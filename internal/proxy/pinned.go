@@ -1,0 +1,67 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+
+	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/internal/sleep"
+	"github.com/redfence/redfence/server/resp"
+)
+
+var errNodeFailed = errors.New("the node has failed")
+
+// pin passes requests and replies on as they come, beginning with reqs, until the connection ends. It ends when its node fails, and the
+// driver recovers as it does without a proxy. But a suspicion may be wrong, so it never ends a connection with an ephemeral lock.
+func (s *session) pin(reqs []resp.Request) {
+	r := round{reqs: reqs}
+	res, err := s.persist(&r, func(to *attempt) (result, error) {
+		res, err := s.connect(to, true)
+		if err == nil && res.kind != relay.End && !s.link.leaveRoute() {
+			err = context.Cause(to.route.ctx)
+		}
+		return res, err
+	})
+	switch {
+	case err != nil:
+		s.giveUp(&r, err)
+		return
+	case res.kind == relay.End:
+		if res.text != "" {
+			s.refuse(&r, reply.Err(res.text))
+		}
+		return
+	}
+	s.multi.forget()
+	s.p.counters.pinned.Add(1)
+	defer s.p.counters.pinned.Add(-1)
+	l := s.link
+	life, unpin := s.p.router.pin(l.route)
+	defer unpin()
+	spare := context.AfterFunc(life, func() { l.close(errNodeFailed) })
+	defer spare()
+	defer context.AfterFunc(s.cluster, func() { l.close(errGone) })()
+	defer context.AfterFunc(l.ctx, s.end)()
+	s.client.StartPushes()
+	l.pinned.Store(true)
+	l.add(relay.Name, relay.Pin)
+	for ok := true; ok; reqs, ok = s.read(reqs) {
+		for i := range reqs {
+			if classify(&reqs[i])&binding != 0 {
+				spare()
+			}
+			l.add(reqs[i].Args...)
+		}
+		l.flush()
+	}
+	l.closeWrite()
+	sleep.For(stuckAfter, l.ctx.Done()) // for the replies to a client that has only ended its input
+	_ = s.client.FlushAll()             // the connection ends in any case
+}
+
+// end makes the session read no further requests. It may be called from any goroutine.
+func (s *session) end() {
+	s.ended.Store(true)
+	s.client.Interrupt()
+}

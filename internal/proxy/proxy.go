@@ -1,0 +1,159 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/redfence/redfence/internal/ratelog"
+	"github.com/redfence/redfence/internal/sleep"
+	"github.com/redfence/redfence/server/resp"
+)
+
+// Config configures a Proxy. Nodes, Dial and Log are required.
+type Config struct {
+	// Nodes has addresses of shared ports, the preferred one first.
+	Nodes []string
+	// Seats is the number of seats that the proxy serves: none, or all of the cluster's.
+	Seats int
+	// MaxClients bounds the open connections of clients; 0 is DefaultMaxClients.
+	MaxClients int
+	// Dial connects to a node, with TLS if it has any. name is the address as it was given or announced, and addr one that it resolves to.
+	Dial func(ctx context.Context, name, addr string) (net.Conn, error)
+	// Resolve returns the addresses of one of Nodes. With nil each stands for itself.
+	Resolve func(ctx context.Context, name string) ([]string, error)
+	Log     *slog.Logger
+}
+
+// Proxy serves clients through the nodes of one cluster. Its methods are safe for concurrent use.
+type Proxy struct {
+	mu    sync.Mutex // guards lanes, free, and the start of sessions
+	lanes uint64     // how many were used so far
+	free  []uint64   // the most recently used one last, so that the others expire
+
+	cfg      Config
+	stream   uint64
+	router   *router
+	large    chan struct{} // has an element for each link that may hold heldLarge
+	totals   resp.Totals
+	counters counters
+	log      ratelog.Logger
+
+	closing  context.Context // ends at Shutdown
+	shutdown context.CancelFunc
+	closed   context.Context // ends when Shutdown stops waiting
+	close    context.CancelFunc
+	sessions sync.WaitGroup
+}
+
+// New returns a proxy that has begun to look for a node. It must be ended by Shutdown.
+func New(cfg Config) *Proxy {
+	cfg.MaxClients = cmp.Or(cfg.MaxClients, DefaultMaxClients)
+	p := &Proxy{cfg: cfg, log: ratelog.New(cfg.Log), stream: randomID(), large: make(chan struct{}, largeRoundsMax)}
+	p.closed, p.close = context.WithCancel(context.Background())
+	p.closing, p.shutdown = context.WithCancel(p.closed)
+	p.router = newRouter(p.closed, &p.cfg, &p.counters)
+	return p
+}
+
+// randomID comes from the kernel, so that the copies of a VM that was cloned or rolled back don't take one round for another.
+func randomID() uint64 {
+	var b [8]byte
+	rand.Read(b[:]) // it never fails
+	return binary.LittleEndian.Uint64(b[:])
+}
+
+// Serve accepts clients of the shared port (0) or of a seat until Shutdown, and closes ln. config is nil for no TLS.
+func (p *Proxy) Serve(ln net.Listener, seat int, config *tls.Config) {
+	defer context.AfterFunc(p.closing, func() { ln.Close() })()
+	defer ln.Close()
+	for {
+		conn, err := ln.Accept()
+		switch {
+		case err == nil:
+			p.accept(conn, seat, config)
+		case errors.Is(err, net.ErrClosed):
+			return
+		default: // such as a lack of file descriptors
+			p.log.WarnLimited("failed to accept a connection, retrying", "address", ln.Addr().String(), "error", err)
+			if !sleep.For(probeInterval, p.closing.Done()) {
+				return
+			}
+		}
+	}
+}
+
+func (p *Proxy) accept(conn net.Conn, seat int, config *tls.Config) {
+	if p.IsFull() {
+		p.counters.rejected.Add(1)
+		p.log.WarnLimited("connections are refused: maxclients is reached", "maxclients", p.cfg.MaxClients)
+		if config == nil { // a handshake would hold up the listener
+			_ = conn.SetWriteDeadline(time.Now().Add(time.Second))
+			_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n")) // the connection is closed in any case
+		}
+		conn.Close()
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closing.Err() != nil {
+		conn.Close()
+		return
+	}
+	p.counters.clients.Add(1)
+	p.sessions.Go(func() {
+		defer p.counters.clients.Add(-1)
+		newSession(p, conn, seat, config).serve()
+	})
+}
+
+// IsFull reports whether new clients are refused.
+func (p *Proxy) IsFull() bool { return p.counters.clients.Load() >= int64(p.cfg.MaxClients) }
+
+// Ready returns nil if a node is ready, and otherwise the reason. After an idle time it waits for a probe.
+func (p *Proxy) Ready(ctx context.Context) error {
+	if p.closing.Err() != nil {
+		return errors.New("the proxy is shutting down")
+	}
+	return p.router.ready(ctx)
+}
+
+// Shutdown stops accepting clients and reading commands, ends waits and pinned connections, and finishes the other rounds. If ctx ends
+// first, it closes their connections and returns the error of ctx.
+func (p *Proxy) Shutdown(ctx context.Context) error {
+	p.mu.Lock()
+	p.shutdown()
+	p.mu.Unlock()
+	inTime := context.AfterFunc(ctx, p.close)
+	p.sessions.Wait()
+	p.close()
+	if !inTime() {
+		return ctx.Err()
+	}
+	return nil
+}
+
+// borrowLane returns a lane that no other round uses until returnLane.
+func (p *Proxy) borrowLane() (lane uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if last := len(p.free) - 1; last >= 0 {
+		lane, p.free = p.free[last], p.free[:last]
+		return lane
+	}
+	p.lanes++
+	return p.lanes
+}
+
+func (p *Proxy) returnLane(lane uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.free = append(p.free, lane)
+}

@@ -1,0 +1,218 @@
+package proxy
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/redfence/redfence/internal/relay"
+)
+
+// reader reads a link. It finds the ends of replies and the frames between them, and holds a bounded number of bytes.
+type reader struct {
+	s    *session
+	l    *link
+	in   *bufio.Reader
+	held result
+}
+
+func newReader(s *session, l *link) *reader {
+	return &reader{s: s, l: l, in: bufio.NewReaderSize(l.conn, readBuffer)}
+}
+
+// run reads until the link fails.
+func (r *reader) run() error {
+	defer r.freeLarge()
+	for {
+		first, err := r.in.Peek(1)
+		switch {
+		case err != nil:
+		case first[0] == relay.Mark:
+			err = r.frame()
+		case r.l.pinned.Load():
+			_, err = r.in.WriteTo(pusher{r.s})
+			return errors.Join(err, io.EOF)
+		default:
+			err = r.reply()
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// pusher writes to the client of a session, from any goroutine.
+type pusher struct{ s *session }
+
+func (p pusher) Write(b []byte) (int, error) {
+	if len(b) > 0 && !p.s.client.Push(b) {
+		return 0, errGone
+	}
+	return len(b), nil
+}
+
+// readFrame reads a frame of package relay.
+func readFrame(in *bufio.Reader) (kind byte, payload string, err error) {
+	line, err := in.ReadSlice('\n')
+	if err != nil {
+		return 0, "", err
+	}
+	if len(line) < 2 || line[0] != relay.Mark {
+		return 0, "", notAFrame(bytes.TrimSpace(line))
+	}
+	kind, size := line[1], lengthIn(line[1:])
+	if size < 0 || size > frameMax {
+		return 0, "", fmt.Errorf("malformed frame %.40q", line)
+	}
+	b := make([]byte, size)
+	_, err = io.ReadFull(in, b)
+	return kind, string(b), err
+}
+
+// notAFrame is the error for a line that a server has sent in place of a frame.
+type notAFrame string
+
+func (e notAFrame) Error() string { return fmt.Sprintf("unexpected reply %.200q", string(e)) }
+
+// lengthIn returns the number behind the first byte of a line, or -1.
+func lengthIn(line []byte) int {
+	n, err := strconv.ParseInt(string(bytes.TrimSpace(line[1:])), 10, 32)
+	if err != nil {
+		return -1
+	}
+	return int(n)
+}
+
+func (r *reader) frame() error {
+	kind, payload, err := readFrame(r.in)
+	switch {
+	case err != nil:
+		return err
+	case kind == relay.State:
+		r.held.state = payload
+	case kind == relay.Members:
+		r.s.p.router.discovered(r.l.route.cluster, strings.Fields(payload))
+	case kind == relay.End && payload != "":
+		r.held.replies, r.held.ends = nil, nil
+		fallthrough
+	case kind == relay.End:
+		defer r.s.end()
+		fallthrough
+	case kind == relay.Done:
+		r.held.kind, r.held.text = kind, payload
+		return r.deliver(len(r.held.replies))
+	}
+	return nil
+}
+
+// reply reads one value of RESP2 or RESP3.
+func (r *reader) reply() error {
+	push := false
+	for left, first := 1, true; left > 0; left, first = left-1, false {
+		line, err := r.in.ReadSlice('\n')
+		if len(line) == 0 {
+			return err
+		}
+		kind, count := line[0], 0
+		if err == nil && strings.IndexByte("*~>%$=", kind) >= 0 {
+			count = lengthIn(line)
+		}
+		for ; errors.Is(err, bufio.ErrBufferFull); line, err = r.in.ReadSlice('\n') { // a script's status or error may be long
+			if err := r.hold(line); err != nil {
+				return err
+			}
+		}
+		if err == nil {
+			err = r.hold(line)
+		}
+		switch push = push || first && kind == '>'; {
+		case err != nil || count < 0:
+		case kind == '$' || kind == '=':
+			err = r.bulk(count + len("\r\n"))
+		case kind == '%':
+			left += 2 * count
+		default:
+			left += count
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if !push { // it answers no command, and passes with the next reply
+		r.held.ends = append(r.held.ends, len(r.held.replies))
+	}
+	return nil
+}
+
+func (r *reader) bulk(size int) error {
+	for size > 0 {
+		b, err := r.in.Peek(min(size, max(1, r.in.Buffered())))
+		if err != nil {
+			return err
+		}
+		if err := r.hold(b); err != nil {
+			return err
+		}
+		n, _ := r.in.Discard(len(b)) // they are in the buffer
+		size -= n
+	}
+	return nil
+}
+
+// hold appends bytes of a reply. If there is no room, it first delivers the complete replies, or else the beginning of the only one.
+func (r *reader) hold(b []byte) error {
+	h := &r.held
+	if len(h.replies) >= heldSmall && !h.large {
+		select {
+		case r.s.p.large <- struct{}{}:
+			h.large = true
+		default:
+		}
+	}
+	if len(h.replies) >= heldLarge || len(h.replies) >= heldSmall && !h.large {
+		n := len(h.replies)
+		if h.kind = part; len(h.ends) > 0 {
+			n = h.ends[len(h.ends)-1]
+		}
+		if err := r.deliver(n); err != nil {
+			return err
+		}
+	}
+	h.replies = append(h.replies, b...)
+	return nil
+}
+
+// deliver gives the session what is held, with the first n bytes of replies.
+func (r *reader) deliver(n int) error {
+	res, rest := r.held, bytes.Clone(r.held.replies[n:])
+	res.replies = res.replies[:n]
+	select {
+	case r.l.results <- res:
+	case <-r.l.ctx.Done():
+		return context.Cause(r.l.ctx)
+	}
+	r.s.client.Interrupt()
+	if res.large {
+		select {
+		case <-r.l.released:
+		case <-r.l.ctx.Done():
+		}
+	}
+	if len(rest) < heldSmall {
+		r.freeLarge()
+	}
+	r.held = result{replies: rest, large: r.held.large}
+	return nil
+}
+
+func (r *reader) freeLarge() {
+	if r.held.large {
+		r.held.large = false
+		<-r.s.p.large
+	}
+}
