@@ -85,7 +85,7 @@ func NewRoot(version string) *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	remove := cluster.NewRemove()
 	remove.Hidden = true // it is the same as cluster remove
-	addGroup(root, "Server", serve.New(version), serve.NewHealth())
+	addGroup(root, "Server", serve.New(version), serve.NewProxy(version), serve.NewHealth())
 	addGroup(root, "Locks", run.New(), locks.NewLocks(), locks.NewWatch(), locks.NewExplain(), locks.NewHistory(), locks.NewTop(), locks.NewBreak())
 	addGroup(root, "Cluster", cluster.NewStatus(), cluster.New(), remove, backup.NewBackup(), backup.NewRestore(), backup.NewRecover(), migrate.New())
 	root.AddCommand(demo.New(version), compare.New(version), newVersion(version), newManual(version))

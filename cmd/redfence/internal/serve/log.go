@@ -12,12 +12,17 @@ import (
 )
 
 // openLog sets c.Log to a logger that writes to w in the background. The caller closes the queue.
-func openLog(c *settings.Serve, w io.Writer) *logqueue.Queue {
+func openLog(c *settings.Serve, w io.Writer) (q *logqueue.Queue) {
+	c.Log, q = newLog(w, c.LogFormat, c.LogLevel)
+	return q
+}
+
+func newLog(w io.Writer, format, levelName string) (*slog.Logger, *logqueue.Queue) {
 	var level slog.Level
-	_ = level.UnmarshalText([]byte(c.LogLevel)) // the flag takes only valid levels
+	_ = level.UnmarshalText([]byte(levelName)) // the flag takes only valid levels
 	to := func(w io.Writer) *slog.Logger {
 		options := &slog.HandlerOptions{Level: level}
-		if c.LogFormat == "json" {
+		if format == "json" {
 			return slog.New(slog.NewJSONHandler(w, options))
 		}
 		return slog.New(slog.NewTextHandler(w, options))
@@ -25,8 +30,7 @@ func openLog(c *settings.Serve, w io.Writer) *logqueue.Queue {
 	q := logqueue.New(w, func(missing int) {
 		to(w).Warn("dropped log lines because the log output is too slow", "lines", missing)
 	})
-	c.Log = to(q)
-	return q
+	return to(q), q
 }
 
 func logWarnings(log *slog.Logger, warnings []string) {

@@ -1,5 +1,5 @@
-// Package serve has `redfence serve` and `redfence health`. It adds to package node what belongs to a process: signals, the log and the
-// audit log, the garbage collector's settings, the limit of the cgroup, GOMAXPROCS, and how a crash exits.
+// Package serve has `redfence serve`, `redfence proxy` and `redfence health`. It adds to the packages node and proxy what belongs to a
+// process: signals, the log and the audit log, the garbage collector's settings, the limit of the cgroup, GOMAXPROCS, and how a crash exits.
 package serve
 
 import (
@@ -145,30 +145,36 @@ func run(ctx context.Context, cmd *cobra.Command, c *settings.Serve) error {
 		}
 		return err
 	}
-	if fixed, err := strconv.ParseInt(os.Getenv("GOMAXPROCS"), 10, 32); err != nil || fixed < 1 { // the runtime ignores such values
-		go procs.Adapt(ctx)
-	}
-	waitForEnd(ctx, n, hangups, audit)
+	adaptProcs(ctx)
+	waitForEnd(ctx, n.Done(), hangups, func() {
+		n.ReloadCertificates()
+		if err := audit.reopen(); err != nil {
+			audit.log.Error("failed to reopen the audit log, still writing to the old file", "error", err)
+		}
+	})
 	stop() // from here on a second signal terminates the process
 	return n.Stop()
 }
 
-// waitForEnd returns when ctx ends, the node fails, or its terminal is closed. Any other SIGHUP reloads the certificates and the audit log.
-func waitForEnd(ctx context.Context, n *node.Node, hangups <-chan os.Signal, audit *auditLog) {
-	for hadTerminal := hasTerminal(); ; {
+// adaptProcs lets the load decide the number of CPUs until ctx ends, unless GOMAXPROCS is set.
+func adaptProcs(ctx context.Context) {
+	if fixed, err := strconv.ParseInt(os.Getenv("GOMAXPROCS"), 10, 32); err != nil || fixed < 1 { // the runtime ignores such values
+		go procs.Adapt(ctx)
+	}
+}
+
+// waitForEnd returns when ctx ends, failed is closed, or the terminal is closed. Any other SIGHUP calls reload.
+func waitForEnd(ctx context.Context, failed <-chan struct{}, hangups <-chan os.Signal, reload func()) {
+	for hadTerminal := hasTerminal(); ; reload() {
 		select {
 		case <-ctx.Done():
 			return
-		case <-n.Done():
+		case <-failed:
 			return
 		case <-hangups:
 		}
 		if hadTerminal && !hasTerminal() {
 			return
-		}
-		n.ReloadCertificates()
-		if err := audit.reopen(); err != nil {
-			audit.log.Error("failed to reopen the audit log, still writing to the old file", "error", err)
 		}
 	}
 }

@@ -75,10 +75,10 @@ func checkShorthand(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("%s; see %s --help", noValue, cmd.CommandPath())
 }
 
-// BeforeRun sets the flags of a command from their variables, and prints the warnings about both. It leaves that to serve, which also has
-// a configuration file and a log.
+// BeforeRun sets the flags of a command from their variables, and prints the warnings about both. It leaves that to serve and proxy,
+// which also have a configuration file and a log.
 func BeforeRun(cmd *cobra.Command) error {
-	if isServe(cmd) {
+	if hasConfig(cmd) {
 		return nil
 	}
 	fs, read := cmd.Flags(), variablesOf(cmd)

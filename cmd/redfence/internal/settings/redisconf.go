@@ -93,6 +93,10 @@ func FlagError(cmd *cobra.Command, err error) error {
 		advice = redisDirectives["requirepass"]
 	case isServe(cmd):
 		advice = counterpart(name)
+	case hasConfig(cmd):
+		if name == "user" || strings.HasPrefix(name, "pass") {
+			advice = "the proxy has no login of its own: its clients log in"
+		}
 	case name == "n" && cmd.Flags().Lookup("db") != nil:
 		advice = "use --db"
 	case cmd.Flags().Lookup("addr") != nil:

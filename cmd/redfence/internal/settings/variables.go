@@ -45,8 +45,10 @@ func UseVariables(cmd *cobra.Command, names ...string) {
 // variablesOf returns the variables that UseVariables has declared.
 func variablesOf(cmd *cobra.Command) []string { return strings.Fields(cmd.Annotations[variablePrefix]) }
 
-// isServe reports whether a command is serve, the only one with a configuration file.
-func isServe(cmd *cobra.Command) bool { return cmd.Flags().Lookup(ConfigFlag) != nil }
+// hasConfig reports whether a command has a configuration file: it is serve or proxy.
+func hasConfig(cmd *cobra.Command) bool { return cmd.Flags().Lookup(ConfigFlag) != nil }
+
+func isServe(cmd *cobra.Command) bool { return hasConfig(cmd) && cmd.Flags().Lookup("addr") == nil }
 
 // CleanEnviron returns the environment without the variables of this program, for a child process that must not get the caller's settings.
 func CleanEnviron() []string {
