@@ -52,7 +52,9 @@ var goldenEntries = map[string]*Entry{
 	"wait": {
 		Kind: Batches, Stamp: Stamp{Term: 2, Now: 9}, Batches: []Batch{
 			{Producer: 5, Sequence: 7, Acked: 6, AckedRequests: []uint64{3, 1 << 40}, Clients: []Client{{}}, Commands: []Command{
-				{Args: []string{"blpop", "k", "0"}, RequestID: 300},
+				{Args: []string{"blpop", "k", "0"}, RequestID: 300, Tag: &Tag{
+					Stream: 1 << 63, Fence: 2, Lane: 3, Round: 4, Attempt: 5, Since: 6, Number: 7, Resent: true,
+				}},
 			}},
 		},
 	},
@@ -98,6 +100,12 @@ func batchesIn(version byte, batches []Batch) []Batch {
 	for i := range batches {
 		if version < entry.NonceVersion {
 			batches[i].Nonce = 0
+		}
+		if version < entry.TagVersion {
+			batches[i].Commands = slices.Clone(batches[i].Commands)
+			for j := range batches[i].Commands {
+				batches[i].Commands[j].Tag = nil
+			}
 		}
 		if version >= entry.UserVersion {
 			continue

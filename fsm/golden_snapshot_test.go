@@ -15,6 +15,10 @@ import (
 // goldenStory is a machine with something of each kind that a snapshot holds.
 func goldenStory(t *testing.T, version byte) *machine {
 	m := newMachineOf(t, 3, version)
+	if version >= TagVersion {
+		m.tagged("", m.newRound(1), "set proxied v nx px 4000", "get proxied")
+		m.tagged("", m.newRound(2), "blpop proxied:list 0")
+	}
 	commands := []string{
 		"set lock owner nx px 5000", "set plain value", "incr number", "hset hash f v g w", "rpush list a b c",
 		"sadd set x y", "zadd zset 1.5 m -inf n", "pexpire hash 9000", "del plain", "script load return(1)",
@@ -69,6 +73,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level10.bin":                        14,
 		"v4-level11.bin":                        15,
 		"v4-level12.bin":                        16,
+		"v4-level13.bin":                        17,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

@@ -64,11 +64,11 @@ func TestNamesLeaveNothing(t *testing.T) {
 		b.Acked = m.number
 		m.setUp(&Entry{Kind: Batches, Batches: []Batch{b}})
 	}
-	// Numbers have become longer: the clock, the tokens, the buckets of WATCH.
+	// Numbers have become longer: the clock, the tokens, and the removals are remembered for WATCH.
 	if after := m.state.Memory(); after != before {
 		t.Errorf("%d bytes are counted, %d before", after, before)
 	}
-	if after := snapshotSize(t, m.state); after > bytesBefore+8*WatchBuckets {
+	if after := snapshotSize(t, m.state); after > bytesBefore+4*WatchedRemovals+1000 {
 		t.Errorf("a snapshot has %d bytes, %d before", after, bytesBefore)
 	}
 	if after := liveHeap(); after > heapBefore+16<<20 {

@@ -91,7 +91,8 @@ func (r *roundTrip) follow(want Result) {
 	}
 	for i, a := range want.Batches[0].Answers {
 		r.commands++
-		if spec := rowOf(e.Batches[0].Commands[i].Args); spec != nil && !a.Value.IsError() {
+		v, _ := Unseal(a.Value)
+		if spec := rowOf(e.Batches[0].Commands[i].Args); spec != nil && !v.IsError() {
 			r.succeeded[spec.Name]++
 		}
 	}

@@ -30,7 +30,7 @@ const TagVersion = byte(rule.CommandsTagged)
 
 var streamRows = []row{
 	{run: func(*call) reply.Value { return reply.Null }, Spec: &Spec{
-		Name: "_recall", Arity: 1, Flags: NoScript | NoMulti, Added: rule.CommandsTagged, Text: command.UnknownInScript,
+		Name: "_recall", Arity: 1, Flags: Read | NoScript | NoMulti, Added: rule.CommandsTagged, Text: command.UnknownInScript,
 		Group: "server", Since: "redfence",
 		Summary: "For the server: returns the cached reply for its tag. Without one, no earlier attempt will run",
 	}},

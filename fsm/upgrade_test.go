@@ -234,6 +234,13 @@ func (u *upgrade) drawnBatch() Batch {
 			b.Commands = append(b.Commands, c)
 		}
 	}
+	if u.version >= TagVersion && u.rng.IntN(4) == 0 { // any client can send any tags
+		n := u.rng.Uint64N
+		for i := range b.Commands {
+			attempt := u.index + n(8)
+			b.Commands[i].Tag = &Tag{Stream: n(2), Fence: attempt * (n(8) / 7), Lane: n(3), Round: n(2), Attempt: attempt, Since: n(attempt), Number: n(3)}
+		}
+	}
 	return b
 }
 
