@@ -13,5 +13,5 @@
 //	             ^
 //	          router <- probes
 //
-// Read session.go first, then round.go and router.go. limits.go has all times and sizes.
+// Read session.go first, then round.go, attempt.go and router.go. limits.go has all times and sizes.
 package proxy

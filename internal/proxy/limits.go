@@ -18,6 +18,8 @@ const (
 	suspectAfter = 300 * time.Millisecond
 	// stuckAfter is how long a round may be silent or fail on a node whose probes succeed.
 	stuckAfter = 3 * time.Second
+	// lateAfter is how long a connection may take before the proxy checks that its client is still there.
+	lateAfter = 100 * time.Millisecond
 	// giveUpAfter is how long a round is tried again.
 	giveUpAfter = 8 * time.Second
 	// The pauses between tries grow from pauseMin to pauseMax.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,7 @@ type link struct {
 	cancel     context.CancelCauseFunc
 	leaveRoute func() bool // keeps a move from closing the link; false if one has
 	out        []byte
+	patience   time.Duration // for how long the node may neither read nor answer the round at hand; 0 is for ever
 	silence    *time.Timer
 	pinned     atomic.Bool // all that the node writes goes to the client
 
@@ -69,7 +71,8 @@ func dial(s *session, to *route) (*link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &link{route: to, socket: socket, conn: direct.Conn(socket), results: make(chan result, 1), released: make(chan struct{}, 1)}
+	l := &link{route: to, socket: socket, conn: direct.Conn(socket), patience: stuckAfter}
+	l.results, l.released = make(chan result, 1), make(chan struct{}, 1)
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
 	l.leaveRoute = context.AfterFunc(to.ctx, func() {
 		l.cancel(context.Cause(to.ctx))
@@ -100,12 +103,10 @@ func (l *link) closeWrite() {
 	}
 }
 
-// expect closes the link after d, unless it is called again before. 0 is never.
-func (l *link) expect(d time.Duration) {
-	if d > 0 {
-		l.silence.Reset(d)
-	} else {
-		l.silence.Stop()
+// expect closes the link after its patience, unless it is called again or the timer is stopped.
+func (l *link) expect() {
+	if l.patience > 0 {
+		l.silence.Reset(l.patience)
 	}
 }
 
@@ -124,8 +125,9 @@ func (l *link) addRaw(request []byte) {
 
 // flush writes the requests. It ignores an error: the reader gets one too, after an End frame that the node may have sent.
 func (l *link) flush() {
-	if len(l.out) > 0 {
-		_, _ = l.conn.Write(l.out)
+	for piece := range slices.Chunk(l.out, 2*writeChunk) {
+		l.expect()
+		_, _ = l.conn.Write(piece)
 	}
 	if l.out = l.out[:0]; cap(l.out) > readBuffer {
 		l.out = nil

@@ -44,6 +44,7 @@ func (s *session) pin(reqs []resp.Request) {
 	defer context.AfterFunc(s.cluster, func() { l.close(errGone) })()
 	defer context.AfterFunc(l.ctx, s.end)()
 	s.client.StartPushes()
+	l.patience = 0
 	l.pinned.Store(true)
 	l.add(relay.Name, relay.Pin)
 	for ok := true; ok; reqs, ok = s.read(reqs) {

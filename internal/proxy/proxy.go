@@ -38,13 +38,14 @@ type Proxy struct {
 	lanes uint64     // how many were used so far
 	free  []uint64   // the most recently used one last, so that the others expire
 
-	cfg      Config
-	stream   uint64
-	router   *router
-	large    chan struct{} // has an element for each link that may hold heldLarge
-	totals   resp.Totals
-	counters counters
-	log      ratelog.Logger
+	cfg       Config
+	stream    uint64
+	router    *router
+	abandoned abandoned
+	large     chan struct{} // has an element for each link that may hold heldLarge
+	totals    resp.Totals
+	counters  counters
+	log       ratelog.Logger
 
 	closing  context.Context // ends at Shutdown
 	shutdown context.CancelFunc

@@ -21,6 +21,7 @@ type session struct {
 	link    *link           // nil before the first command and after a failure
 	state   string          // the node's last State frame
 	multi   transaction
+	writing *round      // the round at hand, if it writes and doesn't wait
 	gone    bool        // the client has ended its input
 	ended   atomic.Bool // the node has ended the connection
 }
@@ -79,6 +80,14 @@ func (s *session) listen(done func() bool) {
 	s.client.ClearInterrupt()
 	if !done() && s.client.ReadAhead() != nil {
 		s.gone = true
+		s.abandon()
+	}
+}
+
+// abandon keeps later rounds from overtaking the one at hand, once the client is gone.
+func (s *session) abandon() {
+	if r := s.writing; s.gone && r != nil && r.unblock == nil {
+		r.unblock = s.p.abandoned.add(r)
 	}
 }
 

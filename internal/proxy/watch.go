@@ -101,6 +101,9 @@ func (r *router) record(n *node, a *answer, now time.Time) {
 	if a.fault.cause != "" {
 		if n.fault, n.readySince = a.fault, (time.Time{}); n.badSince.IsZero() {
 			n.badSince = n.askedAt
+			if r.route == nil {
+				r.cfg.Log.Warn("node is not ready", "address", n.addr, "reason", a.fault.text)
+			}
 		}
 		return
 	}
@@ -137,9 +140,10 @@ func (r *router) decide(now time.Time) {
 		pending := func(n *node) bool { return n.rank < best.rank && !n.isSuspect(now) }
 		if best != nil && (!slices.ContainsFunc(r.nodes, pending) && r.resolving == 0 || now.Sub(r.wokeAt) >= suspectAfter) {
 			r.move(best, fault{}, now)
+		} else {
+			r.checkOutage(now.Sub(r.wokeAt), now)
+			return
 		}
-		r.checkOutage(now.Sub(r.wokeAt), now)
-		return
 	}
 	current := r.route.node
 	other := r.best(now, suspectAfter, func(n *node) bool { return n.report.Node != current.report.Node })
