@@ -39,7 +39,7 @@ var mutants = append([]mutant{
 	},
 	{
 		name: "waiter-stays-after-it-was-served", promise: "P1", file: "fsm/serve.go",
-		find: "s.unwait(w)\n\tp := s.producersByID[w.producer]", replace: "p := s.producersByID[w.producer]",
+		find: "s.unwait(w)\n\tif lost", replace: "if lost",
 		pkg: "./fsm", run: "TestWaitersAgainstAModel", flags: []string{"-rapid.nofailfile"},
 	},
 	{
@@ -492,4 +492,4 @@ var mutants = append([]mutant{
 		find: "t.EarlyReply > 0", replace: "t.EarlyReply < 0",
 		pkg: "./tests/sim", run: "TestSeatsInTurn",
 	},
-}, diskMutants...)
+}, append(diskMutants, proxyMutants...)...)

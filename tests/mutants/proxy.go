@@ -1,0 +1,90 @@
+package main
+
+// proxyMutants break the rules by which the commands of a proxy run once.
+var proxyMutants = []mutant{
+	{
+		name: "resent-command-runs-twice", promise: "P6", file: "fsm/stream.go",
+		find: "l.next, l.arrival = l.next+1, 0\n", replace: "return sealed(a)\n",
+		pkg: "./fsm", run: "TestResentCommandsRunOnce",
+	},
+	{
+		name: "lane-takes-a-late-attempt", promise: "P6", file: "fsm/stream.go",
+		find: "max(l.attempt, l.stream.fence)", replace: "l.stream.fence",
+		pkg: "./fsm", run: "TestLateAttemptsAreRefused",
+	},
+	{
+		name: "command-runs-after-a-later-one", promise: "P6", file: "fsm/stream.go",
+		find: "case t.Number < l.next:", replace: "case false:",
+		pkg: "./fsm", run: "TestNoCommandRunsAfterALaterOne",
+	},
+	{
+		name: "cached-grant-never-ages", promise: "P2", file: "fsm/stream.go",
+		find: "max(1, r.grant-(s.clock.now-r.at))", replace: "r.grant",
+		pkg: "./fsm", run: "TestCachedGrantShrinks",
+	},
+	{
+		name: "expired-lane-comes-back", promise: "P6", file: "fsm/stream_table.go",
+		find: "t.Since < horizon ||", replace: "t.Since+horizon == 0 ||",
+		pkg: "./fsm", run: "TestLanesExpire",
+	},
+	{
+		name: "resent-wait-goes-last", promise: "P6", file: "fsm/waiter.go",
+		find: "resent := in != nil && in.arrival != 0", replace: "resent := false",
+		pkg: "./fsm", run: "TestResentWaitKeepsItsPlace",
+	},
+	{
+		name: "exec-misses-a-removal", promise: "P1", file: "fsm/watch.go",
+		find: "mark^own <= spaceBits &&", replace: "mark == own &&",
+		pkg: "./fsm", run: "TestExecFailsOnlyForItsKeys",
+	},
+	{
+		name: "move-without-a-fence", promise: "P6", file: "internal/proxy/attempt.go",
+		find: "to.number, to.fence, to.discover", replace: "to.number, 0, to.discover",
+		pkg: "./tests/sim", run: "TestProxyFencesWhatItHasSent",
+	},
+	{
+		name: "release-overtakes-its-acquire", promise: "P6", file: "internal/proxy/abandoned.go",
+		find: "if len(a.keys) > 0 {", replace: "if false {",
+		pkg: "./tests/sim", run: "TestProxyKeepsAReleaseBehindItsAcquire",
+	},
+	{
+		name: "node-refuses-a-command-that-has-run", promise: "P6", file: "server/relay_resend.go",
+		find: "case !c.relay.mayHaveRun() || isUnserved(v):", replace: "case true:",
+		pkg: "./tests/sim", run: "TestProxyResendsOnce",
+	},
+	{
+		name: "resent-watch-guards-a-cached-read", promise: "P1", file: "server/transaction.go",
+		find: " || c.relay.mayHaveRun()", replace: "",
+		pkg: "./tests/sim", run: "TestProxyResendsOnce",
+	},
+	{
+		name: "watch-survives-a-move", promise: "P1", file: "server/relay_state.go",
+		find: "s.broken && s.multi, s.watches", replace: "s.broken && s.multi, false",
+		pkg: "./tests/sim", run: "TestProxyCarriesTheConnection",
+	},
+	{
+		name: "script-error-is-a-signal", promise: "P6", file: "server/relay_resend.go",
+		find: "	if final {\n", replace: "	if final && !isUnserved(v) {\n",
+		pkg: "./tests/sim", run: "TestProxyResendsOnce",
+	},
+	{
+		name: "killed-client-lives-on", promise: "P6", file: "server/serve.go",
+		find: "	c.writeEnd()\n", replace: "",
+		pkg: "./tests/sim", run: "TestProxyStays",
+	},
+	{
+		name: "administration-is-resent", promise: "P6", file: "server/relay_resend.go",
+		find: "spec.Has(fsm.Unrepeatable) && c.relay.isResent()", replace: "false",
+		pkg: "./tests/sim", run: "TestProxyResendsOnce",
+	},
+	{
+		name: "resent-wait-begins-its-timeout-again", promise: "P6", file: "server/batch.go",
+		find: "time.Now().Add(-c.relay.age())", replace: "time.Now()",
+		pkg: "./tests/sim", run: "TestProxyKeepsTimeouts",
+	},
+	{
+		name: "suspicion-frees-an-ephemeral-lock", promise: "P2", file: "internal/proxy/pinned.go",
+		find: "&binding != 0 {", replace: "&binding > binding {",
+		pkg: "./tests/sim", run: "TestProxyPinsConnections",
+	},
+}
