@@ -70,9 +70,9 @@ const (
 	// BatchBytes is how much a batch gathers; a larger single command is a batch of its own.
 	BatchBytes = 1 << 20
 
-	// WatchedRemovals is how many removals of keys are remembered, so that EXEC notices a watched key that came and went. Before
+	// watchedRemovals is how many removals of keys are remembered, so that EXEC notices a watched key that came and went. Before
 	// rule.RemovalsListed, each of WatchBuckets buckets remembers the last removal of one of its keys.
-	WatchedRemovals = 1 << 16
+	watchedRemovals = 1 << 16
 	WatchBuckets    = 4096
 
 	// laneKept is for how many microseconds a lane of a stream outlives its last use, and lanesExpiredMax how many expire in one entry.

@@ -68,7 +68,7 @@ func TestNamesLeaveNothing(t *testing.T) {
 	if after := m.state.Memory(); after != before {
 		t.Errorf("%d bytes are counted, %d before", after, before)
 	}
-	if after := snapshotSize(t, m.state); after > bytesBefore+4*WatchedRemovals+1000 {
+	if after := snapshotSize(t, m.state); after > bytesBefore+4*watchedRemovals+1000 {
 		t.Errorf("a snapshot has %d bytes, %d before", after, bytesBefore)
 	}
 	if after := liveHeap(); after > heapBefore+16<<20 {

@@ -10,12 +10,12 @@ import (
 
 // WATCH gets a version for each key, and EXEC runs only if no key has changed since. A key that exists has its version in its record. For
 // a name that is absent on both kinds of port, the version is the number of removals so far, and EXEC searches the later ones for a key
-// that came and went. It fails without a change if there were more than WatchedRemovals, or if the hash of another name collides.
+// that came and went. It fails without a change if there were more than watchedRemovals, or if the hash of another name collides.
 
 // removals remembers which keys were removed.
 type removals struct {
 	count uint64
-	// recent has the marks of the last WatchedRemovals removals. That of removal n, counted from 0, is at n % WatchedRemovals.
+	// recent has the marks of the last watchedRemovals removals. That of removal n, counted from 0, is at n % watchedRemovals.
 	recent []uint32
 	// buckets serves in place of both before rule.RemovalsListed: see oldVersionOf.
 	buckets []uint64
@@ -48,10 +48,10 @@ func (s *State) removedAt(d *database, key string) {
 	case !rule.RemovalsListed.In(s.format):
 		r.buckets[bucketOf(d, key)] = s.version
 		return
-	case r.count < WatchedRemovals:
+	case r.count < watchedRemovals:
 		r.recent = append(r.recent, removalMark(d, key))
 	default:
-		r.recent[r.count%WatchedRemovals] = removalMark(d, key)
+		r.recent[r.count%watchedRemovals] = removalMark(d, key)
 	}
 	r.count++
 }
@@ -105,13 +105,13 @@ func (c *call) unchanged(d *database, key string, version uint64) bool {
 	stored := false // also if its lease has ended, and no entry has removed it yet
 	s.eachSide(d, func(side *database) { stored = stored || side.keys.Get(key) != nil })
 	from := (version ^ absentVersion) >> 1
-	if stored || from > s.removed.count || s.removed.count-from > WatchedRemovals {
+	if stored || from > s.removed.count || s.removed.count-from > watchedRemovals {
 		return false
 	}
 	c.Steps += int(s.removed.count-from) / marksPerStep
 	own := removalMark(d, key)
 	for n := from; n < s.removed.count; n++ {
-		mark := s.removed.recent[n%WatchedRemovals]
+		mark := s.removed.recent[n%watchedRemovals]
 		if mark^own <= spaceBits && (mark == own || d.space == SharedSpace || mark&spaceBits == SharedSpace) {
 			return false
 		}
@@ -167,7 +167,7 @@ func (r *removals) read(sr *snapshotReader) {
 		return
 	}
 	r.count = sr.uint()
-	for marks := []byte(sr.raw(4 * int(min(r.count, WatchedRemovals)))); len(marks) >= 4; marks = marks[4:] {
+	for marks := []byte(sr.raw(4 * int(min(r.count, watchedRemovals)))); len(marks) >= 4; marks = marks[4:] {
 		r.recent = append(r.recent, binary.BigEndian.Uint32(marks))
 	}
 }

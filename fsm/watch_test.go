@@ -64,10 +64,10 @@ func TestExecFailsOnlyForItsKeys(t *testing.T) {
 func TestExecOfAnAbsentKeyAfterManyRemovals(t *testing.T) {
 	m := newMachine(t, 0)
 	m.churn(0, 100)
-	if !m.execRuns(0, func() { m.churn(0, WatchedRemovals) }) {
+	if !m.execRuns(0, func() { m.churn(0, watchedRemovals) }) {
 		t.Error("EXEC fails within the limit")
 	}
-	if m.execRuns(0, func() { m.on(0, "set k v", "del k"); m.churn(0, WatchedRemovals) }) {
+	if m.execRuns(0, func() { m.on(0, "set k v", "del k"); m.churn(0, watchedRemovals) }) {
 		t.Error("EXEC runs although its key came and went")
 	}
 }
