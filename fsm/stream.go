@@ -16,7 +16,7 @@ import (
 //
 //  1. A command whose reply is cached gets that reply. A cached Answer.Grant shrinks by its age.
 //  2. A lane refuses an attempt below the highest that it has seen. So a late copy replaces neither a later round nor a later wait.
-//  3. A stream refuses all attempts below the highest fence that it has seen, and the fence ends their waits. Every command carries the
+//  3. A stream refuses all attempts below the highest fence that it has seen, and a higher fence ends its waits. Every command carries the
 //     fence, so no command that the proxy has given up runs after one that it has sent since.
 //  4. A command doesn't run after a later one of its round.
 //  5. A resent wait keeps its place in the queue.
@@ -101,13 +101,13 @@ func (s *State) runTagged(c *call, cmd *Command, client *Client, p *producer) An
 	return s.keepAnswer(l, a)
 }
 
-// fence raises the fence of a stream, and ends the waits of the attempts below it.
+// fence raises the fence of a stream, and ends its waits.
 func (s *State) fence(st *stream, fence uint64) {
 	if fence <= st.fence {
 		return
 	}
 	st.fence = fence
-	for _, w := range st.waiters.Values() { // each has an attempt from before the fence was made
+	for _, w := range st.waiters.Values() { // the proxy resends those that it has not given up
 		s.wake(w, Answer{Value: errWaitLost})
 	}
 }

@@ -71,13 +71,14 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 		if err != nil {
 			return result{}, err
 		}
+		began := time.Now()
 		res, err := try(&to)
 		if err == nil {
 			return res, nil
 		}
 		s.disconnect()
-		if r.failedAt.IsZero() {
-			r.failedAt = time.Now()
+		if r.failedAt.IsZero() || r.traits&waits != 0 && time.Since(began) >= suspectAfter { // a wait may outlast any number of nodes
+			r.failedAt, pause = time.Now(), pauseMin
 		}
 		stuck := !r.stuck && (errors.Is(err, errSilent) || time.Since(r.failedAt) >= stuckAfter)
 		r.stuck = r.stuck || stuck
@@ -190,7 +191,7 @@ func (s *session) exchange(waits bool, pass func(*result)) (result, error) {
 // client can't know the state of its connection any more.
 func (s *session) giveUp(r *round, why error) bool {
 	if !r.sentAt.IsZero() && r.header.Tagged > 0 {
-		s.p.router.giveUp()
+		s.p.router.giveUp(r.header.Tag.Attempt)
 	}
 	if !s.gone {
 		s.p.log.WarnLimited("giving up on commands", "reason", why)

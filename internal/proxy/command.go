@@ -74,8 +74,7 @@ func classifyData(spec *fsm.Spec, args []string) (t traits) {
 // tracksNothingYet reports whether options of CLIENT TRACKING leave the tracking to a later CLIENT CACHING, or turn it off. rueidis
 // begins each connection with ON OPTIN.
 func tracksNothingYet(options []string) bool {
-	is := func(word string) func(string) bool { return func(s string) bool { return strings.EqualFold(s, word) } }
-	return is("off")(options[0]) || slices.ContainsFunc(options, is("optin")) && !slices.ContainsFunc(options, is("redirect"))
+	return slices.Contains([]string{"off", "on optin", "on optin noloop", "on noloop optin"}, strings.ToLower(strings.Join(options, " ")))
 }
 
 // appendRequest appends a request in RESP to b.

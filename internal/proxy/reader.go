@@ -15,10 +15,11 @@ import (
 
 // reader reads a link. It finds the ends of replies and the frames between them, and holds a bounded number of bytes.
 type reader struct {
-	s    *session
-	l    *link
-	in   *bufio.Reader
-	held result
+	s         *session
+	l         *link
+	in        *bufio.Reader
+	held      result
+	delivered int // results so far
 }
 
 func newReader(s *session, l *link) *reader {
@@ -110,10 +111,10 @@ func (r *reader) frame() error {
 	return nil
 }
 
-// reply reads one value of RESP2 or RESP3.
+// reply reads one value of RESP2 or RESP3. A push is no reply: behind replies it passes with them.
 func (r *reader) reply() error {
-	push := false
-	for left, first := 1, true; left > 0; left, first = left-1, false {
+	push, delivered, first := false, r.delivered, len(r.held.replies) == 0
+	for left := 1; left > 0; left-- {
 		line, err := r.in.ReadSlice('\n')
 		if len(line) == 0 {
 			return err
@@ -130,7 +131,7 @@ func (r *reader) reply() error {
 		if err == nil {
 			err = r.hold(line)
 		}
-		switch push = push || first && kind == '>'; {
+		switch push = push || kind == '>'; {
 		case err != nil || count < 0:
 		case kind == '$' || kind == '=':
 			err = r.bulk(count + len("\r\n"))
@@ -143,8 +144,14 @@ func (r *reader) reply() error {
 			return err
 		}
 	}
-	if !push { // it answers no command, and passes with the next reply
+	switch {
+	case !push:
 		r.held.ends = append(r.held.ends, len(r.held.replies))
+	case first && delivered == r.delivered: // no round may follow for long, as for the target of a tracking REDIRECT
+		r.s.client.StartPushes()
+		r.s.client.Push(r.held.replies)
+		r.held.replies = nil
+		r.freeLarge()
 	}
 	return nil
 }
@@ -191,6 +198,7 @@ func (r *reader) hold(b []byte) error {
 func (r *reader) deliver(n int) error {
 	res, rest := r.held, bytes.Clone(r.held.replies[n:])
 	res.replies = res.replies[:n]
+	r.delivered++
 	select {
 	case r.l.results <- res:
 	case <-r.l.ctx.Done():

@@ -177,11 +177,11 @@ func (r *router) failed(on *route, isStuck bool) {
 	}
 }
 
-// giveUp keeps all attempts so far from running after a later one.
-func (r *router) giveUp() {
+// giveUp keeps an attempt, and all before it, from running after a later one.
+func (r *router) giveUp(attempt uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.fence = r.attempts + 1
+	r.fence = max(r.fence, attempt+1)
 }
 
 // pin makes the router probe the node of a route until unpin is called. The context ends if that node fails.

@@ -165,6 +165,19 @@ func TestProxyKeepsWaits(t *testing.T) {
 	}
 }
 
+func TestWaitOutlastsManyMoves(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		w := s.connect()
+		w.send("BLPOP list 0")
+		for range 4 {
+			time.Sleep(5 * time.Second)
+			s.move()
+		}
+		s.admin.do("RPUSH list a", "1")
+		w.expect("[list a]")
+	})
+}
+
 // TestProxyKeepsTimeouts also checks that a resent BLPOP doesn't take the element that its client pushes behind it.
 func TestProxyKeepsTimeouts(t *testing.T) {
 	for pipeline, want := range map[string]string{"BLPOP list 2; RPUSH list a": "nil; 1", "WAIT 5 2000": "1"} {
