@@ -45,6 +45,8 @@ nfpms:
     contents:
       - {src: deploy/redfence.yaml, dst: /etc/redfence/redfence.yaml, type: config|noreplace, file_info: {mode: 0644}}
       - {src: deploy/redfence.service, dst: /usr/lib/systemd/system/redfence.service, file_info: {mode: 0644}}
+      - {src: deploy/proxy.yaml, dst: /etc/redfence/proxy.yaml, type: config|noreplace, file_info: {mode: 0644}}
+      - {src: deploy/redfence-proxy.service, dst: /usr/lib/systemd/system/redfence-proxy.service, file_info: {mode: 0644}}
       - {src: deploy/redfence.sysusers, dst: /usr/lib/sysusers.d/redfence.conf, file_info: {mode: 0644}}
       - {src: deploy/debian/copyright, dst: /usr/share/doc/redfence/copyright, file_info: {mode: 0644}}
       - {src: tmp/_archive/THIRD_PARTY_LICENSES, dst: /usr/share/doc/redfence/THIRD_PARTY_LICENSES, file_info: {mode: 0644}}
