@@ -1,4 +1,4 @@
-# Three nodes on this machine, each with a volume of its own:
+# Three nodes on this machine, each with a volume of its own, and a proxy:
 #
 #   make image
 #   export REDFENCE_PASSWORD="$(openssl rand -hex 24)" REDFENCE_CLUSTER_SECRET="$(openssl rand -hex 32)"
@@ -7,6 +7,9 @@
 # The two variables can also stand in a file .env beside this one. REDFENCE_IMAGE names an image other than that of `make image`.
 # Clients use 127.0.0.1:6379, 6479 or 6579, and Redlock clients 127.0.0.1:6381, 6382 and 6383, one seat of each node. The console is at
 # http://127.0.0.1:8379/. Sentinel clients use 127.0.0.1:26379, 26479 and 26579.
+#
+# The proxy fails over for clients without such settings: 127.0.0.1:6679, or the seats 6681, 6682 and 6683. In the compose network its
+# host is proxy, with the same ports.
 #
 # The nodes report these published addresses, which lead elsewhere inside a container. A client in the compose network uses n1:6379,
 # n2:6379 and n3:6379, without Sentinel or Cluster mode. If it needs one of these modes, remove the variables that end in _ADVERTISE: the
@@ -67,6 +70,16 @@ services:
       REDFENCE_DEFAULT_HTTP_ADVERTISE: 127.0.0.1:8579
     volumes: ["n3:/data"]
     ports: ["127.0.0.1:6579:6379", "127.0.0.1:6383:6383", "127.0.0.1:8579:8379", "127.0.0.1:26579:26379"]
+  proxy:
+    <<: *node
+    # Not on port 6379: n1 reports 127.0.0.1:6379, which would lead to the proxy itself. --insecure allows ports without TLS; clients
+    # still need the password.
+    command: [proxy, --addr, "n1:6379,n2:6379,n3:6379", --listen, ":6679", --seats, ":6681,:6682,:6683", --http-listen, ":8380", --insecure]
+    healthcheck:
+      test: [CMD, /redfence, health, --http-listen, ":8380"]
+      interval: 5s
+      timeout: 10s
+    ports: ["127.0.0.1:6679:6679", "127.0.0.1:6681:6681", "127.0.0.1:6682:6682", "127.0.0.1:6683:6683", "127.0.0.1:8380:8380"]
 
 volumes:
   n1:

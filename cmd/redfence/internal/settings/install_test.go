@@ -70,6 +70,7 @@ func TestSettingsOfCompose(t *testing.T) {
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
+	delete(file.Services, "proxy") // tests/packages/compose starts it
 	published := map[string]bool{}
 	for name, service := range file.Services {
 		env := imageSettings(t)
