@@ -54,11 +54,11 @@ func TestAlertsAskForWhatThereIs(t *testing.T) {
 }
 
 // TestLocalClusterOutlivesANode: of the nodes of make cluster one can be killed while the others
-// go on. One that fails by itself ends them, so that a mistake is seen.
+// go on. One that fails by itself ends them, so that a mistake is seen. A proxy that fails doesn't.
 func TestLocalClusterOutlivesANode(t *testing.T) {
 	dir := t.TempDir()
 	binary := dir + "/node" // serve --node-id ID --data-dir FOLDER ...
-	stub := "#!/bin/sh\ntrap 'exit 1' USR1\nmkdir -p \"$5\" && cd \"$5\"\necho $$ >pid.new\nmv pid.new pid\nwhile :; do sleep 0.05; done\n"
+	stub := "#!/bin/sh\n[ $1 = serve ] || exit 1\ntrap 'exit 1' USR1\nmkdir -p \"$5\" && cd \"$5\"\necho $$ >pid.new\nmv pid.new pid\nwhile :; do sleep 0.05; done\n"
 	if err := os.WriteFile(binary, []byte(stub), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -88,15 +88,20 @@ func TestLocalClusterOutlivesANode(t *testing.T) {
 			text, _ := os.ReadFile(fmt.Sprintf("%s/data-%s/n%d/pid", dir, port, i+1))
 			pids[i], _ = strconv.Atoi(strings.TrimSpace(string(text)))
 		}
-		return "", !slices.Contains(pids[:], 0)
+		return "", !slices.Contains(pids[:], 0) && strings.HasSuffix(said(), "\n")
 	})
 	if slices.Contains(pids[:], 0) {
 		t.Fatalf("not all nodes began: %v\n%s", pids, said())
 	}
 
+	proxyGone := said()
+	if !strings.HasPrefix(proxyGone, "The proxy has stopped. To start it again: "+binary+" proxy --addr ") {
+		t.Errorf("after the proxy failed: %s", proxyGone)
+	}
+
 	syscall.Kill(pids[0], syscall.SIGKILL)
 	again := "n1 has stopped. To start it again: " + binary + " serve --node-id n1 "
-	if text := retry(func() (string, bool) { return said(), strings.Contains(said(), "To start it again") }); !strings.HasPrefix(text, again) {
+	if text := retry(func() (string, bool) { return said(), strings.Contains(said(), again) }); !strings.HasPrefix(text, proxyGone+again) {
 		t.Errorf("after n1 was killed: %s", text)
 	}
 	if err := errors.Join(syscall.Kill(pids[1], 0), syscall.Kill(pids[2], 0)); err != nil {

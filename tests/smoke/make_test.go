@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,6 +87,32 @@ func TestMakeOnOtherPorts(t *testing.T) {
 			t.Run(target, func(t *testing.T) {
 				lockOn(t, command(t, dir, "make", "-o", "build", target, fmt.Sprint("PORT=", port)), nodes, port)
 			})
+		}
+	}
+}
+
+// TestMakeClusterHasAProxy kills the proxy's node under a client that never retries.
+func TestMakeClusterHasAProxy(t *testing.T) {
+	testenv.Long(t)
+	port, dir := freeport.Cluster(t), checkout(t)
+	lockOn(t, command(t, dir, "sh", "-c", fmt.Sprint("exec make -s -o build cluster >stdout PORT=", port)), 3, port)
+	var addrs []string // the proxy's, then its seats
+	process.Until(t, "the addresses are printed", func() bool {
+		addrs = regexp.MustCompile(`127\.0\.0\.1:\d+`).FindAllString(testenv.ReadFile(t, dir+"/stdout"), -1)
+		return len(addrs) == 4
+	})
+	for i, addr := range addrs {
+		client := process.NewClient(addr)
+		defer client.Close()
+		process.Until(t, addr+" serves", func() bool { return client.Ping(t.Context()).Err() == nil })
+		if i == 0 {
+			pid, err := strconv.Atoi(client.InfoMap(t.Context(), "server").Item("Server", "process_id"))
+			if err != nil || syscall.Kill(pid, syscall.SIGKILL) != nil {
+				t.Fatalf("can't kill process %d: %v", pid, err)
+			}
+		}
+		if ok, err := client.SetNX(t.Context(), fmt.Sprint("door", min(i, 1)), "alice", time.Minute).Result(); !ok {
+			t.Errorf("no lock at %s: %v", addr, err)
 		}
 	}
 }
