@@ -35,7 +35,7 @@ func startControlPlane() {
 	fatal(retry(func() error { return api("GET", "/readyz", "", nil) }))
 	const alone = "--kubeconfig kubeconfig --leader-elect=false --secure-port 0 "
 	daemon(bin+"/kube-controller-manager", alone+`--pvclaimbinder-sync-period 1s
-		--controllers statefulset,endpointslice,job,garbagecollector,persistentvolume-binder,pvc-protection`)
+		--controllers statefulset,deployment,replicaset,endpointslice,job,garbagecollector,persistentvolume-binder,pvc-protection`)
 	daemon(bin+"/kube-scheduler", alone)
 	for host, zone := range zones {
 		cpus := map[bool]int{true: 1000, false: 40}[zone == "a"] // the scheduler prefers the larger hosts

@@ -68,7 +68,8 @@ func writeHosts() {
 	}]("/apis/discovery.k8s.io/v1/endpointslices") {
 		for _, e := range slice.Endpoints {
 			if m := slice.Metadata; e.Hostname != "" && e.Conditions.Ready {
-				records[m.Namespace] = append(records[m.Namespace], e.Addresses[0]+" "+e.Hostname+"."+m.Labels["kubernetes.io/service-name"])
+				ip, service := e.Addresses[0], m.Labels["kubernetes.io/service-name"]
+				records[m.Namespace] = append(records[m.Namespace], ip+" "+e.Hostname+"."+service, ip+" "+service)
 			}
 		}
 	}

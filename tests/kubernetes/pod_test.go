@@ -22,6 +22,7 @@ type pod struct {
 		TerminationGracePeriodSeconds int
 		SecurityContext               struct{ RunAsUser, RunAsGroup, FSGroup int }
 		Containers                    [1]container
+		InitContainers                []container
 		Volumes                       []volume
 	}
 	ip, dir string
@@ -60,6 +61,9 @@ func (p *pod) path() string {
 
 // run runs the pod until life ends with its deletion. Each pod has a new number, and so a new IP address.
 func (p *pod) run(life context.Context, number int) {
+	if len(p.Spec.InitContainers) > 0 { // a sidecar runs alone, and the test is its application
+		p.Spec.Containers[0] = p.Spec.InitContainers[0]
+	}
 	netns := fmt.Sprint("pod", number)
 	p.ip, p.dir = fmt.Sprint("10.244.1.", number), fmt.Sprintf("%s/pods/%s.%s.%03d", dir, p.Metadata.Namespace, p.Metadata.Name, number)
 	must(shell(dir, fmt.Sprintf(`mkdir %s; ip netns add %s; ip link add %[2]s master pods up type veth peer eth0 netns %[2]s

@@ -35,7 +35,7 @@ func newUser(t *testing.T, ns string) *user {
 		for _, file := range must(filepath.Glob(dir + "/pods/" + ns + ".*/warning")) {
 			t.Errorf("%s: %s", filepath.Base(filepath.Dir(file)), must(os.ReadFile(file)))
 		}
-		u.sh("kubectl delete statefulset,job --all")
+		u.sh("kubectl delete statefulset,deployment,job --all")
 	})
 	return u
 }

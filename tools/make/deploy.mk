@@ -27,7 +27,7 @@ chart: ## helm lint, the values that the chart refuses, and its generated files;
 OPERATOR_MODULE := github.com/prometheus-operator/prometheus-operator@v0.93.0
 .PHONY: kubernetes
 kubernetes: build ## docs/kubernetes.md on a real control plane, with the pods under podman: ONLY=Rollout; needs root on Linux, and make deps FULL=1
-	@$(NEEDS) helm helm3 kubernetes kubectl etcd packaging openssl
+	@$(NEEDS) helm helm3 kubernetes kubectl etcd packaging openssl redis
 	HELM='$(HELM3)' $(GOTEST) -count=1 ./tests/chart
 	$(WITH_CACHE) export OPERATOR=$$(cd / && $(GO) mod download -json $(OPERATOR_MODULE) | jq -r .Dir); \
 		$(GOTEST) -count=1 -parallel 3 -timeout 30m -v ./tests/kubernetes -run '$(ONLY)'
