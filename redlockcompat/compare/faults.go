@@ -85,6 +85,9 @@ var faults = []fault{
 
 // run makes a fault on a system. Whatever it did is undone afterwards.
 func (f *fault) run(ctx context.Context, s *system, p pace, seed uint64) (*FaultRun, error) {
+	if err := s.restartProxy(ctx); err != nil {
+		return nil, err
+	}
 	// One name is one lock on every port of one Redfence, so each scene has its own.
 	own := fnv.New64a()
 	fmt.Fprint(own, f.id, s.name)

@@ -146,8 +146,12 @@ func partitionFault(ctx context.Context, sc *scene) error {
 				other.cut(x)
 			}
 		}
+		direct := sc.system
+		if sc.proxy != nil { // the proxy reaches all nodes
+			direct = sharedSystem(sc.system.name, sc.masters)
+		}
 		lonely.Go(func() {
-			c := sc.client(other, 1)
+			c := direct.client(other, 1)
 			defer c.close()
 			for alone.Err() == nil {
 				sc.contend(alone, c)

@@ -26,8 +26,11 @@ type KillRun struct {
 // killOnce kills a master of each system while workers lock on all of them, and starts the masters again after the workers have
 // stopped. The systems run at the same time, so a stall of the machine hits all of them.
 func killOnce(ctx context.Context, systems []*system, p pace, prefix string, rng *rand.Rand) ([]*KillRun, error) {
-	victims := map[*master]bool{} // the shared port and the seats have the same leader
+	victims := map[*master]bool{} // the systems of Redfence have the same leader
 	for _, s := range systems {
+		if err := s.restartProxy(ctx); err != nil {
+			return nil, err
+		}
 		victims[s.victim(ctx, rng)] = true
 	}
 	working, stop := context.WithCancel(ctx)

@@ -53,6 +53,7 @@ func (r *Report) markdown() string {
 	fmt.Fprintf(&b, "%s run of %s, %.0f s, seed %d. Redfence %s, redis-server %s, redsync on go-redis; %s.\n",
 		r.mode(), r.Began.Format("2006-01-02 15:04 MST"), r.Took, r.Seed, r.Version, r.Redis, r.Machine)
 	b.WriteString("Every figure was measured in this run. The clients and all servers shared this one machine.\n\n## Faults\n\n")
+	b.WriteString("The proxy starts each fault on the leader. A partition cuts that node off from the other nodes, but not from the proxy.\n\n")
 	b.WriteString("| fault |")
 	systems := r.faultSystems()
 	for _, s := range systems {

@@ -12,7 +12,7 @@ import (
 )
 
 // master is one process that a client may take for an independent Redis master:
-// a redis-server, or a node of Redfence.
+// a redis-server, or a node or proxy of Redfence.
 type master struct {
 	*process
 	addrs []string            // what clients may dial: a redis-server's port; a node's shared port, then its seats

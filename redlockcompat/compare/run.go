@@ -42,6 +42,7 @@ const (
 	redlock5Sync = "Redlock, 5 masters, fsync always"
 	onShared     = "Redfence, 3 nodes, shared port"
 	onSeats      = "Redfence, 3 nodes, seats"
+	onProxy      = "Redfence, 3 nodes, proxy"
 )
 
 // plan is how much is run.
@@ -159,12 +160,16 @@ func (b *bench) start(ctx context.Context) error {
 		}
 		b.bent = append(b.bent, plainSystem(s.name, masters))
 	}
-	b.say("starting three nodes of Redfence")
+	b.say("starting three nodes of Redfence, and a proxy")
 	nodes, err := redfenceCluster(ctx, b.children, b.Redfence, 3)
 	if err != nil {
 		return err
 	}
-	ours := []*system{sharedSystem(onShared, nodes), seatSystem(onSeats, nodes)}
+	proxied, err := proxySystem(ctx, onProxy, b.children, b.Redfence, nodes)
+	if err != nil {
+		return err
+	}
+	ours := []*system{sharedSystem(onShared, nodes), seatSystem(onSeats, nodes), proxied}
 	b.fast, b.bent = append(b.fast, ours...), append(b.bent, ours...)
 	for _, s := range b.fast {
 		b.report.Systems = append(b.report.Systems, s.name)

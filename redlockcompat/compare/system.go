@@ -20,6 +20,7 @@ type system struct {
 	masters  []*master
 	lists    [][]route // one a master that the client believes in: the ways to it
 	redfence bool
+	proxy    *master // between the clients and the masters, or nil
 }
 
 // route is an address of a master.

@@ -92,22 +92,23 @@ func TestQuick(t *testing.T) {
 	}
 }
 
-// checkRaces: both commands raced on four systems. The shared port is one master, so only an error leaves a race there without a winner.
+// checkRaces: both commands raced on five systems. The shared port and the proxy are one master each, so only an error leaves a race
+// there without a winner.
 func checkRaces(t *testing.T, runs []*compare.RaceRun) {
 	won := map[string]int{}
 	for _, run := range runs {
 		won[run.System+", "+run.Command] += run.Races - run.NoWinner
-		if strings.Contains(run.System, "shared port") && int64(run.NoWinner) > run.Errors {
+		if (strings.HasSuffix(run.System, "shared port") || strings.HasSuffix(run.System, "proxy")) && int64(run.NoWinner) > run.Errors {
 			t.Errorf("races without a winner: %+v", run)
 		}
 	}
 	t.Logf("races with a winner: %v", won)
-	if len(won) != 8 || slices.Contains(slices.Collect(maps.Values(won)), 0) {
-		t.Errorf("want races with a winner for two commands on four systems, got %v", won)
+	if len(won) != 10 || slices.Contains(slices.Collect(maps.Values(won)), 0) {
+		t.Errorf("want races with a winner for two commands on five systems, got %v", won)
 	}
 }
 
-// checkKills: acquires and extends succeeded on four systems.
+// checkKills: acquires and extends succeeded on five systems.
 func checkKills(t *testing.T, runs []*compare.KillRun) {
 	extended := map[string]int{}
 	for _, run := range runs {
@@ -117,8 +118,8 @@ func checkKills(t *testing.T, runs []*compare.KillRun) {
 			t.Errorf("not every lock was extended once: %+v", run)
 		}
 	}
-	if len(extended) != 4 || slices.Contains(slices.Collect(maps.Values(extended)), 0) {
-		t.Errorf("want extended locks on four systems, got %v", extended)
+	if len(extended) != 5 || slices.Contains(slices.Collect(maps.Values(extended)), 0) {
+		t.Errorf("want extended locks on five systems, got %v", extended)
 	}
 }
 

@@ -30,7 +30,7 @@ func New(version string) *cobra.Command {
 		Long: `Start three and five independent redis-servers and three Redfence nodes on free loopback ports,
 drive both with the same Redlock library, inject the same faults into both, and write report.html,
 report.md and report.json. The report also counts races without a winner, and calls that fail when a
-master is killed.
+master is killed. Redfence is measured on its shared port, on seats, and through redfence proxy.
 
 It needs redis-server, and libfaketime (Debian: faketime) for clock faults. All its processes stop
 when it exits, also after Ctrl-C.`,
