@@ -38,6 +38,7 @@ const (
 	accessLength  = time.Second
 	buildsLength  = 2 * time.Second
 	seatsLength   = time.Second
+	proxyLength   = 2 * time.Second
 	// The shared port is also measured while besideWorkers do besideRate cycles a second on seats.
 	besideWorkers = 4
 	besideRate    = 100

@@ -28,6 +28,7 @@ type run struct {
 	DueP99      float64 `json:"acquire_due_p99_ms,omitempty"`
 	Refused     int64   `json:"refused,omitempty"`                // times a worker was told that another holds the lock, the warm-up included
 	Processor   float64 `json:"processor_us_per_cycle,omitempty"` // of the node, where the part measures it
+	ProxyCPU    float64 `json:"proxy_cpu_us_per_cycle,omitempty"` // likewise
 	Entries     float64 `json:"entries_per_cycle,omitempty"`      // likewise
 	LeaderMoved bool    `json:"leader_moved,omitempty"`
 }

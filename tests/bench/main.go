@@ -24,7 +24,7 @@ import (
 var (
 	outFlag   = flag.String("out", "../../tmp/bench", "directory for runs.json and report.md")
 	quickFlag = flag.Bool("quick", false, "short runs, to see that all of it works")
-	partFlag  = flag.String("part", "", "one part alone: cycles, handover, floor, tool, idle, lag, held, access, failover, hung, seats, one-grant, open-loop, overload or builds")
+	partFlag  = flag.String("part", "", "one part alone: cycles, handover, floor, tool, idle, lag, held, access, proxy, failover, hung, seats, one-grant, open-loop, overload or builds")
 	oldFlag   = flag.String("old", "", "commit of an earlier build, for the parts builds, failover, hung, seats, open-loop and overload")
 	etcdFlag  = flag.String("etcd", "etcd", "etcd's binary")
 	redisFlag = flag.String("redis-server", "redis-server", "redis-server's binary")
@@ -47,6 +47,7 @@ var parts = []struct {
 	{"lag", measureLag, (*report).lag},
 	{"held", measureHeld, (*report).held},
 	{"access", measureAccess, (*report).access},
+	{"proxy", measureProxy, (*report).proxy},
 	{"builds", measureBuilds, (*report).builds},
 	{"failover", measureFailovers, (*report).failovers},
 	{"hung", measureHangs, (*report).hangs},

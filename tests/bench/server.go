@@ -12,9 +12,8 @@ import (
 	"github.com/redfence/redfence/internal/testenv/redisserver"
 )
 
-// startPeer starts a server that isn't ours; it ends with t. Its output
-// is shown after a failure.
-func startPeer(t *testing.T, name, path string, args ...string) {
+// startPeer starts a server other than a node, and returns its process id. It ends with t. Its output is shown after a failure.
+func startPeer(t *testing.T, name, path string, args ...string) int {
 	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
@@ -35,6 +34,7 @@ func startPeer(t *testing.T, name, path string, args ...string) {
 			t.Logf("log of %s:\n%s", name, text[max(0, len(text)-4096):])
 		}
 	})
+	return cmd.Process.Pid
 }
 
 // startRedis starts n redis-servers that know nothing of one another, and returns
