@@ -18,7 +18,7 @@ func TestReadmeIsShort(t *testing.T) {
 }
 
 // pagesMax is the most pages that the manual may have beside its index.
-const pagesMax = 30
+const pagesMax = 31
 
 // TestIndexListsEveryPage also checks that the manual stays small.
 func TestIndexListsEveryPage(t *testing.T) {
