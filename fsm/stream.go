@@ -16,8 +16,8 @@ import (
 //
 //  1. A command whose reply is cached gets that reply. A cached Answer.Grant shrinks by its age.
 //  2. A lane refuses an attempt below the highest that it has seen. So a late copy replaces neither a later round nor a later wait.
-//  3. A stream refuses all attempts below the highest fence that it has seen, and a higher fence ends its waits. Every command carries the
-//     fence, so no command that the proxy has given up runs after one that it has sent since.
+//  3. A stream refuses all attempts below the highest fence that it has seen, and every command carries the fence. So no command that
+//     the proxy has given up runs after one that it has sent since.
 //  4. A command doesn't run after a later one of its round.
 //  5. A resent wait keeps its place in the queue.
 //  6. A command creates its lane, unless that lane may have existed before. Every copy of a command runs in an entry after Tag.Since. So
@@ -101,7 +101,8 @@ func (s *State) runTagged(c *call, cmd *Command, client *Client, p *producer) An
 	return s.keepAnswer(l, a)
 }
 
-// fence raises the fence of a stream, and ends its waits.
+// fence raises the fence of a stream. It ends the waits for elements, which could go to a client that has left. The waits for locks keep
+// their turn: a lock is only reserved, and the fence refuses the command that would take it.
 func (s *State) fence(st *stream, fence uint64) {
 	if fence <= st.fence {
 		return

@@ -33,7 +33,7 @@ type stream struct {
 	id      uint64
 	fence   uint64
 	lanes   map[uint64]*lane
-	waiters queue
+	waiters queue // for elements
 }
 
 // lane has the state of the last round that used it.
@@ -157,7 +157,9 @@ func (ss *streams) beginWait(l *lane, w *waiter) {
 	ss.unlink(l)
 	l.inAll = ss.waiting.PushBack(l)
 	l.lost, l.arrival, l.waiter, w.lane = l.next, w.arrival, w, l
-	l.stream.waiters.Set(w.arrival, w)
+	if w.want.kind != lockQueue {
+		l.stream.waiters.Set(w.arrival, w)
+	}
 }
 
 // endWait records that the command of a lane has left its queues.

@@ -134,7 +134,7 @@ func TestResentWaitKeepsItsPlace(t *testing.T) {
 			m.expectTagged(rival, of("second"), "WAITS")
 			if other := m.newRound(2); fenced {
 				other.Fence = other.Attempt
-				if res := m.tagged("", other, "incr n"); len(res.Woken) != 1 || m.state.Waiting() != 1 {
+				if res := m.tagged("", other, "incr n"); (len(res.Woken) == 1) != strings.HasPrefix(wait, "blpop") {
 					t.Fatalf("the fence has ended %d waits", len(res.Woken))
 				}
 			}

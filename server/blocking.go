@@ -155,7 +155,7 @@ func waitDeadline(args []string, sent time.Time) time.Time {
 // abandonWait ends a wait without an answer, and closes the connection.
 func (c *connection) abandonWait(w replica.Waiting, why *closing.Reason) fsm.Answer {
 	w.Leave()
-	c.Close(why, closing.AfterCommand)
+	c.endWith(why, fsm.ErrUnknownOutcome)
 	return fsm.Answer{Value: fsm.ErrUnknownOutcome}
 }
 

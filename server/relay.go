@@ -163,7 +163,8 @@ func (c *connection) writeEnd() {
 	}
 }
 
-// endWith makes the proxy answer all commands of the round with an error, and close its client.
+// endWith closes the connection after the current command. If it is a proxy's and why ends its client, the proxy answers all commands of the
+// round with v.
 func (c *connection) endWith(why *closing.Reason, v reply.Value) {
 	c.relay.ended = v.Str
 	c.Close(why, closing.AfterCommand)

@@ -117,7 +117,7 @@ func (c *connection) unseal(r *pendingReply, v reply.Value) (reply.Value, bool) 
 	if final {
 		return v, true
 	}
-	if why := c.closing.Reason(); why != closing.Killed && why != closing.AccessRevoked {
+	if why := c.closing.Reason(); c.relay.ended == "" && why != closing.Killed && why != closing.AccessRevoked {
 		c.leaveToProxy()
 	}
 	return fsm.ErrUnknownOutcome, false

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -16,8 +17,14 @@ type abandoned struct {
 	keys map[string][]context.Context // each ends with its round
 }
 
+// anyKey stands for the keys that earlier rounds have queued in a transaction.
+const anyKey = "\x00*"
+
 // keysOf returns the keys that a round declares, in any database.
 func keysOf(r *round) (keys []string) {
+	if r.continues {
+		return []string{anyKey}
+	}
 	for i := range r.reqs {
 		if spec, _ := fsm.Resolve(r.reqs[i].Args); spec != nil {
 			own, _ := spec.Keys(r.reqs[i].Args)
@@ -57,7 +64,11 @@ func (a *abandoned) before(r *round) (rounds []context.Context) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.keys) > 0 {
-		for _, key := range keysOf(r) {
+		keys := append(keysOf(r), anyKey)
+		if r.continues {
+			keys = slices.Collect(maps.Keys(a.keys))
+		}
+		for _, key := range keys {
 			rounds = append(rounds, a.keys[key]...)
 		}
 	}

@@ -44,11 +44,10 @@ func (s *session) run(r *round) bool {
 
 // beginWrite waits for the abandoned rounds that r must follow. The caller calls end after r is answered or fenced.
 func (s *session) beginWrite(r *round) (end func()) {
+	r.continues = len(s.multi.queued) > 0
 	earlier := s.p.abandoned.before(r)
-	if r.traits&waits == 0 { // the node ends an abandoned wait
-		s.writing = r
-		s.abandon()
-	}
+	s.writing = r
+	s.abandon()
 	for _, other := range earlier {
 		for other.Err() == nil {
 			s.sleep(other, giveUpAfter)
@@ -110,7 +109,7 @@ func (s *session) awaitNode(r *round) (attempt, error) {
 // connect makes sure of a link to the node of an attempt. It returns an End if the node refuses the connection. Without
 // confirm and a state to resume, it doesn't wait for the node's answer.
 func (s *session) connect(to *attempt, confirm bool) (result, error) {
-	if s.link != nil && s.link.route == to.route && s.link.ctx.Err() == nil {
+	if s.link != nil && s.link.route == to.route && s.link.ctx.Err() == nil && !s.link.halfClosed.Load() {
 		return result{}, nil
 	}
 	if s.disconnect(); s.ended.Load() {
@@ -176,7 +175,7 @@ func (s *session) exchange(waits bool, pass func(*result)) (result, error) {
 	l := s.link
 	for l.flush(); ; l.expect() {
 		res := s.receive(waits)
-		l.silence.Stop()
+		l.relax()
 		if res.kind == failed {
 			return res, context.Cause(l.ctx)
 		}
@@ -209,7 +208,7 @@ func (s *session) refuse(r *round, notRun reply.Value) {
 	if !r.sentAt.IsZero() && (r.header.Tagged > 0 || r.traits&slow != 0) {
 		v = fsm.ErrUnknownOutcome
 	}
-	if v.Str == fsm.ErrUnknownOutcome.Str {
+	if v.Str == fsm.ErrUnknownOutcome.Str && !s.gone {
 		s.p.counters.unknown.Add(int64(left))
 	}
 	for range left {

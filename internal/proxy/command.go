@@ -14,12 +14,13 @@ import (
 type traits uint8
 
 const (
-	writes  traits = 1 << iota // it must not run twice
-	waits                      // it may block, so it is a round of its own
-	slow                       // its silence says nothing about the node
-	sets                       // it may change the state of the connection
-	pins                       // from here on the connection stays with its node
-	binding                    // it takes a lock or opens a session that ends with the connection
+	writes     traits = 1 << iota // it must not run twice
+	waits                         // it may block, so it is a round of its own
+	slow                          // its silence says nothing about the node
+	sets                          // it may change the state of the connection
+	pins                          // from here on the connection stays with its node
+	binding                       // it takes a lock or opens a session that ends with the connection
+	redirected                    // it subscribes to the invalidations of other connections, which must be on its node
 )
 
 // classify returns the traits of a request. It replaces one that the node must not get by its refusal.
@@ -37,6 +38,8 @@ func classify(req *resp.Request) traits {
 		return writes
 	case spec.Where == fsm.Machine:
 		return classifyData(spec, req.Args)
+	case spec.Name == "subscribe" && slices.Contains(req.Args, "__redis__:invalidate"):
+		return pins | redirected
 	case spec.Has(fsm.Pins) && !(spec.Name == "client|tracking" && tracksNothingYet(req.Args[2:])):
 		return pins
 	case spec.Name == "exec":
@@ -45,7 +48,7 @@ func classify(req *resp.Request) traits {
 		return waits | slow
 	case spec.Has(fsm.Admin):
 		return slow | sets
-	case spec.Name == "ping":
+	case spec.Name == "ping" || spec.Name == "echo":
 		return 0
 	}
 	return sets

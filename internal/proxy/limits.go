@@ -16,6 +16,8 @@ const (
 	probeTimeout = 2 * time.Second
 	// suspectAfter is how long a node may be silent or unready while another one is ready.
 	suspectAfter = 300 * time.Millisecond
+	// stoppedAfter is the time between two ticks that shows that the proxy itself did not run.
+	stoppedAfter = 250 * time.Millisecond
 	// stuckAfter is how long a round may be silent or fail on a node whose probes succeed.
 	stuckAfter = 3 * time.Second
 	// lateAfter is how long a connection may take before the proxy checks that its client is still there.

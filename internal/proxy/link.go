@@ -23,6 +23,8 @@ type link struct {
 	out        []byte
 	patience   time.Duration // for how long the node may neither read nor answer the round at hand; 0 is for ever
 	silence    *time.Timer
+	timeouts   atomic.Int32 // how often silence may still expire
+	halfClosed atomic.Bool
 	pinned     atomic.Bool // all that the node writes goes to the client
 
 	results  chan result
@@ -78,7 +80,7 @@ func dial(s *session, to *route) (*link, error) {
 		l.cancel(context.Cause(to.ctx))
 		socket.Close()
 	})
-	l.silence = time.AfterFunc(time.Hour, func() { l.close(errSilent) })
+	l.silence = time.AfterFunc(time.Hour, l.expire)
 	l.silence.Stop()
 	go func() {
 		err := newReader(s, l).run()
@@ -98,15 +100,34 @@ func (l *link) close(cause error) {
 
 // closeWrite ends the node's input.
 func (l *link) closeWrite() {
+	if l.halfClosed.Swap(true) {
+		return
+	}
 	if half, ok := l.socket.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
 		l.close(errGone)
 	}
 }
 
-// expect closes the link after its patience, unless it is called again or the timer is stopped.
+// expect closes the link after its patience, unless it is called again or relax is.
 func (l *link) expect() {
 	if l.patience > 0 {
+		l.timeouts.Store(2)
 		l.silence.Reset(l.patience)
+	}
+}
+
+func (l *link) relax() {
+	l.timeouts.Store(0)
+	l.silence.Stop()
+}
+
+// expire gives the reader a moment first: if the proxy was stopped, the answer may have arrived long ago.
+func (l *link) expire() {
+	switch l.timeouts.Add(-1) {
+	case 1:
+		l.silence.Reset(probeInterval)
+	case 0:
+		l.close(errSilent)
 	}
 }
 

@@ -33,6 +33,11 @@ func (s *session) pin(reqs []resp.Request) {
 		}
 		return
 	}
+	s.pipe(reqs)
+}
+
+// pipe serves a pinned connection over its link.
+func (s *session) pipe(reqs []resp.Request) {
 	s.multi.forget()
 	s.p.counters.pinned.Add(1)
 	defer s.p.counters.pinned.Add(-1)
@@ -47,18 +52,24 @@ func (s *session) pin(reqs []resp.Request) {
 	l.patience = 0
 	l.pinned.Store(true)
 	l.add(relay.Name, relay.Pin)
-	for ok := true; ok; reqs, ok = s.read(reqs) {
+	untie := func() bool { return false }
+	for ok, bound := true, false; ok; reqs, ok = s.read(reqs) {
 		for i := range reqs {
-			if classify(&reqs[i])&binding != 0 {
+			if t := classify(&reqs[i]); t&binding != 0 {
+				bound = true
 				spare()
+				untie()
+			} else if t&redirected != 0 && !bound {
+				untie()
+				untie = context.AfterFunc(l.route.ctx, func() { l.close(errNodeFailed) })
 			}
 			l.add(reqs[i].Args...)
 		}
 		l.flush()
 	}
+	untie()
 	l.closeWrite()
 	sleep.For(stuckAfter, l.ctx.Done()) // for the replies to a client that has only ended its input
-	_ = s.client.FlushAll()             // the connection ends in any case
 }
 
 // end makes the session read no further requests. It may be called from any goroutine.

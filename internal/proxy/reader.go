@@ -7,10 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
 // reader reads a link. It finds the ends of replies and the frames between them, and holds a bounded number of bytes.
@@ -36,7 +39,7 @@ func (r *reader) run() error {
 		case first[0] == relay.Mark:
 			err = r.frame()
 		case r.l.pinned.Load():
-			_, err = r.in.WriteTo(pusher{r.s})
+			_, err = r.in.WriteTo(pusher{r})
 			return errors.Join(err, io.EOF)
 		default:
 			err = r.reply()
@@ -47,12 +50,19 @@ func (r *reader) run() error {
 	}
 }
 
-// pusher writes to the client of a session, from any goroutine.
-type pusher struct{ s *session }
+// pusher writes to the client of a pinned connection. It waits for a slow client, so that the node decides whether that is closed.
+type pusher struct{ *reader }
 
 func (p pusher) Write(b []byte) (int, error) {
-	if len(b) > 0 && !p.s.client.Push(b) {
-		return 0, errGone
+	for piece := range slices.Chunk(b, heldSmall) {
+		for pause := 50 * time.Microsecond; p.s.client.Unread() > heldSmall; pause = min(2*pause, tick) {
+			if !sleep.For(pause, p.l.ctx.Done()) {
+				return 0, context.Cause(p.l.ctx)
+			}
+		}
+		if !p.s.client.Push(piece) {
+			return 0, errGone
+		}
 	}
 	return len(b), nil
 }
@@ -102,7 +112,9 @@ func (r *reader) frame() error {
 		r.held.replies, r.held.ends = nil, nil
 		fallthrough
 	case kind == relay.End:
-		defer r.s.end()
+		if !r.l.halfClosed.Load() { // else the commands behind a wait that didn't block get another link
+			defer r.s.end()
+		}
 		fallthrough
 	case kind == relay.Done:
 		r.held.kind, r.held.text = kind, payload

@@ -115,3 +115,21 @@ func TestTransactionKeepsItsQueue(t *testing.T) {
 		t.Errorf("%d bytes are still counted", held)
 	}
 }
+
+// TestPinnedClientIsNotOverrun: a holder of an ephemeral lock that reads slowly would lose it with its connection.
+func TestPinnedClientIsNotOverrun(t *testing.T) {
+	client, other := net.Pipe()
+	p := New(Config{Log: slog.New(slog.DiscardHandler)})
+	defer p.close()
+	s := newSession(p, client, 0, nil)
+	defer s.client.Release()
+	s.client.StartPushes()
+	const size = 4 << 20
+	go func() { _, _ = pusher{&reader{s: s, l: &link{ctx: t.Context()}}}.Write(make([]byte, size)) }() // an error ends the reads
+	for got, b := 0, make([]byte, writeChunk); got < size; {
+		n, err := other.Read(b)
+		if got += n; err != nil || s.client.Unread() > 2*heldSmall {
+			t.Fatalf("%d bytes wait for the client: %v", s.client.Unread(), err)
+		}
+	}
+}

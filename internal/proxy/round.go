@@ -9,10 +9,11 @@ import (
 
 // round is the commands that go to a node together, and the progress of their attempts.
 type round struct {
-	reqs   []resp.Request
-	traits traits
-	header relay.Round
-	sentAt time.Time // of the first attempt; zero before
+	reqs      []resp.Request
+	traits    traits
+	continues bool // a transaction that has queued commands
+	header    relay.Round
+	sentAt    time.Time // of the first attempt; zero before
 	// answered is how many replies the client has got, and cut says that it has a part of the next. Only replies that are too large to
 	// hold pass before the round is done.
 	answered int

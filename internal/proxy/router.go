@@ -26,6 +26,7 @@ type router struct {
 	rounds      int       // that are in flight or wait for a node
 	usedAt      time.Time
 	wokeAt      time.Time // when the probes last began after an idle time; zero while they rest
+	lookedAt    time.Time // of the last step
 	stuckAt     time.Time // when a round last made the router suspect a ready node
 	outage      bool      // no node has been ready for giveUpAfter
 	discovery
@@ -40,6 +41,7 @@ type router struct {
 type route struct {
 	node    *node
 	cluster string
+	began   time.Time
 	ctx     context.Context // ends with the route, for a cause
 	end     context.CancelCauseFunc
 }

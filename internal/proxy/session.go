@@ -14,16 +14,17 @@ import (
 
 // session serves one client. It belongs to one goroutine; the goroutine of its link only interrupts that, and sets ended.
 type session struct {
-	p       *Proxy
-	client  *resp.Conn
-	seat    int
-	cluster context.Context // ends when the proxy turns to another cluster
-	link    *link           // nil before the first command and after a failure
-	state   string          // the node's last State frame
-	multi   transaction
-	writing *round      // the round at hand, if it writes and doesn't wait
-	gone    bool        // the client has ended its input
-	ended   atomic.Bool // the node has ended the connection
+	p        *Proxy
+	client   *resp.Conn
+	seat     int
+	cluster  context.Context // ends when the proxy turns to another cluster
+	link     *link           // nil before the first command and after a failure
+	state    string          // the node's last State frame
+	multi    transaction
+	farewell []byte      // the protocol error that follows all replies
+	writing  *round      // the round at hand, if it writes
+	gone     bool        // the client has ended its input
+	ended    atomic.Bool // the node has ended the connection
 }
 
 func newSession(p *Proxy, conn net.Conn, seat int, config *tls.Config) *session {
@@ -42,13 +43,17 @@ func newSession(p *Proxy, conn net.Conn, seat int, config *tls.Config) *session 
 func (s *session) serve() {
 	defer s.client.Release()
 	defer s.multi.forget()
-	defer s.disconnect()
 	defer context.AfterFunc(s.cluster, s.client.Close)()
 	defer context.AfterFunc(s.p.closing, s.client.Interrupt)()
 	if err := s.client.Handshake(); err != nil {
 		s.p.log.WarnLimited("TLS handshake with a client failed", "reason", err)
 		return
 	}
+	defer func() {
+		s.disconnect()
+		s.client.WriteRaw(s.farewell)
+		_ = s.client.FlushAll() // the connection ends in any case
+	}()
 	for reqs, ok := s.read(nil); ok; reqs, ok = s.read(reqs) {
 		for rest := reqs; len(rest) > 0; {
 			r := nextRound(rest)
@@ -69,8 +74,7 @@ func (s *session) read(reqs []resp.Request) ([]resp.Request, bool) {
 	clear(reqs)
 	reqs, err := s.client.ReadRequests(reqs[:0])
 	if wrong, ok := errors.AsType[resp.ProtocolError](err); ok {
-		s.client.Push(resp.Append(nil, 2, reply.Err("ERR "+wrong.Error())))
-		_ = s.client.FlushAll() // the connection ends in any case
+		s.farewell = resp.Append(nil, 2, reply.Err("ERR "+wrong.Error()))
 	}
 	return reqs, err == nil
 }

@@ -42,12 +42,7 @@ func (r *router) step(now time.Time) bool {
 		r.wokeAt, r.outage = time.Time{}, false
 		return false
 	}
-	if r.wokeAt.IsZero() {
-		r.wokeAt = now
-		for _, n := range r.nodes {
-			n.badSince = time.Time{} // it may have recovered long ago
-		}
-	}
+	r.awaken(now)
 	r.resolveIfDue(now)
 	r.decide(now)
 	alarm := r.route == nil || now.Sub(r.stuckAt) < refreshInterval || slices.ContainsFunc(r.nodes, func(n *node) bool {
@@ -59,6 +54,19 @@ func (r *router) step(now time.Time) bool {
 		}
 	}
 	return true
+}
+
+// awaken forgets all suspicions after a time in which the router has not looked: it has rested, or the process was stopped.
+func (r *router) awaken(now time.Time) {
+	if r.wokeAt.IsZero() || now.Sub(r.lookedAt) >= stoppedAfter {
+		r.wokeAt = now
+		for _, n := range r.nodes {
+			if n.badSince = (time.Time{}); n.probe == nil {
+				n.askedAt = now
+			}
+		}
+	}
+	r.lookedAt = now
 }
 
 // isDue reports whether a node needs a probe now. alarm says that the proxy may need another node.
@@ -80,12 +88,17 @@ func (r *router) startProbe(n *node, now time.Time) {
 		a := p.ask(r.ctx, r.cfg, n, discover)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if n.probe = p; r.ctx.Err() != nil {
+		if r.ctx.Err() != nil {
 			p.close()
 			return
 		}
-		r.record(n, &a, time.Now())
-		r.step(time.Now())
+		now := time.Now()
+		if !r.wokeAt.IsZero() {
+			r.awaken(now)
+		}
+		n.probe = p
+		r.record(n, &a, now)
+		r.step(now)
 	}()
 }
 
@@ -148,14 +161,19 @@ func (r *router) decide(now time.Time) {
 	current := r.route.node
 	other := r.best(now, suspectAfter, func(n *node) bool { return n.report.Node != current.report.Node })
 	better := r.best(now, 2*refreshInterval, func(n *node) bool {
-		return n.rank < current.rank && n.badFor(now) < probeInterval && now.Sub(n.readySince) >= n.returnAfter
+		return n.rank < current.rank && n.badFor(now) < probeInterval && now.Sub(n.readySince) >= n.returnAfter &&
+			now.Sub(r.route.began) >= returnAfter
 	})
 	switch {
 	case best != nil && hasFailed(current, best, now):
-		r.move(best, current.why(now), now)
+		if !r.awaitsBetter(best, now) {
+			r.move(best, current.why(now), now)
+		}
 	case other != nil && now.Sub(r.stuckAt) < refreshInterval:
-		r.stuckAt = now.Add(-refreshInterval)
-		r.move(other, fault{stuck, "a command has failed for " + stuckAfter.String()}, now)
+		if !r.awaitsBetter(other, now) {
+			r.stuckAt = now.Add(-refreshInterval)
+			r.move(other, fault{stuck, "a command has failed for " + stuckAfter.String()}, now)
+		}
 	case better != nil:
 		better.returnedAt = now
 		r.move(better, fault{preferred, "an earlier address of --addr is ready"}, now)
@@ -163,14 +181,24 @@ func (r *router) decide(now time.Time) {
 	r.checkOutage(r.route.node.badFor(now), now)
 }
 
+// awaitsBetter reports whether a node before best was probed just now. Its answer may save a second move.
+func (r *router) awaitsBetter(best *node, now time.Time) bool {
+	return slices.ContainsFunc(r.nodes, func(n *node) bool {
+		return n.rank < best.rank && n != r.route.node && n.probe == nil && n.badFor(now) < tick
+	})
+}
+
 // hasFailed reports whether a node should be left for best, which may be nil. After an election the nodes become ready one after the
-// other, so an unready node has failed only if it was still unready a probe after best was ready.
+// other, so an unready node has failed only if it was still unready a probe after best was ready. All nodes may be far away, so a silent one
+// must be much slower than best.
 func hasFailed(n, best *node, now time.Time) bool {
 	switch {
 	case best == nil || !n.isSuspect(now):
 		return n.badFor(now) >= giveUpAfter
 	case n.why(now).cause == unready:
 		return n.probe != nil && n.askedAt.Sub(best.readySince) >= probeInterval
+	case n.why(now).cause == silent:
+		return n.badFor(now) >= 2*best.latency
 	}
 	return true
 }
@@ -232,7 +260,7 @@ func (r *router) setRoute(to *node, why error) {
 		r.route.end(why)
 	}
 	if r.route, r.fence = nil, r.attempts+1; to != nil {
-		r.route = &route{node: to, cluster: r.cluster}
+		r.route = &route{node: to, cluster: r.cluster, began: time.Now()}
 		r.route.ctx, r.route.end = context.WithCancelCause(r.ctx)
 	}
 	r.announce()

@@ -61,6 +61,27 @@ func TestProxyStays(t *testing.T) {
 			w.Close()
 			s.noWaiters()
 		},
+		"client ends its input": func(s *scene, w *wire) {
+			w.send("SELECT 1; LOCK.ACQUIRE door me 60000 WAIT 100; LOCK.RELEASE door me; BLPOP list 0")
+			if err := w.Conn.(halfCloser).CloseWrite(); err != nil {
+				s.t.Fatal(err)
+			}
+			w.expect("OK; [; 1; " + unknownOutcome + "; closed")
+		},
+		"all nodes are far away": func(s *scene, w *wire) {
+			for _, n := range s.nodes {
+				s.net.Jitter(s.proxy.host, n.host, func() time.Duration { return 350 * time.Millisecond })
+			}
+			for i := range 30 {
+				w.do("INCR n", fmt.Sprint(i+1))
+			}
+		},
+		"protocol error of a subscriber": func(s *scene, w *wire) {
+			if _, err := w.Write([]byte("SUBSCRIBE a\r\n*x\r\n")); err != nil {
+				s.t.Fatal(err)
+			}
+			w.expect("[subscribe; -ERR Protocol error; closed")
+		},
 		"client leaves at once": func(s *scene, w *wire) {
 			time.Sleep(time.Minute)
 			w.send("INCR n")
@@ -111,11 +132,12 @@ func TestProxyMovesInTime(t *testing.T) {
 
 func TestProxyReturnsToItsFirstAddress(t *testing.T) {
 	withProxy(t, func(s *scene) {
-		w, subscriber := s.connect(), s.connect()
+		w, subscriber, target := s.connect(), s.connect(), s.connect()
 		for i, want := range []time.Duration{10 * time.Second, 20 * time.Second} {
 			left := time.Now()
 			if s.move(); i == 0 {
 				subscriber.do("SUBSCRIBE news", "[subscribe")
+				target.do("SUBSCRIBE __redis__:invalidate", "[subscribe")
 			}
 			s.until("the proxy is back", func() bool { w.do("PING", "PONG"); return s.proxy.node() == s.first })
 			if took := time.Since(left); took < want || took > want+3*time.Second {
@@ -123,6 +145,7 @@ func TestProxyReturnsToItsFirstAddress(t *testing.T) {
 			}
 		}
 		subscriber.do("PING", "[pong")
+		target.expect("closed") // new connections could not redirect to it
 	})
 }
 

@@ -41,7 +41,7 @@ func TestProxyResendsOnce(t *testing.T) {
 				w := s.connect()
 				w.do("AUTH app secret", "OK")
 				if c.before != "" {
-					w.do(c.before, strings.Repeat("; ", strings.Count(c.before, "; ")))
+					w.do(c.before, anyReplies(c.before))
 				}
 				if s.loseReplies(w, c.pipeline); c.change != "" {
 					s.admin.do(c.change, "")
@@ -122,18 +122,64 @@ func TestProxyFencesWhatItHasSent(t *testing.T) {
 
 // TestProxyKeepsAReleaseBehindItsAcquire: only the acquire's packet is late, and the proxy doesn't move.
 func TestProxyKeepsAReleaseBehindItsAcquire(t *testing.T) {
-	withProxy(t, func(s *scene) {
-		w, other := s.connect(), s.connect()
-		w.do("PING", "PONG")
-		other.do("PING", "PONG")
-		s.net.Jitter(s.proxy.host, s.first.host, func() time.Duration { return 200 * time.Millisecond })
-		w.send("SET door me NX PX 60000")
-		time.Sleep(10 * time.Millisecond)
-		s.net.Jitter(s.proxy.host, s.first.host, nil)
-		w.Close()
-		time.Sleep(10 * time.Millisecond)
-		other.do("DEL door", "1")
-	})
+	for _, c := range []struct{ before, acquire, beforeRelease, release string }{
+		{"PING", "SET door me NX PX 60000", "PING", "DEL door"},
+		{"PING", "LOCK.ACQUIRE door me 60000 WAIT 1000", "PING", "LOCK.RELEASE door me"},
+		{"MULTI; SET door me NX PX 60000", "EXEC", "PING", "DEL door"},
+		{"PING", "SET door me NX", "MULTI; DEL door", "EXEC"},
+	} {
+		t.Run(c.acquire, func(t *testing.T) {
+			withProxy(t, func(s *scene) {
+				w, other := s.connect(), s.connect()
+				w.do(c.before, anyReplies(c.before))
+				other.do(c.beforeRelease, anyReplies(c.beforeRelease))
+				s.net.Jitter(s.proxy.host, s.first.host, func() time.Duration { return 200 * time.Millisecond })
+				w.send(c.acquire)
+				time.Sleep(10 * time.Millisecond)
+				s.net.Jitter(s.proxy.host, s.first.host, nil)
+				w.Close()
+				time.Sleep(10 * time.Millisecond)
+				other.do(c.release, "")
+				time.Sleep(time.Second)
+				s.admin.do("EXISTS door", "0")
+			})
+		})
+	}
+}
+
+func anyReplies(pipeline string) string { return strings.Repeat("; ", strings.Count(pipeline, "; ")) }
+
+// TestWaitersKeepTheirTurn: the holder releases through the same proxy, after another client has left its wait, or as its node crashes.
+func TestWaitersKeepTheirTurn(t *testing.T) {
+	for name, c := range map[string]struct {
+		disturb func(s *scene)
+		wait    string
+	}{
+		"crash": {func(s *scene) { s.first.crash() }, "LOCK.ACQUIRE door %s 60000 WAIT 60000"},
+		"another client leaves": {func(s *scene) {
+			w := s.connect()
+			w.send("BLPOP other 0")
+			time.Sleep(time.Second)
+			w.Close()
+			time.Sleep(time.Second)
+		}, "BLPOP list 0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withProxy(t, func(s *scene) {
+				holder, first, second := s.connect(), s.connect(), s.dial("10.0.2.1", s.leader().addr)
+				holder.do("LOCK.ACQUIRE door holder 60000", "[")
+				first.do("CLIENT SETNAME slow-to-resume; "+strings.Replace(c.wait, "%s", "first", 1), "OK")
+				time.Sleep(time.Second)
+				second.send(strings.Replace(c.wait, "%s", "second", 1))
+				c.disturb(s)
+				holder.do("LOCK.RELEASE door holder; RPUSH list a", "1; 1")
+				first.expect("[")
+				if waiting := s.leader().replica.Status().Waiting; waiting != 1 {
+					s.t.Errorf("%d commands wait", waiting)
+				}
+			})
+		})
+	}
 }
 
 func TestProxyKeepsWaits(t *testing.T) {

@@ -37,6 +37,10 @@ func (c countedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
+func (c countedConn) CloseWrite() error { return c.Conn.(halfCloser).CloseWrite() }
+
+type halfCloser interface{ CloseWrite() error }
+
 // startProxy starts a proxy that is given the addresses of some nodes. Seat i is at port 638i.
 func (c *cluster) startProxy(host string, given ...*node) *front {
 	f := &front{c: c, host: host, addr: host + ":6379"}

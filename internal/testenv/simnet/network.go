@@ -317,6 +317,12 @@ func (c *conn) Close() error {
 	return nil
 }
 
+// CloseWrite ends the input of the other end, which can go on writing.
+func (c *conn) CloseWrite() error {
+	c.out.shut(io.EOF, net.ErrClosed)
+	return nil
+}
+
 func (c *conn) reset() {
 	broken := syscall.ECONNRESET
 	c.in.shut(broken, broken)
