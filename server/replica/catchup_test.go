@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv/simnet"
 	"github.com/redfence/redfence/server/replica/consensus"
 )
 
@@ -39,6 +40,24 @@ func TestCatchUpWithoutWriting(t *testing.T) {
 		}
 		if _, after := others[0].producer.LastBatch(); after != before {
 			t.Errorf("it has sent %d batches", after-before)
+		}
+	})
+}
+
+// TestCatchUpWhenTheLeaderHangs checks that a catch-up ends soon after the election, and doesn't wait for the former leader. A client whose
+// node has died subscribes again at just that moment.
+func TestCatchUpWhenTheLeaderHangs(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := newCluster(t, 3, onOwnHost(t))
+		leader := c.leader()
+		follower, hung := c.nodes[c.another(leader)], c.cfgs[leader].NodeID
+		for _, other := range c.cfgs {
+			networkOf(t).Hold(other.NodeID, hung, simnet.Requests|simnet.Replies)
+			networkOf(t).Hold(hung, other.NodeID, simnet.Requests|simnet.Replies)
+		}
+		began := time.Now()
+		if err := follower.CatchUpNow(t.Context()); err != nil || time.Since(began) > 1500*time.Millisecond {
+			t.Errorf("a catch-up took %v: %v", time.Since(began), err)
 		}
 	})
 }

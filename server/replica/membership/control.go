@@ -147,7 +147,7 @@ func (m *Manager) askLeader(ctx context.Context, r *request) (*answer, error) {
 		}
 		leader := m.Raft.Leader()
 		for _, addr := range m.Peers.Addresses(leader) {
-			a, err := m.askUntil(ctx, controlTimeout, leader, addr, r)
+			a, err := m.askLeaderAt(ctx, leader, addr, *r)
 			if err == nil || a != nil && a.Error != readindex.ErrNotLeader.Error() {
 				return a, err
 			}
@@ -160,6 +160,27 @@ func (m *Manager) askLeader(ctx context.Context, r *request) (*answer, error) {
 			return nil, producer.ErrNoLeader
 		}
 	}
+}
+
+// askLeaderAt sends a request to one address of the leader. It stops waiting for the answer to opReached once another node leads, since
+// a subscription would otherwise wait controlTimeout for a leader that hangs.
+func (m *Manager) askLeaderAt(ctx context.Context, leader, addr string, r request) (*answer, error) {
+	if r.Op != opReached {
+		return m.askUntil(ctx, controlTimeout, leader, addr, &r)
+	}
+	var a *answer
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		a, err = m.askUntil(ctx, controlTimeout, leader, addr, &r)
+	}()
+	for sleep.For(retryWait, done) {
+		if now := m.Raft.Leader(); now != "" && now != leader {
+			return nil, readindex.ErrNotLeader
+		}
+	}
+	return a, err
 }
 
 // executeUntil is execute, but ceases to wait for a removal or a transfer when ctx ends. That goes on, as it would at another node.
