@@ -140,7 +140,7 @@ func (c *toolchain) mustPrepare(t *testing.T) runner {
 // selected returns the libraries that are to be run in a topology.
 func (c *toolchain) selected(top topology) (out []*library) {
 	for i := range c.libraries {
-		if l := &c.libraries[i]; strings.Contains(c.name+" "+l.Name, *only) && l.runsIn(top) {
+		if l := &c.libraries[i]; strings.Contains(c.name+" "+l.Name, *only) && l.runsIn(top) && !top.skips(l) {
 			out = append(out, l)
 		}
 	}

@@ -21,7 +21,7 @@ func TestExplain(t *testing.T) {
 	const explained = "one node|" + mainTopologies
 	chains, rows := prepareAll(t), 0
 	for _, top := range topologies {
-		if !top.wanted() || !top.matches(explained) {
+		if top.proxied || !top.wanted() || !top.matches(explained) {
 			continue
 		}
 		t.Run(top.name, func(t *testing.T) {

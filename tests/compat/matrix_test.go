@@ -93,6 +93,8 @@ func (l *library) modes() (out []string) {
 
 func (top topology) mode() string {
 	switch {
+	case top.proxied:
+		return "proxy"
 	case top.masters:
 		return "seats"
 	case top.finds == ofEndpoints:

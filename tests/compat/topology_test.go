@@ -19,6 +19,10 @@ type topology struct {
 	restricted bool
 	// finds is how the client finds one of three nodes by itself, and another when that one dies: a mode of the programs, or "".
 	finds string
+	// proxied says that the client connects to redfence proxy.
+	proxied bool
+	// sample has the only libraries that the gate runs in it, or is nil for all.
+	sample []string
 	// start returns the URLs of the servers, with commas between them. A topology with a mode has none: see findNodes.
 	start func(t *testing.T) (addresses string)
 }
@@ -49,10 +53,25 @@ var topologies = []topology{
 	{name: "Sentinel", finds: bySentinels},
 	{name: "Cluster", finds: inCluster},
 	{name: "several endpoints", finds: ofEndpoints},
+	{name: "proxy, shared port", proxied: true, sample: sharedSample, start: func(t *testing.T) string { return urls(startProxied(t).shared) }},
+	{name: "proxy, seats", proxied: true, masters: true, sample: seatsSample, start: func(t *testing.T) string { return urls(startProxied(t).seats) }},
 }
 
-// mainTopologies are those of the gate: the shared port and the seats of a cluster.
-const mainTopologies = "follower of three|seats of three nodes"
+// The libraries that the gate runs through the proxy. They cover scripts, transactions, blocking commands, subscriptions and tracking.
+var (
+	sharedSample = []string{
+		"Redisson RLock", "redis-py 8 Lock", "python-redis-lock", "portalocker", "redlock 5/ioredis 5", "rueidislock", "redis-plus-plus, transactions",
+	}
+	seatsSample = []string{"redsync/go-redis", "redlock 5/ioredis 5", "pottery Redlock"}
+)
+
+// mainTopologies are those of the gate: the shared port and the seats of a cluster, and of a proxy.
+const mainTopologies = "follower of three|seats of three nodes|proxy"
+
+// skips reports whether a library is left out because the topology runs only its sample. -topology and -only turn that off.
+func (top topology) skips(l *library) bool {
+	return top.sample != nil && *where == mainTopologies && *only == "" && !slices.Contains(top.sample, l.Name)
+}
 
 func (top topology) wanted() bool { return top.matches(*where) }
 
@@ -72,4 +91,14 @@ func seats(c *process.Cluster, nodes ...int) string {
 		addrs = append(addrs, c.Nodes[node].Seats[seat])
 	}
 	return strings.Join(addrs, ",")
+}
+
+func TestSamplesNameLibraries(t *testing.T) {
+	for _, top := range topologies {
+		for _, name := range top.sample {
+			if !listed()[name] || !named(name).runsIn(top) {
+				t.Errorf("%s is not a library that runs in the topology %q", name, top.name)
+			}
+		}
+	}
 }
