@@ -18,6 +18,8 @@ const (
 	suspectAfter = 300 * time.Millisecond
 	// stoppedAfter is the time between two ticks that shows that the proxy itself did not run.
 	stoppedAfter = 250 * time.Millisecond
+	// electionTime replaces suspectAfter for an unready node while another one is silent or down.
+	electionTime = 2 * time.Second
 	// stuckAfter is how long a round may be silent or fail on a node whose probes succeed.
 	stuckAfter = 3 * time.Second
 	// lateAfter is how long a connection may take before the proxy checks that its client is still there.

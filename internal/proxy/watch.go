@@ -145,7 +145,7 @@ func (r *router) announce() {
 func (r *router) decide(now time.Time) {
 	best := r.best(now, suspectAfter, func(*node) bool { return true })
 	for _, n := range r.nodes {
-		if n.pins > 0 && hasFailed(n, best, now) {
+		if n.pins > 0 && r.hasFailed(n, best, now) {
 			r.endLife(n)
 		}
 	}
@@ -165,7 +165,7 @@ func (r *router) decide(now time.Time) {
 			now.Sub(r.route.began) >= returnAfter
 	})
 	switch {
-	case best != nil && hasFailed(current, best, now):
+	case best != nil && r.hasFailed(current, best, now):
 		if !r.awaitsBetter(best, now) {
 			r.move(best, current.why(now), now)
 		}
@@ -188,16 +188,19 @@ func (r *router) awaitsBetter(best *node, now time.Time) bool {
 	})
 }
 
-// hasFailed reports whether a node should be left for best, which may be nil. After an election the nodes become ready one after the
-// other, so an unready node has failed only if it was still unready a probe after best was ready. All nodes may be far away, so a silent one
-// must be much slower than best.
-func hasFailed(n, best *node, now time.Time) bool {
+// hasFailed reports whether a node should be left for best, which may be nil.
+func (r *router) hasFailed(n, best *node, now time.Time) bool {
 	switch {
 	case best == nil || !n.isSuspect(now):
 		return n.badFor(now) >= giveUpAfter
 	case n.why(now).cause == unready:
-		return n.probe != nil && n.askedAt.Sub(best.readySince) >= probeInterval
-	case n.why(now).cause == silent:
+		// If a third node is gone, best may be ready only because it hasn't missed its leader yet. And after an election the nodes become
+		// ready one after the other.
+		electing := n.badFor(now) < electionTime && slices.ContainsFunc(r.nodes, func(third *node) bool {
+			return third.report.Cluster == r.cluster && third.badFor(now) >= probeInterval && third.why(now).cause != unready
+		})
+		return !electing && n.probe != nil && n.askedAt.Sub(best.readySince) >= probeInterval
+	case n.why(now).cause == silent: // all nodes may be far away
 		return n.badFor(now) >= 2*best.latency
 	}
 	return true

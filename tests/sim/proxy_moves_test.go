@@ -100,6 +100,23 @@ func TestProxyStays(t *testing.T) {
 	}
 }
 
+// TestProxyStaysThroughAnElection: its node misses a dead leader first, while the other follower still seems ready.
+func TestProxyStaysThroughAnElection(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		w := s.connect()
+		w.do("SUBSCRIBE news", "[subscribe")
+		leader := s.leader()
+		cut := func(host string) { s.net.Cut(leader.host, host); s.net.Cut(host, leader.host) }
+		cut(s.proxy.host)
+		cut(s.first.host)
+		s.until("it has no leader", func() bool { return s.first.replica.Status().Leader == "" })
+		time.Sleep(100 * time.Millisecond)
+		cut(s.second.host)
+		time.Sleep(3 * time.Second)
+		w.do("PING", "[pong")
+	})
+}
+
 func TestProxyMovesInTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault  func(s *scene)
