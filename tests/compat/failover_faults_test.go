@@ -30,11 +30,14 @@ type fault struct {
 	mapsPorts bool
 }
 
+// deadHost names the fault whose times docs/connecting.md shows.
+const deadHost = "silent machine"
+
 var faults = []*fault{
 	{name: "kill", cause: kill, bound: giveUpAfter},
 	{name: "follower killed", cause: kill, bound: giveUpAfter, demotes: true},
 	{name: "partition", cause: servers.isolate, bound: 10 * time.Second, holds: true},
-	{name: "silent machine", cause: servers.silence, bound: giveUpAfter},
+	{name: deadHost, cause: servers.silence, bound: giveUpAfter},
 	{name: "full stop", cause: killAll, bound: giveUpAfter, outage: 3 * time.Second},
 	{name: "port mapping", cause: kill, bound: giveUpAfter, mapsPorts: true},
 }

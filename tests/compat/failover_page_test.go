@@ -45,14 +45,34 @@ func failoverPage(t *testing.T) string {
 func connectingPage(t *testing.T) string {
 	t.Helper()
 	table := readFailovers(t)
-	var rows []string
+	var page struct{ Rows, Waiters []string }
 	for _, v := range rankedVariants() {
 		if v.library != goClient && (v.tuned || v.tuning == "") {
-			seconds := table.cell(v, faultNamed("silent machine"))
-			rows = append(rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "Keep the defaults."), seconds))
+			seconds := table.cell(v, faultNamed(deadHost))
+			page.Rows = append(page.Rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "Keep the defaults."), seconds,
+				table.proxyCell(v.library.proxied())))
 		}
 	}
-	return render(t, "connecting.tmpl", rows)
+	for _, w := range waiters {
+		page.Waiters = append(page.Waiters, tableRow(w.library, table.proxyCell(w.variant()), w.note))
+	}
+	return render(t, "connecting.tmpl", page)
+}
+
+// proxyCell returns the outcome of a client of the proxy, with the number of its failed calls.
+func (table failovers) proxyCell(v variant) string {
+	o, ran := table[v.name()][deadHost]
+	if !ran {
+		return "**not run**"
+	}
+	text := o.String()
+	if o.Seconds > proxyBound.Seconds() || o.Stuck {
+		text = "**" + text + "**"
+	}
+	if o.Failed > 0 {
+		text += fmt.Sprintf(" (errors: %d)", o.Failed)
+	}
+	return text
 }
 
 // rankedVariants returns the variants in the order of languages.
@@ -74,7 +94,7 @@ func performancePage(t *testing.T) string {
 		t.Fatal(err)
 	}
 	table := readFailovers(t)
-	for fault, title := range map[string]string{"kill": "is killed", "partition": "is partitioned", "silent machine": "hangs"} {
+	for fault, title := range map[string]string{"kill": "is killed", "partition": "is partitioned", deadHost: "hangs"} {
 		row := regexp.MustCompile(`(?m)^(\| ` + title + `[^|]*\|[^|]*\| ).*`)
 		if !row.Match(page) {
 			t.Fatalf("%s has no row that begins with %q", performanceFile, title)

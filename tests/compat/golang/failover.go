@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -18,6 +19,9 @@ const (
 
 // runFailover answers the requests of the failover table with redsync's default settings, but for the lease.
 func runFailover(library, mode string, addrs []string, tuned bool) error {
+	if poolFinders[library] == nil {
+		return runWaiter(library, addrs)
+	}
 	connect := func() (*redsync.Redsync, error) {
 		pool, err := poolFinders[library](mode, addrs, tuned)
 		return redsync.New(pool.Pool), err
@@ -26,20 +30,35 @@ func runFailover(library, mode string, addrs []string, tuned bool) error {
 	if err != nil {
 		return err
 	}
+	serveRequests(func(request, name string) error {
+		if request == "hold" {
+			return hold(connect, name)
+		}
+		return trying.NewMutex(name, redsync.WithExpiry(lease)).TryLock()
+	})
+	return nil
+}
+
+// runWaiter answers every request by waiting for the lock.
+func runWaiter(library string, addrs []string) error {
+	newLocker, err := open(library, addrs, nil)
+	if err != nil {
+		return err
+	}
+	serveRequests(func(_, name string) error { return newLocker(name, heldLease).lock(context.Background()) })
+	return nil
+}
+
+// serveRequests calls lock for each request, and prints the result.
+func serveRequests(lock func(request, name string) error) {
 	for requests := bufio.NewScanner(os.Stdin); requests.Scan(); {
 		request, name, _ := strings.Cut(requests.Text(), " ")
-		if request == "hold" {
-			err = hold(connect, name)
-		} else {
-			err = trying.NewMutex(name, redsync.WithExpiry(lease)).TryLock()
-		}
-		if err != nil {
+		if err := lock(request, name); err != nil {
 			fmt.Println("failed", strings.Join(strings.Fields(err.Error()), " "))
 		} else {
 			fmt.Println("locked")
 		}
 	}
-	return nil
 }
 
 // hold takes a lock through a new client, and renews it until the program ends.

@@ -14,6 +14,7 @@ const (
 	bySentinels = "sentinel"
 	inCluster   = "cluster"
 	ofEndpoints = "endpoints" // the client takes any of the addresses
+	single      = "single"    // it has one address, and leaves the failover to a proxy
 )
 
 // masterName is what the clients ask the Sentinels for.
@@ -51,6 +52,8 @@ func findByGoRedis(mode string, addrs []string, tuned bool) (redsyncPool, error)
 	}
 	user, password := options[0].Username, options[0].Password
 	switch mode {
+	case single:
+		return goRedisPool(goredislib.NewClient(options[0])), nil
 	case bySentinels:
 		opt := &goredislib.FailoverOptions{
 			MasterName: masterName, SentinelAddrs: hosts, SentinelUsername: user, SentinelPassword: password, Username: user, Password: password,
@@ -70,14 +73,16 @@ func findByGoRedis(mode string, addrs []string, tuned bool) (redsyncPool, error)
 }
 
 func findByRueidis(mode string, addrs []string, tuned bool) (redsyncPool, error) {
-	if mode != bySentinels {
+	if mode != bySentinels && mode != single {
 		return redsyncPool{}, errMode
 	}
 	opt := rueidis.MustParseURL(addrs[0])
 	for _, addr := range addrs[1:] {
 		opt.InitAddress = append(opt.InitAddress, rueidis.MustParseURL(addr).InitAddress...)
 	}
-	opt.Sentinel = rueidis.SentinelOption{MasterSet: masterName, Username: opt.Username, Password: opt.Password}
+	if mode == bySentinels {
+		opt.Sentinel = rueidis.SentinelOption{MasterSet: masterName, Username: opt.Username, Password: opt.Password}
+	}
 	if tuned {
 		opt.Sentinel.Dialer.KeepAlive, opt.Sentinel.Dialer.Timeout = time.Second, time.Second
 	}

@@ -14,6 +14,9 @@ async function ready(client) {
 }
 
 const ioredis = {
+  single({ default: Redis }, [place], login) {
+    return ready(new Redis({ ...place, ...login }));
+  },
   sentinel({ default: Redis }, sentinels, login, tuned) {
     const settings = tuned ? { socketTimeout: timeout } : {};
     return ready(new Redis({ sentinels, name, ...login, sentinelUsername: login.username, sentinelPassword: login.password, ...settings }));
@@ -31,6 +34,9 @@ async function connected(client) {
 }
 
 const nodeRedis = {
+  single({ createClient }, [socket], login) {
+    return connected(createClient({ socket, ...login }));
+  },
   sentinel({ createSentinel }, sentinelRootNodes, login, tuned) {
     const settings = tuned ? { pingInterval, socket: { socketTimeout: idleTimeout } } : {};
     return connected(createSentinel({ name, sentinelRootNodes, nodeClientOptions: login, sentinelClientOptions: { ...login, ...settings } }));

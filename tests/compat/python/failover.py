@@ -34,12 +34,22 @@ def _hold(locker: Locker) -> bool:
     return locked
 
 
+def _wait(locker: Locker) -> bool:
+    locker.lock()
+    return True
+
+
 def failover(connect: Callable[[], Lockers]) -> None:
     trying = connect()
     for line in sys.stdin:
         request, name = line.split()
         try:
-            locked = _hold(connect()(name, HELD_LEASE)) if request == "hold" else trying(name, LEASE).try_lock()
+            if request == "hold":
+                locked = _hold(connect()(name, HELD_LEASE))
+            elif request == "wait":
+                locked = _wait(trying(name, HELD_LEASE))
+            else:
+                locked = trying(name, LEASE).try_lock()
             print("locked" if locked else "failed refused", flush=True)
         except Exception as err:  # noqa: BLE001 - the test prints it
             print("failed", type(err).__name__, *str(err).split(), flush=True)

@@ -48,13 +48,15 @@ final class RedissonClients {
         return Redisson.create(config);
     }
 
-    /** A client that is told several nodes. */
+    /** A client that is told several nodes, or a proxy. */
     static RedissonClient find(Nodes nodes) {
         Config config = small();
         config.setUsername(nodes.user()).setPassword(nodes.password());
         String[] addresses = nodes.addresses().stream().map(node -> "redis://" + node.getAuthority().replaceFirst(".*@", ""))
                 .toArray(String[]::new);
-        if (nodes.bySentinels()) {
+        if (nodes.single()) {
+            config.useSingleServer().setAddress(addresses[0]);
+        } else if (nodes.bySentinels()) {
             config.useSentinelServers().setMasterName(Nodes.MASTER_NAME).addSentinelAddress(addresses)
                     .setSentinelUsername(nodes.user()).setSentinelPassword(nodes.password());
         } else {

@@ -3,7 +3,7 @@ package compat;
 import java.time.Duration;
 import java.util.Scanner;
 
-/** Acquires, extends and releases one lock of Redisson on request, and prints the result and the times of each call. */
+/** Acquires, extends and releases one lock on request, and prints the result and the times of each call. */
 final class Steps {
     private Steps() {
     }
