@@ -43,8 +43,9 @@ SIGABRT.`,
   redfence proxy --addr node1:6379,node2:6379,node3:6379
 
   # With seats for Redlock clients, TLS to the nodes, and metrics
-  redfence proxy --addr tls://node1:6379,tls://node2:6379,tls://node3:6379 --cacert ca.pem \
-    --seats 127.0.0.1:6381,127.0.0.1:6382,127.0.0.1:6383 --http-listen 127.0.0.1:8380`,
+  redfence proxy --addr tls://node1:6379,tls://node2:6379,tls://node3:6379 \
+    --cacert ca.pem --seats 127.0.0.1:6381,127.0.0.1:6382,127.0.0.1:6383 \
+    --http-listen 127.0.0.1:8380`,
 		Args: cobra.NoArgs,
 	}
 	c := settings.NewProxy(cmd.Flags())
