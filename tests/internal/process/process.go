@@ -91,9 +91,10 @@ type Node struct {
 	// MayDiverge allows the node to differ in a hash check, and to halt as diverged. Otherwise that is a false alarm, and fails the test.
 	MayDiverge bool
 
-	cmd   *exec.Cmd
-	log   *os.File
-	redis *redis.Client
+	proxyOf string // the --addr of a proxy; "" for a member of a cluster
+	cmd     *exec.Cmd
+	log     *os.File
+	redis   *redis.Client
 }
 
 // Start starts n nodes with fresh data and waits until all of them serve. The
@@ -187,10 +188,11 @@ func (n *Node) Start() {
 		}
 		n.log = f
 	}
-	args := append([]string{
-		"serve", "--node-id", n.ID, "--data-dir", n.Dir, "--listen", n.Client,
-		"--raft-listen", n.Raft, "--http-listen", n.HTTP, "--seats", strings.Join(n.Seats, ","),
-	}, n.Args...)
+	args := []string{"serve", "--node-id", n.ID, "--data-dir", n.Dir, "--raft-listen", n.Raft}
+	if n.proxyOf != "" {
+		args = []string{"proxy", "--addr", n.proxyOf}
+	}
+	args = slices.Concat(args, []string{"--listen", n.Client, "--http-listen", n.HTTP, "--seats", strings.Join(n.Seats, ",")}, n.Args)
 	bin := n.Bin
 	if bin == "" {
 		bin = Binary(n.tb)
