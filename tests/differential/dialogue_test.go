@@ -9,7 +9,7 @@ const dialogueCount = 150
 
 // dialogues compares two connections that get into each other's way: each
 // command is answered before the next is sent on either. Most of it is about WATCH.
-func (c *tally) dialogues(t *testing.T, seed uint64, redis, redfence address) {
+func (c *tally) dialogues(t *testing.T, seed uint64, redis, redfence dialer) {
 	from := map[string]generator{
 		"watch": manyKeys, "multi": none, "exec": none, "discard": none, "unwatch": none, "select": func(d *draw) []string { return []string{d.of([]string{"0", "0", "1"})} },
 		"set": setArgs, "get": oneKey, "del": manyKeys, "incr": oneKey, "pexpire": expireArgs(millisPool), "rename": func(d *draw) []string { return []string{d.key(), d.key()} },
@@ -19,7 +19,7 @@ func (c *tally) dialogues(t *testing.T, seed uint64, redis, redfence address) {
 		"copy": keyGenerators["copy"], "move": keyGenerators["move"], "append": keyAndValue, "persist": oneKey, "getex": oneKey, "touch": oneKey,
 	}
 	var conns [2][2]*conn
-	for i, at := range []address{redis, redfence} {
+	for i, at := range []dialer{redis, redfence} {
 		conns[i] = [2]*conn{at.dial(t), at.dial(t)}
 	}
 	for n := range dialogueCount {

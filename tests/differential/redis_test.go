@@ -9,6 +9,9 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
+// dialer opens connections to a server.
+type dialer interface{ dial(*testing.T) *conn }
+
 // address is where a server listens.
 type address struct{ network, addr string }
 

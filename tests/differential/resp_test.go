@@ -16,8 +16,9 @@ type answer = resptest.Reply
 
 // conn is a connection to a server of either kind.
 type conn struct {
-	c net.Conn
-	r *bufio.Reader
+	c     net.Conn
+	r     *bufio.Reader
+	mover *mover // nil unless a proxy is to move between the commands of a pipeline
 }
 
 func dial(network, addr string) (*conn, error) {
@@ -25,7 +26,7 @@ func dial(network, addr string) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{c, bufio.NewReaderSize(c, 1<<16)}, nil
+	return &conn{c: c, r: bufio.NewReaderSize(c, 1<<16)}, nil
 }
 
 // replyMax is how long a reply may take.
@@ -42,8 +43,11 @@ func (c *conn) send(commands ...[]string) error {
 	return err
 }
 
-// pipeline sends commands at once and reads one answer for each.
+// pipeline sends commands, at once unless there is a mover, and reads one answer for each.
 func (c *conn) pipeline(commands [][]string) ([]answer, error) {
+	if c.mover != nil {
+		return c.mover.pipeline(commands)
+	}
 	if err := c.send(commands...); err != nil {
 		return nil, err
 	}
