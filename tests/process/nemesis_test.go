@@ -33,8 +33,12 @@ var (
 // Some clients wait, blocking or with ASYNC, some release what they don't hold. Porcupine judges.
 func TestNativeLocksUnderNemesis(t *testing.T) {
 	t.Parallel()
+	nativeLocksUnderNemesis(t, ordeal{faults: 8})
+}
+
+func nativeLocksUnderNemesis(t *testing.T, o ordeal) {
 	var h linear.History
-	n := linearUnderNemesis(t, 8, &h, linear.Native, linear.NativeClient, func(*nemesis) {
+	n := linearUnderNemesis(t, o, &h, linear.Native, linear.NativeClient, func(*nemesis) {
 		process.Until(t, "a lock was granted after a READY", func() bool { return h.Waits()[linear.Served] > 0 })
 	})
 	t.Logf("ASYNC waits: %v", h.Waits())
@@ -47,7 +51,7 @@ func TestNativeLocksUnderNemesis(t *testing.T) {
 // by SET NX PX and released by a script, as lock libraries do. Porcupine judges.
 func TestPlainLocksUnderNemesis(t *testing.T) {
 	t.Parallel()
-	linearUnderNemesis(t, 3, new(linear.History), linear.Lock, linear.PlainClient)
+	linearUnderNemesis(t, ordeal{faults: 3}, new(linear.History), linear.Lock, linear.PlainClient)
 }
 
 // TestRedlockUnderNemesis: promises 1, 2 and 3 on the seat ports, for a Redlock library
@@ -55,9 +59,13 @@ func TestPlainLocksUnderNemesis(t *testing.T) {
 // lock at a time, and its fencing tokens rise.
 func TestRedlockUnderNemesis(t *testing.T) {
 	t.Parallel()
+	redlockUnderNemesis(t, ordeal{faults: 3})
+}
+
+func redlockUnderNemesis(t *testing.T, o ordeal) {
 	l := belief.New()
 	grants := func() int { n, _ := l.Counts(); return n }
-	n := underNemesis(t, 3, grants, func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand) {
+	n := underNemesis(t, o, grants, func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand) {
 		redlockClient(ctx, id, c, rng, l)
 	})
 	if breaches := l.Breaches(); len(breaches) > 0 {
@@ -65,14 +73,30 @@ func TestRedlockUnderNemesis(t *testing.T) {
 	}
 }
 
+// TestProxiesUnderNemesis repeats the three tests above with a proxy for each node, which prefers that node. Beside those clients, others
+// of the proxies must see no error, and no command that runs twice.
+func TestProxiesUnderNemesis(t *testing.T) {
+	t.Parallel()
+	o := ordeal{faults: 3, proxied: true}
+	t.Run("native", func(t *testing.T) { nativeLocksUnderNemesis(t, o) })
+	t.Run("plain", func(t *testing.T) { linearUnderNemesis(t, o, new(linear.History), linear.Lock, linear.PlainClient) })
+	t.Run("redlock", func(t *testing.T) { redlockUnderNemesis(t, o) })
+}
+
+// ordeal describes a run under the nemesis.
+type ordeal struct {
+	faults  int  // unless -faults is given
+	proxied bool // clients connect to proxies
+}
+
 // linearUnderNemesis runs clients of the shared ports under a nemesis, and has
 // porcupine compare what they recorded with a model.
-func linearUnderNemesis(t *testing.T, faults int, h *linear.History, m porcupine.NondeterministicModel,
+func linearUnderNemesis(t *testing.T, o ordeal, h *linear.History, m porcupine.NondeterministicModel,
 	work func(ctx context.Context, id int, conn *redis.Client, rng *rand.Rand, rest time.Duration, h *linear.History),
 	after ...func(*nemesis)) *nemesis {
 	t.Helper()
 	grants := func() int { n, _ := h.Counts(); return n }
-	n := underNemesis(t, faults, grants, func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand) {
+	n := underNemesis(t, o, grants, func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand) {
 		conn := process.NewClient(c.Nodes[id%len(c.Nodes)].Client)
 		defer conn.Close()
 		work(ctx, id, conn, rng, 40*time.Millisecond, h)
@@ -96,29 +120,34 @@ type nemesis struct {
 }
 
 // underNemesis runs nine clients on three nodes until a nemesis has struck as often as
-// -faults says, by default the given number of times. After each fault it waits until
+// -faults says, by default as often as o says. After each fault it waits until
 // locks are granted again. It fails the test if grants returns too few to judge at the end,
 // or if the replicas differ. Each function of after follows each fault.
-func underNemesis(t *testing.T, faults int, grants func() int,
+func underNemesis(t *testing.T, o ordeal, grants func() int,
 	work func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand), after ...func(*nemesis)) *nemesis {
 	t.Helper()
-	if *faultCount > 0 {
-		faults = *faultCount
-	}
 	n := &nemesis{t: t, seed: seed.New(t, *seedFlag)}
 	n.rng = rand.New(rand.NewPCG(n.seed, 0))
 	n.c, n.nw = process.StartApart(t, 3, frequentHashChecks,
 		fmt.Sprint("--entries-in-flight=", cmp.Or(*entriesInFlight, []int{0, 64}[n.seed%2])))
 	defer n.report(grants)
+	entrances := []*process.Cluster{n.c, n.c, n.c} // the ports of the clients, in turn
+	if o.proxied {
+		for i, node := range n.c.Nodes {
+			p := n.c.StartProxy(node)
+			entrances[i] = &process.Cluster{Nodes: []*process.Node{p, p, p}}
+			defer startStrictLoad(t, p, 1).finish()
+		}
+	}
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	for i := range 9 {
 		rng := rand.New(rand.NewPCG(n.seed, uint64(i+1)))
-		clients.Go(func() { work(ctx, i, n.c, rng) })
+		clients.Go(func() { work(ctx, i, entrances[i%len(entrances)], rng) })
 	}
-	for range faults {
+	for range cmp.Or(*faultCount, o.faults) {
 		n.strike()
 		for _, f := range after {
 			f(n)

@@ -19,7 +19,7 @@ func TestRolledBackDiskUnderNemesis(t *testing.T) {
 	t.Parallel()
 	var h linear.History
 	grants := func() int { n, _ := h.Counts(); return n }
-	underNemesis(t, 1, grants, func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand) {
+	underNemesis(t, ordeal{faults: 1}, grants, func(ctx context.Context, id int, c *process.Cluster, rng *rand.Rand) {
 		conn := process.NewClient(c.Nodes[id%len(c.Nodes)].Client)
 		defer conn.Close()
 		linear.PlainClient(ctx, id, conn, rng, 40*time.Millisecond, &h)

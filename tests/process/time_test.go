@@ -15,7 +15,7 @@ func TestTimeUnderNemesis(t *testing.T) {
 	t.Parallel()
 	times := belief.Times{Now: time.Now}
 	replies := func() int { n, _, _ := times.Result(); return n }
-	n := underNemesis(t, 4, replies, func(ctx context.Context, id int, c *process.Cluster, _ *rand.Rand) {
+	n := underNemesis(t, ordeal{faults: 4}, replies, func(ctx context.Context, id int, c *process.Cluster, _ *rand.Rand) {
 		conn := process.NewClient(c.Nodes[id%len(c.Nodes)].Client)
 		defer conn.Close()
 		tick := time.NewTicker(40 * time.Millisecond)

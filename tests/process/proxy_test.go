@@ -1,0 +1,306 @@
+package process_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/internal/testenv/resptest"
+	"github.com/redfence/redfence/server/secure"
+	"github.com/redfence/redfence/tests/freeport"
+	"github.com/redfence/redfence/tests/internal/process"
+	"github.com/redfence/redfence/tests/internal/relay"
+)
+
+// strictLoad is clients of a proxy that tolerate no error, and no command that is lost or runs twice.
+type strictLoad struct {
+	t      *testing.T
+	cycles atomic.Int64
+	stop   context.CancelFunc
+	done   sync.WaitGroup
+}
+
+func startStrictLoad(t *testing.T, p *process.Node, clients int) *strictLoad {
+	ctx, stop := context.WithCancel(t.Context())
+	l := &strictLoad{t: t, stop: stop}
+	for i := range clients {
+		l.done.Go(func() {
+			conn, name := process.NewClient(append([]string{p.Client}, p.Seats...)[i%4]), fmt.Sprint(p.Client, "/", i)
+			defer conn.Close()
+			for want := int64(1); ctx.Err() == nil; want++ {
+				sent := context.Background()
+				took, count := conn.SetNX(sent, name, want, time.Hour), conn.Incr(sent, name+"/count")
+				if freed := conn.Eval(sent, release, []string{name}, want); !took.Val() || count.Val() != want || freed.Val() != int64(1) {
+					t.Errorf("cycle %d through %s:\n%v\n%v\n%v", want, p.ID, took, count, freed)
+					return
+				}
+				l.cycles.Add(1)
+			}
+		})
+	}
+	return l
+}
+
+// goesOn waits for more cycles.
+func (l *strictLoad) goesOn() {
+	l.t.Helper()
+	before := l.cycles.Load()
+	process.Until(l.t, "the clients of the proxy are served", func() bool { return l.cycles.Load() > before+50 })
+}
+
+func (l *strictLoad) finish() {
+	l.stop()
+	l.done.Wait()
+}
+
+// TestProxyHidesRestarts checks that clients without retries notice neither a rolling restart, nor a kill or a pause of the proxy's node.
+func TestProxyHidesRestarts(t *testing.T) {
+	t.Parallel()
+	c := process.Start(t, 3)
+	p := c.StartProxy(c.Nodes[0])
+	load := startStrictLoad(t, p, 8)
+	defer load.finish()
+	load.goesOn()
+	for _, n := range c.Nodes {
+		check(t, n.Terminate())
+		load.goesOn()
+		n.Start()
+		n.Ready()
+	}
+	n := c.NodeOf(p)
+	n.Kill()
+	load.goesOn()
+	n.Start()
+	n.Ready()
+	n = c.NodeOf(p)
+	n.Stop()
+	load.goesOn()
+	n.Continue()
+	load.goesOn()
+	if log := p.Log(); !strings.Contains(log, "moved to another node") || !strings.Contains(log, " cause=") {
+		t.Error("the log has no move with its cause")
+	}
+	if counter(t, p, "redfence_proxy_resent_commands_total") == 0 {
+		t.Error("no command was resent")
+	}
+}
+
+// TestProxyDuringUpgrade checks that a proxy names the cure and runs nothing while a node has 0.6.0, and serves afterwards.
+func TestProxyDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	const cure = "upgrade the nodes"
+	c := startReleased(t, process.SixthRelease)
+	upgrade := func(n *process.Node) {
+		check(t, n.Terminate())
+		n.Bin = ""
+		n.Start()
+		c.Ready()
+	}
+	upgrade(c.Nodes[0])
+	p := process.NewProxy(t, c.Nodes[0].Client+","+c.Nodes[1].Client+","+c.Nodes[2].Client)
+	p.Start()
+	for _, next := range c.Nodes[1:] {
+		process.Until(t, "/readyz names the cure for each node", func() bool { return strings.Count(readiness(p), cure) == len(c.Nodes) })
+		h := holdAt(t, p)
+		process.Until(t, "an error names the cure", func() bool {
+			fmt.Fprint(h, "INCR refused\r\n")
+			got, err := resptest.Read(h.replies)
+			if !strings.HasPrefix(got.Raw, "-CLUSTERDOWN") {
+				t.Fatalf("INCR before %s is upgraded: %q, %v", next.ID, got.Raw, err)
+			}
+			return strings.Contains(got.Text, cure)
+		})
+		process.Until(t, "the log names the cure", func() bool { return strings.Contains(p.Log(), cure) })
+		upgrade(next)
+	}
+	p.Ready()
+	if n, err := p.Redis().Incr(t.Context(), "refused").Result(); n != 1 {
+		t.Errorf("the first INCR after the upgrade: %d, %v", n, err)
+	}
+}
+
+// TestProxyIsKilled checks that the death of a proxy is a lost connection: ephemeral locks and waits end, and other locks stay.
+func TestProxyIsKilled(t *testing.T) {
+	t.Parallel()
+	c := process.Start(t, 1)
+	n, p := c.Nodes[0], c.StartProxy(c.Nodes[0])
+	plain := hold(t, &process.Cluster{Nodes: []*process.Node{p}})
+	holdAt(t, p).take("ephemeral", 600_000)
+	check(t, p.Redis().Do(t.Context(), "LOCK.ACQUIRE", "native", "owner", 600_000).Err())
+	proxied, direct := waitFor(t, p, "native", "proxied", 1), waitFor(t, n, "native", "direct", 2)
+	p.Kill()
+	if got := <-proxied; got.err == nil {
+		t.Error("the wait through the proxy ended with a grant")
+	}
+	process.Until(t, "the ephemeral lock is free", isFree(n, "ephemeral"))
+	process.Until(t, "the proxy's waiter has left", func() bool { return waiting(n, "native") == 1 })
+	p.Start()
+	p.Ready()
+	again := process.NewClient(p.Client)
+	defer again.Close()
+	if freed, err := again.Do(t.Context(), "LOCK.RELEASE", "native", "owner").Int(); freed != 1 {
+		t.Fatalf("the owner's release through the next proxy: %d, %v", freed, err)
+	}
+	check(t, (<-direct).err)
+	plain.check(t, n)
+}
+
+// TestProxyKeepsEphemeralLock checks that a pause of a node ends its subscriptions, but not a connection with an ephemeral lock.
+func TestProxyKeepsEphemeralLock(t *testing.T) {
+	t.Parallel()
+	c := process.Start(t, 3)
+	p := c.StartProxy(c.Nodes[0])
+	var h, subscriber *holder
+	var n *process.Node
+	var name, token string
+	process.Until(t, "both connections are on the proxy's node", func() bool {
+		moves := proxyMoves(t, p)
+		name, h, subscriber = fmt.Sprint("door", moves), holdAt(t, p), holdAt(t, p)
+		token = h.take(name, 600_000)
+		fmt.Fprint(subscriber, "SUBSCRIBE news\r\n")
+		_, err := resptest.Read(subscriber.replies)
+		n = c.NodeOf(p)
+		return err == nil && proxyMoves(t, p) == moves
+	})
+	n.Stop()
+	check(t, subscriber.SetReadDeadline(time.Now().Add(process.Wait)))
+	if _, err := subscriber.replies.ReadByte(); err != io.EOF {
+		t.Errorf("the subscription on the paused node: %v, want its end", err)
+	}
+	check(t, p.Redis().Set(t.Context(), "elsewhere", 1, 0).Err())
+	n.Continue()
+	n.Ready()
+	if again := h.take(name, 600_000); again != token {
+		t.Errorf("the token is %q after the pause, and was %q", again, token)
+	}
+	h.Close()
+	process.Until(t, "the lock ends with its connection", isFree(p, name))
+}
+
+func proxyMoves(t *testing.T, p *process.Node) (sum int) {
+	for _, cause := range []string{"down", "silent", "unready", "stuck", "preferred"} {
+		sum += counter(t, p, `redfence_proxy_moves_total{cause="`+cause+`"}`)
+	}
+	return sum
+}
+
+// TestProxyFinishesCommands checks that after SIGTERM a proxy delivers the reply of a command in flight, ends a wait, and exits with 0.
+func TestProxyFinishesCommands(t *testing.T) {
+	t.Parallel()
+	n := process.Start(t, 1).Nodes[0]
+	delayed, deliver := context.WithCancel(t.Context())
+	defer deliver()
+	p := process.NewProxy(t, relay.Start(t, n.Client, func() (request, reply relay.Hook) {
+		return nil, func(data []byte) relay.Action {
+			if bytes.Contains(data, []byte(":4711\r\n")) {
+				<-delayed.Done()
+			}
+			return relay.Forward
+		}
+	}).Addr())
+	p.Start()
+	p.Ready()
+	check(t, p.Redis().Do(t.Context(), "LOCK.ACQUIRE", "door", "owner", 600_000).Err())
+	wait, h := waitFor(t, p, "door", "waiter", 1), holdAt(t, p)
+	fmt.Fprint(h, "INCRBY count 4711\r\n")
+	process.Until(t, "the command has run", func() bool { return n.Redis().Get(t.Context(), "count").Val() == "4711" })
+	exit := make(chan error, 1)
+	go func() { exit <- p.Terminate() }()
+	process.Until(t, "the proxy accepts no connection", func() bool {
+		conn, err := net.Dial("tcp", p.Client)
+		return err != nil || conn.Close() != nil
+	})
+	deliver()
+	if got, err := io.ReadAll(h); string(got) != ":4711\r\n" {
+		t.Errorf("the command in flight got %q, %v", got, err)
+	}
+	check(t, <-exit)
+	if got := <-wait; got.err == nil {
+		t.Error("the wait ended with a grant")
+	}
+	process.Until(t, "the waiter has left", func() bool { return waiting(n, "door") == 0 })
+	if strings.Contains(p.Log(), "shutdown timed out") {
+		t.Error("the shutdown waited for its timeout")
+	}
+}
+
+// TestProxyTLSToNodes checks TLS and mTLS to a node, the reason for each refusal, and that SIGHUP reloads the CA.
+func TestProxyTLSToNodes(t *testing.T) {
+	t.Parallel()
+	ca, files := certified(t)
+	_, foreign := certified(t)
+	mine := must(ca.Issue("proxy", time.Hour))
+	start := func(flags ...string) string {
+		c, addr := process.New(t, 1, append(flags, "--tls-cert-file", files.Cert, "--tls-key-file", files.Key)...), freeport.Addrs(t, 1)[0]
+		n := c.Nodes[0]
+		n.Args = append(n.Args, "--listen", n.Client+",tls://"+addr)
+		n.Start()
+		n.Ready()
+		return "tls://" + addr
+	}
+	proxy := func(addr, refusal string, flags ...string) *process.Node {
+		p := process.NewProxy(t, addr, flags...)
+		p.Start()
+		process.Until(t, "/readyz has "+refusal, func() bool { return strings.Contains(readiness(p), refusal) })
+		return p
+	}
+	serves := func(p *process.Node) {
+		p.Ready()
+		check(t, p.Redis().Incr(t.Context(), "count").Err())
+	}
+	p := proxy(start(), "unknown authority", "--cacert", foreign.CA)
+	check(t, os.WriteFile(foreign.CA, must(os.ReadFile(files.CA)), 0o600))
+	p.Hangup()
+	serves(p)
+
+	mutual := start("--tls-client-ca-file", files.CA)
+	proxy(mutual, "certificate required", "--cacert", files.CA).Kill()
+	serves(proxy(mutual, "", "--cacert", files.CA, "--cert", mine.Cert, "--key", mine.Key))
+}
+
+// TestProxyPorts checks a proxy's own ports: mTLS, a Unix socket, seats and HTTP.
+func TestProxyPorts(t *testing.T) {
+	t.Parallel()
+	_, files := certified(t)
+	dir := must(os.MkdirTemp("", "proxy")) // that of the test may be too long for a socket
+	defer os.RemoveAll(dir)
+	n, secured, socket := process.Start(t, 1).Nodes[0], freeport.Addrs(t, 1)[0], filepath.Join(dir, "socket")
+	p := process.NewProxy(t, n.Client, "--listen", "tls://"+secured, "--unix-socket", socket,
+		"--tls-cert-file", files.Cert, "--tls-key-file", files.Key, "--tls-client-ca-file", files.CA)
+	p.Start()
+	p.Ready()
+	incr := func(network, addr, key string, config *tls.Config) *redis.IntCmd {
+		conn := redis.NewClient(&redis.Options{Network: network, Addr: addr, TLSConfig: config, MaxRetries: -1, ReadTimeout: process.Wait})
+		t.Cleanup(func() { conn.Close() })
+		return conn.Incr(t.Context(), key)
+	}
+	if got := incr("tcp", secured, "a", must(secure.Outgoing(secure.Files{CA: files.CA}))); got.Err() == nil {
+		t.Error("a client without a certificate was served")
+	}
+	if got := fmt.Sprint(incr("tcp", secured, "a", must(secure.Outgoing(files))), incr("unix", socket, "a", nil),
+		incr("tcp", p.Seats[1], "b", nil), incr("tcp", n.Seats[1], "b", nil)); got != "incr a: 1 incr a: 2 incr b: 1 incr b: 2" {
+		t.Errorf("by TLS, the socket, a seat, and the node's own seat: %s", got)
+	}
+	process.Until(t, "/metrics has three clients", func() bool { return counter(t, p, "redfence_proxy_clients") == 3 })
+	n.Kill()
+	process.Until(t, "/readyz names the node", func() bool { return strings.Contains(readiness(p), n.Client) })
+	page(t, "http://"+p.HTTP+"/healthz")
+	n.Start()
+	p.Ready()
+	check(t, p.Terminate())
+	if _, err := os.Stat(socket); err == nil {
+		t.Error("the socket's file outlives the proxy")
+	}
+}
