@@ -35,6 +35,8 @@ var scenarios = []struct {
 	{name: "database and user change", run: clientChanges},
 	{name: "new connections refused", run: connectionsRefused},
 	{name: "one password", run: onePassword},
+	{name: "node of redfence proxy killed", run: func(s *scene) { proxyNodeFails(s, (*process.Node).Kill) }},
+	{name: "node of redfence proxy hangs", run: func(s *scene) { proxyNodeFails(s, (*process.Node).Stop) }},
 	{name: "dead connection at the quota", slow: true, run: deadAtTheQuota},
 	{name: "slow dial", slow: true, run: slowDial},
 	{name: "slow replies", slow: true, run: slowReplies},
@@ -66,6 +68,19 @@ func ownNodeFails(s *scene, ttl time.Duration, fail func(*process.Node)) {
 			s.t.Fatalf("%s uses node %v, want %s", h.name, node, own.ID)
 		}
 	}
+	fail(own)
+	s.untilRenewed(holders)
+	s.handOver(holders, waiters)
+}
+
+// proxyNodeFails: clients that know only a redfence proxy keep their locks and tokens, and their waiters are served.
+func proxyNodeFails(s *scene, fail func(*process.Node)) {
+	p := s.StartProxy(s.Leader())
+	workers := each(clients, func(client string) *worker { return startWorker(s.t, client, single, p.Client) })
+	holders := s.holders(workers, failoverLease)
+	waiters := s.waiters(workers, failoverLease, 0)
+	own := s.NodeOf(p)
+	s.observer = s.Others(own)[0]
 	fail(own)
 	s.untilRenewed(holders)
 	s.handOver(holders, waiters)
