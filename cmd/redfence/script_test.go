@@ -188,7 +188,7 @@ func TestUsage(t *testing.T) {
 		{"run", "x", "--grace", "20s", "--", "true"}, {"run", "x", "--shared", "--permits", "2", "--", "true"}, {"run", "x", "--permits", "-1", "--", "true"},
 		{"run", "x", "-E", "256", "--", "true"}, {"run", "x", "--on-ask", "SIGNAL", "--", "true"}, {"run", "x", "--addr", "h:1,h:0", "--", "true"},
 		{"run", "x", "--ttl", "1s1us", "--", "true"}, {"run", "x", "--note", strings.Repeat("n", 257), "--", "true"},
-		{"run", "x", "--grace", "2500000h", "--", "true"},
+		{"run", "x", "--grace", "2500000h", "--", "true"}, {"proxy", "extra"}, {"proxy", "--addr", "h:0"}, {"proxy", "--config", "no-such-file"},
 	} {
 		var stdout, stderr bytes.Buffer
 		if code := cli.Run(context.Background(), version, args, strings.NewReader(""), &stdout, &stderr); code != exit.Usage {
