@@ -70,6 +70,9 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 		if err != nil {
 			return result{}, err
 		}
+		if s.stale {
+			return result{kind: relay.End}, nil
+		}
 		began := time.Now()
 		res, err := try(&to)
 		if err == nil {
@@ -196,7 +199,9 @@ func (s *session) giveUp(r *round, why error) bool {
 		s.p.log.WarnLimited("giving up on commands", "reason", why)
 	}
 	s.refuse(r, reply.Err("CLUSTERDOWN "+why.Error()+": not executed"))
-	return !s.gone && !r.cut && r.answered == 0 && r.traits&sets == 0 && !s.multi.open && s.client.Err() == nil
+	// Drivers ignore an error to HELLO or CLIENT SETINFO, so the application learns the reason only from that of its own command.
+	s.stale = s.stale || r.traits&sets != 0 && r.sentAt.IsZero()
+	return !s.gone && !r.cut && r.answered == 0 && (r.traits&sets == 0 || s.stale) && !s.multi.open && s.client.Err() == nil
 }
 
 // refuse answers the rest of a round: with notRun if no node may have run it.

@@ -24,6 +24,7 @@ type session struct {
 	farewell []byte      // the protocol error that follows all replies
 	writing  *round      // the round at hand, if it writes
 	gone     bool        // the client has ended its input
+	stale    bool        // a setting was given up, so no later command may run: the connection ends once a node is ready
 	ended    atomic.Bool // the node has ended the connection
 }
 

@@ -111,6 +111,9 @@ func TestProxyDuringUpgrade(t *testing.T) {
 	upgrade(c.Nodes[0])
 	p := process.NewProxy(t, c.Nodes[0].Client+","+c.Nodes[1].Client+","+c.Nodes[2].Client)
 	p.Start()
+	process.Until(t, "the proxy listens", func() bool { return readiness(p) != noAnswer })
+	unselected := holdAt(t, p)
+	fmt.Fprint(unselected, "SELECT 1\r\n")
 	for _, next := range c.Nodes[1:] {
 		process.Until(t, "/readyz names the cure for each node", func() bool { return strings.Count(readiness(p), cure) == len(c.Nodes) })
 		h := holdAt(t, p)
@@ -122,10 +125,19 @@ func TestProxyDuringUpgrade(t *testing.T) {
 			}
 			return strings.Contains(got.Text, cure)
 		})
+		driver := process.NewClient(p.Client) // it ignores an error to its HELLO
+		defer driver.Close()
+		if err := driver.Incr(t.Context(), "refused").Err(); !redis.HasErrorPrefix(err, "CLUSTERDOWN") {
+			t.Errorf("INCR of a driver before %s is upgraded: %v", next.ID, err)
+		}
 		process.Until(t, "the log names the cure", func() bool { return strings.Contains(p.Log(), cure) })
 		upgrade(next)
 	}
 	p.Ready()
+	fmt.Fprint(unselected, "INCR refused\r\nQUIT\r\n")
+	if got, _ := io.ReadAll(unselected); !bytes.HasPrefix(got, []byte("-CLUSTERDOWN")) || bytes.Count(got, []byte("\n")) != 1 {
+		t.Errorf("a connection whose SELECT was refused got %q, want that error and its end", got)
+	}
 	if n, err := p.Redis().Incr(t.Context(), "refused").Result(); n != 1 {
 		t.Errorf("the first INCR after the upgrade: %d, %v", n, err)
 	}
