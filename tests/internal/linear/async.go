@@ -279,6 +279,9 @@ func (a *asyncConn) notices(r resptest.Reply, err error) {
 		case status == "TIMEOUT" && time.Since(w.sent) < w.limit, status == "READY" && w.Key == wall, status == "CANCELED":
 			a.breach("%s for %s after %v of a wait of %v for %s", status, id, time.Since(w.sent), w.limit, w.Key)
 		case status == "READY" && !w.ignoresReady:
+			if !a.mixed { // the reservation may have lapsed, and the next holder may end with the run
+				w.limit = min(w.limit, 2*pausedAfter)
+			}
 			a.join(w.Request, w.limit, w)
 		}
 		a.h.count(status)
