@@ -70,7 +70,7 @@ var proxyMutants = []mutant{
 	{
 		name: "killed-client-lives-on", promise: "P6", file: "server/serve.go",
 		find: "	c.writeEnd()\n", replace: "",
-		pkg: "./tests/sim", run: "TestProxyStays",
+		pkg: "./tests/sim", run: "TestProxyStaysWhenAConnectionEnds",
 	},
 	{
 		name: "administration-is-resent", promise: "P6", file: "server/relay_resend.go",

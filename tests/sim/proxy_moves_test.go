@@ -14,9 +14,21 @@ import (
 	"github.com/redfence/redfence/tests/bubble"
 )
 
-// TestProxyStays: none of these is a failure of the node.
-func TestProxyStays(t *testing.T) {
-	for name, run := range map[string]func(s *scene, w *wire){
+// staysThrough runs cases of which none is a failure of the proxy's node.
+func staysThrough(t *testing.T, cases map[string]func(s *scene, w *wire)) {
+	for name, run := range cases {
+		t.Run(name, func(t *testing.T) {
+			withProxy(t, func(s *scene) {
+				if run(s, s.connect()); s.proxy.moves() != 0 {
+					s.t.Error("the proxy has moved")
+				}
+			})
+		})
+	}
+}
+
+func TestProxyStaysThroughDelays(t *testing.T) {
+	staysThrough(t, map[string]func(s *scene, w *wire){
 		"slow disks": func(s *scene, w *wire) {
 			for _, n := range s.nodes {
 				n.fsync.Store(int64(350 * time.Millisecond))
@@ -27,6 +39,29 @@ func TestProxyStays(t *testing.T) {
 		},
 		"long WAIT":  func(_ *scene, w *wire) { w.do("INCR n; WAIT 3 20000", "1; 1") },
 		"long BLPOP": func(_ *scene, w *wire) { w.do("BLPOP list 50", "nil") },
+		"broken connection": func(s *scene, w *wire) {
+			s.loseReplies(w, "INCR n")
+			s.net.Reset(s.proxy.host, s.first.host)
+			s.hold(0)
+			w.expect("1")
+		},
+		"new leader": func(s *scene, w *wire) {
+			s.leader().crash()
+			w.do("INCR n", "1")
+		},
+		"all nodes are far away": func(s *scene, w *wire) {
+			for _, n := range s.nodes {
+				s.net.Jitter(s.proxy.host, n.host, func() time.Duration { return 350 * time.Millisecond })
+			}
+			for i := range 30 {
+				w.do("INCR n", fmt.Sprint(i+1))
+			}
+		},
+	})
+}
+
+func TestProxyStaysWhenAConnectionEnds(t *testing.T) {
+	staysThrough(t, map[string]func(s *scene, w *wire){
 		"idle timeout": func(s *scene, w *wire) {
 			w.do("CONFIG SET timeout 1", "OK; closed")
 			s.connect().do("PING", "PONG")
@@ -45,16 +80,6 @@ func TestProxyStays(t *testing.T) {
 			w.do("INCR n; QUIT; INCR n", "1; OK; closed")
 			s.admin.do("GET n", "1")
 		},
-		"broken connection": func(s *scene, w *wire) {
-			s.loseReplies(w, "INCR n")
-			s.net.Reset(s.proxy.host, s.first.host)
-			s.hold(0)
-			w.expect("1")
-		},
-		"new leader": func(s *scene, w *wire) {
-			s.leader().crash()
-			w.do("INCR n", "1")
-		},
 		"client leaves a wait": func(s *scene, w *wire) {
 			w.send("BLPOP list 0")
 			s.until("it waits", func() bool { return s.leader().replica.Status().Waiting == 1 })
@@ -67,14 +92,6 @@ func TestProxyStays(t *testing.T) {
 				s.t.Fatal(err)
 			}
 			w.expect("OK; [; 1; " + unknownOutcome + "; closed")
-		},
-		"all nodes are far away": func(s *scene, w *wire) {
-			for _, n := range s.nodes {
-				s.net.Jitter(s.proxy.host, n.host, func() time.Duration { return 350 * time.Millisecond })
-			}
-			for i := range 30 {
-				w.do("INCR n", fmt.Sprint(i+1))
-			}
 		},
 		"protocol error of a subscriber": func(s *scene, w *wire) {
 			if _, err := w.Write([]byte("SUBSCRIBE a\r\n*x\r\n")); err != nil {
@@ -89,15 +106,7 @@ func TestProxyStays(t *testing.T) {
 			time.Sleep(time.Second)
 			s.admin.do("GET n", "1")
 		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withProxy(t, func(s *scene) {
-				if run(s, s.connect()); s.proxy.moves() != 0 {
-					s.t.Error("the proxy has moved")
-				}
-			})
-		})
-	}
+	})
 }
 
 // TestProxyStaysThroughAnElection: its node misses a dead leader first, while the other follower still seems ready.
