@@ -81,11 +81,22 @@ func hostedRedfence(t *testing.T, delay time.Duration, binary, suffix string) []
 	c.Ready()
 	leader := leaderByMetric(t, metrics, "redfence_is_leader")
 	shared := func(host int) (fleet, error) { return openDefaultRedlock(c.Nodes[host].Client), nil }
-	return []hostedSystem{
+	all := []hostedSystem{
 		{leaderName + suffix, leader, shared, metrics},
 		{followerName + suffix, leader, func(host int) (fleet, error) { return shared((host + 1) % 3) }, metrics},
 		{seatsName + suffix, leader, acrossHosts(t, delay, seats), metrics},
 	}
+	if binary != "" {
+		return all
+	}
+	var proxies []*process.Node
+	for _, n := range c.Nodes {
+		proxies = append(proxies, c.StartProxy(n))
+	}
+	atFollower := func(leader int) *process.Node { return proxies[(leader+1)%3] }
+	return append(all,
+		hostedSystem{proxyName, leader, func(host int) (fleet, error) { return openDefaultRedlock(atFollower(host).Client), nil }, metrics},
+		hostedSystem{proxySeatsName, leader, func(host int) (fleet, error) { return openDefaultRedlock(atFollower(host).Seats...), nil }, metrics})
 }
 
 // acrossHosts returns a function that opens redsync on one host: it reaches that host's master directly, and the others with the delay.

@@ -124,7 +124,7 @@ var (
 	// The low rates run longer, to get samples. A run with pollers must end before the held lock expires.
 	openLoads = []phase{{Rate: 30, Length: 2500 * time.Millisecond}, {Rate: 300, Length: time.Second}, {Rate: 30, Pollers: 30, Length: 2500 * time.Millisecond}}
 	// openGoals are the highest p50 of an acquire, as a multiple of durable Redlock's.
-	openGoals = map[string]float64{leaderName: 1.3, followerName: 1.5, seatsName: 2.3}
+	openGoals = map[string]float64{leaderName: 1.3, followerName: 1.5, seatsName: 2.3, proxySeatsName: 1.3}
 )
 
 // workerCounts are the numbers of workers that lock at once.

@@ -21,6 +21,9 @@ const (
 	connectSuffix = "-connect"
 )
 
+// proxySeatsName is redsync on the seats of a proxy.
+const proxySeatsName = "proxy-seats"
+
 // measureProxy measures what the proxy costs. Short runs take turns, each round in the reverse order of the one before.
 func measureProxy(t *testing.T, r *report, size scale) {
 	c, proxy := process.Start(t, 3), freeport.Addrs(t, 1)[0]
