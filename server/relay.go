@@ -119,9 +119,12 @@ func (c *connection) answerProbe(discover bool) {
 	err := s.ready(s.ctx)
 	at := s.backend.Position()
 	report := relay.Report{Node: s.cfg.NodeID, Cluster: at.Cluster, Index: at.Applied, Seats: int(at.Seats)}
-	if err != nil {
+	switch {
+	case c.space != fsm.SharedSpace:
+		report.Unready = "it is a seat: --addr takes the shared ports of the nodes"
+	case err != nil:
 		report.Unready = err.Error()
-	} else if at.EntryVersion < fsm.TagVersion {
+	case at.EntryVersion < fsm.TagVersion:
 		report.Unready = relay.NotUpgraded
 	}
 	if discover && report.Unready == "" {

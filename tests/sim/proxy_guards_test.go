@@ -73,6 +73,16 @@ func TestProxyNeedsAllSeats(t *testing.T) {
 	})
 }
 
+// TestProxySkipsASeat: its first address is a seat of a node by mistake.
+func TestProxySkipsASeat(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		addr, stop := s.serveOther(proxy.Config{Nodes: []string{s.first.seatAddr, s.second.addr}}, 0)
+		defer stop()
+		s.dial("10.0.1.100", addr).do("INCR n", "1")
+		s.admin.do("GET n", "1")
+	})
+}
+
 func TestProxyRefusesAtItsLimits(t *testing.T) {
 	withProxy(t, func(s *scene) {
 		addr, stop := s.serveOther(proxy.Config{Nodes: []string{s.first.addr}, MaxClients: 1}, 0)
