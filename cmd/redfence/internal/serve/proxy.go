@@ -89,8 +89,8 @@ func runProxy(ctx context.Context, c *settings.Proxy, log *slog.Logger, version 
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
 	adaptProcs(ctx)
-	log.Info("proxy started", "version", version, "nodes", address.List(c.Nodes.Addrs), "listen", ports.addrs("listen", "unix-socket"),
-		"seats", ports.addrs("seats"), "http", ports.addrs("http-listen"))
+	log.Info("proxy started", "version", version, "nodes", address.List(c.Nodes.Addrs), "nodes_tls", c.Nodes.TLS,
+		"listen", ports.addrs("listen", "unix-socket"), "seats", ports.addrs("seats"), "http", ports.addrs("http-listen"))
 	p := proxy.New(proxy.Config{
 		Nodes: c.Nodes.Addrs, Seats: len(c.Seats), MaxClients: fitFiles(c.MaxClients, log), Dial: nodes.dial, Resolve: resolveNode, Log: log,
 	})
