@@ -131,6 +131,9 @@ type httpConn struct {
 	guest *lobby.Guest
 }
 
+// NetConn returns the accepted connection, which a queued TLS handshake watches.
+func (c *httpConn) NetConn() net.Conn { return c.Conn }
+
 // Close closes the connection. It may be called more than once.
 func (c *httpConn) Close() error {
 	c.guest.Leave()

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"io"
 	"os"
+	"syscall"
 	"time"
+
+	"github.com/redfence/redfence/server/internal/hangup"
 )
 
 // ReadAhead reads once behind the requests that ReadRequests returned last, so that the end
@@ -32,6 +35,12 @@ func (c *Conn) ReadAhead() error {
 			}
 		}
 	}
+}
+
+// hasEnded reports whether either end has closed a connection.
+func hasEnded(socket syscall.Conn) (ended bool) {
+	raw, err := socket.SyscallConn()
+	return err != nil || raw.Control(func(fd uintptr) { ended = hangup.Received(fd) }) != nil || ended
 }
 
 // HasInput reports whether bytes have been read behind the requests that ReadRequests returned last.

@@ -50,11 +50,20 @@ type underneath struct {
 }
 
 func under(conn, through net.Conn) *underneath {
-	u := &underneath{Conn: through}
-	if s, ok := conn.(syscall.Conn); ok {
-		u.socket, _ = s.SyscallConn()
+	return &underneath{Conn: through, socket: socketOf(conn)}
+}
+
+// socketOf returns the socket that carries conn, or nil if it is none of the system's.
+func socketOf(conn net.Conn) (socket syscall.RawConn) {
+	switch c := conn.(type) {
+	case *underneath:
+		socket = c.socket
+	case interface{ NetConn() net.Conn }:
+		socket = socketOf(c.NetConn())
+	case syscall.Conn:
+		socket, _ = c.SyscallConn()
 	}
-	return u
+	return socket
 }
 
 var (

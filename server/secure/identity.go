@@ -34,6 +34,9 @@ type Identity struct {
 	watcher atomic.Pointer[watcher]
 	used    usedCAs
 
+	// Probes and scrapes have their own queue, so that a storm of clients can't starve them. So has the Raft port, by its own Identity.
+	members, visitors signingQueue
+
 	reading            sync.Mutex // held while the files are checked; a handshake never waits for it
 	checked            time.Time
 	stamps             stamps // of the files as they were last read
@@ -58,7 +61,7 @@ type material struct {
 
 func (i *Identity) newMaterial(pair keyPair, cas bundle) *material {
 	m := &material{pair: pair, cas: cas, chain: i.policy.chainOf(pair, cas), roots: pool(cas.certs)}
-	m.forMembers, m.forAnybody = serverConfig(pair.tls, m.roots), serverConfig(pair.tls, nil)
+	m.forMembers, m.forAnybody = serverConfig(&i.members, pair.tls, m.roots), serverConfig(&i.visitors, pair.tls, nil)
 	if i.policy.forClients() {
 		m.forMembers.VerifyConnection = i.used.note
 	}
@@ -75,9 +78,12 @@ func (m *material) forClient(host string) *tls.Config {
 	}
 }
 
-func serverConfig(cert tls.Certificate, clients *x509.CertPool) *tls.Config {
+func serverConfig(signatures *signingQueue, cert tls.Certificate, clients *x509.CertPool) *tls.Config {
 	c := &tls.Config{
-		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert},
+		MinVersion: tls.VersionTLS12,
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return signatures.certificate(hello.Context(), cert, hello.Conn), nil
+		},
 		// Replies are short, or as long as the client takes them: small records only cost calls.
 		DynamicRecordSizingDisabled: true,
 	}

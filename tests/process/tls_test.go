@@ -20,7 +20,7 @@ import (
 )
 
 // certified is an authority and the certificate of a node.
-func certified(t *testing.T) (*securetest.Authority, secure.Files) {
+func certified(t testing.TB) (*securetest.Authority, secure.Files) {
 	t.Helper()
 	ca, err := securetest.New(t.TempDir(), "ca")
 	if err != nil {

@@ -40,6 +40,10 @@ bench-micro: ## what a script, a batch and a read cost
 bench-migrate: build ## time and memory of redfence migrate, from Redis to three nodes and back, about five minutes; needs redis-server
 	$(GOTEST) -run '^$$' -bench Migrate -benchtime 1x ./tests/process
 
+.PHONY: bench-storm
+bench-storm: build ## a TLS reconnect storm on three nodes and on Redis, with RSA and ECDSA keys, about a minute; needs redis-server with TLS
+	$(GOTEST) -run '^$$' -bench TLSStorm -benchtime 1x ./tests/process
+
 .PHONY: bench-guard
 bench-guard: ## what a command allocates on its whole way, against the baseline: RECORD=1 writes a new one
 	$(GOTEST) -count=1 -v ./tests/guard $(if $(RECORD),-record)

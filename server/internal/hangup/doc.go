@@ -1,0 +1,2 @@
+// Package hangup tells whether the peer has closed a socket, without reading from it.
+package hangup

@@ -1,0 +1,156 @@
+package secure
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"io"
+	"math/big"
+	"net"
+	"runtime"
+	"slices"
+	"testing"
+	"time"
+)
+
+// heldKey makes each signature when the test allows it.
+type heldKey struct {
+	crypto.Signer
+	allow chan struct{}
+}
+
+func (k heldKey) Sign(random io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
+	<-k.allow
+	return k.Signer.Sign(random, digest, opts)
+}
+
+// busyPort accepts handshakes for an identity whose queue for members has one free slot.
+type busyPort struct {
+	t     *testing.T
+	id    *Identity
+	ln    net.Listener
+	allow chan struct{}
+}
+
+func newBusyPort(t *testing.T) *busyPort {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &busyPort{t: t, id: &Identity{}, allow: make(chan struct{})}
+	if p.ln, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { p.ln.Close(); close(p.allow) })
+	leaf, _ := x509.ParseCertificate(der)
+	pair := keyPair{bundle{certs: []*x509.Certificate{leaf}}, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: heldKey{key, p.allow}}}
+	p.id.now.Store(p.id.newMaterial(pair, bundle{}))
+	p.id.watcher.Store(&watcher{}) // there are no files to check
+	p.id.members.running = max(1, runtime.GOMAXPROCS(0)/2) - 1
+	return p
+}
+
+// handshake is one connection. done gets the result of the server's handshake.
+type handshake struct {
+	client net.Conn
+	server *Conn
+	done   chan error
+}
+
+// connect starts a handshake, and returns when it signs or waits in q.
+func (p *busyPort) connect(q *signingQueue) handshake {
+	p.t.Helper()
+	load := func() int {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		return q.running + q.waiting.Len()
+	}
+	before := load()
+	client, err := net.Dial("tcp", p.ln.Addr().String())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	conn, err := p.ln.Accept()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	h := handshake{client, Server(conn, conn, p.id.ForServer(q == &p.id.visitors)), make(chan error, 1)}
+	p.t.Cleanup(func() { client.Close(); conn.Close() })
+	go io.Copy(io.Discard, tls.Client(client, &tls.Config{InsecureSkipVerify: true}))
+	go func() { h.done <- h.server.Handshake() }()
+	for load() == before {
+		time.Sleep(time.Millisecond)
+	}
+	return h
+}
+
+func TestNewestHandshakeIsSignedFirst(t *testing.T) {
+	p := newBusyPort(t)
+	first := p.connect(&p.id.members)
+	var waiting []handshake
+	for range 5 {
+		waiting = append(waiting, p.connect(&p.id.members))
+	}
+	slices.Reverse(waiting)
+	for i, h := range append([]handshake{first}, waiting...) {
+		p.allow <- struct{}{}
+		select {
+		case err := <-h.done:
+			if err != nil {
+				t.Fatal(err)
+			}
+		case <-time.After(time.Minute):
+			t.Fatalf("signature %d went to another handshake", i)
+		}
+	}
+}
+
+// A handshake that nobody waits for must free its descriptor at once: under constant overload its turn never comes.
+func TestAbandonedHandshakeLeavesQueue(t *testing.T) {
+	ends := map[string]func(handshake){
+		"the server closes":   func(h handshake) { h.server.Close() },
+		"the deadline passes": func(h handshake) { h.server.SetReadDeadline(time.Now()) },
+	}
+	if runtime.GOOS == "linux" {
+		ends["the client closes"] = func(h handshake) { h.client.Close() }
+	}
+	p := newBusyPort(t)
+	first, patient := p.connect(&p.id.members), p.connect(&p.id.members)
+	for name, end := range ends {
+		h := p.connect(&p.id.members)
+		end(h)
+		select {
+		case err := <-h.done:
+			if err == nil {
+				t.Errorf("%s: the handshake succeeded", name)
+			}
+		case <-time.After(time.Minute):
+			t.Fatalf("%s: the handshake still waits", name)
+		}
+	}
+	for _, h := range []handshake{first, patient} {
+		p.allow <- struct{}{}
+		if err := <-h.done; err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestProbesDoNotQueueBehindClients(t *testing.T) {
+	p := newBusyPort(t)
+	p.id.members.running++
+	p.connect(&p.id.members)
+	probe := p.connect(&p.id.visitors)
+	p.allow <- struct{}{}
+	if err := <-probe.done; err != nil {
+		t.Fatal(err)
+	}
+}
