@@ -131,9 +131,6 @@ type httpConn struct {
 	guest *lobby.Guest
 }
 
-// NetConn returns the accepted connection, which a queued TLS handshake watches.
-func (c *httpConn) NetConn() net.Conn { return c.Conn }
-
 // Close closes the connection. It may be called more than once.
 func (c *httpConn) Close() error {
 	c.guest.Leave()

@@ -47,23 +47,16 @@ type underneath struct {
 	socket  syscall.RawConn // nil if it is none of the system's
 	closing atomic.Bool
 	writing sync.Mutex // held by a Write, which waits for nobody once closing is set
+
+	slot atomic.Pointer[handshakeQueue] // nil unless the handshake has a slot there
 }
 
 func under(conn, through net.Conn) *underneath {
-	return &underneath{Conn: through, socket: socketOf(conn)}
-}
-
-// socketOf returns the socket that carries conn, or nil if it is none of the system's.
-func socketOf(conn net.Conn) (socket syscall.RawConn) {
-	switch c := conn.(type) {
-	case *underneath:
-		socket = c.socket
-	case interface{ NetConn() net.Conn }:
-		socket = socketOf(c.NetConn())
-	case syscall.Conn:
-		socket, _ = c.SyscallConn()
+	u := &underneath{Conn: through}
+	if s, ok := conn.(syscall.Conn); ok {
+		u.socket, _ = s.SyscallConn()
 	}
-	return socket
+	return u
 }
 
 var (
@@ -73,6 +66,7 @@ var (
 
 // Write writes all of b, but tries only once when the connection closes.
 func (u *underneath) Write(b []byte) (n int, err error) {
+	u.leaveQueue()
 	u.writing.Lock()
 	defer u.writing.Unlock()
 	if !u.closing.Load() {

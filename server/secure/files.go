@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -47,6 +48,9 @@ func (f *Files) readPair() (keyPair, error) {
 	if err != nil {
 		err = fmt.Errorf("certificate %s with key %s: %w", f.Cert, f.Key, err)
 		return keyPair{}, errors.Join(slices.Concat(chain.skipped, key.skipped, []error{err})...)
+	}
+	if signer, ok := cert.PrivateKey.(crypto.Signer); ok {
+		cert.PrivateKey = patientSigner{signer}
 	}
 	return keyPair{chain, cert}, nil
 }
@@ -102,13 +106,12 @@ func Outgoing(f Files) (*tls.Config, error) {
 	warnOfSkipped(slog.Default(), first.bundle)
 	var last atomic.Pointer[keyPair]
 	last.Store(&first)
-	var signatures signingQueue
 	// The command may outlive its certificate, and may connect while the files are half written.
-	c.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		if fresh, err := f.readPair(); err == nil && len(fresh.skipped) <= len(first.skipped) && checkDates(fresh.certs[:1]) == nil {
 			last.Store(&fresh)
 		}
-		return signatures.certificate(request.Context(), last.Load().tls, nil), nil
+		return &last.Load().tls, nil
 	}
 	return c, nil
 }

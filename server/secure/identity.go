@@ -33,9 +33,7 @@ type Identity struct {
 	refused atomic.Bool // the files have something that is not in use
 	watcher atomic.Pointer[watcher]
 	used    usedCAs
-
-	// Probes and scrapes have their own queue, so that a storm of clients can't starve them. So has the Raft port, by its own Identity.
-	members, visitors signingQueue
+	queue   handshakeQueue // the Raft port has its own Identity, so peers never queue behind clients
 
 	reading            sync.Mutex // held while the files are checked; a handshake never waits for it
 	checked            time.Time
@@ -61,7 +59,7 @@ type material struct {
 
 func (i *Identity) newMaterial(pair keyPair, cas bundle) *material {
 	m := &material{pair: pair, cas: cas, chain: i.policy.chainOf(pair, cas), roots: pool(cas.certs)}
-	m.forMembers, m.forAnybody = serverConfig(&i.members, pair.tls, m.roots), serverConfig(&i.visitors, pair.tls, nil)
+	m.forMembers, m.forAnybody = serverConfig(pair.tls, m.roots), serverConfig(pair.tls, nil)
 	if i.policy.forClients() {
 		m.forMembers.VerifyConnection = i.used.note
 	}
@@ -78,12 +76,9 @@ func (m *material) forClient(host string) *tls.Config {
 	}
 }
 
-func serverConfig(signatures *signingQueue, cert tls.Certificate, clients *x509.CertPool) *tls.Config {
+func serverConfig(cert tls.Certificate, clients *x509.CertPool) *tls.Config {
 	c := &tls.Config{
-		MinVersion: tls.VersionTLS12,
-		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-			return signatures.certificate(hello.Context(), cert, hello.Conn), nil
-		},
+		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert},
 		// Replies are short, or as long as the client takes them: small records only cost calls.
 		DynamicRecordSizingDisabled: true,
 	}
@@ -219,7 +214,10 @@ func (i *Identity) renew(pair keyPair, cas bundle) error {
 func (i *Identity) ForServer(anybody bool) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if err := i.queue.admit(hello); err != nil {
+				return nil, err
+			}
 			m := i.current()
 			if anybody {
 				return m.forAnybody, nil

@@ -105,8 +105,8 @@ func stormOnNodes(b *testing.B, files secure.Files, clients int) time.Duration {
 	return took
 }
 
-// runStorm starts clients within one second. Each gives up a handshake after one second and retries, until it has a lock of its own or
-// a minute has passed. All stay connected until the last one is done.
+// runStorm starts clients within one second. Each gives up a handshake or a command after one second and retries, until it has a lock
+// or a minute has passed. All stay connected until the last one is done.
 func runStorm(addr string, clients int) (took time.Duration, served int) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -116,7 +116,7 @@ func runStorm(addr string, clients int) (took time.Duration, served int) {
 	for i := range clients {
 		all.Go(func() {
 			for pause := time.Duration(i) * time.Second / time.Duration(clients); sleep.For(pause, ctx.Done()); {
-				if connectAndLock(ctx, addr, i) {
+				if connectAndLock(ctx, addr) {
 					locks.Add(1)
 					return
 				}
@@ -135,13 +135,14 @@ var stormDialer = tls.Dialer{
 }
 
 // connectAndLock reports whether a new connection got a lock. The connection is closed when ctx ends.
-func connectAndLock(ctx context.Context, addr string, client int) bool {
+func connectAndLock(ctx context.Context, addr string) bool {
 	conn, err := stormDialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return false
 	}
 	context.AfterFunc(ctx, func() { conn.Close() })
-	fmt.Fprintf(conn, "SET job:%d me NX PX 120000\r\n", client)
+	conn.SetDeadline(time.Now().Add(time.Second))
+	fmt.Fprintf(conn, "SET %s me NX PX 120000\r\n", rand.Text())
 	line, _ := bufio.NewReaderSize(conn, 16).ReadString('\n')
 	if line != "+OK\r\n" {
 		conn.Close()

@@ -27,12 +27,13 @@ func (k heldKey) Sign(random io.Reader, digest []byte, opts crypto.SignerOpts) (
 	return k.Signer.Sign(random, digest, opts)
 }
 
-// busyPort accepts handshakes for an identity whose queue for members has one free slot.
+// busyPort accepts handshakes for an identity whose queue has one free slot.
 type busyPort struct {
 	t     *testing.T
 	id    *Identity
 	ln    net.Listener
 	allow chan struct{}
+	mute  bool // clients send only their ClientHello
 }
 
 func newBusyPort(t *testing.T) *busyPort {
@@ -54,7 +55,7 @@ func newBusyPort(t *testing.T) *busyPort {
 	pair := keyPair{bundle{certs: []*x509.Certificate{leaf}}, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: heldKey{key, p.allow}}}
 	p.id.now.Store(p.id.newMaterial(pair, bundle{}))
 	p.id.watcher.Store(&watcher{}) // there are no files to check
-	p.id.members.running = max(1, runtime.GOMAXPROCS(0)/2) - 1
+	p.id.queue.running = max(1, runtime.GOMAXPROCS(0)/2) - 1
 	return p
 }
 
@@ -65,9 +66,10 @@ type handshake struct {
 	done   chan error
 }
 
-// connect starts a handshake, and returns when it signs or waits in q.
-func (p *busyPort) connect(q *signingQueue) handshake {
+// connect starts a handshake, and returns when it has a slot or waits for one.
+func (p *busyPort) connect() handshake {
 	p.t.Helper()
+	q := &p.id.queue
 	load := func() int {
 		q.mu.Lock()
 		defer q.mu.Unlock()
@@ -82,8 +84,11 @@ func (p *busyPort) connect(q *signingQueue) handshake {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	h := handshake{client, Server(conn, conn, p.id.ForServer(q == &p.id.visitors)), make(chan error, 1)}
+	h := handshake{client, Server(conn, conn, p.id.ForServer(false)), make(chan error, 1)}
 	p.t.Cleanup(func() { client.Close(); conn.Close() })
+	if p.mute {
+		client.SetReadDeadline(time.Now())
+	}
 	go io.Copy(io.Discard, tls.Client(client, &tls.Config{InsecureSkipVerify: true}))
 	go func() { h.done <- h.server.Handshake() }()
 	for load() == before {
@@ -94,10 +99,10 @@ func (p *busyPort) connect(q *signingQueue) handshake {
 
 func TestNewestHandshakeIsSignedFirst(t *testing.T) {
 	p := newBusyPort(t)
-	first := p.connect(&p.id.members)
+	first := p.connect()
 	var waiting []handshake
 	for range 5 {
-		waiting = append(waiting, p.connect(&p.id.members))
+		waiting = append(waiting, p.connect())
 	}
 	slices.Reverse(waiting)
 	for i, h := range append([]handshake{first}, waiting...) {
@@ -123,9 +128,9 @@ func TestAbandonedHandshakeLeavesQueue(t *testing.T) {
 		ends["the client closes"] = func(h handshake) { h.client.Close() }
 	}
 	p := newBusyPort(t)
-	first, patient := p.connect(&p.id.members), p.connect(&p.id.members)
+	first, patient := p.connect(), p.connect()
 	for name, end := range ends {
-		h := p.connect(&p.id.members)
+		h := p.connect()
 		end(h)
 		select {
 		case err := <-h.done:
@@ -144,13 +149,29 @@ func TestAbandonedHandshakeLeavesQueue(t *testing.T) {
 	}
 }
 
+// A client that never answers the server's first message must not keep its slot.
+func TestSlotIsFreedBeforeTheClientAnswers(t *testing.T) {
+	p := newBusyPort(t)
+	p.mute = true
+	p.connect()
+	p.mute = false
+	next := p.connect()
+	p.allow <- struct{}{}
+	p.allow <- struct{}{}
+	if err := <-next.done; err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestProbesDoNotQueueBehindClients(t *testing.T) {
 	p := newBusyPort(t)
-	p.id.members.running++
-	p.connect(&p.id.members)
-	probe := p.connect(&p.id.visitors)
-	p.allow <- struct{}{}
-	if err := <-probe.done; err != nil {
+	p.id.queue.running++
+	p.connect()
+	here, there := net.Pipe()
+	defer here.Close()
+	go io.Copy(io.Discard, tls.Server(there, p.id.ForVisitors()))
+	go func() { p.allow <- struct{}{} }()
+	if err := tls.Client(here, &tls.Config{InsecureSkipVerify: true}).Handshake(); err != nil {
 		t.Fatal(err)
 	}
 }
