@@ -94,7 +94,13 @@ func NewConn(nc net.Conn, cfg Config) *Conn {
 // all that came with it. Before SetAuthenticated(true) it appends one at a time, since the
 // limits of the next request depend on it. The client is to be told of a ProtocolError;
 // each error ends the connection.
-func (c *Conn) ReadRequests(reqs []Request) ([]Request, error) { return c.requests.next(reqs) }
+func (c *Conn) ReadRequests(reqs []Request) ([]Request, error) {
+	reqs, err := c.requests.next(reqs)
+	if err == errProxyHeader {
+		c.cfg.Warn("closed a connection that sent a PROXY protocol header; turn that off in the load balancer")
+	}
+	return reqs, err
+}
 
 // SetAuthenticated says whether the client has logged in: before, its requests may be
 // small only.

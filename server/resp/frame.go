@@ -111,6 +111,9 @@ func (f *framer) inline(buf []byte) (frame, bool, error) {
 		return frame{}, false, nil
 	}
 	fr := frame{length: f.pos + i + 1, inline: true}
+	if isProxyHeader(buf[:fr.length]) {
+		return frame{}, false, errProxyHeader
+	}
 	f.reset()
 	return fr, true, nil
 }

@@ -30,6 +30,9 @@ func (c *Conn) Handshake() error {
 	}
 	var plain tls.RecordHeaderError
 	if errors.As(err, &plain) && plain.Conn != nil {
+		if isProxyRecord(plain.RecordHeader) {
+			return errProxyHeader
+		}
 		plain.Conn.Write(Append(nil, 2, reply.Err("ERR Protocol error: this port speaks TLS alone")))
 		// What is unread when a connection is closed takes what was written with it.
 		plain.Conn.SetReadDeadline(time.Now().Add(plainErrorTime))
