@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -133,6 +134,39 @@ func TestMetrics(t *testing.T) {
 	}
 	if !strings.Contains(body, `redfence_errors_total{word="MY"} 1`) {
 		t.Error("a script's error is not counted")
+	}
+}
+
+// TestClientTextInMetrics checks that no text of a client breaks /metrics, and that the names of locks stay out of it.
+func TestClientTextInMetrics(t *testing.T) {
+	ts := serveFake(t, Config{})
+	ts.fake.setStatus(replica.Status{Node: "n1"})
+	p := dial(t, ts.addr)
+	words := []string{`"order:\x80"`, `"order:\x81"`, "order:17", "4711", "Payroll", `"PAY\tROLL"`, "OTHER", "NOT_OWNER2"}
+	for _, word := range words {
+		p.do(`EVAL "return redis.error_reply(KEYS[1] .. ' is held')" 1 ` + word)
+	}
+	for i, client := range []string{"w\x80", "w\x81", `"w\x80"`} {
+		asked := fsm.Event{Kind: fsm.QuorumAsked, Name: client, Key: "order:17", Payload: "n1", Place: fsm.Place{Index: uint64(100 + i)}}
+		ts.Events([]fsm.Event{asked, asked})
+	}
+	for _, end := range []string{"a", "b"} {
+		p.want("ACL SETUSER "+strings.Repeat("u", 256)+end+" maxclients=7", "+OK\r\n")
+	}
+	code, body := get(t, ts.Handler(), "/metrics")
+	if code != http.StatusOK || regexp.MustCompile(`(?i)order:|"4711|pay`).MatchString(body) {
+		t.Fatalf("/metrics: %d %s", code, body)
+	}
+	for want, count := range map[string]int{
+		`redfence_errors_total{word="OTHER"} 7`: 1, `redfence_errors_total{word="NOT_OWNER2"} 1`: 1,
+		"\nredfence_misdirected_locks_total{": 2, "\nredfence_user_connections_max{": 2,
+	} {
+		if strings.Count(body, want) != count {
+			t.Errorf("want %d of %q in\n%s", count, want, regexp.MustCompile(`(?m)^redfence_(errors|misd|user).*`).FindAllString(body, -1))
+		}
+	}
+	if info := p.do("INFO errorstats"); !strings.Contains(info, "errorstat_Payroll:count=1") {
+		t.Error(info)
 	}
 }
 

@@ -2,13 +2,16 @@ package stats
 
 import (
 	"context"
+	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/printable"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -148,7 +151,7 @@ var (
 	lockEventsMetric  = Metric{"redfence_lock_events_total", "counter", "event", "Lock events, as LOCK.WATCH reports them: grant, release, expire and others. Each node counts those of the whole cluster."}
 	commandsMetric    = Metric{"redfence_commands_total", "counter", "command", "Commands executed."}
 	failuresMetric    = Metric{"redfence_command_failures_total", "counter", "command", "Commands answered with an error, refused ones included."}
-	errorsMetric      = Metric{"redfence_errors_total", "counter", "word", "Errors answered, by their first word."}
+	errorsMetric      = Metric{"redfence_errors_total", "counter", "word", "Errors answered, by their first word if it is a code: a capital, then capitals, digits or _. The rest are summed as \"OTHER\"."}
 	misdirectedMetric = Metric{"redfence_misdirected_locks_total", "counter", "client", "Locks that a client asked of the same port of several nodes, shared or a seat, as if they were masters of their own."}
 	closedMetric      = Metric{"redfence_connections_closed_total", "counter", "reason", "Client connections closed, by reason."}
 	versionMetric     = Metric{"redfence_build_info", "gauge", "version,node", "1; the binary's version is a label."}
@@ -228,12 +231,38 @@ func (r *reading) collect(out chan<- prometheus.Metric) {
 			emit(out, failuresMetric, float64(failed), spec.Name)
 		}
 	}
-	for client, n := range r.Stats.Misdirected.all() {
-		emit(out, misdirectedMetric, float64(n), strings.ToValidUTF8(client, "?"))
+	emitCounts(out, misdirectedMetric, r.Stats.Misdirected.all(), clientLabel)
+	emitCounts(out, errorsMetric, r.Stats.Errors.all(), errorLabel)
+}
+
+// emitCounts emits counts by texts that clients chose. Texts with the same label are summed, since a series must be unique.
+func emitCounts(out chan<- prometheus.Metric, m Metric, counts map[string]int64, label func(string) string) {
+	sums := map[string]int64{}
+	for text, n := range counts {
+		sums[label(text)] += n
 	}
-	for word, n := range r.Stats.Errors.all() {
-		emit(out, errorsMetric, float64(n), strings.ToValidUTF8(word, "?"))
+	for text, n := range sums {
+		emit(out, m, float64(n), text)
 	}
+}
+
+// clientLabel returns the name of a client, with escapes unless it is valid UTF-8.
+func clientLabel(name string) string {
+	if utf8.ValidString(name) {
+		return name
+	}
+	return printable.Name(name)
+}
+
+var errorCode = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
+
+// errorLabel returns the first word of an error if it looks like a code. A script's error often begins with the name of a lock, and
+// /metrics needs no login.
+func errorLabel(word string) string {
+	if errorCode.MatchString(word) {
+		return word
+	}
+	return otherErrors
 }
 
 func emit(out chan<- prometheus.Metric, m Metric, value float64, labels ...string) {

@@ -110,6 +110,9 @@ func (s *Stats) ChartTotals() console.Totals {
 	}
 }
 
+// otherErrors stands for the words that aren't counted by themselves.
+const otherErrors = "OTHER"
+
 // errorWords counts errors by their first word. Scripts choose their own words, so their
 // number is bounded.
 type errorWords struct {
@@ -124,7 +127,7 @@ func (e *errorWords) Note(v reply.Value) {
 	defer e.mu.Unlock()
 	if _, known := e.counts[word]; !known {
 		if len(e.counts) >= ErrorWordsMax || len(word) > ErrorWordMax {
-			word = "OTHER"
+			word = otherErrors
 		}
 		word = strings.Clone(word)
 	}
