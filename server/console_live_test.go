@@ -278,7 +278,7 @@ func TestConsoleRefusalsInAuditLog(t *testing.T) {
 	ts := serveFake(t, Config{Password: "secret"})
 	p := dial(t, ts.addr)
 	p.do("AUTH secret")
-	p.do("ACL SETUSER team on >secret ~team:* +lock.info +lock.break")
+	p.do("ACL SETUSER team on >secret ~team:* +lock.info +lock.break +select|3")
 	p.do("ACL LOG RESET")
 
 	r := httptest.NewRequest(http.MethodGet, "http://10.0.0.1:8379/", nil)
@@ -286,6 +286,7 @@ func TestConsoleRefusalsInAuditLog(t *testing.T) {
 	ts.Handler().ServeHTTP(w, r) // a browser's first request has no login
 	r.SetBasicAuth("team", "guess")
 	ts.Handler().ServeHTTP(w, r)
+	post(ts, "team", "?db=2&lock=door&do=break", "1")
 	post(ts, "team", "?db=3&lock=door&do=break", "1")
 	post(ts, "team", "?lock=team:door&do=ask", "1")
 	r = httptest.NewRequest(http.MethodGet, "http://10.0.0.1:8379/?lock=pay:door", nil)
@@ -296,7 +297,9 @@ func TestConsoleRefusalsInAuditLog(t *testing.T) {
 	for _, e := range ts.audit.Entries() {
 		got = append(got, strings.Join([]string{e.User, e.Event, e.Reason, e.Object}, " "))
 	}
-	want := []string{"team refused key pay:door", "team refused command lock.ask", "team refused key door", "team refused auth AUTH"} // the newest first
+	want := []string{ // the newest first
+		"team refused key pay:door", "team refused command lock.ask", "team refused key door", "team refused command select", "team refused auth AUTH",
+	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the audit log has %q, want %q", got, want)
 	}

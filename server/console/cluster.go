@@ -60,6 +60,10 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 	case s.ready != nil:
 		p.Trouble = "This node can't serve: " + s.ready.Error() + "."
 	}
+	p.State, p.Databases = viewNode(&s.status), c.viewDatabases(&s.status, p.DB)
+	if p.MembersHidden = !c.may("redfence|status"); p.MembersHidden {
+		return
+	}
 	if s.status.Role != replica.RoleLeader && s.status.Leader != "" {
 		short, cancel := context.WithTimeout(ctx, membersTimeout)
 		defer cancel()
@@ -67,9 +71,7 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 			mergeMembers(s.status.Members, members)
 		}
 	}
-	p.State = viewNode(&s.status)
 	p.Members = viewMembers(&s.status, c.visitor.proxied)
-	p.Databases = viewDatabases(&s.status, p.DB)
 	p.Seats = viewSeats(&s.status)
 }
 
@@ -101,7 +103,7 @@ func viewSeats(st *replica.Status) (views []seatView) {
 // databaseView is a database that has names, or the one that the page is about.
 type databaseView struct {
 	Number uint8
-	Names  string
+	Names  string // "" if the visitor may not count them
 	Chosen bool
 }
 
@@ -161,21 +163,26 @@ func isLoopback(advertised string) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
-// viewDatabases counts the names of each database: those of seats once, as most seats have the same.
-func viewDatabases(st *replica.Status, chosen uint8) (views []databaseView) {
+// viewDatabases counts the names of each database that the visitor may select: those of seats once, as most seats have the same.
+func (c *Console) viewDatabases(st *replica.Status, chosen uint8) (views []databaseView) {
 	type count struct{ shared, seats int }
 	counts := map[uint8]count{chosen: {}}
-	for _, c := range st.Counts {
-		n := counts[c.DB]
-		if c.Space == fsm.SharedSpace {
-			n.shared = c.Keys
+	for _, space := range st.Counts {
+		n := counts[space.DB]
+		if space.Space == fsm.SharedSpace {
+			n.shared = space.Keys
 		} else {
-			n.seats = max(n.seats, c.Keys)
+			n.seats = max(n.seats, space.Keys)
 		}
-		counts[c.DB] = n
+		counts[space.DB] = n
+	}
+	if !c.may("info", "keyspace") {
+		return []databaseView{{Number: chosen, Chosen: true}}
 	}
 	for db, n := range counts {
-		views = append(views, databaseView{db, grouped(n.shared + n.seats), db == chosen})
+		if c.maySelect(db) {
+			views = append(views, databaseView{db, grouped(n.shared + n.seats), db == chosen})
+		}
 	}
 	slices.SortFunc(views, func(a, b databaseView) int { return int(a.Number) - int(b.Number) })
 	return views

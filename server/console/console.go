@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -137,8 +138,22 @@ func (c *Console) refuses(db uint8, args ...string) bool {
 	return true
 }
 
-// mayRead reports whether the visitor may see a lock in a list.
-func (c *Console) mayRead(lock string) bool { return c.may("lock.list") && c.mayReadKey(lock) }
+// selectCommand returns the command by which a client enters a database, or nil for the one in which it starts.
+func selectCommand(db uint8) []string {
+	if db == 0 {
+		return nil
+	}
+	return []string{"select", strconv.Itoa(int(db))}
+}
+
+// maySelect reports whether the visitor may use a database.
+func (c *Console) maySelect(db uint8) bool { return db == 0 || c.may(selectCommand(db)...) }
+
+// mayWatch reports whether LOCK.WATCH would give the visitor the events of a database. It says nothing about their keys.
+func (c *Console) mayWatch(db uint8) bool {
+	reason, _ := c.permits([]string{"lock.watch", "*"})
+	return reason != acl.DeniedCommand && c.maySelect(db)
+}
 
 // mayReadKey reports whether the visitor's key patterns permit reading a lock.
 func (c *Console) mayReadKey(lock string) bool {

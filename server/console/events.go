@@ -67,7 +67,7 @@ func (c eventClock) wallMoment(t time.Time) momentView { return c.moment(c.now -
 func (c *Console) readEvents(_ context.Context, p *page) {
 	pattern := asPattern(p.Match)
 	events, covered := c.recentEvents(p, eventsMax, func(e *lockEvent) bool { return fsm.MatchWithin(pattern, e.Key, eventMatchSteps) || e.Name == "flush" })
-	p.Events, p.Covered = viewEvents(events, p.clock), covered
+	p.Events, p.Covered, p.Hidden = viewEvents(events, p.clock), covered, !c.mayWatch(0)
 }
 
 // recentEvents returns up to limit events that match and that the visitor may read, the newest first, and sets p.clock. The Gap of an
@@ -76,6 +76,10 @@ func (c *Console) recentEvents(p *page, limit int, match func(*lockEvent) bool) 
 	p.clock = eventClock{now: c.cfg.Clock(), wall: time.Now()}
 	if c.visitor.Provisional != nil {
 		return nil, covered
+	}
+	watched := map[uint8]bool{}
+	for db := range uint8(fsm.Databases) {
+		watched[db] = c.mayWatch(db)
 	}
 	var oldest, lastGap lockEvent
 	gaps := make([]bool, 1, limit+1) // for each event that is returned, and for the next
@@ -86,7 +90,7 @@ func (c *Console) recentEvents(p *page, limit int, match func(*lockEvent) bool) 
 				lastGap = *e
 			}
 		}
-		matches := match(e) && (e.Name == "flush" || c.mayRead(e.Key))
+		matches := match(e) && watched[e.DB] && (e.Name == "flush" || c.mayReadKey(e.Key))
 		if matches {
 			gaps = append(gaps, false)
 		}

@@ -46,6 +46,7 @@ type page struct {
 	Trouble       string // why the node doesn't serve
 	State         nodeView
 	Members       []memberView
+	MembersHidden bool // the visitor may not see the members and the seats
 
 	// Of the page of locks.
 	Databases []databaseView
@@ -64,7 +65,7 @@ type page struct {
 	MayBreak bool
 	Refused  string // why a form had no effect
 	Timeline timelineView
-	Hidden   bool // the visitor may not see the events of the lock
+	Hidden   bool // the visitor may not see the events of the lock, or on their own page any
 
 	// Of both.
 	Contended []contentionView

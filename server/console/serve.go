@@ -45,6 +45,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	switch c = c.as(v); {
+	case q.DB != 0 && c.refuses(q.DB, selectCommand(q.DB)...):
+		writeText(w, http.StatusForbidden, "Your user may not SELECT this database.")
 	case r.Method == http.MethodPost:
 		c.act(w, r, q)
 	case strings.Contains(r.Header.Get("Accept"), "text/event-stream"):

@@ -53,10 +53,9 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, q *query) {
 			return
 		}
 		v, refused := c.admit(r) // the user may have lost rights
-		if refused != nil {
+		if c = c.as(v); refused != nil || !c.maySelect(q.DB) {
 			return
 		}
-		c = c.as(v)
 	}
 }
 
