@@ -19,7 +19,7 @@ confirmResize:
   seats: 0
   memory: ""
 
-# zones: the nodes must be in at least three zones, each on its own host.
+# zones: each node on its own host, and only a minority in any zone. That needs at least three zones.
 # hosts: each on its own host, and in different zones if possible.
 # none: anywhere, to try the cluster on one machine.
 spread: zones
@@ -94,3 +94,6 @@ monitoring:
   podMonitor: false
   alerts: false # the rules cover all clusters of a Prometheus, so one release is enough
   labels: {} # by which your Prometheus selects both
+  # The label that gets the value <namespace>/<name>, and by which the alerts group. If your Prometheus has an external label "cluster",
+  # set another name in all releases, such as redfence_cluster.
+  clusterLabel: cluster

@@ -106,6 +106,8 @@ func TestHarmfulValuesAreRefused(t *testing.T) {
 		"resources.limit.cpu=1":                 "limit",
 		"resources.limits.cpu=1core":            "cpu",
 		"resources.requests.memory=2Gi":         "above resources.limits.memory=1Gi",
+		"monitoring.clusterLabel=job":           "clusterLabel",
+		"monitoring.clusterLabel=my-cluster":    "clusterLabel",
 		"storage.size=10":                       "size",
 		"auth.password=null":                    "clients would need no login",
 		"podLabels.app=shop":                    "selects the pods",

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -136,7 +137,7 @@ func TestOrdinaryValues(t *testing.T) {
 		{"{podLabels: &s " + scalars + ", podAnnotations: *s, nodeSelector: *s, service: {annotations: *s}, monitoring: {labels: *s}}", asStrings, 7},
 		{"{priorityClassName: &n 1000000, serviceAccount: {name: *n}, storage: {className: *n}, auth: {password: {key: *n}}}", `:"1000000"`, 7},
 		{"tolerations: [{value: true, tolerationSeconds: 5}, {key: a}]", `[{"tolerationSeconds":5,"value":"true"},{"key":"a"}]`, 2},
-		{"affinity: {nodeAffinity: {a: b}}", `"affinity":{"nodeAffinity":{"a":"b"},"podAntiAffinity":{"required`, 1},
+		{"affinity: {nodeAffinity: {a: b}}", `"affinity":{"nodeAffinity":{"a":"b"},"podAntiAffinity":{"preferred`, 1},
 		{"{spread: none, affinity: {podAntiAffinity: {a: b}}}", `"affinity":{"podAntiAffinity":{"a":"b"}}`, 1},
 		{"podLabels: {app: shop-redfence, app.kubernetes.io/name: locks}", `"app.kubernetes.io/name":"locks"`, 1},
 		{"{commonLabels: {x: a}, podLabels: {x: ''}, monitoring: {labels: {x: ''}}}", `"x":""`, 3},
@@ -159,6 +160,19 @@ func TestOrdinaryValues(t *testing.T) {
 				t.Errorf("%s: want %d of %s in\n%s", c.values, c.count, c.want, got)
 			}
 		})
+	}
+}
+
+// TestClusterLabel checks that the label has its new name in the PodMonitor and in every rule, and that the summaries stay.
+func TestClusterLabel(t *testing.T) {
+	t.Parallel()
+	plain := objects(t, chart, "", "--set", allObjects)
+	renamed := objects(t, chart, "monitoring: {clusterLabel: locks_of}", "--set", allObjects)
+	if old := regexp.MustCompile(`[({,"] ?cluster[),=!"]`).FindAllString(renamed, -1); len(old) > 1 { // the key of the Secret
+		t.Errorf("the old name remains: %q", old)
+	}
+	if !strings.Contains(renamed, `"targetLabel":"locks_of"`) || strings.ReplaceAll(renamed, "locks_of", "cluster") != plain {
+		t.Errorf("want the default objects with another label:\n%s", renamed)
 	}
 }
 

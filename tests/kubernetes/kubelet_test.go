@@ -23,7 +23,7 @@ func runKubelet(ctx context.Context) {
 		}
 		for _, p := range list[*pod]("/api/v1/pods") {
 			uid := p.Metadata.UID
-			if deleted[uid] == nil && p.Spec.NodeName != "" {
+			if deleted[uid] == nil && zones[p.Spec.NodeName] != "" {
 				life, end := context.WithCancel(context.Background())
 				deleted[uid] = end
 				go p.run(life, len(deleted)+1)

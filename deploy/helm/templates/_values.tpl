@@ -33,7 +33,7 @@ tolerations: []
 priorityClassName: ""
 podSecurityContext: {}
 backup: {claimName: "", schedule: "0 * * * *", keep: 48, user: "", password: {secretName: "", key: password}, certificateSecretName: ""}
-monitoring: {labels: {}}
+monitoring: {labels: {}, clusterLabel: cluster}
 {{- end }}
 
 {{/* Completes .Values in place, and turns numbers into strings where Kubernetes wants those. Each template file calls it first. */}}

@@ -24,7 +24,7 @@ spec:
       # The labels that the alerts and the dashboard expect. A pod keeps its name, but not its IP address.
       relabelings:
         - {action: replace, targetLabel: job, replacement: redfence}
-        - {action: replace, targetLabel: cluster, replacement: {{ $.Release.Namespace }}/{{ $name }}}
+        - {action: replace, targetLabel: {{ quote .Values.monitoring.clusterLabel }}, replacement: {{ $.Release.Namespace }}/{{ $name }}}
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
 {{- end }}
 {{- if .Values.monitoring.alerts }}
@@ -35,5 +35,6 @@ metadata:
   name: {{ quote $name }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{- toYaml $labels | nindent 4 }}
-spec: {{- .Files.Get "alerts.yaml" | nindent 2 }}
+{{- $grouping := printf "${1} (%s" .Values.monitoring.clusterLabel }}
+spec: {{- regexReplaceAll `\b(by|on) \(cluster\b` (.Files.Get "alerts.yaml") $grouping | nindent 2 }}
 {{- end }}

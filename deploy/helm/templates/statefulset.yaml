@@ -43,13 +43,23 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: { {{- include "redfence.selector" . -}} }
+          {{- if eq .Values.spread "zones" }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: { {{- include "redfence.selector" . -}} }
+          {{- end }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
           {{- if eq .Values.spread "zones" }}
-          minDomains: 3
+          # With fewer zones than minDomains, maxSkew is the limit of each zone: a minority, whatever runs in the other zones.
+          maxSkew: {{ div .Values.nodes 2 }}
+          minDomains: 1000
           whenUnsatisfiable: DoNotSchedule
           {{- else }}
+          maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           {{- end }}
           labelSelector:
