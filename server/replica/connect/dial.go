@@ -25,9 +25,15 @@ type Refusal struct {
 	Addr    string
 	Verdict byte
 	ByUs    bool // this node refuses the other
+
+	answered string // the id that the other end gave
 }
 
 func (r *Refusal) Error() string {
+	if r.Verdict == wire.OtherNode {
+		return fmt.Sprintf("dialed %s, but node %q answered: check --cluster, --raft-advertise, DNS, and any proxy between the nodes",
+			NodeAt(r.Node, r.Addr), r.answered)
+	}
 	if r.ByUs {
 		return fmt.Sprintf("%s is refused: %s", NodeAt(r.Node, r.Addr), wire.VerdictText(r.Verdict))
 	}
@@ -187,18 +193,18 @@ func (p *Port) verifyAnswer(h *wire.Handshake, proven bool, purpose byte, node, 
 	case p.isTooOld(h.Version):
 		verdict = wire.SecretTooNew
 	case h.Code == wire.OtherVersion || h.Code == wire.NoSecret || h.Code == wire.OtherSecret:
-		return &Refusal{node, addr, h.Code, false} // without a proof, since the other end has seen none
+		return &Refusal{node, addr, h.Code, false, h.Node} // without a proof, since the other end has seen none
 	case p.requiresProof() && !proven:
 		verdict = wire.OtherSecret
 	case h.Code != wire.Accepted:
-		return &Refusal{node, addr, h.Code, false}
+		return &Refusal{node, addr, h.Code, false, h.Node}
 	case node != "" && h.Node != node:
 		verdict = wire.OtherNode
 	case purpose != wire.ForControl:
 		verdict = p.verifyMember(h, p.Self.Get().Cluster)
 	}
 	if verdict != wire.Accepted {
-		return &Refusal{node, addr, verdict, true}
+		return &Refusal{node, addr, verdict, true, h.Node}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -118,6 +119,18 @@ func TestDialLearnsNewAddress(t *testing.T) {
 		conn.Close()
 		if took := time.Since(began); took > 2*time.Second {
 			t.Errorf("the new address was announced after 1 s, and tried after %s", took)
+		}
+	})
+}
+
+func TestWrongNodeIsNamed(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := network{}
+		dialer := n.openPort(t, "n1", nil)
+		n.openPort(t, "n2", nil)
+		_, err := dialer.DialControl(t.Context(), "n3", "n2")
+		if err == nil || !strings.Contains(err.Error(), `dialed node n3 at n2, but node "n2" answered`) {
+			t.Error(err)
 		}
 	})
 }

@@ -257,7 +257,7 @@ func (p *Port) verifyMember(h *wire.Handshake, cluster string) byte {
 func (p *Port) countRefused(from string, h *wire.Handshake, verdict byte) {
 	p.Counters.LinksRefused.Add(1)
 	if reason := wire.VerdictText(verdict); verdict != wire.NotReady && p.Limiter.Allow(reason, logging.RepeatMax) {
-		p.Log.Warn("rejected peer connection", "reason", reason, "from", from, "node", h.Node, "disk", h.Disk, "cluster", h.Cluster)
+		p.Log.Warn("rejected peer connection", "reason", reason, "from", from, "node", h.Node, "target", h.Target, "disk", h.Disk, "cluster", h.Cluster)
 	}
 }
 

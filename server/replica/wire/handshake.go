@@ -34,7 +34,7 @@ const Challenge byte = 255
 
 var verdicts = map[byte]string{
 	OtherCluster: "it belongs to another cluster: the directory of one of the two must be emptied",
-	OtherNode:    "the address belongs to a different node id",
+	OtherNode:    "the connection was meant for another node",
 	OtherDisk:    "the node id is registered with a different data directory",
 	UnknownNode:  "the node is not a member",
 	NotReady:     "it has no data yet, or is still starting",
