@@ -41,6 +41,27 @@ func TestExplainSearchesForTheKey(t *testing.T) {
 	expect(t, exit.OK, "explain cart1", "redfence explain shop:cart1 --addr "+l.Addr)
 }
 
+// TestExplainWithKeyPrefix explains a name that the user may not read. The user learns of its own keys, and nothing about that name.
+func TestExplainWithKeyPrefix(t *testing.T) {
+	l := nodeFor(t)
+	for _, line := range []string{
+		"set billing:invoice alice", "set invoice stranger", "set shop:invoice stranger",
+		"acl setuser billing on nopass ~billing:* +@lock", "acl setuser mute on nopass ~* +lock.list",
+	} {
+		l.do(t, line)
+	}
+	for line, want := range map[string]string{
+		"explain invoice --user billing":        "redfence explain billing:invoice ",
+		"explain invoice --user billing --json": `"name": "billing:invoice"`,
+		"explain receipt --user billing":        "no held key that you may read",
+		"explain invoice --user mute":           "'lock.info' command",
+	} {
+		if got := expect(t, exit.Failed, line, want, "NOPERM"); regexp.MustCompile(`stranger|shop:|free|exact name`).MatchString(got) {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+}
+
 func TestExplainSearchIsBounded(t *testing.T) {
 	for want, list := range map[string]func(redcon.Conn){
 		"limit of about 100,000 keys": func(c redcon.Conn) { c.WriteAny([]any{"more", []any{}}) },

@@ -45,6 +45,7 @@ func TestReleasedTexts(t *testing.T) {
 		errtext.CantResume:      "can't resume",
 		errtext.ReplyTooLong:    "reply exceeds",
 		errtext.NotMember:       "is no member of this cluster",
+		errtext.KeyDenied:       "no permissions to access one of the keys",
 		errtext.ScriptDenied:    "The user executing the script",
 	} {
 		if got != want {

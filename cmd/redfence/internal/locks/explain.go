@@ -2,6 +2,8 @@ package locks
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net/url"
 	"slices"
@@ -14,7 +16,9 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/cluster"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/printable"
 )
 
 // NewExplain returns `redfence explain`.
@@ -29,7 +33,8 @@ and for how long, when it is free at the latest, and what an operator can do. It
 clients that were refused in the last minute, and a possible deadlock among native locks.
 
 Frameworks add prefixes to names. So for a name without a key, it searches all databases for held
-keys that contain the name, and says if that search was cut short.
+keys that contain the name, and says if that search was cut short. It also searches if your user may
+not read the name itself. Then it prints only the search, and exits with 1.
 
 With --json the output has the fields of LOCK.INFO, the state (free, held, offered, delayed,
 undecided, or value for a key that doesn't look like a lock), "contention", "deadlock" and "search"
@@ -41,7 +46,9 @@ undecided lock has no owner on a majority of the seats, but may be held.`,
 	runWithName(cmd, func(name string) error {
 		defer l.Close()
 		v, err := l.Do(cmd.Context(), "lock.info", name)
-		if err != nil {
+		if err != nil && strings.Contains(err.Error(), errtext.KeyDenied) {
+			return errors.Join(err, searchInstead(cmd, &l, name, asJSON))
+		} else if err != nil {
 			return err
 		}
 		x := &explanation{name: name, lock: parseLock(v), node: &l.Node, page: consolePage(cmd.Context(), &l, name), now: time.Now()}
@@ -59,6 +66,17 @@ undecided lock has no owner on a majority of the seats, but may be held.`,
 	})
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
+}
+
+// searchInstead prints the search for a name that the user may not read, as one without the user's key prefix.
+func searchInstead(cmd *cobra.Command, c *operator.Conn, name string, asJSON bool) error {
+	search := searchKeys(cmd.Context(), c, name)
+	if asJSON {
+		return terminal.WriteJSON(cmd.OutOrStdout(), map[any]any{"name": name, "search": search.object()})
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Your user may not read %s. Your program may add a prefix to the name.\n%s",
+		printable.Name(name), search.results())
+	return err
 }
 
 // explanation is the output of redfence explain.

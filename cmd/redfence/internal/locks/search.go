@@ -94,13 +94,18 @@ func (s *keySearch) add(db int, locks []*lock) bool {
 	return found == len(s.matches)
 }
 
-// text describes the searched databases and the matches. s may be nil.
+// text says that the name has no key, and what the search has found. s may be nil.
 func (s *keySearch) text() string {
 	if s == nil {
 		return ""
 	}
+	return fmt.Sprintf("Database %d has no key with this exact name. A framework may add a prefix, hash the name, or use another database.\n%s",
+		s.node.DB, s.results())
+}
+
+// results describes the matches, and the databases that were not searched.
+func (s *keySearch) results() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Database %d has no key with this exact name. A framework may add a prefix, hash the name, or use another database.\n", s.node.DB)
 	if len(s.matches) > 0 {
 		b.WriteString("These keys contain the name:\n")
 	} else if s.reason == "" {
