@@ -13,6 +13,43 @@ import (
 	"github.com/redfence/redfence/server/redfencetest"
 )
 
+// TestStatusWarnsAtMaxClients fills each node in turn, and asks the others. An operator can also ask the full one.
+func TestStatusWarnsAtMaxClients(t *testing.T) {
+	c := redfencetest.Start(t, 3, func(cfg *node.Config) { cfg.MaxClients = 20 })
+	admin := redis.NewClient(&redis.Options{Addr: c.Addr()})
+	defer admin.Close()
+	if err := admin.Do(t.Context(), "ACL", "SETUSER", "probe", "on", ">pw", "+redfence|status").Err(); err != nil {
+		t.Fatal(err)
+	}
+	for _, full := range c.Nodes {
+		leaky := redis.NewClient(&redis.Options{Addr: full.Addr, PoolSize: 30, MaxRetries: -1})
+		for range 25 {
+			leaky.Conn().Ping(t.Context())
+		}
+		for _, asked := range c.Nodes {
+			for _, login := range []string{"", "probe:pw@"} {
+				for _, command := range []string{"status", "cluster status"} {
+					if asked == full && login != "" {
+						continue
+					}
+					warns := func(out string) bool {
+						return strings.Contains(out, "warning: "+full.ID+" has ") && strings.Count(out, "refuses new clients") == 1
+					}
+					got := retry(func() (string, bool) {
+						out := output(t, append(strings.Fields(command), "--addr", "redis://"+login+asked.Addr)...)
+						return out, warns(out)
+					})
+					if !warns(got) {
+						t.Fatalf("%s of %s%s while %s is full:\n%s", command, login, asked.ID, full.ID, got)
+					}
+				}
+			}
+		}
+		leaky.Close()
+		retry(func() (string, bool) { return "", !strings.Contains(output(t, "status", "--addr", full.Addr), "maxclients") })
+	}
+}
+
 // TestStatusSaysWhyNothingIsGranted asks each node of a healthy cluster, as a user that may read nothing but the status.
 func TestStatusSaysWhyNothingIsGranted(t *testing.T) {
 	c := redfencetest.Start(t, 3, func(cfg *node.Config) { cfg.MaxMemory = 1 << 20 })

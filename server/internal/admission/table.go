@@ -90,10 +90,13 @@ func (t *Table) MaxPossible() int { return max(1, t.openable()-t.PendingMax-t.Op
 func (t *Table) maxClients() int { return int(t.Max.Load()) }
 
 // IsFull reports whether maxclients is reached.
-func (t *Table) IsFull() bool {
+func (t *Table) IsFull() bool { return t.Admitted() >= t.maxClients() }
+
+// Admitted returns the number of connections that count towards maxclients.
+func (t *Table) Admitted() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.admitted >= t.maxClients()
+	return t.admitted
 }
 
 // ByUser returns the number of admitted connections of each user that has any.

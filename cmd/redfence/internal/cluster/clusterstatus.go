@@ -20,7 +20,8 @@ func newClusterStatus() *cobra.Command {
 		Short: "Diagnose the nodes: quorum, faults, and how to fix them",
 		Long: `Diagnose a cluster: whether it has a quorum, which nodes are down and since when, and how to fix
 each fault. It also shows the leader, and each node's vote, lag and version. Any node can answer.
-It warns if healthy nodes refuse locks: at --maxmemory, or to a Redlock client with the wrong ports.
+It warns if healthy nodes refuse locks: at --maxmemory or --maxclients, or to a Redlock client with
+the wrong ports.
 
 Use this command when something is wrong, and between the steps of a rolling restart. For an
 overview of ports and lock counts, use redfence status.
@@ -42,6 +43,7 @@ don't fail it. In a container:
 			if asJSON {
 				return terminal.WriteJSON(cmd.OutOrStdout(), withRemedies(st, &o))
 			}
+			st.askClientLoads(cmd.Context(), o)
 			return writeCluster(cmd.OutOrStdout(), st, &o)
 		},
 	}

@@ -29,6 +29,8 @@ type Member struct {
 	State       string // see the constants
 	reason      string // why the node doesn't serve
 	certRefused bool
+	load        clientLoad
+	full        bool // it has refused this command at --maxclients, as it does unless the user is an operator
 }
 
 // States of a member, beside the roles leader and follower.

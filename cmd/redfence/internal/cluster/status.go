@@ -43,6 +43,7 @@ follower. Without a leader it checks which nodes respond.`,
 				return terminal.WriteJSON(cmd.OutOrStdout(), st.fields)
 			}
 			st.diagnoseMembers(cmd.Context(), o)
+			st.askClientLoads(cmd.Context(), o)
 			return writeStatus(cmd.OutOrStdout(), st, &o)
 		},
 	}
