@@ -44,6 +44,8 @@ func aboutMaster(run func(s *topology.Sentinel, name string) (reply.Value, bool)
 	}
 }
 
+// sentinelMasterAddress executes SENTINEL GET-MASTER-ADDR-BY-NAME. Without a quorum it returns null, after which most drivers ask the next
+// Sentinel. A guess would suit predis, but with --redis-mode replicated it can name a replica, and redis-rb then asks no other Sentinel.
 func sentinelMasterAddress(c *connection, args []string) reply.Value {
 	s := c.sentinelView()
 	at, ok := s.MasterAddress(c.tls)
