@@ -46,7 +46,7 @@ const (
 | | 'seats', 'tokens' | the number of seats, and the last fencing token |
 | | 'locks', 'locks_without_lease' | the number of keys by port, and of keys that never expire |
 | | 'memory_bytes', 'maxmemory' | the size of the data, and its limit |
-| | 'memory_bytes', 'maxmemory' | the connections of this node that count towards its limit, and that limit |
+| | 'clients', 'maxclients' | the connections of this node that count towards its limit, and that limit |
 | | 'fsync_ms', 'lost_time_ms', 'failed_elections' | the current fsync time, time that pauses of the leader added to leases, and elections since a leader last served this node |
 | | 'misdirected' | present for 10 minutes after a Redlock client used the same port of several nodes: a 'hint' with the client and the right ports, and its 'age_ms' |
 | a member | 'node', 'version', 'leader', 'voter', 'priority' | its id, version, role and leader priority |

@@ -46,7 +46,9 @@ func TestStatusWarnsAtMaxClients(t *testing.T) {
 			}
 		}
 		leaky.Close()
-		retry(func() (string, bool) { return "", !strings.Contains(output(t, "status", "--addr", full.Addr), "maxclients") })
+		retry(func() (string, bool) {
+			return "", !strings.Contains(output(t, "status", "--addr", full.Addr), "maxclients")
+		})
 	}
 }
 

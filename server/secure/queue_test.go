@@ -91,8 +91,8 @@ func (p *busyPort) connect() handshake {
 	}
 	go io.Copy(io.Discard, tls.Client(client, &tls.Config{InsecureSkipVerify: true}))
 	go func() { h.done <- h.server.Handshake() }()
-	for load() == before {
-		time.Sleep(time.Millisecond)
+	for tick := time.Tick(time.Millisecond); load() == before; {
+		<-tick
 	}
 	return h
 }
