@@ -87,6 +87,22 @@ func TestConsoleShowsWhatCommandsShow(t *testing.T) {
 	}
 }
 
+// A part that the user may not see doesn't pass for an empty one, and its advice fits.
+func TestConsoleExplainsMissingRights(t *testing.T) {
+	ts, admin := serveTwoDatabases(t)
+	admin.want("ACL SETUSER team reset on >secret ~* &* +@all -lock.watch -lock.list", "+OK\r\n")
+	for _, c := range []struct{ page, want, misleading string }{
+		{"?lock=door", "events of this lock are not available", "No events"}, {"events", "LOCK.WATCH", "No events"}, {"", "NOPERM", "other names"},
+	} {
+		r, w := httptest.NewRequest(http.MethodGet, "http://localhost/"+c.page, nil), httptest.NewRecorder()
+		r.SetBasicAuth("team", "secret")
+		ts.Handler().ServeHTTP(w, r)
+		if body := w.Body.String(); !strings.Contains(body, c.want) || strings.Contains(body, c.misleading) {
+			t.Errorf("the page %q must say %q and not %q:\n%s", c.page, c.want, c.misleading, body)
+		}
+	}
+}
+
 func TestConsoleDoesWhatCommandsDo(t *testing.T) {
 	ts, admin := serveTwoDatabases(t)
 	for _, rule := range restrictions {

@@ -174,7 +174,7 @@ func (s *search) step(ctx context.Context) error {
 	case errors.As(err, &refused) && s.count > 1, err == nil && !fits:
 		s.count = max(1, s.count/8)
 		return nil
-	case refused != "":
+	case refused != "" && !strings.HasPrefix(string(refused), "NOPERM"):
 		return errors.New(string(refused) + "; a search for other names goes past it")
 	case err != nil:
 		return err
