@@ -59,7 +59,7 @@ type material struct {
 
 func (i *Identity) newMaterial(pair keyPair, cas bundle) *material {
 	m := &material{pair: pair, cas: cas, chain: i.policy.chainOf(pair, cas), roots: pool(cas.certs)}
-	m.forMembers, m.forAnybody = serverConfig(pair.tls, m.roots), serverConfig(pair.tls, nil)
+	m.forMembers, m.forAnybody = i.serverConfig(pair.tls, m.roots), i.serverConfig(pair.tls, nil)
 	if i.policy.forClients() {
 		m.forMembers.VerifyConnection = i.used.note
 	}
@@ -76,9 +76,11 @@ func (m *material) forClient(host string) *tls.Config {
 	}
 }
 
-func serverConfig(cert tls.Certificate, clients *x509.CertPool) *tls.Config {
+func (i *Identity) serverConfig(cert tls.Certificate, clients *x509.CertPool) *tls.Config {
 	c := &tls.Config{
-		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert},
+		MinVersion: tls.VersionTLS12,
+		// A handshake that has sent a HelloRetryRequest has given up its slot, and needs another for its signature.
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return &cert, i.queue.admit(hello) },
 		// Replies are short, or as long as the client takes them: small records only cost calls.
 		DynamicRecordSizingDisabled: true,
 	}

@@ -13,27 +13,33 @@ import (
 	"github.com/redfence/redfence/server/internal/hangup"
 )
 
-var errAbandoned = errors.New("the connection ended while its handshake waited for CPU time")
+var errAbandoned = errors.New("the connection ended or timed out while its handshake waited for CPU time")
+
+// lifoTurns is the number of slots that go to the newest handshakes after a waiting one was abandoned. The queue is thus LIFO throughout
+// while more than one handshake is abandoned for every lifoTurns that are served.
+const lifoTurns = 16
 
 // handshakeQueue limits the handshakes that compute their key exchange and signature at once to half of the CPUs, so that a reconnect
 // storm leaves CPU time for heartbeats and connected clients.
 //
-// The queue is LIFO. Under overload the oldest handshake is the one whose client is about to time out, and its retry would wait as long
-// again. The zero value is ready for use, and safe for concurrent use.
+// The queue is FIFO while clients wait for their turn, and LIFO while they give up. The oldest handshake is then the one whose client is
+// about to time out, and its retry would wait as long again. If it were always LIFO, clients that reconnect as soon as they are served would
+// starve the others. The zero value is ready for use, and safe for concurrent use.
 type handshakeQueue struct {
 	mu      sync.Mutex
 	running int
 	waiting list.List // of chan struct{}, which is closed to hand over a slot; the newest last
+	lifo    int       // the slots that still go to the newest
 }
 
-// admit waits for a slot, which a connection of Server keeps until it answers the ClientHello. It fails if the client disconnects, the read
-// deadline passes, or the connection is closed. Other connections, such as the few of HTTP, don't wait.
+// admit waits for a slot, which a connection of Server keeps until it next writes. It fails if the client disconnects, the read
+// deadline passes, or the connection is closed. A handshake that has a slot doesn't wait, nor do other connections, such as the few of HTTP.
 func (q *handshakeQueue) admit(hello *tls.ClientHelloInfo) error {
 	if hello == nil {
 		return nil
 	}
 	u, ok := hello.Conn.(*underneath)
-	if !ok {
+	if !ok || u.slot.Load() != nil {
 		return nil
 	}
 	if e := q.enter(); e == nil {
@@ -67,15 +73,20 @@ func (q *handshakeQueue) enter() *list.Element {
 	return q.waiting.PushBack(make(chan struct{}))
 }
 
-// leave hands the caller's slot to the newest waiter.
+// leave hands the caller's slot to the next waiter.
 func (q *handshakeQueue) leave() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if newest := q.waiting.Back(); newest != nil {
-		close(q.waiting.Remove(newest).(chan struct{}))
-	} else {
-		q.running--
+	next := q.waiting.Front()
+	if q.lifo > 0 {
+		next = q.waiting.Back()
+		q.lifo--
 	}
+	if next == nil {
+		q.running--
+		return
+	}
+	close(q.waiting.Remove(next).(chan struct{}))
 }
 
 // waitWatching is wait that also ends with the connection of socket, which may be nil.
@@ -109,6 +120,7 @@ func (q *handshakeQueue) wait(ctx context.Context, e *list.Element) bool {
 		return true
 	default:
 		q.waiting.Remove(e)
+		q.lifo = lifoTurns
 		return false
 	}
 }

@@ -19,10 +19,14 @@ import (
 // heldKey makes each signature when the test allows it.
 type heldKey struct {
 	crypto.Signer
-	allow chan struct{}
+	allow   chan struct{}
+	entered chan struct{} // gets a value before each signature, unless it is nil
 }
 
 func (k heldKey) Sign(random io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
+	if k.entered != nil {
+		k.entered <- struct{}{}
+	}
 	<-k.allow
 	return k.Signer.Sign(random, digest, opts)
 }
@@ -52,7 +56,7 @@ func newBusyPort(t *testing.T) *busyPort {
 	}
 	t.Cleanup(func() { p.ln.Close(); close(p.allow) })
 	leaf, _ := x509.ParseCertificate(der)
-	pair := keyPair{bundle{certs: []*x509.Certificate{leaf}}, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: heldKey{key, p.allow}}}
+	pair := keyPair{bundle{certs: []*x509.Certificate{leaf}}, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: heldKey{Signer: key, allow: p.allow}}}
 	p.id.now.Store(p.id.newMaterial(pair, bundle{}))
 	p.id.watcher.Store(&watcher{}) // there are no files to check
 	p.id.queue.running = max(1, runtime.GOMAXPROCS(0)/2) - 1
@@ -75,7 +79,16 @@ func (p *busyPort) connect() handshake {
 		defer q.mu.Unlock()
 		return q.running + q.waiting.Len()
 	}
-	before := load()
+	before, h := load(), p.dial()
+	for tick := time.Tick(time.Millisecond); load() == before; {
+		<-tick
+	}
+	return h
+}
+
+// dial starts a handshake.
+func (p *busyPort) dial() handshake {
+	p.t.Helper()
 	client, err := net.Dial("tcp", p.ln.Addr().String())
 	if err != nil {
 		p.t.Fatal(err)
@@ -91,30 +104,66 @@ func (p *busyPort) connect() handshake {
 	}
 	go io.Copy(io.Discard, tls.Client(client, &tls.Config{InsecureSkipVerify: true}))
 	go func() { h.done <- h.server.Handshake() }()
-	for tick := time.Tick(time.Millisecond); load() == before; {
-		<-tick
-	}
 	return h
 }
 
-func TestNewestHandshakeIsSignedFirst(t *testing.T) {
-	p := newBusyPort(t)
-	first := p.connect()
-	var waiting []handshake
-	for range 5 {
-		waiting = append(waiting, p.connect())
-	}
-	slices.Reverse(waiting)
-	for i, h := range append([]handshake{first}, waiting...) {
+// expectOrder allows one signature at a time, and checks that they go to the handshakes in their order.
+func (p *busyPort) expectOrder(handshakes []handshake) {
+	p.t.Helper()
+	for i, h := range handshakes {
 		p.allow <- struct{}{}
 		select {
 		case err := <-h.done:
 			if err != nil {
-				t.Fatal(err)
+				p.t.Fatal(err)
 			}
 		case <-time.After(time.Minute):
-			t.Fatalf("signature %d went to another handshake", i)
+			p.t.Fatalf("signature %d went to another handshake", i)
 		}
+	}
+}
+
+func (p *busyPort) connectMany(n int) (all []handshake) {
+	for range n {
+		all = append(all, p.connect())
+	}
+	return all
+}
+
+func TestPatientClientsAreServedInOrder(t *testing.T) {
+	p := newBusyPort(t)
+	p.expectOrder(p.connectMany(6))
+}
+
+// After a client has given up, the newest handshakes go first, but only for a while: the oldest must not starve.
+func TestNewestGoesFirstAfterATimeout(t *testing.T) {
+	const oldest = 4 // the first of them has the slot
+	p := newBusyPort(t)
+	all, impatient := p.connectMany(oldest+lifoTurns), p.connect()
+	impatient.server.Close()
+	<-impatient.done
+	slices.Reverse(all[oldest:])
+	p.expectOrder(slices.Concat(all[:1], all[oldest:], all[1:oldest]))
+}
+
+// A handshake gives up its slot to send a HelloRetryRequest, and must have one again when it signs.
+func TestRetriedHandshakeSignsInASlot(t *testing.T) {
+	p := newBusyPort(t)
+	m := p.id.now.Load()
+	m.forMembers.CurvePreferences = []tls.CurveID{tls.CurveP384} // the client sends no key share for it
+	signer, err := m.forMembers.GetCertificate(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	key := signer.PrivateKey.(heldKey)
+	key.entered = make(chan struct{})
+	signer.PrivateKey = key
+	h := p.dial()
+	if <-key.entered; h.server.under.slot.Load() == nil {
+		t.Error("the handshake signs without a slot")
+	}
+	if p.expectOrder([]handshake{h}); !h.server.ConnectionState().HelloRetryRequest {
+		t.Error("the server sent no HelloRetryRequest")
 	}
 }
 
