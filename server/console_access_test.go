@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -38,6 +39,7 @@ func serveTwoDatabases(t *testing.T) (*testServer, *peer) {
 var restrictions = []string{
 	"", "-select", "-select +select|1", "-select +select|2", "-lock.list", "-lock.info", "-lock.watch", "-session.list", "-redfence|status",
 	"-info", "-redfence|usage", "-lock.ask", "-lock.break", "resetkeys ~other", "resetkeys %R~door",
+	"resetkeys ~other (~door +type)",
 }
 
 // permitted reports whether the user "team" may run all commands, which are separated by semicolons, on one connection.
@@ -72,6 +74,7 @@ func TestConsoleShowsWhatCommandsShow(t *testing.T) {
 			{"sessions", "nightly", "SESSION.LIST"},
 			{"", "4,711", "INFO keyspace"},
 			{"", "4,712", "SELECT 1; INFO keyspace"},
+			{"", "Database 1", "SELECT 1"},
 			{"", "far-node", "REDFENCE STATUS"},
 			{"cluster", "far-node", "REDFENCE STATUS"},
 			{"cluster", "far-seat", "REDFENCE STATUS"},
@@ -133,6 +136,7 @@ func TestOpenPageEndsWithoutSelect(t *testing.T) {
 			DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return ln.dialBare(), nil },
 		}}, "?db=1")
 		defer page.body.Close()
+		synctest.Wait() // for the first read of the page, which has the old rights
 		c := clients.dial()
 		defer c.Close()
 		for _, command := range []string{"AUTH secret", "SELECT 1", "ACL SETUSER default -select", "SET door alice"} {

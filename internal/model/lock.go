@@ -147,9 +147,12 @@ func (l *Lock) BreakToken() int64 {
 }
 
 // PatternContaining returns the pattern of LOCK.LIST for the names that contain a string.
-func PatternContaining(s string) string {
-	return "*" + strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(s) + "*"
-}
+func PatternContaining(s string) string { return "*" + PatternOf(s) + "*" }
+
+var patternEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
+
+// PatternOf returns the pattern that matches only s.
+func PatternOf(s string) string { return patternEscaper.Replace(s) }
 
 // HasMembers reports whether the key has a type in which libraries store their holders.
 func (l *Lock) HasMembers() bool { return l.Type == "hash" || l.Type == "zset" || l.Type == "set" }

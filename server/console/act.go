@@ -191,7 +191,7 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 	p.MayAsk, p.MayBreak = c.may("lock.ask", p.Lock), c.may("lock.break", p.Lock)
 	events, covered := c.recentEvents(p, timelineEventsMax, func(e *lockEvent) bool { return e.DB == p.DB && (e.Key == p.Lock || e.Name == "flush") })
 	p.Events, p.Covered = viewEvents(events[:min(len(events), eventsMax)], p.clock), covered
-	if p.Hidden = c.visitor.Provisional != nil || !c.mayWatch(p.DB) || !c.mayReadKey(p.Lock); !p.Hidden {
+	if p.Hidden = c.visitor.Provisional != nil || !c.mayWatch(p.DB) || !c.mayWatchKey(p.Lock); !p.Hidden {
 		p.Timeline = viewTimeline(findTenures(events, p.Held, asked, p.clock), p.clock)
 	}
 }

@@ -176,12 +176,14 @@ func (c *Console) viewDatabases(st *replica.Status, chosen uint8) (views []datab
 		}
 		counts[space.DB] = n
 	}
-	if !c.may("info", "keyspace") {
-		return []databaseView{{Number: chosen, Chosen: true}}
-	}
+	mayCount, mayList := c.may("info", "keyspace"), c.may("lock.list")
 	for db, n := range counts {
-		if c.maySelect(db) {
+		switch {
+		case !c.maySelect(db):
+		case mayCount:
 			views = append(views, databaseView{db, grouped(n.shared + n.seats), db == chosen})
+		case mayList || db == chosen:
+			views = append(views, databaseView{Number: db, Chosen: db == chosen})
 		}
 	}
 	slices.SortFunc(views, func(a, b databaseView) int { return int(a.Number) - int(b.Number) })

@@ -155,6 +155,9 @@ func (c *Console) mayWatch(db uint8) bool {
 	return reason != acl.DeniedCommand && c.maySelect(db)
 }
 
+// mayWatchKey reports whether the visitor may run LOCK.WATCH on one lock. It says nothing about its database.
+func (c *Console) mayWatchKey(lock string) bool { return c.may("lock.watch", model.PatternOf(lock)) }
+
 // mayReadKey reports whether the visitor's key patterns permit reading a lock.
 func (c *Console) mayReadKey(lock string) bool {
 	u := c.visitor.User

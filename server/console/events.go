@@ -90,7 +90,7 @@ func (c *Console) recentEvents(p *page, limit int, match func(*lockEvent) bool) 
 				lastGap = *e
 			}
 		}
-		matches := match(e) && watched[e.DB] && (e.Name == "flush" || c.mayReadKey(e.Key))
+		matches := match(e) && watched[e.DB] && (e.Name == "flush" || c.mayWatchKey(e.Key))
 		if matches {
 			gaps = append(gaps, false)
 		}
