@@ -77,9 +77,11 @@ func measuredVariants() []variant { return append(variants(), proxyVariants()...
 
 func failoverLibraries() (all []*library) {
 	for _, v := range measuredVariants() {
-		all = append(all, v.library)
+		if !slices.Contains(all, v.library) {
+			all = append(all, v.library)
+		}
 	}
-	return slices.Compact(all)
+	return all
 }
 
 // contender is a variant whose program is installed.
