@@ -261,7 +261,7 @@ func (m *Manager) execute(r *request) error {
 
 // noteAddress records the address that a member gives itself.
 func (m *Manager) noteAddress(r *fsm.Member) {
-	if r.Node == "" || m.Peers.Match(r.Node, r.Disk) != peers.SameDisk || slices.Contains(m.Peers.Addresses(r.Node), r.Raft) {
+	if r.Node == "" || m.Peers.Match(r.Node, r.Disk) != peers.SameDisk || m.Peers.IsGiven(r.Node, r.Raft) {
 		return
 	}
 	m.Peers.NoteAddress(r.Node, r.Raft)

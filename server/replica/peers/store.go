@@ -127,6 +127,12 @@ func (s *Store) Addresses(node string) []string {
 	return append(given, observed)
 }
 
+// IsGiven reports whether addr is a configured, recorded or announced address of node. The source IP of its connections is none of these.
+func (s *Store) IsGiven(node, addr string) bool {
+	given, _ := s.addresses(node)
+	return slices.Contains(given, addr)
+}
+
 // CertifiedAddress returns the address to verify the certificate of node against, when the node is dialed at addr. Usually that is addr.
 // If addr is only known as the source IP of the node's connections, it returns the node's newest configured or announced address instead,
 // because a certificate can't list the future IP addresses of a pod.
