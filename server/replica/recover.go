@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redfence/redfence/server/replica/peers"
@@ -145,13 +146,23 @@ func (c *Config) moveStores(from, to string) error {
 		return err
 	}
 	for _, e := range entries {
-		if storage.IsStore(e.Name()) || e.Name() == peers.File || e.Name() == usersFile || e.Name() == addressesFile {
+		if isStore(e.Name()) {
 			if err := c.move(e.Name(), from, to); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// isStore reports whether an entry of a data directory has a cluster's data, other than the identity.
+func isStore(name string) bool {
+	return storage.IsStore(name) || name == peers.File || name == usersFile || name == addressesFile
+}
+
+// IsDataFile reports whether a restore or a recovery can write the file or directory with this name into a data directory.
+func IsDataFile(name string) bool {
+	return isStore(name) || name == peers.IdentityFile || name == storage.LockFile || name == peers.RecoveryDir || strings.HasPrefix(name, formerData+"-")
 }
 
 // move moves a file or a directory, if it has not been moved before. The move is durable when it returns.

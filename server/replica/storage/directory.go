@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// lockFile is locked by the process that uses the directory.
-const lockFile = "LOCK"
+// LockFile is locked by the process that uses the directory.
+const LockFile = "LOCK"
 
 // Directory is a Disk in a directory, which only one process can use at a time.
 type Directory struct {
@@ -29,7 +29,7 @@ func OpenDirectory(dir string) (*Directory, error) {
 	created, err := createDir(dir)
 	d := &Directory{dir: dir, created: len(created)}
 	if err == nil {
-		d.lock, err = os.OpenFile(d.Path(lockFile), os.O_RDWR|os.O_CREATE, 0o600)
+		d.lock, err = os.OpenFile(d.Path(LockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("data directory: %w", err), d.removeCreated())
@@ -184,7 +184,7 @@ func (d *Directory) RemoveData(names ...string) error {
 // Discard removes the files names, raft's stores, the lock file, and the directories that OpenDirectory has created. Only Close may
 // follow it.
 func (d *Directory) Discard(names ...string) error {
-	if err := d.RemoveData(append(names, lockFile)...); err != nil {
+	if err := d.RemoveData(append(names, LockFile)...); err != nil {
 		return err
 	}
 	return d.removeCreated()

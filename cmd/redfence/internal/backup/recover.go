@@ -34,7 +34,9 @@ and writes nothing.
 The new cluster has all data of that node, with unchanged leases and higher fencing tokens. Writes
 that the other nodes acknowledged without it are lost. The former data stays in a subdirectory until
 you remove it. The lost nodes are rejected if they return with their data; with empty directories
-they join. Give them --join with this node's raft address, unless their --cluster list names it.`,
+they join. Give them --join with this node's raft address, unless their --cluster list names it.
+
+As root, the command gives its files to the owner of the data directory.`,
 		Example: `  redfence recover --data-dir /var/lib/redfence --look
   redfence recover --data-dir /var/lib/redfence`,
 		Args: cobra.NoArgs,
@@ -42,6 +44,9 @@ they join. Give them --join with this node's raft address, unless their --cluste
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + terminal.Safe(c.DataDir) })
 			r, err := replica.Recover(replica.Config{Dir: c.DataDir, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}, floor, look)
 			progress.End()
+			if !look { // also after an error: the node's user must be able to repeat the command
+				giveToOwner(c.DataDir, err == nil, cmd.ErrOrStderr())
+			}
 			if err != nil {
 				return err
 			}

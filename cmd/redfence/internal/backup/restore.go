@@ -37,7 +37,9 @@ longest lease that one of them may still rely on has expired. Restored leases ha
 they had left at the backup.
 
 Fencing tokens continue above all earlier ones, provided that this machine's clock is correct.
-Otherwise --token-floor must be above every token that a resource has seen.`,
+Otherwise --token-floor must be above every token that a resource has seen.
+
+As root, the command gives its files to the owner of the data directory.`,
 		Example: `  redfence restore redfence.backup --node-id n1 --data-dir /var/lib/redfence`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,6 +53,7 @@ Otherwise --token-floor must be above every token that a resource has seen.`,
 			if err != nil {
 				return err
 			}
+			giveToOwner(c.DataDir, true, cmd.ErrOrStderr())
 			printIfRounded(cmd.ErrOrStderr(), r.Tokens)
 			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{
 				"data_dir": c.DataDir, "node": c.NodeID, "cluster": r.Cluster, "keys": r.Keys, "former_cluster": r.Former, "entry": r.Index, "tokens_above": r.Tokens,
