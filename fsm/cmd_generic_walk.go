@@ -40,7 +40,7 @@ var walkRows = []row{
 	}},
 	{run: runFlushAll, Spec: &Spec{
 		Name: "flushall", Arity: -1, Flags: Write,
-		Group: "server", Since: "1.0.0", Args: "[ASYNC | SYNC]", Summary: "Remove all keys from all databases",
+		Group: "server", Since: "1.0.0", Args: "[ASYNC | SYNC]", Summary: "Remove all keys from all databases of this port: the shared port, or one seat",
 	}},
 }
 

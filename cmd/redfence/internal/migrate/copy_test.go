@@ -55,6 +55,22 @@ func TestFieldTTLs(t *testing.T) {
 	invocation{from: via, to: old, flags: "--dry-run"}.fails(t, `"readers"`, "lacks HPEXPIRE")
 }
 
+// TestLargestDeadlines copies keys and a field that expire at the latest time that Redis accepts, as from Java's Long.MAX_VALUE.
+func TestLargestDeadlines(t *testing.T) {
+	t.Parallel()
+	from := startNewer(t, "REDIS8_SERVER")
+	send(t, from, "set string v pxat 9223372036854775807", "sadd set a", "pexpireat set 9223372036854775807",
+		"hset hash a 1", "hpexpireat hash 70368744177663 fields 1 a")
+	for _, to := range []string{startNode(t).Addr, startNewer(t, "REDIS8_SERVER")} {
+		invocation{from: from, to: to}.succeeds(t, "Copied 3 keys")
+		for _, ttl := range []any{send(t, to, "pttl string"), send(t, to, "pttl set"), send(t, to, "hpttl hash fields 1 a").([]any)[0]} {
+			if ttl.(int64) < foreverMillis {
+				t.Errorf("got a TTL of %d ms, want over a century", ttl)
+			}
+		}
+	}
+}
+
 // TestExpiryIsNoChange has leases of keys and of fields expire in each millisecond of the run.
 func TestExpiryIsNoChange(t *testing.T) {
 	t.Parallel()

@@ -42,8 +42,8 @@ var kinds = map[string]struct {
 	"zset":   {"zrange", "zadd", command{"0", "-1", "withscores"}},
 }
 
-// lease returns a TTL as an argument. PTTL rounds down, even to 0.
-func lease(ttl int64) string { return strconv.FormatInt(ttl+1, 10) }
+// lease returns a TTL of at most limit as an argument. PTTL rounds down, even to 0.
+func lease(ttl, limit int64) string { return strconv.FormatInt(min(ttl, limit)+1, 10) }
 
 // writes returns the commands that create the key in a MULTI. They may be repeated. Except for a list they don't remove another owner, so
 // that the verification finds a lock that a client has taken on the target.
@@ -63,16 +63,16 @@ func (k *key) writes() (commands []command) {
 			args = append(args, x.text)
 		}
 		if x.ttl != noTTL {
-			leases = append(leases, command{"hpexpire", k.name, lease(x.ttl), "fields", "1", x.text})
+			leases = append(leases, command{"hpexpire", k.name, lease(x.ttl, fieldTTLMax), "fields", "1", x.text})
 		}
 	}
 	switch {
 	case k.kind == "string" && k.ttl != noTTL:
-		args = append(args, "nx", "px", lease(k.ttl))
+		args = append(args, "nx", "px", lease(k.ttl, keyTTLMax))
 	case k.kind == "string":
 		args = append(args, "nx")
 	case k.ttl != noTTL:
-		leases = append(leases, command{"pexpire", k.name, lease(k.ttl)})
+		leases = append(leases, command{"pexpire", k.name, lease(k.ttl, keyTTLMax)})
 	}
 	if k.kind == "list" {
 		commands = []command{{"del", k.name}}

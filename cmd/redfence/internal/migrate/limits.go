@@ -1,6 +1,11 @@
 package migrate
 
-import "time"
+import (
+	"math"
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+)
 
 const (
 	// pageKeys is the COUNT of a SCAN.
@@ -25,6 +30,10 @@ const (
 	slackMillis = 100
 	// foreverMillis is a century. The verification treats longer TTLs as none, since servers cap them differently.
 	foreverMillis = 100 * 365 * 24 * 3600 * 1000
+	// keyTTLMax and fieldTTLMax cap the TTLs that are written, in milliseconds: a server refuses one whose deadline exceeds its maximum.
+	// Both are far above foreverMillis.
+	keyTTLMax   = math.MaxInt64 / 2
+	fieldTTLMax = fsm.FieldLeaseMax / 2
 
 	// startWait is how long a server may take to accept commands: the way back restarts the source just before the copy.
 	startWait = 10 * time.Second
