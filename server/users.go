@@ -21,8 +21,8 @@ func LeavesOpen(lines []string, node string) bool { return auth.LeavesOpen(lines
 // ends, or the file can't be used. It does nothing without a file.
 func (s *Server) SeedUsers(ctx context.Context) error { return s.auth.SeedUsers(ctx) }
 
-// ComparePasswords logs a warning if other nodes ask clients for another password. It is called once the node is ready,
-// and returns when a leader has answered or ctx ends.
+// ComparePasswords logs a warning if other nodes ask clients for another password, or if an ACL rule has replaced this node's. It is
+// called once the node is ready, and returns when a leader has answered or ctx ends.
 func (s *Server) ComparePasswords(ctx context.Context) {
 	s.auth.ComparePasswords(ctx, s.backend.Status().Cluster)
 }

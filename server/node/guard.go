@@ -53,14 +53,16 @@ func (c *Config) unguarded(aclLines []string) (open []string) {
 		if i >= len(c.Listen) {
 			flag = "--seats "
 		}
-		remedy := "set REDFENCE_PASSWORD, --password-file, or --acl-file with the line \"user default off\""
+		why := "the settings have no password for clients (one from ACL SETUSER doesn't count): " +
+			"set REDFENCE_PASSWORD, --password-file, or --acl-file with the line \"user default off\""
 		if err := oddspace.Check(strings.Join(aclLines, " ")); err != nil {
-			remedy += " (in --acl-file, " + err.Error() + ")"
+			why += " (in --acl-file, " + err.Error() + ")"
 		}
 		if restored {
-			remedy = "the restored default user has none. Replace the users by --acl-replace and an --acl-file with the line \"user default off\""
+			why = "clients need no password: the restored default user has none. " +
+				"Replace the users by --acl-replace and an --acl-file with the line \"user default off\""
 		}
-		open = append(open, flag+addr+" is open to other machines, and clients need no password: "+remedy)
+		open = append(open, flag+addr+" is open to other machines, and "+why)
 		break // the other ports have the same remedy
 	}
 	hasTLS, hasSecret := c.RaftTLS.Cert != "", len(c.ClusterSecrets) > 0

@@ -23,7 +23,7 @@ func TestUnguardedPorts(t *testing.T) {
 	}{
 		{DefaultConfig(), nil, nil},
 		{Config{Listen: list("localhost:1 [::1]:1"), RaftListen: "127.0.0.2:7379"}, nil, nil},
-		{Config{Listen: list("127.0.0.1:1 192.0.2.1:1")}, nil, []string{"--listen 192.0.2.1:1 is open to other machines, and clients need no password: set REDFENCE_PASSWORD, --password-file, or --acl-file with the line \"user default off\""}},
+		{Config{Listen: list("127.0.0.1:1 192.0.2.1:1")}, nil, []string{"--listen 192.0.2.1:1 is open to other machines, and the settings have no password for clients (one from ACL SETUSER doesn't count): set REDFENCE_PASSWORD, --password-file, or --acl-file with the line \"user default off\""}},
 		{Config{Listen: list(":1"), Seats: list("0.0.0.0:2 :3")}, nil, []string{"--listen :1"}},
 		{Config{Seats: list("0.0.0.0:2 :3")}, nil, []string{"--seats 0.0.0.0:2"}},
 		{Config{Listen: list(":1"), Seats: list(":2"), Password: "x"}, nil, nil},
@@ -81,7 +81,7 @@ func TestOlderDataStartsUnguarded(t *testing.T) {
 			_, err := New(c)
 			if refused := name != "older" && !insecure; refused != (err != nil) {
 				t.Errorf("data: %s, --insecure %t: got %v", name, insecure, err)
-			} else if !refused && !strings.Contains(log.String(), "clients need no password") {
+			} else if !refused && !strings.Contains(log.String(), "no password for clients") {
 				t.Errorf("data: %s, --insecure %t: there is no warning: %s", name, insecure, &log)
 			}
 		}

@@ -193,7 +193,11 @@ func (i *Identity) reload() error {
 	if err == nil {
 		clear(i.refusals)
 	} else if i.refusals.due(err.Error()) {
-		i.log.Error("rejected the new certificate files, keeping the current certificate and retrying every second; restart to force them",
+		atRestart := "a restart would load them, although peers or clients may reject them"
+		if errPair != nil || errCAs != nil { // Open fails alike
+			atRestart = "don't restart: the process can't start with them"
+		}
+		i.log.Error("rejected the new certificate files, keeping the current certificate and retrying every second; "+atRestart,
 			"error", err, "until", i.now.Load().chain.firstToExpire().NotAfter)
 	}
 	return err

@@ -117,6 +117,29 @@ func TestRefusedFilesAreTriedAgain(t *testing.T) {
 	}
 }
 
+// TestRefusalSaysWhatARestartDoes checks that the log warns of a restart exactly if the files can't be opened.
+func TestRefusalSaysWhatARestartDoes(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		ca, next := authority(t, t.TempDir(), "ca"), authority(t, t.TempDir(), "next")
+		for name, change := range map[string]func(*live){
+			"a mismatched key":  func(l *live) { save(t, l.files.Cert, text(must(ca.IssueWith("new")).Cert)) },
+			"an empty CA file":  func(l *live) { save(t, l.files.CA, "") },
+			"another CA's pair": func(l *live) { l.install(must(next.IssueWith("new"))) },
+		} {
+			l := openLive(t, forNodes, must(ca.IssueWith("old")), text(ca.File))
+			change(l)
+			l.pass(2*time.Second, nil)
+			want := "a restart would load them"
+			if _, err := forNodes.Open(l.files, slog.New(slog.DiscardHandler)); err != nil {
+				want = "don't restart"
+			}
+			if !strings.Contains(l.log.String(), want) {
+				t.Errorf("%s: want %q in the log:\n%s", name, want, &l.log)
+			}
+		}
+	})
+}
+
 // TestDeliberateChanges checks that a certificate for clients with other names or of another CA is used after a restart, and before the
 // old one expires.
 func TestDeliberateChanges(t *testing.T) {

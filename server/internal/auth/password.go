@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/replica"
@@ -25,6 +26,7 @@ const PasswordQuery = "password"
 
 // ComparePasswords implements server.Server.ComparePasswords.
 func (a *Authenticator) ComparePasswords(ctx context.Context, cluster string) {
+	a.warnIfPasswordIsUnused()
 	own, err := passwordMark(a.cfg.Password, cluster)
 	if err != nil {
 		a.cfg.Log.Warn("failed to check that all nodes have the same client password", "error", err)
@@ -44,6 +46,15 @@ func (a *Authenticator) ComparePasswords(ctx context.Context, cluster string) {
 	}
 	if len(others) > 0 {
 		a.cfg.Log.Warn("client password differs from that of other nodes; set the same password on all nodes", "others", others)
+	}
+}
+
+// warnIfPasswordIsUnused warns if the default user is enabled, and doesn't have the password of the node's settings.
+func (a *Authenticator) warnIfPasswordIsUnused() {
+	u := a.backend.Users().Find(acl.Default)
+	if a.cfg.Password != "" && u != nil && u.Enabled && !a.matchesPassword(u, acl.HashPassword(a.cfg.Password)) {
+		a.cfg.Log.Warn("the password of --password-file or REDFENCE_PASSWORD has no effect, because an ACL rule has replaced it; " +
+			"change the default user's password with ACL SETUSER, and put the same one into the setting")
 	}
 }
 

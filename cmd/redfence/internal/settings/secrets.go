@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -21,6 +22,22 @@ func (c *Serve) ReadSecrets(lookup func(string) (string, bool)) (warnings []stri
 	c.ClusterSecrets, noSecrets = readClusterSecrets(c, lookup)
 	warnings = append(PasswordWarnings(c.PasswordFile, c.Password), clusterSecretWarnings(c.ClusterSecretFile, c.ClusterSecrets)...)
 	return warnings, cmp.Or(noPassword, noSecrets)
+}
+
+// ChangedSecrets returns the flags whose files no longer have the secrets in use. It skips pipes, which can't be read again.
+func (c *Serve) ChangedSecrets() (flags []string) {
+	noVariables := func(string) (string, bool) { return "", false }
+	if isFile(c.PasswordFile) {
+		if password, _ := ReadPassword(c.PasswordFile, noVariables); password != c.Password {
+			flags = append(flags, "--password-file")
+		}
+	}
+	if isFile(c.ClusterSecretFile) {
+		if secrets, _ := readClusterSecrets(c, noVariables); !slices.Equal(secrets, c.ClusterSecrets) {
+			flags = append(flags, "--cluster-secret-file")
+		}
+	}
+	return flags
 }
 
 // ReadPassword returns the password from the environment, else the first line of the file.
