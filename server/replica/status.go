@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -43,6 +44,8 @@ type Status struct {
 	AppliedIndex uint64
 
 	Members []MemberStatus // by node id
+	// NotMembers are the nodes of Config.Cluster that are missing from Members, by id. It is empty while no members are known.
+	NotMembers []string
 	// Diverged is MemberStatus.Diverged of this node, which knows no members if it has started halted.
 	Diverged string
 
@@ -141,6 +144,11 @@ func (n *Node) Status() Status {
 		s.Members = append(s.Members, n.memberStatus(server, records, &s))
 	}
 	slices.SortFunc(s.Members, func(a, b MemberStatus) int { return strings.Compare(a.Node, b.Node) })
+	for _, node := range slices.Sorted(maps.Keys(n.cfg.configured())) {
+		if len(s.Members) > 0 && !slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.Node == node }) {
+			s.NotMembers = append(s.NotMembers, node)
+		}
+	}
 	return s
 }
 

@@ -22,9 +22,11 @@ func newAdd() *cobra.Command {
 its Raft port.
 
 A new node joins by itself when it starts. This command checks that this is safe now, prints the
-command that starts the node, and waits until the node is a voter. Run it again to resume waiting.`,
-		Example: `  redfence cluster add n4 10.0.0.4:7379`,
-		Args:    cobra.ExactArgs(2),
+command that starts the node, and waits until the node is a voter. Run it again to resume waiting.
+With --print-config it prints a settings file instead, and doesn't wait.`,
+		Example: `  redfence cluster add n4 10.0.0.4:7379
+  redfence cluster add n4 10.0.0.4:7379 --print-config >redfence.yaml`,
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.run(cmd, args[0], func(ctx context.Context) error { return g.add(ctx, args[1]) })
 		},
@@ -34,40 +36,52 @@ command that starts the node, and waits until the node is a voter. Run it again 
 }
 
 func (g *guide) add(ctx context.Context, addr string) error {
-	if err := address.Check(addr); err != nil {
-		return exit.Usagef("%w", err)
-	}
-	if address.IsWildcard(addr) || address.Port(addr) == 0 {
-		return exit.Usagef("%s: other nodes can't connect to this address; expected host:port", addr)
+	if err := checkRaftAddress(addr); err != nil {
+		return err
 	}
 	began := false
 	st, err := g.whenSafe(ctx, func(st *Status) error {
-		for _, m := range st.Members {
-			switch {
-			case m.Node == g.node && m.Raft == addr:
-				began = true
-			case m.Node == g.node:
-				return fmt.Errorf("%s is already a member, at %s: give the new node another id, or see redfence cluster replace", m.Node, terminal.Safe(m.Raft))
-			case m.Raft == addr:
-				return fmt.Errorf("%s is already the address of %s", addr, terminal.Safe(m.Node))
-			}
+		m := st.Member(g.node)
+		if began = m != nil; began && m.Raft != addr {
+			return fmt.Errorf("%s is already a member, at %s: give the new node another id. If it succeeds a lost machine, run %s",
+				m.Node, terminal.Safe(m.Raft), g.CommandLine("cluster replace", g.node, addr))
 		}
-		return nil
+		return g.checkUnused(st, addr)
 	})
 	switch {
 	case err != nil:
 		return err
+	case began && g.asConfig:
+		return g.start(ctx, st, st.Member(g.node))
 	case began:
 		return g.await(ctx)
 	}
 	return g.start(ctx, st, newMember(st.leader(), g.node, addr))
 }
 
-// newMember returns a new node with the leader's ports on the host of raft.
-func newMember(leader *Member, id, raft string) *Member {
-	m := model.Member{Node: id, Raft: raft, Client: moved(leader.Client, leader.Raft, raft), HTTP: moved(leader.HTTP, leader.Raft, raft)}
-	for _, seat := range leader.Seats {
-		m.Seats = append(m.Seats, moved(seat, leader.Raft, raft))
+func checkRaftAddress(addr string) error {
+	if err := address.Check(addr); err != nil {
+		return exit.Usagef("%w", err)
+	}
+	if address.IsWildcard(addr) || address.Port(addr) == 0 {
+		return exit.Usagef("%s: other nodes can't connect to this address; expected host:port", addr)
+	}
+	return nil
+}
+
+// checkUnused returns an error if another member has the Raft address.
+func (g *guide) checkUnused(st *Status, addr string) error {
+	if other := st.find(func(m Member) bool { return m.Raft == addr && m.Node != g.node }); other != nil {
+		return fmt.Errorf("%s is already the address of %s", addr, terminal.Safe(other.Node))
+	}
+	return nil
+}
+
+// newMember returns a new node with the ports of the member like, on the host of raft.
+func newMember(like *Member, id, raft string) *Member {
+	m := model.Member{Node: id, Raft: raft, Client: moved(like.Client, like.Raft, raft), HTTP: moved(like.HTTP, like.Raft, raft)}
+	for _, seat := range like.Seats {
+		m.Seats = append(m.Seats, moved(seat, like.Raft, raft))
 	}
 	return &Member{Member: m}
 }

@@ -21,7 +21,7 @@ func newClusterStatus() *cobra.Command {
 		Long: `Diagnose a cluster: whether it has a quorum, which nodes are down and since when, and how to fix
 each fault. It also shows the leader, and each node's vote, lag and version. Any node can answer.
 It warns if healthy nodes refuse locks: at --maxmemory or --maxclients, or to a Redlock client with
-the wrong ports.
+the wrong ports. It also warns if the node's --cluster list names nodes that are not members.
 
 Use this command when something is wrong, and between the steps of a rolling restart. For an
 overview of ports and lock counts, use redfence status.
@@ -105,7 +105,7 @@ func writeCluster(w io.Writer, st *Status, o *operator.Target) error {
 	if slow := st.slowStorage(); slow != "" {
 		fmt.Fprintf(w, "\n%s\n  If that lasts, see docs/operations.md#a-slow-disk\n", slow)
 	}
-	for _, warning := range st.grantWarnings(o) {
+	for _, warning := range st.warnings(o) {
 		fmt.Fprintf(w, "\nwarning: %s\n", warning)
 	}
 	return nil
@@ -132,7 +132,8 @@ func (m *Member) remedy(st *Status, o *operator.Target) string {
 		if long := m.downFor(); long != "" {
 			what = " " + long
 		}
-		return fmt.Sprintf("%s is down%s: start it again.\n  If its data is lost: %s\n  If it is gone for good: %s",
+		return fmt.Sprintf("%s is down%s: start it again.\n  If its data is lost: %s\n"+
+			"  If its machine is lost, give that command the successor's Raft address too.\n  If it gets no successor: %s",
 			node, what, o.CommandLine("cluster replace", m.Node), o.CommandLine("cluster remove", m.Node))
 	case m.State == stateUnknown && st.Leader != "":
 		return fmt.Sprintf("Only the leader knows whether %s is up, and it can't be reached from here: give the address of %s as --addr.", node, terminal.Safe(st.Leader))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
+	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/node"
@@ -33,7 +34,9 @@ type guide struct {
 	node   string
 	wait   time.Duration
 	asJSON bool
-	out    io.Writer
+	// asConfig prints a settings file in place of the command and the steps.
+	asConfig bool
+	out      io.Writer
 	// progress shows that the command waits.
 	progress *terminal.Progress
 }
@@ -42,6 +45,7 @@ func (g *guide) bind(cmd *cobra.Command) {
 	g.Bind(cmd)
 	cmd.Flags().DurationVar(&g.wait, "wait", joinWaitDefault, "how long to wait until the node is a voter; 0 to print the command and exit")
 	cmd.Flags().BoolVar(&g.asJSON, "json", false, "print each step as a line of JSON")
+	cmd.Flags().BoolVar(&g.asConfig, settings.PrintConfigFlag, false, "print the node's settings file as YAML, and exit")
 }
 
 // run checks the node id and calls do, with a context that ends at a signal.
@@ -51,6 +55,9 @@ func (g *guide) run(cmd *cobra.Command, id string, do func(context.Context) erro
 	}
 	if g.wait < 0 {
 		return exit.Usagef("--wait must not be negative")
+	}
+	if g.asJSON && g.asConfig {
+		return exit.Usagef("--json and --%s are mutually exclusive", settings.PrintConfigFlag)
 	}
 	g.node, g.out = id, cmd.OutOrStdout()
 	ctx, stop := exit.OnSignal(cmd.Context())
@@ -131,15 +138,30 @@ const (
 	stepVotes   = "voter"
 )
 
-// start prints the command line of the node and waits until the node has its vote.
+// start prints the command line of the node and waits until the node has its vote, or prints its settings file.
 func (g *guide) start(ctx context.Context, st *Status, m *Member) error {
 	s, unread := readJoinSettings(ctx, g.Target)
+	if g.asConfig && unread != nil {
+		return fmt.Errorf("can't read the nodes' settings by CONFIG GET join-settings: %w", unread)
+	} else if g.asConfig {
+		return g.progress.Above(func() error { return writeConfig(g.out, st, m, &s) })
+	}
 	command := serveCommand(m, st.leader().Raft, &s)
-	err := g.progress.Above(func() error { return g.printCommand(m, command, settingsNote(command, &s, unread)+priorityNote(m)) })
+	err := g.progress.Above(func() error {
+		return g.printCommand(m, command, settingsNote(command, &s, unread)+priorityNote(m)+addressNote(st, m))
+	})
 	if err != nil || g.wait == 0 {
 		return err
 	}
 	return g.await(ctx)
+}
+
+// addressNote returns a line for a node that the --cluster lists of the others don't have at its address, else "".
+func addressNote(st *Status, m *Member) string {
+	if old := st.Member(m.Node); old != nil && old.Raft == m.Raft {
+		return ""
+	}
+	return fmt.Sprintf("\nAfterwards give clients and proxies the new address, and all nodes this list for their next start: %s", terminal.Safe(clusterList(st, m)))
 }
 
 // printCommand prints the command line of a node, and a note about it.

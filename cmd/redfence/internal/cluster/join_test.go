@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -117,6 +120,52 @@ func TestReplacedNodeKeepsItsPriority(t *testing.T) {
 		note := settingsNote(command, &s, nil) + priorityNote(m)
 		if strings.Contains(note, "joins has 0") != (priority <= 0) || strings.Contains(note, "doesn't know") != (priority < 0) {
 			t.Errorf("priority %d: %s", priority, note)
+		}
+	}
+}
+
+// The printed settings file is valid, and gives the node the asked node's kind of addresses on its own host.
+func TestPrintedConfig(t *testing.T) {
+	const shared = "--node-id=n1 --maxmemory=1gb --tls-cert-file=/pki/n1.crt --tls-key-file=/pki/n1.key --password-file=/etc/a#b:c "
+	for name, c := range map[string]struct{ args, client, raft, want string }{
+		"wildcards": {
+			"--listen=tls://:6379 --raft-listen=0.0.0.0:7379 --sentinel-listen=:26379", "tls://10.0.0.1:6379", "10.0.0.4:7379",
+			"--listen=tls://:6379 --raft-listen=0.0.0.0:7379 --sentinel-listen=:26379",
+		},
+		"two addresses": {
+			"--listen=10.0.0.1:6379,tls://10.0.0.1:6380 --raft-listen=10.0.0.1:7379 --unix-socket=/run/n1.sock", "10.0.0.1:6379", "[2001:db8::4]:7000",
+			"--listen=[2001:db8::4]:6379,tls://[2001:db8::4]:6380 --raft-listen=[2001:db8::4]:7000 --unix-socket=/run/n3.sock",
+		},
+		"advertised": {
+			"--listen=tls://:6379 --advertise=tls://10.0.0.1:16379 --raft-listen=:7000 --raft-advertise=10.0.0.1:7379", "tls://10.0.0.1:16379", "n4.lan:7379",
+			"--listen=tls://:6379 --advertise=tls://n4.lan:16379 --raft-listen=:7000 --raft-advertise=n4.lan:7379",
+		},
+		"the same machine": {
+			"--listen=tls://:6379 --raft-listen=10.0.0.1:7379", "tls://10.0.0.1:6379", "10.0.0.1:7579", "--listen=tls://:6579 --raft-listen=10.0.0.1:7579",
+		},
+	} {
+		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+		asked := settings.NewServe(fs)
+		var s settings.Join
+		if err := errors.Join(fs.Parse(strings.Fields(shared+c.args)), json.Unmarshal([]byte(asked.ForJoin()), &s)); err != nil {
+			t.Fatal(err)
+		}
+		st := &Status{Members: []Member{
+			{Member: model.Member{Node: "n1", Raft: "10.0.0.1:7379", Client: c.client}}, {Member: model.Member{Node: "n3", Raft: "10.0.0.3:7379"}},
+		}}
+		var text bytes.Buffer
+		file := filepath.Join(t.TempDir(), "redfence.yaml")
+		fs = pflag.NewFlagSet("", pflag.ContinueOnError)
+		got := settings.NewServe(fs)
+		err := errors.Join(writeConfig(&text, st, newMember(&st.Members[0], "n3", c.raft), &s), os.WriteFile(file, text.Bytes(), 0o600),
+			settings.Load(fs, file, func(string) (string, bool) { return "", false }), got.Validate())
+		if err != nil || got.MaxMemory != asked.MaxMemory {
+			t.Fatalf("%s: %v\n%s", name, err, &text)
+		}
+		for _, arg := range strings.Fields(c.want + " --node-id=n3 --tls-key-file=/pki/n3.key --password-file=/etc/a#b:c --cluster=n1=10.0.0.1:7379,n3=" + c.raft) {
+			if flag, want, _ := strings.Cut(arg[2:], "="); fs.Lookup(flag).Value.String() != want {
+				t.Errorf("%s: want %s in:\n%s", name, arg, &text)
+			}
 		}
 	}
 }

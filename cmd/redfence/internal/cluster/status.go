@@ -103,7 +103,7 @@ func writeStatus(w io.Writer, st *Status, o *operator.Target) error {
 	if slow := st.slowStorage(); slow != "" {
 		_, _ = fmt.Fprintf(w, "warning: %s\n", slow)
 	}
-	for _, warning := range st.grantWarnings(o) {
+	for _, warning := range st.warnings(o) {
 		_, _ = fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 	_, _ = fmt.Fprintln(w)

@@ -64,6 +64,34 @@ func (st *Status) grantWarnings(o *operator.Target) (warnings []string) {
 	return warnings
 }
 
+// warnings returns what needs attention although the nodes are healthy, each with its remedy.
+func (st *Status) warnings(o *operator.Target) []string {
+	warnings := st.grantWarnings(o)
+	if warning := st.notMembersWarning(); warning != "" {
+		warnings = append(warnings, warning)
+	}
+	return warnings
+}
+
+// notMembersWarning returns the warning for a node whose --cluster list has nodes that are not members, or "". Such a node can't tell
+// whether it was first started alone, or the others were removed.
+func (st *Status) notMembersWarning() string {
+	var ids []string
+	for _, id := range operator.Value(st.fields["not_members"]).Elems {
+		if st.Member(id.Str) == nil { // the members may be the leader's, which are more recent
+			ids = append(ids, terminal.Safe(id.Str))
+		}
+	}
+	if len(ids) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the cluster has %s, but the --cluster list of %s also names %s.\n"+
+		"  To add a node, start it with that list and an empty data directory. If it was first started without the list,\n"+
+		"  it has a cluster of its own: see docs/cluster.md#a-node-that-was-started-alone\n"+
+		"  If you have removed it, delete it from the list. The warning ends with the next restart of %[2]s.",
+		terminal.Plural(int64(len(st.Members)), "member"), terminal.Safe(st.Node), strings.Join(ids, ", "))
+}
+
 // clientsWarning returns the warning for a member at or near --maxclients, or "".
 func (m *Member) clientsWarning() string {
 	const remedy = ": at the limit it refuses new clients.\n" +
