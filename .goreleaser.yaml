@@ -47,6 +47,10 @@ nfpms:
       - {src: deploy/redfence.service, dst: /usr/lib/systemd/system/redfence.service, file_info: {mode: 0644}}
       - {src: deploy/proxy.yaml, dst: /etc/redfence/proxy.yaml, type: config|noreplace, file_info: {mode: 0644}}
       - {src: deploy/redfence-proxy.service, dst: /usr/lib/systemd/system/redfence-proxy.service, file_info: {mode: 0644}}
+      - {src: deploy/redfence-backup.service, dst: /usr/lib/systemd/system/redfence-backup.service, file_info: {mode: 0644}}
+      - {src: deploy/redfence-backup.timer, dst: /usr/lib/systemd/system/redfence-backup.timer, file_info: {mode: 0644}}
+      - {src: deploy/alerts.yaml, dst: /usr/share/redfence/alerts.yaml, file_info: {mode: 0644}}
+      - {src: deploy/grafana.json, dst: /usr/share/redfence/grafana.json, file_info: {mode: 0644}}
       - {src: deploy/redfence.sysusers, dst: /usr/lib/sysusers.d/redfence.conf, file_info: {mode: 0644}}
       - {src: deploy/debian/copyright, dst: /usr/share/doc/redfence/copyright, file_info: {mode: 0644}}
       - {src: tmp/_archive/THIRD_PARTY_LICENSES, dst: /usr/share/doc/redfence/THIRD_PARTY_LICENSES, file_info: {mode: 0644}}
