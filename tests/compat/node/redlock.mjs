@@ -2,7 +2,7 @@
 // and in how a resource and an instance are named.
 
 import { ioredis } from "./drivers.mjs";
-import { withoutTies } from "./ties.mjs";
+import { releasingVotes, withoutTies } from "./ties.mjs";
 
 const once = { retryCount: 0 };
 // The instance's count is also that of a release that finds nothing, so waiting has
@@ -55,10 +55,13 @@ class Dialect {
   #refusal; // the name of the error that says no
   #faults = []; // what the servers answered instead of a yes or no
 
-  constructor(Redlock, clients, { resource, refusal, faults, tellsRelease = true, entries = Array.from }) {
+  constructor(Redlock, clients, { resource, refusal, faults, tellsRelease = true, wraps = false }) {
     this.client = clients[0];
-    this.once = new Redlock(entries(clients), once);
-    this.patient = new Redlock(entries(clients), patient);
+    // Only a move by lists has an even number of masters, and needs the wrappers of docs/moving.md.
+    const create = (settings) =>
+      wraps && clients.length % 2 === 0 ? releasingVotes(new Redlock(withoutTies(clients), settings)) : new Redlock(clients, settings);
+    this.once = create(once);
+    this.patient = create(patient);
     this.resource = resource;
     this.tellsRelease = tellsRelease;
     this.#refusal = refusal;
@@ -93,7 +96,7 @@ function opener(redlockOf, style) {
 
 const one = (name) => name;
 const list = (name) => [name];
-const version5 = { resource: list, refusal: "ExecutionError", faults: "error", entries: withoutTies };
+const version5 = { resource: list, refusal: "ExecutionError", faults: "error", wraps: true };
 
 export const redlock3 = opener((library) => library.default, {
   resource: one, refusal: "LockError", faults: "clientError", tellsRelease: false,
