@@ -55,11 +55,11 @@ build: ## bin/redfence
 PORT :=
 
 .PHONY: run
-run: build ## one node on 127.0.0.1:6379, data in ./redfence-data: PORT=7379 moves all ports
+run: build ## one node on 127.0.0.1:6379, data in ./redfence-data: PORT=6400 moves all ports
 	exec ./deploy/local-node ./bin/redfence '$(PORT)'
 
 .PHONY: cluster
-cluster: build ## three local nodes, and a proxy on 127.0.0.1:6679, until Ctrl-C, data in ./tmp/cluster: PORT=7379 moves all ports, with data in ./tmp/cluster-7379
+cluster: build ## three local nodes, and a proxy on 127.0.0.1:6679, until Ctrl-C, data in ./tmp/cluster: PORT=6400 moves all ports, with data in ./tmp/cluster-6400
 	exec ./deploy/local-cluster ./bin/redfence ./tmp/cluster '$(PORT)'
 
 .PHONY: test unit

@@ -3,8 +3,10 @@ package main
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 	"testing"
@@ -39,7 +41,7 @@ func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 // TestCommandsPage: docs/commands.md says what the command table says.
 func TestCommandsPage(t *testing.T) {
 	groups := map[string][]*fsm.Spec{}
-	var absent, internal []*fsm.Spec
+	var absent []*fsm.Spec
 	table := fsm.Table()
 	for i, s := range table {
 		// Rows are sorted, so a container's subcommands follow it: they are the commands.
@@ -47,8 +49,8 @@ func TestCommandsPage(t *testing.T) {
 		switch {
 		case s.Where == fsm.Absent:
 			absent = append(absent, s)
-		case strings.HasPrefix(s.Name, "_"):
-			internal = append(internal, s)
+		case strings.HasPrefix(s.Name, "_"): // only nodes write these
+		case strings.HasSuffix(s.Name, "|help"): // the introduction has these
 		case !container:
 			groups[s.Group] = append(groups[s.Group], s)
 		}
@@ -62,7 +64,7 @@ func TestCommandsPage(t *testing.T) {
 	b.WriteString(`# Commands
 
 Names, arguments and replies are those of Redis where Redis has the command. See the [differences from Redis](#differences-from-redis).
-[locks.md](locks.md) describes the lock commands. *Where* says how a command is executed:
+[locks.md](locks.md) describes the lock commands. HELP lists subcommands, as in CLIENT HELP. *Where* says how a command is executed:
 
 - **log**: on every replica, as an entry of the Raft log
 - **read**: on the leader, without a log entry
@@ -70,30 +72,44 @@ Names, arguments and replies are those of Redis where Redis has the command. See
 
 `)
 	for _, name := range names {
-		fmt.Fprintf(&b, "## %s\n\n| command | where | since | description |\n| --- | --- | --- | --- |\n", name)
-		for _, s := range groups[name] {
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", cell(spelled(s)), where(s), s.Since, cell(s.Summary))
-		}
-		b.WriteString("\n")
+		writeGroup(&b, name, groups[name])
 	}
 	differences, err := os.ReadFile(filepath.Join("testdata", "differences.md.txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	fmt.Fprintf(&b, "%s\n%s", differences, commandDetails(t))
-	b.WriteString("## Internal commands\n\nNodes write these to the Raft log. Clients can't send them.\n\n| command | description |\n| --- | --- |\n")
-	for _, s := range internal {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", cell(spelled(s)), cell(s.Summary))
-	}
-	b.WriteString("\n## Unsupported Redis commands\n\nEach of these returns an error and changes nothing.\n\n| command | error |\n| --- | --- |\n")
-	for _, s := range absent {
-		text := s.Text
-		if text == "" {
-			text = "ERR unknown command"
+	b.WriteString("## Unsupported Redis commands\n\nEach of these returns an error and changes nothing:\n\n")
+	for i, s := range absent {
+		separator := ", "
+		if i == len(absent)-1 {
+			separator = ".\n"
+		} else if i%7 == 6 {
+			separator = ",\n"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s |\n", cell(strings.ToUpper(strings.ReplaceAll(s.Name, "|", " "))), cell(text))
+		fmt.Fprintf(&b, "`%s`%s", strings.ToUpper(strings.ReplaceAll(s.Name, "|", " ")), separator)
 	}
 	page(t, "commands.md", b.String())
+}
+
+// writeGroup writes the section of a group. The commands on collections need no description, since they are Redis's.
+func writeGroup(b *strings.Builder, name string, specs []*fsm.Spec) {
+	fmt.Fprintf(b, "## %s\n\n", name)
+	if slices.Contains([]string{"hash", "list", "set", "sorted-set"}, name) {
+		lists := map[string]string{}
+		for _, s := range specs {
+			lists[where(s)] += "  - `" + spelled(s) + "`\n"
+		}
+		for _, place := range slices.Sorted(maps.Keys(lists)) {
+			fmt.Fprintf(b, "- **%s**\n%s", place, lists[place])
+		}
+	} else {
+		b.WriteString("| command | where | description |\n| --- | --- | --- |\n")
+		for _, s := range specs {
+			fmt.Fprintf(b, "| `%s` | %s | %s |\n", cell(spelled(s)), where(s), cell(s.Summary))
+		}
+	}
+	b.WriteString("\n")
 }
 
 // spelled is a command as a person types it.

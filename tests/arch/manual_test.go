@@ -17,24 +17,30 @@ func TestReadmeIsShort(t *testing.T) {
 	}
 }
 
-// pagesMax is the most pages that the manual may have beside its index.
-const pagesMax = 31
+const (
+	// pagesMax is the most pages that the manual may have beside its index.
+	pagesMax = 31
+	// wordsMax is the most words of all pages, as wc -w counts them. A new text needs a cut elsewhere.
+	wordsMax = 63_662
+)
 
 // TestIndexListsEveryPage also checks that the manual stays small.
 func TestIndexListsEveryPage(t *testing.T) {
 	const index = "docs/README.md"
 	files, pages := repo(t).others, 0
+	words := len(strings.Fields(files[index]))
 	for name := range files {
 		if path.Dir(name) != "docs" || path.Ext(name) != ".md" || name == index {
 			continue
 		}
 		pages++
+		words += len(strings.Fields(files[name]))
 		if !strings.Contains(files[index], "]("+path.Base(name)+")") {
 			t.Errorf("%s doesn't list %s", index, name)
 		}
 	}
-	if pages > pagesMax {
-		t.Errorf("the manual has %d pages, want at most %d", pages, pagesMax)
+	if pages > pagesMax || words > wordsMax {
+		t.Errorf("the manual has %d pages and %d words, want at most %d and %d", pages, words, pagesMax, wordsMax)
 	}
 }
 

@@ -47,7 +47,7 @@ func TestReplaysAreMarked(t *testing.T) {
 	r := readResults(t)
 	for _, l := range allLibraries() {
 		replayed := strings.HasPrefix(r.versionOf(l.Name), replayPrefix)
-		if text := row(l, r); replayed != l.Spoken || replayed != strings.Contains(text, replayOnly) {
+		if text := tableRow(rowCells(l, r)...); replayed != l.Spoken || replayed != strings.Contains(text, replayOnly) {
 			t.Errorf("Spoken is %v, and the row is %s", l.Spoken, text)
 		}
 	}

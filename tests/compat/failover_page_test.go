@@ -49,7 +49,7 @@ func connectingPage(t *testing.T) string {
 	for _, v := range rankedVariants() {
 		if v.library != goClient && (v.tuned || v.tuning == "") {
 			seconds := table.cell(v, faultNamed(deadHost))
-			page.Rows = append(page.Rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "Keep the defaults."), seconds,
+			page.Rows = append(page.Rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "It fails over without tuning."), seconds,
 				table.proxyCell(v.library.proxied())))
 		}
 	}

@@ -41,8 +41,8 @@ type waiter struct {
 }
 
 const (
-	missesRelease = "It misses the message of the release, and sleeps until the lease would have ended."
-	hearsRelease  = "Here the holder releases later, just after the waiter has subscribed again."
+	missesRelease = "It misses the release message."
+	hearsRelease  = "The release follows the new subscription."
 )
 
 // waiters are the rows of their table in docs/connecting.md.

@@ -11,7 +11,7 @@ const (
 	redissonIDs    = "each client stores a different owner, so no owner has a majority"
 	shedOwner      = hiddenOwner + " In a `@SchedulerLock` method, confirm with `LockExtender.extendActiveLock`, which throws if the lock is lost."
 	shedNoToken    = "it hides the owner, and `extend` overwrites another holder's lock. Set `safeUpdate`"
-	redissonKey    = "The lock is a hash whose fields name the client and thread. Raise `timeout`: its default is 3 s, and a node waits that long for a leader."
+	redissonKey    = "The lock is a hash whose fields name the client and thread. Its default `timeout` is safe, but [8 s](connecting.md#timeouts) fails fewer calls."
 	redissonDrops  = "Keep leases short: a waiter that isn't blocked yet misses the release message and sleeps for the rest of the lease, as on Redis."
 	springKey      = "The key is `registry:name`. The owner is the registry, which excludes its own threads with a local lock."
 	shedKey        = "The key is `job-lock:env:name`."
@@ -36,11 +36,11 @@ var java = &toolchain{
 		{Name: "Redisson RFencedLock", Language: "Java", Access: redissonAccess,
 			TokenCode: "redisson-fenced",
 			Token: "This acquires the lock and returns Redisson's own counter, which doesn't work with `LOCK.CHECK`. " +
-				"Never use `getToken()`: it returns the latest holder's token.", Quirks: redissonKey},
+				"Never use `getToken()`: it returns the latest holder's token.", Quirks: "See RLock."},
 		{Name: "Redisson RFairLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
 			Quirks: "Its queue drops a waiter after 5 minutes, measured on the clients' wall clocks. " +
 				"Behind more than 13,000 expired waiters, an acquire needs a higher [`--script-budget`](limits.md#scripts)."},
-		{Name: "Redisson RSpinLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey},
+		{Name: "Redisson RSpinLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson", Quirks: "See RLock."},
 		{Name: "Redisson RReadWriteLock, write", Language: "Java", Access: redissonAccess, TokenCode: "redisson-write", Quirks: redissonDrops},
 		{Name: "Redisson RReadWriteLock, read", Language: "Java", Access: redissonAccess,
 			TokenCode: "redisson", Token: "Each reader has its own token.",

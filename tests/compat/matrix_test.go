@@ -13,6 +13,8 @@ type languageTable struct {
 	Rows []string
 	// Codes is the code that is too long for the rows.
 	Codes []tokenCode
+
+	above []string // the cells of the last row
 }
 
 // matrixPage returns the compatibility matrix, which ends docs/clients.md.
@@ -40,27 +42,41 @@ func matrixPage(t *testing.T, r *results) string {
 }
 
 func (table *languageTable) add(l *library, r *results) {
-	table.Rows = append(table.Rows, row(l, r))
+	cells, above := rowCells(l, r), table.above
+	table.above = slices.Clone(cells)
+	for i := firstDitto; i < len(above); i++ {
+		if cells[i] == above[i] && strings.Count(cells[i], " ") > 1 {
+			cells[i] = "*as above*"
+		}
+	}
+	table.Rows = append(table.Rows, tableRow(cells...))
 	if c := l.code(); !c.inline() && !slices.Contains(table.Codes, c) {
 		table.Codes = append(table.Codes, c)
 	}
 }
 
-// programRows returns a row for each snippet, in the order of languages.
+// programRows returns the rows of the snippets, in the order of languages. Neighbors that need the same packages share a row.
 func programRows() (rows []string) {
 	chains := slices.Clone(toolchains)
 	slices.SortFunc(chains, func(a, b *toolchain) int { return a.libraries[0].rank() - b.libraries[0].rank() })
 	for _, chain := range chains {
-		for _, s := range chain.snippets {
-			program := fmt.Sprintf("[%s](../tests/compat/%s/%s)", s.Title, chain.name, s.File)
-			rows = append(rows, tableRow(chain.libraries[0].Language, program, quoted(s.Install)))
+		var links []string
+		for i, s := range chain.snippets {
+			links = append(links, fmt.Sprintf("[%s](../tests/compat/%s/%s)", s.Title, chain.name, s.File))
+			if i+1 == len(chain.snippets) || chain.snippets[i+1].Install != s.Install {
+				rows = append(rows, tableRow(chain.libraries[0].Language, strings.Join(links, "; "), quoted(s.Install)))
+				links = nil
+			}
 		}
 	}
 	return rows
 }
 
-func row(l *library, r *results) string {
-	return tableRow(l.Name, l.versionCell(r), strings.Join(l.modes(), ", "), l.tokenCell(), l.accessCell(), l.notes())
+// firstDitto is the first column whose text isn't repeated in the next row. A warning about the token, just before it, always is.
+const firstDitto = 4
+
+func rowCells(l *library, r *results) []string {
+	return []string{l.Name, l.versionCell(r), strings.Join(l.modes(), ", "), l.tokenCell(), l.accessCell(), l.notes()}
 }
 
 // versionCell returns the tested version, after a warning if a case has failed or has no result.
@@ -150,11 +166,11 @@ func TestMatrixShowsMissingResults(t *testing.T) {
 		t.Fatalf("%s doesn't work: %s", l.Name, got)
 	}
 	delete(r.Libraries[l.Name].Topologies["one node"], "release")
-	if got := row(l, r); !strings.Contains(got, "| **failed** (one node: release) ") {
+	if got := tableRow(rowCells(l, r)...); !strings.Contains(got, "| **failed** (one node: release) ") {
 		t.Errorf("without a result the row is %s", got)
 	}
 	delete(r.Libraries, l.Name)
-	if got := row(l, r); !strings.Contains(got, "| **not run** |") {
+	if got := tableRow(rowCells(l, r)...); !strings.Contains(got, "| **not run** |") {
 		t.Errorf("without all results the row is %s", got)
 	}
 }

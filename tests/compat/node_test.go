@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	usingHides     = "Call `acquire`, because `using` hides the lock."
-	universalToken = usingHides + " If the adapter has a `keyPrefix`, prepend it to `handle.key`."
+	usingHides     = "Call `acquire`: `using` hides the lock."
+	universalToken = usingHides + " Prepend any `keyPrefix` to `handle.key`."
 	semaphoreToken = "Each holder has its own token, so fencing works only with a limit of 1."
 	ioredis4User   = "Pass the user name as the option `username`: ioredis 4 ignores it in the URL."
 	// By default the drivers queue commands until a dead master is back, on Redis too.
@@ -81,7 +81,8 @@ const (
 
 	universalCalls = "Use `createLock`, or `createRedlock` for seats."
 	redlock5Quirks = "It counts the lease from the start of the wait, so `extend` fails after a wait longer than the lease. " +
-		"With several masters, keep leases short: the votes of a failed attempt stay until they expire."
+		"With several masters, it keeps the votes of a failed attempt until the last retry. If a master can be down, " +
+		"set `enableOfflineQueue: false` in ioredis, and [release the votes](moving.md#libraries) before each retry."
 	semaphoreQuirks = "It renews the lease automatically (`refreshInterval`). " + silentRelease
 )
 

@@ -4,9 +4,9 @@ package compat_test
 const (
 	alwaysWaits   = "An acquire always blocks until the lock is free."
 	cannotExtend  = "It can't extend a lease."
-	hiddenOwner   = "The library hides the owner, so run this code once, before the first access to the resource."
+	hiddenOwner   = "Run it once, before the first access to the resource."
 	plainDriver   = "This is a driver: your code sends `SET NX PX`, and extends and releases with two scripts (`EVALSHA`)."
-	silentRelease = "A release doesn't report whether the lock was held."
+	silentRelease = "Release doesn't report a lost lock."
 	wholeSeconds  = "Leases are in whole seconds."
 )
 

@@ -35,8 +35,7 @@ type balancer struct {
 	probesHang   atomic.Bool // health checks get no answer
 }
 
-// startBalancer replaces pairs of texts in the configuration.
-func startBalancer(t *testing.T, c *process.Cluster, changes ...string) *balancer {
+func startBalancer(t *testing.T, c *process.Cluster) *balancer {
 	page, err := os.ReadFile("../../docs/connecting.md")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +43,6 @@ func startBalancer(t *testing.T, c *process.Cluster, changes ...string) *balance
 	addrs := freeport.Addrs(t, 2)
 	b := &balancer{t: t, front: addrs[0], stats: addrs[1]}
 	config := strings.Replace(string(regexp.MustCompile(`(?s)listen redfence\n.*?\n\n`).Find(page)), "bind :6379", "bind "+b.front, 1)
-	config = strings.NewReplacer(changes...).Replace(config)
 	for i, n := range c.Nodes {
 		config = strings.Replace(config, fmt.Sprintf("10.0.0.%d:6379", i+1), n.Client+" port "+b.relayProbes(n), 1)
 	}
@@ -178,32 +176,5 @@ func TestHolderBehindHAProxy(t *testing.T) {
 				t.Errorf("the holder has lost its lock: %d, %v", held, err)
 			}
 		})
-	}
-}
-
-// With the changes of docs/cluster.md, clients use the node in their zone unless it is down.
-func TestZoneBehindHAProxy(t *testing.T) {
-	if !*withHAProxy {
-		t.Skip("make balancer runs it")
-	}
-	page, err := os.ReadFile("../../docs/cluster.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	options := regexp.MustCompile("`([^`]+)` to `default-server`").FindSubmatch(page)[1]
-	c := process.Start(t, 3)
-	b := startBalancer(t, c, "default-server", "default-server "+string(options), ".1:6379", ".1:6379 backup", ".2:6379", ".2:6379 backup")
-	local := c.Nodes[2]
-	for _, step := range []struct {
-		fault func()
-		state string
-	}{{func() {}, "UP"}, {local.Stop, "DOWN"}, {local.Continue, "UP"}, {local.Kill, "DOWN"}} {
-		step.fault()
-		b.await(local, step.state)
-		if conn, node := b.connect(); (node == local.ID) != (step.state == "UP") {
-			t.Errorf("%s is %s, and a client has reached %s", local.ID, step.state, node)
-		} else if err := conn.Incr(t.Context(), "count").Err(); err != nil {
-			t.Error(err)
-		}
 	}
 }

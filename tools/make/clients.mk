@@ -64,7 +64,8 @@ fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md
 	export CGO_ENABLED=1; cd tests/fence && $(GO) vet . && $(call tests,.,-parallel 8 -timeout 10m -v,standard-verbose)
 
 .PHONY: recipes
-recipes: build tmp/drivers/installed ## the programs and commands of README.md and the manual: QUICK=1 without the Maven projects of java.md; needs redis-cli, openssl, Python, Node, Java, Maven and a C compiler
-	@$(NEEDS) redis openssl java cc
+recipes: build deb tmp/drivers/installed ## the programs and commands of README.md and the manual: QUICK=1 without the Maven projects of java.md; needs root on Debian, redis-cli, openssl, Python, Node, Java, Maven and a C compiler
+	@$(NEEDS) redis openssl java cc curl iproute2
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
+	export REDFENCE_DEB=$$(ls '$(CURDIR)'/tmp/deb/*.deb); $(call tests,./tests/production,-timeout 10m -v,standard-verbose)
 	$(call tests,./tests/recipes,-timeout 15m -v $(if $(QUICK),-skip JavaPage) $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)

@@ -112,7 +112,7 @@ func (c Collector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-const wholeCluster = " Each node counts those of the whole cluster."
+const wholeCluster = " Cluster-wide on each node."
 
 type sample struct {
 	name, help string

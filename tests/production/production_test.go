@@ -1,0 +1,145 @@
+//go:build linux
+
+package production_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+const (
+	login = "set -a && . /etc/redfence/cli.env && set +a\n"
+	wipe  = "systemctl stop redfence && find /var/lib/redfence -mindepth 1 -delete"
+)
+
+// cluster is what docs/production.md sets up. Alice holds the lock "door".
+type cluster struct {
+	*site
+	n1, n2, n3, app *host
+	token           string
+}
+
+// newCluster starts the hosts, and installs the package.
+func newCluster(t *testing.T) *cluster {
+	s := newSite(t)
+	c := &cluster{site: s, n1: s.boot("10.0.0.1"), n2: s.boot("10.0.0.2"), n3: s.boot("10.0.0.3"), app: s.boot("10.0.0.9")}
+	c.install(c.n1, c.n2, c.n3, c.app)
+	return c
+}
+
+func (c *cluster) install(hosts ...*host) {
+	c.follow(section(c.t, "production.md", "1. Install"), places{"each node, and on the application's host": hosts})
+}
+
+// followSteps follows docs/production.md from the heading of one step up to that of another.
+func (c *cluster) followSteps(from, to string) {
+	_, text, _ := strings.Cut(section(c.t, "production.md", ""), "\n## "+from)
+	text, _, _ = strings.Cut(text, "\n## "+to)
+	c.follow(text, places{"each node": {c.n1, c.n2, c.n3}, "n1": {c.n1}, "the application's host": {c.app}})
+}
+
+func (c *cluster) task(heading string, at places) {
+	c.t.Helper()
+	c.follow(section(c.t, "cluster.md", heading), at)
+}
+
+// expect waits until these nodes are the members, and all are ready. Then alice must have her lock and token, through the proxy.
+func (c *cluster) expect(nodes ...*host) {
+	c.t.Helper()
+	for _, n := range nodes {
+		n.run(login + eventually("redfence cluster status --check && redfence cluster status", fmt.Sprintf("%d of %[1]d voting nodes are up", len(nodes))))
+	}
+	c.app.run(eventually("redis-cli LOCK.TOKEN door alice", c.token))
+}
+
+// expectFailover checks that the cluster grants locks without a node, and starts it again.
+func (c *cluster) expectFailover(victim *host) {
+	c.t.Helper()
+	victim.run("systemctl kill -s KILL redfence")
+	c.app.run(eventually("redis-cli SET gate bob", "OK"))
+	victim.run("systemctl start redfence")
+}
+
+func TestSetupAndNodeTasks(t *testing.T) {
+	t.Parallel()
+	if !isolate(t) {
+		return
+	}
+	c := newCluster(t)
+	c.followSteps("2.", "Before")
+	c.token = c.app.run("redis-cli LOCK.TOKEN door alice")
+	c.n1.run("systemctl start redfence && ls /usr/share/redfence/{alerts.yaml,grafana.json}")
+	c.expect(c.n1, c.n2, c.n3)
+	c.app.run(eventually("curl -sS --cacert /etc/redfence/ca.crt https://10.0.0.2:8379/metrics", "redfence_certificate"))
+
+	c.task("A lost disk", places{"n3": {c.n3}})
+	c.expect(c.n1, c.n2, c.n3)
+
+	// The other nodes and the proxy keep their outdated lists, which must do no harm.
+	c.n3.die()
+	c.n3 = c.boot("10.0.0.4")
+	c.install(c.n3)
+	c.task("A dead machine", places{"the new machine": {c.n3}})
+	c.expect(c.n1, c.n2, c.n3)
+	c.expectFailover(c.n1)
+	c.expect(c.n1, c.n2, c.n3)
+
+	before, after, _ := strings.Cut(section(t, "cluster.md", "A new address"), "Once the machine has that address")
+	c.follow(before, nil)
+	c.n2.setAddress("10.0.0.5")
+	c.follow(after, places{"n2": {c.n2}})
+	c.expect(c.n1, c.n2, c.n3)
+	c.expectFailover(c.n1)
+	c.expect(c.n1, c.n2, c.n3)
+
+	n4 := c.boot("10.0.0.6")
+	c.install(n4)
+	c.task("Growing", places{"the new machine": {n4}})
+	c.expect(c.n1, c.n2, c.n3, n4)
+	c.task("Shrinking", places{"n4": {n4}, "n1": {c.n1}})
+	c.expect(c.n1, c.n2, c.n3)
+}
+
+func TestRecoveries(t *testing.T) {
+	t.Parallel()
+	if !isolate(t) {
+		return
+	}
+	// Each node is first started alone. Only n1 keeps that data.
+	c := newCluster(t)
+	for _, n := range []*host{c.n1, c.n2, c.n3} {
+		n.run("systemctl start redfence\n" + eventually("redis-cli SET door alice NX PX 600000", "OK"))
+	}
+	c.token = c.n1.run("redis-cli LOCK.TOKEN door alice")
+	c.followSteps("2.", "4.")
+	c.n1.run(login + "systemctl restart redfence\n" + eventually("redfence status", "also names n2, n3"))
+	c.followSteps("5.", "6.")
+	c.app.run(fmt.Sprintf("export REDISCLI_AUTH=$(cat %q/redfence-secrets/password)", c.operator.home))
+	c.rejoin()
+
+	c.followSteps("7.", "8.")
+	c.n2.run(wipe)
+	c.n3.run(wipe)
+	loss := section(t, "recovery.md", "Quorum loss")
+	c.n1.run("systemctl stop redfence\n" + command(t, loss, `redfence recover .* --look`) + "\n" + command(t, loss, `redfence recover --data-dir \S+`))
+	c.n1.run("systemctl start redfence")
+	c.rejoin()
+
+	for _, n := range []*host{c.n1, c.n2, c.n3} {
+		n.run(wipe)
+	}
+	c.n1.run("cp /var/lib/redfence-backups/*.backup locks.backup\n" + command(t, section(t, "recovery.md", "Restoring a backup"), `redfence restore .*`))
+	c.n1.run("systemctl start redfence")
+	c.rejoin()
+}
+
+// rejoin waits for n1, and lets the others join it with empty directories.
+func (c *cluster) rejoin() {
+	c.t.Helper()
+	c.n1.run(eventually("redfence cluster status --check && echo ready", "ready"))
+	c.task("A lost disk", places{"n3": {c.n2}})
+	c.n2.run(login + eventually("redfence cluster status --check && echo ready", "ready"))
+	c.task("A lost disk", places{"n3": {c.n3}})
+	c.expect(c.n1, c.n2, c.n3)
+}
