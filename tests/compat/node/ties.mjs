@@ -1,5 +1,5 @@
-const pause = (ms, value) => new Promise((resolve) => setTimeout(resolve, ms, value));
-const refuse = () => pause(1, 0);
+const resolveAfter = (ms, value) => new Promise((resolve) => setTimeout(resolve, ms, value));
+const refuse = () => resolveAfter(1, 0);
 const refuser = { evalsha: refuse, acquireLock: refuse, extendLock: refuse, releaseLock: refuse, quit: refuse };
 
 // withoutTies adds an entry that always refuses to a list of even length.
@@ -16,7 +16,7 @@ export function releasingVotes(redlock) {
       } catch (error) {
         if (left === 0 || error.name !== "ExecutionError") throw error;
       }
-      await pause(Math.max(0, retryDelay + (2 * Math.random() - 1) * retryJitter));
+      await resolveAfter(Math.max(0, retryDelay + (2 * Math.random() - 1) * retryJitter));
     }
   };
   return redlock;
