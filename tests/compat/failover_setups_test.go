@@ -20,7 +20,7 @@ func setups() []setup {
 			"Set `KeepAlive` and `Timeout` to 1 s in `Sentinel.Dialer`. By default it doesn't ping its Sentinel, so it can't detect a silent one."},
 		{named("Redisson RLock"), bySentinels, ""},
 		{named("Redisson RLock"), inCluster,
-			"Call `setScanInterval(1_000)`. By default it refreshes the topology every 5 s, and needs 5.0 to 10.5 s after a partition."},
+			"Call `setScanInterval(1_000)`. By default it refreshes the topology every 5 s. With either interval, runs took 5 to 10.5 s after a partition."},
 		{named("Jedis"), bySentinels, ""},
 		{named("Jedis"), inCluster, ""},
 		{named("Lettuce"), bySentinels,
