@@ -160,6 +160,14 @@ func isStore(name string) bool {
 	return storage.IsStore(name) || name == peers.File || name == usersFile || name == addressesFile
 }
 
+// IsDataDir reports whether dir has a node's data, or that of an interrupted recovery.
+func IsDataDir(dir string) bool {
+	return slices.ContainsFunc([]string{dir, filepath.Join(dir, peers.RecoveryDir)}, func(at string) bool {
+		_, err := os.Stat(filepath.Join(at, peers.IdentityFile))
+		return err == nil
+	})
+}
+
 // IsDataFile reports whether a restore or a recovery can write the file or directory with this name into a data directory.
 func IsDataFile(name string) bool {
 	return isStore(name) || name == peers.IdentityFile || name == storage.LockFile || name == peers.RecoveryDir || strings.HasPrefix(name, formerData+"-")

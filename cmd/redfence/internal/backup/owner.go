@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -12,22 +13,46 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
-// giveToOwner gives the data that root has written to the owner of its directory, so that a node of that user can start. It prints the
-// chown command if that fails, or if root owns the directory and written is set. It does nothing for any other user.
-func giveToOwner(dir string, written bool, stderr io.Writer) {
+// asOwner calls write, which writes to the data directory dir. As root, it then gives the data to the directory's owner, so that a node
+// of that user can start. It prints the chown command if that fails, or if root owns the directory.
+func asOwner(dir string, stderr io.Writer, write func() error) error {
+	top := outermostNew(dir)
+	failure := write()
 	info, err := os.Stat(dir)
-	if os.Geteuid() != 0 || err != nil {
-		return
+	// A failed command may have left files too. But if dir is no data directory, its files are somebody else's.
+	if os.Geteuid() != 0 || err != nil || !replica.IsDataDir(dir) {
+		return failure
 	}
-	if uid, gid := ownerOf(info); uid == 0 && written {
+	if uid, gid := ownerOf(info); uid == 0 && failure == nil {
 		fmt.Fprintf(stderr, "redfence: the data belongs to root. If the node runs as another user, such as redfence with the systemd unit, run:\n  %s\n",
-			terminal.ShellLine([]string{"chown", "-R", "redfence:", dir}))
+			chownCommand("redfence:", top))
 	} else if uid != 0 {
 		if err := chownData(dir, uid, gid); err != nil {
 			fmt.Fprintf(stderr, "redfence: warning: failed to give the data to the directory's owner: %v. Before you start the node, run:\n  %s\n",
-				err, terminal.ShellLine([]string{"chown", "-R", fmt.Sprintf("%d:%d", uid, gid), dir}))
+				err, chownCommand(fmt.Sprintf("%d:%d", uid, gid), top))
 		}
 	}
+	return failure
+}
+
+// outermostNew returns the outermost parent of dir that doesn't exist yet, or else dir.
+func outermostNew(dir string) string {
+	parent := filepath.Dir(filepath.Clean(dir))
+	if _, err := os.Lstat(parent); os.IsNotExist(err) && parent != dir {
+		return outermostNew(parent)
+	}
+	return dir
+}
+
+// chownCommand returns the command that gives dir to owner. It has the real path, since chown -R doesn't follow a link.
+func chownCommand(owner, dir string) string {
+	if target, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = target
+	}
+	if path, err := filepath.Abs(dir); err == nil {
+		dir = path
+	}
+	return terminal.ShellLine([]string{"chown", "-R", owner, dir})
 }
 
 func ownerOf(info fs.FileInfo) (uid, gid int) {

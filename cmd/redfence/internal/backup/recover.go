@@ -41,11 +41,18 @@ As root, the command gives its files to the owner of the data directory.`,
   redfence recover --data-dir /var/lib/redfence`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + terminal.Safe(c.DataDir) })
-			r, err := replica.Recover(replica.Config{Dir: c.DataDir, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}, floor, look)
-			progress.End()
-			if !look { // also after an error: the node's user must be able to repeat the command
-				giveToOwner(c.DataDir, err == nil, cmd.ErrOrStderr())
+			var r replica.Recovered
+			run := func() (err error) {
+				progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + terminal.Safe(c.DataDir) })
+				defer progress.End()
+				r, err = replica.Recover(replica.Config{Dir: c.DataDir, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}, floor, look)
+				return err
+			}
+			var err error
+			if look {
+				err = run()
+			} else {
+				err = asOwner(c.DataDir, cmd.ErrOrStderr(), run)
 			}
 			if err != nil {
 				return err

@@ -46,14 +46,17 @@ As root, the command gives its files to the owner of the data directory.`,
 			if err := c.Validate(); err != nil {
 				return exit.Usagef("%w", err)
 			}
-			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "restoring " + terminal.Safe(args[0]) })
-			into := replica.Config{NodeID: c.NodeID, Dir: c.DataDir, LogStore: c.LogStore, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}
-			r, err := restore(args[0], cmd.InOrStdin(), into, floor)
-			progress.End()
+			var r replica.Restored
+			err := asOwner(c.DataDir, cmd.ErrOrStderr(), func() (err error) {
+				progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "restoring " + terminal.Safe(args[0]) })
+				defer progress.End()
+				into := replica.Config{NodeID: c.NodeID, Dir: c.DataDir, LogStore: c.LogStore, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}
+				r, err = restore(args[0], cmd.InOrStdin(), into, floor)
+				return err
+			})
 			if err != nil {
 				return err
 			}
-			giveToOwner(c.DataDir, true, cmd.ErrOrStderr())
 			printIfRounded(cmd.ErrOrStderr(), r.Tokens)
 			return terminal.WriteResult(cmd.OutOrStdout(), asJSON, map[string]any{
 				"data_dir": c.DataDir, "node": c.NodeID, "cluster": r.Cluster, "keys": r.Keys, "former_cluster": r.Former, "entry": r.Index, "tokens_above": r.Tokens,
