@@ -169,3 +169,32 @@ func TestPrintedConfig(t *testing.T) {
 		}
 	}
 }
+
+// A node that keeps its machine keeps its addresses on the clients' network.
+func TestPrintedConfigWithTwoNetworks(t *testing.T) {
+	from := &Member{Member: model.Member{Node: "n1", Raft: "10.0.0.1:7379", Client: "192.168.1.1:6379"}}
+	m := &Member{Member: model.Member{Node: "n3", Raft: "10.0.0.3:7379", Client: "192.168.1.3:6379"}}
+	got := addressesFor(m, from, &settings.Join{Node: "n1", Own: map[string]string{
+		"listen": "192.168.1.1:6379,10.0.0.1:6380,127.0.0.1:6379", "sentinel-listen": "192.168.1.1:26379", "raft-listen": "10.0.0.1:7379",
+	}})
+	for flag, want := range map[string]string{
+		"listen": "192.168.1.3:6379,10.0.0.3:6380,127.0.0.1:6379", "sentinel-listen": "192.168.1.3:26379", "raft-listen": "10.0.0.3:7379",
+	} {
+		if got[flag] != want {
+			t.Errorf("%s is %q, want %q", flag, got[flag], want)
+		}
+	}
+}
+
+// Without the flag, the node that joins would take a limit from its cgroup.
+func TestJoinSettingsKeepAGivenDefault(t *testing.T) {
+	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+	asked := settings.NewServe(fs)
+	var s settings.Join
+	if err := errors.Join(fs.Parse([]string{"--maxmemory=0"}), json.Unmarshal([]byte(asked.ForJoin()), &s)); err != nil {
+		t.Fatal(err)
+	}
+	if len(s.Flags) != 1 || s.Flags["maxmemory"] != "0" {
+		t.Errorf("got %v, want only maxmemory", s.Flags)
+	}
+}

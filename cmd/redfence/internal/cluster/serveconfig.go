@@ -53,7 +53,7 @@ func addressesFor(m, from *Member, s *settings.Join) map[string]string {
 		if own, given := s.Own[name]; given && name == "unix-socket" {
 			values[name] = renamed(own, s.Node, m.Node)
 		} else if given {
-			values[name] = movedList(own, from.Raft, m.Raft)
+			values[name] = movedList(own, from, m)
 		}
 	}
 	for _, port := range []struct{ listen, advertise, known string }{
@@ -74,10 +74,14 @@ func addressesFor(m, from *Member, s *settings.Join) map[string]string {
 	return values
 }
 
-// movedList is moved for a flag's list of addresses. A wildcard stays one.
-func movedList(list, from, to string) string {
+// movedList is moved for a flag's list of addresses. A wildcard stays one, and an address on the clients' network stays there.
+func movedList(list string, old, m *Member) string {
 	addrs := strings.Split(list, ",")
 	for i, addr := range addrs {
+		from, to := old.Raft, m.Raft
+		if old.Client != "" && m.Client != "" && address.Host(addr) == address.Host(old.Client) {
+			from, to = old.Client, m.Client
+		}
 		if addrs[i] = moved(addr, from, to); address.IsWildcard(addr) {
 			addrs[i] = address.With(addr, address.Host(addr), address.Port(addrs[i]))
 		}
@@ -100,7 +104,7 @@ func clusterList(st *Status, m *Member) string {
 // configNote returns the comment at the top of the file.
 func configNote(m *Member, s *settings.Join) string {
 	note := fmt.Sprintf("The settings of %s, adapted to %s. Check the addresses. The files must exist, and a certificate must name the host.\n"+
-		"The data directory must be empty. Add data-dir unless the node uses the default one.", terminal.Safe(s.Node), terminal.Safe(m.Node))
+		"A new or replaced node needs an empty data directory. Add data-dir unless the node uses the default one.", terminal.Safe(s.Node), terminal.Safe(m.Node))
 	if len(s.Environment) > 0 {
 		note += fmt.Sprintf("\nAlso set %s as on %s.", terminal.Safe(strings.Join(s.Environment, " and ")), terminal.Safe(s.Node))
 	}

@@ -41,7 +41,9 @@ func (c *Serve) ForJoin() string {
 	s := Join{Node: c.NodeID, Flags: map[string]string{}, Own: map[string]string{}}
 	c.flags.VisitAll(func(f *pflag.Flag) {
 		value := f.Value.String()
-		if !isSetting(f) || value == f.DefValue || slices.Contains(identityFlags, f.Name) {
+		// In a cgroup, these are lowered unless they are given.
+		pinned := f.Changed && (f.Name == "maxmemory" || f.Name == "reply-memory" || f.Name == "maxclients")
+		if !isSetting(f) || value == f.DefValue && !pinned || slices.Contains(identityFlags, f.Name) {
 			return
 		}
 		if slices.Contains(AddressFlags, f.Name) || slices.Contains(StartFlags, f.Name) || f.Name == PriorityFlag {
