@@ -203,4 +203,5 @@ func testReplacedDisk(t *testing.T) {
 	c.cfgs[i].Dir = former
 	c.start(i)
 	wantHalted(t, c.nodes[i], "is a former disk")
+	wantHalted(t, c.nodes[i], "keep this one off")
 }

@@ -127,8 +127,8 @@ func (id *Identity) fits(d storage.Disk, set Settings) error {
 	case id.Format > IdentityFormat:
 		return fmt.Errorf("%s has format %d, this binary reads up to %d: upgrade the binary of this node", d.Path(IdentityFile), id.Format, IdentityFormat)
 	case id.Node != set.Node:
-		return fmt.Errorf("%s belongs to node %q, not to %q: give --node-id %s to use that data, or an empty directory to join a cluster",
-			d.Path(IdentityFile), id.Node, set.Node, id.Node)
+		return fmt.Errorf("%s belongs to node %q, not to %q: give --node-id %s to use that data if no other node has that id, "+
+			"or an empty directory to join a cluster", d.Path(IdentityFile), id.Node, set.Node, id.Node)
 	case id.LogStore != set.LogStore:
 		return fmt.Errorf("%s says that the log store is %q, not %q: check --log-store", d.Path(IdentityFile), id.LogStore, set.LogStore)
 	case id.Cluster != "" && set.Seats != 0 && set.Seats != id.Seats:

@@ -148,9 +148,7 @@ func run(ctx context.Context, cmd *cobra.Command, c *settings.Serve) error {
 	adaptProcs(ctx)
 	waitForEnd(ctx, n.Done(), hangups, func() {
 		n.ReloadCertificates()
-		for _, flag := range c.ChangedSecrets() {
-			c.Log.Warn("ignoring a changed file: the node reads it only at startup", "setting", flag)
-		}
+		c.WarnOfChangedSecrets()
 		if err := audit.reopen(); err != nil {
 			audit.log.Error("failed to reopen the audit log, still writing to the old file", "error", err)
 		}

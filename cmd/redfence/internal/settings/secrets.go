@@ -24,20 +24,28 @@ func (c *Serve) ReadSecrets(lookup func(string) (string, bool)) (warnings []stri
 	return warnings, cmp.Or(noPassword, noSecrets)
 }
 
-// ChangedSecrets returns the flags whose files no longer have the secrets in use. It skips pipes, which can't be read again.
-func (c *Serve) ChangedSecrets() (flags []string) {
+// WarnOfChangedSecrets logs each file that no longer has the secrets in use. It skips pipes, which can't be read again.
+func (c *Serve) WarnOfChangedSecrets() {
 	noVariables := func(string) (string, bool) { return "", false }
-	if isFile(c.PasswordFile) {
-		if password, _ := ReadPassword(c.PasswordFile, noVariables); password != c.Password {
-			flags = append(flags, "--password-file")
+	check := func(flag, file string, isSame func() (bool, error)) {
+		if _, err := os.Stat(file); file == "" || err == nil && !isFile(file) {
+			return
+		}
+		const ignored = "ignoring a changed file: the node reads it only at startup"
+		if same, err := isSame(); err != nil {
+			c.Log.Warn(ignored+"; don't restart: the node can't start with it", "setting", flag, "error", err)
+		} else if !same {
+			c.Log.Warn(ignored, "setting", flag)
 		}
 	}
-	if isFile(c.ClusterSecretFile) {
-		if secrets, _ := readClusterSecrets(c, noVariables); !slices.Equal(secrets, c.ClusterSecrets) {
-			flags = append(flags, "--cluster-secret-file")
-		}
-	}
-	return flags
+	check("--password-file", c.PasswordFile, func() (bool, error) {
+		password, err := ReadPassword(c.PasswordFile, noVariables)
+		return password == c.Password, err
+	})
+	check("--cluster-secret-file", c.ClusterSecretFile, func() (bool, error) {
+		secrets, err := readClusterSecrets(c, noVariables)
+		return slices.Equal(secrets, c.ClusterSecrets), err
+	})
 }
 
 // ReadPassword returns the password from the environment, else the first line of the file.
