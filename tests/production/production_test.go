@@ -126,11 +126,14 @@ func TestRecoveries(t *testing.T) {
 	c.n1.run("systemctl start redfence")
 	c.rejoin()
 
+	// Alice releases her lock after the backup, which brings it back.
+	c.app.run(eventually("redis-cli DELIFEQ door alice", "1") + "\nsystemctl stop redfence-proxy")
 	for _, n := range []*host{c.n1, c.n2, c.n3} {
 		n.run(wipe)
 	}
-	c.n1.run("cp /var/lib/redfence-backups/*.backup locks.backup\n" + command(t, section(t, "recovery.md", "Restoring a backup"), `redfence restore .*`))
-	c.n1.run("systemctl start redfence")
+	restore := command(t, section(t, "recovery.md", "Restoring a backup"), `redfence restore .*`)
+	c.n1.run(strings.Replace(restore, "FILE", "*.backup", 1) + "\nsystemctl start redfence")
+	c.app.run("systemctl start redfence-proxy")
 	c.rejoin()
 }
 
