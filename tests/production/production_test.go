@@ -4,6 +4,7 @@ package production_test
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -18,6 +19,7 @@ type cluster struct {
 	*site
 	n1, n2, n3, app *host
 	token           string
+	lastToken       int64 // of the latest grant
 }
 
 // newCluster starts the hosts, and installs the package.
@@ -44,13 +46,20 @@ func (c *cluster) task(heading string, at places) {
 	c.follow(section(c.t, "cluster.md", heading), at)
 }
 
-// expect waits until these nodes are the members, and all are ready. Then alice must have her lock and token, through the proxy.
+// expect waits until these nodes are the members, and all are ready. Then alice must have her lock and token, through the proxy,
+// and a new grant must have a higher token than all before.
 func (c *cluster) expect(nodes ...*host) {
 	c.t.Helper()
 	for _, n := range nodes {
 		n.run(login + eventually("redfence cluster status --check && redfence cluster status", fmt.Sprintf("%d of %[1]d voting nodes are up", len(nodes))))
 	}
 	c.app.run(eventually("redis-cli LOCK.TOKEN door alice", c.token))
+	out := c.app.run(fmt.Sprintf("redis-cli LOCK.ACQUIRE after:%d bob 600000 | sed -n 1p", c.lastToken))
+	token, err := strconv.ParseInt(strings.TrimPrefix(out, "1) (integer) "), 10, 64)
+	if err != nil || token <= c.lastToken {
+		c.t.Fatalf("after token %d, a new lock got %q", c.lastToken, out)
+	}
+	c.lastToken = token
 }
 
 // expectFailover checks that the cluster grants locks without a node, and starts it again.
