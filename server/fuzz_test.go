@@ -37,6 +37,7 @@ func (c *chunks) SetReadDeadline(time.Time) error { return nil }
 func requestsOf(input []byte) (reqs []resp.Request, err error) {
 	conn := resp.NewConn(&chunks{rest: input, size: len(input) + 1}, resp.Config{
 		Totals: new(resp.Totals), IdleTimeout: func() time.Duration { return 0 }, Closing: func() bool { return false },
+		Warn: func(string, ...any) {},
 	})
 	conn.SetAuthenticated(true)
 	for {
@@ -87,6 +88,7 @@ func FuzzRESP(f *testing.F) {
 		"EVAL \"return {1,{2,'x'},false}\" 0\r\n", "SCAN 0\r\nSCAN 77\r\n", "CLIENT REPLY SKIP\r\nPING\r\nPING\r\n",
 		"COMMAND DOCS\r\nCOMMAND GETKEYS EVAL x 1 k\r\n", "\x16\x03\x01\x00", "POST / HTTP/1.1\r\nHost: x\r\n\r\n", "set 'a\\'b' \"\\x41\"\r\n",
 		"*1048577\r\n$1\r\na\r\n", "QUIT\r\nPING\r\n", "CLIENT LIST\r\nCLIENT KILL ID 1\r\n", "CONFIG SET timeout 0\r\nSLOWLOG GET\r\n",
+		"\x00\r\nM \x00\x80\r", "PING\r\nPROXY UNKNOWN\r\nPING\r\n",
 	} {
 		f.Add([]byte(seed), uint8(3))
 	}
