@@ -56,8 +56,22 @@ func (f *firewall) install(cfg *Config) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.conns[link] = append(f.conns[link], conn)
-		return conn, nil
+		return heldConn{conn, f}, nil
 	}
+}
+
+// heldConn writes nothing while the firewall's lock is held. So connections that are closed under that lock end at once, as those of a
+// killed process do. Otherwise a follower could see one end, and still get an answer to its probe on another.
+type heldConn struct {
+	net.Conn
+	wall *firewall
+}
+
+func (c heldConn) Write(b []byte) (int, error) {
+	c.wall.mu.Lock()
+	conn := c.Conn
+	c.wall.mu.Unlock()
+	return conn.Write(b)
 }
 
 // set applies a rule to the dials of some nodes to another one, and closes the connections that they have dialed.
@@ -101,7 +115,9 @@ func behindFirewall(t *testing.T, size int, change func(*Config), run func(f *fa
 }
 
 func (f *failover) kill(n *Node) {
+	f.mu.Lock()
 	n.port.Shutdown()
+	f.mu.Unlock()
 	if err := n.Close(); err != nil {
 		f.t.Fatal(err)
 	}
