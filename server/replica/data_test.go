@@ -255,6 +255,7 @@ func testLookAtReleasedData(t *testing.T) {
 	for _, name := range []string{
 		"cf53a89-log", "cf53a89-snapshot", "3b3ef40-log", "3b3ef40-snapshot", "e061b41-log", "e061b41-snapshot",
 		"fadba25e-log", "fadba25e-snapshot", "c6669693-log", "c6669693-snapshot", "584f7691-log", "584f7691-snapshot",
+		"50dfbe5e-log", "50dfbe5e-snapshot",
 	} {
 		dir := unpack(t, filepath.Join("testdata", "released", name+".tar.gz"))
 		seen, lookErr := lookAt(t, dir)

@@ -87,6 +87,18 @@ var releasedReplies = map[string]map[string]reply.Value{
 		"lock.token seatlock": reply.Integer(58950972037022), "lock.token h f3": reply.Integer(58950972037019),
 		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
 	},
+	"50dfbe5e-log": {
+		"lock.token door alice": reply.Integer(58954803608270), "lock.token native": reply.Integer(58954803608275),
+		"lock.token insession": reply.Integer(58954803608276), "session.keepalive 58954803608269": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58954803608284), "lock.token h f3": reply.Integer(58954803608281),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
+	"50dfbe5e-snapshot": {
+		"lock.token door alice": reply.Integer(58954803642369), "lock.token native": reply.Integer(58954803642374),
+		"lock.token insession": reply.Integer(58954803642375), "session.keepalive 58954803642368": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58954803642383), "lock.token h f3": reply.Integer(58954803642380),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
 }
 
 // TestReleasedDataOpens checks that the whole data of a released version can be read, and that its tokens continue. Each

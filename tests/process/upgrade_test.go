@@ -103,7 +103,7 @@ func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
 	t.Parallel()
 	for commit, entryVersion := range map[string]int{
 		process.FirstRelease: 3, process.SecondRelease: 8, process.ThirdRelease: 12, process.FourthRelease: 13, process.FifthRelease: 14,
-		process.SixthRelease: 17,
+		process.SixthRelease: 17, process.SeventhRelease: 18,
 	} {
 		// Not in parallel: the traffic of several clusters on two cores can delay a write for over 2 s.
 		t.Run(commit, func(t *testing.T) {

@@ -13,12 +13,13 @@ import (
 
 // The commits whose data and members every later version understands.
 const (
-	FirstRelease  = "cf53a89"
-	SecondRelease = "3b3ef40"
-	ThirdRelease  = "e061b41"
-	FourthRelease = "fadba25e"
-	FifthRelease  = "c6669693"
-	SixthRelease  = "584f7691"
+	FirstRelease   = "cf53a89"
+	SecondRelease  = "3b3ef40"
+	ThirdRelease   = "e061b41"
+	FourthRelease  = "fadba25e"
+	FifthRelease   = "c6669693"
+	SixthRelease   = "584f7691"
+	SeventhRelease = "50dfbe5e"
 )
 
 // building is held while one is built: tests that run in parallel need the same.
