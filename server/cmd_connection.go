@@ -108,7 +108,7 @@ func hello(c *connection, args []string) reply.Value {
 	return c.greeting()
 }
 
-// greeting returns the reply to HELLO: the fields of Redis, and redfence_version.
+// greeting returns the reply to HELLO: the fields of Redis, the version of Redfence, and what package onecluster needs.
 func (c *connection) greeting() reply.Value {
 	fields := []reply.Value{
 		reply.String("server"), reply.String(redlockcompat.ServerName), reply.String("version"), reply.String(redlockcompat.RedisVersion),
@@ -117,9 +117,11 @@ func (c *connection) greeting() reply.Value {
 	if c.sentinel {
 		return reply.Pairs(append(fields, reply.String("mode"), reply.String(redlockcompat.SentinelMode), reply.String("modules"), reply.List())...)
 	}
+	at := c.server.backend.Position()
 	return reply.Pairs(append(fields,
 		reply.String("mode"), reply.String(c.serverMode()), reply.String("role"), reply.String(c.replication().HelloRole()),
-		reply.String("modules"), reply.List(), reply.String("redfence_version"), reply.String(c.server.cfg.Version))...)
+		reply.String("modules"), reply.List(), reply.String("redfence_version"), reply.String(c.server.cfg.Version),
+		reply.String("redfence_cluster"), reply.String(at.Cluster), reply.String("redfence_members"), reply.Integer(int64(at.Members)))...)
 }
 
 func selectDatabase(c *connection, args []string) reply.Value {

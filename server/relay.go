@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -64,7 +65,7 @@ func (c *connection) processRelay(args []string) bool {
 	case c.sentinel || r.inRound || r.pinned.Load():
 		return false
 	case verb == relay.Probe:
-		c.answerProbe(len(args) > 2)
+		c.answerProbe(args[2:])
 	case verb == relay.Hello && len(args) >= 6 && !framed && c.lastCommand.Load() == nil:
 		c.greetProxy(args[2], args[3], args[4], args[5])
 	case verb == relay.Begin && len(args) >= 3 && framed && r.round.Decode(args[2]):
@@ -113,12 +114,13 @@ func (c *connection) writeFrame(kind byte, payload string) {
 }
 
 // answerProbe reports whether the node can serve a proxy.
-func (c *connection) answerProbe(discover bool) {
+func (c *connection) answerProbe(options []string) {
 	s := c.server
 	c.flushBatch()
 	err := s.ready(s.ctx)
+	latest := err == nil && slices.Contains(options, relay.WithLatest) && s.catchesUp()
 	at := s.backend.Position()
-	report := relay.Report{Node: s.cfg.NodeID, Cluster: at.Cluster, Index: at.Applied, Seats: int(at.Seats)}
+	report := relay.Report{Node: s.cfg.NodeID, Cluster: at.Cluster, Alone: at.Members <= 1, Index: at.Applied, Latest: latest, Seats: int(at.Seats)}
 	switch {
 	case c.space != fsm.SharedSpace:
 		report.Unready = "it is a seat: --addr takes the shared ports of the nodes"
@@ -127,11 +129,18 @@ func (c *connection) answerProbe(discover bool) {
 	case at.EntryVersion < fsm.TagVersion:
 		report.Unready = relay.NotUpgraded
 	}
-	if discover && report.Unready == "" {
+	if slices.Contains(options, relay.WithMembers) && report.Unready == "" {
 		c.writeMembers()
 	}
 	text, _ := json.Marshal(report) // strings and numbers can't fail
 	c.writeFrame(relay.Ready, string(text))
+}
+
+// catchesUp waits up to ProbeTimeout until the node has applied all acknowledged entries, and reports whether it has.
+func (s *Server) catchesUp() bool {
+	ctx, cancel := context.WithTimeout(s.ctx, ProbeTimeout)
+	defer cancel()
+	return s.backend.CatchUp(ctx) == nil
 }
 
 // writeMembers tells a proxy the addresses of all nodes, if its client has logged in. It doesn't wait for other nodes.

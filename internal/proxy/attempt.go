@@ -97,7 +97,7 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 // another connection by then.
 func (s *session) awaitNode(r *round) (attempt, error) {
 	for troubled := !r.failedAt.IsZero(); ; {
-		if s.cluster.Err() != nil || troubled && s.gone {
+		if s.p.closed.Err() != nil || troubled && s.gone {
 			return attempt{}, errGone
 		}
 		to, wait := s.p.router.next()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/redfence/redfence/internal/onecluster"
 )
 
 // discovery is the router's state of finding nodes: by the names of Config.Nodes, and by the members that a node reports.
@@ -69,12 +71,16 @@ func (r *router) setMembers(cluster string, addrs []string, now time.Time) {
 	}))
 }
 
-// setNodes replaces the nodes of a rank. One that is in use stays until a later call. name is "" if each address is its own. The lock is
-// held.
+// setNodes replaces the nodes of a rank. One that is in use gets the last rank of all, so that the proxy leaves it for any other, and a
+// later call drops it. name is "" if each address is its own. The lock is held.
 func (r *router) setNodes(rank int, name string, addrs []string) {
 	addrs = addrs[:min(len(addrs), nodesMax)]
+	unlisted := len(r.cfg.Nodes) + 1
 	r.nodes = slices.DeleteFunc(r.nodes, func(n *node) bool {
-		if n.rank != rank || slices.Contains(addrs, n.addr) || n.pins > 0 || n.probe == nil || r.route != nil && n == r.route.node {
+		if n.rank == rank && !slices.Contains(addrs, n.addr) {
+			n.rank = unlisted
+		}
+		if n.rank != unlisted || n.pins > 0 || n.probe == nil || r.route != nil && n == r.route.node {
 			return false
 		}
 		n.probe.close()
@@ -86,6 +92,7 @@ func (r *router) setNodes(rank int, name string, addrs []string) {
 			continue
 		}
 		n := &node{name: name, addr: addr, rank: rank, probe: new(prober), returnAfter: returnAfter}
+		n.claim = onecluster.Answer{Addr: addr, Pending: true}
 		if name == "" {
 			n.name = addr
 		}

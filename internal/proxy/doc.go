@@ -7,7 +7,7 @@
 // what another node must know of the connection (package relay), so the proxy interprets neither replies nor settings.
 //
 // The router chooses the node for all sessions. It suspects nodes by probes, not by slow commands. A wrong suspicion runs nothing twice,
-// but it aborts WATCH and closes pinned connections.
+// but it aborts WATCH and closes pinned connections. It uses only the nodes of one cluster, which package onecluster chooses at the start.
 //
 //	client -> session -> round -> link -> node
 //	             ^

@@ -29,8 +29,8 @@ const (
 	// The pauses between tries grow from pauseMin to pauseMax.
 	pauseMin = 20 * time.Millisecond
 	pauseMax = time.Second
-	// idleAfter is how long the probes go on after the last command. It exceeds giveUpAfter, so that one command is enough to notice a
-	// restored cluster. A log index that is older is not used: with giveUpAfter it stays far below the minute for which lanes are kept.
+	// idleAfter is how long the probes go on after the last command. It exceeds giveUpAfter, so that one command is enough to log an
+	// outage. A log index that is older is not used: with giveUpAfter it stays far below the minute for which lanes are kept.
 	idleAfter = 10 * time.Second
 	// A preferred node must be ready for returnAfter before the proxy moves back. Each failure within returnAfterMax of such a move doubles
 	// that time, up to returnAfterMax.

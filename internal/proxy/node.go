@@ -9,21 +9,23 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redfence/redfence/internal/onecluster"
 	"github.com/redfence/redfence/internal/relay"
 )
 
 // node is one address of a node, and what its probes have shown. The router's lock guards the fields that change.
 type node struct {
 	name, addr string // see Config.Dial
-	rank       int    // its place in Config.Nodes; behind those if a member has announced it
+	rank       int    // its place in Config.Nodes; behind those if a member has announced it, and last if it is listed no more
 
-	probe      *prober   // nil while a probe runs
-	askedAt    time.Time // when the last probe began
-	report     relay.Report
-	readyAt    time.Time     // when the last successful probe ended
-	latency    time.Duration // of that probe
-	readySince time.Time     // zero unless the last probe has succeeded
-	badSince   time.Time     // when the first of the failed probes began; zero after a successful one
+	probe      *prober           // nil while a probe runs
+	askedAt    time.Time         // when the last probe began
+	claim      onecluster.Answer // of the last probe that has ended, ready or not
+	report     relay.Report      // of the last successful probe
+	readyAt    time.Time         // when the last successful probe ended
+	latency    time.Duration     // of that probe
+	readySince time.Time         // zero unless the last probe has succeeded
+	badSince   time.Time         // when the first of the failed probes began; zero after a successful one
 	fault      fault
 
 	pins    int
@@ -86,23 +88,34 @@ func (n *node) isReady(now time.Time, within time.Duration) bool {
 type prober struct {
 	conn net.Conn
 	in   *bufio.Reader
+	// upToDate is true once the node has shown on this connection that it has the entries that the proxy has seen.
+	upToDate bool
+}
+
+// question is what a probe asks beside whether the node is ready.
+type question struct {
+	discover bool
+	cluster  string
+	since    uint64 // the newest index that the proxy has seen in that cluster
+	overdue  bool   // the node has been in use for so long that it should have since
 }
 
 // answer is the result of a probe.
 type answer struct {
-	report  relay.Report
-	members []string
-	fault   fault // zero if the node is ready
+	report     relay.Report
+	members    []string
+	fault      fault // zero if the node is ready
+	rolledBack bool  // a quorum has confirmed that the log ends before question.since
 }
 
 // ask probes a node. A connection that was closed since the last probe says nothing about the node, so it tries a new one.
-func (p *prober) ask(ctx context.Context, cfg *Config, n *node, discover bool) (a answer) {
+func (p *prober) ask(ctx context.Context, cfg *Config, n *node, q question) (a answer) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	reused := p.conn != nil
-	err := p.exchange(ctx, cfg, n, discover, &a)
+	err := p.query(ctx, cfg, n, q, &a)
 	if err != nil && reused && ctx.Err() == nil {
-		err = p.exchange(ctx, cfg, n, discover, &a)
+		err = p.query(ctx, cfg, n, q, &a)
 	}
 	line, replied := errors.AsType[notAFrame](err)
 	switch {
@@ -118,13 +131,33 @@ func (p *prober) ask(ctx context.Context, cfg *Config, n *node, discover bool) (
 	return a
 }
 
-func (p *prober) exchange(ctx context.Context, cfg *Config, n *node, discover bool, a *answer) (err error) {
+// query gets the node's report. An index before q.since may mean that the node lags, or that the cluster was rolled back, and only a quorum
+// can tell. That would delay the probes during an election, so it is asked only if the node may have restarted, or is overdue.
+func (p *prober) query(ctx context.Context, cfg *Config, n *node, q question, a *answer) error {
+	var options []string
+	if q.discover {
+		options = append(options, relay.WithMembers)
+	}
+	err := p.exchange(ctx, cfg, n, a, options...)
+	serves := func() bool { return err == nil && a.report.Unready == "" && a.report.Cluster == q.cluster }
+	if serves() && a.report.Index < q.since && (!p.upToDate || q.overdue) {
+		err = p.exchange(ctx, cfg, n, a, relay.WithLatest)
+	}
+	if serves() {
+		a.rolledBack = a.report.Latest && a.report.Index < q.since
+		p.upToDate = p.upToDate || a.report.Index >= q.since
+	}
+	return err
+}
+
+func (p *prober) exchange(ctx context.Context, cfg *Config, n *node, a *answer, options ...string) (err error) {
+	a.report = relay.Report{}
 	if p.conn == nil {
 		conn, err := cfg.Dial(ctx, n.name, n.addr)
 		if err != nil {
 			return err
 		}
-		p.conn, p.in = conn, bufio.NewReaderSize(conn, readBuffer)
+		*p = prober{conn: conn, in: bufio.NewReaderSize(conn, readBuffer)}
 	}
 	conn := p.conn
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
@@ -133,10 +166,7 @@ func (p *prober) exchange(ctx context.Context, cfg *Config, n *node, discover bo
 			p.close()
 		}
 	}()
-	request := []string{relay.Name, relay.Probe}
-	if discover {
-		request = append(request, "MEMBERS")
-	}
+	request := append([]string{relay.Name, relay.Probe}, options...)
 	if _, err := conn.Write(appendRequest(nil, request...)); err != nil {
 		return err
 	}

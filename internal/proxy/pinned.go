@@ -46,7 +46,7 @@ func (s *session) pipe(reqs []resp.Request) {
 	defer unpin()
 	spare := context.AfterFunc(life, func() { l.close(errNodeFailed) })
 	defer spare()
-	defer context.AfterFunc(s.cluster, func() { l.close(errGone) })()
+	defer context.AfterFunc(s.p.closed, func() { l.close(errGone) })()
 	defer context.AfterFunc(l.ctx, s.end)()
 	s.client.StartPushes()
 	l.patience = 0

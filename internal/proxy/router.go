@@ -8,28 +8,26 @@ import (
 	"time"
 )
 
-// router chooses the node for all sessions. This file has what sessions ask of it; watch.go has its probes and decisions, and discover.go
-// its list of nodes.
+// router chooses the node for all sessions. This file has what sessions ask of it; watch.go has its probes and decisions, discover.go
+// its list of nodes, and cluster.go its cluster.
 type router struct {
-	mu          sync.Mutex
-	nodes       []*node
-	route       *route // nil before the first node is ready
-	cluster     string // id; "" before the first route
-	clusterLife context.Context
-	endCluster  context.CancelFunc
-	changed     context.Context // ends when next may answer differently
-	change      context.CancelFunc
-	attempts    uint64 // the last number given
-	fence       uint64
-	since       uint64    // the newest log index that a probe has reported
-	sinceAt     time.Time // of that probe
-	rounds      int       // that are in flight or wait for a node
-	usedAt      time.Time
-	wokeAt      time.Time // when the probes last began after an idle time; zero while they rest
-	lookedAt    time.Time // of the last step
-	stuckAt     time.Time // when a round last made the router suspect a ready node
-	outage      bool      // no node has been ready for giveUpAfter
+	mu       sync.Mutex
+	nodes    []*node
+	route    *route          // nil before the first node is ready
+	changed  context.Context // ends when next may answer differently
+	change   context.CancelFunc
+	attempts uint64 // the last number given
+	fence    uint64
+	since    uint64    // the newest log index that a probe has reported
+	sinceAt  time.Time // of that probe
+	rounds   int       // that are in flight or wait for a node
+	usedAt   time.Time
+	wokeAt   time.Time // when the probes last began after an idle time; zero while they rest
+	lookedAt time.Time // of the last step
+	stuckAt  time.Time // when a round last made the router suspect a ready node
+	outage   bool      // no node has been ready for giveUpAfter
 	discovery
+	choice
 
 	ctx      context.Context
 	cfg      *Config
@@ -62,17 +60,10 @@ type delay struct {
 
 func newRouter(ctx context.Context, cfg *Config, c *counters) *router {
 	r := &router{ctx: ctx, cfg: cfg, counters: c, wake: make(chan struct{}, 1), usedAt: time.Now()}
-	r.clusterLife, r.endCluster = context.WithCancel(ctx)
 	r.changed, r.change = context.WithCancel(ctx)
 	r.unresolved = make([]string, len(cfg.Nodes))
 	go r.watch()
 	return r
-}
-
-func (r *router) clusterContext() context.Context {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.clusterLife
 }
 
 // enter and leave surround a round. The router probes its node meanwhile.
@@ -115,7 +106,7 @@ func (r *router) obstacle(now time.Time, within time.Duration) delay {
 	// Only the wall clock runs while the host is suspended.
 	fresh := now.Sub(r.sinceAt) < within && now.Round(0).Sub(r.sinceAt).Abs() < within
 	switch {
-	case r.outage:
+	case r.outage, r.rolledBack:
 		return delay{outage: r.whyUnready(now)}
 	case r.route != nil && !troubled && fresh:
 		return delay{}
@@ -149,7 +140,13 @@ func (r *router) ready(ctx context.Context) error {
 
 // whyUnready returns an error with the fault of each node. The lock is held.
 func (r *router) whyUnready(now time.Time) error {
+	if r.rolledBack {
+		return errRolledBack
+	}
 	var faults []string
+	if r.undecided != nil {
+		faults = append(faults, r.undecided.Error())
+	}
 	for i, why := range r.unresolved {
 		if why != "" {
 			faults = append(faults, r.cfg.Nodes[i]+": "+why)

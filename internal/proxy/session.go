@@ -17,9 +17,8 @@ type session struct {
 	p        *Proxy
 	client   *resp.Conn
 	seat     int
-	cluster  context.Context // ends when the proxy turns to another cluster
-	link     *link           // nil before the first command and after a failure
-	state    string          // the node's last State frame
+	link     *link  // nil before the first command and after a failure
+	state    string // the node's last State frame
 	multi    transaction
 	farewell []byte      // the protocol error that follows all replies
 	writing  *round      // the round at hand, if it writes
@@ -29,7 +28,7 @@ type session struct {
 }
 
 func newSession(p *Proxy, conn net.Conn, seat int, config *tls.Config) *session {
-	s := &session{p: p, seat: seat, cluster: p.router.clusterContext()}
+	s := &session{p: p, seat: seat}
 	s.client = resp.NewConn(conn, resp.Config{
 		Totals: &p.totals, TLS: config, IdleTimeout: func() time.Duration { return 0 }, Warn: p.log.WarnLimited,
 		Closing:     func() bool { return s.ended.Load() || p.closing.Err() != nil },
@@ -44,7 +43,7 @@ func newSession(p *Proxy, conn net.Conn, seat int, config *tls.Config) *session 
 func (s *session) serve() {
 	defer s.client.Release()
 	defer s.multi.forget()
-	defer context.AfterFunc(s.cluster, s.client.Close)()
+	defer context.AfterFunc(s.p.closed, s.client.Close)()
 	defer context.AfterFunc(s.p.closing, s.client.Interrupt)()
 	if err := s.client.Handshake(); err != nil {
 		s.p.log.WarnLimited("TLS handshake with a client failed", "reason", err)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// watch probes the nodes and moves between them until the proxy is closed. It rests while the proxy is idle.
+// watch probes the nodes and moves between them until the proxy is closed. It rests while the proxy is idle and has a cluster.
 func (r *router) watch() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -38,12 +38,16 @@ func (r *router) step(now time.Time) bool {
 		}
 		return false
 	}
-	if r.rounds == 0 && now.Sub(r.usedAt) >= idleAfter && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.pins > 0 }) {
+	idle := r.rounds == 0 && now.Sub(r.usedAt) >= idleAfter
+	if idle && r.cluster != "" && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.pins > 0 }) {
 		r.wokeAt, r.outage = time.Time{}, false
 		return false
 	}
 	r.awaken(now)
 	r.resolveIfDue(now)
+	if r.cluster == "" {
+		r.choose(now)
+	}
 	r.decide(now)
 	alarm := r.route == nil || now.Sub(r.stuckAt) < refreshInterval || slices.ContainsFunc(r.nodes, func(n *node) bool {
 		return (n == r.route.node || n.pins > 0) && (!n.badSince.IsZero() || n.badFor(now) >= probeInterval)
@@ -82,10 +86,11 @@ func (r *router) isDue(n *node, now time.Time, alarm bool) bool {
 }
 
 func (r *router) startProbe(n *node, now time.Time) {
-	p, discover := n.probe, r.wantsMembers(now)
+	p, q := n.probe, question{discover: r.wantsMembers(now), cluster: r.cluster, since: r.since}
+	q.overdue = r.route != nil && n == r.route.node && now.Sub(r.route.began) >= electionTime
 	n.probe, n.askedAt = nil, now
 	go func() {
-		a := p.ask(r.ctx, r.cfg, n, discover)
+		a := p.ask(r.ctx, r.cfg, n, q)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.ctx.Err() != nil {
@@ -104,13 +109,7 @@ func (r *router) startProbe(n *node, now time.Time) {
 
 // record notes the answer to a probe.
 func (r *router) record(n *node, a *answer, now time.Time) {
-	if a.fault.cause == "" && r.cluster != "" && a.report.Cluster != r.cluster {
-		if r.outage && n.rank < len(r.cfg.Nodes) {
-			r.leaveCluster(a.report.Cluster)
-		} else {
-			a.fault = fault{unready, "it belongs to another cluster"}
-		}
-	}
+	r.checkCluster(n, a)
 	if a.fault.cause != "" {
 		if n.fault, n.readySince = a.fault, (time.Time{}); n.badSince.IsZero() {
 			n.badSince = n.askedAt
@@ -176,7 +175,7 @@ func (r *router) decide(now time.Time) {
 		}
 	case better != nil:
 		better.returnedAt = now
-		r.move(better, fault{preferred, "an earlier address of --addr is ready"}, now)
+		r.move(better, fault{preferred, "a preferred address of --addr is ready"}, now)
 	}
 	r.checkOutage(r.route.node.badFor(now), now)
 }
@@ -209,7 +208,7 @@ func (r *router) hasFailed(n, best *node, now time.Time) bool {
 // best returns the first of the nodes that were ready within some time, and of one name the nearest. It is nil if none fits.
 func (r *router) best(now time.Time, within time.Duration, fits func(*node) bool) (best *node) {
 	for _, n := range r.nodes {
-		if !n.isReady(now, within) || r.cluster != "" && n.report.Cluster != r.cluster || !fits(n) {
+		if !n.isReady(now, within) || n.report.Cluster != r.cluster || !fits(n) {
 			continue
 		}
 		if best == nil || cmp.Or(cmp.Compare(n.rank, best.rank), cmp.Compare(n.latency, best.latency)) < 0 {
@@ -237,7 +236,7 @@ func (r *router) move(to *node, why fault, now time.Time) {
 			r.noteFailure(old.node, now)
 		}
 	}
-	r.cluster, r.since, r.sinceAt = to.report.Cluster, max(r.since, to.report.Index), to.readyAt
+	r.since, r.sinceAt = max(r.since, to.report.Index), to.readyAt
 	r.setRoute(to, errors.New("the proxy has left the node: "+why.text))
 }
 
@@ -257,15 +256,14 @@ func (r *router) endLife(n *node) {
 	n.life, n.endLife = context.WithCancel(r.ctx)
 }
 
-// setRoute ends the attempts of the present route, and fences them. to may be nil.
+// setRoute ends the attempts of the present route, and fences them.
 func (r *router) setRoute(to *node, why error) {
 	if r.route != nil {
 		r.route.end(why)
 	}
-	if r.route, r.fence = nil, r.attempts+1; to != nil {
-		r.route = &route{node: to, cluster: r.cluster, began: time.Now()}
-		r.route.ctx, r.route.end = context.WithCancelCause(r.ctx)
-	}
+	r.fence = r.attempts + 1
+	r.route = &route{node: to, cluster: r.cluster, began: time.Now()}
+	r.route.ctx, r.route.end = context.WithCancelCause(r.ctx)
 	r.announce()
 }
 
@@ -283,14 +281,4 @@ func (r *router) checkOutage(lasts time.Duration, now time.Time) {
 		r.outage = false
 		r.cfg.Log.Info("a node is ready again", "node", r.route.node.report.Node, "address", r.route.node.addr)
 	}
-}
-
-// leaveCluster forgets the cluster, which was restored or replaced, and closes all clients: their locks may be gone.
-func (r *router) leaveCluster(next string) {
-	r.cfg.Log.Warn("the cluster was restored or replaced, closing all clients", "cluster", next, "former_cluster", r.cluster)
-	r.endCluster()
-	r.clusterLife, r.endCluster = context.WithCancel(r.ctx)
-	r.setRoute(nil, errGone)
-	r.setMembers(r.cluster, nil, time.Time{})
-	r.cluster, r.since = "", 0
 }

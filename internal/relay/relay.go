@@ -3,7 +3,7 @@
 // The proxy passes on its clients' commands in RESP, and puts requests with the name RELAY between them. These describe the connection and
 // have no effect on data, so they are not in the command table and need no login. Each command of a client passes all checks of the node.
 //
-//	RELAY READY [MEMBERS]                   a probe: the node answers with a Ready frame
+//	RELAY READY [MEMBERS] [LATEST]          a probe: the node answers with a Ready frame
 //	RELAY HELLO cluster seat seats state    the first request of a client's connection; state is the last State frame, or empty
 //	RELAY ROUND round                       precedes the commands of a Round; the node follows their replies with a Done frame
 //	RELAY REFUSE error                      stands for a command that the proxy has refused: the node replies with the error
@@ -35,6 +35,14 @@ const (
 	Pin    = "PIN"
 )
 
+// The options of a probe.
+const (
+	// WithMembers asks for a Members frame.
+	WithMembers = "MEMBERS"
+	// WithLatest asks the node to catch up with a quorum before it reports its index.
+	WithLatest = "LATEST"
+)
+
 // Mark is the first byte of a frame. No RESP value begins with it.
 const Mark = '@'
 
@@ -62,7 +70,9 @@ func AppendFrame(b []byte, kind byte, payload string) []byte {
 type Report struct {
 	Node    string `json:"node"`
 	Cluster string `json:"cluster"`
-	Index   uint64 `json:"index"` // of a committed entry
+	Alone   bool   `json:"alone,omitempty"`  // the node knows no other member
+	Index   uint64 `json:"index"`            // of a committed entry
+	Latest  bool   `json:"latest,omitempty"` // Index covers all entries that any node had applied before the probe
 	Seats   int    `json:"seats"`
 	Unready string `json:"unready,omitempty"` // why the node can't serve a proxy
 }

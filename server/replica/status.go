@@ -158,12 +158,13 @@ type Position struct {
 	Seats        uint8
 	Applied      uint64
 	EntryVersion byte // the newest so far
+	Members      int  // 0 until raft has started
 }
 
 // Position returns the node's position. Unlike Status it doesn't wait while an entry is applied.
 func (n *Node) Position() Position {
 	id := n.self.Get()
-	return Position{id.Cluster, id.Seats, n.state.Applied(), n.state.EntryVersion()}
+	return Position{id.Cluster, id.Seats, n.state.Applied(), n.state.EntryVersion(), len(n.raft.Members())}
 }
 
 // MemoryByUser returns the memory of each user that has any, as far as the node has applied the log.

@@ -43,6 +43,16 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestProxyFencesWhatItHasSent",
 	},
 	{
+		name: "proxy-takes-the-first-answer", promise: "P1", file: "internal/onecluster/onecluster.go",
+		find: "pending++", replace: "pending = 0",
+		pkg: "./internal/onecluster", run: "TestChoose",
+	},
+	{
+		name: "proxy-misses-a-rollback", promise: "P1", file: "internal/proxy/node.go",
+		find: "a.report.Latest && a.report.Index < q.since", replace: "false",
+		pkg: "./tests/sim", run: "TestProxyRefusesARolledBackCluster",
+	},
+	{
 		name: "release-overtakes-its-acquire", promise: "P6", file: "internal/proxy/abandoned.go",
 		find: "if len(a.keys) > 0 {", replace: "if false {",
 		pkg: "./tests/sim", run: "TestProxyKeepsAReleaseBehindItsAcquire",

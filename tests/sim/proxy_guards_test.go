@@ -110,7 +110,10 @@ func TestProxyFollowsAName(t *testing.T) {
 		addr, stop := s.serveOther(proxy.Config{Nodes: []string{"nodes:6379"}, Resolve: resolve}, 0)
 		defer stop()
 		w := s.dial("10.0.1.100", addr)
-		w.do("PING", "-CLUSTERDOWN the proxy has no ready node (nodes:6379: lookup nodes: no such host)")
+		w.send("PING")
+		if got := w.read(); !strings.HasPrefix(got, "-CLUSTERDOWN") || !strings.Contains(got, "nodes:6379: lookup nodes: no such host") {
+			s.t.Errorf("got %q", got)
+		}
 		s.net.Delay(s.proxy.host, s.first.host, 20*time.Millisecond)
 		addrs.Store(&[]string{s.first.addr, s.second.addr})
 		time.Sleep(2 * time.Second)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/testenv/simnet"
-	"github.com/redfence/redfence/server/replica/storage"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -230,26 +229,6 @@ func TestProxyFindsMembers(t *testing.T) {
 		w.do("AUTH secret", "OK")
 		s.first.crash()
 		w.do("INCR n", "1")
-	})
-}
-
-func TestProxyTurnsToANewCluster(t *testing.T) {
-	withProxy(t, func(s *scene) {
-		w, idle := s.connect(), s.connect()
-		w.do("INCR n", "1")
-		idle.do("PING", "PONG")
-		s.loseReplies(w, "INCR n")
-		for _, n := range s.nodes {
-			n.crash()
-			n.disk = storage.NewMemory()
-		}
-		s.hold(0)
-		s.start()
-		if got := w.read(); !strings.HasPrefix(got, unknownOutcome) && got != "closed" {
-			s.t.Errorf("the command in flight got %s", got)
-		}
-		idle.expect("closed")
-		s.connect().do("INCR n", "1")
 	})
 }
 
