@@ -46,7 +46,8 @@ type Options struct {
 	// Redis URLs are still parsed. The client resolves no names then, so each address counts as
 	// one node. ctx ends after 3 seconds at the latest.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Logger gets one warning if waits fall back to blocking and polling. If nil, it is [slog.Default].
+	// Logger gets one warning if waits fall back to blocking and polling, and one if an address
+	// leads to another cluster. If nil, it is [slog.Default].
 	Logger *slog.Logger
 }
 
@@ -59,6 +60,7 @@ type Client struct {
 	// now reads the clock that measures leases.
 	now func() time.Duration
 
+	choice     choice
 	queues     queues
 	fallback   fallback
 	roundTrips roundTrips

@@ -75,6 +75,16 @@
 // if their connections are busy, renewals first. If a quota or the limit on open files refuses
 // a connection, commands share the open ones and waiters poll.
 //
+// # One cluster
+//
+// At its first use, a Client takes the cluster that most of its answering addresses report. After
+// a tie it uses none, and asks again at each attempt. It takes a node that is a cluster by itself
+// only if every entry of [Options.Addresses] leads to it. It waits up to 2 seconds for answers
+// that could change the result.
+//
+// The Client keeps that cluster for life, and ignores the nodes of others. A restored or recovered
+// cluster is a new one: calls return [ErrUnreachable] until the program opens a new Client.
+//
 // # Retries and errors
 //
 // Every call tries the nodes in turn until one answers or ctx is done. This includes the

@@ -78,7 +78,7 @@ func (d *duplex) driver(connected func(net.Conn) error) *redis.Client {
 		return conn, err
 	}
 	o.OnConnect = func(ctx context.Context, opened *redis.Conn) error {
-		if err := d.n.c.setName(ctx, opened); err != nil {
+		if err := d.n.handshake(ctx, opened); err != nil {
 			return err
 		}
 		if err := conn.SetDeadline(time.Time{}); err != nil {

@@ -78,7 +78,7 @@ func fateOf(err error) fate {
 		return answered
 	case errors.As(err, new(unheard)):
 		return unknown
-	case canceledUnsent(err):
+	case canceledUnsent(err), errors.As(err, new(clusterError)):
 		return refused
 	case errors.As(err, &said):
 		return fateOfReply(said.Error())

@@ -166,7 +166,7 @@ func TestRequestStaysOnASlowCluster(t *testing.T) {
 // TestCrowdPassesAHungNode checks that requests at a hung node don't block those that wait for their turn.
 func TestCrowdPassesAHungNode(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		nw := newNetwork(t, 2)
+		nw := newNetwork(t, 3)
 		cl := nw.named(nil)
 		nw.fail(hung, 0)
 		var all sync.WaitGroup
@@ -301,7 +301,7 @@ func TestTLSVerifiesTheName(t *testing.T) {
 		roots := x509.NewCertPool()
 		roots.AddCert(cert)
 
-		nw := newNetwork(t, 2)
+		nw := newNetwork(t, 3)
 		nw.tls = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, SessionTicketsDisabled: true}
 		nw.fail(silent, 0)
 		_, err = nw.named(&tls.Config{RootCAs: roots}).Mutex("door").Lock(within(t, time.Second))

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -37,13 +38,14 @@ type network struct {
 	ips    []string // of locks.test
 	dns    func() error
 	faults map[string]fault
+	others map[string]*served  // the addresses that lead to another cluster
 	conns  map[net.Conn]string // the far ends, with their addresses
 }
 
 func ip(i int) string { return fmt.Sprint("192.0.2.", i+1) }
 
 func newNetwork(t *testing.T, nodes int) *network {
-	nw := &network{served: serve(t), faults: map[string]fault{}, conns: map[net.Conn]string{}}
+	nw := &network{served: serve(t), faults: map[string]fault{}, others: map[string]*served{}, conns: map[net.Conn]string{}}
 	for i := range nodes {
 		nw.ips = append(nw.ips, ip(i))
 	}
@@ -143,9 +145,15 @@ func (nw *network) relay(raw net.Conn, host string) {
 	}
 	back, node := net.Pipe()
 	defer back.Close()
+	to, members := nw.served, 3 // the real node stands for several
+	nw.change(func() {
+		if other := nw.others[host]; other != nil {
+			to, members = other, 1
+		}
+	})
 	select {
-	case nw.served.conns <- node:
-	case <-nw.over:
+	case to.conns <- node:
+	case <-to.over:
 		return
 	}
 	go func() {
@@ -156,7 +164,7 @@ func (nw *network) relay(raw net.Conn, host string) {
 				return
 			}
 			if nw.faultOf(host) == "" || b[0] == '%' || b[0] == '+' { // a node without a quorum completes the handshake
-				front.Write(b[:n])
+				front.Write(bytes.Replace(b[:n], []byte("members\r\n:1"), fmt.Append(nil, "members\r\n:", members), 1))
 			}
 		}
 	}()

@@ -68,7 +68,7 @@ func (n *node) options(size int) *redis.Options {
 	}
 	opt := &n.c.opt
 	return &redis.Options{
-		Network: network, Addr: addr, OnConnect: n.c.setName, Username: opt.Username, Password: opt.Password,
+		Network: network, Addr: addr, OnConnect: n.handshake, Username: opt.Username, Password: opt.Password,
 		DB: opt.DB, Dialer: n.dial, Protocol: 3, MaxRetries: -1, DialerRetries: 1,
 		DialTimeout: tryMax, ReadTimeout: -1, WriteTimeout: tryMax, PoolTimeout: tryMax,
 		ContextTimeoutEnabled: true, PoolSize: size, ConnMaxIdleTime: idleMax, DisableIdentity: true,

@@ -105,6 +105,9 @@ func (c *Client) attempt(ctx context.Context, most time.Duration, send func(ctx 
 	defer stop()
 	a := answer{from: n, sent: c.now()}
 	a.value, a.err = send(ctx, n)
+	if redis.IsAuthError(a.err) {
+		a.err = c.checkRefusedLogin(ctx, n, a.err)
+	}
 	return a
 }
 
@@ -112,7 +115,8 @@ func (c *Client) attempt(ctx context.Context, most time.Duration, send func(ctx 
 // an attempt, or the rest of ctx is short: a lease or a wait must not run out in a pause.
 func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() answer) answer {
 	var strays []*node
-	var lastErr error // error of the last attempt that ctx did not cut short
+	var lastErr error      // error of the last attempt that ctx did not cut short
+	var wrong clusterError // the last one; the failures of other nodes must not hide it
 	pause := pauseFirst
 	for tries := 1; ; tries++ {
 		a := attempt()
@@ -133,6 +137,7 @@ func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() an
 		strays = a.strays
 		if ctx.Err() == nil {
 			lastErr = a.err
+			errors.As(a.err, &wrong)
 			c.failure.Store(new(a.err))
 			c.nodes.leave(a.from)
 		} else if lastErr == nil {
@@ -144,7 +149,7 @@ func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() an
 			pause = min(2*pause, pauseLast)
 		}
 		if ctx.Err() != nil {
-			a.err = gaveUp(ctx, a.err, lastErr)
+			a.err = wrong.addTo(gaveUp(ctx, a.err, lastErr))
 			return a
 		}
 	}

@@ -273,8 +273,8 @@ func TestRoundsAreFlat(t *testing.T) {
 		heap0, goroutines0 := after(waitMax/probeEvery + 1) // each wait has been repeated once
 		heap, goroutines := after(10_000)
 		t.Logf("heap %d to %d bytes, goroutines %d to %d; %d connections opened, %d health checks, %d requests",
-			heap0, heap, goroutines0, goroutines, c.count("HELLO"), c.count("TIME"), c.count("LOCK.ACQUIRE"))
-		if heap > heap0+512<<10 || goroutines > goroutines0+30 || c.count("HELLO") > 200 { // the driver replaces a connection after a long wait
+			heap0, heap, goroutines0, goroutines, c.count("CLIENT"), c.count("TIME"), c.count("LOCK.ACQUIRE"))
+		if heap > heap0+512<<10 || goroutines > goroutines0+30 || c.count("CLIENT") > 200 { // the driver replaces a connection after a long wait
 			t.Error("resources grow")
 		}
 	})
