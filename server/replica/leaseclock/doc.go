@@ -5,8 +5,8 @@
 // [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
 //
 // A Clock guarantees that a lease never expires early (promise 2 of package fsm). It counts no time in which the process was stopped or
-// starved, and the wall clock has no influence on it. On Linux, no NTP client changes its rate: see Steady. A Drift detects a wrong
-// hardware clock.
+// starved, and the wall clock has no influence on it. On Linux and macOS, no NTP client changes its rate: see Steady. A Drift detects a
+// wrong hardware clock.
 //
 // Package replica calls it, from any goroutine. No other package reads a clock for leases.
 //
@@ -46,7 +46,7 @@
 // # Rejected alternatives
 //
 //   - Wall-clock deadlines, as in Redis: a node whose clock is ahead would expire every lease when it became the leader.
-//   - Go's monotonic clock: NTP clients change its rate.
+//   - Go's monotonic clock: on Linux, NTP clients change its rate.
 //   - A full TTL after each election, as in etcd: with frequent elections no lease would ever expire.
 //   - Raft's AppendedAt: it is the wall clock of the leader of that time.
 package leaseclock
