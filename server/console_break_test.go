@@ -40,6 +40,7 @@ func runIn(t *testing.T, ts *testServer, spaces []uint8, commands string) {
 // only then. A request to release is not refused for that.
 func TestConsoleBreakSparesLaterHolders(t *testing.T) {
 	const semaphore, hash, sortedSet = "lock.acquire k a 60000 permits 3", "hset k mode read a 1; pexpire k 60000", "zadd k 1 a; pexpire k 60000"
+	const set = "sadd k a; pexpire k 60000"
 	crowd := "lock.acquire k a 60000 shared"
 	for i := range fsm.HoldersShown {
 		crowd += fmt.Sprintf("; lock.acquire k r%d 60000 shared", i)
@@ -60,6 +61,11 @@ func TestConsoleBreakSparesLaterHolders(t *testing.T) {
 		{"hash renewed", hash + "; hset k b 1", "hincrby k b 1; pexpire k 90000", shared, false},
 		{"sorted set joined", sortedSet, "zadd k 0 b", shared, true},
 		{"sorted set renewed", sortedSet + "; zadd k 2 b", "zadd k 3 a 4 b; pexpire k 90000", shared, false},
+		{"set joined", set, "sadd k b", shared, true},
+		{"set member replaced", set, "sadd k b; srem k a", shared, true},
+		{"set renewed", set, "sadd k a; pexpire k 90000", shared, false},
+		{"set left", set + "; sadd k b", "srem k a", shared, false},
+		{"set on the seats joined", set, "sadd k b", seats, true},
 		{"hash on the seats joined", hash, "hset k b 1", seats, true},
 		{"hash on the seats renewed", hash + "; hset k b 1", "hincrby k b 1; pexpire k 90000", seats, false},
 	} {
@@ -83,6 +89,49 @@ func TestConsoleBreakSparesLaterHolders(t *testing.T) {
 			}
 			says(t, lookAs(t, ts, "default", "?lock=k"), "This lock is free.")
 		})
+	}
+}
+
+// TestConsoleBreakReadsEverySeat checks that a member on one seat stops a break, also for a user who may not list members.
+func TestConsoleBreakReadsEverySeat(t *testing.T) {
+	for _, join := range []string{"sadd k %s", "hset k %s 1", "zadd k 1 %s"} {
+		ts := serveFake(t, Config{})
+		dial(t, ts.addr).want("ACL SETUSER default resetpass >secret -@all +lock.info +lock.break", "+OK\r\n")
+		system := func(space uint8, command string) {
+			answers, err := ts.fake.run(fsm.Client{User: fsm.System}, []fsm.Command{{Space: space, Args: strings.Fields(command)}}, nil)
+			if err != nil || answers[0].Value.IsError() {
+				t.Fatal(command, answers, err)
+			}
+		}
+		for _, seat := range []uint8{1, 2, 3} {
+			system(seat, fmt.Sprintf(join, "a"))
+			system(seat, "pexpire k 60000")
+		}
+		stale := confirm(t, ts, "break")
+		system(3, fmt.Sprintf(join, "b"))
+		if status := stale(); status != http.StatusConflict {
+			t.Errorf("%s: status %d, want 409", join, status)
+		} else if status := confirm(t, ts, "break")(); status != http.StatusSeeOther {
+			t.Errorf("%s: status %d with a new page, want 303", join, status)
+		}
+	}
+}
+
+// TestConsoleBreaksALargeSet checks that the form has room for all members that the console compares.
+func TestConsoleBreaksALargeSet(t *testing.T) {
+	ts, shared := serveFake(t, Config{Password: "secret"}), []uint8{fsm.SharedSpace}
+	for i := range 100 {
+		command := []byte("sadd k")
+		for j := range 1000 {
+			command = fmt.Appendf(command, " %d", 1000*i+j)
+		}
+		runIn(t, ts, shared, string(command))
+	}
+	runIn(t, ts, shared, "pexpire k 600000; sadd k last")
+	says(t, lookAs(t, ts, "default", "?lock=k&do=break"), "too many members")
+	runIn(t, ts, shared, "srem k last")
+	if status := confirm(t, ts, "break")(); status != http.StatusSeeOther {
+		t.Errorf("status %d, want 303", status)
 	}
 }
 

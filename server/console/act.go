@@ -31,8 +31,8 @@ var outcomes = map[string]string{
 // Outcome returns what a form has done, "" for nothing.
 func (q *query) Outcome() string { return outcomes[q.Done] }
 
-// act executes what a form on the page of a lock asks for. The form has the tokens of the grants that its user has seen: another holder
-// must not lose the lock.
+// act executes what a form on the page of a lock asks for. The form has the tokens of the grants that its user has seen, and the digests
+// of a collection's members: another holder must not lose the lock.
 func (c *Console) act(w http.ResponseWriter, r *http.Request, q *query) {
 	r.Body = http.MaxBytesReader(w, r.Body, formMax)
 	if err := r.ParseForm(); err != nil {
@@ -84,7 +84,7 @@ func (c *Console) execute(ctx context.Context, q *query, command string, tokens 
 			return "free", nil
 		case q.Doing == "break" && l.Value:
 			return "", errValue
-		case !l.heldBy(tokens), q.Doing == "break" && l.joinedAfter(tokens):
+		case !l.heldBy(tokens), q.Doing == "break" && l.joinedAfter(tokens), l.hasMemberBeyond(tokens):
 			return "", errOtherHolder
 		}
 		// The version guards the moment since it was read. A lock that Redlock clients hold on the seats has none on the shared port.
@@ -114,12 +114,19 @@ func (c *Console) execute(ctx context.Context, q *query, command string, tokens 
 	return "", errTimeout
 }
 
-// findTarget returns the lock that a query is about, nil if it is free. For a break it also reads the tokens of members, which LOCK.INFO
+// findTarget returns the lock that a query is about, nil if it is free. For a break it also reads the members and their tokens, which LOCK.INFO
 // doesn't report.
 func (c *Console) findTarget(ctx context.Context, q *query) (*lockView, error) {
 	l, err := c.findLock(ctx, q.DB, q.Lock, holdersMax)
-	if l == nil || !l.hasMembers || q.Doing != "break" || c.cfg.NewestMemberToken == nil || !c.may("lock.break", q.Lock) {
+	if l == nil || memberCommands[l.valueType] == nil || q.Doing != "break" || !c.may("lock.break", q.Lock) {
 		return l, err
+	}
+	l.Members, err = c.readMembers(ctx, q, l)
+	if err != nil {
+		return nil, err
+	}
+	if c.cfg.NewestMemberToken == nil {
+		return l, nil
 	}
 	token, err := c.cfg.NewestMemberToken(ctx, q.DB, q.Lock)
 	if err != nil {

@@ -66,7 +66,7 @@ type Config struct {
 	// LeaseTTL returns the length of a grant's lease at its last renewal, or 0 if it is unknown. It may be nil.
 	LeaseTTL func(db uint8, name string, token uint64) time.Duration
 	// NewestMemberToken returns the highest fencing token among the current members of a hash or a sorted set. It may be nil, and a break
-	// then checks only the token of the key.
+	// then checks only the token of the key and the names of the members.
 	NewestMemberToken func(ctx context.Context, db uint8, name string) (uint64, error)
 	// History and Contention return the results of LOCK.HISTORY and LOCK.CONTENTION. History must return within a few seconds, even
 	// if a node is silent. Both may be nil.

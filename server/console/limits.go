@@ -41,7 +41,9 @@ const (
 	skipMax  = 1000
 	// actTimeout is how long the command of a form may take, and formMax how many bytes the form may have.
 	actTimeout = 5 * time.Second
-	formMax    = 4 << 10
+	formMax    = 4<<10 + 18*membersMax
+	// membersMax is how many members of a collection a break compares. Each takes 18 bytes of the form.
+	membersMax = 100_000
 	// chartStep is the time between two values of a chart, chartMoments how many it has, an hour's, chartLeast for how many it has room at
 	// least, and chartHeight its height.
 	chartStep    = 10 * time.Second

@@ -23,9 +23,11 @@ type lockView struct {
 	Value       bool // the key doesn't look like a lock, so the console doesn't break it
 	Collection  bool // a break deletes members that the page doesn't show
 
+	Members map[string]bool // see readMembers; only for a break
+
 	breakToken uint64 // see model.Lock.BreakToken
 	newest     uint64 // the highest token of any holder, listed or not; see findTarget for that of members
-	hasMembers bool   // it is a hash or a sorted set
+	valueType  string // see model.Lock.Type
 }
 
 // Others returns the number of holders after the first.
@@ -53,7 +55,7 @@ func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
 	l := lockView{
 		Name: visible(m.Key, textMax), Link: lockLink(db, m.Key), Kind: kindOf(m), Held: duration(m.Held),
 		Left: viewLease(m.Left, c.leaseTTL(db, m.Key, &m.Grant)), Waiting: m.Waiting, Votes: c.viewGrants(db, m.Key, m.Votes, limit),
-		newest: uint64(max(m.Token, m.NewestVote())), hasMembers: m.Type == "hash" || m.Type == "zset",
+		newest: uint64(max(m.Token, m.NewestVote())), valueType: m.Type,
 		Value: m.State() == model.Value, Collection: m.HasMembers() || m.Type == "list", breakToken: uint64(m.BreakToken()),
 	}
 	if m.Delay > 0 {
