@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"time"
 
@@ -28,6 +29,7 @@ type fullBackend interface {
 	memoryCounter
 	addressStore
 	positioner
+	labeler
 }
 
 type (
@@ -71,6 +73,9 @@ type (
 	positioner interface {
 		Position() replica.Position
 	}
+	labeler interface {
+		LabelKey() string
+	}
 )
 
 // adapt returns b, with the methods of singleNode for each feature that b lacks. ASYNC has no such substitute: without hasAsync,
@@ -93,9 +98,11 @@ func adapt(b Backend) (full fullBackend, hasAsync bool) {
 		memoryCounter
 		addressStore
 		positioner
+		labeler
 	}{
 		b, feature[follower](b), async, feature[observer](b), feature[verifier](b), feature[grantReader](b), feature[starter](b),
 		feature[ephemeralHolder](b), feature[clusterMember](b), feature[memoryCounter](b), feature[addressStore](b), feature[positioner](b),
+		feature[labeler](b),
 	}, hasAsync
 }
 
@@ -142,6 +149,10 @@ func (singleNode) KeepAddresses([]byte)  {}
 
 // Position has no entry version, so that proxies are refused.
 func (singleNode) Position() replica.Position { return replica.Position{} }
+
+func (singleNode) LabelKey() string { return processKey }
+
+var processKey = rand.Text()
 
 var closedChannel = func() chan struct{} {
 	c := make(chan struct{})

@@ -30,6 +30,12 @@ func (s *Server) HTTPListener(ln net.Listener) net.Listener {
 // raft does.
 func (s *Server) Registry() *prometheus.Registry { return s.reporter.Registry }
 
+// scrape returns the metrics with names that users and clients chose. A login that fails gets opaque labels, and no error: the alerts must
+// go on.
+func (s *Server) scrape(r *http.Request) prometheus.Collector {
+	return stats.Scrape{Reporter: s.reporter, Key: s.backend.LabelKey(), May: s.console.Permissions(r)}
+}
+
 // Labelled calls tell for each metric that a node shows only once it has a value for it. It is for the page that lists all metrics.
 func Labelled(tell func(name, kind, help string)) {
 	for _, m := range stats.OptionalMetrics {

@@ -120,7 +120,7 @@ func TestMetrics(t *testing.T) {
 	p.do("EVAL \"return redis.error_reply('MY error')\" 0")
 	asked := fsm.Event{Kind: fsm.QuorumAsked, Name: "worker", Key: "k", Payload: "n1", Place: fsm.Place{Index: 1}}
 	ts.Events([]fsm.Event{asked, asked})
-	code, body := get(t, ts.Handler(), "/metrics")
+	code, body := scrapeAs(ts, "default", "")
 	if code != http.StatusOK || !strings.Contains(body, "redfence_is_leader 1\n") || !strings.Contains(body, `redfence_locks{port="shared"} 1`) {
 		t.Fatalf("/metrics: %d %s", code, body)
 	}
@@ -153,7 +153,7 @@ func TestClientTextInMetrics(t *testing.T) {
 	for _, end := range []string{"a", "b"} {
 		p.want("ACL SETUSER "+strings.Repeat("u", 256)+end+" maxclients=7", "+OK\r\n")
 	}
-	code, body := get(t, ts.Handler(), "/metrics")
+	code, body := scrapeAs(ts, "default", "")
 	if code != http.StatusOK || regexp.MustCompile(`(?i)order:|"4711|pay`).MatchString(body) {
 		t.Fatalf("/metrics: %d %s", code, body)
 	}

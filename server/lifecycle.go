@@ -74,7 +74,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	s.reporter.Registry.MustRegister(incident.Collector{Recorder: cfg.Incidents, Queues: node.EachLockQueue})
 	s.console = newConsole(s)
 	s.web = web.Endpoints{
-		Ready: s.ready, IsFull: s.admission.IsFull, Registry: s.reporter.Registry, Console: s.console, Pages: console.Paths(),
+		Ready: s.ready, IsFull: s.admission.IsFull, Registry: s.reporter.Registry, Scrape: s.scrape, Console: s.console, Pages: console.Paths(),
 		Profiles: cfg.Profiles, Lobby: lobby.New(HTTPConnectionsMax), Log: s.log,
 	}
 	return s, nil

@@ -53,7 +53,7 @@ func TestUsageNamesTheCause(t *testing.T) {
 	admin.want(`ACL SETUSER "<b>\xff" on >pw ~* +@all maxmemory=10kb maxclients=4`, "+OK\r\n")
 	as(t, ts.addr, `"<b>\xff"`, "pw").want("SETRANGE k 9298 x", ":9299\r\n")
 
-	code, text := get(t, ts.Handler(), "/metrics")
+	code, text := scrapeAs(ts, "default", "")
 	for _, want := range []string{"memory_bytes%s 9500\n", "memory_bytes_max%s 10240\n", "connections%s 1\n", "connections_max%s 4\n"} {
 		if want = "redfence_user_" + fmt.Sprintf(want, `{user="\"<b>\\xff\""}`); !strings.Contains(text, want) {
 			t.Errorf("/metrics (%d) lacks %s", code, want)

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
@@ -33,7 +35,47 @@ func TestMetricsPage(t *testing.T) {
 		cfg.RaftMetrics, cfg.TLS, cfg.HTTPListen = true, secure.Files{Cert: files.Cert, Key: files.Key}, append(cfg.HTTPListen, "tls://127.0.0.1:0")
 		cfg.MetricsPrefixes = []string{"job:"}
 	})
-	resp, err := http.Get("http://" + c.Nodes[0].HTTP + "/metrics")
+	page(t, "metrics.md", metricsPage(t, scrape(t, c.Nodes[0])))
+}
+
+// TestOpaqueLabelsAreStable checks that a user has one label on all nodes and after a restart, and another one in another cluster.
+func TestOpaqueLabelsAreStable(t *testing.T) {
+	series := regexp.MustCompile(`redfence_user_connections_max\{user="(user-\w+)"\} 7`)
+	labelOn := func(n *redfencetest.Node) string {
+		t.Helper()
+		text := retry(func() (string, bool) {
+			text := scrape(t, n)
+			return text, series.MatchString(text)
+		})
+		m := series.FindStringSubmatch(text)
+		if m == nil {
+			t.Fatalf("%s has no opaque label:\n%s", n.ID, text)
+		}
+		return m[1]
+	}
+	c, other := redfencetest.Start(t, 3), redfencetest.Start(t, 1)
+	for _, addr := range []string{c.Addr(), other.Addr()} {
+		admin := redis.NewClient(&redis.Options{Addr: addr})
+		if err := errors.Join(admin.ACLSetUser(t.Context(), "acme", "maxclients=7").Err(), admin.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := labelOn(c.Nodes[0])
+	c.Nodes[0].Restart()
+	for _, n := range c.Nodes {
+		if got := labelOn(n); got != want {
+			t.Errorf("%s has %s, want %s", n.ID, got, want)
+		}
+	}
+	if labelOn(other.Nodes[0]) == want {
+		t.Error("another cluster has the same label, so a guess of the name can be checked")
+	}
+}
+
+// scrape returns /metrics of a node, without a login.
+func scrape(t *testing.T, n *redfencetest.Node) string {
+	t.Helper()
+	resp, err := http.Get("http://" + n.HTTP + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +83,7 @@ func TestMetricsPage(t *testing.T) {
 	if err := errors.Join(err, resp.Body.Close()); err != nil {
 		t.Fatal(err)
 	}
-	page(t, "metrics.md", metricsPage(t, string(text)))
+	return string(text)
 }
 
 // labelName matches a label of a sample. The group is its name.
@@ -89,7 +131,7 @@ func metricsPage(t *testing.T, text string) string {
 	b.WriteString(`# Metrics
 
 ` + "`/metrics`" + ` exposes these metrics in the Prometheus format, along with those of the Go runtime (` + "`go_*`" + `), the process (` + "`process_*`" + `)
-and the Raft library (` + "`redfence_raft_*`" + `).
+and the Raft library (` + "`redfence_raft_*`" + `). Names [need a login](operations.md#names-in-metrics).
 
 | metric | type | labels | description |
 | --- | --- | --- | --- |

@@ -25,11 +25,12 @@ const (
 	IdleTimeout  = 20 * time.Second
 )
 
-// Endpoints has what the routes serve. All fields but the console's are required, and none may change.
+// Endpoints has what the routes serve. All fields but Scrape and the console's are required, and none may change.
 type Endpoints struct {
 	Ready    func(context.Context) error
 	IsFull   func() bool // maxclients is reached
 	Registry *prometheus.Registry
+	Scrape   func(*http.Request) prometheus.Collector // returns the metrics that depend on who asks
 	Console  http.Handler
 	Pages    []string // the paths of Console
 	Profiles bool
@@ -53,7 +54,7 @@ func (e *Endpoints) Handler() http.Handler {
 		}
 		writeText(w, http.StatusOK, "ready")
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(e.Registry, promhttp.HandlerOpts{Registry: e.Registry}))
+	mux.HandleFunc("GET /metrics", e.serveMetrics)
 	for _, path := range e.Pages {
 		if path == "/" {
 			path = "/{$}"
@@ -69,6 +70,14 @@ func (e *Endpoints) Handler() http.Handler {
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	}
 	return mux
+}
+
+func (e *Endpoints) serveMetrics(w http.ResponseWriter, r *http.Request) {
+	scrape := prometheus.NewRegistry()
+	if e.Scrape != nil {
+		scrape.MustRegister(e.Scrape(r))
+	}
+	promhttp.HandlerFor(prometheus.Gatherers{e.Registry, scrape}, promhttp.HandlerOpts{Registry: e.Registry}).ServeHTTP(w, r)
 }
 
 func writeText(w http.ResponseWriter, status int, text string) {

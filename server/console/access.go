@@ -41,6 +41,16 @@ func (c *Console) admit(r *http.Request) (visitor, *refusedRequest) {
 	return v, nil
 }
 
+// Permissions returns a function that reports whether the login of a request may run a command. It permits nothing to a request without a
+// password or a client certificate, to one that the console would refuse, or while the node may have old users.
+func (c *Console) Permissions(r *http.Request) func(command string) bool {
+	if _, _, given := r.BasicAuth(); !given && (r.TLS == nil || len(r.TLS.PeerCertificates) == 0) {
+		return func(string) bool { return false }
+	}
+	v, refused := c.admit(r)
+	return func(command string) bool { return refused == nil && v.Provisional == nil && c.as(v).may(command) }
+}
+
 // identifyByPassword is Config.Identify by the fields that it replaces.
 func (cfg Config) identifyByPassword(r *http.Request) Identity {
 	if !cfg.HasPassword() {

@@ -47,7 +47,7 @@ func TestSharedPortsAsMasters(t *testing.T) {
 			ask(n) // as such a client does; the addresses may have been unknown before
 			return strings.Contains(n.Log(), "worker-7") && strings.Contains(n.Log(), seats)
 		})
-		resp, err := http.Get("http://" + n.HTTP + "/metrics")
+		resp, err := http.Get("http://default:@" + n.HTTP + "/metrics")
 		if err != nil {
 			t.Fatal(err)
 		}

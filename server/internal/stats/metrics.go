@@ -170,6 +170,7 @@ var scriptsStoppedMetric = Metric{"redfence_scripts_over_budget_total", "counter
 var OptionalMetrics = []Metric{
 	locksMetric, lagMetric, faultMetric, clockOffsetMetric, lockEventsMetric, commandsMetric, failuresMetric, errorsMetric, misdirectedMetric, versionMetric,
 	userMemoryMetric, userMaxMemoryMetric, userConnectionsMetric, userMaxClientsMetric, diskFreeMetric, diskSizeMetric, scriptsStoppedMetric, closedMetric,
+	namesMetric,
 }
 
 // Describe sends nothing: the labels change with the cluster.
@@ -195,7 +196,6 @@ func (r *reading) collect(out chan<- prometheus.Metric) {
 		emit(out, diskFreeMetric, float64(free))
 		emit(out, diskSizeMetric, float64(total))
 	}
-	r.collectUsage(out)
 	for label, n := range r.stats.ScriptsStopped.Read() {
 		emit(out, scriptsStoppedMetric, float64(n), label)
 	}
@@ -231,18 +231,16 @@ func (r *reading) collect(out chan<- prometheus.Metric) {
 			emit(out, failuresMetric, float64(failed), spec.Name)
 		}
 	}
-	emitCounts(out, misdirectedMetric, r.Stats.Misdirected.all(), clientLabel)
-	emitCounts(out, errorsMetric, r.Stats.Errors.all(), errorLabel)
 }
 
 // emitCounts emits counts by texts that clients chose. Texts with the same label are summed, since a series must be unique.
-func emitCounts(out chan<- prometheus.Metric, m Metric, counts map[string]int64, label func(string) string) {
+func (s Scrape) emitCounts(out chan<- prometheus.Metric, m Metric, counts map[string]int64, label func(string) string) {
 	sums := map[string]int64{}
 	for text, n := range counts {
 		sums[label(text)] += n
 	}
 	for text, n := range sums {
-		emit(out, m, float64(n), text)
+		emit(out, m, float64(n), s.show(out, m.Labels, text))
 	}
 }
 
@@ -256,8 +254,8 @@ func clientLabel(name string) string {
 
 var errorCode = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
 
-// errorLabel returns the first word of an error if it looks like a code. A script's error often begins with the name of a lock, and
-// /metrics needs no login.
+// errorLabel returns the first word of an error if it looks like a code. A script's error often begins with the name of a lock,
+// which would make a series of its own.
 func errorLabel(word string) string {
 	if errorCode.MatchString(word) {
 		return word

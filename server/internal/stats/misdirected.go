@@ -22,6 +22,8 @@ const (
 	hintAgeMax = 10 * time.Minute
 	// HintClientsMax is how many clients are counted by name, and HintLocksMax for how many locks a failed attempt is remembered.
 	HintClientsMax, HintLocksMax = 32, 1000
+	// otherClients stands for the clients beyond HintClientsMax.
+	otherClients = "others"
 )
 
 // Misdirected counts locks that clients request from the same port of several nodes, as if
@@ -71,7 +73,7 @@ func (m *Misdirected) count(client string, now time.Time, partial bool) int64 {
 		m.clients = map[string]int64{}
 	}
 	if _, known := m.clients[client]; !known && len(m.clients) >= HintClientsMax {
-		client = "others"
+		client = otherClients
 	}
 	m.clients[strings.Clone(client)]++
 	m.unlogged++
