@@ -54,7 +54,7 @@ func fitMemory(c *node.Config, limit int64, given func(flag string) bool) {
 	if limit == 0 {
 		return
 	}
-	part := func(n int64) int64 { return max(1, limit/n>>20) << 20 } // whole MiB
+	part := func(n int64) int64 { return wholeMiB(limit / n) }
 	c.BufferMemory = max(node.BufferMemoryMin, part(bufferPart))
 	if !given("maxmemory") {
 		c.MaxMemory = part(recordsPart)

@@ -73,7 +73,7 @@ SIGABRT.`,
 			if err != nil {
 				c.Log.Warn("failed to read a password or cluster secret", "error", err)
 			}
-			fitMemory(&c.Config, cgroupLimit(c.Log), cmd.Flags().Changed)
+			setMemoryDefaults(&c.Config, cgroupLimit(c.Log), cmd.Flags().Changed)
 			return settings.Print(cmd.Flags(), cmd.OutOrStdout())
 		}
 		if err != nil {
@@ -121,7 +121,7 @@ func run(ctx context.Context, cmd *cobra.Command, c *settings.Serve) error {
 	}
 	c.JoinSettings, c.RaftMetrics = c.ForJoin(), true
 	limit := cgroupLimit(c.Log)
-	fitMemory(&c.Config, limit, cmd.Flags().Changed) // after ForJoin: a new member has a limit of its own
+	started := setMemoryDefaults(&c.Config, limit, cmd.Flags().Changed) // after ForJoin: a new member has a limit of its own
 	n, err := node.New(c.Config)
 	if err != nil {
 		return exit.Usagef("%w", err)
@@ -145,6 +145,7 @@ func run(ctx context.Context, cmd *cobra.Command, c *settings.Serve) error {
 		}
 		return err
 	}
+	started()
 	adaptProcs(ctx)
 	waitForEnd(ctx, n.Done(), hangups, func() {
 		n.ReloadCertificates()

@@ -96,7 +96,7 @@ func (c *Serve) tlsFlags(fs *pflag.FlagSet) {
 }
 
 func (c *Serve) limitFlags(fs *pflag.FlagSet) {
-	fs.Var((*bytesize.Size)(&c.MaxMemory), "maxmemory", "size of the data above which commands that need more memory fail with OOM; 0 for no limit, else at least 1mb. If not set, a quarter of the cgroup's memory limit, if there is one")
+	fs.Var((*bytesize.Size)(&c.MaxMemory), "maxmemory", "size of the data above which commands that need more memory fail with OOM; 0 for no limit, else at least 1mb. If not set, a quarter of the cgroup's memory limit, or else of the machine's memory")
 	fs.Var((*bytesize.Size)(&c.ReplyMemory), "reply-memory", "total size of unread replies above which large reads wait; at least 16mb")
 	fs.Uint64Var(&c.ScriptBudget, "script-budget", c.ScriptBudget, "instructions after which a script is stopped and rolled back, 1000000 to 50000000; the leader's value applies. All other commands wait while a script runs")
 	fs.IntVar(&c.MaxClients, "maxclients", c.MaxClients, "maximum number of client connections, 1 to 1000000; operators get a few more")
