@@ -1,8 +1,10 @@
 package migrate
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/redis/go-redis/v9"
 
@@ -22,6 +24,22 @@ func (m *migration) checkTargetClients() error {
 		m.warn(onTarget + ": no client may use the copied keys before this command has succeeded")
 	}
 	return m.warnIfDenied("the target's connections", err)
+}
+
+// checkFailover refuses a Redis source that a replica could replace. A dry run does too: once the source is closed, a failover begins.
+func (m *migration) checkFailover() error {
+	if m.failoverOff || m.from.isRedfence() {
+		return nil
+	}
+	info, err := m.from.readInfo("default") // it counts the replicas even if CLIENT LIST is denied
+	replicas, _ := strconv.Atoi(info["connected_slaves"])
+	_, others, _ := m.from.connections() // checkSourceClients reports the error
+	if replicas > 0 || slices.ContainsFunc(others, connection.isForFailover) {
+		return errors.New("the source has replicas or Sentinels, and a promoted replica would grant the same locks as the target.\n" +
+			"Send SENTINEL REMOVE to each Sentinel and stop the replicas, or turn automatic failover off and pass --failover-off.\n" +
+			"If you can do neither, use the cut-over of docs/migrating.md")
+	}
+	return err
 }
 
 // checkSourceClients refuses a source that is in use. A dry run precedes the closing, so it only warns.

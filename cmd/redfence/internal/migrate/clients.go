@@ -97,11 +97,7 @@ func (m *migration) clients(s *server) (clients []connection, err error) {
 			rules, _ := s.do("acl", "getuser", user) // after an error the user counts
 			harmless[user] = slices.Contains(m.allowedUsers, user) || hasNoCommand(rules)
 		}
-		switch {
-		case c.isForFailover() && s == m.to:
-		case c.isForFailover():
-			m.warn("the source has replicas or Sentinels: turn automatic failover off, or a promoted replica will grant the same locks")
-		case !harmless[user] && (s.seat() == 0 || address.Port(c["laddr"]) == address.Port(self["laddr"])):
+		if !c.isForFailover() && !harmless[user] && (s.seat() == 0 || address.Port(c["laddr"]) == address.Port(self["laddr"])) {
 			clients = append(clients, c)
 		}
 	}

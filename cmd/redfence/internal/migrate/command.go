@@ -26,8 +26,9 @@ way. A lease may grow, and never shrinks. The source is only read. Native locks 
 refused, and the values of LOCK.TOKEN don't move.
 
 Close the source to its clients first, and open the target to them only after exit status 0:
-docs/moving.md has the steps. CLIENT PAUSE is not enough. The command refuses a source that has other
-connections or changes during the copy, and a target that has matching keys.
+docs/moving.md has the steps. CLIENT PAUSE is not enough. The command refuses a source that has
+replicas, Sentinels or other connections, or changes during the copy, and a target that has matching
+keys.
 
 All databases are copied, unless --from names one. Then --to may name another.`,
 		Example: `  redfence migrate --from 10.0.0.1:6379 --to 10.0.0.1:6381 --dry-run
@@ -62,6 +63,7 @@ All databases are copied, unless --from names one. Then --to may name another.`,
 	fs.StringArrayVar(&o.exclude, "exclude", nil, "leave out the keys that match this `pattern`; can be repeated")
 	fs.StringArrayVar(&o.allowedUsers, "allow-user", nil, "accept connections and sessions of this `user`, which must not touch the copied keys; can be repeated")
 	fs.BoolVar(&o.dryRun, "dry-run", false, "write nothing, and name the keys, users and commands that would fail on the target; run it while the source is in use")
+	fs.BoolVar(&o.failoverOff, "failover-off", false, "accept a source with replicas or Sentinels: you have made sure that no replica can be promoted")
 	fs.BoolVar(&o.replace, "replace", false, "first delete all matching keys of the target, as after an interrupted copy")
 	fs.BoolVar(&o.discardWrites, "discard-writes", false, "let --replace also delete keys that clients have written to the target: their locks are lost, and counters go back")
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")

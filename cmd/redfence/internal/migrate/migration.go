@@ -19,6 +19,7 @@ type options struct {
 	selection
 	allowedUsers                   []string
 	dryRun, replace, discardWrites bool
+	failoverOff                    bool
 }
 
 // migration is one run of the command.
@@ -63,7 +64,8 @@ func (m *migration) run() error {
 
 func (m *migration) check() error {
 	steps := []func() error{
-		m.checkSourceClients, m.checkTargetClients, m.checkSource, m.checkLocks, m.checkSessions, m.report.refusal, m.checkTarget, m.checkMemory,
+		m.checkFailover, m.checkSourceClients, m.checkTargetClients,
+		m.checkSource, m.checkLocks, m.checkSessions, m.report.refusal, m.checkTarget, m.checkMemory,
 	}
 	if m.dryRun {
 		steps = slices.Concat([]func() error{m.checkCommands}, steps, []func() error{m.checkQuota, m.checkUsers})
@@ -103,7 +105,7 @@ func (m *migration) copy() error {
 	if err := m.pass("verifying the target", m.to, func(p page) error { return m.compareSurplus(p, began) }); err != nil {
 		return err
 	}
-	return m.checkSourceClients()
+	return cmp.Or(m.checkFailover(), m.checkSourceClients())
 }
 
 // copyAll copies the keys that the check has found. A scan can take far longer than that, if few keys match. The verification finds any

@@ -138,17 +138,43 @@ func TestReplicasAndSentinels(t *testing.T) {
 	t.Parallel()
 	from, to := startRedis(t, "--repl-diskless-sync-delay", "0"), startNode(t).Addr
 	host, port, _ := strings.Cut(from, ":")
-	startRedis(t, "--replicaof", host, port)
+	send(t, from, "set lock a")
 	startRedis(t, testenv.WriteFile(t, t.TempDir(), "sentinel.conf", "sentinel monitor m "+host+" "+port+" 2\n"), "--sentinel")
-	for _, sign := range []string{"flags=S", "-cmd ", "-pubsub "} {
-		for began, tick := time.Now(), time.Tick(10*time.Millisecond); !strings.Contains(send(t, from, "client list").(string), sign); <-tick {
+	awaitConnections(t, from, "-cmd ", "-pubsub ")
+	invocation{from: from, to: to, flags: "--dry-run"}.fails(t, "SENTINEL REMOVE", "--failover-off", "!Would copy")
+	startRedis(t, "--replicaof", host, port)
+	awaitConnections(t, from, "flags=S")
+	invocation{from: from, to: to}.fails(t, "replicas or Sentinels", "Nothing was written")
+	expectReply(t, to, "dbsize", "0")
+	hello := map[string]func(func()){"copying": func(func()) { send(t, from, "publish __sentinel__:hello x") }}
+	invocation{from: from, to: to, flags: "--failover-off", before: hello}.succeeds(t, "Copied 1 key", "!warning")
+	invocation{from: to, to: from, flags: "--replace"}.succeeds(t, "Copied 1 key") // the target may have them
+}
+
+// TestReplicaWithoutClientList has a source that denies CLIENT, as a managed Redis may. Its replica attaches during the first copy.
+func TestReplicaWithoutClientList(t *testing.T) {
+	t.Parallel()
+	master, to := startRedis(t), startNode(t).Addr
+	send(t, master, "set lock a", "acl setuser mover on >p ~* +@all -client")
+	from := "redis://mover:p@" + master
+	attach := map[string]func(func()){"copying": func(func()) {
+		send(t, startRedis(t), "replicaof "+strings.Replace(master, ":", " ", 1))
+		awaitConnections(t, master, "flags=S")
+	}}
+	invocation{from: from, to: to, before: attach}.fails(t, "replicas or Sentinels", "incomplete")
+	invocation{from: from, to: to, flags: "--replace --dry-run"}.fails(t, "replicas or Sentinels")
+}
+
+// awaitConnections waits until a server's CLIENT LIST has each of the signs.
+func awaitConnections(t *testing.T, addr string, signs ...string) {
+	t.Helper()
+	for _, sign := range signs {
+		for began, tick := time.Now(), time.Tick(10*time.Millisecond); !strings.Contains(send(t, addr, "client list").(string), sign); <-tick {
 			if time.Since(began) > time.Minute {
 				t.Fatalf("no connection has %q", sign)
 			}
 		}
 	}
-	hello := map[string]func(func()){"copying": func(func()) { send(t, from, "publish __sentinel__:hello x") }}
-	invocation{from: from, to: to, before: hello}.succeeds(t, "turn automatic failover off")
 }
 
 func TestMemoryLimit(t *testing.T) {
