@@ -30,6 +30,18 @@ func CheckSnapshot(r io.Reader) error {
 	return s.Refound(&Refounding{Tokens: s.tokens + 1})
 }
 
+// SnapshotCluster returns the cluster id at the start of a snapshot, also of one with a newer feature level. It verifies no checksum, and
+// returns "" for bytes with another layout.
+func SnapshotCluster(r io.Reader) string {
+	sr, s := newSnapshotReader(r), New()
+	if sr.raw(len(snapshotMagic)) != snapshotMagic || sr.uint() != SnapshotVersion {
+		return ""
+	}
+	_, _ = sr.uint(), sr.uint() // feature level and script engine
+	s.readHead(sr)
+	return s.cluster.Cluster
+}
+
 // Salvage is Restore without the unreadable records, which it passes to skipped. It then calls replay, which may apply later entries. The
 // state differs from that of other replicas, so it is only fit for Refound.
 //

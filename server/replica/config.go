@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"net"
 	"strings"
@@ -69,6 +70,9 @@ type Config struct {
 	// SkipUnreadable makes RestoreBackup and Recover leave out and log the unreadable records of a snapshot: see fsm.Salvage. A node
 	// ignores it, since its state would diverge.
 	SkipUnreadable bool
+	// AwaitLeases is called by RestoreBackup and Recover after all checks, with the leases in the data. No node can start on the new
+	// cluster's data until it has returned. Nil means no wait.
+	AwaitLeases func(iter.Seq[fsm.Lease])
 	// Seats is the number of this node's seat ports. 0 means none, which fits any cluster.
 	Seats     uint8
 	Addresses Addresses

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/replica/storage"
 )
 
@@ -40,8 +41,14 @@ func testReleasedBackupsRestore(t *testing.T) {
 	}
 	for release, data := range backups {
 		cfg := testConfig(t, "n1", t.TempDir())
-		if _, err := RestoreBackupFrom(iotest.OneByteReader(bytes.NewReader(data)), release, cfg, 0); err != nil {
+		made, err := RestoreBackupFrom(iotest.OneByteReader(bytes.NewReader(data)), release, cfg, 0)
+		if err != nil {
 			t.Fatal(err)
+		}
+		// The padding stands for the records of a large backup, which are not read.
+		file := testenv.WriteFile(t, t.TempDir(), "backup", string(data)+strings.Repeat("x", 1<<20))
+		if got := BackupCluster(file); got != made.Former {
+			t.Errorf("%s: the cluster is %q, want %q", release, got, made.Former)
 		}
 		n := start(t, cfg)
 		ready(t, n)
