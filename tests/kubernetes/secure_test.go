@@ -151,7 +151,7 @@ func TestBackupAndRestore(t *testing.T) {
 	stillHeld := u.hold(client, "billing:door")
 	file := regexp.MustCompile(`/backup/\S+\.backup`).FindString(u.sh(u.manual("backup-now")))
 	u.hold(client, "billing:late")
-	u.sh("FILE=" + file + "\n" + u.manual("kind: Job"))
+	u.sh("FILE=" + file + "\n" + strings.Replace(u.manual("kind: Job"), "--node-id,", "--wait, 0s, --node-id,", 1))
 	client = u.connect(u.options(service, "billing"))
 	if stillHeld(client); client.Do(t.Context(), "LOCK.TOKEN", "billing:late").Err() != redis.Nil {
 		t.Error("the restored cluster has a lock that is newer than its backup")

@@ -86,7 +86,7 @@ var loginStates = []struct {
 			n.Kill()
 		}
 		l.node.Dir, l.node.Args = l.t.TempDir(), l.node.Args[2:] // without --cluster
-		l.run("restore", backup, "--data-dir", l.node.Dir, "--node-id", l.node.ID)
+		l.run("restore", backup, "--data-dir", l.node.Dir, "--node-id", l.node.ID, "--wait", "0s")
 		l.node.Start()
 		l.ops = l.operator(l.node)
 		return false

@@ -76,7 +76,7 @@ func replaceDiverged(t *testing.T, c *process.Cluster, bad *process.Node) {
 
 	reader := process.New(t, 1).Nodes[0]
 	reader.ID, reader.Dir, bad.Dir = bad.ID, bad.Dir, t.TempDir()
-	if out, err := exec.Command(process.Binary(t), "recover", "--data-dir", reader.Dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command(process.Binary(t), "recover", "--data-dir", reader.Dir, "--wait", "0s").CombinedOutput(); err != nil {
 		t.Fatalf("recover: %v: %s", err, out)
 	}
 	reader.Start()

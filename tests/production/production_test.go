@@ -131,7 +131,7 @@ func TestRecoveries(t *testing.T) {
 	c.n2.run(wipe)
 	c.n3.run(wipe)
 	loss := section(t, "recovery.md", "Quorum loss")
-	c.n1.run("systemctl stop redfence\n" + command(t, loss, `redfence recover .* --look`) + "\n" + command(t, loss, `redfence recover --data-dir \S+`))
+	c.n1.run("systemctl stop redfence\n" + command(t, loss, `redfence recover .* --look`) + "\n" + command(t, loss, `redfence recover --data-dir \S+`) + " --wait 0s")
 	c.n1.run("systemctl start redfence")
 	c.rejoin()
 
@@ -141,7 +141,7 @@ func TestRecoveries(t *testing.T) {
 		n.run(wipe)
 	}
 	restore := command(t, section(t, "recovery.md", "Restoring a backup"), `redfence restore .*`)
-	c.n1.run(strings.Replace(restore, "FILE", "*.backup", 1) + "\nsystemctl start redfence")
+	c.n1.run(strings.Replace(restore, "FILE", "*.backup", 1) + " --wait 0s\nsystemctl start redfence")
 	c.app.run("systemctl start redfence-proxy")
 	c.rejoin()
 }

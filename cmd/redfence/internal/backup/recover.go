@@ -13,13 +13,15 @@ import (
 )
 
 // joinHint ends the steps after a recovery or a restore. Empty nodes that don't know the new cluster would bootstrap another one.
-const joinHint = "give them --join with this node's raft address, unless their --cluster list names this node\n"
+const joinHint = "give them --join with this node's raft address, unless their --cluster list names this node\n" +
+	"then restart all proxies and Go clients, which refuse a cluster with another id\n"
 
 // NewRecover returns `redfence recover`.
 func NewRecover() *cobra.Command {
 	c := node.DefaultConfig()
 	var floor uint64
 	var look, skip, asJSON bool
+	var wait leaseWait
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Recover from quorum loss with one surviving node",
@@ -27,9 +29,10 @@ func NewRecover() *cobra.Command {
 majority of the nodes has permanently lost its data, or with --skip-unreadable if no node can read
 its snapshot.
 
-First stop all nodes and clients, and wait until the longest lease that a client may still rely on
-has expired. If several nodes survive, choose the one with the highest log index: --look shows it
-and writes nothing.
+First stop all nodes. If several survive, choose the one with the highest log index: --look shows it
+and writes nothing. Afterwards, restart all proxies and Go clients: they keep their cluster for life.
+
+` + waitHelp + `
 
 The new cluster has all data of that node, with unchanged leases and higher fencing tokens. Writes
 that the other nodes acknowledged without it are lost. The former data stays in a subdirectory until
@@ -45,7 +48,8 @@ As root, the command gives its files to the owner of the data directory.`,
 			run := func() (err error) {
 				progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + terminal.Safe(c.DataDir) })
 				defer progress.End()
-				r, err = replica.Recover(replica.Config{Dir: c.DataDir, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}, floor, look)
+				cfg := replica.Config{Dir: c.DataDir, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress), AwaitLeases: wait.after(progress)}
+				r, err = replica.Recover(cfg, floor, look)
 				return err
 			}
 			var err error
@@ -71,6 +75,7 @@ As root, the command gives its files to the owner of the data directory.`,
 	fs.BoolVar(&skip, "skip-unreadable", false, skipHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	settings.UseVariables(cmd)
+	wait.bind(cmd)
 	return cmd
 }
 

@@ -22,6 +22,7 @@ func NewRestore() *cobra.Command {
 	c := node.DefaultConfig()
 	var floor uint64
 	var skip, asJSON bool
+	var wait leaseWait
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Create a new single-node cluster from a backup",
@@ -32,9 +33,10 @@ names it.
 FILE may be a pipe, or - for standard input. After a quorum loss it may also be the data directory
 of a stopped node, which is only read.
 
-The backup lacks the locks that were acquired after it. First stop all clients, and wait until the
-longest lease that one of them may still rely on has expired. Restored leases have the time that
-they had left at the backup.
+First stop all nodes of the former cluster for good. Restored leases have the time that they had
+left at the backup. Afterwards, restart all proxies and Go clients: they keep their cluster for life.
+
+` + waitHelp + `
 
 Fencing tokens continue above all earlier ones, provided that this machine's clock is correct.
 Otherwise --token-floor must be above every token that a resource has seen.
@@ -51,6 +53,7 @@ As root, the command gives its files to the owner of the data directory.`,
 				progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "restoring " + terminal.Safe(args[0]) })
 				defer progress.End()
 				into := replica.Config{NodeID: c.NodeID, Dir: c.DataDir, LogStore: c.LogStore, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}
+				into.AwaitLeases = wait.after(progress)
 				r, err = restore(args[0], cmd.InOrStdin(), into, floor)
 				return err
 			})
@@ -73,6 +76,7 @@ As root, the command gives its files to the owner of the data directory.`,
 	fs.BoolVar(&skip, "skip-unreadable", false, skipHelp)
 	fs.BoolVar(&asJSON, "json", false, "print the result as JSON")
 	settings.UseVariables(cmd)
+	wait.bind(cmd)
 	return cmd
 }
 
