@@ -84,7 +84,7 @@ openShift: false # true leaves out the ids 65532, so that OpenShift assigns its 
 backup:
   claimName: "" # empty for no backups
   schedule: "0 * * * *"
-  keep: 48
+  keep: 48 # of the present cluster; backups from before a restore stay until you delete them
   user: "" # a user with +@cluster; empty for the default user, with auth.password
   password: {secretName: "", key: password}
   certificateSecretName: "" # for mTLS: a Secret with tls.crt and tls.key

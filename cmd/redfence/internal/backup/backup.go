@@ -36,9 +36,9 @@ status 0 shows that it is complete.
 The command reads every record as redfence restore would. If that fails, it exits with status 1,
 leaves FILE as it was, and keeps the new backup as FILE.rejected.
 
-With --keep, FILE is a directory. Each backup is named after its time in UTC, and the oldest ones
-are removed once it has passed that check. Of the rejected files, only the latest is kept. Give each
-cluster its own directory.
+With --keep, FILE is a directory. Each backup is named after its time in UTC, and the oldest ones of
+the same cluster are removed once it has passed that check. Of its rejected files, only the latest
+is kept. A restored or recovered cluster is a new one: the earlier backups stay until you delete them.
 
 redfence restore creates a new cluster from a backup.`,
 		Example: `  redfence backup redfence.backup
@@ -55,10 +55,12 @@ redfence restore creates a new cluster from a backup.`,
 				if keep < 1 || file == "-" {
 					return exit.Usagef("--keep requires a number of at least 1, and a directory as FILE")
 				}
-				var err error
-				if file, err = datedFile(file, time.Now()); err != nil {
+				dated, reservation, err := datedFile(file, time.Now())
+				if err != nil {
 					return err
 				}
+				defer os.Remove(reservation)
+				file = dated
 			}
 			var got progressWriter
 			progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "backup: " + terminal.Bytes(got.size.Load()) })
@@ -70,9 +72,9 @@ redfence restore creates a new cluster from a backup.`,
 			size, err := save(ctx, &o, file, &got, stderr)
 			progress.End()
 			if err == nil && keep > 0 {
-				err = prune(file, "", keep)
+				err = prune(file, "", keep, stderr)
 			} else if errors.Is(err, errRejected) && keep > 0 { // a job that retries would fill the volume
-				err = errors.Join(err, prune(file+rejectedSuffix, rejectedSuffix, 1))
+				err = errors.Join(err, prune(file+rejectedSuffix, rejectedSuffix, 1, stderr))
 			}
 			if err != nil {
 				return err
@@ -82,7 +84,7 @@ redfence restore creates a new cluster from a backup.`,
 	}
 	o.Bind(cmd)
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
-	cmd.Flags().IntVar(&keep, "keep", 0, "write a dated file into the directory FILE, and keep this many of them")
+	cmd.Flags().IntVar(&keep, "keep", 0, "write a dated file into the directory FILE, and keep this many of the cluster's backups")
 	return cmd
 }
 
