@@ -350,8 +350,8 @@ func TestHelloInTransaction(t *testing.T) {
 		p.want(line, "+QUEUED\r\n")
 	}
 	got := p.do("EXEC")
-	begin, end := "*7\r\n"+two+"$-1\r\n%8\r\n", "$-1\r\n"
-	if middle := three + "_\r\n*16\r\n"; !strings.HasPrefix(got, begin) || !strings.Contains(got, middle) || !strings.HasSuffix(got, end) {
+	begin, end := "*7\r\n"+two+"$-1\r\n%10\r\n", "$-1\r\n"
+	if middle := three + "_\r\n*20\r\n"; !strings.HasPrefix(got, begin) || !strings.Contains(got, middle) || !strings.HasSuffix(got, end) {
 		t.Errorf("EXEC: %q", got)
 	}
 	p.want("CONFIG GET databases", two)
