@@ -150,6 +150,7 @@ final class Lease {
 
     private void countFrom(long sent, long ttl) {
         safeUntil = sent + (long) (ttl * SAFE_PART);
-        renewAt = sent + ttl / 3;
+        // A task's lease can last hours, and only a renewal notices a break.
+        renewAt = sent + (owner.freeAt == Time.FOREVER ? ttl : Math.min(ttl, NamedLock.DEFAULT_TTL)) / 3;
     }
 }

@@ -16,7 +16,7 @@ public final class NamedLock {
     static final long DEFAULT_TTL = 30_000;
     private static final long MIN_TTL = 100;
     /** The server's limit. */
-    private static final long MAX_TTL = Duration.ofDays(10 * 365).toMillis();
+    static final long MAX_TTL = Duration.ofDays(10 * 365).toMillis();
     /** In characters. A huge command would delay the renewals behind it. */
     private static final int MAX_TEXT = 65_536;
     private static final int MAX_NAMES_TEXT = 1 << 20;

@@ -10,7 +10,7 @@ import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
 
-/** A LockProvider for ShedLock that renews a short lease until lockAtMostFor. No other class needs ShedLock. */
+/** A LockProvider for ShedLock whose locks last until lockAtMostFor. No other class needs ShedLock. */
 public final class RedfenceLockProvider implements ExtensibleLockProvider {
     /** A shorter lockAtLeastFor doesn't limit the time of the acquire, or a new JVM would skip its first run. */
     private static final long AT_LEAST_MIN = 3_000;
@@ -19,12 +19,12 @@ public final class RedfenceLockProvider implements ExtensibleLockProvider {
     /** Its name is the prefix. */
     private final NamedLock model;
 
-    /** Uses a lease of 30 s, and the default keys of ShedLock's RedisLockProvider, so that the two exclude each other. */
+    /** Uses lockAtMostFor as the lease, and the default keys of ShedLock's RedisLockProvider, so that the two exclude each other. */
     public RedfenceLockProvider(Locks locks) {
-        this(locks, "job-lock:default:", Duration.ofMillis(NamedLock.DEFAULT_TTL));
+        this(locks, "job-lock:default:", Duration.ofMillis(NamedLock.MAX_TTL));
     }
 
-    /** Puts prefix before each name. A crashed instance's lock is free after ttl, but not before lockAtLeastFor. */
+    /** Puts prefix before each name. An instance that crashes or pauses loses its lock after ttl, but not before lockAtLeastFor. */
     public RedfenceLockProvider(Locks locks, String prefix, Duration ttl) {
         model = locks.mutex(prefix).withTtl(ttl);
         locks.driver.warmUp();
@@ -65,7 +65,8 @@ public final class RedfenceLockProvider implements ExtensibleLockProvider {
         // KeepAliveLockProvider extends from another thread, and stops for good after a failure. The renewal applies the times later.
         boolean background = lease.owner.task != null && lease.owner.task != Thread.currentThread();
         var confirmed = lease.holdFor(atLeast, atMost);
-        long deadline = Time.now() + (background ? Time.CLEANUP_TIMEOUT : Math.max(lease.left(), Request.FAILOVER_TIMEOUT));
+        long patience = Math.max(Math.min(lease.left(), NamedLock.DEFAULT_TTL), Request.FAILOVER_TIMEOUT);
+        long deadline = Time.now() + (background ? Time.CLEANUP_TIMEOUT : patience);
         return Time.uninterruptibly(() -> Time.await(confirmed, deadline)) && confirmed.join() || background && lease.renews();
     }
 

@@ -87,11 +87,27 @@ class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
     }
 
     @Test
+    void crashOrPauseKeepsTheLockUntilAtMost() {
+        try (var crashing = new Locks(Support.Node.CLIENT)) {
+            new RedfenceLockProvider(crashing).lock(lockConfig(LOCK_NAME1, LONG, Duration.ZERO)).orElseThrow();
+        }
+        assertEquals(LONG.toMillis(), pttl(LOCK_NAME1), 60_000);
+    }
+
+    @Test
+    void longTaskNoticesABreak() {
+        SimpleLock lock = provider.lock(lockConfig(LOCK_NAME1, Duration.ofHours(1), Duration.ZERO)).orElseThrow();
+        Support.call("LOCK.BREAK", "job-lock:default:" + LOCK_NAME1);
+        until(() -> !RedfenceLockProvider.currentGrant().isHeld());
+        lock.unlock();
+    }
+
+    @Test
     void leaseFollowsAtMost() {
         SimpleLock lock = provider.lock(lockConfig(LOCK_NAME1, Duration.ofSeconds(5), Duration.ZERO)).orElseThrow();
         assertTrue(pttl(LOCK_NAME1) <= 6000);
         lock = lock.extend(LONG, Duration.ZERO).orElseThrow();
-        assertTrue(pttl(LOCK_NAME1) > 6000);
+        assertEquals(LONG.toMillis(), pttl(LOCK_NAME1), 60_000);
         lock.extend(Duration.ofSeconds(5), Duration.ZERO).orElseThrow();
         assertTrue(pttl(LOCK_NAME1) <= 6000);
     }
