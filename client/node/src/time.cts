@@ -1,14 +1,35 @@
-// Timers on the monotonic clock, and signals. All times are in milliseconds.
+// The clock, timers and signals. All times are in milliseconds.
 
-/** The longest delay that setTimeout supports. */
-export const DELAY_MAX = 2 ** 31 - 1;
+/** Timers stop while the host is suspended, so none runs longer than this without reading the clock. */
+export const DELAY_MAX = 1_000;
+/** A smaller change of the wall clock's lead is ignored until it has added up. */
+const JUMP_MIN = 20;
 export const RETRY_PAUSE = 100;
 /** For a connection or a reply, unless the client allows more. It outlasts a name server's timeout of 5 s. */
 export const TIMEOUT = 7_000;
 /** The failover delay is the silence after which another connection is tried: a part of the TTL or of the caller's time, within bounds. */
 export const [FAILOVER_DELAY_PART, FAILOVER_DELAY_MIN, FAILOVER_DELAY_MAX] = [0.1, 200, 1_000];
 
-export const now = (): number => performance.now();
+// An ESM bundle has no require, and Node 21 to 22.2 lack getBuiltinModule.
+const os = process.getBuiltinModule?.("node:os");
+const uptime = (): number => (os ? os.uptime() * 1000 : Date.now());
+const uptimeAtOrigin = uptime() - performance.now();
+let wallLead = Date.now() - performance.now();
+let suspended = 0;
+
+/**
+ * Adds the host's suspends to performance.now, which can stop during them. The uptime counts them and ignores steps of the wall clock.
+ * It is slow to read, so that happens only when the wall clock has jumped.
+ */
+export function now(): number {
+  const awake = performance.now();
+  const lead = Date.now() - awake;
+  if (Math.abs(lead - wallLead) > JUMP_MIN) {
+    suspended = Math.max(suspended, uptime() - uptimeAtOrigin - awake);
+    wallLead = lead;
+  }
+  return awake + suspended;
+}
 
 /** Returns the argument of WAIT for a deadline: at least 1 ms, and at most a year. */
 export const waitTime = (deadline: number): number => Math.ceil(Math.min(Math.max(deadline - now(), 1), 365 * 86_400_000));

@@ -13,12 +13,12 @@ import threading
 from collections import OrderedDict, deque
 from collections.abc import Generator
 from enum import IntEnum
-from time import monotonic
 from typing import Any, TypeVar
 
 from redis import exceptions
 
 from ._borrowed import Borrowed
+from ._clock import CLOCK_CHECK, monotonic
 from ._driver import DELAY_MAX, DELAY_MIN, Command, Connection, Driver, endpoint, text
 from ._errors import busy, transient
 from ._fallback import Fallback
@@ -192,7 +192,7 @@ class Dispatcher:
 
     async def _sleep(self) -> bool:
         now, connection = monotonic(), self.nodes.connection
-        until = now + IDLE_MAX if self._busy() else self._active + self._linger if connection else now
+        until = now + CLOCK_CHECK if self._busy() else self._active + self._linger if connection else now
         if until <= now:
             return False
         seconds = max(min(until, await self.fallback.close_idle(), self._timers[0][0] if self._timers else until) - now, 0)

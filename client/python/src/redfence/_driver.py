@@ -9,9 +9,10 @@ from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
 from copy import copy
 from dataclasses import dataclass, field
-from time import monotonic
 from typing import Any, NamedTuple, Protocol
 from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
+
+from ._clock import monotonic
 
 Command = tuple[bytes | str | int, ...]
 Address = tuple[str, int]

@@ -10,10 +10,10 @@ import math
 from collections import OrderedDict, deque
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from time import monotonic
 from typing import Any
 
 from ._borrowed import Borrowed
+from ._clock import monotonic
 from ._driver import Command, Connection, Driver
 from ._nodes import Nodes
 

@@ -3,8 +3,8 @@
 import math
 import threading
 from collections.abc import Callable
-from time import monotonic
 
+from ._clock import monotonic
 from ._errors import HeldTooLong, LockLost
 
 # The part of the TTL that a holder relies on. A tenth allows for a clock that NTP slows down, and the rest is its time to stop.

@@ -9,9 +9,9 @@ import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import CancelledError
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from time import monotonic
 from typing import Any, TypeVar
 
+from ._clock import monotonic
 from ._driver import POLL, Driver
 from ._errors import LockError, LockLost, Unavailable
 from ._grant import RELEASED, TAKEN, Grant, Lease, lost

@@ -5,13 +5,13 @@ import re
 import socket
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from time import monotonic
 from typing import Any
 
 from redis.exceptions import NoPermissionError, ResponseError
 from redis.sentinel import MasterNotFoundError
 
 from ._borrowed import Borrowed
+from ._clock import monotonic
 from ._driver import POLL, Address, Command, Connection, Driver, countdown, endpoint, settings, text
 from ._errors import LockError, refused, transient
 from ._identity import Identity, credentials

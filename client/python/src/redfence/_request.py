@@ -5,11 +5,11 @@ import math
 import secrets
 from collections import OrderedDict
 from concurrent.futures import CancelledError
-from time import monotonic
 from typing import Any
 
 from redis.exceptions import NoPermissionError
 
+from ._clock import monotonic
 from ._dispatcher import RETRY_PAUSE, Dispatcher, Job, Priority, Steps
 from ._driver import Command, Driver, text
 from ._errors import LockHeld, transient

@@ -16,6 +16,7 @@ from redis.backoff import NoBackoff
 from redis.cluster import ClusterNode, RedisCluster
 from redis.retry import Retry
 
+from ._clock import CLOCK_CHECK
 from ._driver import POLL, SINGLE_CONNECTION, Address, Command, Connection, Driver, wrong_client
 from ._errors import LockError
 from ._grant import RELEASED, Grant, Lease
@@ -130,7 +131,7 @@ class Locks(BaseLocks[Lock]):
 
 def _watch(lease: Lease, on_lost: Callable[[], object]) -> None:
     while left := lease.left():
-        lease.ended.wait(left)
+        lease.ended.wait(min(left, CLOCK_CHECK))
     if lease.reason != RELEASED:
         on_lost()
 

@@ -10,7 +10,6 @@ import sys
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import asynccontextmanager, suppress
-from time import monotonic
 from types import TracebackType
 from typing import Any, TypeVar, cast
 from weakref import WeakKeyDictionary, finalize, ref
@@ -21,6 +20,7 @@ from redis.asyncio.cluster import ClusterNode
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
+from ._clock import CLOCK_CHECK, monotonic
 from ._driver import POLL, SINGLE_CONNECTION, TIMEOUT, Address, Command, Connection, Driver, countdown, wrong_client
 from ._grant import Grant
 from ._hold import BaseHold, completed, locked, uncovered
@@ -51,13 +51,19 @@ class Hold(BaseHold):
             if lease.on_change and not self._scope.expired():
                 self._scope.reschedule(loop.time() + lease.left())
 
+        def check_clock() -> None:
+            self._clock_check = loop.call_later(CLOCK_CHECK, check_clock)
+            reschedule()
+
         await self._scope.__aenter__()
+        check_clock()
         lease.on_change = lambda: loop.is_closed() or loop.call_soon_threadsafe(reschedule)  # any thread may read Grant.held
         return self.grant
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
         assert self._lease
         self._lease.on_change = None
+        self._clock_check.cancel()
         try:
             await self._scope.__aexit__(kind, error, traceback)
         except TimeoutError:  # the loss has cancelled the block

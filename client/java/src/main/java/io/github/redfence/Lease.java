@@ -130,7 +130,8 @@ final class Lease {
                 .whenCompleteAsync((held, error) -> renewed(now, ttl, times, held), task -> driver.after(0, task));
         }
         timer.cancel(false);
-        timer = driver.after(Math.min(ended.isDone() ? limit - now : left(), renewAt - now), this::advance);
+        long next = Math.min(ended.isDone() ? limit - now : left(), renewAt - now);
+        timer = driver.after(Math.min(next, Time.CLOCK_CHECK), this::advance);
     }
 
     /** Takes the reply to a renewal, which is null after an error. */

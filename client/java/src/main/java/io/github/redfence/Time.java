@@ -7,19 +7,21 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** The monotonic clock. Every long of this package that is a time is in milliseconds. */
+/** The clock and waits. Every long of this package that is a time is in milliseconds. */
 final class Time {
     static final long FOREVER = Duration.ofDays(100 * 365).toMillis();
     static final long RETRY_PAUSE = 100;
     /** How long a caller waits at least for a release or a close. */
     static final long CLEANUP_TIMEOUT = 3_000;
+    /** Timers stop while the host is suspended, so that of a lease reads the clock this often. */
+    static final long CLOCK_CHECK = 1_000;
     private static final long WAIT_MAX = Duration.ofDays(365).toMillis();
-    private static final long ORIGIN = System.nanoTime();
+    private static final Clock CLOCK = new Clock(System::currentTimeMillis, "/proc/uptime");
 
     private Time() { }
 
     static long now() {
-        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - ORIGIN);
+        return CLOCK.now();
     }
 
     /** Rounds a duration up, to between 0 and FOREVER. */
