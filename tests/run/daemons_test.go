@@ -3,25 +3,32 @@
 package run
 
 import (
+	"fmt"
 	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/redfence/redfence/internal/testenv"
 )
 
-// TestIncludedDaemonKeepsTheLock checks that the lock is held from the command's exit until that of the daemon that it left.
-func TestIncludedDaemonKeepsTheLock(t *testing.T) {
+// TestDaemonKeepsTheLock checks that the lock is held from the command's exit until that of the daemon that it left, after a failure or
+// with --include-daemons.
+func TestDaemonKeepsTheLock(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	c := newCases(t, 4)
 	defer c.wait()
-	const run = `exec redfence run $LOCK --include-daemons -- `
+	const run = `exec redfence run $LOCK `
 	expect := func(sh *shell, end func(*shell), status string) {
+		daemon := sh.pid("daemon")
 		sh.until("run waits or releases", func() bool { return strings.Contains(sh.read("stderr"), "the lock is held until") || !sh.held() })
 		if !sh.held() {
 			sh.t.Fatal("the lock was released while the daemon runs")
+		}
+		if name := fmt.Sprintf(`%d ("probe")`, daemon); !strings.Contains(sh.read("stderr"), name) {
+			sh.t.Errorf("run did not name the daemon %s", name)
 		}
 		end(sh)
 		sh.wantStatus(status)
@@ -38,19 +45,51 @@ func TestIncludedDaemonKeepsTheLock(t *testing.T) {
 		"Ctrl-C": func(sh *shell) { sh.signalGroup(syscall.SIGINT) },
 	} {
 		c.run(name, func(t *testing.T, _ func()) {
-			sh := r.newScene(t).newShell(run + `sh -c 'setsid -f probe daemon; exit 3'`).start()
-			sh.pid("daemon")
+			sh := r.newScene(t).newShell(run + `-- sh -c 'setsid -f probe daemon; exit 3'`).start()
 			expect(sh, end, "exit 3")
 		})
 	}
+	c.run("included after status 0", func(t *testing.T, _ func()) {
+		expect(r.newScene(t).newShell(run+`--include-daemons -- setsid -f probe daemon`).start(), exit, "exit 0")
+	})
+	c.run("command killed", func(t *testing.T, _ func()) {
+		sh := r.newScene(t).newShell(run + `-- sh -c 'setsid -f probe daemon; exec writer a'`).start()
+		(&holder{shell: sh}).awaitWrites(time.Second) // run has recognized the daemon by then
+		check(t, syscall.Kill(sh.pid("a"), syscall.SIGKILL))
+		expect(sh, exit, "exit 137")
+	})
 	c.run("timeout around su", func(t *testing.T, _ func()) {
 		needRoot(t)
 		testenv.Program(t, "su")
-		sh := r.newScene(t).newShell(run + `timeout 1h su -s /bin/sh nobody -c "$BIN/probe daemon; :"`).start()
+		sh := r.newScene(t).newShell(run + `-- timeout 1h su -s /bin/sh nobody -c "$BIN/probe daemon; :"`).start()
 		sh.pid("daemon")
 		check(t, syscall.Kill(sh.named("timeout"), syscall.SIGALRM)) // its time is over
 		expect(sh, exit, "exit 124")
 	})
+}
+
+// TestDaemonAfterTerm checks that the status of a command that gets TERM decides about its daemon.
+func TestDaemonAfterTerm(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	terminate := func(rest string) (*holder, int) {
+		h := r.newScene(t).hold(end{flags: lasting, obeysTerm: true}, "", `sh -c 'setsid -f probe daemon TERM once; `+rest+`'`)
+		daemon := h.pid("daemon")
+		h.awaitWrites(time.Second) // run has recognized the daemon by then
+		h.signal(syscall.SIGTERM)
+		return h, daemon
+	}
+
+	h, daemon := terminate("exec writer a")
+	h.wantStatus("exit 0")
+	h.onlyRemain(daemon)
+
+	h, daemon = terminate("writer a; :")
+	h.wantStatus("exit 143")
+	h.onlyRemain()
+	if want := fmt.Sprintf(`its daemons belong to the job: %d ("probe")`, daemon); !strings.Contains(h.read("stderr"), want) {
+		t.Errorf("stderr lacks %q", want)
+	}
 }
 
 // TestIncludeDaemonsNeedsProc runs in a PID namespace without its own /proc, where descendants can't be listed.

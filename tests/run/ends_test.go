@@ -43,9 +43,8 @@ type end struct {
 	name        string
 	flags       string
 	cause       func(*holder)
-	status      string // of run
-	obeysTerm   bool   // otherwise the writers ignore TERM
-	killsDaemon bool
+	status      string        // of run
+	obeysTerm   bool          // otherwise the writers ignore TERM
 	closeStderr bool          // stderr is a pipe without a reader
 	overlap     time.Duration // how long the job may write beside the next holder
 }
@@ -63,7 +62,7 @@ var ends = []end{
 	{name: "STOP", flags: expiring, cause: func(h *holder) { h.signal(syscall.SIGSTOP) }, status: "exit 1"},
 	{name: "KILL", flags: expiring, cause: func(h *holder) { h.signal(syscall.SIGKILL) }, status: "killed by KILL"},
 	{name: "KILL of the group", flags: expiring, cause: func(h *holder) { h.signalGroup(syscall.SIGKILL) }, status: "killed by KILL"},
-	{name: "KILL of the watchdog", flags: lasting, cause: (*holder).killWatchdog, status: "exit 1", killsDaemon: true},
+	{name: "KILL of the watchdog", flags: lasting, cause: (*holder).killWatchdog, status: "exit 1"},
 	// The manual allows a second. The second one is for a loaded machine.
 	{name: "break", flags: lasting, cause: func(h *holder) { h.do("LOCK.BREAK") }, status: "exit 1", overlap: 2 * time.Second},
 	// The status is the command's, and differs between the jobs.
@@ -89,30 +88,26 @@ func TestNoJobOutlivesItsLock(t *testing.T) {
 				h.endAndCheck(e)
 			})
 		}
-		c.run(e.name+"/daemon included", func(t *testing.T, started func()) {
-			e := e
-			e.flags += " --include-daemons"
-			h := r.newScene(t).hold(e, "", `sh -c 'setsid -f writer a; exec writer b'`)
+		c.run(e.name+"/daemon", func(t *testing.T, started func()) {
+			h := r.newScene(t).hold(e, "", `sh -c 'setsid -f writer a; writer b; :'`)
 			h.pid("a")
 			h.pid("b")
 			started()
-			h.awaitWrites(time.Second) // without the flag, run has recognized the daemon by then
+			h.awaitWrites(time.Second) // run needs half of it to recognize a daemon
 			h.endAndCheck(e)
 		})
-		if e.killsDaemon {
-			continue
-		}
-		c.run(e.name+"/daemon survives", func(t *testing.T, started func()) {
-			h := r.newScene(t).hold(e, "", `sh -c 'setsid -f probe daemon HUP INT TERM; exec writer a'`)
-			daemon := h.pid("daemon")
-			started()
-			h.awaitWrites(time.Second) // run needs half of it to recognize a daemon
-			h.endAndCheck(e, daemon)
-			if seen := h.read("seen"); seen != "" {
-				t.Errorf("the daemon was signalled: %s", seen)
-			}
-		})
 	}
+	c.run("lease lost/daemon after status 0", func(t *testing.T, started func()) {
+		e := ends[0]
+		h := r.newScene(t).hold(e, "", `sh -c 'setsid -f probe daemon HUP INT TERM; writer a &'`)
+		daemon := h.pid("daemon")
+		started()
+		h.awaitWrites(time.Second)
+		h.endAndCheck(e, daemon)
+		if seen := h.read("seen"); seen != "" {
+			t.Errorf("the daemon was signalled: %s", seen)
+		}
+	})
 }
 
 // holder is a redfence run that reaches the node through a relay.

@@ -72,7 +72,8 @@ has the fencing token, and REDFENCE_LOCK the name of the lock. Signals are forwa
 If the lock is lost, these processes get SIGTERM, and SIGKILL before another client can acquire the
 lock; the exit status is then 1.
 
-Daemons, which are orphans in their own session, are exempt unless --include-daemons is given.`,
+Daemons, which are orphans in their own session, are exempt if the command exits with status 0.
+If it fails or is killed, they count like its other processes, and are named on standard error.`,
 		Example: `  redfence run nightly-report -- ./report.sh
   redfence run migrate --wait 0s --addr redis://locks.internal -- ./migrate`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -97,7 +98,7 @@ Daemons, which are orphans in their own session, are exempt unless --include-dae
 	f.DurationVar(&o.atLeast, "at-least", 0, "keep the lock for at least this time after the start, even if the command exits earlier")
 	f.DurationVar(&o.atMost, "at-most", 0, "terminate the command and stop renewing the lock this long after it was acquired (default: no limit)")
 	f.DurationVar(&o.grace, "grace", 0, "time between TERM and KILL when the lock is lost or --at-most has passed (default a sixth of the lease, at most 5s)")
-	f.BoolVar(&o.includeDaemons, "include-daemons", false, "wait for and signal every descendant of the command, daemons too (Linux only)")
+	f.BoolVar(&o.includeDaemons, "include-daemons", false, "wait for and signal daemons even if the command exits with status 0 (Linux only)")
 	f.StringVar(&o.note, "note", "", "note that LOCK.INFO shows")
 	f.StringVar(&o.askSignal, "on-ask", "", "signal for the command, such as TERM, when another client asks for the lock by LOCK.ASK")
 	f.IntVarP(&o.conflict, "conflict-exit-code", "E", exit.Failed, "exit status if another client holds the lock, also after --wait; with 0 there is no message either")

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -42,6 +43,15 @@ func (d *sender) kill(pid int, s syscall.Signal) {
 
 // permitted reports whether no signal to a process was refused.
 func (d *sender) permitted(pid int) bool { return !d.denied[pid] }
+
+// describeAll returns the PIDs and names of processes for a message.
+func describeAll(processes []int) string {
+	var all []string
+	for _, pid := range processes {
+		all = append(all, fmt.Sprintf("%d%s", pid, describe(pid)))
+	}
+	return strings.Join(all, ", ")
+}
 
 func (d *sender) print(format string, args ...any) {
 	d.writing.Go(func() { _, _ = fmt.Fprintf(d.stderr, "redfence: "+format+"\n", args...) })

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tree decides which descendants of this process belong to the job: all except daemons.
+// tree decides which descendants of this process belong to the job: all except daemons, until adoptDaemons is called.
 //
 // A daemon is an orphan in a session in which no process of the job is left. The child of su(1) looks the same once su has been
 // terminated. So the tree records the job's sessions before a signal is sent, and none of these becomes a daemon's. A signal from
@@ -133,6 +133,16 @@ func (t *tree) detached() []int {
 			attached[sessionOf(pid)] = true
 		}
 	}
+}
+
+// adoptDaemons makes all daemons part of the job, later ones too, and returns the roots that it has added.
+func (t *tree) adoptDaemons() []int {
+	t.detectDaemons(0)
+	before := t.roots()
+	t.includeDaemons = true
+	clear(t.provisional)
+	clear(t.daemons)
+	return slices.DeleteFunc(t.roots(), func(pid int) bool { return slices.Contains(before, pid) })
 }
 
 // keepAll records that no process that is now in the job is a daemon.

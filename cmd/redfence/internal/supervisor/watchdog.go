@@ -172,17 +172,27 @@ func (w *watchdog) reap() {
 func (w *watchdog) commandExited(status syscall.WaitStatus) {
 	w.job.command, w.status, w.exited = 0, statusOf(status), now()
 	w.notice = w.exited + noticeAfter
-	switch {
-	case w.lastSignal != 0 && w.status == SignalStatus(w.lastSignal):
-		w.lastUntil = forever // the job's sessions were recorded with that signal
-	case status.Signaled():
-		w.job.keepOrphans()
+	if w.lastSignal != 0 && w.status == SignalStatus(w.lastSignal) {
+		w.lastUntil = forever
+	}
+	if w.status != 0 {
+		w.commandFailed()
+	}
+}
+
+// commandFailed adds the daemons to the job. The worker of a command that has crashed or is killed looks like a daemon.
+func (w *watchdog) commandFailed() {
+	if daemons := w.job.adoptDaemons(); len(daemons) > 0 {
+		w.sender.print("the command did not succeed, so its daemons belong to the job: %s", describeAll(daemons))
 	}
 }
 
 // step does what is due. It reports whether the lease is over and all that is left are processes that can't be killed.
 func (w *watchdog) step() (survivors bool) {
 	if !w.lost && now() >= w.deadlines.Term {
+		if w.job.command != 0 {
+			w.commandFailed()
+		}
 		if now()-w.killed > signalSpread { // otherwise KILL for the process group may have made the new orphans
 			w.job.detectDaemons(0)
 		}
@@ -205,7 +215,8 @@ func (w *watchdog) step() (survivors bool) {
 	}
 	if now() >= w.notice && !w.lost && len(w.job.roots()) > 0 {
 		w.notice = forever
-		w.sender.print("the command has exited; the lock is held until the processes that it left running have exited, too (Ctrl-C stops them)")
+		w.sender.print("the command has exited; the lock is held until the processes that it left running have exited, too (Ctrl-C stops them): %s",
+			describeAll(w.job.roots()))
 	}
 	return false
 }
