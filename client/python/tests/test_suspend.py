@@ -12,22 +12,19 @@ import redfence.asyncio
 from redfence import LockLost, Locks
 
 
-@pytest.fixture
-def suspend(monkeypatch):
-    def advance(seconds):
-        read = time.clock_gettime
-        monkeypatch.setattr(time, "clock_gettime", lambda clock: read(clock) + seconds * (clock == time.CLOCK_BOOTTIME))
-
-    return advance
+def suspend(seconds):
+    """Advance the clock for good: a background thread may outlive its test, and must not see the clock go back."""
+    read = time.clock_gettime
+    time.clock_gettime = lambda clock: read(clock) + seconds * (clock == time.CLOCK_BOOTTIME)
 
 
-def test_check_fails_at_once(server, name, suspend):
+def test_check_fails_at_once(server, name):
     with pytest.raises(LockLost, match="not renewed"), Locks(server).mutex(name, ttl=600) as grant:
         suspend(600)
         grant.check()
 
 
-def test_on_lost_is_called(server, name, suspend):
+def test_on_lost_is_called(server, name):
     told = threading.Event()
     with pytest.raises(LockLost), Locks(server).mutex(name, ttl=600).hold(on_lost=told.set):
         suspend(600)
@@ -35,7 +32,7 @@ def test_on_lost_is_called(server, name, suspend):
     assert told.is_set()
 
 
-def test_a_task_is_cancelled(address, name, suspend):
+def test_a_task_is_cancelled(address, name):
     async def main():
         async with asyncio.timeout(30), redfence.asyncio.Locks(redis.asyncio.Redis(**address)).mutex(name, ttl=600):
             suspend(600)
@@ -45,7 +42,7 @@ def test_a_task_is_cancelled(address, name, suspend):
         asyncio.run(main())
 
 
-def test_a_shorter_suspend_is_followed_by_a_renewal(server, name, suspend):
+def test_a_shorter_suspend_is_followed_by_a_renewal(server, name):
     with Locks(server).mutex(name, ttl=600) as grant:
         server.pexpire(name, 300_000)
         suspend(300)
