@@ -127,6 +127,7 @@ func (c *Config) replicaConfig(advertised Addrs, raftTLS *secure.Identity) repli
 	r := replica.Config{
 		NodeID: c.NodeID, Dir: c.DataDir, RaftListen: c.RaftListen, RaftAdvertise: c.raftAddress(), Cluster: c.Cluster, Join: c.Join, TokenFloor: c.TokenFloor,
 		TLS: raftTLS, TLSOptional: c.RaftTLSOptional, Secrets: c.ClusterSecrets, SecretOptional: c.ClusterSecretOptional,
+		HasLogins: c.Password != "" || c.ACLFile != "" || c.TLS.CA != "", Insecure: c.Insecure,
 		Seats: uint8(len(c.Seats)), Version: c.Version,
 		Addresses: replica.Addresses{Client: cmp.Or(advertised.Shared...), Seats: advertised.Seats, HTTP: cmp.Or(advertised.HTTP...)},
 		LogStore:  c.LogStore, EntriesInFlight: c.EntriesInFlight, SnapshotBytes: c.SnapshotBytes, MemoryMax: uint64(c.MaxMemory), ReplyMemory: c.ReplyMemory,

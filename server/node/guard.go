@@ -11,8 +11,7 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
-// guard returns an error if other machines can use a port without credentials, unless --insecure allows it. A node whose data
-// is of an earlier version only logs it: it ran with these settings before.
+// guard returns an error if other machines can use a port without credentials, unless --insecure allows it.
 func (c *Config) guard() (err error) {
 	var users []string
 	if c.ACLFile != "" {
@@ -21,7 +20,7 @@ func (c *Config) guard() (err error) {
 		}
 	}
 	open := c.unguarded(users)
-	if len(open) > 0 && !c.Insecure && replica.IsGuarded(c.DataDir) {
+	if len(open) > 0 && !c.Insecure {
 		return fmt.Errorf("%s. Or listen on 127.0.0.1; or give --insecure if only trusted hosts can reach the node", strings.Join(open, ". "))
 	}
 	for _, why := range open {

@@ -53,9 +53,8 @@ func TestUnguardedPorts(t *testing.T) {
 	}
 }
 
-// TestOlderDataStartsUnguarded: data of an earlier version starts with the settings that it had, and the log warns. A node
-// without data is refused, and so is one that began under the rule.
-func TestOlderDataStartsUnguarded(t *testing.T) {
+// TestOpenPortNeedsInsecure: a node is refused whatever version has created its data, and warns with --insecure.
+func TestOpenPortNeedsInsecure(t *testing.T) {
 	dirs := map[string]string{"none": t.TempDir(), "older": t.TempDir(), "new": t.TempDir()}
 	for name, create := range map[string]func(storage.Disk) error{
 		"older": func(d storage.Disk) error { return peers.CreateSelf(d, peers.Identity{Node: "n1", LogStore: "wal"}) },
@@ -79,7 +78,7 @@ func TestOlderDataStartsUnguarded(t *testing.T) {
 			c := DefaultConfig()
 			c.Listen, c.DataDir, c.Insecure, c.Log = []string{"192.0.2.1:1"}, dir, insecure, slog.New(slog.NewTextHandler(&log, nil))
 			_, err := New(c)
-			if refused := name != "older" && !insecure; refused != (err != nil) {
+			if refused := !insecure; refused != (err != nil) {
 				t.Errorf("data: %s, --insecure %t: got %v", name, insecure, err)
 			} else if !refused && !strings.Contains(log.String(), "no password for clients") {
 				t.Errorf("data: %s, --insecure %t: there is no warning: %s", name, insecure, &log)

@@ -60,6 +60,9 @@ type Config struct {
 	// prove nothing. With SecretOptional, nodes without a secret are accepted, so that a running cluster can change over.
 	Secrets        []string
 	SecretOptional bool
+	// HasLogins says that the node's settings have a password, an ACL file or a CA for clients. Without Secrets and TLS, such a node admits
+	// no new member unless Insecure is set. Nor does one whose default user is restricted.
+	HasLogins, Insecure bool
 	// Cluster is the --cluster line, the same on every node. Join is the raft address of a member. Without both, a node
 	// without data bootstraps a cluster of its own.
 	Cluster []Peer
@@ -155,7 +158,6 @@ type Config struct {
 	uptime          func() time.Duration  // monotonic clock of the cluster time
 	snapshotsBySize bool                  // SnapshotBytes is not set: it grows with the state
 	testFault       func(op string) error // a fault of the log store, in this package's tests
-	unguarded       bool                  // see peers.Identity.Guarded
 	replaced        []string              // see peers.Identity.Replaced
 	testVersion     wire.Version          // of the protocol between nodes, in this package's tests
 }

@@ -42,6 +42,21 @@ func (n *Node) LastKnownUsers() *acl.Users {
 	return n.Users()
 }
 
+// admitsMembersOnly reports whether clients need a login for some of the data, and a new node has no means to prove itself. The nodes of a
+// --cluster list have no data before their bootstrap, in which they learn one another's disk ids.
+func (n *Node) admitsMembersOnly() bool {
+	cfg := &n.cfg
+	if cfg.Insecure || cfg.TLS != nil || len(cfg.Secrets) > 0 || len(cfg.Cluster) > 0 && !n.self.Get().Phase.HasCluster() {
+		return false
+	}
+	users := n.Users()
+	if !n.hasCaughtUp() {
+		users = n.LastKnownUsers()
+	}
+	u := users.Find(acl.Default)
+	return cfg.HasLogins || !u.Open("") || !u.Unrestricted()
+}
+
 // RestoredUsers returns the users in a directory that was restored or recovered and has not run since. It returns nil for any other one,
 // and if no users were defined.
 func RestoredUsers(dir string) *acl.Users {

@@ -4,9 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/redfence/redfence/server/replica/peers"
-	"github.com/redfence/redfence/server/replica/storage"
 )
 
 // TestLastKnownUsers checks that a node knows the users of its last run before it applies its log, and repairs a damaged copy of them.
@@ -37,36 +34,5 @@ func testLastKnownUsers(t *testing.T) {
 	}
 	if run("get", "a") || !run("get", "a") {
 		t.Error("a damaged copy was used, or not written again")
-	}
-}
-
-// TestNewClusterOfOldDataIsGuarded checks that a restore refuses open ports as a new node does, and a recovery if the node did.
-func TestNewClusterOfOldDataIsGuarded(t *testing.T) {
-	inVirtualTime(t, testNewClusterOfOldDataIsGuarded)
-}
-
-func testNewClusterOfOldDataIsGuarded(t *testing.T) {
-	for _, guarded := range []bool{true, false} {
-		dir := twoSnapshots(t, LogStoreWAL).Dir
-		id, err := readIdentity(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d, err := storage.OpenDirectory(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		id.Guarded = guarded
-		if err := peers.CreateSelf(d, id); err != nil {
-			t.Fatal(err)
-		}
-		d.Close()
-		into := t.TempDir()
-		if _, err := RestoreBackup(dir, Config{NodeID: "n1", Dir: into}, 0); err != nil || !IsGuarded(into) {
-			t.Errorf("a restored node is not guarded: %v", err)
-		}
-		if _, err := Recover(Config{Dir: dir}, 0, false); err != nil || IsGuarded(dir) != guarded {
-			t.Errorf("a recovery changed whether the node is guarded from %v: %v", guarded, err)
-		}
 	}
 }

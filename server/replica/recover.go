@@ -76,7 +76,7 @@ func Recover(cfg Config, floor uint64, dryRun bool) (out Recovered, err error) {
 	}
 	into := Config{
 		NodeID: id.Node, Dir: newData, LogStore: id.LogStore, Wall: cfg.Wall, Log: cfg.Log,
-		replaced: append(slices.Clone(id.ReplacedClusters), id.Cluster), unguarded: !id.Guarded,
+		replaced: append(slices.Clone(id.ReplacedClusters), id.Cluster),
 	}
 	into.AwaitLeases = cfg.AwaitLeases
 	if out.Restored, err = restoreState(state, cfg.Dir, into, floor); err != nil {

@@ -29,6 +29,9 @@ const (
 	lostNames = 20
 )
 
+// removed has the names that let old data directories start with open ports.
+var removed = []string{"server/replica.IsGuarded", "server/replica/peers.Identity.Guarded"}
+
 // TestReleases compares the working tree with every release.
 func TestReleases(t *testing.T) {
 	if *record != "" {
@@ -48,7 +51,7 @@ func TestReleases(t *testing.T) {
 			}
 			found := breaks(read(t, file), current)
 			for _, c := range found {
-				if !slices.Contains(lost, c.name) {
+				if !slices.Contains(lost, c.name) && !slices.Contains(removed, c.name) {
 					t.Errorf("%s: %s; a program written against %s must keep working", c.name, c.what, name)
 				}
 			}

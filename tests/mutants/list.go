@@ -434,7 +434,7 @@ var mutants = append([]mutant{
 	},
 	{
 		name: "member-passes-as-a-rival", promise: "P5", file: "server/replica/connect/port.go",
-		find: " && c.cluster != p.Self.Get().Cluster", replace: "",
+		find: " && cluster != p.Self.Get().Cluster", replace: "",
 		pkg: "./server/replica", run: "TestStateDuringAnEarlyCommit",
 	},
 	{

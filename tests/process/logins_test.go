@@ -124,7 +124,7 @@ type loginCluster struct {
 
 func startLoginCluster(t *testing.T, env []string) *loginCluster {
 	l := &loginCluster{t: t}
-	l.Cluster, l.network = process.NewApart(t, 3, "--no-leader-wait", "100ms")
+	l.Cluster, l.network = process.NewApart(t, 3, "--no-leader-wait", "100ms", "--insecure") // a node joins with an empty disk
 	files := l.issueCertificates()
 	dir, err := os.MkdirTemp("", "rf") // the path of a socket must be short
 	if err != nil {

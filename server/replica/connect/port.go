@@ -68,6 +68,9 @@ type Hooks struct {
 	Refused func(r *Refusal, purpose byte)
 	// Counts returns false while raft must not call a node that has a disk, or get its answers. It may be nil.
 	Counts func(node, disk string) bool
+	// MembersOnly returns true while a member's disk id stands in for the cluster secret. An end without one is a stranger: it is told no
+	// disk id, and is refused unless it comes from another cluster with a control request. It may be nil.
+	MembersOnly func() bool
 }
 
 // Port accepts and makes the connections of a node. Raft knows a node by its id, and its address is looked up at each dial.
@@ -147,7 +150,14 @@ func (p *Port) accept(conn net.Conn, guest *lobby.Guest) {
 	if verdict == wire.Accepted {
 		verdict = p.verify(&theirs)
 	}
+	stranger := p.MembersOnly != nil && p.MembersOnly() && p.Peers.Match(theirs.Node, theirs.Disk) != peers.SameDisk
+	if stranger && verdict == wire.Accepted && (theirs.Code != wire.ForControl || !p.isOtherCluster(theirs.Cluster)) {
+		verdict = wire.Unproven
+	}
 	mine := p.handshake(codeFor(verdict), "")
+	if stranger {
+		mine.Disk = ""
+	}
 	if p.speaks(theirs.Version) {
 		mine.Version = theirs.Version
 	}
@@ -163,11 +173,11 @@ func (p *Port) accept(conn net.Conn, guest *lobby.Guest) {
 	if theirs.Code != wire.ForControl { // a control request comes from any node
 		guest.Leave()
 	}
-	p.pass(conn, &theirs)
+	p.pass(conn, &theirs, stranger)
 }
 
 // pass passes a connection to the part of the node that it is for.
-func (p *Port) pass(conn net.Conn, theirs *wire.Handshake) {
+func (p *Port) pass(conn net.Conn, theirs *wire.Handshake, stranger bool) {
 	if p.Peers.Match(theirs.Node, theirs.Disk) == peers.SameDisk {
 		p.Peers.NoteHost(theirs.Node, conn.RemoteAddr())
 	}
@@ -185,20 +195,31 @@ func (p *Port) pass(conn net.Conn, theirs *wire.Handshake) {
 		p.identify(conn, theirs)
 		p.ServeFollower(conn, theirs.Node, theirs.Version)
 	case wire.ForControl:
-		p.ServeControl(controlConn{conn, theirs.Cluster})
+		p.ServeControl(controlConn{conn, theirs.Cluster, stranger})
 	}
 }
 
 // controlConn is an accepted connection for a control request.
 type controlConn struct {
 	net.Conn
-	cluster string // of the other node, "" if it has none yet
+	cluster  string // of the other node, "" if it has none yet
+	stranger bool   // see Hooks.MembersOnly
 }
 
 // IsForeign returns true if a connection that ServeControl got comes from a node of another cluster.
 func (p *Port) IsForeign(conn net.Conn) bool {
 	c, _ := conn.(controlConn)
-	return c.cluster != "" && c.cluster != p.Self.Get().Cluster
+	return p.isOtherCluster(c.cluster)
+}
+
+func (p *Port) isOtherCluster(cluster string) bool {
+	return cluster != "" && cluster != p.Self.Get().Cluster
+}
+
+// IsStranger returns true if a connection that ServeControl got comes from a stranger: see Hooks.MembersOnly.
+func IsStranger(conn net.Conn) bool {
+	c, _ := conn.(controlConn)
+	return c.stranger
 }
 
 // handshake returns this node's side of a handshake.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/sleep"
+	"github.com/redfence/redfence/server/replica/connect"
 	"github.com/redfence/redfence/server/replica/internal/hashcheck"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/peers"
@@ -207,6 +208,10 @@ func (m *Manager) ServeControl(conn net.Conn) {
 		return
 	}
 	r.foreign = m.Port.IsForeign(conn)
+	if connect.IsStranger(conn) {
+		_ = wire.WriteAnswer(conn, m.answerStranger(r)) // the other node notices a missing answer
+		return
+	}
 	err := m.execute(r)
 	a := m.describe()
 	a.You, a.Padding = m.knows(&r.Member), r.Padding

@@ -55,9 +55,6 @@ type Identity struct {
 	Rival          *Rival            `json:"rival,omitempty"`
 	// ReplacedClusters are the ids of the clusters that an operator gave up for this one.
 	ReplacedClusters []string `json:"ended,omitempty"`
-	// Guarded says that a version which refuses ports that are open to everyone created the directory, new or from a backup. A recovery
-	// keeps it. Directories of earlier versions don't have it: they start with their usual settings.
-	Guarded bool `json:"guarded,omitempty"`
 	// Diverged says how the state of this node was found to differ from the cluster's. If it is set, the node starts halted.
 	Diverged string `json:"diverged,omitempty"`
 }
@@ -118,7 +115,7 @@ func (s *Self) create(set Settings) error {
 				"to rejoin the cluster", dir.Path(IdentityFile), file)
 		}
 	}
-	return s.save(Identity{Format: IdentityFormat, Node: set.Node, Disk: RandomID(), LogStore: set.LogStore, Guarded: true})
+	return s.save(Identity{Format: IdentityFormat, Node: set.Node, Disk: RandomID(), LogStore: set.LogStore})
 }
 
 // fits returns an error that says why this directory can't be used with the settings.

@@ -26,6 +26,7 @@ const (
 	OtherSecret
 	NoSecret     // one of the two has no cluster secret, and the other requires one
 	SecretTooNew // one of the two has a version before cluster secrets, and the other requires one
+	Unproven     // the dialer is no member, and the acceptor has no means to authenticate new ones
 )
 
 // Challenge is the code of the acceptor's first answer if both ends have a cluster secret: the dialer must prove that it has
@@ -45,6 +46,7 @@ var verdicts = map[byte]string{
 		"give --cluster-secret-optional to the nodes that have one",
 	SecretTooNew: "one of the two has a version without support for a cluster secret: upgrade it. Until all nodes are upgraded, give " +
 		"--cluster-secret-optional to the newer ones",
+	Unproven: "clients need a login, so a node can join only with a cluster secret or mTLS: give all nodes the same --cluster-secret-file",
 }
 
 // VerdictText returns the reason of a refusal.
