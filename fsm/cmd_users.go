@@ -19,7 +19,8 @@ import (
 var userRows = []row{
 	{run: runACL, Spec: &Spec{
 		Name: "_acl", Arity: -2, Flags: MayReplicate, Added: rule.UsersDefined,
-		Group: "server", Since: "redfence", Args: "SETUSER name [rule ...] | DELUSER name [name ...] | LOAD [line ...] | SEED [line ...] | SYNC",
+		Group: "server", Since: "redfence",
+		Args:    "SETUSER name [rule ...] | DELUSER name [name ...] | LOAD [line ...] | SEED [line ...] | APPLY [name position rules ...] | SYNC",
 		Summary: "For the server: changes users; rules have hashes instead of passwords, and a line is a name and its rules",
 	}},
 }
@@ -44,15 +45,26 @@ func (s *State) TrustLoggedRules() {
 }
 
 func runACL(c *call) reply.Value {
-	switch action, args := ascii.Lower(c.args[1]), c.args[2:]; {
+	before, action := c.s.users, ascii.Lower(c.args[1])
+	v := c.changeUsers(action, c.args[2:])
+	if c.s.users != before && c.s.has(rule.UsersRemembered) {
+		c.s.users = withHistory(before, c.s.users, action != "setuser" && action != "deluser")
+	}
+	return v
+}
+
+func (c *call) changeUsers(action string, args []string) reply.Value {
+	switch {
 	case action == "setuser" && len(args) > 0:
 		return c.setUser(args[0], args[1:])
 	case action == "deluser":
 		return c.deleteUsers(args)
-	case action == "seed" && !c.s.users.Initial():
-		return reply.Integer(0)
-	case action == "load", action == "seed":
+	case action == "seed":
+		return c.seedUsers(args)
+	case action == "load":
 		return c.loadUsers(args)
+	case action == "apply" && c.s.has(rule.UsersRemembered):
+		return c.applyParts(args)
 	case action == "sync": // followers apply an entry when the next one comes
 		return reply.OK
 	}
@@ -244,6 +256,13 @@ func (s *State) writeUsers(sw *snapshotWriter) {
 			sw.text(u.String())
 		}
 	}
+	if h := s.users.History; rule.UsersRemembered.In(sw.format) {
+		sw.uint(h.Dropped)
+		sw.uint(uint64(len(h.Digests)))
+		for _, digest := range h.Digests {
+			sw.uint(digest)
+		}
+	}
 }
 
 // readUsers reads what writeUsers wrote. An unreadable user is disabled, not left out: a missing default user would have all permissions.
@@ -262,4 +281,10 @@ func (s *State) readUsers(sr *snapshotReader) {
 		}
 	}
 	s.users = s.users.With(append(all, sr.disabled...)...)
+	if h := &s.users.History; rule.UsersRemembered.In(s.format) {
+		h.Dropped = sr.uint()
+		for n := sr.uint(); n > 0 && sr.err == nil; n-- {
+			h.Digests = append(h.Digests, sr.uint())
+		}
+	}
 }

@@ -24,7 +24,8 @@ const generatedBySyntax = `_disconnect _unwait append blmove blmpop blpop brpop 
 
 // ownSyntax has the syntax of the other writing commands, as the log has them.
 var ownSyntax = map[string]string{
-	"_acl":              "<SETUSER user rule [rule ...] | SETUSER user pattern-rule [pattern-rule ...] | DELUSER user | <LOAD | SEED> [line ...]>",
+	"_acl": "<SETUSER user rule [rule ...] | SETUSER user pattern-rule [pattern-rule ...] | DELUSER user | " +
+		"<LOAD | SEED> [line ...] | APPLY [user count rule ...]>",
 	"_take":             "name owner ttl-ms " + lockOptionsSyntax,
 	"_takeall":          "owner ttl-ms numnames name [name ...] [WAIT ms] [EPHEMERAL connection]",
 	"eval":              "script 2 key key value",

@@ -43,6 +43,10 @@ func goldenStory(t *testing.T, version byte) *machine {
 			m.do(command)
 		}
 	}
+	if version >= byte(rule.UsersRemembered) {
+		m.do("_acl setuser former on >old")
+		m.do("_acl deluser former")
+	}
 	votes := m.batch("set vote v nx px 4000", "set vote v nx px 4000")
 	votes.Commands[0].Space, votes.Commands[1].Space, votes.Commands[1].DB = 1, 2, 0
 	m.setUp(&Entry{Kind: Batches, Seed: 7, Batches: []Batch{votes}})
@@ -74,6 +78,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level11.bin":                        15,
 		"v4-level12.bin":                        16,
 		"v4-level13.bin":                        17,
+		"v4-level14.bin":                        18,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

@@ -169,6 +169,8 @@ const (
 	UsersMax      = 10_000
 	UserRulesMax  = 64 << 10
 	UsersBytesMax = 16 << 20
+	// usersHistoryMax bounds the digests in the history of the users. The oldest are dropped.
+	usersHistoryMax = 1 << 16
 
 	// ReleaseRoom is by how many bytes, beside the name of its lock, a release may raise the memory above a limit. ShortValueMax is the
 	// length up to which a string may grow there.

@@ -12,7 +12,7 @@ package fsm
 // # Parts
 //
 //	magic       the 8 bytes "REDFENCE"
-//	versions    three uints: snapshot (4), feature level (14), script engine (1)
+//	versions    three uints: snapshot (4), feature level (15), script engine (1)
 //	head        index of the last entry uint, lease clock int, wall clock int, last fencing token uint, last key version uint,
 //	            cluster id string, number of seats uint
 //	membership  index uint, voters strings, non-voters strings
@@ -28,6 +28,7 @@ package fsm
 //	ready       list of place, in the order of service: keys whose waiters an entry had no room to serve
 //	freed       list of place: the same for locks
 //	users       since level 3: list of user, by name
+//	history     since level 15: dropped digests uint, list of digest uint, the oldest first (see acl.History)
 //	budget      since level 10: overruns uint, steps uint, replied uint (see usedBudget)
 //	streams     since level 14: horizon uint, list of lane: first those that don't wait, the least recently used first
 //	checksum    CRC-32C (Castagnoli) of all bytes before it; 4 bytes, big-endian

@@ -28,6 +28,7 @@ type fullBackend interface {
 	clusterMember
 	memoryCounter
 	addressStore
+	loginStore
 	positioner
 	labeler
 }
@@ -70,6 +71,10 @@ type (
 		KeptAddresses() []byte
 		KeepAddresses(data []byte)
 	}
+	loginStore interface {
+		KeptLogins() []byte
+		KeepLogins(data []byte)
+	}
 	positioner interface {
 		Position() replica.Position
 	}
@@ -97,12 +102,13 @@ func adapt(b Backend) (full fullBackend, hasAsync bool) {
 		clusterMember
 		memoryCounter
 		addressStore
+		loginStore
 		positioner
 		labeler
 	}{
 		b, feature[follower](b), async, feature[observer](b), feature[verifier](b), feature[grantReader](b), feature[starter](b),
-		feature[ephemeralHolder](b), feature[clusterMember](b), feature[memoryCounter](b), feature[addressStore](b), feature[positioner](b),
-		feature[labeler](b),
+		feature[ephemeralHolder](b), feature[clusterMember](b), feature[memoryCounter](b), feature[addressStore](b), feature[loginStore](b),
+		feature[positioner](b), feature[labeler](b),
 	}, hasAsync
 }
 
@@ -146,6 +152,9 @@ func (singleNode) MemoryByUser() []fsm.UserMemory { return nil }
 
 func (singleNode) KeptAddresses() []byte { return nil }
 func (singleNode) KeepAddresses([]byte)  {}
+
+func (singleNode) KeptLogins() []byte { return nil }
+func (singleNode) KeepLogins([]byte)  {}
 
 // Position has no entry version, so that proxies are refused.
 func (singleNode) Position() replica.Position { return replica.Position{} }

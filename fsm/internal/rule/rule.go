@@ -126,4 +126,7 @@ const (
 	CommandsTagged Rule = 18
 	// RemovalsListed: the removal of other keys makes no EXEC fail. See fsm/watch.go.
 	RemovalsListed Rule = 18
+
+	// UsersRemembered: the users have a history, against which "_acl APPLY" checks a node's changes. See fsm/users_history.go.
+	UsersRemembered Rule = 19
 )

@@ -104,61 +104,84 @@ func usersOf(lines []string) *acl.Users {
 }
 
 // SeedUsers implements server.Server.SeedUsers.
-func (a *Authenticator) SeedUsers(ctx context.Context) error {
-	if a.cfg.ACLFile == "" {
-		return nil
+func (a *Authenticator) SeedUsers(ctx context.Context) (err error) {
+	var lines []string
+	if a.cfg.ACLFile != "" {
+		lines, err = LoadACLFile(a.cfg.ACLFile, a.cfg.Log)
 	}
-	lines, err := LoadACLFile(a.cfg.ACLFile, a.cfg.Log)
 	if err != nil {
 		return err
 	}
 	if !sleep.Until(a.backend.CaughtUp(), ctx.Done()) {
 		return nil
 	}
-	action := "seed"
-	if a.cfg.ACLReplace {
-		action = "load"
+	a.logins.lines = lines
+	a.retry(ctx, func() error { return a.seed(ctx, lines) })
+	a.retry(ctx, func() error { return a.applyChanges(ctx) })
+	if ctx.Err() == nil {
+		a.finishSeed(lines)
 	}
-	seed := []fsm.Command{{Args: append([]string{"_acl", action}, lines...)}}
-	for logged := false; ; {
-		if !a.cfg.ACLReplace && !a.backend.Users().Initial() { // the node has read them in its log
-			a.finishSeed(lines)
-			return nil
+	return nil
+}
+
+// seed gives the cluster the users of the ACL file if it has none, or with --acl-replace.
+func (a *Authenticator) seed(ctx context.Context, lines []string) error {
+	if a.cfg.ACLReplace {
+		return a.changeUsers(ctx, "load", lines)
+	}
+	if lines != nil && a.backend.Users().Initial() {
+		return a.changeUsers(ctx, "seed", lines)
+	}
+	return nil
+}
+
+// refusedError is the state machine's error for a change of users.
+type refusedError struct{ error }
+
+// changeUsers sends a change to the state machine, and waits until it is in force on this node. The others apply it with the next entry.
+func (a *Authenticator) changeUsers(ctx context.Context, action string, args []string) error {
+	for _, command := range [][]string{append([]string{"_acl", action}, args...), {"_acl", "sync"}} {
+		answers, err := a.backend.Do(ctx, fsm.Client{Node: a.cfg.NodeID, User: fsm.System}, []fsm.Command{{Args: command}})
+		if err != nil {
+			return err
 		}
-		answers, err := a.backend.Do(ctx, fsm.Client{Node: a.cfg.NodeID, User: fsm.System}, seed)
-		if err == nil && len(answers) == 1 && !answers[0].Value.IsError() {
-			if a.cfg.ACLReplace {
-				a.cfg.Audit.Done(audit.Source{}, "acl load", "users", a.cfg.ACLFile, 0)
-			}
-			for a.backend.CatchUp(ctx) != nil {
-				if !sleep.For(retryPause, ctx.Done()) {
-					return nil
-				}
-			}
-			a.finishSeed(lines)
-			return nil
+		if v := answers[0].Value; v.IsError() {
+			return refusedError{errors.New(v.Str)}
 		}
-		if err == nil && !logged && len(answers) == 1 {
+	}
+	return a.backend.CatchUp(ctx)
+}
+
+// retry calls step until it succeeds or ctx ends.
+func (a *Authenticator) retry(ctx context.Context, step func() error) {
+	for logged := false; ctx.Err() == nil; {
+		err := step()
+		if err == nil {
+			return
+		}
+		if !logged && errors.As(err, new(refusedError)) {
 			logged = true
-			if reason := answers[0].Value.Str; AwaitsUpgrade(reason) {
+			if AwaitsUpgrade(err.Error()) {
 				// In a rolling upgrade each node must be ready before the next restarts.
 				a.endSeed()
-				a.cfg.Log.Warn("--acl-file will be loaded when all nodes are upgraded to this version")
+				a.cfg.Log.Warn("--acl-file and a changed password will be applied when all nodes are upgraded to this version")
 			} else {
-				a.cfg.Log.Warn("failed to load --acl-file into the cluster, retrying; clients get LOADING meanwhile", "reason", reason)
+				a.cfg.Log.Warn("failed to load --acl-file into the cluster, retrying; clients get LOADING meanwhile", "reason", err)
 			}
 		}
-		if !sleep.For(retryPause, ctx.Done()) {
-			return nil
-		}
+		sleep.For(retryPause, ctx.Done())
 	}
 }
 
 // finishSeed lets clients in, now that this node has the users.
 func (a *Authenticator) finishSeed(lines []string) {
 	a.endSeed()
+	if lines == nil {
+		return
+	}
 	a.warnOfUsers(a.backend.Users())
 	if a.cfg.ACLReplace {
+		a.cfg.Audit.Done(audit.Source{}, "acl load", "users", a.cfg.ACLFile, 0)
 		a.cfg.Log.Warn("replaced all ACL users with those of --acl-file; remove --acl-replace, or the next start replaces them again")
 	} else if !haveUsers(a.backend.Users(), usersOf(lines)) {
 		a.cfg.Log.Info("the cluster's ACL users differ from --acl-file; run ACL LOAD to apply the file", "file", a.cfg.ACLFile)
@@ -191,8 +214,8 @@ func haveUsers(all, file *acl.Users) bool {
 }
 
 // AwaitsUpgrade reports whether the state machine has refused users, whose rules this node has checked, because a member of the cluster
-// has an older version: it has no users at all, or doesn't know one of the rules.
+// has an older version: it has no users at all, or doesn't know the action or one of the rules.
 func AwaitsUpgrade(refusal string) bool {
-	return strings.HasPrefix(refusal, "ERR unknown command") ||
+	return strings.HasPrefix(refusal, "ERR unknown command") || refusal == "ERR syntax error" ||
 		strings.HasSuffix(refusal, "': Unknown command or category name in ACL") || strings.HasSuffix(refusal, "': Syntax error")
 }

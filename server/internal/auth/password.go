@@ -26,6 +26,9 @@ const PasswordQuery = "password"
 
 // ComparePasswords implements server.Server.ComparePasswords.
 func (a *Authenticator) ComparePasswords(ctx context.Context, cluster string) {
+	if !sleep.Until(a.seeded, ctx.Done()) {
+		return
+	}
 	a.warnIfPasswordIsUnused()
 	own, err := passwordMark(a.cfg.Password, cluster)
 	if err != nil {
@@ -53,8 +56,8 @@ func (a *Authenticator) ComparePasswords(ctx context.Context, cluster string) {
 func (a *Authenticator) warnIfPasswordIsUnused() {
 	u := a.backend.Users().Find(acl.Default)
 	if a.cfg.Password != "" && u != nil && u.Enabled && !a.matchesPassword(u, acl.HashPassword(a.cfg.Password)) {
-		a.cfg.Log.Warn("the password of --password-file or REDFENCE_PASSWORD has no effect, because an ACL rule has replaced it; " +
-			"change the default user's password with ACL SETUSER, and put the same one into the setting")
+		a.cfg.Log.Warn("the password of --password-file or REDFENCE_PASSWORD has no effect, because an ACL rule or another node's setting " +
+			"has replaced it; put the default user's current password into the setting")
 	}
 }
 

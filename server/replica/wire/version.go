@@ -16,13 +16,13 @@ const (
 	// ReadAhead is the first version whose followers write all messages that have arrived with one fsync.
 	ReadAhead Version = 16
 	// Latest is the newest version.
-	Latest Version = 20
+	Latest Version = 21
 )
 
 // entryVersions has the newest entry version that each protocol reads. A new entry version needs a new protocol, by which the leader
 // learns that all members read it. A protocol that only changes messages repeats the entry version of the one before.
 var entryVersions = [Latest + 1]byte{
-	5: 3, 6: 4, 7: 5, 8: 6, 9: 7, 10: 8, 11: 9, 12: 10, 13: 11, 14: 12, 15: 13, 16: 14, 17: 15, 18: 16, 19: 17, 20: 18,
+	5: 3, 6: 4, 7: 5, 8: 6, 9: 7, 10: 8, 11: 9, 12: 10, 13: 11, 14: 12, 15: 13, 16: 14, 17: 15, 18: 16, 19: 17, 20: 18, 21: 19,
 }
 
 // EntryVersion returns the newest version of entries that a node with this protocol reads, as far as this binary knows them.

@@ -77,11 +77,11 @@ func (c *Serve) clusterFlags(fs *pflag.FlagSet) {
 
 func (c *Serve) authFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.PasswordFile, "password-file", c.PasswordFile, "file whose first line is the clients' password, read at startup; or set REDFENCE_PASSWORD; empty for no password")
-	fs.StringVar(&c.ACLFile, "acl-file", "", "users of a new cluster, in the format of a Redis ACL file; a cluster that has users keeps them until ACL LOAD")
+	fs.StringVar(&c.ACLFile, "acl-file", "", "users, in the format of a Redis ACL file; a start applies its changes once for the whole cluster")
 	fs.BoolVar(&c.ACLReplace, "acl-replace", false, "replace the cluster's users with those of --acl-file at this start; for operators who are locked out")
 	fs.StringVar(&c.ClusterSecretFile, "cluster-secret-file", "", "file with the shared secret that authenticates nodes to each other, read at startup; or set REDFENCE_CLUSTER_SECRET; a secret on a second line is accepted, too, for rotation. Empty for none")
 	fs.BoolVar(&c.ClusterSecretOptional, "cluster-secret-optional", false, "also accept nodes without a cluster secret on the Raft port; for a rolling restart that adds or removes the secret")
-	fs.BoolVar(&c.Insecure, "insecure", c.Insecure, "start even if other machines can use a port without a password, a cluster secret or TLS; only for isolated networks")
+	fs.BoolVar(&c.Insecure, "insecure", c.Insecure, "start even if other machines can use a port without a password, a cluster secret or TLS, and let any node join; only for isolated networks")
 }
 
 func (c *Serve) tlsFlags(fs *pflag.FlagSet) {

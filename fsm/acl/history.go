@@ -1,0 +1,33 @@
+package acl
+
+import (
+	"slices"
+	"strings"
+)
+
+// History lists the parts that users have had, by their digests, so that an outdated file can't bring one back. See package fsm.
+type History struct {
+	Dropped uint64   // how many older digests were dropped
+	Digests []uint64 // the oldest first
+}
+
+// End returns the position of the next digest.
+func (h History) End() uint64 { return h.Dropped + uint64(len(h.Digests)) }
+
+// Parts returns the rules that set the three independent parts of a user: whether it is enabled, its passwords, and its permissions with
+// its quotas. They are empty for a nil user.
+func (u *User) Parts() [3]string {
+	if u == nil {
+		return [3]string{}
+	}
+	passwords := []string{"resetpass"}
+	if u.NoPass {
+		passwords[0] = "nopass"
+	}
+	for _, hash := range slices.Sorted(slices.Values(u.passwords)) {
+		passwords = append(passwords, "#"+hash)
+	}
+	flags := u.Flags("")
+	permissions := Fields(u.String())[len(flags)+len(u.passwords):]
+	return [3]string{flags[0], strings.Join(passwords, " "), "resetkeys clearselectors maxmemory=0 maxclients=0 " + strings.Join(permissions, " ")}
+}
