@@ -30,7 +30,7 @@ leaderPriority: []
 auth:
   password: {secretName: redfence, key: password} # of the default user
   clusterSecret: {secretName: redfence, key: cluster}
-  users: {secretName: "", key: users.acl} # an ACL file, for a new cluster
+  users: {secretName: "", key: users.acl} # an ACL file
 
 # Existing Secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them.
 tls:
