@@ -115,12 +115,14 @@ func (c *connection) greeting() reply.Value {
 		reply.String("proto"), reply.Integer(int64(c.conn.Protocol())), reply.String("id"), reply.Integer(c.id),
 	}
 	if c.sentinel {
-		return reply.Pairs(append(fields, reply.String("mode"), reply.String(redlockcompat.SentinelMode), reply.String("modules"), reply.List())...)
+		fields = append(fields, reply.String("mode"), reply.String(redlockcompat.SentinelMode), reply.String("modules"), reply.List())
+	} else {
+		fields = append(fields,
+			reply.String("mode"), reply.String(c.serverMode()), reply.String("role"), reply.String(c.replication().HelloRole()),
+			reply.String("modules"), reply.List(), reply.String("redfence_version"), reply.String(c.server.cfg.Version))
 	}
 	at := c.server.backend.Position()
 	return reply.Pairs(append(fields,
-		reply.String("mode"), reply.String(c.serverMode()), reply.String("role"), reply.String(c.replication().HelloRole()),
-		reply.String("modules"), reply.List(), reply.String("redfence_version"), reply.String(c.server.cfg.Version),
 		reply.String("redfence_cluster"), reply.String(at.Cluster), reply.String("redfence_members"), reply.Integer(int64(at.Members)))...)
 }
 
