@@ -35,6 +35,9 @@ func TestStrayNode(t *testing.T) {
 				h.release()
 			}
 
+			if client == goClient { // its worker has no deadline; see TestClientKeepsItsCluster
+				return
+			}
 			for _, n := range s.Others(leader) {
 				n.Kill()
 			}
