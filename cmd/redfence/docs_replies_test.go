@@ -49,6 +49,7 @@ const (
 | | 'clients', 'maxclients' | the connections of this node that count towards its limit, and that limit |
 | | 'fsync_ms', 'lost_time_ms', 'failed_elections' | the current fsync time, time that pauses of the leader added to leases, and elections since a leader last served this node |
 | | 'misdirected' | present for 10 minutes after a Redlock client used the same port of several nodes: a 'hint' with the client and the right ports, and its 'age_ms' |
+| | 'members_only' | 1 if no node can join without a [cluster secret](security.md#cluster-secret); else absent |
 | | 'not_members' | the nodes of its --cluster list that are not members, if any |
 | a member | 'node', 'version', 'leader', 'voter', 'priority' | its id, version, role and leader priority |
 | | 'raft', 'client', 'seats', 'http' | its addresses |
@@ -71,7 +72,7 @@ func commandDetails(t *testing.T) string {
 		t.Fatal(err)
 	}
 	names := fieldNames(model.MemberList([]replica.MemberStatus{{}}))
-	names = append(names, "not_ready", "diverged", "misdirected", "hint", "age_ms", "not_members") // a healthy node omits these
+	names = append(names, "not_ready", "diverged", "misdirected", "hint", "age_ms", "not_members", "members_only") // a healthy node omits these
 	wantFields(t, statusFields, slices.AppendSeq(names, maps.Keys(status.Val())))
 
 	text := historyFields + statusFields + "## Settings of CONFIG SET\n\n" +

@@ -46,6 +46,8 @@ type Status struct {
 	Members []MemberStatus // by node id
 	// NotMembers are the nodes of Config.Cluster that are missing from Members, by id. It is empty while no members are known.
 	NotMembers []string
+	// MembersOnly is true while the node lets no other join, because clients need a login and nodes can't prove themselves.
+	MembersOnly bool
 	// Diverged is MemberStatus.Diverged of this node, which knows no members if it has started halted.
 	Diverged string
 
@@ -115,6 +117,7 @@ func (n *Node) Status() Status {
 		Node: id.Node, Role: RoleStarting, Cluster: id.Cluster, Seats: id.Seats, Version: n.cfg.Version,
 		Uptime: time.Since(n.started), LostTime: n.clock.Lost(), AppliedIndex: n.state.Applied(), Diverged: string(n.hashes.Divergence(id.Node)),
 	}
+	s.MembersOnly = n.admitsMembersOnly()
 	_, s.DiskBusy = n.watchdog.OldestWrite()
 	s.Fsync, s.FailedElections = n.watchdog.SyncTime(), n.health().Failures
 	var records []fsm.Member

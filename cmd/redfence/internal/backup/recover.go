@@ -14,6 +14,7 @@ import (
 
 // joinHint ends the steps after a recovery or a restore. Empty nodes that don't know the new cluster would bootstrap another one.
 const joinHint = "give them --join with this node's raft address, unless their --cluster list names this node\n" +
+	"if clients need a login, all nodes need a cluster secret or mTLS for that\n" +
 	"then restart all proxies and Go clients, which refuse a cluster with another id\n"
 
 // NewRecover returns `redfence recover`.

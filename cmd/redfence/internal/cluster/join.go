@@ -96,6 +96,8 @@ func (g *guide) status(ctx context.Context) (*Status, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case st.isMembersOnly():
+		return nil, errors.New("can't add a node: clients need a login, so the nodes need a cluster secret or mTLS first; see docs/security.md#cluster-secret")
 	case st.Leader == "":
 		return nil, temporary{fmt.Errorf("can't add a node now: there is no leader; %s reports: %s", terminal.Safe(st.Node), terminal.Safe(st.NotReady))}
 	case st.leader() == nil:

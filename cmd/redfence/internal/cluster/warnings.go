@@ -85,12 +85,19 @@ func (st *Status) notMembersWarning() string {
 	if len(ids) == 0 {
 		return ""
 	}
+	how := "To add a node,"
+	if st.isMembersOnly() {
+		how = "Clients need a login, so all nodes need a cluster secret or mTLS. To add a node then,\n "
+	}
 	return fmt.Sprintf("the cluster has %s, but the --cluster list of %s also names %s.\n"+
-		"  To add a node, start it with that list and an empty data directory. If it was first started without the list,\n"+
+		"  "+how+" start it with that list and an empty data directory. If it was first started without the list,\n"+
 		"  it has a cluster of its own: see docs/cluster.md#a-node-that-was-started-alone\n"+
 		"  If you have removed it, delete it from the list. The warning ends with the next restart of %[2]s.",
 		terminal.Plural(int64(len(st.Members)), "member"), terminal.Safe(st.Node), strings.Join(ids, ", "))
 }
+
+// isMembersOnly reports whether the node lets no other join without a cluster secret or mTLS.
+func (st *Status) isMembersOnly() bool { return st.fields["members_only"] == int64(1) }
 
 // clientsWarning returns the warning for a member at or near --maxclients, or "".
 func (m *Member) clientsWarning() string {

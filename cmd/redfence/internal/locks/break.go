@@ -89,9 +89,11 @@ give --token or --yes.
 The holder keeps running until it notices the loss. Make sure that it has stopped, unless the
 resource rejects stale fencing tokens.
 
-A lock with several holders loses all of them; its token is that of the newest one. The user needs
-permission for LOCK.INFO, LOCK.BREAK and EVAL, and for a hash, set or sorted set also for LOCK.TOKEN
-and HKEYS, SMEMBERS or ZRANGE.
+A lock with several holders loses all of them; its token is that of the newest one. On the seats,
+the members of a collection are compared on only one seat.
+
+The user needs permission for LOCK.INFO, LOCK.BREAK and EVAL, and for a hash, set or sorted set also
+for LOCK.TOKEN and HKEYS, SMEMBERS or ZRANGE.
 
 Exit status:
   0  the lock was broken

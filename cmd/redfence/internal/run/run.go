@@ -67,7 +67,7 @@ func New() *cobra.Command {
 		Short: "Run a command while holding a lock",
 		Long: `Run a command while holding a lock, and exit with its status.
 
-The lock is renewed until the command and all processes that it started have exited. REDFENCE_TOKEN
+The lock is renewed until the command and its processes, except daemons, have exited. REDFENCE_TOKEN
 has the fencing token, and REDFENCE_LOCK the name of the lock. Signals are forwarded to the command.
 If the lock is lost, these processes get SIGTERM, and SIGKILL before another client can acquire the
 lock; the exit status is then 1.
