@@ -20,7 +20,8 @@ var userRows = []row{
 	{run: runACL, Spec: &Spec{
 		Name: "_acl", Arity: -2, Flags: MayReplicate, Added: rule.UsersDefined,
 		Group: "server", Since: "redfence",
-		Args:    "SETUSER name [rule ...] | DELUSER name [name ...] | LOAD [line ...] | SEED [line ...] | APPLY [name position rules ...] | SYNC",
+		Args: "SETUSER name [rule ...] | DELUSER name [name ...] | LOAD [line ...] | SEED [line ...] | APPLY [name position rules ...] | " +
+			"REMEMBER [digest ...] | SYNC",
 		Summary: "For the server: changes users; rules have hashes instead of passwords, and a line is a name and its rules",
 	}},
 }
@@ -46,6 +47,9 @@ func (s *State) TrustLoggedRules() {
 
 func runACL(c *call) reply.Value {
 	before, action := c.s.users, ascii.Lower(c.args[1])
+	if action == "remember" && c.s.has(rule.UsersRemembered) {
+		return c.remember(c.args[2:])
+	}
 	v := c.changeUsers(action, c.args[2:])
 	if c.s.users != before && c.s.has(rule.UsersRemembered) {
 		c.s.users = withHistory(before, c.s.users, action != "setuser" && action != "deluser")

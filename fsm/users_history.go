@@ -2,8 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
 	"maps"
 	"slices"
 	"strconv"
@@ -20,11 +18,6 @@ import (
 // The history gets each part and each password that a user loses, by a file or by a command. A disabling or a deletion is added when a file
 // causes it instead, so that it happens once, and so that a command which did the same earlier doesn't prevent it.
 
-func partDigest(name, rules string) uint64 {
-	sum := sha256.Sum256([]byte(name + " " + rules))
-	return binary.BigEndian.Uint64(sum[:])
-}
-
 func locksOut(rules string) bool { return rules == "" || rules == "off" }
 
 // withHistory returns after with the history of before, extended by the differences of the two.
@@ -38,22 +31,40 @@ func withHistory(before, after *acl.Users, byFile bool) *acl.Users {
 		lost, got := old.Parts(), fresh.Parts()
 		for i := range lost {
 			if lost[i] != got[i] && !locksOut(lost[i]) {
-				h.Digests = append(h.Digests, partDigest(u.Name, lost[i]))
+				h.Digests = append(h.Digests, acl.Digest(u.Name, lost[i]))
 			}
 		}
 		for _, word := range acl.Fields(lost[1]) {
 			if word[0] == '#' && !strings.Contains(got[1], word) {
-				h.Digests = append(h.Digests, partDigest(u.Name, word))
+				h.Digests = append(h.Digests, acl.Digest(u.Name, word))
 			}
 		}
 		if byFile && lost[0] != got[0] && locksOut(got[0]) {
-			h.Digests = append(h.Digests, partDigest(u.Name, got[0]))
+			h.Digests = append(h.Digests, acl.Digest(u.Name, got[0]))
 		}
 	}
+	return replaceHistory(after, h)
+}
+
+func replaceHistory(users *acl.Users, h acl.History) *acl.Users {
 	excess := max(0, len(h.Digests)-usersHistoryMax)
-	extended := *after
+	extended := *users
 	extended.History = acl.History{Dropped: h.Dropped + uint64(excess), Digests: h.Digests[excess:]}
 	return &extended
+}
+
+// remember adds digests to the history, for what only a node's settings show.
+func (c *call) remember(args []string) reply.Value {
+	h := c.s.users.History
+	for _, arg := range args {
+		digest, err := strconv.ParseUint(arg, 10, 64)
+		if err != nil {
+			return errSyntax
+		}
+		h.Digests = append(h.Digests, digest)
+	}
+	c.s.users = replaceHistory(c.s.users, h)
+	return reply.OK
 }
 
 // historyEnds returns the position behind the last occurrence of each digest in the history.
@@ -83,7 +94,7 @@ func (c *call) applyParts(args []string) reply.Value {
 		if u == nil && (rules == "on" || rules == "off") {
 			u = acl.NewUser(name)
 		}
-		isOutdated := func(rules string) bool { return ends[partDigest(name, rules)] > since }
+		isOutdated := func(rules string) bool { return ends[acl.Digest(name, rules)] > since }
 		words := slices.DeleteFunc(acl.Fields(rules), func(word string) bool { return word[0] == '#' && isOutdated(word) })
 		onlyRevokedPasswords := len(words) == 1 && words[0] != rules
 		if u == nil || isOutdated(rules) || onlyRevokedPasswords {
@@ -111,6 +122,6 @@ func (c *call) seedUsers(lines []string) reply.Value {
 	ends := c.s.historyEnds()
 	return c.loadUsers(slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
 		name, _, _ := strings.Cut(line, " ")
-		return name != acl.Default && ends[partDigest(name, "on")] > 0
+		return name != acl.Default && ends[acl.Digest(name, "on")] > 0
 	}))
 }

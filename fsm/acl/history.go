@@ -1,6 +1,8 @@
 package acl
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 	"strings"
 )
@@ -9,6 +11,12 @@ import (
 type History struct {
 	Dropped uint64   // how many older digests were dropped
 	Digests []uint64 // the oldest first
+}
+
+// Digest returns the digest of a user's part, or of one of its passwords.
+func Digest(name, rules string) uint64 {
+	sum := sha256.Sum256([]byte(name + " " + rules))
+	return binary.BigEndian.Uint64(sum[:])
 }
 
 // End returns the position of the next digest.

@@ -184,7 +184,7 @@ func (a *Authenticator) finishSeed(lines []string) {
 		a.cfg.Audit.Done(audit.Source{}, "acl load", "users", a.cfg.ACLFile, 0)
 		a.cfg.Log.Warn("replaced all ACL users with those of --acl-file; remove --acl-replace, or the next start replaces them again")
 	} else if !haveUsers(a.backend.Users(), usersOf(lines)) {
-		a.cfg.Log.Info("the cluster's ACL users differ from --acl-file; run ACL LOAD to apply the file", "file", a.cfg.ACLFile)
+		a.cfg.Log.Info("the cluster's ACL users differ from --acl-file; ACL LOAD would replace them with the file's", "file", a.cfg.ACLFile)
 	}
 }
 

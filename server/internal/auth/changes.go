@@ -17,6 +17,9 @@ import (
 // A start applies the parts of users that have changed in the ACL file or the password setting since this node last read them. The state
 // machine skips those that are outdated: see fsm/users_history.go. The first start with a data directory has nothing to compare with, and
 // only records.
+//
+// A restored node is the exception. If a start had set the backup's password of the default user, the node applies its own, as if the user
+// still had the password of the settings. The history tells which passwords came from a start, and which are older than the backup.
 
 // partID names one of the acl.User.Parts of a user.
 type partID struct {
@@ -24,9 +27,11 @@ type partID struct {
 	Index int
 }
 
+var defaultPassword = partID{acl.Default, 1}
+
 // savedPart is what a node remembers of a part in its settings.
 type savedPart struct {
-	Digest string
+	Digest uint64
 	Since  uint64 // the position in the users' history at which the cluster last took over, or shared, this node's change of the part
 }
 
@@ -37,12 +42,15 @@ type logins struct {
 	saved map[partID]savedPart // nil before the first record
 }
 
-func digest(rules string) string {
+func (id partID) digest(rules string) uint64 {
 	if rules == "" {
-		return ""
+		return 0
 	}
-	return acl.HashPassword(rules)
+	return acl.Digest(id.User, rules)
 }
+
+// appliedMark returns the digest by which the history shows that a start has sent these passwords of the default user.
+func appliedMark(rules string) uint64 { return acl.Digest(acl.Default, "applied "+rules) }
 
 // parts returns the parts that the settings define, with empty rules for the users that have left the file. A setting that was removed
 // defines nothing, and nor does a missing line for the default user.
@@ -54,7 +62,7 @@ func (a *Authenticator) parts() map[partID]string {
 		}
 	}
 	if a.cfg.Password != "" {
-		parts[partID{acl.Default, 1}] = "resetpass #" + acl.HashPassword(a.cfg.Password)
+		parts[defaultPassword] = "resetpass #" + acl.HashPassword(a.cfg.Password)
 	}
 	for _, u := range usersOf(a.logins.lines).All() {
 		for i, rules := range u.Parts() {
@@ -71,22 +79,65 @@ func (a *Authenticator) applyChanges(ctx context.Context) error {
 	a.logins.mu.Lock()
 	defer a.logins.mu.Unlock()
 	parts, saved := a.parts(), a.logins.saved
-	maps.DeleteFunc(parts, func(id partID, rules string) bool { return saved[id].Digest == digest(rules) })
+	maps.DeleteFunc(parts, func(id partID, rules string) bool { return saved[id].Digest == id.digest(rules) })
 	if saved != nil && len(parts) == 0 {
 		return nil
 	}
-	if saved != nil {
-		var args []string
-		for _, id := range slices.SortedFunc(maps.Keys(parts), func(a, b partID) int { return cmp.Compare(a.Index, b.Index) }) {
-			args = append(args, id.User, strconv.FormatUint(saved[id].Since, 10), parts[id])
-		}
-		if err := a.changeUsers(ctx, "apply", args); err != nil {
-			return err
-		}
-		a.cfg.Audit.Done(audit.Source{}, "acl load", "users", cmp.Or(a.cfg.ACLFile, acl.Default), 0)
+	changes := parts
+	if saved == nil {
+		changes = a.changesAfterRestore(parts)
+	}
+	if err := a.apply(ctx, changes); err != nil {
+		return err
 	}
 	a.record(parts)
 	return nil
+}
+
+// changesAfterRestore returns the parts that a node without a record applies.
+func (a *Authenticator) changesAfterRestore(parts map[partID]string) map[partID]string {
+	users := a.backend.Users()
+	current := users.Find(acl.Default).Parts()[defaultPassword.Index]
+	rules, isSet := parts[defaultPassword]
+	if !isSet || rules == current || !a.backend.IsAlone() || !slices.Contains(users.History.Digests, appliedMark(current)) {
+		return nil
+	}
+	return map[partID]string{defaultPassword: rules}
+}
+
+// apply sends changed parts to the cluster. The caller holds logins.mu.
+func (a *Authenticator) apply(ctx context.Context, changes map[partID]string) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	if err := a.rememberPassword(ctx, changes[defaultPassword]); err != nil {
+		return err
+	}
+	var args []string
+	users := map[string]bool{}
+	for _, id := range slices.SortedFunc(maps.Keys(changes), func(a, b partID) int { return cmp.Compare(a.Index, b.Index) }) {
+		args = append(args, id.User, strconv.FormatUint(a.logins.saved[id].Since, 10), changes[id])
+		users[id.User] = true
+	}
+	if err := a.changeUsers(ctx, "apply", args); err != nil {
+		return err
+	}
+	a.cfg.Audit.Done(audit.Source{}, "acl load", "users", cmp.Or(a.cfg.ACLFile, acl.Default), 0)
+	a.cfg.Log.Info("sent the changes of --acl-file or the password setting to the cluster", "users", slices.Sorted(maps.Keys(users)))
+	return nil
+}
+
+// rememberPassword marks the new passwords of the default user in the history, unless rules is "". If they replace the password of the
+// settings, which the cluster has never seen, it adds that too.
+func (a *Authenticator) rememberPassword(ctx context.Context, rules string) error {
+	if rules == "" {
+		return nil
+	}
+	digests := []string{strconv.FormatUint(appliedMark(rules), 10)}
+	if a.backend.Users().Find(acl.Default).NodePassword {
+		digests = append(digests, strconv.FormatUint(a.logins.saved[defaultPassword].Digest, 10))
+	}
+	return a.changeUsers(ctx, "remember", digests)
 }
 
 // Loaded records the lines of an ACL LOAD that this node has applied.
@@ -102,7 +153,7 @@ func (a *Authenticator) record(parts map[partID]string) {
 	all, saved, differing := a.backend.Users(), map[partID]savedPart{}, map[string]bool{}
 	maps.Copy(saved, a.logins.saved)
 	for id, rules := range parts {
-		part, u := savedPart{digest(rules), saved[id].Since}, all.Find(id.User)
+		part, u := savedPart{id.digest(rules), saved[id].Since}, all.Find(id.User)
 		if u.Parts()[id.Index] == rules {
 			part.Since = all.History.End()
 		} else if u == nil || !u.NodePassword {

@@ -57,7 +57,7 @@ func (a *Authenticator) warnIfPasswordIsUnused() {
 	u := a.backend.Users().Find(acl.Default)
 	if a.cfg.Password != "" && u != nil && u.Enabled && !a.matchesPassword(u, acl.HashPassword(a.cfg.Password)) {
 		a.cfg.Log.Warn("the password of --password-file or REDFENCE_PASSWORD has no effect, because an ACL rule or another node's setting " +
-			"has replaced it; put the default user's current password into the setting")
+			"has replaced it; correct the setting, or make it the password by ACL SETUSER default resetpass '>PASSWORD'")
 	}
 }
 
