@@ -1,6 +1,7 @@
 // The settings and the state of the application's client.
 
 import type { Cluster, Redis } from "ioredis";
+import { Choice } from "./cluster.cjs";
 import { Database } from "./database.cjs";
 import { LockError } from "./errors.cjs";
 import { isClosing, nodeClient } from "./internals.cjs";
@@ -32,6 +33,7 @@ export class Client {
   readonly model: Redis;
   readonly database: Database;
   readonly login: Login;
+  readonly choice = new Choice();
   readonly #warnings = new Set<string>();
   /** ioredis 5 can keep manuallyClosing from before a connect(). */
   #staleFlag: boolean;

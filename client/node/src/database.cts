@@ -5,7 +5,7 @@ import { LockError, replyOf, UnavailableError, unlessDenied } from "./errors.cjs
 import { heads, queues, replyTo, reportsEverySelect, sentDatabase, socket } from "./internals.cjs";
 import { optionsOf } from "./login.cjs";
 import { blocks, blockTime, ended, pending } from "./pending.cjs";
-import { FAILOVER_DELAY_MAX, RETRY_PAUSE, settles } from "./time.cjs";
+import { briefly, settles } from "./time.cjs";
 
 /** Milliseconds for which a command that got NOPERM waits to learn the client's user. */
 const USER_TIMEOUT = 5_000;
@@ -131,9 +131,4 @@ export class Database {
     }
     return period.known?.db ?? this.#learn(period, sent);
   }
-}
-
-/** Waits for at most a failover delay. It counts the time in steps, since the start of a program may block the event loop. */
-async function briefly(promise: Promise<unknown>): Promise<void> {
-  for (let left = FAILOVER_DELAY_MAX; left > 0 && !(await settles(promise, RETRY_PAUSE)); ) left -= RETRY_PAUSE;
 }

@@ -114,7 +114,7 @@ export class Request {
   }
 
   #unavailable(): Error {
-    const cause = this.#failure as Error | undefined;
+    const cause = (this.#failure as Error | undefined) ?? this.driver.client.choice.refusal; // the search may still wait for a hung node
     const message = `${this.#label}: no node served the request in time: ${cause?.message ?? "no reply"}`;
     return this.driver.client.closed(cause) ?? new UnavailableError(message, { cause });
   }

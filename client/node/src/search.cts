@@ -2,6 +2,7 @@
 
 import type { RedisOptions } from "ioredis";
 import type { Client } from "./client.cjs";
+import { answerOf } from "./cluster.cjs";
 import type { Connection } from "./connection.cjs";
 import { infoField } from "./database.cjs";
 import { refused, tooMany, unlessDenied } from "./errors.cjs";
@@ -45,7 +46,7 @@ export class Search {
     readonly open: (transport: Transport, node: RedisOptions) => Connection,
     readonly onEnd: (error?: Error) => void,
   ) {
-    this.#nodes = new Nodes(client.redis);
+    this.#nodes = new Nodes(client.redis, client.choice);
     this.#credentials = client.login.credentials;
   }
 
@@ -132,6 +133,8 @@ export class Search {
     const connection = this.#add(dial, this.open(borrowed(this.client, this.identity.db, why), {}));
     // After a wrong password, ioredis 5 continues as the default user.
     if (refused(why) && !tooMany(why) && this.identity.user !== "default" && (await userOf(connection)) === "default") throw why;
+    const { choice } = this.client;
+    if (choice.cluster) choice.check(answerOf("the client's node", await connection.call(["HELLO"]).catch(unlessDenied)));
     this.client.warn("lock commands use the client's connection, where a blocking command can cost a lock", why.message);
     return connection;
   }

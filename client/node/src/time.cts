@@ -60,6 +60,11 @@ export function settles(promise: Promise<unknown> | undefined, ms: number, signa
   });
 }
 
+/** Waits for at most a failover delay, or ms. It counts the time in steps, since the start of a program may block the event loop. */
+export async function briefly(promise: Promise<unknown>, ms = FAILOVER_DELAY_MAX): Promise<void> {
+  for (let left = ms; left > 0 && !(await settles(promise, RETRY_PAUSE)); ) left -= RETRY_PAUSE;
+}
+
 /** Waits until the time has passed or the signal is aborted. Without ref, the process may exit meanwhile. */
 export async function sleep(ms: number, signal?: AbortSignal, { ref = true } = {}): Promise<void> {
   await settles(undefined, ms, signal, { ref });

@@ -2,8 +2,9 @@
 
 import type { Redis, RedisOptions } from "ioredis";
 import type { Client } from "./client.cjs";
+import { type Answer, answerOf } from "./cluster.cjs";
 import type { Command } from "./connection.cjs";
-import { refused, tooMany } from "./errors.cjs";
+import { refused, tooMany, unlessDenied } from "./errors.cjs";
 import { socket } from "./internals.cjs";
 
 /** Replaces these settings of the application's client. */
@@ -25,6 +26,8 @@ const SETTINGS: RedisOptions = {
 export interface Transport {
   /** Unless it is borrowed. */
   redis?: Redis;
+  /** What the node has reported about its cluster, once it is open. */
+  answer?: Answer;
   /** Completes "timed out waiting for". */
   awaited: string;
   open(fail: (error?: Error) => void): Promise<void>;
@@ -46,7 +49,9 @@ export function own(client: Client, node: RedisOptions, db?: number): Transport 
       await redis.connect();
       // ioredis 5 doesn't wait for the reply to AUTH. After a refusal, commands would run as the default user.
       const checked = db ? redis.select(db) : redis.ping().catch((error: Error) => refused(error) && fail(error));
-      await Promise.all([checked, db !== undefined && client.setName(redis)]);
+      const [, hello] = await Promise.all([checked, redis.hello().catch(unlessDenied), db !== undefined && client.setName(redis)]);
+      this.answer = answerOf(redis.options.path ?? `${redis.options.host}:${redis.options.port}`, hello);
+      if (db !== undefined) client.choice.check(this.answer);
     },
   };
 }
