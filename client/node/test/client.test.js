@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import os from "node:os";
+import { Transform } from "node:stream";
 import { test } from "node:test";
 import tls from "node:tls";
 import { Locks } from "redfence";
@@ -20,13 +21,18 @@ async function listen(listener) {
   return { host: "127.0.0.1", port: listener.address().port };
 }
 
+/** Makes the node report other members. Beside a silent address, a cluster by itself would be refused. */
+const asMember = () => new Transform({
+  transform: (reply, _, done) => done(null, String(reply).replace("redfence_members\r\n:1", "redfence_members\r\n:3")),
+});
+
 for (const [mode, make] of Object.entries(modes)) {
   test(`${mode}: a wait has TLS, natMap and the password, and a hung node is skipped`, { timeout: 30_000 }, async () => {
     await server.call("ACL", "SETUSER", mode, "on", ">secret", "+@lock", "~*");
     const [psk, ciphers] = [Buffer.alloc(32, 1), "PSK+HIGH"]; // needs no certificate
     const hung = await listen(net.createServer());
     const proxy = await listen(tls.createServer({ ciphers, pskCallback: () => psk }, (near) => {
-      near.on("error", () => {}).pipe(net.connect(node).unref().on("error", () => {})).pipe(near);
+      near.on("error", () => {}).pipe(net.connect(node).unref().on("error", () => {})).pipe(asMember()).pipe(near);
     }));
     const secure = { ciphers, pskCallback: () => ({ psk, identity: mode }), checkServerIdentity: () => {} };
     const options = { username: mode, password: "secret", tls: secure, natMap: { [process.env.REDFENCE_ADDR]: proxy }, lazyConnect: true };
