@@ -6,6 +6,7 @@ from typing import Any
 
 import redis
 
+from ._cluster import HELLO
 from ._driver import Command, Driver, Signal, resolved
 from ._identity import Identity
 from ._pool import IDLE_POLL, Loan
@@ -15,9 +16,9 @@ from ._private import is_connected, is_idle, socket_of
 class Borrowed:
     """Stands in for the package's connection, with one pipeline at a time."""
 
-    def __init__(self, driver: Driver, db: int, why: Exception) -> None:
+    def __init__(self, driver: Driver, db: int, why: Exception, check: Callable[[Any], Awaitable[object]]) -> None:
         self.why = why  # the package has no connection of its own
-        self._driver, self._db = driver, db
+        self._driver, self._db, self._check = driver, db, check
         self._unsent: deque[list[Command]] = deque()
         self._replies: deque[Any] = deque()
         self.running = False
@@ -51,9 +52,11 @@ class Borrowed:
                     raise redis.ConnectionError("it is closed")
                 await self._driver.signal().wait_for(IDLE_POLL)
             if self._driver.cluster:
+                await self._check(*await self._through_cluster([HELLO]))
                 self._replies += await self._flush(self._through_cluster, Identity.chosen(self._driver).db)
                 return
             async with Loan(self._driver) as loan:
+                await self._check(*await loan.exchange([HELLO]))
                 db = await self._database(loan)
                 replies = await self._flush(loan.exchange, db)
                 while await loan.lasts():

@@ -64,6 +64,7 @@ class Shared:
     """Belongs to all Locks on one pool or Cluster client. It must not keep that alive."""
 
     since: float = field(default_factory=monotonic)
+    clusters: dict[object, str] = field(default_factory=dict)  # by endpoint. A choice never changes.
     members: list[Address] = field(default_factory=list)  # from the last CLUSTER SLOTS
     failures: dict[Address | None, float] = field(default_factory=dict)  # when each node last failed
     name_refused: bool = False  # the ACL forbids CLIENT SETNAME; each further attempt would be logged
@@ -124,6 +125,8 @@ class Driver(ABC):
     def current(self) -> "Driver":
         """Return the driver for one acquire. Call it on that of Locks, in the application's thread."""
         if (now := self.latest(self._proxy)).client is self.client:
+            if now.shared is not self.shared and (cluster := self.shared.clusters.get(endpoint(now.source))):
+                now.shared.clusters.setdefault(endpoint(now.source), cluster)
             self.source, self.shared = now.source, now.shared  # a replaced pool must not stay open
         return now
 

@@ -133,7 +133,7 @@ async def _result(query: Query, cancel: threading.Event | None = None, start: bo
         query.start(query.driver.failover_delay(min(query.lock.ttl, query.deadline + REPLY_TIMEOUT - monotonic())))
     while not cancelled() and query.result is None:
         if (patience := query.deadline + REPLY_TIMEOUT - monotonic()) <= 0:
-            why = query.failure or "no reply"
+            why = "; ".join(filter(None, dict.fromkeys([str(query.failure or "no reply"), query.dispatcher.nodes.rejection])))
             raise Unavailable(f"lock {query.lock.name!r}: no node served the request in time: {why}") from query.failure
         await query.changed.wait_for(min(patience, POLL if cancel else SLEEP_MAX))
     if cancelled():

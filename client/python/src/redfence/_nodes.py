@@ -12,6 +12,7 @@ from redis.sentinel import MasterNotFoundError
 
 from ._borrowed import Borrowed
 from ._clock import monotonic
+from ._cluster import HELLO, Answer, WrongCluster, survey
 from ._driver import POLL, Address, Command, Connection, Driver, countdown, endpoint, settings, text
 from ._errors import LockError, refused, transient
 from ._identity import Identity, credentials
@@ -43,6 +44,7 @@ class Nodes:
         self.blocking = False  # whether it can't use ASYNC
         self.since = 0.0  # when it was opened
         self.full = False  # a quota has refused the last dial beside it
+        self.rejection = ""  # why the check of the cluster has last refused a node, since a connection was adopted
         self.dials: list[Dial] = []
         self._driver, self._shared, self._identity, self._wake = driver, driver.shared, identity, wake
         self._sentinel = getattr(driver.source, "sentinel_manager", None)
@@ -64,17 +66,40 @@ class Nodes:
         return {"db": self._identity.db} | credentials(self._source, self._identity.user)
 
     async def open(self, connection: Connection, waiting: Callable[[], bool] | None = None) -> None:
-        """Open a connection, and name it. With client_name, redis-py would fail if the name is refused."""
+        """Open a connection, check its cluster, and name it. With client_name, redis-py would fail if the name is refused."""
         await connection.open(waiting)
-        if connection.named or self._shared.name_refused:
-            return
         host = re.sub("[^!-~]", "_", socket.gethostname()) or "unknown"
+        naming: list[Command] = [] if connection.named or self._shared.name_refused else [("CLIENT", "SETNAME", f"{host}:{os.getpid()}")]
+        await connection.send([HELLO, *naming])
+        hello = await _read_or_denial(connection)
+        if naming:
+            self._shared.name_refused = isinstance(await _read_or_denial(connection), NoPermissionError)
+        await self._check_cluster(hello, None, {})  # discovery has chosen, unless its server reports no cluster
+
+    async def _check_cluster(self, hello: Any, address: Address | None, listed: dict[Address, Any]) -> bool:
+        """Raise unless a reply to HELLO names the client's cluster, which is first chosen among listed. Report whether it names one."""
+        if isinstance(hello, Exception) and transient(hello):
+            raise hello
+        if not (answer := Answer.parse(hello)):
+            return False
+        node, key = "{}:{}".format(*address) if address else "the node", endpoint(self._source)
         try:
-            await connection.ask(("CLIENT", "SETNAME", f"{host}:{os.getpid()}"))
-        except ResponseError as error:
-            if transient(error):
-                raise
-            self._shared.name_refused = isinstance(error, NoPermissionError)
+            if not answer.cluster:
+                raise WrongCluster(f"{node} has no cluster yet")
+            own = self._shared.clusters.get(key) or self._shared.clusters.setdefault(key, await self._choose(answer, address, listed))
+            if answer.cluster != own:
+                advice = "if that was restored or replaced, restart the program"
+                raise WrongCluster(f"{node} belongs to cluster {answer.cluster}, not to {own}: {advice}")
+        except WrongCluster as error:
+            self.rejection = str(error)
+            raise
+        return True
+
+    async def _choose(self, answer: Answer, address: Address | None, listed: dict[Address, Any]) -> str:
+        if len(listed) <= 1:
+            return answer.cluster
+        others = {seed: self._seed_connection(seed, source) for seed, source in listed.items() if seed != address}
+        return await survey(self._driver, others, {seed: answer for seed in listed if seed == address})
 
     def search(self, delay: float, name: bytes) -> Dial | None:
         """Return a dial that has succeeded. Otherwise start one, unless the last has had less than delay, which doubles with each.
@@ -99,7 +124,7 @@ class Nodes:
     def adopt(self, dial: Dial) -> None:
         self.dials.remove(dial)
         self.connection, self._address, self.since = dial.connection, dial.address, monotonic()
-        self.blocking = isinstance(dial.connection, Borrowed)
+        self.blocking, self.rejection = isinstance(dial.connection, Borrowed), ""
 
     async def stop_search(self, keep_wanted: bool = False) -> None:
         """Cancel the dials. Call it again when one of them has ended."""
@@ -146,7 +171,7 @@ class Nodes:
         if not is_connected(driver.source, driver.loop()):
             return None
         self._shared.warn("lock commands use the client's connection, where a blocking command can cost a lock: %s", why)
-        return Borrowed(driver, self._identity.db, why)
+        return Borrowed(driver, self._identity.db, why, lambda hello: self._check_cluster(hello, None, self._listed()))
 
     async def _connect(self, dial: Dial, probe: Command | None) -> Connection:
         if self._identity.borrows:
@@ -185,28 +210,45 @@ class Nodes:
         """Return the nodes that one of them names, the leader first."""
         seeds = self._seeds()
         self._shared.failures = {node: at for node, at in self._shared.failures.copy().items() if monotonic() < at + AVOID}
-        failure: Exception = MasterNotFoundError("the client knows no node")
+        errors: list[Exception] = [MasterNotFoundError("the client knows no node")]
+        logged_in = False  # at a node of the client's cluster
         for seed in sorted(seeds, key=self._rank):
             dial.address, waiting = seed, self._waiting(dial)
-            connection = self._driver.connection(seeds[seed], seed, {} if self._sentinel else self._settings())
+            connection = self._seed_connection(seed, seeds[seed])
             try:
                 await connection.open(waiting)
+                logged_in |= await self._check_cluster(await _ask_unless_denied(connection, HELLO, waiting), seed, self._listed())
                 return await (self._ask_sentinel(connection, waiting) if self._sentinel else self._ask_cluster(connection, seed, waiting))
             except Exception as error:
                 if not dial.wanted:
                     raise
-                self._shared.failures[seed], failure = monotonic(), error if transient(failure) and not refused(failure) else failure
+                self._shared.failures[seed] = monotonic()
+                errors.append(error)
             finally:
                 await connection.close()
-        raise failure
+        if logged_in:  # then a node that refuses the login is of another cluster
+            errors = [error for error in errors if transient(error) or not refused(error)]
+        raise next((error for error in errors if refused(error) or not transient(error)), errors[-1])
+
+    def _seed_connection(self, seed: Address, source: Any) -> Connection:
+        return self._driver.connection(source, seed, {} if self._sentinel else self._settings())
 
     def _seeds(self) -> dict[Address, Any]:
         """Return the nodes to ask, each with the source of its settings."""
         if self._sentinel:
+            return self._listed()
+        nodes = [*self._source.nodes_manager.startup_nodes.values(), *self._source.get_nodes()]
+        return dict.fromkeys([*self._shared.members, *((node.host, int(node.port)) for node in nodes), *self._listed()], self._source)
+
+    def _listed(self) -> dict[Address, Any]:
+        """Return the seeds that the application has listed. Before 7.0, redis-py replaces its startup nodes with those that it finds."""
+        if self._sentinel:
             pools = [sentinel.connection_pool for sentinel in self._sentinel.sentinels]
             return {(pool.connection_kwargs["host"], int(pool.connection_kwargs["port"])): pool for pool in pools}
-        nodes = [*self._source.nodes_manager.startup_nodes.values(), *self._source.get_nodes()]
-        return dict.fromkeys([*self._shared.members, *((node.host, int(node.port)) for node in nodes)], self._source)
+        if not self._driver.cluster:
+            return {}
+        nodes = getattr(self._source, "startup_nodes", None) or [*self._source.nodes_manager.startup_nodes.values()]
+        return {(node.host, int(node.port)): self._source for node in nodes}
 
     async def _ask_sentinel(self, connection: Connection, waiting: Callable[[], bool]) -> list[Address]:
         def address(host: Any, port: Any) -> Address:
@@ -243,6 +285,15 @@ async def _ask(connection: Connection, command: Command, waiting: Callable[[], b
     if not (reply := await connection.ask(command, waiting)):
         raise MasterNotFoundError(f"{' '.join(map(str, command))} names no master")
     return reply
+
+
+async def _read_or_denial(connection: Connection) -> Any:
+    try:
+        return await connection.read(None)
+    except ResponseError as error:
+        if transient(error):
+            raise
+        return error
 
 
 async def _ask_unless_denied(connection: Connection, command: Command, waiting: Callable[[], bool]) -> Any:
