@@ -66,7 +66,7 @@ final class Driver {
     private boolean failing;
 
     Driver(AbstractRedisClient client) {
-        nodes = new Nodes(client, task -> after(Time.RETRY_PAUSE, task));
+        nodes = new Nodes(client, this::pause);
         dialer = new Dialer(client, nodes.model.getTimeout());
         search = new Search(nodes, this::dial, error -> loop.execute(error == null ? this::chooseMain : () -> fail(error)));
         loop.setRemoveOnCancelPolicy(true);
@@ -130,9 +130,11 @@ final class Driver {
                 result.cancel(false);
                 return;
             }
-            NodeConnection connection = connections.stream().filter(each -> isSpare(each) && each.error() == null && each.idle() >= 0)
-                .findFirst().orElseGet(() -> dial(main.node, true));
-            connection.call(blockTime, command).thenApply(result::complete).exceptionally(result::completeExceptionally);
+            var spare = connections.stream().filter(each -> isSpare(each) && each.error() == null && each.idle() >= 0).findFirst();
+            NodeConnection connection = spare.orElseGet(() -> dial(main.node, true));
+            var checked = spare.isPresent() ? CompletableFuture.<Void>completedFuture(null) : nodes.oneCluster.check(connection);
+            checked.thenCompose(none -> connection.call(blockTime, command))
+                .thenApply(result::complete).exceptionally(result::completeExceptionally);
             result.exceptionallyAsync(error -> {
                 connection.close();
                 return null;

@@ -14,6 +14,7 @@ final class Errors {
     private static final Pattern NODE_FAULT =
         Pattern.compile("CLUSTERDOWN|LOADING|MASTERDOWN|MOVED|WAITLOST|UNBLOCKED force|ERR (outcome unknown|max number of clients)");
     private static final Pattern TRY_AGAIN = Pattern.compile("TRYAGAIN|ERR lease ended before");
+    private static final Pattern LOGIN_REFUSED = Pattern.compile("NOAUTH|WRONGPASS|ERR AUTH");
     private static final Pattern CERTIFICATE_REJECTED = Pattern.compile("fatal alert: (\\w*certificate|unknown_ca)");
 
     private Errors() { }
@@ -32,6 +33,10 @@ final class Errors {
     static boolean retryable(Throwable error) {
         return causes(error).noneMatch(cause -> cause instanceof LockException || cause instanceof CertificateException)
             && !CERTIFICATE_REJECTED.matcher(message(error)).find() && (nodeFault(error) || TRY_AGAIN.matcher(message(error)).lookingAt());
+    }
+
+    static boolean loginRefused(Throwable error) {
+        return LOGIN_REFUSED.matcher(message(error)).lookingAt();
     }
 
     static boolean tooManyConnections(Throwable error) {

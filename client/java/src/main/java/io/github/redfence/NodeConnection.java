@@ -84,6 +84,12 @@ final class NodeConnection {
         return result;
     }
 
+    /** Like call, but the reply is empty if the server or the user lacks the command. */
+    CompletableFuture<List<Object>> callIfAllowed(Object... command) {
+        return call(0, command).exceptionallyCompose(failure -> error != null || Errors.retryable(failure) || Errors.loginRefused(failure)
+            ? CompletableFuture.failedFuture(failure) : CompletableFuture.completedFuture(List.of()));
+    }
+
     /**
      * Sends an acquire command, which joins the queue until the deadline if the node allows it.
      * After the reply WAITING, notice gets the status of the wait, or null if the connection closes. Cancelling it leaves the queue.

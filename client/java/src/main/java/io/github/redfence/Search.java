@@ -55,7 +55,7 @@ final class Search {
         if (found == null && Time.now() >= Math.max(due, lastDial + Math.max(grace, Time.RETRY_PAUSE))) {
             avoid(latest == null ? null : latest.connection);
             avoid(silent);
-            start(silent == null ? new Object[] {"HELLO"} : new Object[] {"LOCK.CANCEL", name, "redfence-health-check"});
+            start(silent == null ? null : new Object[] {"LOCK.CANCEL", name, "redfence-health-check"});
         }
         return null;
     }
@@ -73,14 +73,15 @@ final class Search {
         }
     }
 
+    /** check is a command that the node must serve, or null. */
     private void start(Object[] check) {
         var dial = new Dial();
         dials.add(dial);
         lastDial = dial.began;
         nodes.choose(seed -> open(dial, seed, false)).thenCompose(node -> {
             dial.connection = open(dial, node, true);
-            return dial.connection.call(0, check).exceptionallyCompose(error -> dial.connection.error() != null || Errors.retryable(error)
-                ? CompletableFuture.failedFuture(error) : CompletableFuture.completedFuture(null)); // the user may lack the command
+            return nodes.oneCluster.check(dial.connection)
+                .thenCompose(none -> check == null ? CompletableFuture.completedFuture(null) : dial.connection.callIfAllowed(check));
         }).whenComplete((reply, error) -> {
             if (error == null) {
                 dial.succeeded = Time.now();
