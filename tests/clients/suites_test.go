@@ -102,7 +102,7 @@ var suites = []suite{
 		"test_waits_make_room_for_commands_and_do_not_redial_at_each_poll":   waitSockets,
 		"test_commands_and_waits_have_the_name":                              waitSockets,
 	}},
-	{"fadba25e", "Node", []string{`import { Queues, Waiter } from "../dist/queues.cjs";`, ""}, map[string]string{
+	{"fadba25e", "Node", []string{`import { Queues, Waiter } from "../dist/queues.cjs";`, "", "[hung, proxy]", "[proxy]"}, map[string]string{
 		"waits keep their places beyond the driver's timeouts, and block no renewal":          oneWaiter,
 		"a multi lock waits for all its names, and is lost with one":                          oneWaiter,
 		"the waiters for one name share a connection, and keep their order":                   oneWaiter,
@@ -126,10 +126,10 @@ var suites = []suite{
 		"test_the_task_and_the_socket_end_with_the_client":                    "it raises the private idle limit, which now ends the connection",
 		"test_the_commands_of_the_application_wait_for_a_borrowed_connection": "that took a replaced method of the application's pool",
 	}},
-	{"c6669693", "Node", nil, map[string]string{"${kind}: locks have the user of an auth() before new Locks()": earlyAuth}},
+	{"c6669693", "Node", []string{"[hung, proxy]", "[proxy]"}, map[string]string{"${kind}: locks have the user of an auth() before new Locks()": earlyAuth}},
 	{"c6669693", javaClient, nil, nil},
 	{"584f7691", goClient, nil, nil},
 	{"584f7691", "Python", nil, nil},
-	{"584f7691", "Node", nil, nil},
+	{"584f7691", "Node", []string{"[hung, proxy]", "[proxy]"}, nil},
 	{"584f7691", javaClient, nil, nil},
 }
