@@ -9,16 +9,23 @@ import (
 
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/command"
+	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
 // A starting node sends the parts of users (acl.User.Parts) that have changed in its settings. With each it sends the position in the
 // history at which its former setting was in force. A part that is in the history from there on is outdated, and is skipped.
 //
-// The history gets each part and each password that a user loses, by a file or by a command. A disabling or a deletion is added when a file
-// causes it instead, so that it happens once, and so that a command which did the same earlier doesn't prevent it.
+// The history gets each part and each password that a user loses, by a file or by a command. A disabling, a deletion or a list of passwords
+// is added when a file sets it instead, so that it happens once, and so that a command which did the same earlier doesn't prevent it.
 
-func locksOut(rules string) bool { return rules == "" || rules == "off" }
+// HistoryVersion is the first version of entries that keeps the history.
+const HistoryVersion = byte(rule.UsersRemembered)
+
+// mayRevoke reports whether a part is a deletion, a disabling or a list of passwords.
+func mayRevoke(rules string) bool {
+	return rules == "" || rules == "off" || strings.HasPrefix(rules, "resetpass")
+}
 
 // withHistory returns after with the history of before, extended by the differences of the two.
 func withHistory(before, after *acl.Users, byFile bool) *acl.Users {
@@ -30,17 +37,17 @@ func withHistory(before, after *acl.Users, byFile bool) *acl.Users {
 		}
 		lost, got := old.Parts(), fresh.Parts()
 		for i := range lost {
-			if lost[i] != got[i] && !locksOut(lost[i]) {
+			if lost[i] != got[i] && !mayRevoke(lost[i]) {
 				h.Digests = append(h.Digests, acl.Digest(u.Name, lost[i]))
+			}
+			if lost[i] != got[i] && byFile && mayRevoke(got[i]) {
+				h.Digests = append(h.Digests, acl.Digest(u.Name, got[i]))
 			}
 		}
 		for _, word := range acl.Fields(lost[1]) {
 			if word[0] == '#' && !strings.Contains(got[1], word) {
 				h.Digests = append(h.Digests, acl.Digest(u.Name, word))
 			}
-		}
-		if byFile && lost[0] != got[0] && locksOut(got[0]) {
-			h.Digests = append(h.Digests, acl.Digest(u.Name, got[0]))
 		}
 	}
 	return replaceHistory(after, h)

@@ -20,15 +20,17 @@ func TestOutdatedPartsAreSkipped(t *testing.T) {
 		rules    string
 		stale    string // the part after a node that is behind has sent it
 	}{
-		"disabled":         {[]string{"setuser u off"}, 0, "on", "off"},
-		"deleted":          {[]string{"deluser u"}, 0, "on", ""},
-		"disabled before":  {[]string{"setuser u off", "setuser u on"}, 0, "off", "off"},
-		"disabled once":    {[]string{"apply u 0 off", "setuser u on"}, 0, "off", "on"},
-		"deleted before":   {[]string{"deluser u", "setuser u on"}, 0, "", ""},
-		"deleted once":     {[]string{"load", "setuser u on"}, 0, "", "on"},
-		"revoked password": {[]string{"setuser u >b", "setuser u resetpass >c"}, 1, "resetpass" + hash("b"), "resetpass" + hash("c")},
-		"revoked and new":  {[]string{"setuser u >b <a"}, 1, "resetpass" + hash("c") + hash("a"), "resetpass" + hash("c")},
-		"revoked right":    {[]string{"setuser u allkeys +@all", "setuser u resetkeys ~a -@all +get"}, 2, wide, narrow},
+		"disabled":                    {[]string{"setuser u off"}, 0, "on", "off"},
+		"deleted":                     {[]string{"deluser u"}, 0, "on", ""},
+		"disabled before":             {[]string{"setuser u off", "setuser u on"}, 0, "off", "off"},
+		"disabled once":               {[]string{"apply u 0 off", "setuser u on"}, 0, "off", "on"},
+		"deleted before":              {[]string{"deluser u", "setuser u on"}, 0, "", ""},
+		"deleted once":                {[]string{"load", "setuser u on"}, 0, "", "on"},
+		"revoked password":            {[]string{"setuser u >b", "setuser u resetpass >c"}, 1, "resetpass" + hash("b"), "resetpass" + hash("c")},
+		"revoked and new":             {[]string{"setuser u >b <a"}, 1, "resetpass" + hash("c") + hash("a"), "resetpass" + hash("c")},
+		"a password is dropped again": {[]string{"setuser u >b"}, 1, "resetpass" + hash("a"), "resetpass" + hash("a")},
+		"a password is dropped once":  {[]string{"apply u 0 resetpass", "setuser u >b"}, 1, "resetpass", "resetpass" + hash("b")},
+		"revoked right":               {[]string{"setuser u allkeys +@all", "setuser u resetkeys ~a -@all +get"}, 2, wide, narrow},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t, 0)

@@ -173,17 +173,26 @@ func TestChangedLoginsOfOneNode(t *testing.T) {
 	c.want("a change after a recovery", "b:3", "b:2")
 }
 
-// TestChangedLoginsDuringAnUpgrade upgrades nodes that have a password and no cluster secret. The first upgraded start only records, and a
-// later change waits for the last node.
+// TestChangedLoginsDuringAnUpgrade checks that no later start undoes what was revoked while the cluster kept no history.
 func TestChangedLoginsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	c := startFileCluster(t, 3, process.Released(t, process.SeventhRelease), "a on >1; b on >1")
-	c.do(0, "ACL SETUSER a off")
-	c.restart(0, "a on >2; b on >1", "")
-	c.restart(0, "a on >2; b on >2", "")
+	const edited = "a on >2; b on >1; c on >1"
+	c := startFileCluster(t, 3, process.Released(t, process.SeventhRelease), "a on >1")
+	c.restart(0, "", "")
+	for i := range c.Nodes {
+		c.write(i, edited)
+	}
+	for _, command := range []string{"ACL LOAD", "ACL SETUSER a resetpass >3", "ACL SETUSER b off", "ACL DELUSER c"} {
+		c.do(2, command)
+	}
 	c.restart(1, "", "")
-	c.want("a mixed cluster", "b:1 default:first", "a:1 a:2")
 	c.restart(2, "", "")
-	process.Until(t, "the change is applied", func() bool { return c.try(c.Nodes[2], "b:2", "PING") == nil })
-	c.want("an upgraded cluster", "b:2 default:first", "a:1 a:2 b:1")
+	process.Until(t, "the first node has recorded its settings", func() bool {
+		_, err := os.Stat(filepath.Join(c.Nodes[0].Dir, "logins.json"))
+		return err == nil
+	})
+	c.restart(0, "", "")
+	c.want("a restart", "a:3 default:first", "a:1 a:2 b:1 c:1")
+	c.restart(0, "a on >4; b on >1; c on >1", "")
+	c.want("a change after the upgrade", "a:4", "a:3 b:1 c:1")
 }

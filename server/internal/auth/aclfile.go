@@ -115,8 +115,16 @@ func (a *Authenticator) SeedUsers(ctx context.Context) (err error) {
 	if !sleep.Until(a.backend.CaughtUp(), ctx.Done()) {
 		return nil
 	}
+	a.logins.mu.Lock()
 	a.logins.lines = lines
+	isFirst := a.logins.saved == nil
+	a.logins.mu.Unlock()
 	a.retry(ctx, func() error { return a.seed(ctx, lines) })
+	if isFirst && a.isUpgrading() {
+		a.finishSeed(lines)
+		a.recordAfterUpgrade(ctx)
+		return nil
+	}
 	a.retry(ctx, func() error { return a.applyChanges(ctx) })
 	if ctx.Err() == nil {
 		a.finishSeed(lines)
@@ -164,7 +172,7 @@ func (a *Authenticator) retry(ctx context.Context, step func() error) {
 			if AwaitsUpgrade(err.Error()) {
 				// In a rolling upgrade each node must be ready before the next restarts.
 				a.endSeed()
-				a.cfg.Log.Warn("--acl-file and a changed password will be applied when all nodes are upgraded to this version")
+				a.cfg.Log.Warn("--acl-file will be loaded when all nodes are upgraded to this version")
 			} else {
 				a.cfg.Log.Warn("failed to load --acl-file into the cluster, retrying; clients get LOADING meanwhile", "reason", err)
 			}
@@ -214,8 +222,8 @@ func haveUsers(all, file *acl.Users) bool {
 }
 
 // AwaitsUpgrade reports whether the state machine has refused users, whose rules this node has checked, because a member of the cluster
-// has an older version: it has no users at all, or doesn't know the action or one of the rules.
+// has an older version: it has no users at all, or doesn't know one of the rules.
 func AwaitsUpgrade(refusal string) bool {
-	return strings.HasPrefix(refusal, "ERR unknown command") || refusal == "ERR syntax error" ||
+	return strings.HasPrefix(refusal, "ERR unknown command") ||
 		strings.HasSuffix(refusal, "': Unknown command or category name in ACL") || strings.HasSuffix(refusal, "': Syntax error")
 }

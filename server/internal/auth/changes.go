@@ -10,13 +10,15 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/audit"
 )
 
 // A start applies the parts of users that have changed in the ACL file or the password setting since this node last read them. The state
 // machine skips those that are outdated: see fsm/users_history.go. The first start with a data directory has nothing to compare with, and
-// only records.
+// only records. Nothing is recorded during a rolling upgrade, in which the history would miss revocations.
 //
 // A restored node is the exception. If a start had set the backup's password of the default user, the node applies its own, as if the user
 // still had the password of the settings. The history tells which passwords came from a start, and which are older than the backup.
@@ -140,12 +142,34 @@ func (a *Authenticator) rememberPassword(ctx context.Context, rules string) erro
 	return a.changeUsers(ctx, "remember", digests)
 }
 
+// isUpgrading reports whether the cluster's entries are of a version without the history.
+func (a *Authenticator) isUpgrading() bool {
+	version := a.cfg.EntryVersion()
+	return version != 0 && version < fsm.HistoryVersion
+}
+
+// recordAfterUpgrade waits until all members are upgraded, and records the settings as they are then.
+func (a *Authenticator) recordAfterUpgrade(ctx context.Context) {
+	for a.isUpgrading() {
+		if !sleep.For(retryPause, ctx.Done()) {
+			return
+		}
+	}
+	if a.cfg.ACLFile == "" {
+		a.Loaded(nil)
+	} else if lines, err := ReadACLFile(a.cfg.ACLFile); err == nil { // or else the next start records
+		a.Loaded(lines)
+	}
+}
+
 // Loaded records the lines of an ACL LOAD that this node has applied.
 func (a *Authenticator) Loaded(lines []string) {
 	a.logins.mu.Lock()
 	defer a.logins.mu.Unlock()
 	a.logins.lines = lines
-	a.record(a.parts())
+	if !a.isUpgrading() {
+		a.record(a.parts())
+	}
 }
 
 // record saves parts for the next start, and warns of those that are not in force. The caller holds logins.mu.
