@@ -15,7 +15,7 @@ import (
 // joinHint ends the steps after a recovery or a restore. Empty nodes that don't know the new cluster would bootstrap another one.
 const joinHint = "give them --join with this node's raft address, unless their --cluster list names this node\n" +
 	"if clients need a login, all nodes need a cluster secret or mTLS for that\n" +
-	"then restart all proxies and Go clients, which refuse a cluster with another id\n"
+	"then restart all proxies and clients: ours refuse a cluster with another id\n"
 
 // NewRecover returns `redfence recover`.
 func NewRecover() *cobra.Command {
@@ -31,7 +31,7 @@ majority of the nodes has permanently lost its data, or with --skip-unreadable i
 its snapshot.
 
 First stop all nodes. If several survive, choose the one with the highest log index: --look shows it
-and writes nothing. Afterwards, restart all proxies and Go clients: they keep their cluster for life.
+and writes nothing. Afterwards, restart all proxies and clients: ours keep their cluster for life.
 
 ` + waitHelp + `
 

@@ -34,7 +34,7 @@ FILE may be a pipe, or - for standard input. After a quorum loss it may also be 
 of a stopped node, which is only read.
 
 First stop all nodes of the former cluster for good. Restored leases have the time that they had
-left at the backup. Afterwards, restart all proxies and Go clients: they keep their cluster for life.
+left at the backup. Afterwards, restart all proxies and clients: ours keep their cluster for life.
 
 ` + waitHelp + `
 
