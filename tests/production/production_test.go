@@ -128,11 +128,13 @@ func TestRecoveries(t *testing.T) {
 	c.rejoin()
 
 	c.followSteps("7.", "8.")
+	c.app.run("systemctl stop redfence-proxy")
 	c.n2.run(wipe)
 	c.n3.run(wipe)
 	loss := section(t, "recovery.md", "Quorum loss")
 	c.n1.run("systemctl stop redfence\n" + command(t, loss, `redfence recover .* --look`) + "\n" + command(t, loss, `redfence recover --data-dir \S+`) + " --wait 0s")
 	c.n1.run("systemctl start redfence")
+	c.app.run("systemctl start redfence-proxy")
 	c.rejoin()
 
 	// Alice releases her lock after the backup, which brings it back.
