@@ -1,17 +1,11 @@
 package server
 
 import (
-	"context"
-	"encoding/json"
-	"net"
-	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/resp"
@@ -24,6 +18,7 @@ import (
 type relayState struct {
 	framed  atomic.Bool // between RELAY HELLO and RELAY PIN
 	pinned  atomic.Bool
+	level   int // of the proxy: see relay.Level
 	round   relay.Round
 	inRound bool
 	number  uint64    // of the current request in its round
@@ -67,6 +62,7 @@ func (c *connection) processRelay(args []string) bool {
 	case verb == relay.Probe:
 		c.answerProbe(args[2:])
 	case verb == relay.Hello && len(args) >= 6 && !framed && c.lastCommand.Load() == nil:
+		r.level = min(len(args)-6, relay.Level)
 		c.greetProxy(args[2], args[3], args[4], args[5])
 	case verb == relay.Begin && len(args) >= 3 && framed && r.round.Decode(args[2]):
 		r.inRound, r.number = true, 0
@@ -98,6 +94,9 @@ func (c *connection) endRound() {
 	if r.round.Discover {
 		c.writeMembers()
 	}
+	if r.told.watches {
+		c.writeFrame(relay.Stay, "")
+	}
 	switch {
 	case !c.tx.open:
 		c.writeFrame(relay.Done, "")
@@ -111,55 +110,6 @@ func (c *connection) endRound() {
 func (c *connection) writeFrame(kind byte, payload string) {
 	var buf [32]byte
 	c.conn.WriteRaw(relay.AppendFrame(buf[:0], kind, payload))
-}
-
-// answerProbe reports whether the node can serve a proxy.
-func (c *connection) answerProbe(options []string) {
-	s := c.server
-	c.flushBatch()
-	err := s.ready(s.ctx)
-	latest := err == nil && slices.Contains(options, relay.WithLatest) && s.catchesUp()
-	at := s.backend.Position()
-	report := relay.Report{Node: s.cfg.NodeID, Cluster: at.Cluster, Alone: at.Members <= 1, Index: at.Applied, Latest: latest, Seats: int(at.Seats)}
-	switch {
-	case c.space != fsm.SharedSpace:
-		report.Unready = "it is a seat: --addr takes the shared ports of the nodes"
-	case err != nil:
-		report.Unready = err.Error()
-	case at.EntryVersion < fsm.TagVersion:
-		report.Unready = relay.NotUpgraded
-	}
-	if slices.Contains(options, relay.WithMembers) && report.Unready == "" {
-		c.writeMembers()
-	}
-	text, _ := json.Marshal(report) // strings and numbers can't fail
-	c.writeFrame(relay.Ready, string(text))
-}
-
-// catchesUp waits up to ProbeTimeout until the node has applied all acknowledged entries, and reports whether it has.
-func (s *Server) catchesUp() bool {
-	ctx, cancel := context.WithTimeout(s.ctx, ProbeTimeout)
-	defer cancel()
-	return s.backend.CatchUp(ctx) == nil
-}
-
-// writeMembers tells a proxy the addresses of all nodes, if its client has logged in. It doesn't wait for other nodes.
-func (c *connection) writeMembers() {
-	if !c.login.authenticated {
-		return
-	}
-	ctx, cancel := context.WithCancel(c.server.ctx)
-	cancel()
-	view := c.server.directory.View(ctx)
-	var addrs []string
-	for i := range view.Nodes {
-		e, ok := view.Address(view.Nodes[i].Name, c.tls)
-		addr := net.JoinHostPort(e.Host, strconv.Itoa(e.Port))
-		if ok && e.TLS == c.tls && (address.IsExternal(addr) || c.unixSocket || !address.IsExternal(c.addr)) { // else it is the proxy's host
-			addrs = append(addrs, addr)
-		}
-	}
-	c.writeFrame(relay.Members, strings.Join(addrs, " "))
 }
 
 // endsClient reports whether a reason to close a proxy's connection concerns its client. After any other reason the proxy reconnects.

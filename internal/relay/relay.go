@@ -3,11 +3,15 @@
 // The proxy passes on its clients' commands in RESP, and puts requests with the name RELAY between them. These describe the connection and
 // have no effect on data, so they are not in the command table and need no login. Each command of a client passes all checks of the node.
 //
-//	RELAY READY [MEMBERS] [LATEST]          a probe: the node answers with a Ready frame
-//	RELAY HELLO cluster seat seats state    the first request of a client's connection; state is the last State frame, or empty
-//	RELAY ROUND round                       precedes the commands of a Round; the node follows their replies with a Done frame
-//	RELAY REFUSE error                      stands for a command that the proxy has refused: the node replies with the error
-//	RELAY PIN                               ends rounds and frames: from now on the connection is like a direct one
+//	RELAY READY [MEMBERS] [LATEST] [QUORUM]        a probe: the node answers with a Ready frame
+//	RELAY HELLO cluster seat seats state [cursor]  the first request of a client's connection, with the last State and Cursor or ""
+//	RELAY ROUND round                              precedes the commands of a Round; the node follows their replies with a Done frame
+//	RELAY REFUSE error                             stands for a command that the proxy has refused: the node replies with the error
+//	RELAY PIN                                      ends rounds and frames: from now on the connection is like a direct one
+//	RELAY BYE                                      the last request of a pinned connection whose client has left; it has no reply
+//
+// A HELLO with a cursor, also an empty one, announces a proxy of Level 1. Its subscribers stay in rounds, and only its BYE releases
+// ephemeral locks: a connection that just closes leaves them to their leases.
 //
 // The node writes frames between replies: "@", the kind, the length of the payload in decimal, CRLF, and the payload. A reply counts only
 // with the Done or End frame behind it. A node that can't serve a round closes the connection without one, and the proxy sends the round
@@ -33,6 +37,7 @@ const (
 	Begin  = "ROUND"
 	Refuse = "REFUSE"
 	Pin    = "PIN"
+	Bye    = "BYE"
 )
 
 // The options of a probe.
@@ -41,6 +46,8 @@ const (
 	WithMembers = "MEMBERS"
 	// WithLatest asks the node to catch up with a quorum before it reports its index.
 	WithLatest = "LATEST"
+	// WithQuorum asks the node to show that it reaches a quorum now. That needs no disk.
+	WithQuorum = "QUORUM"
 )
 
 // Mark is the first byte of a frame. No RESP value begins with it.
@@ -54,6 +61,13 @@ const (
 	Members = 'M'
 	// State has the connection's login and settings, whenever a round has changed them. Only nodes read it.
 	State = 'S'
+	// Cursor says up to where the connection has got its messages, or is empty if it has no subscriptions. Only nodes read it. It follows
+	// the replies of a round that changes subscriptions, and also comes between rounds.
+	Cursor = 'C'
+	// Message precedes a value that is a message of a subscription, and no reply. It has the Cursor that holds after that value.
+	Message = 'P'
+	// Stay precedes the Done of each round after which another node could not continue the connection, as with an open WATCH.
+	Stay = 'Y'
 	// Done ends a round. While a MULTI is open, it has the number of requests since then, which another node would need again.
 	Done = 'D'
 	// End closes the client's connection, after the replies before it. If it has an error, that replaces those replies.
@@ -74,8 +88,12 @@ type Report struct {
 	Index   uint64 `json:"index"`            // of a committed entry
 	Latest  bool   `json:"latest,omitempty"` // Index covers all entries that any node had applied before the probe
 	Seats   int    `json:"seats"`
+	Level   int    `json:"level,omitempty"`   // of this protocol; 0.7.0 has 0
 	Unready string `json:"unready,omitempty"` // why the node can't serve a proxy
 }
+
+// Level is the level of this protocol. Level 1 adds WithQuorum, BYE, and the frames Cursor, Message and Stay.
+const Level = 1
 
 // NotUpgraded is why a node of an older release, or of a cluster that has one, can't serve a proxy.
 const NotUpgraded = "the cluster is not fully upgraded: upgrade the nodes to 0.7.0 or later"

@@ -1,0 +1,63 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/address"
+	"github.com/redfence/redfence/internal/relay"
+)
+
+// answerProbe reports whether the node can serve a proxy.
+func (c *connection) answerProbe(options []string) {
+	s := c.server
+	c.flushBatch()
+	err := s.ready(s.ctx)
+	latest := err == nil && slices.Contains(options, relay.WithLatest) && s.catchesUp()
+	at := s.backend.Position()
+	report := relay.Report{Node: s.cfg.NodeID, Cluster: at.Cluster, Alone: at.Members <= 1, Index: at.Applied, Latest: latest, Seats: int(at.Seats)}
+	switch {
+	case c.space != fsm.SharedSpace:
+		report.Unready = "it is a seat: --addr takes the shared ports of the nodes"
+	case err != nil:
+		report.Unready = err.Error()
+	case at.EntryVersion < fsm.TagVersion:
+		report.Unready = relay.NotUpgraded
+	}
+	if slices.Contains(options, relay.WithMembers) && report.Unready == "" {
+		c.writeMembers()
+	}
+	text, _ := json.Marshal(report) // strings and numbers can't fail
+	c.writeFrame(relay.Ready, string(text))
+}
+
+// catchesUp waits up to ProbeTimeout until the node has applied all acknowledged entries, and reports whether it has.
+func (s *Server) catchesUp() bool {
+	ctx, cancel := context.WithTimeout(s.ctx, ProbeTimeout)
+	defer cancel()
+	return s.backend.CatchUp(ctx) == nil
+}
+
+// writeMembers tells a proxy the addresses of all nodes, if its client has logged in. It doesn't wait for other nodes.
+func (c *connection) writeMembers() {
+	if !c.login.authenticated {
+		return
+	}
+	ctx, cancel := context.WithCancel(c.server.ctx)
+	cancel()
+	view := c.server.directory.View(ctx)
+	var addrs []string
+	for i := range view.Nodes {
+		e, ok := view.Address(view.Nodes[i].Name, c.tls)
+		addr := net.JoinHostPort(e.Host, strconv.Itoa(e.Port))
+		if ok && e.TLS == c.tls && (address.IsExternal(addr) || c.unixSocket || !address.IsExternal(c.addr)) { // else it is the proxy's host
+			addrs = append(addrs, addr)
+		}
+	}
+	c.writeFrame(relay.Members, strings.Join(addrs, " "))
+}
