@@ -95,6 +95,9 @@ func (c *connection) flushBatch() {
 			c.server.log.Error("internal error: reply count does not match command count", "asked", len(cmds), "answered", len(answers))
 			answers = nil
 		}
+		if len(answers) > 0 {
+			c.notePlaced()
+		}
 		done := cmds[:len(answers)]
 		if len(answers) == 0 {
 			failed, answers, done = true, nil, cmds
@@ -205,10 +208,10 @@ func (c *connection) sendBatch(cmds []fsm.Command) (answers []fsm.Answer, err er
 		return c.sendJoins(cmds)
 	}
 	if !c.batch.mayWait {
-		return c.server.backend.DoSome(c.server.ctx, c.client, cmds, c.replyMemory)
+		return c.server.backend.DoSome(c.contextFor(cmds), c.client, cmds, c.replyMemory)
 	}
 	c.batch.sentAt = time.Now().Add(-c.relay.age())
-	answers, c.batch.waiting, err = c.server.backend.Block(c.server.ctx, c.client, cmds, c.replyMemory, c.wakeWait)
+	answers, c.batch.waiting, err = c.server.backend.Block(c.contextFor(cmds), c.client, cmds, c.replyMemory, c.wakeWait)
 	return answers, err
 }
 

@@ -26,6 +26,7 @@ type relayState struct {
 	queued  int       // requests since MULTI
 	resumed bool      // the connection continues one on another node, and has not finished a round of its own
 	ended   string    // the error of the End frame
+	beats   beats
 	login   password
 	told    carriedState // in the last State frame
 }
@@ -65,7 +66,7 @@ func (c *connection) processRelay(args []string) bool {
 		r.level = min(len(args)-6, relay.Level)
 		c.greetProxy(args[2], args[3], args[4], args[5])
 	case verb == relay.Begin && len(args) >= 3 && framed && r.round.Decode(args[2]):
-		r.inRound, r.number = true, 0
+		c.beginRound()
 		if r.round.Commands == 0 {
 			c.endRound()
 		}
@@ -82,11 +83,13 @@ func (c *connection) processRelay(args []string) bool {
 func (c *connection) endRound() {
 	r := &c.relay
 	c.flushBatch()
+	c.stopBeats()
 	r.inRound = false
 	r.resumed = r.resumed && r.round.Tag.Attempt == 0 // the round that resumes a connection has no attempt
 	if c.closing.Stopped() || c.closing.Dropped() {
 		return
 	}
+	c.server.passTurn(&r.round.Tag)
 	if state := c.carriedState(); state != r.told {
 		r.told = state
 		c.writeFrame(relay.State, state.encode())

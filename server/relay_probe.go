@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -17,10 +19,11 @@ import (
 func (c *connection) answerProbe(options []string) {
 	s := c.server
 	c.flushBatch()
-	err := s.ready(s.ctx)
+	err := s.checkProbe(slices.Contains(options, relay.WithQuorum))
 	latest := err == nil && slices.Contains(options, relay.WithLatest) && s.catchesUp()
 	at := s.backend.Position()
 	report := relay.Report{Node: s.cfg.NodeID, Cluster: at.Cluster, Alone: at.Members <= 1, Index: at.Applied, Latest: latest, Seats: int(at.Seats)}
+	report.Level = relay.Level
 	switch {
 	case c.space != fsm.SharedSpace:
 		report.Unready = "it is a seat: --addr takes the shared ports of the nodes"
@@ -34,6 +37,22 @@ func (c *connection) answerProbe(options []string) {
 	}
 	text, _ := json.Marshal(report) // strings and numbers can't fail
 	c.writeFrame(relay.Ready, string(text))
+}
+
+var errNoQuorum = errors.New("no quorum has answered within a second")
+
+// checkProbe returns why the node can't serve a proxy. With quorum it waits up to ProbeTimeout until it reaches one, so that the proxy
+// learns of the end of an election at once.
+func (s *Server) checkProbe(quorum bool) error {
+	var noQuorum error
+	if quorum && !s.leaving.Load() && !s.backend.Loading() {
+		ctx, cancel := context.WithTimeout(s.ctx, ProbeTimeout)
+		defer cancel()
+		if s.backend.ConfirmContact(ctx) != nil {
+			noQuorum = errNoQuorum
+		}
+	}
+	return cmp.Or(s.ready(s.ctx), noQuorum)
 }
 
 // catchesUp waits up to ProbeTimeout until the node has applied all acknowledged entries, and reports whether it has.

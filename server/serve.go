@@ -110,6 +110,7 @@ func (c *connection) processRequests(reqs []resp.Request) {
 			c.Close(cmp.Or(c.closing.Reason(), closing.Unavailable), closing.AfterCommand)
 		}
 	}
+	c.startBeats()
 	for i := range reqs {
 		if c.closing.Stopped() || c.conn.Err() != nil { // the client gets no further replies
 			break
@@ -118,6 +119,7 @@ func (c *connection) processRequests(reqs []resp.Request) {
 		c.processRequest(&reqs[i])
 	}
 	c.flushBatch()
+	c.stopBeats()
 	c.flushReplies()
 	if c.cache.mode != nil {
 		c.server.notifier.Invalidations.Replied(&c.cache.client)

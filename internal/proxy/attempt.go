@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,61 +13,49 @@ import (
 	"github.com/redfence/redfence/internal/relay"
 )
 
-var (
-	errSilent = errors.New("the node does not answer a command")
-	errGone   = errors.New("the client has left")
+var errGone = errors.New("the client has left")
+
+// sequel says how a session goes on after a round.
+type sequel uint8
+
+const (
+	goOn            sequel = iota
+	closeConnection        // the client can't know the state of its connection, or is gone
+	pinConnection          // the round was not sent, since its node can't make it follow a move
 )
 
-// run answers each command of a round. It returns false if the connection ends.
-func (s *session) run(r *round) bool {
+// run answers each command of a round.
+func (s *session) run(r *round) sequel {
 	if r.header.Tagged > 0 {
 		lane := s.p.borrowLane()
 		defer s.p.returnLane(lane)
 		r.header.Tag = fsm.Tag{Stream: s.p.stream, Lane: lane, Round: randomID()}
-		defer s.beginWrite(r)()
+		r.turn = s.p.order.enter(appendKeys(slices.Clone(s.multi.keys), s.seat, r.reqs[:r.header.Tagged]))
+		defer s.p.order.leave(r.turn)
 	}
 	res, err := s.persist(r, func(to *attempt) (result, error) { return s.send(r, to) })
 	switch {
 	case err != nil:
 		return s.giveUp(r, err)
+	case res.kind == unsent:
+		return pinConnection
 	case res.kind == relay.End && res.text != "":
 		s.refuse(r, reply.Err(res.text))
-		return false
-	case res.kind == relay.End:
-		return false
+		return closeConnection
+	case res.kind == relay.End, s.client.Err() != nil:
+		return closeConnection
 	}
-	if res.state != "" {
-		s.state = res.state
-	}
-	s.multi.update(res.text, r.reqs)
-	return s.client.Err() == nil
+	s.multi.update(res.text, s.seat, r.reqs)
+	return goOn
 }
 
-// beginWrite waits for the abandoned rounds that r must follow. The caller calls end after r is answered or fenced.
-func (s *session) beginWrite(r *round) (end func()) {
-	r.continues = len(s.multi.queued) > 0
-	earlier := s.p.abandoned.before(r)
-	s.writing = r
-	s.abandon()
-	for _, other := range earlier {
-		for other.Err() == nil {
-			s.sleep(other, giveUpAfter)
-		}
-	}
-	return func() {
-		if s.writing = nil; r.unblock != nil {
-			r.unblock()
-		}
-	}
-}
-
-// persist calls try until it succeeds, or the round must be given up. try may use the link, which is closed after an error.
+// persist calls try until it succeeds, or the round must be given up. try may use the link, which is ended after an error.
 func (s *session) persist(r *round, try func(*attempt) (result, error)) (result, error) {
 	router := s.p.router
-	router.enter()
-	defer router.leave()
+	router.addWaiting(1)
+	defer router.addWaiting(-1)
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
-		to, err := s.awaitNode(r)
+		to, err := s.awaitTurn(r)
 		if err != nil {
 			return result{}, err
 		}
@@ -78,34 +67,56 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 		if err == nil {
 			return res, nil
 		}
+		s.p.order.fail(r.turn)
 		s.disconnect()
-		if r.failedAt.IsZero() || r.traits&waits != 0 && time.Since(began) >= suspectAfter { // a wait may outlast any number of nodes
+		router.suspect(to.route.node)
+		if r.failedAt.IsZero() || r.traits&waits != 0 && time.Since(began) >= failedAfter { // a wait may outlast any number of nodes
 			r.failedAt, pause = time.Now(), pauseMin
 		}
-		stuck := !r.stuck && (errors.Is(err, errSilent) || time.Since(r.failedAt) >= stuckAfter)
-		r.stuck = r.stuck || stuck
-		router.failed(to.route, stuck)
-		// An attempt could run a command whose refusal the client has got already.
-		if s.gone || r.cut || r.answered > 0 && r.header.Tagged > 0 || time.Since(r.failedAt) >= giveUpAfter {
+		if errors.Is(err, errSilent) {
+			r.silences++
+		}
+		if !s.canResend(r) || time.Since(r.failedAt) >= giveUpAfter {
 			return result{}, err
 		}
 		s.sleep(to.route.ctx, pause/2+rand.N(pause))
 	}
 }
 
-// awaitNode waits until a node can take an attempt. A client that has left gets none after a failure: it may have sent a release through
-// another connection by then.
-func (s *session) awaitNode(r *round) (attempt, error) {
-	for troubled := !r.failedAt.IsZero(); ; {
-		if s.p.closed.Err() != nil || troubled && s.gone {
+// canResend reports whether another attempt of a round can continue what the client has got.
+func (s *session) canResend(r *round) bool {
+	refusedWrite := r.answered > 0 && r.header.Tagged > 0 // an attempt could run a command whose refusal the client has got
+	return !s.isCut(r) && !refusedWrite
+}
+
+// isCut reports whether the client has got a part of a reply or of a message.
+func (s *session) isCut(r *round) bool {
+	_, whole := s.position()
+	return r.cut || !whole
+}
+
+// awaitTurn waits until a node can take an attempt of a round, and the earlier writes to its keys are on their way there.
+func (s *session) awaitTurn(r *round) (attempt, error) {
+	for delayed := !r.failedAt.IsZero(); ; delayed = true {
+		if s.p.closed.Err() != nil || delayed && r.traits&waits != 0 && s.hasLeft() {
 			return attempt{}, errGone
 		}
-		to, wait := s.p.router.next()
-		if wait.changed == nil {
-			return to, wait.outage
+		var stay *route
+		if l := s.link; l != nil && l.unpin != nil && l.ctx.Err() == nil {
+			stay = l.route
 		}
-		troubled = troubled || wait.troubled
-		s.sleep(wait.changed, giveUpAfter)
+		to, changed, err := s.p.router.next(stay)
+		switch {
+		case changed != nil || err != nil || r.turn == nil:
+		case to.level == 0: // the node ignores the order, and never says that a wait has its place
+			s.p.order.leave(r.turn)
+		default:
+			r.header.After, changed = s.p.order.begin(r.turn, r.header.Tag.Lane, &to)
+		}
+		if changed == nil {
+			return to, err
+		}
+		s.sleep(changed, refreshInterval)
 	}
 }
 
@@ -115,51 +126,61 @@ func (s *session) connect(to *attempt, confirm bool) (result, error) {
 	if s.link != nil && s.link.route == to.route && s.link.ctx.Err() == nil && !s.link.halfClosed.Load() {
 		return result{}, nil
 	}
-	if s.disconnect(); s.ended.Load() {
+	s.disconnect()
+	cursor, whole := s.position()
+	if s.ended.Load() || !whole || s.subscribed && to.level == 0 {
 		return result{kind: relay.End}, nil
 	}
+	late := time.AfterFunc(to.lateAfter, func() { s.p.router.suspect(to.route.node) })
 	l, err := dial(s, to.route)
+	late.Stop()
 	if err != nil {
 		return result{}, err
 	}
 	s.link = l
-	l.add(relay.Name, relay.Hello, to.route.cluster, strconv.Itoa(s.seat), strconv.Itoa(s.p.cfg.Seats), s.state)
-	if !confirm && s.state == "" {
+	l.begin(to, s.multi.bytes, 0)
+	l.add(relay.Name, relay.Hello, to.route.cluster, strconv.Itoa(s.seat), strconv.Itoa(s.p.cfg.Seats), s.state, cursor)
+	if !confirm && s.state == "" && !s.subscribed {
 		return result{}, nil // the handshake travels with the round
 	}
 	l.add(relay.Name, relay.Begin, (&relay.Round{Commands: uint64(len(s.multi.queued)), Discover: to.discover}).Encode())
 	for _, request := range s.multi.queued {
 		l.addRaw(request)
 	}
-	return s.exchange(false, func(*result) {})
+	res, err := s.exchange(false, func(*result) {})
+	if err == nil {
+		s.closeFormer()
+	}
+	return res, err
 }
 
 // send makes one attempt of a round, and passes its replies on.
 func (s *session) send(r *round, to *attempt) (result, error) {
-	began := time.Now()
+	if r.traits&subscribes != 0 && to.level == 0 {
+		return result{kind: unsent}, nil
+	}
 	if res, err := s.connect(to, false); err != nil || res.kind == relay.End {
 		return res, err
 	}
-	if !r.failedAt.IsZero() || time.Since(began) >= lateAfter { // as in awaitNode
-		if s.sleep(to.route.ctx, time.Millisecond); s.gone {
-			return result{}, errGone
-		}
-	}
-	h := &r.header
-	if h.Tag.Resent = !r.sentAt.IsZero(); h.Tag.Resent {
+	h, l := &r.header, s.link
+	h.Tag.Resent = !r.sentAt.IsZero()
+	if h.Tag.Resent {
 		h.Age = uint64(time.Since(r.sentAt).Milliseconds())
 		s.p.counters.resends.Add(int64(len(r.reqs)))
 	} else {
 		r.sentAt, h.Tag.Since = time.Now(), to.since
 	}
 	h.Tag.Attempt, h.Tag.Fence, h.Discover = to.number, to.fence, to.discover
-	s.link.patience = r.patience()
-	s.link.add(relay.Name, relay.Begin, h.Encode())
+	l.begin(to, r.size(), r.silences)
+	l.confirms.Store(r.traits&subscribes != 0)
+	l.turn.Store(r.turn)
+	l.add(relay.Name, relay.Begin, h.Encode())
 	for i := range r.reqs {
-		s.link.add(r.reqs[i].Args...)
+		l.add(r.reqs[i].Args...)
 	}
 	skip := r.answered
 	res, err := s.exchange(r.traits&waits != 0, func(part *result) {
+		s.p.order.leave(r.turn) // a slow client must not hold up the writes of others
 		skip -= part.skip(skip)
 		if len(part.replies) > 0 {
 			r.answered, r.cut = r.answered+len(part.ends), part.isCut()
@@ -167,6 +188,7 @@ func (s *session) send(r *round, to *attempt) (result, error) {
 			_ = s.client.Flush() // the next read or write fails too
 		}
 	})
+	l.confirms.Store(false)
 	if res.kind == relay.End && !h.Tag.Resent { // its error says what became of this attempt
 		r.sentAt = time.Time{}
 	}
@@ -178,39 +200,50 @@ func (s *session) exchange(waits bool, pass func(*result)) (result, error) {
 	l := s.link
 	for l.flush(); ; l.expect() {
 		res := s.receive(waits)
-		l.relax()
+		l.silence.relax()
 		if res.kind == failed {
 			return res, context.Cause(l.ctx)
 		}
 		pass(&res)
-		if l.release(&res); res.kind != part {
+		s.advance(&res)
+		l.release()
+		if res.state != "" {
+			s.state = res.state
+		}
+		if res.kind != part {
+			s.setStay(res.stay)
 			return res, nil
 		}
 	}
 }
 
-// giveUp answers the rest of a round with an error. Closing the connection instead would make drivers resend. It returns false if the
-// client can't know the state of its connection any more.
-func (s *session) giveUp(r *round, why error) bool {
+// giveUp answers the rest of a round with an error. Closing the connection instead would make drivers resend.
+func (s *session) giveUp(r *round, why error) sequel {
 	if !r.sentAt.IsZero() && r.header.Tagged > 0 {
 		s.p.router.giveUp(r.header.Tag.Attempt)
 	}
-	if !s.gone {
+	if !s.hasLeft() {
 		s.p.log.WarnLimited("giving up on commands", "reason", why)
 	}
 	s.refuse(r, reply.Err("CLUSTERDOWN "+why.Error()+": not executed"))
 	// Drivers ignore an error to HELLO or CLIENT SETINFO, so the application learns the reason only from that of its own command.
 	s.stale = s.stale || r.traits&sets != 0 && r.sentAt.IsZero()
-	return !s.gone && !r.cut && r.answered == 0 && (r.traits&sets == 0 || s.stale) && !s.multi.open && s.client.Err() == nil
+	clientLost := s.hasLeft() || s.client.Err() != nil
+	repliesBroken := s.isCut(r) || r.answered > 0
+	stateInDoubt := r.traits&sets != 0 && !s.stale || s.multi.open || s.subscribed
+	if clientLost || repliesBroken || stateInDoubt {
+		return closeConnection
+	}
+	return goOn
 }
 
-// refuse answers the rest of a round: with notRun if no node may have run it.
+// refuse answers the rest of a round: with notRun if no node may have run it. A proxy that shuts down just closes, as Redis does.
 func (s *session) refuse(r *round, notRun reply.Value) {
-	if r.cut {
+	if s.isCut(r) || s.p.closing.Err() != nil {
 		return
 	}
 	v, left := notRun, len(r.reqs)-r.answered
-	if !r.sentAt.IsZero() && (r.header.Tagged > 0 || r.traits&slow != 0) {
+	if !r.sentAt.IsZero() && (r.header.Tagged > 0 || r.traits&opaque != 0) {
 		v = fsm.ErrUnknownOutcome
 	}
 	if v.Str == fsm.ErrUnknownOutcome.Str && !s.gone {

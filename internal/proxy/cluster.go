@@ -27,13 +27,16 @@ func (r *router) choose(now time.Time) {
 	}
 	for rank, name := range r.cfg.Nodes {
 		if entries[rank] == nil {
-			resolving := r.unresolved[rank] == "" && now.Sub(r.wokeAt) < onecluster.Timeout
+			resolving := r.unresolved[rank] == "" && now.Sub(r.startedAt) < onecluster.Timeout
 			entries[rank] = []onecluster.Answer{{Addr: name, Pending: resolving}}
 		}
 	}
 	r.cluster, r.undecided = onecluster.Choose(entries)
 	for _, n := range r.nodes {
 		r.warnIfForeign(n)
+		if r.isForeign(n) {
+			n.fail(r.foreignFault(n))
+		}
 	}
 }
 
@@ -64,7 +67,11 @@ func (r *router) checkCluster(n *node, a *answer) {
 	case r.rolledBack:
 		a.fault = fault{unready, errRolledBack.Error()}
 	case r.isForeign(n):
-		const text = "it belongs to cluster %s, not to %s: if that was restored or replaced, restart the proxy"
-		a.fault = fault{unready, fmt.Sprintf(text, n.claim.Cluster, r.cluster)}
+		a.fault = r.foreignFault(n)
 	}
+}
+
+func (r *router) foreignFault(n *node) fault {
+	const text = "it belongs to cluster %s, not to %s: if that was restored or replaced, restart the proxy"
+	return fault{unready, fmt.Sprintf(text, n.claim.Cluster, r.cluster)}
 }

@@ -16,8 +16,9 @@ type traits uint8
 const (
 	writes     traits = 1 << iota // it must not run twice
 	waits                         // it may block, so it is a round of its own
-	slow                          // its silence says nothing about the node
+	opaque                        // it has no tag, yet may have an effect
 	sets                          // it may change the state of the connection
+	subscribes                    // it changes subscriptions; such commands are a round of their own
 	pins                          // from here on the connection stays with its node
 	binding                       // it takes a lock or opens a session that ends with the connection
 	redirected                    // it subscribes to the invalidations of other connections, which must be on its node
@@ -40,14 +41,16 @@ func classify(req *resp.Request) traits {
 		return classifyData(spec, req.Args)
 	case spec.Name == "subscribe" && slices.Contains(req.Args, "__redis__:invalidate"):
 		return pins | redirected
+	case strings.HasSuffix(spec.Name, "subscribe"):
+		return subscribes | sets
 	case spec.Has(fsm.Pins) && !(spec.Name == "client|tracking" && tracksNothingYet(req.Args[2:])):
 		return pins
 	case spec.Name == "exec":
 		return writes | sets
 	case spec.Name == "wait" || spec.Name == "waitaof":
-		return waits | slow
+		return waits | opaque
 	case spec.Has(fsm.Admin):
-		return slow | sets
+		return opaque | sets
 	case spec.Name == "ping" || spec.Name == "echo":
 		return 0
 	}
@@ -60,7 +63,7 @@ func classifyData(spec *fsm.Spec, args []string) (t traits) {
 		t = writes
 	}
 	if fsm.MayWait(spec, args) {
-		t |= waits | slow
+		t |= waits | opaque
 	}
 	if spec.Group == "lock" {
 		args[0] = spec.Name

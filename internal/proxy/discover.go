@@ -19,7 +19,7 @@ type discovery struct {
 // resolveIfDue looks up the given names again, more often while no node is ready. The lock is held.
 func (r *router) resolveIfDue(now time.Time) {
 	interval := discoverInterval
-	if r.route == nil || r.route.node.isSuspect(now) {
+	if r.route == nil || r.route.node.state == failing {
 		interval = refreshInterval
 	}
 	if r.resolving > 0 || now.Sub(r.resolvedAt) < interval {
@@ -80,7 +80,7 @@ func (r *router) setNodes(rank int, name string, addrs []string) {
 		if n.rank == rank && !slices.Contains(addrs, n.addr) {
 			n.rank = unlisted
 		}
-		if n.rank != unlisted || n.pins > 0 || n.probe == nil || r.route != nil && n == r.route.node {
+		if n.rank != unlisted || n.pins > 0 || n.asking || r.route != nil && n == r.route.node {
 			return false
 		}
 		n.probe.close()
@@ -91,7 +91,7 @@ func (r *router) setNodes(rank int, name string, addrs []string) {
 		if slices.ContainsFunc(r.nodes, func(n *node) bool { return n.rank == rank && n.addr == addr }) {
 			continue
 		}
-		n := &node{name: name, addr: addr, rank: rank, probe: new(prober), returnAfter: returnAfter}
+		n := &node{name: name, addr: addr, health: health{rank: rank, returnAfter: returnAfter}}
 		n.claim = onecluster.Answer{Addr: addr, Pending: true}
 		if name == "" {
 			n.name = addr

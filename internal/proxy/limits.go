@@ -1,37 +1,45 @@
 package proxy
 
-import "time"
+import (
+	"time"
+
+	"github.com/redfence/redfence/internal/relay"
+)
 
 // DefaultMaxClients bounds the clients of a proxy if Config.MaxClients is 0.
 const DefaultMaxClients = 10_000
 
-// The detection of failures.
+// The probes.
 const (
-	// tick is how often the router looks at its nodes while the proxy is in use.
-	tick = 50 * time.Millisecond
-	// probeInterval is the time between the probes of a node for which a client waits, and refreshInterval that of other probes.
-	probeInterval   = 100 * time.Millisecond
-	refreshInterval = time.Second
-	// probeTimeout bounds a probe, and a dial. A node answers a probe within a second.
-	probeTimeout = 2 * time.Second
-	// suspectAfter is how long a node may be silent or unready while another one is ready.
-	suspectAfter = 300 * time.Millisecond
-	// stoppedAfter is the time between two ticks that shows that the proxy itself did not run.
-	stoppedAfter = 250 * time.Millisecond
-	// electionTime replaces suspectAfter for an unready node while another one is silent or down.
-	electionTime = 2 * time.Second
-	// stuckAfter is how long a round may be silent or fail on a node whose probes succeed.
-	stuckAfter = 3 * time.Second
-	// lateAfter is how long a connection may take before the proxy checks that its client is still there.
-	lateAfter = 100 * time.Millisecond
+	// probeInterval is the time between the probes of a node for which a client waits, and refreshInterval that of other probes. While a
+	// node is in doubt the time grows from probeIntervalMin to probeInterval.
+	probeIntervalMin = 5 * time.Millisecond
+	probeInterval    = 100 * time.Millisecond
+	refreshInterval  = time.Second
+	// probeTimeout bounds a probe. A node waits for a quorum for a second.
+	probeTimeout = 3 * time.Second
+	// lateMin is how late an answer may be beyond what the round trips explain, before the proxy asks whether the node has a quorum.
+	lateMin = 10 * time.Millisecond
+	// indexKept is for how long the log index of a probe is used. With giveUpAfter it stays far below the minute for which lanes are kept.
+	indexKept = 10 * time.Second
+	// catchUpTime is how long a node may be in use without the entries that the proxy has seen, before a quorum is asked for them.
+	catchUpTime = 2 * time.Second
+	// paddingBytes makes a probe longer than one packet.
+	paddingBytes = 2 << 10
+)
+
+// The decisions.
+const (
+	// graceMin is for how long another node must have shown a quorum, beyond what the round trips explain, before the proxy moves.
+	// Each client adds gracePerClient, which is about what its new link costs: a move should not take longer than the wait that it saves.
+	graceMin       = 15 * time.Millisecond
+	gracePerClient = 250 * time.Microsecond
+	// peakHalfLife is how fast a slow probe is forgotten.
+	peakHalfLife = 5 * time.Second
+	// failedAfter is the grace for connections that can't follow a move, and for an earlier address at the start.
+	failedAfter = 300 * time.Millisecond
 	// giveUpAfter is how long a round is tried again.
 	giveUpAfter = 8 * time.Second
-	// The pauses between tries grow from pauseMin to pauseMax.
-	pauseMin = 20 * time.Millisecond
-	pauseMax = time.Second
-	// idleAfter is how long the probes go on after the last command. It exceeds giveUpAfter, so that one command is enough to log an
-	// outage. A log index that is older is not used: with giveUpAfter it stays far below the minute for which lanes are kept.
-	idleAfter = 10 * time.Second
 	// A preferred node must be ready for returnAfter before the proxy moves back. Each failure within returnAfterMax of such a move doubles
 	// that time, up to returnAfterMax.
 	returnAfter    = 10 * time.Second
@@ -40,6 +48,27 @@ const (
 	discoverInterval = 5 * time.Second
 	// nodesMax bounds the addresses of one name, and those of the members.
 	nodesMax = 64
+)
+
+// The links.
+const (
+	// dialsMax bounds the links that connect at once, so that the TLS handshakes of a move end within dialTimeout.
+	dialsMax    = 256
+	dialTimeout = 4 * time.Second
+	// silenceMin is how long a link may be silent about a new round, and silenceMax how long after it has shown that it works. Each
+	// uploadPerSecond bytes of the round add a second.
+	silenceMin      = 3 * relay.BeatMin
+	silenceMax      = 2*relay.BeatMax + time.Second
+	uploadPerSecond = 256 << 10
+	// The pauses between the attempts of a round grow from pauseMin to pauseMax.
+	pauseMin = 20 * time.Millisecond
+	pauseMax = time.Second
+	// lingerTime is how long a pinned connection gets replies after its client has ended its input.
+	lingerTime = 3 * time.Second
+	// finishTime is how long the rounds in flight may take once Shutdown has stopped waiting for clients.
+	finishTime = 500 * time.Millisecond
+	// orderedKeysMax is how many keys of a round are kept in order.
+	orderedKeysMax = 1024
 )
 
 // Memory. Package resp bounds the requests of all clients, open transactions, and the messages of pinned connections.

@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -14,18 +15,22 @@ import (
 // link is a session's connection to a node. The session writes to it. A goroutine of its own reads it, also while the session is idle: the
 // node may end the connection at any time.
 type link struct {
-	route      *route
-	socket     net.Conn
-	conn       net.Conn        // the socket, with cheaper system calls
-	ctx        context.Context // ends with the link, for a cause
-	cancel     context.CancelCauseFunc
-	leaveRoute func() bool // keeps a move from closing the link; false if one has
-	out        []byte
-	patience   time.Duration // for how long the node may neither read nor answer the round at hand; 0 is for ever
-	silence    *time.Timer
-	timeouts   atomic.Int32 // how often silence may still expire
+	route  *route
+	socket net.Conn
+	conn   net.Conn // the socket, with cheaper system calls
+	// ctx ends with the link, for a cause. The socket stays open until the session closes it.
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	untie   func() bool // see tie
+	unpin   func()      // not nil while the link stays on its node: see setStay
+	out     []byte
+	late    time.Duration // after which the node's answer is late; 0 if none is awaited
+	silence silence
+
 	halfClosed atomic.Bool
-	pinned     atomic.Bool // all that the node writes goes to the client
+	pinned     atomic.Bool          // all that the node writes goes to the client
+	confirms   atomic.Bool          // the round at hand changes subscriptions, so its replies may be pushes
+	turn       atomic.Pointer[turn] // of the round at hand
 
 	results  chan result
 	released chan struct{} // see release
@@ -35,16 +40,19 @@ type link struct {
 const (
 	failed = iota // the link has ended
 	part          // the round has more replies
+	unsent        // the round can't be sent to this node
 )
 
 // result is what a link has read of a round.
 type result struct {
 	kind    byte
-	text    string // the payload of the frame
-	state   string // the payload of a State frame before it
-	replies []byte
-	ends    []int // where each reply ends; the first may have begun in an earlier result
-	large   bool  // the link has one of Proxy.large until release
+	text    string  // the payload of the frame
+	state   string  // the payload of a State frame before it
+	cursor  *string // of the last Cursor or Message frame, if there was one
+	stay    bool    // a Stay frame came before it
+	replies []byte  // with the messages between them
+	ends    []int   // where each reply ends; the first may have begun in an earlier result
+	large   bool    // the link has one of Proxy.large until release
 }
 
 // isCut reports whether the result ends inside a reply.
@@ -67,35 +75,66 @@ func (r *result) skip(n int) int {
 
 // dial returns a link that ends with a route.
 func dial(s *session, to *route) (*link, error) {
-	ctx, cancel := context.WithTimeout(to.ctx, probeTimeout)
+	select {
+	case s.p.dials <- struct{}{}:
+		defer func() { <-s.p.dials }()
+	case <-to.ctx.Done():
+		return nil, context.Cause(to.ctx)
+	}
+	ctx, cancel := context.WithTimeout(to.ctx, dialTimeout)
 	defer cancel()
 	socket, err := s.p.cfg.Dial(ctx, to.node.name, to.node.addr)
 	if err != nil {
 		return nil, err
 	}
-	l := &link{route: to, socket: socket, conn: direct.Conn(socket), patience: stuckAfter}
+	l := &link{route: to, socket: socket, conn: direct.Conn(socket), untie: func() bool { return false }}
 	l.results, l.released = make(chan result, 1), make(chan struct{}, 1)
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
-	l.leaveRoute = context.AfterFunc(to.ctx, func() {
-		l.cancel(context.Cause(to.ctx))
-		socket.Close()
+	l.silence = silence{link: l, router: s.p.router, timer: time.AfterFunc(time.Hour, l.silence.check)}
+	l.tie(to.ctx)
+	context.AfterFunc(l.ctx, func() {
+		_ = l.conn.SetWriteDeadline(time.Unix(1, 0)) // a closed socket blocks no write either
+		s.linkEnded.Store(true)
+		s.client.Interrupt()
 	})
-	l.silence = time.AfterFunc(time.Hour, l.expire)
-	l.silence.Stop()
 	go func() {
 		err := newReader(s, l).run()
 		l.cancel(fmt.Errorf("the connection to %s has failed: %w", to.node.addr, err))
-		l.close(nil)
-		s.client.Interrupt()
+		_, _ = io.Copy(io.Discard, l.conn) // until the session closes it
 	}()
 	return l, nil
 }
 
-// close ends the link. It may be called from any goroutine, and more than once.
-func (l *link) close(cause error) {
-	l.cancel(cause)
-	l.leaveRoute()
-	l.socket.Close()
+// tie makes the link end with ctx, and no longer with what it was tied to.
+func (l *link) tie(ctx context.Context) {
+	l.untie()
+	l.untie = context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
+}
+
+// Read reads from the node.
+func (l *link) Read(b []byte) (int, error) {
+	n, err := l.conn.Read(b)
+	l.silence.hear()
+	return n, err
+}
+
+// end ends the link, and frees all but its socket. It may be called more than once.
+func (l *link) end() {
+	l.cancel(net.ErrClosed)
+	l.untie()
+	l.silence.relax()
+	if l.unpin != nil {
+		l.unpin()
+		l.unpin = nil
+	}
+}
+
+// close ends the link and closes its socket. l may be nil.
+func (l *link) close() {
+	if l != nil {
+		l.end()
+		go l.socket.Close() // TLS may wait for room for its last record
+	}
 }
 
 // closeWrite ends the node's input.
@@ -104,30 +143,20 @@ func (l *link) closeWrite() {
 		return
 	}
 	if half, ok := l.socket.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
-		l.close(errGone)
+		l.cancel(errGone)
 	}
 }
 
-// expect closes the link after its patience, unless it is called again or relax is.
+// begin prepares the link for an attempt that sends some bytes, after so many silent ones.
+func (l *link) begin(to *attempt, bytes, silences int) {
+	l.late = to.lateAfter
+	l.silence.begin(to, bytes, silences)
+}
+
+// expect begins to wait for the node, if an answer is due.
 func (l *link) expect() {
-	if l.patience > 0 {
-		l.timeouts.Store(2)
-		l.silence.Reset(l.patience)
-	}
-}
-
-func (l *link) relax() {
-	l.timeouts.Store(0)
-	l.silence.Stop()
-}
-
-// expire gives the reader a moment first: if the proxy was stopped, the answer may have arrived long ago.
-func (l *link) expire() {
-	switch l.timeouts.Add(-1) {
-	case 1:
-		l.silence.Reset(probeInterval)
-	case 0:
-		l.close(errSilent)
+	if l.late > 0 {
+		l.silence.expect(l.late)
 	}
 }
 
@@ -171,8 +200,4 @@ func (l *link) receive() result {
 }
 
 // release tells the reader that the session has done with a result.
-func (l *link) release(res *result) {
-	if res.large {
-		l.released <- struct{}{}
-	}
-}
+func (l *link) release() { l.released <- struct{}{} }

@@ -19,12 +19,12 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	nodeDesc     = describe("node", "1 for the node in use, or 0 while that is suspected. Absent before the first node is ready.", "node", "address")
+	nodeDesc     = describe("node", "1 for the node in use, or 0 while the proxy is unready. Absent before the first node is ready.", "node", "address")
 	movesDesc    = describe("moves_total", "Moves to another node.", "cause")
 	resendsDesc  = describe("resent_commands_total", "Commands that were sent again after a failure.")
 	unknownDesc  = describe("unknown_outcomes_total", "Commands that the proxy answered with ERR outcome unknown.")
 	clientsDesc  = describe("clients", "Open connections of clients.")
-	pinnedDesc   = describe("pinned_clients", "Connections that end with their node, such as subscriptions.")
+	pinnedDesc   = describe("pinned_clients", "Connections that end with their node, such as those with ephemeral locks.")
 	rejectedDesc = describe("rejected_clients_total", "Connections that were refused at --maxclients.")
 	bufferedDesc = describe("buffered_bytes", "Memory for large requests and replies, open transactions and unread messages.")
 )
@@ -58,14 +58,14 @@ func (p *Proxy) Collect(to chan<- prometheus.Metric) {
 	send(bufferedDesc, prometheus.GaugeValue, p.totals.InputHeld.Load()+p.totals.OutputHeld.Load()+int64(len(p.large))*heldLarge)
 }
 
-// current returns the node of the route, if there is one, and 1 unless it is suspected.
+// current returns the node of the route, if there is one, and 1 if the proxy is ready.
 func (r *router) current() (id, addr string, ready int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.route == nil {
 		return "", "", 0
 	}
-	if n := r.route.node; n.badSince.IsZero() && !n.isSuspect(time.Now()) {
+	if r.whyUnready(time.Now()) == nil {
 		ready = 1
 	}
 	return r.route.node.report.Node, r.route.node.addr, ready

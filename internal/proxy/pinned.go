@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"errors"
 
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/relay"
@@ -10,16 +9,31 @@ import (
 	"github.com/redfence/redfence/server/resp"
 )
 
-var errNodeFailed = errors.New("the node has failed")
+// setStay says whether the link stays on its node when the proxy moves, until that node has clearly failed.
+func (s *session) setStay(stay bool) {
+	switch l := s.link; {
+	case stay && l.unpin == nil:
+		var life context.Context
+		life, l.unpin = s.p.router.pin(l.route.node)
+		l.tie(life)
+	case !stay && l.unpin != nil:
+		l.unpin()
+		l.unpin = nil
+		l.tie(l.route.ctx)
+	}
+}
 
 // pin passes requests and replies on as they come, beginning with reqs, until the connection ends. It ends when its node fails, and the
 // driver recovers as it does without a proxy. But a suspicion may be wrong, so it never ends a connection with an ephemeral lock.
 func (s *session) pin(reqs []resp.Request) {
 	r := round{reqs: reqs}
+	level := 0
 	res, err := s.persist(&r, func(to *attempt) (result, error) {
+		level = to.level
 		res, err := s.connect(to, true)
-		if err == nil && res.kind != relay.End && !s.link.leaveRoute() {
-			err = context.Cause(to.route.ctx)
+		if err == nil && res.kind != relay.End {
+			s.setStay(true)
+			err = context.Cause(s.link.ctx)
 		}
 		return res, err
 	})
@@ -33,43 +47,40 @@ func (s *session) pin(reqs []resp.Request) {
 		}
 		return
 	}
-	s.pipe(reqs)
+	s.pipe(reqs, level)
 }
 
 // pipe serves a pinned connection over its link.
-func (s *session) pipe(reqs []resp.Request) {
+func (s *session) pipe(reqs []resp.Request, level int) {
 	s.multi.forget()
 	s.p.counters.pinned.Add(1)
 	defer s.p.counters.pinned.Add(-1)
 	l := s.link
-	life, unpin := s.p.router.pin(l.route)
-	defer unpin()
-	spare := context.AfterFunc(life, func() { l.close(errNodeFailed) })
-	defer spare()
-	defer context.AfterFunc(s.p.closed, func() { l.close(errGone) })()
+	defer context.AfterFunc(s.p.closed, func() { l.cancel(errGone) })()
 	defer context.AfterFunc(l.ctx, s.end)()
 	s.client.StartPushes()
-	l.patience = 0
+	l.late = 0
 	l.pinned.Store(true)
 	l.add(relay.Name, relay.Pin)
-	untie := func() bool { return false }
-	for ok, bound := true, false; ok; reqs, ok = s.read(reqs) {
+	bound := false
+	for ok := true; ok; reqs, ok = s.read(reqs) {
 		for i := range reqs {
 			if t := classify(&reqs[i]); t&binding != 0 {
 				bound = true
-				spare()
-				untie()
+				l.untie()
 			} else if t&redirected != 0 && !bound {
-				untie()
-				untie = context.AfterFunc(l.route.ctx, func() { l.close(errNodeFailed) })
+				l.tie(l.route.ctx)
 			}
 			l.add(reqs[i].Args...)
 		}
 		l.flush()
 	}
-	untie()
+	if bound && level > 0 && !s.isOver() {
+		l.add(relay.Name, relay.Bye)
+		l.flush()
+	}
 	l.closeWrite()
-	sleep.For(stuckAfter, l.ctx.Done()) // for the replies to a client that has only ended its input
+	sleep.For(lingerTime, l.ctx.Done())
 }
 
 // end makes the session read no further requests. It may be called from any goroutine.

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redfence/redfence/internal/ratelog"
@@ -34,22 +35,24 @@ type Config struct {
 
 // Proxy serves clients through the nodes of one cluster. Its methods are safe for concurrent use.
 type Proxy struct {
-	mu    sync.Mutex // guards lanes, free, and the start of sessions
+	mu    sync.Mutex // guards lanes, free, and the start and end of sessions
 	lanes uint64     // how many were used so far
 	free  []uint64   // the most recently used one last, so that the others expire
 
-	cfg       Config
-	stream    uint64
-	router    *router
-	abandoned abandoned
-	large     chan struct{} // has an element for each link that may hold heldLarge
-	totals    resp.Totals
-	counters  counters
-	log       ratelog.Logger
+	cfg      Config
+	stream   uint64
+	router   *router
+	order    order
+	dials    chan struct{} // has an element for each link that connects
+	large    chan struct{} // has an element for each link that may hold heldLarge
+	totals   resp.Totals
+	counters counters
+	log      ratelog.Logger
 
-	closing  context.Context // ends at Shutdown
+	draining atomic.Bool     // Shutdown has begun
+	closing  context.Context // ends when Shutdown stops waiting for clients
 	shutdown context.CancelFunc
-	closed   context.Context // ends when Shutdown stops waiting
+	closed   context.Context // ends when it stops waiting for rounds
 	close    context.CancelFunc
 	sessions sync.WaitGroup
 }
@@ -58,6 +61,7 @@ type Proxy struct {
 func New(cfg Config) *Proxy {
 	cfg.MaxClients = cmp.Or(cfg.MaxClients, DefaultMaxClients)
 	p := &Proxy{cfg: cfg, log: ratelog.New(cfg.Log), stream: randomID(), large: make(chan struct{}, largeRoundsMax)}
+	p.dials = make(chan struct{}, dialsMax)
 	p.closed, p.close = context.WithCancel(context.Background())
 	p.closing, p.shutdown = context.WithCancel(p.closed)
 	p.router = newRouter(p.closed, &p.cfg, &p.counters)
@@ -71,7 +75,7 @@ func randomID() uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// Serve accepts clients of the shared port (0) or of a seat until Shutdown, and closes ln. config is nil for no TLS.
+// Serve accepts clients of the shared port (0) or of a seat until Shutdown ends, and closes ln. config is nil for no TLS.
 func (p *Proxy) Serve(ln net.Listener, seat int, config *tls.Config) {
 	defer context.AfterFunc(p.closing, func() { ln.Close() })()
 	defer ln.Close()
@@ -110,33 +114,52 @@ func (p *Proxy) accept(conn net.Conn, seat int, config *tls.Config) {
 	}
 	p.counters.clients.Add(1)
 	p.sessions.Go(func() {
-		defer p.counters.clients.Add(-1)
+		defer p.endSession()
 		newSession(p, conn, seat, config).serve()
 	})
+}
+
+func (p *Proxy) endSession() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.counters.clients.Add(-1)
+	p.stopIfDrained()
+}
+
+// stopIfDrained ends Shutdown's wait once the last client has left. The lock is held.
+func (p *Proxy) stopIfDrained() {
+	if p.draining.Load() && p.counters.clients.Load() == 0 {
+		p.shutdown()
+	}
 }
 
 // IsFull reports whether new clients are refused.
 func (p *Proxy) IsFull() bool { return p.counters.clients.Load() >= int64(p.cfg.MaxClients) }
 
-// Ready returns nil if a node is ready, and otherwise the reason. After an idle time it waits for a probe.
+// Ready returns nil if a node is ready, and otherwise the reason. At the start it waits for the first probes.
 func (p *Proxy) Ready(ctx context.Context) error {
-	if p.closing.Err() != nil {
+	if p.draining.Load() {
 		return errors.New("the proxy is shutting down")
 	}
 	return p.router.ready(ctx)
 }
 
-// Shutdown stops accepting clients and reading commands, ends waits and pinned connections, and finishes the other rounds. If ctx ends
-// first, it closes their connections and returns the error of ctx.
+// Shutdown makes the proxy unready, and serves on until its last client has left or ctx ends. Then it closes the connections, each after
+// its round in flight, unless that is a wait. It returns an error if rounds were still in flight after finishTime.
 func (p *Proxy) Shutdown(ctx context.Context) error {
+	p.mu.Lock()
+	p.draining.Store(true)
+	p.stopIfDrained()
+	p.mu.Unlock()
+	sleep.Until(p.closing.Done(), ctx.Done())
 	p.mu.Lock()
 	p.shutdown()
 	p.mu.Unlock()
-	inTime := context.AfterFunc(ctx, p.close)
+	limit := time.AfterFunc(finishTime, p.close)
 	p.sessions.Wait()
 	p.close()
-	if !inTime() {
-		return ctx.Err()
+	if !limit.Stop() {
+		return errors.New("shutdown timed out with commands in flight")
 	}
 	return nil
 }

@@ -22,11 +22,12 @@ type reader struct {
 	l         *link
 	in        *bufio.Reader
 	held      result
-	delivered int // results so far
+	inReplies bool // replies of a round have begun, so messages must pass with them
+	owed      bool // the session has not released the last result
 }
 
 func newReader(s *session, l *link) *reader {
-	return &reader{s: s, l: l, in: bufio.NewReaderSize(l.conn, readBuffer)}
+	return &reader{s: s, l: l, in: bufio.NewReaderSize(l, readBuffer)}
 }
 
 // run reads until the link fails.
@@ -41,6 +42,8 @@ func (r *reader) run() error {
 		case r.l.pinned.Load():
 			_, err = r.in.WriteTo(pusher{r})
 			return errors.Join(err, io.EOF)
+		case first[0] == '>' && !r.l.confirms.Load(): // as for the target of a tracking REDIRECT
+			err = r.message(nil)
 		default:
 			err = r.reply()
 		}
@@ -55,16 +58,24 @@ type pusher struct{ *reader }
 
 func (p pusher) Write(b []byte) (int, error) {
 	for piece := range slices.Chunk(b, heldSmall) {
-		for pause := 50 * time.Microsecond; p.s.client.Unread() > heldSmall; pause = min(2*pause, tick) {
-			if !sleep.For(pause, p.l.ctx.Done()) {
-				return 0, context.Cause(p.l.ctx)
-			}
+		if err := p.awaitClient(); err != nil {
+			return 0, err
 		}
 		if !p.s.client.Push(piece) {
 			return 0, errGone
 		}
 	}
 	return len(b), nil
+}
+
+// awaitClient waits until the client has read most of what was pushed.
+func (r *reader) awaitClient() error {
+	for pause := 50 * time.Microsecond; r.s.client.Unread() > heldSmall; pause = min(2*pause, pauseMin) {
+		if !sleep.For(pause, r.l.ctx.Done()) {
+			return context.Cause(r.l.ctx)
+		}
+	}
+	return nil
 }
 
 // readFrame reads a frame of package relay.
@@ -106,6 +117,16 @@ func (r *reader) frame() error {
 		return err
 	case kind == relay.State:
 		r.held.state = payload
+	case kind == relay.Stay:
+		r.held.stay = true
+	case kind == relay.Beat && payload == relay.Placed:
+		r.s.p.order.leave(r.l.turn.Load())
+	case kind == relay.Message:
+		return r.message(&payload)
+	case kind == relay.Cursor && r.inReplies:
+		r.held.cursor = &payload
+	case kind == relay.Cursor:
+		return r.push(nil, &payload, false)
 	case kind == relay.Members:
 		r.s.p.router.discovered(r.l.route.cluster, strings.Fields(payload))
 	case kind == relay.End && payload != "":
@@ -117,15 +138,24 @@ func (r *reader) frame() error {
 		}
 		fallthrough
 	case kind == relay.Done:
-		r.held.kind, r.held.text = kind, payload
+		r.held.kind, r.held.text, r.inReplies = kind, payload, false
 		return r.deliver(len(r.held.replies))
 	}
 	return nil
 }
 
-// reply reads one value of RESP2 or RESP3. A push is no reply: behind replies it passes with them.
+// reply reads one reply of a round.
 func (r *reader) reply() error {
-	push, delivered, first := false, r.delivered, len(r.held.replies) == 0
+	r.inReplies = true
+	if err := r.value(r.hold); err != nil {
+		return err
+	}
+	r.held.ends = append(r.held.ends, len(r.held.replies))
+	return nil
+}
+
+// value reads one value of RESP2 or RESP3, and gives it to take in pieces.
+func (r *reader) value(take func([]byte) error) error {
 	for left := 1; left > 0; left-- {
 		line, err := r.in.ReadSlice('\n')
 		if len(line) == 0 {
@@ -136,17 +166,17 @@ func (r *reader) reply() error {
 			count = lengthIn(line)
 		}
 		for ; errors.Is(err, bufio.ErrBufferFull); line, err = r.in.ReadSlice('\n') { // a script's status or error may be long
-			if err := r.hold(line); err != nil {
+			if err := take(line); err != nil {
 				return err
 			}
 		}
 		if err == nil {
-			err = r.hold(line)
+			err = take(line)
 		}
-		switch push = push || kind == '>'; {
+		switch {
 		case err != nil || count < 0:
 		case kind == '$' || kind == '=':
-			err = r.bulk(count + len("\r\n"))
+			err = r.bulk(count+len("\r\n"), take)
 		case kind == '%':
 			left += 2 * count
 		default:
@@ -156,25 +186,16 @@ func (r *reader) reply() error {
 			return err
 		}
 	}
-	switch {
-	case !push:
-		r.held.ends = append(r.held.ends, len(r.held.replies))
-	case first && delivered == r.delivered: // no round may follow for long, as for the target of a tracking REDIRECT
-		r.s.client.StartPushes()
-		r.s.client.Push(r.held.replies)
-		r.held.replies = nil
-		r.freeLarge()
-	}
 	return nil
 }
 
-func (r *reader) bulk(size int) error {
+func (r *reader) bulk(size int, take func([]byte) error) error {
 	for size > 0 {
 		b, err := r.in.Peek(min(size, max(1, r.in.Buffered())))
 		if err != nil {
 			return err
 		}
-		if err := r.hold(b); err != nil {
+		if err := take(b); err != nil {
 			return err
 		}
 		n, _ := r.in.Discard(len(b)) // they are in the buffer
@@ -210,17 +231,19 @@ func (r *reader) hold(b []byte) error {
 func (r *reader) deliver(n int) error {
 	res, rest := r.held, bytes.Clone(r.held.replies[n:])
 	res.replies = res.replies[:n]
-	r.delivered++
+	if err := r.awaitRelease(); err != nil {
+		return err
+	}
 	select {
 	case r.l.results <- res:
 	case <-r.l.ctx.Done():
 		return context.Cause(r.l.ctx)
 	}
+	r.owed = true
 	r.s.client.Interrupt()
 	if res.large {
-		select {
-		case <-r.l.released:
-		case <-r.l.ctx.Done():
+		if err := r.awaitRelease(); err != nil {
+			return err
 		}
 	}
 	if len(rest) < heldSmall {
@@ -228,6 +251,20 @@ func (r *reader) deliver(n int) error {
 	}
 	r.held = result{replies: rest, large: r.held.large}
 	return nil
+}
+
+// awaitRelease waits until the session has done with all results.
+func (r *reader) awaitRelease() error {
+	if !r.owed {
+		return nil
+	}
+	select {
+	case <-r.l.released:
+		r.owed = false
+		return nil
+	case <-r.l.ctx.Done():
+		return context.Cause(r.l.ctx)
+	}
 }
 
 func (r *reader) freeLarge() {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"context"
+	"io"
 	"log/slog"
 	"net"
 	"strings"
@@ -32,12 +33,13 @@ func readAll(t *testing.T, read func([]byte) (int, error), large int) (results [
 	p.large = make(chan struct{}, large)
 	s := newSession(p, client, 0, nil)
 	defer s.client.Release()
+	go func() { _, _ = io.Copy(io.Discard, other) }() // it ends with the pipe
 	l, err := dial(s, &route{node: &node{}, ctx: t.Context()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for res := l.receive(); res.kind != failed; res = l.receive() {
-		l.release(&res)
+		l.release()
 		results = append(results, res)
 	}
 	if len(p.large) > 0 {
@@ -102,7 +104,7 @@ func TestTransactionKeepsItsQueue(t *testing.T) {
 		for name := range strings.FieldsSeq(step.round) {
 			reqs = append(reqs, resp.Request{Args: []string{name}})
 		}
-		tx.update(step.done, reqs)
+		tx.update(step.done, 0, reqs)
 		var got []string
 		for _, request := range tx.queued {
 			got = append(got, strings.Fields(string(request))[2])

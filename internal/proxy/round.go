@@ -9,28 +9,28 @@ import (
 
 // round is the commands that go to a node together, and the progress of their attempts.
 type round struct {
-	reqs      []resp.Request
-	traits    traits
-	continues bool // a transaction that has queued commands
-	header    relay.Round
-	sentAt    time.Time // of the first attempt; zero before
+	reqs   []resp.Request
+	traits traits
+	header relay.Round
+	sentAt time.Time // of the first attempt; zero before
 	// answered is how many replies the client has got, and cut says that it has a part of the next. Only replies that are too large to
 	// hold pass before the round is done.
 	answered int
 	cut      bool
 	failedAt time.Time // of the first failure; zero before
-	stuck    bool      // the router was told that the round fails
-	unblock  func()    // if not nil, the round is abandoned
+	silences int       // attempts whose link was silent
+	turn     *turn     // its place among the writes; nil if it has none
 }
 
 // nextRound returns the first round of requests. It is empty if the first one pins the connection.
 func nextRound(reqs []resp.Request) (r round) {
 	for i := range reqs {
 		t := classify(&reqs[i])
-		if t&pins != 0 || t&waits != 0 && i > 0 {
+		if t&pins != 0 || i > 0 && (t&waits != 0 || (t^r.traits)&subscribes != 0) {
 			break
 		}
-		if r.reqs, r.traits = reqs[:i+1], r.traits|t; t&writes != 0 {
+		r.reqs, r.traits = reqs[:i+1], r.traits|t
+		if t&writes != 0 {
 			r.header.Tagged = uint64(i + 1)
 		}
 		if t&waits != 0 {
@@ -41,13 +41,12 @@ func nextRound(reqs []resp.Request) (r round) {
 	return r
 }
 
-// patience returns for how long a node may be silent about the round, or 0 for ever.
-func (r *round) patience() time.Duration {
-	switch {
-	case r.traits&slow != 0:
-		return 0
-	case r.stuck: // the cluster may just be slow
-		return giveUpAfter
+// size returns about how many bytes the round's requests have.
+func (r *round) size() (bytes int) {
+	for i := range r.reqs {
+		for _, arg := range r.reqs[i].Args {
+			bytes += len(arg)
+		}
 	}
-	return stuckAfter
+	return bytes
 }

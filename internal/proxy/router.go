@@ -3,13 +3,18 @@ package proxy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/redfence/redfence/internal/onecluster"
+	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/internal/sleep"
 )
 
-// router chooses the node for all sessions. This file has what sessions ask of it; watch.go has its probes and decisions, discover.go
-// its list of nodes, and cluster.go its cluster.
+// router chooses the node for all sessions. This file has what sessions ask of it; watch.go has its probes and moves, discover.go its list
+// of nodes, and cluster.go its cluster.
 type router struct {
 	mu       sync.Mutex
 	nodes    []*node
@@ -18,21 +23,33 @@ type router struct {
 	change   context.CancelFunc
 	attempts uint64 // the last number given
 	fence    uint64
-	since    uint64    // the newest log index that a probe has reported
-	sinceAt  time.Time // of that probe
-	rounds   int       // that are in flight or wait for a node
-	usedAt   time.Time
-	wokeAt   time.Time // when the probes last began after an idle time; zero while they rest
-	lookedAt time.Time // of the last step
-	stuckAt  time.Time // when a round last made the router suspect a ready node
-	outage   bool      // no node has been ready for giveUpAfter
+	since    uint64 // the newest log index that a probe of a node in use has reported
+	waiting  int    // rounds and subscribers
+	outage   error  // if not nil, no node has been ready for giveUpAfter
 	discovery
 	choice
 
-	ctx      context.Context
-	cfg      *Config
-	counters *counters
-	wake     chan struct{}
+	ctx       context.Context
+	cfg       *Config
+	counters  *counters
+	wake      chan struct{}
+	startedAt time.Time
+}
+
+// node is one address of a node. The router's lock guards all but name and addr.
+type node struct {
+	name, addr string // see Config.Dial
+	health
+	probe      prober            // it belongs to the probe while one runs
+	claim      onecluster.Answer // of the last probe that has ended, ready or not
+	report     relay.Report      // of the last successful probe
+	late       bool              // a round has been late since the last probe began
+	padded     bool              // a link has been silent, so the node must show that long requests reach it
+	returnedAt time.Time         // when the proxy last returned to it
+
+	pins    int             // connections that can't follow a move
+	life    context.Context // ends when the node has clearly failed
+	endLife context.CancelFunc
 }
 
 // route is the time for which one node serves the proxy.
@@ -49,36 +66,23 @@ type attempt struct {
 	route                *route
 	number, fence, since uint64 // see fsm.Tag
 	discover             bool
-}
-
-// delay says why there is no attempt now.
-type delay struct {
-	changed  context.Context // if not nil, ask again when it has ended
-	troubled bool            // a node has failed, and the proxy doesn't just wait for its first probe
-	outage   error           // if not nil, give up
+	level                int // see relay.Level
+	lateAfter, grace     time.Duration
 }
 
 func newRouter(ctx context.Context, cfg *Config, c *counters) *router {
-	r := &router{ctx: ctx, cfg: cfg, counters: c, wake: make(chan struct{}, 1), usedAt: time.Now()}
+	r := &router{ctx: ctx, cfg: cfg, counters: c, wake: make(chan struct{}, 1), startedAt: time.Now()}
 	r.changed, r.change = context.WithCancel(ctx)
 	r.unresolved = make([]string, len(cfg.Nodes))
 	go r.watch()
 	return r
 }
 
-// enter and leave surround a round. The router probes its node meanwhile.
-func (r *router) enter() {
+// addWaiting counts the clients that wait for a reply or for messages. While there are any, the router probes its node more often.
+func (r *router) addWaiting(n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.rounds++; r.wokeAt.IsZero() {
-		r.notify()
-	}
-}
-
-func (r *router) leave() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.rounds, r.usedAt = r.rounds-1, time.Now()
+	r.waiting += n
 }
 
 func (r *router) notify() {
@@ -88,61 +92,65 @@ func (r *router) notify() {
 	}
 }
 
-// next returns the next attempt, or why there is none. It must be called between enter and leave.
-func (r *router) next() (attempt, delay) {
+// next returns the next attempt, on the present route unless stay is another. Without one it returns a context to wait for, or the reason
+// to give up.
+func (r *router) next(stay *route) (to attempt, changed context.Context, outage error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	if d := r.obstacle(now, idleAfter); d.changed != nil || d.outage != nil {
-		return attempt{}, d
+	switch {
+	case r.rolledBack:
+		return to, nil, errRolledBack
+	case r.outage != nil:
+		return to, nil, r.outage
+	case r.route == nil || !r.route.node.serves(now, 0):
+		return to, r.changed, nil
+	}
+	// Only the wall clock runs while the host is suspended.
+	if n := r.route.node; max(now.Sub(n.shownAt), now.Round(0).Sub(n.shownAt).Abs()) >= indexKept {
+		n.late = true
+		r.notify()
+		return to, r.changed, nil
 	}
 	r.attempts++
-	return attempt{r.route, r.attempts, r.fence, r.since, r.wantsMembers(now)}, delay{}
-}
-
-// obstacle returns the zero delay if the node of the route has been ready within some time. The lock is held.
-func (r *router) obstacle(now time.Time, within time.Duration) delay {
-	troubled := r.route != nil && r.route.node.isSuspect(now)
-	// Only the wall clock runs while the host is suspended.
-	fresh := now.Sub(r.sinceAt) < within && now.Round(0).Sub(r.sinceAt).Abs() < within
-	switch {
-	case r.outage, r.rolledBack:
-		return delay{outage: r.whyUnready(now)}
-	case r.route != nil && !troubled && fresh:
-		return delay{}
-	case r.route != nil && !troubled:
-		r.route.node.readyAt = time.Time{} // makes its probe due
-		r.notify()
+	to = attempt{route: r.route, number: r.attempts, fence: r.fence, since: r.since, discover: r.wantsMembers(now)}
+	if stay != nil {
+		to.route = stay
 	}
-	return delay{changed: r.changed, troubled: troubled || r.route == nil && !r.wokeAt.IsZero() && now.Sub(r.wokeAt) >= suspectAfter}
+	n := to.route.node
+	to.level, to.lateAfter, to.grace = n.report.Level, n.lateAfter(), n.grace()
+	return to, nil, nil
 }
 
-// ready waits for a recent probe, and returns nil if a node is ready.
+// ready returns nil if the proxy can serve all its ports. It waits for the first probes.
 func (r *router) ready(ctx context.Context) error {
-	r.enter()
-	defer r.leave()
 	for {
 		r.mu.Lock()
-		d := r.obstacle(time.Now(), 2*refreshInterval)
-		if d.troubled || d.changed != nil && ctx.Err() != nil {
-			d = delay{outage: r.whyUnready(time.Now())}
-		}
+		err, changed := r.whyUnready(time.Now()), r.changed
+		starting := r.route == nil && time.Since(r.startedAt) < failedAfter
 		r.mu.Unlock()
-		if d.changed == nil {
-			return d.outage
+		if !starting || ctx.Err() != nil {
+			return err
 		}
-		select {
-		case <-d.changed.Done():
-		case <-ctx.Done():
-		}
+		sleep.For(probeInterval, changed.Done())
 	}
 }
 
-// whyUnready returns an error with the fault of each node. The lock is held.
+// whyUnready returns nil if the proxy can serve all its ports. The lock is held.
 func (r *router) whyUnready(now time.Time) error {
-	if r.rolledBack {
+	switch {
+	case r.rolledBack:
 		return errRolledBack
+	case r.route == nil || !r.route.node.serves(now, failedAfter):
+		return r.faults(now)
+	case r.cfg.Seats != 0 && r.cfg.Seats != r.route.node.report.Seats:
+		return fmt.Errorf("the cluster has %d seats, and --seats must list as many, not %d", r.route.node.report.Seats, r.cfg.Seats)
 	}
+	return nil
+}
+
+// faults returns an error with the fault of each node. The lock is held.
+func (r *router) faults(now time.Time) error {
 	var faults []string
 	if r.undecided != nil {
 		faults = append(faults, r.undecided.Error())
@@ -153,45 +161,54 @@ func (r *router) whyUnready(now time.Time) error {
 		}
 	}
 	for _, n := range r.nodes {
-		if n.badFor(now) > 0 {
-			faults = append(faults, n.addr+": "+n.why(now).text)
+		if !n.serves(now, 0) {
+			faults = append(faults, n.addr+": "+n.why().text)
 		}
 	}
 	return errors.New("the proxy has no ready node (" + strings.Join(faults, "; ") + ")")
 }
 
-// failed reports that an attempt has failed. isStuck says that its round has been failing for stuckAfter.
-func (r *router) failed(on *route, isStuck bool) {
+// suspect asks a node whether it reaches a quorum, since a round is late or has failed there.
+func (r *router) suspect(n *node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := time.Now()
-	if on != r.route {
-		return
-	}
-	if isStuck && now.Sub(r.stuckAt) >= giveUpAfter {
-		r.stuckAt = now
-	}
-	if n := on.node; n.probe != nil && now.Sub(n.askedAt) >= pauseMin {
-		r.startProbe(n, now)
+	if !n.late {
+		n.late = true
+		r.notify()
 	}
 }
 
-// giveUp keeps an attempt, and all before it, from running after a later one.
+// hasShown reports whether a node has answered a probe that began at or after some time.
+func (r *router) hasShown(n *node, since time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !n.shownAt.Before(since)
+}
+
+// pad makes the probes of a node longer than one packet until one succeeds. A path with a wrong MTU passes short ones only.
+func (r *router) pad(n *node) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n.padded = true
+}
+
+// giveUp keeps the attempts so far from running after a later one. Those that are still wanted are sent again.
 func (r *router) giveUp(attempt uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.fence = max(r.fence, attempt+1)
+	if attempt >= r.fence {
+		r.fence = r.attempts + 1
+	}
 }
 
-// pin makes the router probe the node of a route until unpin is called. The context ends if that node fails.
-func (r *router) pin(on *route) (life context.Context, unpin func()) {
+// pin makes the router probe a node until unpin is called. The context ends if that node clearly fails.
+func (r *router) pin(n *node) (life context.Context, unpin func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	on.node.pins++
-	r.notify()
-	return on.node.life, func() {
+	n.pins++
+	return n.life, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		on.node.pins--
+		n.pins--
 	}
 }

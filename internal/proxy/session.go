@@ -12,7 +12,8 @@ import (
 	"github.com/redfence/redfence/server/resp"
 )
 
-// session serves one client. It belongs to one goroutine; the goroutine of its link only interrupts that, and sets ended.
+// session serves one client. It belongs to one goroutine. Those of its link only interrupt that, push messages, and use the fields that are
+// safe for concurrent use.
 type session struct {
 	p        *Proxy
 	client   *resp.Conn
@@ -20,18 +21,20 @@ type session struct {
 	link     *link  // nil before the first command and after a failure
 	state    string // the node's last State frame
 	multi    transaction
-	farewell []byte      // the protocol error that follows all replies
-	writing  *round      // the round at hand, if it writes
-	gone     bool        // the client has ended its input
-	stale    bool        // a setting was given up, so no later command may run: the connection ends once a node is ready
-	ended    atomic.Bool // the node has ended the connection
+	farewell []byte // the protocol error that follows all replies
+	gone     bool   // the client has ended its input
+	stale    bool   // a setting was given up, so no later command may run: the connection ends once a node is ready
+	subscription
+
+	ended     atomic.Bool // the node has ended the connection
+	linkEnded atomic.Bool // a link has ended since the session last looked
 }
 
 func newSession(p *Proxy, conn net.Conn, seat int, config *tls.Config) *session {
 	s := &session{p: p, seat: seat}
 	s.client = resp.NewConn(conn, resp.Config{
 		Totals: &p.totals, TLS: config, IdleTimeout: func() time.Duration { return 0 }, Warn: p.log.WarnLimited,
-		Closing:     func() bool { return s.ended.Load() || p.closing.Err() != nil },
+		Closing:     func() bool { return s.isOver() || s.linkEnded.Load() },
 		RepliesFull: func() bool { return len(p.large) == cap(p.large) },
 	})
 	s.client.SetAuthenticated(true) // the node applies its limits before a login
@@ -50,6 +53,7 @@ func (s *session) serve() {
 		return
 	}
 	defer func() {
+		s.unsubscribe()
 		s.disconnect()
 		s.client.WriteRaw(s.farewell)
 		_ = s.client.FlushAll() // the connection ends in any case
@@ -57,11 +61,14 @@ func (s *session) serve() {
 	for reqs, ok := s.read(nil); ok; reqs, ok = s.read(reqs) {
 		for rest := reqs; len(rest) > 0; {
 			r := nextRound(rest)
-			if len(r.reqs) == 0 {
-				s.pin(rest)
-				return
+			next := pinConnection
+			if len(r.reqs) > 0 {
+				next = s.run(&r)
 			}
-			if !s.run(&r) {
+			if next == pinConnection {
+				s.pin(rest)
+			}
+			if next != goOn {
 				return
 			}
 			rest = rest[len(r.reqs):]
@@ -69,10 +76,16 @@ func (s *session) serve() {
 	}
 }
 
+// isOver reports whether the session reads no further requests.
+func (s *session) isOver() bool { return s.ended.Load() || s.p.closing.Err() != nil }
+
 // read returns the client's next requests in the memory of reqs, or false at the end of its input.
 func (s *session) read(reqs []resp.Request) ([]resp.Request, bool) {
 	clear(reqs)
 	reqs, err := s.client.ReadRequests(reqs[:0])
+	for errors.Is(err, resp.ErrClosing) && !s.isOver() && s.followMove() {
+		reqs, err = s.client.ReadRequests(nil)
+	}
 	if wrong, ok := errors.AsType[resp.ProtocolError](err); ok {
 		s.farewell = resp.Append(nil, 2, reply.Err("ERR "+wrong.Error()))
 	}
@@ -84,14 +97,6 @@ func (s *session) listen(done func() bool) {
 	s.client.ClearInterrupt()
 	if !done() && s.client.ReadAhead() != nil {
 		s.gone = true
-		s.abandon()
-	}
-}
-
-// abandon keeps later rounds from overtaking the one at hand, once the client is gone.
-func (s *session) abandon() {
-	if r := s.writing; s.gone && r != nil && r.unblock == nil {
-		r.unblock = s.p.abandoned.add(r)
 	}
 }
 
@@ -112,22 +117,26 @@ func (s *session) sleep(ctx context.Context, d time.Duration) {
 // then ends the wait, as it does for a direct client.
 func (s *session) receive(waits bool) result {
 	l := s.link
-	leaves := func() bool { return waits && s.p.closing.Err() != nil }
-	for !s.gone && len(l.results) == 0 {
-		s.listen(func() bool { return len(l.results) > 0 || l.ctx.Err() != nil || leaves() })
-		if s.gone = s.gone || leaves(); l.ctx.Err() != nil {
-			break
-		}
+	done := func() bool { return s.gone || len(l.results) > 0 || l.ctx.Err() != nil || s.p.closing.Err() != nil }
+	for waits && !done() {
+		s.listen(done)
 	}
-	if s.gone && waits {
+	if waits && len(l.results) == 0 && s.hasLeft() {
 		l.closeWrite()
 	}
 	return l.receive()
 }
 
+// hasLeft reports whether the client's waits must end.
+func (s *session) hasLeft() bool { return s.gone || s.p.closing.Err() != nil }
+
+// disconnect ends the link. That of a subscriber stays open until it has the next, so that the nodes keep counting it.
 func (s *session) disconnect() {
-	if s.link != nil {
-		s.link.close(net.ErrClosed)
-		s.link = nil
+	if s.link != nil && s.subscribed && s.former == nil {
+		s.former = s.link
+		s.former.end()
+	} else {
+		s.link.close()
 	}
+	s.link = nil
 }

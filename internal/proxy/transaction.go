@@ -15,11 +15,12 @@ type transaction struct {
 	memory *resp.Conn // counts bytes
 	open   bool
 	queued [][]byte
+	keys   []uint64 // of those commands: see appendKeys
 	bytes  int
 }
 
 // update follows a round of requests, by the payload of its Done frame.
-func (t *transaction) update(done string, reqs []resp.Request) {
+func (t *transaction) update(done string, seat int, reqs []resp.Request) {
 	if t.open = done != ""; !t.open && t.queued == nil {
 		return
 	}
@@ -38,9 +39,10 @@ func (t *transaction) update(done string, reqs []resp.Request) {
 		}
 		t.queued, t.bytes = append(t.queued, request), t.bytes+size
 	}
+	t.keys = appendKeys(t.keys, seat, reqs)
 }
 
 func (t *transaction) forget() {
 	t.memory.Unreserve(t.bytes)
-	t.queued, t.bytes = nil, 0
+	t.queued, t.keys, t.bytes = nil, nil, 0
 }

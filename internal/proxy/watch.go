@@ -1,133 +1,123 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"time"
 )
 
-// watch probes the nodes and moves between them until the proxy is closed. It rests while the proxy is idle and has a cluster.
+// watch probes the nodes and moves between them until the proxy is closed. The lock is held for all other methods in this file.
 func (r *router) watch() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for {
+	for r.ctx.Err() == nil {
+		r.mu.Lock()
+		timer.Reset(r.step(time.Now()))
+		r.mu.Unlock()
 		select {
 		case <-timer.C:
 		case <-r.wake:
 		case <-r.ctx.Done():
 		}
-		r.mu.Lock()
-		if r.step(time.Now()) {
-			timer.Reset(tick)
-		}
-		r.mu.Unlock()
-		if r.ctx.Err() != nil {
-			return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range r.nodes {
+		if !n.asking {
+			n.probe.close()
 		}
 	}
 }
 
-// step makes the decisions that are due, and starts the probes. It returns false if the router can rest. The lock is held, as for all
-// methods in this file but watch.
-func (r *router) step(now time.Time) bool {
-	if r.ctx.Err() != nil {
-		for _, n := range r.nodes {
-			n.probe.close()
-		}
-		return false
-	}
-	idle := r.rounds == 0 && now.Sub(r.usedAt) >= idleAfter
-	if idle && r.cluster != "" && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.pins > 0 }) {
-		r.wokeAt, r.outage = time.Time{}, false
-		return false
-	}
-	r.awaken(now)
+// step carries out the decisions, and starts the probes that are due. It returns the time until the next step.
+func (r *router) step(now time.Time) time.Duration {
 	r.resolveIfDue(now)
 	if r.cluster == "" {
 		r.choose(now)
 	}
-	r.decide(now)
-	alarm := r.route == nil || now.Sub(r.stuckAt) < refreshInterval || slices.ContainsFunc(r.nodes, func(n *node) bool {
-		return (n == r.route.node || n.pins > 0) && (!n.badSince.IsZero() || n.badFor(now) >= probeInterval)
-	})
+	if r.cluster != "" {
+		r.steer(now)
+	}
+	r.checkOutage(now)
+	next, search := probeInterval, refreshInterval
+	if r.route == nil {
+		search = backoff(now.Sub(r.startedAt))
+	}
 	for _, n := range r.nodes {
-		if n.probe != nil && r.isDue(n, now, alarm) {
+		if r.isUsed(n) && (n.state == failing || n.doubt(now) >= n.lateAfter()) {
+			search = min(search, backoff(n.doubt(now)))
+		}
+	}
+	for _, n := range r.nodes {
+		if !n.asking && now.Sub(n.askedAt) >= r.interval(n, search, now) {
 			r.startProbe(n, now)
 		}
-	}
-	return true
-}
-
-// awaken forgets all suspicions after a time in which the router has not looked: it has rested, or the process was stopped.
-func (r *router) awaken(now time.Time) {
-	if r.wokeAt.IsZero() || now.Sub(r.lookedAt) >= stoppedAfter {
-		r.wokeAt = now
-		for _, n := range r.nodes {
-			if n.badSince = (time.Time{}); n.probe == nil {
-				n.askedAt = now
-			}
+		if r.isUsed(n) && (n.late || n.asking) {
+			next = min(next, backoff(n.doubt(now)))
 		}
 	}
-	r.lookedAt = now
+	return min(next, search)
 }
 
-// isDue reports whether a node needs a probe now. alarm says that the proxy may need another node.
-func (r *router) isDue(n *node, now time.Time, alarm bool) bool {
-	current, pause := r.route != nil && n == r.route.node, now.Sub(n.askedAt)
+// backoff returns the time between probes when a doubt has lasted for some time.
+func backoff(doubt time.Duration) time.Duration {
+	return min(max(doubt/16, probeIntervalMin), probeInterval)
+}
+
+func (r *router) isUsed(n *node) bool { return n.pins > 0 || r.route != nil && n == r.route.node }
+
+// interval returns the time between the probes of a node. search is that of all nodes, which is short while one in use is in doubt.
+func (r *router) interval(n *node, search time.Duration, now time.Time) time.Duration {
 	switch {
-	case current && n.readyAt.IsZero() && n.badSince.IsZero():
-		return true
-	case alarm || n.pins > 0 || current && r.rounds > 0:
-		return pause >= probeInterval
+	case n.state == failing:
+		return max(search, backoff(n.doubt(now)))
+	case n.late:
+		return min(search, 2*lateMin)
+	case n.pins > 0 || r.isUsed(n) && r.waiting > 0:
+		return min(search, probeInterval)
 	}
-	return pause >= refreshInterval && (current || n.rank < r.route.node.rank)
+	return search
 }
 
 func (r *router) startProbe(n *node, now time.Time) {
-	p, q := n.probe, question{discover: r.wantsMembers(now), cluster: r.cluster, since: r.since}
-	q.overdue = r.route != nil && n == r.route.node && now.Sub(r.route.began) >= electionTime
-	n.probe, n.askedAt = nil, now
+	q := question{discover: r.wantsMembers(now), cluster: r.cluster, since: r.since, padded: n.padded}
+	q.overdue = r.route != nil && n == r.route.node && now.Sub(r.route.began) >= catchUpTime
+	n.late = false
+	n.ask(now)
 	go func() {
-		a := p.ask(r.ctx, r.cfg, n, q)
+		a := n.probe.ask(r.ctx, r.cfg, n, q)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.ctx.Err() != nil {
-			p.close()
+			n.probe.close()
 			return
 		}
-		now := time.Now()
-		if !r.wokeAt.IsZero() {
-			r.awaken(now)
-		}
-		n.probe = p
-		r.record(n, &a, now)
-		r.step(now)
+		n.asking = false
+		r.record(n, q, &a, time.Now())
+		r.notify()
 	}()
 }
 
 // record notes the answer to a probe.
-func (r *router) record(n *node, a *answer, now time.Time) {
+func (r *router) record(n *node, q question, a *answer, now time.Time) {
 	r.checkCluster(n, a)
 	if a.fault.cause != "" {
-		if n.fault, n.readySince = a.fault, (time.Time{}); n.badSince.IsZero() {
-			n.badSince = n.askedAt
-			if r.route == nil {
-				r.cfg.Log.Warn("node is not ready", "address", n.addr, "reason", a.fault.text)
-			}
+		if r.route == nil && n.state != failing {
+			r.cfg.Log.Warn("node is not ready", "address", n.addr, "reason", a.fault.text)
 		}
+		n.fail(a.fault)
 		return
 	}
-	recovered := !n.badSince.IsZero() || n.readyAt.IsZero() || now.Sub(n.askedAt) >= suspectAfter
-	if n.report, n.readyAt, n.latency, n.badSince = a.report, now, now.Sub(n.askedAt), (time.Time{}); n.readySince.IsZero() {
-		n.readySince = now
+	n.succeed(a.latency, now)
+	n.report, n.padded = a.report, n.padded && !q.padded
+	for _, other := range r.nodes {
+		other.noteRival(n.askedAt, now)
 	}
 	if r.route != nil && n == r.route.node {
-		r.since, r.sinceAt = max(r.since, n.report.Index), now
-		if recovered {
-			r.announce()
-		}
+		r.since = max(r.since, n.report.Index)
+		r.checkOutage(now)
+		r.announce()
 	}
 	if a.members != nil {
 		r.setMembers(a.report.Cluster, a.members, now)
@@ -140,110 +130,52 @@ func (r *router) announce() {
 	r.changed, r.change = context.WithCancel(r.ctx)
 }
 
-// decide leaves the nodes that have failed.
-func (r *router) decide(now time.Time) {
-	best := r.best(now, suspectAfter, func(*node) bool { return true })
+// steer moves if that is the decision, and ends the connections that have stayed on failed nodes.
+func (r *router) steer(now time.Time) {
+	s := situation{now: now, current: none, since: r.startedAt, clients: int(r.counters.clients.Load()), resolving: r.resolving > 0}
 	for _, n := range r.nodes {
-		if n.pins > 0 && r.hasFailed(n, best, now) {
-			r.endLife(n)
-		}
+		s.nodes = append(s.nodes, n.health)
 	}
-	if r.route == nil {
-		pending := func(n *node) bool { return n.rank < best.rank && !n.isSuspect(now) }
-		if best != nil && (!slices.ContainsFunc(r.nodes, pending) && r.resolving == 0 || now.Sub(r.wokeAt) >= suspectAfter) {
-			r.move(best, fault{}, now)
-		} else {
-			r.checkOutage(now.Sub(r.wokeAt), now)
-			return
-		}
+	if r.route != nil {
+		s.current, s.since = slices.Index(r.nodes, r.route.node), r.route.began
 	}
-	current := r.route.node
-	other := r.best(now, suspectAfter, func(n *node) bool { return n.report.Node != current.report.Node })
-	better := r.best(now, 2*refreshInterval, func(n *node) bool {
-		return n.rank < current.rank && n.badFor(now) < probeInterval && now.Sub(n.readySince) >= n.returnAfter &&
-			now.Sub(r.route.began) >= returnAfter
-	})
-	switch {
-	case best != nil && r.hasFailed(current, best, now):
-		if !r.awaitsBetter(best, now) {
-			r.move(best, current.why(now), now)
-		}
-	case other != nil && now.Sub(r.stuckAt) < refreshInterval:
-		if !r.awaitsBetter(other, now) {
-			r.stuckAt = now.Add(-refreshInterval)
-			r.move(other, fault{stuck, "a command has failed for " + stuckAfter.String()}, now)
-		}
-	case better != nil:
-		better.returnedAt = now
-		r.move(better, fault{preferred, "a preferred address of --addr is ready"}, now)
-	}
-	r.checkOutage(r.route.node.badFor(now), now)
-}
-
-// awaitsBetter reports whether a node before best was probed just now. Its answer may save a second move.
-func (r *router) awaitsBetter(best *node, now time.Time) bool {
-	return slices.ContainsFunc(r.nodes, func(n *node) bool {
-		return n.rank < best.rank && n != r.route.node && n.probe == nil && n.badFor(now) < tick
-	})
-}
-
-// hasFailed reports whether a node should be left for best, which may be nil.
-func (r *router) hasFailed(n, best *node, now time.Time) bool {
-	switch {
-	case best == nil || !n.isSuspect(now):
-		return n.badFor(now) >= giveUpAfter
-	case n.why(now).cause == unready:
-		// If a third node is gone, best may be ready only because it hasn't missed its leader yet. And after an election the nodes become
-		// ready one after the other.
-		electing := n.badFor(now) < electionTime && slices.ContainsFunc(r.nodes, func(third *node) bool {
-			return third.report.Cluster == r.cluster && third.badFor(now) >= probeInterval && third.why(now).cause != unready
-		})
-		return !electing && n.probe != nil && n.askedAt.Sub(best.readySince) >= probeInterval
-	case n.why(now).cause == silent: // all nodes may be far away
-		return n.badFor(now) >= 2*best.latency
-	}
-	return true
-}
-
-// best returns the first of the nodes that were ready within some time, and of one name the nearest. It is nil if none fits.
-func (r *router) best(now time.Time, within time.Duration, fits func(*node) bool) (best *node) {
 	for _, n := range r.nodes {
-		if !n.isReady(now, within) || n.report.Cluster != r.cluster || !fits(n) {
-			continue
-		}
-		if best == nil || cmp.Or(cmp.Compare(n.rank, best.rank), cmp.Compare(n.latency, best.latency)) < 0 {
-			best = n
+		if n.pins > 0 && s.hasFailed(&n.health) {
+			n.endLife()
+			n.life, n.endLife = context.WithCancel(r.ctx)
 		}
 	}
-	return best
+	if to, why := s.decide(); to != none {
+		r.move(r.nodes[to], why, now)
+	}
 }
 
-// move makes a ready node the one of all rounds. why is zero for the first.
-func (r *router) move(to *node, why fault, now time.Time) {
+// move makes a ready node the one of all rounds.
+func (r *router) move(to *node, why cause, now time.Time) {
 	log := r.cfg.Log.With("node", to.report.Node, "address", to.addr)
-	if old := r.route; old == nil {
+	switch {
+	case r.route == nil:
 		log.Info("connected to the cluster", "cluster", to.report.Cluster)
 		if r.cfg.Seats != 0 && r.cfg.Seats != to.report.Seats {
 			log.Error("clients of the seats are refused: --seats must list as many as the cluster has", "seats", to.report.Seats)
 		}
-	} else {
-		r.counters.moves[slices.Index(causes[:], why.cause)].Add(1)
-		log = log.With("from", old.node.addr, "cause", string(why.cause), "detail", why.text)
-		if why.cause == preferred {
-			log.Info("moved to another node")
-		} else {
-			log.Warn("moved to another node")
-			r.noteFailure(old.node, now)
-		}
+	case why == preferred:
+		log.Info("moved to another node", "from", r.route.node.addr, "cause", string(why), "detail", "a preferred address of --addr is ready")
+		to.returnedAt = now
+	default:
+		log.Warn("moved to another node", "from", r.route.node.addr, "cause", string(why), "detail", r.route.node.why().text)
+		r.route.node.delayReturn(now)
 	}
-	r.since, r.sinceAt = max(r.since, to.report.Index), to.readyAt
-	r.setRoute(to, errors.New("the proxy has left the node: "+why.text))
+	if r.route != nil {
+		r.counters.moves[slices.Index(causes[:], why)].Add(1)
+	}
+	r.since = max(r.since, to.report.Index)
+	r.setRoute(to, errors.New("the proxy has left the node"))
 }
 
-// noteFailure ends the pinned connections of a node, and delays the return to it.
-func (r *router) noteFailure(n *node, now time.Time) {
-	r.endLife(n)
-	n.readySince = time.Time{}
+// delayReturn sets the time for which a node that the proxy has left must be ready again.
+func (n *node) delayReturn(now time.Time) {
+	n.fail(n.why())
 	if now.Sub(n.returnedAt) < returnAfterMax {
 		n.returnAfter = min(2*n.returnAfter, returnAfterMax)
 	} else {
@@ -251,34 +183,31 @@ func (r *router) noteFailure(n *node, now time.Time) {
 	}
 }
 
-func (r *router) endLife(n *node) {
-	n.endLife()
-	n.life, n.endLife = context.WithCancel(r.ctx)
-}
-
-// setRoute ends the attempts of the present route, and fences them.
+// setRoute ends the attempts of the present route.
 func (r *router) setRoute(to *node, why error) {
 	if r.route != nil {
 		r.route.end(why)
 	}
-	r.fence = r.attempts + 1
 	r.route = &route{node: to, cluster: r.cluster, began: time.Now()}
 	r.route.ctx, r.route.end = context.WithCancelCause(r.ctx)
 	r.announce()
 }
 
-// checkOutage gives up all rounds once there has been no node for giveUpAfter.
-func (r *router) checkOutage(lasts time.Duration, now time.Time) {
-	switch was := r.outage; {
-	case lasts >= giveUpAfter && !was:
-		why := r.whyUnready(now)
-		r.cfg.Log.Error("commands fail until a node is ready", "reason", why)
-		if r.outage = true; r.route != nil {
-			r.setRoute(r.route.node, why)
+// checkOutage gives up all rounds while there has been no node for giveUpAfter.
+func (r *router) checkOutage(now time.Time) {
+	was := r.outage
+	r.outage = nil
+	if r.route == nil && now.Sub(r.startedAt) >= giveUpAfter || r.route != nil && r.route.node.isLost(now) {
+		r.outage = r.faults(now)
+	}
+	switch {
+	case r.outage != nil && was == nil:
+		r.cfg.Log.Error("commands fail until a node is ready", "reason", r.outage)
+		if r.route != nil {
+			r.setRoute(r.route.node, r.outage)
 		}
 		r.announce()
-	case was && r.route != nil && lasts < giveUpAfter:
-		r.outage = false
+	case r.outage == nil && was != nil:
 		r.cfg.Log.Info("a node is ready again", "node", r.route.node.report.Node, "address", r.route.node.addr)
 	}
 }

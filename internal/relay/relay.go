@@ -23,6 +23,7 @@ package relay
 import (
 	"encoding/binary"
 	"strconv"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 )
@@ -66,12 +67,22 @@ const (
 	Cursor = 'C'
 	// Message precedes a value that is a message of a subscription, and no reply. It has the Cursor that holds after that value.
 	Message = 'P'
+	// Beat shows that the link works while the node is busy with a round: after BeatMin, and then at times that double up to BeatMax. Its
+	// payload is Placed once later writes need not wait for the round any more.
+	Beat = 'B'
 	// Stay precedes the Done of each round after which another node could not continue the connection, as with an open WATCH.
 	Stay = 'Y'
 	// Done ends a round. While a MULTI is open, it has the number of requests since then, which another node would need again.
 	Done = 'D'
 	// End closes the client's connection, after the replies before it. If it has an error, that replaces those replies.
 	End = 'E'
+)
+
+// The times and the payload of Beat frames.
+const (
+	BeatMin = 250 * time.Millisecond
+	BeatMax = 2 * time.Second
+	Placed  = "placed"
 )
 
 // AppendFrame appends a frame to b.
@@ -92,7 +103,7 @@ type Report struct {
 	Unready string `json:"unready,omitempty"` // why the node can't serve a proxy
 }
 
-// Level is the level of this protocol. Level 1 adds WithQuorum, BYE, and the frames Cursor, Message and Stay.
+// Level is the level of this protocol. Level 1 adds WithQuorum, BYE, Round.After, and the frames Cursor, Message, Beat and Stay.
 const Level = 1
 
 // NotUpgraded is why a node of an older release, or of a cluster that has one, can't serve a proxy.
@@ -108,14 +119,22 @@ type Round struct {
 	Age uint64
 	// Discover asks for a Members frame.
 	Discover bool
+	// After has attempts of other rounds that write the same keys. The node queues this round's commands behind theirs.
+	After []Attempt
 }
+
+// AfterMax bounds Round.After.
+const AfterMax = 512
+
+// Attempt names an attempt of a round. A later attempt in the same lane stands for it too.
+type Attempt struct{ Lane, Number uint64 }
 
 func (r *Round) numbers() []*uint64 {
 	t := &r.Tag
 	return []*uint64{&t.Stream, &t.Fence, &t.Lane, &t.Round, &t.Attempt, &t.Since, &r.Commands, &r.Tagged, &r.Age}
 }
 
-// Encode returns a byte with the flags Resent (1) and Discover (2), and then the numbers as varints.
+// Encode returns a byte with the flags Resent (1) and Discover (2), and then the numbers as varints: those of After last, behind their count.
 func (r *Round) Encode() string {
 	b := make([]byte, 1, 64)
 	if r.Tag.Resent {
@@ -127,6 +146,12 @@ func (r *Round) Encode() string {
 	for _, n := range r.numbers() {
 		b = binary.AppendUvarint(b, *n)
 	}
+	if len(r.After) > 0 {
+		b = binary.AppendUvarint(b, uint64(len(r.After)))
+	}
+	for _, a := range r.After {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, a.Lane), a.Number)
+	}
 	return string(b)
 }
 
@@ -136,13 +161,19 @@ func (r *Round) Decode(s string) bool {
 		return false
 	}
 	*r = Round{Tag: fsm.Tag{Resent: s[0]&1 != 0}, Discover: s[0]&2 != 0}
-	b := []byte(s[1:])
-	for _, n := range r.numbers() {
+	b, complete := []byte(s[1:]), true
+	next := func() uint64 {
 		value, size := binary.Uvarint(b)
-		if size <= 0 {
-			return false
-		}
-		*n, b = value, b[size:]
+		b, complete = b[max(0, size):], complete && size > 0
+		return value
 	}
-	return true
+	for _, n := range r.numbers() {
+		*n = next()
+	}
+	if len(b) > 0 {
+		for count := next(); count > 0 && complete && len(r.After) < AfterMax; count-- {
+			r.After = append(r.After, Attempt{next(), next()})
+		}
+	}
+	return complete
 }

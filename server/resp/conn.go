@@ -93,7 +93,7 @@ func NewConn(nc net.Conn, cfg Config) *Conn {
 // ReadRequests waits until at least one whole request has been read, and appends to reqs
 // all that came with it. Before SetAuthenticated(true) it appends one at a time, since the
 // limits of the next request depend on it. The client is to be told of a ProtocolError;
-// each error ends the connection.
+// each error but ErrClosing ends the connection.
 func (c *Conn) ReadRequests(reqs []Request) ([]Request, error) {
 	reqs, err := c.requests.next(reqs)
 	if err == errProxyHeader {

@@ -21,7 +21,7 @@ func (c *Conn) Handshake() error {
 	conn.SetReadDeadline(time.Now().Add(HandshakeTimeout))
 	// Checked after the deadline was set, as in requestReader.read.
 	if c.cfg.Closing() {
-		return errClosing
+		return ErrClosing
 	}
 	err := conn.Handshake()
 	if err == nil {

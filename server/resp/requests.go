@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// errClosing ends a connection because the server closes.
-var errClosing = errors.New("the server is closing")
+// ErrClosing is the error of ReadRequests while Config.Closing returns true. It loses no input.
+var ErrClosing = errors.New("the server is closing")
 
 // Request is one command as a client sent it.
 type Request struct {
@@ -51,6 +51,10 @@ type span struct {
 func (r *requestReader) next(reqs []Request) ([]Request, error) {
 	r.holdRequests(0)
 	for {
+		if r.err == ErrClosing {
+			r.err = nil
+			return nil, ErrClosing
+		}
 		if r.err != nil {
 			return nil, r.err
 		}
@@ -173,7 +177,7 @@ func (r *requestReader) read() error {
 		// Checked after the deadline was set: an Interrupt, which sets one of its own, either
 		// comes later or its reason is seen here.
 		if r.closing() {
-			return errClosing
+			return ErrClosing
 		}
 		if r.idleTimeout() != timeout {
 			continue

@@ -38,7 +38,7 @@ var proxyMutants = []mutant{
 		pkg: "./fsm", run: "TestExecFailsOnlyForItsKeys",
 	},
 	{
-		name: "move-without-a-fence", promise: "P6", file: "internal/proxy/attempt.go",
+		name: "wait-is-given-up-without-a-fence", promise: "P6", file: "internal/proxy/attempt.go",
 		find: "to.number, to.fence, to.discover", replace: "to.number, 0, to.discover",
 		pkg: "./tests/sim", run: "TestProxyFencesWhatItHasSent",
 	},
@@ -48,13 +48,13 @@ var proxyMutants = []mutant{
 		pkg: "./internal/onecluster", run: "TestChoose",
 	},
 	{
-		name: "proxy-misses-a-rollback", promise: "P1", file: "internal/proxy/node.go",
+		name: "proxy-misses-a-rollback", promise: "P1", file: "internal/proxy/probe.go",
 		find: "a.report.Latest && a.report.Index < q.since", replace: "false",
 		pkg: "./tests/sim", run: "TestProxyRefusesARolledBackCluster",
 	},
 	{
-		name: "release-overtakes-its-acquire", promise: "P6", file: "internal/proxy/abandoned.go",
-		find: "if len(a.keys) > 0 {", replace: "if false {",
+		name: "release-overtakes-its-acquire", promise: "P6", file: "internal/proxy/order.go",
+		find: "len(after) < relay.AfterMax &&", replace: "false &&",
 		pkg: "./tests/sim", run: "TestProxyKeepsAReleaseBehindItsAcquire",
 	},
 	{
@@ -91,6 +91,36 @@ var proxyMutants = []mutant{
 		name: "resent-wait-begins-its-timeout-again", promise: "P6", file: "server/batch.go",
 		find: "time.Now().Add(-c.relay.age())", replace: "time.Now()",
 		pkg: "./tests/sim", run: "TestProxyKeepsTimeouts",
+	},
+	{
+		name: "proxy-moves-on-one-answer", promise: "P6", file: "internal/proxy/decide.go",
+		find: "other.shownAt.After(h.rivalAt.Add(wait))", replace: "wait >= 0",
+		pkg: "./internal/proxy", run: "TestDecide",
+	},
+	{
+		name: "probe-needs-no-quorum", promise: "P6", file: "server/relay_probe.go",
+		find: "if quorum && ", replace: "if quorum && false && ",
+		pkg: "./tests/sim", run: "TestProxyMovesInTime",
+	},
+	{
+		name: "move-aborts-a-watch", promise: "P6", file: "internal/proxy/attempt.go",
+		find: "s.setStay(res.stay)", replace: "s.setStay(false)",
+		pkg: "./tests/sim", run: "TestShortPauseEndsNothing",
+	},
+	{
+		name: "write-ends-with-its-client", promise: "P6", file: "internal/proxy/attempt.go",
+		find: "delayed && r.traits&waits != 0 && s.hasLeft()", replace: "delayed && s.hasLeft()",
+		pkg: "./tests/sim", run: "TestProxyRunsWhatItHasRead",
+	},
+	{
+		name: "write-waits-for-earlier-commits", promise: "P6", file: "server/relay_order.go",
+		find: "func() { c.server.passTurn(t) }", replace: "func() {}",
+		pkg: "./tests/sim", run: "TestContendersStarveNoHolder",
+	},
+	{
+		name: "restart-frees-an-ephemeral-lock", promise: "P2", file: "internal/proxy/pinned.go",
+		find: " && !s.isOver() {", replace: " {",
+		pkg: "./tests/sim", run: "TestProxyShutsDownAtItsLimit",
 	},
 	{
 		name: "suspicion-frees-an-ephemeral-lock", promise: "P2", file: "internal/proxy/pinned.go",

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -130,12 +129,12 @@ func TestProxyMovesInTime(t *testing.T) {
 		fault  func(s *scene)
 		within time.Duration
 	}{
-		"crash":     {func(s *scene) { s.first.crash() }, 100 * time.Millisecond},
-		"dead host": {func(s *scene) { s.net.Cut(s.first.host, s.proxy.host) }, 500 * time.Millisecond},
+		"crash":     {func(s *scene) { s.first.crash() }, 30 * time.Millisecond},
+		"dead host": {func(s *scene) { s.net.Cut(s.first.host, s.proxy.host) }, 80 * time.Millisecond},
 		"cut from its peers": {func(s *scene) {
 			(&faults{c: s.cluster}).others(s.first, func(host string) { s.net.Cut(s.first.host, host); s.net.Cut(host, s.first.host) })
-		}, 1500 * time.Millisecond},
-		"large packets are lost": {func(s *scene) { s.net.SetMTU(s.proxy.host, s.first.host, 200) }, 3500 * time.Millisecond},
+		}, 80 * time.Millisecond},
+		"large packets are lost": {func(s *scene) { s.net.SetMTU(s.proxy.host, s.first.host, 200) }, 1200 * time.Millisecond},
 	} {
 		for _, idle := range []time.Duration{0, 2 * time.Minute} {
 			t.Run(fmt.Sprint(name, " after ", idle), func(t *testing.T) {
@@ -174,11 +173,11 @@ func TestProxyReturnsToItsFirstAddress(t *testing.T) {
 	})
 }
 
-// TestProxyPinsConnections: a subscriber must learn that it misses messages, but a suspicion must not free a lock.
+// TestProxyPinsConnections: a client must learn that it misses events, but a suspicion must not free a lock.
 func TestProxyPinsConnections(t *testing.T) {
 	withProxy(t, func(s *scene) {
 		subscriber, holder, tracker := s.connect(), s.connect(), s.connect()
-		subscriber.do("PING; SUBSCRIBE a b", "PONG; [subscribe a 1]; [subscribe b 2]")
+		subscriber.do("PING; LOCK.WATCH door*", "PONG; [")
 		holder.do("LOCK.POLL 0; LOCK.ACQUIRE door me 60000 EPHEMERAL", "; [")
 		tracker.do("HELLO 3; CLIENT TRACKING ON OPTIN; CLIENT CACHING YES; GET k", "[; OK; OK; nil")
 		s.move()
@@ -232,33 +231,16 @@ func TestProxyFindsMembers(t *testing.T) {
 	})
 }
 
-func TestProxyShutsDown(t *testing.T) {
-	withProxy(t, func(s *scene) {
-		busy, waiter, idle := s.connect(), s.connect(), s.connect()
-		waiter.do("PING; BLPOP list 0", "PONG")
-		s.loseReplies(busy, "INCR n")
-		ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
-		defer cancel()
-		if err := s.proxy.Shutdown(ctx); err != nil {
-			s.t.Error(err)
-		}
-		busy.expect("1; closed")
-		waiter.expect(unknownOutcome + "; closed")
-		idle.expect("closed")
-	})
-}
-
-func TestIdleProxyIsSilent(t *testing.T) {
+// TestIdleProxyWritesNoEntry also bounds its probes: one a second for each node.
+func TestIdleProxyWritesNoEntry(t *testing.T) {
 	withProxy(t, func(s *scene) {
 		w := s.connect()
 		w.do("INCR n", "1")
 		time.Sleep(time.Second)
-		index := s.leader().replica.Status().LastIndex
-		time.Sleep(15 * time.Second) // the probes go on for 10 s
+		index, written := s.leader().replica.Status().LastIndex, s.proxy.written.Load()
+		time.Sleep(15 * time.Second)
 		entries := s.leader().replica.Status().LastIndex - index
-		written := s.proxy.written.Load()
-		time.Sleep(2 * time.Minute)
-		if writes := s.proxy.written.Load() - written; entries > 0 || writes > 0 {
+		if writes := s.proxy.written.Load() - written; entries > 0 || writes > 3*16 {
 			s.t.Errorf("%d entries and %d writes", entries, writes)
 		}
 		w.do("INCR n", "2")

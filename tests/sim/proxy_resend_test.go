@@ -104,20 +104,24 @@ func TestProxyCarriesTheConnection(t *testing.T) {
 	})
 }
 
-// TestProxyFencesWhatItHasSent: a client times out and releases. Its acquire reaches the node only after that.
+// TestProxyFencesWhatItHasSent: a client gives up a wait and releases. Its acquire reaches the node only after that.
 func TestProxyFencesWhatItHasSent(t *testing.T) {
-	withProxy(t, func(s *scene) {
-		w := s.connect()
-		w.do("PING", "PONG")
-		n := s.hold(simnet.Requests)
-		w.send("SET door me NX PX 60000")
-		time.Sleep(50 * time.Millisecond)
-		w.Close()
-		s.connect().do("DEL door", "0")
-		s.net.Hold(s.proxy.host, n.host, 0)
-		time.Sleep(time.Second)
-		s.admin.do("GET door", "nil")
-	})
+	for _, acquire := range []string{"SET door me NX PX 60000", "LOCK.ACQUIRE door me 60000 WAIT 1000"} {
+		t.Run(acquire, func(t *testing.T) {
+			withProxy(t, func(s *scene) {
+				w := s.connect()
+				w.do("PING", "PONG")
+				n := s.hold(simnet.Requests)
+				w.send(acquire)
+				time.Sleep(5 * time.Millisecond)
+				w.Close()
+				s.connect().do("DEL door", "")
+				s.net.Hold(s.proxy.host, n.host, 0)
+				time.Sleep(time.Second)
+				s.admin.do("GET door", "nil")
+			})
+		})
+	}
 }
 
 // TestProxyKeepsAReleaseBehindItsAcquire: only the acquire's packet is late, and the proxy doesn't move.
@@ -135,7 +139,7 @@ func TestProxyKeepsAReleaseBehindItsAcquire(t *testing.T) {
 				other.do(c.beforeRelease, anyReplies(c.beforeRelease))
 				s.net.Jitter(s.proxy.host, s.first.host, func() time.Duration { return 200 * time.Millisecond })
 				w.send(c.acquire)
-				time.Sleep(10 * time.Millisecond)
+				time.Sleep(time.Millisecond)
 				s.net.Jitter(s.proxy.host, s.first.host, nil)
 				w.Close()
 				time.Sleep(10 * time.Millisecond)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"math/rand/v2"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redfence/redfence/internal/proxy"
+	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/internal/testenv/simnet"
 	"github.com/redfence/redfence/tests/bubble"
@@ -24,20 +26,43 @@ type front struct {
 	c          *cluster
 	host, addr string
 	written    atomic.Int64 // writes to nodes
+	losing     atomic.Pointer[string]
+	lastLink   atomic.Pointer[nodeConn] // the last that has sent a round
 }
 
-// countedConn counts the writes of a proxy.
-type countedConn struct {
+// loseFrom makes the next connection that sends some text lose all its packets, beginning with those.
+func (f *front) loseFrom(text string) { f.losing.Store(&text) }
+
+// nodeConn is a connection of a proxy to a node.
+type nodeConn struct {
 	net.Conn
-	writes *atomic.Int64
+	f    *front
+	lost atomic.Bool
 }
 
-func (c countedConn) Write(b []byte) (int, error) {
-	c.writes.Add(1)
+func (c *nodeConn) Write(b []byte) (int, error) {
+	c.f.written.Add(1)
+	if bytes.Contains(b, []byte(relay.Begin)) {
+		c.f.lastLink.Store(c)
+	}
+	if text := c.f.losing.Load(); text != nil && bytes.Contains(b, []byte(*text)) && c.f.losing.CompareAndSwap(text, nil) {
+		c.lost.Store(true)
+	}
+	if c.lost.Load() {
+		return len(b), nil
+	}
 	return c.Conn.Write(b)
 }
 
-func (c countedConn) CloseWrite() error { return c.Conn.(halfCloser).CloseWrite() }
+func (c *nodeConn) Read(b []byte) (int, error) {
+	for {
+		if n, err := c.Conn.Read(b); err != nil || !c.lost.Load() {
+			return n, err
+		}
+	}
+}
+
+func (c *nodeConn) CloseWrite() error { return c.Conn.(halfCloser).CloseWrite() }
 
 type halfCloser interface{ CloseWrite() error }
 
@@ -64,7 +89,7 @@ func (f *front) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 		conn, err := f.c.net.Dial(f.host, addr, 20*time.Millisecond)
 		switch timeout, _ := err.(net.Error); {
 		case err == nil:
-			return countedConn{conn, &f.written}, nil
+			return &nodeConn{Conn: conn, f: f}, nil
 		case timeout == nil || !timeout.Timeout() || ctx.Err() != nil:
 			return nil, err
 		}
@@ -218,26 +243,35 @@ func (s *scene) dial(from, addr string) *wire {
 // connect returns a new client of the proxy.
 func (s *scene) connect() *wire { return s.dial("10.0.1.100", s.proxy.addr) }
 
-// hold stops one direction between the proxy and its node, and returns that node. The proxy moves after 0.3 s.
+// hold stops one direction between the proxy and its node, and returns that node.
 func (s *scene) hold(flow simnet.Flow) *node {
 	n := s.proxy.node()
 	s.net.Hold(s.proxy.host, n.host, flow)
 	return n
 }
 
-// loseReplies sends a pipeline that runs on the proxy's node, whose replies never arrive. It returns before the proxy has moved.
+// loseReplies sends a pipeline that runs on the proxy's node, whose replies never arrive. It returns before the proxy has moved: no other
+// node answers it for 0.3 s.
 func (s *scene) loseReplies(w *wire, pipeline string) {
-	s.hold(simnet.Replies)
+	used := s.hold(simnet.Replies)
+	for _, n := range s.nodes {
+		if n != used {
+			s.net.Hold(s.proxy.host, n.host, simnet.Replies)
+			time.AfterFunc(300*time.Millisecond, func() { s.net.Hold(s.proxy.host, n.host, 0) })
+		}
+	}
 	w.send(pipeline)
 	time.Sleep(100 * time.Millisecond)
 }
 
-// move makes the proxy leave its node.
+// move makes the proxy leave its node, and take it for failed.
 func (s *scene) move() {
 	s.t.Helper()
 	n, before := s.hold(simnet.Requests|simnet.Replies), s.proxy.moves()
 	s.dial("10.0.1.100", s.proxy.host+":6381").do("TIME", "[")
-	if s.net.Hold(s.proxy.host, n.host, 0); s.proxy.moves() != before+1 {
+	time.Sleep(500 * time.Millisecond)
+	s.net.Hold(s.proxy.host, n.host, 0)
+	if s.proxy.moves() != before+1 {
 		s.t.Fatalf("%d moves", s.proxy.moves()-before)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/internal/queued"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica/internal/schedule/queue"
 )
@@ -99,6 +100,7 @@ func (p *Producer) executeBatch(r *request) ([]fsm.Answer, error) {
 	if err := p.submit(r); err != nil {
 		return nil, p.count(err, r)
 	}
+	queued.Report(r.ctx)
 	for {
 		if done := <-r.done; done {
 			return r.answers, p.count(r.err, r)

@@ -1,0 +1,128 @@
+package proxy
+
+import (
+	"container/list"
+	"context"
+	"hash/maphash"
+	"slices"
+	"sync"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/server/resp"
+)
+
+// order keeps the writes to each key in the order in which the proxy has read them. A library that times out releases through another
+// connection. If that release overtook the acquire, the lock would stay.
+//
+// A round doesn't wait for the commits of earlier ones, or contenders would starve a holder. It names their attempts, and the node queues
+// it behind those (server/relay_order.go). It waits here only while one of them has no attempt on that node. It is safe for concurrent use.
+type order struct {
+	mu     sync.Mutex
+	queues map[uint64]*list.List // of *turn, by the hash of a key
+}
+
+// turn is the place of a round in the queues of its keys. The order's lock guards it.
+type turn struct {
+	keys    []uint64
+	places  []*list.Element // one for each key; nil after leave
+	attempt relay.Attempt
+	node    *node           // of the attempt; nil while there is none
+	changed context.Context // if not nil, a later round waits for a change
+	change  context.CancelFunc
+}
+
+var keySeed = maphash.MakeSeed()
+
+// appendKeys appends the hashes of the keys that requests to a seat declare, in any database.
+func appendKeys(keys []uint64, seat int, reqs []resp.Request) []uint64 {
+	for i := range reqs {
+		spec, _ := fsm.Resolve(reqs[i].Args)
+		if spec == nil {
+			continue
+		}
+		names, _ := spec.Keys(reqs[i].Args)
+		for _, name := range names[:min(len(names), orderedKeysMax-len(keys))] {
+			keys = append(keys, maphash.String(keySeed, name)+uint64(seat))
+		}
+	}
+	return keys
+}
+
+// enter puts a round behind all others that write one of its keys, until leave.
+func (o *order) enter(keys []uint64) *turn {
+	slices.Sort(keys)
+	t := &turn{keys: slices.Compact(keys)}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.queues == nil {
+		o.queues = map[uint64]*list.List{}
+	}
+	for _, key := range t.keys {
+		if o.queues[key] == nil {
+			o.queues[key] = list.New()
+		}
+		t.places = append(t.places, o.queues[key].PushBack(t))
+	}
+	return t
+}
+
+// leave removes a round from the queues. It may be called more than once, and with nil.
+func (o *order) leave(t *turn) {
+	if t == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for i, place := range t.places {
+		queue := o.queues[t.keys[i]]
+		queue.Remove(place)
+		if queue.Len() == 0 {
+			delete(o.queues, t.keys[i])
+		}
+	}
+	t.places = nil
+	t.wake()
+}
+
+// begin records an attempt of a round, and returns the attempts that it must follow. If an earlier round has none that can run on the same
+// node, it records nothing, and returns a context to wait for.
+func (o *order) begin(t *turn, lane uint64, to *attempt) (after []relay.Attempt, changed context.Context) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, place := range t.places {
+		if place.Prev() == nil {
+			continue
+		}
+		earlier := place.Prev().Value.(*turn)
+		if earlier.node != to.route.node || earlier.attempt.Number < to.fence {
+			if earlier.changed == nil {
+				earlier.changed, earlier.change = context.WithCancel(context.Background())
+			}
+			return nil, earlier.changed
+		}
+		if len(after) < relay.AfterMax && !slices.Contains(after, earlier.attempt) {
+			after = append(after, earlier.attempt)
+		}
+	}
+	t.node, t.attempt = to.route.node, relay.Attempt{Lane: lane, Number: to.number}
+	t.wake()
+	return after, nil
+}
+
+// fail records that the attempt of a round has failed. t may be nil.
+func (o *order) fail(t *turn) {
+	if t == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	t.node = nil
+}
+
+func (t *turn) wake() {
+	if t.changed != nil {
+		t.change()
+		t.changed = nil
+	}
+}

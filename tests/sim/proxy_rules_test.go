@@ -1,0 +1,203 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/internal/testenv/simnet"
+)
+
+// within fails the test if f takes longer than limit.
+func (s *scene) within(limit time.Duration, f func()) {
+	s.t.Helper()
+	began := time.Now()
+	f()
+	if took := time.Since(began); took > limit {
+		s.t.Errorf("it took %v, more than %v", took, limit)
+	}
+}
+
+func (s *scene) setFsync(d time.Duration) {
+	for _, n := range s.nodes {
+		n.fsync.Store(int64(d))
+	}
+}
+
+func TestProxyReplacesASilentLink(t *testing.T) {
+	cases := map[string]func(s *scene, w *wire){}
+	for command, want := range map[string]string{"INCR lost": "1", "BLPOP lost 0.01": "nil", "GET lost": "nil", "SUBSCRIBE lost": "[subscribe"} {
+		cases[command] = func(s *scene, w *wire) {
+			s.proxy.loseFrom("lost")
+			s.within(1100*time.Millisecond, func() { w.do(command, want) })
+		}
+	}
+	cases["during a wait"] = func(s *scene, w *wire) {
+		w.send("BLPOP list 0")
+		time.Sleep(20 * time.Second)
+		s.proxy.lastLink.Load().lost.Store(true)
+		s.admin.do("RPUSH list a", "1")
+		s.within(6*time.Second, func() { w.expect("[list a]") })
+	}
+	staysThrough(t, cases)
+}
+
+// TestProxyKeepsABusyLink: a pipeline takes many commits. It is sent once, and holds up no other writer of its key.
+func TestProxyKeepsABusyLink(t *testing.T) {
+	staysThrough(t, map[string]func(s *scene, w *wire){"pipeline": func(s *scene, w *wire) {
+		s.setFsync(70 * time.Millisecond)
+		pipeline := strings.Repeat("SET n 1; SCAN 0; ", 200) + "INCR n"
+		w.send(pipeline)
+		time.Sleep(time.Millisecond)
+		s.within(time.Second, func() { s.connect().do("SET n 1", "OK") })
+		w.expect(strings.Repeat("OK; [; ", 200) + "2")
+		if resent, _ := s.proxy.metric("resent_commands_total"); resent > 0 {
+			s.t.Errorf("%v commands were resent", resent)
+		}
+	}})
+}
+
+func TestProxyRunsWhatItHasRead(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		w := s.connect()
+		w.do("SET door me", "OK")
+		s.hold(simnet.Requests)
+		w.send("DEL door")
+		w.Close()
+		s.until("the release has run", func() bool { s.admin.send("EXISTS door"); return s.admin.read() == "0" })
+	})
+}
+
+// TestProxyKeepsTheOrderOfWrites: the first write loses its packets, and its client stays connected.
+func TestProxyKeepsTheOrderOfWrites(t *testing.T) {
+	staysThrough(t, map[string]func(s *scene, w *wire){"appends": func(s *scene, w *wire) {
+		s.proxy.loseFrom("first")
+		w.send("APPEND k first")
+		want := "first"
+		for i := range 20 {
+			time.Sleep(time.Millisecond)
+			s.connect().send(fmt.Sprintf("CLIENT SETNAME c%d; APPEND k ,%[1]d", i))
+			want += fmt.Sprint(",", i)
+		}
+		s.within(50*time.Millisecond, func() { s.connect().do("SET other 1", "OK") })
+		s.connect().do("APPEND k .; GET k", "; "+want+".")
+	}})
+}
+
+// TestContendersStarveNoHolder: with slow disks, their commands come faster than one commit for each.
+func TestContendersStarveNoHolder(t *testing.T) {
+	staysThrough(t, map[string]func(s *scene, w *wire){"renewals": func(s *scene, w *wire) {
+		w.do("SET door holder", "OK")
+		s.setFsync(150 * time.Millisecond)
+		var contenders sync.WaitGroup
+		defer contenders.Wait()
+		for range 12 {
+			contenders.Go(func() {
+				for range 50 {
+					contender := s.connect()
+					contender.send("SET door rival NX")
+					time.Sleep(100 * time.Millisecond)
+					contender.Close()
+				}
+			})
+		}
+		for range 10 {
+			s.within(time.Second, func() { w.do("PEXPIRE door 10000", "1") })
+		}
+	}})
+}
+
+// TestProxyRunsAWholeTransaction: the second node refuses one of the queued commands, and the third would not.
+func TestProxyRunsAWholeTransaction(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		s.admin.do("ACL SETUSER app on >secret ~* +@all", "OK")
+		w := s.connect()
+		w.do("AUTH app secret; MULTI; INCR a; SET b 1", "OK; OK; QUEUED; QUEUED")
+		s.admin.do("ACL SETUSER app -set", "OK")
+		s.move()
+		time.Sleep(2 * time.Second)
+		w.do("INCR c", "QUEUED")
+		s.move()
+		w.do("INCR d; EXEC", "QUEUED; -EXECABORT")
+		s.admin.do("EXISTS a b c d", "0")
+	})
+}
+
+// TestShortPauseEndsNothing: the proxy moves, but what can't follow stays until the node has clearly failed.
+func TestShortPauseEndsNothing(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		watcher, tracker := s.connect(), s.connect()
+		watcher.do("WATCH k", "OK")
+		tracker.do("HELLO 3; CLIENT TRACKING ON", "[; OK")
+		s.hold(simnet.Requests | simnet.Replies)
+		watcher.send("MULTI; SET k v; EXEC")
+		s.connect().do("INCR n", "1")
+		time.Sleep(100 * time.Millisecond)
+		s.net.Hold(s.proxy.host, s.first.host, 0)
+		watcher.expect("OK; QUEUED; [OK]")
+		tracker.do("GET k", "v")
+		watcher.do("INCR n", "2")
+		if s.proxy.node() != s.second {
+			s.t.Error("the proxy has not moved")
+		}
+	})
+}
+
+func TestIdleProxyFollowsAnOutage(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		for _, n := range s.nodes {
+			n.crash()
+		}
+		isReady := func() bool { value, _ := s.proxy.metric("node"); return value == 1 }
+		s.until("the metric is 0", func() bool { return !isReady() })
+		time.Sleep(30 * time.Second)
+		for _, n := range s.nodes {
+			n.start()
+		}
+		s.until("the metric is 1", isReady)
+		s.within(100*time.Millisecond, func() { s.connect().do("INCR n", "1") })
+	})
+}
+
+func TestProxyServesUntilItsClientsHaveLeft(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		w := s.connect()
+		w.do("SET door me", "OK")
+		ended := make(chan error, 1)
+		go func() { ended <- s.proxy.Shutdown(s.t.Context()) }()
+		s.until("the proxy is unready", func() bool { return s.proxy.Ready(s.t.Context()) != nil })
+		time.Sleep(5 * time.Second)
+		late := s.connect()
+		late.do("DEL door", "1")
+		w.Close()
+		late.Close()
+		if err := <-ended; err != nil {
+			s.t.Error(err)
+		}
+	})
+}
+
+func TestProxyShutsDownAtItsLimit(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		busy, waiter, idle, holder := s.connect(), s.connect(), s.connect(), s.connect()
+		waiter.do("PING; BLPOP list 0", "PONG")
+		holder.do("LOCK.ACQUIRE door me 60000 EPHEMERAL", "[")
+		s.setFsync(100 * time.Millisecond)
+		busy.send("INCR n")
+		ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Millisecond)
+		defer cancel()
+		if err := s.proxy.Shutdown(ctx); err != nil {
+			s.t.Error(err)
+		}
+		busy.expect("1; closed")
+		for _, w := range []*wire{waiter, idle, holder} {
+			w.expect("closed")
+		}
+		s.noWaiters()
+		time.Sleep(5 * time.Second)
+		s.admin.do("GET door", "me")
+	})
+}
