@@ -3,12 +3,14 @@ package replica
 import (
 	"encoding/json"
 	"errors"
+	"net"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/wire"
 )
 
@@ -125,7 +127,7 @@ func testStrangerLearnsNoDiskID(t *testing.T) {
 	}
 	for _, op := range strings.Fields("state reached prepare go join remove transfer beside reach hash") {
 		verdict, refusal := exchange(wire.Handshake{Code: wire.ForControl, Cluster: "another"}, op)
-		if answered := op == "state" || op == "reached"; verdict != wire.Accepted || answered != (refusal == "") {
+		if answered := op == "state" || op == "reached" || op == "beside"; verdict != wire.Accepted || answered != (refusal == "") {
 			t.Errorf("%s from another cluster: verdict %d, error %q", op, verdict, refusal)
 		}
 	}
@@ -148,4 +150,136 @@ func testSplitBrainWithLogins(t *testing.T) {
 	}
 	cfg.Join = c.cfgs[0].RaftListen
 	startHalted(t, cfg, "both would grant the same locks")
+}
+
+// TestWipedMemberWithLogins checks that the members halt one that lost its disk and starts alone, although they are strangers to it
+// (promise 1).
+func TestWipedMemberWithLogins(t *testing.T) { inVirtualTime(t, testWipedMemberWithLogins) }
+
+func testWipedMemberWithLogins(t *testing.T) {
+	c := newCluster(t, 3, withLogins)
+	do(t, c.nodes[1], "set", "lock", "alice", "nx")
+	c.stop(0)
+	c.wipe(0)
+	c.cfgs[0].Cluster = nil
+	for range 2 { // the second start asks the node that it has recorded
+		wantHalted(t, c.start(0), "it is a member of cluster "+c.nodes[1].Status().Cluster)
+		c.stop(0)
+	}
+	wantReply(t, do(t, c.nodes[2], "get", "lock"), reply.String("alice"))
+}
+
+// protester is a stranger that makes a node ask back, and gives the same answer to each request.
+type protester struct {
+	t     *testing.T
+	addr  string
+	heard chan string // the handshake and the request of each connection
+}
+
+func newProtester(t *testing.T, answer func(own string) map[string]any) *protester {
+	p := &protester{t, testConfig(t, "n4", "").RaftListen, make(chan string, 100)}
+	l, err := listen(t, p.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			p.serve(conn, answer(p.addr))
+		}
+	}()
+	return p
+}
+
+func (p *protester) serve(conn net.Conn, answer map[string]any) {
+	defer conn.Close()
+	var request map[string]any
+	theirs, err := wire.ReadHandshake(conn)
+	mine := wire.Handshake{Version: wire.Latest, Code: wire.Accepted, Node: "n4"}
+	_, writeErr := conn.Write(mine.Append(nil))
+	if err := errors.Join(err, writeErr, wire.ReadControl(conn, &request), wire.WriteAnswer(conn, answer)); err != nil {
+		p.t.Error(err)
+	}
+	heard, _ := json.Marshal([]any{theirs, request})
+	p.heard <- string(heard)
+}
+
+func (p *protester) protest(n *Node) {
+	conn, err := dial(p.t.Context(), p.t, n.RaftAddr())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer conn.Close()
+	mine := wire.Handshake{Version: wire.Latest, Code: wire.ForControl, Arch: runtime.GOARCH, Cluster: "another", Node: "n4"}
+	_, writeErr := conn.Write(mine.Append(nil))
+	_, err = wire.ReadHandshake(conn)
+	r := map[string]any{"Op": "beside", "Member": map[string]string{"Node": "n4", "Raft": p.addr}}
+	if err := errors.Join(writeErr, err, wire.WriteRequest(conn, r), wire.ReadControl(conn, new(map[string]any))); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// wantRequests waits for a request of each kind, and checks that none has a node's disk id.
+func (p *protester) wantRequests(n *Node, ops ...string) {
+	p.t.Helper()
+	for _, op := range ops {
+		select {
+		case heard := <-p.heard:
+			if !strings.Contains(heard, `"Op":"`+op+`"`) || strings.Contains(heard, n.self.Get().Disk) {
+				p.t.Errorf("got %s, want %q without the disk id %s", heard, op, n.self.Get().Disk)
+			}
+		case <-time.After(10 * time.Second):
+			p.t.Fatalf("no request %q", op)
+		}
+	}
+}
+
+// TestProtesterLearnsNoDiskID checks each dial that a protest causes: to the protester, to its leader, and at the next start.
+func TestProtesterLearnsNoDiskID(t *testing.T) { inVirtualTime(t, testProtesterLearnsNoDiskID) }
+
+func testProtesterLearnsNoDiskID(t *testing.T) {
+	cfg := testConfig(t, "n1", t.TempDir())
+	withLogins(&cfg)
+	n := start(t, cfg)
+	ready(t, n)
+	p := newProtester(t, func(own string) map[string]any {
+		members := map[string]peers.Record{"n1": {Raft: cfg.RaftListen}, "n4": {Raft: own}}
+		return map[string]any{"Node": "n4", "Cluster": "another", "Phase": peers.PhaseJoined, "Members": members, "Leader": "n4", "Place": []string{own}}
+	})
+	p.protest(n)
+	p.wantRequests(n, "state", "reached")
+	wantHalted(t, n, "it is a member of cluster another")
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+	startHalted(t, cfg, "it is a member of cluster another")
+	p.wantRequests(n, "state", "reached")
+}
+
+// TestProtesterChangesNoCluster checks that a stranger which claims a node's cluster neither becomes a member nor halts the node, and that
+// one which claims a larger cluster doesn't halt it either.
+func TestProtesterChangesNoCluster(t *testing.T) { inVirtualTime(t, testProtesterChangesNoCluster) }
+
+func testProtesterChangesNoCluster(t *testing.T) {
+	c := newCluster(t, 3, withLogins)
+	n := c.nodes[0]
+	own := n.self.Get().Cluster
+	for _, claim := range []struct {
+		cluster string
+		starts  int
+	}{{own, 0}, {own, 1000}, {"another", 0}} {
+		p := newProtester(t, func(addr string) map[string]any {
+			members := map[string]peers.Record{"n1": {Raft: n.RaftAddr()}, "n4": {Raft: addr, Disk: "d", Index: 1000}, "n5": {}, "n6": {}}
+			return map[string]any{
+				"Node": "n4", "Cluster": claim.cluster, "Phase": peers.PhaseJoined, "Members": members, "Leader": "n4", "Place": []string{addr},
+				"You": map[string]any{"Boot": claim.starts, "Named": true},
+			}
+		})
+		p.protest(n)
+		p.wantRequests(n, "state")
+		time.Sleep(time.Second) // virtual: the node has finished with the answer
+		if err := n.Ready(); err != nil || len(n.peers.All()) != 3 {
+			t.Errorf("%+v: Ready returned %v, and the members are %v", claim, err, n.peers.All())
+		}
+	}
 }

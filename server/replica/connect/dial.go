@@ -167,6 +167,9 @@ func (p *Port) exchange(ctx context.Context, purpose byte, node, addr string, id
 	conn.SetDeadline(limit)
 	mine := p.handshake(purpose, node)
 	mine.Version = version
+	if purpose == wire.ForControl && p.IsStrangerAt != nil && p.IsStrangerAt(addr) {
+		mine.Disk = ""
+	}
 	theirs, proven, err := p.introduce(conn, mine)
 	if err != nil {
 		conn.Close()

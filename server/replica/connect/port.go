@@ -71,6 +71,8 @@ type Hooks struct {
 	// MembersOnly returns true while a member's disk id stands in for the cluster secret. An end without one is a stranger: it is told no
 	// disk id, and is refused unless it comes from another cluster with a control request. It may be nil.
 	MembersOnly func() bool
+	// IsStrangerAt returns true if a control request to an address must not tell this node's disk id. It may be nil.
+	IsStrangerAt func(addr string) bool
 }
 
 // Port accepts and makes the connections of a node. Raft knows a node by its id, and its address is looked up at each dial.

@@ -124,13 +124,20 @@ func (m *Manager) askUntil(ctx context.Context, limit time.Duration, node, addr 
 		defer context.AfterFunc(ctx, func() { conn.Close() })()
 	}
 	conn.SetDeadline(time.Now().Add(limit))
+	stranger := m.IsStrangerAt(addr)
 	r.Version = m.Version
+	if stranger {
+		r.Member.Disk = ""
+	}
 	if err := wire.WriteRequest(conn, r); err != nil {
 		return nil, err
 	}
 	a := new(answer)
 	if err := wire.ReadControl(conn, a); err != nil {
 		return nil, &unansweredError{err}
+	}
+	if stranger && a.Cluster == m.Self.Get().Cluster {
+		return nil, fmt.Errorf("%s has not proved that it is a member", connect.NodeAt(node, addr))
 	}
 	if a.Error != "" {
 		return a, errors.New(a.Error)
