@@ -138,6 +138,81 @@ func TestStallOfAQuorum(t *testing.T) {
 	}
 }
 
+// TestLeaderWithAHungDisk checks that the first command that waits has its reply within 2.5 s, at any node of an idle or a busy cluster.
+func TestLeaderWithAHungDisk(t *testing.T) {
+	for i := range 12 {
+		size, busy, waits := 3+i/6*2, i%6 >= 3, i%3
+		onDisks(t, fmt.Sprintf("%d nodes, busy %v, client %d", size, busy, waits), size, func(s *sweep, leader *node) {
+			s.slowDown(5 * time.Millisecond)
+			if busy {
+				defer load(3*time.Millisecond, s.nodes...)()
+			}
+			time.Sleep(time.Second + time.Duration(i)*9*time.Millisecond) // at any time between two ticks
+			defer s.stall(leader)()
+			s.wantWrites(2500*time.Millisecond, append([]*node{leader}, s.except(leader)...)[waits])
+		})
+	}
+}
+
+// TestSharedStall checks that a stall of all disks causes no election, also if it meets a write that only the leader has yet to finish.
+func TestSharedStall(t *testing.T) {
+	for _, lasts := range []time.Duration{1500 * time.Millisecond, 2 * time.Second, 2500 * time.Millisecond, 4500 * time.Millisecond} {
+		for _, followersAfter := range []time.Duration{0, 5 * time.Millisecond} {
+			onDisks(t, fmt.Sprint(lasts, ",", followersAfter), 3, func(s *sweep, leader *node) {
+				s.slowDown(time.Millisecond)
+				s.wantTerm(func() {
+					resumeLeader := s.stall(leader)
+					go leader.beginWrite(1)
+					time.Sleep(followersAfter)
+					resumeFollowers := s.stall(s.except(leader)...)
+					time.Sleep(lasts)
+					resumeLeader()
+					resumeFollowers()
+					time.Sleep(10 * time.Second)
+				})
+			})
+		}
+	}
+}
+
+// TestSlowStorageKeepsTheLeader checks that disks which all become slow at once cause no election, in an idle or a busy cluster.
+func TestSlowStorageKeepsTheLeader(t *testing.T) {
+	for _, fsync := range []time.Duration{350 * time.Millisecond, 700 * time.Millisecond, 2 * time.Second, 4 * time.Second} {
+		for _, busy := range []bool{false, true} {
+			onDisks(t, fmt.Sprint(fsync, ", busy ", busy), 3, func(s *sweep, _ *node) {
+				if busy {
+					defer s.lockAt(s.nodes...)()
+				}
+				time.Sleep(2 * time.Second)
+				s.wantTerm(func() {
+					s.setSync(fsync, s.nodes...)
+					defer s.lockAt(s.nodes...)()
+					time.Sleep(time.Minute)
+				})
+			})
+		}
+	}
+}
+
+// TestFailoverAfterASlowCommand checks that a late reply after an idle time doesn't delay the next probe of the leader.
+func TestFailoverAfterASlowCommand(t *testing.T) {
+	for i := range time.Duration(4) {
+		idle := time.Second + i*250*time.Millisecond
+		onDisks(t, idle.String(), 3, func(s *sweep, leader *node) {
+			time.Sleep(idle)
+			resume := s.stall(leader)
+			defer load(0, s.except(leader)[0])()
+			time.Sleep(30 * time.Millisecond)
+			s.partition(leader)
+			resume()
+			time.Sleep(200 * time.Millisecond)
+			if s.earlyElections() == 0 {
+				s.t.Error("no election has begun after 200 ms")
+			}
+		})
+	}
+}
+
 // TestHungLeaderForwards checks that the commands at a leader with a hung disk reach its successor, once each.
 func TestHungLeaderForwards(t *testing.T) {
 	onDisks(t, "three nodes", 3, func(s *sweep, leader *node) {

@@ -82,6 +82,8 @@ func (r *script) do(event, arg string) {
 		r.v.Contacts++
 	case "term":
 		r.v.Leadership = Leadership{arg, r.v.Term + 1}
+	case "leads":
+		r.v.Leader, r.v.Others = arg, []string{"n2", arg}
 	case "measure":
 		r.step((*Detector).Measure)
 	case "suspect":
@@ -95,7 +97,7 @@ func (r *script) do(event, arg string) {
 	case "trial":
 		r.step(func(d *Detector) { d.Tried(r.trial, arg == "fails") })
 	case "down?", "stalled?":
-		p, o := Poll{Leadership: Leadership{"n1", 5}, Failure: map[string]Failure{"stalled?": Stalled}[event]}, Undecided
+		p, o := Poll{Leadership: Leadership{r.v.Leader, 5}, Failure: map[string]Failure{"stalled?": Stalled}[event]}, Undecided
 		r.candidate = arg
 		r.step(func(d *Detector) { o = d.Examine(p) })
 		r.answer(p, o)
@@ -157,6 +159,7 @@ func TestDetector(t *testing.T) {
 		{"its trial ends meanwhile", stalled + "voter agrees, START, trial succeeds, term, pre-vote n1", "0s replaced n1, 0s bars n1"},
 		{"polls cross, and it yields", stalled + "wait 2s, stuck, START, stalled? n4, voter agrees", "0s agrees"},
 		{"polls cross, and it wins", stalled + "wait 2s, stuck, START, stalled? n2, voter agrees", "0s agrees, 0s ELECT"},
+		{"the leader's request crosses a poll", "leads n4, " + stalled + "START, stalled? n4, voter agrees", "0s agrees, 0s ELECT"},
 		{"a replaced leader", stalled + "START, pre-vote n1, term, pre-vote n2, wait 2s, pre-vote n1, wait 1s, pre-vote n1", "0s replaced n1, 2s bars n1"},
 		{"the next leader stalls", stalled + again + ", trial fails, wait 3s, trial fails", "0s probe, 0s trial, 0s request, 2s trial, 2s backoff 5s, 2s trial, 5s trial, 5s poll"},
 		{"and the third", stalled + again + ", wait 3s, trial fails, " + again, "0s probe, 0s trial, 0s request, 2s trial, 2s backoff 20s"},

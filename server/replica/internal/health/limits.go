@@ -71,7 +71,7 @@ const (
 // These thresholds concern a leader that is stalled.
 const (
 	// TrialWrites is the duration of a trial, in write timeouts (see TrialLimit).
-	TrialWrites = 4
+	TrialWrites = 3
 	// trialRoundTrips is the number of round trips that a write timeout allows for: to the leader, to a quorum, and behind other writes.
 	trialRoundTrips = 6
 	// TrialSample is the interval between two observations for OwnDelay.
@@ -80,7 +80,7 @@ const (
 	trialInterval = 2 * SlowWrite
 	// stuckCommits is how long work may make no progress before that is a fault, in multiples of slowCommit. A trial and an election take
 	// less time.
-	stuckCommits = 2 * TrialWrites
+	stuckCommits = 8
 	// stallPollHeartbeats is the timeout of a poll about a stalled leader, in heartbeat timeouts. It includes the poll's handshakes.
 	stallPollHeartbeats = 4
 )

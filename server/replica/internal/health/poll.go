@@ -167,7 +167,7 @@ func (d *Detector) Answer(p Poll, candidate string, ahead int) Opinion {
 		return Objects
 	case ahead > 0 || p.Failure == Stalled && d.campaigns:
 		return Abstains // it would refuse its vote
-	case p.Failure == Stalled && d.Node < candidate: // their polls may have crossed
+	case p.Failure == Stalled && d.Node < candidate && candidate != p.Leader: // their polls may have crossed; a leader only requests trials
 		d.polls[Stalled].runs, d.polls[Stalled].due = false, false
 	}
 	return Agrees

@@ -9,7 +9,8 @@ import (
 
 // trial is a follower's attempt to commit writes of its own. A leader may send heartbeats and answer probes, and still commit nothing for
 // the other nodes: its disk is slow, its links drop large packets, or a firewall blocks its port. It is Stalled if no write of a trial is
-// committed within TrialLimit, unless the follower's OwnDelay reached that limit too. Trials are repeated until one succeeds.
+// committed within TrialLimit, unless the follower's OwnDelay reached that limit too. A trial doesn't end while the follower's own disk
+// hangs. Trials are repeated until one succeeds.
 type trial struct {
 	// began is when the first of the consecutive trials began; it is zero if none runs.
 	began time.Time
