@@ -178,12 +178,13 @@ func (c *connection) sendBatches() {
 func (c *connection) watchAnswers() {
 	asked := c.asked
 	var check <-chan time.Time
+	var since time.Time // when the wait began; the leader of an idle node was silent before
 	for {
 		select {
 		case <-c.broken:
 			return
 		case <-asked:
-			asked, check = nil, time.After(c.f.Patience())
+			asked, check, since = nil, time.After(c.f.Patience()), time.Now()
 			continue
 		case <-check:
 		}
@@ -195,7 +196,7 @@ func (c *connection) watchAnswers() {
 			check = time.After(left)
 		default:
 			c.f.Unanswered(c.leader)
-			check = time.After(c.silence()) // it doubles: a leader that answers the probes is only slow
+			check = time.After(min(c.silence(), time.Since(since))) // it doubles: a leader that answers the probes is only slow
 		}
 	}
 }
