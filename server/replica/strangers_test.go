@@ -277,7 +277,7 @@ func testProtesterChangesNoCluster(t *testing.T) {
 		})
 		p.protest(n)
 		p.wantRequests(n, "state")
-		time.Sleep(time.Second) // virtual: the node has finished with the answer
+		<-time.After(time.Second) // virtual: the node has finished with the answer
 		if err := n.Ready(); err != nil || len(n.peers.All()) != 3 {
 			t.Errorf("%+v: Ready returned %v, and the members are %v", claim, err, n.peers.All())
 		}
