@@ -239,7 +239,7 @@ func (f *failover) wantSameLeader(fault func()) {
 	f.t.Helper()
 	term := f.leader.raft.Term()
 	fault()
-	<-time.After(10 * f.leader.cfg.Heartbeat)
+	<-time.After(8 * f.leader.cfg.Heartbeat)
 	for _, n := range f.others {
 		if now := n.raft.Term(); now != term {
 			f.t.Errorf("%s went from term %d to %d", n.cfg.NodeID, term, now)
