@@ -184,5 +184,5 @@ Warnings go to the log, and for '--print-config' and the other commands to stand
 | 'k', 'm', 'g', 't' after a size, in any letter case | powers of 1000, as in Redis. 'kb', 'Ki', 'KiB' and their larger forms are powers of 1024. '1.5Gi' is valid |
 | a directive of redis.conf, such as 'requirepass', as a flag or key; a whole redis.conf | an error that names the counterpart of each directive |
 | a flag where a value belongs, as in '--data-dir --insecure' | an error |
-| a flag twice | the last one counts, with a warning for a list. A key twice in the file is an error |
+| a flag twice | lists add up, and 'none' empties them; otherwise the last one counts. A key twice in the file is an error |
 `

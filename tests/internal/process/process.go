@@ -178,6 +178,17 @@ func tail(path string, size int) string {
 	return string(b[max(0, len(b)-size):])
 }
 
+// lastLists returns args with only the last value of each list that this package sets, so that a test's flags replace them.
+func lastLists(args []string) []string {
+	for _, flag := range []string{"--addr", "--listen", "--http-listen", "--seats", "--cluster"} {
+		isFlag := func(arg string) bool { return arg == flag || strings.HasPrefix(arg, flag+"=") }
+		for i := slices.Index(args, flag); i >= 0 && slices.ContainsFunc(args[i+1:], isFlag); i = slices.Index(args, flag) {
+			args = slices.Delete(args, i, i+2)
+		}
+	}
+	return args
+}
+
 // Start starts the node's process on its data, without waiting for it.
 func (n *Node) Start() {
 	n.tb.Helper()
@@ -192,7 +203,7 @@ func (n *Node) Start() {
 	if n.proxyOf != "" {
 		args = []string{"proxy", "--addr", n.proxyOf}
 	}
-	args = slices.Concat(args, []string{"--listen", n.Client, "--http-listen", n.HTTP, "--seats", strings.Join(n.Seats, ",")}, n.Args)
+	args = lastLists(slices.Concat(args, []string{"--listen", n.Client, "--http-listen", n.HTTP, "--seats", strings.Join(n.Seats, ",")}, n.Args))
 	bin := n.Bin
 	if bin == "" {
 		bin = Binary(n.tb)

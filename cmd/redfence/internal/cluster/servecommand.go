@@ -80,7 +80,7 @@ func settingsNote(command []string, s *settings.Join, unread error) string {
 		note += " The files must exist on the node's machine."
 	}
 	if lacked := missingFrom(command, s); len(lacked) > 0 {
-		note += fmt.Sprintf("\n%s also has these settings. Put them into the command, with the addresses and paths of the node that joins:", terminal.Safe(s.Node))
+		note += fmt.Sprintf("\n%s also has these settings. Put them into the command in place of any of the same name, with the addresses and paths of the node that joins:", terminal.Safe(s.Node))
 		for _, arg := range lacked {
 			note += "\n  " + terminal.Safe(terminal.ShellLine([]string{arg}))
 		}

@@ -31,7 +31,7 @@ func TestAdvertisedAddresses(t *testing.T) {
 		{both + "--advertise=a:6379,tls://b:6380", "a:6379,tls://b:6380 a:26379,tls://b:26380" + rest, ""},
 		{both + "--advertise=a:6379", "a:6379,tls://a:6380 a:26379,tls://a:26380" + rest, ""},
 		{both + "--advertise=a:1 --sentinel-listen=none", "a:1,tls://a:6380 none" + rest, "--listen tls://:6380 is reported with its own port"},
-		{both + "--listen=127.0.0.1:6379,tls://:6380 --advertise=tls://a:6380", "tls://a:6380,127.0.0.1:6379 a:26379,tls://a:26380" + rest, ""},
+		{both + "--listen=none --listen=127.0.0.1:6379,tls://:6380 --advertise=tls://a:6380", "tls://a:6380,127.0.0.1:6379 a:26379,tls://a:26380" + rest, ""},
 	} {
 		cfg, _, err := parse(t, strings.Fields(common+c.args), nil, "")
 		if err != nil {

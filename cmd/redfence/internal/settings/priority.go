@@ -18,14 +18,13 @@ type priority struct {
 }
 
 func (p *priority) Set(text string) (err error) {
-	if p.byNode != nil {
-		return errors.New("given twice: separate the items of a list by commas")
-	}
-	if !strings.Contains(text, "=") {
+	if p.byNode == nil && !strings.Contains(text, "=") {
 		*p.own, err = priorityOf(text)
 		return err
 	}
-	p.byNode = map[string]int{}
+	if p.byNode == nil {
+		p.byNode = map[string]int{}
+	}
 	for item := range strings.SplitSeq(strings.TrimSuffix(text, ","), ",") {
 		id, number, _ := strings.Cut(item, "=")
 		id = strings.TrimSpace(id)

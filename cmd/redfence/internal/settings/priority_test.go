@@ -13,8 +13,11 @@ func TestPriorityFromAList(t *testing.T) {
 			t.Errorf("%s has priority %d, want %d: %v", node, c.LeaderPriority, want, err)
 		}
 	}
-	if _, _, err := parse(t, []string{"--leader-priority", "n1=2", "--leader-priority", "n2=1"}, nil, cluster); err == nil || !strings.Contains(err.Error(), "given twice") {
+	if c, _, err := parse(t, []string{"--leader-priority", "n1=2", "--leader-priority", "n2=1"}, nil, cluster); err != nil || c.LeaderPriority != 2 {
 		t.Errorf("a list in two flags: %v", err)
+	}
+	if _, _, err := parse(t, []string{"--leader-priority", "n1=2", "--leader-priority", "1"}, nil, cluster); err == nil {
+		t.Error("a number after a list was accepted")
 	}
 	if _, _, err := parse(t, nil, nil, cluster+"leader-priority: N2=1\n"); err == nil || !strings.Contains(err.Error(), `"N2" is not in --cluster`) {
 		t.Errorf("an unknown node: %v", err)

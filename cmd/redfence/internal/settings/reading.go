@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redfence/redfence/internal/oddspace"
+	"github.com/redfence/redfence/internal/redisurl"
 )
 
 // People write values as other programs take them, and files of variables keep quotes and carriage returns that a shell removes.
@@ -49,6 +50,7 @@ var readersByName = map[string]reader{
 type readValue struct {
 	pflag.Value
 	read     reader
+	list     bool // a repeated flag adds to it
 	given    bool
 	warnings []string
 }
@@ -61,30 +63,30 @@ func AddReaders(fs *pflag.FlagSet) {
 			read = readersByName[f.Name]
 		}
 		if _, has := f.Value.(*readValue); read != nil && !has {
-			f.Value = &readValue{Value: f.Value, read: read}
+			f.Value = &readValue{Value: f.Value, read: read, list: isList(f)}
 		}
 	})
 }
 
-// Set sets the flag to the meaning of a string.
+// Set sets the flag to the meaning of a string. A repeated list keeps its earlier items, unless the string means none.
 func (v *readValue) Set(written string) error {
 	text, warning, err := v.read(written)
 	if err != nil {
 		return err
 	}
 	before := v.String()
+	hadItems := v.list && before != "" && before != "none"
+	if hadItems && v.given && text != "" {
+		text = addItems(before, text)
+	}
 	if err := v.Value.Set(text); err != nil {
 		return err
 	}
 	if err := oddspace.Check(v.String()); err != nil {
 		v.warnings = append(v.warnings, err.Error()+", unless it is part of the value")
 	}
-	switch {
-	case !isList(v) || before == v.String() || before == "" || before == "none":
-	case v.given:
-		warning = fmt.Sprintf("given twice, so %s is ignored: separate the items of a list by commas", before)
-	case bare(written) == "":
-		warning = fmt.Sprintf("empty, which means none and not the default %s: write none, or leave the setting out", before)
+	if hadItems && bare(written) == "" {
+		warning = fmt.Sprintf("empty, which means none and not %s: write none, or leave the setting out", redisurl.Redact(before))
 	}
 	if v.given = true; warning != "" {
 		v.warnings = append(v.warnings, warning)
@@ -92,9 +94,20 @@ func (v *readValue) Set(written string) error {
 	return nil
 }
 
-// isList reports whether a flag takes items with commas between them.
-func isList(v pflag.Value) bool {
-	return slices.Contains([]string{"addresses", "id=address,...", "names", "prefixes"}, v.Type())
+// isList reports whether a flag takes items with commas between them. --addr is a string, since its URLs are parsed later.
+func isList(f *pflag.Flag) bool {
+	return f.Name == "addr" || slices.Contains([]string{"addresses", "id=address,...", "names", "prefixes"}, f.Value.Type())
+}
+
+// addItems returns a list followed by the items of another one that it lacks.
+func addItems(list, more string) string {
+	earlier := strings.Split(list, ",")
+	for item := range strings.SplitSeq(more, ",") {
+		if item = strings.TrimSpace(item); !slices.Contains(earlier, item) {
+			list += "," + item
+		}
+	}
+	return list
 }
 
 // valueWarnings returns the warnings about the values that the flags were set to.

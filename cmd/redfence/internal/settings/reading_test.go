@@ -236,10 +236,41 @@ func TestYAMLIsReadAsMeant(t *testing.T) {
 	}
 }
 
-// TestListGivenTwice: the second flag replaces the first, and people expect it to add.
-func TestListGivenTwice(t *testing.T) {
-	fs := serveFlags()
-	if got := meaningIn(fs, "listen", fs.Parse([]string{"--listen=a:1", "--listen=b:2"})); got != warned+"b:2" {
-		t.Errorf("got %q", got)
+// TestRepeatedListsAddUp repeats each list flag of each command.
+func TestRepeatedListsAddUp(t *testing.T) {
+	repeated := map[string]bool{}
+	EachCommand(NewRoot(), func(cmd *cobra.Command) {
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if !isList(f) {
+				return
+			}
+			repeated[f.Name] = true
+			items := []string{"a:1", "b:2", "c:3"}
+			if f.Name == "cluster" {
+				items = []string{"n1=a:1", "n2=b:2", "n3=c:3"}
+			}
+			one, flag := pflag.NewFlagSet("", pflag.ContinueOnError), "--"+f.Name
+			one.AddFlag(f)
+			err := one.Parse([]string{flag, items[0], flag, items[1] + ", " + items[0], flag, items[2]})
+			if got, want := meaningIn(one, f.Name, err), strings.Join(items, ","); got != want {
+				t.Errorf("%s %s: got %q, want %q", cmd.CommandPath(), flag, got, want)
+			}
+		})
+	})
+	for _, name := range []string{"addr", "seats", "cluster", "sentinel-name", "metrics-prefixes"} {
+		if !repeated[name] {
+			t.Errorf("--%s is no list", name)
+		}
+	}
+}
+
+func TestNoneEmptiesARepeatedList(t *testing.T) {
+	for line, want := range map[string]string{
+		"--seats=a:1 --seats=none": "none", "--seats=a:1 --seats=none --seats=b:2": "b:2", "--seats=a:1 --seats=": warned + "none",
+	} {
+		fs := serveFlags()
+		if got := meaningIn(fs, "seats", fs.Parse(strings.Fields(line))); got != want {
+			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
 	}
 }

@@ -181,7 +181,7 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 		}
 		return node.Value, nil
 	case yaml.SequenceNode:
-		if !isList(flag.Value) && flag.Name != "addr" { // a string, since its URLs are parsed later
+		if !isList(flag) {
 			return "", errors.New("expected a plain value, not a list: quote a value that begins with [")
 		}
 		items := make([]string, len(node.Content))
