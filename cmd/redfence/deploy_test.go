@@ -18,11 +18,11 @@ import (
 	"github.com/redfence/redfence/tests/freeport"
 )
 
-// TestAlertsAskForWhatThereIs: each metric of deploy/alerts.yaml is one that a node has, and
+// TestAlertsAskForWhatThereIs: each metric of deploy/alerts.yaml is one that a node or a proxy has, and
 // docs/operations.md says what to do about each alert.
 func TestAlertsAskForWhatThereIs(t *testing.T) {
 	texts := map[string]string{}
-	for _, name := range []string{"deploy/alerts.yaml", "docs/metrics.md", "docs/operations.md"} {
+	for _, name := range []string{"deploy/alerts.yaml", "docs/metrics.md", "docs/proxy.md", "docs/operations.md"} {
 		text, err := os.ReadFile("../../" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -43,8 +43,8 @@ func TestAlertsAskForWhatThereIs(t *testing.T) {
 			t.Errorf("%s asks for nothing", rule.Alert)
 		}
 		for _, m := range metrics {
-			if !strings.Contains(texts["docs/metrics.md"], "`"+strings.TrimSuffix(m, "_bucket")+"`") { // a histogram's
-				t.Errorf("%s asks for %s, which no node has", rule.Alert, m)
+			if !strings.Contains(texts["docs/metrics.md"]+texts["docs/proxy.md"], "`"+strings.TrimSuffix(m, "_bucket")+"`") { // a histogram's
+				t.Errorf("%s asks for %s, which no node or proxy has", rule.Alert, m)
 			}
 		}
 		if !strings.Contains(texts["docs/operations.md"], "#### "+rule.Alert+"\n") {

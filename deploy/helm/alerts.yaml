@@ -1,5 +1,5 @@
 # Generated from deploy/alerts.yaml by make generate.
-# Alerts for Prometheus, over the metrics of all nodes. If one Prometheus watches several clusters, give the nodes of each a label
+# Alerts for Prometheus, over the metrics of all nodes and proxies. If one Prometheus watches several clusters, give those of each a label
 # "cluster". docs/operations.md says what to do about each alert.
 #
 # increase() ignores the first value of a series. So a rule for which one event is enough also looks at nodes that have just started.
@@ -123,8 +123,9 @@ groups:
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceleasesrunout
       - alert: RedfenceUnknownOutcomes
         expr: |
-          increase(redfence_unknown_outcomes_total[10m]) > 0
-          or redfence_unknown_outcomes_total > 0 and on (cluster, instance) time() - process_start_time_seconds < 600
+          increase(redfence_unknown_outcomes_total[10m]) > 0 or increase(redfence_proxy_unknown_outcomes_total[10m]) > 0
+          or (redfence_unknown_outcomes_total > 0 or redfence_proxy_unknown_outcomes_total > 0)
+            and on (cluster, instance) time() - process_start_time_seconds < 600
         labels: {severity: warning}
         annotations:
           summary: Clients of {{ $labels.instance }} were told that an outcome is unknown.
@@ -132,7 +133,8 @@ groups:
       - alert: RedfenceRefusesCommands
         expr: |
           increase(redfence_too_busy_total[5m]) > 0 or increase(redfence_connections_refused_total[5m]) > 0
-          or (redfence_too_busy_total > 0 or redfence_connections_refused_total > 0)
+          or increase(redfence_proxy_rejected_clients_total[5m]) > 0
+          or (redfence_too_busy_total > 0 or redfence_connections_refused_total > 0 or redfence_proxy_rejected_clients_total > 0)
             and on (cluster, instance) time() - process_start_time_seconds < 300
         labels: {severity: warning}
         annotations:
@@ -208,3 +210,18 @@ groups:
         annotations:
           summary: A command ended in a bug of Redfence and was undone; the log of {{ $labels.instance }} has it. Please report it.
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencefault
+      # A dead proxy has no metrics, so it counts only in the job "redfence-proxy". One that never had a node has no redfence_proxy_node.
+      - alert: RedfenceProxyWithoutNode
+        expr: (up{job="redfence-proxy"} or redfence_proxy_clients) unless on (cluster, instance) redfence_proxy_node == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The proxy {{ $labels.instance }} is down or has no ready node; its clients get no lock.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceproxywithoutnode
+      # A rolling restart causes up to one move for each node. A return to the preferred node is no failure.
+      - alert: RedfenceProxyMoves
+        expr: sum by (cluster, instance) (increase(redfence_proxy_moves_total{cause!="preferred"}[15m])) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: The proxy {{ $labels.instance }} left a failing node {{ $value | printf "%.0f" }} times in 15 minutes.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfenceproxymoves

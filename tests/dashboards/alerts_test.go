@@ -191,6 +191,26 @@ var trials = []struct {
 	{"RedfenceRefusesCommands", restarted("redfence_too_busy_total", "_x87 3x3"), restarted("redfence_too_busy_total", "_x87 0x3")},
 	{"RedfenceRefusesCommands", restarted("redfence_connections_refused_total", "_x87 3x3"), nil},
 	{"RedfenceFault", restarted("redfence_faults_total", "_x87 1x3"), restarted("redfence_faults_total", "_x87 0x3")},
+	{"RedfenceUnknownOutcomes", series{`redfence_proxy_unknown_outcomes_total`: "0x85 1x5"}, series{`redfence_proxy_unknown_outcomes_total`: "7x90"}},
+	{"RedfenceUnknownOutcomes", restarted("redfence_proxy_unknown_outcomes_total", "_x87 3x3"), nil},
+	{"RedfenceRefusesCommands", series{`redfence_proxy_rejected_clients_total`: "0x87 1x3"}, series{`redfence_proxy_rejected_clients_total`: "7x90"}},
+	{"RedfenceRefusesCommands", restarted("redfence_proxy_rejected_clients_total", "_x87 3x3"), nil},
+	{ // its node stays suspected; it has moved
+		"RedfenceProxyWithoutNode",
+		series{`redfence_proxy_clients`: "0x90", `redfence_proxy_node{node="n1"}`: "1x80 0x10"},
+		series{`redfence_proxy_clients`: "0x90", `redfence_proxy_node{node="n1"}`: "1x88 0 stale", `redfence_proxy_node{node="n2"}`: "_x90 1"},
+	},
+	{ // it never had a node, beside a proxy that has one
+		"RedfenceProxyWithoutNode",
+		series{`redfence_proxy_clients{instance="a"}`: "0x90", `redfence_proxy_node{instance="b"}`: "1x90"},
+		nil,
+	},
+	{"RedfenceProxyWithoutNode", series{`up{job="redfence-proxy"}`: "1x80 0x10"}, series{`up{job="postgres"}`: "1x80 0x10"}},
+	{
+		"RedfenceProxyMoves",
+		series{`redfence_proxy_moves_total{cause="down"}`: "0+0.5x90", `redfence_proxy_moves_total{cause="silent"}`: "0+0.5x90"},
+		series{`redfence_proxy_moves_total{cause="down"}`: "0x85 5x5", `redfence_proxy_moves_total{cause="preferred"}`: "0+1x90"},
+	},
 }
 
 // restarted returns the series of a counter on a node that restarted at minute 87, together with the node's start time. Prometheus's

@@ -45,7 +45,7 @@ func TestSeriesOfACluster(t *testing.T) {
 	if err := c.Leader().Redis().Do(t.Context(), "ACL", "SETUSER", "default", "maxmemory=1gb", "maxclients=1000").Err(); err != nil {
 		t.Fatal(err)
 	}
-	p := startPrometheus(t, program, c.Nodes)
+	p := startPrometheus(t, program, append([]*process.Node{c.StartProxy(c.Nodes[0])}, c.Nodes...))
 	end := useLocks(t, c)
 	defer end()
 
@@ -67,11 +67,12 @@ func TestSeriesOfACluster(t *testing.T) {
 
 // TestCountersBeginAtZero: increase() and rate() ignore the first value of a series, so each that an alert counts must exist from the start.
 func TestCountersBeginAtZero(t *testing.T) {
-	p := startPrometheus(t, testenv.Program(t, "prometheus"), process.Start(t, 1).Nodes)
+	c := process.Start(t, 1)
+	p := startPrometheus(t, testenv.Program(t, "prometheus"), []*process.Node{c.Nodes[0], c.StartProxy(c.Nodes[0])})
 	for _, r := range readRules(t) {
 		for _, m := range regexp.MustCompile(`(?:increase|rate)\((\w+(?:\{[^}]*\})?)\[`).FindAllStringSubmatch(r.Expr, -1) {
 			if none[m[1]] == "" {
-				process.Until(t, r.Alert+": a new node has "+m[1], func() bool {
+				process.Until(t, r.Alert+": a new node or proxy has "+m[1], func() bool {
 					found, err := p.query(m[1])
 					return err == nil && len(found) > 0
 				})

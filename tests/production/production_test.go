@@ -81,6 +81,7 @@ func TestSetupAndNodeTasks(t *testing.T) {
 	c.n1.run("systemctl start redfence && ls /usr/share/redfence/{alerts.yaml,grafana.json}")
 	c.expect(c.n1, c.n2, c.n3)
 	c.app.run(eventually("curl -sS --cacert /etc/redfence/ca.crt https://10.0.0.2:8379/metrics", "redfence_certificate"))
+	c.n1.run(eventually("curl -sS http://10.0.0.9:8380/metrics", "redfence_proxy_node"))
 
 	c.task("A lost disk", places{"n3": {c.n3}})
 	c.expect(c.n1, c.n2, c.n3)
