@@ -50,6 +50,10 @@ func (u *user) startSidecar(login, script string) (cli string) {
  containers: [{name: app, image: app, securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}]}}}}
 END
 ` + script + "kubectl scale deployment app --replicas 1")
+	// An autoscaler needs the requests of every container, and a quota may need its limits too.
+	if got := u.sh("kubectl get deployment app -o jsonpath='{..initContainers[0].resources.*.*}'"); len(strings.Fields(got)) != 4 {
+		u.Errorf("the sidecar's requests and limits of CPU and memory are %q", got)
+	}
 	u.check(retry(func() error {
 		ip := u.sh("kubectl get pods -l app=app -o jsonpath='{..status.podIP}'")
 		cli = fmt.Sprintf("REDISCLI_AUTH=$(cat %s.password) ip netns exec pod%s redis-cli --user %[1]s ", login, ip[strings.LastIndex(ip, ".")+1:])
