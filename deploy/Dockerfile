@@ -19,6 +19,8 @@ USER 65532:65532
 # REDFENCE_CLUSTER names them and REDFENCE_RAFT_LISTEN is :7379, and must have the secret in REDFENCE_CLUSTER_SECRET.
 # These are defaults: a settings file overrides them, and so do REDFENCE_LISTEN and the like.
 ENV REDFENCE_DEFAULT_DATA_DIR=/data REDFENCE_DEFAULT_LISTEN=:6379 REDFENCE_DEFAULT_SEATS=:6381,:6382,:6383 REDFENCE_DEFAULT_HTTP_LISTEN=:8379
+# A proxy opens this socket for the health check, which can't know its ports. /dev/shm is writable even in a read-only container.
+ENV REDFENCE_HEALTH_SOCKET=/dev/shm/redfence-proxy.sock
 EXPOSE 6379 6381 6382 6383 7379 8379
 VOLUME /data
 # True also without a majority, which no restart repairs.

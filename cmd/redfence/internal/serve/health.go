@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -33,14 +35,24 @@ func NewHealth() *cobra.Command {
 		Long: `Request /healthz from a node on this machine. The command prints nothing and exits with 0 if the
 process is alive. That includes a node that is loading, or has no leader or quorum, since a restart
 would not help then. So it is safe as a liveness probe, and is the HEALTHCHECK of the image.
+There it also finds a proxy, whatever its ports; elsewhere give it the proxy's --http-listen.
 
 For a readiness probe, use redfence cluster status --check.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			socket := os.Getenv(settings.HealthSocketVariable)
+			if _, err := os.Stat(socket); err == nil && (len(listen) == 0 || !cmd.Flags().Changed("http-listen")) {
+				return checkHealth(cmd.Context(), "http://localhost/", "unix", socket)
+			}
 			if len(listen) == 0 {
 				return exit.Usagef("--http-listen is none, so the node has no /healthz: use redfence cluster status --check, or no health check")
 			}
-			return checkHealth(cmd.Context(), listen[0])
+			addr := listen[0]
+			if address.IsWildcard(addr) {
+				addr = address.With(addr, "127.0.0.1", address.Port(addr))
+			}
+			self := model.Member{HTTP: addr}
+			return checkHealth(cmd.Context(), self.ConsoleURL(), "tcp", address.Plain(addr))
 		},
 	}
 	cmd.Flags().Var(&listen, "http-listen", "the node's --http-listen; its first address is checked (environment: "+settings.VariableOf("http-listen")+")")
@@ -48,21 +60,22 @@ For a readiness probe, use redfence cluster status --check.`,
 	return cmd
 }
 
-// checkHealth returns nil if the node that listens for HTTP at an address of this machine answers that it works.
-func checkHealth(ctx context.Context, listen string) error {
+// checkHealth returns nil if the process that serves the URL root at an address of this machine answers that it works.
+func checkHealth(ctx context.Context, root, network, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	if address.IsWildcard(listen) {
-		listen = address.With(listen, "127.0.0.1", address.Port(listen))
-	}
-	self, addr := model.Member{HTTP: listen}, address.Plain(listen)
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, self.ConsoleURL()+"healthz", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, root+"healthz", nil)
 	if err != nil {
-		return exit.Usagef("--http-listen %q: expected a host name or an IP address before the port", listen)
+		return exit.Usagef("--http-listen %q: expected a host name or an IP address before the port", addr)
 	}
 	// The certificate names the host that browsers use, not the loopback address. Nothing secret is sent. There is no proxy
 	// between a node and its own machine.
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	client := http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, addr)
+		},
+	}}
 	resp, err := client.Do(req)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("health check failed: connection refused by %s. Start the node, or set --http-listen to its address", addr)

@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"log/slog"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	// proxyGrace is how long a proxy that stops waits for its commands in flight. It is below the 10 s after which Docker kills.
+	// proxyGrace is how long a proxy that stops serves its remaining clients. It is below the 10 s after which Docker kills.
 	proxyGrace = 9 * time.Second
 	// proxyFilesKept is how many file descriptors a proxy needs beside the two of each client.
 	proxyFilesKept = 256
@@ -35,7 +36,8 @@ and a move aborts WATCH. Clients log in as they do on a node.
 
 Every flag except --config and --print-config is also an environment variable (--addr is
 REDFENCE_ADDR) and a key of the YAML file of --config. Flags override variables, which override the
-file. SIGHUP reloads --cacert; the other certificates are reloaded when they change.
+file. Certificates are reloaded when they change. After SIGTERM or SIGINT the proxy serves until its
+clients have left, for up to 9 s. A second signal ends it at once.
 
 Exit status: 0 after a signal, 1 after a fatal error, 2 for invalid settings. A crash raises
 SIGABRT.`,
@@ -73,8 +75,8 @@ SIGABRT.`,
 
 // runProxy runs a proxy until ctx ends or a signal arrives.
 func runProxy(ctx context.Context, c *settings.Proxy, log *slog.Logger, version string) error {
-	nodes := &nodeDialer{settings: c}
-	if err := nodes.loadTLS(); err != nil {
+	nodes, err := newNodeDialer(c, log)
+	if err != nil {
 		return exit.Usagef("%w", err)
 	}
 	ports, err := openProxyPorts(c, log)
@@ -95,19 +97,34 @@ func runProxy(ctx context.Context, c *settings.Proxy, log *slog.Logger, version 
 		Nodes: c.Nodes.Addrs, Seats: len(c.Seats), MaxClients: fitFiles(c.MaxClients, log), Dial: nodes.dial, Resolve: resolveNode, Log: log,
 	})
 	defer ports.serve(p, log)()
-	waitForEnd(ctx, nil, hangups, func() {
-		if err := nodes.loadTLS(); err != nil {
-			log.Error("failed to reload the certificates, still using the old ones", "error", err)
-		}
-	})
+	go nodes.watchCA(ctx)
+	if err := notifySystemd(); err != nil {
+		log.Warn("failed to notify systemd", "error", err)
+	}
+	waitForEnd(ctx, nil, hangups, nodes.reloadCA)
 	stop() // from here on a second signal terminates the process
+	log.Info("proxy stopping once its clients have left; a second signal ends it at once", "limit", proxyGrace)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), proxyGrace)
 	defer cancel()
-	if p.Shutdown(ctx) != nil {
-		log.Warn("shutdown timed out with commands in flight")
-	}
+	p.Shutdown(ctx) // reaching the limit is normal: pools keep their idle connections
 	log.Info("proxy stopped")
 	return nil
+}
+
+// notifySystemd tells a unit with Type=notify that the ports are open. It doesn't wait for a node: a cluster that is down must not hold up
+// the boot.
+func notifySystemd() error {
+	socket := os.Getenv("NOTIFY_SOCKET")
+	if socket == "" {
+		return nil
+	}
+	conn, err := net.Dial("unixgram", socket)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = conn.Write([]byte("READY=1"))
+	return err
 }
 
 // fitFiles returns maxClients, or as many as the limit of open files allows.

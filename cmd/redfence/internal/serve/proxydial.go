@@ -1,8 +1,10 @@
 package serve
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
+	"log/slog"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -14,34 +16,69 @@ import (
 	"github.com/redfence/redfence/server/secure"
 )
 
+// caCheckEvery is how often --cacert is checked for a change.
+const caCheckEvery = time.Second
+
 // nodeKeepAlive finds a dead connection that the proxy keeps whatever its probes say, such as one with an ephemeral lock, and keeps NAT
-// from forgetting an idle one.
-var nodeKeepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 3 * time.Second, Count: 3}
+// from forgetting an idle one. All its packets fit into the 10 s of setUserTimeout, after which one lost packet closes the connection.
+var nodeKeepAlive = net.KeepAliveConfig{Enable: true, Idle: 4 * time.Second, Interval: 2 * time.Second, Count: 3}
 
 // nodeDialer connects a proxy to its nodes. It is safe for concurrent use.
 type nodeDialer struct {
-	settings *settings.Proxy
-	tls      atomic.Pointer[tls.Config] // nil for none
+	caFile string // "" for the system's CAs
+	caText []byte // as watchCA last saw it
+	log    *slog.Logger
+	tls    atomic.Pointer[tls.Config] // nil for none
 }
 
-// loadTLS reads the certificates for the nodes.
-func (d *nodeDialer) loadTLS() error {
-	if !d.settings.Nodes.TLS {
-		return nil
+// newNodeDialer returns an error if it can't read the certificates for the nodes.
+func newNodeDialer(c *settings.Proxy, log *slog.Logger) (*nodeDialer, error) {
+	d := &nodeDialer{caFile: c.NodeTLS.CA, log: log}
+	if !c.Nodes.TLS {
+		return d, nil
 	}
-	config, err := secure.Outgoing(d.settings.NodeTLS)
-	if err == nil {
-		d.tls.Store(config)
+	d.caText, _ = secure.ReadText(d.caFile) // first, so that no change is missed; Outgoing reports an error
+	config, err := secure.Outgoing(c.NodeTLS)
+	d.tls.Store(config)
+	return d, err
+}
+
+// watchCA reloads the CAs whenever their file changes, until ctx ends. The client certificate is read for each connection.
+func (d *nodeDialer) watchCA(ctx context.Context) {
+	if d.caFile == "" {
+		return
 	}
-	return err
+	for checks := time.Tick(caCheckEvery); ctx.Err() == nil; <-checks {
+		text, _ := secure.ReadText(d.caFile) // reloadCA reports an error
+		if !bytes.Equal(text, d.caText) {
+			d.caText = text
+			d.reloadCA()
+		}
+	}
+}
+
+// reloadCA reads the CAs for new connections. It keeps the old ones if the file has none.
+func (d *nodeDialer) reloadCA() {
+	if d.caFile == "" {
+		return
+	}
+	fresh, err := secure.Outgoing(secure.Files{CA: d.caFile})
+	if err != nil {
+		d.log.Error("failed to reload --cacert, still using the old CAs", "error", err)
+		return
+	}
+	config := d.tls.Load().Clone()
+	config.RootCAs = fresh.RootCAs
+	d.tls.Store(config)
+	d.log.Info("reloaded --cacert", "file", d.caFile)
 }
 
 // dial is proxy.Config.Dial.
 func (d *nodeDialer) dial(ctx context.Context, name, addr string) (net.Conn, error) {
-	dialer := net.Dialer{KeepAliveConfig: nodeKeepAlive}
 	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		return dialer.DialContext(ctx, "unix", path)
+		return new(net.Dialer).DialContext(ctx, "unix", path)
 	}
+	dialer := net.Dialer{KeepAliveConfig: nodeKeepAlive, Control: setUserTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	config := d.tls.Load()
 	if err != nil || config == nil {

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -43,7 +45,7 @@ type proxyPort struct {
 
 type proxyPorts []proxyPort
 
-// openProxyPorts opens all listeners, or none.
+// openProxyPorts opens all listeners of the settings, or none. With --cert, which may log its clients in, the umask restricts the socket.
 func openProxyPorts(c *settings.Proxy, log *slog.Logger) (ports proxyPorts, err error) {
 	var id *secure.Identity
 	if c.TLS.Cert != "" {
@@ -58,7 +60,7 @@ func openProxyPorts(c *settings.Proxy, log *slog.Logger) (ports proxyPorts, err 
 	for _, use := range []struct {
 		flag  string
 		addrs []string
-	}{{"listen", c.Listen}, {"unix-socket", sockets}, {"seats", c.Seats}, {"http-listen", c.HTTPListen}} {
+	}{{"listen", distinct(c.Listen)}, {"unix-socket", sockets}, {"seats", c.Seats}, {"http-listen", distinct(c.HTTPListen)}} {
 		for i, addr := range use.addrs {
 			p := proxyPort{flag: use.flag}
 			if use.flag == "seats" {
@@ -67,7 +69,7 @@ func openProxyPorts(c *settings.Proxy, log *slog.Logger) (ports proxyPorts, err 
 			if address.HasTLS(addr) {
 				p.tls = id.ForServer(use.flag == "http-listen")
 			}
-			if p.Listener, err = server.Listen(address.Plain(addr)); err != nil {
+			if p.Listener, err = listen(address.Plain(addr), c.NodeTLS.Cert == ""); err != nil {
 				for _, open := range ports {
 					open.Close()
 				}
@@ -79,7 +81,68 @@ func openProxyPorts(c *settings.Proxy, log *slog.Logger) (ports proxyPorts, err 
 			ports = append(ports, p)
 		}
 	}
-	return ports, nil
+	return slices.Concat(ports, ports.onIPv6(c.Nodes.Addrs, log), openHealthSocket(log)), nil
+}
+
+// distinct returns each address once. localhost counts as 127.0.0.1.
+func distinct(addrs []string) (list []string) {
+	for _, addr := range addrs {
+		if address.Host(addr) == "localhost" {
+			addr = address.With(addr, "127.0.0.1", address.Port(addr))
+		}
+		if !slices.Contains(list, addr) {
+			list = append(list, addr)
+		}
+	}
+	return list
+}
+
+// listen is server.Listen. If forAll is true, all local users may open a Unix socket, as they may a loopback port.
+func listen(addr string, forAll bool) (net.Listener, error) {
+	ln, err := server.Listen(addr)
+	path, isSocket := strings.CutPrefix(addr, "unix:")
+	if err != nil || !forAll || !isSocket || strings.HasPrefix(path, "@") { // an abstract socket has no file
+		return ln, err
+	}
+	if err := os.Chmod(path, 0o666); err != nil {
+		ln.Close()
+		return nil, err
+	}
+	return ln, nil
+}
+
+// onIPv6 opens each port of 127.0.0.1 on ::1 too, since some drivers try only the first address of localhost. It leaves out those that it
+// can't open, as on a host without IPv6, and the addresses of nodes, which may be down.
+func (ps proxyPorts) onIPv6(nodes []string, log *slog.Logger) (more proxyPorts) {
+	for _, p := range ps {
+		port, isLoopback := strings.CutPrefix(p.Addr().String(), "127.0.0.1:")
+		addr := "[::1]:" + port
+		isOpen := slices.ContainsFunc(ps, func(other proxyPort) bool { return other.Addr().String() == addr })
+		if !isLoopback || isOpen || slices.Contains(nodes, addr) {
+			continue
+		}
+		ln, err := net.Listen("tcp", addr)
+		if err == nil {
+			more = append(more, proxyPort{ln, p.flag, p.seat, p.tls})
+		} else if errors.Is(err, syscall.EADDRINUSE) {
+			log.Warn("another process has this port on ::1, and clients of localhost may reach it instead of the proxy", "address", addr)
+		}
+	}
+	return more
+}
+
+// openHealthSocket returns the port for the image's health check, or none outside the image. The proxy runs without it if it must.
+func openHealthSocket(log *slog.Logger) proxyPorts {
+	path := os.Getenv(settings.HealthSocketVariable)
+	if path == "" {
+		return nil
+	}
+	ln, err := server.Listen("unix:" + path)
+	if err != nil {
+		log.Warn("failed to open the socket for redfence health", "error", err)
+		return nil
+	}
+	return proxyPorts{{Listener: ln, flag: "http-listen"}}
 }
 
 // addrs returns the addresses of some flags' ports, for the log.

@@ -82,7 +82,7 @@ func TestSettingsOfCompose(t *testing.T) {
 			t.Errorf("%s: %v, %s of %v", name, err, c.NodeID, c.Cluster)
 		}
 		for key := range env {
-			if !strings.HasPrefix(key, "REDFENCE_DEFAULT_") && key != PasswordVariable && key != ClusterSecretVariable {
+			if !strings.HasPrefix(key, "REDFENCE_DEFAULT_") && key != PasswordVariable && key != ClusterSecretVariable && key != HealthSocketVariable {
 				t.Errorf("%s: %s would hide a setting of the file", name, key)
 			}
 		}

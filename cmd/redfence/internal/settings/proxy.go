@@ -36,14 +36,15 @@ func NewProxy(fs *pflag.FlagSet) *Proxy {
 	InGroup(fs, groupCluster, func(fs *pflag.FlagSet) {
 		fs.StringVar(&c.Addr, "addr", "", "shared ports of the nodes, the preferred one first: host[:port], tls://host[:port] or unix:/path. "+
 			"A name stands for all of its addresses")
-		fs.StringVar(&c.NodeTLS.CA, "cacert", "", "CA certificates (PEM) that verify the nodes; empty for the system's")
+		fs.StringVar(&c.NodeTLS.CA, "cacert", "", "CA certificates (PEM) that verify the nodes, reloaded when they change; empty for the system's")
 		fs.StringVar(&c.NodeTLS.Cert, "cert", "", "client certificate (PEM) for mTLS. All clients share it, so only local ones are accepted")
 		fs.StringVar(&c.NodeTLS.Key, "key", "", "private key (PEM) of --cert")
 	})
 	InGroup(fs, groupClients, func(fs *pflag.FlagSet) {
-		fs.Var((*AddrList)(&c.Listen), "listen", "addresses for Redis clients, or none; tls://host:port enables TLS, here and for --seats "+
-			"and --http-listen")
-		fs.StringVar(&c.UnixSocket, "unix-socket", "", "path of a Unix socket that serves like --listen; empty for none")
+		fs.Var((*AddrList)(&c.Listen), "listen", "addresses for Redis clients, or none. Here and for --seats and --http-listen, "+
+			"tls://host:port enables TLS, and 127.0.0.1 or localhost includes ::1")
+		fs.StringVar(&c.UnixSocket, "unix-socket", "", "path of a Unix socket that serves like --listen; empty for none. "+
+			"All local users may open it; with --cert, the umask decides")
 		fs.Var((*AddrList)(&c.Seats), "seats", "addresses for Redlock clients, one for each seat of the cluster, seat 1 first; or none")
 		fs.IntVar(&c.MaxClients, "maxclients", c.MaxClients, "maximum number of client connections, 1 to 1000000")
 		fs.BoolVar(&c.Insecure, "insecure", false, "start even if other machines can use a port without TLS; only for isolated networks")

@@ -21,13 +21,15 @@ const (
 	ClusterSecretVariable = "REDFENCE_CLUSTER_SECRET"
 	TokenVariable         = "REDFENCE_TOKEN" // set by redfence run
 	LockVariable          = "REDFENCE_LOCK"  // likewise
+	// HealthSocketVariable is set by the image: the Unix socket at which redfence health finds a proxy, whatever ports that has.
+	HealthSocketVariable = "REDFENCE_HEALTH_SOCKET"
 
 	// variablePrefix begins the names of all variables of this program.
 	variablePrefix = "REDFENCE_"
 )
 
-// otherVariables are those that redfence run sets, and those of deploy/compose.yaml and the Makefile.
-var otherVariables = []string{TokenVariable, LockVariable, "REDFENCE_IMAGE", "REDFENCE_BIN"}
+// otherVariables are those that redfence run sets, and those of the image, deploy/compose.yaml and the Makefile.
+var otherVariables = []string{TokenVariable, LockVariable, HealthSocketVariable, "REDFENCE_IMAGE", "REDFENCE_BIN"}
 
 // UseVariables declares that a command reads the variable of each flag that it has so far, and the others that are named.
 func UseVariables(cmd *cobra.Command, names ...string) {
