@@ -160,6 +160,7 @@ func (c *connection) replyTo(r *pendingReply, answers []fsm.Answer, err error) r
 	got, answered := fsm.Answer{Value: errs.Internal}, err == nil && len(answers) > 0
 	if answered {
 		got = answers[0]
+		got.Value = errs.FromReplica(got.Value)
 	} else if err != nil {
 		got.Value = errs.For(err)
 	}
@@ -239,7 +240,7 @@ func (c *connection) resetBatch(failed bool) {
 // do executes one command of the state machine after the batch, and returns its reply.
 func (c *connection) do(args ...string) reply.Value {
 	c.flushBatch()
-	return c.sendOne(fsm.Command{Space: c.space, DB: c.db, Args: args}).Value
+	return errs.FromReplica(c.sendOne(fsm.Command{Space: c.space, DB: c.db, Args: args}).Value)
 }
 
 // sendOne executes one command of the state machine at once.

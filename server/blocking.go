@@ -13,10 +13,10 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
-// Replies to a command that waited and was not served.
+// Replies to a command that waited and was not served. WAITLOST counts as the state machine's: a proxy resends the wait.
 var (
-	errUnblocked = reply.Err("UNBLOCKED client unblocked via CLIENT UNBLOCK")
-	errDemoted   = reply.Err("UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)")
+	errUnblocked = errs.New(errs.Refused, "UNBLOCKED client unblocked via CLIENT UNBLOCK")
+	errDemoted   = errs.New(errs.Unserved, "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)")
 	errCutOff    = reply.Err("WAITLOST this node cannot reach the leader: the lock was not acquired, retry on another node")
 	errNodeEnds  = reply.Err("WAITLOST this node is shutting down: the lock was not acquired, retry on another node")
 )
@@ -81,7 +81,7 @@ func (c *connection) reserveAnswer(a fsm.Answer) fsm.Answer {
 	}
 	defer c.replyMemory.Trim()
 	if err := c.replyMemory.Wait(c.server.ctx, size); err != nil {
-		return fsm.Answer{Value: fsm.ErrUnknownOutcome}
+		return fsm.Answer{Value: errs.UnknownOutcome}
 	}
 	c.replyMemory.Charge(size)
 	return a
@@ -155,8 +155,8 @@ func waitDeadline(args []string, sent time.Time) time.Time {
 // abandonWait ends a wait without an answer, and closes the connection.
 func (c *connection) abandonWait(w replica.Waiting, why *closing.Reason) fsm.Answer {
 	w.Leave()
-	c.endWith(why, fsm.ErrUnknownOutcome)
-	return fsm.Answer{Value: fsm.ErrUnknownOutcome}
+	c.endWith(why, errs.UnknownOutcome)
+	return fsm.Answer{Value: errs.UnknownOutcome}
 }
 
 // endWaitCutOff ends a wait on a node that is cut off. The client may safely wait for a lock
@@ -181,7 +181,7 @@ func (c *connection) endWait(w replica.Waiting, v reply.Value) fsm.Answer {
 	if a, ok := w.Answer(); ok {
 		return a
 	}
-	return fsm.Answer{Value: fsm.ErrUnknownOutcome}
+	return fsm.Answer{Value: errs.UnknownOutcome}
 }
 
 // takeReservation takes the lock that is reserved for the command that waited, by an entry in the

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"strings"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -46,10 +45,9 @@ func (c *connection) handlerOf(spec *fsm.Spec) frontEndCommand {
 	return frontEnd[spec.Name]
 }
 
-// isUnserved reports whether an error says that this node can't serve. It must come from the front end or from a read: a script may return
-// any text.
+// isUnserved reports whether an error says that this node can't serve now.
 func isUnserved(v reply.Value) bool {
-	return strings.HasPrefix(v.Str, "CLUSTERDOWN ") || strings.HasPrefix(v.Str, "LOADING ") || v.Str == errDemoted.Str
+	return errs.OutcomeOf(v) == errs.Unserved || errs.OutcomeOf(v) == errs.Behind
 }
 
 // noteRefusal is called for each error that the front end gives a proxy's client.
@@ -101,21 +99,17 @@ func (c *connection) refuseExec(tx *transaction, v reply.Value) reply.Value {
 
 // unseal returns the reply in what a proxy's command got for an answer. If that is none, it leaves the round to the proxy and returns false.
 func (c *connection) unseal(r *pendingReply, v reply.Value) (reply.Value, bool) {
-	final := !v.IsError() || !isUnserved(v) && v.Str != fsm.ErrUnknownOutcome.Str
-	if tag := c.batch.cmds[r.cmd].Tag; tag != nil {
-		if v, final = fsm.Unseal(v); !final {
-			switch v.Str {
-			case fsm.ErrNotRun.Str:
-				return r.value, false
-			case errUnblocked.Str, errs.LeaseEnded.Str, errs.TooLarge.Str:
-				final = true
-			case errs.TooBusy.Str, fsm.ErrNoRoom.Str, fsm.ErrDeferred.Str:
-				final = !tag.Resent
-			}
-		}
-	}
-	if final {
+	tag, outcome := c.batch.cmds[r.cmd].Tag, errs.OutcomeOf(v)
+	v, sealed := fsm.Unseal(v)
+	switch {
+	case sealed, outcome == errs.Refused:
 		return v, true
+	case outcome == errs.Replied && tag == nil: // only a tagged command's errors are sealed
+		return v, true
+	case outcome == errs.Busy && (tag == nil || !tag.Resent): // no earlier attempt has had an effect either
+		return v, true
+	case v.Str == fsm.ErrNotRun.Str:
+		return r.value, false
 	}
 	if why := c.closing.Reason(); c.relay.ended == "" && why != closing.Killed && why != closing.AccessRevoked {
 		c.leaveToProxy()

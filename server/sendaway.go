@@ -1,7 +1,6 @@
 package server
 
 import (
-	"strings"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -46,8 +45,9 @@ func (s *Server) isUnreadyFollower() bool {
 // their leases.
 func (c *connection) noteError(v reply.Value) {
 	c.server.stats.Errors.Note(v)
-	failed := strings.HasPrefix(v.Str, "CLUSTERDOWN ") || v.Str == fsm.ErrUnknownOutcome.Str
-	if (failed || v.Str == errs.Loading.Str) && c.server.isUnreadyFollower() {
+	outcome := errs.OutcomeOf(v)
+	failed := outcome == errs.Unserved || outcome == errs.Unknown
+	if (failed || outcome == errs.Behind) && c.server.isUnreadyFollower() {
 		failed = true
 		c.server.failing.Store(true)
 	}

@@ -74,7 +74,7 @@ var proxyMutants = []mutant{
 	},
 	{
 		name: "script-error-is-a-signal", promise: "P6", file: "server/relay_resend.go",
-		find: "	if final {\n", replace: "	if final && !isUnserved(v) {\n",
+		find: "case sealed, outcome", replace: "case sealed && !v.IsError(), outcome",
 		pkg: "./tests/sim", run: "TestProxyResendsOnce",
 	},
 	{

@@ -30,20 +30,22 @@ var (
 	DiscardNone       = reply.Err("ERR DISCARD without MULTI")
 	ExecAbort         = reply.Err("EXECABORT Transaction discarded because of previous errors.")
 	NotAllowedInMulti = reply.Err("ERR Command not allowed inside a transaction")
-	Loading           = reply.Err("LOADING Redis is loading the dataset in memory")
 	MaxClients        = reply.Err("ERR max number of clients reached")
 	NoScriptRuns      = reply.Err("NOTBUSY No scripts in execution right now.")
 	NotUpgraded       = reply.Err("ERR an option of this command can't be used before all nodes of the cluster are upgraded to this version")
-	LeaseEnded        = reply.Err("ERR lease ended before the grant could be answered")
 	TooManyPatterns   = reply.Err("ERR too many names for one command of a user with so many patterns: send them in several")
 	Internal          = reply.Err("ERR internal error: reply count does not match command count")
 
+	UnknownOutcome = New(Unknown, fsm.ErrUnknownOutcome.Str)
+	LeaseEnded     = New(Refused, "ERR lease ended before the grant could be answered")
+
 	// These errors guarantee that nothing was executed: drivers may send the command again.
-	NoLeader  = reply.Err("CLUSTERDOWN no leader: not executed")
-	Uncounted = reply.Err("CLUSTERDOWN a node does not answer: its subscribers can't be counted")
-	TooBusy   = reply.Err("TRYAGAIN too many commands wait: not executed")
-	TooLarge  = reply.Err("ERR the command is too large for the log: not executed")
-	Closed    = reply.Err("CLUSTERDOWN this node is closing: not executed")
+	Loading   = New(Behind, "LOADING Redis is loading the dataset in memory")
+	NoLeader  = New(Unserved, "CLUSTERDOWN no leader: not executed")
+	Uncounted = New(Refused, "CLUSTERDOWN a node does not answer: its subscribers can't be counted")
+	TooBusy   = New(Busy, "TRYAGAIN too many commands wait: not executed")
+	TooLarge  = New(Refused, "ERR the command is too large for the log: not executed")
+	Closed    = New(Unserved, "CLUSTERDOWN this node is closing: not executed")
 )
 
 // Shown returns a client's word for an error: up to its first NUL, as Redis prints it.
@@ -60,11 +62,11 @@ func For(err error) reply.Value {
 	var transfer *replica.TransferError
 	switch {
 	case errors.As(err, &removal):
-		return reply.Err("ERR " + removal.Error())
+		return New(Refused, "ERR "+removal.Error())
 	case errors.As(err, &transfer):
-		return reply.Err("ERR " + transfer.Error())
+		return New(Refused, "ERR "+transfer.Error())
 	case errors.As(err, &halted):
-		return reply.Err("CLUSTERDOWN " + halted.Error())
+		return New(Unserved, "CLUSTERDOWN "+halted.Error())
 	case errors.Is(err, replica.ErrNoLeader):
 		return NoLeader
 	case errors.Is(err, replica.ErrSilentNode):
@@ -72,13 +74,13 @@ func For(err error) reply.Value {
 	case errors.Is(err, replica.ErrTooBusy):
 		return TooBusy
 	case errors.Is(err, memory.ErrFull):
-		return fsm.ErrNoRoom
+		return New(Busy, fsm.ErrNoRoom.Str)
 	case errors.Is(err, replica.ErrTooLarge):
 		return TooLarge
 	case errors.Is(err, replica.ErrClosed), errors.Is(err, context.Canceled):
 		return Closed
 	}
-	return fsm.ErrUnknownOutcome
+	return UnknownOutcome
 }
 
 // Subcommand returns Redis's error for a subcommand with the wrong arguments.
