@@ -31,6 +31,7 @@ func ping(c *connection, args []string) reply.Value {
 func echo(_ *connection, args []string) reply.Value { return reply.String(args[1]) }
 
 func quit(c *connection, _ []string) reply.Value {
+	c.link.clientLeft = true
 	c.Close(closing.Client, closing.AfterCommand)
 	return reply.OK
 }

@@ -44,6 +44,7 @@ type connection struct {
 	tx            transaction
 	batch         batch
 	relay         relayState
+	link          linkState
 	replyMode     replyMode
 	replyMemory   *memory.Share // memory of the replies that are not written yet
 	reserved      int           // bytes that the node keeps for the connection
@@ -146,10 +147,10 @@ func heldTooMuch(limit int) reply.Value {
 }
 
 // endEphemeral releases the ephemeral locks of the connection. It does nothing if the node shuts down, has dropped the connection or
-// has lost its quorum, for which a driver or a load balancer closes it: the client is still there, and may take the locks over to another
-// connection before their leases expire.
+// has lost its quorum, for which a driver or a load balancer closes it, or if only a proxy has gone: the client is still there, and may
+// take the locks over to another connection before their leases expire.
 func (c *connection) endEphemeral() {
-	if c.binding.Used && !c.server.conns.closed.Load() && !c.closing.Dropped() && !c.server.directory.HasLostQuorum() {
+	if c.binding.Used && !c.server.conns.closed.Load() && !c.closing.Dropped() && !c.server.directory.HasLostQuorum() && !c.hasLostProxy() {
 		c.server.releaser.Release(c.binding)
 	}
 	c.binding = ephemeral.Binding{}

@@ -54,7 +54,7 @@ func isUnserved(v reply.Value) bool {
 func (c *connection) noteRefusal(v reply.Value) {
 	r, spec := &c.relay, c.relay.spec
 	switch {
-	case isUnserved(v), c.ticket.Refusal != nil && (r.resumed || r.isResent()):
+	case isUnserved(v):
 		c.leaveToProxy()
 	case r.mayHaveRun() && spec != nil && (!c.canRecall() || spec.Has(fsm.NoAuth) || spec.Name == "select" || spec.Name == "multi"):
 		// The writes behind it may have run as another user, in another database, or as a transaction.

@@ -92,6 +92,7 @@ func (s *carriedState) commands() (cmds [][]string) {
 func (c *connection) greetProxy(cluster, seat, seats, state string) {
 	at := c.server.backend.Position()
 	c.relay.framed.Store(true)
+	c.ticket.SetLink()
 	space, err := strconv.ParseUint(seat, 10, 8)
 	var s carriedState
 	switch {

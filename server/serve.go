@@ -27,7 +27,7 @@ func newConnection(s *Server, conn net.Conn, from endpoint) *connection {
 	c.conn = resp.NewConn(conn, resp.Config{
 		Totals: &s.stats.Traffic, TLS: from.tls, IdleTimeout: c.idleTimeout,
 		KeepIdle: c.keepIdle,
-		Closing:  func() bool { return c.closing.Reason() != nil }, RepliesFull: s.backend.Replies().Full,
+		Closing:  c.readsNoMore, RepliesFull: s.backend.Replies().Full,
 		Warn: func(text string, args ...any) { s.log.WarnLimited(text, append([]any{"client", c.addr}, args...)...) },
 	})
 	c.waits.Context, c.waits.Quota, c.waits.Ended = s.ctx, &s.waitQuota, c.waitEnded
@@ -61,6 +61,12 @@ func (c *connection) idleTimeout() time.Duration {
 	return time.Duration(c.server.idleSeconds.Load()) * time.Second
 }
 
+// readsNoMore reports whether the node has ended the connection. What a peer has sent before its own end stays readable: see hasLostProxy.
+func (c *connection) readsNoMore() bool {
+	why := c.closing.Reason()
+	return why != nil && why != closing.Client
+}
+
 // keepIdle reports whether closing the idle connection would end a wait or an ephemeral lock.
 func (c *connection) keepIdle() bool {
 	ids, notices := c.waits.Len()
@@ -85,9 +91,12 @@ func (c *connection) serve() {
 	var reqs []resp.Request
 	for !c.closing.Stopped() {
 		var err error
-		if reqs, err = c.conn.ReadRequests(reqs[:0]); err != nil {
+		if reqs, err = c.readRequests(reqs); err != nil {
 			c.readFailed(err)
 			return
+		}
+		if c.LastCommand() == nil && isRelay(&reqs[0]) { // a full node keeps a proxy's probes, which are no commands
+			c.ticket.Spare()
 		}
 		c.processRequests(reqs)
 		clear(reqs)
@@ -113,6 +122,11 @@ func (c *connection) processRequests(reqs []resp.Request) {
 	c.startBeats()
 	for i := range reqs {
 		if c.closing.Stopped() || c.conn.Err() != nil { // the client gets no further replies
+			break
+		}
+		if c.relay.pinned.Load() && isBye(&reqs[i]) {
+			c.link.clientLeft = true
+			c.Close(closing.Client, closing.AfterCommand)
 			break
 		}
 		c.moreRequests = i+1 < len(reqs)

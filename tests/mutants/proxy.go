@@ -83,6 +83,16 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestProxyStaysWhenAConnectionEnds",
 	},
 	{
+		name: "proxy-restart-frees-an-ephemeral-lock", promise: "P2", file: "server/connection.go",
+		find: " && !c.hasLostProxy()", replace: "",
+		pkg: "./tests/sim", run: "TestOnlyByeReleasesEphemeralLocks",
+	},
+	{
+		name: "full-node-refuses-a-resent-round", promise: "P6", file: "server/relay_link.go",
+		find: "resuming || r.isResent() ||", replace: "resuming ||",
+		pkg: "./tests/sim", run: "TestProxyResendsToAUserAtItsQuota",
+	},
+	{
 		name: "administration-is-resent", promise: "P6", file: "server/relay_resend.go",
 		find: "spec.Has(fsm.Unrepeatable) && c.relay.isResent()", replace: "false",
 		pkg: "./tests/sim", run: "TestProxyResendsOnce",

@@ -32,6 +32,7 @@ type Table struct {
 	admitted     int
 	sentinels    int                   // of the admitted
 	byUser       map[string]int        // of the admitted, without Sentinel clients
+	links        map[string]int        // of those, the links of proxies
 	pending      map[string]*list.List // of *Ticket by IP address, the oldest first
 	pendingCount int
 	operators    []*Ticket // the reserve
@@ -62,7 +63,7 @@ const (
 
 // New returns a Table that leaves filesKept file descriptors to the rest of the node, and counts refused connections in rejected.
 func New(maxClients, filesKept int, rejected *atomic.Int64, log ratelog.Logger) *Table {
-	t := &Table{byUser: map[string]int{}, pending: map[string]*list.List{}, filesKept: filesKept, rejected: rejected, log: log}
+	t := &Table{byUser: map[string]int{}, links: map[string]int{}, pending: map[string]*list.List{}, filesKept: filesKept, rejected: rejected, log: log}
 	t.PendingMax, t.OperatorsMax = min(pendingMax, max(2, t.openable()/8)), min(operatorsMax, max(2, t.openable()/32))
 	if maxClients <= 0 {
 		maxClients = DefaultMaxClients
@@ -126,6 +127,7 @@ func (t *Table) makePending(k *Ticket) {
 func (t *Table) admit(k *Ticket, user string, quota int) shortage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	k.besideLink = t.links[user] > 0
 	switch most := t.maxClients(); {
 	case k.place.admitted && k.place.user == user:
 		return noShortage
@@ -143,10 +145,14 @@ func (t *Table) admit(k *Ticket, user string, quota int) shortage {
 // count adds n to the counts of an admitted connection. The lock is held.
 func (t *Table) count(k *Ticket, n int) {
 	t.admitted += n
+	if k.link {
+		t.links[k.place.user] += n
+	}
 	if k.sentinel {
 		t.sentinels += n
 	} else if t.byUser[k.place.user] += n; t.byUser[k.place.user] == 0 {
 		delete(t.byUser, k.place.user)
+		delete(t.links, k.place.user)
 	}
 }
 

@@ -16,11 +16,14 @@ import (
 	"github.com/redfence/redfence/server/internal/errs"
 )
 
-// Conn is a client connection. Its methods may be called from any goroutine.
+// Conn is a client connection. Its methods may be called from any goroutine, except Continues.
 type Conn interface {
 	Close(*closing.Reason, closing.Mode)
 	LastCommand() *fsm.Spec // nil before the first
 	ActiveAt() time.Time
+	// Continues reports whether the current command needs no room, since it continues a connection that has been served before. besideLink
+	// says that a proxy's link of the same user takes room.
+	Continues(besideLink bool) bool
 }
 
 // Ticket is one connection in a Table. Only the connection's goroutine may call its methods.
@@ -34,6 +37,8 @@ type Ticket struct {
 	left       chan struct{} // closed by Leave
 	place      place
 	timer      *time.Timer
+	link       bool // it is a proxy's
+	besideLink bool // at the last try to admit it, its user had an admitted link
 
 	Admitted bool         // a copy of place.admitted that needs no lock
 	Refusal  *reply.Value // the error by which the connection was refused, or nil
@@ -83,7 +88,7 @@ func (k *Ticket) admit(u *acl.User) shortage {
 
 // LogIn is SetUser for AUTH. If there is no room and u is not an operator, it refuses the connection and returns the error.
 func (k *Ticket) LogIn(u *acl.User) reply.Value {
-	if why := k.admit(u); why != noShortage && !isOperator(u) {
+	if why := k.admit(u); why != noShortage && !isOperator(u) && !k.isTolerated() {
 		return k.refuse(u, why)
 	}
 	return reply.Value{}
@@ -92,7 +97,7 @@ func (k *Ticket) LogIn(u *acl.User) reply.Value {
 // Check admits the connection if there is room now. Otherwise it refuses it and returns the error, unless the command is an operator's.
 func (k *Ticket) Check(u *acl.User, spec *fsm.Spec) reply.Value {
 	switch why := k.admit(u); {
-	case why == noShortage:
+	case why == noShortage, k.isTolerated():
 	case !isOperator(u):
 		return k.refuse(u, why)
 	case isAdministration(spec):
@@ -106,6 +111,26 @@ func (k *Ticket) Check(u *acl.User, spec *fsm.Spec) reply.Value {
 		return k.refuse(u, why)
 	}
 	return reply.Value{}
+}
+
+// isTolerated reports whether a connection without room is served while it stays pending. Such connections leave half of PendingMax
+// free, so that they cause no eviction: their proxies would only connect again.
+func (k *Ticket) isTolerated() bool {
+	t := k.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return k.conn.Continues(k.besideLink) && t.pendingCount <= max(0, t.maxClients()-t.admitted)+t.PendingMax/2
+}
+
+// SetLink marks the connection as a proxy's link.
+func (k *Ticket) SetLink() {
+	t := k.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	k.link = true
+	if k.place.admitted {
+		t.links[k.place.user]++
+	}
 }
 
 // operatorCommands make a user an operator if it may run any of them.
@@ -174,6 +199,9 @@ func (k *Ticket) EvictIfSilent() {
 		})
 	}
 }
+
+// Spare cancels EvictIfSilent.
+func (k *Ticket) Spare() { k.setTimer(nil) }
 
 // setTimer calls f after silenceMax, in place of an earlier function. nil only cancels that, which frees the connection's memory.
 func (k *Ticket) setTimer(f func()) {
