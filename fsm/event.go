@@ -44,7 +44,7 @@ type Event struct {
 	Token   uint64 // of a LockChanged
 	Held    int64  // of an event with a Holder: microseconds of lease time since the grant
 	Node    string // of a LockChanged: where an ask or a break came from; of a KeyChanged that client's
-	Place   Place  // of a LockChanged; of a QuorumAsked and an AccessDenied its Index alone
+	Place   Place  // of a LockChanged and a Published; of a QuorumAsked and an AccessDenied its Index alone
 	// Holder is the client that got the grant, for a "grant", "release" or "expire", and for the "break" of an exclusive lock. It is
 	// read-only. The node protocol doesn't carry it, so events from another node lack it, and Held and Shared.
 	Holder *Client
@@ -56,8 +56,8 @@ type Event struct {
 	Wall int64
 }
 
-// Place is the place of a LockChanged event in the log: the index of its entry, and its number among those of the entry. It is the same on
-// every node, and rises.
+// Place is the place of a LockChanged or Published event in the log: the index of its entry, and its number among the entry's events of
+// that kind. It is the same on every node, and rises.
 type Place struct {
 	Index  uint64
 	Number uint64
@@ -68,14 +68,17 @@ func (p Place) Before(q Place) bool {
 	return p.Index < q.Index || p.Index == q.Index && p.Number < q.Number
 }
 
-// SetPlaces sets the places of one entry's events about locks. A node that gets the events from another one sets them again.
+// SetPlaces sets the places of one entry's events. A node that gets the events from another one sets them again.
 func SetPlaces(events []Event, index uint64) {
-	n := uint64(0)
+	var n, published uint64
 	for i := range events {
 		switch events[i].Kind {
 		case LockChanged:
 			n++
 			events[i].Place = Place{index, n}
+		case Published:
+			published++
+			events[i].Place = Place{index, published}
 		case QuorumAsked, AccessDenied:
 			events[i].Place.Index = index
 		}

@@ -31,6 +31,7 @@ type fullBackend interface {
 	loginStore
 	positioner
 	labeler
+	eventSource
 }
 
 type (
@@ -81,6 +82,11 @@ type (
 	labeler interface {
 		LabelKey() string
 	}
+	eventSource interface {
+		EventsDelivered() uint64
+		EventsSkipped() uint64
+		MembersSince() (index uint64, known bool)
+	}
 )
 
 // adapt returns b, with the methods of singleNode for each feature that b lacks. ASYNC has no such substitute: without hasAsync,
@@ -105,10 +111,11 @@ func adapt(b Backend) (full fullBackend, hasAsync bool) {
 		loginStore
 		positioner
 		labeler
+		eventSource
 	}{
 		b, feature[follower](b), async, feature[observer](b), feature[verifier](b), feature[grantReader](b), feature[starter](b),
 		feature[ephemeralHolder](b), feature[clusterMember](b), feature[memoryCounter](b), feature[addressStore](b), feature[loginStore](b),
-		feature[positioner](b), feature[labeler](b),
+		feature[positioner](b), feature[labeler](b), feature[eventSource](b),
 	}, hasAsync
 }
 
@@ -158,6 +165,10 @@ func (singleNode) KeepLogins([]byte)  {}
 
 // Position has no entry version, so that proxies are refused.
 func (singleNode) Position() replica.Position { return replica.Position{} }
+
+func (singleNode) EventsDelivered() uint64      { return 0 }
+func (singleNode) EventsSkipped() uint64        { return 0 }
+func (singleNode) MembersSince() (uint64, bool) { return 0, true }
 
 func (singleNode) LabelKey() string { return processKey }
 

@@ -42,6 +42,7 @@ func reset(c *connection, _ []string) reply.Value {
 	c.flushBatch()
 	if c.subs.Active() {
 		c.unreserve(c.subs.Size())
+		c.relay.resubscribed = true
 		c.subs.Leave() // RESET has one reply, and no confirmations
 	}
 	c.waits.Clear()

@@ -55,7 +55,10 @@ func (c *connection) changeSubscriptions(size int, change func(inPlace bool) ([]
 			return resp.Several()
 		}
 		c.pushed = true // a connection that never subscribed has no goroutine that writes them
+	} else {
+		c.conn.HoldPushes() // no message or cursor may precede the reply
 	}
+	c.relay.resubscribed = true
 	before := c.subs.Size()
 	replies, ok := change(inPlace)
 	if size > 0 && !c.sentinel {

@@ -17,11 +17,7 @@ func (s *Server) Events(events []fsm.Event) {
 		e := &events[i]
 		switch e.Kind {
 		case fsm.Published:
-			if e.Name == "spublish" {
-				s.notifier.Broker.PublishShard(e.Space, e.Key, e.Payload)
-			} else {
-				s.notifier.Broker.Publish(e.Space, e.Key, e.Payload)
-			}
+			s.notifier.Broker.PublishEvent(e, s.backend.EventsSkipped())
 		case fsm.KeyChanged:
 			s.notifier.KeyChanged(e)
 		case fsm.QuorumAsked:
@@ -102,6 +98,7 @@ func (s *Server) CutOff() {
 // have missed events, and their clients must learn that they did.
 func (s *Server) DropSubscribers() {
 	s.notifier.Broker.ForgetLocks()
+	s.notifier.Advance()
 	s.disconnect(closing.MissedEvents, func(c *connection) bool { return c.getsEvents() },
 		"disconnected subscribers and tracking clients: this node may have missed events")
 }

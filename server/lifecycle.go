@@ -61,7 +61,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	s.directory = topology.New(topology.Announcement{Node: cfg.NodeID, Clients: cfg.Advertised, Sentinels: cfg.Sentinels}, node, cfg.Elapsed)
 	s.directory.Heartbeat = cfg.Heartbeat
 	s.releaser = ephemeral.NewReleaser(s.ctx, cfg.NodeID, node)
-	s.notifier = notify.New(s.ctx, node, notify.Config{Elapsed: cfg.Elapsed, CatchUp: node.CatchUpNow, LeaseExpired: s.closeUncounted})
+	s.notifier = notify.New(s.ctx, node, notify.Config{NodeID: cfg.NodeID, Elapsed: cfg.Elapsed, CatchUp: node.CatchUpNow, LeaseExpired: s.closeUncounted})
 	s.notifier.SetKeyspaceEvents(cfg.NotifyKeyspaceEvents)
 	if cfg.BufferMemory > 0 {
 		s.stats.Traffic.Limit = cfg.BufferMemory

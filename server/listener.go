@@ -59,6 +59,7 @@ func (s *Server) ServeSentinel(ln net.Listener, config *tls.Config) error {
 func (s *Server) acceptLoop(ln net.Listener, to endpoint) error {
 	defer ln.Close()
 	defer s.conns.removeListener(ln)
+	s.notifier.Begin()
 	if !s.conns.addListener(ln, to) {
 		return nil
 	}

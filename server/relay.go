@@ -2,6 +2,7 @@ package server
 
 import (
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/redfence/redfence/fsm"
@@ -29,6 +30,8 @@ type relayState struct {
 	beats   beats
 	login   password
 	told    carriedState // in the last State frame
+	// resubscribed says that the round may have changed the subscriptions.
+	resubscribed bool
 }
 
 // processRequest executes a request of a client or a proxy.
@@ -64,15 +67,20 @@ func (c *connection) processRelay(args []string) bool {
 		c.answerProbe(args[2:])
 	case verb == relay.Hello && len(args) >= 6 && !framed && c.lastCommand.Load() == nil:
 		r.level = min(len(args)-6, relay.Level)
-		c.greetProxy(args[2], args[3], args[4], args[5])
+		c.greetProxy(args[2], args[3], args[4], args[5], strings.Join(args[6:min(7, len(args))], ""))
 	case verb == relay.Begin && len(args) >= 3 && framed && r.round.Decode(args[2]):
 		c.beginRound()
 		if r.round.Commands == 0 {
 			c.endRound()
 		}
 	case verb == relay.Pin && framed:
+		c.flushConn() // the last frames precede the first message without one
+		c.subs.SetFramed(false)
 		r.framed.Store(false)
 		r.pinned.Store(true)
+	case verb == relay.Bye && framed:
+		c.subs.Leave() // they will not resume, so no count has to wait for them
+		c.Close(closing.Client, closing.AfterCommand)
 	default:
 		return false
 	}
@@ -97,7 +105,11 @@ func (c *connection) endRound() {
 	if r.round.Discover {
 		c.writeMembers()
 	}
-	if r.told.watches {
+	if r.resubscribed && r.level > 0 {
+		r.resubscribed = false
+		c.pushCursor()
+	}
+	if r.told.watches || r.told.subs.stay {
 		c.writeFrame(relay.Stay, "")
 	}
 	switch {
@@ -120,8 +132,12 @@ func endsClient(why *closing.Reason) bool {
 	return !why.Dropped && why != closing.Shutdown && why != closing.WriteFailed
 }
 
-// writeEnd tells the proxy to close its client, if the connection ends for such a reason.
+// writeEnd tells the proxy to close its client, if the connection ends for such a reason. Before a shutdown it updates the cursor.
 func (c *connection) writeEnd() {
+	if c.relay.framed.Load() && c.closing.Reason() == closing.Shutdown && c.subs.Active() {
+		c.pushCursor()
+		c.flushReplies()
+	}
 	if c.relay.framed.Load() && endsClient(c.closing.Reason()) && !c.closing.Dropped() {
 		c.writeFrame(relay.End, c.relay.ended)
 		c.flushConn()

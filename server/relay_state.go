@@ -24,6 +24,7 @@ type carriedState struct {
 	resp3, noEvict, noTouch   bool
 	optIn, noLoop             bool // of CLIENT TRACKING, which pins the connection in any other mode
 	multi, broken, watches    bool
+	subs                      carriedSubscriptions
 }
 
 func (c *connection) carriedState() carriedState {
@@ -32,13 +33,14 @@ func (c *connection) carriedState() carriedState {
 		login: c.relay.login, name: c.name, libName: c.libName, libVersion: c.libVersion, db: c.db,
 		resp3: c.conn.Protocol() == 3, noEvict: c.noEvict, noTouch: c.noTouch, optIn: mode != nil, noLoop: mode != nil && mode.NoLoop,
 		multi: c.tx.open, broken: c.tx.broken, watches: len(c.tx.watched) > 0 || c.tx.watchFailed,
+		subs: c.carriedSubscriptions(),
 	}
 }
 
 // fields returns the fields in the order of their encoding. Nodes of other releases read it, so a new field goes last.
 func (s *carriedState) fields() ([]*string, []*bool) {
-	return []*string{&s.login.user, &s.login.secret, &s.name, &s.libName, &s.libVersion},
-		[]*bool{&s.login.given, &s.resp3, &s.noEvict, &s.noTouch, &s.optIn, &s.noLoop, &s.multi, &s.broken, &s.watches}
+	return []*string{&s.login.user, &s.login.secret, &s.name, &s.libName, &s.libVersion, &s.subs.names},
+		[]*bool{&s.login.given, &s.resp3, &s.noEvict, &s.noTouch, &s.optIn, &s.noLoop, &s.multi, &s.broken, &s.watches, &s.subs.stay}
 }
 
 // encode returns a list in the encoding of package reply: the database, the flags as bits, and the strings.
@@ -54,17 +56,20 @@ func (s *carriedState) encode() string {
 	return string(reply.Append(nil, reply.List(list...)))
 }
 
+// textsMin is the number of strings in the state of 0.7.0.
+const textsMin = 5
+
 func (s *carriedState) decode(text string) bool {
 	texts, flags := s.fields()
 	v, _, err := reply.Decode([]byte(text))
-	if err != nil || len(v.Elems) < 2+len(texts) {
+	if err != nil || len(v.Elems) < 2+textsMin {
 		return false
 	}
 	s.db = uint8(v.Elems[0].Int)
 	for i, set := range flags {
 		*set = v.Elems[1].Int>>i&1 != 0
 	}
-	for i, text := range texts {
+	for i, text := range texts[:min(len(texts), len(v.Elems)-2)] {
 		*text = v.Elems[2+i].Str
 	}
 	return true
@@ -89,7 +94,7 @@ func (s *carriedState) commands() (cmds [][]string) {
 }
 
 // greetProxy executes RELAY HELLO.
-func (c *connection) greetProxy(cluster, seat, seats, state string) {
+func (c *connection) greetProxy(cluster, seat, seats, state, cursor string) {
 	at := c.server.backend.Position()
 	c.relay.framed.Store(true)
 	c.ticket.SetLink()
@@ -106,16 +111,19 @@ func (c *connection) greetProxy(cluster, seat, seats, state string) {
 	default:
 		c.updateInfo(func(*connectionInfo) { c.space, c.proxied = uint8(space), true })
 		c.subs.SetSpace(c.space)
+		c.subs.SetFramed(c.relay.level > 0)
 		c.cache.client.Space = c.space
 		c.relay.told, c.relay.resumed = s, state != ""
 		c.updateClient()
-		c.resume(&s)
+		if c.resume(&s) && (cursor != "" || s.subs != carriedSubscriptions{}) {
+			c.resumeSubscriptions(s.subs, cursor)
+		}
 	}
 }
 
 // resume gives the connection the state that it had on another node. Its commands pass the usual checks: the state proves nothing. The
-// names need no permission of their own, since HELLO sets one too.
-func (c *connection) resume(s *carriedState) {
+// names need no permission of their own, since HELLO sets one too. It returns false if the connection ends.
+func (c *connection) resume(s *carriedState) bool {
 	for _, args := range s.commands() {
 		spec, _ := fsm.Resolve(args)
 		c.lastCommand.Store(spec)
@@ -124,10 +132,8 @@ func (c *connection) resume(s *carriedState) {
 			v = frontEnd[spec.Name].run(c, args)
 		}
 		if v.IsError() {
-			if c.noteRefusal(v); !c.closing.Dropped() {
-				c.endWith(closing.AccessRevoked, reply.Err(v.Str+" (the proxy could not resume the connection on another node: not executed)"))
-			}
-			return
+			c.refuseResume(v)
+			return false
 		}
 	}
 	if all := s.name + s.libName + s.libVersion; validName(all) && max(len(s.name), len(s.libName), len(s.libVersion)) <= NameMax {
@@ -135,6 +141,14 @@ func (c *connection) resume(s *carriedState) {
 		c.updateClient()
 	}
 	c.tx.broken, c.tx.watchFailed = s.broken && s.multi, s.watches
+	return true
+}
+
+// refuseResume ends a connection whose state a check has refused.
+func (c *connection) refuseResume(v reply.Value) {
+	if c.noteRefusal(v); !c.closing.Dropped() {
+		c.endWith(closing.AccessRevoked, reply.Err(v.Str+" (the proxy could not resume the connection on another node: not executed)"))
+	}
 }
 
 // keepPassword remembers a login for the next node.

@@ -37,7 +37,7 @@ func newConnection(s *Server, conn net.Conn, from endpoint) *connection {
 	}
 	c.subs = s.notifier.Broker.NewSubscriber(c.conn, channels)
 	c.subs.SetUser(c.listeningUser)
-	c.cache.client = tracking.Client{ID: c.id, Conn: c.conn, Subscribed: c.subs.Active, Node: s.cfg.NodeID, Space: c.space, Addr: c.addr}
+	c.cache.client = tracking.Client{ID: c.id, Conn: c.conn, Subscribed: c.takesInvalidations, Node: s.cfg.NodeID, Space: c.space, Addr: c.addr}
 	c.activeAt.Store(now.UnixNano())
 	c.resetState()
 	c.updateClient()
@@ -173,7 +173,7 @@ func (c *connection) release() {
 	s.log.Debug("closed client connection", "client", c.addr, "user", c.user, "reason", c.closing.Reason().Label)
 	c.waits.Clear()
 	c.endEphemeral()
-	c.subs.Leave()
+	c.subs.Detach()
 	c.stopTracking()
 	c.unreserve(c.reserved)
 	c.conn.Release()

@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -53,6 +54,10 @@ type Broker struct {
 	// detailedPatterns has those of lockPatterns that have detailed subscribers.
 	detailedPatterns index
 
+	backlog   backlog
+	followers map[*Subscriber]bool // the subscribers of proxies
+	groups    [groupCount]group
+
 	locks    lockHistory
 	nextLock chan struct{} // see NextLockEvent; nil if nobody waits
 	changed  func(n int)
@@ -64,6 +69,7 @@ type Broker struct {
 // return soon.
 func NewBroker(changed func(n int)) *Broker {
 	b := &Broker{changed: changed, patterns: newIndex(), lockPatterns: newIndex(), lockChannels: newIndex(), detailedPatterns: newIndex()}
+	b.followers = map[*Subscriber]bool{}
 	for kind := range b.topics {
 		b.topics[kind] = map[topicName]*topic{}
 	}
@@ -99,23 +105,43 @@ func (b *Broker) matches(t *topic, channel string) bool {
 
 // Publish pushes a message of PUBLISH to the subscribers of its channel.
 func (b *Broker) Publish(space uint8, channel, payload string) {
-	b.publish(space, audienceOf(channel), channel, payload)
+	b.publish(audienceOf(channel), Channel, space, channel, payload)
 }
 
 // PublishAbout is Publish for a message about a lock: only subscribers that may read the lock get it.
 func (b *Broker) PublishAbout(lock string, space uint8, channel, payload string) {
-	b.publish(space, audience{lock: lock, limited: true}, channel, payload)
+	b.publish(audience{lock: lock, limited: true}, Channel, space, channel, payload)
 }
 
-func (b *Broker) publish(space uint8, to audience, channel, payload string) {
+func (b *Broker) publish(to audience, kind Kind, space uint8, channel, payload string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.push(to, b.topics[Channel][topicName{space, channel}], "message", channel, payload)
+	b.pushMessage(to, kind, space, channel, payload)
+}
+
+// messageWords has the first word of a message for each kind of subscription.
+var messageWords = [kinds]string{"message", "pmessage", "smessage"}
+
+// pushMessage pushes a message on a channel or a shard channel. The lock is held.
+func (b *Broker) pushMessage(to audience, kind Kind, space uint8, channel, payload string) {
+	b.push(to, b.topics[kind][topicName{space, channel}], messageWords[kind], channel, payload)
+	if kind == Shard {
+		return
+	}
+	for _, t := range b.matching(space, channel, func(t *topic) bool { return b.matches(t, channel) }) {
+		b.push(to, t, messageWords[Pattern], t.name, channel, payload)
+	}
+}
+
+// matching returns the candidates for a channel that matches accepts, in an order that is the same on every node. The lock is held.
+func (b *Broker) matching(space uint8, channel string, matches func(*topic) bool) (found []*topic) {
 	b.patterns.candidates(space, channel, func(t *topic) {
-		if b.matches(t, channel) {
-			b.push(to, t, "pmessage", t.name, channel, payload)
+		if matches(t) {
+			found = append(found, t)
 		}
 	})
+	slices.SortFunc(found, func(a, b *topic) int { return strings.Compare(a.name, b.name) })
+	return found
 }
 
 // SentinelSpace is the space of channels on ports for Sentinel clients. Nobody can publish to them.
@@ -135,7 +161,7 @@ func (b *Broker) AnnounceTo(channel, payload string, include func(*Subscriber) b
 		var encoded encodings
 		for s := range t.subs {
 			if include(s) {
-				b.deliver(s, &encoded, words...)
+				b.deliver(s, &encoded, false, words...)
 			}
 		}
 	}
@@ -153,9 +179,7 @@ func (b *Broker) AnnounceTo(channel, payload string, include func(*Subscriber) b
 
 // PublishShard pushes a message of SPUBLISH to the subscribers of its channel.
 func (b *Broker) PublishShard(space uint8, channel, payload string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.push(audienceOf(channel), b.topics[Shard][topicName{space, channel}], "smessage", channel, payload)
+	b.publish(audienceOf(channel), Shard, space, channel, payload)
 }
 
 // push queues a message for those subscribers of a topic that are in the audience, and charges that to the entry. t may be nil. The lock
@@ -180,9 +204,9 @@ func (b *Broker) push(to audience, t *topic, words ...string) {
 		}
 		if ok {
 			if e, last := s.visible(to.event), len(words)-1; e != to.event {
-				b.deliver(s, &redacted, append(words[:last:last], lockMessage(e, to.detailed))...)
+				b.deliver(s, &redacted, to.kept, append(words[:last:last], lockMessage(e, to.detailed))...)
 			} else {
-				b.deliver(s, &encoded, words...)
+				b.deliver(s, &encoded, to.kept, words...)
 			}
 			steps += PushSteps
 		}
@@ -193,13 +217,25 @@ func (b *Broker) push(to audience, t *topic, words ...string) {
 // encodings has the bytes of a message for each version of the protocol that it was needed in.
 type encodings [4][]byte
 
-// deliver queues a message for a subscriber. The lock is held.
-func (b *Broker) deliver(s *Subscriber, encoded *encodings, words ...string) {
+// encode returns a message in the subscriber's protocol.
+func (s *Subscriber) encode(encoded *encodings, words []string) []byte {
 	protocol := s.conn.Protocol()
 	if encoded[protocol] == nil {
 		encoded[protocol] = resp.Append(nil, protocol, message(words...))
 	}
-	if !s.conn.Push(encoded[protocol]) {
+	return encoded[protocol]
+}
+
+// deliver queues a message for a subscriber. kept is that of its audience. The lock is held.
+func (b *Broker) deliver(s *Subscriber, encoded *encodings, kept bool, words ...string) {
+	if s.isMuted() {
+		return
+	}
+	bytes := s.encode(encoded, words)
+	if s.framed {
+		bytes = s.frame(bytes, kept)
+	}
+	if !s.conn.Push(bytes) {
 		b.Dropped.Add(1)
 	}
 	b.Delivered.Add(1)

@@ -15,5 +15,5 @@
 // be called from any goroutine. The package knows neither commands nor their state.
 //
 // Read broker.go first, then subscriber.go; locks.go and details.go are about LOCK.WATCH, index.go finds the patterns
-// for a channel, and overrun.go bounds the work of an entry.
+// for a channel, and overrun.go bounds the work of an entry. cursor.go and fence.go let a proxy's subscribers move between nodes.
 package pubsub

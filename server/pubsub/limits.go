@@ -15,6 +15,8 @@ const (
 
 	// lockEventBytesMax bounds the size of those events.
 	lockEventBytesMax = 8 << 20
+	// backlogBytesMax bounds the published messages that a node keeps for subscribers that resume.
+	backlogBytesMax = 16 << 20
 	// namesAtOnce is how many subscriptions are changed before the broker's lock is free for
 	// publishing again.
 	namesAtOnce = 256

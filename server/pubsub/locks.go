@@ -23,6 +23,7 @@ type audience struct {
 	limited  bool
 	event    *fsm.Event // nil for a published message
 	detailed bool       // the message has the details of event
+	kept     bool       // it is the newest message of the backlog
 }
 
 // audienceOf returns the audience of a message that a client has published.

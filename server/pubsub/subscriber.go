@@ -1,8 +1,6 @@
 package pubsub
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -22,6 +20,7 @@ type Subscriber struct {
 	names  [kinds]map[string]bool
 	counts [kinds]atomic.Int32 // the lengths of names
 	size   int
+	following
 
 	cost      meter       // of its messages; the broker's lock guards it and suspended
 	suspended uint64      // the entry in which it gets no more messages: see budget
@@ -100,7 +99,7 @@ func (s *Subscriber) Subscribe(kind Kind, names []string, inPlace bool) ([]reply
 // confirms each as Subscribe does.
 func (s *Subscriber) Unsubscribe(kind Kind, names []string, inPlace bool) ([]reply.Value, bool) {
 	if len(names) == 0 {
-		names = slices.Sorted(maps.Keys(s.names[kind]))
+		names = s.Names(kind)
 	}
 	return s.change(names, inPlace, func(names []string) (confirmations []reply.Value) {
 		for _, name := range names {
@@ -119,7 +118,7 @@ func (s *Subscriber) AnnounceIfAll(channel, payload string) {
 	s.broker.mu.Lock()
 	defer s.broker.mu.Unlock()
 	if s.names[Pattern]["*"] {
-		s.broker.deliver(s, new(encodings), "pmessage", "*", channel, payload)
+		s.broker.deliver(s, new(encodings), false, "pmessage", "*", channel, payload)
 	}
 }
 
@@ -147,6 +146,11 @@ func (s *Subscriber) Leave() {
 	}
 	s.broker.mu.Lock()
 	defer s.broker.mu.Unlock()
+	s.removeAll()
+}
+
+// removeAll removes all subscriptions. The broker's lock is held.
+func (s *Subscriber) removeAll() {
 	for kind, names := range s.names {
 		for name := range names {
 			s.remove(Kind(kind), name)
@@ -189,6 +193,8 @@ func (s *Subscriber) add(kind Kind, name string) {
 	s.names[kind][name] = true
 	s.size += EntryOverhead + len(name)
 	s.counts[kind].Add(1)
+	s.groups.add(kind, s.space, name)
+	s.enlist()
 	s.broker.add(kind, name, s)
 }
 
@@ -203,6 +209,7 @@ func (s *Subscriber) remove(kind Kind, name string) {
 	}
 	s.size -= EntryOverhead + len(name)
 	s.counts[kind].Add(-1)
+	s.enlist()
 	s.broker.remove(kind, name, s)
 }
 

@@ -89,3 +89,17 @@ func (n *Node) IsAlone() bool {
 	members := n.raft.Members()
 	return len(members) == 1 && members[0].ID == n.cfg.NodeID
 }
+
+// EventsDelivered returns the index up to which Config.OnEvents has had the events of every entry behind EventsSkipped.
+func (n *Node) EventsDelivered() uint64 { return n.events.Delivered() }
+
+// EventsSkipped returns the index up to which a snapshot has replaced events. Config.OnEvents may call it.
+func (n *Node) EventsSkipped() uint64 { return n.events.Skipped() }
+
+// MembersSince returns an index behind all entries that were committed before this node's start, and before the last change of the
+// members. It returns false until the node knows one.
+func (n *Node) MembersSince() (index uint64, known bool) {
+	n.state.View(func(s *fsm.State) { index = s.Membership().Index })
+	first := n.firstID.Load()
+	return max(index, first), first != 0
+}

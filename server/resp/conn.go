@@ -152,6 +152,12 @@ func (c *Conn) Err() error { return c.encoder.err }
 // called before the first Push that isn't followed by FlushAll.
 func (c *Conn) StartPushes() { c.replies.startPushes() }
 
+// HoldPushes makes the messages that are pushed from now on wait for the next Flush, and follow its replies.
+func (c *Conn) HoldPushes() {
+	c.encoder.partial = true
+	c.encoder.err = cmp.Or(c.encoder.err, c.replies.write(nil, true))
+}
+
 // Push queues a message that Append has encoded behind the replies written so far, and
 // returns at once. It returns false if the client is gone or reads too slowly: its
 // connection is then closed.

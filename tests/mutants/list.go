@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // mutants are the seeded bugs, by the promise that each breaks.
 var mutants = append([]mutant{
 	{
@@ -492,4 +494,4 @@ var mutants = append([]mutant{
 		find: "t.EarlyReply > 0", replace: "t.EarlyReply < 0",
 		pkg: "./tests/sim", run: "TestSeatsInTurn",
 	},
-}, append(diskMutants, proxyMutants...)...)
+}, slices.Concat(diskMutants, proxyMutants, subscriptionMutants)...)

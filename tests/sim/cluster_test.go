@@ -41,6 +41,7 @@ type cluster struct {
 	roundTrip         time.Duration // between two nodes
 	handshake         time.Duration // further time for each new connection between them
 	mayDiverge        bool          // otherwise each report of a divergence is a false alarm
+	hasEvents         bool          // the replicas pass events and broadcast queries to their servers
 }
 
 type node struct {
@@ -203,7 +204,8 @@ func (n *node) start() {
 	if n.join != "" {
 		peers = nil
 	}
-	r, err := replica.Start(context.Background(), replica.Config{
+	var front atomic.Pointer[server.Server]
+	r, err := replica.Start(context.Background(), n.c.withEvents(&front, replica.Config{
 		NodeID: n.id, RaftListen: n.raft, Cluster: peers, Join: n.join, Seats: seats, Held: n.disk, SnapshotBytes: n.snapshotBytes,
 		EntriesInFlight: n.c.entriesInFlight, LeaderPriority: n.priority, HashCheckInterval: n.c.hashCheckInterval,
 		Addresses: replica.Addresses{Client: n.addr},
@@ -220,7 +222,7 @@ func (n *node) start() {
 		Seed:  n.rng.Uint64,
 		Log:   n.c.timeline.Logger(),
 		Fatal: func(err error) { n.c.t.Errorf("%s can't go on: %v", n.id, err) },
-	})
+	}))
 	if err != nil {
 		n.c.t.Fatalf("%s: %v", n.id, err)
 	}
@@ -230,6 +232,7 @@ func (n *node) start() {
 	if err != nil {
 		n.c.t.Fatal(err)
 	}
+	front.Store(s)
 	for space, addr := range map[uint8]string{fsm.SharedSpace: n.addr, n.seat: n.seatAddr} {
 		ln, err := n.c.net.Listen(addr)
 		if err != nil {

@@ -79,3 +79,6 @@ func (n *Notifier) KeyChanged(e *fsm.Event) {
 		publish("__keyevent@"+db+"__:"+e.Name, e.Key)
 	}
 }
+
+// PublishesKeyspace reports whether this node publishes any keyspace notifications.
+func (n *Notifier) PublishesKeyspace() bool { return consumers(n.flags.Load()) > 0 }

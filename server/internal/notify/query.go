@@ -17,18 +17,21 @@ type Query struct {
 	Names []string // the names to count; else a pattern, or nothing for all names
 }
 
-// AskAllNodes returns the answers of all nodes together: the sums of counts in the order of the
-// query's names, or names in their own order.
-func (n *Notifier) AskAllNodes(q *Query) ([]reply.Value, reply.Value) {
+// askOnce asks each node once, and returns what AskAllNodes does. It adds the nodes' doubts to d.
+func (n *Notifier) askOnce(q *Query, d *doubt) ([]reply.Value, reply.Value) {
 	others, err := n.backend.Survey(n.ctx, q.encode())
 	if err != nil {
 		return nil, errs.For(err)
 	}
 	all := n.answerTopics(q)
+	d.add(n.ownDoubt(q))
+	d.absent = d.absent || len(others) < n.backend.Position().Members-1
 	for _, answer := range others {
-		v, _, err := reply.Decode([]byte(answer))
+		v, rest, err := reply.Decode([]byte(answer))
+		d.add(decodeDoubt(rest))
 		switch {
 		case answer == "": // the node does not serve clients yet
+			d.starting = true
 		case err != nil, q.Count && len(v.Elems) != len(all):
 			return nil, errs.Uncounted
 		case !q.Count:
@@ -87,5 +90,6 @@ func (n *Notifier) Answer(question string) string {
 	if !ok {
 		return ""
 	}
-	return string(reply.Append(nil, reply.List(n.answerTopics(&q)...)))
+	answer := reply.Append(nil, reply.List(n.answerTopics(&q)...))
+	return string(n.ownDoubt(&q).appendTo(answer)) // behind the count, so that it covers each subscriber that has left before
 }

@@ -2,6 +2,7 @@ package events
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/counters"
@@ -16,6 +17,7 @@ type Stream struct {
 	deliver  func([]fsm.Event)
 	early    func([]fsm.Event) // for caches: see ReceivedFromLeader
 	counters *counters.Counters
+	skipped  atomic.Uint64 // see Skipped
 
 	mu        sync.Mutex
 	delivered uint64 // every event up to this index is delivered
@@ -69,15 +71,24 @@ func (s *Stream) ReceivedFromLeader(m *wire.Events, keyEvents bool) {
 }
 
 // HasDelivered returns true if the events of every entry up to index are delivered.
-func (s *Stream) HasDelivered(index uint64) bool {
+func (s *Stream) HasDelivered(index uint64) bool { return s.Delivered() >= index }
+
+// Delivered returns the index up to which the events of every entry are delivered or skipped.
+func (s *Stream) Delivered() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.delivered >= index
+	return s.delivered
 }
+
+// Skipped returns the index up to which events may be missing. The stream's functions may call it.
+func (s *Stream) Skipped() uint64 { return s.skipped.Load() }
 
 // SkipTo is called after a snapshot up to index: the events before it are not known here.
 func (s *Stream) SkipTo(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if index > s.delivered {
+		s.skipped.Store(index)
+	}
 	s.delivered, s.last = max(s.delivered, index), max(s.last, index)
 }

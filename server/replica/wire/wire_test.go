@@ -111,7 +111,7 @@ func TestGoldenMessages(t *testing.T) {
 		{Value: reply.OK, Grant: 5_000_000}, {Value: reply.Integer(-1), Cost: 9, Hits: 300, Misses: 1},
 	}}
 	events := &Events{Prev: 3, Index: 9, KeyEvents: true, Events: []fsm.Event{
-		{Kind: fsm.Published, Space: 1, DB: 2, Key: "ch", Payload: "hi"},
+		{Kind: fsm.Published, Space: 1, DB: 2, Key: "ch", Payload: "hi", Place: fsm.Place{Index: 9, Number: 1}},
 		{Kind: fsm.KeyChanged, Class: 'x', Name: "expired", Key: "k", Owner: "a", Node: "n"},
 	}}
 	locks := &Events{Prev: 3, Index: 9, Events: []fsm.Event{

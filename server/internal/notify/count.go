@@ -1,0 +1,118 @@
+package notify
+
+import (
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/sleep"
+	"github.com/redfence/redfence/server/internal/errs"
+	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/replica"
+)
+
+// A proxy's subscriber is on no node for a moment when it moves, and a count asks the nodes at different times. Its subscription may be a
+// lock, so this rule holds: a count includes the subscriber, or the subscriber never resumes.
+//
+// A fence is a message in the log that names the counted channels. No subscriber of these resumes from a cursor before it. With its count,
+// each node reports the highest cursor that a subscriber has taken away, which after a restart is any from before the start. A count is
+// returned only if a fence behind all those cursors was committed before the nodes were asked. Otherwise it writes one, and asks again.
+//
+// Take a subscriber that the count lacks, and the last node that it had left when that node answered. Its cursor from there lies before
+// the fence. The next node answered before it added the subscriber, so it added it after the fence's commit. A node catches up after it
+// has added a subscriber, and so finds the fence and refuses.
+//
+// A node that is left out reports nothing, so the count writes a fence and asks again within a SubscriberLease. A node that is left out
+// then didn't answer the first time either, so it had closed its subscribers before the fence.
+//
+// Moves survive counts, because a count gives a subscriber resumeTime to arrive before it writes a fence, and because each node at once
+// sends its subscribers a cursor behind a fence. The old node may still count a subscriber that has moved.
+
+const (
+	// resumeTime is how long a count waits for subscribers that have just left a node.
+	resumeTime = time.Second
+	// countTime is for how long a count is repeated after the first answers.
+	countTime = 5 * time.Second
+)
+
+// doubt says which subscribers the answers of some nodes may lack.
+type doubt struct {
+	left     uint64 // the highest index in the cursor of a subscriber that has left
+	recent   bool   // one has left within resumeTime
+	absent   bool   // a node can't tell, and has had no subscribers for a SubscriberLease
+	starting bool   // a node can't tell yet
+}
+
+func (d *doubt) add(e doubt) {
+	*d = doubt{max(d.left, e.left), d.recent || e.recent, d.absent || e.absent, d.starting || e.starting}
+}
+
+// appendTo appends the doubt to an answer. Nodes of 0.7.0 ignore it.
+func (d doubt) appendTo(answer []byte) []byte {
+	return reply.Append(answer, reply.List(reply.Integer(int64(d.left)), reply.Truth(d.recent), reply.Truth(d.absent), reply.Truth(d.starting)))
+}
+
+// decodeDoubt returns no doubt for a node of 0.7.0, whose subscribers don't move.
+func decodeDoubt(b []byte) doubt {
+	v, _, err := reply.Decode(b)
+	if err != nil || len(v.Elems) < 4 {
+		return doubt{}
+	}
+	return doubt{uint64(v.Elems[0].Int), v.Elems[1].Int == 1, v.Elems[2].Int == 1, v.Elems[3].Int == 1}
+}
+
+func (q *Query) groups() pubsub.Groups {
+	if !q.Count {
+		return pubsub.GroupsOf(q.Kind, q.Space, nil)
+	}
+	return pubsub.GroupsOf(q.Kind, q.Space, q.Names)
+}
+
+// ownDoubt returns the doubt of this node. Any subscriber may have left with its last process, or with a member that was removed.
+func (n *Notifier) ownDoubt(q *Query) doubt {
+	age := n.cfg.Elapsed() - n.born
+	since, known := n.backend.MembersSince()
+	if !known {
+		return doubt{absent: true, starting: age < replica.SubscriberLease}
+	}
+	left, at := n.Broker.Departed(q.groups())
+	restarted := age < resumeTime && n.backend.Stats().StartIndex.Load() > 0
+	return doubt{left: max(left, since), recent: restarted || time.Since(at) < resumeTime}
+}
+
+// AskAllNodes returns the answers of all nodes together: the sums of counts in the order of the
+// query's names, or names in their own order.
+func (n *Notifier) AskAllNodes(q *Query) ([]reply.Value, reply.Value) {
+	groups := q.groups()
+	var fenced uint64
+	var first, lastLease time.Duration // the first answers; until when an absent node had left before the fence
+	for attempt := 0; ; attempt++ {
+		var d doubt
+		asked := n.cfg.Elapsed()
+		fenced = max(fenced, n.Broker.Fenced(groups))
+		all, refusal := n.askOnce(q, &d)
+		now := n.cfg.Elapsed()
+		if attempt == 0 {
+			first, lastLease = now, now
+		}
+		switch {
+		case refusal.IsError(), !d.starting && (d.left == 0 || d.left < fenced) && (!d.absent || now < lastLease):
+			return all, refusal
+		case now-first > countTime || n.ctx.Err() != nil:
+			return nil, errs.Uncounted
+		case d.starting, d.recent && now-first < resumeTime:
+			sleep.For(leaseRetry, n.ctx.Done())
+		case n.fence(groups):
+			fenced, lastLease = max(fenced, d.left+1), asked+replica.SubscriberLease
+		default:
+			return nil, errs.Uncounted
+		}
+	}
+}
+
+// fence writes a fence, and reports whether it is committed.
+func (n *Notifier) fence(groups pubsub.Groups) bool {
+	publish := fsm.Command{Args: []string{"spublish", pubsub.FenceChannel, string(groups[:])}}
+	answers, err := n.backend.Do(n.ctx, fsm.Client{Node: n.cfg.NodeID, User: fsm.System}, []fsm.Command{publish})
+	return err == nil && len(answers) == 1 && !answers[0].Value.IsError()
+}

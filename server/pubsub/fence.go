@@ -1,0 +1,133 @@
+package pubsub
+
+import (
+	"hash/crc32"
+	"iter"
+	"time"
+
+	"github.com/redfence/redfence/fsm"
+)
+
+// The broker's part of the rule for counts, which package notify states. Names are hashed into groups, so that the state is bounded. A
+// collision costs a count a fence, or closes a subscriber that is between two nodes during one.
+
+// FenceChannel is the shard channel whose messages are fences. Their payload is a Groups.
+const FenceChannel = "__redfence__:counted"
+
+const groupCount = 256
+
+// Groups is a set of groups of names. It is the same on every node and in every release.
+type Groups [groupCount / 8]byte
+
+// GroupsOf returns the groups of some names, or all groups if there are no names.
+func GroupsOf(kind Kind, space uint8, names []string) (g Groups) {
+	for _, name := range names {
+		g.add(kind, space, name)
+	}
+	if len(names) == 0 {
+		for i := range g {
+			g[i] = 0xff
+		}
+	}
+	return g
+}
+
+func (g *Groups) add(kind Kind, space uint8, name string) {
+	i := crc32.Update(uint32(kind)<<8|uint32(space), crc32.IEEETable, []byte(name)) % groupCount
+	g[i/8] |= 1 << (i % 8)
+}
+
+func (g *Groups) overlaps(other *Groups) bool {
+	for i := range g {
+		if g[i]&other[i] != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// group is what a node knows about a group of names. The broker's lock guards it.
+type group struct {
+	fence  uint64    // index of the last fence
+	left   uint64    // no subscriber that has left this node, and may resume, has a cursor with a higher index
+	leftAt time.Time // when the last one left
+}
+
+// each returns the state of some groups. The lock is held.
+func (b *Broker) each(groups Groups) iter.Seq[*group] {
+	return func(yield func(*group) bool) {
+		for i := range b.groups {
+			if groups[i/8]&(1<<(i%8)) != 0 && !yield(&b.groups[i]) {
+				return
+			}
+		}
+	}
+}
+
+// noteDeparture is called when a subscriber stops being counted without its client's consent. The lock is held.
+func (s *Subscriber) noteDeparture() {
+	if !s.framed || s.resuming {
+		return
+	}
+	var groups Groups
+	for kind, names := range s.names {
+		for name := range names {
+			groups.add(Kind(kind), s.space, name)
+		}
+	}
+	now := time.Now()
+	for g := range s.broker.each(groups) {
+		g.left, g.leftAt = max(g.left, s.sent.place.Index), now
+	}
+}
+
+// noteFence records a message if it is a fence, and moves the cursors of this node's subscribers behind it. The lock is held.
+func (b *Broker) noteFence(m *published) {
+	var groups Groups
+	if m.kind != Shard || m.topicName != (topicName{fsm.SharedSpace, FenceChannel}) || len(m.payload) != len(groups) {
+		return
+	}
+	copy(groups[:], m.payload)
+	for g := range b.each(groups) {
+		g.fence = m.place.Index
+	}
+	for s := range b.followers {
+		if s.groups.overlaps(&groups) {
+			s.pushCursor()
+		}
+	}
+}
+
+// isFenced reports whether any of the groups has a fence behind an index. The lock is held.
+func (b *Broker) isFenced(groups Groups, index uint64) bool {
+	for g := range b.each(groups) {
+		if g.fence > index {
+			return true
+		}
+	}
+	return false
+}
+
+// Fenced returns an index at or behind which each of the groups has a fence, or 0.
+func (b *Broker) Fenced(groups Groups) uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	index := b.backlog.at.Index
+	for g := range b.each(groups) {
+		index = min(index, g.fence)
+	}
+	return index
+}
+
+// Departed returns the highest index in the cursors of the groups' subscribers that have left this node and may resume, and when the last
+// one left.
+func (b *Broker) Departed(groups Groups) (index uint64, at time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for g := range b.each(groups) {
+		if index = max(index, g.left); g.leftAt.After(at) {
+			at = g.leftAt
+		}
+	}
+	return index, at
+}
