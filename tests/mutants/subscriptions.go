@@ -29,7 +29,7 @@ var subscriptionMutants = []mutant{
 	},
 	{
 		name: "count-ignores-a-silent-node", promise: "P1", file: "server/internal/notify/count.go",
-		find: "(!d.absent || now < lastLease)", replace: "(now > 0 || now < lastLease)",
+		find: "(!d.absent || ", replace: "(asked > 0 || ",
 		pkg: "./tests/sim", run: "TestRelayCountsOrRefuses",
 	},
 }

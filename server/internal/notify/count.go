@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"errors"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -31,8 +32,9 @@ import (
 const (
 	// resumeTime is how long a count waits for subscribers that have just left a node.
 	resumeTime = time.Second
-	// countTime is for how long a count is repeated after the first answers.
-	countTime = 5 * time.Second
+	// patienceMax bounds all such waits of one count, and fencesMax its fences.
+	patienceMax = 4 * time.Second
+	fencesMax   = 8
 )
 
 // doubt says which subscribers the answers of some nodes may lack.
@@ -85,34 +87,37 @@ func (n *Notifier) ownDoubt(q *Query) doubt {
 func (n *Notifier) AskAllNodes(q *Query) ([]reply.Value, reply.Value) {
 	groups := q.groups()
 	var fenced uint64
-	var first, lastLease time.Duration // the first answers; until when an absent node had left before the fence
-	for attempt := 0; ; attempt++ {
+	var waited, absentUntil time.Duration // a node that is absent before absentUntil had no subscribers at the last fence
+	for fences := 0; ; {
 		var d doubt
 		asked := n.cfg.Elapsed()
 		fenced = max(fenced, n.Broker.Fenced(groups))
 		all, refusal := n.askOnce(q, &d)
-		now := n.cfg.Elapsed()
-		if attempt == 0 {
-			first, lastLease = now, now
-		}
+		covered := (d.left == 0 || d.left < fenced) && (!d.absent || n.cfg.Elapsed() < absentUntil)
 		switch {
-		case refusal.IsError(), !d.starting && (d.left == 0 || d.left < fenced) && (!d.absent || now < lastLease):
+		case refusal.IsError(), covered && !d.starting:
 			return all, refusal
-		case now-first > countTime || n.ctx.Err() != nil:
-			return nil, errs.Uncounted
-		case d.starting, d.recent && now-first < resumeTime:
+		case (d.starting || d.recent) && waited < patienceMax:
+			waited += leaseRetry
 			sleep.For(leaseRetry, n.ctx.Done())
-		case n.fence(groups):
-			fenced, lastLease = max(fenced, d.left+1), asked+replica.SubscriberLease
-		default:
+		case d.starting || fences == fencesMax:
 			return nil, errs.Uncounted
+		default:
+			if err := n.fence(groups); err != nil {
+				return nil, errs.Uncounted
+			}
+			fences++
+			fenced, absentUntil = max(fenced, d.left+1), asked+replica.SubscriberLease
 		}
 	}
 }
 
-// fence writes a fence, and reports whether it is committed.
-func (n *Notifier) fence(groups pubsub.Groups) bool {
+// fence writes a fence, and returns nil once it is committed.
+func (n *Notifier) fence(groups pubsub.Groups) error {
 	publish := fsm.Command{Args: []string{"spublish", pubsub.FenceChannel, string(groups[:])}}
 	answers, err := n.backend.Do(n.ctx, fsm.Client{Node: n.cfg.NodeID, User: fsm.System}, []fsm.Command{publish})
-	return err == nil && len(answers) == 1 && !answers[0].Value.IsError()
+	if err == nil && answers[0].Value.IsError() {
+		return errors.New(answers[0].Value.Str)
+	}
+	return err
 }
