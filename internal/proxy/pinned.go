@@ -53,6 +53,7 @@ func (s *session) pin(reqs []resp.Request) {
 // pipe serves a pinned connection over its link.
 func (s *session) pipe(reqs []resp.Request, level int) {
 	s.multi.forget()
+	s.unsubscribe() // its subscriptions follow no move any more
 	s.p.counters.pinned.Add(1)
 	defer s.p.counters.pinned.Add(-1)
 	l := s.link

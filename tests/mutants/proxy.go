@@ -128,8 +128,8 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestContendersStarveNoHolder",
 	},
 	{
-		name: "restart-frees-an-ephemeral-lock", promise: "P2", file: "internal/proxy/pinned.go",
-		find: " && !s.isOver() {", replace: " {",
+		name: "restart-frees-an-ephemeral-lock", promise: "P2", file: "server/connection.go",
+		find: " && !c.hasLostProxy()", replace: "",
 		pkg: "./tests/sim", run: "TestProxyShutsDownAtItsLimit",
 	},
 	{

@@ -98,7 +98,7 @@ func TestProxyKeepsItsCluster(t *testing.T) {
 			disks, n.disk = append(disks, n.disk), storage.NewMemory()
 		}
 		s.start()
-		for range 3 { // also after it has given up, and after it has rested
+		for range 3 { // also after it has given up
 			s.unready(s.proxy, "restart the proxy")
 			time.Sleep(time.Minute)
 		}
@@ -107,6 +107,7 @@ func TestProxyKeepsItsCluster(t *testing.T) {
 			n.disk = disks[i]
 		}
 		s.start()
+		s.until("the proxy is ready", func() bool { return s.proxy.Ready(s.t.Context()) == nil })
 		s.connect().do("SET door bob NX", "nil")
 	})
 }

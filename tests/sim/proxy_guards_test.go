@@ -61,7 +61,9 @@ func (s *scene) serveOther(cfg proxy.Config, seat int) (addr string, stop func()
 		s.t.Fatal(err)
 	}
 	go p.Serve(ln, seat, nil)
-	return addr, func() { _ = p.Shutdown(s.t.Context()) } // its context doesn't end
+	ended, cancel := context.WithCancel(s.t.Context())
+	cancel()
+	return addr, func() { _ = p.Shutdown(ended) } // no round is in flight
 }
 
 // TestProxyNeedsAllSeats: a majority of two seats need not overlap with one of three.
@@ -70,6 +72,13 @@ func TestProxyNeedsAllSeats(t *testing.T) {
 		addr, stop := s.serveOther(proxy.Config{Nodes: []string{s.first.addr}, Seats: 1}, 1)
 		defer stop()
 		s.dial("10.0.1.100", addr).do("SET door me NX", "-ERR the cluster has 3 seats; closed")
+		p := proxy.New(proxy.Config{Nodes: []string{s.first.addr}, Seats: 2, Dial: s.proxy.dial, Log: s.timeline.Logger()})
+		if err := p.Ready(s.t.Context()); err == nil || !strings.Contains(err.Error(), "--seats") {
+			s.t.Errorf("its readiness is %v", err)
+		}
+		if err := p.Shutdown(s.t.Context()); err != nil {
+			s.t.Error(err)
+		}
 	})
 }
 

@@ -177,7 +177,7 @@ func TestProxyReturnsToItsFirstAddress(t *testing.T) {
 func TestProxyPinsConnections(t *testing.T) {
 	withProxy(t, func(s *scene) {
 		subscriber, holder, tracker := s.connect(), s.connect(), s.connect()
-		subscriber.do("PING; LOCK.WATCH door*", "PONG; [")
+		subscriber.do("PING; LOCK.WATCH gate*", "PONG; [psubscribe; [pmessage")
 		holder.do("LOCK.POLL 0; LOCK.ACQUIRE door me 60000 EPHEMERAL", "; [")
 		tracker.do("HELLO 3; CLIENT TRACKING ON OPTIN; CLIENT CACHING YES; GET k", "[; OK; OK; nil")
 		s.move()

@@ -227,7 +227,9 @@ func withProxy(t *testing.T, run func(s *scene)) {
 		s.proxy = c.startProxy("10.0.1.1", s.first, s.second, leader)
 		defer s.proxy.kill()
 		s.admin = s.dial("10.0.2.1", leader.addr)
-		s.connect().do("PING", "PONG")
+		w := s.connect()
+		w.do("PING", "PONG")
+		w.Close()
 		run(s)
 	})
 }
