@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,7 +20,6 @@ import (
 	"github.com/redfence/redfence/server/secure"
 	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
-	"github.com/redfence/redfence/tests/internal/relay"
 )
 
 // strictLoad is clients of a proxy that tolerate no error, and no command that is lost or runs twice.
@@ -143,23 +141,25 @@ func TestProxyDuringUpgrade(t *testing.T) {
 	}
 }
 
-// TestProxyIsKilled checks that the death of a proxy is a lost connection: ephemeral locks and waits end, and other locks stay.
+// TestProxyIsKilled checks that the death of a proxy ends its waits, and that all locks stay: the holders may still work.
 func TestProxyIsKilled(t *testing.T) {
 	t.Parallel()
 	c := process.Start(t, 1)
 	n, p := c.Nodes[0], c.StartProxy(c.Nodes[0])
 	plain := hold(t, &process.Cluster{Nodes: []*process.Node{p}})
-	holdAt(t, p).take("ephemeral", 600_000)
+	token := holdAt(t, p).take("ephemeral", 600_000)
 	check(t, p.Redis().Do(t.Context(), "LOCK.ACQUIRE", "native", "owner", 600_000).Err())
 	proxied, direct := waitFor(t, p, "native", "proxied", 1), waitFor(t, n, "native", "direct", 2)
 	p.Kill()
 	if got := <-proxied; got.err == nil {
 		t.Error("the wait through the proxy ended with a grant")
 	}
-	process.Until(t, "the ephemeral lock is free", isFree(n, "ephemeral"))
 	process.Until(t, "the proxy's waiter has left", func() bool { return waiting(n, "native") == 1 })
 	p.Start()
 	p.Ready()
+	if again := holdAt(t, p).take("ephemeral", 600_000); again != token {
+		t.Errorf("the ephemeral lock has the token %q after the restart, and had %q", again, token)
+	}
 	again := process.NewClient(p.Client)
 	defer again.Close()
 	if freed, err := again.Do(t.Context(), "LOCK.RELEASE", "native", "owner").Int(); freed != 1 {
@@ -169,7 +169,7 @@ func TestProxyIsKilled(t *testing.T) {
 	plain.check(t, n)
 }
 
-// TestProxyKeepsEphemeralLock checks that a pause of a node ends its subscriptions, but not a connection with an ephemeral lock.
+// TestProxyKeepsEphemeralLock checks that a pause of a node ends its watches of locks, but not a connection with an ephemeral lock.
 func TestProxyKeepsEphemeralLock(t *testing.T) {
 	t.Parallel()
 	c := process.Start(t, 3)
@@ -181,15 +181,15 @@ func TestProxyKeepsEphemeralLock(t *testing.T) {
 		moves := proxyMoves(t, p)
 		name, h, subscriber = fmt.Sprint("door", moves), holdAt(t, p), holdAt(t, p)
 		token = h.take(name, 600_000)
-		fmt.Fprint(subscriber, "SUBSCRIBE news\r\n")
+		fmt.Fprint(subscriber, "LOCK.WATCH gate\r\n")
 		_, err := resptest.Read(subscriber.replies)
 		n = c.NodeOf(p)
 		return err == nil && proxyMoves(t, p) == moves
 	})
 	n.Stop()
 	check(t, subscriber.SetReadDeadline(time.Now().Add(process.Wait)))
-	if _, err := subscriber.replies.ReadByte(); err != io.EOF {
-		t.Errorf("the subscription on the paused node: %v, want its end", err)
+	if _, err := io.ReadAll(subscriber.replies); err != nil {
+		t.Errorf("the watch on the paused node: %v, want its end", err)
 	}
 	check(t, p.Redis().Set(t.Context(), "elsewhere", 1, 0).Err())
 	n.Continue()
@@ -202,50 +202,71 @@ func TestProxyKeepsEphemeralLock(t *testing.T) {
 }
 
 func proxyMoves(t *testing.T, p *process.Node) (sum int) {
-	for _, cause := range []string{"down", "silent", "unready", "stuck", "preferred"} {
+	for _, cause := range []string{"down", "silent", "unready", "preferred"} {
 		sum += counter(t, p, `redfence_proxy_moves_total{cause="`+cause+`"}`)
 	}
 	return sum
 }
 
-// TestProxyFinishesCommands checks that after SIGTERM a proxy delivers the reply of a command in flight, ends a wait, and exits with 0.
-func TestProxyFinishesCommands(t *testing.T) {
+// TestProxyServesAfterSIGTERM checks that a proxy serves old and new clients, and at its limit closes a wait without an error and exits with 0.
+func TestProxyServesAfterSIGTERM(t *testing.T) {
 	t.Parallel()
-	n := process.Start(t, 1).Nodes[0]
-	delayed, deliver := context.WithCancel(t.Context())
-	defer deliver()
-	p := process.NewProxy(t, relay.Start(t, n.Client, func() (request, reply relay.Hook) {
-		return nil, func(data []byte) relay.Action {
-			if bytes.Contains(data, []byte(":4711\r\n")) {
-				<-delayed.Done()
-			}
-			return relay.Forward
-		}
-	}).Addr())
-	p.Start()
-	p.Ready()
+	c := process.Start(t, 1)
+	n, p := c.Nodes[0], c.StartProxy(c.Nodes[0])
 	check(t, p.Redis().Do(t.Context(), "LOCK.ACQUIRE", "door", "owner", 600_000).Err())
-	wait, h := waitFor(t, p, "door", "waiter", 1), holdAt(t, p)
-	fmt.Fprint(h, "INCRBY count 4711\r\n")
-	process.Until(t, "the command has run", func() bool { return n.Redis().Get(t.Context(), "count").Val() == "4711" })
+	h := holdAt(t, p)
+	fmt.Fprint(h, "LOCK.ACQUIRE door waiter 600000 WAIT 600000\r\n")
+	process.Until(t, "the waiter is queued", func() bool { return waiting(n, "door") == 1 })
 	exit := make(chan error, 1)
 	go func() { exit <- p.Terminate() }()
-	process.Until(t, "the proxy accepts no connection", func() bool {
-		conn, err := net.Dial("tcp", p.Client)
-		return err != nil || conn.Close() != nil
-	})
-	deliver()
-	if got, err := io.ReadAll(h); string(got) != ":4711\r\n" {
-		t.Errorf("the command in flight got %q, %v", got, err)
-	}
+	process.Until(t, "the proxy is unready", func() bool { return strings.Contains(readiness(p), "shutting down") })
+	late := process.NewClient(p.Client)
+	defer late.Close()
+	check(t, late.Incr(t.Context(), "count").Err())
 	check(t, <-exit)
-	if got := <-wait; got.err == nil {
-		t.Error("the wait ended with a grant")
+	if got, err := io.ReadAll(h); len(got) > 0 || err != nil {
+		t.Errorf("the wait got %q, %v", got, err)
 	}
 	process.Until(t, "the waiter has left", func() bool { return waiting(n, "door") == 0 })
-	if strings.Contains(p.Log(), "shutdown timed out") {
-		t.Error("the shutdown waited for its timeout")
+}
+
+// TestProxiesThroughRollingUpgrade runs a proxy of 0.7.0 and one of this version while the nodes are upgraded, and kills a node afterwards.
+func TestProxiesThroughRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	c := startReleased(t, process.SeventhRelease)
+	old := process.NewProxy(t, c.Nodes[0].Client+","+c.Nodes[1].Client+","+c.Nodes[2].Client)
+	old.Bin = process.Released(t, process.SeventhRelease)
+	old.Start()
+	old.Ready()
+	proxies := []*process.Node{old, c.StartProxy(c.Nodes[0])}
+	var loads []*strictLoad
+	for _, p := range proxies {
+		load := startStrictLoad(t, p, 4)
+		defer load.finish()
+		loads = append(loads, load)
 	}
+	serve := func() {
+		for i, p := range proxies {
+			loads[i].goesOn()
+			news := p.Redis().Subscribe(t.Context(), "news")
+			process.Until(t, "a message arrives", func() bool {
+				check(t, p.Redis().Publish(t.Context(), "news", "x").Err())
+				got, _ := news.ReceiveTimeout(t.Context(), time.Second) // a pinned subscriber may have to reconnect
+				_, arrived := got.(*redis.Message)
+				return arrived
+			})
+			check(t, news.Close())
+		}
+	}
+	for _, n := range c.Nodes {
+		serve()
+		check(t, n.Terminate())
+		n.Bin = ""
+		n.Start()
+		c.Ready()
+	}
+	c.NodeOf(old).Kill()
+	serve()
 }
 
 // TestProxyTLSToNodes checks TLS and mTLS to a node, the reason for each refusal, and that SIGHUP reloads the CA.
