@@ -1,0 +1,261 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/internal/testenv/simnet"
+	"github.com/redfence/redfence/tests/bubble"
+)
+
+// subscriberRun is one run of TestProxySubscribersUnderFaults.
+type subscriberRun struct {
+	*proxyRun
+	harsh    bool // more than one node fails at a time, so subscribers may be closed
+	messages atomic.Int64
+	closes   atomic.Int64
+
+	mu    sync.Mutex
+	holds [][2]time.Time // of the lock: from the count that granted it to the last PING that got a reply
+}
+
+// TestProxySubscribersUnderFaults: each subscriber gets every number once and in order, or is closed, and a lock that is a subscription
+// has one holder at a time. While only one node fails, no subscriber is closed.
+func TestProxySubscribersUnderFaults(t *testing.T) {
+	bubble.Parallel(t)
+	var moves, messages, closes, holds int
+	eachSeed(t, *runs/4, func(t *testing.T, s uint64) {
+		r := &subscriberRun{proxyRun: &proxyRun{}, harsh: s%3 == 0}
+		bubble.Test(t, func(t *testing.T) {
+			c := newCluster(t, rand.New(rand.NewPCG(s, 13)))
+			c.hasEvents = true
+			c.chooseSettings(s)
+			c.start()
+			defer c.stop()
+			r.faults = &faults{c: c, rng: rand.New(rand.NewPCG(s, 1000))}
+			for i := range 2 {
+				r.fronts = append(r.fronts, c.startProxy(fmt.Sprint("10.0.1.", i+1), c.nodes[i], c.nodes[i+1], c.nodes[(i+2)%3]))
+				defer r.fronts[i].kill()
+			}
+			r.play(s)
+			moves += r.fronts[0].moves() + r.fronts[1].moves()
+		})
+		slices.SortFunc(r.holds, func(a, b [2]time.Time) int { return a[0].Compare(b[0]) })
+		for i := 1; i < len(r.holds); i++ {
+			if r.holds[i][0].Before(r.holds[i-1][1]) {
+				r.fail("two holders: %v and %v", r.holds[i-1], r.holds[i])
+			}
+		}
+		if failure := r.failure.Load(); failure != nil {
+			t.Errorf("%s\n%s", *failure, r.c.timeline.String())
+		}
+		messages, closes, holds = messages+int(r.messages.Load()), closes+int(r.closes.Load()), holds+len(r.holds)
+	})
+	t.Logf("%d messages, %d holds, %d moves, %d closes", messages, holds, moves, closes)
+	if messages == 0 || *runs >= 40 && (moves == 0 || holds == 0) {
+		t.Error("too little to show anything")
+	}
+}
+
+func (r *subscriberRun) play(s uint64) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var clients sync.WaitGroup
+	for i := range 4 {
+		f, protocol := r.fronts[i%2], 2+i/2
+		clients.Go(func() { r.listen(ctx, f, protocol, rand.New(rand.NewPCG(s, uint64(i+1)))) })
+		clients.Go(func() { r.contend(ctx, f, rand.New(rand.NewPCG(s, uint64(i+11)))) })
+	}
+	idle := r.dial(r.fronts[0])
+	defer idle.Close()
+	idle.do("SUBSCRIBE idle", "[subscribe idle 1]")
+	publishing, stop := context.WithCancel(context.Background())
+	var publisher sync.WaitGroup
+	publisher.Go(func() { r.publish(publishing, rand.New(rand.NewPCG(s, 100))) })
+	kinds := []func(*node){r.partition, r.oneWay, r.crash, r.handover, r.restart, r.pause, r.holdProxies, r.resetProxies, r.rollingRestart}
+	if r.harsh {
+		kinds = append(kinds, r.lostQuorum, r.fullStop, r.constantMoves, r.rejectProxy, r.rejectProxy, r.rejectProxy)
+	}
+	for i, kind := range kinds {
+		kinds[i] = func(n *node) {
+			kind(n)
+			r.settle()
+		}
+	}
+	r.runKinds(runTime, kinds)
+	cancel()
+	clients.Wait() // each subscriber waits for one more message
+	stop()
+	publisher.Wait()
+	if idle.send("PING"); idle.read() != "[pong ]" {
+		r.closed("the idle subscriber")
+	}
+}
+
+// settle waits until a fault is over, unless the run is harsh.
+func (r *subscriberRun) settle() {
+	if r.c.ready(); !r.harsh {
+		time.Sleep(2 * time.Second)
+	}
+}
+
+// pause holds all that a node sends and receives.
+func (r *subscriberRun) pause(n *node) {
+	r.note("pause", n)
+	hold := func(flow simnet.Flow) {
+		r.others(n, func(host string) { r.c.net.Hold(host, n.host, flow); r.c.net.Hold(n.host, host, flow) })
+		for _, f := range r.fronts {
+			r.c.net.Hold(f.host, n.host, flow)
+		}
+	}
+	hold(simnet.Requests | simnet.Replies)
+	r.rest(500, 2500)
+	hold(0)
+}
+
+func (r *subscriberRun) rollingRestart(*node) {
+	for _, n := range r.c.nodes {
+		r.handover(n)
+		r.note("graceful restart", n)
+		ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
+		_ = n.server.Shutdown(ctx) // as in the binary, the node stops anyway
+		cancel()
+		n.shut()
+		r.rest(50, 2000)
+		n.start()
+		r.settle()
+	}
+}
+
+// rejectProxy keeps one proxy from all nodes, while the clients of the other one count.
+func (r *subscriberRun) rejectProxy(n *node) {
+	f := r.fronts[n.seat%2]
+	r.c.timeline.Note("all nodes reject %s", f.host)
+	for _, n := range r.c.nodes {
+		r.c.net.Reject(f.host, n.host, true)
+		r.c.net.Reset(f.host, n.host)
+		defer r.c.net.Reject(f.host, n.host, false)
+	}
+	r.rest(500, 5000)
+}
+
+func (r *subscriberRun) dial(f *front) *wire {
+	w, _ := r.c.dialWire("10.0.2.100", f.addr) // the proxy's host has no faults towards clients
+	return w
+}
+
+func (r *subscriberRun) closed(who string) {
+	if r.closes.Add(1); !r.harsh {
+		r.fail("%s was closed", who)
+	}
+}
+
+// publish sends the numbers from 1 on. The counter is in the script, so an unknown outcome leaves no gap.
+func (r *subscriberRun) publish(ctx context.Context, rng *rand.Rand) {
+	const script = "local n = redis.call('incr','n') redis.call('publish','num',n) redis.call('spublish','num',n) redis.call('publish','other',n) return n"
+	conn := r.c.redisAt("10.0.2.100", r.fronts[1].addr)
+	defer conn.Close()
+	for ctx.Err() == nil {
+		conn.Eval(context.Background(), script, nil)
+		time.Sleep(time.Duration(rng.IntN(60)) * time.Millisecond)
+	}
+}
+
+// listen checks the numbers of a subscriber, which reconnects if it is closed.
+func (r *subscriberRun) listen(ctx context.Context, f *front, protocol int, rng *rand.Rand) {
+	for ctx.Err() == nil {
+		w := r.dial(f)
+		if w.send(fmt.Sprint("HELLO ", protocol)); strings.HasPrefix(w.read(), "[") && !r.checkNumbers(ctx, w, rng) {
+			r.closed("a subscriber")
+		}
+		w.Close()
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// checkNumbers subscribes in four ways, and to one more channel on and off. It returns false if the connection is closed before ctx
+// ends. A subscription's messages must lie between its confirmations.
+func (r *subscriberRun) checkNumbers(ctx context.Context, w *wire, rng *rand.Rand) bool {
+	w.send("SUBSCRIBE num; PSUBSCRIBE n* *m; SSUBSCRIBE num")
+	due := []string{"subscribe num", "psubscribe n*", "psubscribe *m", "ssubscribe num"}
+	last := map[string]int64{} // by subscription, 0 before its first message
+	for ctx.Err() == nil {
+		got := strings.Trim(w.read(), "[]")
+		words := strings.Fields(got)
+		if got == "closed" || strings.HasPrefix(got, "-") {
+			return false
+		}
+		if len(due) > 0 && strings.HasPrefix(got, due[0]+" ") {
+			due = due[1:]
+			if words[0] == "unsubscribe" {
+				delete(last, "message other")
+			} else {
+				last[strings.Replace(words[0], "subscribe", "message ", 1)+words[1]] = 0
+			}
+		} else {
+			n, _ := strconv.ParseInt(words[len(words)-1], 10, 64)
+			name := strings.Join(words[:min(2, len(words))], " ")
+			if before, subscribed := last[name]; !subscribed || before != 0 && n != before+1 {
+				r.fail("got %q after %v, while %q is due", got, last, due)
+				return true
+			}
+			last[name] = n
+			r.messages.Add(1)
+		}
+		if _, on := last["message other"]; len(due) == 0 && rng.IntN(20) == 0 {
+			due = []string{map[bool]string{false: "subscribe other", true: "unsubscribe other"}[on]}
+			w.send(due[0])
+		}
+	}
+	return true
+}
+
+// contend takes a lock as portalocker does: it counts, subscribes, and counts again.
+func (r *subscriberRun) contend(ctx context.Context, f *front, rng *rand.Rand) {
+	counts := func(want string) bool {
+		w := r.dial(f)
+		defer w.Close()
+		w.send("PUBSUB NUMSUB door")
+		return w.read() == want
+	}
+	for ; ctx.Err() == nil; time.Sleep(time.Duration(20+rng.IntN(200)) * time.Millisecond) {
+		if !counts("[door 0]") {
+			continue
+		}
+		w := r.dial(f)
+		if w.send("SUBSCRIBE door"); w.read() == "[subscribe door 1]" && counts("[door 1]") {
+			r.hold(w, time.Duration(rng.IntN(6000))*time.Millisecond)
+		}
+		if rng.IntN(2) == 0 {
+			w.send("UNSUBSCRIBE")
+			w.read()
+		}
+		w.Close()
+	}
+}
+
+// hold keeps the lock for a time, and records for how long the connection has shown that.
+func (r *subscriberRun) hold(w *wire, d time.Duration) {
+	held := [2]time.Time{time.Now()}
+	for time.Since(held[0]) < d {
+		asked := time.Now()
+		if w.send("PING"); w.read() != "[pong ]" {
+			r.closed("a holder")
+			break
+		}
+		held[1] = asked
+		time.Sleep(d / 5)
+	}
+	if !held[1].IsZero() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.holds = append(r.holds, held)
+	}
+}
