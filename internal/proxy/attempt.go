@@ -143,6 +143,8 @@ func (s *session) connect(to *attempt, confirm bool) (result, error) {
 	if !confirm && s.state == "" && !s.subscribed {
 		return result{}, nil // the handshake travels with the round
 	}
+	l.resumes.Store(true)
+	defer l.resumes.Store(false)
 	l.add(relay.Name, relay.Begin, (&relay.Round{Commands: uint64(len(s.multi.queued)), Discover: to.discover}).Encode())
 	for _, request := range s.multi.queued {
 		l.addRaw(request)

@@ -30,6 +30,7 @@ type link struct {
 	halfClosed atomic.Bool
 	pinned     atomic.Bool          // all that the node writes goes to the client
 	confirms   atomic.Bool          // the round at hand changes subscriptions, so its replies may be pushes
+	resumes    atomic.Bool          // the round at hand resumes the connection: its replies are dropped, but not its messages
 	turn       atomic.Pointer[turn] // of the round at hand
 
 	results  chan result

@@ -146,7 +146,7 @@ func (r *reader) frame() error {
 
 // reply reads one reply of a round.
 func (r *reader) reply() error {
-	r.inReplies = true
+	r.inReplies = !r.l.resumes.Load()
 	if err := r.value(r.hold); err != nil {
 		return err
 	}

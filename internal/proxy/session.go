@@ -53,6 +53,7 @@ func (s *session) serve() {
 		return
 	}
 	defer func() {
+		s.sayBye()
 		s.unsubscribe()
 		s.disconnect()
 		s.client.WriteRaw(s.farewell)

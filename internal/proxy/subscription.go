@@ -52,6 +52,14 @@ func (s *session) unsubscribe() {
 	s.closeFormer()
 }
 
+// sayBye tells the node that a subscriber will not resume, so that counts need not wait for it.
+func (s *session) sayBye() {
+	if l := s.link; s.subscribed && l != nil && l.ctx.Err() == nil && !l.halfClosed.Load() {
+		l.add(relay.Name, relay.Bye)
+		l.flush()
+	}
+}
+
 func (s *subscription) closeFormer() {
 	s.former.close()
 	s.former = nil

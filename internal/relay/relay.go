@@ -8,7 +8,7 @@
 //	RELAY ROUND round                              precedes the commands of a Round; the node follows their replies with a Done frame
 //	RELAY REFUSE error                             stands for a command that the proxy has refused: the node replies with the error
 //	RELAY PIN                                      ends rounds and frames: from now on the connection is like a direct one
-//	RELAY BYE                                      the last request of a pinned connection whose client has left; it has no reply
+//	RELAY BYE                                      the last request of a pinned connection or a subscriber whose client has left; no reply
 //
 // A HELLO with a cursor, also an empty one, announces a proxy of Level 1. Its subscribers stay in rounds, and only its BYE releases
 // ephemeral locks: a connection that just closes leaves them to their leases.

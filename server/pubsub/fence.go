@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"encoding/binary"
 	"hash/crc32"
 	"iter"
 	"time"
@@ -11,8 +12,14 @@ import (
 // The broker's part of the rule for counts, which package notify states. Names are hashed into groups, so that the state is bounded. A
 // collision costs a count a fence, or closes a subscriber that is between two nodes during one.
 
-// FenceChannel is the shard channel whose messages are fences. Their payload is a Groups.
-const FenceChannel = "__redfence__:counted"
+// fenceChannel is the shard channel whose messages are fences. Their payload is a Groups, and then the index as 8 bytes.
+const fenceChannel = "__redfence__:counted"
+
+// Fence returns the command that keeps the groups' subscribers from resuming at a cursor before an index, or before the command's own
+// entry if that is lower.
+func Fence(groups Groups, index uint64) fsm.Command {
+	return fsm.Command{Args: []string{"spublish", fenceChannel, string(binary.BigEndian.AppendUint64(groups[:], index))}}
+}
 
 const groupCount = 256
 
@@ -48,7 +55,7 @@ func (g *Groups) overlaps(other *Groups) bool {
 
 // group is what a node knows about a group of names. The broker's lock guards it.
 type group struct {
-	fence  uint64    // index of the last fence
+	fence  uint64    // no subscriber resumes from a cursor with a lower index
 	left   uint64    // no subscriber that has left this node, and may resume, has a cursor with a higher index
 	leftAt time.Time // when the last one left
 }
@@ -84,12 +91,13 @@ func (s *Subscriber) noteDeparture() {
 // noteFence records a message if it is a fence, and moves the cursors of this node's subscribers behind it. The lock is held.
 func (b *Broker) noteFence(m *published) {
 	var groups Groups
-	if m.kind != Shard || m.topicName != (topicName{fsm.SharedSpace, FenceChannel}) || len(m.payload) != len(groups) {
+	if m.kind != Shard || m.topicName != (topicName{fsm.SharedSpace, fenceChannel}) || len(m.payload) != len(groups)+8 {
 		return
 	}
 	copy(groups[:], m.payload)
+	index := min(binary.BigEndian.Uint64([]byte(m.payload[len(groups):])), m.place.Index)
 	for g := range b.each(groups) {
-		g.fence = m.place.Index
+		g.fence = max(g.fence, index)
 	}
 	for s := range b.followers {
 		if s.groups.overlaps(&groups) {
@@ -108,7 +116,7 @@ func (b *Broker) isFenced(groups Groups, index uint64) bool {
 	return false
 }
 
-// Fenced returns an index at or behind which each of the groups has a fence, or 0.
+// Fenced returns the index before which no subscriber of the groups resumes, or 0.
 func (b *Broker) Fenced(groups Groups) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()

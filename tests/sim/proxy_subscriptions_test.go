@@ -259,3 +259,61 @@ func (r *subscriberRun) hold(w *wire, d time.Duration) {
 		r.holds = append(r.holds, held)
 	}
 }
+
+// withSubscriptions is withProxy for nodes that have events.
+func withSubscriptions(t *testing.T, run func(s *scene)) {
+	withRelay(t, nil, func(s *scene) {
+		s.proxy = s.startProxy("10.0.1.1", s.first, s.second, s.leader())
+		defer s.proxy.kill()
+		run(s)
+	})
+}
+
+// TestProxyPassesMessagesWhileItQueuesAgain moves a subscriber with an open MULTI, whose replies the proxy drops the second time.
+func TestProxyPassesMessagesWhileItQueuesAgain(t *testing.T) {
+	withSubscriptions(t, func(s *scene) {
+		const queued = 20_000 // they take several writes, between which messages come
+		w := s.connect()
+		w.do("HELLO 3; SUBSCRIBE a; MULTI", "[; [subscribe a 1]; OK")
+		w.do(strings.Repeat("INCR n; ", queued-1)+"INCR n", strings.Repeat("QUEUED; ", queued-1)+"QUEUED")
+		var writes atomic.Int64
+		s.net.Jitter(s.proxy.host, s.second.host, func() time.Duration { return time.Duration(writes.Add(1)) * time.Millisecond })
+		s.first.crash()
+		for i := range 1000 {
+			s.admin.do(fmt.Sprint("PUBLISH a ", i), "")
+		}
+		for i := range 1000 {
+			w.expect(fmt.Sprint("[message a ", i, "]"))
+		}
+	})
+}
+
+// TestProxyMovesManySubscribers also checks that a count doesn't wait for subscribers whose clients have left.
+func TestProxyMovesManySubscribers(t *testing.T) {
+	withSubscriptions(t, func(s *scene) {
+		var all []*wire
+		for range 200 {
+			w := s.connect()
+			w.do("SUBSCRIBE a", "[subscribe a 1]")
+			all = append(all, w)
+		}
+		began, index := time.Now(), s.leader().replica.Position().Applied
+		s.first.crash()
+		s.admin.do("PUBLISH a 1", "")
+		for _, w := range all {
+			w.expect("[message a 1]")
+		}
+		if entries := s.leader().replica.Position().Applied - index; time.Since(began) > 100*time.Millisecond || entries > 50 {
+			t.Errorf("the move took %v and %d entries", time.Since(began), entries)
+		}
+		s.admin.do("PUBSUB NUMSUB a", "[a 200]")
+		for _, w := range all {
+			w.Close()
+		}
+		began = time.Now()
+		s.until("no subscriber is counted", func() bool { s.admin.send("PUBSUB NUMSUB a"); return s.admin.read() == "[a 0]" })
+		if time.Since(began) > 100*time.Millisecond {
+			t.Errorf("the count took %v", time.Since(began))
+		}
+	})
+}

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"errors"
+	"math"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
@@ -15,16 +16,17 @@ import (
 // A proxy's subscriber is on no node for a moment when it moves, and a count asks the nodes at different times. Its subscription may be a
 // lock, so this rule holds: a count includes the subscriber, or the subscriber never resumes.
 //
-// A fence is a message in the log that names the counted channels. No subscriber of these resumes from a cursor before it. With its count,
-// each node reports the highest cursor that a subscriber has taken away, which after a restart is any from before the start. A count is
-// returned only if a fence behind all those cursors was committed before the nodes were asked. Otherwise it writes one, and asks again.
+// A fence is a message in the log with the counted channels and an index. No subscriber of these resumes from a cursor before that. With
+// its count, each node reports the highest cursor that a subscriber has taken away, which after a restart is any from before the start. A
+// count is returned only if a fence behind all those cursors was committed before the nodes were asked. Otherwise it writes one, and asks
+// again.
 //
 // Take a subscriber that the count lacks, and the last node that it had left when that node answered. Its cursor from there lies before
 // the fence. The next node answered before it added the subscriber, so it added it after the fence's commit. A node catches up after it
 // has added a subscriber, and so finds the fence and refuses.
 //
-// A node that is left out reports nothing, so the count writes a fence and asks again within a SubscriberLease. A node that is left out
-// then didn't answer the first time either, so it had closed its subscribers before the fence.
+// A node that is left out reports nothing, so the count fences all cursors so far, and asks again within a SubscriberLease. A node that is
+// left out then was left out the first time too, so it had closed its subscribers before the fence.
 //
 // Moves survive counts, because a count gives a subscriber resumeTime to arrive before it writes a fence, and because each node at once
 // sends its subscribers a cursor behind a fence. The old node may still count a subscriber that has moved.
@@ -103,19 +105,25 @@ func (n *Notifier) AskAllNodes(q *Query) ([]reply.Value, reply.Value) {
 		case d.starting || fences == fencesMax:
 			return nil, errs.Uncounted
 		default:
-			if err := n.fence(groups); err != nil {
+			if err := n.fence(groups, d); err != nil {
 				return nil, errs.Uncounted
 			}
 			fences++
-			fenced, absentUntil = max(fenced, d.left+1), asked+replica.SubscriberLease
+			fenced = max(fenced, d.left+1)
+			if d.absent {
+				absentUntil = asked + replica.SubscriberLease
+			}
 		}
 	}
 }
 
-// fence writes a fence, and returns nil once it is committed.
-func (n *Notifier) fence(groups pubsub.Groups) error {
-	publish := fsm.Command{Args: []string{"spublish", pubsub.FenceChannel, string(groups[:])}}
-	answers, err := n.backend.Do(n.ctx, fsm.Client{Node: n.cfg.NodeID, User: fsm.System}, []fsm.Command{publish})
+// fence writes the fence for a doubt, and returns nil once it is committed.
+func (n *Notifier) fence(groups pubsub.Groups, d doubt) error {
+	index := d.left + 1
+	if d.absent {
+		index = math.MaxUint64
+	}
+	answers, err := n.backend.Do(n.ctx, fsm.Client{Node: n.cfg.NodeID, User: fsm.System}, []fsm.Command{pubsub.Fence(groups, index)})
 	if err == nil && answers[0].Value.IsError() {
 		return errors.New(answers[0].Value.Str)
 	}
