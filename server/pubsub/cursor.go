@@ -55,6 +55,7 @@ func (m *published) size() int { return EntryOverhead + len(m.name) + len(m.payl
 // backlog has the last published messages. The broker's lock guards it.
 type backlog struct {
 	messages []published // the oldest first
+	first    int         // those before it are dropped
 	bytes    int
 	floor    fsm.Place // all messages behind this place are kept
 	at       fsm.Place // all messages up to this place have been pushed, or are being pushed
@@ -62,9 +63,13 @@ type backlog struct {
 
 func (l *backlog) add(m published) {
 	l.messages, l.at = append(l.messages, m), later(l.at, m.place)
-	for l.bytes += m.size(); l.bytes > backlogBytesMax; l.messages = l.messages[1:] {
-		l.bytes -= l.messages[0].size()
-		l.floor, l.messages[0] = later(l.floor, l.messages[0].place), published{}
+	for l.bytes += m.size(); l.bytes > backlogBytesMax; l.first++ {
+		oldest := &l.messages[l.first]
+		l.bytes -= oldest.size()
+		l.floor, *oldest = later(l.floor, oldest.place), published{}
+	}
+	if l.first > len(l.messages)/2 {
+		l.messages, l.first = slices.Delete(l.messages, 0, l.first), 0
 	}
 }
 
@@ -73,7 +78,8 @@ func (l *backlog) from(c cursor) ([]published, bool) {
 	if c.place.Before(l.floor) || c.place == l.floor && c.got != every || l.at.Before(c.place) {
 		return nil, false
 	}
-	return l.messages[sort.Search(len(l.messages), func(i int) bool { return !l.messages[i].place.Before(c.place) }):], true
+	kept := l.messages[l.first:]
+	return kept[sort.Search(len(kept), func(i int) bool { return !kept[i].place.Before(c.place) }):], true
 }
 
 // PublishEvent pushes the message of a Published event to its subscribers, and keeps it for those that resume. skipped is as for Advance.

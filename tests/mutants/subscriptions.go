@@ -13,6 +13,11 @@ var subscriptionMutants = []mutant{
 		pkg: "./tests/sim", run: "TestRelayRefusesToResume",
 	},
 	{
+		name: "message-is-dropped-with-a-reply", promise: "P6", file: "internal/proxy/reader.go",
+		find: "!r.l.resumes.Load()", replace: "true",
+		pkg: "./tests/sim", run: "TestProxyPassesMessagesWhileItQueuesAgain",
+	},
+	{
 		name: "uncounted-subscriber-resumes", promise: "P1", file: "server/pubsub/fence.go",
 		find: "if g.fence > index {", replace: "if g.fence < 0*index {",
 		pkg: "./tests/sim", run: "TestRelayCountsOrRefuses",
