@@ -54,6 +54,8 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 	router := s.p.router
 	router.addWaiting(1)
 	defer router.addWaiting(-1)
+	var failing *route // where the round has been failing since failedAt
+	var failedAt time.Time
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
 		to, err := s.awaitTurn(r)
 		if err != nil {
@@ -70,13 +72,14 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 		s.p.order.fail(r.turn)
 		s.disconnect()
 		router.suspect(to.route.node)
-		if r.failedAt.IsZero() || r.traits&waits != 0 && time.Since(began) >= failedAfter { // a wait may outlast any number of nodes
-			r.failedAt, pause = time.Now(), pauseMin
+		r.failed = true
+		if to.route != failing || r.traits&waits != 0 && time.Since(began) >= failedAfter { // a wait may outlast any number of links
+			failing, failedAt, pause = to.route, time.Now(), pauseMin
 		}
 		if errors.Is(err, errSilent) {
 			r.silences++
 		}
-		if !s.canResend(r) || time.Since(r.failedAt) >= giveUpAfter {
+		if !s.canResend(r) || to.route.ctx.Err() == nil && time.Since(failedAt) >= giveUpAfter {
 			return result{}, err
 		}
 		s.sleep(to.route.ctx, pause/2+rand.N(pause))
@@ -97,7 +100,7 @@ func (s *session) isCut(r *round) bool {
 
 // awaitTurn waits until a node can take an attempt of a round, and the earlier writes to its keys are on their way there.
 func (s *session) awaitTurn(r *round) (attempt, error) {
-	for delayed := !r.failedAt.IsZero(); ; delayed = true {
+	for delayed := r.failed; ; delayed = true {
 		if s.p.closed.Err() != nil || delayed && r.traits&waits != 0 && s.hasLeft() {
 			return attempt{}, errGone
 		}

@@ -38,7 +38,7 @@ const (
 	peakHalfLife = 5 * time.Second
 	// failedAfter is the grace for connections that can't follow a move, and for an earlier address at the start.
 	failedAfter = 300 * time.Millisecond
-	// giveUpAfter is how long a round is tried again.
+	// giveUpAfter is how long a round is tried again on one node, and how long the proxy may be without a node.
 	giveUpAfter = 8 * time.Second
 	// A preferred node must be ready for returnAfter before the proxy moves back. Each failure within returnAfterMax of such a move doubles
 	// that time, up to returnAfterMax.
@@ -53,8 +53,8 @@ const (
 // The links.
 const (
 	// dialsMax bounds the links that connect at once, so that the TLS handshakes of a move end within dialTimeout.
-	dialsMax    = 256
-	dialTimeout = 4 * time.Second
+	dialsMax    = 64
+	dialTimeout = giveUpAfter
 	// silenceMin is how long a link may be silent about a new round, and silenceMax how long after it has shown that it works. Each
 	// uploadPerSecond bytes of the round add a second.
 	silenceMin      = 3 * relay.BeatMin

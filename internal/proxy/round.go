@@ -17,9 +17,9 @@ type round struct {
 	// hold pass before the round is done.
 	answered int
 	cut      bool
-	failedAt time.Time // of the first failure; zero before
-	silences int       // attempts whose link was silent
-	turn     *turn     // its place among the writes; nil if it has none
+	failed   bool  // an attempt has failed
+	silences int   // attempts whose link was silent
+	turn     *turn // its place among the writes; nil if it has none
 }
 
 // nextRound returns the first round of requests. It is empty if the first one pins the connection.

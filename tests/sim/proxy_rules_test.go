@@ -201,3 +201,26 @@ func TestProxyShutsDownAtItsLimit(t *testing.T) {
 		s.admin.do("GET door", "me")
 	})
 }
+
+// TestManyLinksSurviveMoves: the nodes are too busy to accept all links within 8 s, and the second move comes before they have.
+func TestManyLinksSurviveMoves(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		var clients []*wire
+		for range 300 {
+			clients = append(clients, s.connect())
+			clients[len(clients)-1].do("CLIENT SETNAME c", "OK")
+		}
+		s.proxy.dialCost.Store(int64(50 * time.Millisecond))
+		s.first.crash()
+		for i, w := range clients {
+			w.send(fmt.Sprint("INCR n", i))
+		}
+		time.Sleep(9 * time.Second)
+		s.first.start()
+		s.until("it is ready", func() bool { return s.first.replica.Ready() == nil })
+		s.proxy.node().crash()
+		for _, w := range clients {
+			w.expect("1")
+		}
+	})
+}

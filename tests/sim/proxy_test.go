@@ -15,6 +15,7 @@ import (
 
 	"github.com/redfence/redfence/internal/proxy"
 	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/internal/testenv/simnet"
 	"github.com/redfence/redfence/tests/bubble"
@@ -26,6 +27,8 @@ type front struct {
 	c          *cluster
 	host, addr string
 	written    atomic.Int64 // writes to nodes
+	dialCost   atomic.Int64 // the time that each other dial in progress adds to one, as TLS handshakes do on a busy CPU
+	dials      atomic.Int64
 	losing     atomic.Pointer[string]
 	lastLink   atomic.Pointer[nodeConn] // the last that has sent a round
 }
@@ -85,6 +88,11 @@ func (c *cluster) startProxy(host string, given ...*node) *front {
 }
 
 func (f *front) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	others := f.dials.Add(1) - 1
+	defer f.dials.Add(-1)
+	if !sleep.For(time.Duration(others*f.dialCost.Load()), ctx.Done()) {
+		return nil, ctx.Err()
+	}
 	for {
 		conn, err := f.c.net.Dial(f.host, addr, 20*time.Millisecond)
 		switch timeout, _ := err.(net.Error); {
