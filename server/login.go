@@ -26,6 +26,9 @@ type login struct {
 // user, unless that is an operator.
 func (c *connection) logIn(name, password string) reply.Value {
 	cr := c.login.credential.WithPassword(name, password)
+	if c.relay.tag() != nil && c.server.auth.Identify(c.server.auth.KnownUsers(), cr) == nil { // the refusal waits for the latest users
+		c.yieldTurn()
+	}
 	u, provisional, refusal := c.server.auth.LogIn(cr, func() { c.auditRefusal(name, "auth", "AUTH") })
 	if u == nil {
 		return refusal

@@ -92,12 +92,12 @@ func (c *connection) endRound() {
 	r := &c.relay
 	c.flushBatch()
 	c.stopBeats()
+	c.yieldTurn()
 	r.inRound = false
 	r.resumed = r.resumed && r.round.Tag.Attempt == 0 // the round that resumes a connection has no attempt
 	if c.closing.Stopped() || c.closing.Dropped() {
 		return
 	}
-	c.server.passTurn(&r.round.Tag)
 	if state := c.carriedState(); state != r.told {
 		r.told = state
 		c.writeFrame(relay.State, state.encode())

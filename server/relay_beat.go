@@ -13,7 +13,7 @@ type beats struct {
 	mu     sync.Mutex
 	timer  *time.Timer
 	pause  time.Duration // until the next frame; 0 while the node isn't busy with a round
-	tag    fsm.Tag       // of the round
+	tag    fsm.Tag       // of the round, once it is its turn
 	placed bool          // commands of the round have been answered
 }
 
@@ -21,11 +21,19 @@ type beats struct {
 func (c *connection) beginRound() {
 	r := &c.relay
 	r.inRound, r.number = true, 0
-	r.beats.mu.Lock()
-	r.beats.tag, r.beats.placed = r.round.Tag, false
-	r.beats.mu.Unlock()
+	r.beats.reset(fsm.Tag{})
 	c.startBeats()
 	c.awaitTurn()
+	if !c.closing.Dropped() {
+		c.startBeats() // the next one passes the turn
+		r.beats.reset(r.round.Tag)
+	}
+}
+
+func (b *beats) reset(tag fsm.Tag) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.tag, b.placed = tag, false
 }
 
 // startBeats sends Beat frames until stopBeats, if the connection is in a round.
@@ -64,7 +72,7 @@ func (c *connection) notePlaced() {
 	}
 }
 
-// beat sends a frame. A round that lasts beyond its first commit, as a wait or a long pipeline does, holds up no other from then on.
+// beat sends a frame. A round that is still busy by then, such as a long pipeline, passes its turn.
 func (c *connection) beat() {
 	b := &c.relay.beats
 	b.mu.Lock()
@@ -75,8 +83,8 @@ func (c *connection) beat() {
 	payload := ""
 	if b.placed {
 		payload = relay.Placed
-		c.server.passTurn(&b.tag)
 	}
+	c.server.passTurn(&b.tag)
 	c.conn.StartPushes()
 	if c.conn.Push(relay.AppendFrame(nil, relay.Beat, payload)) {
 		b.pause = min(2*b.pause, relay.BeatMax)

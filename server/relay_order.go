@@ -13,6 +13,7 @@ import (
 
 // A proxy's writes to one key come over different connections, and must run in the order in which it has read them. So a round names the
 // attempts that it must follow, and waits until those are queued. It doesn't wait for their commit: the queue keeps the order.
+// A round that is refused, or slow by itself, holds up no other: see yieldTurn and beat.
 
 const (
 	// turnWaitMax is how long a round waits for an earlier one. Then the proxy sends it again, with what it knows by then.
@@ -101,6 +102,13 @@ func (c *connection) awaitTurn() {
 func (s *Server) passTurn(t *fsm.Tag) {
 	if t.Lane != 0 {
 		s.turns.pass(laneID{t.Stream, t.Lane}, t.Attempt)
+	}
+}
+
+// yieldTurn passes the turn of a round whose writes are queued, or will not be: its client is refused, or closed.
+func (c *connection) yieldTurn() {
+	if why := c.closing.Reason(); !c.closing.Dropped() && (why == nil || endsClient(why)) {
+		c.server.passTurn(&c.relay.round.Tag)
 	}
 }
 

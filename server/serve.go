@@ -134,6 +134,9 @@ func (c *connection) processRequests(reqs []resp.Request) {
 	}
 	c.flushBatch()
 	c.stopBeats()
+	if c.relay.inRound && c.closing.Stopped() {
+		c.yieldTurn()
+	}
 	c.flushReplies()
 	if c.cache.mode != nil {
 		c.server.notifier.Invalidations.Replied(&c.cache.client)

@@ -57,7 +57,7 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 	var failing *route // where the round has been failing since failedAt
 	var failedAt time.Time
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
-		to, err := s.awaitTurn(r)
+		to, err := s.awaitNode(r)
 		if err != nil {
 			return result{}, err
 		}
@@ -98,8 +98,8 @@ func (s *session) isCut(r *round) bool {
 	return r.cut || !whole
 }
 
-// awaitTurn waits until a node can take an attempt of a round, and the earlier writes to its keys are on their way there.
-func (s *session) awaitTurn(r *round) (attempt, error) {
+// awaitNode waits until a node can take an attempt of a round.
+func (s *session) awaitNode(r *round) (attempt, error) {
 	for delayed := r.failed; ; delayed = true {
 		if s.p.closed.Err() != nil || delayed && r.traits&waits != 0 && s.hasLeft() {
 			return attempt{}, errGone
@@ -109,13 +109,6 @@ func (s *session) awaitTurn(r *round) (attempt, error) {
 			stay = l.route
 		}
 		to, changed, err := s.p.router.next(stay)
-		switch {
-		case changed != nil || err != nil || r.turn == nil:
-		case to.level == 0: // the node ignores the order, and never says that a wait has its place
-			s.p.order.leave(r.turn)
-		default:
-			r.header.After, changed = s.p.order.begin(r.turn, r.header.Tag.Lane, &to)
-		}
 		if changed == nil {
 			return to, err
 		}
@@ -166,6 +159,9 @@ func (s *session) send(r *round, to *attempt) (result, error) {
 	}
 	if res, err := s.connect(to, false); err != nil || res.kind == relay.End {
 		return res, err
+	}
+	if err := s.awaitTurn(r, to); err != nil {
+		return result{}, err
 	}
 	h, l := &r.header, s.link
 	h.Tag.Resent = !r.sentAt.IsZero()

@@ -114,6 +114,7 @@ func (l *link) tie(ctx context.Context) {
 
 // Read reads from the node.
 func (l *link) Read(b []byte) (int, error) {
+	l.silence.listen()
 	n, err := l.conn.Read(b)
 	l.silence.hear()
 	return n, err

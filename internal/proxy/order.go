@@ -126,3 +126,29 @@ func (t *turn) wake() {
 		t.changed = nil
 	}
 }
+
+// awaitTurn waits until the earlier writes to the keys of a round are on their way to the node of its link.
+func (s *session) awaitTurn(r *round, to *attempt) error {
+	if r.turn == nil || to.level == 0 { // such a node ignores the order, and never says that a wait has its place
+		s.p.order.leave(r.turn)
+		return nil
+	}
+	for {
+		after, changed := s.p.order.begin(r.turn, r.header.Tag.Lane, to)
+		if changed == nil {
+			r.header.After = after
+			return nil
+		}
+		either, cancel := context.WithCancel(s.link.ctx)
+		stop := context.AfterFunc(changed, cancel)
+		s.sleep(either, refreshInterval)
+		stop()
+		cancel()
+		if r.traits&waits != 0 && s.hasLeft() {
+			return errGone
+		}
+		if s.link.ctx.Err() != nil {
+			return context.Cause(s.link.ctx)
+		}
+	}
+}

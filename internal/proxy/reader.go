@@ -61,9 +61,7 @@ func (p pusher) Write(b []byte) (int, error) {
 		if err := p.awaitClient(); err != nil {
 			return 0, err
 		}
-		if !p.s.client.Push(piece) {
-			return 0, errGone
-		}
+		p.s.client.Push(piece) // if the client is gone, the session still needs the link to say so
 	}
 	return len(b), nil
 }

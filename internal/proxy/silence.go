@@ -19,6 +19,7 @@ type silence struct {
 	since time.Time     // when the link last showed that it works; zero while nothing is expected
 	limit time.Duration // 0 if the node sends no Beat frames
 	asked bool          // the router knows that the answer is late
+	busy  bool          // the reader is not waiting for the node
 	slack time.Duration // the part of limit for the way to the node
 }
 
@@ -48,12 +49,23 @@ func (s *silence) relax() {
 	s.timer.Stop()
 }
 
+// listen records that the reader waits for the node. At other times it waits for its client, and that is no silence.
+func (s *silence) listen() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.busy = false
+	if !s.since.IsZero() {
+		s.since = time.Now()
+	}
+}
+
 // hear records that bytes have arrived.
 func (s *silence) hear() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.since.IsZero() && s.limit > 0 {
-		s.since, s.limit = time.Now(), max(s.limit, silenceMax+s.slack)
+	s.busy = true
+	if s.limit > 0 {
+		s.limit = max(s.limit, silenceMax+s.slack)
 	}
 }
 
@@ -65,7 +77,7 @@ func (s *silence) check() {
 		return
 	}
 	due := s.since.Add(s.limit)
-	overdue := s.limit > 0 && time.Until(due) <= 0
+	overdue := s.limit > 0 && !s.busy && time.Until(due) <= 0
 	if !s.asked || overdue {
 		s.asked = true
 		s.router.suspect(s.link.route.node)

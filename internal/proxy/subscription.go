@@ -123,9 +123,7 @@ func (r *reader) push(b []byte, cursor *string, cut bool) error {
 		return context.Cause(r.l.ctx)
 	}
 	s.client.StartPushes()
-	if !s.client.Push(b) {
-		return errGone
-	}
+	s.client.Push(b) // as in pusher
 	s.cut = cut
 	if cursor != nil {
 		s.cursor = *cursor

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -224,3 +226,82 @@ func TestManyLinksSurviveMoves(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusedContendersHoldUpNobody(t *testing.T) {
+	cases := map[string]func(s *scene, w *wire){}
+	for _, before := range []string{"QUIT", "AUTH nobody wrong", "full", "PUBSUB NUMSUB a"} {
+		cases[before] = func(s *scene, w *wire) {
+			w.do("SET door holder", "OK")
+			pipeline, limit := before+"; SET door rival NX", 50*time.Millisecond
+			switch before {
+			case "full":
+				w.do("CONFIG SET maxclients 1", "OK")
+				pipeline = "SET door rival NX"
+			case "PUBSUB NUMSUB a": // it waits for that node
+				s.net.Cut(s.second.host, s.leader().host)
+				limit = 300 * time.Millisecond
+			}
+			for range 3 {
+				s.connect().send(pipeline)
+				time.Sleep(time.Microsecond)
+				s.within(limit, func() { w.do("PEXPIRE door 10000", "1") })
+			}
+		}
+	}
+	staysThrough(t, cases)
+}
+
+// TestSlowClientIsNoSilentLink: a subscriber sends a command, and reads nothing for a while.
+func TestSlowClientIsNoSilentLink(t *testing.T) {
+	withSubscriptions(t, func(s *scene) {
+		near, far := net.Pipe()
+		defer near.Close()
+		go s.proxy.Serve(listenerOf(far), 0, nil)
+		w := &wire{near, s.t, bufio.NewReader(near)}
+		w.do("SUBSCRIBE news", "[subscribe")
+		for range 5 {
+			s.admin.do("PUBLISH news "+strings.Repeat("x", 100_000), "")
+		}
+		time.Sleep(time.Second)
+		w.send("PING")
+		time.Sleep(7 * time.Second)
+		w.expect(strings.Repeat("[message; ", 5) + "[pong")
+	})
+}
+
+// TestEphemeralLockEndsWithUnreadReplies: its client leaves while the proxy still writes to it.
+func TestEphemeralLockEndsWithUnreadReplies(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		near, far := net.Pipe()
+		go s.proxy.Serve(listenerOf(far), 0, nil)
+		w := &wire{near, s.t, bufio.NewReader(near)}
+		w.do("SETRANGE big 1000000 x; LOCK.ACQUIRE door me 600000 EPHEMERAL", "; [")
+		w.send("GET big")
+		time.Sleep(time.Second)
+		near.Close()
+		time.Sleep(time.Second)
+		s.admin.do("GET door", "nil")
+	})
+}
+
+// oneConn is a listener with one connection. The ends of a net.Pipe have no buffer.
+type oneConn struct {
+	net.Listener
+	conns chan net.Conn
+}
+
+func listenerOf(conn net.Conn) net.Listener {
+	l := oneConn{conns: make(chan net.Conn, 1)}
+	l.conns <- conn
+	close(l.conns)
+	return l
+}
+
+func (l oneConn) Accept() (net.Conn, error) {
+	if conn, ok := <-l.conns; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (oneConn) Close() error { return nil }
