@@ -120,15 +120,18 @@ func testStrangerLearnsNoDiskID(t *testing.T) {
 	}
 	for _, purpose := range []byte{wire.ForRaft, wire.ForCommands, wire.ForControl, 9} {
 		for _, cluster := range []string{"", n.self.Get().Cluster} {
-			if verdict, _ := exchange(wire.Handshake{Code: purpose, Cluster: cluster}, "state"); verdict == wire.Accepted {
-				t.Errorf("purpose %d, cluster %q: accepted", purpose, cluster)
+			verdict, _ := exchange(wire.Handshake{Code: purpose, Cluster: cluster}, "state")
+			if (verdict == wire.Accepted) != (purpose == wire.ForControl && cluster != "") {
+				t.Errorf("purpose %d, cluster %q: verdict %d", purpose, cluster, verdict)
 			}
 		}
 	}
 	for _, op := range strings.Fields("state reached prepare go join remove transfer beside reach hash") {
-		verdict, refusal := exchange(wire.Handshake{Code: wire.ForControl, Cluster: "another"}, op)
-		if answered := op == "state" || op == "reached" || op == "beside"; verdict != wire.Accepted || answered != (refusal == "") {
-			t.Errorf("%s from another cluster: verdict %d, error %q", op, verdict, refusal)
+		for _, cluster := range []string{"another", n.self.Get().Cluster} {
+			verdict, refusal := exchange(wire.Handshake{Code: wire.ForControl, Cluster: cluster}, op)
+			if answered := op == "state" || op == "reached" || op == "beside"; verdict != wire.Accepted || answered != (refusal == "") {
+				t.Errorf("%s from cluster %s: verdict %d, error %q", op, cluster, verdict, refusal)
+			}
 		}
 	}
 	if len(n.peers.All()) != 3 || c.nodes[c.leader()] != n {
@@ -167,6 +170,108 @@ func testWipedMemberWithLogins(t *testing.T) {
 		c.stop(0)
 	}
 	wantReply(t, do(t, c.nodes[2], "get", "lock"), reply.String("alice"))
+}
+
+// addLogins restarts each node with logins, as after a cluster has grown without a secret.
+func (c *cluster) addLogins() {
+	for i := range c.nodes {
+		c.stop(i)
+		withLogins(&c.cfgs[i])
+		ready(c.t, c.start(i))
+	}
+}
+
+// TestOldDiskWithLogins checks that members halt the first node if its disk is from before they joined (promise 1).
+func TestOldDiskWithLogins(t *testing.T) {
+	for name, joinedBefore := range map[string]int{"alone": 0, "with a member that is down": 1} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := newGrowingCluster(t)
+			var images []string
+			for _, node := range []string{"n2", "n3"} {
+				images = append(images, c.copyData(0))
+				c.join(node)
+			}
+			c.addLogins()
+			c.stop(0)
+			if joinedBefore > 0 {
+				c.stop(1)
+			}
+			c.cfgs[0].Dir = images[joinedBefore]
+			wantHalted(t, c.start(0), "is an old copy")
+		})
+	}
+}
+
+// TestOldDiskThatHasServedWithLogins checks a node whose log has outgrown that of the members out of their reach. Only its starts show
+// that it is an old copy, and a stranger is not told those.
+func TestOldDiskThatHasServedWithLogins(t *testing.T) {
+	inVirtualTime(t, testOldDiskThatHasServedWithLogins)
+}
+
+func testOldDiskThatHasServedWithLogins(t *testing.T) {
+	c := newGrowingCluster(t)
+	old := c.copyData(0)
+	c.join("n2")
+	c.join("n3")
+	for range 3 { // more starts than the copy will have
+		c.addLogins()
+	}
+	last := c.nodes[0].raft.LastIndex()
+	c.stop(0)
+	c.cfgs[0].Dir = old
+	elsewhere := c.cfgs[0]
+	elsewhere.RaftListen = testConfig(t, "n1", "").RaftListen
+	n := start(t, elsewhere)
+	ready(t, n)
+	for n.raft.LastIndex() < 2*last {
+		do(t, n, "incr", "c")
+	}
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+	wantHalted(t, c.start(0), "is an old copy")
+	c.stop(0)
+	startHalted(t, c.cfgs[0], "detected before the node last stopped")
+}
+
+// TestFormerDiskWithLogins checks that a node halts with a disk that the members no longer know (promise 1).
+func TestFormerDiskWithLogins(t *testing.T) {
+	for name, image := range map[string]int{"alone": 0, "with members": 1} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := newGrowingCluster(t)
+			images := []string{c.copyData(0), c.cfgs[0].Dir}
+			c.join("n2")
+			c.join("n3")
+			c.stop(0)
+			c.cfgs[0].Dir, c.cfgs[0].Join = t.TempDir(), c.cfgs[1].RaftListen
+			ready(t, c.start(0))
+			c.addLogins()
+			c.stop(0)
+			c.cfgs[0].Dir, c.cfgs[0].Join = images[image], ""
+			wantHalted(t, c.start(0), "is a former disk")
+		})
+	}
+}
+
+// TestRemovedNodeWithLogins checks that a node which was removed while it was down learns that, although it is a stranger now.
+func TestRemovedNodeWithLogins(t *testing.T) { inVirtualTime(t, testRemovedNodeWithLogins) }
+
+func testRemovedNodeWithLogins(t *testing.T) {
+	c := newCluster(t, 3, withLogins)
+	leader := c.nodes[c.leader()]
+	i := c.another(c.leader())
+	c.stop(i)
+	if err := leader.Remove(t.Context(), c.cfgs[i].NodeID); err != nil {
+		t.Fatal(err)
+	}
+	n := c.start(i)
+	eventually(t, 10*time.Second, "the node knows that it was removed", func() bool {
+		err := n.Ready()
+		return err != nil && strings.Contains(err.Error(), "it was removed")
+	})
+	if err := leader.Ready(); err != nil || len(leader.peers.All()) != 2 {
+		t.Errorf("Ready returned %v, and the members are %v", err, leader.peers.All())
+	}
 }
 
 // protester is a stranger that makes a node ask back, and gives the same answer to each request.
@@ -213,7 +318,7 @@ func (p *protester) protest(n *Node) {
 	mine := wire.Handshake{Version: wire.Latest, Code: wire.ForControl, Arch: runtime.GOARCH, Cluster: "another", Node: "n4"}
 	_, writeErr := conn.Write(mine.Append(nil))
 	_, err = wire.ReadHandshake(conn)
-	r := map[string]any{"Op": "beside", "Member": map[string]string{"Node": "n4", "Raft": p.addr}}
+	r := map[string]any{"Op": "beside", "YourDisk": "a guess", "Member": map[string]string{"Node": "n4", "Raft": p.addr}}
 	if err := errors.Join(writeErr, err, wire.WriteRequest(conn, r), wire.ReadControl(conn, new(map[string]any))); err != nil {
 		p.t.Fatal(err)
 	}
@@ -281,5 +386,22 @@ func testProtesterChangesNoCluster(t *testing.T) {
 		if err := n.Ready(); err != nil || len(n.peers.All()) != 3 {
 			t.Errorf("%+v: Ready returned %v, and the members are %v", claim, err, n.peers.All())
 		}
+	}
+}
+
+// TestProtesterJoinsNoLoneNode checks that a node which is alone learns no members from a stranger that claims its cluster.
+func TestProtesterJoinsNoLoneNode(t *testing.T) { inVirtualTime(t, testProtesterJoinsNoLoneNode) }
+
+func testProtesterJoinsNoLoneNode(t *testing.T) {
+	n := newGrowingCluster(t, withLogins).nodes[0]
+	p := newProtester(t, func(addr string) map[string]any {
+		members := map[string]peers.Record{"n4": {Raft: addr, Disk: "d", Index: 1000}}
+		return map[string]any{"Node": "n4", "Disk": "d", "Cluster": n.self.Get().Cluster, "Phase": peers.PhaseJoined, "Members": members}
+	})
+	p.protest(n)
+	p.wantRequests(n, "state")
+	<-time.After(time.Second) // virtual: the node has finished with the answer
+	if err := n.Ready(); err != nil || len(n.peers.All()) != 1 {
+		t.Errorf("Ready returned %v, and the members are %v", err, n.peers.All())
 	}
 }

@@ -69,7 +69,7 @@ type Hooks struct {
 	// Counts returns false while raft must not call a node that has a disk, or get its answers. It may be nil.
 	Counts func(node, disk string) bool
 	// MembersOnly returns true while a member's disk id stands in for the cluster secret. An end without one is a stranger: it is told no
-	// disk id, and is refused unless it comes from another cluster with a control request. It may be nil.
+	// disk id, and is refused unless it has a cluster and comes with a control request. It may be nil.
 	MembersOnly func() bool
 	// IsStrangerAt returns true if a control request to an address must not tell this node's disk id. It may be nil.
 	IsStrangerAt func(addr string) bool
@@ -153,7 +153,7 @@ func (p *Port) accept(conn net.Conn, guest *lobby.Guest) {
 		verdict = p.verify(&theirs)
 	}
 	stranger := p.MembersOnly != nil && p.MembersOnly() && p.Peers.Match(theirs.Node, theirs.Disk) != peers.SameDisk
-	if stranger && verdict == wire.Accepted && (theirs.Code != wire.ForControl || !p.isOtherCluster(theirs.Cluster)) {
+	if stranger && verdict == wire.Accepted && (theirs.Code != wire.ForControl || theirs.Cluster == "") {
 		verdict = wire.Unproven
 	}
 	mine := p.handshake(codeFor(verdict), "")

@@ -55,6 +55,7 @@ type request struct {
 	Hash           hashcheck.Request       `json:",omitzero"`
 	Searches       bool                    `json:",omitempty"` // the node that asks runs raft and has no leader
 	Invites        bool                    `json:",omitempty"` // the node that asks was recovered: see invite.go; false up to 0.6.0
+	YourDisk       string                  `json:",omitempty"` // of the node that gets a protest: see strangers.go; "" up to 0.7.0
 	Padding        string                  `json:",omitempty"` // the answer repeats it
 
 	foreign bool // it comes from a node of another cluster
@@ -127,7 +128,7 @@ func (m *Manager) askUntil(ctx context.Context, limit time.Duration, node, addr 
 	stranger := m.IsStrangerAt(addr)
 	r.Version = m.Version
 	if stranger {
-		r.Member.Disk = ""
+		r.Member.Disk, r.YourDisk = "", ""
 	}
 	if err := wire.WriteRequest(conn, r); err != nil {
 		return nil, err
@@ -136,7 +137,10 @@ func (m *Manager) askUntil(ctx context.Context, limit time.Duration, node, addr 
 	if err := wire.ReadControl(conn, a); err != nil {
 		return nil, &unansweredError{err}
 	}
-	if stranger && a.Cluster == m.Self.Get().Cluster {
+	if stranger {
+		a.Disk = ""
+	}
+	if stranger && a.Cluster == m.Self.Get().Cluster && len(m.Peers.All()) > 1 {
 		return nil, fmt.Errorf("%s has not proved that it is a member", connect.NodeAt(node, addr))
 	}
 	if a.Error != "" {
@@ -220,14 +224,13 @@ func (m *Manager) ServeControl(conn net.Conn) {
 		return
 	}
 	err := m.execute(r)
-	a := m.describe()
-	a.You, a.Padding = m.knows(&r.Member), r.Padding
+	a := m.describeTo(&r.Member)
+	a.Padding = r.Padding
 	if r.Searches && m.Peers.Match(r.Member.Node, r.Member.Disk) == peers.SameDisk {
 		m.Leader.NoteSearch(r.Member.Node)
 	} else if r.Searches && m.Raft.Leader() == "" {
-		m.askBack(&r.Member) // it may not know yet that it has a vote, and then makes no call that this node would refuse
+		m.askBack(r) // it may not know yet that it has a vote, and then makes no call that this node would refuse
 	}
-	a.Removed = r.Member.Node != "" && m.Leader.Term() != nil && !m.isMember(r.Member.Node)
 	if r.Op == opHash && r.Cluster == a.Cluster && m.AnswerHash != nil {
 		a.Hash = m.AnswerHash(r.Hash)
 	}
@@ -260,7 +263,7 @@ func (m *Manager) execute(r *request) error {
 	case opReach:
 		return m.reach(r.Nodes)
 	case opRefused:
-		m.askBack(&r.Member)
+		m.askBack(r)
 		return nil
 	case opReached:
 		if r.foreign && m.ConfirmLeader != nil { // it has no use for an index of this log: see isServing
@@ -301,6 +304,14 @@ func (m *Manager) describe() *answer {
 	if leader := m.Raft.Leader(); leader != "" && (m.IsHung == nil || !m.IsHung()) {
 		a.Leader, a.LeaderAddrs = leader, m.Peers.Addresses(leader)
 	}
+	return a
+}
+
+// describeTo is describe with what this node knows of the one that asks.
+func (m *Manager) describeTo(r *fsm.Member) *answer {
+	a := m.describe()
+	a.You = m.knows(r)
+	a.Removed = r.Node != "" && m.Leader.Term() != nil && !m.isMember(r.Node)
 	return a
 }
 

@@ -6,18 +6,25 @@ import (
 	"github.com/redfence/redfence/server/replica/peers"
 )
 
-// answerStranger answers a node of another cluster that has proved nothing: see connect.Hooks.MembersOnly. It gets what it needs to detect
-// a split brain, without the disk ids. It changes nothing here, but its protest makes this node check whether it may serve.
+// Where disk ids stand in for the cluster secret (connect.Hooks.MembersOnly), an outdated disk makes strangers of the nodes of one cluster:
+// an old copy doesn't know the later members, and the members don't know a former disk. The checks of duplicate.go must work between them.
+//
+// A protest that has this node's disk id comes from a member, which is asked back as one. Any other stranger's answer counts as that of
+// another cluster. It counts as that of this cluster only for a node that is alone, which the claim of another cluster would halt, too. No
+// members are learned from a stranger.
+
+// answerStranger answers a node that has proved nothing. It gets what it needs to detect a split brain or its own outdated disk, without
+// the disk ids. It changes nothing here, but its protest makes this node check whether it may serve.
 func (m *Manager) answerStranger(r *request) *answer {
-	a := m.describe()
-	a.Disk, a.You = "", m.knows(&r.Member)
+	a := m.describeTo(&r.Member)
+	a.Disk = ""
 	for node, record := range a.Members {
-		a.Members[node] = peers.Record{Raft: record.Raft}
+		a.Members[node] = peers.Record{Raft: record.Raft, Index: record.Index}
 	}
 	if r.Op == opState {
 		return a
 	}
-	err := errors.New("it refuses the request from a node of another cluster")
+	err := errors.New("it refuses the request from a node that is no member")
 	if r.Op == opReached || r.Op == opRefused {
 		err = m.execute(r)
 	}
@@ -28,7 +35,12 @@ func (m *Manager) answerStranger(r *request) *answer {
 }
 
 // IsStrangerAt returns true if disk ids stand in for the cluster secret, and neither the settings nor the members have given an address. A
-// stranger may have chosen it. So a request to it has no disk id, and the answer counts only as that of another cluster.
+// stranger may have chosen it. So a request to it has no disk id.
 func (m *Manager) IsStrangerAt(addr string) bool {
-	return m.Self.Get().Phase.HasCluster() && m.Port.MembersOnly() && !m.knownAddresses()[addr]
+	proven := m.proven.Load()
+	isProven := proven != nil && *proven == addr
+	return m.Self.Get().Phase.HasCluster() && m.Port.MembersOnly() && !m.knownAddresses()[addr] && !isProven
 }
+
+// isUnproven returns true if one of the two nodes is a stranger to the other.
+func (a *answer) isUnproven() bool { return a.Disk == "" }
