@@ -42,6 +42,15 @@ func (c *connection) readRequests(reqs []resp.Request) ([]resp.Request, error) {
 	return reqs, err
 }
 
+// endSubscriptions ends those of a closed connection.
+func (c *connection) endSubscriptions() {
+	if c.link.clientLeft {
+		c.subs.Leave()
+	}
+	why := c.closing.Reason()
+	c.subs.Detach(why == closing.Client || !endsClient(why))
+}
+
 // hasLostProxy reports whether a link has closed while its client may live on, as when the proxy restarts. It discards the requests that
 // a wait has left unread, since RELAY BYE is behind them.
 func (c *connection) hasLostProxy() bool {

@@ -176,7 +176,7 @@ func (c *connection) release() {
 	s.log.Debug("closed client connection", "client", c.addr, "user", c.user, "reason", c.closing.Reason().Label)
 	c.waits.Clear()
 	c.endEphemeral()
-	c.subs.Detach()
+	c.endSubscriptions()
 	c.stopTracking()
 	c.unreserve(c.reserved)
 	c.conn.Release()

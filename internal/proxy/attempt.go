@@ -26,6 +26,9 @@ const (
 
 // run answers each command of a round.
 func (s *session) run(r *round) sequel {
+	if r.traits&counts != 0 {
+		s.p.hasCounted.Store(true)
+	}
 	if r.header.Tagged > 0 {
 		lane := s.p.borrowLane()
 		defer s.p.returnLane(lane)

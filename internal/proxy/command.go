@@ -11,7 +11,7 @@ import (
 )
 
 // traits are what the proxy must know of a command, or of any command of a round. They come from the command table.
-type traits uint8
+type traits uint16
 
 const (
 	writes     traits = 1 << iota // it must not run twice
@@ -19,6 +19,7 @@ const (
 	opaque                        // it has no tag, yet may have an effect
 	sets                          // it may change the state of the connection
 	subscribes                    // it changes subscriptions; such commands are a round of their own
+	counts                        // it counts subscribers, as the users of a lock that is a subscription do
 	pins                          // from here on the connection stays with its node
 	binding                       // it takes a lock or opens a session that ends with the connection
 	redirected                    // it subscribes to the invalidations of other connections, which must be on its node
@@ -45,6 +46,8 @@ func classify(req *resp.Request) traits {
 		return subscribes | sets
 	case spec.Has(fsm.Pins) && !(spec.Name == "client|tracking" && tracksNothingYet(req.Args[2:])):
 		return pins
+	case spec.Name == "pubsub|numsub" || spec.Name == "pubsub|shardnumsub":
+		return counts | sets
 	case spec.Name == "exec":
 		return writes | sets
 	case spec.Name == "wait" || spec.Name == "waitaof":

@@ -85,11 +85,12 @@ func (o *order) leave(t *turn) {
 	t.wake()
 }
 
-// begin records an attempt of a round, and returns the attempts that it must follow. If an earlier round has none that can run on the same
+// begin numbers and records an attempt of a round, and returns the attempts that it must follow. If an earlier round has none that can run on the same
 // node, it records nothing, and returns a context to wait for.
-func (o *order) begin(t *turn, lane uint64, to *attempt) (after []relay.Attempt, changed context.Context) {
+func (o *order) begin(t *turn, lane uint64, to *attempt, r *router) (after []relay.Attempt, changed context.Context) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	r.number(to) // under the lock, so that it has the fence of each round that was given up and has left
 	for _, place := range t.places {
 		if place.Prev() == nil {
 			continue
@@ -127,14 +128,16 @@ func (t *turn) wake() {
 	}
 }
 
-// awaitTurn waits until the earlier writes to the keys of a round are on their way to the node of its link.
+// awaitTurn waits until the earlier writes to the keys of a round are on their way to the node of its link, and numbers the
+// attempt.
 func (s *session) awaitTurn(r *round, to *attempt) error {
 	if r.turn == nil || to.level == 0 { // such a node ignores the order, and never says that a wait has its place
 		s.p.order.leave(r.turn)
+		s.p.router.number(to)
 		return nil
 	}
 	for {
-		after, changed := s.p.order.begin(r.turn, r.header.Tag.Lane, to)
+		after, changed := s.p.order.begin(r.turn, r.header.Tag.Lane, to, s.p.router)
 		if changed == nil {
 			r.header.After = after
 			return nil

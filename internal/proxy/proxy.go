@@ -49,6 +49,8 @@ type Proxy struct {
 	counters counters
 	log      ratelog.Logger
 
+	hasCounted atomic.Bool // a client has counted subscribers, so subscriptions may be locks
+
 	draining atomic.Bool     // Shutdown has begun
 	closing  context.Context // ends when Shutdown stops waiting for clients
 	shutdown context.CancelFunc

@@ -112,14 +112,21 @@ func (r *router) next(stay *route) (to attempt, changed context.Context, outage 
 		r.notify()
 		return to, r.changed, nil
 	}
-	r.attempts++
-	to = attempt{route: r.route, number: r.attempts, fence: r.fence, since: r.since, discover: r.wantsMembers(now)}
+	to = attempt{route: r.route, since: r.since, discover: r.wantsMembers(now)}
 	if stay != nil {
 		to.route = stay
 	}
 	n := to.route.node
 	to.level, to.lateAfter, to.grace = n.report.Level, n.lateAfter(), n.grace()
 	return to, nil, nil
+}
+
+// number gives an attempt its number and its fence.
+func (r *router) number(to *attempt) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.attempts++
+	to.number, to.fence = r.attempts, r.fence
 }
 
 // ready returns nil if the proxy can serve all its ports. It waits for the first probes.

@@ -134,8 +134,7 @@ func (s *session) hasLeft() bool { return s.gone || s.p.closing.Err() != nil }
 // disconnect ends the link. That of a subscriber stays open until it has the next, so that the nodes keep counting it.
 func (s *session) disconnect() {
 	if s.link != nil && s.subscribed && s.former == nil {
-		s.former = s.link
-		s.former.end()
+		s.beginMove()
 	} else {
 		s.link.close()
 	}

@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/redfence/redfence/internal/relay"
 )
@@ -11,7 +12,8 @@ import (
 // which messages the client has got. The next node replays the rest, or ends the connection.
 type subscription struct {
 	subscribed bool
-	former     *link // has ended, but stays open until the next one has subscribed
+	former     *link       // has ended, but stays open until the next one has subscribed
+	limit      *time.Timer // if not nil, it closes the client unless that happens soon
 
 	// mu makes a push and its cursor one step. A link that has ended changes neither.
 	mu     sync.Mutex
@@ -60,7 +62,20 @@ func (s *session) sayBye() {
 	}
 }
 
+// beginMove ends the link of a subscriber, and keeps it open until closeFormer.
+func (s *session) beginMove() {
+	s.former = s.link
+	s.former.end()
+	if s.p.hasCounted.Load() {
+		s.limit = time.AfterFunc(countedResumeMax, s.client.Close)
+	}
+}
+
 func (s *subscription) closeFormer() {
+	if s.limit != nil {
+		s.limit.Stop()
+		s.limit = nil
+	}
 	s.former.close()
 	s.former = nil
 }

@@ -85,6 +85,9 @@ const (
 	Placed  = "placed"
 )
 
+// ResumeTime is how long a count of subscribers waits for one whose link has closed.
+const ResumeTime = time.Second
+
 // AppendFrame appends a frame to b.
 func AppendFrame(b []byte, kind byte, payload string) []byte {
 	b = strconv.AppendInt(append(b, Mark, kind), int64(len(payload)), 10)

@@ -282,12 +282,13 @@ func (s *Subscriber) messagesFor(m *published) (found [][]string, steps int) {
 	return found, steps
 }
 
-// Detach is Leave for a connection that has ended. Its proxy may resume it on another node.
-func (s *Subscriber) Detach() {
+// Detach is Leave for a connection that has ended. Its proxy may resume it on another node, but is only expected to if it
+// was not told to close its client.
+func (s *Subscriber) Detach(expected bool) {
 	if s.Active() {
 		s.broker.mu.Lock()
 		defer s.broker.mu.Unlock()
-		s.noteDeparture()
+		s.noteDeparture(expected)
 		s.removeAll()
 	}
 }

@@ -57,7 +57,7 @@ func (g *Groups) overlaps(other *Groups) bool {
 type group struct {
 	fence  uint64    // no subscriber resumes from a cursor with a lower index
 	left   uint64    // no subscriber that has left this node, and may resume, has a cursor with a higher index
-	leftAt time.Time // when the last one left
+	leftAt time.Time // when the last one left that is expected on another node
 }
 
 // each returns the state of some groups. The lock is held.
@@ -71,8 +71,9 @@ func (b *Broker) each(groups Groups) iter.Seq[*group] {
 	}
 }
 
-// noteDeparture is called when a subscriber stops being counted without its client's consent. The lock is held.
-func (s *Subscriber) noteDeparture() {
+// noteDeparture is called when a subscriber stops being counted without its client's consent. Counts wait for one that is expected
+// on another node. The lock is held.
+func (s *Subscriber) noteDeparture(expected bool) {
 	if !s.framed || s.resuming {
 		return
 	}
@@ -84,7 +85,10 @@ func (s *Subscriber) noteDeparture() {
 	}
 	now := time.Now()
 	for g := range s.broker.each(groups) {
-		g.left, g.leftAt = max(g.left, s.sent.place.Index), now
+		g.left = max(g.left, s.sent.place.Index)
+		if expected {
+			g.leftAt = now
+		}
 	}
 }
 

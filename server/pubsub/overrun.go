@@ -141,7 +141,7 @@ func costliest[K comparable](costs map[K]int) []K {
 func (b *Broker) cutOff(s *Subscriber) {
 	b.budget.overrun = true
 	s.cut.Store(true)
-	s.noteDeparture()
+	s.noteDeparture(true)
 	for kind, names := range s.names {
 		for name := range names {
 			b.remove(Kind(kind), name, s)

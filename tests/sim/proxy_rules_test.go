@@ -305,3 +305,35 @@ func (l oneConn) Accept() (net.Conn, error) {
 }
 
 func (oneConn) Close() error { return nil }
+
+// TestHolderOfASubscriptionLearnsFirst: its proxy loses all nodes, and a rival counts.
+func TestHolderOfASubscriptionLearnsFirst(t *testing.T) {
+	withSubscriptions(t, func(s *scene) {
+		holder := s.connect()
+		holder.do("PUBSUB NUMSUB door; SUBSCRIBE door", "[door 0]; [subscribe")
+		for _, n := range s.nodes {
+			s.net.Reset(s.proxy.host, n.host)
+			s.net.Cut(s.proxy.host, n.host)
+		}
+		time.Sleep(10 * time.Millisecond)
+		s.admin.do("PUBSUB NUMSUB door", "[door 0]")
+		s.within(0, func() { holder.expect("closed") })
+	})
+}
+
+func TestClosedSubscriberDelaysNoCount(t *testing.T) {
+	withSubscriptions(t, func(s *scene) {
+		s.admin.do("PUBSUB NUMSUB door", "[door 0]")
+		for _, end := range []func(w *wire){
+			func(w *wire) { w.Close() },
+			func(w *wire) { w.do("QUIT", "OK; closed") },
+			func(*wire) { s.connect().do("CLIENT KILL TYPE pubsub", "1") },
+		} {
+			w := s.connect()
+			w.do("SUBSCRIBE door", "[subscribe")
+			end(w)
+			time.Sleep(10 * time.Millisecond)
+			s.within(100*time.Millisecond, func() { s.admin.do("PUBSUB NUMSUB door", "[door 0]") })
+		}
+	})
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/pubsub"
@@ -33,7 +34,7 @@ import (
 
 const (
 	// resumeTime is how long a count waits for subscribers that have just left a node.
-	resumeTime = time.Second
+	resumeTime = relay.ResumeTime
 	// patienceMax bounds all such waits of one count, and fencesMax its fences.
 	patienceMax = 4 * time.Second
 	fencesMax   = 8
