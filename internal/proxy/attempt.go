@@ -178,6 +178,9 @@ func (s *session) send(r *round, to *attempt) (result, error) {
 	l.begin(to, r.size(), r.silences)
 	l.confirms.Store(r.traits&subscribes != 0)
 	l.turn.Store(r.turn)
+	if r.traits&(opaque|waits) == opaque { // another node could not say whether it has run
+		s.setStay(true)
+	}
 	l.add(relay.Name, relay.Begin, h.Encode())
 	for i := range r.reqs {
 		l.add(r.reqs[i].Args...)
@@ -208,6 +211,7 @@ func (s *session) exchange(waits bool, pass func(*result)) (result, error) {
 		if res.kind == failed {
 			return res, context.Cause(l.ctx)
 		}
+		s.setStay(res.stay || res.kind == part) // another node may be unable to continue the replies
 		pass(&res)
 		s.advance(&res)
 		l.release()
@@ -215,7 +219,6 @@ func (s *session) exchange(waits bool, pass func(*result)) (result, error) {
 			s.state = res.state
 		}
 		if res.kind != part {
-			s.setStay(res.stay)
 			return res, nil
 		}
 	}

@@ -76,6 +76,10 @@ func (s *session) pipe(reqs []resp.Request, level int) {
 		}
 		l.flush()
 	}
+	if s.p.closing.Err() != nil { // at the end of its input the node would answer a wait with an error
+		sleep.For(finishTime/2, l.ctx.Done())
+		return
+	}
 	if bound && level > 0 && !s.isOver() {
 		l.add(relay.Name, relay.Bye)
 		l.flush()

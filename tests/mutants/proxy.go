@@ -114,7 +114,7 @@ var proxyMutants = []mutant{
 	},
 	{
 		name: "move-aborts-a-watch", promise: "P6", file: "internal/proxy/attempt.go",
-		find: "s.setStay(res.stay)", replace: "s.setStay(false)",
+		find: "res.stay || res.kind == part", replace: "res.kind == part",
 		pkg: "./tests/sim", run: "TestShortPauseEndsNothing",
 	},
 	{

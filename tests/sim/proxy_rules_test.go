@@ -131,16 +131,26 @@ func TestProxyRunsAWholeTransaction(t *testing.T) {
 // TestShortPauseEndsNothing: the proxy moves, but what can't follow stays until the node has clearly failed.
 func TestShortPauseEndsNothing(t *testing.T) {
 	withProxy(t, func(s *scene) {
-		watcher, tracker := s.connect(), s.connect()
+		watcher, tracker, admin := s.connect(), s.connect(), s.connect()
+		admin.do("PING", "PONG")
+		near, far := net.Pipe()
+		defer near.Close()
+		go s.proxy.Serve(listenerOf(far), 0, nil)
+		slow := &wire{near, s.t, bufio.NewReader(near)}
+		slow.do("SETRANGE big 500000 x", "500001")
+		slow.do(strings.Repeat("GET big; ", 20)+"INCR m", "\x00")
 		watcher.do("WATCH k", "OK")
 		tracker.do("HELLO 3; CLIENT TRACKING ON", "[; OK")
 		s.hold(simnet.Requests | simnet.Replies)
 		watcher.send("MULTI; SET k v; EXEC")
+		admin.send("ACL SETUSER x on")
 		s.connect().do("INCR n", "1")
 		time.Sleep(100 * time.Millisecond)
 		s.net.Hold(s.proxy.host, s.first.host, 0)
 		watcher.expect("OK; QUEUED; [OK]")
 		tracker.do("GET k", "v")
+		admin.expect("OK")
+		slow.expect(strings.Repeat("\x00; ", 19) + "1")
 		watcher.do("INCR n", "2")
 		if s.proxy.node() != s.second {
 			s.t.Error("the proxy has not moved")
@@ -187,6 +197,9 @@ func TestProxyShutsDownAtItsLimit(t *testing.T) {
 		busy, waiter, idle, holder := s.connect(), s.connect(), s.connect(), s.connect()
 		waiter.do("PING; BLPOP list 0", "PONG")
 		holder.do("LOCK.ACQUIRE door me 60000 EPHEMERAL", "[")
+		pinned := s.connect()
+		pinned.send("LOCK.ACQUIRE door rival 60000 EPHEMERAL WAIT 60000")
+		s.until("both wait", func() bool { return s.leader().replica.Status().Waiting == 2 })
 		s.setFsync(100 * time.Millisecond)
 		busy.send("INCR n")
 		ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Millisecond)
@@ -195,7 +208,7 @@ func TestProxyShutsDownAtItsLimit(t *testing.T) {
 			s.t.Error(err)
 		}
 		busy.expect("1; closed")
-		for _, w := range []*wire{waiter, idle, holder} {
+		for _, w := range []*wire{waiter, idle, holder, pinned} {
 			w.expect("closed")
 		}
 		s.noWaiters()
