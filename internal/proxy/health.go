@@ -52,6 +52,8 @@ type health struct {
 	doubtedAt, rivalAt time.Time
 	// latency is that of the last successful probe, and peak the highest of recent ones.
 	latency, peak time.Duration
+	// slow is true if the last successful probe took more than jitterMax.
+	slow bool
 
 	// readyAt is since when the node has been ready without a failure or a move. The proxy may return to it returnAfter later.
 	readyAt     time.Time
@@ -67,9 +69,15 @@ func (h *health) ask(now time.Time) {
 }
 
 // succeed records a successful probe. One that has waited for an election or a pause must not make the proxy slow to notice the next
-// fault, so a single probe raises the latency only by a step.
+// fault. So one above jitterMax counts only after another, and each raises the latency only by a step.
 func (h *health) succeed(latency time.Duration, now time.Time) {
-	if !h.shownAt.IsZero() {
+	wasSlow := h.slow
+	h.slow = latency > jitterMax
+	switch {
+	case h.shownAt.IsZero():
+	case h.slow && !wasSlow:
+		latency = h.latency
+	default:
 		latency = min(latency, h.grace())
 	}
 	decay := math.Exp2(-float64(h.askedAt.Sub(h.shownAt)) / float64(peakHalfLife))

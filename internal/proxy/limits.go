@@ -34,6 +34,8 @@ const (
 	// Each client adds gracePerClient, which is about what its new link costs: a move should not take longer than the wait that it saves.
 	graceMin       = 15 * time.Millisecond
 	gracePerClient = 250 * time.Microsecond
+	// jitterMax is the longest delay of a single probe that is taken for load, and not for a fault.
+	jitterMax = 100 * time.Millisecond
 	// peakHalfLife is how fast a slow probe is forgotten.
 	peakHalfLife = 5 * time.Second
 	// failedAfter is the grace for connections that can't follow a move, and for an earlier address at the start.
