@@ -19,7 +19,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	nodeDesc     = describe("node", "1 for the node in use, or 0 while the proxy is unready. Absent before the first node is ready.", "node", "address")
+	nodeDesc     = describe("node", "1 for the node in use, or 0 if it is not ready or --seats is wrong. Absent before the first node is ready.", "node", "address")
 	movesDesc    = describe("moves_total", "Moves to another node.", "cause")
 	resendsDesc  = describe("resent_commands_total", "Commands that were sent again after a failure.")
 	unknownDesc  = describe("unknown_outcomes_total", "Commands that the proxy answered with ERR outcome unknown.")

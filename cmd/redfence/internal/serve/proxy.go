@@ -31,8 +31,8 @@ func NewProxy(version string) *cobra.Command {
 		Short: "Give Redis clients one local address that survives the failure of a node",
 		Long: `Run a proxy on the application's host until it receives SIGTERM or SIGINT. Its clients see one
 standalone Redis, and need no settings for failover. If a node fails, the proxy sends their
-unanswered commands to another one, and each still runs once. Subscriptions end with their node,
-and a move aborts WATCH. Clients log in as they do on a node.
+unanswered commands to another one, and each still runs once. Subscriptions follow, and lose no
+message. Clients log in as they do on a node.
 
 Every flag except --config and --print-config is also an environment variable (--addr is
 REDFENCE_ADDR) and a key of the YAML file of --config. Flags override variables, which override the
