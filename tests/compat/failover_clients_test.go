@@ -35,13 +35,10 @@ type setup struct {
 	tuning string
 }
 
-// servers returns the kind of servers that the client needs: bySentinels, inCluster or viaProxy.
+// servers returns the kind of servers that the client needs: bySentinels or inCluster.
 func (s setup) servers() string {
-	switch s.mode {
-	case bySentinels, byMasterReplica:
+	if s.mode == bySentinels || s.mode == byMasterReplica {
 		return bySentinels
-	case viaProxy, waitsViaProxy, resubscribes:
-		return viaProxy
 	}
 	return inCluster
 }
@@ -72,11 +69,8 @@ func variants() (all []variant) {
 	return all
 }
 
-// measuredVariants returns all that TestFailover runs.
-func measuredVariants() []variant { return append(variants(), proxyVariants()...) }
-
 func failoverLibraries() (all []*library) {
-	for _, v := range measuredVariants() {
+	for _, v := range variants() {
 		if !slices.Contains(all, v.library) {
 			all = append(all, v.library)
 		}
@@ -93,7 +87,7 @@ type contender struct {
 // prepareClients installs the programs of the variants that -only selects.
 func prepareClients(t *testing.T) (clients []contender) {
 	for _, chain := range append([]*toolchain{{libraries: []library{*goClient}}}, toolchains...) {
-		selected := slices.DeleteFunc(measuredVariants(), func(v variant) bool {
+		selected := slices.DeleteFunc(variants(), func(v variant) bool {
 			return !strings.Contains(chain.name+" "+v.name(), *only) ||
 				!slices.ContainsFunc(chain.libraries, func(l library) bool { return l.Name == v.library.Name })
 		})
@@ -122,7 +116,7 @@ var (
 
 // session is a running client.
 type session interface {
-	// ask sends the request "try", "hold" or "wait" of README.md. The channel yields nil if the client has the lock.
+	// ask sends the request "try" or "hold" of README.md. The channel yields nil if the client has the lock.
 	ask(request, name string) <-chan error
 	// end stops the client, and returns what it has logged. It may be called again.
 	end() string
@@ -133,11 +127,7 @@ func (c contender) start(t *testing.T, addresses []string) session {
 	if c.library == goClient {
 		return nativeSession{t, openGoClient(t, addresses), openGoClient(t, addresses)}
 	}
-	mode := c.mode
-	if c.servers() == viaProxy {
-		mode = "single"
-	}
-	cmd := c.program(c.library.Name, "failover", mode, c.library.urls(strings.Join(addresses, ",")), c.settings())
+	cmd := c.program(c.library.Name, "failover", c.mode, c.library.urls(strings.Join(addresses, ",")), c.settings())
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	input, inputErr := cmd.StdinPipe()

@@ -27,7 +27,8 @@ func (table failovers) cell(v variant, f *fault) string {
 func failoverPage(t *testing.T) string {
 	t.Helper()
 	table := readFailovers(t)
-	var page struct{ Faults, Rows []string }
+	var page struct{ Faults, Rows, Impatient []string }
+	page.Impatient = readImpatience(t).rows()
 	for _, f := range faults {
 		page.Faults = append(page.Faults, f.name)
 	}
@@ -45,34 +46,14 @@ func failoverPage(t *testing.T) string {
 func connectingPage(t *testing.T) string {
 	t.Helper()
 	table := readFailovers(t)
-	var page struct{ Rows, Waiters []string }
+	var page struct{ Rows []string }
 	for _, v := range rankedVariants() {
 		if v.library != goClient && (v.tuned || v.tuning == "") {
 			seconds := table.cell(v, faultNamed(deadHost))
-			page.Rows = append(page.Rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "It fails over without tuning."), seconds,
-				table.proxyCell(v.library.proxied())))
+			page.Rows = append(page.Rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "It fails over without tuning."), seconds))
 		}
 	}
-	for _, w := range waiters {
-		page.Waiters = append(page.Waiters, tableRow(w.library, table.proxyCell(w.variant()), w.note))
-	}
 	return render(t, "connecting.tmpl", page)
-}
-
-// proxyCell returns the outcome of a client of the proxy, with the number of its failed calls.
-func (table failovers) proxyCell(v variant) string {
-	o, ran := table[v.name()][deadHost]
-	if !ran {
-		return "**not run**"
-	}
-	text := o.String()
-	if o.Seconds > proxyBound.Seconds() || o.Stuck {
-		text = "**" + text + "**"
-	}
-	if o.Failed > 0 {
-		text += fmt.Sprintf(" (errors: %d)", o.Failed)
-	}
-	return text
 }
 
 // rankedVariants returns the variants in the order of languages.

@@ -19,7 +19,6 @@ type outcome struct {
 	Lost    bool     `json:"lost,omitempty"`    // its holder lost the lock
 	Left    bool     `json:"left,omitempty"`    // it had left the node before the fault
 	NoStart bool     `json:"noStart,omitempty"` // it had no lock even before the fault
-	Failed  int      `json:"failed,omitempty"`  // its calls that failed before that lock; only through a proxy
 	Redis   *outcome `json:"redis,omitempty"`   // the same on Redis, if this one misses the bound
 }
 
@@ -64,11 +63,15 @@ func readFailovers(t *testing.T) (table failovers) {
 // write records the table, without the variants that are no longer listed.
 func (table failovers) write(t *testing.T) {
 	maps.DeleteFunc(table, func(name string, _ map[string]outcome) bool {
-		return !slices.ContainsFunc(measuredVariants(), func(v variant) bool { return v.name() == name })
+		return !slices.ContainsFunc(variants(), func(v variant) bool { return v.name() == name })
 	})
+	writeJSON(t, failoverFile, table)
+}
+
+func writeJSON(t *testing.T, file string, table any) {
 	text, err := json.MarshalIndent(table, "", "  ")
 	if err == nil {
-		err = os.WriteFile(failoverFile, append(text, '\n'), 0o644)
+		err = os.WriteFile(file, append(text, '\n'), 0o644)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -85,13 +88,6 @@ func TestFailoverRecord(t *testing.T) {
 			} else if err := f.judge(v, o); err != nil {
 				t.Error(err)
 			}
-		}
-	}
-	for _, v := range proxyVariants() {
-		if o, ran := table[v.name()][deadHost]; !ran {
-			t.Errorf("%s has not run: run make compat-failover ONLY=proxy RECORD=1", v.name())
-		} else if err := judgeProxied(v, o); err != nil {
-			t.Error(err)
 		}
 	}
 }

@@ -3,7 +3,7 @@ package compat_test
 import "slices"
 
 const (
-	ioredisWaits  = "`socketTimeout: 8_000`. By default it waits for a silent machine until TCP times out."
+	ioredisWaits  = "`socketTimeout: 10_000`. By default it waits for a silent machine until TCP times out."
 	nodeRedisIdle = "`pingInterval: 1_000` and `socket: {socketTimeout: 4_000"
 )
 
@@ -24,13 +24,13 @@ func setups() []setup {
 		{named("Jedis"), bySentinels, ""},
 		{named("Jedis"), inCluster, ""},
 		{named("Lettuce"), bySentinels,
-			"Use `MasterReplica`, or set `tcpUserTimeout` to 8 s in `SocketOptions`, which needs `netty-transport-native-epoll`. " +
+			"Use `MasterReplica`, or set `tcpUserTimeout` to 10 s in `SocketOptions`, which needs `netty-transport-native-epoll`. " +
 				"Lettuce queries a Sentinel only when its connection closes, and a command timeout doesn't close it."},
 		{named("Lettuce"), byMasterReplica, ""},
 		{named("Lettuce"), inCluster,
-			"Set `enablePeriodicRefresh` to 2 s, and the timeout of each `RedisURI` to 8 s. By default it refreshes the topology only after a redirection " +
+			"Set `enablePeriodicRefresh` to 2 s, and the timeout of each `RedisURI` to 10 s. By default it refreshes the topology only after a redirection " +
 				"or a failed reconnect, and commands time out after a minute."},
-		{named("redis-py 4 Lock"), bySentinels, "Set `socket_timeout` to 8, and to 1 in `sentinel_kwargs`. By default it has no timeout."},
+		{named("redis-py 4 Lock"), bySentinels, "Set `socket_timeout` to 10, and to 1 in `sentinel_kwargs`. By default it has no timeout."},
 		{named("redis-py 8 Lock"), bySentinels,
 			"Set `retry=Retry(NoBackoff(), 0)` in `sentinel_kwargs`. By default it retries a silent Sentinel before it tries the next."},
 		{named("redis-py 8 Lock"), inCluster, ""},

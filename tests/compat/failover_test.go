@@ -34,7 +34,7 @@ const (
 )
 
 // TestFailover measures how long each client that finds a node by itself has no lock after each fault of its node. A client that misses
-// a bound suffers the same fault on Redis. Then it measures the clients of a proxy, with a dead host.
+// a bound suffers the same fault on Redis.
 func TestFailover(t *testing.T) {
 	if !*failover {
 		t.Skip("make compat-failover runs it")
@@ -50,12 +50,6 @@ func TestFailover(t *testing.T) {
 			if len(group) > 0 && strings.HasPrefix(f.name, *onlyFault) {
 				t.Run(f.name+", "+mode, func(t *testing.T) { f.measure(t, mode, group, table) })
 			}
-		}
-	}
-	for _, mode := range proxyModes {
-		group := slices.DeleteFunc(slices.Clone(clients), func(c contender) bool { return c.mode != mode })
-		if f := faultNamed(deadHost); len(group) > 0 && strings.HasPrefix(f.name, *onlyFault) {
-			t.Run(f.name+", "+mode, func(t *testing.T) { f.measureProxied(t, mode, group, table) })
 		}
 	}
 	if *record {
@@ -129,7 +123,6 @@ type trial struct {
 	servers servers
 	victim  int // index of the machine that suffers the fault
 	clients []*subject
-	proxy   proxy // if there is one, clients are told only its address
 }
 
 // subject is a client in a trial.
@@ -137,7 +130,6 @@ type subject struct {
 	contender
 	session
 	tries   int
-	failed  int      // tries since the fault
 	errors  []string // lines: why tries failed, without repetitions
 	holder  string   // the owner and token of the lock that it renews
 	outcome outcome
@@ -145,9 +137,6 @@ type subject struct {
 
 // addresses returns what the clients are told. The victim comes first, which is the worst case for a client that asks in order.
 func (tr *trial) addresses() (told []string) {
-	if tr.proxy.shared != "" {
-		return []string{tr.proxy.shared}
-	}
 	machines := tr.servers.machines()
 	for i := range machines {
 		told = append(told, machines[(tr.victim+i)%len(machines)].Ports()[0].Outer)
@@ -227,7 +216,7 @@ func (tr *trial) suffer() {
 			if c.outcome.Left || c.outcome.NoStart {
 				return
 			}
-			c.errors, c.failed = nil, 0
+			c.errors = nil
 			_, ok := tr.nextLock(c, time.After(time.Until(began)+giveUpAfter), began, tr.victim)
 			if c.outcome.Stuck = !ok; ok {
 				c.outcome.Seconds = time.Since(began).Round(100 * time.Millisecond).Seconds()
@@ -310,10 +299,9 @@ func (c *subject) lockName(try string) string {
 	return fmt.Sprintf("%s%s:%s:%s:%s:", namePrefix, c.library.slug(), c.mode, c.settings(), try)
 }
 
-// note counts a failed try, and keeps its reason for the output, unless it repeats the last one.
+// note keeps the reason of a failed try for the output, unless it repeats the last one.
 func (c *subject) note(began time.Time, err error) {
 	const most = 8
-	c.failed++
 	reason := fmt.Sprintf("%.200s\n", lockNames.ReplaceAllString(err.Error(), "NAME"))
 	if n := len(c.errors); n == 0 || n < most && !strings.HasSuffix(c.errors[n-1], reason) {
 		c.errors = append(c.errors, fmt.Sprintf("    %5.1f s: %s", time.Since(began).Seconds(), reason))

@@ -11,7 +11,7 @@ const (
 	redissonIDs    = "each client stores a different owner, so no owner has a majority"
 	shedOwner      = hiddenOwner + " In a `@SchedulerLock` method, confirm with `LockExtender.extendActiveLock`, which throws if the lock is lost."
 	shedNoToken    = "it hides the owner, and `extend` overwrites another holder's lock. Set `safeUpdate`"
-	redissonKey    = "The lock is a hash whose fields name the client and thread. Its default `timeout` is safe, but [8 s](connecting.md#timeouts) fails fewer calls."
+	redissonKey    = "The lock is a hash whose fields name the client and thread. Its default `timeout` is safe, but [10 s](connecting.md#timeouts) fails fewer calls."
 	redissonDrops  = "Keep leases short: a waiter that isn't blocked yet misses the release message and sleeps for the rest of the lease, as on Redis."
 	springKey      = "The key is `registry:name`. The owner is the registry, which excludes its own threads with a local lock."
 	shedKey        = "The key is `job-lock:env:name`."

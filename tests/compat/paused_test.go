@@ -1,6 +1,7 @@
 package compat_test
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -46,7 +47,11 @@ type pause struct {
 type call struct {
 	ok         bool
 	start, end int64
+	note       string // the error, or untold
 }
+
+// untold is the note of a call whose library doesn't report its result.
+const untold = "untold"
 
 // historyRecord is an incident of redfence history --json.
 type historyRecord struct {
@@ -187,7 +192,7 @@ type stepper struct {
 	t      *testing.T
 	cmd    *exec.Cmd
 	input  io.Writer
-	output io.Reader
+	output *bufio.Scanner
 }
 
 func startStepper(t *testing.T, cmd *exec.Cmd, limit time.Duration) stepper {
@@ -202,20 +207,39 @@ func startStepper(t *testing.T, cmd *exec.Cmd, limit time.Duration) stepper {
 	context.AfterFunc(ctx, func() { cmd.Process.Kill() })
 	t.Cleanup(func() {
 		cancel()
-		if err := cmd.Wait(); t.Failed() {
+		if err := cmd.Wait(); t.Failed() && (stderr.Len() > 0 || cmd.ProcessState.Exited()) {
 			t.Logf("%v\n%s", err, &stderr)
 		}
 	})
-	return stepper{t, cmd, input, output}
+	return stepper{t, cmd, input, bufio.NewScanner(output)}
 }
 
-func (s stepper) ask(request ...any) (c call) {
-	_, sendErr := fmt.Fprintln(s.input, request...)
-	_, readErr := fmt.Fscanln(s.output, &c.ok, &c.start, &c.end)
-	if err := errors.Join(sendErr, readErr); err != nil {
+func (s stepper) ask(request ...any) call {
+	c, err := s.exchange(request...)
+	if err != nil {
 		s.t.Fatalf("%v: %v", request, err)
 	}
+	if c.note != "" && c.note != untold {
+		s.t.Logf("%v: %s", request, c.note)
+	}
 	return c
+}
+
+// exchange sends a request and reads its answer. It returns an error if the program has ended.
+func (s stepper) exchange(request ...any) (c call, err error) {
+	if _, err := fmt.Fprintln(s.input, request...); err != nil {
+		return c, err
+	}
+	for s.output.Scan() {
+		line := strings.NewReader(s.output.Text())
+		if _, err := fmt.Fscan(line, &c.ok, &c.start, &c.end); err != nil {
+			continue // GLIDE logs to stdout
+		}
+		note, err := io.ReadAll(line)
+		c.note = strings.TrimSpace(string(note))
+		return c, err
+	}
+	return call{}, errEnded
 }
 
 // acquire retries until the program has the lock, and returns the last call.

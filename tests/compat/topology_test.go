@@ -53,8 +53,10 @@ var topologies = []topology{
 	{name: "Sentinel", finds: bySentinels},
 	{name: "Cluster", finds: inCluster},
 	{name: "several endpoints", finds: ofEndpoints},
-	{name: "proxy, shared port", proxied: true, sample: sharedSample, start: func(t *testing.T) string { return urls(startProxied(t).shared) }},
-	{name: "proxy, seats", proxied: true, masters: true, sample: seatsSample, start: func(t *testing.T) string { return urls(startProxied(t).seats) }},
+	{name: "proxy, shared port", proxied: true, sample: sharedSample, start: func(t *testing.T) string { return urls(startProxied(t).Client) }},
+	{name: "proxy, seats", proxied: true, masters: true, sample: seatsSample, start: func(t *testing.T) string {
+		return urls(strings.Join(startProxied(t).Seats, ","))
+	}},
 }
 
 // The libraries that the gate runs through the proxy. They cover scripts, transactions, blocking commands, subscriptions and tracking.
@@ -78,6 +80,12 @@ func (top topology) wanted() bool { return top.matches(*where) }
 // matches reports whether the name contains one of the strings of a list, which | separates.
 func (top topology) matches(list string) bool {
 	return slices.ContainsFunc(strings.Split(list, "|"), func(part string) bool { return strings.Contains(top.name, part) })
+}
+
+// startProxied starts three nodes, and returns a proxy that prefers a follower.
+func startProxied(t *testing.T) *process.Node {
+	c := process.Start(t, 3)
+	return c.StartProxy(c.Others(c.Leader())[0])
 }
 
 func urls(addresses string) string {

@@ -44,6 +44,10 @@ bench-migrate: build ## time and memory of redfence migrate, from Redis to three
 bench-storm: build ## a TLS reconnect storm on three nodes and on Redis, with RSA and ECDSA keys, about a minute; needs redis-server with TLS
 	$(GOTEST) -run '^$$' -bench TLSStorm -benchtime 1x ./tests/process
 
+.PHONY: bench-pauses
+bench-pauses: build ## the longest pause of a client of the proxy in each fault of its node, about eight minutes: TRIES=20, FAULT=paused, BIN=another binary; needs root on Linux
+	$(if $(BIN),REDFENCE_BIN='$(abspath $(BIN))') $(GOTEST) -timeout 0 -count=1 -v ./tests/compat -run TestProxyPauses -tries $(or $(TRIES),20) -fault '$(FAULT)'
+
 .PHONY: bench-guard
 bench-guard: ## what a command allocates on its whole way, against the baseline: RECORD=1 writes a new one
 	$(GOTEST) -count=1 -v ./tests/guard $(if $(RECORD),-record)

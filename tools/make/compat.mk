@@ -13,11 +13,16 @@ redis-tests: build ## Redis's own tests, where their source is: SOURCE=directory
 .PHONY: compat
 compat: build ## real lock libraries in every topology: QUICK=1 for the shared port and the seats of three nodes, ONLY=redsync, TOPOLOGY=seats, RECORD=1; needs each library's language
 	$(call tests,./tests/compat,-timeout 30m -v -args $(if $(QUICK),,-topology=) $(if $(TOPOLOGY),-topology='$(TOPOLOGY)') $(if $(ONLY),-only '$(ONLY)') $(if $(RECORD),-record),standard-verbose)
-	@$(if $(QUICK)$(TOPOLOGY),,$(MAKE) compat-failover)
+	@$(if $(QUICK)$(TOPOLOGY),,$(MAKE) compat-proxy compat-failover)
 
 .PHONY: compat-one
 compat-one: ## every lock library on a follower's shared port
 	@$(MAKE) compat TOPOLOGY='follower of three'
+
+.PHONY: compat-proxy
+compat-proxy: build ## lock libraries with default settings through a proxy, while each node fails in each way, about 25 minutes: ONLY=Redisson, FAULT=paused, BIN=another binary, RECORD=1; needs root on Linux, and each library's language
+	$(if $(BIN),REDFENCE_BIN='$(abspath $(BIN))') $(GOTEST) -timeout 60m -count=1 -v ./tests/compat -run 'TestProxyFaults$$' -all \
+		-only '$(ONLY)' -fault '$(FAULT)' $(if $(RECORD),-record)
 
 .PHONY: compat-failover
 compat-failover: build ## Sentinel, Cluster and Go clients through faults of their node: ONLY=Jedis, FAULT=partition, REDIS=1, BIN=another binary, RECORD=1; needs root on Linux, redis-server, Java, Python and Node

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -19,9 +18,6 @@ const (
 
 // runFailover answers the requests of the failover table with redsync's default settings, but for the lease.
 func runFailover(library, mode string, addrs []string, tuned bool) error {
-	if poolFinders[library] == nil {
-		return runWaiter(library, addrs)
-	}
 	connect := func() (*redsync.Redsync, error) {
 		pool, err := poolFinders[library](mode, addrs, tuned)
 		return redsync.New(pool.Pool), err
@@ -36,16 +32,6 @@ func runFailover(library, mode string, addrs []string, tuned bool) error {
 		}
 		return trying.NewMutex(name, redsync.WithExpiry(lease)).TryLock()
 	})
-	return nil
-}
-
-// runWaiter answers every request by waiting for the lock.
-func runWaiter(library string, addrs []string) error {
-	newLocker, err := open(library, addrs, nil)
-	if err != nil {
-		return err
-	}
-	serveRequests(func(_, name string) error { return newLocker(name, heldLease).lock(context.Background()) })
 	return nil
 }
 

@@ -14,7 +14,6 @@ const (
 	bySentinels = "sentinel"
 	inCluster   = "cluster"
 	ofEndpoints = "endpoints" // the client takes any of the addresses
-	single      = "single"    // it has one address, and leaves the failover to a proxy
 )
 
 // masterName is what the clients ask the Sentinels for.
@@ -52,8 +51,6 @@ func findByGoRedis(mode string, addrs []string, tuned bool) (redsyncPool, error)
 	}
 	user, password := options[0].Username, options[0].Password
 	switch mode {
-	case single:
-		return goRedisPool(goredislib.NewClient(options[0])), nil
 	case bySentinels:
 		opt := &goredislib.FailoverOptions{
 			MasterName: masterName, SentinelAddrs: hosts, SentinelUsername: user, SentinelPassword: password, Username: user, Password: password,
@@ -73,16 +70,14 @@ func findByGoRedis(mode string, addrs []string, tuned bool) (redsyncPool, error)
 }
 
 func findByRueidis(mode string, addrs []string, tuned bool) (redsyncPool, error) {
-	if mode != bySentinels && mode != single {
+	if mode != bySentinels {
 		return redsyncPool{}, errMode
 	}
 	opt := rueidis.MustParseURL(addrs[0])
 	for _, addr := range addrs[1:] {
 		opt.InitAddress = append(opt.InitAddress, rueidis.MustParseURL(addr).InitAddress...)
 	}
-	if mode == bySentinels {
-		opt.Sentinel = rueidis.SentinelOption{MasterSet: masterName, Username: opt.Username, Password: opt.Password}
-	}
+	opt.Sentinel = rueidis.SentinelOption{MasterSet: masterName, Username: opt.Username, Password: opt.Password}
 	if tuned {
 		opt.Sentinel.Dialer.KeepAlive, opt.Sentinel.Dialer.Timeout = time.Second, time.Second
 	}

@@ -103,6 +103,9 @@ var libraries = map[string]entry{
 	"rueidislock/PXAT": {open: rueidisLock(false), modules: [2]string{"github.com/redis/rueidis", "github.com/redis/rueidis"}},
 }
 
+// defaultSettings makes libraries and drivers keep their own timeouts and retries.
+var defaultSettings = os.Getenv("DEFAULT_SETTINGS") != ""
+
 // caseLimit bounds one case.
 const caseLimit = time.Minute
 

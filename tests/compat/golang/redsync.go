@@ -21,9 +21,11 @@ func redsyncOnGoRedis(addrs []string) (factory, error) {
 	var pools []redsyncPool
 	for _, addr := range addrs {
 		opt := goRedisOptions(addr)
-		opt.PoolSize = 64
-		// By itself it dials a dead master five times, which outlasts a short lease.
-		opt.DialerRetries = 1
+		if !defaultSettings {
+			opt.PoolSize = 64
+			// By itself it dials a dead master five times, which outlasts a short lease.
+			opt.DialerRetries = 1
+		}
 		pools = append(pools, goRedisPool(goredislib.NewClient(opt)))
 	}
 	return redsyncLockers(pools), nil
@@ -43,7 +45,7 @@ func redsyncOnRueidis(addrs []string) (factory, error) {
 	for _, addr := range addrs {
 		// Client-side caching needs CLIENT TRACKING; a lock needs no cache.
 		opt := rueidis.MustParseURL(addr)
-		opt.DisableCache = true
+		opt.DisableCache = !defaultSettings
 		client, err := rueidis.NewClient(opt)
 		if err != nil && len(addrs) == 1 {
 			return nil, err
@@ -70,8 +72,11 @@ func redsyncLockers(pools []redsyncPool) factory {
 	}
 	rs := redsync.New(masters...)
 	return func(name string, lease time.Duration) locker {
-		mutex := rs.NewMutex(name, redsync.WithExpiry(lease), redsync.WithTries(400), redsync.WithTimeoutFactor(0.8),
+		mutex := rs.NewMutex(name, redsync.WithExpiry(lease), redsync.WithTries(400),
 			redsync.WithRetryDelayFunc(func(int) time.Duration { return 10*time.Millisecond + rand.N(30*time.Millisecond) }))
+		if !defaultSettings {
+			redsync.WithTimeoutFactor(0.8).Apply(mutex)
+		}
 		return redsyncLocker{m: mutex, several: len(pools) > 1, read: pools[0].read}
 	}
 }

@@ -57,8 +57,10 @@ func (l *rueidislockLocker) connect() error {
 	opt := rueidislock.LockerOption{
 		ClientOption: rueidis.MustParseURL(l.addrs[0]),
 		KeyValidity:  l.lease, FallbackSETPX: l.px,
+	}
+	if !defaultSettings {
 		// By itself it gives up on a key after 20 ms, which a busy machine takes at times.
-		TryNextAfter: 5 * time.Second,
+		opt.TryNextAfter = 5 * time.Second
 	}
 	if l.lease < time.Second {
 		opt.ExtendInterval = neverExtended

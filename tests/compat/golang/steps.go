@@ -5,8 +5,17 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 )
+
+var steps = map[string]func(locker, context.Context) (bool, error){
+	"acquire": locker.tryLock, "extend": locker.extend, "release": locker.unlock,
+	"wait": func(l locker, ctx context.Context) (bool, error) {
+		err := l.lock(ctx)
+		return err == nil, err
+	},
+}
 
 // runSteps acquires, extends and releases one lock on request, and prints the result and the times of each call.
 func runSteps(library string, addrs []string, name string) error {
@@ -16,20 +25,18 @@ func runSteps(library string, addrs []string, name string) error {
 	}
 	var l locker
 	for requests := bufio.NewScanner(os.Stdin); requests.Scan(); {
-		call := locker.unlock
+		var request, suffix string
 		var ms int64
-		var suffix string
-		if n, _ := fmt.Sscanf(requests.Text(), "acquire %d %s", &ms, &suffix); n > 0 {
-			l, call = newLocker(name+suffix, time.Duration(ms)*time.Millisecond), locker.tryLock
-		} else if requests.Text() == "extend" {
-			call = locker.extend
+		if n, _ := fmt.Sscan(requests.Text(), &request, &ms, &suffix); n > 1 {
+			l = newLocker(name+suffix, time.Duration(ms)*time.Millisecond)
 		}
 		start := time.Now()
-		ok, err := call(l, context.Background())
-		fmt.Println(ok, start.UnixMilli(), time.Now().UnixMilli())
+		ok, err := steps[request](l, context.Background())
+		note := ""
 		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
+			note = strings.Join(strings.Fields(err.Error()), " ")
 		}
+		fmt.Println(ok, start.UnixMilli(), time.Now().UnixMilli(), note)
 	}
 	return nil
 }

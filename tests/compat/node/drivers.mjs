@@ -1,9 +1,11 @@
 // Clients of each driver, one an address, connected before a case begins.
 
+const defaultSettings = "DEFAULT_SETTINGS" in process.env;
+
 // A master that is down must cost its vote at once: by themselves the drivers keep
 // its commands until it is back.
-const ioredisMaster = { enableOfflineQueue: false };
-const nodeRedisMaster = { disableOfflineQueue: true };
+const ioredisMaster = defaultSettings ? {} : { enableOfflineQueue: false };
+const nodeRedisMaster = defaultSettings ? {} : { disableOfflineQueue: true };
 
 // settled resolves when a client has connected, or failed to for the first time.
 function settled(client) {
@@ -58,7 +60,7 @@ export function glide(driver, addresses) {
       addresses: [{ host: hostname, port: Number(port) }],
       useTLS: protocol === "rediss:",
       credentials: username ? { username, password } : undefined,
-      requestTimeout: 5_000,
+      requestTimeout: defaultSettings ? undefined : 5_000,
     };
   };
   return Promise.all(addresses.map((address) => driver.GlideClient.createClient(options(address))));

@@ -3,7 +3,7 @@
 
 const name = "mymaster";
 // In milliseconds.
-const timeout = 8_000;
+const timeout = 10_000;
 const idleTimeout = 4_000;
 const pingInterval = 1_000;
 
@@ -14,9 +14,6 @@ async function ready(client) {
 }
 
 const ioredis = {
-  single({ default: Redis }, [place], login) {
-    return ready(new Redis({ ...place, ...login }));
-  },
   sentinel({ default: Redis }, sentinels, login, tuned) {
     const settings = tuned ? { socketTimeout: timeout } : {};
     return ready(new Redis({ sentinels, name, ...login, sentinelUsername: login.username, sentinelPassword: login.password, ...settings }));
@@ -34,9 +31,6 @@ async function connected(client) {
 }
 
 const nodeRedis = {
-  single({ createClient }, [socket], login) {
-    return connected(createClient({ socket, ...login }));
-  },
   sentinel({ createSentinel }, sentinelRootNodes, login, tuned) {
     const settings = tuned ? { pingInterval, socket: { socketTimeout: idleTimeout } } : {};
     return connected(createSentinel({ name, sentinelRootNodes, nodeClientOptions: login, sentinelClientOptions: { ...login, ...settings } }));

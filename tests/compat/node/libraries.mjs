@@ -6,6 +6,7 @@ import * as semaphore from "./semaphore.mjs";
 import * as universal from "./universal.mjs";
 import { redisLock, simpleRedisMutex } from "./simple.mjs";
 import { createdLock } from "./created.mjs";
+import { using } from "./using.mjs";
 
 const on = (library, driver, open, none = []) => ({ library, driver, open, none });
 
@@ -13,6 +14,7 @@ export const libraries = {
   "redlock 3/ioredis 4": on("redlock-3", "ioredis-4", redlock.redlock3),
   "redlock 4/ioredis 5": on("redlock-4", "ioredis", redlock.redlock4),
   "redlock 5/ioredis 5": on("redlock", "ioredis", redlock.redlock5),
+  "redlock 5/ioredis 5, using": on("redlock", "ioredis", using), // only for TestProxyFaults
   "redlock 5/ioredis 6": on("redlock", "ioredis-6", redlock.redlock5),
   "redlock 5/iovalkey": on("redlock", "iovalkey", redlock.redlock5),
   "@sesamecare-oss/redlock": on("@sesamecare-oss/redlock", "ioredis", redlock.sesame),

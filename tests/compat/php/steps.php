@@ -6,19 +6,21 @@ declare(strict_types=1);
 function steps(Library $library, string $name): void
 {
     while ([$request, $lease, $suffix] = fscanf(STDIN, '%s %d %s')) {
-        if ($request === 'acquire') {
+        if ($lease !== null) {
             $locker = $library->locker($name . $suffix, $lease / 1000);
         }
-        [$start, $ok] = [microtime(true), false];
+        [$start, $ok, $note] = [microtime(true), false, ''];
         try {
             $ok = match ($request) {
                 'acquire' => $locker->tryLock(),
+                'wait' => $locker->lock() ?? true,
                 'extend' => $locker->extend(),
                 'release' => $locker->unlock(),
             };
+            $note = $ok === null ? 'untold' : '';
         } catch (Exception $e) {
-            fwrite(STDERR, "$request: {$e->getMessage()}\n");
+            $note = preg_replace('/\s+/', ' ', $e::class . ": {$e->getMessage()}, cause: {$e->getPrevious()?->getMessage()}");
         }
-        printf("%s %.0f %.0f\n", $ok ? 'true' : 'false', $start * 1000, microtime(true) * 1000);
+        printf("%s %.0f %.0f %s\n", $ok ? 'true' : 'false', $start * 1000, microtime(true) * 1000, $note);
     }
 }

@@ -34,11 +34,6 @@ def _hold(locker: Locker) -> bool:
     return locked
 
 
-def _wait(locker: Locker) -> bool:
-    locker.lock()
-    return True
-
-
 def failover(connect: Callable[[], Lockers]) -> None:
     trying = connect()
     for line in sys.stdin:
@@ -46,8 +41,6 @@ def failover(connect: Callable[[], Lockers]) -> None:
         try:
             if request == "hold":
                 locked = _hold(connect()(name, HELD_LEASE))
-            elif request == "wait":
-                locked = _wait(trying(name, HELD_LEASE))
             else:
                 locked = trying(name, LEASE).try_lock()
             print("locked" if locked else "failed refused", flush=True)

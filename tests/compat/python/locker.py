@@ -1,7 +1,11 @@
 """What the cases need of a library, and how one of asyncio gives it."""
 
 import asyncio
+import os
 import threading
+
+# Whether libraries and drivers keep their own timeouts and retries.
+DEFAULT_SETTINGS = "DEFAULT_SETTINGS" in os.environ
 
 
 class Locker:

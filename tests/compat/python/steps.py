@@ -7,11 +7,14 @@ import time
 def steps(lockers, name):
     for line in sys.stdin:
         request, *args = line.split()
-        if request == "acquire":
-            locker = lockers(name + "".join(args[1:]), int(args[0]) / 1000)
+        if args:
+            lease = int(args[0]) / 1000
+            locker = lockers(name + "".join(args[1:]), int(lease) if lease.is_integer() else lease)  # some take only whole seconds
         start, ok = time.time(), False
         try:
-            ok = {"acquire": locker.try_lock, "extend": locker.extend, "release": locker.unlock}[request]()
+            result = {"acquire": locker.try_lock, "wait": locker.lock, "extend": locker.extend, "release": locker.unlock}[request]()
+            ok = result or request == "wait"
+            note = "untold" if result is None and request == "release" else ""
         except Exception as err:
-            print(request, repr(err), file=sys.stderr)
-        print("true" if ok else "false", int(start * 1000), int(time.time() * 1000), flush=True)
+            note = repr(err)
+        print("true" if ok else "false", int(start * 1000), int(time.time() * 1000), *note.split(), flush=True)

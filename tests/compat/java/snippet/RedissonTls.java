@@ -15,7 +15,7 @@ public class RedissonTls {
         // keytool -importcert -file ca.crt -keystore ca.p12 -storepass changeit
         Config config = new Config().setUsername("team").setPassword("secret")
                 .setSslTruststore(new File("ca.p12").toURI().toURL()).setSslTruststorePassword("changeit");
-        config.useSingleServer().setAddress("rediss://127.0.0.1:6379").setTimeout(8_000);
+        config.useSingleServer().setAddress("rediss://127.0.0.1:6379").setTimeout(10_000);
         RedissonClient redisson = Redisson.create(config);
         try {
             report(redisson);

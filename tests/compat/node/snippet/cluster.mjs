@@ -2,7 +2,7 @@ import Redis from "ioredis";
 import Redlock from "redlock";
 
 const client = new Redis.Cluster(["redis://node1:6379", "redis://node2:6379", "redis://node3:6379"], {
-  redisOptions: { socketTimeout: 8_000 }, // by default it waits for a silent machine until TCP gives up
+  redisOptions: { socketTimeout: 10_000 }, // by default it waits for a silent machine until TCP gives up
 });
 const redlock = new Redlock([client]);
 

@@ -4,7 +4,7 @@ import Redlock from "redlock";
 const client = new Redis({
   name: "mymaster",
   sentinels: [{ host: "node1", port: 26379 }, { host: "node2", port: 26379 }, { host: "node3", port: 26379 }],
-  socketTimeout: 8_000, // by default it waits for a silent machine until TCP gives up
+  socketTimeout: 10_000, // by default it waits for a silent machine until TCP gives up
 });
 const redlock = new Redlock([client]);
 

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import Redis from "ioredis";
 import Redlock from "redlock";
 
-const client = new Redis("rediss://team:secret@127.0.0.1:6379", { tls: { ca: readFileSync("ca.crt") }, socketTimeout: 8_000 });
+const client = new Redis("rediss://team:secret@127.0.0.1:6379", { tls: { ca: readFileSync("ca.crt") }, socketTimeout: 10_000 });
 const redlock = new Redlock([client]);
 
 const lock = await redlock.acquire(["team:report"], 30_000);

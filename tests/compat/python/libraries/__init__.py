@@ -21,8 +21,6 @@ class Library:
         return getattr(import_module(f"{__name__}.{self.module}"), self.opener)(addresses)
 
     def find(self, mode, addresses, tuned):
-        if mode == "single":
-            return self.open(addresses)
         return getattr(import_module(f"{__name__}.{self.finder}"), self.opener)(mode, addresses, tuned)
 
 

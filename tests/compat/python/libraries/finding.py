@@ -13,7 +13,7 @@ from redis.sentinel import Sentinel
 from .redis_py import POLL, RedisLock
 
 MASTER_NAME = "mymaster"
-TIMEOUT = 8  # seconds
+TIMEOUT = 10  # seconds
 SENTINEL_TIMEOUT = 1
 
 

@@ -5,16 +5,17 @@ from collections.abc import Callable
 
 import portalocker
 import redis
-from locker import Locker, accepted
+from locker import DEFAULT_SETTINGS, Locker, accepted
 
 # Seconds. By itself it evicts a holder that doesn't answer within 1 s, which a busy machine can take.
 PATIENCE = 60
+EVICTION = {} if DEFAULT_SETTINGS else {"unavailable_timeout": PATIENCE}
 
 
 class Subscription(Locker):
     def __init__(self, client: redis.Redis, name: str) -> None:
         self._lock = portalocker.RedisLock(
-            name, connection=client, timeout=PATIENCE, unavailable_timeout=PATIENCE, fencing=True, interrupt_on_lost=False)
+            name, connection=client, timeout=PATIENCE, fencing=True, interrupt_on_lost=False, **EVICTION)
         self.key = name
 
     def try_lock(self) -> bool:

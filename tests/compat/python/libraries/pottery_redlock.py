@@ -3,7 +3,7 @@
 import redis
 import redis.asyncio
 import redis.asyncio.retry
-from locker import Background, Locker, accepted
+from locker import DEFAULT_SETTINGS, Background, Locker, accepted
 from pottery import AIORedlock, ExtendUnlockedLock, Redlock, ReleaseUnlockedLock
 from redis.backoff import NoBackoff
 from redis.retry import Retry
@@ -70,8 +70,12 @@ class AsyncPotteryLock(Locker):
 
 
 # By itself redis-py asks a dead master again and again, for seconds.
+def _once(retry: type) -> dict[str, object]:
+    return {} if DEFAULT_SETTINGS else {"retry": retry(NoBackoff(), 0)}
+
+
 def redlock(addresses):
-    masters = [redis.Redis.from_url(address, retry=Retry(NoBackoff(), 0)) for address in addresses]
+    masters = [redis.Redis.from_url(address, **_once(Retry)) for address in addresses]
     return lambda name, lease: PotteryLock(
         masters[0], Redlock(key=name, masters=set(masters), auto_release_time=lease, num_extensions=10_000, raise_on_redis_errors=True))
 
@@ -79,8 +83,8 @@ def redlock(addresses):
 def async_redlock(addresses):
     run = Background()
     masters = [
-        redis.asyncio.Redis.from_url(address, retry=redis.asyncio.retry.Retry(NoBackoff(), 0))
+        redis.asyncio.Redis.from_url(address, **_once(redis.asyncio.retry.Retry))
         for address in addresses
     ]
     return lambda name, lease: AsyncPotteryLock(
-        run, masters[0], AIORedlock(key=name, masters=set(masters), auto_release_time=lease, raise_on_redis_errors=True))
+        run, masters[0], AIORedlock(key=name, masters=set(masters), auto_release_time=lease, num_extensions=10_000, raise_on_redis_errors=True))

@@ -1,6 +1,6 @@
 """redlock-ng, and its asyncio half."""
 
-from locker import Background, Locker
+from locker import DEFAULT_SETTINGS, Background, Locker
 from redlock import AsyncRedlock, Redlock, RedlockConfig
 
 # It gives a server 0.1 s by itself, which a busy machine may need.
@@ -73,6 +73,8 @@ class AsyncRedlockNg(Locker):
 
 
 def _config(addresses):
+    if DEFAULT_SETTINGS:
+        return RedlockConfig(masters=addresses)
     return RedlockConfig(
         masters=addresses,
         socket_timeout=TIMEOUT, socket_connect_timeout=TIMEOUT)

@@ -5,7 +5,7 @@ from redis.sentinel import Sentinel
 nodes = [("node1", 26379), ("node2", 26379), ("node3", 26379)]
 # By default it retries a dead node before it tries the next, and older versions have no timeout.
 ask = {"retry": Retry(NoBackoff(), 0), "socket_timeout": 1}
-client = Sentinel(nodes, sentinel_kwargs=ask).master_for("mymaster", socket_timeout=8)
+client = Sentinel(nodes, sentinel_kwargs=ask).master_for("mymaster", socket_timeout=10)
 
 with client.lock("report", timeout=8) as lock:
     token = lock.redis.execute_command("LOCK.TOKEN", lock.name, lock.local.token)

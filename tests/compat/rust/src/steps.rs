@@ -10,19 +10,23 @@ pub async fn run(addresses: &str, name: &str) {
     let mut holder = RslockHolder::new(&addresses, name, Duration::ZERO);
     for line in std::io::stdin().lines().map_while(Result::ok) {
         let start = now();
-        let ok = match line.split(' ').collect::<Vec<_>>().as_slice() {
-            ["acquire", lease, suffix @ ..] => {
-                let lease = Duration::from_millis(lease.parse().expect("milliseconds"));
-                let name = name.to_owned() + &suffix.concat();
-                holder = RslockHolder::new(&addresses, &name, lease);
-                holder.try_lock().await
-            }
-            ["extend"] => holder.extend().await,
+        let request: Vec<&str> = line.split(' ').collect();
+        if let [_, lease, suffix @ ..] = request.as_slice() {
+            let lease = Duration::from_millis(lease.parse().expect("milliseconds"));
+            holder = RslockHolder::new(&addresses, &(name.to_owned() + &suffix.concat()), lease);
+        }
+        let (ok, note) = match request[0] {
+            "acquire" => (holder.try_lock().await, String::new()),
+            "wait" => match holder.lock().await {
+                Ok(()) => (true, String::new()),
+                Err(e) => (false, e.to_string()),
+            },
+            "extend" => (holder.extend().await, String::new()),
             _ => {
                 holder.unlock().await;
-                false
+                (false, "untold".into())
             }
         };
-        println!("{ok} {start} {}", now());
+        println!("{ok} {start} {} {note}", now());
     }
 }

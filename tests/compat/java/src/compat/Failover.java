@@ -22,14 +22,9 @@ final class Failover {
         for (String line = requests.readLine(); line != null; line = requests.readLine()) {
             String[] request = line.split(" ");
             try {
-                boolean locked = switch (request[0]) {
-                    case "hold" -> connect.get().hold(request[1], HELD_LEASE);
-                    case "wait" -> {
-                        trying.locker(request[1], HELD_LEASE).lock();
-                        yield true;
-                    }
-                    default -> trying.locker(request[1], LEASE).tryLock();
-                };
+                boolean locked = request[0].equals("hold")
+                        ? connect.get().hold(request[1], HELD_LEASE)
+                        : trying.locker(request[1], LEASE).tryLock();
                 System.out.println(locked ? "locked" : "failed refused");
             } catch (Exception e) {
                 System.out.println("failed " + e.toString().replaceAll("\\s+", " "));

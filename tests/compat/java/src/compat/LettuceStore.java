@@ -19,7 +19,7 @@ import java.util.List;
 /** Lettuce. */
 final class LettuceStore implements Store {
     // The tuned settings. docs/connecting.md gives the reasons.
-    private static final Duration TIMEOUT = Duration.ofSeconds(8);
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final Duration REFRESH_PERIOD = Duration.ofSeconds(2);
 
     private final RedisClusterCommands<String, String> commands;

@@ -52,6 +52,11 @@ interface Library {
         return true;
     }
 
+    /** Whether an extension re-enters the lock, and so needs a release of its own. */
+    default boolean reenters() {
+        return false;
+    }
+
     /** Whether a live client renews its leases by itself. */
     default boolean renews() {
         return false;

@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 /**
  * The nodes that a client is told, and how it finds the right one of them by itself.
  *
- * @param mode "sentinel", "cluster", "masterreplica" for that API of Lettuce over Sentinel, or "single" for one address
+ * @param mode "sentinel", "cluster", or "masterreplica" for that API of Lettuce over Sentinel
  * @param tuned whether the driver gets the settings that docs/connecting.md gives, or keeps its defaults
  */
 record Nodes(String mode, List<URI> addresses, boolean tuned) {
@@ -22,7 +22,7 @@ record Nodes(String mode, List<URI> addresses, boolean tuned) {
             "Lettuce", nodes -> new PlainLock(LettuceStore.find(nodes)));
 
     static Nodes of(String mode, String addresses, boolean tuned) {
-        if (!List.of("sentinel", "cluster", "masterreplica", "single").contains(mode)) {
+        if (!List.of("sentinel", "cluster", "masterreplica").contains(mode)) {
             throw new IllegalArgumentException(mode);
         }
         return new Nodes(mode, Stream.of(addresses.split(",")).map(URI::create).toList(), tuned);
@@ -30,19 +30,11 @@ record Nodes(String mode, List<URI> addresses, boolean tuned) {
 
     /** Opens a library on a client that is told these nodes. */
     Library open(String library) {
-        // Only Redisson's client for one address has other settings than the defaults in Libraries.
-        if (single() && !library.startsWith("Redisson")) {
-            return Libraries.open(library, addresses.get(0).toString());
-        }
         return FIND.get(library).apply(this);
     }
 
-    boolean single() {
-        return mode.equals("single");
-    }
-
     boolean bySentinels() {
-        return !single() && !mode.equals("cluster");
+        return !mode.equals("cluster");
     }
 
     /** The user of all nodes, or null. */

@@ -26,6 +26,9 @@ final class RedissonClients {
         }
     };
 
+    /** Whether clients keep Redisson's own timeouts, retries and pools. */
+    static final boolean DEFAULT_SETTINGS = System.getenv("DEFAULT_SETTINGS") != null;
+
     private RedissonClients() {
     }
 
@@ -43,20 +46,20 @@ final class RedissonClients {
     /** A client that asks its server only when it is used: the server may be dead. */
     static RedissonClient lazy(String address) {
         Config config = config(address);
-        config.setLazyInitialization(true);
-        config.useSingleServer().setRetryAttempts(0);
+        if (!DEFAULT_SETTINGS) {
+            config.setLazyInitialization(true);
+            config.useSingleServer().setRetryAttempts(0);
+        }
         return Redisson.create(config);
     }
 
-    /** A client that is told several nodes, or a proxy. */
+    /** A client that is told several nodes. */
     static RedissonClient find(Nodes nodes) {
         Config config = small();
         config.setUsername(nodes.user()).setPassword(nodes.password());
         String[] addresses = nodes.addresses().stream().map(node -> "redis://" + node.getAuthority().replaceFirst(".*@", ""))
                 .toArray(String[]::new);
-        if (nodes.single()) {
-            config.useSingleServer().setAddress(addresses[0]);
-        } else if (nodes.bySentinels()) {
+        if (nodes.bySentinels()) {
             config.useSentinelServers().setMasterName(Nodes.MASTER_NAME).addSentinelAddress(addresses)
                     .setSentinelUsername(nodes.user()).setSentinelPassword(nodes.password());
         } else {
@@ -75,8 +78,11 @@ final class RedissonClients {
     /** A reply has the time of a failover, on a busy machine, before it is taken for lost. */
     private static Config config(String address) {
         Config config = small();
-        config.useSingleServer().setAddress(address).setConnectionMinimumIdleSize(1)
-                .setConnectionPoolSize(4).setTimeout(Integer.getInteger("redisson.timeout", 30_000));
+        config.useSingleServer().setAddress(address);
+        if (!DEFAULT_SETTINGS) {
+            config.useSingleServer().setConnectionMinimumIdleSize(1)
+                    .setConnectionPoolSize(4).setTimeout(Integer.getInteger("redisson.timeout", 30_000));
+        }
         return config;
     }
 

@@ -21,6 +21,11 @@ final class RedissonLocks implements Library {
     }
 
     @Override
+    public boolean reenters() {
+        return true;
+    }
+
+    @Override
     public Locker locker(String name, Duration lease) {
         return locker(object, name, lease);
     }

@@ -66,6 +66,9 @@ final class RedissonPermits implements Library {
         /** Cuts the lease to a tenth by the same call first, and believes what the server has. */
         @Override
         public boolean extend() {
+            if (RedissonClients.DEFAULT_SETTINGS) { // as a user does: the cut lease would end in a fault
+                return semaphore.updateLeaseTime(id, lease, TimeUnit.MILLISECONDS);
+            }
             return semaphore.updateLeaseTime(id, lease / 10, TimeUnit.MILLISECONDS)
                     && semaphore.getLeaseTime(id) < lease / 2
                     && semaphore.updateLeaseTime(id, lease, TimeUnit.MILLISECONDS)

@@ -27,6 +27,11 @@ final class RedissonSeveral implements Library {
     }
 
     @Override
+    public boolean reenters() {
+        return true;
+    }
+
+    @Override
     public List<String> keys(String name) {
         return most || clients.size() > 1 ? List.of(name) : List.of(name + ":a", name + ":b", name + ":c");
     }

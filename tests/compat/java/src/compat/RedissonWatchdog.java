@@ -9,6 +9,8 @@ import org.redisson.api.RedissonClient;
 
 /** Redisson's RLock without a lease: the client renews it for as long as it lives. */
 final class RedissonWatchdog implements Library {
+    private static final long POLL_MILLIS = 20;
+
     private final String address;
     private final Map<Duration, RedissonClient> clients = new ConcurrentHashMap<>();
 
@@ -56,13 +58,14 @@ final class RedissonWatchdog implements Library {
 
         /** Looks until the lease is longer than it was: then it was renewed. */
         @Override
-        public boolean extend() {
+        public boolean extend() throws InterruptedException {
             long before = held.remainTimeToLive();
             for (long now = before; now > 0; now = held.remainTimeToLive()) {
                 if (now > before) {
                     return true;
                 }
                 before = now;
+                Thread.sleep(POLL_MILLIS);
             }
             return false;
         }
