@@ -12,6 +12,8 @@ import (
 const (
 	// sleepLimit is how long a free lock may have a waiter, on the clock of a plain client of the same proxy.
 	sleepLimit = time.Second
+	// countWait is how long a count of subscribers waits for a silent node.
+	countWait = 4 * time.Second
 	// workTime is the mean time between a holder's calls.
 	workTime = 100 * time.Millisecond
 	// longestTurn is well within a lease, and within the time after which some waiters give up.
@@ -72,6 +74,14 @@ func (r *rival) do(request string, args ...any) (call, error) {
 	return r.await(r.begin(request, args...))
 }
 
+// sleepLimit returns how long the rival may wait for a free lock. portalocker counts subscribers, which has to wait for an absent node.
+func (r *rival) sleepLimit() time.Duration {
+	if r.library.Name == "portalocker" {
+		return sleepLimit + countWait
+	}
+	return sleepLimit
+}
+
 func stamp(unixMilli int64) string { return time.UnixMilli(unixMilli).Format("15:04:05.000") }
 
 // round is the play of all duels during one fault.
@@ -117,7 +127,7 @@ func (d *duel) turn(r *round, newLock ...any) error {
 	switch {
 	case grant.ok && grant.end < release.start:
 		return errors.Join(err, fmt.Errorf("%w from %s to %s", errTwoHolders, stamp(grant.end), stamp(release.start)))
-	case releaseErr == nil && slept > sleepLimit:
+	case releaseErr == nil && slept > d.holder.sleepLimit():
 		return errors.Join(err, fmt.Errorf("the waiter slept for %v after the release at %s", slept, stamp(release.end)))
 	}
 	return err

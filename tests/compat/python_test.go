@@ -57,6 +57,7 @@ var python = &toolchain{
 		{Name: "portalocker", Language: "Python", Access: "~team:* &team:*", TokenCode: "portalocker",
 			Token: "Set `fencing=True`. The token is portalocker's own counter, which doesn't work with `LOCK.CHECK`.",
 			Quirks: "The lock is a [subscription](commands.md#counts-of-subscribers), and is released when its connection closes. " +
+				"When a node fails, an acquire can take 4 s. " +
 				"A waiter evicts a holder that doesn't answer " +
 				"within `unavailable_timeout` (1 s; the tests set 60 s). " +
 				"Eviction needs `+client|list +client|kill`.",
