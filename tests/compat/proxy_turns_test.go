@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 )
@@ -18,8 +19,6 @@ const (
 	workTime = 100 * time.Millisecond
 	// longestTurn is well within a lease, and within the time after which some waiters give up.
 	longestTurn = 4 * time.Second
-	// answerLimit exceeds every lease, so a call that takes longer would never return.
-	answerLimit = time.Minute
 )
 
 var errTwoHolders = errors.New("two holders")
@@ -63,10 +62,10 @@ func (r *rival) await(result <-chan answer) (call, error) {
 	select {
 	case a := <-result:
 		return a.call, a.err
-	case <-time.After(answerLimit):
+	case <-time.After(programLimit):
 		r.cmd.Process.Kill()
 		<-result
-		return call{}, fmt.Errorf("a call has not returned within %v", answerLimit)
+		return call{}, fmt.Errorf("a call has not returned within %v", programLimit)
 	}
 }
 
@@ -74,10 +73,13 @@ func (r *rival) do(request string, args ...any) (call, error) {
 	return r.await(r.begin(request, args...))
 }
 
-// sleepLimit returns how long the rival may wait for a free lock. portalocker counts subscribers, which has to wait for an absent node.
-func (r *rival) sleepLimit() time.Duration {
-	if r.library.Name == "portalocker" {
+// sleepLimit returns how long the rival may sleep on a free lock, if it had waited for some time before the release.
+func (r *rival) sleepLimit(waited time.Duration) time.Duration {
+	switch {
+	case r.library.Name == "portalocker": // its count of subscribers has to wait for an absent node
 		return sleepLimit + countWait
+	case strings.Contains(r.library.Quirks, redissonDrops) && waited < 2*workTime: // it may not be blocked yet
+		return programLimit
 	}
 	return sleepLimit
 }
@@ -117,7 +119,9 @@ func (d *duel) play(r *round, name string, lease time.Duration) error {
 // turn passes the lock from the holder to the waiter, and swaps their roles.
 func (d *duel) turn(r *round, newLock ...any) error {
 	waiting := d.waiter.begin("wait", newLock...)
+	began := r.plain.served()
 	workErr := d.work(r)
+	waited := r.plain.served() - began
 	release, releaseErr := d.holder.do("release")
 	freed := r.plain.served()
 	grant, waitErr := d.waiter.await(waiting)
@@ -127,7 +131,7 @@ func (d *duel) turn(r *round, newLock ...any) error {
 	switch {
 	case grant.ok && grant.end < release.start:
 		return errors.Join(err, fmt.Errorf("%w from %s to %s", errTwoHolders, stamp(grant.end), stamp(release.start)))
-	case releaseErr == nil && slept > d.holder.sleepLimit():
+	case releaseErr == nil && slept > d.holder.sleepLimit(waited):
 		return errors.Join(err, fmt.Errorf("the waiter slept for %v after the release at %s", slept, stamp(release.end)))
 	}
 	return err
