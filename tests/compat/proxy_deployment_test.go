@@ -41,7 +41,11 @@ type nodeFault struct {
 var nodeFaults = []nodeFault{
 	{"killed", func(s deployment, victim int) func() {
 		s.kill(victim)
-		return func() { s.restart(victim) }
+		accept := s.peers.Refuse(s.cluster.Nodes[victim]) // as the port of a dead process does
+		return func() {
+			accept()
+			s.restart(victim)
+		}
 	}},
 	{"paused", func(s deployment, victim int) func() {
 		s.cluster.Nodes[victim].Stop()
