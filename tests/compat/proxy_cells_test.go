@@ -179,6 +179,9 @@ func (table impatience) rows() (rows []string) {
 		cells := []string{name, fmt.Sprint(ownTimeouts[name].Milliseconds())}
 		for _, where := range []string{proxyPort, proxySeats, nodesSeats} {
 			text := ""
+			if where == proxyPort || name == using.Name || named(name).Masters {
+				text = "**not run**"
+			}
 			if failures, ran := table[name+", "+where]; ran {
 				text = fmt.Sprint(failures[roleName(false)], ", ", failures[roleName(true)])
 			}

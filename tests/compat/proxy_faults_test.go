@@ -44,6 +44,9 @@ func TestProxyFaults(t *testing.T) {
 // groups divides the cells into those that run together. A library with a short timeout runs alone, since the load of others would
 // exceed it. Port and seats run apart, since Symfony sets one fixed key, which can't be held through both.
 func groups(cells []*cell) (all [][]*cell) {
+	if !*allCells {
+		return [][]*cell{cells} // the gate has time for one series
+	}
 	patient := map[string][]*cell{}
 	for i, c := range cells {
 		switch {
