@@ -50,7 +50,7 @@ func (r *rival) begin(request string, args ...any) <-chan answer {
 			c, err = r.exchange(request)
 		}
 		if err == nil && !c.ok && c.note != untold {
-			err = fmt.Errorf("%s failed at %s after %d ms: %.300s", request, stamp(c.end), c.end-c.start, c.note)
+			err = fmt.Errorf("%s failed at %s after %d ms: %.1000s", request, stamp(c.end), c.end-c.start, c.note)
 		}
 		result <- answer{c, err}
 	}()
