@@ -110,6 +110,9 @@ func (m *Machine) Close() {
 	}
 	m.listeners = nil
 	for conn := range m.conns {
+		if m.silent { // it would linger with its filter, and drop the SYN of a later connection from the same port
+			_ = conn.SetLinger(0) // it may be closed already
+		}
 		conn.Close()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"log/slog"
 	"net"
 	"strings"
@@ -15,6 +16,9 @@ import (
 	"github.com/redfence/redfence/server/direct"
 	"github.com/redfence/redfence/server/secure"
 )
+
+// firstConnectMax is how long the first attempt of a TCP connection may take. Each further one has twice the time.
+const firstConnectMax = 500 * time.Millisecond
 
 // caCheckEvery is how often --cacert is checked for a change.
 const caCheckEvery = time.Second
@@ -79,7 +83,7 @@ func (d *nodeDialer) dial(ctx context.Context, name, addr string) (net.Conn, err
 		return new(net.Dialer).DialContext(ctx, "unix", path)
 	}
 	dialer := net.Dialer{KeepAliveConfig: nodeKeepAlive, Control: setUserTimeout}
-	conn, err := dialer.DialContext(ctx, "tcp", addr)
+	conn, err := connectSoon(ctx, dialer.DialContext, addr)
 	config := d.tls.Load()
 	if err != nil || config == nil {
 		return conn, err
@@ -92,6 +96,19 @@ func (d *nodeDialer) dial(ctx context.Context, name, addr string) (net.Conn, err
 		return nil, err
 	}
 	return secured, nil
+}
+
+// connectSoon opens a TCP connection. If that takes long it tries another source port, since a firewall or one of several paths may drop
+// the packets of a single connection.
+func connectSoon(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), addr string) (net.Conn, error) {
+	for limit := firstConnectMax; ; limit *= 2 {
+		attempt, cancel := context.WithTimeout(ctx, limit)
+		conn, err := dial(attempt, "tcp", addr)
+		cancel()
+		if failed, ok := errors.AsType[net.Error](err); !ok || !failed.Timeout() || ctx.Err() != nil {
+			return conn, err
+		}
+	}
 }
 
 // resolveNode is proxy.Config.Resolve.
