@@ -45,7 +45,7 @@ func (r *router) step(now time.Time) time.Duration {
 		search = backoff(now.Sub(r.startedAt))
 	}
 	for _, n := range r.nodes {
-		if r.isUsed(n) && (n.state == failing || n.doubt(now) >= n.lateAfter()) {
+		if r.isUsed(n) && (n.state == failing || n.doubt(now) >= max(2*n.latency, probeIntervalMin)) {
 			search = min(search, backoff(n.doubt(now)))
 		}
 	}
