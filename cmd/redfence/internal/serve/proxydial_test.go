@@ -6,14 +6,15 @@ import (
 	"net"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/redfence/redfence/tests/bubble"
 )
 
 // TestConnectTriesAnotherPort: the packets of the first attempts are lost, and then the host answers.
 func TestConnectTriesAnotherPort(t *testing.T) {
 	for lost, want := range map[int]error{0: syscall.ECONNREFUSED, 2: syscall.ECONNREFUSED, 100: context.DeadlineExceeded} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
 			attempts := 0
