@@ -45,7 +45,7 @@ func TestBarrier(t *testing.T) {
 					due := (began.Add(1) + places - 1) / places * places // participants of this round and those before
 					time.Sleep(pause)
 					ended.Add(1)
-					if n := began.Load(); n < due && pause > 100*time.Millisecond {
+					if n := began.Load(); n < due && pause > 500*time.Millisecond { // several lost replies in a row delay a client
 						t.Errorf("%d of %d have begun after %v", n, due, pause)
 					}
 					inside.Add(-1)
