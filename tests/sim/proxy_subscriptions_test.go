@@ -19,7 +19,7 @@ import (
 // subscriberRun is one run of TestProxySubscribersUnderFaults.
 type subscriberRun struct {
 	*proxyRun
-	harsh    bool // more than one node fails at a time, so subscribers may be closed
+	harsh    bool // more than one node fails at a time, or one restarts at once without its messages, so subscribers may be closed
 	messages atomic.Int64
 	closes   atomic.Int64
 
@@ -28,7 +28,8 @@ type subscriberRun struct {
 }
 
 // TestProxySubscribersUnderFaults: each subscriber gets every number once and in order, or is closed, and a lock that is a subscription
-// has one holder at a time. While only one node fails, no subscriber is closed.
+// has one holder at a time. While only one node fails, and the proxies have time to leave it, only a holder may be closed: it has 0.75 s
+// for a move, as have all subscribers of its proxy. So the lock has proxies of its own.
 func TestProxySubscribersUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
 	var moves, messages, closes, holds int
@@ -41,8 +42,8 @@ func TestProxySubscribersUnderFaults(t *testing.T) {
 			c.start()
 			defer c.stop()
 			r.faults = &faults{c: c, rng: rand.New(rand.NewPCG(s, 1000))}
-			for i := range 2 {
-				r.fronts = append(r.fronts, c.startProxy(fmt.Sprint("10.0.1.", i+1), c.nodes[i], c.nodes[i+1], c.nodes[(i+2)%3]))
+			for i := range 4 {
+				r.fronts = append(r.fronts, c.startProxy(fmt.Sprint("10.0.1.", i+1), c.nodes[i%3], c.nodes[(i+1)%3], c.nodes[(i+2)%3]))
 				defer r.fronts[i].kill()
 			}
 			r.play(s)
@@ -71,7 +72,7 @@ func (r *subscriberRun) play(s uint64) {
 	for i := range 4 {
 		f, protocol := r.fronts[i%2], 2+i/2
 		clients.Go(func() { r.listen(ctx, f, protocol, rand.New(rand.NewPCG(s, uint64(i+1)))) })
-		clients.Go(func() { r.contend(ctx, f, rand.New(rand.NewPCG(s, uint64(i+11)))) })
+		clients.Go(func() { r.contend(ctx, r.fronts[2+i%2], rand.New(rand.NewPCG(s, uint64(i+11)))) })
 	}
 	idle := r.dial(r.fronts[0])
 	defer idle.Close()
@@ -79,9 +80,9 @@ func (r *subscriberRun) play(s uint64) {
 	publishing, stop := context.WithCancel(context.Background())
 	var publisher sync.WaitGroup
 	publisher.Go(func() { r.publish(publishing, rand.New(rand.NewPCG(s, 100))) })
-	kinds := []func(*node){r.partition, r.oneWay, r.crash, r.handover, r.restart, r.pause, r.holdProxies, r.resetProxies, r.rollingRestart}
+	kinds := []func(*node){r.partition, r.oneWay, r.crash, r.handover, r.pause, r.holdProxies, r.resetProxies, r.rollingRestart}
 	if r.harsh {
-		kinds = append(kinds, r.lostQuorum, r.fullStop, r.constantMoves, r.rejectProxy, r.rejectProxy, r.rejectProxy)
+		kinds = append(kinds, r.restart, r.lostQuorum, r.fullStop, r.constantMoves, r.rejectProxy, r.rejectProxy, r.rejectProxy)
 	}
 	for i, kind := range kinds {
 		kinds[i] = func(n *node) {
@@ -136,7 +137,7 @@ func (r *subscriberRun) rollingRestart(*node) {
 
 // rejectProxy keeps one proxy from all nodes, while the clients of the other one count.
 func (r *subscriberRun) rejectProxy(n *node) {
-	f := r.fronts[n.seat%2]
+	f := r.fronts[2+n.seat%2]
 	r.c.timeline.Note("all nodes reject %s", f.host)
 	for _, n := range r.c.nodes {
 		r.c.net.Reject(f.host, n.host, true)
@@ -247,7 +248,7 @@ func (r *subscriberRun) hold(w *wire, d time.Duration) {
 	for time.Since(held[0]) < d {
 		asked := time.Now()
 		if w.send("PING"); w.read() != "[pong ]" {
-			r.closed("a holder")
+			r.closes.Add(1)
 			break
 		}
 		held[1] = asked
