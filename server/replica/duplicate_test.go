@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/server/replica/wire"
 	"github.com/redfence/redfence/tests/freeport"
 )
 
@@ -204,4 +205,31 @@ func testReplacedDisk(t *testing.T) {
 	c.start(i)
 	wantHalted(t, c.nodes[i], "is a former disk")
 	wantHalted(t, c.nodes[i], "keep this one off")
+}
+
+// TestOldDiskThatHasServedAndWasUpgraded checks a disk from before the others joined, whose starts and entries have outgrown theirs while
+// they were down. Alone, it has also raised the log format above theirs (promise 1).
+func TestOldDiskThatHasServedAndWasUpgraded(t *testing.T) {
+	inVirtualTime(t, testOldDiskThatHasServedAndWasUpgraded)
+}
+
+func testOldDiskThatHasServedAndWasUpgraded(t *testing.T) {
+	c := newGrowingCluster(t, func(cfg *Config) { cfg.testVersion = wire.Latest - 1 })
+	old := c.copyData(0)
+	c.join("n2")
+	c.join("n3")
+	last := c.nodes[0].raft.LastIndex()
+	for i := range c.nodes {
+		c.stop(i)
+		c.cfgs[i].testVersion = wire.Latest - 1
+	}
+	c.cfgs[0].Dir, c.cfgs[0].testVersion = old, wire.Latest
+	n := c.start(0)
+	ready(t, n)
+	for n.raft.LastIndex() < 2*last {
+		do(t, n, "incr", "c")
+	}
+	c.start(1)
+	c.start(2)
+	wantHalted(t, n, "is an old copy")
 }

@@ -261,11 +261,8 @@ func (p *Port) verify(h *wire.Handshake) byte {
 
 // verifyMember returns the verdict on a node that says it is a member of this node's cluster.
 func (p *Port) verifyMember(h *wire.Handshake, cluster string) byte {
-	switch {
-	case h.Cluster != cluster:
+	if h.Cluster != cluster {
 		return wire.OtherCluster
-	case h.Version.EntryVersion() < p.EntryVersion():
-		return wire.OtherVersion
 	}
 	switch p.Peers.Match(h.Node, h.Disk) {
 	case peers.OtherDisk:
@@ -273,6 +270,9 @@ func (p *Port) verifyMember(h *wire.Handshake, cluster string) byte {
 	case peers.UnknownNode:
 		p.UnknownNode()
 		return wire.UnknownNode
+	}
+	if h.Version.EntryVersion() < p.EntryVersion() { // last, since only the verdicts above cause a protest
+		return wire.OtherVersion
 	}
 	return wire.Accepted
 }

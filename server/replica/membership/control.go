@@ -127,15 +127,19 @@ func (m *Manager) askUntil(ctx context.Context, limit time.Duration, node, addr 
 	conn.SetDeadline(time.Now().Add(limit))
 	stranger := m.IsStrangerAt(addr)
 	r.Version = m.Version
+	told := *r
 	if stranger {
-		r.Member.Disk, r.YourDisk = "", ""
+		told.Member.Disk, told.YourDisk = "", ""
 	}
-	if err := wire.WriteRequest(conn, r); err != nil {
+	if err := wire.WriteRequest(conn, &told); err != nil {
 		return nil, err
 	}
 	a := new(answer)
 	if err := wire.ReadControl(conn, a); err != nil {
 		return nil, &unansweredError{err}
+	}
+	if stranger && m.admit(addr, a.Members[m.Record.Node].Disk) {
+		return m.askUntil(ctx, limit, node, addr, r)
 	}
 	if stranger {
 		a.Disk = ""

@@ -103,7 +103,7 @@ type Manager struct {
 	visiting  sync.Mutex    // held while this node asks back a node that refuses it
 
 	invitation atomic.Pointer[invitation]
-	proven     atomic.Pointer[string] // the address that this node is asking back, if the protest had this node's disk id
+	proven     atomic.Pointer[string] // the last address at which a stranger has named this node's disk
 
 	diagnosis
 	removed atomic.Bool // a leader says that this node is no member

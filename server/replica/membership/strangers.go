@@ -9,9 +9,9 @@ import (
 // Where disk ids stand in for the cluster secret (connect.Hooks.MembersOnly), an outdated disk makes strangers of the nodes of one cluster:
 // an old copy doesn't know the later members, and the members don't know a former disk. The checks of duplicate.go must work between them.
 //
-// A protest that has this node's disk id comes from a member, which is asked back as one. Any other stranger's answer counts as that of
-// another cluster. It counts as that of this cluster only for a node that is alone, which the claim of another cluster would halt, too. No
-// members are learned from a stranger.
+// A protest or an answer that has this node's disk id comes from a member, which is then asked as one. Any other stranger's answer counts
+// as that of another cluster. It counts as that of this cluster only for a node that is alone, which the claim of another cluster would
+// halt, too. No members are learned from a stranger.
 
 // answerStranger answers a node that has proved nothing. It gets what it needs to detect a split brain or its own outdated disk, without
 // the disk ids. It changes nothing here, but its protest makes this node check whether it may serve.
@@ -32,6 +32,15 @@ func (m *Manager) answerStranger(r *request) *answer {
 		a.Error = err.Error()
 	}
 	return a
+}
+
+// admit takes the node at an address for a member if it has named this node's disk, and reports whether it has.
+func (m *Manager) admit(addr, disk string) bool {
+	isOwn := disk == m.Self.Get().Disk
+	if isOwn {
+		m.proven.Store(&addr)
+	}
+	return isOwn
 }
 
 // IsStrangerAt returns true if disk ids stand in for the cluster secret, and neither the settings nor the members have given an address. A
