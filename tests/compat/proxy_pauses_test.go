@@ -35,13 +35,18 @@ func TestProxyPauses(t *testing.T) {
 
 // measurePauses returns a row of the table.
 func (f nodeFault) measurePauses(t *testing.T, leads bool) string {
-	const settle = 100 * time.Millisecond
+	const (
+		settle = 100 * time.Millisecond
+		// TCP repeats dropped packets after growing pauses, so the last fault outlasts its end. Sooner, a try would have two faults.
+		rest = time.Second
+	)
 	s := startDeployment(t)
 	client, machine := s.startPlainClient(time.Millisecond), startDiskWriter(t, controlPeriod)
 	defer client.stop()
 	defer machine.stop()
 	var pauses, stalls []time.Duration
 	for len(pauses) < *pauseTries {
+		client.await(rest)
 		victim := s.inUse()
 		s.cast(victim, leads)
 		client.await(settle + rand.N(settle)) // at any phase of the heartbeats and probes
