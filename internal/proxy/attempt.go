@@ -89,13 +89,13 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 	}
 }
 
-// canResend reports whether another attempt of a round can continue what the client has got.
+// canResend reports whether another attempt of a round can continue what the client has received.
 func (s *session) canResend(r *round) bool {
-	refusedWrite := r.answered > 0 && r.header.Tagged > 0 // an attempt could run a command whose refusal the client has got
+	refusedWrite := r.answered > 0 && r.header.Tagged > 0 // an attempt could run a command whose refusal the client has received
 	return !s.isCut(r) && !refusedWrite
 }
 
-// isCut reports whether the client has got a part of a reply or of a message.
+// isCut reports whether the client has received a part of a reply or of a message.
 func (s *session) isCut(r *round) bool {
 	_, whole := s.position()
 	return r.cut || !whole

@@ -13,7 +13,7 @@ type round struct {
 	traits traits
 	header relay.Round
 	sentAt time.Time // of the first attempt; zero before
-	// answered is how many replies the client has got, and cut says that it has a part of the next. Only replies that are too large to
+	// answered is how many replies the client has received, and cut says that it has a part of the next. Only replies that are too large to
 	// hold pass before the round is done.
 	answered int
 	cut      bool

@@ -9,7 +9,7 @@ import (
 )
 
 // subscription is the part of a session that carries its subscriptions through a move. The State frame has their names, and the cursor says
-// which messages the client has got. The next node replays the rest, or ends the connection.
+// which messages the client has received. The next node replays the rest, or ends the connection.
 type subscription struct {
 	subscribed bool
 	former     *link       // has ended, but stays open until the next one has subscribed
@@ -18,7 +18,7 @@ type subscription struct {
 	// mu makes a push and its cursor one step. A link that has ended changes neither.
 	mu     sync.Mutex
 	cursor string
-	cut    bool // the client has got bytes that the cursor doesn't cover, so no node can continue
+	cut    bool // the client has received bytes that the cursor doesn't cover, so no node can continue
 }
 
 // position returns the cursor, and false if no node can continue from it.
@@ -28,7 +28,7 @@ func (s *subscription) position() (cursor string, ok bool) {
 	return s.cursor, !s.cut
 }
 
-// advance records a result whose replies the client has got.
+// advance records a result whose replies the client has received.
 func (s *session) advance(res *result) {
 	s.mu.Lock()
 	if res.cursor != nil {

@@ -62,7 +62,7 @@ const (
 	Members = 'M'
 	// State has the connection's login and settings, whenever a round has changed them. Only nodes read it.
 	State = 'S'
-	// Cursor says up to where the connection has got its messages, or is empty if it has no subscriptions. Only nodes read it. It follows
+	// Cursor says up to where the connection has received its messages, or is empty if it has no subscriptions. Only nodes read it. It follows
 	// the replies of a round that changes subscriptions, and also comes between rounds.
 	Cursor = 'C'
 	// Message precedes a value that is a message of a subscription, and no reply. It has the Cursor that holds after that value.

@@ -18,7 +18,7 @@ import (
 // Each message carries a cursor, from which the next node replays. Frames with cursors are pushed under the broker's lock, like messages,
 // so a cursor never overtakes a message that it covers.
 
-// cursor says which messages a subscriber has got: all before a place, and some of those at it. One PUBLISH gives a subscriber the
+// cursor says which messages a subscriber has received: all before a place, and some of those at it. One PUBLISH gives a subscriber the
 // message of its channel first, and then those of its patterns in the order of their names.
 type cursor struct {
 	place fsm.Place
