@@ -20,7 +20,7 @@ compat-one: ## every lock library on a follower's shared port
 	@$(MAKE) compat TOPOLOGY='follower of three'
 
 .PHONY: compat-proxy
-compat-proxy: build ## lock libraries with default settings through a proxy, while each node fails in each way, about 25 minutes: ONLY=Redisson, FAULT=paused, BIN=another binary, RECORD=1; needs root on Linux, and each library's language
+compat-proxy: build ## lock libraries with default settings through a proxy, while each node fails in each way, about 20 minutes: ONLY=Redisson, FAULT=paused, BIN=another binary, RECORD=1; needs root on Linux, and each library's language
 	$(if $(BIN),REDFENCE_BIN='$(abspath $(BIN))') $(GOTEST) -timeout 60m -count=1 -v ./tests/compat -run 'TestProxyFaults$$' -all \
 		-only '$(ONLY)' -fault '$(FAULT)' $(if $(RECORD),-record)
 
