@@ -27,7 +27,7 @@ const (
 // run answers each command of a round.
 func (s *session) run(r *round) sequel {
 	if r.traits&counts != 0 {
-		s.p.hasCounted.Store(true)
+		s.p.noteCount()
 	}
 	if r.header.Tagged > 0 {
 		lane := s.p.borrowLane()

@@ -13,7 +13,7 @@
 // The router chooses the node for all sessions, among those of one cluster (package onecluster). The policy has four rules:
 //
 //  1. A move costs a client nothing. Subscriptions follow it, with every message once and in order, or else the connection closes
-//     (subscription.go). What can't follow stays on its node until that has clearly failed (pinned.go).
+//     (subscription.go, guard.go). What can't follow stays on its node until that has clearly failed (pinned.go).
 //  2. So the proxy leaves a node early, and for one reason: the node can't show that it reaches a quorum, and another can (decide.go).
 //     A late command only causes that question. A link that is silent while its node answers is replaced (silence.go).
 //  3. A command that the proxy has read runs. Only waits end with their client. Writes to one key run in the order in which the proxy has

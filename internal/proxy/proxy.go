@@ -49,7 +49,8 @@ type Proxy struct {
 	counters counters
 	log      ratelog.Logger
 
-	hasCounted atomic.Bool // a client has counted subscribers, so subscriptions may be locks
+	counted   context.Context // ends when a client counts subscribers: from then on, subscriptions may be locks
+	noteCount context.CancelFunc
 
 	draining atomic.Bool     // Shutdown has begun
 	closing  context.Context // ends when Shutdown stops waiting for clients
@@ -66,6 +67,7 @@ func New(cfg Config) *Proxy {
 	p.dials = make(chan struct{}, dialsMax)
 	p.closed, p.close = context.WithCancel(context.Background())
 	p.closing, p.shutdown = context.WithCancel(p.closed)
+	p.counted, p.noteCount = context.WithCancel(context.Background())
 	p.router = newRouter(p.closed, &p.cfg, &p.counters)
 	return p
 }

@@ -185,11 +185,11 @@ func (r *router) suspect(n *node) {
 	}
 }
 
-// hasShown reports whether a node has answered a probe that began at or after some time.
-func (r *router) hasShown(n *node, since time.Time) bool {
+// shownAt returns when the last probe began that a node has answered with a quorum.
+func (r *router) shownAt(n *node) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !n.shownAt.Before(since)
+	return n.shownAt
 }
 
 // pad makes the probes of a node longer than one packet until one succeeds. A path with a wrong MTU passes short ones only.

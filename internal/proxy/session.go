@@ -134,7 +134,8 @@ func (s *session) hasLeft() bool { return s.gone || s.p.closing.Err() != nil }
 // disconnect ends the link. That of a subscriber stays open until it has the next, so that the nodes keep counting it.
 func (s *session) disconnect() {
 	if s.link != nil && s.subscribed && s.former == nil {
-		s.beginMove()
+		s.former = s.link
+		s.former.end()
 	} else {
 		s.link.close()
 	}

@@ -83,7 +83,7 @@ func (s *silence) check() {
 		s.router.suspect(s.link.route.node)
 	}
 	switch {
-	case overdue && s.router.hasShown(s.link.route.node, due):
+	case overdue && !s.router.shownAt(s.link.route.node).Before(due):
 		s.router.pad(s.link.route.node)
 		s.link.cancel(errSilent)
 	case s.limit > 0:

@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/redfence/redfence/internal/relay"
 )
@@ -12,8 +11,8 @@ import (
 // which messages the client has received. The next node replays the rest, or ends the connection.
 type subscription struct {
 	subscribed bool
-	former     *link       // has ended, but stays open until the next one has subscribed
-	limit      *time.Timer // if not nil, it closes the client unless that happens soon
+	former     *link // has ended, but stays open until the next one has subscribed
+	guard      guard
 
 	// mu makes a push and its cursor one step. A link that has ended changes neither.
 	mu     sync.Mutex
@@ -43,6 +42,9 @@ func (s *session) advance(res *result) {
 	} else if !subscribed {
 		s.unsubscribe()
 	}
+	if subscribed && s.guard.link != s.link {
+		s.guardLink()
+	}
 }
 
 // unsubscribe ends the session's time as a subscriber.
@@ -51,6 +53,7 @@ func (s *session) unsubscribe() {
 		s.subscribed = false
 		s.p.router.addWaiting(-1)
 	}
+	s.guard.stop()
 	s.closeFormer()
 }
 
@@ -62,20 +65,7 @@ func (s *session) sayBye() {
 	}
 }
 
-// beginMove ends the link of a subscriber, and keeps it open until closeFormer.
-func (s *session) beginMove() {
-	s.former = s.link
-	s.former.end()
-	if s.p.hasCounted.Load() {
-		s.limit = time.AfterFunc(countedResumeMax, s.client.Close)
-	}
-}
-
 func (s *subscription) closeFormer() {
-	if s.limit != nil {
-		s.limit.Stop()
-		s.limit = nil
-	}
 	s.former.close()
 	s.former = nil
 }

@@ -85,8 +85,12 @@ const (
 	Placed  = "placed"
 )
 
-// ResumeTime is how long a count of subscribers waits for one whose link has closed.
-const ResumeTime = time.Second
+const (
+	// ResumeTime is how long a count of subscribers waits for one whose link has closed.
+	ResumeTime = time.Second
+	// CountedTime is for how long counts include a node's subscribers, from the beginning of a probe that has reached a quorum.
+	CountedTime = 3500 * time.Millisecond
+)
 
 // AppendFrame appends a frame to b.
 func AppendFrame(b []byte, kind byte, payload string) []byte {

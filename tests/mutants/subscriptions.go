@@ -18,6 +18,11 @@ var subscriptionMutants = []mutant{
 		pkg: "./tests/sim", run: "TestProxyPassesMessagesWhileItQueuesAgain",
 	},
 	{
+		name: "holder-outlasts-the-count-of-its-node", promise: "P1", file: "internal/proxy/guard.go",
+		find: "relay.CountedTime - time.Since", replace: "2*relay.CountedTime - time.Since",
+		pkg: "./tests/sim", run: "TestHolderOfASubscriptionLearnsFirst",
+	},
+	{
 		name: "uncounted-subscriber-resumes", promise: "P1", file: "server/pubsub/fence.go",
 		find: "if g.fence > index {", replace: "if g.fence < 0*index {",
 		pkg: "./tests/sim", run: "TestRelayCountsOrRefuses",

@@ -319,19 +319,48 @@ func (l oneConn) Accept() (net.Conn, error) {
 
 func (oneConn) Close() error { return nil }
 
-// TestHolderOfASubscriptionLearnsFirst: its proxy loses all nodes, and a rival counts.
+// TestHolderOfASubscriptionLearnsFirst: its proxy loses the quorum, and a rival counts. The holder is idle, or waits for a reply.
 func TestHolderOfASubscriptionLearnsFirst(t *testing.T) {
-	withSubscriptions(t, func(s *scene) {
-		holder := s.connect()
-		holder.do("PUBSUB NUMSUB door; SUBSCRIBE door", "[door 0]; [subscribe")
-		for _, n := range s.nodes {
-			s.net.Reset(s.proxy.host, n.host)
-			s.net.Cut(s.proxy.host, n.host)
+	faults := map[string]func(s *scene){
+		"refused by all nodes": func(s *scene) {
+			for _, n := range s.nodes {
+				s.net.Reset(s.proxy.host, n.host)
+				s.net.Cut(s.proxy.host, n.host)
+			}
+		},
+		"cut off with its node": func(s *scene) { s.split(s.proxy.host, s.first.host) },
+		"cut off from its cut-off node": func(s *scene) {
+			s.split(s.proxy.host, s.first.host)
+			s.net.Cut(s.first.host, s.proxy.host)
+		},
+	}
+	for name, fault := range faults {
+		for _, pingAfter := range []time.Duration{0, 200 * time.Millisecond} {
+			t.Run(fmt.Sprint(name, ", PING after ", pingAfter), func(t *testing.T) {
+				withSubscriptions(t, func(s *scene) {
+					holder := s.connect()
+					holder.do("PUBSUB NUMSUB door; SUBSCRIBE door", "[door 0]; [subscribe")
+					fault(s)
+					time.Sleep(10*time.Millisecond + pingAfter)
+					if pingAfter > 0 {
+						holder.send("PING")
+					}
+					s.admin.do("PUBSUB NUMSUB door", "[door 0]")
+					s.within(0, func() { holder.expect("closed") })
+				})
+			})
 		}
-		time.Sleep(10 * time.Millisecond)
-		s.admin.do("PUBSUB NUMSUB door", "[door 0]")
-		s.within(0, func() { holder.expect("closed") })
-	})
+	}
+}
+
+// split cuts some hosts off from the leader and the second node.
+func (s *scene) split(hosts ...string) {
+	for _, host := range hosts {
+		for _, n := range []*node{s.leader(), s.second} {
+			s.net.Cut(host, n.host)
+			s.net.Cut(n.host, host)
+		}
+	}
 }
 
 func TestClosedSubscriberDelaysNoCount(t *testing.T) {

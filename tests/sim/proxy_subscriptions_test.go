@@ -1,9 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/internal/testenv/simnet"
 	"github.com/redfence/redfence/tests/bubble"
 )
@@ -24,7 +28,7 @@ type subscriberRun struct {
 	closes   atomic.Int64
 
 	mu    sync.Mutex
-	holds [][2]time.Time // of the lock: from the count that granted it to the last PING that got a reply
+	holds [][2]time.Time // of the lock: from the count that granted it until its holder has given it up, or is closed
 }
 
 // TestProxySubscribersUnderFaults: each subscriber gets every number once and in order, or is closed, and a lock that is a subscription
@@ -82,7 +86,7 @@ func (r *subscriberRun) play(s uint64) {
 	publisher.Go(func() { r.publish(publishing, rand.New(rand.NewPCG(s, 100))) })
 	kinds := []func(*node){r.partition, r.oneWay, r.crash, r.handover, r.pause, r.holdProxies, r.resetProxies, r.rollingRestart}
 	if r.harsh {
-		kinds = append(kinds, r.restart, r.lostQuorum, r.fullStop, r.constantMoves, r.rejectProxy, r.rejectProxy, r.rejectProxy)
+		kinds = append(kinds, r.restart, r.lostQuorum, r.fullStop, r.constantMoves, r.rejectProxy, r.rejectProxy, r.splitProxy, r.splitProxy)
 	}
 	for i, kind := range kinds {
 		kinds[i] = func(n *node) {
@@ -145,6 +149,24 @@ func (r *subscriberRun) rejectProxy(n *node) {
 		defer r.c.net.Reject(f.host, n.host, false)
 	}
 	r.rest(500, 5000)
+}
+
+// splitProxy cuts a proxy of the lock and its node off from the other nodes.
+func (r *subscriberRun) splitProxy(n *node) {
+	f := r.fronts[2+n.seat%2]
+	own := cmp.Or(f.node(), n)
+	r.note("a proxy is cut off with", own)
+	each := func(change func(from, to string)) {
+		r.others(own, func(host string) {
+			for _, side := range []string{f.host, own.host} {
+				change(side, host)
+				change(host, side)
+			}
+		})
+	}
+	each(r.c.net.Cut)
+	r.rest(3000, 7000)
+	each(r.c.net.Mend)
 }
 
 func (r *subscriberRun) dial(f *front) *wire {
@@ -242,23 +264,22 @@ func (r *subscriberRun) contend(ctx context.Context, f *front, rng *rand.Rand) {
 	}
 }
 
-// hold keeps the lock for a time, and records for how long the connection has shown that.
+// hold keeps the lock for a time or until its connection is closed, and records for how long. It sends PINGs, as a driver's health check does.
 func (r *subscriberRun) hold(w *wire, d time.Duration) {
-	held := [2]time.Time{time.Now()}
-	for time.Since(held[0]) < d {
-		asked := time.Now()
-		if w.send("PING"); w.read() != "[pong ]" {
+	began := time.Now()
+	for time.Since(began) < d {
+		_ = w.SetReadDeadline(time.Now().Add(d / 5)) // the read fails too
+		_, err := resptest.Read(w.in)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			w.send("PING")
+		} else if err != nil {
 			r.closes.Add(1)
 			break
 		}
-		held[1] = asked
-		time.Sleep(d / 5)
 	}
-	if !held[1].IsZero() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.holds = append(r.holds, held)
-	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.holds = append(r.holds, [2]time.Time{began, time.Now()})
 }
 
 // withSubscriptions is withProxy for nodes that have events.
