@@ -39,7 +39,7 @@ REDFENCE_ADDR) and a key of the YAML file of --config. Flags override variables,
 file. Certificates are reloaded when they change. After SIGTERM or SIGINT the proxy serves until its
 clients have left, for up to 9 s. A second signal ends it at once.
 
-Exit status: 0 after a signal, 1 after a fatal error, 2 for invalid settings. A crash raises
+Exit status: 0 after one signal, 1 after a fatal error, 2 for invalid settings. A crash raises
 SIGABRT.`,
 		Example: `  # Clients connect to 127.0.0.1:6379
   redfence proxy --addr node1:6379,node2:6379,node3:6379

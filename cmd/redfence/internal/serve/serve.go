@@ -34,7 +34,7 @@ overrides. Sizes take a unit, as in 64mb, 512Mi or 1GiB.
 SIGHUP reloads the certificates and reopens the audit log, or stops the node if its terminal was
 closed. A second SIGTERM or SIGINT skips the graceful shutdown.
 
-Exit status: 0 after a signal, 1 after a fatal error, 2 for invalid settings. A crash raises
+Exit status: 0 after one signal, 1 after a fatal error, 2 for invalid settings. A crash raises
 SIGABRT.`,
 		Example: `  # A single node for development, on 127.0.0.1:6379
   redfence serve

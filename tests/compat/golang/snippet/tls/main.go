@@ -24,7 +24,7 @@ func main() {
 	}
 	client := redis.NewClient(&redis.Options{
 		Addr: "127.0.0.1:6379", Username: "team", Password: "secret",
-		TLSConfig: &tls.Config{RootCAs: roots}, ReadTimeout: 8 * time.Second,
+		TLSConfig: &tls.Config{RootCAs: roots}, ReadTimeout: 10 * time.Second,
 	})
 	mutex := redsync.New(goredis.NewPool(client)).NewMutex("team:report", redsync.WithExpiry(30*time.Second))
 	if err := mutex.LockContext(ctx); err != nil {
