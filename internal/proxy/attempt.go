@@ -72,21 +72,32 @@ func (s *session) persist(r *round, try func(*attempt) (result, error)) (result,
 		if err == nil {
 			return res, nil
 		}
-		s.p.order.fail(r.turn)
-		s.disconnect()
-		router.suspect(to.route.node)
-		r.failed = true
+		givesWay := s.noteFailure(r, to.route, err)
 		if to.route != failing || r.traits&waits != 0 && time.Since(began) >= failedAfter { // a wait may outlast any number of links
 			failing, failedAt, pause = to.route, time.Now(), pauseMin
 		}
-		if errors.Is(err, errSilent) {
-			r.silences++
-		}
-		if !s.canResend(r) || to.route.ctx.Err() == nil && time.Since(failedAt) >= giveUpAfter {
+		if !s.canResend(r) || givesWay || to.route.ctx.Err() == nil && time.Since(failedAt) >= giveUpAfter {
 			return result{}, err
 		}
 		s.sleep(to.route.ctx, pause/2+rand.N(pause))
 	}
+}
+
+// noteFailure ends the link of an attempt that has failed, and has the router ask its node. It reports whether the round must give way
+// to later ones.
+func (s *session) noteFailure(r *round, on *route, err error) (givesWay bool) {
+	isNew := s.link == nil || !s.link.heard.Load()
+	if isNew && on.ctx.Err() == nil && !errors.Is(err, errGone) {
+		givesWay = s.p.noteFailedDial(on.node, r.turn)
+	}
+	s.p.order.fail(r.turn)
+	s.disconnect()
+	s.p.router.suspect(on.node)
+	r.failed = true
+	if errors.Is(err, errSilent) {
+		r.silences++
+	}
+	return givesWay
 }
 
 // canResend reports whether another attempt of a round can continue what the client has received.
@@ -121,7 +132,7 @@ func (s *session) awaitNode(r *round) (attempt, error) {
 
 // connect makes sure of a link to the node of an attempt. It returns an End if the node refuses the connection. Without
 // confirm and a state to resume, it doesn't wait for the node's answer.
-func (s *session) connect(to *attempt, confirm bool) (result, error) {
+func (s *session) connect(r *round, to *attempt, confirm bool) (result, error) {
 	if s.link != nil && s.link.route == to.route && s.link.ctx.Err() == nil && !s.link.halfClosed.Load() {
 		return result{}, nil
 	}
@@ -130,12 +141,11 @@ func (s *session) connect(to *attempt, confirm bool) (result, error) {
 	if s.ended.Load() || !whole || s.subscribed && to.level == 0 {
 		return result{kind: relay.End}, nil
 	}
-	late := time.AfterFunc(to.lateAfter, func() { s.p.router.suspect(to.route.node) })
-	l, err := dial(s, to.route)
-	late.Stop()
+	socket, err := s.p.dial(to, r.turn)
 	if err != nil {
 		return result{}, err
 	}
+	l := newLink(s, to.route, socket)
 	s.link = l
 	l.begin(to, s.multi.bytes, 0)
 	l.add(relay.Name, relay.Hello, to.route.cluster, strconv.Itoa(s.seat), strconv.Itoa(s.p.cfg.Seats), s.state, cursor)
@@ -160,7 +170,7 @@ func (s *session) send(r *round, to *attempt) (result, error) {
 	if r.traits&subscribes != 0 && to.level == 0 {
 		return result{kind: unsent}, nil
 	}
-	if res, err := s.connect(to, false); err != nil || res.kind == relay.End {
+	if res, err := s.connect(r, to, to.dialFailed); err != nil || res.kind == relay.End { // no round should follow one on a dead link
 		return res, err
 	}
 	if err := s.awaitTurn(r, to); err != nil {

@@ -30,6 +30,9 @@ func (s *situation) decide() (to int, why cause) {
 	if s.isOutdone(current, current.grace()+time.Duration(s.clients)*gracePerClient) {
 		return s.best(func(h *health) bool { return !h.shownAt.Before(current.doubtedAt) }), current.why().cause
 	}
+	if current.isBlocked(s.now, failedAfter) {
+		return s.best(func(h *health) bool { return h.dialedAt.After(current.blockedAt) }), noConnection.cause
+	}
 	return s.best(func(h *health) bool {
 		return h.rank < current.rank && s.now.Sub(h.readyAt) >= h.returnAfter && s.now.Sub(s.since) >= returnAfter
 	}), preferred

@@ -8,7 +8,8 @@ import (
 )
 
 // play returns the situation after some probes. Each is "node began ended result", in milliseconds; one without an end still runs. Node a
-// is the first address. All three nodes were ready a minute earlier, with a latency of 1 ms.
+// is the first address. All three nodes were ready a minute earlier, with a latency of 1 ms. The results "new" and "old" are successes: on a new
+// connection, and on an old one after a new one has failed.
 func play(t *testing.T, probes string, now int) situation {
 	start := time.Unix(1000, 0)
 	at := func(millis int) time.Time { return start.Add(time.Duration(millis) * time.Millisecond) }
@@ -28,6 +29,14 @@ func play(t *testing.T, probes string, now int) situation {
 		}
 		h := &s.nodes[name-'a']
 		h.ask(at(began))
+		switch outcome {
+		case "new":
+			h.connect(at(ended))
+			fields--
+		case "old":
+			h.dialFailed = true
+			fields--
+		}
 		if fields == 4 {
 			h.fail(fault{cause: outcome})
 		} else if fields == 3 {
@@ -65,6 +74,10 @@ func TestDecide(t *testing.T) {
 		"the best hangs too":           {probes: "a 0; b 12 13; c 12 13; b 18; c 50 51", now: 51, want: "c silent"},
 		"outage":                       {probes: "a 0 3000 silent; a 3000 6000 silent", now: 8000, want: "stay, failed"},
 		"the proxy was stopped":        {probes: "a 0 9000 silent", now: 9000, want: "stay"},
+		"blocked":                      {probes: "a 0 1 old; b 400 401; c 400 401 new", now: 401, want: "c silent"},
+		"blocked for a moment":         {probes: "a 0 1 old; b 100 101 new", now: 101, want: "stay"},
+		"blocked no more":              {probes: "a 0 1 old; a 200 201 new; b 400 401 new", now: 401, want: "stay"},
+		"all are blocked":              {probes: "a 0 1 old; b 400 401 down; c 400; a 900 901", now: 901, want: "stay"},
 		"return":                       {probes: "a 0 1", now: 1, current: 1, want: "a preferred"},
 		"no return yet":                {probes: "a -9000 -8999 down; a -8000 -7999", now: 1, current: 1, want: "stay"},
 	} {

@@ -15,7 +15,8 @@
 //  1. A move costs a client nothing. Subscriptions follow it, with every message once and in order, or else the connection closes
 //     (subscription.go, guard.go). What can't follow stays on its node until that has clearly failed (pinned.go).
 //  2. So the proxy leaves a node early, and for one reason: the node can't show that it reaches a quorum, and another can (decide.go).
-//     A late command only causes that question. A link that is silent while its node answers is replaced (silence.go).
+//     A late command only causes that question. A link that is silent while its node answers is replaced (silence.go). After
+//     a failed dial, only a new connection shows anything (dial.go).
 //  3. A command that the proxy has read runs. Only waits end with their client. Writes to one key run in the order in which the proxy has
 //     read them, and none waits for more than a few commits (order.go).
 //  4. The proxy's own restart is no worse than that of Redis. It serves until its clients have left, invents no error, and leaves

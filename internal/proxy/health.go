@@ -32,7 +32,10 @@ type fault struct {
 	text  string
 }
 
-var noAnswer = fault{silent, "no answer to a probe, or no quorum"}
+var (
+	noAnswer     = fault{silent, "no answer to a probe, or no quorum"}
+	noConnection = fault{silent, "it accepts no new connections"}
+)
 
 // health has all that decide knows of a node. A node is in doubt from the beginning of a probe until one succeeds.
 type health struct {
@@ -54,6 +57,11 @@ type health struct {
 	latency, peak time.Duration
 	// slow is true if the last successful probe took more than jitterMax.
 	slow bool
+
+	// dialedAt is when a new connection last worked. dialFailed is true if one has failed since, and blockedAt is when the node then
+	// showed a quorum on an old one, or zero.
+	dialedAt, blockedAt time.Time
+	dialFailed          bool
 
 	// readyAt is since when the node has been ready without a failure or a move. The proxy may return to it returnAfter later.
 	readyAt     time.Time
@@ -85,6 +93,9 @@ func (h *health) succeed(latency time.Duration, now time.Time) {
 	if h.state != ready {
 		h.readyAt = now
 	}
+	if h.dialFailed && h.blockedAt.IsZero() {
+		h.blockedAt = now
+	}
 	h.state, h.failures, h.shownAt = ready, 0, h.askedAt
 	h.doubtedAt, h.rivalAt = time.Time{}, time.Time{}
 }
@@ -93,6 +104,16 @@ func (h *health) succeed(latency time.Duration, now time.Time) {
 func (h *health) fail(f fault) {
 	h.state, h.fault = failing, f
 	h.failures++
+}
+
+// connect records that a new connection has worked.
+func (h *health) connect(now time.Time) {
+	h.dialedAt, h.dialFailed, h.blockedAt = now, false, time.Time{}
+}
+
+// isBlocked reports whether the node has served only old connections for some time.
+func (h *health) isBlocked(now time.Time, d time.Duration) bool {
+	return !h.blockedAt.IsZero() && now.Sub(h.blockedAt) >= d
 }
 
 // noteRival records that another node has just answered a probe that began at askedAt.
@@ -126,8 +147,11 @@ func (h *health) isLost(now time.Time) bool { return h.failures > 1 && h.doubt(n
 
 // why returns the fault of a node that doesn't serve.
 func (h *health) why() fault {
-	if h.state != failing {
-		return noAnswer
+	switch {
+	case h.state == failing:
+		return h.fault
+	case !h.blockedAt.IsZero():
+		return noConnection
 	}
-	return h.fault
+	return noAnswer
 }

@@ -38,7 +38,8 @@ const (
 	jitterMax = 100 * time.Millisecond
 	// peakHalfLife is how fast a slow probe is forgotten.
 	peakHalfLife = 5 * time.Second
-	// failedAfter is the grace for connections that can't follow a move, and for an earlier address at the start.
+	// failedAfter is the grace for connections that can't follow a move, for a node that accepts none, and for an earlier address at
+	// the start.
 	failedAfter = 300 * time.Millisecond
 	// giveUpAfter is how long a round is tried again on one node, and how long the proxy may be without a node.
 	giveUpAfter = 8 * time.Second
@@ -57,6 +58,9 @@ const (
 	// dialsMax bounds the links that connect at once, so that the TLS handshakes of a move end within dialTimeout.
 	dialsMax    = 64
 	dialTimeout = giveUpAfter
+	// blockedMax is how long a node may accept no connection, before the rounds without a link give way to later ones. By then the proxy
+	// has tried all other nodes.
+	blockedMax = 2 * refreshInterval
 	// silenceMin is how long a link may be silent about a new round, and silenceMax how long after it has shown that it works. Each
 	// uploadPerSecond bytes of the round add a second.
 	silenceMin      = 3 * relay.BeatMin

@@ -27,6 +27,7 @@ type link struct {
 	late    time.Duration // after which the node's answer is late; 0 if none is awaited
 	silence silence
 
+	heard      atomic.Bool // the node has sent something
 	halfClosed atomic.Bool
 	pinned     atomic.Bool          // all that the node writes goes to the client
 	confirms   atomic.Bool          // the round at hand changes subscriptions, so its replies may be pushes
@@ -74,20 +75,8 @@ func (r *result) skip(n int) int {
 	return n
 }
 
-// dial returns a link that ends with a route.
-func dial(s *session, to *route) (*link, error) {
-	select {
-	case s.p.dials <- struct{}{}:
-		defer func() { <-s.p.dials }()
-	case <-to.ctx.Done():
-		return nil, context.Cause(to.ctx)
-	}
-	ctx, cancel := context.WithTimeout(to.ctx, dialTimeout)
-	defer cancel()
-	socket, err := s.p.cfg.Dial(ctx, to.node.name, to.node.addr)
-	if err != nil {
-		return nil, err
-	}
+// newLink returns a link that ends with a route.
+func newLink(s *session, to *route, socket net.Conn) *link {
 	l := &link{route: to, socket: socket, conn: direct.Conn(socket), untie: func() bool { return false }}
 	l.results, l.released = make(chan result, 1), make(chan struct{}, 1)
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
@@ -103,7 +92,7 @@ func dial(s *session, to *route) (*link, error) {
 		l.cancel(fmt.Errorf("the connection to %s has failed: %w", to.node.addr, err))
 		_, _ = io.Copy(io.Discard, l.conn) // until the session closes it
 	}()
-	return l, nil
+	return l
 }
 
 // tie makes the link end with ctx, and no longer with what it was tied to.
@@ -117,6 +106,9 @@ func (l *link) Read(b []byte) (int, error) {
 	l.silence.listen()
 	n, err := l.conn.Read(b)
 	l.silence.hear()
+	if n > 0 && !l.heard.Swap(true) {
+		l.silence.router.noteDial(l.route.node)
+	}
 	return n, err
 }
 

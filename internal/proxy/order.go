@@ -121,6 +121,13 @@ func (o *order) fail(t *turn) {
 	t.node = nil
 }
 
+// isFollowed reports whether a later round writes one of the keys of t, which may be nil.
+func (o *order) isFollowed(t *turn) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return t != nil && slices.ContainsFunc(t.places, func(place *list.Element) bool { return place.Next() != nil })
+}
+
 func (t *turn) wake() {
 	if t.changed != nil {
 		t.change()

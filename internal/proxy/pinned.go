@@ -30,7 +30,7 @@ func (s *session) pin(reqs []resp.Request) {
 	level := 0
 	res, err := s.persist(&r, func(to *attempt) (result, error) {
 		level = to.level
-		res, err := s.connect(to, true)
+		res, err := s.connect(&r, to, true)
 		if err == nil && res.kind != relay.End {
 			s.setStay(true)
 			err = context.Cause(s.link.ctx)

@@ -27,6 +27,7 @@ type question struct {
 	cluster  string
 	since    uint64 // the newest index that the proxy has seen in that cluster
 	padded   bool   // the probe must be longer than one packet
+	redial   bool   // it must take a new connection, as links will
 	overdue  bool   // the node has been in use for so long that it should have since
 }
 
@@ -36,6 +37,7 @@ type answer struct {
 	members    []string
 	latency    time.Duration // of the first exchange, without a dial
 	fault      fault         // zero if the node is ready
+	dialed     bool          // it has come over a new connection
 	rolledBack bool          // a quorum has confirmed that the log ends before question.since
 }
 
@@ -43,7 +45,7 @@ type answer struct {
 func (p *prober) ask(ctx context.Context, cfg *Config, n *node, q question) (a answer) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	reused := p.conn != nil
+	reused := p.conn != nil && !q.redial
 	err := p.query(ctx, cfg, n, q, &a)
 	if err != nil && reused && ctx.Err() == nil {
 		err = p.query(ctx, cfg, n, q, &a)
@@ -65,6 +67,7 @@ func (p *prober) ask(ctx context.Context, cfg *Config, n *node, q question) (a a
 // query gets the node's report. An index before q.since may mean that the node lags, or that the cluster was rolled back, and only a quorum
 // can tell. That would delay the probes during an election, so it is asked only if the node may have restarted, or is overdue.
 func (p *prober) query(ctx context.Context, cfg *Config, n *node, q question, a *answer) error {
+	*a = answer{}
 	var options []string
 	if q.discover {
 		options = append(options, relay.WithMembers)
@@ -75,11 +78,20 @@ func (p *prober) query(ctx context.Context, cfg *Config, n *node, q question, a 
 	if q.padded {
 		options = append(options, strings.Repeat(" ", paddingBytes))
 	}
-	a.latency = 0
-	err := p.exchange(ctx, cfg, n, a, options...)
+	dials := p.conn == nil || q.redial
+	if dials {
+		conn, err := cfg.Dial(ctx, n.name, n.addr)
+		if err != nil {
+			return err
+		}
+		p.close() // only now: a free descriptor would hide that the proxy has run out of them
+		*p = prober{conn: conn, in: bufio.NewReaderSize(conn, readBuffer)}
+	}
+	err := p.exchange(ctx, a, options...)
+	a.dialed = dials && err == nil
 	serves := func() bool { return err == nil && a.report.Unready == "" && a.report.Cluster == q.cluster }
 	if serves() && a.report.Index < q.since && (!p.upToDate || q.overdue) {
-		err = p.exchange(ctx, cfg, n, a, relay.WithLatest)
+		err = p.exchange(ctx, a, relay.WithLatest)
 	}
 	if serves() {
 		a.rolledBack = a.report.Latest && a.report.Index < q.since
@@ -88,19 +100,15 @@ func (p *prober) query(ctx context.Context, cfg *Config, n *node, q question, a 
 	return err
 }
 
-func (p *prober) exchange(ctx context.Context, cfg *Config, n *node, a *answer, options ...string) (err error) {
+func (p *prober) exchange(ctx context.Context, a *answer, options ...string) (err error) {
 	a.report = relay.Report{}
-	if p.conn == nil {
-		conn, err := cfg.Dial(ctx, n.name, n.addr)
-		if err != nil {
-			return err
-		}
-		*p = prober{conn: conn, in: bufio.NewReaderSize(conn, readBuffer)}
-	}
 	conn := p.conn
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer func() {
-		if !stop() || err != nil {
+		if !stop() {
+			err = cmp.Or(err, ctx.Err())
+		}
+		if err != nil {
 			p.close()
 		}
 	}()

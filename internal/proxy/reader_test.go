@@ -27,17 +27,14 @@ func readAll(t *testing.T, read func([]byte) (int, error), large int) (results [
 	client, other := net.Pipe()
 	defer other.Close()
 	p := New(Config{Log: slog.New(slog.DiscardHandler), Dial: func(context.Context, string, string) (net.Conn, error) {
-		return script{other, read}, nil
+		return nil, net.ErrClosed
 	}})
 	defer p.close()
 	p.large = make(chan struct{}, large)
 	s := newSession(p, client, 0, nil)
 	defer s.client.Release()
 	go func() { _, _ = io.Copy(io.Discard, other) }() // it ends with the pipe
-	l, err := dial(s, &route{node: &node{}, ctx: t.Context()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLink(s, &route{node: &node{}, ctx: t.Context()}, script{other, read})
 	for res := l.receive(); res.kind != failed; res = l.receive() {
 		l.release()
 		results = append(results, res)

@@ -66,7 +66,8 @@ type attempt struct {
 	route                *route
 	number, fence, since uint64 // see fsm.Tag
 	discover             bool
-	level                int // see relay.Level
+	dialFailed           bool // see health
+	level                int  // see relay.Level
 	lateAfter, grace     time.Duration
 }
 
@@ -118,6 +119,7 @@ func (r *router) next(stay *route) (to attempt, changed context.Context, outage 
 	}
 	n := to.route.node
 	to.level, to.lateAfter, to.grace = n.report.Level, n.lateAfter(), n.grace()
+	to.dialFailed = n.dialFailed
 	return to, nil, nil
 }
 

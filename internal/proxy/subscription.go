@@ -81,7 +81,8 @@ func (s *session) followMove() bool {
 	if !s.subscribed {
 		return true
 	}
-	res, err := s.persist(new(round), func(to *attempt) (result, error) { return s.connect(to, true) })
+	r := new(round)
+	res, err := s.persist(r, func(to *attempt) (result, error) { return s.connect(r, to, true) })
 	if err != nil || res.kind == relay.End {
 		s.p.log.WarnLimited("closing a subscriber that could not follow a move", "error", err, "reply", res.text)
 		return false

@@ -83,6 +83,7 @@ func (r *router) interval(n *node, search time.Duration, now time.Time) time.Dur
 func (r *router) startProbe(n *node, now time.Time) {
 	q := question{discover: r.wantsMembers(now), cluster: r.cluster, since: r.since, padded: n.padded}
 	q.overdue = r.route != nil && n == r.route.node && now.Sub(r.route.began) >= catchUpTime
+	q.redial = r.route != nil && n != r.route.node && (n.dialFailed || r.route.node.isBlocked(now, failedAfter))
 	n.late = false
 	n.ask(now)
 	go func() {
@@ -102,6 +103,9 @@ func (r *router) startProbe(n *node, now time.Time) {
 // record notes the answer to a probe.
 func (r *router) record(n *node, q question, a *answer, now time.Time) {
 	r.checkCluster(n, a)
+	if a.dialed {
+		n.connect(now)
+	}
 	if a.fault.cause != "" {
 		if r.route == nil && n.state != failing {
 			r.cfg.Log.Warn("node is not ready", "address", n.addr, "reason", a.fault.text)

@@ -53,6 +53,11 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestProxyRefusesARolledBackCluster",
 	},
 	{
+		name: "client-without-a-link-starves-a-holder", promise: "P6", file: "internal/proxy/dial.go",
+		find: "return blocked &&", replace: "return false && blocked &&",
+		pkg: "./tests/sim", run: "TestProxyServesAHolderBesideBlockedNodes",
+	},
+	{
 		name: "release-overtakes-its-acquire", promise: "P6", file: "internal/proxy/order.go",
 		find: "len(after) < relay.AfterMax &&", replace: "false &&",
 		pkg: "./tests/sim", run: "TestProxyKeepsAReleaseBehindItsAcquire",

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ type front struct {
 	dials      atomic.Int64
 	losing     atomic.Pointer[string]
 	lastLink   atomic.Pointer[nodeConn] // the last that has sent a round
+	blocked    sync.Map                 // of blockage, by the address of a node
 }
 
 // loseFrom makes the next connection that sends some text lose all its packets, beginning with those.
@@ -88,6 +90,9 @@ func (c *cluster) startProxy(host string, given ...*node) *front {
 }
 
 func (f *front) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	if block, ok := f.blocked.Load(addr); ok {
+		return block.(blockage)(ctx)
+	}
 	others := f.dials.Add(1) - 1
 	defer f.dials.Add(-1)
 	if !sleep.For(time.Duration(others*f.dialCost.Load()), ctx.Done()) {
