@@ -9,7 +9,7 @@ import (
 )
 
 // guard closes a subscriber before a count can miss it, since its subscription may be a lock. Counts include it while its node shows a
-// quorum, and for a moment after its link has ended. The guard doesn't depend on the session, which may be waiting for a node.
+// quorum, and for a moment after the socket of its link has closed. The guard doesn't depend on the session, which may be waiting for a node.
 type guard struct {
 	link   *link // the last one that has the subscriptions; nil without any
 	cancel func()
@@ -29,6 +29,7 @@ func (s *session) guardLink() {
 	ctx, cancel := context.WithCancel(context.Background())
 	forget := context.AfterFunc(s.p.counted, func() {
 		if s.p.awaitUncounted(ctx, l) {
+			s.p.log.WarnLimited("closing a subscriber that a count could miss", "address", l.route.node.addr, "connected", l.open.Err() == nil)
 			s.client.Close()
 		}
 	})
@@ -41,7 +42,7 @@ func (s *session) guardLink() {
 // awaitUncounted returns true just before a count can miss the subscriptions of a link, or false when ctx ends.
 func (p *Proxy) awaitUncounted(ctx context.Context, l *link) bool {
 	left := func() time.Duration { return relay.CountedTime - time.Since(p.router.shownAt(l.route.node)) }
-	linked, cancel := context.WithCancel(l.ctx)
+	linked, cancel := context.WithCancel(l.open)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	for linked.Err() == nil && left() > 0 {

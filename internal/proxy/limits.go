@@ -69,7 +69,7 @@ const (
 	// The pauses between the attempts of a round grow from pauseMin to pauseMax.
 	pauseMin = 20 * time.Millisecond
 	pauseMax = time.Second
-	// countedResumeMax is how long a subscription that may be a lock can be without a link. Its holder must learn of the loss before a
+	// countedResumeMax is how long a subscription that may be a lock can be without a socket. Its holder must learn of the loss before a
 	// rival's count stops waiting for it.
 	countedResumeMax = relay.ResumeTime * 3 / 4
 	// lingerTime is how long a pinned connection gets replies after its client has ended its input.

@@ -21,8 +21,9 @@ type link struct {
 	// ctx ends with the link, for a cause. The socket stays open until the session closes it.
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
-	untie   func() bool // see tie
-	unpin   func()      // not nil while the link stays on its node: see setStay
+	open    context.Context // ends when the socket has failed, or either side has closed it
+	untie   func() bool     // see tie
+	unpin   func()          // not nil while the link stays on its node: see setStay
 	out     []byte
 	late    time.Duration // after which the node's answer is late; 0 if none is awaited
 	silence silence
@@ -87,7 +88,10 @@ func newLink(s *session, to *route, socket net.Conn) *link {
 		s.linkEnded.Store(true)
 		s.client.Interrupt()
 	})
+	open, closed := context.WithCancel(context.Background())
+	l.open = open
 	go func() {
+		defer closed()
 		err := newReader(s, l).run()
 		l.cancel(fmt.Errorf("the connection to %s has failed: %w", to.node.addr, err))
 		_, _ = io.Copy(io.Discard, l.conn) // until the session closes it

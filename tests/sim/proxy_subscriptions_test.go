@@ -310,6 +310,28 @@ func TestProxyPassesMessagesWhileItQueuesAgain(t *testing.T) {
 	})
 }
 
+// TestSlowReturnKeepsCountedSubscribers: the proxy returns to its first node, and takes seconds to connect all subscribers there.
+func TestSlowReturnKeepsCountedSubscribers(t *testing.T) {
+	withSubscriptions(t, func(s *scene) {
+		s.first.crash()
+		s.connect().do("PUBSUB NUMSUB a", "[a 0]")
+		var all []*wire
+		for range 200 {
+			w := s.connect()
+			w.do("SUBSCRIBE a", "[subscribe a 1]")
+			all = append(all, w)
+		}
+		s.proxy.dialCost.Store(int64(10 * time.Millisecond))
+		s.first.start()
+		time.Sleep(returnTime)
+		s.until("the proxy is back", func() bool { return s.proxy.node() == s.first })
+		s.admin.do("PUBLISH a 1", "")
+		for _, w := range all {
+			w.expect("[message a 1]")
+		}
+	})
+}
+
 // TestProxyMovesManySubscribers also checks that a count doesn't wait for subscribers whose clients have left.
 func TestProxyMovesManySubscribers(t *testing.T) {
 	withSubscriptions(t, func(s *scene) {
