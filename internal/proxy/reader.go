@@ -131,7 +131,8 @@ func (r *reader) frame() error {
 		r.held.replies, r.held.ends = nil, nil
 		fallthrough
 	case kind == relay.End:
-		if !r.l.halfClosed.Load() { // else the commands behind a wait that didn't block get another link
+		// The node also answers the end of its input. The session has another link then, or gets one for the commands behind a wait.
+		if r.l.ctx.Err() == nil && !r.l.halfClosed.Load() {
 			defer r.s.end()
 		}
 		fallthrough

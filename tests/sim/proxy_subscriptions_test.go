@@ -310,7 +310,8 @@ func TestProxyPassesMessagesWhileItQueuesAgain(t *testing.T) {
 	})
 }
 
-// TestSlowReturnKeepsCountedSubscribers: the proxy returns to its first node, and takes seconds to connect all subscribers there.
+// TestSlowReturnKeepsCountedSubscribers: the proxy returns to its first node, and takes seconds to connect all subscribers there. The other
+// node answers the end of each former link.
 func TestSlowReturnKeepsCountedSubscribers(t *testing.T) {
 	withSubscriptions(t, func(s *scene) {
 		s.first.crash()
@@ -322,12 +323,20 @@ func TestSlowReturnKeepsCountedSubscribers(t *testing.T) {
 			all = append(all, w)
 		}
 		s.proxy.dialCost.Store(int64(10 * time.Millisecond))
+		s.proxy.closeCost.Store(int64(10 * time.Millisecond))
+		defer s.proxy.closeCost.Store(0)
+		idle := s.connect()
+		idle.do("PING", "PONG")
 		s.first.start()
 		time.Sleep(returnTime)
 		s.until("the proxy is back", func() bool { return s.proxy.node() == s.first })
 		s.admin.do("PUBLISH a 1", "")
 		for _, w := range all {
 			w.expect("[message a 1]")
+		}
+		idle.do("PING", "PONG")
+		for _, w := range all {
+			w.do("PING", "[pong ]")
 		}
 	})
 }

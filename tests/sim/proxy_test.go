@@ -30,6 +30,7 @@ type front struct {
 	written    atomic.Int64 // writes to nodes
 	dialCost   atomic.Int64 // the time that each other dial in progress adds to one, as TLS handshakes do on a busy CPU
 	dials      atomic.Int64
+	closeCost  atomic.Int64 // the time between the end of a connection's output and of its input, as TLS has one
 	losing     atomic.Pointer[string]
 	lastLink   atomic.Pointer[nodeConn] // the last that has sent a round
 	blocked    sync.Map                 // of blockage, by the address of a node
@@ -65,6 +66,14 @@ func (c *nodeConn) Read(b []byte) (int, error) {
 			return n, err
 		}
 	}
+}
+
+func (c *nodeConn) Close() error {
+	if cost := c.f.closeCost.Load(); cost > 0 {
+		_ = c.CloseWrite() // Close fails too
+		time.Sleep(time.Duration(cost))
+	}
+	return c.Conn.Close()
 }
 
 func (c *nodeConn) CloseWrite() error { return c.Conn.(halfCloser).CloseWrite() }
