@@ -41,6 +41,14 @@ func (e *either) Write(b []byte) (int, error) {
 	return e.inner.Write(b)
 }
 
+// ConnectionState returns the state of the TLS session, or the zero value if there is none.
+func (e *either) ConnectionState() tls.ConnectionState {
+	if secured, ok := e.inner.(*tls.Conn); ok {
+		return secured.ConnectionState()
+	}
+	return tls.ConnectionState{}
+}
+
 // begun is a connection of which a part was read already.
 type begun struct {
 	net.Conn

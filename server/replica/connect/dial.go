@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redfence/redfence/server/replica/wire"
-	"github.com/redfence/redfence/server/secure"
 )
 
 // nextAddressAfter is for how long only one of a node's addresses is tried.
@@ -125,23 +124,13 @@ func (p *Port) DialControl(ctx context.Context, node, addr string) (net.Conn, er
 	return conn, err
 }
 
-func (p *Port) dialAddress(ctx context.Context, purpose byte, node, addr string) (net.Conn, *wire.Handshake, error) {
-	conn, theirs, err := p.dialWith(ctx, purpose, node, addr, p.TLS)
-	if p.TLSOptional && mayBeTLS(err) {
-		return p.dialWith(ctx, purpose, node, addr, nil)
-	}
-	return conn, theirs, err
-}
-
-// dialWith connects with TLS, or without it if id is nil. A node that knows only an older version refuses the newest one and
-// says which it speaks.
-func (p *Port) dialWith(ctx context.Context, purpose byte, node, addr string, id *secure.Identity) (net.Conn, *wire.Handshake, error) {
-	conn, theirs, err := p.exchange(ctx, purpose, node, addr, id, p.Version)
+// dialWith connects in one mode. A node that knows only an older version refuses the newest one and says which it speaks.
+func (p *Port) dialWith(ctx context.Context, purpose byte, node, addr string, m mode) (net.Conn, *wire.Handshake, error) {
+	conn, theirs, err := p.exchange(ctx, purpose, node, addr, m, p.Version)
 	if theirs != nil && theirs.Code == wire.OtherVersion && p.speaks(theirs.Version) && theirs.Version < p.Version && !p.isTooOld(theirs.Version) {
-		conn, theirs, err = p.exchange(ctx, purpose, node, addr, id, theirs.Version)
+		conn, theirs, err = p.exchange(ctx, purpose, node, addr, m, theirs.Version)
 	}
 	if err != nil {
-		p.logTLSError("TLS connection to peer failed", addr, err)
 		if r, ok := errors.AsType[*Refusal](err); ok && r.Verdict != wire.NotReady {
 			p.Refused(r, purpose)
 		}
@@ -152,8 +141,8 @@ func (p *Port) dialWith(ctx context.Context, purpose byte, node, addr string, id
 
 // exchange connects to an address and exchanges handshakes in a version. With an error it returns the other node's handshake,
 // if one came.
-func (p *Port) exchange(ctx context.Context, purpose byte, node, addr string, id *secure.Identity, version wire.Version) (net.Conn, *wire.Handshake, error) {
-	conn, err := p.open(ctx, node, addr, id)
+func (p *Port) exchange(ctx context.Context, purpose byte, node, addr string, m mode, version wire.Version) (net.Conn, *wire.Handshake, error) {
+	conn, err := p.open(ctx, node, addr, m)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -171,6 +160,9 @@ func (p *Port) exchange(ctx context.Context, purpose byte, node, addr string, id
 		mine.Disk = ""
 	}
 	theirs, proven, err := p.introduce(conn, mine)
+	if err == nil && m == legacy && theirs.Version >= wire.AnonymousTLS {
+		err = errNotLegacy
+	}
 	if err != nil {
 		conn.Close()
 		return nil, nil, err

@@ -33,7 +33,7 @@ const (
 // Config has the settings of a Port, and what it needs of its node.
 type Config struct {
 	Listen string // host:port
-	// TLS has the certificate and the authorities, nil for connections without TLS. With TLSOptional both are accepted.
+	// TLS has the operator's certificate and CAs, nil for none. With TLSOptional, ends without a certificate are accepted, too.
 	TLS         *secure.Identity
 	TLSOptional bool
 	// Secrets are the cluster secrets that other nodes may have. This node proves itself with the first. None means that nobody

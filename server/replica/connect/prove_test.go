@@ -2,6 +2,7 @@ package connect
 
 import (
 	"bytes"
+	"crypto/tls"
 	"log/slog"
 	"net"
 	"runtime"
@@ -176,7 +177,7 @@ func TestImpostorIsRefused(t *testing.T) {
 				c.Refused = func(r *Refusal, _ byte) { refused = r }
 			})
 			go func() {
-				conn := <-n["n2"]
+				conn := tls.Server(<-n["n2"], anonymousConfig())
 				h, err := wire.ReadHandshake(conn)
 				h = wire.Handshake{Version: wire.Latest, Code: verdict, Cluster: "c", Node: "n2", Disk: "d", Arch: h.Arch, Nonce: h.Nonce}
 				for ; err == nil; h, err = wire.ReadHandshake(conn) {

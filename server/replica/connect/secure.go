@@ -2,55 +2,113 @@ package connect
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"strings"
 
+	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/server/direct"
 	"github.com/redfence/redfence/server/replica/logging"
+	"github.com/redfence/redfence/server/replica/wire"
 	"github.com/redfence/redfence/server/secure"
 )
 
-// secured returns a connection to the port with TLS, if that is set. The TLS handshake comes with the first read, within the
+// mode is a way to protect a connection that this node dials.
+type mode int
+
+const (
+	// certified is mTLS with the operator's certificates.
+	certified mode = iota
+	// standard is anonymous TLS. Without a cluster secret it is plain text on loopback, where no bit flips.
+	standard
+	// legacy is plain text, to a node that is too old for anonymous TLS.
+	legacy
+)
+
+// handshakeError is the failure of an anonymous TLS handshake.
+type handshakeError struct{ error }
+
+func (e *handshakeError) Unwrap() error { return e.error }
+
+var errNotLegacy = errors.New("the other node is not too old for TLS")
+
+// mayHaveLegacyMembers returns true until the log shows that all members speak anonymous TLS.
+func (p *Port) mayHaveLegacyMembers() bool {
+	return p.EntryVersion() < wire.AnonymousTLS.EntryVersion()
+}
+
+// dialAddress connects to a node at one address, in the best mode that both have.
+func (p *Port) dialAddress(ctx context.Context, purpose byte, node, addr string) (net.Conn, *wire.Handshake, error) {
+	if p.TLS != nil {
+		conn, theirs, err := p.dialWith(ctx, purpose, node, addr, certified)
+		p.logTLSError("TLS connection to peer failed", addr, err)
+		if !p.TLSOptional || !mayBeTLS(err) {
+			return conn, theirs, err
+		}
+	}
+	conn, theirs, err := p.dialWith(ctx, purpose, node, addr, standard)
+	if _, failed := errors.AsType[*handshakeError](err); failed && p.mayHaveLegacyMembers() {
+		if conn, theirs, err := p.dialWith(ctx, purpose, node, addr, legacy); !mayBeTLS(err) {
+			return conn, theirs, err
+		}
+	}
+	p.logTLSError("TLS connection to peer failed", addr, err)
+	return conn, theirs, err
+}
+
+// secured returns an accepted connection with its TLS, if it has any. The TLS handshake comes with the first read, within the
 // time for the node's own handshake.
 func (p *Port) secured(conn net.Conn) net.Conn {
 	through := direct.Conn(conn)
 	switch {
-	case p.TLS == nil:
+	case p.TLS != nil && !p.TLSOptional:
+		return secure.Server(conn, through, p.TLS.ForServer(false))
+	case p.Version < wire.AnonymousTLS:
 		return through
-	case p.TLSOptional:
-		return secure.Either(through, p.TLS.ForServer(false))
 	}
-	return secure.Server(conn, through, p.TLS.ForServer(false))
+	return secure.Either(through, &tls.Config{GetConfigForClient: p.configFor})
 }
 
-// open connects to a node at an address, with TLS if id is set.
-func (p *Port) open(ctx context.Context, node, addr string, id *secure.Identity) (net.Conn, error) {
+// open connects to a node at an address.
+func (p *Port) open(ctx context.Context, node, addr string, m mode) (net.Conn, error) {
 	conn, err := p.DialAddr(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
-	if id == nil {
-		return direct.Conn(conn), nil
+	through := direct.Conn(conn)
+	if m == legacy || m == standard && !p.needsTLS(conn) {
+		return through, nil
 	}
-	host, _, err := net.SplitHostPort(p.Peers.CertifiedAddress(node, addr))
-	if err == nil {
-		secured := secure.Client(conn, direct.Conn(conn), id.ForClient(host))
-		ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-		defer cancel()
-		if err = secured.HandshakeContext(ctx); err == nil {
-			return secured, nil
-		}
+	config := anonymousConfig()
+	if m == certified {
+		config = p.TLS.ForClient(address.Host(p.Peers.CertifiedAddress(node, addr)))
 	}
-	conn.Close()
-	return nil, err
+	secured := secure.Client(conn, through, config)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	err = secured.HandshakeContext(ctx)
+	if err == nil && m == standard && secured.ConnectionState().NegotiatedProtocol != anonymousProtocol {
+		err = errNeedsCertificate
+	}
+	if err != nil {
+		conn.Close()
+		return nil, &handshakeError{err}
+	}
+	return secured, nil
+}
+
+// needsTLS returns true if a dialed connection must be authenticated by the cluster secret, or leaves the machine.
+func (p *Port) needsTLS(conn net.Conn) bool {
+	remote, isTCP := conn.RemoteAddr().(*net.TCPAddr)
+	return p.Version >= wire.AnonymousTLS && (len(p.Secrets) > 0 || isTCP && !remote.IP.IsLoopback())
 }
 
 // logTLSError logs a connection that failed because of its certificates, or because one end has no TLS. Other failures
 // before the handshake don't come from a node.
 func (p *Port) logTLSError(text, addr string, err error) {
 	// Package crypto/tls has no type for its errors, but all of them begin alike.
-	if strings.Contains(err.Error(), "tls: ") && p.Limiter.Allow(text, logging.RepeatMax) {
+	if err != nil && strings.Contains(err.Error(), "tls: ") && p.Limiter.Allow(text, logging.RepeatMax) {
 		p.Log.Warn(text, "address", addr, "error", err)
 	}
 }

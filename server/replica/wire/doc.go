@@ -11,8 +11,9 @@
 //
 // # Handshake
 //
-// A connection to the raft port begins with a handshake from each side, the dialer's first. The acceptor refuses a handshake that doesn't
-// match before it reads anything else. Fixed-size numbers are big-endian. A short string is one byte of length, then the bytes.
+// A connection to the raft port begins with TLS, if package connect chooses that, and then with a handshake from each side, the dialer's
+// first. The acceptor refuses a handshake that doesn't match before it reads anything else. Fixed-size numbers are big-endian. A short
+// string is one byte of length, then the bytes.
 //
 //	magic    4 bytes        "RFNC"
 //	version  1 byte
@@ -20,7 +21,7 @@
 //	                        from the acceptor, the verdict: 0 means accepted
 //	length   2 bytes        of the fields below
 //	ids      short strings  five: cluster id, node id, disk id, CPU architecture, id of the node that the dialer wants
-//	nonce    short string   since version 9: 32 random bytes, or empty if the node has no cluster secret
+//	nonce    short string   since version 9: 32 random bytes and perhaps SpeaksTLS, or empty if the node has no cluster secret
 //	proof    short string   since version 9: see proof.go; may be empty
 //	strict   1 byte         since version 9: 1 if the node requires a proof, otherwise 0
 //

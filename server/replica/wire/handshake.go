@@ -27,6 +27,7 @@ const (
 	NoSecret     // one of the two has no cluster secret, and the other requires one
 	SecretTooNew // one of the two has a version before cluster secrets, and the other requires one
 	Unproven     // the dialer is no member, and the acceptor has no means to authenticate new ones
+	PlainText    // both have a cluster secret, and the connection has no TLS
 )
 
 // Challenge is the code of the acceptor's first answer if both ends have a cluster secret: the dialer must prove that it has
@@ -46,7 +47,8 @@ var verdicts = map[byte]string{
 		"give --cluster-secret-optional to the nodes that have one",
 	SecretTooNew: "one of the two has a version without support for a cluster secret: upgrade it. Until all nodes are upgraded, give " +
 		"--cluster-secret-optional to the newer ones",
-	Unproven: "clients need a login, so a node can join only with a cluster secret or mTLS: give all nodes the same --cluster-secret-file",
+	Unproven:  "clients need a login, so a node can join only with a cluster secret or mTLS: give all nodes the same --cluster-secret-file",
+	PlainText: "it connected without TLS: upgrade it if it runs 0.7.0 or older, or else check what lies between the nodes",
 }
 
 // VerdictText returns the reason of a refusal.

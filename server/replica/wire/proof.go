@@ -14,7 +14,7 @@ import (
 //	4  acceptor  its usual handshake with the verdict, and with its proof if the dialer's was right
 //
 // A proof is an HMAC-SHA256 with the secret as the key. The dialer's covers DialerSide and the bytes of 1 and 2. The acceptor's covers
-// AcceptorSide and the bytes of 1, 2 and 4, with an empty proof in 4.
+// AcceptorSide and the bytes of 1, 2 and 4, with an empty proof in 4. Under anonymous TLS, the channel binding follows the side.
 //
 // The dialer proves itself first, so an unknown peer receives nothing against which it could test guesses of the secret. Until step 3,
 // the acceptor reads nothing else and does no other work for the connection.
@@ -24,6 +24,10 @@ const (
 	DialerSide   = "redfence dialer\x00"
 	AcceptorSide = "redfence acceptor\x00"
 )
+
+// SpeaksTLS ends the nonce of a dialer that speaks anonymous TLS. An older node ignores it, but the proofs cover it. So a process between two
+// newer nodes can't make each take the other for an older one, and use plain text.
+const SpeaksTLS = "\x00speaks TLS"
 
 // nonceSize is the number of bytes of a nonce.
 const nonceSize = 32

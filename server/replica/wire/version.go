@@ -15,6 +15,8 @@ const (
 	Clocks Version = 15
 	// ReadAhead is the first version whose followers write all messages that have arrived with one fsync.
 	ReadAhead Version = 16
+	// AnonymousTLS is the first version whose nodes speak TLS without certificates.
+	AnonymousTLS Version = 21
 	// Latest is the newest version.
 	Latest Version = 21
 )
