@@ -80,7 +80,12 @@ func (i *Identity) serverConfig(cert tls.Certificate, clients *x509.CertPool) *t
 	c := &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		// A handshake that has sent a HelloRetryRequest has given up its slot, and needs another for its signature.
-		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return &cert, i.queue.admit(hello) },
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			if err := i.queue.admit(hello); err != nil {
+				return nil, err
+			}
+			return i.certificateFor(hello, &cert)
+		},
 		// Replies are short, or as long as the client takes them: small records only cost calls.
 		DynamicRecordSizingDisabled: true,
 	}
@@ -101,7 +106,7 @@ func (p Policy) Open(files Files, log *slog.Logger) (*Identity, error) {
 	i := &Identity{files: files, policy: p, log: log, checked: time.Now()}
 	i.stamps = i.stat()
 	i.used.last, i.refusals, i.expiries = map[string]caUse{}, recentLines{}, recentLines{}
-	pair, errPair := files.readPair()
+	pair, errPair := i.readPair()
 	cas, errCAs := files.readCAs()
 	if err := cmp.Or(errPair, errCAs); err != nil {
 		return nil, err
@@ -147,10 +152,10 @@ func (i *Identity) current() *material {
 	return i.now.Load()
 }
 
-// check reads the files if they have changed or were refused. The caller holds i.reading.
+// check reads the files if they have changed or were refused, and renews an issued certificate. The caller holds i.reading.
 func (i *Identity) check() {
 	i.checked = time.Now()
-	if i.refused.Load() || !i.stat().equal(i.stamps) {
+	if i.refused.Load() || i.isIssueDue() || !i.stat().equal(i.stamps) {
 		_ = i.reload() // logged
 	}
 	i.warnOfExpiry()
@@ -174,7 +179,7 @@ func (i *Identity) Refused() bool {
 func (i *Identity) reload() error {
 	i.stamps = i.stat()
 	old := i.now.Load()
-	pair, errPair := i.files.readPair()
+	pair, errPair := i.readPair()
 	cas, errCAs := i.files.readCAs()
 	err := cmp.Or(errPair, errCAs)
 	if err == nil {

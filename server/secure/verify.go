@@ -13,8 +13,10 @@ type Policy struct {
 	// Usages are the roles of this end. With ServerAuth alone it serves clients. With ClientAuth too it is a node among nodes,
 	// which verify it by the same CAs. Without any, a renewal is only checked for its dates and its key.
 	Usages []x509.ExtKeyUsage
-	// Hosts are the names by which other nodes dial this one.
+	// Hosts are the names by which other ends dial this one, as far as they are known.
 	Hosts []string
+	// Authority, if not nil, issues and renews a certificate for Hosts, in place of that of the files.
+	Authority *Authority
 	// NodeCA is the file with the CAs of the nodes, which may have signed the certificate for clients too; "" for none.
 	NodeCA string
 }

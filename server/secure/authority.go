@@ -1,0 +1,130 @@
+package secure
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/pbkdf2"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"math/big"
+	"net"
+	"time"
+	"unicode/utf8"
+)
+
+const (
+	// authoritySecretMin is the minimum number of characters of a secret. Any certificate of its CA lets guesses be tested offline.
+	authoritySecretMin = 32
+	// The CA's key is PBKDF2-HMAC-SHA256 of the secret. A change to these values, or to its name, would lock out all clients.
+	authoritySalt       = "redfence client CA"
+	authorityIterations = 600_000
+
+	// An issued certificate is valid from clockErrorMax before its issue. It is renewed after issuedFor, or if the clock goes back that far.
+	clockErrorMax = 60 * 24 * time.Hour
+	issuedFor     = 30 * 24 * time.Hour
+)
+
+// Authority is the CA that follows from a cluster secret. It signs the certificates that nodes show their clients. Its key is ECDSA P-256,
+// which all TLS libraries and browsers accept.
+type Authority struct {
+	cert *x509.Certificate
+	key  *ecdsa.PrivateKey
+}
+
+// NewAuthority returns the CA of a secret, or an error if the secret is too short. It takes about 0.1 s.
+func NewAuthority(secret string) (*Authority, error) {
+	if n := utf8.RuneCountInString(secret); n < authoritySecretMin {
+		return nil, fmt.Errorf("the cluster secret has %d characters, and a CA needs at least %d, since any client could test guesses of it: "+
+			"rotate it to one from openssl rand -hex 32", n, authoritySecretMin)
+	}
+	raw, err := pbkdf2.Key(sha256.New, secret, []byte(authoritySalt), authorityIterations, 32)
+	if err != nil {
+		return nil, err
+	}
+	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), raw)
+	if err != nil {
+		return nil, err
+	}
+	public, err := key.PublicKey.Bytes()
+	if err != nil {
+		return nil, err
+	}
+	id := sha256.Sum256(public)
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: fmt.Sprintf("Redfence CA %x", id[:8])}, SubjectKeyId: id[:20],
+		NotBefore: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), NotAfter: time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC),
+		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
+	}
+	der, err := x509.CreateCertificate(nil, template, template, key.Public(), key) // without randomness, each call gives the same bytes
+	if err != nil {
+		return nil, err
+	}
+	cert, err := x509.ParseCertificate(der)
+	return &Authority{cert, key}, err
+}
+
+// PEM returns the CA's certificate.
+func (a *Authority) PEM() []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw})
+}
+
+// issue returns a new server certificate for host names and IP addresses.
+func (a *Authority) issue(hosts []string) (keyPair, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return keyPair{}, err
+	}
+	now := time.Now()
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "Redfence node"}, NotBefore: now.Add(-clockErrorMax), NotAfter: now.Add(issuedFor + clockErrorMax),
+		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	}
+	for _, host := range hosts {
+		if ip := net.ParseIP(host); ip != nil {
+			template.IPAddresses = append(template.IPAddresses, ip)
+		} else {
+			template.DNSNames = append(template.DNSNames, host)
+		}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
+	if err != nil {
+		return keyPair{}, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return keyPair{bundle{certs: []*x509.Certificate{leaf}}, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: patientSigner{key}, Leaf: leaf}}, err
+}
+
+// readPair returns the certificate of the files. With an Authority it returns the one in use, or a new one if that is due.
+func (i *Identity) readPair() (keyPair, error) {
+	switch {
+	case i.policy.Authority == nil:
+		return i.files.readPair()
+	case i.isIssueDue():
+		return i.policy.Authority.issue(i.policy.Hosts)
+	}
+	return i.now.Load().pair, nil
+}
+
+func (i *Identity) isIssueDue() bool {
+	m := i.now.Load()
+	return i.policy.Authority != nil && (m == nil || time.Since(m.pair.leaf().NotBefore.Add(clockErrorMax)).Abs() > issuedFor)
+}
+
+// certificateFor returns the certificate for a client. A node may listen on addresses that its settings don't name. A client that dials
+// such an IP address gets a certificate for it from the Authority.
+func (i *Identity) certificateFor(hello *tls.ClientHelloInfo, usual *tls.Certificate) (*tls.Certificate, error) {
+	if i.policy.Authority == nil {
+		return usual, nil
+	}
+	local, isTCP := hello.Conn.LocalAddr().(*net.TCPAddr)
+	if !isTCP || usual.Leaf.VerifyHostname(local.IP.String()) == nil || usual.Leaf.VerifyHostname(hello.ServerName) == nil {
+		return usual, nil
+	}
+	pair, err := i.policy.Authority.issue(append(hostsOf(usual.Leaf), local.IP.String()))
+	return &pair.tls, err
+}
