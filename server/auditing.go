@@ -18,6 +18,12 @@ func (c *connection) auditDone(kind, event, object string) {
 	c.server.audit.Done(audit.Source{User: c.user, Addr: c.addr, Client: c.clientListLine()}, event, kind, object, c.db)
 }
 
+// MembersChanged records a change of the members that this node has made at the request of the raft address addr. See
+// replica.Config.OnMembersChanged.
+func (s *Server) MembersChanged(event, object, addr string) {
+	s.audit.Done(audit.Source{Addr: addr}, event, "members", object, 0)
+}
+
 // auditRefusal records that the client was refused. user is the name that it has given or has.
 func (c *connection) auditRefusal(user, reason, object string) {
 	context := "toplevel"

@@ -64,6 +64,7 @@ type (
 	clusterMember interface {
 		ConfirmContact(ctx context.Context) error
 		IsAlone() bool
+		Init(ctx context.Context) (created bool, err error)
 	}
 	memoryCounter interface {
 		MemoryByUser() []fsm.UserMemory
@@ -153,6 +154,7 @@ func (n singleNode) LastKnownUsers() *acl.Users       { return n.b.Users() }
 func (singleNode) HoldsEphemeral(uint64) bool { return true }
 
 func (singleNode) ConfirmContact(context.Context) error { return nil }
+func (singleNode) Init(context.Context) (bool, error)   { return false, nil }
 func (singleNode) IsAlone() bool                        { return true }
 
 func (singleNode) MemoryByUser() []fsm.UserMemory { return nil }

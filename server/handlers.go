@@ -42,7 +42,7 @@ func init() {
 
 		"info": {run: serverInfo, inOrder: true}, "role": {run: role},
 		"redfence|status": {run: redfenceStatus, inOrder: true}, "redfence|hash": {run: redfenceHash, inOrder: true},
-		"redfence|remove": {run: redfenceRemove}, "redfence|transfer": {run: redfenceTransfer},
+		"redfence|init": {run: redfenceInit}, "redfence|remove": {run: redfenceRemove}, "redfence|transfer": {run: redfenceTransfer},
 		"redfence|backup": {run: redfenceBackup}, "redfence|usage": {run: redfenceUsage}, "redfence|verify": {run: redfenceVerify}, "redfence|help": {run: help},
 
 		"cluster|help": {run: inCluster(help)}, "cluster|info": {run: inCluster(clusterInfo)}, "cluster|keyslot": {run: inCluster(clusterKeyslot)},

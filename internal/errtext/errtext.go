@@ -8,6 +8,7 @@ const (
 	NoLeader        = "CLUSTERDOWN no leader"
 	TryAgain        = "TRYAGAIN "
 	Loading         = "LOADING "
+	LoginUnchecked  = "LOADING this node can't check the login before it has caught up: "
 	MasterDown      = "MASTERDOWN " // only Redis sends it
 	Moved           = "MOVED "
 	WaitLost        = "WAITLOST "

@@ -26,6 +26,7 @@ func TestReleasedTexts(t *testing.T) {
 		errtext.NoLeader:        "CLUSTERDOWN no leader",
 		errtext.TryAgain:        "TRYAGAIN ",
 		errtext.Loading:         "LOADING ",
+		errtext.LoginUnchecked:  "LOADING this node can't check the login before it has caught up: ",
 		errtext.MasterDown:      "MASTERDOWN ",
 		errtext.Moved:           "MOVED ",
 		errtext.WaitLost:        "WAITLOST ",

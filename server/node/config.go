@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/server/secure"
@@ -36,6 +38,7 @@ type Config struct {
 	RedisMode     string   // one of server.RedisModes
 
 	Cluster    []replica.Peer // all nodes with their raft addresses; empty for a cluster of one
+	AutoInit   bool           // create the cluster without `redfence cluster init`, even beyond loopback
 	Join       string         // raft address of a member, for a node without data; excludes Cluster
 	TokenFloor uint64         // raises the fencing tokens above it, permanently
 	Heartbeat  time.Duration  // time without a leader after which a follower starts an election
@@ -47,9 +50,10 @@ type Config struct {
 	SnapshotBytes   int64  // of log, after which a snapshot is taken; 0 for the default
 
 	TLS                 secure.Files // of addresses with tls://; CA is that of clients, "" to require no certificate
+	TLSNames            []string     // further hosts for the certificate that the node issues if TLS has none
 	TLSCertificateUsers bool         // a client's certificate names its user
 	RaftTLS             secure.Files // of the raft port; all three or none
-	RaftTLSOptional     bool         // the raft port also accepts connections without TLS
+	RaftTLSOptional     bool         // the raft port also accepts nodes without a certificate
 
 	ClusterSecretOptional bool   // the raft port also accepts nodes without a cluster secret
 	ACLFile               string // "" for none
@@ -122,6 +126,11 @@ func (c *Config) raftAddress() string {
 	return c.RaftListen
 }
 
+// awaitsInit reports whether the node creates a cluster only at an operator's command.
+func (c *Config) awaitsInit() bool {
+	return !c.AutoInit && len(c.Cluster) > 1 && slices.ContainsFunc(c.Cluster, func(p replica.Peer) bool { return address.IsExternal(p.Addr) })
+}
+
 // replicaConfig returns the settings of the replica, without its callbacks.
 func (c *Config) replicaConfig(advertised Addrs, raftTLS *secure.Identity) replica.Config {
 	r := replica.Config{
@@ -133,7 +142,7 @@ func (c *Config) replicaConfig(advertised Addrs, raftTLS *secure.Identity) repli
 		LogStore:  c.LogStore, EntriesInFlight: c.EntriesInFlight, SnapshotBytes: c.SnapshotBytes, MemoryMax: uint64(c.MaxMemory), ReplyMemory: c.ReplyMemory,
 		ScriptBudget: c.ScriptBudget, HashCheckInterval: c.HashCheckInterval,
 		Heartbeat: c.Heartbeat, NoLeaderWait: c.NoLeaderWait, KeyEvents: c.NotifyKeyspaceEvents != "", ScriptLog: scriptLog(c.Log), Log: c.Log,
-		LeaderPriority: c.LeaderPriority,
+		LeaderPriority: c.LeaderPriority, AwaitsInit: c.awaitsInit(),
 	}
 	r.QueueBytes = min(c.BufferMemory, replica.QueueBytesMax)
 	if strings.HasSuffix(c.RaftListen, ":0") {

@@ -141,6 +141,9 @@ func forwardEvents(r *replica.Config, front *atomic.Pointer[server.Server]) {
 	r.OnCutOff = func() { notify((*server.Server).CutOff) }
 	r.OnLeader = func() { notify((*server.Server).LeaderChanged) }
 	r.OnUsersChanged = func() { notify((*server.Server).UsersChanged) }
+	r.OnMembersChanged = func(event, object, addr string) {
+		notify(func(s *server.Server) { s.MembersChanged(event, object, addr) })
+	}
 	r.CountsSubscribers = server.CountsSubscribers
 	r.OnSurvey = func(query string) (answer string) {
 		notify(func(s *server.Server) { answer = s.Surveyed(query) })

@@ -5,7 +5,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
+	"os"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,20 +21,35 @@ import (
 // certificates are those of a node's ports, nil without TLS.
 type certificates struct{ clients, raft *secure.Identity }
 
-// checkTLS returns an error if the TLS settings are incomplete, or if one of them has no effect.
-func (c *Config) checkTLS() error {
-	asked := "" // the flag with a tls:// address
+// hostNameForm matches the names that a certificate can have.
+var hostNameForm = regexp.MustCompile(`^(\*\.)?[\w-]+(\.[\w-]+)*$`)
+
+func isHost(s string) bool { return hostNameForm.MatchString(s) || net.ParseIP(s) != nil }
+
+// flagWithTLS returns a flag that has an address with tls://, or "".
+func (c *Config) flagWithTLS() (flag string) {
 	for _, use := range []struct {
 		flag  string
 		addrs []string
 	}{{"--http-listen", c.HTTPListen}, {"--sentinel-listen", c.SentinelListen}, {"--seats", c.Seats}, {"--listen", c.Listen}} {
 		if slices.ContainsFunc(use.addrs, address.HasTLS) {
-			asked = use.flag
+			flag = use.flag
 		}
 	}
+	return flag
+}
+
+// checkTLS returns an error if the TLS settings are incomplete, or if one of them has no effect.
+func (c *Config) checkTLS() error {
+	asked := c.flagWithTLS()
+	if i := slices.IndexFunc(c.TLSNames, func(name string) bool { return !isHost(name) }); i >= 0 {
+		return fmt.Errorf("--tls-names %q: expected a host name in ASCII or an IP address, without a port", c.TLSNames[i])
+	}
 	switch {
-	case asked != "" && (c.TLS.Cert == "" || c.TLS.Key == ""):
-		return fmt.Errorf("%s has an address with tls://, which needs --tls-cert-file and --tls-key-file", asked)
+	case asked != "" && (c.TLS.Cert == "") != (c.TLS.Key == ""):
+		return errors.New("--tls-cert-file and --tls-key-file must be set together")
+	case len(c.TLSNames) > 0 && (asked == "" || c.TLS.Cert != ""):
+		return errors.New("--tls-names is for the certificate that a node issues: it needs an address with tls://, and no --tls-cert-file")
 	case asked == "" && c.TLS != secure.Files{}:
 		return errors.New("--tls-cert-file, --tls-key-file and --tls-client-ca-file are for addresses that begin with tls://, and there is none")
 	case c.TLSCertificateUsers && c.TLS.CA == "":
@@ -44,19 +63,12 @@ func (c *Config) checkTLS() error {
 }
 
 func readCertificates(c *Config) (certs certificates, err error) {
-	server, client := x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
-	for _, i := range []struct {
-		files  secure.Files
-		id     **secure.Identity
-		policy secure.Policy
-	}{
-		{c.TLS, &certs.clients, secure.Policy{Usages: []x509.ExtKeyUsage{server}, NodeCA: c.RaftTLS.CA}},
-		{c.RaftTLS, &certs.raft, secure.Policy{Usages: []x509.ExtKeyUsage{server, client}, Hosts: c.raftHosts()}},
-	} {
-		if i.files.Cert == "" {
-			continue
-		}
-		if *i.id, err = i.policy.Open(i.files, c.Log); err != nil {
+	if certs.clients, err = c.clientIdentity(); err != nil {
+		return certs, err
+	}
+	if c.RaftTLS.Cert != "" {
+		policy := secure.Policy{Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}, Hosts: c.raftHosts()}
+		if certs.raft, err = policy.Open(c.RaftTLS, c.Log); err != nil {
 			return certs, err
 		}
 	}
@@ -64,9 +76,40 @@ func readCertificates(c *Config) (certs certificates, err error) {
 		c.Log.Warn("raft port accepts nodes without the cluster secret; remove --cluster-secret-optional once all nodes have it")
 	}
 	if c.RaftTLSOptional {
-		c.Log.Warn("raft port accepts connections without TLS; remove --raft-tls-optional once all nodes have certificates")
+		c.Log.Warn("raft port accepts nodes without a certificate; remove --raft-tls-optional once all nodes have certificates")
 	}
 	return certs, nil
+}
+
+// clientIdentity returns the certificate of the addresses with tls://, nil if there is none. Without files, the node issues it.
+func (c *Config) clientIdentity() (id *secure.Identity, err error) {
+	policy := secure.Policy{Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, NodeCA: c.RaftTLS.CA}
+	switch asked := c.flagWithTLS(); {
+	case asked == "":
+		return nil, nil
+	case c.TLS.Cert != "":
+	case len(c.ClusterSecrets) == 0:
+		return nil, fmt.Errorf("%s has an address with tls://, which needs --cluster-secret-file, or --tls-cert-file and --tls-key-file", asked)
+	default:
+		if policy.Authority, err = secure.NewAuthority(c.ClusterSecrets[0]); err != nil {
+			return nil, fmt.Errorf("%s has an address with tls://, and there is no --tls-cert-file: %w", asked, err)
+		}
+		policy.Hosts = c.clientHosts()
+	}
+	return policy.Open(c.TLS, c.Log)
+}
+
+// clientHosts returns the hosts by which clients may dial this node.
+func (c *Config) clientHosts() []string {
+	own, _ := os.Hostname() // "" is left out below
+	hosts := slices.Concat([]string{"localhost", "127.0.0.1", "::1", own}, c.raftHosts(), c.TLSNames)
+	for _, addr := range slices.Concat(c.Listen, c.Seats, c.SentinelListen, c.HTTPListen, c.Advertise, c.SeatsAdvertise, c.SentinelAdvertise, c.HTTPAdvertise) {
+		if !address.IsWildcard(addr) {
+			hosts = append(hosts, strings.TrimSuffix(address.Host(addr), "."))
+		}
+	}
+	slices.Sort(hosts)
+	return slices.DeleteFunc(slices.Compact(hosts), func(host string) bool { return !isHost(host) })
 }
 
 // raftHosts returns the hosts by which other nodes dial this one.

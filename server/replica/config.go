@@ -52,8 +52,8 @@ type Config struct {
 	// address that they are given, by default the one of RaftListen.
 	RaftListen    string
 	RaftAdvertise string
-	// TLS has the certificate of the raft port and the authority that it trusts; nil means no TLS. With TLSOptional the port
-	// also accepts connections without TLS, so that a running cluster can change over.
+	// TLS has the certificate of the raft port and the authority that it trusts; nil means none. With TLSOptional the port
+	// also accepts nodes without a certificate, so that a running cluster can change over.
 	TLS         *secure.Identity
 	TLSOptional bool
 	// Secrets are the cluster secrets that other nodes may have; this node proves itself with the first. None means that nodes
@@ -67,6 +67,8 @@ type Config struct {
 	// without data bootstraps a cluster of its own.
 	Cluster []Peer
 	Join    string
+	// AwaitsInit makes the nodes of Cluster create their cluster only when Init is called.
+	AwaitsInit bool
 	// TokenFloor is a number above which the fencing tokens continue once this node bootstraps or leads a cluster. See
 	// membership.TokenFloor.
 	TokenFloor uint64
@@ -131,6 +133,9 @@ type Config struct {
 	// OnHungAlone, if not nil, is called with true when this node's disk hangs while the other nodes serve, so that new clients should go
 	// to them, and with false when that ends. It must return soon.
 	OnHungAlone func(hung bool)
+	// OnMembersChanged is called when this node has changed the members. The event is "cluster.create" with the id of a cluster that Init
+	// has created, or "member.add" or "member.replace" with a node and its raft address. It must return soon.
+	OnMembersChanged func(event, object, addr string)
 	// OnUsersChanged is called after Users returns other users. It must return soon.
 	OnUsersChanged func()
 	KeyEvents      bool
@@ -186,6 +191,9 @@ func (c *Config) setDefaults() {
 		if *hook == nil {
 			*hook = func() {}
 		}
+	}
+	if c.OnMembersChanged == nil {
+		c.OnMembersChanged = func(string, string, string) {}
 	}
 	if c.CountsSubscribers == nil {
 		c.CountsSubscribers = func(string) bool { return false }

@@ -5,8 +5,10 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/server/replica/connect"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/membership"
+	"github.com/redfence/redfence/server/secure"
 )
 
 // Errors of Remove and TransferLeadership.
@@ -19,6 +21,27 @@ type (
 
 // removalTime is how long a removal listens for the node that is to be removed.
 const removalTime = 2 * leader.HandOverTimeout
+
+// Init creates the cluster of Config.Cluster, and returns true once it has a quorum. It returns false if this node has a cluster with a
+// quorum already. It fails if another node has data or doesn't answer.
+func (n *Node) Init(ctx context.Context) (created bool, err error) {
+	if !n.running.add() { // it may write to the data directory
+		return false, ErrClosed
+	}
+	defer n.running.done()
+	return n.members.Init(ctx)
+}
+
+// RequestInit calls Init on the node with the raft address addr. The caller has the cluster secrets, or a node's certificate, or both.
+func RequestInit(ctx context.Context, addr string, secrets []string, id *secure.Identity) (created bool, err error) {
+	conn, err := connect.DialAsOperator(ctx, addr, secrets, id)
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	return membership.RequestInit(conn)
+}
 
 // Remove removes a node from the cluster for good; any node may be asked. A node that runs is refused. The error is a
 // *RemovalError, ErrNoLeader if there was no leader in time, or ErrUnknownOutcome.

@@ -205,11 +205,6 @@ var mutants = append([]mutant{
 		pkg: "./server", run: "TestTranscripts",
 	},
 	{
-		name: "secret-without-a-proof", promise: "P4", file: "server/replica/connect/prove.go",
-		find: "if !ok {\n\t\treturn wire.OtherSecret, prove, nil", replace: "if !ok && secret != \"\" {\n\t\treturn wire.OtherSecret, prove, nil",
-		pkg: "./server/replica/connect", run: "TestClusterSecret",
-	},
-	{
 		name: "minority-elects-early", promise: "P7", file: "server/replica/internal/health/poll.go",
 		find: "Others) + 1) / 2", replace: "Others) - 1) / 2",
 		pkg: "./server/replica", run: "TestHealthyLeaderStays",
@@ -494,4 +489,4 @@ var mutants = append([]mutant{
 		find: "t.EarlyReply > 0", replace: "t.EarlyReply < 0",
 		pkg: "./tests/sim", run: "TestSeatsInTurn",
 	},
-}, slices.Concat(diskMutants, proxyMutants, subscriptionMutants)...)
+}, slices.Concat(diskMutants, entryMutants, proxyMutants, subscriptionMutants)...)

@@ -31,7 +31,7 @@ var otherCategories = map[string]string{
 	"dangerous":  "flushall flushdb info keys role acl|log acl|load acl|save",
 	"admin":      "role",
 	"lockadmin":  "lock.break session.list",
-	"cluster":    "redfence|backup redfence|hash redfence|remove redfence|seats redfence|status redfence|transfer redfence|usage redfence|verify",
+	"cluster":    "redfence|backup redfence|hash redfence|init redfence|remove redfence|seats redfence|status redfence|transfer redfence|usage redfence|verify",
 }
 
 // notRead are commands that read the state machine, but no keys.

@@ -129,4 +129,6 @@ const (
 
 	// UsersRemembered: the users have a history, against which "_acl APPLY" checks a node's changes. See fsm/users_history.go.
 	UsersRemembered Rule = 19
+	// InitDefined: REDFENCE INIT is a command.
+	InitDefined Rule = 19
 )

@@ -28,6 +28,7 @@ type Stats struct {
 	Blocked                      atomic.Int64 // connections whose command waits
 	AcceptErrors, ProtocolErrors atomic.Int64
 	LateGrants                   atomic.Int64 // grants whose leases may have expired before the reply
+	BackupSaved                  atomic.Int64 // Unix time at which a client last reported that
 	KeyHits, KeyMisses           atomic.Int64
 	LockEvents                   map[string]*atomic.Int64
 	LockWait                     prometheus.Histogram

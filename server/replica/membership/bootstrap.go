@@ -50,11 +50,38 @@ func (m *Manager) Enter() bool {
 	}
 }
 
-func (m *Manager) tryToEnter() (bool, error) {
-	if m.Join != "" && m.Self.Get().Phase == peers.PhaseNew {
-		return m.join(m.Join)
+func (m *Manager) tryToEnter() (done bool, err error) {
+	defer m.lockEntry()()
+	switch {
+	case m.hasEntered():
+		return true, nil
+	case m.Join != "" && m.Self.Get().Phase == peers.PhaseNew:
+		done, err = m.join(m.Join)
+	default:
+		done, err = m.bootstrap()
 	}
-	return m.bootstrap()
+	if done {
+		m.noteEntered()
+	}
+	return done, err
+}
+
+// lockEntry waits until no other attempt to enter or create a cluster runs.
+func (m *Manager) lockEntry() (unlock func()) {
+	m.entering <- struct{}{}
+	return func() { <-m.entering }
+}
+
+func (m *Manager) noteEntered() { m.beginOnce.Do(func() { close(m.begin) }) }
+
+// hasEntered returns true once Enter may return. Raft may not run yet.
+func (m *Manager) hasEntered() bool {
+	select {
+	case <-m.begin:
+		return true
+	default:
+		return false
+	}
 }
 
 // bootstrapAlone begins a cluster of this one node.
@@ -71,11 +98,39 @@ func (m *Manager) bootstrapAlone() error {
 }
 
 // bootstrap asks every node of the --cluster line for its state. If one of them has data, the cluster exists, and this node asks
-// to be added. So it does if a recovered node has invited one of them. Otherwise the first node by id initiates the cluster: all of them,
-// the initial members, write its id and their disks to disk before any of them begins.
+// to be added. So it does if a recovered node has invited one of them. Otherwise the first node by id initiates the cluster, unless one of them
+// awaits Init. All of them, the initial members, write its id and their disks to disk before any of them begins.
 func (m *Manager) bootstrap() (bool, error) {
 	id := m.Self.Get()
-	states := map[string]*answer{id.Node: m.describe()}
+	states, member, err := m.askCandidates()
+	if member != "" {
+		return m.enterExisting(&id, states[member], m.candidates()[member])
+	}
+	if err != nil {
+		return false, err
+	}
+	nodes := sortedKeys(states)
+	if addr := invitationIn(nodes, states); addr != "" && id.Phase == peers.PhaseNew {
+		return m.join(addr)
+	}
+	if err := checkLines(nodes, states); err != nil {
+		return false, err
+	}
+	if slices.ContainsFunc(nodes, func(node string) bool { return states[node].AwaitsInit }) {
+		m.initiator.Store(nil)
+		return false, errAwaitsInit
+	}
+	if nodes[0] != id.Node {
+		m.initiator.Store(&nodes[0])
+		return false, nil // that node sends a request
+	}
+	return m.initiate(nodes, states)
+}
+
+// askCandidates returns the states of the nodes of the --cluster line, or an error if one doesn't answer. It stops at another node that
+// has a cluster, and returns its id as member.
+func (m *Manager) askCandidates() (states map[string]*answer, member string, err error) {
+	states = map[string]*answer{m.Record.Node: m.describe()}
 	var errs []error
 	var absent []string
 	for node, addr := range m.candidates() {
@@ -87,28 +142,30 @@ func (m *Manager) bootstrap() (bool, error) {
 		states[node] = a
 		if a.Phase.HasCluster() {
 			m.absent.Store(nil)
-			return m.enterExisting(&id, a, addr)
+			return states, node, nil
 		}
 	}
 	slices.Sort(absent)
 	m.absent.Store(&absent)
-	if len(errs) > 0 {
-		return false, errors.Join(errs...)
-	}
-	nodes := sortedKeys(states)
+	return states, "", errors.Join(errs...)
+}
+
+// invitationIn returns the address of a recovered node that has invited one of the nodes, or "".
+func invitationIn(nodes []string, states map[string]*answer) (addr string) {
 	for _, node := range nodes {
-		if addr := states[node].InvitedBy; addr != "" && id.Phase == peers.PhaseNew {
-			return m.join(addr)
-		}
+		addr = cmp.Or(addr, states[node].InvitedBy)
+	}
+	return addr
+}
+
+// checkLines returns an error unless all nodes have the same --cluster line.
+func checkLines(nodes []string, states map[string]*answer) error {
+	for _, node := range nodes {
 		if line := states[node].Configured; len(line) > 0 && !slices.Equal(line, nodes) {
-			return false, fmt.Errorf("node %s has a different --cluster list: %v, not %v", node, line, nodes)
+			return fmt.Errorf("node %s has a different --cluster list: %v, not %v", node, line, nodes)
 		}
 	}
-	if nodes[0] != id.Node {
-		m.initiator.Store(&nodes[0])
-		return false, nil // that node sends a request
-	}
-	return m.initiate(nodes, states)
+	return nil
 }
 
 // candidates returns the addresses of the other nodes of the --cluster line, or if that setting is gone of the initial members.
@@ -214,7 +271,7 @@ func (m *Manager) beginBootstrap(r *request) error {
 	if id := m.Self.Get(); id.Phase != peers.PhaseAgreed || id.Cluster != r.Cluster {
 		return errors.New("it has not agreed to bootstrap this cluster")
 	}
-	m.beginOnce.Do(func() { close(m.begin) })
+	m.noteEntered()
 	return nil
 }
 

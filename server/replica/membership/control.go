@@ -30,6 +30,8 @@ const (
 // Control requests between nodes.
 const (
 	opState    = "state"    // describe yourself
+	opInit     = "init"     // see Init; since version 21
+	opCreate   = "create"   // bootstrap the cluster for another node's Init; since version 21
 	opPrepare  = "prepare"  // become one of these initial members
 	opBegin    = "go"       // all initial members are prepared: begin
 	opJoin     = "join"     // add this node
@@ -59,10 +61,13 @@ type request struct {
 	Padding        string                  `json:",omitempty"` // the answer repeats it
 
 	foreign bool // it comes from a node of another cluster
+	created bool // its execution has created the cluster
 }
 
 // waitsForDisks returns true if a request is answered after several fsyncs, and a retry would not help.
-func (r *request) waitsForDisks() bool { return r.Op == opPrepare || r.changesRoles() }
+func (r *request) waitsForDisks() bool {
+	return r.Op == opPrepare || r.Op == opCreate || r.changesRoles()
+}
 
 // changesRoles returns true for a removal or a transfer. Sent again, the one would be refused because of itself, and the other would move
 // leadership twice.
@@ -92,6 +97,8 @@ type answer struct {
 	Removed          bool                    `json:",omitempty"` // the node that asks is no member; only a leader says so
 	SlowDisk         bool                    `json:",omitempty"` // see Hooks.HasSlowDisk; false up to 0.5.0
 	InvitedBy        string                  `json:",omitempty"` // the address of a recovered node that invites it
+	AwaitsInit       bool                    `json:",omitempty"` // see Config.AwaitsInit
+	Created          bool                    `json:",omitempty"` // the request has created the cluster
 	Hash             hashcheck.Answer        `json:",omitzero"`
 	Padding          string                  `json:",omitempty"`
 }
@@ -229,7 +236,7 @@ func (m *Manager) ServeControl(conn net.Conn) {
 	}
 	err := m.execute(r)
 	a := m.describeTo(&r.Member)
-	a.Padding = r.Padding
+	a.Padding, a.Created = r.Padding, r.created
 	if r.Searches && m.Peers.Match(r.Member.Node, r.Member.Disk) == peers.SameDisk {
 		m.Leader.NoteSearch(r.Member.Node)
 	} else if r.Searches && m.Raft.Leader() == "" {
@@ -246,7 +253,7 @@ func (m *Manager) ServeControl(conn net.Conn) {
 }
 
 // execute executes a request.
-func (m *Manager) execute(r *request) error {
+func (m *Manager) execute(r *request) (err error) {
 	switch r.Op {
 	case opState, opHash:
 		m.noteAddress(&r.Member)
@@ -254,6 +261,12 @@ func (m *Manager) execute(r *request) error {
 			m.invitation.Store(&invitation{r.Member.Raft, time.Now()})
 		}
 		return nil
+	case opInit:
+		r.created, err = m.Init(m.Context)
+		return err
+	case opCreate:
+		r.created, err = m.create()
+		return err
 	case opPrepare:
 		return m.prepare(r)
 	case opBegin:
@@ -304,7 +317,7 @@ func (m *Manager) describe() *answer {
 	if id.Cluster != "" {
 		a.Seats = id.Seats
 	}
-	a.Configured, a.InvitedBy = sortedKeys(m.Configured), m.invitedBy()
+	a.Configured, a.InvitedBy, a.AwaitsInit = sortedKeys(m.Configured), m.invitedBy(), m.AwaitsInit
 	if leader := m.Raft.Leader(); leader != "" && (m.IsHung == nil || !m.IsHung()) {
 		a.Leader, a.LeaderAddrs = leader, m.Peers.Addresses(leader)
 	}

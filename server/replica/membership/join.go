@@ -88,7 +88,8 @@ func (m *Manager) addMember(t *leader.Term, r *fsm.Member) error {
 	}
 	switch {
 	case isMember && m.isAlive(t, r.Node):
-		return fmt.Errorf("a node %s is already running with a different data directory: give this one another --node-id", r.Node)
+		return fmt.Errorf("a node %s with a different data directory has answered within the last %v: this one joins once that has stopped, "+
+			"and needs another --node-id only if both are meant to run", r.Node, aliveWithin)
 	case isMember && time.Since(t.Began) < aliveWithin:
 		return fmt.Errorf("it has not led long enough to know whether another node %s is alive", r.Node)
 	}
@@ -101,12 +102,15 @@ func (m *Manager) addMember(t *leader.Term, r *fsm.Member) error {
 	if err := propose(t, fsm.Entry{Kind: fsm.RecordMember, Member: *r}); err != nil {
 		return fmt.Errorf("record %s: %w", r.Node, err)
 	}
+	event := "member.replace"
 	if !isMember {
+		event = "member.add"
 		if err := m.Raft.AddLearner(r.Node); err != nil {
 			return fmt.Errorf("add %s as non-voter: %w", r.Node, err)
 		}
 	}
 	m.Log.Info("added member as non-voter", "member", r.Node)
+	m.OnChange(event, r.Node, r.Raft)
 	m.due.Notify()
 	return nil
 }

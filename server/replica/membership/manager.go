@@ -34,6 +34,7 @@ type Config struct {
 	Record     fsm.Member        // of this node, without its disk
 	Configured map[string]string // addresses of the --cluster line by node id
 	Join       string            // address of a member, "" if none is given
+	AwaitsInit bool              // see init.go
 	Seats      uint8             // 0 fits any cluster
 	TokenFloor uint64            // see TokenFloor
 	Wall       func() int64
@@ -82,6 +83,8 @@ type Hooks struct {
 	HasSlowDisk func() bool
 	// TransferTimeout returns how long a leadership transfer may take. If it is nil, that is leader.HandOverTimeout.
 	TransferTimeout func() time.Duration
+	// OnChange is replica.Config.OnMembersChanged.
+	OnChange func(event, object, addr string)
 	// Fatal ends the node.
 	Fatal func(error)
 }
@@ -96,7 +99,8 @@ type Manager struct {
 	due    wake.Signal           // Reconcile has something to do
 	unseen wake.Signal           // an unknown node has connected
 
-	begin     chan struct{} // closed when a bootstrap may begin
+	entering  chan struct{} // see lockEntry
+	begin     chan struct{} // closed when raft may start
 	beginOnce sync.Once
 	changing  chan struct{} // has an element while a node is added or removed
 	editing   chan struct{} // see edit
@@ -113,7 +117,7 @@ type Manager struct {
 func New(c Config) *Manager {
 	return &Manager{
 		Config: c, process: peers.RandomID(), news: map[string]fsm.Member{}, due: wake.New(), unseen: wake.New(),
-		begin: make(chan struct{}), changing: make(chan struct{}, 1), editing: make(chan struct{}, 1),
+		entering: make(chan struct{}, 1), begin: make(chan struct{}), changing: make(chan struct{}, 1), editing: make(chan struct{}, 1),
 	}
 }
 

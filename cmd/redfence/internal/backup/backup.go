@@ -128,7 +128,16 @@ func save(ctx context.Context, o *operator.Target, file string, got, warnings io
 	if err := f.Sync(); err != nil {
 		return 0, err
 	}
-	return size, publish(f, size, file, warnings)
+	if err := publish(f, size, file, warnings); err != nil {
+		return size, err
+	}
+	reportSaved(ctx, client)
+	return size, nil
+}
+
+// reportSaved sets the node's metric of the last backup. The backup is good even if that fails.
+func reportSaved(ctx context.Context, client *redis.Client) {
+	_ = client.Do(ctx, "redfence", "backup", "saved").Err()
 }
 
 // stream writes a backup to a writer that can't be read again, and checks it on the way. A rejected one is written whole, too.
@@ -147,7 +156,10 @@ func stream(ctx context.Context, o *operator.Target, to, warnings io.Writer) err
 	}()
 	_, err = fetch(ctx, o, client, io.MultiWriter(to, w))
 	w.CloseWithError(err)
-	return cmp.Or(err, <-checked)
+	if err = cmp.Or(err, <-checked); err == nil {
+		reportSaved(ctx, client)
+	}
+	return err
 }
 
 // fetch writes the parts of a new backup and returns their total size in bytes.

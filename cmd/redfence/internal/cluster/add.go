@@ -41,6 +41,9 @@ func (g *guide) add(ctx context.Context, addr string) error {
 	}
 	began := false
 	st, err := g.whenSafe(ctx, func(st *Status) error {
+		if err := g.checkOthers(st); err != nil {
+			return err
+		}
 		m := st.Member(g.node)
 		if began = m != nil; began && m.Raft != addr {
 			return fmt.Errorf("%s is already a member, at %s: give the new node another id. If it succeeds a lost machine, run %s",

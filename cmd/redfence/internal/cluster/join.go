@@ -75,9 +75,6 @@ func (g *guide) whenSafe(ctx context.Context, check func(*Status) error) (*Statu
 	for began := time.Now(); ; {
 		st, err := g.status(ctx)
 		if err == nil {
-			err = g.checkOthers(st)
-		}
-		if err == nil {
 			err = check(st)
 		}
 		if _, retry := err.(temporary); !retry || time.Since(began) > detectionTime {
@@ -107,7 +104,7 @@ func (g *guide) status(ctx context.Context) (*Status, error) {
 }
 
 // checkOthers returns an error unless every other member has its vote and the log. A node that catches up can't vote, so a second
-// one without the log could cost the majority.
+// one without the log could cost the majority. A replacement needs no such check: its node is unavailable already.
 func (g *guide) checkOthers(st *Status) error {
 	for _, m := range st.Members {
 		switch name := terminal.Safe(m.Node); {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"strings"
@@ -69,7 +70,7 @@ func (t *Target) Bind(cmd *cobra.Command) {
 				"redis://[user:password@]host[:port][/db] (rediss:// for TLS). Put a URL with a password into the variable, since ps shows arguments"},
 			{&t.User, "user", "", "user to log in as; empty for the default user"},
 			{&t.passwordFile, "password-file", "", "file with the password, or set " + settings.PasswordVariable},
-			{&t.files.CA, "cacert", "", "CA certificates (PEM) that verify the nodes; empty for the system's"},
+			{&t.files.CA, "cacert", "", "CA certificates (PEM) that verify the nodes; empty for the system's, and that of " + settings.ClusterSecretVariable},
 			{&t.files.Cert, "cert", "", "client certificate (PEM) for mTLS"},
 			{&t.files.Key, "key", "", "private key (PEM) of --cert"},
 		} {
@@ -113,8 +114,26 @@ func (t *Target) ReadCredentials() error {
 	if t.TLS, err = secure.Outgoing(t.files); err != nil {
 		return exit.Usagef("%w", err)
 	}
+	if t.files.CA == "" {
+		t.TLS.RootCAs = rootsOfSecret()
+	}
 	return nil
 }
+
+// rootsOfSecret returns the system's CAs and those of the cluster secret in the environment, so that commands in a node's container need
+// no file. It returns nil without such a secret.
+var rootsOfSecret = sync.OnceValue(func() *x509.CertPool {
+	text, err := new(settings.ClusterSecret).CAs()
+	if err != nil {
+		return nil
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	roots.AppendCertsFromPEM(text)
+	return roots
+})
 
 // Connect dials the first node that serves, or else the first that answers, and keeps its address. A host name stands for all of its IP
 // addresses. The caller closes the client.

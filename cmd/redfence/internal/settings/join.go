@@ -31,7 +31,7 @@ var (
 		"sentinel-listen", "sentinel-advertise", "http-listen", "http-advertise",
 	}
 	// StartFlags create a cluster or replace its users, which a node that joins must not do.
-	StartFlags = []string{"cluster", "token-floor", "acl-replace"}
+	StartFlags = []string{"cluster", "auto-init", "token-floor", "acl-replace"}
 	// OwnFileFlags name files that may differ between nodes.
 	OwnFileFlags = []string{"tls-cert-file", "tls-key-file", "raft-tls-cert-file", "raft-tls-key-file", "audit-log"}
 )

@@ -9,6 +9,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/spf13/cobra"
+
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/secure"
@@ -19,7 +21,7 @@ import (
 func (c *Serve) ReadSecrets(lookup func(string) (string, bool)) (warnings []string, err error) {
 	var noPassword, noSecrets error
 	c.Password, noPassword = ReadPassword(c.PasswordFile, lookup)
-	c.ClusterSecrets, noSecrets = readClusterSecrets(c, lookup)
+	c.ClusterSecrets, noSecrets = c.readClusterSecrets(lookup)
 	warnings = append(PasswordWarnings(c.PasswordFile, c.Password), clusterSecretWarnings(c.ClusterSecretFile, c.ClusterSecrets)...)
 	return warnings, cmp.Or(noPassword, noSecrets)
 }
@@ -43,7 +45,7 @@ func (c *Serve) WarnOfChangedSecrets() {
 		return password == c.Password, err
 	})
 	check("--cluster-secret-file", c.ClusterSecretFile, func() (bool, error) {
-		secrets, err := readClusterSecrets(c, noVariables)
+		secrets, err := c.readClusterSecrets(noVariables)
 		return slices.Equal(secrets, c.ClusterSecrets), err
 	})
 }
@@ -61,21 +63,64 @@ func ReadPassword(file string, lookup func(string) (string, bool)) (string, erro
 	return password, nil
 }
 
+func (c *Serve) readClusterSecrets(lookup func(string) (string, bool)) ([]string, error) {
+	secrets, err := readClusterSecrets(c.ClusterSecretFile, lookup)
+	if err == nil && secrets == nil && c.ClusterSecretOptional {
+		return nil, exit.Usagef("--cluster-secret-optional needs --%s or %s", ClusterSecretFlag, ClusterSecretVariable)
+	}
+	return secrets, err
+}
+
+// ClusterSecretFlag names the file with the cluster secrets.
+const ClusterSecretFlag = "cluster-secret-file"
+
+// ClusterSecret is the cluster secret of an operator's command.
+type ClusterSecret struct{ file string }
+
+// Bind adds ClusterSecretFlag to a command.
+func (s *ClusterSecret) Bind(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.file, ClusterSecretFlag, "",
+		"file with the cluster secret, or set "+ClusterSecretVariable+" (environment: "+VariableOf(ClusterSecretFlag)+")")
+	UseVariables(cmd, append(variablesOf(cmd), ClusterSecretVariable)...)
+}
+
+// IsArgument reports whether the command line names a file, and not only the environment.
+func (s *ClusterSecret) IsArgument() bool {
+	return s.file != "" && s.file != os.Getenv(VariableOf(ClusterSecretFlag))
+}
+
+// Read returns the secrets, none if neither the flag nor a variable is set.
+func (s *ClusterSecret) Read() ([]string, error) {
+	return readClusterSecrets(cmp.Or(s.file, os.Getenv(VariableOf(ClusterSecretFlag))), os.LookupEnv)
+}
+
+// CAs returns the certificates of the secrets' CAs in PEM, or a usage error.
+func (s *ClusterSecret) CAs() (text []byte, err error) {
+	secrets, err := s.Read()
+	if err == nil && len(secrets) == 0 {
+		err = exit.Usagef("no cluster secret: set --%s or %s", ClusterSecretFlag, ClusterSecretVariable)
+	}
+	for _, secret := range secrets {
+		ca, err := secure.NewAuthority(secret)
+		if err != nil {
+			return nil, exit.Usagef("%w", err)
+		}
+		text = append(text, ca.PEM()...)
+	}
+	return text, err
+}
+
 // readClusterSecrets returns the cluster secrets from the environment or the file, none if neither is set. The first one is this
 // node's own, and a second one is accepted, too.
-func readClusterSecrets(c *Serve, lookup func(string) (string, bool)) ([]string, error) {
-	const flag = "cluster-secret-file"
-	file := c.ClusterSecretFile
-	text, err := readSecret(flag, file, ClusterSecretVariable, lookup)
+func readClusterSecrets(file string, lookup func(string) (string, bool)) ([]string, error) {
+	text, err := readSecret(ClusterSecretFlag, file, ClusterSecretVariable, lookup)
 	switch {
 	case err != nil:
 		return nil, err
-	case text == "" && file == "" && c.ClusterSecretOptional:
-		return nil, exit.Usagef("--cluster-secret-optional needs --%s or %s", flag, ClusterSecretVariable)
 	case text == "" && file == "":
 		return nil, nil
 	}
-	source := sourceOf(flag, file, ClusterSecretVariable)
+	source := sourceOf(ClusterSecretFlag, file, ClusterSecretVariable)
 	var secrets []string
 	for _, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line != "" {

@@ -247,12 +247,12 @@ func TestClusterSecret(t *testing.T) {
 				t.Fatal("no file")
 			}
 		}
-		got, err := readClusterSecrets(&settings, func(string) (string, bool) { return c.env, c.env != "" })
+		got, err := settings.readClusterSecrets(func(string) (string, bool) { return c.env, c.env != "" })
 		if !slices.Equal(got, c.want) || (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
 			t.Errorf("file %q, environment %q: got %q, %v", c.file, c.env, got, err)
 		}
 	}
-	if _, err := readClusterSecrets(&Serve{Config: node.Config{ClusterSecretOptional: true}}, func(string) (string, bool) { return "", false }); err == nil {
+	if _, err := (&Serve{Config: node.Config{ClusterSecretOptional: true}}).readClusterSecrets(func(string) (string, bool) { return "", false }); err == nil {
 		t.Error("an optional secret needs none")
 	}
 }

@@ -123,7 +123,7 @@ func TestOddSecrets(t *testing.T) {
 			}
 		}
 		check(PasswordWarnings(file, c.password), c.flaw)
-		secrets, err := readClusterSecrets(&Serve{ClusterSecretFile: file}, lookup)
+		secrets, err := (&Serve{ClusterSecretFile: file}).readClusterSecrets(lookup)
 		if err != nil {
 			t.Errorf("%q: %v", c.text, err)
 		}
