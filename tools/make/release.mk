@@ -22,14 +22,14 @@ image: ## a container image of one node: ENGINE=podman, IMAGE=redfence, ARCH=arm
 
 # The underscore hides the Go files that the manual links to from `go vet ./...`.
 .PHONY: pages
-pages: build ## for make release and make deb: the man pages and completions in ./tmp/pages, and the files of the archives in ./tmp/_archive
+pages: archive ## for make release and make deb: the man pages and completions in ./tmp/pages, and the files of the archives in ./tmp/_archive
 	rm -rf tmp/pages tmp/_archive
-	tools/pages bin/redfence tmp/pages
+	tools/pages tmp/archive/redfence tmp/pages
 	gzip -9nc CHANGELOG.md >tmp/pages/CHANGELOG.md.gz
-	tools/archive-files bin/redfence tmp/_archive
+	tools/archive-files tmp/archive/redfence tmp/_archive
 
 .PHONY: deb
-deb: archive pages ## the Debian package for this machine, in ./tmp/deb; needs Go, make and dpkg-deb
+deb: pages ## the Debian package for this machine, in ./tmp/deb; needs Go, make and dpkg-deb
 	tools/deb tmp/archive/redfence '$(or $(GIT_TAG:v%=%),$(NUMBER))' $(HOST_ARCH) tmp/deb
 
 .PHONY: release
