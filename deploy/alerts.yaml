@@ -201,6 +201,16 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} refuses its renewed certificate files ({{ $labels.port }}); the log has the reason.'
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencecertificaterefused
+      # For nodes whose targets have the label "backups". A node forgets its last backup when it restarts.
+      - alert: RedfenceBackupOld
+        expr: |
+          time() - max by (cluster) (max_over_time(redfence_last_backup_timestamp_seconds{backups="hourly"}[2h])) > 90 * 60
+          or time() - max by (cluster) (max_over_time(redfence_last_backup_timestamp_seconds{backups="daily"}[25h])) > 24.5 * 3600
+        for: 75m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has missed a scheduled backup.
+          runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencebackupold
       - alert: RedfenceFault
         expr: |
           increase(redfence_faults_total[1h]) > 0

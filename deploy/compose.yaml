@@ -70,8 +70,19 @@ services:
       REDFENCE_DEFAULT_HTTP_ADVERTISE: 127.0.0.1:8579
     volumes: ["n3:/data"]
     ports: ["127.0.0.1:6579:6379", "127.0.0.1:6383:6383", "127.0.0.1:8579:8379", "127.0.0.1:26579:26379"]
+  # Creates the cluster at the first start, and records that in a volume of its own. Nodes that lose their volumes later wait for an operator.
+  init:
+    image: ${REDFENCE_IMAGE:-redfence}
+    command: [cluster, init, --raft-addr, "n1:7379", --wait, 2m, --once, /data/created]
+    environment:
+      REDFENCE_CLUSTER_SECRET: ${REDFENCE_CLUSTER_SECRET:?set the secret of the nodes, the same at each start}
+    depends_on: [n1, n2, n3]
+    healthcheck: {disable: true}
+    volumes: ["init:/data"]
   proxy:
     <<: *node
+    depends_on:
+      init: {condition: service_completed_successfully} # otherwise `up --wait` takes its exit for a failure
     # Not on port 6379: n1 reports 127.0.0.1:6379, which would lead to the proxy itself. --insecure allows ports without TLS; clients
     # still need the password.
     command: [proxy, --addr, "n1:6379,n2:6379,n3:6379", --listen, ":6679", --seats, ":6681,:6682,:6683", --http-listen, ":8380", --insecure]
@@ -82,6 +93,7 @@ services:
     ports: ["127.0.0.1:6679:6679", "127.0.0.1:6681:6681", "127.0.0.1:6682:6682", "127.0.0.1:6683:6683", "127.0.0.1:8380:8380"]
 
 volumes:
+  init:
   n1:
   n2:
   n3:

@@ -2,7 +2,7 @@
 #   kubectl create secret generic redfence --from-literal=password="$(openssl rand -hex 24)" --from-literal=cluster="$(openssl rand -hex 32)"
 # Clients connect to redfence:6379, name redfence:26379 as their Sentinel, or list redfence:6381, :6382 and :6383 as Redlock masters.
 ---
-# Only the nodes may reach the raft port.
+# Only the nodes, and the Job that creates the cluster, may reach the raft port.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -26,6 +26,8 @@ spec:
       from:
         - podSelector:
             matchLabels: {app: "redfence"}
+        - podSelector:
+            matchLabels: {redfence/init: "redfence"}
 ---
 # A drain takes one node at a time.
 apiVersion: policy/v1
@@ -191,3 +193,52 @@ spec:
           requests:
             storage: "10Gi"
       status: {phase: Pending}
+---
+# Creates the cluster. Once it has completed, nodes that lose their volumes wait for an operator. It is no hook, which --wait would run only
+# after the nodes are ready.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: redfence-init-806ab911
+  labels:
+    redfence/init: "redfence"
+    app.kubernetes.io/name: redfence
+    app.kubernetes.io/instance: "redfence"
+spec:
+  template:
+    metadata:
+      labels:
+        redfence/init: "redfence"
+        app.kubernetes.io/name: redfence
+        app.kubernetes.io/instance: "redfence"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      restartPolicy: Never
+      containers:
+        - name: init
+          image: "redfence:latest"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          args:
+            - cluster
+            - init
+            - --raft-addr=redfence-0.redfence-nodes:7379
+            - --wait=720h
+          env:
+            - name: REDFENCE_CLUSTER_SECRET
+              valueFrom: {secretKeyRef: {name: "redfence", key: "cluster"}}
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+            limits: {memory: 128Mi}

@@ -10,9 +10,10 @@
 #password-file: /etc/redfence/password
 #cluster-secret-file: /etc/redfence/cluster-secret
 
+# With tls:// before an address, the node issues its own certificate from the cluster secret.
 #listen: 10.0.0.1:6379
 #seats: 10.0.0.1:6381,10.0.0.1:6382,10.0.0.1:6383
 #raft-listen: 10.0.0.1:7379
 
-# The same line on each node, before its first start.
+# The same line on each node, before its first start. Then run `redfence cluster init` once.
 #cluster: n1=10.0.0.1:7379,n2=10.0.0.2:7379,n3=10.0.0.3:7379

@@ -19,6 +19,9 @@ confirmResize:
   seats: 0
   memory: ""
 
+# A Job creates the cluster at the first install. Under Argo CD, set this to false afterwards.
+init: true
+
 # zones: each node on its own host, and only a minority in any zone. That needs at least three zones.
 # hosts: each on its own host, and in different zones if possible.
 # none: anywhere, to try the cluster on one machine.
@@ -32,9 +35,13 @@ auth:
   clusterSecret: {secretName: redfence, key: cluster}
   users: {secretName: "", key: users.acl} # an ACL file
 
-# Existing Secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them.
+# TLS for clients is on the ports 6380 and 26380, the seats and HTTP. The nodes always speak TLS with one another.
 tls:
-  secretName: "" # TLS for clients, on the ports 6380 and 26380, the seats and HTTP
+  fromClusterSecret: false # true: each node issues its own certificate for clients
+  names: [] # further host names and IP addresses for that certificate
+  caSecretName: redfence-ca # for backups and Prometheus: a Secret with the ca.crt that `redfence cluster ca` prints
+  # Or your own CA: existing Secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them.
+  secretName: "" # the certificate for clients
   keepPlain: false # while clients change to TLS: 6379 and 26379 stay open, and the seats stay plain
   clientCASecretName: "" # mTLS: clients need a certificate of the ca.crt in this Secret
   certificateUsers: false # a client's certificate names its user
@@ -58,7 +65,7 @@ storage:
 # clients that connect to the pods' names.
 preStopSeconds: 30
 
-# Only the nodes may reach the raft port.
+# Only the nodes, and the Job of init, may reach the raft port.
 networkPolicy: true
 
 commonLabels: {} # of all objects and pods, but not of the volumes
@@ -71,7 +78,7 @@ podAnnotations: {}
 podLabels: {}
 affinity: {} # podAntiAffinity needs spread: none
 
-# For the pods of the nodes and of the backup job.
+# For the pods of the nodes and of the jobs.
 serviceAccount:
   name: "" # an existing one. It needs no permissions
 nodeSelector: {}

@@ -129,14 +129,14 @@ func TestOrdinaryValues(t *testing.T) {
 		values, want string
 		count        int
 	}{
-		{"image: {tag: 20260131120000, pullPolicy: Always}", `"image":"redfence:20260131120000","imagePullPolicy":"Always"`, 2},
-		{"image: {tag: 0, pullPolicy: ''}", `"image":"redfence:0","imagePullPolicy":"IfNotPresent"`, 2},
-		{"{image: {pullSecrets: [1, {name: b}]}, global: {imagePullSecrets: [b, {name: c}]}}", `[{"name":"1"},{"name":"b"},{"name":"c"}]`, 2},
-		{"global: {imagePullSecrets: a}", `"imagePullSecrets":[{"name":"a"}]`, 2},
-		{"commonLabels: " + scalars, asStrings, 10},
-		{"{podLabels: &s " + scalars + ", podAnnotations: *s, nodeSelector: *s, service: {annotations: *s}, monitoring: {labels: *s}}", asStrings, 7},
-		{"{priorityClassName: &n 1000000, serviceAccount: {name: *n}, storage: {className: *n}, auth: {password: {key: *n}}}", `:"1000000"`, 7},
-		{"tolerations: [{value: true, tolerationSeconds: 5}, {key: a}]", `[{"tolerationSeconds":5,"value":"true"},{"key":"a"}]`, 2},
+		{"image: {tag: 20260131120000, pullPolicy: Always}", `"image":"redfence:20260131120000","imagePullPolicy":"Always"`, 3},
+		{"image: {tag: 0, pullPolicy: ''}", `"image":"redfence:0","imagePullPolicy":"IfNotPresent"`, 3},
+		{"{image: {pullSecrets: [1, {name: b}]}, global: {imagePullSecrets: [b, {name: c}]}}", `[{"name":"1"},{"name":"b"},{"name":"c"}]`, 3},
+		{"global: {imagePullSecrets: a}", `"imagePullSecrets":[{"name":"a"}]`, 3},
+		{"commonLabels: " + scalars, asStrings, 12},
+		{"{podLabels: &s " + scalars + ", podAnnotations: *s, nodeSelector: *s, service: {annotations: *s}, monitoring: {labels: *s}}", asStrings, 8},
+		{"{priorityClassName: &n 1000000, serviceAccount: {name: *n}, storage: {className: *n}, auth: {password: {key: *n}}}", `:"1000000"`, 9},
+		{"tolerations: [{value: true, tolerationSeconds: 5}, {key: a}]", `[{"tolerationSeconds":5,"value":"true"},{"key":"a"}]`, 3},
 		{"affinity: {nodeAffinity: {a: b}}", `"affinity":{"nodeAffinity":{"a":"b"},"podAntiAffinity":{"preferred`, 1},
 		{"{spread: none, affinity: {podAntiAffinity: {a: b}}}", `"affinity":{"podAntiAffinity":{"a":"b"}}`, 1},
 		{"podLabels: {app: shop-redfence, app.kubernetes.io/name: locks}", `"app.kubernetes.io/name":"locks"`, 1},
@@ -149,10 +149,10 @@ func TestOrdinaryValues(t *testing.T) {
 		{"resources: {claims: []}", `"claims"`, 0},
 		{"resources: {requests: }", `"resources":{"limits":{"memory":"1Gi"}}`, 1},
 		{"storage: {size: 20000000000}", `"storage":"20G"`, 1},
-		{"openShift: true", noIDs, 2},
-		{"{openShift: true, podSecurityContext: {fsGroup: 1000650000}}", `{"fsGroup":1000650000,"runAsNonRoot":true,"seccomp`, 2},
-		{"podSecurityContext: {runAsUser: , runAsGroup: , fsGroup: }", noIDs, 2},
-		{"podSecurityContext:", `"securityContext":{}`, 2},
+		{"openShift: true", noIDs, 3},
+		{"{openShift: true, podSecurityContext: {fsGroup: 1000650000}}", `{"fsGroup":1000650000,"runAsNonRoot":true,"seccomp`, 3},
+		{"podSecurityContext: {runAsUser: , runAsGroup: , fsGroup: }", noIDs, 3},
+		{"podSecurityContext:", `"securityContext":{}`, 3},
 	} {
 		t.Run(strings.ReplaceAll(c.values, ",", ""), func(t *testing.T) { // Helm splits the path of t.TempDir at commas
 			t.Parallel()
@@ -168,7 +168,7 @@ func TestClusterLabel(t *testing.T) {
 	t.Parallel()
 	plain := objects(t, chart, "", "--set", allObjects)
 	renamed := objects(t, chart, "monitoring: {clusterLabel: locks_of}", "--set", allObjects)
-	if old := regexp.MustCompile(`[({,"] ?cluster[),=!"]`).FindAllString(renamed, -1); len(old) > 1 { // the key of the Secret
+	if old := regexp.MustCompile(`[({,"] ?cluster[),=!"]`).FindAllString(renamed, -1); len(old) > 3 { // the key of the Secret twice, and cluster init
 		t.Errorf("the old name remains: %q", old)
 	}
 	if !strings.Contains(renamed, `"targetLabel":"locks_of"`) || strings.ReplaceAll(renamed, "locks_of", "cluster") != plain {
@@ -211,7 +211,7 @@ func TestSubchart(t *testing.T) {
 		"jobLocks: {enabled: true, fullnameOverride: jobs}":       {"shop-redfence", "jobs"},
 	} {
 		got := objects(t, dir, values)
-		ok := strings.Count(got, `"imagePullSecrets":[{"name":"a"}]`) == len(want)
+		ok := strings.Count(got, `"imagePullSecrets":[{"name":"a"}]`) == 2*len(want) // the nodes and the Job
 		for _, name := range want {
 			ok = ok && strings.Contains(got, `"serviceName":"`+name+`-nodes"`)
 		}

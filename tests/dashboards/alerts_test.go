@@ -180,6 +180,16 @@ var trials = []struct {
 		series{`redfence_certificate_renewal_refused{port="raft"}`: "1x90"},
 		series{`redfence_certificate_renewal_refused{port="raft"}`: "1x5 0x85"},
 	},
+	{ // the node that made the last backup has restarted since
+		"RedfenceBackupOld",
+		series{`redfence_last_backup_timestamp_seconds{backups="hourly"}`: "-7200x90"},
+		series{`redfence_last_backup_timestamp_seconds{backups="hourly"}`: "-7200x59 3600x10 0x20"},
+	},
+	{
+		"RedfenceBackupOld",
+		series{`redfence_last_backup_timestamp_seconds{backups="daily"}`: "-90000x90"},
+		series{`redfence_last_backup_timestamp_seconds{backups="daily"}`: "-7200x90", `redfence_last_backup_timestamp_seconds`: "-90000x90"},
+	},
 	{"RedfenceFault", series{`redfence_faults_total`: "0x60 1x30"}, series{`redfence_faults_total`: "1x90"}},
 	{ // a client's first burst; a failed scrape ten minutes ago
 		"RedfenceMisdirectedLocks",

@@ -81,7 +81,7 @@ func TestFromTheManifest(t *testing.T) {
 		t.Errorf("maxmemory is %s", got)
 	}
 	u.sh(u.manual("--take-ownership"))
-	u.sh(u.manual("openssl req"))
+	u.sh(ownCA + ownCertificate)
 	const secrets = "--set preStopSeconds=2,tls.secretName=redfence-tls,tls.raftSecretName=redfence-tls"
 	u.refused(secrets, "tls.keepPlain=true")
 	u.refused(secrets+",tls.keepPlain=true", "settings.raft-tls-optional=true")
@@ -95,6 +95,29 @@ func TestFromTheManifest(t *testing.T) {
 	u.refused("--set tls.raftSecretName=", "settings.raft-tls-optional=true")
 	u.sh("kubectl delete statefulset redfence --cascade=orphan\n" + upgrade + "--set storage.size=20Gi")
 	stillHeld(secure)
+	u.renewCertificate(u.printed("A client of a single Redis")[0])
+}
+
+// TestLostVolumes: the Job creates the cluster once, also if an upgrade must repair the install.
+func TestLostVolumes(t *testing.T) {
+	u := newUser(t, "lost")
+	u.sh(strings.Replace(u.manual("--from-literal=password"), "--wait\n", "--set nodeSelector.host=none,preStopSeconds=1\nexit\n", 1))
+	u.sh("kubectl scale statefulset redfence --replicas 0\n" + upgrade + "--server-side=false --set nodeSelector=null")
+	u.hold(u.asDefault(), "door")
+	u.sh(`kubectl scale statefulset redfence --replicas 0
+		kubectl wait --for=delete pod -l app=redfence --timeout 5m
+		kubectl delete pvc -l app=redfence
+		helm upgrade redfence deploy/helm --reset-then-reuse-values --server-side=false --set commonLabels.a=b`)
+	if jobs := u.sh("kubectl get jobs -o name"); jobs != "" {
+		t.Errorf("after an upgrade there are the jobs %s", jobs)
+	}
+	u.check(retry(func() error {
+		if out, _ := u.try("kubectl exec redfence-0 -- /redfence status"); !strings.Contains(out, "run redfence cluster init") {
+			return fmt.Errorf("the nodes don't wait: %s", out)
+		}
+		return nil
+	}))
+	u.sh("kubectl exec redfence-0 -- /redfence cluster init && kubectl rollout status statefulset/redfence --timeout 5m")
 }
 
 // TestExamplesAreValid has the API server check each set of values, strictly and with the real definitions of custom resources.

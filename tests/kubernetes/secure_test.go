@@ -21,7 +21,6 @@ import (
 
 func (u *user) installSecure() (service string) {
 	u.Helper()
-	u.sh(u.manual("openssl req"))
 	u.sh(u.manual("secure.yaml"))
 	return u.printed("A client of a single Redis")[0]
 }
@@ -63,7 +62,6 @@ func TestRollout(t *testing.T) {
 			t.Errorf("pod %s was not replaced", uid)
 		}
 	}
-	u.renewCertificate(service)
 }
 
 // extending takes a lock with the defaults of redsync, and returns a step that extends it and requires its first fencing token.
@@ -125,11 +123,20 @@ func (u *user) during(script string, steps map[string]func() error) {
 	u.sh(script)
 }
 
+// ownCA and ownCertificate do the work of cert-manager.
+const (
+	ownCA          = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=nodes -keyout ca.key -out ca.crt` + "\n"
+	ownCertificate = `ns=$(kubectl config view --minify -o jsonpath='{..namespace}')
+		openssl req -x509 -CA ca.crt -CAkey ca.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=redfence \
+			-addext "subjectAltName=DNS:redfence.$ns.svc,DNS:*.redfence-nodes.$ns.svc,DNS:*.redfence-nodes,DNS:localhost" \
+			-addext basicConstraints=critical,CA:FALSE -addext extendedKeyUsage=serverAuth,clientAuth -keyout tls.key -out tls.crt
+		kubectl create secret generic redfence-tls --from-file=tls.crt --from-file=tls.key --from-file=ca.crt`
+)
+
 // renewCertificate changes the Secret as cert-manager does, and waits for the new certificate.
 func (u *user) renewCertificate(service string) {
 	u.Helper()
-	script := regexp.MustCompile(`(?m)^.*-keyout ca.key.*$`).ReplaceAllString(u.manual("openssl req"), "")
-	u.sh(strings.TrimSpace(script) + " --dry-run=client -o yaml | kubectl replace -f -")
+	u.sh(ownCertificate + " --dry-run=client -o yaml | kubectl replace -f -")
 	want := must(tls.LoadX509KeyPair(u.home+"/tls.crt", u.home+"/tls.key")).Leaf
 	u.check(retry(func() error {
 		conn, err := tls.Dial("tcp", strings.TrimPrefix(service, "rediss://"), u.tls())

@@ -1,10 +1,9 @@
-# Three zones, TLS for clients, mTLS between the nodes, users, an audit log and backups.
+# Three zones, TLS, users, an audit log and backups.
 auth:
   password: {secretName: ""}
   users: {secretName: redfence}
 tls:
-  secretName: redfence-tls
-  raftSecretName: redfence-tls
+  fromClusterSecret: true
 settings:
   audit-log: stdout
 backup:

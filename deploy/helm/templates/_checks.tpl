@@ -35,7 +35,8 @@ data-dir: the data is in /data, on the volume of storage
 node-id|cluster|join: the members are the pods, so set nodes
 .*listen|.*advertise: the addresses are those of the pods and their Services
 (password|cluster-secret)(-file)?|acl-file: name a Secret in auth
-.*tls-.*(file|users): see the values of tls
+.*tls-.*(file|users|names): see the values of tls
+auto-init: a Job creates the cluster, so set init
 config: it mounts no settings file, so put each key into settings
 {{- end }}
 
@@ -83,8 +84,14 @@ config: it mounts no settings file, so put each key into settings
 {{- if not (or $secret (and $v.tls.raftSecretName (not (get $v.settings "raft-tls-optional")))) }}
 {{- fail "any pod could join the cluster: set auth.clusterSecret.secretName or tls.raftSecretName, and make one optional only while the other is required" }}
 {{- end }}
-{{- if and $mTLS (not $v.tls.secretName) }}
-{{- fail "tls.clientCASecretName needs tls.secretName, the certificate of the nodes" }}
+{{- if and $v.tls.fromClusterSecret (or $v.tls.secretName (not $v.auth.clusterSecret.secretName) (not $v.tls.caSecretName)) }}
+{{- fail "tls.fromClusterSecret needs auth.clusterSecret.secretName and tls.caSecretName, and replaces tls.secretName" }}
+{{- end }}
+{{- if and $v.tls.names (not $v.tls.fromClusterSecret) }}
+{{- fail "tls.names needs tls.fromClusterSecret: a certificate of your own has its names already" }}
+{{- end }}
+{{- if and $mTLS (not (include "redfence.clientCA" .)) }}
+{{- fail "tls.clientCASecretName needs tls.secretName or tls.fromClusterSecret, the certificate of the nodes" }}
 {{- end }}
 {{- if and $v.tls.certificateUsers (not $mTLS) }}
 {{- fail "tls.certificateUsers needs tls.clientCASecretName" }}

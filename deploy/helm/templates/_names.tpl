@@ -19,9 +19,14 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | toString) | quote }}
 {{- end }}
 
+{{/* With TLS for clients, the Secret whose ca.crt they trust; otherwise nothing. */}}
+{{- define "redfence.clientCA" -}}
+{{ .Values.tls.fromClusterSecret | ternary .Values.tls.caSecretName .Values.tls.secretName }}
+{{- end }}
+
 {{/* The ports for clients as a YAML map of lists, with the preferred port of each kind first. */}}
 {{- define "redfence.ports" -}}
-{{- $tls := .Values.tls.secretName }}
+{{- $tls := include "redfence.clientCA" . }}
 {{- $plain := or (not $tls) .Values.tls.keepPlain }}
 {{- range $kind, $number := dict "redis" 6379 "sentinel" 26379 }}
 {{ $kind }}:

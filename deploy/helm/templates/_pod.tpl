@@ -1,4 +1,4 @@
-{{/* What the pods of the nodes and of the backup job share. */}}
+{{/* What the pods of the nodes and of the jobs share. */}}
 {{- define "redfence.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false

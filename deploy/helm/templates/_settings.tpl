@@ -40,8 +40,18 @@
 {{- if .Values.tls.secretName }}
 - {name: REDFENCE_TLS_CERT_FILE, value: /secrets/tls/tls.crt}
 - {name: REDFENCE_TLS_KEY_FILE, value: /secrets/tls/tls.key}
+{{- else if .Values.tls.fromClusterSecret }}
+{{- $names := list "$(POD_HOST).cluster.local" }}
+{{- range $service := list (include "redfence.name" .) (print (include "redfence.name" .) "-nodes") }}
+{{- range list "" ".$(NAMESPACE)" ".$(NAMESPACE).svc" ".$(NAMESPACE).svc.cluster.local" }}{{ $names = print $service . | append $names }}{{ end }}
+{{- end }}
+- {name: REDFENCE_TLS_NAMES, value: {{ concat $names .Values.tls.names | join "," | quote }}}
+{{- end }}
+{{- if include "redfence.clientCA" . }}
 # For commands under kubectl exec.
 - {name: REDFENCE_ADDR, value: "tls://$(POD_HOST):6380"}
+{{- end }}
+{{- if .Values.tls.secretName }}
 - {name: REDFENCE_CACERT, value: /secrets/tls/ca.crt}
 {{- end }}
 {{- if .Values.tls.clientCASecretName }}

@@ -60,8 +60,9 @@
 {{- define "redfence.checkTLSChange" -}}
 {{- $v := .Values }}
 {{- $listen := splitList "," .env.REDFENCE_LISTEN }}
-{{- $keepsPlain := and (has ":6379" $listen) (or (not $v.tls.secretName) $v.tls.keepPlain) }}
-{{- if not (or $keepsPlain (and (has "tls://:6380" $listen) $v.tls.secretName)) }}
+{{- $tls := include "redfence.clientCA" . }}
+{{- $keepsPlain := and (has ":6379" $listen) (or (not $tls) $v.tls.keepPlain) }}
+{{- if not (or $keepsPlain (and (has "tls://:6380" $listen) $tls)) }}
 {{- fail (printf "the clients' only port would close. This change takes two upgrades, the first with tls.keepPlain=true: %s#changing-to-tls" .docs) }}
 {{- end }}
 {{- $status := .running.status }}

@@ -7,6 +7,7 @@ image: {repository: redfence, tag: "", pullPolicy: IfNotPresent, pullSecrets: []
 fullnameOverride: ""
 nodes: 3
 seats: 3
+init: true
 confirmResize: {memory: ""}
 spread: zones
 leaderPriority: []
@@ -17,7 +18,7 @@ auth:
   clusterSecret: {secretName: {{ $secret }}, key: cluster}
   users: {secretName: "", key: users.acl}
 resources: {{ kindIs "invalid" .Values.resources | ternary `{requests: {cpu: "1"}, limits: {memory: 1Gi}}` "{requests: {}, limits: {}}" }}
-tls: {secretName: "", clientCASecretName: "", certificateUsers: false, raftSecretName: ""}
+tls: {fromClusterSecret: false, caSecretName: redfence-ca, names: [], secretName: "", clientCASecretName: "", certificateUsers: false, raftSecretName: ""}
 settings: {}
 storage: {size: 10Gi, className: ""}
 preStopSeconds: 30

@@ -2,6 +2,7 @@
 {{- $backup := .Values.backup }}
 {{- if $backup.claimName }}
 {{- $name := include "redfence.name" . }}
+{{- $ca := include "redfence.clientCA" . }}
 {{- $port := first (include "redfence.ports" . | fromYaml).redis }}
 {{- $password := or $backup.user $backup.password.secretName | empty | ternary .Values.auth.password $backup.password -}}
 apiVersion: batch/v1
@@ -34,7 +35,7 @@ spec:
                 {{- if $password.secretName }}
                 {{- include "redfence.secretVariable" (list "REDFENCE_PASSWORD" $password) | nindent 16 }}
                 {{- end }}
-                {{- if .Values.tls.secretName }}
+                {{- if $ca }}
                 - {name: REDFENCE_CACERT, value: /secrets/tls/ca.crt}
                 {{- end }}
                 {{- if $backup.certificateSecretName }}
@@ -46,7 +47,7 @@ spec:
                 limits: {memory: 256Mi}
               volumeMounts:
                 - {name: backup, mountPath: /backup}
-                {{- if .Values.tls.secretName }}
+                {{- if $ca }}
                 - {name: tls, mountPath: /secrets/tls, readOnly: true}
                 {{- end }}
                 {{- if $backup.certificateSecretName }}
@@ -55,7 +56,7 @@ spec:
           volumes:
             - name: backup
               persistentVolumeClaim: {claimName: {{ quote $backup.claimName }}}
-            {{- with .Values.tls.secretName }}
+            {{- with $ca }}
             {{- include "redfence.secretVolume" (list "tls" . "ca.crt") | nindent 12 }}
             {{- end }}
             {{- with $backup.certificateSecretName }}

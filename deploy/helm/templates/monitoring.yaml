@@ -14,7 +14,7 @@ spec:
     matchLabels: { {{- include "redfence.selector" . -}} }
   podMetricsEndpoints:
     - port: http
-      {{- with .Values.tls.secretName }}
+      {{- with include "redfence.clientCA" . }}
       scheme: https
       tlsConfig:
         serverName: {{ $name }}.{{ $.Release.Namespace }}.svc
@@ -26,6 +26,11 @@ spec:
         - {action: replace, targetLabel: job, replacement: redfence}
         - {action: replace, targetLabel: {{ quote .Values.monitoring.clusterLabel }}, replacement: {{ $.Release.Namespace }}/{{ $name }}}
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+        {{- range $label, $schedule := dict "hourly" `^(@hourly|\S+ \* \* \* \*)$` "daily" `^(@daily|\S+ [^ *]\S* \* \* \*|\S+ \*/\d+ \* \* \*)$` }}
+        {{- if and $.Values.backup.claimName (regexMatch $schedule $.Values.backup.schedule) }}
+        - {action: replace, targetLabel: backups, replacement: {{ $label }}}
+        {{- end }}
+        {{- end }}
 {{- end }}
 {{- if .Values.monitoring.alerts }}
 ---

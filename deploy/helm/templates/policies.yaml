@@ -14,7 +14,7 @@ spec:
     matchLabels: { {{- include "redfence.selector" . -}} }
 {{- if .Values.networkPolicy }}
 ---
-# Only the nodes may reach the raft port.
+# Only the nodes, and the Job that creates the cluster, may reach the raft port.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -34,4 +34,6 @@ spec:
       from:
         - podSelector:
             matchLabels: { {{- include "redfence.selector" . -}} }
+        - podSelector:
+            matchLabels: {redfence/init: {{ quote $name }}}
 {{- end }}

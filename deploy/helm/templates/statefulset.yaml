@@ -4,7 +4,7 @@
 {{- $name := include "redfence.name" . }}
 {{- $ports := include "redfence.ports" . | fromYaml }}
 {{- $mounts := include "redfence.mounts" . | fromYaml }}
-{{- $scheme := empty .Values.tls.secretName | ternary "HTTP" "HTTPS" -}}
+{{- $scheme := include "redfence.clientCA" . | empty | ternary "HTTP" "HTTPS" -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
