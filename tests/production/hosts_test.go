@@ -53,6 +53,7 @@ type site struct {
 	t        *testing.T
 	dir      string
 	operator *host
+	homes    map[string]string // by host name
 }
 
 // host is a machine with one shell, whose directory and exported variables last from script to script.
@@ -63,16 +64,17 @@ type host struct {
 }
 
 func newSite(t *testing.T) *site {
-	s := &site{t: t, dir: t.TempDir()}
+	s := &site{t: t, dir: t.TempDir(), homes: map[string]string{}}
 	s.operator = &host{site: s, name: "operator", home: t.TempDir(), pid: os.Getpid()}
 	s.operator.run(`mkdir "$HOSTS" && ip link add lan up type bridge`)
 	return s
 }
 
 // boot starts a host that has the package in its home directory.
-func (s *site) boot(address string) *host {
+func (s *site) boot(name, address string) *host {
 	h := &host{site: s, name: address, home: s.t.TempDir()}
-	cmd := exec.Command("unshare", "--net", "--mount", "testdata/boot", s.t.TempDir())
+	s.homes[name] = h.home
+	cmd := exec.Command("unshare", "--net", "--mount", "--uts", "testdata/boot", s.t.TempDir())
 	cmd.Stderr = os.Stderr
 	input, err := cmd.StdinPipe()
 	s.must(err)
@@ -90,7 +92,7 @@ func (s *site) boot(address string) *host {
 	s.must(err)
 	h.pid = cmd.Process.Pid
 	s.operator.run(fmt.Sprintf(`ip link add v%d up master lan type veth peer name eth0 netns %[1]d`, h.pid))
-	h.run(`ln -s "$` + packageVariable + `" . && ip link set eth0 up`)
+	h.run(`ln -s "$` + packageVariable + `" . && ip link set eth0 up && hostname ` + name)
 	h.setAddress(address)
 	return h
 }
@@ -115,7 +117,7 @@ func (h *host) run(script string) string {
 		redis-cli() { command redis-cli --no-raw "$@"; }
 		eval "$0"
 		{ export -p | grep ' RED'; printf 'cd %q\n' "$PWD"; } >~/shell`
-	cmd := exec.CommandContext(ctx, "nsenter", "--net", "--mount", "--target", strconv.Itoa(h.pid), "bash", "-euc", shell, script)
+	cmd := exec.CommandContext(ctx, "nsenter", "--net", "--mount", "--uts", "--target", strconv.Itoa(h.pid), "bash", "-euc", shell, script)
 	cmd.Env = []string{
 		"PATH=" + tools + ":/usr/sbin:/usr/bin:/sbin:/bin:" + os.Getenv("PATH"), "HOME=" + h.home, "JOURNAL=" + h.home + "/journal",
 		"HOSTS=" + h.dir + "/hosts", packageVariable + "=" + os.Getenv(packageVariable),

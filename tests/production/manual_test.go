@@ -56,9 +56,14 @@ func (s *site) follow(text string, at places) {
 			return eventually(m[1], m[2])
 		})
 		for _, h := range hosts {
-			h.run(strings.ReplaceAll(script, "=PASSWORD", fmt.Sprintf("=$(cat %q/redfence-secrets/password)", s.operator.home)))
+			h.run(s.withPassword(script))
 		}
 	}
+}
+
+// withPassword puts the application's password, which is in the home directory of n1, into a script.
+func (s *site) withPassword(script string) string {
+	return strings.ReplaceAll(script, "=PASSWORD", fmt.Sprintf("=$(cat %q/app-password)", s.homes["n1"]))
 }
 
 // eventually returns a script that repeats a command until its output has want. A person types more slowly than the nodes start.

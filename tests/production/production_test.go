@@ -4,9 +4,12 @@ package production_test
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 const (
@@ -25,7 +28,7 @@ type cluster struct {
 // newCluster starts the hosts, and installs the package.
 func newCluster(t *testing.T) *cluster {
 	s := newSite(t)
-	c := &cluster{site: s, n1: s.boot("10.0.0.1"), n2: s.boot("10.0.0.2"), n3: s.boot("10.0.0.3"), app: s.boot("10.0.0.9")}
+	c := &cluster{site: s, n1: s.boot("n1", "10.0.0.1"), n2: s.boot("n2", "10.0.0.2"), n3: s.boot("n3", "10.0.0.3"), app: s.boot("app", "10.0.0.9")}
 	c.install(c.n1, c.n2, c.n3, c.app)
 	return c
 }
@@ -53,8 +56,8 @@ func (c *cluster) expect(nodes ...*host) {
 	for _, n := range nodes {
 		n.run(login + eventually("redfence cluster status --check && redfence cluster status", fmt.Sprintf("%d of %[1]d voting nodes are up", len(nodes))))
 	}
-	c.app.run(eventually("redis-cli LOCK.TOKEN door alice", c.token))
-	out := c.app.run(fmt.Sprintf("redis-cli LOCK.ACQUIRE after:%d bob 600000 | sed -n 1p", c.lastToken))
+	c.app.run(eventually("redis-cli --user app LOCK.TOKEN door alice", c.token))
+	out := c.app.run(fmt.Sprintf("redis-cli --user app LOCK.ACQUIRE after:%d bob 600000 | sed -n 1p", c.lastToken))
 	token, err := strconv.ParseInt(strings.TrimPrefix(out, "1) (integer) "), 10, 64)
 	if err != nil || token <= c.lastToken {
 		c.t.Fatalf("after token %d, a new lock got %q", c.lastToken, out)
@@ -66,7 +69,7 @@ func (c *cluster) expect(nodes ...*host) {
 func (c *cluster) expectFailover(victim *host) {
 	c.t.Helper()
 	victim.run("systemctl kill -s KILL redfence")
-	c.app.run(eventually("redis-cli SET gate bob", "OK"))
+	c.app.run(eventually("redis-cli --user app SET gate bob", "OK"))
 	victim.run("systemctl start redfence")
 }
 
@@ -77,7 +80,9 @@ func TestSetupAndNodeTasks(t *testing.T) {
 	}
 	c := newCluster(t)
 	c.followSteps("2.", "Before")
-	c.token = c.app.run("redis-cli LOCK.TOKEN door alice")
+	c.token = c.app.run("redis-cli --user app LOCK.TOKEN door alice")
+	c.app.run(eventually("redis-cli --user app ACL LIST", "NOPERM"))
+	c.n2.run(`curl -sS -k https://10.0.0.2:8379/metrics | grep '^redfence_last_backup_timestamp_seconds [1-9]'`)
 	c.n1.run("systemctl start redfence && ls /usr/share/redfence/{alerts.yaml,grafana.json}")
 	c.expect(c.n1, c.n2, c.n3)
 	c.app.run(eventually("curl -sS --cacert /etc/redfence/ca.crt https://10.0.0.2:8379/metrics", "redfence_certificate"))
@@ -88,24 +93,22 @@ func TestSetupAndNodeTasks(t *testing.T) {
 
 	// The other nodes and the proxy keep their outdated lists, which must do no harm.
 	c.n3.die()
-	c.n3 = c.boot("10.0.0.4")
+	c.n3 = c.boot("n3", "10.0.0.4")
 	c.install(c.n3)
-	c.task("A dead machine", places{"the new machine": {c.n3}})
+	c.task("A dead machine", places{"n1": {c.n1}, "the new machine": {c.n3}})
 	c.expect(c.n1, c.n2, c.n3)
 	c.expectFailover(c.n1)
 	c.expect(c.n1, c.n2, c.n3)
 
-	before, after, _ := strings.Cut(section(t, "cluster.md", "A new address"), "Once the machine has that address")
-	c.follow(before, nil)
 	c.n2.setAddress("10.0.0.5")
-	c.follow(after, places{"n2": {c.n2}})
+	c.task("A new address", places{"n2": {c.n2}})
 	c.expect(c.n1, c.n2, c.n3)
 	c.expectFailover(c.n1)
 	c.expect(c.n1, c.n2, c.n3)
 
-	n4 := c.boot("10.0.0.6")
+	n4 := c.boot("n4", "10.0.0.6")
 	c.install(n4)
-	c.task("Growing", places{"the new machine": {n4}})
+	c.task("Growing", places{"n1": {c.n1}, "the new machine": {n4}})
 	c.expect(c.n1, c.n2, c.n3, n4)
 	c.task("Shrinking", places{"n4": {n4}, "n1": {c.n1}})
 	c.expect(c.n1, c.n2, c.n3)
@@ -123,9 +126,11 @@ func TestRecoveries(t *testing.T) {
 	}
 	c.token = c.n1.run("redis-cli LOCK.TOKEN door alice")
 	c.followSteps("2.", "4.")
-	c.n1.run(login + "systemctl restart redfence\n" + eventually("redfence status", "also names n2, n3"))
+	_, logIn, _ := strings.Cut(section(t, "production.md", "4. Start and check"), "The cluster now runs")
+	c.follow(strings.Replace(logIn, "redfence cluster status ", "#", 1), places{"each node": {c.n1, c.n2, c.n3}})
+	c.n1.run("systemctl restart redfence\n" + eventually("redfence status", "also names n2, n3"))
 	c.followSteps("5.", "6.")
-	c.app.run(fmt.Sprintf("export REDISCLI_AUTH=$(cat %q/redfence-secrets/password)", c.operator.home))
+	c.app.run(c.withPassword("export REDISCLI_AUTH=PASSWORD"))
 	c.rejoin()
 
 	c.followSteps("7.", "8.")
@@ -139,7 +144,14 @@ func TestRecoveries(t *testing.T) {
 	c.rejoin()
 
 	// Alice releases her lock after the backup, which brings it back.
-	c.app.run(eventually("redis-cli DELIFEQ door alice", "1") + "\nsystemctl stop redfence-proxy")
+	c.app.run(eventually("redis-cli --user app DELIFEQ door alice", "1") + "\nsystemctl stop redfence-proxy")
+	for _, n := range []*host{c.n1, c.n2, c.n3} {
+		n.run(wipe)
+	}
+	for _, n := range []*host{c.n1, c.n2, c.n3} {
+		n.run("systemctl start redfence")
+	}
+	c.n1.run(eventually("redfence status", "run redfence cluster init"))
 	for _, n := range []*host{c.n1, c.n2, c.n3} {
 		n.run(wipe)
 	}
@@ -157,4 +169,38 @@ func (c *cluster) rejoin() {
 	c.n2.run(login + eventually("redfence cluster status --check && echo ready", "ready"))
 	c.task("A lost disk", places{"n3": {c.n3}})
 	c.expect(c.n1, c.n2, c.n3)
+}
+
+// TestFewCommands counts the commands up to a running cluster, on each machine that runs them.
+func TestFewCommands(t *testing.T) {
+	text, _, _ := strings.Cut(section(t, "production.md", ""), "The cluster now runs")
+	count := 0
+	for _, m := range block.FindAllStringSubmatch(text, -1) {
+		script := regexp.MustCompile(`(?s)<<END.*?\nEND`).ReplaceAllString(m[2], "")
+		commands := len(regexp.MustCompile(`\n|&&|;|\|`).FindAllString(script, -1))
+		if strings.HasPrefix(m[1], "# On each node") {
+			commands *= 3
+		}
+		count += commands
+	}
+	if count == 0 || count > 14 {
+		t.Errorf("%d commands, want at most 14", count)
+	}
+}
+
+// TestSettingsOfTheRelease replaces the settings and certificates of the page by those of 0.7.0.
+func TestSettingsOfTheRelease(t *testing.T) {
+	t.Parallel()
+	if !isolate(t) {
+		return
+	}
+	c := newCluster(t)
+	c.follow(testenv.ReadFile(t, "testdata/setup-0.7.0.txt"), nil)
+	nodes := []*host{c.n1, c.n2, c.n3}
+	for _, n := range nodes {
+		n.run("systemctl enable --now redfence")
+	}
+	c.n1.run(login + "redfence cluster init")
+	c.task("A lost disk", places{"n3": {c.n3}})
+	c.n3.run(login + eventually("redfence cluster status --check && redfence cluster status", "3 of 3 voting nodes are up"))
 }
