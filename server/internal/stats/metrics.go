@@ -73,7 +73,7 @@ var gauges = []plainMetric{
 	{"redfence_records_bytes_max", "This node's --maxmemory, which applies while it leads; 0 for no limit.", asFloat(func(r *reading) uint64 { return r.MemoryMax })},
 	{"redfence_keys_without_lease", "Keys without an expiry.", asFloat(func(r *reading) int { return CountUnleased(r.status.Counts) })},
 	{"redfence_lease_clock_seconds", "The lease clock.", func(r *reading) float64 { return float64(r.status.LeaseNow) / 1e6 }},
-	{"redfence_last_backup_timestamp_seconds", "When `redfence backup` last saved and checked a backup from this node, in seconds since 1970; 0 after a start.", asFloat(func(r *reading) int64 { return r.Stats.BackupSaved.Load() })},
+	{"redfence_last_backup_timestamp_seconds", "When a backup from this node was last saved; 0 after a start.", asFloat(func(r *reading) int64 { return r.Stats.BackupSaved.Load() })},
 	{"redfence_disk_busy_seconds", "Duration of the longest write to the log that is still in progress.", func(r *reading) float64 { return r.status.DiskBusy.Seconds() }},
 	{"redfence_queue_commands", "Commands of this node that wait for an answer.", asFloat(func(r *reading) int64 { return r.stats.QueueCommands.Load() })},
 	{"redfence_queue_bytes", "Bytes of the commands that wait.", asFloat(func(r *reading) int64 { return r.stats.QueueBytes.Load() })},

@@ -64,7 +64,7 @@ func (c *Serve) clientFlags(fs *pflag.FlagSet) {
 
 func (c *Serve) clusterFlags(fs *pflag.FlagSet) {
 	fs.Var((*peerList)(&c.Cluster), "cluster", "all nodes with their Raft addresses, the same on each node at every start; empty for a single-node cluster")
-	fs.BoolVar(&c.AutoInit, "auto-init", false, "create the cluster as soon as all nodes of --cluster run without data, in place of redfence cluster init; for throwaway clusters, since nodes that lose their disks then grant held locks again")
+	fs.BoolVar(&c.AutoInit, "auto-init", false, "create the cluster without redfence cluster init; only for throwaway clusters, which then grant held locks after losing all disks")
 	fs.StringVar(&c.Join, "join", c.Join, "Raft address of a member, for a new node of a running cluster; ignored once the node has data")
 	fs.StringVar(&c.RaftListen, "raft-listen", c.RaftListen, "address on which this node listens for the other nodes")
 	fs.StringVar(&c.RaftAdvertise, "raft-advertise", c.RaftAdvertise, "address at which other nodes reach --raft-listen; empty for this node's address in --cluster")
@@ -86,9 +86,9 @@ func (c *Serve) authFlags(fs *pflag.FlagSet) {
 }
 
 func (c *Serve) tlsFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&c.TLS.Cert, "tls-cert-file", "", "certificate (PEM) for addresses with tls://; reloaded when it changes. Empty for one that the node issues from the cluster secret: see redfence cluster ca")
+	fs.StringVar(&c.TLS.Cert, "tls-cert-file", "", "certificate (PEM) for addresses with tls://; reloaded when it changes. Empty to issue one from the cluster secret")
 	fs.StringVar(&c.TLS.Key, "tls-key-file", "", "private key (PEM) of --tls-cert-file, without a passphrase")
-	fs.Var((*nameList)(&c.TLSNames), "tls-names", "further host names and IP addresses for the certificate that the node issues, such as those of a load balancer")
+	fs.Var((*nameList)(&c.TLSNames), "tls-names", "further host names and IP addresses for an issued certificate")
 	fs.StringVar(&c.TLS.CA, "tls-client-ca-file", "", "CA certificates (PEM) for mTLS: clients of --listen and --seats must present a certificate signed by one of them; empty to require none")
 	fs.BoolVar(&c.TLSCertificateUsers, "tls-certificate-users", false, "log a client in as the user that its certificate names, by a URI SAN or else by the common name; needs --tls-client-ca-file")
 	fs.StringVar(&c.RaftTLS.Cert, "raft-tls-cert-file", "", "certificate (PEM) for mTLS between nodes; empty for TLS by the cluster secret")
