@@ -33,9 +33,7 @@ func (s *situation) decide() (to int, why cause) {
 	if current.isBlocked(s.now, failedAfter) {
 		return s.best(func(h *health) bool { return h.dialedAt.After(current.blockedAt) }), noConnection.cause
 	}
-	return s.best(func(h *health) bool {
-		return h.rank < current.rank && s.now.Sub(h.readyAt) >= h.returnAfter && s.now.Sub(s.since) >= returnAfter
-	}), preferred
+	return s.best(func(h *health) bool { return h.rank < current.rank && !h.dialedAt.Before(h.returnAt(s.since)) }), preferred
 }
 
 // first returns the node to begin with. It gives earlier addresses some time for their first answer.

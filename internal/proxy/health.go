@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -109,6 +110,11 @@ func (h *health) fail(f fault) {
 // connect records that a new connection has worked.
 func (h *health) connect(now time.Time) {
 	h.dialedAt, h.dialFailed, h.blockedAt = now, false, time.Time{}
+}
+
+// returnAt returns when the proxy may return to the node, from one that it has used since some time. A new connection must work after that.
+func (h *health) returnAt(since time.Time) time.Time {
+	return slices.MaxFunc([]time.Time{h.readyAt.Add(h.returnAfter), since.Add(returnAfter)}, time.Time.Compare)
 }
 
 // isBlocked reports whether the node has served only old connections for some time.

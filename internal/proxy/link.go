@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -22,6 +21,7 @@ type link struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	open    context.Context // ends when the socket has failed, or either side has closed it
+	closing atomic.Bool     // the session has closed the socket
 	untie   func() bool     // see tie
 	unpin   func()          // not nil while the link stays on its node: see setStay
 	out     []byte
@@ -92,9 +92,12 @@ func newLink(s *session, to *route, socket net.Conn) *link {
 	l.open = open
 	go func() {
 		defer closed()
-		err := newReader(s, l).run()
+		r := newReader(s, l)
+		err := r.run()
 		l.cancel(fmt.Errorf("the connection to %s has failed: %w", to.node.addr, err))
-		_, _ = io.Copy(io.Discard, l.conn) // until the session closes it
+		if r.drain() && !l.closing.Load() && !l.halfClosed.Load() { // the node also answers the end of its input by End
+			s.closeSubscriber()
+		}
 	}()
 	return l
 }
@@ -131,6 +134,7 @@ func (l *link) end() {
 func (l *link) close() {
 	if l != nil {
 		l.end()
+		l.closing.Store(true)
 		go l.socket.Close() // TLS may wait for room for its last record
 	}
 }

@@ -43,9 +43,12 @@ type answer struct {
 
 // ask probes a node. A connection that was closed since the last probe says nothing about the node, so it tries a new one.
 func (p *prober) ask(ctx context.Context, cfg *Config, n *node, q question) (a answer) {
+	if q.redial && p.conn != nil {
+		return p.redial(ctx, cfg, n, q)
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	reused := p.conn != nil && !q.redial
+	reused := p.conn != nil
 	err := p.query(ctx, cfg, n, q, &a)
 	if err != nil && reused && ctx.Err() == nil {
 		err = p.query(ctx, cfg, n, q, &a)
@@ -64,6 +67,18 @@ func (p *prober) ask(ctx context.Context, cfg *Config, n *node, q question) (a a
 	return a
 }
 
+// redial probes on a new connection. The old one stays open until that has worked: a free descriptor would hide that the proxy or the
+// node has run out of them.
+func (p *prober) redial(ctx context.Context, cfg *Config, n *node, q question) answer {
+	var fresh prober
+	a := fresh.ask(ctx, cfg, n, q)
+	if fresh.conn != nil {
+		p.close()
+		*p = fresh
+	}
+	return a
+}
+
 // query gets the node's report. An index before q.since may mean that the node lags, or that the cluster was rolled back, and only a quorum
 // can tell. That would delay the probes during an election, so it is asked only if the node may have restarted, or is overdue.
 func (p *prober) query(ctx context.Context, cfg *Config, n *node, q question, a *answer) error {
@@ -78,13 +93,12 @@ func (p *prober) query(ctx context.Context, cfg *Config, n *node, q question, a 
 	if q.padded {
 		options = append(options, strings.Repeat(" ", paddingBytes))
 	}
-	dials := p.conn == nil || q.redial
+	dials := p.conn == nil
 	if dials {
 		conn, err := cfg.Dial(ctx, n.name, n.addr)
 		if err != nil {
 			return err
 		}
-		p.close() // only now: a free descriptor would hide that the proxy has run out of them
 		*p = prober{conn: conn, in: bufio.NewReaderSize(conn, readBuffer)}
 	}
 	err := p.exchange(ctx, a, options...)

@@ -24,6 +24,7 @@ type reader struct {
 	held      result
 	inReplies bool // replies of a round have begun, so messages must pass with them
 	owed      bool // the session has not released the last result
+	endedLate bool // see drain
 }
 
 func newReader(s *session, l *link) *reader {
@@ -50,6 +51,19 @@ func (r *reader) run() error {
 		if err != nil {
 			return err
 		}
+	}
+}
+
+// drain discards the rest of a link that has ended, until its socket closes. It reports whether an End frame came after the link's end.
+func (r *reader) drain() bool {
+	end := relay.AppendFrame(nil, relay.End, "")
+	buffered, _ := r.in.Peek(r.in.Buffered())
+	in := bufio.NewReader(io.MultiReader(bytes.NewReader(buffered), r.l.conn))
+	for {
+		if rest, err := in.Peek(len(end) + 1); err != nil {
+			return r.endedLate || bytes.Equal(rest, end)
+		}
+		_, _ = in.Discard(in.Buffered() - len(end))
 	}
 }
 
@@ -132,7 +146,8 @@ func (r *reader) frame() error {
 		fallthrough
 	case kind == relay.End:
 		// The node also answers the end of its input. The session has another link then, or gets one for the commands behind a wait.
-		if r.l.ctx.Err() == nil && !r.l.halfClosed.Load() {
+		r.endedLate = r.l.ctx.Err() != nil
+		if !r.endedLate && !r.l.halfClosed.Load() {
 			defer r.s.end()
 		}
 		fallthrough

@@ -47,6 +47,14 @@ func (s *session) advance(res *result) {
 	}
 }
 
+// closeSubscriber closes the client if it has subscriptions. Its former link stays open during a move, where a rival may kill it to take
+// its lock. It may be called from any goroutine.
+func (s *session) closeSubscriber() {
+	if cursor, _ := s.position(); cursor != "" {
+		s.client.Close()
+	}
+}
+
 // unsubscribe ends the session's time as a subscriber.
 func (s *session) unsubscribe() {
 	if s.subscribed {

@@ -83,7 +83,10 @@ func (r *router) interval(n *node, search time.Duration, now time.Time) time.Dur
 func (r *router) startProbe(n *node, now time.Time) {
 	q := question{discover: r.wantsMembers(now), cluster: r.cluster, since: r.since, padded: n.padded}
 	q.overdue = r.route != nil && n == r.route.node && now.Sub(r.route.began) >= catchUpTime
-	q.redial = r.route != nil && n != r.route.node && (n.dialFailed || r.route.node.isBlocked(now, failedAfter))
+	if r.route != nil && n != r.route.node {
+		mayReturn := n.rank < r.route.node.rank && !now.Before(n.returnAt(r.route.began))
+		q.redial = mayReturn || n.dialFailed || r.route.node.isBlocked(now, failedAfter)
+	}
 	n.late = false
 	n.ask(now)
 	go func() {

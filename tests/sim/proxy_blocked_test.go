@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/redfence/redfence/internal/relay"
 )
 
 // blockage is a dial to a node that serves only its old connections.
@@ -80,4 +82,53 @@ func TestProxyServesAHolderBesideBlockedNodes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestProxyReturnsToNoBlockedNode: the preferred node answers probes on its old connection. A return would cost the holder its link.
+func TestProxyReturnsToNoBlockedNode(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		s.first.crash()
+		holder := s.connect()
+		holder.do("SET door me PX 10000", "OK")
+		s.first.start()
+		time.Sleep(returnTime / 2)
+		for _, n := range s.nodes {
+			s.proxy.blocked.Store(n.addr, blockages["dropped"])
+		}
+		for range 20 {
+			time.Sleep(time.Second)
+			s.within(time.Second, func() { holder.do("PEXPIRE door 10000", "1") })
+		}
+	})
+}
+
+// TestKillReachesAMovingSubscriber: its former link is open, and the next one can't connect yet. A waiter of portalocker kills a holder
+// that doesn't answer, and takes the lock at once.
+func TestKillReachesAMovingSubscriber(t *testing.T) {
+	withSubscriptions(t, func(s *scene) {
+		holder, killer := s.connect(), s.dial("10.0.2.1", s.first.addr)
+		holder.do("PUBSUB NUMSUB door; SUBSCRIBE door", "[door 0]; [subscribe")
+		time.Sleep(2 * time.Second)
+		for _, n := range s.nodes {
+			s.proxy.blocked.Store(n.addr, blockages["dropped"])
+		}
+		s.split(s.first.host)
+		s.until("the proxy has moved", func() bool { return s.proxy.node() != s.first })
+		killer.do("CLIENT KILL TYPE pubsub", "1")
+		s.within(100*time.Millisecond, func() { holder.expect("closed") })
+	})
+}
+
+// TestCountOutwaitsAProxyThatMissedARestart: a proxy that is cut off sees no link close, and keeps its holders for relay.CountedTime.
+func TestCountOutwaitsAProxyThatMissedARestart(t *testing.T) {
+	withSubscriptions(t, func(s *scene) {
+		s.admin.do("PUBSUB NUMSUB door", "[door 0]")
+		crashed := time.Now()
+		s.first.crash()
+		s.first.start()
+		s.admin.do("PUBSUB NUMSUB door", "[door 0]")
+		if took := time.Since(crashed); took < relay.CountedTime {
+			s.t.Errorf("the count left out the node's former subscribers after %v", took)
+		}
+	})
 }
