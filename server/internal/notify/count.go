@@ -43,7 +43,7 @@ const (
 // doubt says which subscribers the answers of some nodes may lack.
 type doubt struct {
 	left     uint64 // the highest index in the cursor of a subscriber that has left
-	recent   bool   // one has left within resumeTime
+	recent   bool   // one has left within resumeTime, or its proxy may not know yet
 	absent   bool   // a node can't tell, and has had no subscribers for a SubscriberLease
 	starting bool   // a node can't tell yet
 }
@@ -81,7 +81,8 @@ func (n *Notifier) ownDoubt(q *Query) doubt {
 		return doubt{absent: true, starting: age < replica.SubscriberLease}
 	}
 	left, at := n.Broker.Departed(q.groups())
-	restarted := age < resumeTime && n.backend.Stats().StartIndex.Load() > 0
+	// A proxy that is cut off doesn't see that its links have closed, and keeps their subscribers for as long as under a lease.
+	restarted := age < relay.CountedTime && n.backend.Stats().StartIndex.Load() > 0
 	return doubt{left: max(left, since), recent: restarted || time.Since(at) < resumeTime}
 }
 
