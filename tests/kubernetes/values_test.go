@@ -15,15 +15,16 @@ func (u *user) copyReleased(commit string) {
 	u.sh("cp -r '" + testenv.Source(u, commit) + "/deploy/helm' released")
 }
 
-// TestFromTheReleasedChart keeps a lock through an upgrade that also changes the user id, as OpenShift would.
+// TestFromTheReleasedChart renews a lock through an upgrade from the image of 0.7.0 that also changes the user id, as OpenShift would.
 func TestFromTheReleasedChart(t *testing.T) {
 	u := newUser(t, "released")
 	u.copyReleased("e061b41") // it lacks openShift and commonLabels
-	u.sh(strings.Replace(u.manual("--from-literal=password"), "deploy/helm", "released --set preStopSeconds=2", 1))
+	u.sh(`cp -r '` + testenv.Source(u, "50dfbe5e") + `' source && make -C source image ENGINE=podman IMAGE="$IMAGE:released"`)
+	u.sh("TAG=released\n" + strings.Replace(u.manual("--from-literal=password"), "deploy/helm", "released --set preStopSeconds=2", 1))
 	stillHeld := u.hold(u.asDefault(), "door")
-	u.sh(`helm upgrade redfence deploy/helm --reuse-values --wait --set resources.limits.cpu=500m,commonLabels.team=7,openShift=true \
-			--set podSecurityContext.runAsUser=60000,podSecurityContext.fsGroup=60000
-		kubectl rollout status statefulset/redfence --timeout 5m`)
+	u.during(`helm upgrade redfence deploy/helm --reuse-values --wait --set resources.limits.cpu=500m,commonLabels.team=7,openShift=true \
+			--set podSecurityContext.runAsUser=60000,podSecurityContext.fsGroup=60000 --set-string image.tag="$TAG"
+		kubectl rollout status statefulset/redfence --timeout 5m`, map[string]func() error{"redsync": u.extending("job", u.asDefault())})
 	if got := u.sh("kubectl get pods -l team=7 -o jsonpath='{..requests.cpu}'"); got != "500m 500m 500m" {
 		t.Errorf("the pods request %q", got)
 	}

@@ -85,6 +85,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: REDFENCE_CLUSTER
               value: redfence-0=redfence-0.redfence-nodes:7379,redfence-1=redfence-1.redfence-nodes:7379,redfence-2=redfence-2.redfence-nodes:7379
+            - {name: REDFENCE_AUTO_INIT, value: "true"} # as the image of that time did
             - {name: REDFENCE_RAFT_LISTEN, value: ":7379"}
             - {name: REDFENCE_SENTINEL_LISTEN, value: ":26379"}
             # The nodes report names that resolve in every namespace. Clients outside Kubernetes need a Service for each pod, and its

@@ -39,7 +39,7 @@ SIGABRT.`,
 		Example: `  # A single node for development, on 127.0.0.1:6379
   redfence serve
 
-  # The first of three nodes
+  # The first of three nodes, which then wait for redfence cluster init
   redfence serve --node-id n1 --data-dir /var/lib/redfence \
     --listen 10.0.0.1:6379 --seats none --raft-listen 10.0.0.1:7379 \
     --cluster n1=10.0.0.1:7379,n2=10.0.0.2:7379,n3=10.0.0.3:7379 \
