@@ -44,7 +44,7 @@ func TestRollout(t *testing.T) {
 		MasterName: "mymaster", SentinelAddrs: u.printed("A Sentinel client"), TLSConfig: u.tls(), Username: "billing", Password: single.Options().Password,
 	})
 	defer func() { u.check(sentinel.Close()) }()
-	before := strings.Fields(u.sh("kubectl get pods -o jsonpath='{..metadata.uid}'"))
+	before := strings.Fields(u.sh("kubectl get pods -l app=redfence -o jsonpath='{..metadata.uid}'"))
 	u.during("kubectl rollout restart statefulset/redfence && kubectl rollout status statefulset/redfence --timeout 5m", map[string]func() error{
 		"redsync on the seats":       u.extending("billing:seats", seats...),
 		"redsync on the Service":     u.extending("billing:single", single),
@@ -56,7 +56,7 @@ func TestRollout(t *testing.T) {
 			return errors.Join(client.Set(t.Context(), "billing:once", "me", time.Minute).Err(), client.Close())
 		},
 	})
-	after := u.sh("kubectl get pods -o jsonpath='{..metadata.uid}'")
+	after := u.sh("kubectl get pods -l app=redfence -o jsonpath='{..metadata.uid}'")
 	for _, uid := range before {
 		if strings.Contains(after, uid) {
 			t.Errorf("pod %s was not replaced", uid)
