@@ -136,7 +136,7 @@ func (m *Manager) askCandidates() (states map[string]*answer, member string, err
 	for node, addr := range m.candidates() {
 		a, err := m.ask(node, addr, &request{Op: opState})
 		if err != nil {
-			errs, absent = append(errs, err), append(absent, node)
+			errs, absent = append(errs, err), append(absent, node+" at "+addr)
 			continue
 		}
 		states[node] = a

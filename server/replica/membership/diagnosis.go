@@ -61,7 +61,7 @@ func (m *Manager) WhyOutside() error {
 	if first := m.initiator.Load(); first != nil {
 		return fmt.Errorf("waiting for node %s to bootstrap the cluster: see that node's log", *first)
 	}
-	if absent := m.absentNodes(": bootstrap needs all nodes of --cluster to be running"); absent != "" {
+	if absent := m.absentNodes(": this node has no data, and bootstrap needs all nodes of --cluster to be running"); absent != "" {
 		return errors.New(waits + absent + m.lastRefusal())
 	}
 	if why := m.obstacle.Load(); why != nil {
