@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/wire"
 )
 
 func awaitInit(cfg *Config) { cfg.AwaitsInit = true }
@@ -79,6 +80,15 @@ func testEmptyNodesWaitForInit(t *testing.T) {
 	c.wipe(2)
 	c.start(2)
 	c.wantWaiting()
+}
+
+func TestInitNamesAnOlderNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := planCluster(t, 2, awaitInit)
+		c.cfgs[0].testVersion = wire.Latest - 1
+		c.start(0)
+		wantInitRefused(t, c.start(1), "node n1 has an older version")
+	})
 }
 
 func TestChangesOfMembersAreReported(t *testing.T) { inVirtualTime(t, testChangesOfMembersAreReported) }

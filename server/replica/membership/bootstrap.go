@@ -199,8 +199,8 @@ func (m *Manager) initiate(nodes []string, states map[string]*answer) (bool, err
 	addrs[m.Record.Node] = m.Record.Raft
 	for _, node := range nodes {
 		a := states[node]
-		if a.Version < m.Version {
-			return false, fmt.Errorf("node %s has an older version of Redfence: bootstrap needs the same version on all nodes", node)
+		if err := m.checkVersion(a); err != nil {
+			return false, err
 		}
 		if a.Cluster != "" && r.Cluster != "" && a.Cluster != r.Cluster {
 			return false, fmt.Errorf("node %s is bootstrapping another cluster, %s", node, a.Cluster)
@@ -238,6 +238,13 @@ func (m *Manager) initiate(nodes []string, states map[string]*answer) (bool, err
 		}
 	}
 	return true, nil
+}
+
+func (m *Manager) checkVersion(a *answer) error {
+	if a.Version < m.Version {
+		return fmt.Errorf("node %s has an older version of Redfence: bootstrap needs the same version on all nodes", a.Node)
+	}
+	return nil
 }
 
 // prepare agrees to become an initial member and writes that to disk. Its error is for the initiator: "it" is this node.

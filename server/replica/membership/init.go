@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,7 +56,7 @@ func (m *Manager) create() (created bool, err error) {
 	if addr := invitationIn(nodes, states); addr != "" {
 		return false, fmt.Errorf("the recovered node at %s has data, and the nodes without data join it", addr)
 	}
-	if err := checkLines(nodes, states); err != nil {
+	if err := cmp.Or(checkLines(nodes, states), m.checkVersion(states[nodes[0]])); err != nil {
 		return false, err
 	}
 	if nodes[0] != m.Record.Node {

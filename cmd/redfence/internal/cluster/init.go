@@ -106,7 +106,7 @@ func (in *initializer) request() (initRequest, error) {
 	case in.wait < 0:
 		return nil, exit.Usagef("--wait must not be negative")
 	case in.raftAddr == "" && (hasCertificate || in.secret.IsArgument()):
-		return nil, exit.Usagef("the cluster secret and the nodes' certificates are for the Raft port: set --raft-addr")
+		return nil, exit.Usagef("the cluster secret and the nodes' certificates are for the Raft port: set --raft-addr. At --addr, give a login, and --cacert for TLS")
 	case in.raftAddr == "":
 		return in.askAsClient, in.ReadCredentials()
 	case hasCertificate && (in.raftTLS.Cert == "" || in.raftTLS.Key == "" || in.raftTLS.CA == ""):
@@ -131,11 +131,18 @@ func (in *initializer) request() (initRequest, error) {
 func (in *initializer) askAsClient(ctx context.Context) (bool, error) {
 	t := in.Target // of several addresses each call takes the first that answers
 	created, err := t.DoSlow(ctx, "redfence", "init")
-	if err != nil && strings.Contains(err.Error(), errtext.LoginUnchecked) {
-		return false, fmt.Errorf("%s: the node has no such user or password in its settings. %s", t.Addr, operator.LoginHint)
+	has := func(text string) bool { return err != nil && strings.Contains(err.Error(), text) }
+	switch {
+	case has(errtext.LoginUnchecked):
+		err = refusedLogin{fmt.Errorf("%s: the node has no such user or password in its settings. %s", t.Addr, operator.LoginHint)}
+	case has(errtext.NoAuth), has(errtext.WrongPass), has(errtext.NoPerm):
+		err = refusedLogin{err}
 	}
 	return created == int64(1), err
 }
+
+// refusedLogin marks an error that no retry ends.
+type refusedLogin struct{ error }
 
 // retry repeats a request until it succeeds or --wait has passed. It prints each new reason for a retry.
 func (in *initializer) retry(cmd *cobra.Command, request initRequest) (created bool, err error) {
@@ -144,7 +151,7 @@ func (in *initializer) retry(cmd *cobra.Command, request initRequest) (created b
 	printed := map[string]bool{}
 	for began := time.Now(); ; {
 		created, err = request(ctx)
-		if err == nil || time.Since(began) >= in.wait || ctx.Err() != nil {
+		if _, refused := err.(refusedLogin); err == nil || refused || time.Since(began) >= in.wait || ctx.Err() != nil {
 			return created, err
 		}
 		if why := terminal.Safe(err.Error()); !printed[why] && len(printed) < reasonsMax {
