@@ -254,7 +254,7 @@ func (r *subscriberRun) contend(ctx context.Context, f *front, rng *rand.Rand) {
 		}
 		w := r.dial(f)
 		if w.send("SUBSCRIBE door"); w.read() == "[subscribe door 1]" && counts("[door 1]") {
-			r.hold(w, time.Duration(rng.IntN(6000))*time.Millisecond)
+			r.hold(w, time.Duration(1+rng.IntN(6000))*time.Millisecond)
 		}
 		if rng.IntN(2) == 0 {
 			w.send("UNSUBSCRIBE")
@@ -276,6 +276,9 @@ func (r *subscriberRun) hold(w *wire, d time.Duration) {
 			r.closes.Add(1)
 			break
 		}
+	}
+	if time.Since(began) == 0 { // it was closed while its count waited, and that count has found a rival
+		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
