@@ -95,7 +95,7 @@ func testJoinWithAnIDInUse(t *testing.T) {
 	leader := c.leader()
 	member := c.another(leader)
 	m := fsm.Member{Node: c.cfgs[member].NodeID, Disk: "another", Raft: "127.0.0.1:1"}
-	if refused := request(t, c.nodes[leader], map[string]any{"Op": "join", "Speaks": wire.Latest, "Member": m}); !strings.Contains(refused, "already running") {
+	if refused := request(t, c.nodes[leader], map[string]any{"Op": "join", "Speaks": wire.Latest, "Member": m}); !strings.Contains(refused, "with a different data directory") {
 		t.Fatalf("got %q", refused)
 	}
 	if votes, _ := voter(c.nodes[leader], m.Node); !votes {

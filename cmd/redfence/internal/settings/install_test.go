@@ -70,7 +70,8 @@ func TestSettingsOfCompose(t *testing.T) {
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
-	delete(file.Services, "proxy") // tests/packages/compose starts it
+	delete(file.Services, "proxy") // tests/packages/compose starts these two
+	delete(file.Services, "init")
 	published := map[string]bool{}
 	for name, service := range file.Services {
 		env := imageSettings(t)

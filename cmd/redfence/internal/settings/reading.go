@@ -35,8 +35,8 @@ var readersByType = map[string]reader{
 // readersByName has the readers of flags of type string. Flags with free text, such as --note, have none.
 var readersByName = map[string]reader{
 	"node-id": readPlain, "raft-listen": readPlain, "addr": readPlain, "user": readUser,
-	"raft-advertise": readOptional, "join": readOptional, "notify-keyspace-events": readKeyEvents,
-	"data-dir": readPath, "out": readPath, "unix-socket": readSocket, "audit-log": readAuditLog,
+	"raft-advertise": readOptional, "join": readOptional, "raft-addr": readOptional, "notify-keyspace-events": readKeyEvents,
+	"data-dir": readPath, "out": readPath, "once": readPath, "unix-socket": readSocket, "audit-log": readAuditLog,
 	ConfigFlag: readInput, "acl-file": readInput, "password-file": readInput, "cluster-secret-file": readInput,
 	"tls-cert-file": readInput, "tls-key-file": readInput, "tls-client-ca-file": readInput,
 	"raft-tls-cert-file": readInput, "raft-tls-key-file": readInput, "raft-tls-ca-file": readInput,

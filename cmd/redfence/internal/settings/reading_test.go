@@ -68,6 +68,7 @@ var kinds = map[string]kind{
 	"names":          {"a,b", turnedOff("", map[string]string{"*": "", "a b": refused, "[a,b]": warned + "[a,b]"})},
 
 	"node-id": {plain: "n7"}, "raft-listen": {plain: "a:1"}, "addr": {plain: "a:1"}, "raft-advertise": optionalAddress, "join": optionalAddress,
+	"raft-addr":              optionalAddress,
 	"notify-keyspace-events": {"Ex", turnedOff("", map[string]string{"x": warned + "x"})},
 	"log-store":              {"bolt", turnedOff(refused, map[string]string{"WAL": "wal"})},
 	"redis-mode":             {"cluster", turnedOff(refused, map[string]string{"Replicated": "replicated"})},
@@ -75,7 +76,7 @@ var kinds = map[string]kind{
 	"sort":                   {"held", turnedOff(refused, map[string]string{"Name": "name"})},
 	"log-level":              {"warn", turnedOff(refused, map[string]string{"Debug": "debug"})},
 
-	"data-dir": directories, "out": directories,
+	"data-dir": directories, "out": directories, "once": directories,
 	"unix-socket": {"/a/b", paths("", map[string]string{"unix:/a": "/a", "unix:///a": "/a"})},
 	"audit-log": {"/a/b", paths("", map[string]string{
 		"stdout": "stdout", "-": "stdout", "/dev/stdout": "stdout", "STDERR": "stderr", "/dev/stderr": "stderr", "syslog": warned + "syslog",
