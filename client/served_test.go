@@ -36,7 +36,7 @@ type served struct {
 	onHeldBack func()
 }
 
-// serve starts the node. The test must run in a bubble of virtual time.
+// serve starts the node, and waits until it has a cluster. The test must run in a bubble of virtual time.
 func serve(t *testing.T) *served {
 	s := &served{t: t, conns: make(chan net.Conn), over: make(chan struct{})}
 	began := time.Now()
@@ -70,6 +70,9 @@ func serve(t *testing.T) *served {
 		_ = r.Close()
 		rest(context.Background(), time.Minute) // what is left sees it late
 	})
+	if err := r.CatchUp(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	return s
 }
 
