@@ -182,11 +182,14 @@ func (c *cluster) wipe(i int) {
 	}
 }
 
-func (c *cluster) join(id string) {
+func (c *cluster) join(id string, change ...func(*Config)) {
 	c.t.Helper()
 	cfg := testConfig(c.t, id, c.t.TempDir())
 	cfg.Join = c.cfgs[0].RaftListen
 	cfg.Heartbeat = 200 * time.Millisecond
+	for _, f := range change {
+		f(&cfg)
+	}
 	c.cfgs = append(c.cfgs, cfg)
 	c.nodes = append(c.nodes, nil)
 	ready(c.t, c.start(len(c.nodes)-1))

@@ -70,3 +70,59 @@ func testOtherClusterSecret(t *testing.T) {
 	})
 	wantReply(t, do(t, c.nodes[leader], "incr", "c"), reply.Integer(1))
 }
+
+// TestOutdatedDiskAcrossTheUpgradeToTLS checks that the first node halts with an old or an empty disk, although either it or the members
+// run a version without TLS, and the other side has completed its upgrade (promise 1).
+func TestOutdatedDiskAcrossTheUpgradeToTLS(t *testing.T) {
+	const legacy = wire.AnonymousTLS - 1
+	for name, c := range map[string]struct {
+		members, first wire.Version
+		wiped          bool
+		reason         string
+	}{
+		"older node, old disk":   {wire.Latest, legacy, false, "is an old copy"},
+		"older node, empty disk": {wire.Latest, legacy, true, "it is a member of cluster"},
+		"newer node, old disk":   {legacy, wire.Latest, false, "is an old copy"},
+		"newer node, empty disk": {legacy, wire.Latest, true, "it is a member of cluster"},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			version := func(v wire.Version) func(*Config) {
+				return func(cfg *Config) { cfg.testVersion, cfg.Secrets = v, []string{"a"} }
+			}
+			cluster := newGrowingCluster(t, version(legacy))
+			image := cluster.copyData(0)
+			cluster.join("n2", version(legacy))
+			cluster.join("n3", version(legacy))
+			for i := range cluster.nodes {
+				cluster.stop(i)
+				cluster.cfgs[i].testVersion = c.members
+				ready(t, cluster.start(i))
+			}
+			for i := range cluster.nodes {
+				cluster.awaitFormat(i, c.members)
+			}
+			for i := range cluster.nodes {
+				cluster.stop(i)
+			}
+			cluster.cfgs[0].Dir, cluster.cfgs[0].testVersion = image, c.first
+			if c.wiped {
+				cluster.cfgs[0].Dir = t.TempDir()
+			}
+			first := cluster.start(0)
+			cluster.awaitFormat(0, c.first)
+			cluster.start(1)
+			cluster.start(2)
+			wantHalted(t, first, c.reason)
+		})
+	}
+}
+
+// awaitFormat writes to a node until its log has the entry format of a version.
+func (c *cluster) awaitFormat(i int, v wire.Version) {
+	c.t.Helper()
+	ready(c.t, c.nodes[i])
+	eventually(c.t, 10*time.Second, "entries have the format of the version", func() bool {
+		do(c.t, c.nodes[i], "incr", "c")
+		return c.nodes[i].state.EntryVersion() == v.EntryVersion()
+	})
+}

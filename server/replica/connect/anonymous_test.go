@@ -62,7 +62,7 @@ func TestWhichLinksHaveTLS(t *testing.T) {
 				}
 				open("n2", c.acceptor)
 				got := "refused"
-				conn, err := open("n1", c.dialer).DialControl(t.Context(), "n2", "n2")
+				conn, _, err := open("n1", c.dialer).DialNode(t.Context(), wire.ForRaft, "n2")
 				if err == nil {
 					defer conn.Close()
 					got = map[uint16]string{0: "plain", tls.VersionTLS13: "TLS"}[stateOf(conn).Version]
@@ -73,6 +73,31 @@ func TestWhichLinksHaveTLS(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestOlderNodeIsAStrangerAfterTheUpgrade checks that a control request in plain text can't change an upgraded cluster.
+func TestOlderNodeIsAStrangerAfterTheUpgrade(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n, strangers := network{}, make(chan bool, 1)
+		n.openPort(t, "n2", func(c *Config) {
+			end{wire.Latest, "a", false}.set(new(bytes.Buffer))(c)
+			c.EntryVersion = wire.Latest.EntryVersion
+			c.ServeControl = func(conn net.Conn) {
+				strangers <- IsStranger(conn)
+				conn.Close()
+			}
+		})
+		for _, version := range []wire.Version{legacyVersion, wire.Latest} {
+			conn, err := n.openPort(t, "n1", end{version, "a", false}.set(new(bytes.Buffer))).DialControl(t.Context(), "n2", "n2")
+			if err != nil {
+				t.Fatal(err)
+			}
+			conn.Close()
+			if got := <-strangers; got != (version == legacyVersion) {
+				t.Errorf("version %d: IsStranger returned %t", version, got)
+			}
+		}
+	})
 }
 
 // intercept puts a process between the other nodes and n2. It calls between with both ends of each connection.

@@ -152,9 +152,9 @@ func (p *Port) accept(conn net.Conn, guest *lobby.Guest) {
 	if verdict == wire.Accepted {
 		verdict = p.verify(&theirs)
 	}
-	stranger := p.MembersOnly != nil && p.MembersOnly() && p.Peers.Match(theirs.Node, theirs.Disk) != peers.SameDisk
+	refusal, stranger := p.isStranger(conn, &theirs)
 	if stranger && verdict == wire.Accepted && (theirs.Code != wire.ForControl || theirs.Cluster == "") {
-		verdict = wire.Unproven
+		verdict = refusal
 	}
 	mine := p.handshake(codeFor(verdict), "")
 	if stranger {
@@ -176,6 +176,14 @@ func (p *Port) accept(conn net.Conn, guest *lobby.Guest) {
 		guest.Leave()
 	}
 	p.pass(conn, &theirs, stranger)
+}
+
+// isStranger returns true if a dialer may only detect a split brain or an outdated disk. It gets the refusal for any other purpose.
+func (p *Port) isStranger(conn net.Conn, theirs *wire.Handshake) (refusal byte, stranger bool) {
+	if p.isOutdated(conn, theirs) {
+		return wire.PlainText, true
+	}
+	return wire.Unproven, p.MembersOnly != nil && p.MembersOnly() && p.Peers.Match(theirs.Node, theirs.Disk) != peers.SameDisk
 }
 
 // pass passes a connection to the part of the node that it is for.
@@ -205,7 +213,7 @@ func (p *Port) pass(conn net.Conn, theirs *wire.Handshake, stranger bool) {
 type controlConn struct {
 	net.Conn
 	cluster  string // of the other node, "" if it has none yet
-	stranger bool   // see Hooks.MembersOnly
+	stranger bool   // see Port.isStranger
 }
 
 // IsForeign returns true if a connection that ServeControl got comes from a node of another cluster.
@@ -218,7 +226,7 @@ func (p *Port) isOtherCluster(cluster string) bool {
 	return cluster != "" && cluster != p.Self.Get().Cluster
 }
 
-// IsStranger returns true if a connection that ServeControl got comes from a stranger: see Hooks.MembersOnly.
+// IsStranger returns true if a connection that ServeControl got comes from a stranger: see Hooks.MembersOnly and isOutdated.
 func IsStranger(conn net.Conn) bool {
 	c, _ := conn.(controlConn)
 	return c.stranger

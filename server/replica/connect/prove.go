@@ -57,7 +57,7 @@ func (p *Port) authenticate(conn net.Conn, theirs *wire.Handshake) (verdict byte
 			return wire.NoSecret, prove, nil
 		}
 		return wire.Accepted, prove, nil
-	case isPlain(conn) && p.Version >= wire.AnonymousTLS && (strings.HasSuffix(theirs.Nonce, wire.SpeaksTLS) || !p.mayHaveLegacyMembers()):
+	case isPlain(conn) && p.Version >= wire.AnonymousTLS && strings.HasSuffix(theirs.Nonce, wire.SpeaksTLS):
 		return wire.PlainText, prove, nil
 	}
 	binding, err := bindingOf(conn)

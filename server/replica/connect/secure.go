@@ -22,7 +22,7 @@ const (
 	certified mode = iota
 	// standard is anonymous TLS. Without a cluster secret it is plain text on loopback, where no bit flips.
 	standard
-	// legacy is plain text, to a node that is too old for anonymous TLS.
+	// legacy is plain text, to a node that is too old for anonymous TLS. See isOutdated for what such a node is allowed.
 	legacy
 )
 
@@ -33,9 +33,10 @@ func (e *handshakeError) Unwrap() error { return e.error }
 
 var errNotLegacy = errors.New("the other node is not too old for TLS")
 
-// mayHaveLegacyMembers returns true until the log shows that all members speak anonymous TLS.
-func (p *Port) mayHaveLegacyMembers() bool {
-	return p.EntryVersion() < wire.AnonymousTLS.EntryVersion()
+// isOutdated returns true if a dialer has proved the cluster secret in plain text, although the log shows that all members speak TLS. Such a
+// node is a stranger. It may have an old or an empty disk of a member, and halts only if the two ends can compare their data.
+func (p *Port) isOutdated(conn net.Conn, theirs *wire.Handshake) bool {
+	return isPlain(conn) && theirs.Nonce != "" && len(p.Secrets) > 0 && p.EntryVersion() >= wire.AnonymousTLS.EntryVersion()
 }
 
 // dialAddress connects to a node at one address, in the best mode that both have.
@@ -48,7 +49,8 @@ func (p *Port) dialAddress(ctx context.Context, purpose byte, node, addr string)
 		}
 	}
 	conn, theirs, err := p.dialWith(ctx, purpose, node, addr, standard)
-	if _, failed := errors.AsType[*handshakeError](err); failed && p.mayHaveLegacyMembers() {
+	// An older node closes the connection at once.
+	if _, failed := errors.AsType[*handshakeError](err); failed && !errors.Is(err, context.DeadlineExceeded) {
 		if conn, theirs, err := p.dialWith(ctx, purpose, node, addr, legacy); !mayBeTLS(err) {
 			return conn, theirs, err
 		}
