@@ -78,8 +78,13 @@ func RequestInit(conn net.Conn) (created bool, err error) {
 	if err = wire.WriteRequest(conn, &request{Op: opInit, Version: wire.Latest}); err == nil {
 		err = wire.ReadControl(conn, &a)
 	}
-	if err == nil && a.Error != "" {
-		err = errors.New(a.Error)
+	switch {
+	case err != nil:
+		return false, err
+	case a.Version < wire.AnonymousTLS:
+		return false, errors.New("the node has a version of Redfence before 0.8.0, which creates its cluster without this command")
+	case a.Error != "":
+		return false, errors.New(a.Error)
 	}
-	return a.Created, err
+	return a.Created, nil
 }
