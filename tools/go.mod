@@ -2,7 +2,7 @@
 // the graph of what is built.
 module github.com/redfence/redfence/tools
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/rhysd/actionlint/cmd/actionlint

@@ -1,9 +1,9 @@
 module github.com/redfence/redfence/tests/api
 
-go 1.26.0
+go 1.27.0
 
 require (
-	golang.org/x/exp v0.0.0-20261121134650-e1094eeca1b5
+	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
 	golang.org/x/tools v0.54.0
 )
 

@@ -1,11 +1,11 @@
 module github.com/redfence/redfence/tests/dashboards
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/grafana/grafana-foundation-sdk/go v0.0.22
 	github.com/redfence/redfence v0.0.0
-	github.com/redis/go-redis/v9 v9.23.0
+	github.com/redis/go-redis/v9 v9.24.1
 	go.yaml.in/yaml/v3 v3.0.6
 )
 

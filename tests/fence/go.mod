@@ -1,13 +1,13 @@
 module github.com/redfence/redfence/tests/fence
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/lib/pq v1.12.3
-	github.com/mattn/go-sqlite3 v1.14.53
+	github.com/mattn/go-sqlite3 v1.14.58
 	github.com/redfence/redfence v0.0.0
-	github.com/redis/go-redis/v9 v9.23.0
+	github.com/redis/go-redis/v9 v9.24.1
 )
 
 require (

@@ -1,6 +1,6 @@
 module github.com/redfence/redfence/tests/compat/golang
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/bsm/redislock v0.9.4
