@@ -22,9 +22,6 @@ export HELM3 ?= $(TEST_CACHE)/kubernetes-helm=3.19.0/bin/helm
 export KUBE_APISERVER ?= $(TEST_CACHE)/kubernetes-server=1.34.3/bin/kube-apiserver
 export KUBECTL ?= $(TEST_CACHE)/kubernetes-client=1.34.3/bin/kubectl
 export GORELEASER ?= $(TEST_CACHE)/goreleaser=2.11.2/bin/goreleaser
-# The runtimes with eager tasks, and with virtual threads that can be pinned.
-export PYTHON313 ?= $(TEST_CACHE)/python=3.13/bin/python3
-export JAVA21 ?= $(TEST_CACHE)/openjdk=21/bin/java
 WITH_CACHE := export PATH="$$PATH:$(TEST_CACHE)/debian/usr/bin:$(TEST_CACHE)/debian/usr/sbin";
 NEEDS := $(WITH_CACHE) tools/deps check
 

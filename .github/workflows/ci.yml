@@ -61,7 +61,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # with its latest security fixes, as in the other jobs' image
+          go-version: "1.27" # with its latest security fixes, as in the other jobs' image
           check-latest: true
       - run: make vuln
 

@@ -16,7 +16,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
-      image: golang:1.26-bookworm # make deps installs the packages of Debian 12
+      image: golang:1.27-bookworm # make deps installs the packages of Debian 12
       options: --privileged --init # the tests mount file systems, and leave orphans to init
       volumes: [/var/lib/containers] # podman can't keep its layers on the container's overlay file system
     env:
@@ -36,7 +36,14 @@ jobs:
           echo "week=$(date -u +%G-%V)" >>"$GITHUB_OUTPUT"
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v2
       # Each tool checks its own cached files, so an old cache only costs time. A new one each week stays within the storage quota.
       - id: cache

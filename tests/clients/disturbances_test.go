@@ -25,8 +25,7 @@ type variant struct {
 	label, client string
 	hasLoop       bool
 	slow          bool
-	loop          string // the variable LOOP of the Python worker
-	interpreter   string // the variable that names another python or java
+	loop          string // the variable LOOP of the worker
 }
 
 var variants = []variant{
@@ -34,10 +33,10 @@ var variants = []variant{
 	{label: "Python", client: "Python"},
 	{label: "asyncio", client: "asyncio", hasLoop: true},
 	{label: "Node", client: "Node", hasLoop: true},
-	{label: javaClient, client: javaClient},
+	{label: javaClient, client: javaClient, loop: "virtual"},
 	{label: "uvloop", client: "asyncio", hasLoop: true, slow: true, loop: "uvloop"},
-	{label: "eager tasks", client: "asyncio", hasLoop: true, slow: true, loop: "eager", interpreter: "PYTHON313"},
-	{label: "virtual threads", client: javaClient, slow: true, interpreter: "JAVA21"},
+	{label: "eager tasks", client: "asyncio", hasLoop: true, slow: true, loop: "eager"},
+	{label: "platform threads", client: javaClient, slow: true},
 }
 
 const (
@@ -48,7 +47,7 @@ const (
 type disturbance struct {
 	name    string
 	disturb func(*trial)
-	clients []string // by default all
+	clients []string // or their loops; by default all
 	steps   []string // likewise
 	// ttl is the lease at every step. By default that outlasts the test, so that no lock expires by itself, except at the renewal.
 	ttl time.Duration
@@ -56,8 +55,8 @@ type disturbance struct {
 
 var disturbances = []disturbance{
 	{name: "blocked", disturb: blocked, ttl: shortLease},
-	{name: "starved thread and reset", disturb: starved(resetBefore), clients: []string{javaClient}, steps: []string{waitStep}},
-	{name: "starved thread and restart", disturb: starved(restarted), clients: []string{javaClient}, steps: []string{waitStep}},
+	{name: "starved thread and reset", disturb: starved(resetBefore), clients: []string{"virtual"}, steps: []string{waitStep}},
+	{name: "starved thread and restart", disturb: starved(restarted), clients: []string{"virtual"}, steps: []string{waitStep}},
 	{name: "reset before", disturb: resetBefore},
 	{name: "reset during", disturb: resetDuring},
 	{name: "NOPERM", disturb: denied},
@@ -81,7 +80,7 @@ func TestDisturbances(t *testing.T) {
 		running.Go(func() {
 			t.Run(vr.label, func(t *testing.T) {
 				for _, d := range disturbances {
-					if d.clients == nil || slices.Contains(d.clients, vr.client) {
+					if d.clients == nil || slices.Contains(d.clients, vr.client) || slices.Contains(d.clients, vr.loop) {
 						t.Run(d.name, func(t *testing.T) { d.run(t, vr) })
 					}
 				}
@@ -125,17 +124,9 @@ func (d disturbance) run(t *testing.T, vr variant) {
 
 func (vr variant) command(t *testing.T) []string {
 	command := program(t, vr.client, workerArgument)
-	if vr.interpreter != "" {
-		if command[0] = os.Getenv(vr.interpreter); command[0] == "" {
-			testenv.Missing(t, vr.interpreter+", which make sets")
-		}
-	}
 	path := []string{os.Getenv("PYTHONPATH")}
 	if *packages != "" {
 		command, path = releasedProgram(t, command, vr.client, *packages), append(path, filepath.Join(releasedWorkers(t, *packages), "client/python/src"))
-	}
-	if vr.loop == "eager" { // its interpreter has no packages of its own
-		path = append(path, glob(t, drivers.Path(t, "python"), "lib/*/site-packages")...)
 	}
 	const script = `export LOOP="$0" PYTHONPATH="$1"; shift; exec "$@"` // env takes a program with = in its path for a variable
 	return append([]string{"sh", "-c", script, vr.loop, strings.Trim(strings.Join(path, ":"), ":")}, command...)

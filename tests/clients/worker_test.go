@@ -32,7 +32,7 @@ import (
 //	send ID COMMAND...                    except in Java, sends a command through the application's client
 //	close ID                              closes the client; the worker then exits by itself when its input ends
 //	then ID ACTION                        right after the hold's next event, does close or, in an event loop, stop (SIGSTOP)
-//	starve ID HOLD                        in Java, takes the CPU from the thread of that hold
+//	starve ID HOLD                        in Java with LOOP=virtual, takes the only carrier from the thread of that hold
 //	task ID KIND NAME TTL AT-LEAST        in Java, like hold for a ShedLock task
 //
 // Holds with the same kind, name and TTL share one lock object. The worker prints the ID
@@ -58,7 +58,7 @@ const (
 	single   = "single"
 	sentinel = "sentinel"
 	cluster  = "cluster"
-	small    = "small" // as single, with a pool of four connections in Python, and from Java 21 with virtual threads on one carrier
+	small    = "small" // as single, with a pool of four connections in Python
 )
 
 const (

@@ -24,7 +24,7 @@ tmp/drivers/installed: tmp/drivers/tools tmp/drivers/jars $(wildcard client/pyth
 export MAVEN_OPTS ?= -XX:TieredStopAtLevel=1
 MVN := mvn -B -q -f client/java
 tmp/drivers/jars: client/java/pom.xml $(shell find client/java/src -name '*.java') tmp/drivers/tools
-	@$(NEEDS) java
+	@$(NEEDS) java maven
 	rm -rf $@ client/java/target
 	$(MVN) package jar:test-jar dependency:copy-dependencies -DskipTests -Dmaven.compiler.failOnWarning
 	rm client/java/target/*-sources.jar # javac would find them on the class path
@@ -35,8 +35,7 @@ clients: build tmp/drivers/installed ## the Go, Python, Node and Java clients th
 	$(call tests,./tests/clients,-timeout 30m -v $(if $(QUICK),-skip TestLoad) $(CLIENTS_FLAGS),standard-verbose)
 
 .PHONY: clients-full
-clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs make deps FULL=1
-	@$(NEEDS) python313 java21
+clients-full: tmp/drivers/installed ## make clients with the slow faults and the full loads, on the pinned and on the oldest supported drivers; needs Python, Node, Java and Maven
 	$(MVN) dependency:copy-dependencies -DoutputDirectory='$(DRIVERS)/jars/oldest' -Dlettuce.version=6.3.2.RELEASE -Dshedlock.version=5.16.0
 	cp tmp/drivers/jars/redfence-*.jar tmp/drivers/jars/oldest
 	$(VENV)/python3 -m pip install -q --disable-pip-version-check --upgrade --target tmp/drivers/oldest redis==5.0.1
@@ -45,8 +44,7 @@ clients-full: tmp/drivers/installed ## make clients with the slow faults and the
 	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest JARS=oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
 
 .PHONY: disturbances
-disturbances: $(if $(OLD),tmp/workers/$(OLD)/worker) ## each client under each disturbance, also with uvloop, eager tasks and virtual threads: ONLY=Node/restart, OLD=584f7691 for that commit's clients; needs make deps FULL=1
-	@$(NEEDS) python313 java21
+disturbances: $(if $(OLD),tmp/workers/$(OLD)/worker) ## each client under each disturbance, also with uvloop, eager tasks and platform threads: ONLY=Node/restart, OLD=584f7691 for that commit's clients; needs Python, Node, Java and Maven
 	$(MAKE) clients CLIENTS_FLAGS="-run 'TestDisturbances/$(ONLY)' -args -slow -packages=$(OLD)"
 
 .PHONY: clients-released
@@ -65,7 +63,7 @@ fence: build tmp/drivers/installed ## the fences and the code of docs/fencing.md
 
 .PHONY: recipes
 recipes: build deb tmp/drivers/installed ## the programs and commands of README.md and the manual: QUICK=1 without the Maven projects of java.md; needs root on Debian, redis-cli, openssl, Python, Node, Java, Maven and a C compiler
-	@$(NEEDS) redis openssl java cc curl iproute2
+	@$(NEEDS) redis openssl java maven cc curl iproute2
 	mvn -B -q -f tests/compat/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory='$(DRIVERS)/java'
 	export REDFENCE_DEB=$$(ls '$(CURDIR)'/tmp/deb/*.deb); $(call tests,./tests/production,-timeout 10m -v,standard-verbose)
 	$(call tests,./tests/recipes,-timeout 15m -v $(if $(QUICK),-skip JavaPage) $(if $(KILLS),-args -kills $(KILLS)),standard-verbose)

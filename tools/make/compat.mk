@@ -36,17 +36,17 @@ compat-restarts: build ## four lock libraries through kills and rolling restarts
 
 .PHONY: compat-moving
 compat-moving: build ## the move by ports of docs/moving.md there and back under three lock libraries, about seven minutes; needs redis-server, Java, Maven and Node
-	@$(NEEDS) redis java node
+	@$(NEEDS) redis java maven node
 	$(GOTEST) -timeout 30m -count=1 -parallel 2 -v ./tests/compat -run TestMoving -moving
 
 .PHONY: compat-lists
 compat-lists: build ## the move by lists of docs/moving.md with every Redlock library, and through kills with four, about 12 minutes; needs redis-server and each library's language
-	@$(NEEDS) redis java python node
+	@$(NEEDS) redis java maven python node
 	$(GOTEST) -timeout 45m -count=1 -parallel 3 -v ./tests/compat -run TestLists -moving
 
 .PHONY: compat-overrun
 compat-overrun: build ## the history names the paused holders of four lock libraries after full load and a kill of the leader: TIME=1m; needs Java, Maven, Python and Node
-	@$(NEEDS) java python node
+	@$(NEEDS) java maven python node
 	$(GOTEST) -timeout 0 -count=1 -v ./tests/compat -run TestPausedHolders -load $(or $(TIME),1m)
 
 .PHONY: compare

@@ -13,12 +13,7 @@ const CONNECT_TIMEOUT_MAX = 30_000;
 
 /** Returns "host:pid", without the characters that CLIENT SETNAME refuses. */
 function defaultName(): string {
-  let host = process.env.HOSTNAME;
-  try {
-    host = process.getBuiltinModule("node:os").hostname(); // an ESM bundle has no require
-  } catch {
-    // Node 21 to 22.2 lack getBuiltinModule.
-  }
+  const host = process.getBuiltinModule("node:os").hostname(); // an ESM bundle has no require
   return `${(host || "unknown").replace(/[^!-~]/gu, "_")}:${process.pid}`;
 }
 

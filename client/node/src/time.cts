@@ -10,9 +10,8 @@ export const TIMEOUT = 7_000;
 /** The failover delay is the silence after which another connection is tried: a part of the TTL or of the caller's time, within bounds. */
 export const [FAILOVER_DELAY_PART, FAILOVER_DELAY_MIN, FAILOVER_DELAY_MAX] = [0.1, 200, 1_000];
 
-// An ESM bundle has no require, and Node 21 to 22.2 lack getBuiltinModule.
-const os = process.getBuiltinModule?.("node:os");
-const uptime = (): number => (os ? os.uptime() * 1000 : Date.now());
+const os = process.getBuiltinModule("node:os"); // an ESM bundle has no require
+const uptime = (): number => os.uptime() * 1000;
 const uptimeAtOrigin = uptime() - performance.now();
 let wallLead = Date.now() - performance.now();
 let suspended = 0;

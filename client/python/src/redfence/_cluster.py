@@ -21,7 +21,7 @@ class Answer(NamedTuple):
     alone: bool = False  # the node knows no other member
 
     @classmethod
-    def parse(cls, hello: Any) -> "Answer | None":
+    def parse(cls, hello: Any) -> Answer | None:
         """Parse a reply to HELLO. Return None if the server doesn't report clusters."""
         pairs = hello.items() if isinstance(hello, dict) else zip(hello[::2], hello[1::2], strict=False) if isinstance(hello, list) else ()
         fields = {text(key): text(value) for key, value in pairs}

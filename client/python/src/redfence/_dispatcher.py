@@ -13,7 +13,7 @@ import threading
 from collections import OrderedDict, deque
 from collections.abc import Generator
 from enum import IntEnum
-from typing import Any, TypeVar
+from typing import Any
 
 from redis import exceptions
 
@@ -46,8 +46,7 @@ class Priority(IntEnum):
     OTHER = 3
 
 
-T = TypeVar("T")
-Steps = Generator["float | tuple[Priority, list[Command]] | Dispatcher", Any, T]
+type Steps[T] = Generator[float | tuple[Priority, list[Command]] | Dispatcher, Any, T]
 """Yields commands and receives their replies, errors included. Or yields a time and sleeps, until then or until it is woken.
 
 Or yields another dispatcher, and continues there.
@@ -84,7 +83,7 @@ class Dispatcher:
         self._parked: asyncio.TimerHandle | None = None
 
     @classmethod
-    def of(cls, driver: Driver, identity: Identity | None = None) -> "Dispatcher":
+    def of(cls, driver: Driver, identity: Identity | None = None) -> Dispatcher:
         """Return the client's dispatcher in this process and event loop, by default for the database and user of its settings."""
         identity = identity or Identity.configured(driver.source)
         key, known = (os.getpid(), id(driver.loop()), endpoint(driver.source), identity), driver.shared.dispatchers

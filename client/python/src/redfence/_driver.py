@@ -83,7 +83,7 @@ class Shared:
     warnings: set[str] = field(default_factory=set)
 
     @staticmethod
-    def of(source: Any) -> "Shared":
+    def of(source: Any) -> Shared:
         return _shared.get(source) or _shared.setdefault(source, Shared())
 
     def select(self, source: Any, db: int, socket: object = None) -> None:
@@ -116,13 +116,13 @@ class Driver(ABC):
         self.source = source_of(self.client)
         self.shared = Shared.of(self.source)
 
-    def latest(self, client: Any = None) -> "Driver":
+    def latest(self, client: Any = None) -> Driver:
         """Return a driver with the client's present pool. A framework's proxy has a target only in the thread of a request."""
         with suppress(RuntimeError, LookupError, AttributeError):
             return type(self)(self.client if client is None else client, self.cluster, self.db)
         return copy(self)
 
-    def current(self) -> "Driver":
+    def current(self) -> Driver:
         """Return the driver for one acquire. Call it on that of Locks, in the application's thread."""
         if (now := self.latest(self._proxy)).client is self.client:
             if now.shared is not self.shared and (cluster := self.shared.clusters.get(endpoint(now.source))):

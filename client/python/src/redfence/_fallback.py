@@ -35,7 +35,7 @@ class Turn:
     heir: object = None  # the job that has asked it to give way
     slot: int = 0
 
-    def over_for(self, poller: "Turn") -> bool:
+    def over_for(self, poller: Turn) -> bool:
         used = monotonic() - self.since
         if self.slot == CONNECTIONS_MAX - 1:
             return used >= poller.length == FIRST_TURN

@@ -9,7 +9,7 @@ import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import CancelledError
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from typing import Any, TypeVar
+from typing import Any
 
 from ._clock import monotonic
 from ._driver import POLL, Driver
@@ -24,8 +24,6 @@ from ._request import Query, Request
 REPLY_TIMEOUT = 8.0  # added to the wait, for a failover
 CLEANUP_TIMEOUT = 3.0  # how long a caller that has an error waits for the release
 SLEEP_MAX = 86400.0
-
-T = TypeVar("T")
 
 
 class BaseHold:
@@ -143,7 +141,7 @@ async def _result(query: Query, cancel: threading.Event | None = None, start: bo
     return query.result
 
 
-def completed(function: Callable[..., object], result: T, awaited: bool = False) -> T:
+def completed[T](function: Callable[..., object], result: T, awaited: bool = False) -> T:
     """Return the result of a decorated function. Raise TypeError if its body would run later, as under another decorator."""
     inner = inspect.unwrap(function)
     lazy = inspect.iscoroutinefunction(inner) and not awaited or inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner)

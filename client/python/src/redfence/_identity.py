@@ -18,12 +18,12 @@ class Identity(NamedTuple):
     borrows: bool = False  # the user got NOPERM, so the commands go through the application's client
 
     @classmethod
-    def configured(cls, source: Any) -> "Identity":
+    def configured(cls, source: Any) -> Identity:
         """Return that of the settings of a pool or a Cluster client."""
         return cls(int(settings(source).get("db") or 0), text(settings(source).get("username") or "default"))
 
     @classmethod
-    def parse(cls, info: Any) -> "Identity":
+    def parse(cls, info: Any) -> Identity:
         """Parse a reply to CLIENT INFO. Raise it if it is an error."""
         if isinstance(info, Exception):
             raise info
@@ -31,7 +31,7 @@ class Identity(NamedTuple):
         return cls(int(fields["db"]), fields["user"])
 
     @classmethod
-    def chosen(cls, driver: Driver) -> "Identity":
+    def chosen(cls, driver: Driver) -> Identity:
         """Return that of the client's last SELECT, and of its last AUTH while that connection is open."""
         configured, shared = cls.configured(driver.source), driver.shared
         return cls(shared.selected.get(configured.db, configured.db), shared.login() or configured.user)

@@ -31,7 +31,7 @@ class Inquiry:
         self._name = lock._encoded_names(driver)[0]
 
     @classmethod
-    def needed(cls, lock: BaseLock, driver: Driver) -> "Inquiry | None":
+    def needed(cls, lock: BaseLock, driver: Driver) -> Inquiry | None:
         """Return the inquiry that an acquire must wait for. Start it if need be."""
         if (shared := driver.shared).known and not shared.inquiries:
             return None

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._driver import Command, Driver
 from ._errors import LockError
@@ -65,18 +65,15 @@ class BaseLock:
         return hold
 
 
-L = TypeVar("L", bound=BaseLock)
-
-
 @dataclass(frozen=True)
-class RWLock(Generic[L]):
+class RWLock[L: BaseLock]:
     """Any number of readers or one writer. Readers don't overtake a waiting writer."""
 
     read: L
     write: L
 
 
-class BaseLocks(Generic[L]):
+class BaseLocks[L: BaseLock]:
     def __init__(self, driver: Driver, kind: type[L]) -> None:
         if driver.db is not None and (isinstance(driver.db, bool) or not isinstance(driver.db, int) or driver.db < 0):
             raise ValueError(f"db must be None or the number of a database, not {driver.db!r}")

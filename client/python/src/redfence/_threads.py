@@ -9,7 +9,7 @@ import sys
 import threading
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from redis import Redis, ResponseError, exceptions
 from redis.backoff import NoBackoff
@@ -23,9 +23,6 @@ from ._grant import RELEASED, Grant, Lease
 from ._hold import BaseHold, completed, locked, uncovered
 from ._locks import BaseLock, BaseLocks
 from ._private import socket_of
-
-T = TypeVar("T")
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 class Hold(BaseHold):
@@ -50,7 +47,7 @@ class Hold(BaseHold):
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         _run(self._finish(error))
 
-    def __call__(self, function: F) -> F:
+    def __call__[F: Callable[..., Any]](self, function: F) -> F:
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
             raise uncovered(function, "it is async, and needs a lock of redfence.asyncio")
         hold = functools.partial(Hold, self._lock, self._wait, self._keep, self._on_lost, self._cancel)
@@ -136,7 +133,7 @@ def _watch(lease: Lease, on_lost: Callable[[], object]) -> None:
         on_lost()
 
 
-def _run(job: Coroutine[Any, Any, T]) -> T:
+def _run[T](job: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine that never suspends."""
     try:
         job.send(None)

@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import asynccontextmanager, suppress
 from types import TracebackType
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 from weakref import WeakKeyDictionary, finalize, ref
 
 from redis import exceptions
@@ -36,8 +36,6 @@ _closers: set[Callable[[], None]] = set()  # of the open connections
 
 # Unlike the handler of weakref.finalize, it runs after those of the program, which may still use locks.
 atexit.register(lambda: [close() for close in _closers.copy()])
-
-F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
 
 class Hold(BaseHold):
@@ -72,7 +70,7 @@ class Hold(BaseHold):
             self._lease.expire()
         await self._finish(error)
 
-    def __call__(self, function: F) -> F:
+    def __call__[F: Callable[..., Awaitable[Any]]](self, function: F) -> F:
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise uncovered(function, "it is a generator")
 
@@ -165,7 +163,7 @@ class _Connection(Connection):
         self.named = bool(connection.client_name)
         self._reader: asyncio.Task[Exception] | None = None
         self._replies: deque[Any] = deque()
-        self._guard: AsyncGenerator[None, None] | None = None
+        self._guard: AsyncGenerator[None] | None = None
 
     async def open(self, waiting: Callable[[], bool] | None) -> None:
         async with self._timeout(waiting):
@@ -241,7 +239,7 @@ class _Connection(Connection):
             await self._guard.aclose()
 
 
-async def _close_with_loop(connection: Any) -> AsyncGenerator[None, None]:
+async def _close_with_loop(connection: Any) -> AsyncGenerator[None]:
     """Close a connection with its event loop. That has no event, but asyncio.run closes its generators, and loop.close drops its timers."""
     weak, loop, pid = ref(connection), ref(asyncio.get_running_loop()), os.getpid()
 

@@ -12,15 +12,15 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 
 /** The worker of tests/clients, whose worker_test.go describes the protocol. */
 final class Worker {
-    private static boolean virtual;
+    private static Thread.Builder threads;
 
     private final Thread thread;
     private final Semaphore leave = new Semaphore(0);
     private volatile Grant grant;
     private volatile boolean closes;
 
-    private Worker(String command, String id, NamedLock lock, long[] millis) throws ReflectiveOperationException {
-        thread = start(() -> {
+    private Worker(String command, String id, NamedLock lock, long[] millis) {
+        thread = threads.start(() -> {
             String outcome = switch (command) {
                 case "loop" -> loop(lock, millis[0], millis[1], millis[2]);
                 case "task" -> task(id, lock, millis[0]);
@@ -33,34 +33,21 @@ final class Worker {
         });
     }
 
-    private static Thread start(Runnable task) throws ReflectiveOperationException {
-        if (virtual) {
-            return (Thread) Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
-        }
-        var thread = new Thread(task);
-        thread.start();
-        return thread;
+    /** Takes the only carrier of virtual threads. Later holds get platform threads. */
+    private static void starve() {
+        var spinning = new Semaphore(0);
+        threads.start(() -> {
+            for (spinning.release(); ; ) {
+                Thread.onSpinWait();
+            }
+        });
+        spinning.acquireUninterruptibly();
+        threads = Thread.ofPlatform();
     }
 
-    /** Suspends the thread, or takes the only carrier of virtual threads. Later holds get platform threads. */
-    private void starve() throws ReflectiveOperationException {
-        if (virtual) {
-            var spinning = new Semaphore(0);
-            start(() -> {
-                for (spinning.release(); ; ) {
-                    Thread.onSpinWait();
-                }
-            });
-            spinning.acquireUninterruptibly();
-            virtual = false;
-        } else {
-            Thread.class.getMethod("suspend").invoke(thread);
-        }
-    }
-
-    public static void main(String[] args) throws ReflectiveOperationException {
-        virtual = args[0].equals("small") && Runtime.version().feature() >= 21;
+    public static void main(String[] args) {
         System.setProperty("jdk.virtualThreadScheduler.parallelism", "1");
+        threads = "virtual".equals(System.getenv("LOOP")) ? Thread.ofVirtual() : Thread.ofPlatform();
         String login = args[1].isEmpty() ? "" : args[1] + ":secret@";
         List<String> nodes = List.of(args).subList(2, args.length);
         List<String> authorities = args[0].equals("sentinel") ? List.of(String.join(",", nodes)) : nodes;
@@ -80,7 +67,7 @@ final class Worker {
                     System.out.println(id + " ok");
                 }
                 case "starve" -> {
-                    holds.get(words[2]).starve();
+                    starve();
                     System.out.println(id + " ok");
                 }
                 default -> {
