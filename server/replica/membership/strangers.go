@@ -13,8 +13,8 @@ import (
 // as that of another cluster. It counts as that of this cluster only for a node that is alone, which the claim of another cluster would
 // halt, too. No members are learned from a stranger.
 
-// answerStranger answers a node that has proved nothing, or lacks TLS. It gets what it needs to detect a split brain or its own outdated disk,
-// without the disk ids. It changes nothing here, but its protest makes this node check whether it may serve.
+// answerStranger answers a node that has proved nothing, or lacks TLS. The answer has enough to detect a split brain or an outdated disk,
+// but no disk ids. The request changes nothing here, but a protest makes this node check whether it may serve.
 func (m *Manager) answerStranger(r *request) *answer {
 	a := m.describeTo(&r.Member)
 	a.Disk = ""
