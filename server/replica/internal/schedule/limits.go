@@ -48,13 +48,6 @@ const (
 	WriteMin = 250 * time.Microsecond
 	// WriteSamples is about how many writes the average covers.
 	WriteSamples = 8
-	// SteadyCommits is how many commits are compared.
-	SteadyCommits = 8
-	// SteadyPercent is how many calls each of them must have had, compared with their mean.
-	SteadyPercent = 70
-	// An entry waits as long as a commit takes, up to ReturnMax, and ReturnTime more for each call that was answered.
-	ReturnTime = 100 * time.Microsecond
-	ReturnMax  = 2 * time.Millisecond
 	// RoundDelayCommits is how many times as long as the last commit an entry waits for commands of seats, within RoundDelayMin and
 	// DelayMax. It waits DelayMax for the favorite of a race.
 	RoundDelayCommits = 3

@@ -3,6 +3,7 @@ package batching
 import (
 	"time"
 
+	"github.com/redfence/redfence/internal/regroup"
 	"github.com/redfence/redfence/server/replica/internal/schedule/rounds"
 )
 
@@ -15,8 +16,8 @@ type Planner struct {
 	lastCommit  time.Duration // how long it took
 	hasBudget   bool          // an entry in flight has a budget of its own
 	throttleEnd time.Time     // see throttleAfter
-	openShared  openCalls
-	openSeats   openCalls
+	openShared  regroup.Open
+	openSeats   regroup.Open
 	hold        hold
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/regroup"
 	"github.com/redfence/redfence/server/replica/internal/schedule"
 )
 
@@ -110,7 +111,7 @@ func TestRegroup(t *testing.T) {
 		"shared port passes": {commits: []Calls{{Seats: 10}}, queued: Calls{Shared: 1}},
 	} {
 		p, g := newTerm(Write{}), Group{}
-		for i := range schedule.SteadyCommits {
+		for i := range regroup.Commits {
 			f := p.commit(&Flight{Calls: c.commits[i%len(c.commits)]})
 			g = p.Regroup(f, c.behind, p.now)
 		}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/regroup"
 	"github.com/redfence/redfence/server/replica/internal/schedule"
 )
 
@@ -41,7 +42,7 @@ func (w *window) InFlight() int { return w.inflight }
 func (w *window) IsFull() bool { return w.inflight >= w.size || w.writing && w.inflight > 0 }
 
 // DistantFrom returns the round trip from which on a follower counts as distant.
-func (w *window) DistantFrom() time.Duration { return min(w.slowerWrite(), schedule.ReturnMax) }
+func (w *window) DistantFrom() time.Duration { return min(w.slowerWrite(), regroup.ReturnMax) }
 
 func (w *window) slowerWrite() time.Duration { return max(w.write, w.quorumWrite, schedule.WriteMin) }
 
