@@ -58,6 +58,13 @@ var goldenEntries = map[string]*Entry{
 			}},
 		},
 	},
+	"pooled": {
+		Kind: Batches, Stamp: Stamp{Term: 2, Now: 9}, Batches: []Batch{
+			{Producer: 5, Sequence: 7, Acked: 6, Clients: []Client{{}}, Commands: []Command{
+				{Args: []string{"del", "k"}, Tag: &Tag{Lane: 3}, Senders: []Sender{{1, "app", "10.0.0.1:999", "go-redis/9"}, {Space: 15}}},
+			}},
+		},
+	},
 	"losewaits": {Kind: LoseWaits, Stamp: Stamp{Term: 2, Now: 9}, Lost: 300},
 }
 
@@ -65,7 +72,7 @@ var goldenEntries = map[string]*Entry{
 // published is read.
 func TestGoldenEntryBytes(t *testing.T) {
 	for name, e := range goldenEntries {
-		for version := byte(EntryVersionMin); version <= EntryVersion; version++ {
+		for version := max(EntryVersionMin, map[string]byte{"pooled": PoolVersion}[name]); version <= EntryVersion; version++ {
 			golden := goldenEntry(t, version, name, e)
 			if got := hex.EncodeToString(AppendEntryAs(nil, version, e)); got != golden {
 				t.Errorf("%s is now encoded in version %d as\n%s, the format says\n%s", name, version, got, golden)

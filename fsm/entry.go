@@ -42,6 +42,9 @@ type Command = entry.Command
 // Tag is the place of a command in the stream of a proxy. See [entry.Tag].
 type Tag = entry.Tag
 
+// Sender is a client for which a proxy has sent a pooled command. See [entry.Sender].
+type Sender = entry.Sender
+
 // Exec has the queued commands and the watched keys of a MULTI. See [entry.Exec].
 type Exec = entry.Exec
 

@@ -106,6 +106,9 @@ const (
 	EntryRepliesMax = 16 << 20
 	SmallReply      = 1 << 10
 
+	// PooledStepsMax bounds the steps and instructions of a pooled command for each sender. Its replies are bounded by SmallReply.
+	PooledStepsMax = 1 << 14
+
 	// ExecInstructionsMax is how many script instructions the commands of one MULTI
 	// may spend together, unless the budget of one script is larger.
 	ExecInstructionsMax = 4_000_000

@@ -11,6 +11,7 @@ type Arena struct {
 	args     slab[string]
 	clients  slab[Client]
 	commands slab[Command]
+	senders  slab[Sender]
 }
 
 // Reset releases the last entry, so that its strings can be collected.
@@ -18,6 +19,7 @@ func (r *Arena) Reset() {
 	r.args.reset()
 	r.clients.reset()
 	r.commands.reset()
+	r.senders.reset()
 }
 
 type slab[T any] struct {

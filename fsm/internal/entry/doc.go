@@ -61,11 +61,13 @@
 //
 //	keyspace    byte     0 for the shared port, otherwise the number of the seat
 //	database    byte     0 to 15
-//	flags       byte     the sum of 1 (the EXEC of a MULTI), 2 (has a request id) and, since version 18, 4 (has a tag)
+//	flags       byte     the sum of 1 (the EXEC of a MULTI), 2 (has a request id) and, since version 18, 4 (has a tag);
+//	                     since version 19 also 12 (has a tag, and is pooled)
 //	client      uint     an index into the clients of the batch
 //	arguments   strings  at least one; the first is the command's name in lower case
 //	request id  uint     only with flag 2, and never 0; a blocking command waits under it
 //	tag                  only with flag 4: seven uints (stream, fence, lane, round, attempt, since, number), resent flag
+//	senders     list     only if pooled, 1 to 15: keyspace byte, and three strings (name, address, library)
 //	watched     list     only with flag 1: database byte, key string, version uint
 //	queued      list     only with flag 1: database byte, arguments strings
 //

@@ -3,10 +3,10 @@
 // Entries of older versions keep their effects: while a cluster is upgraded, nodes of an older release apply the same entries, and all
 // replicas must reach the same state. A new command needs a rule, too: older nodes reply that they don't know it.
 //
-// Versions 6 and 10 have no rule, since they only add fields: see entry.FloorVersion and entry.PromotionVersion. Versions 7, 13, 14
-// and 18 also add fields (entry.UserVersion, entry.AgreedVersion, entry.NonceVersion, entry.SharedBudgetVersion, entry.TagVersion). The
-// other versions change the effect of entries, but not their layout. fsm/snapshot_format.go lists the fields that each version adds to
-// snapshots.
+// Versions 6 and 10 have no rule, since they only add fields: see entry.FloorVersion and entry.PromotionVersion. Versions 7, 13, 14,
+// 18 and 19 also add fields (entry.UserVersion, entry.AgreedVersion, entry.NonceVersion, entry.SharedBudgetVersion, entry.TagVersion,
+// entry.PoolVersion). The other versions change the effect of entries, but not their layout. fsm/snapshot_format.go lists the fields that
+// each version adds to snapshots.
 package rule
 
 // Rule is a change in the effect of entries. Its value is the first version of an entry that has it.
