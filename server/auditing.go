@@ -26,11 +26,23 @@ func (s *Server) MembersChanged(event, object, addr string) {
 
 // auditRefusal records that the client was refused. user is the name that it has given or has.
 func (c *connection) auditRefusal(user, reason, object string) {
+	c.auditRefusalOf(c.relay.senders, user, reason, object)
+}
+
+// auditRefusalOf is auditRefusal for any command. senders are as for clientOf.
+func (c *connection) auditRefusalOf(senders []sender, user, reason, object string) {
 	context := "toplevel"
 	if c.tx.open || c.inExec {
 		context = "multi"
 	}
-	c.server.recordRefusal(audit.Source{User: user, Addr: c.addr, Client: c.clientListLine()}, reason, object, context, c.db)
+	from, own := audit.Source{User: user, Addr: c.addr}, c
+	if len(senders) > 0 {
+		from.Addr, own = senders[0].Addr, senders[0].own
+	}
+	if own != nil {
+		from.Client = own.clientListLine()
+	}
+	c.server.recordRefusal(from, reason, object, context, c.db)
 }
 
 // recordRefusal counts and records that a client was refused.
@@ -40,9 +52,9 @@ func (s *Server) recordRefusal(from audit.Source, reason, object, context string
 }
 
 // auditReply records that the state machine has refused a command: its user has just lost the right.
-func (c *connection) auditReply(spec *fsm.Spec, v reply.Value) {
+func (c *connection) auditReply(spec *fsm.Spec, v reply.Value, senders []sender) {
 	if reason := fsm.RefusalOf(v); reason != acl.Permitted {
-		c.auditRefusal(c.user, reasonWords[reason], spec.Name)
+		c.auditRefusalOf(senders, c.user, reasonWords[reason], spec.Name)
 	}
 }
 

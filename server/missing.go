@@ -18,7 +18,7 @@ const (
 // a minute, and all other names share one line a minute.
 //
 // Healthy drivers probe with unknown subcommands, with commands of the other kind of port, and with redis.pcall. Those aren't logged.
-func (c *connection) warnIfMissing(v reply.Value) {
+func (c *connection) warnIfMissing(v reply.Value, senders []sender) {
 	if !v.IsError() || c.sentinel || !c.login.authenticated {
 		return
 	}
@@ -38,7 +38,8 @@ func (c *connection) warnIfMissing(v reply.Value) {
 	if !c.server.log.Due(missingWarning + kind) {
 		return
 	}
-	fields := []any{"client", c.addr, "client_name", c.client.Name, "library", c.client.Library, "user", c.userName()}
+	client := c.clientOf(senders)
+	fields := []any{"client", client.Addr, "client_name", client.Name, "library", client.Library, "user", c.userName()}
 	if isNamed {
 		fields = append(fields, "command", name[:min(len(name), missingTextMax)])
 	}

@@ -67,10 +67,10 @@ func (c *connection) readsNoMore() bool {
 	return why != nil && why != closing.Client
 }
 
-// keepIdle reports whether closing the idle connection would end a wait or an ephemeral lock.
+// keepIdle reports whether other links carry the commands of the idle connection, or closing it would end a wait or an ephemeral lock.
 func (c *connection) keepIdle() bool {
 	ids, notices := c.waits.Len()
-	return ids > notices || c.server.releaser.MayHold(c.binding, c.server.notifier.CatchUp)
+	return time.Since(c.ActiveAt()) < c.idleTimeout() || ids > notices || c.server.releaser.MayHold(c.binding, c.server.notifier.CatchUp)
 }
 
 // serve executes the client's requests until the connection is closed.

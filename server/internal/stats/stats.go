@@ -88,6 +88,9 @@ func (s *Stats) NoteBatch(cmds []fsm.Command, addr, name string, start time.Time
 	if len(cmds) == 0 {
 		return
 	}
+	if senders := cmds[0].Senders; senders != nil {
+		addr, name = senders[0].Addr, senders[0].Name
+	}
 	s.SlowLog.Note(cmds[0].Args, addr, name, took)
 	s.Latency.note(cmds, took, start)
 	s.runTime.Observe(took.Seconds())

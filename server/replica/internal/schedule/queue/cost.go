@@ -90,6 +90,9 @@ func (c *Costs) estimate(r *Request) {
 
 // of returns what is expected of a user's command.
 func (c *Costs) of(user string, cmd *fsm.Command) (e expectation) {
+	if cmd.Senders != nil {
+		return expectation{instructions: min(c.ofArgs(user, cmd.Args).instructions, fsm.PooledStepsMax) * int64(len(cmd.Senders))}
+	}
 	if cmd.Exec == nil {
 		return c.ofArgs(user, cmd.Args)
 	}
@@ -150,6 +153,12 @@ func (c *Costs) note(user string, cmd *fsm.Command, a *fsm.Answer) {
 		return
 	}
 	now := cost{a.Cost, memory.OfValue(&a.Value)}
+	if senders := int64(len(cmd.Senders)); senders > 0 {
+		if len(a.Value.Elems) < len(cmd.Senders) { // likewise
+			return
+		}
+		now = cost{now.instructions / senders, now.reply / senders}
+	}
 	if cmd.Exec == nil {
 		c.noteScript(user, scriptOf(cmd.Args), now)
 		return

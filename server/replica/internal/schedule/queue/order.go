@@ -108,7 +108,36 @@ func (q *Queue) isBlocked(r *Request) bool {
 			}
 		}
 	}
+	if r.behind > 0 && r.isPooled() {
+		q.withdrawBlocked(r)
+	}
 	return r.behind > 0
+}
+
+// withdrawBlocked withdraws the commands of a pooled request from the first one that may have to wait long for a key, since the clients of
+// all others would wait with it.
+func (q *Queue) withdrawBlocked(r *Request) {
+	from := len(r.Rest)
+	for i, k := range keysOf(r.Rest) {
+		if h := q.keys[k]; h != nil && (*h)[0].request.arrival < r.arrival && q.isSlow((*h)[0].request) {
+			from = i
+		}
+	}
+	if from == len(r.Rest) {
+		return
+	}
+	q.release(r, 0)
+	r.Rest = slices.Clone(r.Rest)
+	r.Cmds = r.Rest[:len(r.Cmds)]
+	for i := min(from, len(r.Cmds)-1); i < len(r.Rest); i++ {
+		r.Rest[i] = fsm.Withdrawn(&r.Rest[i])
+	}
+	q.claim(r)
+}
+
+// isSlow returns true if a request may keep its claims for long.
+func (q *Queue) isSlow(r *Request) bool {
+	return !r.isPooled() && (r.flow.class == heavy || r.large || r.list == &q.blocked)
 }
 
 // claim claims the keys of the commands that a request has left, unless it has claims.

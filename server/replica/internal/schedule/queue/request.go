@@ -32,15 +32,18 @@ type Request struct {
 // flowKey returns the key of the flow that the request belongs to.
 func (r *Request) flowKey() flowKey {
 	k := flowKey{user: r.Client.User, large: r.large}
-	if r.weight > schedule.LightMax {
+	if r.weight > schedule.LightMax && !r.isPooled() {
 		k.class = heavy
 	}
 	return k
 }
 
+// isPooled returns true if the request has the light commands of many clients. None of them is deferred: see fsm/pooled.go.
+func (r *Request) isPooled() bool { return len(r.Cmds) > 0 && r.Cmds[0].Senders != nil }
+
 // mayReturn returns true if the request is likely to be pushed again after its result.
 func (r *Request) mayReturn() bool {
-	return r.tooCostly || r.cost >= schedule.ExpensiveScript || len(r.Rest) > len(r.Cmds)
+	return r.tooCostly || r.cost >= schedule.ExpensiveScript && !r.isPooled() || len(r.Rest) > len(r.Cmds)
 }
 
 // Executed returns the number of answers before the first deferred one.
