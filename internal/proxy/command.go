@@ -23,6 +23,7 @@ const (
 	pins                          // from here on the connection stays with its node
 	binding                       // it takes a lock or opens a session that ends with the connection
 	redirected                    // it subscribes to the invalidations of other connections, which must be on its node
+	poolable                      // another client's link may carry it
 )
 
 // classify returns the traits of a request. It replaces one that the node must not get by its refusal.
@@ -68,14 +69,13 @@ func classifyData(spec *fsm.Spec, args []string) (t traits) {
 	if fsm.MayWait(spec, args) {
 		t |= waits | opaque
 	}
-	if spec.Group == "lock" {
-		args[0] = spec.Name
-		if _, ephemeral := fsm.BindLock(args, 1); ephemeral {
-			t |= pins | binding
-		}
-		if _, _, async := fsm.CutAsync(args); async {
-			t |= pins
-		}
+	switch ephemeral, async := relay.LockOptions(spec, args); {
+	case ephemeral:
+		t |= pins | binding
+	case async:
+		t |= pins
+	case relay.Poolable(spec, args):
+		t |= poolable
 	}
 	return t
 }

@@ -15,15 +15,15 @@ import (
 
 var errBlocked = errors.New("no node accepts new connections")
 
-// dial connects to the node of an attempt. It returns errBlocked if the round with turn t must give way to later ones.
-func (p *Proxy) dial(to *attempt, t *turn) (net.Conn, error) {
+// dial connects to the node of an attempt. It returns errBlocked if the round must give way to later ones.
+func (p *Proxy) dial(to *attempt, r *round) (net.Conn, error) {
 	n := to.route.node
 	ctx, cancel := context.WithCancelCause(to.route.ctx)
 	defer cancel(nil)
 	defer time.AfterFunc(to.lateAfter, func() {
 		p.router.suspect(n)
 		for range sleep.Every(silenceMin+to.grace, ctx.Done()) {
-			if p.noteFailedDial(n, t) {
+			if p.noteFailedDial(n, r) {
 				cancel(errBlocked)
 			}
 		}
@@ -43,13 +43,13 @@ func (p *Proxy) dial(to *attempt, t *turn) (net.Conn, error) {
 	return socket, err
 }
 
-// noteFailedDial records that a new connection has failed or is overdue. It reports whether the round with turn t must give way.
-func (p *Proxy) noteFailedDial(n *node, t *turn) bool {
+// noteFailedDial records that a new connection has failed or is overdue. It reports whether the round must give way.
+func (p *Proxy) noteFailedDial(n *node, r *round) bool {
 	p.router.mu.Lock()
 	n.dialFailed = true
 	blocked := n.isBlocked(time.Now(), blockedMax)
 	p.router.mu.Unlock()
-	return blocked && p.order.isFollowed(t)
+	return blocked && (r.flight != nil || p.order.isFollowed(r.turn))
 }
 
 // noteDial records that a new connection has worked.

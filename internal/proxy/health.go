@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -56,6 +57,8 @@ type health struct {
 	doubtedAt, rivalAt time.Time
 	// latency is that of the last successful probe, and peak the highest of recent ones.
 	latency, peak time.Duration
+	// floor is the lowest latency of recent probes. It tells the distance, also under load.
+	floor time.Duration
 	// slow is true if the last successful probe took more than jitterMax.
 	slow bool
 
@@ -80,6 +83,7 @@ func (h *health) ask(now time.Time) {
 // succeed records a successful probe. One that has waited for an election or a pause must not make the proxy slow to notice the next
 // fault. So one above jitterMax counts only after another, and each raises the latency only by a step.
 func (h *health) succeed(latency time.Duration, now time.Time) {
+	h.floor = min(latency, cmp.Or(h.floor+h.floor/128, latency))
 	wasSlow := h.slow
 	h.slow = latency > jitterMax
 	switch {

@@ -80,6 +80,31 @@ const (
 	orderedKeysMax = 1024
 )
 
+// The pools.
+const (
+	// A client's round is short if it has at most shortCommandsMax commands of at most shortBytesMax each. Longer pipelines are efficient
+	// by themselves.
+	shortCommandsMax = 64
+	shortBytesMax    = 4 << 10
+	// A flight takes no further group once it has flightCommandsMax commands, flightRepliesMax replies or flightBytesMax. So a node reads
+	// it at once, and its lane caches all replies.
+	flightCommandsMax = 512 - 2*shortCommandsMax
+	flightRepliesMax  = 768
+	flightBytesMax    = 256 << 10
+	// A flight waits for the one before, at most for nearPace. If the cluster is further away than nearMax, it does so only while
+	// unpacedMax are on their way, and at most for farPace.
+	nearPace   = 10 * time.Millisecond
+	nearMax    = time.Millisecond
+	unpacedMax = 4
+	farPace    = 250 * time.Microsecond
+	// copiesWaitMax is how long a command waits for its copies for the other seats. If it does so in vain, or its client sends a pipeline,
+	// that client's commands don't wait for impatientTime.
+	copiesWaitMax = 8 * time.Millisecond
+	impatientTime = time.Second
+	// excludedTime is how long a client stays out of its pool after it has stopped a flight.
+	excludedTime = 10 * time.Second
+)
+
 // Memory. Package resp bounds the requests of all clients, open transactions, and the messages of pinned connections.
 const (
 	// heldSmall is how many bytes of replies each link may hold until its round is done. largeRoundsMax links may hold heldLarge. More

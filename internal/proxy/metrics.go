@@ -11,6 +11,7 @@ import (
 type counters struct {
 	clients, pinned            atomic.Int64
 	rejected, resends, unknown atomic.Int64
+	pooled, flights            atomic.Int64
 	moves                      [len(causes)]atomic.Int64
 }
 
@@ -22,6 +23,8 @@ var (
 	nodeDesc     = describe("node", "1 for the node in use, or 0 if it is not ready or --seats is wrong. Absent before the first node is ready.", "node", "address")
 	movesDesc    = describe("moves_total", "Moves to another node.", "cause")
 	resendsDesc  = describe("resent_commands_total", "Commands that were sent again after a failure.")
+	pooledDesc   = describe("pooled_commands_total", "Commands that went to the node together with those of other clients.")
+	flightsDesc  = describe("pooled_rounds_total", "Round trips that carried those commands.")
 	unknownDesc  = describe("unknown_outcomes_total", "Commands that the proxy answered with ERR outcome unknown.")
 	clientsDesc  = describe("clients", "Open connections of clients.")
 	pinnedDesc   = describe("pinned_clients", "Connections that end with their node, such as those with ephemeral locks.")
@@ -31,7 +34,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (p *Proxy) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{nodeDesc, movesDesc, resendsDesc, unknownDesc, clientsDesc, pinnedDesc, rejectedDesc, bufferedDesc} {
+	for _, d := range []*prometheus.Desc{nodeDesc, movesDesc, resendsDesc, pooledDesc, flightsDesc, unknownDesc, clientsDesc, pinnedDesc, rejectedDesc, bufferedDesc} {
 		to <- d
 	}
 }
@@ -51,6 +54,8 @@ func (p *Proxy) Collect(to chan<- prometheus.Metric) {
 		send(movesDesc, prometheus.CounterValue, c.moves[i].Load(), string(why))
 	}
 	send(resendsDesc, prometheus.CounterValue, c.resends.Load())
+	send(pooledDesc, prometheus.CounterValue, c.pooled.Load())
+	send(flightsDesc, prometheus.CounterValue, c.flights.Load())
 	send(unknownDesc, prometheus.CounterValue, c.unknown.Load())
 	send(rejectedDesc, prometheus.CounterValue, c.rejected.Load())
 	send(clientsDesc, prometheus.GaugeValue, c.clients.Load())

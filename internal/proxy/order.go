@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/relay"
@@ -16,16 +17,28 @@ import (
 // connection. If that release overtook the acquire, the lock would stay.
 //
 // A round doesn't wait for the commits of earlier ones, or contenders would starve a holder. It names their attempts, and the node queues
-// it behind those (server/relay_order.go). It waits here only while one of them has no attempt on that node. It is safe for concurrent use.
+// it behind those (server/relay_order.go). It waits here only while one of them has no attempt on that node. A pooled round never has
+// one, since it may be left out and sent again. It is safe for concurrent use.
 type order struct {
-	mu     sync.Mutex
-	queues map[uint64]*list.List // of *turn, by the hash of a key
+	mu       sync.Mutex
+	queues   map[uint64]*queue // by the hash of a key
+	arrivals uint64            // the last number given
+}
+
+// queue has the turns that write a key, by their arrival. A turn only ever waits for those that have arrived earlier.
+type queue struct {
+	list.List
+	long, pooled int // how many of them are
 }
 
 // turn is the place of a round in the queues of its keys. The order's lock guards it.
 type turn struct {
 	keys    []uint64
 	places  []*list.Element // one for each key; nil after leave
+	arrival uint64
+	long    bool    // it may stay in its queues for long
+	job     *job    // not nil while the round is pooled
+	flight  *flight // if not nil, the round counts as this flight of a pool until it leaves
 	attempt relay.Attempt
 	node    *node           // of the attempt; nil while there is none
 	changed context.Context // if not nil, a later round waits for a change
@@ -49,22 +62,16 @@ func appendKeys(keys []uint64, seat int, reqs []resp.Request) []uint64 {
 	return keys
 }
 
-// enter puts a round behind all others that write one of its keys, until leave.
-func (o *order) enter(keys []uint64) *turn {
+func newTurn(keys []uint64) *turn {
 	slices.Sort(keys)
-	t := &turn{keys: slices.Compact(keys)}
+	return &turn{keys: slices.Compact(keys)}
+}
+
+// enter puts a round behind all others that write one of its keys, until leave.
+func (o *order) enter(t *turn) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.queues == nil {
-		o.queues = map[uint64]*list.List{}
-	}
-	for _, key := range t.keys {
-		if o.queues[key] == nil {
-			o.queues[key] = list.New()
-		}
-		t.places = append(t.places, o.queues[key].PushBack(t))
-	}
-	return t
+	o.insert(t, o.arrive())
 }
 
 // leave removes a round from the queues. It may be called more than once, and with nil.
@@ -74,15 +81,79 @@ func (o *order) leave(t *turn) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	now := time.Now()
+	pools := o.remove(t, nil)
+	if f := t.flight; f != nil {
+		t.flight = nil
+		f.pool.land(f, now)
+		pools = append(pools, f.pool)
+	}
+	for _, p := range pools {
+		p.advance(now)
+	}
+}
+
+// arrive returns the number of a new arrival. The lock is held, as for insert, remove and unpool.
+func (o *order) arrive() uint64 {
+	o.arrivals++
+	return o.arrivals
+}
+
+// insert puts a turn into its queues, ahead of those that have arrived later.
+func (o *order) insert(t *turn, arrival uint64) {
+	if o.queues == nil {
+		o.queues = map[uint64]*queue{}
+	}
+	t.arrival = arrival
+	for _, key := range t.keys {
+		q := o.queues[key]
+		if q == nil {
+			q = new(queue)
+			o.queues[key] = q
+		}
+		place := q.PushBack(t)
+		for earlier := place.Prev(); earlier != nil && earlier.Value.(*turn).arrival > arrival; earlier = place.Prev() {
+			q.MoveBefore(place, earlier)
+		}
+		t.places = append(t.places, place)
+		q.count(t, 1)
+	}
+}
+
+// remove takes a turn out of its queues. It appends the pools that may have waited for that.
+func (o *order) remove(t *turn, pools []*pool) []*pool {
 	for i, place := range t.places {
-		queue := o.queues[t.keys[i]]
-		queue.Remove(place)
-		if queue.Len() == 0 {
+		if next := place.Next(); next != nil {
+			if j := next.Value.(*turn).job; j != nil && !slices.Contains(pools, j.pool) {
+				pools = append(pools, j.pool)
+			}
+		}
+		q := o.queues[t.keys[i]]
+		q.Remove(place)
+		if q.count(t, -1); q.Len() == 0 {
 			delete(o.queues, t.keys[i])
 		}
 	}
 	t.places = nil
 	t.wake()
+	return pools
+}
+
+// unpool makes a turn that of a round on its client's own link.
+func (o *order) unpool(t *turn) {
+	for _, key := range t.keys {
+		o.queues[key].pooled--
+	}
+	t.job = nil
+}
+
+func (q *queue) count(t *turn, n int) {
+	if t.long {
+		q.long += n
+	}
+	if t.job != nil {
+		q.pooled += n
+	}
 }
 
 // begin numbers and records an attempt of a round, and returns the attempts that it must follow. If an earlier round has none that can run on the same

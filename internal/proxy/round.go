@@ -17,9 +17,11 @@ type round struct {
 	// hold pass before the round is done.
 	answered int
 	cut      bool
-	failed   bool  // an attempt has failed
-	silences int   // attempts whose link was silent
-	turn     *turn // its place among the writes; nil if it has none
+	failed   bool    // an attempt has failed
+	silences int     // attempts whose link was silent
+	turn     *turn   // its place among the writes; nil if it has none
+	short    bool    // it has few commands, and all are small and poolable
+	flight   *flight // not nil if it has the commands of a pool
 }
 
 // nextRound returns the first round of requests. It is empty if the first one pins the connection.
@@ -30,6 +32,7 @@ func nextRound(reqs []resp.Request) (r round) {
 			break
 		}
 		r.reqs, r.traits = reqs[:i+1], r.traits|t
+		r.short = (i == 0 || r.short) && t&poolable != 0 && i < shortCommandsMax && sizeOf(reqs[i:i+1]) <= shortBytesMax
 		if t&writes != 0 {
 			r.header.Tagged = uint64(i + 1)
 		}
@@ -41,10 +44,10 @@ func nextRound(reqs []resp.Request) (r round) {
 	return r
 }
 
-// size returns about how many bytes the round's requests have.
-func (r *round) size() (bytes int) {
-	for i := range r.reqs {
-		for _, arg := range r.reqs[i].Args {
+// sizeOf returns about how many bytes requests have.
+func sizeOf(reqs []resp.Request) (bytes int) {
+	for i := range reqs {
+		for _, arg := range reqs[i].Args {
 			bytes += len(arg)
 		}
 	}

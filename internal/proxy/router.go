@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redfence/redfence/internal/onecluster"
@@ -29,6 +30,7 @@ type router struct {
 	discovery
 	choice
 
+	far       atomic.Bool // the route's node, or its quorum, is further away than nearMax
 	ctx       context.Context
 	cfg       *Config
 	counters  *counters

@@ -67,7 +67,7 @@ func (s *session) unsubscribe() {
 
 // sayBye tells the node that a subscriber will not resume, so that counts need not wait for it.
 func (s *session) sayBye() {
-	if l := s.link; s.subscribed && l != nil && l.ctx.Err() == nil && !l.halfClosed.Load() {
+	if l := s.link; s.subscribed && s.isLinked() {
 		l.add(relay.Name, relay.Bye)
 		l.flush()
 	}

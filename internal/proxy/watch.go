@@ -123,6 +123,7 @@ func (r *router) record(n *node, q question, a *answer, now time.Time) {
 	}
 	if r.route != nil && n == r.route.node {
 		r.since = max(r.since, n.report.Index)
+		r.far.Store(n.floor > nearMax)
 		r.checkOutage(now)
 		r.announce()
 	}
@@ -195,6 +196,7 @@ func (r *router) setRoute(to *node, why error) {
 	if r.route != nil {
 		r.route.end(why)
 	}
+	r.far.Store(to.floor > nearMax)
 	r.route = &route{node: to, cluster: r.cluster, began: time.Now()}
 	r.route.ctx, r.route.end = context.WithCancelCause(r.ctx)
 	r.announce()

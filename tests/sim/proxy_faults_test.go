@@ -32,12 +32,15 @@ type proxyRun struct {
 // no command runs twice or gets an error, and a client that leaves and releases leaves no lock behind.
 func TestProxiesUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
-	var moves, resent, rounds, outages int
+	var moves, resent, pooled, rounds, outages int
 	eachSeed(t, *runs/4, func(t *testing.T, s uint64) {
 		r := &proxyRun{line: conveyor{pushed: map[int]bool{}, taken: map[int]int{}}}
 		bubble.Test(t, func(t *testing.T) {
 			c := newCluster(t, rand.New(rand.NewPCG(s, 13)))
 			c.chooseSettings(s)
+			if c.roundTrip == time.Millisecond {
+				c.roundTrip = nearRoundTrip
+			}
 			c.start()
 			defer c.stop()
 			r.faults = &faults{c: c, rng: rand.New(rand.NewPCG(s, 1000))}
@@ -49,6 +52,8 @@ func TestProxiesUnderFaults(t *testing.T) {
 			for _, f := range r.fronts {
 				n, _ := f.metric("resent_commands_total")
 				moves, resent = moves+f.moves(), resent+int(n)
+				n, _ = f.metric("pooled_commands_total")
+				pooled += int(n)
 			}
 		})
 		record := r.c.timeline.String()
@@ -61,8 +66,8 @@ func TestProxiesUnderFaults(t *testing.T) {
 		r.plain.Check(t, linear.Lock, fmt.Sprint("sim-proxy-", s), record)
 		r.native.Check(t, linear.Native, fmt.Sprint("sim-proxy-native-", s), record)
 	})
-	t.Logf("%d pipelines, %d moves, %d resent commands; in %d runs a proxy gave up after 8 s", rounds, moves, resent, outages)
-	if rounds == 0 || *runs >= 40 && (moves == 0 || resent == 0 || outages > *runs/8) {
+	t.Logf("%d pipelines, %d moves, %d resent and %d pooled commands; in %d runs a proxy gave up after 8 s", rounds, moves, resent, pooled, outages)
+	if rounds == 0 || pooled == 0 || *runs >= 40 && (moves == 0 || resent == 0 || outages > *runs/8) {
 		t.Error("too little to show anything")
 	}
 }
@@ -84,6 +89,9 @@ func (r *proxyRun) play(t *testing.T, s uint64) {
 			func() { r.leave(ctx, fmt.Sprint("left", i), f, rng) },
 			func() { r.line.produce(ctx, []*redis.Client{conn}, rng) },
 		}[i/2])
+	}
+	for i, f := range r.fronts {
+		clients.Go(func() { r.crowd(ctx, fmt.Sprint("crowd", i), f, rand.New(rand.NewPCG(s, uint64(50+i)))) })
 	}
 	clients.Go(func() { r.crashProxies(ctx, rand.New(rand.NewPCG(s, 100))) })
 	r.runKinds(runTime/2, []func(*node){
@@ -159,6 +167,36 @@ func (r *proxyRun) count(ctx context.Context, key string, f *front, rng *rand.Ra
 		default:
 			pipeline, want = "GET k", fmt.Sprint(n)
 		}
+	}
+}
+
+// crowd raises a counter on each seat through two connections at once, so that the commands share flights. Now and then one stops its
+// flight. The replies show that each has run once, and in the order in which they were sent.
+func (r *proxyRun) crowd(ctx context.Context, key string, f *front, rng *rand.Rand) {
+	var clients []*wire
+	for i := range 6 {
+		w, _ := r.c.dialWire("10.0.2.100", fmt.Sprint(f.host, ":638", 1+i%3))
+		defer w.Close()
+		clients = append(clients, w)
+	}
+	time.Sleep(10 * time.Millisecond)
+	for n := 0; ctx.Err() == nil; n += 2 {
+		first, padding := "INCR "+key, rng.IntN(20)/19*2000
+		if padding > 0 {
+			first = fmt.Sprintf("EVAL return(redis.call('incr',KEYS[1])..('.'):rep(%d)) 1 %s", padding, key)
+		}
+		sendAll(clients[:3], first)
+		sendAll(clients[3:], "INCR "+key)
+		for i, w := range clients {
+			if got := w.read(); strings.HasPrefix(got, "-") {
+				r.fail("%s: %s", key, got)
+				return
+			} else if want := fmt.Sprint(n + 1 + i/3); strings.TrimRight(got, ".") != want {
+				r.c.t.Errorf("client %d of %s: got %.20s, not %s", i, key, got, want)
+				return
+			}
+		}
+		time.Sleep(time.Duration(rng.IntN(200)) * time.Millisecond)
 	}
 }
 

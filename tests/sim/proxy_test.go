@@ -87,6 +87,12 @@ func (c *cluster) startProxy(host string, given ...*node) *front {
 	for _, n := range given {
 		cfg.Nodes = append(cfg.Nodes, n.addr)
 	}
+	if c.roundTrip == nearRoundTrip {
+		for _, n := range c.nodes {
+			c.net.Delay(host, n.host, nearRoundTrip/2)
+			c.net.Delay(n.host, host, nearRoundTrip/2)
+		}
+	}
 	f.Proxy = proxy.New(cfg)
 	for seat, port := range []string{":6379", ":6381", ":6382", ":6383"} {
 		ln, err := c.net.Listen(host + port)
@@ -238,10 +244,14 @@ type scene struct {
 	admin         *wire // at the leader
 }
 
-func withProxy(t *testing.T, run func(s *scene)) {
+func withProxy(t *testing.T, run func(s *scene)) { withProxyAt(t, time.Millisecond, run) }
+
+// withProxyAt is withProxy with a round trip between the nodes.
+func withProxyAt(t *testing.T, roundTrip time.Duration, run func(s *scene)) {
 	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		c := newCluster(t, rand.New(rand.NewPCG(1, 1)))
+		c.roundTrip = roundTrip
 		c.start()
 		defer c.stop()
 		leader := c.leader()

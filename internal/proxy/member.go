@@ -1,0 +1,121 @@
+package proxy
+
+import (
+	"strings"
+	"time"
+
+	"github.com/redfence/redfence/server/resp"
+)
+
+// member is the part of a session that belongs to a pool. The order's lock guards it.
+type member struct {
+	pool *pool // nil before the first job
+	// calls has a flight for the session to carry, or nil once its job has left the pool.
+	calls chan *flight
+	// excludedUntil is when the client may use a pool again, after a command that was too expensive for one.
+	excludedUntil time.Time
+	// sendsCopies says that the client asks the seats at the same time. Its commands wait for their copies, but not before patientFrom.
+	sendsCopies bool
+	patientFrom time.Time
+}
+
+// job is a short round in a pool. Its session does nothing but carry a flight until it is called with nil, so the pool and the carrier
+// may use the session's link and round meanwhile.
+type job struct {
+	*session
+	reqs   []resp.Request
+	turn   *turn
+	sender string // see relay.Pool
+	pool   *pool
+	group  *group
+
+	carried  bool   // the session has tried to carry the job's flight
+	replies  []byte // to the first answered commands; the others must go alone
+	answered int
+	lost     *flight // if not nil, it was given up
+}
+
+// enter gives a round its place in the order, and lets a pool answer it if it can. If it isn't done then, the rest of the round must go on
+// the session's own link.
+func (s *session) enter(r *round) (next sequel, done bool) {
+	j := s.join(r)
+	if j == nil {
+		return goOn, false
+	}
+	for f := <-s.member.calls; f != nil; f = <-s.member.calls {
+		j.carried = true
+		s.carry(f)
+	}
+	if f := j.lost; f != nil {
+		r.sentAt, r.header.Tag = f.sentAt, f.header.Tag
+		return s.giveUp(r, f.err), true
+	}
+	if j.answered > 0 {
+		s.client.WriteRaw(j.replies)
+		_ = s.client.Flush() // the next read or write fails too
+		r.reqs = r.reqs[j.answered:]
+		r.header.Commands, r.header.Tagged = uint64(len(r.reqs)), uint64(len(r.reqs))
+	}
+	if len(r.reqs) == 0 && s.client.Err() != nil {
+		return closeConnection, true
+	}
+	return goOn, len(r.reqs) == 0
+}
+
+// join puts a round into the order, and returns its job if it has also joined a pool.
+//
+// A client uses a pool only while its own link lives, so that CLIENT KILL and the limits of connections reach it. One that doesn't read
+// its messages could hold up a flight.
+func (s *session) join(r *round) *job {
+	o, m, now := &s.p.order, &s.member, time.Now()
+	var name, sender string
+	if r.short && s.isLinked() && !s.stale && s.client.Unread() == 0 {
+		name, sender, _ = strings.Cut(s.link.offer, "\n")
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r.turn.long = !r.short || now.Before(m.excludedUntil)
+	if name != "" && !r.turn.long {
+		s.setPool(poolName{name, s.seat != 0})
+		j := &job{session: s, reqs: r.reqs, turn: r.turn, sender: sender, pool: m.pool}
+		if m.pool.admits(j) {
+			r.turn.job = j
+			m.pool.add(j, now)
+			m.pool.advance(now)
+			return j
+		}
+	}
+	o.insert(r.turn, o.arrive())
+	return nil
+}
+
+// setPool makes the session a member of a pool, or with the zero name of none. A pool ends with its last member. The order's lock is held.
+func (s *session) setPool(name poolName) {
+	m, pools := &s.member, s.p.pools
+	if m.pool != nil {
+		if m.pool.name == name {
+			return
+		}
+		if m.pool.members--; m.pool.members == 0 {
+			delete(pools, m.pool.name)
+		}
+		m.pool = nil
+	}
+	if name == (poolName{}) {
+		return
+	}
+	if pools[name] == nil {
+		pools[name] = &pool{p: s.p, name: name, groups: map[uint64]*group{}}
+	}
+	if m.calls == nil {
+		m.calls = make(chan *flight, 1)
+	}
+	m.pool = pools[name]
+	m.pool.members++
+}
+
+func (s *session) leavePool() {
+	s.p.order.mu.Lock()
+	defer s.p.order.mu.Unlock()
+	s.setPool(poolName{})
+}

@@ -1,0 +1,118 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redfence/redfence/tests/seed"
+)
+
+// voter connects a client to each seat of the proxy. It has asked them at the same time before.
+func (s *scene) voter() (seats []*wire) {
+	for _, port := range []string{":6381", ":6382", ":6383"} {
+		seats = append(seats, s.dial("10.0.1.100", s.proxy.host+port))
+	}
+	for _, command := range []string{"PING", "DEL other"} {
+		sendAll(seats, command)
+		expectAll(seats, "")
+	}
+	return seats
+}
+
+// TestVotesAreNotSplit: the copies of each vote arrive up to 3 ms apart.
+func TestVotesAreNotSplit(t *testing.T) {
+	for _, roundTrip := range []time.Duration{nearRoundTrip, 20 * time.Millisecond} {
+		n := seed.Range(t, *seedFlag, 1)[0]
+		t.Run(fmt.Sprint(roundTrip, "/seed=", n), func(t *testing.T) {
+			withProxyAt(t, roundTrip, func(s *scene) {
+				var voters [][]*wire
+				for range 8 {
+					voters = append(voters, s.voter())
+				}
+				rng := rand.New(rand.NewPCG(n, 0))
+				for race := range 50 {
+					if won := s.race(voters, fmt.Sprint("door", race), rng); won[3] != 1 || won[0] != len(voters)-1 {
+						s.t.Fatalf("so many voters have won 0, 1, 2 and 3 seats: %v", won)
+					}
+				}
+			})
+		})
+	}
+}
+
+func (s *scene) race(voters [][]*wire, key string, rng *rand.Rand) (won [4]int) {
+	var sending sync.WaitGroup
+	for i, seats := range voters {
+		for _, w := range seats {
+			delay := time.Duration(rng.IntN(3000)) * time.Microsecond
+			sending.Go(func() {
+				time.Sleep(delay)
+				w.send(fmt.Sprintf("SET %s v%d NX", key, i))
+			})
+		}
+	}
+	sending.Wait()
+	for _, seats := range voters {
+		votes := 0
+		for _, w := range seats {
+			if w.read() == "OK" {
+				votes++
+			}
+		}
+		won[votes]++
+	}
+	return won
+}
+
+func TestSeatsGetOnlyTheirOwnCommands(t *testing.T) {
+	withPools(t, map[string]func(s *scene){
+		"copies are one command": func(s *scene) {
+			seats := s.voter()
+			before := s.first.replica.Position().Applied
+			for _, w := range seats {
+				w.send("INCR n")
+				time.Sleep(2 * time.Millisecond)
+			}
+			expectAll(seats, "1")
+			time.Sleep(100 * time.Millisecond)
+			if entries := s.first.replica.Position().Applied - before; entries != 1 {
+				s.t.Errorf("%d entries", entries)
+			}
+		},
+		"a copy is missing": func(s *scene) {
+			seats := s.voter()
+			for n, limit := range []time.Duration{10 * time.Millisecond, 3 * time.Millisecond, 3 * time.Millisecond} {
+				s.within(limit, func() {
+					sendAll(seats[:2], "INCR n")
+					expectAll(seats[:2], fmt.Sprint(n+1))
+				})
+			}
+			seats[2].do("INCR n", "1")
+		},
+		"two clients of a seat": func(s *scene) {
+			clients := append(s.voter(), s.voter()...)
+			sendAll(clients, "INCR n")
+			expectAll(clients[:3], "1")
+			expectAll(clients[3:], "2")
+		},
+		"a client asks in turn": func(s *scene) {
+			s.voter()
+			for _, port := range []string{":6381", ":6382", ":6383"} {
+				w := s.dial("10.0.1.100", s.proxy.host+port)
+				for n := range 5 {
+					s.within(3*time.Millisecond, func() { w.do("INCR n", fmt.Sprint(n+1)) })
+				}
+			}
+		},
+		"a release passes no vote": func(s *scene) {
+			releaser, other := s.voter(), s.voter()
+			sendAll(releaser[:1], "DEL door")
+			sendAll(other[1:2], "SET door me NX")
+			sendAll(releaser[1:], "DEL door")
+			releaser[1].expect("1")
+		},
+	})
+}
