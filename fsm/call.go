@@ -159,6 +159,7 @@ func (c *call) put(rec *record) {
 	}
 	c.s.voteLost(c.db, known, ended(old == nil))
 	c.s.grantEvent(c.db, rec)
+	c.restoreVotes(old, rec)
 }
 
 // renew changes the deadline of a record and keeps the grant. A lock leaves its session: otherwise it would end with the session,

@@ -41,6 +41,7 @@ func runSeats(c *call) reply.Value {
 		return errSeatsHeld
 	}
 	c.s.cluster.Seats = uint8(n)
+	c.s.votesLeft = newReleased()
 	c.s.databases = c.s.databases[:min(len(c.s.databases), int(n+1)*Databases)]
 	c.s.addSpaces(int(n))
 	return reply.OK

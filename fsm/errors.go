@@ -35,6 +35,7 @@ var (
 	errSeatsSyntax   = reply.Err("ERR syntax error: REDFENCE SEATS number CLIENTS-STOPPED, once all clients of the seat ports are stopped")
 	errSeatsHeld     = reply.Err("ERR the number of seats can't change while a seat holds anything")
 	errHeldSeats     = reply.Err("ERR held through the seat ports")
+	errVoteTaken     = reply.Err("ERR another value has taken an earlier vote of this one: try again, or use a new value")
 	errHeldShared    = reply.Err("ERR held through the shared port")
 	errUnknownScript = reply.Err(command.UnknownInScript)
 	errScriptArity   = reply.Err("ERR Wrong number of args calling Redis command from script")

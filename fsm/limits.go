@@ -163,6 +163,9 @@ const (
 	ReleaseKept      = 60_000_000
 	ReleasesMax      = 100_000
 	ReleasesBytesMax = 64 << 20
+	// staleVoteKept is for how many microseconds a vote outlives the release of its grant, so that its own release still finds it. The
+	// votes that releases have left are bounded as releases are.
+	staleVoteKept = 1_000_000
 	// A final release has these limits instead, and ReleasesMax of its own.
 	finalReleaseKept      = 3_600_000_000
 	finalReleasesBytesMax = 16 << 20

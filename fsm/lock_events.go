@@ -40,6 +40,9 @@ func (s *State) endEvent(d *database, r *record, what string) {
 		return
 	}
 	s.voteLost(d, r, what)
+	if what == ended(false) {
+		s.releaseVote(d, r)
+	}
 }
 
 // voteLost tells of the end of a grant of the seats if r, which d no longer has, was the vote that its majority needed. Votes that have

@@ -76,7 +76,7 @@ func (s *State) ReadCopy() *State {
 		cluster: s.cluster, removed: removals{count: s.removed.count, buckets: slices.Clone(s.removed.buckets)},
 		clients:   clients{busy: s.clients.busy},
 		deadlines: s.deadlines.Copy(), voters: s.voters, memoryMax: s.memoryMax,
-		sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(), users: s.users,
+		sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(), votesLeft: s.votesLeft.copy(), users: s.users,
 	}
 	out.scripts.Reset()
 	out.waiters.queues = s.waiters.lockQueues()

@@ -14,7 +14,7 @@ import (
 // limit.
 //
 // A second table has the final releases, whose owners can't acquire their names again. They are kept longer, and in one table they would
-// displace the others.
+// displace the others. A third has the votes that a release has left: see stale_votes.go.
 type released struct {
 	byName *btree.Map[string, *release] // by releaseID
 	ends   *btree.BTreeG[*release]      // by the time until which they are remembered
@@ -76,13 +76,19 @@ func releaseID(db uint16, key, owner, hold string) string {
 	return string(head) + key + owner + hold
 }
 
+// get returns a release of key, also if its time has passed, or nil.
+func (t *released) get(db uint16, key, owner, hold string) *release {
+	if t.byName.Len() == 0 || len(owner) > OwnerMax {
+		return nil
+	}
+	x, _ := t.byName.Get(releaseID(db, key, owner, hold))
+	return x
+}
+
 // find reports whether a release of key is remembered at now.
 func (t *released) find(db uint16, key, owner, hold string, now int64) bool {
-	if t.byName.Len() == 0 {
-		return false
-	}
-	x, ok := t.byName.Get(releaseID(db, key, owner, hold))
-	return ok && x.until > now
+	x := t.get(db, key, owner, hold)
+	return x != nil && x.until > now
 }
 
 func (t *released) add(x *release) {
@@ -104,41 +110,42 @@ func (s *State) keepRelease(d *database, key, owner, hold string) {
 	if hold == finalHold {
 		kept, bytesMax = finalReleaseKept, finalReleasesBytesMax
 	}
-	t, x := s.releases(hold), &release{d.order, strings.Clone(key), strings.Clone(owner), strings.Clone(hold), s.clock.now + kept}
-	t.add(x)
-	s.undo = append(s.undo, change{revert: func() { t.drop(x) }})
+	t := s.releases(hold)
+	s.addRelease(t, &release{d.order, strings.Clone(key), strings.Clone(owner), strings.Clone(hold), s.clock.now + kept})
 	for t.byName.Len() > ReleasesMax || t.size > bytesMax {
 		oldest, _ := t.ends.Min()
-		s.dropRelease(oldest)
+		s.dropRelease(t, oldest)
 	}
 }
 
 // forgetRelease forgets that owner has released a hold of key: the owner has it again.
 func (s *State) forgetRelease(d *database, key, owner, hold string) {
 	t := s.releases(hold)
-	if t.byName.Len() == 0 || len(owner) > OwnerMax {
-		return
-	}
-	if x, ok := t.byName.Get(releaseID(d.order, key, owner, hold)); ok {
-		s.dropRelease(x)
-	}
+	s.dropRelease(t, t.get(d.order, key, owner, hold))
 }
 
-func (s *State) dropRelease(x *release) {
-	t := s.releases(x.hold)
-	t.drop(x)
-	s.undo = append(s.undo, change{revert: func() { t.add(x) }})
+func (s *State) addRelease(t *released, x *release) {
+	t.add(x)
+	s.undo = append(s.undo, change{revert: func() { t.drop(x) }})
+}
+
+// dropRelease does nothing for nil.
+func (s *State) dropRelease(t *released, x *release) {
+	if x != nil {
+		t.drop(x)
+		s.undo = append(s.undo, change{revert: func() { t.add(x) }})
+	}
 }
 
 // forgetReleases forgets the releases whose time has passed, at most ExpirePerEntry of each table in one entry.
 func (s *State) forgetReleases() {
-	for _, t := range []*released{&s.released, &s.finals} {
+	for _, t := range []*released{&s.released, &s.finals, &s.votesLeft} {
 		for range ExpirePerEntry {
 			x, ok := t.ends.Min()
 			if !ok || x.until > s.clock.now {
 				break
 			}
-			s.dropRelease(x)
+			s.dropRelease(t, x)
 		}
 	}
 }
@@ -147,6 +154,10 @@ func (s *State) writeReleased(sw *snapshotWriter) {
 	sw.uint(uint64(s.released.byName.Len() + s.finals.byName.Len()))
 	s.released.write(sw)
 	s.finals.write(sw)
+	if rule.VotesReleased.In(sw.format) {
+		sw.uint(uint64(s.votesLeft.byName.Len()))
+		s.votesLeft.write(sw)
+	}
 }
 
 func (t *released) write(sw *snapshotWriter) {
@@ -163,6 +174,14 @@ func (t *released) write(sw *snapshotWriter) {
 }
 
 func (s *State) readReleased(sr *snapshotReader) {
+	s.readReleases(sr, s.releases)
+	if rule.VotesReleased.In(s.format) {
+		s.readReleases(sr, func(string) *released { return &s.votesLeft })
+	}
+}
+
+// readReleases reads a list of releases into the tables for their holds.
+func (s *State) readReleases(sr *snapshotReader, table func(hold string) *released) {
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		db := sr.uint()
 		x := &release{db: uint16(db), key: sr.text(), owner: sr.text()}
@@ -174,7 +193,7 @@ func (s *State) readReleased(sr *snapshotReader) {
 			sr.reject("its database does not exist")
 		}
 		if sr.endRecord(func() string { return "the recent release of " + describeKey(db, x.key) }) {
-			s.releases(x.hold).add(x)
+			table(x.hold).add(x)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func (s *State) Snapshot() *Snapshot {
 		state: State{
 			applied: s.applied, format: s.format, clock: s.clock, tokens: s.tokens, version: s.version,
 			cluster: s.cluster, removed: s.removed.copy(), users: s.users, used: s.used,
-			sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(),
+			sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(), votesLeft: s.votesLeft.copy(),
 			voters: Membership{s.voters.Index, slices.Clone(s.voters.Voters), slices.Clone(s.voters.Others)},
 		},
 		members:  s.Members(),

@@ -23,6 +23,7 @@ package fsm
 //	scripts     list of script: EVAL's before loaded ones, then by user, then the least recently used first
 //	sessions    list of session, by id
 //	releases    list of release: the recent releases of locks
+//	votes       since level 15: list of release: the votes that releases have left, each with its own deadline
 //	databases   list, by database index; each is a list of record
 //	waiters     last arrival number uint, then a list of waiter, by arrival
 //	ready       list of place, in the order of service: keys whose waiters an entry had no room to serve

@@ -131,4 +131,6 @@ const (
 	UsersRemembered Rule = 19
 	// InitDefined: REDFENCE INIT is a command.
 	InitDefined Rule = 19
+	// VotesReleased: the votes that the release of a grant has missed end early. See fsm/stale_votes.go.
+	VotesReleased Rule = 19
 )
