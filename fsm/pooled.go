@@ -31,6 +31,7 @@ func Withdrawn(cmd *Command) Command {
 // runPooled runs the command l.next for its senders, and caches the answer.
 func (s *State) runPooled(c *call, cmd *Command, client *Client, l *lane) Answer {
 	all := Answer{Value: reply.List(make([]reply.Value, 0, len(cmd.Senders))...)}
+	s.onAllSeats = len(cmd.Senders) >= int(s.cluster.Seats)
 	for i := 0; i < len(cmd.Senders) && cmd.Args[0] != "_recall"; i++ {
 		a := s.runFor(c, *cmd, *client, &cmd.Senders[i])
 		if Deferred(&a) {
@@ -38,6 +39,7 @@ func (s *State) runPooled(c *call, cmd *Command, client *Client, l *lane) Answer
 		}
 		addAnswer(&all, &a)
 	}
+	s.onAllSeats = false
 	s.keepAnswer(l, all)
 	if len(all.Value.Elems) < len(cmd.Senders) {
 		l.next = roundStopped

@@ -25,9 +25,9 @@ func (s *State) voteLeft(d *database, r *record) *release {
 	return s.votesLeft.get(d.order, r.key, r.str, plainHold)
 }
 
-// releaseVote follows the deletion of r from a seat.
+// releaseVote follows the deletion of r from a seat. A command for all seats misses none.
 func (s *State) releaseVote(d *database, r *record) {
-	if r.grant == 0 || !s.has(rule.VotesReleased) {
+	if r.grant == 0 || s.onAllSeats || !s.has(rule.VotesReleased) {
 		return
 	}
 	recorded := s.voteLeft(d, r)
