@@ -31,7 +31,7 @@ func (p *pool) add(j *job, now time.Time) {
 	}
 	if twin := p.groups[g.hash]; twin != nil && twin.seats&seat == 0 && areEqual(twin.jobs[0].reqs, j.reqs) {
 		j.member.sendsCopies = true
-		twin.jobs[0].member.sendsCopies = true
+		twin.noteCopy(bits.OnesCount16(twin.seats|seat) >= p.p.cfg.Seats)
 		if g.seats = twin.seats; twin.flight == nil && mayPass(o, j, twin.jobs[0].turn.arrival) {
 			g = twin
 		}
@@ -54,6 +54,16 @@ func (p *pool) add(j *job, now time.Time) {
 		g.waitsUntil = time.Time{}
 	} else if g.waitsUntil.IsZero() && j.member.sendsCopies && !now.Before(j.member.patientFrom) {
 		g.waitsUntil = now.Add(copiesWaitMax)
+	}
+}
+
+// noteCopy records that a copy has come before the group's reply. If it is the last, the group has not waited in vain, only too briefly.
+func (g *group) noteCopy(isLast bool) {
+	for _, j := range g.jobs {
+		j.member.sendsCopies = true
+		if isLast && !g.waitsUntil.IsZero() {
+			j.member.patientFrom = time.Time{}
+		}
 	}
 }
 

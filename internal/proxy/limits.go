@@ -91,10 +91,11 @@ const (
 	flightCommandsMax = 512 - 2*shortCommandsMax
 	flightRepliesMax  = 768
 	flightBytesMax    = 256 << 10
-	// A flight waits for the one before, at most for nearPace. If the cluster is further away than nearMax, it does so only while
-	// unpacedMax are on their way, and at most for farPace.
+	// A flight waits for the one before, at most for nearPace. If the cluster is further away than nearMax, and flights take less than
+	// farFactor round trips, it does so only while unpacedMax are on their way, and at most for farPace.
 	nearPace   = 10 * time.Millisecond
 	nearMax    = time.Millisecond
+	farFactor  = 3
 	unpacedMax = 4
 	farPace    = 250 * time.Microsecond
 	// copiesWaitMax is how long a command waits for its copies for the other seats. If it does so in vain, or its client sends a pipeline,

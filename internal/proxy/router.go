@@ -30,7 +30,7 @@ type router struct {
 	discovery
 	choice
 
-	far       atomic.Bool // the route's node, or its quorum, is further away than nearMax
+	distance  atomic.Int64 // the floor of the route's node
 	ctx       context.Context
 	cfg       *Config
 	counters  *counters

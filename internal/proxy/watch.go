@@ -123,7 +123,7 @@ func (r *router) record(n *node, q question, a *answer, now time.Time) {
 	}
 	if r.route != nil && n == r.route.node {
 		r.since = max(r.since, n.report.Index)
-		r.far.Store(n.floor > nearMax)
+		r.distance.Store(int64(n.floor))
 		r.checkOutage(now)
 		r.announce()
 	}
@@ -196,7 +196,7 @@ func (r *router) setRoute(to *node, why error) {
 	if r.route != nil {
 		r.route.end(why)
 	}
-	r.far.Store(to.floor > nearMax)
+	r.distance.Store(int64(to.floor))
 	r.route = &route{node: to, cluster: r.cluster, began: time.Now()}
 	r.route.ctx, r.route.end = context.WithCancelCause(r.ctx)
 	r.announce()
