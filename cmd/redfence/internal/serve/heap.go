@@ -7,22 +7,25 @@ import (
 	"runtime/metrics"
 )
 
-// heapFloor is the amount of garbage, in bytes, below which no collection starts. Go by itself
+// A floor is the amount of garbage, in bytes, below which no collection starts. Go by itself
 // collects when the heap has doubled. A node with few locks uses some megabytes, and would
 // spend an eighth of its time on collections under load.
-const heapFloor = 64 << 20
+const (
+	heapFloor      = 64 << 20
+	proxyHeapFloor = 16 << 20 // each host of an application has a proxy
+)
 
-// collectRarely applies heapFloor from now on. GOGC in the environment overrides it, and
+// collectRarely applies a floor from now on. GOGC in the environment overrides it, and
 // the limit of limitHeap holds in any case.
-func collectRarely() {
+func collectRarely(floor uint64) {
 	if _, given := os.LookupEnv("GOGC"); given {
 		return
 	}
-	percent := percentFor(inUse())
+	percent := percentFor(floor, inUse())
 	debug.SetGCPercent(percent)
 	afterEachCollection(func() {
 		// Setting it stops all goroutines for a moment.
-		if want := percentFor(inUse()); want*10 > percent*11 || want*10 < percent*9 {
+		if want := percentFor(floor, inUse()); want*10 > percent*11 || want*10 < percent*9 {
 			percent = want
 			debug.SetGCPercent(percent)
 		}
@@ -33,8 +36,8 @@ func collectRarely() {
 const leastHeap = 4 << 20
 
 // percentFor returns Go's GC percentage for a number of bytes in use.
-func percentFor(used uint64) int {
-	return int(max(100, heapFloor*100/max(used, leastHeap)))
+func percentFor(floor, used uint64) int {
+	return int(max(100, floor*100/max(used, leastHeap)))
 }
 
 // inUse returns the bytes that the last collection left, with the stacks and globals that it

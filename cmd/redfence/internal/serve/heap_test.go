@@ -11,7 +11,7 @@ func TestPercentFor(t *testing.T) {
 	for _, tt := range []struct{ used, garbage uint64 }{
 		{4 << 20, heapFloor}, {16 << 20, heapFloor}, {48 << 20, heapFloor}, {64 << 20, 64 << 20}, {1 << 30, 1 << 30}, {0, heapFloor},
 	} {
-		if got := max(tt.used, leastHeap) * uint64(percentFor(tt.used)) / 100; got < tt.garbage*9/10 || got > tt.garbage*11/10 {
+		if got := max(tt.used, leastHeap) * uint64(percentFor(heapFloor, tt.used)) / 100; got < tt.garbage*9/10 || got > tt.garbage*11/10 {
 			t.Errorf("with %d bytes in use %d of garbage may gather, want about %d", tt.used, got, tt.garbage)
 		}
 	}

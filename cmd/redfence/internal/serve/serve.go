@@ -131,7 +131,7 @@ func run(ctx context.Context, cmd *cobra.Command, c *settings.Serve) error {
 	}
 	defer audit.close()
 	abortOnCrash(c.Log)
-	collectRarely()
+	collectRarely(heapFloor)
 	limitHeap(limit)
 	signal.Ignore(syscall.SIGPIPE) // a reader of the log that has exited must not take the node with it
 	ctx, stop := exit.OnSignal(ctx)
