@@ -150,7 +150,7 @@ func TestNewestGoesFirstAfterATimeout(t *testing.T) {
 func TestRetriedHandshakeSignsInASlot(t *testing.T) {
 	p := newBusyPort(t)
 	m := p.id.now.Load()
-	m.forMembers.CurvePreferences = []tls.CurveID{tls.CurveP384} // the client sends no key share for it
+	m.forMembers.CurvePreferences = []tls.CurveID{tls.CurveP521} // the client sends no key share for it
 	signer, err := m.forMembers.GetCertificate(nil)
 	if err != nil {
 		t.Fatal(err)
