@@ -61,7 +61,7 @@ var goldenEntries = map[string]*Entry{
 	"pooled": {
 		Kind: Batches, Stamp: Stamp{Term: 2, Now: 9}, Batches: []Batch{
 			{Producer: 5, Sequence: 7, Acked: 6, Clients: []Client{{}}, Commands: []Command{
-				{Args: []string{"del", "k"}, Tag: &Tag{Lane: 3}, Senders: []Sender{{1, "app", "10.0.0.1:999", "go-redis/9"}, {Space: 15}}},
+				{Args: []string{"del", "k"}, Tag: &Tag{Lane: 3}, Senders: []Sender{{Space: 1, Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9"}, {Space: 15}}},
 			}},
 		},
 	},

@@ -6,7 +6,11 @@ import (
 	"time"
 )
 
-var threeSeats = []Sender{{1, "a", "10.0.0.1:1", "lib"}, {2, "b", "10.0.0.1:2", "lib"}, {3, "c", "10.0.0.1:3", "lib"}}
+var threeSeats = []Sender{
+	{Space: 1, Name: "a", Addr: "10.0.0.1:1", Library: "lib"},
+	{Space: 2, Name: "b", Addr: "10.0.0.1:2", Library: "lib"},
+	{Space: 3, Name: "c", Addr: "10.0.0.1:3", Library: "lib"},
+}
 
 // pooled applies commands for some senders as one attempt of a round. The state then restarts from its snapshot.
 func (m *machine) pooled(t Tag, senders []Sender, commands string) []Answer {
