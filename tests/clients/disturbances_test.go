@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/internal/testenv"
-	"github.com/redfence/redfence/tests/internal/drivers"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
