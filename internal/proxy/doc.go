@@ -10,6 +10,9 @@
 //	             ^
 //	          router <- probes
 //
+// Short writes of several sessions form one round, a flight, which one of them carries on its link (pool.go, flight.go). Equal ones for
+// several seats are one command of it (group.go).
+//
 // The router chooses the node for all sessions, among those of one cluster (package onecluster). The policy has four rules:
 //
 //  1. A move costs a client nothing. Subscriptions follow it, with every message once and in order, or else the connection closes

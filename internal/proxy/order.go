@@ -67,13 +67,6 @@ func newTurn(keys []uint64) *turn {
 	return &turn{keys: slices.Compact(keys)}
 }
 
-// enter puts a round behind all others that write one of its keys, until leave.
-func (o *order) enter(t *turn) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.insert(t, o.arrive())
-}
-
 // leave removes a round from the queues. It may be called more than once, and with nil.
 func (o *order) leave(t *turn) {
 	if t == nil {

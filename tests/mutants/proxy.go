@@ -63,6 +63,16 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestProxyKeepsAReleaseBehindItsAcquire",
 	},
 	{
+		name: "pooled-write-overtakes-an-earlier-one", promise: "P6", file: "internal/proxy/pool.go",
+		find: "|| !g.mayTravelIn(f)", replace: "",
+		pkg: "./tests/sim", run: "TestPoolsKeepTheOrderOfWrites",
+	},
+	{
+		name: "copy-overtakes-another-command", promise: "P6", file: "internal/proxy/group.go",
+		find: "|| !areRivals(j, other)", replace: "",
+		pkg: "./tests/sim", run: "TestSeatsGetOnlyTheirOwnCommands",
+	},
+	{
 		name: "node-refuses-a-command-that-has-run", promise: "P6", file: "server/relay_resend.go",
 		find: "case !c.relay.mayHaveRun() || isUnserved(v):", replace: "case true:",
 		pkg: "./tests/sim", run: "TestProxyResendsOnce",

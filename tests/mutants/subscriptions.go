@@ -14,7 +14,7 @@ var subscriptionMutants = []mutant{
 	},
 	{
 		name: "message-is-dropped-with-a-reply", promise: "P6", file: "internal/proxy/reader.go",
-		find: "!r.l.resumes.Load()", replace: "true",
+		find: "!r.l.foreign.Load()", replace: "true",
 		pkg: "./tests/sim", run: "TestProxyPassesMessagesWhileItQueuesAgain",
 	},
 	{

@@ -69,19 +69,7 @@ func (s *scene) race(voters [][]*wire, key string, rng *rand.Rand) (won [4]int) 
 
 func TestSeatsGetOnlyTheirOwnCommands(t *testing.T) {
 	withPools(t, map[string]func(s *scene){
-		"copies are one command": func(s *scene) {
-			seats := s.voter()
-			before := s.first.replica.Position().Applied
-			for _, w := range seats {
-				w.send("INCR n")
-				time.Sleep(2 * time.Millisecond)
-			}
-			expectAll(seats, "1")
-			time.Sleep(100 * time.Millisecond)
-			if entries := s.first.replica.Position().Applied - before; entries != 1 {
-				s.t.Errorf("%d entries", entries)
-			}
-		},
+		"copies are one command": func(s *scene) { s.expectOneEntry(s.voter()) },
 		"a copy is missing": func(s *scene) {
 			seats := s.voter()
 			for n, limit := range []time.Duration{10 * time.Millisecond, 3 * time.Millisecond, 3 * time.Millisecond} {
@@ -115,4 +103,31 @@ func TestSeatsGetOnlyTheirOwnCommands(t *testing.T) {
 			releaser[1].expect("1")
 		},
 	})
+}
+
+// TestLateCopyKeepsVotesWhole: on a busy host, copies are often late.
+func TestLateCopyKeepsVotesWhole(t *testing.T) {
+	withProxyAt(t, 20*time.Millisecond, func(s *scene) {
+		seats := s.voter()
+		sendAll(seats[:2], "INCR late")
+		time.Sleep(12 * time.Millisecond)
+		sendAll(seats[2:], "INCR late")
+		expectAll(seats, "1")
+		time.Sleep(100 * time.Millisecond)
+		s.expectOneEntry(seats)
+	})
+}
+
+// expectOneEntry sends the copies of a command 2 ms apart.
+func (s *scene) expectOneEntry(seats []*wire) {
+	before := s.first.replica.Position().Applied
+	for _, w := range seats {
+		w.send("INCR n")
+		time.Sleep(2 * time.Millisecond)
+	}
+	expectAll(seats, "1")
+	time.Sleep(100 * time.Millisecond)
+	if entries := s.first.replica.Position().Applied - before; entries != 1 {
+		s.t.Errorf("%d entries", entries)
+	}
 }
