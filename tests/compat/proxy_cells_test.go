@@ -67,10 +67,10 @@ func (c *cell) lease() time.Duration {
 }
 
 // polls reports whether a waiter repeats single tries. The retries of redlock 5 and its fork keep the votes of failed tries, so they can
-// split a lock's votes, also on Redis.
+// split a lock's votes on the nodes' seats, as on Redis. The proxy merges them.
 func (c *cell) polls() bool {
 	splits := c.library.Quirks == redlock5Quirks || c.library.Name == "@sesamecare-oss/redlock"
-	return c.library.None["wait"] != "" || splits && c.where != proxyPort
+	return c.library.None["wait"] != "" || splits && c.where == nodesSeats
 }
 
 // faultLibraries returns the libraries of a toolchain that run through faults. A replay has none of its library's timeouts or retries.
