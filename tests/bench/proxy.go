@@ -5,64 +5,104 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/tests/freeport"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// Clients of the leader, directly and through `redfence proxy`. With connectSuffix, each cycle has its own connection.
+// The systems of the part proxy, beside mastersName. With connectSuffix each cycle has its own connection, and with followerSuffix the
+// proxy uses a follower.
 const (
-	directName    = "direct"
-	proxyName     = "proxy"
-	connectSuffix = "-connect"
+	directName     = "direct"
+	proxyName      = "proxy"
+	proxySeatsName = "proxy-seats"
+	oneMasterName  = "one-master"
+	connectSuffix  = "-connect"
+	followerSuffix = "-follower"
 )
 
-// proxySeatsName is redsync on the seats of a proxy.
-const proxySeatsName = "proxy-seats"
+var proxyRows = []string{
+	mastersName, proxySeatsName, proxySeatsName + followerSuffix, oneMasterName, directName, proxyName, proxyName + followerSuffix,
+	oneMasterName + connectSuffix, directName + connectSuffix, proxyName + connectSuffix,
+}
 
-// measureProxy measures what the proxy costs. Short runs take turns, each round in the reverse order of the one before.
+// proxiedSystem is a system with its proxy, or nil.
+type proxiedSystem struct {
+	servedSystem
+	proxy *process.Node
+}
+
+// measureProxy compares the proxy with direct clients and with durable Redis. Short runs take turns, each round in the reverse order of the
+// one before.
 func measureProxy(t *testing.T, r *report, size scale) {
-	c, proxy := process.Start(t, 3), freeport.Addrs(t, 1)[0]
-	leader := c.Leader().Client
-	pid := startPeer(t, proxyName, process.Binary(t), "proxy", "--addr", leader, "--listen", proxy)
-	client := process.NewClient(proxy)
-	process.Until(t, "the proxy serves", func() bool { return client.Ping(t.Context()).Err() == nil })
-	client.Close()
-	var all []system
-	add := func(name, addr string) {
-		leads := func() string { return c.Leader().ID }
+	all := proxiedSystems(process.Start(t, 3))
+	if path, err := exec.LookPath(*redisFlag); err != nil {
+		r.NotRun[mastersName] = err.Error()
+	} else {
+		addrs := startRedis(t, path, 3, true)
 		all = append(all,
-			system{name: name, leader: leads, open: func(workers int) (fleet, error) { return openPlain([]string{addr}, workers), nil }},
-			system{name: name + connectSuffix, leader: leads, open: func(int) (fleet, error) { return connectingFleet(addr), nil }})
-	}
-	add(directName, leader)
-	add(proxyName, proxy)
-	ofNodes := func() (seconds float64) {
-		for _, n := range c.Nodes {
-			seconds += processorSeconds(t, n.PID())
-		}
-		return seconds
+			proxied(mastersName, addrs[0], nil, func(workers int) fleet { return openRedlock(addrs, workers) }),
+			proxied(oneMasterName, addrs[0], nil, plainOn(addrs[0])),
+			proxied(oneMasterName+connectSuffix, addrs[0], nil, connectingTo(addrs[0])))
 	}
 	for round := range size.Rounds {
 		for _, workers := range workerCounts {
 			for _, s := range all {
-				runs, nodes, own := len(r.Runs), ofNodes(), processorSeconds(t, pid)
-				measureAll(t, r, []system{s}, round, load{workers: workers, length: min(size.Length, proxyLength)})
-				if len(r.Runs) == runs {
-					continue
-				}
-				x := &r.Runs[runs]
-				perCycle := 1e6 / float64(x.Cycles+2*int64(workers)) // each worker's first and last cycle are outside the run
-				if x.Processor = (ofNodes() - nodes) * perCycle; strings.HasPrefix(s.name, proxyName) {
-					x.ProxyCPU = (processorSeconds(t, pid) - own) * perCycle
-				}
+				s.measure(t, r, round, load{workers: workers, length: min(size.Length, proxyLength)})
 			}
 		}
 		slices.Reverse(all)
+	}
+}
+
+func proxiedSystems(c *process.Cluster) []proxiedSystem {
+	leader := c.Leader()
+	addr, atLeader, atFollower := leader.Client, c.StartProxy(leader), c.StartProxy(c.Others(leader)[0])
+	all := []proxiedSystem{
+		proxied(directName, addr, nil, plainOn(addr)),
+		proxied(directName+connectSuffix, addr, nil, connectingTo(addr)),
+		proxied(proxyName+connectSuffix, addr, atLeader, connectingTo(atLeader.Client)),
+	}
+	for suffix, p := range map[string]*process.Node{"": atLeader, followerSuffix: atFollower} {
+		all = append(all,
+			proxied(proxyName+suffix, addr, p, plainOn(p.Client)),
+			proxied(proxySeatsName+suffix, addr, p, func(workers int) fleet { return openRedlock(p.Seats, workers) }))
+	}
+	for i := range all {
+		all[i].leader = func() string { return c.Leader().ID }
+	}
+	return all
+}
+
+// proxied returns a system for which the CPU time of one server counts.
+func proxied(name, server string, proxy *process.Node, open func(workers int) fleet) proxiedSystem {
+	s := system{name: name, open: func(workers int) (fleet, error) { return open(workers), nil }}
+	return proxiedSystem{servedSystem{system: s, servers: []string{server}}, proxy}
+}
+
+func plainOn(addr string) func(workers int) fleet {
+	return func(workers int) fleet { return openPlain([]string{addr}, workers) }
+}
+
+func connectingTo(addr string) func(int) fleet {
+	return func(int) fleet { return connectingFleet(addr) }
+}
+
+// measure also records the CPU time of the proxy.
+func (s *proxiedSystem) measure(t *testing.T, r *report, round int, l load) {
+	if s.proxy == nil {
+		s.servedSystem.measure(t, r, round, l)
+		return
+	}
+	runs, before := len(r.Runs), processorSeconds(t, s.proxy.PID())
+	s.servedSystem.measure(t, r, round, l)
+	if len(r.Runs) > runs {
+		x := &r.Runs[runs]
+		x.ProxyCPU = (processorSeconds(t, s.proxy.PID()) - before) * 1e6 / float64(x.Cycles+2*int64(l.workers))
 	}
 }
 
@@ -113,16 +153,16 @@ func (l *connectingLock) call(want string, args ...string) error {
 }
 
 func (r *report) proxy(b *strings.Builder) {
-	fmt.Fprintf(b, "\n## The proxy\n\nThree nodes. Clients use the leader, directly or through `redfence proxy`. With `%s`, each cycle opens a connection, and its acquire includes that. Ratios are taken within a round.\n\n", connectSuffix)
-	b.WriteString("| workers | | cycles/s | times direct | p50 of an acquire, ms | CPU time of all nodes, µs a cycle | of the proxy |\n| --- | --- | --- | --- | --- | --- | --- |\n")
+	fmt.Fprintf(b, "\n## The proxy\n\nThree nodes, or Redis with `appendfsync always`. `%s` and `%s` have redsync, and the others one `SET` and "+
+		"one script. With `%s`, each cycle opens a connection. Ratios are taken within a round.\n\n", mastersName, proxySeatsName, connectSuffix)
+	fmt.Fprintf(b, "| workers | | cycles/s | times `%s` | p50 of an acquire, ms | CPU time of the leader or one master, µs a cycle | of the proxy |\n", mastersName)
+	b.WriteString("| --- | --- | --- | --- | --- | --- | --- |\n")
 	for _, workers := range workerCounts {
-		for _, suffix := range []string{"", connectSuffix} {
-			for _, name := range []string{directName + suffix, proxyName + suffix} {
-				figure := func(format string, of func(*run) float64) string { return r.figure(name, workers, 0, of).show(format) }
-				fmt.Fprintf(b, "| %d | `%s` | %s | %s | %s | %s | %s |\n", workers, name, figure("%.0f", (*run).perSecond),
-					r.ratio(name, directName+suffix, workers).show("%.2f"), figure("%.2f", func(x *run) float64 { return x.P50 }),
-					figure("%.0f", func(x *run) float64 { return x.Processor }), figure("%.0f", func(x *run) float64 { return x.ProxyCPU }))
-			}
+		for _, name := range proxyRows {
+			figure := func(format string, of func(*run) float64) string { return r.figure(name, workers, 0, of).show(format) }
+			fmt.Fprintf(b, "| %d | `%s` | %s | %s | %s | %s | %s |\n", workers, name, figure("%.0f", (*run).perSecond),
+				r.ratio(name, mastersName, workers).show("%.2f"), figure("%.2f", func(x *run) float64 { return x.P50 }),
+				figure("%.0f", func(x *run) float64 { return x.Processor }), figure("%.0f", func(x *run) float64 { return x.ProxyCPU }))
 		}
 	}
 }
