@@ -23,6 +23,7 @@ func newConnection(s *Server, conn net.Conn, from endpoint) *connection {
 	c := &connection{server: s, replyMemory: s.backend.Replies().Share(), origin: origin{
 		id: s.conns.lastID.Add(1), addr: addressOf(conn.RemoteAddr(), conn.LocalAddr()), localAddr: addressOf(conn.LocalAddr(), conn.LocalAddr()),
 		space: from.space, tls: from.tls != nil, sentinel: from.sentinel, unixSocket: conn.LocalAddr().Network() == "unix", connectedAt: now,
+		endpoint: from,
 	}}
 	c.conn = resp.NewConn(conn, resp.Config{
 		Totals: &s.stats.Traffic, TLS: from.tls, IdleTimeout: c.idleTimeout,
@@ -75,6 +76,7 @@ func (c *connection) keepIdle() bool {
 
 // serve executes the client's requests until the connection is closed.
 func (c *connection) serve() {
+	defer c.acceptNext()
 	defer c.server.conns.remove(c)
 	defer c.release()
 	c.driver.returned = c.mustLeave()
