@@ -11,7 +11,7 @@
 //	          router <- probes
 //
 // Short writes of several sessions form one round, a flight, which one of them carries on its link (pool.go, flight.go). Equal ones for
-// several seats are one command of it (group.go).
+// several seats are one command of it (group.go). The socket of a session that has ended serves the next one (spare.go).
 //
 // The router chooses the node for all sessions, among those of one cluster (package onecluster). The policy has four rules:
 //

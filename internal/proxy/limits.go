@@ -58,6 +58,10 @@ const (
 	// dialsMax bounds the links that connect at once, so that the TLS handshakes of a move end within dialTimeout.
 	dialsMax    = 64
 	dialTimeout = giveUpAfter
+	// spareTime is how long a socket waits for its next client. That is below any idle timeout of a node. One that is older than
+	// socketAgeMax gets none, so that new certificates take effect.
+	spareTime    = 500 * time.Millisecond
+	socketAgeMax = time.Minute
 	// blockedMax is how long a node may accept no connection, before the rounds without a link give way to later ones. By then the proxy
 	// has tried all other nodes.
 	blockedMax = 2 * refreshInterval

@@ -59,6 +59,7 @@ type route struct {
 	node    *node
 	cluster string
 	began   time.Time
+	spares  chan socket     // see spare.go
 	ctx     context.Context // ends with the route, for a cause
 	end     context.CancelCauseFunc
 }

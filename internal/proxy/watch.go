@@ -197,7 +197,7 @@ func (r *router) setRoute(to *node, why error) {
 		r.route.end(why)
 	}
 	r.distance.Store(int64(to.floor))
-	r.route = &route{node: to, cluster: r.cluster, began: time.Now()}
+	r.route = &route{node: to, cluster: r.cluster, began: time.Now(), spares: make(chan socket)}
 	r.route.ctx, r.route.end = context.WithCancelCause(r.ctx)
 	r.announce()
 }

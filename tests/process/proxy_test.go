@@ -291,7 +291,16 @@ func TestProxyTLSToNodes(t *testing.T) {
 	}
 	serves := func(p *process.Node) {
 		p.Ready()
-		check(t, p.Redis().Incr(t.Context(), "count").Err())
+		sockets := map[string]bool{}
+		process.Until(t, "a client gets the socket of an earlier one", func() bool {
+			conn := process.NewClient(p.Client)
+			defer conn.Close()
+			check(t, conn.Incr(t.Context(), "count").Err())
+			addr := must(conn.ClientInfo(t.Context()).Result()).Addr
+			reused := sockets[addr]
+			sockets[addr] = true
+			return reused
+		})
 	}
 	p := proxy(start(), "unknown authority", "--cacert", foreign.CA)
 	check(t, os.WriteFile(foreign.CA, must(os.ReadFile(files.CA)), 0o600))
