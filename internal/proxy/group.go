@@ -53,7 +53,7 @@ func (p *pool) add(j *job, now time.Time) {
 	if bits.OnesCount16(g.seats) >= p.p.cfg.Seats {
 		g.waitsUntil = time.Time{}
 	} else if g.waitsUntil.IsZero() && j.member.sendsCopies && !now.Before(j.member.patientFrom) {
-		g.waitsUntil = now.Add(copiesWaitMax)
+		g.waitsUntil = now.Add(p.patience())
 	}
 }
 

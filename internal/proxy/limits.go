@@ -95,16 +95,18 @@ const (
 	flightCommandsMax = 512 - 2*shortCommandsMax
 	flightRepliesMax  = 768
 	flightBytesMax    = 256 << 10
-	// A flight waits for the one before, at most for nearPace. If the cluster is further away than nearMax, and flights take less than
-	// farFactor round trips, it does so only while unpacedMax are on their way, and at most for farPace.
-	nearPace   = 10 * time.Millisecond
+	// A pool's patience is patienceFactor times as long as its flights take, within these bounds.
+	patienceFactor = 4
+	patienceMin    = 8 * time.Millisecond
+	patienceMax    = 32 * time.Millisecond
+	// A flight waits for the one before, as long as the pool's patience. If the cluster is further away than nearMax, and flights take
+	// less than farFactor round trips, it does so only while unpacedMax are on their way, and at most for farPace.
 	nearMax    = time.Millisecond
 	farFactor  = 3
 	unpacedMax = 4
 	farPace    = 250 * time.Microsecond
-	// copiesWaitMax is how long a command waits for its copies for the other seats. If it does so in vain, or its client sends a pipeline,
-	// that client's commands don't wait for impatientTime.
-	copiesWaitMax = 8 * time.Millisecond
+	// If a command waits in vain for its copies for the other seats, or its client sends a pipeline, that client's commands don't wait
+	// for impatientTime.
 	impatientTime = time.Second
 	// excludedTime is how long a client stays out of its pool after it has stopped a flight.
 	excludedTime = 10 * time.Second

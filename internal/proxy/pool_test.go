@@ -24,6 +24,16 @@ func TestBusyClusterIsNotFar(t *testing.T) {
 	}
 }
 
+func TestPatienceFollowsTheLoad(t *testing.T) {
+	for _, c := range []struct{ distance, took, want time.Duration }{{0, 1, 8}, {0, 5, 20}, {0, 500, 32}, {20, 21, 8}} {
+		p := &pool{p: &Proxy{router: &router{}}, usual: c.took * time.Millisecond}
+		p.p.router.distance.Store(int64(c.distance * time.Millisecond))
+		if got := p.patience(); got != c.want*time.Millisecond {
+			t.Errorf("at a distance of %d ms, flights of %d ms give %v", c.distance, c.took, got)
+		}
+	}
+}
+
 func TestPoolEndsWithItsLastMember(t *testing.T) {
 	p := &Proxy{pools: map[poolName]*pool{}}
 	a, b := &session{p: p}, &session{p: p}
