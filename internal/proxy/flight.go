@@ -48,12 +48,12 @@ func (f *flight) isFull() bool {
 func (f *flight) start() {
 	first := f.jobs[0]
 	if len(f.jobs) > 1 {
-		first.member.calls <- f
+		first.call(f)
 		return
 	}
 	f.pool.p.order.unpool(first.turn)
 	first.turn.flight = f
-	first.member.calls <- nil
+	first.call(nil)
 }
 
 // compose makes the requests of the flight.
@@ -90,7 +90,7 @@ func (s *session) carry(f *flight) {
 		err = errReplyCount
 	}
 	if next != nil {
-		next.member.calls <- f
+		next.call(f)
 		return
 	}
 	s.p.returnTag(f.header.Tag)
@@ -166,6 +166,6 @@ func (f *flight) finish() {
 	}
 	o.mu.Unlock()
 	for _, j := range f.jobs {
-		j.member.calls <- nil
+		j.dismiss()
 	}
 }

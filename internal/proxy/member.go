@@ -30,7 +30,7 @@ type job struct {
 	group  *group
 
 	carried  bool   // the session has tried to carry the job's flight
-	replies  []byte // to the first answered commands; the others must go alone
+	replies  []byte // to the first answered commands, as far as the client lacks them; the others must go alone
 	answered int
 	lost     *flight // if not nil, it was given up
 }
@@ -42,7 +42,7 @@ func (s *session) enter(r *round) (next sequel, done bool) {
 	if j == nil {
 		return goOn, false
 	}
-	for f := <-s.member.calls; f != nil; f = <-s.member.calls {
+	for f := s.awaitCall(r); f != nil; f = s.awaitCall(r) {
 		j.carried = true
 		s.carry(f)
 	}
@@ -50,9 +50,11 @@ func (s *session) enter(r *round) (next sequel, done bool) {
 		r.sentAt, r.header.Tag = f.sentAt, f.header.Tag
 		return s.giveUp(r, f.err), true
 	}
-	if j.answered > 0 {
+	if len(j.replies) > 0 {
 		s.client.WriteRaw(j.replies)
 		_ = s.client.Flush() // the next read or write fails too
+	}
+	if j.answered > 0 {
 		r.reqs = r.reqs[j.answered:]
 		r.header.Commands, r.header.Tagged = uint64(len(r.reqs)), uint64(len(r.reqs))
 	}
@@ -60,6 +62,34 @@ func (s *session) enter(r *round) (next sequel, done bool) {
 		return closeConnection, true
 	}
 	return goOn, len(r.reqs) == 0
+}
+
+// awaitCall returns the next call of the session. The carrier usually writes the reply, so the session waits at its client's socket, and
+// wakes only once for each command. That of a pipeline doesn't, since it would keep the requests while its client is idle.
+func (s *session) awaitCall(r *round) *flight {
+	if r.lone && s.client.CanTryWrite() && len(s.member.calls) == 0 {
+		s.client.AwaitInput()
+	}
+	return <-s.member.calls
+}
+
+// call wakes the session of a job, to carry a flight or with nil to go on by itself.
+func (j *job) call(f *flight) {
+	j.member.calls <- f
+	j.client.Interrupt()
+}
+
+// dismiss ends a job whose flight has landed, and gives its client the replies if that needs no waiting.
+func (j *job) dismiss() {
+	if len(j.replies) > 0 {
+		j.replies = j.replies[j.client.TryWrite(j.replies):]
+	}
+	if len(j.replies) > 0 || j.answered < len(j.reqs) {
+		j.call(nil)
+		return
+	}
+	j.replies, j.group = nil, nil // the session keeps the job until its client's next command
+	j.member.calls <- nil
 }
 
 // join puts a round into the order, and returns its job if it has also joined a pool.
@@ -106,9 +136,6 @@ func (s *session) setPool(name poolName) {
 	}
 	if pools[name] == nil {
 		pools[name] = &pool{p: s.p, name: name, groups: map[uint64]*group{}}
-	}
-	if m.calls == nil {
-		m.calls = make(chan *flight, 1)
 	}
 	m.pool = pools[name]
 	m.pool.members++

@@ -21,6 +21,7 @@ type round struct {
 	silences int     // attempts whose link was silent
 	turn     *turn   // its place among the writes; nil if it has none
 	short    bool    // it has few commands, and all are small and poolable
+	lone     bool    // its command is the only one that the session has read
 	flight   *flight // not nil if it has the commands of a pool
 }
 

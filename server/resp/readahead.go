@@ -37,6 +37,17 @@ func (c *Conn) ReadAhead() error {
 	}
 }
 
+// AwaitInput waits as ReadRequests does, but only until it has read anything. It keeps the bytes or the error for ReadRequests.
+func (c *Conn) AwaitInput() {
+	r := &c.requests
+	if c.HasInput() || r.err != nil {
+		return
+	}
+	if err := r.read(); !errors.Is(err, ErrClosing) {
+		r.err = err
+	}
+}
+
 // hasEnded reports whether either end has closed a connection.
 func hasEnded(socket syscall.Conn) (ended bool) {
 	raw, err := socket.SyscallConn()

@@ -14,6 +14,12 @@ type transport struct {
 	conn   net.Conn // stall, with TLS if there is any
 	stall  *stallConn
 	socket syscall.Conn // nil if the connection isn't one of the system's
+	try    tryWriter    // nil with TLS, and if the socket is none
+}
+
+// tryWriter is a socket that can write without waiting, as those of package direct can.
+type tryWriter interface {
+	TryWrite(b []byte) int
 }
 
 func newTransport(nc net.Conn, config *tls.Config) *transport {
@@ -22,6 +28,8 @@ func newTransport(nc net.Conn, config *tls.Config) *transport {
 	t.conn = t.stall
 	if config != nil {
 		t.conn = secure.Server(nc, t.stall, config)
+	} else {
+		t.try, _ = t.stall.Conn.(tryWriter)
 	}
 	return t
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -298,6 +299,7 @@ func (l *listener) Addr() net.Addr { return address(l.addr) }
 
 // conn is one end of a connection.
 type conn struct {
+	tries         atomic.Uint32 // calls of TryWrite
 	net           *Network
 	local, remote string
 	addr          net.Addr
@@ -307,6 +309,16 @@ type conn struct {
 
 func (c *conn) Read(p []byte) (int, error)  { return c.in.read(p) }
 func (c *conn) Write(p []byte) (int, error) { return c.out.write(p) }
+
+// TryWrite is that of package direct. In turn it takes all of p twice, half of it, and nothing, as a socket may that is nearly full.
+func (c *conn) TryWrite(p []byte) int {
+	part := []int{len(p), len(p), len(p) / 2, 0}[c.tries.Add(1)%4]
+	if part == 0 || c.net.unbuffered {
+		return 0
+	}
+	n, _ := c.out.write(p[:part]) // the next Write gets the error
+	return n
+}
 
 func (c *conn) Close() error {
 	c.in.shut(net.ErrClosed, io.ErrClosedPipe)
