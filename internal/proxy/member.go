@@ -50,18 +50,15 @@ func (s *session) enter(r *round) (next sequel, done bool) {
 		r.sentAt, r.header.Tag = f.sentAt, f.header.Tag
 		return s.giveUp(r, f.err), true
 	}
-	if len(j.replies) > 0 {
-		s.client.WriteRaw(j.replies)
-		_ = s.client.Flush() // the next read or write fails too
+	r.pooled, r.reqs = j.replies, r.reqs[j.answered:]
+	r.header.Commands, r.header.Tagged = uint64(len(r.reqs)), uint64(len(r.reqs))
+	if len(r.reqs) > 0 {
+		return goOn, false
 	}
-	if j.answered > 0 {
-		r.reqs = r.reqs[j.answered:]
-		r.header.Commands, r.header.Tagged = uint64(len(r.reqs)), uint64(len(r.reqs))
-	}
-	if len(r.reqs) == 0 && s.client.Err() != nil {
+	if s.reply(r, nil); s.client.Err() != nil {
 		return closeConnection, true
 	}
-	return goOn, len(r.reqs) == 0
+	return goOn, true
 }
 
 // awaitCall returns the next call of the session. The carrier usually writes the reply, so the session waits at its client's socket, and
@@ -81,7 +78,7 @@ func (j *job) call(f *flight) {
 
 // dismiss ends a job whose flight has landed, and gives its client the replies if that needs no waiting.
 func (j *job) dismiss() {
-	if len(j.replies) > 0 {
+	if j.answered == len(j.reqs) {
 		j.replies = j.replies[j.client.TryWrite(j.replies):]
 	}
 	if len(j.replies) > 0 || j.answered < len(j.reqs) {

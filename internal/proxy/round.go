@@ -22,6 +22,7 @@ type round struct {
 	turn     *turn   // its place among the writes; nil if it has none
 	short    bool    // it has few commands, and all are small and poolable
 	lone     bool    // its command is the only one that the session has read
+	pooled   []byte  // replies from the pool that the client lacks; their commands are no longer in reqs
 	flight   *flight // not nil if it has the commands of a pool
 }
 
