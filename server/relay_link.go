@@ -16,7 +16,7 @@ const oldLinkMax = 2 * KeepAlive
 
 // linkState relates a proxy's link to its client.
 type linkState struct {
-	clientLeft bool // by QUIT or RELAY BYE
+	clientLeft bool // by QUIT, RELAY BYE or RELAY NEXT
 	continues  bool // it has resumed a connection or resent a round, and has found no room
 }
 

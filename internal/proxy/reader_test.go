@@ -34,7 +34,7 @@ func readAll(t *testing.T, read func([]byte) (int, error), large int) (results [
 	s := newSession(p, client, 0, nil)
 	defer s.client.Release()
 	go func() { _, _ = io.Copy(io.Discard, other) }() // it ends with the pipe
-	l := newLink(s, &route{node: &node{}, ctx: t.Context()}, socket{Conn: script{other, read}})
+	l := newLink(s, &attempt{route: &route{node: &node{}, ctx: t.Context()}}, socket{Conn: script{other, read}})
 	for res := l.receive(); res.kind != failed; res = l.receive() {
 		l.release()
 		results = append(results, res)

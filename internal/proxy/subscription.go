@@ -65,14 +65,6 @@ func (s *session) unsubscribe() {
 	s.closeFormer()
 }
 
-// sayBye tells the node that a subscriber will not resume, so that counts need not wait for it.
-func (s *session) sayBye() {
-	if l := s.link; s.subscribed && s.isLinked() {
-		l.add(relay.Name, relay.Bye)
-		l.flush()
-	}
-}
-
 func (s *subscription) closeFormer() {
 	s.former.close()
 	s.former = nil

@@ -259,10 +259,11 @@ func (r *proxyRun) holdFor(victim func(*front) *node, minMillis, maxMillis int) 
 }
 
 func (r *proxyRun) resetProxies(n *node) {
-	r.note("connections of proxies reset to", n)
+	r.note("connections of proxies reset or half-closed to", n)
 	for range 1 + r.rng.IntN(30) {
+		end := []func(from, to string){r.c.net.Reset, r.c.net.EndRequests}[r.rng.IntN(2)]
 		for _, f := range r.fronts {
-			r.c.net.Reset(f.host, n.host)
+			end(f.host, n.host)
 		}
 		r.rest(1, 60)
 	}

@@ -47,6 +47,37 @@ func TestProxyReplacesASilentLink(t *testing.T) {
 	staysThrough(t, cases)
 }
 
+// TestProxyReplacesAHalfClosedLink: the node's input ends and its output still passes, as when a tunnel between them stops.
+func TestProxyReplacesAHalfClosedLink(t *testing.T) {
+	halfClose := func(s *scene) {
+		s.net.EndRequests(s.proxy.host, s.first.host)
+		time.Sleep(100 * time.Millisecond)
+	}
+	staysThrough(t, map[string]func(s *scene, w *wire){
+		"idle": func(s *scene, w *wire) {
+			w.do("INCR n", "1")
+			halfClose(s)
+			w.do("INCR n", "2")
+		},
+		"during a wait": func(s *scene, w *wire) {
+			w.send("BLPOP list 0")
+			s.until("it waits", func() bool { return s.leader().replica.Status().Waiting == 1 })
+			halfClose(s)
+			s.admin.do("RPUSH list a", "1")
+			w.expect("[list a]")
+		},
+	})
+	t.Run("subscriber", func(t *testing.T) {
+		withSubscriptions(t, func(s *scene) {
+			w := s.connect()
+			w.do("SUBSCRIBE news", "[subscribe")
+			halfClose(s)
+			s.admin.do("PUBLISH news hello", "")
+			w.expect("[message news hello]")
+		})
+	})
+}
+
 // TestProxyKeepsABusyLink: a pipeline takes many commits. It is sent once, and holds up no other writer of its key.
 func TestProxyKeepsABusyLink(t *testing.T) {
 	staysThrough(t, map[string]func(s *scene, w *wire){"pipeline": func(s *scene, w *wire) {
