@@ -25,6 +25,7 @@ type call struct {
 	waiter     *waiter   // waits once the command has succeeded, or nil
 	// admitted: the memory limit was checked for the whole MULTI: see State.isFull.
 	admitted   bool
+	proxied    bool   // the command has a Tag
 	timed      bool   // a script has called TIME
 	outsideLog bool   // it is a Read, whose reply may differ between replicas
 	grant      int64  // see Answer.Grant

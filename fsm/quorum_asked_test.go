@@ -55,3 +55,30 @@ func TestQuorumAsked(t *testing.T) {
 		}
 	}
 }
+
+// TestProxyMoveIsNoQuorumAsked: a library retries with its value after its proxy has moved. Another proxy is another master, though.
+func TestProxyMoveIsNoQuorumAsked(t *testing.T) {
+	for _, args := range [][]string{
+		{"set", "k", "v", "nx"},
+		{"eval", "if redis.call('exists',KEYS[1]) == 1 then return 0 end return redis.call('set',KEYS[1],ARGV[1])", "1", "k", "v"},
+	} {
+		for _, senders := range [][]Sender{nil, {{Addr: "192.0.2.1:4712"}}} {
+			m := newMachine(t, 3)
+			isAsked := func(node, addr string, senders []Sender) bool {
+				m.number++
+				tag := m.newRound(m.number)
+				res := m.apply(&Entry{Kind: Batches, Batches: []Batch{{
+					Producer: m.origin, Sequence: m.number, Clients: []Client{{Addr: addr, Node: node}},
+					Commands: []Command{{Args: args, Tag: &tag, Senders: senders}},
+				}}})
+				return slices.ContainsFunc(res.Events, func(e Event) bool { return e.Kind == QuorumAsked })
+			}
+			if isAsked("n1", "192.0.2.1:4711", senders) || isAsked("n2", "192.0.2.1:4713", senders) {
+				t.Errorf("%q from %v: a move is reported", args, senders)
+			}
+			if !isAsked("n3", "192.0.2.2:4711", nil) {
+				t.Errorf("%q: a proxy on another host is not reported", args)
+			}
+		}
+	}
+}

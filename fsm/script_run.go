@@ -44,6 +44,7 @@ func (c *call) runScript(p *script.Program, keys, args []string) reply.Value {
 		run.role = c.s.observer.roleOf(p)
 	}
 	run.inner.reset(c.s, c.db, c.client)
+	run.inner.proxied = c.proxied
 	start := c.s.savepoint()
 	limits := c.scriptLimits()
 	res := c.s.engine.Run(script.Call{
