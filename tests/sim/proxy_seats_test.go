@@ -22,12 +22,14 @@ func (s *scene) voter() (seats []*wire) {
 	return seats
 }
 
-// TestVotesAreNotSplit: the copies of each vote arrive up to 3 ms apart.
+// TestVotesAreNotSplit: the copies of each vote arrive up to 3 ms apart. On slow disks and links, a flight outlasts the pool's patience.
 func TestVotesAreNotSplit(t *testing.T) {
-	for _, roundTrip := range []time.Duration{nearRoundTrip, 20 * time.Millisecond} {
+	const ms = time.Millisecond
+	for _, c := range []struct{ roundTrip, fsync time.Duration }{{nearRoundTrip, 0}, {20 * ms, 0}, {nearRoundTrip, 300 * ms}, {100 * ms, 100 * ms}} {
 		n := seed.Range(t, *seedFlag, 1)[0]
-		t.Run(fmt.Sprint(roundTrip, "/seed=", n), func(t *testing.T) {
-			withProxyAt(t, roundTrip, func(s *scene) {
+		t.Run(fmt.Sprint(c.roundTrip, "/", c.fsync, "/seed=", n), func(t *testing.T) {
+			withProxyAt(t, c.roundTrip, func(s *scene) {
+				s.setFsync(c.fsync)
 				var voters [][]*wire
 				for range 8 {
 					voters = append(voters, s.voter())
