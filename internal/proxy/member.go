@@ -30,8 +30,8 @@ type job struct {
 	group  *group
 
 	carried  bool   // the session has tried to carry the job's flight
-	replies  []byte // to the first answered commands, as far as the client lacks them; the others must go alone
-	answered int
+	answered int    // commands that the flight has answered; the session sends the rest alone
+	replies  []byte // the part of their replies that is not written yet
 	lost     *flight // if not nil, it was given up
 }
 
@@ -76,7 +76,7 @@ func (j *job) call(f *flight) {
 	j.client.Interrupt()
 }
 
-// dismiss ends a job whose flight has landed, and gives its client the replies if that needs no waiting.
+// dismiss ends a job after its flight. It writes the replies without blocking, and wakes the session if replies or commands are left.
 func (j *job) dismiss() {
 	if j.answered == len(j.reqs) {
 		j.replies = j.replies[j.client.TryWrite(j.replies):]

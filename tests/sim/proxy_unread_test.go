@@ -17,7 +17,7 @@ func (s *scene) unbuffered() *wire {
 	return w
 }
 
-// TestUnreadRepliesHoldUpNoWrite: a client writes the key of another, and doesn't read, whoever has answered it.
+// TestUnreadRepliesHoldUpNoWrite: a client writes a shared key and doesn't read. The cases name the source of its reply.
 func TestUnreadRepliesHoldUpNoWrite(t *testing.T) {
 	behindOthers := func(pipeline, want string) func(s *scene) {
 		return func(s *scene) {
