@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"hash/maphash"
 	"math/bits"
 	"slices"
@@ -10,7 +11,11 @@ import (
 )
 
 // group is equal jobs for different seats, or one job. Each of their commands goes to the node once, and runs on those seats in one step.
-// So two clients can't split the votes for a lock. The order's lock guards it.
+// The order's lock guards it.
+//
+// The proxy reads its sockets in no fixed order. So a copy takes the place of the first one in the order of writes, even if that has been
+// sent. Then all seats run the commands in the same order, and clients can't split the votes for a lock. The client has sent its copies
+// together, so none of its earlier commands is overtaken. After copyDelayMax an equal command may be a retry, and overtakes nothing.
 //
 // A command waits for its copies only if its client has shown that it asks the seats at the same time: it has sent a command while an
 // equal one for another seat was unanswered.
@@ -18,35 +23,25 @@ type group struct {
 	jobs       []*job
 	hash       uint64    // of their commands
 	seats      uint16    // bit i stands for a copy for seat i, in this group or an earlier one
+	arrival    uint64    // of the first copy
+	arrivedAt  time.Time // likewise
 	waitsUntil time.Time // for further copies; zero if it doesn't
 	flight     *flight   // nil while it is queued
 }
 
 // add queues a job, with its copies if it can.
 func (p *pool) add(j *job, now time.Time) {
-	o, seat := &p.p.order, uint16(1)<<j.seat
-	g := &group{}
-	if p.name.seats {
-		g.hash = hashOf(j.reqs)
-	}
-	if twin := p.groups[g.hash]; twin != nil && twin.seats&seat == 0 && areEqual(twin.jobs[0].reqs, j.reqs) {
-		j.member.sendsCopies = true
-		twin.noteCopy(bits.OnesCount16(twin.seats|seat) >= p.p.cfg.Seats)
-		if g.seats = twin.seats; twin.flight == nil && mayPass(o, j, twin.jobs[0].turn.arrival) {
-			g = twin
-		}
-	}
+	g := p.groupFor(j, now)
 	if len(g.jobs) == 0 {
-		o.insert(j.turn, o.arrive())
-		p.queue = append(p.queue, g)
-	} else {
-		o.insert(j.turn, g.jobs[0].turn.arrival)
+		at, _ := slices.BinarySearchFunc(p.queue, g.arrival, func(x *group, arrival uint64) int { return cmp.Compare(x.arrival, arrival) })
+		p.queue = slices.Insert(p.queue, at, g)
 	}
 	if p.name.seats {
 		p.groups[g.hash] = g
 	}
+	p.p.order.insert(j.turn, g.arrival)
 	p.queued++
-	j.group, g.jobs, g.seats = g, append(g.jobs, j), g.seats|seat
+	j.group, g.jobs, g.seats = g, append(g.jobs, j), g.seats|1<<j.seat
 	if len(j.reqs) > 1 { // the pipelines for other seats may end at other commands
 		j.member.patientFrom = now.Add(impatientTime)
 	}
@@ -55,6 +50,27 @@ func (p *pool) add(j *job, now time.Time) {
 	} else if g.waitsUntil.IsZero() && j.member.sendsCopies && !now.Before(j.member.patientFrom) {
 		g.waitsUntil = now.Add(p.patience())
 	}
+}
+
+// groupFor returns the queued group that a job joins, or else a new one.
+func (p *pool) groupFor(j *job, now time.Time) *group {
+	var hash uint64
+	if p.name.seats {
+		hash = hashOf(j.reqs)
+	}
+	o, twin, seat := &p.p.order, p.groups[hash], uint16(1)<<j.seat
+	if twin == nil || twin.seats&seat != 0 || !areEqual(twin.jobs[0].reqs, j.reqs) {
+		return &group{hash: hash, arrival: o.arrive(), arrivedAt: now}
+	}
+	j.member.sendsCopies = true
+	twin.noteCopy(bits.OnesCount16(twin.seats|seat) >= p.p.cfg.Seats)
+	switch {
+	case !twin.hasRoomFor(j, now):
+		return &group{hash: hash, seats: twin.seats, arrival: o.arrive(), arrivedAt: now}
+	case twin.flight != nil:
+		return &group{hash: hash, seats: twin.seats, arrival: twin.arrival, arrivedAt: twin.arrivedAt}
+	}
+	return twin
 }
 
 // noteCopy records that a copy has come before the group's reply. If it is the last, the group has not waited in vain, only too briefly.
@@ -67,27 +83,20 @@ func (g *group) noteCopy(isLast bool) {
 	}
 }
 
-// mayPass reports whether a job may go ahead of all writes to its keys that came after some arrival. It passes only rivals that are still
-// queued. Nodes make the same exception to the order: see package schedule.
-func mayPass(o *order, j *job, arrival uint64) bool {
+// hasRoomFor reports whether a copy may take the group's place in the order. It can overtake only writes that are still queued in the pool.
+func (g *group) hasRoomFor(j *job, now time.Time) bool {
 	for _, key := range j.turn.keys {
-		q := o.queues[key]
+		q := j.p.order.queues[key]
 		if q == nil {
 			continue
 		}
-		for place := q.Back(); place != nil && place.Value.(*turn).arrival > arrival; place = place.Prev() {
-			if other := place.Value.(*turn).job; other == nil || other.group.flight != nil || !areRivals(j, other) {
+		for place := q.Back(); place != nil && place.Value.(*turn).arrival > g.arrival; place = place.Prev() {
+			if other := place.Value.(*turn).job; other == nil || other.group.flight != nil || now.Sub(g.arrivedAt) > copyDelayMax {
 				return false
 			}
 		}
 	}
 	return true
-}
-
-// areRivals reports whether two jobs are the same command or script for the same keys.
-func areRivals(a, b *job) bool {
-	x, y := a.reqs[0].Args, b.reqs[0].Args
-	return len(a.reqs) == 1 && len(b.reqs) == 1 && slices.Equal(x[:min(2, len(x))], y[:min(2, len(y))]) && slices.Equal(a.turn.keys, b.turn.keys)
 }
 
 func areEqual(a, b []resp.Request) bool {

@@ -105,6 +105,8 @@ const (
 	farFactor  = 3
 	unpacedMax = 4
 	farPace    = 250 * time.Microsecond
+	// copyDelayMax is how long after a command its copy for another seat may overtake later writes. Libraries pause longer before a retry.
+	copyDelayMax = patienceMax
 	// If a command waits in vain for its copies for the other seats, or its client sends a pipeline, that client's commands don't wait
 	// for impatientTime.
 	impatientTime = time.Second

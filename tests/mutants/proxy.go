@@ -68,8 +68,8 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestPoolsKeepTheOrderOfWrites",
 	},
 	{
-		name: "copy-overtakes-another-command", promise: "P6", file: "internal/proxy/group.go",
-		find: "|| !areRivals(j, other)", replace: "",
+		name: "retry-overtakes-its-release", promise: "P6", file: "internal/proxy/group.go",
+		find: "|| now.Sub(g.arrivedAt) > copyDelayMax", replace: "",
 		pkg: "./tests/sim", run: "TestSeatsGetOnlyTheirOwnCommands",
 	},
 	{

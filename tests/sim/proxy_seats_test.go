@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -11,14 +12,20 @@ import (
 )
 
 // voter connects a client to each seat of the proxy. It has asked them at the same time before.
-func (s *scene) voter() (seats []*wire) {
+func (s *scene) voter() []*wire {
+	seats := s.newVoter()
+	sendAll(seats, "DEL other")
+	expectAll(seats, "0")
+	return seats
+}
+
+// newVoter connects a client to each seat of the proxy. It has not written yet, so its commands don't wait for their copies.
+func (s *scene) newVoter() (seats []*wire) {
 	for _, port := range []string{":6381", ":6382", ":6383"} {
 		seats = append(seats, s.dial("10.0.1.100", s.proxy.host+port))
 	}
-	for _, command := range []string{"PING", "DEL other"} {
-		sendAll(seats, command)
-		expectAll(seats, "")
-	}
+	sendAll(seats, "PING")
+	expectAll(seats, "PONG")
 	return seats
 }
 
@@ -69,6 +76,33 @@ func (s *scene) race(voters [][]*wire, key string, rng *rand.Rand) (won [4]int) 
 	return won
 }
 
+// TestSeatsAgreeOnTheOrder: the proxy reads the copies of a release and of two different acquires in any order. Each command must have the
+// same effect on all seats.
+func TestSeatsAgreeOnTheOrder(t *testing.T) {
+	commands := []string{"DELIFEQ door holder", "SET door rival NX", "SETNX door other"}
+	for name, connect := range map[string]func(*scene) []*wire{"known": (*scene).voter, "new": (*scene).newVoter} {
+		n := seed.Range(t, *seedFlag, 1)[0]
+		t.Run(fmt.Sprint(name, "/seed=", n), func(t *testing.T) {
+			withProxyAt(t, nearRoundTrip, func(s *scene) {
+				rng, first := rand.New(rand.NewPCG(n, 0)), s.voter()
+				for range 50 {
+					sendAll(first, "SET door holder")
+					expectAll(first, "OK")
+					clients, order := slices.Concat(connect(s), connect(s), connect(s)), rng.Perm(9)
+					for _, i := range order {
+						sendAll(clients[i:i+1], commands[i/3])
+					}
+					for seats := range slices.Chunk(clients, 3) {
+						if a, b, c := seats[0].read(), seats[1].read(), seats[2].read(); a != b || b != c {
+							s.t.Fatalf("in the order %v, a command got %s, %s and %s", order, a, b, c)
+						}
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestSeatsGetOnlyTheirOwnCommands(t *testing.T) {
 	withPools(t, map[string]func(s *scene){
 		"copies are one command": func(s *scene) { s.expectOneEntry(s.voter()) },
@@ -97,12 +131,23 @@ func TestSeatsGetOnlyTheirOwnCommands(t *testing.T) {
 				}
 			}
 		},
-		"a release passes no vote": func(s *scene) {
+		"a release passes no earlier vote": func(s *scene) {
 			releaser, other := s.voter(), s.voter()
-			sendAll(releaser[:1], "DEL door")
 			sendAll(other[1:2], "SET door me NX")
-			sendAll(releaser[1:], "DEL door")
+			sendAll(releaser, "DEL door")
 			releaser[1].expect("1")
+		},
+		"a retry is no copy": func(s *scene) {
+			busy, first, releaser, second := s.voter(), s.voter(), s.voter(), s.voter()
+			s.setFsync(300 * time.Millisecond)
+			sendAll(busy, "DEL door")
+			sendAll(first[:1], "SET door me NX")
+			time.Sleep(50 * time.Millisecond) // its timeout
+			sendAll(releaser, "DELIFEQ door me")
+			sendAll(second[1:], "SET door me NX")
+			expectAll(second[1:], "OK")
+			expectAll(releaser, "")
+			second[1].do("GET door", "me")
 		},
 	})
 }
@@ -122,14 +167,14 @@ func TestLateCopyKeepsVotesWhole(t *testing.T) {
 
 // expectOneEntry sends the copies of a command 2 ms apart.
 func (s *scene) expectOneEntry(seats []*wire) {
-	before := s.first.replica.Position().Applied
+	before := s.leader().replica.Position().Applied
 	for _, w := range seats {
 		w.send("INCR n")
 		time.Sleep(2 * time.Millisecond)
 	}
 	expectAll(seats, "1")
 	time.Sleep(100 * time.Millisecond)
-	if entries := s.first.replica.Position().Applied - before; entries != 1 {
+	if entries := s.leader().replica.Position().Applied - before; entries != 1 {
 		s.t.Errorf("%d entries", entries)
 	}
 }
