@@ -8,13 +8,15 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/redfence/redfence/internal/relay"
 )
 
 const (
 	// sleepLimit is how long a free lock may have a waiter, on the clock of a plain client of the same proxy.
 	sleepLimit = time.Second
-	// countWait is how long a count of subscribers waits for a silent node.
-	countWait = 4 * time.Second
+	// countWait is how long a count of subscribers waits for a silent node, and then for the subscribers that it had before its restart.
+	countWait = 4*time.Second + relay.CountedTime
 	// workTime is the mean time between a holder's calls.
 	workTime = 100 * time.Millisecond
 	// longestTurn is well within a lease, and within the time after which some waiters give up.
