@@ -83,6 +83,12 @@ func runSeries(t *testing.T, cells []*cell) {
 		s.play(func(strike func()) { strike() }) // loads its code and connects; the load of a start can exceed a short timeout
 	}
 	s.cells = cells
+	for range 2 { // each rival waits for a held lock once: Spring takes a second to load the code for that
+		s.play(func(strike func()) {
+			s.plain.await(faultTime)
+			strike()
+		})
+	}
 	for _, f := range nodeFaults {
 		if strings.HasPrefix(f.name, *onlyFault) {
 			s.eachNode(f)
