@@ -29,9 +29,9 @@ type job struct {
 	pool   *pool
 	group  *group
 
-	carried  bool   // the session has tried to carry the job's flight
-	answered int    // commands that the flight has answered; the session sends the rest alone
-	replies  []byte // the part of their replies that is not written yet
+	carried  bool    // the session has tried to carry the job's flight
+	answered int     // commands that the flight has answered; the session sends the rest alone
+	replies  []byte  // the part of their replies that is not written yet
 	lost     *flight // if not nil, it was given up
 }
 
