@@ -106,9 +106,14 @@ func flipBits(t *testing.T, secrets []string) {
 		})
 	})
 	for i, name := range held {
-		if got := do(t, c.nodes[i%3], "get", name).Str; got != name {
-			t.Fatalf("%s has the holder %q", name, got)
-		}
+		// A flip in the length of a TLS record stalls its link. That may show only now, when a command times out on it.
+		eventually(t, time.Minute, "a node reads "+name, func() bool {
+			answers, err := c.nodes[i%3].Do(t.Context(), fsm.Client{Addr: "test"}, []fsm.Command{command("get", name)})
+			if err == nil && answers[0].Value.Str != name {
+				t.Fatalf("%s has the holder %+v", name, answers[0].Value)
+			}
+			return err == nil
+		})
 	}
 	t.Logf("%d flipped bits, %d grants", flips, len(held))
 }
