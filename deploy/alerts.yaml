@@ -84,7 +84,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: One client in ten of those in line for a lock waits {{ $value | humanizeDuration }} and more.
+          summary: One in ten waits for a lock lasts {{ $value | humanizeDuration }} or more.
           runbook_url: https://github.com/redfence/redfence/blob/main/docs/operations.md#redfencelongwaits
       # RedfenceLongWaits counts a wait only when it ends. --standby-prefixes excludes the locks of elections.
       - alert: RedfenceLockStuck

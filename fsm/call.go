@@ -196,7 +196,7 @@ func (c *call) drop(r *record) {
 // sender returns the command's client as an event may keep it.
 func (c *call) sender() *Client {
 	if last := c.s.observer.sender; last == nil || *last != *c.client { // one command may delete many keys
-		own := cloneClient(c.client)
+		own := c.client.Clone()
 		c.s.observer.sender = &own
 	}
 	return c.s.observer.sender

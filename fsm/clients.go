@@ -1,10 +1,14 @@
 package fsm
 
 import (
+	"iter"
 	"strings"
 
 	"github.com/redfence/redfence/fsm/acl"
 )
+
+// Origins returns the fields that describe a Client.Origin. It must be safe for concurrent use.
+type Origins func(origin string) iter.Seq2[string, string]
 
 // clientInfo says which client made a record, holds a lock or has opened a session. All that a client
 // made share one.
@@ -40,7 +44,7 @@ func (s *State) clientInfo(c *Client) *clientInfo {
 	if info := s.clients.byClient[clientKey{*c, c.User}]; info != nil {
 		return info
 	}
-	own := cloneClient(c)
+	own := c.Clone()
 	return &clientInfo{clientKey: clientKey{own, own.User}}
 }
 
@@ -110,54 +114,40 @@ func (cs *clients) remember(info *clientInfo) {
 	}
 }
 
-// clientTexts returns the client as a snapshot has it, with its user only if that is not the default one.
-func clientTexts(c *Client) []string {
-	texts := []string{c.Name, c.Addr, c.Library, c.Node}
-	if c.User != "" {
-		texts = append(texts, c.User)
-	}
-	return texts
-}
-
-// clientOf returns the client with the texts of a snapshot, and false if there are too few or too many.
-func clientOf(texts []string) (c Client, ok bool) {
-	if len(texts) < 4 || len(texts) > 5 {
-		return c, false
-	}
-	c = Client{Name: texts[0], Addr: texts[1], Library: texts[2], Node: texts[3]}
-	if len(texts) == 5 {
-		c.User = texts[4]
-	}
-	return c, true
-}
-
-// texts returns the key as a snapshot has it: the texts of the client, or six if another user is the payer.
+// texts returns the key as a snapshot has it. It ends before the user, the payer or the origin if the rest has default values.
 func (k *clientKey) texts() []string {
-	if k.payer == k.User {
-		return clientTexts(&k.Client)
+	texts := []string{k.Name, k.Addr, k.Library, k.Node, k.User, k.payer, k.Origin}
+	switch {
+	case k.Origin != "":
+		return texts
+	case k.payer != k.User:
+		return texts[:6]
+	case k.User != "":
+		return texts[:5]
 	}
-	return []string{k.Name, k.Addr, k.Library, k.Node, k.User, k.payer}
+	return texts[:4]
 }
 
-// clientKeyOf is the reverse of clientKey.texts.
-func clientKeyOf(texts []string) (clientKey, bool) {
-	if len(texts) == 6 {
-		c, ok := clientOf(texts[:5])
-		return clientKey{c, texts[5]}, ok
+// clientKeyOf is the reverse of clientKey.texts. It returns false if there are too few or too many.
+func clientKeyOf(texts []string) (k clientKey, ok bool) {
+	fields := [...]*string{&k.Name, &k.Addr, &k.Library, &k.Node, &k.User, &k.payer, &k.Origin}
+	if len(texts) < 4 || len(texts) > len(fields) {
+		return k, false
 	}
-	c, ok := clientOf(texts)
-	return clientKey{c, c.User}, ok
+	for i, text := range texts {
+		*fields[i] = text
+	}
+	if len(texts) < 6 {
+		k.payer = k.User
+	}
+	return k, true
 }
 
-func cloneClient(c *Client) Client {
-	return Client{
-		Name: strings.Clone(c.Name), Addr: strings.Clone(c.Addr),
-		Library: strings.Clone(c.Library), Node: strings.Clone(c.Node), User: strings.Clone(c.User),
-	}
+// sourceOf returns the user and the address of a client, with a space between them: no user has one in the name. The origin follows, if
+// there is one, behind a zero byte.
+func sourceOf(c *Client) string {
+	return strings.TrimSuffix(userName(c.User)+" "+c.Addr+"\x00"+c.Origin, "\x00")
 }
-
-// sourceOf returns the user and the address of a client, with a space between them: no user has one in the name.
-func sourceOf(c *Client) string { return userName(c.User) + " " + c.Addr }
 
 // describeClient returns a text about a client for people: its user, its name, its library and its host, as far as known. The port is left out: it differs
 // for each connection.

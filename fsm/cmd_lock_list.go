@@ -154,7 +154,7 @@ func (c *call) lockInfo(name string) reply.Value {
 	if c.s.has(rule.NativeLocksMarked) && (r.source == fromAcquire || r.native()) {
 		info = append(info, reply.String("native"), reply.Integer(1))
 	}
-	return reply.Pairs(info...)
+	return reply.Pairs(c.appendMembers(info, r)...)
 }
 
 // modeOf returns how a lock is held, null where a library's scripts decide it.
@@ -224,7 +224,35 @@ func (c *call) clientPairs(h *clientInfo) []reply.Value {
 	if c.s.has(rule.UsersDefined) {
 		pairs = append(pairs, reply.String("user"), reply.String(userName(h.User)))
 	}
+	return c.appendOrigin(pairs, &h.Client)
+}
+
+// appendOrigin appends the host and the process of a proxy's client. Replicas may differ in them, so only a Read shows them.
+func (c *call) appendOrigin(pairs []reply.Value, client *Client) []reply.Value {
+	if c.outsideLog && client.Origin != "" && c.s.Origins != nil {
+		for name, value := range c.s.Origins(client.Origin) {
+			pairs = append(pairs, reply.String(name), reply.String(value))
+		}
+	}
 	return pairs
+}
+
+// appendMembers appends the first members of a small collection with a lease, which name its holders. Only a Read shows them, since an entry
+// must reply as on nodes of older releases.
+func (c *call) appendMembers(info []reply.Value, r *record) []reply.Value {
+	if !c.outsideLog || isString(r) || !r.leased() {
+		return info
+	}
+	var members []reply.Value
+	for _, member := range r.owners() {
+		if len(members) < membersShown {
+			members = append(members, c.ownerText(cutText(member, OwnerShown)))
+		}
+	}
+	if members == nil {
+		return info
+	}
+	return append(info, reply.String("members"), reply.List(members...))
 }
 
 // ownerOf returns the owner of a lock: the value of its key. It returns null for a value with elements, which may stand for several owners, and

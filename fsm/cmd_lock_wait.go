@@ -290,7 +290,7 @@ func (c *call) waitersInfo(name string) []reply.Value {
 			if c.outsideLog && w.timed {
 				info = append(info, reply.String("waited-ms"), reply.Integer((c.now-w.since)/1000))
 			}
-			list = append(list, reply.Pairs(info...))
+			list = append(list, reply.Pairs(c.appendOrigin(info, &w.client)...))
 			return len(list) < WaitersShown && c.shownBytes < TextsShown && !c.Exhausted()
 		})
 	}

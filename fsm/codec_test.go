@@ -38,7 +38,7 @@ var goldenEntries = map[string]*Entry{
 		Kind: Batches, Stamp: Stamp{Term: 9, Now: 1 << 40, Wall: 1, Agreed: true}, Seed: 77, MemoryMax: 1 << 30, ScriptBudget: 3_000_000, Throttled: true,
 		SharesBudget: true,
 		Batches: []Batch{
-			{Producer: 5, Sequence: 300, Acked: 299, Nonce: 1 << 63, Clients: []Client{{Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9", Node: "n1", User: "billing"}}, Commands: []Command{
+			{Producer: 5, Sequence: 300, Acked: 299, Nonce: 1 << 63, Clients: []Client{{Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9", Node: "n1", User: "billing", Origin: "id app-1 unix"}}, Commands: []Command{
 				{Space: 2, DB: 15, Args: []string{"set", "k\x00", "", "nx"}},
 				{Args: []string{"exec"}, Exec: &Exec{
 					Watched:  []Watched{{DB: 1, Key: "w", Version: 1 << 63}},
@@ -61,7 +61,7 @@ var goldenEntries = map[string]*Entry{
 	"pooled": {
 		Kind: Batches, Stamp: Stamp{Term: 2, Now: 9}, Batches: []Batch{
 			{Producer: 5, Sequence: 7, Acked: 6, Clients: []Client{{}}, Commands: []Command{
-				{Args: []string{"del", "k"}, Tag: &Tag{Lane: 3}, Senders: []Sender{{Space: 1, Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9"}, {Space: 15}}},
+				{Args: []string{"del", "k"}, Tag: &Tag{Lane: 3}, Senders: []Sender{{Space: 1, Name: "app", Addr: "10.0.0.1:999", Library: "go-redis/9", Origin: "id app-1 unix"}, {Space: 15}}},
 			}},
 		},
 	},
@@ -114,12 +114,15 @@ func batchesIn(version byte, batches []Batch) []Batch {
 				batches[i].Commands[j].Tag = nil
 			}
 		}
-		if version >= entry.UserVersion {
-			continue
-		}
 		batches[i].Clients = slices.Clone(batches[i].Clients)
 		for j := range batches[i].Clients {
-			batches[i].Clients[j].User = ""
+			c := &batches[i].Clients[j]
+			if version < entry.UserVersion {
+				c.User = ""
+			}
+			if version < entry.OriginVersion {
+				c.Origin = ""
+			}
 		}
 	}
 	return batches

@@ -19,10 +19,10 @@ const (
 	// LockChanged: a lock has changed, by any command, on the shared port or on a majority of the seats. Name is the change: "grant",
 	// "release", "expire", "break", "ask", "free", or "flush" of all locks. Key is the lock; Owner and Token are those of the grant. Payload
 	// describes the client that asked for the lock, broke it, or removed all of them, and Node is the node that it used. Then Owner is the
-	// client's user and address, except of an "ask".
+	// client's user, address and origin (see sourceOf), except of an "ask".
 	LockChanged
 	// AccessDenied: a script called a command that its user may not run, Name, or not on Key, a key or channel. Class is the acl.Reason, Owner
-	// the client's user and address, and Node the node that it used.
+	// the client as for a break, and Node the node that it used.
 	AccessDenied
 )
 

@@ -121,7 +121,9 @@ const (
 	// scriptBytesPerInstruction is how many bytes a script may allocate for each instruction of its budget, if scriptLimits allows less.
 	scriptBytesPerInstruction = 8
 
-	// ClientTextMax bounds each of a client's name, address and library.
+	// membersShown is how many members of a collection LOCK.INFO shows.
+	membersShown = 10
+	// ClientTextMax bounds each of a client's name, address, library and origin.
 	ClientTextMax = 256
 
 	// LeaseMillisMax bounds the lease that a native lock or a session asks for: ten

@@ -47,6 +47,8 @@ type Observation struct {
 	PlainAcquire bool
 	// MayRenew marks a script that can acquire the key, but may be a renewal that found its lock gone.
 	MayRenew bool
+	// Admitted marks a script that can acquire the key and has changed it, as for another reader, or a request within a rate limit.
+	Admitted bool
 	Events   int // how many of Result.Events came before; a script's own come after
 	Key      string
 	Command  string
@@ -251,6 +253,7 @@ func (c *call) observeScript(keys, args []string, start savepoint) {
 		}
 		o := c.observe(outcome, key, owners)
 		o.Release, o.Events = role.releases, start.events
+		o.Admitted = at >= 0 && role.acquires&(1<<i) != 0 && !role.compares
 		if role.compares && outcome != OwnerMissed && (at < 0 || changes[at].old == nil) {
 			o.MayRenew, o.Client = true, c.s.observer.keepClient(c.client)
 		}
@@ -336,14 +339,4 @@ func hostKind(host string) string {
 		return "IPv4"
 	}
 	return ""
-}
-
-// EachLockQueue calls visit for each lock with waiters, in no order. since is the lease time at which the first one arrived, or that of the
-// snapshot that had it. It may run beside Read.
-func (s *State) EachLockQueue(visit func(db uint8, name string, waiters int, since int64)) {
-	for id, q := range s.waiters.queues {
-		if _, w, ok := q.Min(); ok && id.kind == lockQueue {
-			visit(uint8(id.db), id.key, q.Len(), w.since)
-		}
-	}
 }

@@ -50,7 +50,7 @@ func (s *State) runPooled(c *call, cmd *Command, client *Client, l *lane) Answer
 // runFor runs a pooled command for one sender.
 func (s *State) runFor(c *call, cmd Command, client Client, sender *Sender) Answer {
 	cmd.Space = sender.Space
-	client.Name, client.Addr, client.Library = sender.Name, sender.Addr, sender.Library
+	sender.Describe(&client)
 	overruns := s.budget.overruns
 	a := s.runCommand(c, &cmd, &client, nil, nil)
 	s.budget.overruns = overruns // a script that is stopped so early has taken no time from the entry's other commands

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"iter"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -88,4 +90,22 @@ func TestPooledCommandWaitsForNoOther(t *testing.T) {
 	m.deferScript("k")
 	m.expectPooled(m.newRound(2), one, "incr a; incr k; incr b", "[1]; []; []")
 	m.expectPooled(m.resent(ran), one, "incr k", "[1]")
+}
+
+// TestOriginIsShownOnlyByReads: replicas know different processes, so no entry's reply may have one.
+func TestOriginIsShownOnlyByReads(t *testing.T) {
+	m := newMachine(t, 3)
+	m.pooled(m.newRound(1), []Sender{{Origin: "of-holder"}}, "hset k uuid:7 1; expire k 9")
+	wait := m.batch("lock.acquire k next 5 wait 9")
+	wait.Clients[0].Origin, wait.Commands[0].RequestID = "of-waiter", 1
+	m.apply(&Entry{Kind: Batches, Batches: []Batch{wait}})
+	m.state = restored(t, m.state)
+	m.state.Origins = func(origin string) iter.Seq2[string, string] { return maps.All(map[string]string{"origin": origin}) }
+	read := spelled(m.state.ReadCopy().Read(&Command{Args: []string{"lock.info", "k"}}, &Client{}, At{Now: m.now}).Value)
+	logged := spelled(m.apply(&Entry{Kind: Batches, Batches: []Batch{m.batch("lock.info k")}}).Batches[0].Answers[0].Value)
+	for _, want := range []string{"of-holder", "of-waiter", "uuid:7"} {
+		if !strings.Contains(read, want) || strings.Contains(logged, want) {
+			t.Errorf("want %s only in the first of\n%s\n%s", want, read, logged)
+		}
+	}
 }

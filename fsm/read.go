@@ -77,6 +77,7 @@ func (s *State) ReadCopy() *State {
 		clients:   clients{busy: s.clients.busy},
 		deadlines: s.deadlines.Copy(), voters: s.voters, memoryMax: s.memoryMax,
 		sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(), votesLeft: s.votesLeft.copy(), users: s.users,
+		Origins: s.Origins,
 	}
 	out.scripts.Reset()
 	out.waiters.queues = s.waiters.lockQueues()

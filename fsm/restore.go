@@ -202,11 +202,11 @@ func (s *State) readWaiters(sr *snapshotReader) {
 	for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 		arrival, producer, requestID, db, texts, args := sr.uint(), sr.uint(), sr.uint(), sr.uint(), sr.texts(), sr.texts()
 		p := s.producersByID[producer]
-		client, ok := clientOf(texts)
+		client, ok := clientKeyOf(texts)
 		if p == nil || db >= uint64(len(s.databases)) || !ok || arrival > s.waiters.arrivals {
 			sr.reject("its node, client, database or position in the queue is unknown")
 		}
-		w := &waiter{arrival: arrival, producer: producer, requestID: requestID, args: args, client: client, since: s.clock.now}
+		w := &waiter{arrival: arrival, producer: producer, requestID: requestID, args: args, client: client.Client, since: s.clock.now}
 		spec, bad := (*row)(nil), reply.Null
 		if len(args) > 0 {
 			spec = byName[args[0]]

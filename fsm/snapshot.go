@@ -215,7 +215,7 @@ func (sn *Snapshot) writeWaiters(sw *snapshotWriter) {
 		sw.uint(w.producer)
 		sw.uint(w.requestID)
 		sw.uint(uint64(w.db.order))
-		sw.texts(clientTexts(&w.client))
+		sw.texts((&clientKey{w.client, w.client.User}).texts())
 		sw.texts(w.args)
 		return sw.err == nil
 	})

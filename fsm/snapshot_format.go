@@ -47,7 +47,7 @@ package fsm
 //	              since level 4, connection uint (of an ephemeral session, otherwise 0)
 //	release       database index uint, name string, owner string; since level 4, hold id string; until int
 //	waiter        arrival uint, producer uint, request id uint, database index uint,
-//	              client strings (name, address, library, node, and the user unless it is the default one), command strings
+//	              client strings (as for a client's first occurrence, below), command strings
 //	lane          user string, the user's horizon uint, stream uint, the stream's fence uint, lane uint, round uint, attempt uint,
 //	              next uint, lost uint, arrival uint, waits flag, index of its last use uint, lease clock at that use int,
 //	              list of cached reply
@@ -60,7 +60,8 @@ package fsm
 //
 // A client is a number as uint. Clients are numbered from 0 in the order in which they first occur, and at that first occurrence strings
 // follow the number: name, address, library and node. The user is a fifth string, unless it is the default user. Since level 8, a client
-// whose memory is charged to another user has six strings: the fifth is its own user, and the sixth is the charged one.
+// whose memory is charged to another user has six strings: the fifth is its own user, and the sixth is the charged one. Since level 15,
+// a client of a proxy has seven: the last is its origin.
 //
 // # Records
 //

@@ -262,7 +262,7 @@ func (c *call) waitFor(w want) reply.Value {
 
 // newWaiter returns a waiter with copies of a command's arguments. It requires that they have been checked.
 func newWaiter(spec *row, args []string, client *Client) *waiter {
-	w := &waiter{client: cloneClient(client), args: make([]string, len(args))}
+	w := &waiter{client: client.Clone(), args: make([]string, len(args))}
 	for i, a := range args {
 		w.args[i] = strings.Clone(a)
 	}

@@ -15,7 +15,8 @@ var reasonWords = map[acl.Reason]string{acl.DeniedCommand: "command", acl.Denied
 
 // auditDone records something that the client has done which concerns others. kind is that of package audit.
 func (c *connection) auditDone(kind, event, object string) {
-	c.server.audit.Done(audit.Source{User: c.user, Addr: c.addr, Client: c.clientListLine()}, event, kind, object, c.db)
+	from := audit.Source{User: c.user, Addr: c.addr, Client: c.clientListLine(), Origin: c.server.processes.Find(c.origin)}
+	c.server.audit.Done(from, event, kind, object, c.db)
 }
 
 // MembersChanged records a change of the members that this node has made at the request of the raft address addr. See
@@ -35,9 +36,10 @@ func (c *connection) auditRefusalOf(senders []sender, user, reason, object strin
 	if c.tx.open || c.inExec {
 		context = "multi"
 	}
-	from, own := audit.Source{User: user, Addr: c.addr}, c
+	client, own := c.clientOf(senders), c
+	from := audit.Source{User: user, Addr: client.Addr, Origin: c.server.processes.Find(client.Origin)}
 	if len(senders) > 0 {
-		from.Addr, own = senders[0].Addr, senders[0].own
+		own = senders[0].own
 	}
 	if own != nil {
 		from.Client = own.clientListLine()
@@ -70,17 +72,22 @@ func (c *connection) auditSeats(number string) func(fsm.Answer) reply.Value {
 
 // auditScript records that a script of a client of this node called a command without the right.
 func (s *Server) auditScript(e *fsm.Event) {
-	user, addr, _ := strings.Cut(e.Owner, " ")
 	reason, object := reasonWords[acl.Reason(e.Class)], cmp.Or(e.Key, e.Name)
-	s.recordRefusal(audit.Source{User: user, Addr: addr}, reason, object, "lua", e.DB)
+	s.recordRefusal(s.sourceOf(e), reason, object, "lua", e.DB)
 }
 
 // auditLock records that a client of this node has broken a lock or removed all of a database, by whichever command or script.
 func (s *Server) auditLock(e *fsm.Event) {
-	user, addr, _ := strings.Cut(e.Owner, " ")
-	from, event := audit.Source{User: user, Addr: addr, Client: e.Payload}, "lock.break"
+	from, event := s.sourceOf(e), "lock.break"
 	if e.Name == "flush" {
 		event = "flushdb"
 	}
 	s.audit.Done(from, event, "lock", e.Key, e.DB)
+}
+
+// sourceOf returns the client that has caused an event: see fsm.LockChanged and fsm.AccessDenied.
+func (s *Server) sourceOf(e *fsm.Event) audit.Source {
+	source, from, _ := strings.Cut(e.Owner, "\x00")
+	user, addr, _ := strings.Cut(source, " ")
+	return audit.Source{User: user, Addr: addr, Client: e.Payload, Origin: s.processes.Find(from)}
 }

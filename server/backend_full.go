@@ -42,7 +42,7 @@ type (
 		BlockEach(context.Context, fsm.Client, []fsm.Command, *memory.Share, []func()) ([]fsm.Answer, []replica.AsyncWaiting, error)
 	}
 	observer interface {
-		EachLockQueue(visit func(db uint8, name string, waiters int, since int64))
+		View(look func(*fsm.State))
 		WallTime() time.Time
 	}
 	verifier interface {
@@ -135,8 +135,8 @@ var errNoReplicas = errors.New("this server has no replicas to compare")
 
 func (n singleNode) CatchUpNow(ctx context.Context) error { return n.b.CatchUp(ctx) }
 
-func (singleNode) EachLockQueue(func(uint8, string, int, int64)) {}
-func (singleNode) WallTime() time.Time                           { return time.Now() }
+func (singleNode) View(look func(*fsm.State)) { look(fsm.New()) }
+func (singleNode) WallTime() time.Time        { return time.Now() }
 
 func (singleNode) Verify(context.Context) (uint64, []replica.MemberHash, error) {
 	return 0, nil, errNoReplicas

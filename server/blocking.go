@@ -9,6 +9,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
+	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -65,8 +66,8 @@ func (c *connection) await() fsm.Answer {
 	if fsm.IsReserved(&a) {
 		a = c.takeReservation(cmd)
 	}
-	if isLockCommand(cmd.Args) {
-		c.server.stats.LockWait.Observe(time.Since(c.batch.sentAt).Seconds())
+	if isLockCommand(cmd.Args) || incident.IsSignalList(cmd.Args[1]) {
+		c.server.lockWaits.Ended.Observe(time.Since(c.batch.sentAt).Seconds())
 	}
 	return c.reserveAnswer(a)
 }

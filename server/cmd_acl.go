@@ -10,6 +10,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/errs"
@@ -140,7 +141,7 @@ func auditPairs(e *audit.Entry) reply.Value {
 	if e.Event != "refused" {
 		object = strings.TrimSpace(e.Event + " " + e.Object)
 	}
-	return reply.Pairs(
+	v := reply.Pairs(
 		reply.String("count"), reply.Integer(e.Count),
 		reply.String("reason"), reply.String(e.Reason),
 		reply.String("context"), reply.String(e.Context),
@@ -153,6 +154,7 @@ func auditPairs(e *audit.Entry) reply.Value {
 		reply.String("timestamp-last-updated"), reply.Integer(e.Time.UnixMilli()),
 		reply.String("node"), reply.String(e.Node),
 	)
+	return model.WithOrigin(v, e.Origin)
 }
 
 // tellAudit answers auditAsked.

@@ -100,7 +100,7 @@ func clientList(c *connection, args []string) reply.Value {
 	}
 	var b strings.Builder
 	for _, x := range c.server.conns.matching(wanted) {
-		b.WriteString(x.clientListLine() + "\n")
+		b.WriteString(x.clientListLine() + x.originFields() + "\n")
 	}
 	return verbatim(b.String())
 }

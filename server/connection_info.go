@@ -37,14 +37,14 @@ func (c *connection) updateClient() {
 	if c.libName == "" || c.libVersion == "" {
 		library = c.libName + c.libVersion
 	}
-	if c.proxied { // the address is the proxy's
-		library = strings.TrimSpace(library + " (proxy)")
-	}
 	user := c.user
 	if user == acl.Default {
 		user = ""
 	}
-	c.client = fsm.Client{User: user, Name: truncate(c.name), Addr: truncate(c.addr), Library: truncate(library), Node: c.server.cfg.NodeID}
+	client := fsm.Client{
+		User: user, Name: truncate(c.name), Addr: truncate(c.addr), Library: truncate(library), Node: c.server.cfg.NodeID, Origin: c.origin,
+	}
+	c.updateInfo(func(*connectionInfo) { c.client = client })
 	c.conn.SetUser(user)
 	c.replyMemory.SetUser(user)
 }
@@ -86,6 +86,23 @@ func (c *connection) clientListLine() string {
 	age, idle, unread := time.Since(c.connectedAt)/time.Second, time.Since(c.ActiveAt())/time.Second, c.conn.Unread()
 	return fmt.Sprintf(format, c.id, c.addr, c.localAddr, s.name, age, idle, cmp.Or(flags, "N"), s.db, channels, patterns, shards, s.queued,
 		unread, unread, cmd, s.user, s.redirect, c.conn.Protocol(), s.libName, s.libVersion)
+}
+
+// originFields returns the fields that CLIENT LIST adds for a client of a proxy. CLIENT INFO lacks them, for the drivers that parse it.
+func (c *connection) originFields() string {
+	var fields strings.Builder
+	client, _, _ := c.identity()
+	for name, value := range c.server.processes.Fields(client.Origin) {
+		fields.WriteString(" " + name + "=" + value)
+	}
+	return fields.String()
+}
+
+// identity returns the connection's client, database and keyspace. It may be called from any goroutine.
+func (c *connection) identity() (client fsm.Client, db, space uint8) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.client, c.db, c.space
 }
 
 // userName returns the name of the connection's user. It may be called from any goroutine.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/internal/closing"
+	"github.com/redfence/redfence/server/internal/incident"
 )
 
 // Events takes events of the state machine in the order of the log and delivers them to the
@@ -18,6 +19,7 @@ func (s *Server) Events(events []fsm.Event) {
 		switch e.Kind {
 		case fsm.Published:
 			s.notifier.Broker.PublishEvent(e, s.backend.EventsSkipped())
+			s.lockWaits.Signalled(e.DB, e.Key, func() bool { return s.hasSubscriber(e) })
 		case fsm.KeyChanged:
 			s.notifier.KeyChanged(e)
 		case fsm.QuorumAsked:
@@ -65,7 +67,7 @@ func (s *Server) isNew(e *fsm.Event) bool {
 // client broke a lock or removed all of a database logs it.
 func (s *Server) lockChanged(e *fsm.Event) {
 	isNew := s.isNew(e)
-	if n := s.stats.LockEvents[e.Name]; n != nil && isNew {
+	if n := s.stats.LockEvents[e.Name]; n != nil && isNew && !incident.IsProbe(e.Key) {
 		n.Add(1)
 	}
 	s.notifier.Broker.PublishLock(e, s.clock.Cached(time.Now()))

@@ -71,7 +71,9 @@ func New(backend Backend, cfg Config) (*Server, error) {
 		Version: cfg.Version, DataDir: cfg.DataDir, MemoryMax: cfg.MemoryMax, Backend: node, Stats: s.stats, Admission: s.admission,
 		Notifier: s.notifier, Connections: s.conns.size, Subscribers: func() int { return len(s.conns.matching(isSubscriber)) }, Ready: s.ready,
 	})
-	s.reporter.Registry.MustRegister(incident.Collector{Recorder: cfg.Incidents, Queues: node.EachLockQueue})
+	s.processes = &cfg.Incidents.Processes
+	s.lockWaits = incident.Waits{Recorder: cfg.Incidents, View: node.View, Subscriptions: s.subscriptions, Survey: node.Survey}
+	s.reporter.Registry.MustRegister(s.lockWaits)
 	s.console = newConsole(s)
 	s.web = web.Endpoints{
 		Ready: s.ready, IsFull: s.admission.IsFull, Registry: s.reporter.Registry, Scrape: s.scrape, Console: s.console, Pages: console.Paths(),

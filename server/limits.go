@@ -94,6 +94,10 @@ const (
 
 // HTTP.
 const (
+	// probeOptionMax is how many bytes of a proxy's report a node reads.
+	probeOptionMax = 16 << 10
+	// proxySilenceMax is for how long a node lists a proxy after its last probe.
+	proxySilenceMax = 5 * time.Second
 	// ProbeTimeout is how long an answer of /readyz may take.
 	ProbeTimeout = time.Second
 	// HTTPConnectionsMax bounds the HTTP connections on all addresses together. A new one beyond

@@ -39,5 +39,8 @@ func (s *Server) Surveyed(question string) string {
 	if answer, ok := s.cfg.Incidents.Answer(question, s.backend.Users()); ok {
 		return answer
 	}
+	if answer, ok := s.lockWaits.AnswerSubscriptions(question); ok {
+		return answer
+	}
 	return s.notifier.Answer(question)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // A proxy's link may carry the commands of other links of the same pool. They pass this link's checks, so its user is all that counts for
-// access. A sender only says what else a client may choose: its name, its library, its port and its seat.
+// access. A sender only says what else a client may choose: its name, its library, its origin, its port and its seat.
 
 // offer is what a Pool frame says. The zero value offers nothing.
 type offer struct {
@@ -44,7 +44,7 @@ func (c *connection) offerPool() {
 	payload := ""
 	if o.made {
 		pool := fmt.Sprintf("%q %d %t %t", o.client.User, o.db, o.resp3, o.noTouch)
-		payload = fmt.Sprintf("%s\n%d\t%d\t%s\t%s\t%s", pool, c.id, c.space, portOf(c.addr), o.client.Name, o.client.Library)
+		payload = fmt.Sprintf("%s\n%d\t%d\t%s\t%s\t%s\t%s", pool, c.id, c.space, portOf(c.addr), o.client.Name, o.client.Library, o.client.Origin)
 	}
 	c.writeFrame(relay.Pool, payload)
 }
@@ -90,7 +90,7 @@ func (c *connection) parseSenders(text string) ([]sender, bool) {
 
 // parseSender reads a sender of offerPool. Its host is that of this link.
 func (c *connection) parseSender(line string) (s sender, valid bool) {
-	var fields [5]string
+	var fields [6]string
 	for i := range fields {
 		fields[i], line, _ = strings.Cut(line, "\t")
 	}
@@ -98,11 +98,11 @@ func (c *connection) parseSender(line string) (s sender, valid bool) {
 	space, badSpace := strconv.ParseUint(fields[1], 10, 8)
 	_, badPort := strconv.ParseUint(fields[2], 10, 16)
 	addr := c.addr[:strings.LastIndexByte(c.addr, ':')+1] + fields[2]
-	s.Sender = fsm.Sender{Space: uint8(space), Addr: truncate(addr), Name: truncate(fields[3]), Library: truncate(fields[4])}
+	s.Sender = fsm.Sender{Space: uint8(space), Addr: truncate(addr), Name: truncate(fields[3]), Library: truncate(fields[4]), Origin: truncate(fields[5])}
 	if own := c.server.conns.find(id); own != nil && own.addr == addr && own.userName() == c.user {
 		s.own = own
 	}
-	isText := validName(s.Name) && !strings.ContainsFunc(s.Library, func(r rune) bool { return r < ' ' || r > '~' })
+	isText := validName(s.Name) && validName(s.Library) // package origin cleans an origin when it decodes it
 	return s, cmp.Or(badSpace, badPort) == nil && space <= fsm.SeatsMax && isText
 }
 
@@ -144,7 +144,7 @@ func (c *connection) writePooled(r *pendingReply, took time.Duration) {
 func (c *connection) clientOf(senders []sender) fsm.Client {
 	client := c.client
 	if len(senders) > 0 {
-		client.Name, client.Addr, client.Library = senders[0].Name, senders[0].Addr, senders[0].Library
+		senders[0].Describe(&client)
 	}
 	return client
 }

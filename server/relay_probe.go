@@ -19,6 +19,7 @@ import (
 func (c *connection) answerProbe(options []string) {
 	s := c.server
 	c.flushBatch()
+	c.noteProxy(options)
 	err := s.checkProbe(slices.Contains(options, relay.WithQuorum))
 	latest := err == nil && slices.Contains(options, relay.WithLatest) && s.catchesUp()
 	at := s.backend.Position()

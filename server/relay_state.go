@@ -7,6 +7,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/origin"
 	"github.com/redfence/redfence/server/internal/closing"
 )
 
@@ -94,7 +95,7 @@ func (s *carriedState) commands() (cmds [][]string) {
 }
 
 // greetProxy executes RELAY HELLO.
-func (c *connection) greetProxy(cluster, seat, seats, state, cursor string) {
+func (c *connection) greetProxy(cluster, seat, seats, state, cursor, from string) {
 	at := c.server.backend.Position()
 	c.relay.framed.Store(true)
 	c.ticket.SetLink()
@@ -109,7 +110,7 @@ func (c *connection) greetProxy(cluster, seat, seats, state, cursor string) {
 		// A majority of fewer seats could miss a majority of all.
 		c.endWith(closing.ProtocolError, reply.Err(fmt.Sprintf("ERR the cluster has %d seats, and the proxy's --seats must list as many", at.Seats)))
 	default:
-		c.updateInfo(func(*connectionInfo) { c.space, c.proxied = uint8(space), true })
+		c.updateInfo(func(*connectionInfo) { c.space, c.proxied, c.origin = uint8(space), true, origin.Decode(from).Encode() })
 		c.subs.SetSpace(c.space)
 		c.subs.SetFramed(c.relay.level > 0)
 		c.cache.client.Space = c.space

@@ -20,7 +20,7 @@ import (
 // newConnection returns the connection of a client that has connected to an endpoint.
 func newConnection(s *Server, conn net.Conn, from endpoint) *connection {
 	now := time.Now()
-	c := &connection{server: s, replyMemory: s.backend.Replies().Share(), origin: origin{
+	c := &connection{server: s, replyMemory: s.backend.Replies().Share(), arrival: arrival{
 		id: s.conns.lastID.Add(1), addr: addressOf(conn.RemoteAddr(), conn.LocalAddr()), localAddr: addressOf(conn.LocalAddr(), conn.LocalAddr()),
 		space: from.space, tls: from.tls != nil, sentinel: from.sentinel, unixSocket: conn.LocalAddr().Network() == "unix", connectedAt: now,
 		endpoint: from,

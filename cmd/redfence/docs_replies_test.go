@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/internal/origin"
 	"github.com/redfence/redfence/server/redfencetest"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -33,6 +34,7 @@ const (
 | an overrun or an expiry, also | 'next', 'next-token' | the next holder and its token |
 | an expiry, also | 'next-after-ms' | the time from the end of the lease to the next grant |
 | a client | 'client-name', 'client-addr', 'client-library', 'node', 'user' | an unknown client is null |
+| | 'proxy-host', 'client-socket', 'client-pid', 'client-program', 'client-os-user' | those that are known [behind a proxy](incidents.md#which-process) |
 | a gap | 'events', 'from-ms', 'to-ms' | events that may be missing between two Unix times; a null start means all earlier time |
 
 `
@@ -51,6 +53,8 @@ const (
 | | 'misdirected' | present for 10 minutes after a Redlock client used the same port of several nodes: a 'hint' with the client and the right ports, and its 'age_ms' |
 | | 'members_only' | 1 if no node can join without a [cluster secret](security.md#cluster-secret); else absent |
 | | 'not_members' | the nodes of its --cluster list that are not members, if any |
+| | 'proxies' | those that reach this node |
+| a proxy | 'host', 'addr', 'version', 'node', 'clients', 'last_move_ms', 'last_move_cause' | the node is the one in use; the last move is null before the first |
 | a member | 'node', 'version', 'leader', 'voter', 'priority' | its id, version, role and leader priority |
 | | 'raft', 'client', 'seats', 'http' | its addresses |
 | | 'lag', 'heard_ms', 'clock_offset_ms' | missing entries, time since its last reply, and how far its clock is ahead; null except on the leader |
@@ -64,7 +68,8 @@ func commandDetails(t *testing.T) string {
 	node := redis.NewClient(&redis.Options{Addr: redfencetest.Start(t, 1).Addr()})
 	defer node.Close()
 
-	history := model.History{Incidents: []model.Incident{{Event: model.Overrun, Holder: new(model.Client)}, {Event: model.Expire}}, Gaps: []model.Gap{{}}}
+	proxied := origin.FromFields(func(string) string { return "known" })
+	history := model.History{Incidents: []model.Incident{{Event: model.Overrun, Holder: &model.Client{Origin: proxied}}, {Event: model.Expire}}, Gaps: []model.Gap{{}}}
 	wantFields(t, historyFields, slices.Compact(slices.Sorted(slices.Values(fieldNames(history.Reply())))))
 
 	status := redis.NewMapStringInterfaceCmd(t.Context(), "REDFENCE", "STATUS")
@@ -72,6 +77,7 @@ func commandDetails(t *testing.T) string {
 		t.Fatal(err)
 	}
 	names := fieldNames(model.MemberList([]replica.MemberStatus{{}}))
+	names = append(names, fieldNames(model.ProxyList([]model.Proxy{{}}))...)
 	names = append(names, "not_ready", "diverged", "misdirected", "hint", "age_ms", "not_members", "members_only") // a healthy node omits these
 	wantFields(t, statusFields, slices.AppendSeq(names, maps.Keys(status.Val())))
 

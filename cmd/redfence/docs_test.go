@@ -41,14 +41,12 @@ func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 // TestCommandsPage: docs/commands.md says what the command table says.
 func TestCommandsPage(t *testing.T) {
 	groups := map[string][]*fsm.Spec{}
-	var absent []*fsm.Spec
 	table := fsm.Table()
 	for i, s := range table {
 		// Rows are sorted, so a container's subcommands follow it: they are the commands.
 		container := i+1 < len(table) && strings.HasPrefix(table[i+1].Name, s.Name+"|")
 		switch {
 		case s.Where == fsm.Absent:
-			absent = append(absent, s)
 		case strings.HasPrefix(s.Name, "_"): // only nodes write these
 		case strings.HasSuffix(s.Name, "|help"): // the introduction has these
 		case !container:
@@ -79,16 +77,7 @@ Names, arguments and replies are those of Redis where Redis has the command. See
 		t.Fatal(err)
 	}
 	fmt.Fprintf(&b, "%s\n%s", differences, commandDetails(t))
-	b.WriteString("## Unsupported Redis commands\n\nEach of these returns an error and changes nothing:\n\n")
-	for i, s := range absent {
-		separator := ", "
-		if i == len(absent)-1 {
-			separator = ".\n"
-		} else if i%7 == 6 {
-			separator = ",\n"
-		}
-		fmt.Fprintf(&b, "`%s`%s", strings.ToUpper(strings.ReplaceAll(s.Name, "|", " ")), separator)
-	}
+	b.WriteString("## Unsupported Redis commands\n\nAny command that this page lacks returns an error and changes nothing.\n")
 	page(t, "commands.md", b.String())
 }
 

@@ -251,7 +251,7 @@ func TestExplanations(t *testing.T) {
 		l.do(t, line)
 	}
 	for name, want := range map[string][]string{
-		"none":     {"none is free: nobody holds it"},
+		"none":     {"none is free."},
 		"door":     {"door is held by alice.", "redfence break --token "},
 		"value":    {"value has the value text without a lease", "only when somebody releases or deletes it"},
 		"named":    {"named has the value text without a lease", "\n  owner  text\n"},

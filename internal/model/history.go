@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/origin"
 )
 
 // Values of Incident.Event.
@@ -125,11 +126,19 @@ func (c *Client) reply() reply.Value {
 	if c == nil {
 		return reply.Null
 	}
-	return reply.Pairs(
+	return WithOrigin(reply.Pairs(
 		reply.String("client-name"), reply.String(c.Name), reply.String("client-addr"), reply.String(c.Addr),
 		reply.String("client-library"), reply.String(c.Library), reply.String("node"), reply.String(c.Node),
 		reply.String("user"), reply.String(c.User),
-	)
+	), c.Origin)
+}
+
+// WithOrigin returns a map with the fields of an origin added.
+func WithOrigin(pairs reply.Value, o origin.Origin) reply.Value {
+	for name, value := range o.Fields {
+		pairs.Elems = append(pairs.Elems, reply.String(name), reply.String(value))
+	}
+	return pairs
 }
 
 func optionalClient(v reply.Value) *Client {

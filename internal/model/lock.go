@@ -2,11 +2,13 @@ package model
 
 import (
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/origin"
 )
 
 // Values of Lock.Mode. It is empty if the scripts of a library decide how the lock is held.
@@ -32,6 +34,7 @@ const (
 // Client describes the client that holds a lock or waits for it.
 type Client struct {
 	Owner, Name, Addr, Library, Node, User string
+	Origin                                 origin.Origin // of a proxy's client; Addr and Node are then those of the proxy's connection
 
 	Session   int64         // 0 for none
 	Waited    time.Duration // in the queue, if HasWaited is set
@@ -64,6 +67,7 @@ type Lock struct {
 	Votes                    []Grant
 	Waiting                  int64
 	Waiters                  []Client // the first ones, in the order of the queue
+	Members                  []string // the first ones of a small collection with a lease
 	Native                   bool     // LOCK.ACQUIRE created it. Up to 0.4.0, only a lock with options shows that
 }
 
@@ -84,6 +88,7 @@ func ParseLock(v reply.Value) *Lock {
 		Grant: parseGrant(v), Key: field(v, "name").Str, Type: field(v, "type").Str, Mode: field(v, "mode").Str, Through: field(v, "through").Str,
 		Permits: field(v, "permits").Int, DelayLeft: millis(field(v, "delay-left-ms")), Votes: parseList(field(v, "seats"), parseGrant),
 		Waiting: field(v, "waiting").Int, Waiters: parseList(field(v, "waiters"), parseClient),
+		Members: parseList(field(v, "members"), func(m reply.Value) string { return m.Str }),
 	}
 	if l.Token == 0 { // without a grant, the reply has the lease of only one vote
 		for _, vote := range l.Votes {
@@ -117,11 +122,27 @@ func parseGrant(v reply.Value) Grant {
 }
 
 func parseClient(v reply.Value) Client {
+	c := ClientOf(func(name string) string { return field(v, name).Str })
+	c.Waited, c.HasWaited, c.Session = millis(field(v, "waited-ms")), !field(v, "waited-ms").IsNull(), field(v, "session").Int
+	return c
+}
+
+// ClientOf returns the client whose strings get returns by the names of their fields.
+func ClientOf(get func(field string) string) Client {
 	return Client{
-		Owner: field(v, "owner").Str, Name: field(v, "client-name").Str, Addr: field(v, "client-addr").Str,
-		Library: field(v, "client-library").Str, Node: field(v, "node").Str, User: field(v, "user").Str,
-		Waited: millis(field(v, "waited-ms")), HasWaited: !field(v, "waited-ms").IsNull(), Session: field(v, "session").Int,
+		Owner: get("owner"), Name: get("client-name"), Addr: get("client-addr"), Library: get("client-library"), Node: get("node"),
+		User: get("user"), Origin: origin.FromFields(get),
 	}
+}
+
+var redissonField = regexp.MustCompile(`^[0-9a-f-]{36}:([0-9]+)(:write)?$`)
+
+// ThreadOf returns a remark with the thread that a member of Redisson's lock names, or "".
+func ThreadOf(member string) string {
+	if m := redissonField.FindStringSubmatch(member); m != nil {
+		return " (thread #" + m[1] + " in a thread dump)"
+	}
+	return ""
 }
 
 // OnSeats reports whether the lock is that of Redlock clients.

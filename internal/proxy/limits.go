@@ -53,6 +53,20 @@ const (
 	nodesMax = 64
 )
 
+// The processes of clients.
+const (
+	// lookupDelay is how long a connection must last for its process to be looked up. So a connection for each request costs no lookup.
+	lookupDelay = 50 * time.Millisecond
+	// lookupPause is how many times as long as a lookup the pause after it is.
+	lookupPause = 20
+	// leftKept is for how long the process of a client that has left is still reported.
+	leftKept = 10 * time.Second
+	// reportBytesMax bounds the processes in one probe, to half of what a node takes before a login.
+	reportBytesMax = 8 << 10
+	// reportAgainAfter is how often a node gets the processes of all clients.
+	reportAgainAfter = 5 * time.Minute
+)
+
 // The links.
 const (
 	// dialsMax bounds the links that connect at once, so that the TLS handshakes of a move end within dialTimeout.

@@ -19,6 +19,7 @@ type prober struct {
 	in   *bufio.Reader
 	// upToDate is true once the node has shown on this connection that it has the entries that the proxy has seen.
 	upToDate bool
+	reported reported
 }
 
 // question is what a probe asks beside whether the node is ready.
@@ -29,6 +30,9 @@ type question struct {
 	padded   bool   // the probe must be longer than one packet
 	redial   bool   // it must take a new connection, as links will
 	overdue  bool   // the node has been in use for so long that it should have since
+	// Only a node of the proxy's cluster learns about the proxy and its clients.
+	about     string
+	processes *processes
 }
 
 // answer is the result of a probe.
@@ -100,6 +104,9 @@ func (p *prober) query(ctx context.Context, cfg *Config, n *node, q question, a 
 			return err
 		}
 		*p = prober{conn: conn, in: bufio.NewReaderSize(conn, readBuffer)}
+	}
+	if q.about != "" {
+		options = append(options, q.about, relay.AboutProcesses+q.processes.report(&p.reported))
 	}
 	err := p.exchange(ctx, a, options...)
 	a.dialed = dials && err == nil

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/redfence/redfence/internal/origin"
 	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/server/resp"
 )
@@ -31,7 +32,7 @@ func readAll(t *testing.T, read func([]byte) (int, error), large int) (results [
 	}})
 	defer p.close()
 	p.large = make(chan struct{}, large)
-	s := newSession(p, client, 0, nil)
+	s := newSession(p, client, 0, origin.Origin{}, nil)
 	defer s.client.Release()
 	go func() { _, _ = io.Copy(io.Discard, other) }() // it ends with the pipe
 	l := newLink(s, &attempt{route: &route{node: &node{}, ctx: t.Context()}}, socket{Conn: script{other, read}})
@@ -120,7 +121,7 @@ func TestPinnedClientIsNotOverrun(t *testing.T) {
 	client, other := net.Pipe()
 	p := New(Config{Log: slog.New(slog.DiscardHandler)})
 	defer p.close()
-	s := newSession(p, client, 0, nil)
+	s := newSession(p, client, 0, origin.Origin{}, nil)
 	defer s.client.Release()
 	s.client.StartPushes()
 	const size = 4 << 20

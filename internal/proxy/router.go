@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -27,6 +28,8 @@ type router struct {
 	since    uint64 // the newest log index that a probe of a node in use has reported
 	waiting  int    // rounds and subscribers
 	outage   error  // if not nil, no node has been ready for giveUpAfter
+	movedFor cause  // of the last move, or ""
+	movedAt  time.Time
 	discovery
 	choice
 
@@ -34,6 +37,8 @@ type router struct {
 	ctx       context.Context
 	cfg       *Config
 	counters  *counters
+	processes *processes
+	id        string // tells a node that two addresses lead to it
 	wake      chan struct{}
 	startedAt time.Time
 }
@@ -74,8 +79,8 @@ type attempt struct {
 	lateAfter, grace     time.Duration
 }
 
-func newRouter(ctx context.Context, cfg *Config, c *counters) *router {
-	r := &router{ctx: ctx, cfg: cfg, counters: c, wake: make(chan struct{}, 1), startedAt: time.Now()}
+func newRouter(ctx context.Context, cfg *Config, c *counters, ps *processes) *router {
+	r := &router{ctx: ctx, cfg: cfg, counters: c, processes: ps, id: rand.Text(), wake: make(chan struct{}, 1), startedAt: time.Now()}
 	r.changed, r.change = context.WithCancel(ctx)
 	r.unresolved = make([]string, len(cfg.Nodes))
 	go r.watch()

@@ -2,9 +2,13 @@ package proxy
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/redfence/redfence/internal/origin"
+	"github.com/redfence/redfence/internal/relay"
 )
 
 // watch probes the nodes and moves between them until the proxy is closed. The lock is held for all other methods in this file.
@@ -87,6 +91,9 @@ func (r *router) startProbe(n *node, now time.Time) {
 		mayReturn := n.rank < r.route.node.rank && !now.Before(n.returnAt(r.route.began))
 		q.redial = mayReturn || n.dialFailed || r.route.node.isBlocked(now, failedAfter)
 	}
+	if r.route != nil && n.claim.Cluster == r.cluster {
+		q.about, q.processes = r.about(now), r.processes
+	}
 	n.late = false
 	n.ask(now)
 	go func() {
@@ -101,6 +108,16 @@ func (r *router) startProbe(n *node, now time.Time) {
 		r.record(n, q, &a, time.Now())
 		r.notify()
 	}()
+}
+
+// about returns the option of a probe that describes the proxy. There is a route.
+func (r *router) about(now time.Time) string {
+	p := origin.Proxy{ID: r.id, Host: r.cfg.Host, Version: r.cfg.Version, Node: r.route.node.report.Node, Clients: r.counters.clients.Load()}
+	if r.movedFor != "" {
+		p.Moved, p.Cause = now.Sub(r.movedAt), string(r.movedFor)
+	}
+	text, _ := json.Marshal(p) // strings and numbers can't fail
+	return relay.AboutProxy + string(text)
 }
 
 // record notes the answer to a probe.
@@ -176,6 +193,7 @@ func (r *router) move(to *node, why cause, now time.Time) {
 	}
 	if r.route != nil {
 		r.counters.moves[slices.Index(causes[:], why)].Add(1)
+		r.movedFor, r.movedAt = why, now
 	}
 	r.since = max(r.since, to.report.Index)
 	r.setRoute(to, errors.New("the proxy has left the node"))

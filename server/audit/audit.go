@@ -3,9 +3,12 @@ package audit
 import (
 	"encoding/json"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/redfence/redfence/internal/origin"
 )
 
 const (
@@ -24,6 +27,8 @@ type Source struct {
 	User   string `json:"user"`
 	Addr   string `json:"addr"`
 	Client string `json:"client,omitempty"` // as in CLIENT INFO; kept in memory only
+	// Origin is what a proxy says about its client. Addr is then the proxy's.
+	Origin origin.Origin `json:"origin,omitzero"`
 }
 
 // Entry is one event.
@@ -113,6 +118,8 @@ type line struct {
 	Object  string `json:"object,omitempty"`
 	DB      uint8  `json:"db"`
 	Context string `json:"context"`
+
+	Origin map[string]string `json:"origin,omitempty"`
 }
 
 // write writes the line of an entry. The lock is held.
@@ -128,8 +135,9 @@ func (l *Log) write(e *Entry) {
 			return // ACL LOG counts them
 		}
 	}
-	text, _ := json.Marshal(line{e.Time.UTC().Format(time.RFC3339Nano), e.Node, e.User, e.Addr, e.Event, e.Reason, e.Object, e.DB, e.Context}) // texts and numbers: it can't fail
-	_, _ = l.to.Write(append(text, '\n'))                                                                                                      // the writer reports its own errors
+	out := line{e.Time.UTC().Format(time.RFC3339Nano), e.Node, e.User, e.Addr, e.Event, e.Reason, e.Object, e.DB, e.Context, maps.Collect(e.Origin.Fields)}
+	text, _ := json.Marshal(out)          // texts and numbers: it can't fail
+	_, _ = l.to.Write(append(text, '\n')) // the writer reports its own errors
 }
 
 // Entries returns the kept entries, the newest first.

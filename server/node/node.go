@@ -101,9 +101,10 @@ func (n *Node) assemble(ctx context.Context) (err error) {
 	forwardEvents(&settings, &front)
 	frontSettings := n.cfg.serverConfig(advertised, n.certs.clients)
 	frontSettings.Incidents = incident.New(incident.Config{
-		Dir: filepath.Join(n.cfg.DataDir, "history"), MetricsPrefixes: n.cfg.MetricsPrefixes, StandbyPrefixes: n.cfg.StandbyPrefixes, Log: n.cfg.Log,
+		NodeID: n.cfg.NodeID, Dir: filepath.Join(n.cfg.DataDir, "history"),
+		MetricsPrefixes: n.cfg.MetricsPrefixes, StandbyPrefixes: n.cfg.StandbyPrefixes, Log: n.cfg.Log,
 	})
-	settings.OnApplied = frontSettings.Incidents.Applied
+	settings.OnApplied, settings.Origins = frontSettings.Incidents.Applied, frontSettings.Incidents.Processes.Fields
 	raftMetrics := prometheus.NewRegistry() // raft counts before the server and its registry exist
 	if n.cfg.RaftMetrics {
 		if settings.Metrics, err = raftmetrics.NewSink(raftMetrics); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/origin"
 )
 
 // The leader's copy of an event lacks the clients and the time, so LOCK.WATCH ... DETAILS sends the node's own copy. These copies arrive in
@@ -28,6 +29,9 @@ func detailsText(e *fsm.Event) string {
 			query.Set(role+".client-library", c.Library)
 			query.Set(role+".node", c.Node)
 			query.Set(role+".user", cmp.Or(c.User, acl.Default))
+			for name, value := range origin.Decode(c.Origin).Fields {
+				query.Set(role+"."+name, value)
+			}
 		}
 	}
 	add("holder", e.Holder)

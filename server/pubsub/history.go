@@ -36,7 +36,7 @@ func eventSize(e *fsm.Event) int {
 	size := EntryOverhead + len(e.Key) + len(e.Owner) + len(e.Payload)
 	for _, c := range [...]*fsm.Client{e.Holder, e.By} {
 		if c != nil {
-			size += len(c.Name) + len(c.Addr) + len(c.Library) + len(c.Node) + len(c.User)
+			size += c.Size()
 		}
 	}
 	return size

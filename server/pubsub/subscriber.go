@@ -1,6 +1,8 @@
 package pubsub
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -69,6 +71,13 @@ func (s *Subscriber) IsCutOff() bool { return s.cut.Load() }
 // confirmation on.
 func (s *Subscriber) Counts() (channels, patterns, shards int) {
 	return int(s.counts[Channel].Load()), int(s.counts[Pattern].Load()), int(s.counts[Shard].Load())
+}
+
+// Current is Names for any goroutine.
+func (s *Subscriber) Current(kind Kind) []string {
+	s.broker.mu.Lock()
+	defer s.broker.mu.Unlock()
+	return slices.Collect(maps.Keys(s.names[kind]))
 }
 
 // Active reports whether there are subscriptions.

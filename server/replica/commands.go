@@ -122,7 +122,7 @@ func (n *Node) limitTexts(c *fsm.Client) {
 	if c.Node == "" {
 		c.Node = n.cfg.NodeID
 	}
-	for _, s := range []*string{&c.Name, &c.Addr, &c.Library, &c.Node} {
+	for _, s := range []*string{&c.Name, &c.Addr, &c.Library, &c.Node, &c.Origin} {
 		*s = (*s)[:min(len(*s), fsm.ClientTextMax)]
 	}
 }

@@ -128,6 +128,8 @@ type Config struct {
 	// OnApplied, if not nil, receives the result of each entry with its observations, before any reply. replayed says that the entry was
 	// in the log at the start. It must return soon, not keep the result, and not call the Node.
 	OnApplied func(res *fsm.Result, replayed bool)
+	// Origins, if not nil, lets reads show the hosts and processes of the clients of proxies.
+	Origins fsm.Origins
 	// OnLeader is called after a leader has begun to serve this node, or this node to lead: see Leader.
 	OnLeader func()
 	// OnHungAlone, if not nil, is called with true when this node's disk hangs while the other nodes serve, so that new clients should go

@@ -99,9 +99,9 @@ func (n *Node) LeaseTTL(db uint8, name string, token uint64) (ttl time.Duration)
 	return ttl
 }
 
-// EachLockQueue calls fsm.State.EachLockQueue on this node's state. No entry is applied meanwhile.
-func (n *Node) EachLockQueue(visit func(db uint8, name string, waiters int, since int64)) {
-	n.state.View(func(m *fsm.State) { m.EachLockQueue(visit) })
+// View calls look with this node's state, which it must not change or keep. No entry is applied meanwhile.
+func (n *Node) View(look func(*fsm.State)) {
+	n.state.View(look)
 }
 
 // WallTime returns this node's estimate of the cluster's wall time.

@@ -29,8 +29,8 @@ const (
 	lostNames = 20
 )
 
-// removed has the names that let old data directories start with open ports.
-var removed = []string{"server/replica.IsGuarded", "server/replica/peers.Identity.Guarded"}
+// removed has names that no manual has shown. Two let old data directories start with open ports, and Node.View replaces the third.
+var removed = []string{"server/replica.IsGuarded", "server/replica/peers.Identity.Guarded", "server/replica.(*Node).EachLockQueue"}
 
 // TestReleases compares the working tree with every release.
 func TestReleases(t *testing.T) {

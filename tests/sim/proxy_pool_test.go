@@ -86,7 +86,7 @@ func TestPooledCommandsKeepTheirClient(t *testing.T) {
 			expectAll(clients, "OK; 1")
 			s.expectMetric("pooled_commands_total", 18)
 			s.expectMetric("pooled_rounds_total", 1)
-			s.admin.contains("LOCK.INFO door7", "c7", "seventh (proxy)")
+			s.admin.contains("LOCK.INFO door7", "c7", "seventh")
 			clients[0].contains("INFO commandstats", "cmdstat_incr:calls=10,")
 		},
 		"refusals": func(s *scene) {

@@ -83,7 +83,7 @@ type halfCloser interface{ CloseWrite() error }
 // startProxy starts a proxy that is given the addresses of some nodes. Seat i is at port 638i.
 func (c *cluster) startProxy(host string, given ...*node) *front {
 	f := &front{c: c, host: host, addr: host + ":6379"}
-	cfg := proxy.Config{Seats: 3, Dial: f.dial, Log: c.timeline.Logger().With("proxy", host)}
+	cfg := proxy.Config{Seats: 3, Dial: f.dial, Log: c.timeline.Logger().With("proxy", host), Host: "app " + host, Version: "test", Lookup: lookUpWorker}
 	for _, n := range given {
 		cfg.Nodes = append(cfg.Nodes, n.addr)
 	}

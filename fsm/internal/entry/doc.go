@@ -54,7 +54,8 @@
 //	cancel              flag  return the cached replies of this sequence number, or make sure that it never runs
 //	nonce               uint  since version 14: distinguishes batches that reuse a sequence number; 0 for none
 //	acknowledged waits  list  request ids as uint: the producer has the reply, or no client waits for it
-//	clients             list  four strings: name, address, library, node; since version 7, user string (empty for the default user)
+//	clients             list  four strings: name, address, library, node; since version 7, user string (empty for the default user);
+//	                          since version 19, origin string (empty without a proxy)
 //	commands            list  see below
 //
 // # Command
@@ -67,7 +68,7 @@
 //	arguments   strings  at least one; the first is the command's name in lower case
 //	request id  uint     only with flag 2, and never 0; a blocking command waits under it
 //	tag                  only with flag 4: seven uints (stream, fence, lane, round, attempt, since, number), resent flag
-//	senders     list     only if pooled, 1 to 15: keyspace byte, and three strings (name, address, library)
+//	senders     list     only if pooled, 1 to 15: keyspace byte, and four strings (name, address, library, origin)
 //	watched     list     only with flag 1: database byte, key string, version uint
 //	queued      list     only with flag 1: database byte, arguments strings
 //

@@ -3,6 +3,7 @@ package incident
 import (
 	"cmp"
 	"hash/maphash"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -28,22 +29,32 @@ type contention struct {
 }
 
 type contended struct {
-	db       uint8
-	name     string
-	counts   [buckets]int64
-	seats    [fsm.SeatsMax + 1]int64 // refusals that have not made a majority yet
-	last     int64                   // lease time of the last refusal
-	since    int64                   // of the first refusal or the last grant, whichever is later
-	pollers  []poller
-	attempts []attempt // the latest refusals, oldest first
-	overflow int64     // when a poller was last left out
+	db        uint8
+	name      string
+	counts    [buckets]int64
+	seats     [fsm.SeatsMax + 1]int64 // refusals that have not made a majority yet
+	last      int64                   // lease time of the last refusal
+	since     int64                   // of the first refusal or the last grant, whichever is later
+	pollers   []poller
+	attempts  []attempt // the latest refusals, oldest first
+	overflow  int64     // when a poller was last left out
+	progress  int64     // lease time of the last grant, or of a script's admission
+	contested int64     // of the first refusal after that; before it if there is none yet
+	released  bool      // the last grant ended by a release, which a throttle's never does
 }
 
 type poller struct {
 	id     uint64
 	client *fsm.Client
 	last   int64 // lease time of its last refusal
+	first  int64 // of the first refusal in a series without a pause over pollPauseMax
+	pause  int64 // before its last refusal
 	older  int64 // of its last refusal that is no longer in attempts; 0 for none
+}
+
+// isPolling reports whether the client was refused several times, and its next attempt is not long overdue.
+func (p *poller) isPolling(now int64) bool {
+	return p.last > p.first && now-p.last <= min(pollPauseMax, pollSlack+3*p.pause)
 }
 
 // attempt is a refusal that is withdrawn if its owner joins the queue. The Go client, for one, tries a lock before it waits.
@@ -95,9 +106,37 @@ func (c *contended) refusals(now int64) (n int64) {
 	return n
 }
 
-func (t *contention) granted(id uint64, now int64) {
+// granted notes a grant, and returns for how long its holder has polled for a release.
+func (t *contention) granted(id uint64, holder *fsm.Client, now int64) (waited time.Duration) {
+	c := t.find(id)
+	if c == nil {
+		return 0
+	}
+	c.since, c.progress = now, now
+	onPort, onSeat := pollerID(holder, false), pollerID(holder, true)
+	for i := range c.pollers {
+		if p := &c.pollers[i]; p.id == onPort || p.id == onSeat {
+			if c.released && p.isPolling(now) {
+				waited = micros(now - p.first)
+			}
+			p.first = never
+		}
+	}
+	return waited
+}
+
+// never is poller.first after a grant.
+const never = math.MaxInt64
+
+func (t *contention) progressed(id uint64, now int64) {
 	if c := t.find(id); c != nil {
-		c.since = now
+		c.progress = now
+	}
+}
+
+func (t *contention) ended(id uint64, released bool) {
+	if c := t.find(id); c != nil {
+		c.released = released
 	}
 }
 
@@ -115,6 +154,9 @@ func (t *contention) refused(id uint64, o *fsm.Observation, e *entry) bool {
 		for seat, n := range c.seats { // a seat that was down, or had a stale vote, starts afresh
 			c.seats[seat] = min(max(n, 0), 1)
 		}
+	}
+	if c.contested <= c.progress {
+		c.contested = now
 	}
 	c.last = now
 	if o.Space != fsm.SharedSpace && !c.completesMajority(o.Space, e.majority) {
@@ -195,17 +237,25 @@ func (c *contended) completesMajority(seat uint8, majority int) bool {
 	return true
 }
 
-// notePoller identifies a client by its user, its host and its name. Without a name each connection of the shared port counts as one.
-// It returns the id of the poller.
-func (c *contended) notePoller(o *fsm.Observation, now int64) uint64 {
-	addr := o.Client.Addr
-	if o.Client.Name != "" || o.Space != fsm.SharedSpace {
+// pollerID identifies a client by its user, its host and its name. Without a name each connection of the shared port counts as one. So does
+// each connection to a proxy, which stays the same in a move.
+func pollerID(c *fsm.Client, onSeat bool) uint64 {
+	addr := cmp.Or(c.Origin, c.Addr)
+	if c.Origin == "" && (c.Name != "" || onSeat) {
 		addr = addr[:strings.LastIndexByte(addr, ':')+1]
 	}
-	id, oldest := maphash.Comparable(seed, [...]string{o.Client.User, o.Client.Name, addr}), 0
+	return maphash.Comparable(seed, [...]string{c.User, c.Name, addr})
+}
+
+// notePoller notes the client of a refusal, and returns its id.
+func (c *contended) notePoller(o *fsm.Observation, now int64) uint64 {
+	id, oldest := pollerID(o.Client, o.Space != fsm.SharedSpace), 0
 	for i := range c.pollers {
-		if c.pollers[i].id == id {
-			c.pollers[i].last = now
+		if p := &c.pollers[i]; p.id == id {
+			p.first, p.pause, p.last = min(p.first, now), now-p.last, now
+			if p.pause > pollPauseMax {
+				p.first = now
+			}
 			return id
 		}
 		if c.pollers[i].last < c.pollers[oldest].last {
@@ -214,69 +264,43 @@ func (c *contended) notePoller(o *fsm.Observation, now int64) uint64 {
 	}
 	switch {
 	case len(c.pollers) < pollersMax:
-		c.pollers = append(c.pollers, poller{id: id, client: cloneClient(o.Client), last: now})
+		c.pollers = append(c.pollers, poller{id: id, client: new(o.Client.Clone()), first: now, last: now})
 	case now-c.pollers[oldest].last > bucket:
 		c.overflow = max(c.overflow, c.pollers[oldest].last)
-		c.pollers[oldest] = poller{id: id, client: cloneClient(o.Client), last: now}
+		c.pollers[oldest] = poller{id: id, client: new(o.Client.Clone()), first: now, last: now}
 	default:
 		c.overflow = now
 	}
 	return id
 }
 
-// Queues visits the locks with waiters, as fsm.State.EachLockQueue does. Entries wait for it.
-type Queues func(visit func(db uint8, name string, waiters int, since int64))
-
-// Contention returns the selected locks that have waiters or were refused in the last minute, the most contended first.
-func (r *Recorder) Contention(sel model.Selection, user *acl.User, queues Queues) []model.Contention {
-	polled, now := r.polled(&sel)
-	locks, places := []model.Contention{}, map[string]int{}
-	for i := range polled {
-		places[polled[i].name] = i
-		locks = append(locks, polled[i].describe(now))
-	}
-	queues(func(db uint8, name string, waiters int, since int64) {
-		if !selects(&sel, db, name) {
-			return
-		}
-		i, known := places[name]
-		if !known {
-			i, locks = len(locks), append(locks, model.Contention{Name: name})
-		}
-		locks[i].Waiting, locks[i].Waited = int64(waiters), micros(max(0, now-since))
-	})
-	locks = slices.DeleteFunc(locks, func(c model.Contention) bool { return len(c.Name) > NameMax || !MayRead(user, c.Name) })
-	slices.SortFunc(locks, func(a, b model.Contention) int {
-		return cmp.Or(cmp.Compare(b.Refusals+b.Waiting, a.Refusals+a.Waiting), cmp.Compare(b.Waited, a.Waited), cmp.Compare(a.Name, b.Name))
-	})
-	return locks[:min(len(locks), sel.Count)]
-}
-
-// polled returns copies of the selected names with refusals, and the lease time.
-func (r *Recorder) polled(sel *model.Selection) (list []contended, now int64) {
+// polled returns copies of the selected names of the table, and the lease time.
+func (r *Recorder) polled(selected func(db uint8, name string) bool) (list []contended, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now = r.leaseNow()
 	for _, c := range &r.contention.names {
-		if c != nil && selects(sel, c.db, c.name) && c.refusals(now) > 0 {
+		if c != nil && selected(c.db, c.name) {
 			list = append(list, *c)
 			list[len(list)-1].pollers = slices.Clone(c.pollers)
 		}
 	}
-	return list, now
+	return list, r.leaseNow()
 }
 
-func (c *contended) describe(now int64) model.Contention {
-	out := model.Contention{
-		Name: c.name, Refusals: c.refusals(now), LastRefusal: micros(now - c.last), MoreClients: c.overflow > 0 && now-c.overflow < window,
+// Signalled counts the wait that a message on a channel ends. subscribed reports whether a client of this node gets it.
+func (r *Recorder) Signalled(db uint8, channel string, subscribed func() bool) {
+	names := locksOfSignal(channel)
+	if names == nil || !subscribed() {
+		return
 	}
-	slices.SortStableFunc(c.pollers, func(a, b poller) int { return cmp.Compare(b.last, a.last) })
-	for _, p := range c.pollers {
-		if now-p.last < window {
-			out.Clients = append(out.Clients, *clientOf(p.client))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, name := range names {
+		if c := r.contention.find(nameID(db, name)); c != nil {
+			r.Ended.Observe(micros(max(0, r.leaseNow()-max(c.contested, c.progress))).Seconds())
+			return
 		}
 	}
-	return out
 }
 
 func selects(sel *model.Selection, db uint8, name string) bool {

@@ -66,7 +66,11 @@ func TestDemoIncidents(t *testing.T) {
 			t.Errorf("got the records %q, want %q", got, want)
 		}
 		sel := model.Selection{Name: democlients.IncidentPrefix, Count: 10}
-		locks := n.recorder.Contention(sel, n.replica.Users().Find(acl.Default), n.replica.EachLockQueue)
+		waits := incident.Waits{
+			Recorder: n.recorder, View: n.replica.View, Survey: n.replica.Survey,
+			Subscriptions: func(func(string) bool) []incident.Subscription { return nil },
+		}
+		locks := waits.Contention(t.Context(), sel, n.replica.Users().Find(acl.Default))
 		if len(locks) != 3 || locks[0].Name != democlients.PolledLock || len(locks[0].Clients) < 2 ||
 			min(locks[1].Waited, locks[2].Waited) < 15*time.Second {
 			t.Errorf("got %+v, want a polled lock and two long waits", locks)

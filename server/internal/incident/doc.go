@@ -15,7 +15,8 @@
 //	recorder.go    turns results into counts and records
 //	expiries.go    the recently expired grants, in which overruns are found
 //	handovers.go   the records of expiries that lack their next holder
-//	contention.go  refused acquires and queues
+//	contention.go  refused acquires
+//	waits.go       the waiters of all libraries; libraries.go has the names that some use
 //	journal.go     the records of one kind; files.go saves them; history.go merges those of all nodes
 //	metrics.go     the counters
 package incident
@@ -42,5 +43,12 @@ const (
 
 	contendedMax, pollersMax = 1024, 32 // names, and clients of each
 	attemptsKept             = 128      // refusals of a name that can still be withdrawn
-	logsPerMinute            = 20
+
+	// A client polls while its attempts are at most pollPauseMax apart. It has given up once the next is overdue by twice its last pause and
+	// pollSlack. Both are microseconds.
+	pollPauseMax, pollSlack = 10_000_000, 1_000_000
+	// subscriptionsMax bounds the answer of a node about its subscribers, and subscriptionsTimeout the wait for it.
+	subscriptionsMax, subscriptionsTimeout = 10_000, 500 * time.Millisecond
+
+	logsPerMinute = 20
 )

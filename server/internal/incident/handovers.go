@@ -59,7 +59,7 @@ func (r *Recorder) recordNextHolder(id uint64, e *fsm.Event) {
 		}
 		if i := j.find(h.index, h.token, e.Key); i >= 0 {
 			x := *j.Records[i]
-			x.Next, x.NextToken, x.NextAfter = clientOf(e.Holder), e.Token, r.entry.since(h.expired)
+			x.Next, x.NextToken, x.NextAfter = r.clientOf(e.Holder), e.Token, r.entry.since(h.expired)
 			j.update(i, &x)
 		}
 		return true

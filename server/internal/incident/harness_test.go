@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,8 @@ var scripts = map[string]string{
 	"hlock":   `if redis.call('hlen', KEYS[1]) > 0 then return 0 end redis.call('hset', KEYS[1], ARGV[1], 1) return redis.call('pexpire', KEYS[1], 1000)`,
 	"reenter": `if redis.call('hexists', KEYS[1], ARGV[1]) == 1 then return redis.call('hincrby', KEYS[1], ARGV[1], 1) end`,
 	"careful": `if redis.call('exists', KEYS[1]) == 1 and redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end`,
+	"hrenew":  `if redis.call('hexists', KEYS[1], ARGV[1]) == 1 then return redis.call('pexpire', KEYS[1], 1000) end`,
+	"admit":   `if redis.call('zcard', KEYS[1]) > 1 and ARGV[1] == 'over' then return 0 end redis.call('zadd', KEYS[1], 1, ARGV[1]) return redis.call('pexpire', KEYS[1], 9000)`,
 	"hunlock": `if redis.call('hdel', KEYS[1], ARGV[1]) == 1 and redis.call('hlen', KEYS[1]) == 1 then redis.call('del', KEYS[1]) end`,
 }
 
@@ -42,6 +45,7 @@ type world struct {
 	entries            [][]byte
 	now, stalled       time.Duration // the lease clock, and how far the wall clock is ahead
 	producer, sequence uint64
+	subs               []Subscription
 }
 
 func newState() *fsm.State {
@@ -53,6 +57,7 @@ func newState() *fsm.State {
 
 func newWorld(t testing.TB, cfg Config) *world {
 	w := &world{t: t, state: newState()}
+	cfg.NodeID = "n1"
 	cfg.Log = slog.New(slog.NewTextHandler(&w.log, nil))
 	w.nodes = []*Recorder{New(cfg)}
 	w.apply(&fsm.Entry{Kind: fsm.Bootstrap, Bootstrap: fsm.BootstrapRecord{Cluster: t.Name(), Seats: 3}})
@@ -152,6 +157,15 @@ func (w *world) Survey(_ context.Context, question string) ([]string, error) {
 	return answers, nil
 }
 
+func (w *world) waits() Waits {
+	return Waits{
+		Recorder: w.nodes[0], View: func(look func(*fsm.State)) { look(w.state) }, Survey: w.Survey,
+		Subscriptions: func(wanted func(string) bool) []Subscription {
+			return slices.DeleteFunc(slices.Clone(w.subs), func(s Subscription) bool { return !wanted(s.Channel) })
+		},
+	}
+}
+
 var lockK = model.Selection{User: acl.Default, Name: "k", Exact: true, Count: 100}
 
 func (w *world) history(sel model.Selection) model.History {
@@ -178,7 +192,7 @@ func (w *world) story() string {
 // metrics returns the values by name and label values, and the sum for a histogram.
 func (w *world) metrics() map[string]float64 {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(Collector{w.nodes[0], w.state.EachLockQueue})
+	registry.MustRegister(w.waits())
 	families, err := registry.Gather()
 	if err != nil {
 		w.t.Fatal(err)

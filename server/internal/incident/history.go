@@ -53,13 +53,24 @@ func (r *Recorder) History(ctx context.Context, sel model.Selection, now time.Ti
 		p := merge(nodes, i)
 		p.filter(&q, cluster.Users().Find(sel.User)) // the other nodes may not know the user's latest rules
 		for _, x := range p.Records {
-			h.Incidents = append(h.Incidents, *x)
+			h.Incidents = append(h.Incidents, r.withProcesses(*x))
 		}
 		h.Gaps, h.More = p.appendGaps(h.Gaps, events, q.From), h.More || p.More
 	}
 	slices.SortStableFunc(h.Incidents, func(a, b model.Incident) int { return inLogOrder(&a, &b) })
 	slices.SortStableFunc(h.Gaps, func(a, b model.Gap) int { return a.To.Compare(b.To) })
 	return h
+}
+
+// withProcesses returns an incident with the processes that were reported only after it, or only to this node.
+func (r *Recorder) withProcesses(x model.Incident) model.Incident {
+	for _, c := range [...]**model.Client{&x.Holder, &x.By, &x.Next} {
+		if *c != nil {
+			*c = new(**c)
+			(*c).Origin = r.Processes.Complete((*c).Origin)
+		}
+	}
+	return x
 }
 
 // Answer answers the query of another node's History. It returns false for any other question.

@@ -133,7 +133,7 @@ func sizeOf(x *model.Incident) int {
 	n := 80 + len(x.Name)
 	for _, c := range [...]*model.Client{x.Holder, x.By, x.Next} {
 		if c != nil {
-			n += 12 + len(c.Name) + len(c.Addr) + len(c.Library) + len(c.Node) + len(c.User)
+			n += 12 + len(c.Name) + len(c.Addr) + len(c.Library) + len(c.Node) + len(c.User) + len(c.Origin.Encode()) + len(c.Origin.Program)
 		}
 	}
 	return n

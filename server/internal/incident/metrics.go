@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -72,33 +73,37 @@ func (r *Recorder) isStandby(name string) bool {
 	return slices.ContainsFunc(r.cfg.StandbyPrefixes, func(p string) bool { return strings.HasPrefix(name, p) })
 }
 
-// Collector exports the metrics of a Recorder.
-type Collector struct {
-	*Recorder
-	Queues Queues
+func newWaitHistogram() prometheus.Histogram {
+	return prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "redfence_lock_wait_seconds",
+		Help: "Waits that have ended: in a lock's queue, by polling, or for a library's signal. The client's node counts them.",
+		// From a lock that is handed over at once up to a job that waits for the end of another one.
+		Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600},
+	})
 }
 
 // Describe sends nothing, like the node's other collector.
-func (Collector) Describe(chan<- *prometheus.Desc) {}
+func (Waits) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (c Collector) Collect(out chan<- prometheus.Metric) {
-	samples, now := c.samples()
-	oldest, unsaved := map[*prefix]int64{}, uint64(0) // nil stands for all names
-	c.Queues(func(_ uint8, name string, _ int, since int64) {
-		if p := c.counts.prefixOf(name); now-since > oldest[p] && !c.isStandby(name) {
-			oldest[p], oldest[nil] = now-since, max(oldest[nil], now-since)
-		}
-	})
+func (w Waits) Collect(out chan<- prometheus.Metric) {
+	w.Ended.Collect(out)
+	samples := w.samples()
+	oldest, unsaved := map[*prefix]time.Duration{}, uint64(0) // nil stands for all names
+	sleepers := w.Subscriptions(func(channel string) bool { return locksOfSignal(channel) != nil })
+	for at, l := range w.find(func(_ uint8, name string) bool { return !w.isStandby(name) }, sleepers) {
+		p := w.counts.prefixOf(at.name)
+		oldest[p], oldest[nil] = max(oldest[p], l.stuck), max(oldest[nil], l.stuck)
+	}
 	for i := range journalEvents {
-		unsaved += c.unsaved(i)
+		unsaved += w.unsaved(i)
 	}
 	samples = append(samples,
-		sample{"lock_oldest_wait_seconds", "Age of the oldest wait in a lock's queue, except for --standby-prefixes.", nil, micros(oldest[nil]).Seconds()},
+		sample{"lock_oldest_wait_seconds", "Age of the oldest wait for a lock, except for --standby-prefixes and for polls of a lease that is never renewed.", nil, oldest[nil].Seconds()},
 		sample{"history_unsaved_records", "Records of the lock history that this node has not written to disk yet.", nil, float64(unsaved)})
-	for _, p := range c.counts.prefixes {
+	for _, p := range w.counts.prefixes {
 		labels := prometheus.Labels{"prefix": p.text}
-		samples = append(samples, byPrefix("oldest_wait_seconds", labels, micros(oldest[p]).Seconds()))
+		samples = append(samples, byPrefix("oldest_wait_seconds", labels, oldest[p].Seconds()))
 		count, sum, upTo := p.held.Read()
 		help := "How long locks were held, by --metrics-prefixes." + wholeCluster
 		out <- prometheus.MustNewConstHistogram(prometheus.NewDesc("redfence_prefix_held_seconds", help, nil, labels), count, sum, upTo)
@@ -124,8 +129,8 @@ func byPrefix(name string, labels prometheus.Labels, value float64) sample {
 	return sample{"prefix_" + name, "redfence_lock_" + name + " by --metrics-prefixes.", labels, value}
 }
 
-// samples returns the values that the lock guards, and the lease time.
-func (r *Recorder) samples() (list []sample, now int64) {
+// samples returns the values that the lock guards.
+func (r *Recorder) samples() (list []sample) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i, m := range totalMetrics {
@@ -148,5 +153,5 @@ func (r *Recorder) samples() (list []sample, now int64) {
 	}
 	const pollHelp = "Longest time for which a lock has refused polling clients without a new grant, except for --standby-prefixes."
 	return append(list, sample{"lock_oldest_poll_seconds", pollHelp, nil, micros(polled).Seconds()},
-		sample{"history_write_errors_total", "Failed writes of this node's lock history.", nil, float64(r.counts.writeErrors)}), now
+		sample{"history_write_errors_total", "Failed writes of this node's lock history.", nil, float64(r.counts.writeErrors)})
 }

@@ -8,14 +8,18 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/internal/origin"
 	"github.com/redfence/redfence/internal/ratelog"
 )
 
 // Config configures a Recorder.
 type Config struct {
+	NodeID          string
 	Dir             string   // of the journals; "" keeps them in memory
 	MetricsPrefixes []string // of the names that get metrics of their own
 	StandbyPrefixes []string // of the names whose waits may last for ever
@@ -24,6 +28,11 @@ type Config struct {
 
 // Recorder is safe for concurrent use.
 type Recorder struct {
+	// Processes names the clients of proxies.
+	Processes origin.Directory
+	// Ended has the durations of the waits of this node's clients.
+	Ended prometheus.Histogram
+
 	cfg Config
 	log ratelog.Logger
 
@@ -61,7 +70,7 @@ func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond 
 
 // New returns a Recorder with the saved journals. It logs and ignores those that it can't read.
 func New(cfg Config) *Recorder {
-	r := &Recorder{cfg: cfg, log: ratelog.New(cfg.Log), counts: newCounts(cfg.MetricsPrefixes)}
+	r := &Recorder{cfg: cfg, log: ratelog.New(cfg.Log), counts: newCounts(cfg.MetricsPrefixes), Ended: newWaitHistogram()}
 	r.expiries.byID = map[uint64][]*expiry{}
 	r.entry.appliedAt = time.Now()
 	if cfg.Dir != "" {
@@ -102,7 +111,7 @@ func (r *Recorder) Applied(res *fsm.Result, replayed bool) {
 func (r *Recorder) events(events []fsm.Event) {
 	for i := range events {
 		e := &events[i]
-		if e.Kind != fsm.LockChanged {
+		if e.Kind != fsm.LockChanged || IsProbe(e.Key) {
 			continue
 		}
 		id := nameID(e.DB, e.Key)
@@ -110,10 +119,13 @@ func (r *Recorder) events(events []fsm.Event) {
 		case "grant":
 			r.expiries.granted(id, e, r.entry.instant)
 			r.recordNextHolder(id, e)
-			r.contention.granted(id, r.entry.lease)
+			if waited := r.contention.granted(id, e.Holder, r.entry.lease); waited > 0 && e.Holder.Node == r.cfg.NodeID {
+				r.Ended.Observe(waited.Seconds())
+			}
 			r.count(acquires, e.Key)
 		case "release", "expire":
 			r.expiries.ended(id, e, r.entry.instant)
+			r.contention.ended(id, e.Name == "release")
 			if p := r.counts.prefixOf(e.Key); p != nil && !r.entry.replayed {
 				p.held.Observe(micros(e.Held))
 			}
@@ -129,7 +141,7 @@ func (r *Recorder) events(events []fsm.Event) {
 
 func (r *Recorder) recordEvent(to int, event string, e *fsm.Event) {
 	x := r.newRecord(event, e.DB, e.Key)
-	x.Token, x.Holder, x.Held, x.By = e.Token, clientOf(e.Holder), micros(e.Held), clientOf(e.By)
+	x.Token, x.Holder, x.Held, x.By = e.Token, r.clientOf(e.Holder), micros(e.Held), r.clientOf(e.By)
 	r.journals[to].put(x)
 }
 
@@ -151,15 +163,21 @@ func (r *Recorder) observation(o *fsm.Observation) {
 		if o.Outcome == fsm.AcquireRefused && !r.entry.replayed && r.contention.refused(id, o, &r.entry) {
 			r.count(refusals, o.Key)
 		}
+		if o.Admitted {
+			r.contention.progressed(id, r.entry.lease)
+		}
 		if o.Queued {
 			r.contention.queued(id, o)
 		}
 	case fsm.LeaseExpired:
+		if IsProbe(o.Key) {
+			return
+		}
 		at := instant{r.entry.lease - o.Overdue, r.entry.wall - o.Overdue}
 		r.expiries.add(id, o, at)
 		r.handovers.add(handover{id: id, index: r.entry.index, token: o.Token, expired: at, reader: o.Reader})
 		x := r.newRecord(model.Expire, o.DB, o.Key)
-		x.Token, x.Holder, x.Held, x.Lease = o.Token, clientOf(o.Client), micros(o.Held), micros(o.Lease)
+		x.Token, x.Holder, x.Held, x.Lease = o.Token, r.clientOf(o.Client), micros(o.Held), micros(o.Lease)
 		x.Stall = stallOf(o.Overdue)
 		r.journals[expireJournal].put(x)
 	case fsm.OwnerMissed:
@@ -195,13 +213,13 @@ func (r *Recorder) overrun(x *expiry, name string, o *fsm.Observation) {
 		r.count(overruns, name)
 	}
 	rec.Index, rec.Time = x.reported.Index, time.UnixMicro(x.reported.Wall)
-	rec.Token, rec.Holder, rec.Held, rec.Lease = x.token, clientOf(x.holder), micros(x.held), micros(x.lease)
+	rec.Token, rec.Holder, rec.Held, rec.Lease = x.token, r.clientOf(x.holder), micros(x.held), micros(x.lease)
 	if len(x.owners) > 1 { // the key knows only the client that created it
-		rec.Holder = clientOf(cloneClient(o.Client))
+		rec.Holder = r.clientOf(new(o.Client.Clone()))
 	}
 	rec.Command, rec.Late, rec.Stall = o.Command, now.since(x.at), stallOf(x.overdue)
 	if n := x.next; n != nil {
-		rec.Next, rec.NextToken, rec.Grants, rec.Overlap = clientOf(n.client), n.token, n.grants, cmp.Or(n.released, now).since(n.granted)
+		rec.Next, rec.NextToken, rec.Grants, rec.Overlap = r.clientOf(n.client), n.token, n.grants, cmp.Or(n.released, now).since(n.granted)
 	}
 	if overlaps {
 		x.overlapped = true
@@ -227,6 +245,9 @@ func (r *Recorder) logOverrun(x *model.Incident) {
 		"lock", x.Name[:min(len(x.Name), NameMax)], "database", x.DB, "client", x.Holder.Name, "addr", x.Holder.Addr, "user", x.Holder.User,
 		"lease", x.Lease, "late", x.Late.Round(time.Millisecond),
 	}
+	if process := x.Holder.Origin.Describe(); process != "" {
+		fields = append(fields, "process", process)
+	}
 	if x.Next != nil {
 		fields = append(fields, "next_client", x.Next.Name, "next_addr", x.Next.Addr, "possible_overlap", x.Overlap.Round(time.Millisecond))
 	}
@@ -244,19 +265,10 @@ func (r *Recorder) leaseNow() int64 {
 	return r.entry.lease + time.Since(r.entry.appliedAt).Microseconds()
 }
 
-// clientOf converts a client, which may be nil.
-func clientOf(c *fsm.Client) *model.Client {
+// clientOf converts a client, which may be nil. It needs no lock.
+func (r *Recorder) clientOf(c *fsm.Client) *model.Client {
 	if c == nil {
 		return nil
 	}
-	return &model.Client{Name: c.Name, Addr: c.Addr, Library: c.Library, Node: c.Node, User: cmp.Or(c.User, acl.Default)}
-}
-
-// cloneClient copies the sender of a command, whose strings would keep the whole entry in memory.
-func cloneClient(c *fsm.Client) *fsm.Client {
-	own := *c
-	for _, s := range []*string{&own.Name, &own.Addr, &own.Library, &own.Node, &own.User} {
-		*s = strings.Clone(*s)
-	}
-	return &own
+	return &model.Client{Name: c.Name, Addr: c.Addr, Library: c.Library, Node: c.Node, User: cmp.Or(c.User, acl.Default), Origin: r.Processes.Find(c.Origin)}
 }

@@ -182,9 +182,9 @@ func TestFloodOfExpiries(t *testing.T) {
 
 func (w *world) contention() string {
 	var lines []string
-	locks := w.nodes[0].Contention(model.Selection{Count: 2}, w.Users().Find(acl.Default), w.state.EachLockQueue)
+	locks := w.waits().Contention(w.t.Context(), model.Selection{Count: 2}, w.Users().Find(acl.Default))
 	for _, c := range model.ParseContention(model.ContentionList(locks)) {
-		lines = append(lines, fmt.Sprintf("%s: %d by %d, %d queued", c.Name, c.Refusals, len(c.Clients), c.Waiting))
+		lines = append(lines, fmt.Sprintf("%s: %d by %d, %d queued", c.Name, c.Refusals, len(c.Clients), c.Waiting-int64(len(c.Waiters))))
 	}
 	return strings.Join(lines, "; ")
 }

@@ -62,7 +62,7 @@ type Reporter struct {
 // NewReporter returns a Reporter whose Registry has the metrics of the node and of the process.
 func NewReporter(from Sources) *Reporter {
 	r := &Reporter{Sources: from, Registry: prometheus.NewRegistry(), started: time.Now()}
-	r.Registry.MustRegister(r, r.Stats.runTime, r.Stats.runSize, r.Stats.LockWait,
+	r.Registry.MustRegister(r, r.Stats.runTime, r.Stats.runSize,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }

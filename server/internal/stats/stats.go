@@ -31,7 +31,6 @@ type Stats struct {
 	BackupSaved                  atomic.Int64 // Unix time at which a client last reported that
 	KeyHits, KeyMisses           atomic.Int64
 	LockEvents                   map[string]*atomic.Int64
-	LockWait                     prometheus.Histogram
 	Traffic                      resp.Totals
 	Errors                       errorWords
 	SlowLog                      SlowLog
@@ -60,12 +59,6 @@ func New() *Stats {
 			Name:    "redfence_run_commands",
 			Help:    "Commands that a pipeline sent to the state machine together.",
 			Buckets: []float64{1, 2, 4, 8, 16, 32, 64, 128, 256, 1024},
-		}),
-		LockWait: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "redfence_lock_wait_seconds",
-			Help: "Time that commands waited in a lock's queue, until they acquired it or gave up. The client's node counts it.",
-			// From a lock that is handed over at once up to a job that waits for the end of another one.
-			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600},
 		}),
 	}
 	s.SlowLog.Micros.Store(10_000)

@@ -19,6 +19,7 @@ import (
 type Config struct {
 	KeyEvents bool // make KeyChanged events
 	Observes  bool // set Result.Observed
+	Origins   fsm.Origins
 	ScriptLog func(level int, text string)
 	// ReplayBytes is how much of the log a starting node has read and not yet applied; 0 is 128 MiB.
 	ReplayBytes int
@@ -108,7 +109,7 @@ func New(c Config) *Machine {
 
 // install makes s the state, with the settings of this node.
 func (m *Machine) install(s *fsm.State, keyEvents bool) {
-	s.KeyEvents, s.ScriptLog, s.Observes = keyEvents, m.ScriptLog, m.Observes
+	s.KeyEvents, s.ScriptLog, s.Observes, s.Origins = keyEvents, m.ScriptLog, m.Observes, m.Origins
 	m.state = s
 	m.users.Store(s.Users())
 	m.version.Store(uint32(s.Format()))

@@ -11,6 +11,8 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/address"
+	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/replica"
 )
 
@@ -23,7 +25,7 @@ func NewStatus() *cobra.Command {
 		Short: "Show an overview: leader, nodes, ports and lock counts",
 		Long: `Show an overview of a cluster: the leader, term and commit index, the number of locks on each kind
 of port, and each node's role, lag, addresses and version. If a node has a --leader-priority, the
-priorities are shown, too.
+priorities are shown, too. A second table has the proxies that reach the node.
 
 Use this command to look up addresses and counts. When something is wrong, use redfence cluster
 status, which diagnoses each node and says how to fix it.
@@ -108,6 +110,28 @@ func writeStatus(w io.Writer, st *Status, o *operator.Target) error {
 	}
 	_, _ = fmt.Fprintln(w)
 	columns, _ := terminal.Size(w)
+	if err := t.Write(w, columns); err != nil {
+		return err
+	}
+	return writeProxies(w, model.ParseProxies(operator.Value(st.fields["proxies"])), columns)
+}
+
+// writeProxies prints a table of the proxies, if there are any.
+func writeProxies(w io.Writer, proxies []model.Proxy, columns int) error {
+	if len(proxies) == 0 {
+		return nil
+	}
+	t := terminal.Table{Columns: []terminal.Column{
+		{Title: "PROXY", Min: 8}, {Title: "ADDRESS", Drop: 1}, {Title: "VERSION", Drop: 2}, {Title: "NODE"}, {Title: "CLIENTS", Right: true}, {Title: "LAST MOVE"},
+	}}
+	for _, p := range proxies {
+		moved := "-"
+		if p.Cause != "" {
+			moved = terminal.Span(p.Moved) + " ago, " + terminal.Safe(p.Cause)
+		}
+		t.Add(terminal.Safe(p.Host), terminal.Safe(address.Host(p.Addr)), terminal.Safe(p.Version), terminal.Safe(p.Node), terminal.Count(p.Clients), moved)
+	}
+	_, _ = fmt.Fprintln(w)
 	return t.Write(w, columns)
 }
 

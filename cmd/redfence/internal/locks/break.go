@@ -154,7 +154,17 @@ func (b *breaker) run(cmd *cobra.Command, name string) error {
 	case result != int64(1):
 		return exit.Error{Status: exitChanged, Err: fmt.Errorf("not broken: the holders of %s have changed; run the command again to see them", printable.Name(name))}
 	}
-	return terminal.WriteResult(cmd.OutOrStdout(), b.asJSON, l.fields, "Broke "+printable.Name(name)+".\n")
+	return terminal.WriteResult(cmd.OutOrStdout(), b.asJSON, l.fields, "Broke "+printable.Name(name)+".\n"+b.wakeAdvice(ctx, name))
+}
+
+// wakeAdvice says how to wake the waiters that sleep on a broken lock, if there are any.
+func (b *breaker) wakeAdvice(ctx context.Context, name string) (text string) {
+	x := &explanation{name: name, node: &b.Node}
+	x.readContention(ctx, &b.Conn)
+	for _, do := range x.wakeRemedies() {
+		text += do.effect + "\n  " + do.command + "\n"
+	}
+	return text
 }
 
 // read returns a lock. For a collection it also returns the members, and the token of the newest one. It returns
@@ -189,11 +199,14 @@ func errFree(name string) error {
 
 // describeHolders returns the part of redfence explain that describes the holders of a lock. fields are the members of a collection.
 func describeHolders(name string, l *lock, fields []any) string {
+	if fields != nil {
+		l.Members = nil
+	}
+	for _, field := range fields[:min(len(fields), clientsShort)] {
+		l.Members = append(l.Members, operator.Value(field).Str)
+	}
 	x := &explanation{name: name, lock: l, now: time.Now(), short: true}
 	text := x.headline() + x.holders()
-	for _, field := range fields[:min(len(fields), clientsShort)] {
-		text += "  field  " + printable.Name(operator.Value(field).Str) + "\n"
-	}
 	if more := len(fields) - clientsShort; more > 0 {
 		text += fmt.Sprintf("  and %s more\n", terminal.Count(int64(more)))
 	}

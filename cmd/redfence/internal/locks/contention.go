@@ -14,16 +14,51 @@ import (
 // countMax is the highest COUNT of LOCK.CONTENTION and LOCK.HISTORY.
 const countMax = 10_000
 
-// readContention adds the refusals and a possible deadlock. It adds nothing after an error: the node may be older than LOCK.CONTENTION, or
-// the user may lack it.
-func (x *explanation) readContention(ctx context.Context, c *operator.Conn) {
-	v, err := c.Do(ctx, "lock.contention", "name", x.name)
-	if list, _ := v.([]any); len(list) > 0 {
-		x.contention, x.contentionFields = model.ParseContention(operator.Value(v))[0], list[0]
+// contended is a lock of LOCK.CONTENTION.
+type contended struct {
+	model.Contention
+	fields any // the whole reply, for --json
+}
+
+// askContention returns the result of LOCK.CONTENTION by name.
+func askContention(ctx context.Context, c *operator.Conn, options ...any) (map[string]contended, error) {
+	v, err := c.Do(ctx, append([]any{"lock.contention"}, options...)...)
+	replies, _ := v.([]any)
+	byName := map[string]contended{}
+	for i, l := range model.ParseContention(operator.Value(v)) {
+		byName[l.Name] = contended{l, replies[i]}
 	}
+	return byName, err
+}
+
+// readContention adds the waiters, the refusals and a possible deadlock. The user may lack LOCK.CONTENTION.
+func (x *explanation) readContention(ctx context.Context, c *operator.Conn) {
+	found, err := askContention(ctx, c, "name", x.name)
+	x.contention, x.contentionErr = found[x.name], err
 	if err == nil && x.state() == model.Held {
 		x.deadlock = findDeadlock(x.lock.Lock, queuedLocks(ctx, c))
 	}
+}
+
+// otherWaiters describes the waiters outside the queue, or says how far the node can tell that there are none.
+func (x *explanation) otherWaiters() string {
+	c := x.contention
+	switch {
+	case !x.mayBeHeld() && len(c.Waiters) == 0:
+		return ""
+	case x.contentionErr != nil:
+		return "Clients that poll, subscribe or block for it are unknown: " + terminal.Safe(x.contentionErr.Error()) + "\n"
+	case c.Waiting+c.Refusals == 0:
+		return "No waiter is known: its queue is empty, and it has refused no client in the last minute.\n"
+	case len(c.Waiters) == 0:
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("Waiting outside its queue, in no order:\n")
+	for _, w := range c.Waiters {
+		fmt.Fprintf(&b, "  %s: %s, for %s\n", clientText(&w.Client), terminal.Safe(w.How), terminal.Span(w.Waited))
+	}
+	return b.String()
 }
 
 // pollers describes the refused attempts and their clients.
@@ -35,8 +70,12 @@ func (x *explanation) pollers() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s to acquire it in the last minute, the last one %s ago.\nRefused clients:\n",
 		terminal.Plural(c.Refusals, "refused attempt"), terminal.Span(c.LastRefusal))
+	shown := map[string]bool{} // a process may have many connections
 	for _, client := range c.Clients {
-		fmt.Fprintf(&b, "  %s\n", clientText(&client))
+		if text := clientText(&client); !shown[text] {
+			shown[text] = true
+			fmt.Fprintf(&b, "  %s\n", text)
+		}
 	}
 	if c.MoreClients {
 		b.WriteString("  and more\n")
@@ -44,16 +83,12 @@ func (x *explanation) pollers() string {
 	return b.String()
 }
 
-// readContended returns the refusals of the most contended locks by name, or none after an error. NOPERM is final, as in readUsers.
-func (s *sampler) readContended(ctx context.Context) map[string]int64 {
+// readContended returns the most contended locks by name, or none after an error. NOPERM is final, as in readUsers.
+func (s *sampler) readContended(ctx context.Context) map[string]contended {
 	if s.contentionRefused {
 		return nil
 	}
-	v, err := s.Do(ctx, "lock.contention", "count", topLocks)
+	found, err := askContention(ctx, &s.Conn, "count", topLocks)
 	s.contentionRefused = err != nil && strings.Contains(err.Error(), errtext.NoPerm)
-	refusals := map[string]int64{}
-	for _, c := range model.ParseContention(operator.Value(v)) {
-		refusals[c.Name] = c.Refusals
-	}
-	return refusals
+	return found
 }

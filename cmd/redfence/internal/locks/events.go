@@ -43,7 +43,7 @@ func (e *lockEvent) parseDetails() {
 		if get("user") == "" {
 			return nil
 		}
-		return &model.Client{Name: get("client-name"), Addr: get("client-addr"), Library: get("client-library"), Node: get("node"), User: get("user")}
+		return new(model.ClientOf(get))
 	}
 	e.Client, e.Holder, e.By = who, client("holder"), client("by")
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/printable"
 )
 
@@ -28,9 +29,10 @@ func NewExplain() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain NAME",
 		Short: "Describe a lock: holders, queue, expiry, and what to do",
-		Long: `Describe a lock in words: who holds it, since when and from where, which clients are in its queue
-and for how long, when it is free at the latest, and what an operator can do. It also shows the
-clients that were refused in the last minute, and a possible deadlock among native locks.
+		Long: `Describe a lock in words: who holds it, since when and from where, which clients wait for it and
+for how long, when it is free at the latest, and what an operator can do. A client of a proxy
+appears with its host and process. It also shows the clients that were refused in the last minute,
+and a possible deadlock among native locks.
 
 Frameworks add prefixes to names. So for a name without a key, it searches all databases for held
 keys that contain the name, and says if that search was cut short. It also searches if your user may
@@ -45,13 +47,13 @@ undecided lock has no owner on a majority of the seats, but may be held.`,
 	l.BindLocks(cmd)
 	runWithName(cmd, func(name string) error {
 		defer l.Close()
-		v, err := l.Do(cmd.Context(), "lock.info", name)
+		found, err := readNamedHolder(cmd.Context(), &l, name)
 		if err != nil && strings.Contains(err.Error(), errtext.KeyDenied) {
 			return errors.Join(err, searchInstead(cmd, &l, name, asJSON))
 		} else if err != nil {
 			return err
 		}
-		x := &explanation{name: name, lock: parseLock(v), node: &l.Node, page: consolePage(cmd.Context(), &l, name), now: time.Now()}
+		x := &explanation{name: name, lock: found, node: &l.Node, page: consolePage(cmd.Context(), &l, name), now: time.Now()}
 		x.readContention(cmd.Context(), &l)
 		if x.lock == nil {
 			x.search = searchKeys(cmd.Context(), &l, name)
@@ -66,6 +68,30 @@ undecided lock has no owner on a majority of the seats, but may be held.`,
 	})
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
 	return cmd
+}
+
+const (
+	// processDelay is about how long a proxy takes at most to report the process of a new connection, and processPoll how often explain
+	// looks for it.
+	processDelay = 3 * time.Second
+	processPoll  = 100 * time.Millisecond
+)
+
+// readNamedHolder returns a lock, or nil if it is free. It waits for the process of a holder that may just have connected to a proxy.
+func readNamedHolder(ctx context.Context, c *operator.Conn, name string) (*lock, error) {
+	var token int64
+	for {
+		v, err := c.Do(ctx, "lock.info", name)
+		l := parseLock(v)
+		if l == nil || token != 0 && l.Token != token {
+			return l, err
+		}
+		h := l.first()
+		if h.Origin.Socket == "" || h.Origin.OSUser != "" || h.Held >= processDelay || l.Token == 0 || !sleep.For(processPoll, ctx.Done()) {
+			return l, err
+		}
+		token = l.Token
+	}
 }
 
 // searchInstead prints the search for a name that the user may not read, as one without the user's key prefix.
@@ -88,10 +114,10 @@ type explanation struct {
 	now   time.Time
 	short bool // names only some of many clients
 
-	contention       model.Contention
-	contentionFields any        // its reply, for --json
-	deadlock         *deadlock  // nil if none was found
-	search           *keySearch // nil if the name has a key
+	contention    contended
+	contentionErr error
+	deadlock      *deadlock  // nil if none was found
+	search        *keySearch // nil if the name has a key
 }
 
 func (x *explanation) state() model.State {
@@ -108,7 +134,7 @@ func (x *explanation) object() any {
 		out = x.lock.fields
 	}
 	out["state"], out["console"] = x.state(), x.page
-	out["contention"], out["deadlock"] = x.contentionFields, x.deadlock.object()
+	out["contention"], out["deadlock"] = x.contention.fields, x.deadlock.object()
 	out["search"] = x.search.object()
 	commands := map[any]any{}
 	for _, do := range x.remedies() {
@@ -124,7 +150,7 @@ func (x *explanation) text() string {
 	if x.lock != nil {
 		parts = append(parts, x.holders(), x.waiters())
 	}
-	parts = append(parts, x.pollers(), x.deadlock.text(), x.end(), x.search.text())
+	parts = append(parts, x.otherWaiters(), x.pollers(), x.deadlock.text(), x.end(), x.search.text())
 	for _, do := range x.remedies() {
 		parts = append(parts, do.effect+"\n  "+do.command+"\n")
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/printable"
 )
@@ -19,6 +20,9 @@ func (x *explanation) headline() string {
 	name, l := printable.Name(x.name), x.lock
 	switch x.state() {
 	case model.Free:
+		if len(x.contention.Waiters) > 0 {
+			return fmt.Sprintf("%s is free at this moment, but has waiters.\n", name)
+		}
 		if n := x.contention.Waiting; n > 0 {
 			return fmt.Sprintf("Nobody holds %s, but its queue has %s. The first may wait for other locks too, with LOCK.ACQUIREALL.\n",
 				name, terminal.Plural(n, "client"))
@@ -29,7 +33,7 @@ func (x *explanation) headline() string {
 		if len(x.search.matches) > 0 {
 			return fmt.Sprintf("%s is free in database %d, but your program may use one of the keys below.\n", name, x.node.DB)
 		}
-		return fmt.Sprintf("%s is free: nobody holds it, and nobody waits for it.\n", name)
+		return fmt.Sprintf("%s is free.\n", name)
 	case model.Delayed:
 		return fmt.Sprintf("Nobody holds %s, and it can't be acquired for another %s: a lease expired without a release, and its holder's last requests may still arrive.\n",
 			name, terminal.Span(l.DelayLeft))
@@ -82,12 +86,16 @@ func (x *explanation) mayBeHeld() bool {
 	return x.state() == model.Held || x.state() == model.Undecided
 }
 
-// origin returns the address, library, node and user of a client, as far as they are known.
+// origin returns the address, library, node and user of a client, as far as they are known. For a client of a proxy it has the process and
+// the host instead of the proxy's socket and node, which change with a move.
 func origin(c model.Client) string {
 	if c.User == acl.Default {
 		c.User = ""
 	}
 	var parts []string
+	if process := c.Origin.Describe(); process != "" {
+		parts, c.Addr, c.Node = append(parts, process, "proxy "+printable.Name(address.Host(c.Addr))), "", ""
+	}
 	for _, part := range [][2]string{{"", c.Addr}, {"library ", c.Library}, {"connected to ", c.Node}, {"user ", c.User}} {
 		if part[1] != "" {
 			parts = append(parts, part[0]+printable.Name(part[1]))
@@ -114,6 +122,9 @@ func (x *explanation) holders() string {
 		}
 		x.grant(&b, indent, h)
 	}
+	for _, member := range x.lock.Members {
+		fmt.Fprintf(&b, "  field  %s%s\n", printable.Name(member), model.ThreadOf(member))
+	}
 	for _, vote := range x.lock.Votes {
 		if x.lock.Token == 0 && vote.HasOwner {
 			fmt.Fprintf(&b, "  seat %d %s, lease %s\n", vote.Seat, printable.Name(vote.Owner), leftText(vote.Left))
@@ -134,6 +145,9 @@ func (x *explanation) grant(b *strings.Builder, indent string, h model.Grant) {
 	}
 	line("since", fmt.Sprintf("%s, for %s", x.now.Add(-h.Held).Format(time.DateTime), terminal.Span(h.Held)))
 	line("from", origin(h.Client))
+	if find := h.Origin.FindCommand(); find != nil {
+		line("find", "its process, on that host: "+terminal.ShellLine(find))
+	}
 	if h.Name != "" && h.HasOwner {
 		line("owner", printable.Name(h.Owner))
 	}
@@ -167,9 +181,6 @@ func (x *explanation) lease(h model.Grant) string {
 func (x *explanation) waiters() string {
 	n := x.lock.Waiting
 	if n == 0 {
-		if x.state() == model.Held && x.contention.Refusals == 0 {
-			return "Nobody waits for it.\n"
-		}
 		return ""
 	}
 	var b strings.Builder

@@ -16,7 +16,8 @@ import (
 // lock is a name that exists.
 type lock struct {
 	*model.Lock
-	fields map[any]any // the whole reply, for --json
+	fields     map[any]any      // the whole reply, for --json
+	contention model.Contention // set by redfence locks
 }
 
 // parseLock decodes a lock in a reply of go-redis, with the oldest holder first. It returns nil if the name is free.
@@ -27,7 +28,7 @@ func parseLock(v any) *lock {
 	}
 	slices.SortStableFunc(m.Holders, func(a, b model.Grant) int { return cmp.Or(cmp.Compare(b.Held, a.Held), cmp.Compare(a.Token, b.Token)) })
 	fields, _ := v.(map[any]any)
-	return &lock{m, fields}
+	return &lock{Lock: m, fields: fields}
 }
 
 // mode returns how the lock is held, or the type of a key that libraries or other clients fill.
@@ -46,7 +47,7 @@ func (l *lock) first() model.Grant {
 func (l *lock) matches(part string) bool {
 	part = strings.ToLower(part)
 	return part == "" || slices.ContainsFunc(l.Holders, func(h model.Grant) bool {
-		return slices.ContainsFunc([]string{h.Owner, h.Name, h.Addr, h.Library, h.Node, h.User, h.Note}, func(text string) bool {
+		return slices.ContainsFunc([]string{h.Owner, h.Name, h.Addr, h.Library, h.Node, h.User, h.Note, h.Origin.Short(), h.Origin.Socket}, func(text string) bool {
 			return strings.Contains(strings.ToLower(text), part)
 		})
 	})
@@ -74,7 +75,11 @@ func clientObject(c *model.Client) any {
 	if c == nil {
 		return nil
 	}
-	return map[any]any{"client-name": c.Name, "client-addr": c.Addr, "client-library": c.Library, "node": c.Node, "user": c.User}
+	object := map[any]any{"client-name": c.Name, "client-addr": c.Addr, "client-library": c.Library, "node": c.Node, "user": c.User}
+	for name, value := range c.Origin.Fields {
+		object[name] = value
+	}
+	return object
 }
 
 // leftText returns what a lease has left, "none" if there is no lease.
@@ -93,9 +98,20 @@ func tokenText[T int64 | uint64](token T) string {
 	return fmt.Sprint(token)
 }
 
-// waitedText returns how long the first waiter has waited, "-" if there is none or the node doesn't know.
+// waiting returns the number of waiters, in the queue or otherwise.
+func (l *lock) waiting() int64 {
+	if len(l.contention.Waiters) == 0 {
+		return l.Waiting
+	}
+	return l.contention.Waiting
+}
+
+// waitedText returns the longest wait, "-" if there is none or the node doesn't know.
 func (l *lock) waitedText() string {
-	if len(l.Waiters) == 0 || !l.Waiters[0].HasWaited {
+	switch {
+	case len(l.contention.Waiters) > 0:
+		return terminal.Span(l.contention.Waited)
+	case len(l.Waiters) == 0 || !l.Waiters[0].HasWaited:
 		return "-"
 	}
 	return terminal.Span(l.Waiters[0].Waited)

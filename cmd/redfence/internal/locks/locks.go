@@ -17,6 +17,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/server/printable"
 )
 
@@ -29,6 +30,8 @@ type lister struct {
 	limit           int
 	asJSON, repeats bool
 	interval        time.Duration
+
+	queuesOnly bool // the user may not see the other waiters
 }
 
 // NewLocks returns `redfence locks`.
@@ -41,11 +44,12 @@ func NewLocks() *cobra.Command {
 
   HOLDER   the client name (CLIENT SETNAME), or else the owner in the lock;
            of several holders the oldest, and the number of the others
+  ADDRESS  its address; behind a proxy PROGRAM[PID]@HOST, or else SOCKET@HOST
   HELD     how long that holder has held the lock
   LEFT     the remaining time of its lease
   TOKEN    its fencing token
-  WAITING  the number of clients in the queue
-  WAITED   how long the first of them has waited
+  WAITING  the number of clients that queue, poll, subscribe or block for the lock
+  WAITED   the longest of their waits
 
 In a narrow terminal, columns are dropped and values truncated. Redirected output is complete.
 
@@ -74,7 +78,7 @@ reading them takes at most a tenth of the time.`,
 	}
 	l.BindLocks(cmd)
 	f := cmd.Flags()
-	f.StringVar(&l.holder, "holder", "", "only locks with a holder whose owner, client name, address, node, user or note contains this string")
+	f.StringVar(&l.holder, "holder", "", "only locks with a holder whose owner, client name, address, host, process, node, user or note contains this string")
 	f.BoolVar(&l.waiting, "waiting", false, "only locks that have waiters")
 	f.IntVar(&l.limit, "limit", 0, "stop after this number of locks; 0 for all")
 	f.BoolVar(&l.repeats, "watch", false, "refresh the list until q or Ctrl-C")
@@ -92,6 +96,11 @@ func (l *lister) check() error {
 
 // once prints the locks.
 func (l *lister) once(ctx context.Context, out, notes io.Writer) error {
+	defer func() {
+		if l.waiting && l.queuesOnly {
+			_, _ = fmt.Fprintln(notes, "clients that poll, subscribe or block are left out: the user may not run LOCK.CONTENTION")
+		}
+	}()
 	if l.asJSON {
 		return l.writeJSON(ctx, out)
 	}
@@ -177,16 +186,37 @@ func (l *lister) collect(ctx context.Context) ([][]string, error) {
 
 // find calls use for each lock that the flags select.
 func (l *lister) find(ctx context.Context, use func(*lock) error) error {
+	contention, err := l.readWaiters(ctx)
+	if err != nil {
+		return err
+	}
 	n, failed := 0, error(nil)
-	err := each(ctx, &l.Conn, l.pattern, func(found *lock) bool {
-		if l.waiting && found.Waiting == 0 || !found.matches(l.holder) {
+	err = each(ctx, &l.Conn, l.pattern, func(found *lock) bool {
+		c := contention[found.Key]
+		found.contention = c.Contention
+		if l.waiting && found.waiting() == 0 || !found.matches(l.holder) {
 			return true
+		}
+		if len(c.Waiters) > 0 {
+			found.fields["contention"] = c.fields
 		}
 		n++
 		failed = use(found)
 		return failed == nil && n != l.limit
 	})
 	return errors.Join(err, failed)
+}
+
+// readWaiters returns the locks with waiters outside their queues. NOPERM is final, since each refusal goes into the audit log.
+func (l *lister) readWaiters(ctx context.Context) (map[string]contended, error) {
+	if l.queuesOnly {
+		return nil, nil
+	}
+	found, err := askContention(ctx, &l.Conn, "count", countMax)
+	if err != nil && strings.Contains(err.Error(), errtext.NoPerm) {
+		l.queuesOnly, err = true, nil
+	}
+	return found, err
 }
 
 // nothing returns the message that no lock was found, with the probable reason.
@@ -260,8 +290,11 @@ func lockRow(l *lock) []string {
 	if l.Holding > 1 {
 		more = " +" + terminal.Count(l.Holding-1)
 	}
+	if len(l.Members) > 0 { // a short one is a library's marker, such as Redisson's "mode"
+		first.Owner = slices.MaxFunc(l.Members, func(a, b string) int { return len(a) - len(b) })
+	}
 	return []string{
-		printable.Name(l.Key), l.mode(), clientName(first.Client) + more, terminal.Safe(cmp.Or(first.Addr, first.Node)), held, leftText(first.Left),
-		tokenText(first.Token), terminal.Count(l.Waiting), l.waitedText(),
+		printable.Name(l.Key), l.mode(), clientName(first.Client) + more, terminal.Safe(cmp.Or(first.Origin.Short(), first.Addr, first.Node)),
+		held, leftText(first.Left), tokenText(first.Token), terminal.Count(l.waiting()), l.waitedText(),
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/printable"
@@ -14,11 +15,11 @@ type remedy struct{ key, effect, command string }
 
 func (x *explanation) remedies() []remedy {
 	switch x.state() {
+	case model.Free:
+		return x.wakeRemedies()
 	case model.Held, model.Undecided:
-		return []remedy{
-			{"ask", "Ask the holder to release it. Its client must listen for that, as with WithAsk or redfence run --on-ask:", x.redisCommand("LOCK.ASK")},
-			x.breakRemedy(x.breakScope() + " Make sure that every holder has stopped, unless the resource rejects stale fencing tokens:"),
-		}
+		const caution = " Make sure that every holder has stopped, unless the resource rejects stale fencing tokens:"
+		return slices.Concat(x.askRemedies(), []remedy{x.breakRemedy(x.breakScope() + caution)}, x.wakeRemedies())
 	case model.Reserved:
 		return []remedy{x.breakRemedy("Offer it to the next client:")}
 	case model.Delayed:
@@ -27,6 +28,35 @@ func (x *explanation) remedies() []remedy {
 		return x.valueRemedies()
 	}
 	return nil
+}
+
+// askRemedies advises LOCK.ASK if the process of a holder, or a client with its name, watches the lock.
+func (x *explanation) askRemedies() []remedy {
+	for _, h := range x.lock.Holders {
+		isHolder := func(c model.Client) bool {
+			return c.Name != "" && c.Name == h.Name || c.Origin.PID != "" && c.Origin.Short() == h.Origin.Short()
+		}
+		if slices.ContainsFunc(x.contention.Listeners, isHolder) {
+			return []remedy{{"ask", "Ask the holder to release it. Its client watches the lock:", x.redisCommand("LOCK.ASK")}}
+		}
+	}
+	return nil
+}
+
+// wakeRemedies has a command for each signal on which waiters sleep. Their library sends it with a release, but a break doesn't.
+func (x *explanation) wakeRemedies() (list []remedy) {
+	var commands []string
+	for _, w := range x.contention.Waiters {
+		if len(w.Wake) > 2 {
+			commands = append(commands, redisLine(x.node, w.Wake))
+		}
+	}
+	if commands == nil {
+		return nil
+	}
+	const effect = "A break wakes no waiter that sleeps: it tries again when its timeout or the lease that it saw ends, if ever. " +
+		"Once the lock is free, wake it:"
+	return []remedy{{"wake", effect, strings.Join(slices.Compact(slices.Sorted(slices.Values(commands))), "; ")}}
 }
 
 // breakScope says what a break removes.
@@ -68,11 +98,19 @@ func (x *explanation) valueRemedies() []remedy {
 	}
 }
 
-// redisCommand returns the shell line that sends a command, with the name as its first argument. redis-cli decodes bytes that can't be typed.
+// redisCommand returns the shell line that sends a command, with the name as its first argument.
 func (x *explanation) redisCommand(command string) string {
-	cli, name, words := x.node.RedisCLI(), printable.Name(x.name), strings.Fields(command)
-	if name != x.name {
+	return redisLine(x.node, slices.Insert(strings.Fields(command), 1, x.name))
+}
+
+// redisLine returns the shell line that sends a command. redis-cli decodes bytes that can't be typed.
+func redisLine(node *operator.Target, words []string) string {
+	cli, typed := node.RedisCLI(), make([]string, len(words))
+	for i, word := range words {
+		typed[i] = printable.Name(word)
+	}
+	if !slices.Equal(typed, words) {
 		cli = append(cli, "--quoted-input")
 	}
-	return terminal.ShellLine(slices.Concat(cli, slices.Insert(words, 1, name)))
+	return terminal.ShellLine(slices.Concat(cli, typed))
 }

@@ -116,7 +116,7 @@ func (s *sampler) read(ctx context.Context, out *sample, interval time.Duration)
 	if err := s.search(ctx, interval/searchShare); err != nil {
 		return err
 	}
-	all, refusals := busiest(grants), s.readContended(ctx)
+	all, contention := busiest(grants), s.readContended(ctx)
 	add := func(b *busyLock) {
 		if !slices.ContainsFunc(all, func(other *busyLock) bool { return other.name == b.name }) {
 			all = append(all, b)
@@ -125,14 +125,15 @@ func (s *sampler) read(ctx context.Context, out *sample, interval time.Duration)
 	for _, b := range s.found {
 		add(b)
 	}
-	for name := range refusals {
+	for name := range contention {
 		add(&busyLock{name: name})
 	}
 	if err := s.inspect(ctx, all); err != nil {
 		return err
 	}
 	for _, b := range all {
-		b.rate, b.refusals = perSecond(grants[b.name]), refusals[b.name]
+		b.rate, b.refusals = perSecond(grants[b.name]), contention[b.name].Refusals
+		b.waited = max(b.waited, contention[b.name].Waiting)
 		if b.lock != nil || b.rate > 0 || b.refusals > 0 {
 			out.locks = append(out.locks, b)
 		}

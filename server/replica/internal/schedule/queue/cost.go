@@ -44,7 +44,7 @@ func newCosts() *Costs {
 
 // Weigh prepares a request for Queue.Push.
 func (c *Costs) Weigh(r *Request) {
-	r.size = 64 + len(r.Client.Name) + len(r.Client.Addr) + len(r.Client.Library) + len(r.Client.Node) + len(r.Client.User)
+	r.size = 64 + r.Client.Size()
 	for i := range r.Cmds {
 		r.size += r.Cmds[i].Size()
 	}
