@@ -15,9 +15,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/secure/securetest"
 	"github.com/redfence/redfence/tests/internal/process"
+	"github.com/redfence/redfence/tests/internal/prometheus"
 )
 
 // held is for how long the clients of the test hold a lock.
@@ -32,7 +32,6 @@ var none = map[string]string{
 // scrapes the nodes. Then each query of the dashboard and each metric of the alerts must have series, and the times must be those of the
 // clients.
 func TestSeriesOfACluster(t *testing.T) {
-	program := testenv.Program(t, "prometheus")
 	ca, err := securetest.New(t.TempDir(), "ca")
 	if err != nil {
 		t.Fatal(err)
@@ -45,12 +44,12 @@ func TestSeriesOfACluster(t *testing.T) {
 	if err := c.Leader().Redis().Do(t.Context(), "ACL", "SETUSER", "default", "maxmemory=1gb", "maxclients=1000").Err(); err != nil {
 		t.Fatal(err)
 	}
-	p := startPrometheus(t, program, append([]*process.Node{c.StartProxy(c.Nodes[0])}, c.Nodes...))
+	p := prometheus.Start(t, rulesFile, append([]*process.Node{c.StartProxy(c.Nodes[0])}, c.Nodes...))
 	end := useLocks(t, c)
 	defer end()
 
 	process.Until(t, "hundreds of locks have ended", func() bool {
-		found, err := p.query(`sum(redfence_lock_held_seconds_count) > 300`)
+		found, err := p.Query(`sum(redfence_lock_held_seconds_count) > 300`)
 		return err == nil && len(found) > 0
 	})
 	for _, r := range rows {
@@ -68,12 +67,12 @@ func TestSeriesOfACluster(t *testing.T) {
 // TestCountersBeginAtZero: increase() and rate() ignore the first value of a series, so each that an alert counts must exist from the start.
 func TestCountersBeginAtZero(t *testing.T) {
 	c := process.Start(t, 1)
-	p := startPrometheus(t, testenv.Program(t, "prometheus"), []*process.Node{c.Nodes[0], c.StartProxy(c.Nodes[0])})
+	p := prometheus.Start(t, rulesFile, []*process.Node{c.Nodes[0], c.StartProxy(c.Nodes[0])})
 	for _, r := range readRules(t) {
 		for _, m := range regexp.MustCompile(`(?:increase|rate)\((\w+(?:\{[^}]*\})?)\[`).FindAllStringSubmatch(r.Expr, -1) {
 			if none[m[1]] == "" {
 				process.Until(t, r.Alert+": a new node or proxy has "+m[1], func() bool {
-					found, err := p.query(m[1])
+					found, err := p.Query(m[1])
 					return err == nil && len(found) > 0
 				})
 			}
@@ -84,10 +83,10 @@ func TestCountersBeginAtZero(t *testing.T) {
 // TestOverrunFiresAlert checks that one late release on a real node fires the alert.
 func TestOverrunFiresAlert(t *testing.T) {
 	nodes := process.Start(t, 1).Nodes
-	p, client := startPrometheus(t, testenv.Program(t, "prometheus"), nodes), nodes[0].Redis()
+	p, client := prometheus.Start(t, rulesFile, nodes), nodes[0].Redis()
 	await := func(expr string) {
 		process.Until(t, expr, func() bool {
-			found, err := p.query(expr)
+			found, err := p.Query(expr)
 			return err == nil && len(found) > 0
 		})
 	}
@@ -176,38 +175,38 @@ var believable = map[string][2]float64{
 
 // checkQuery checks that a query of the dashboard, as Grafana sends it with everything selected, has series with numbers, and that the
 // median of a time is believable.
-func checkQuery(t *testing.T, p *prometheusServer, title string, q query) {
+func checkQuery(t *testing.T, p *prometheus.Server, title string, q query) {
 	t.Helper()
 	expr := strings.NewReplacer("$cluster", ".*", "$instance", ".*", "$__rate_interval", "10s", "$__range", "1m").Replace(q.expression())
 	least, most := math.Inf(-1), math.MaxFloat64
 	if times, ok := believable[title]; ok && q.name == "median" {
 		least, most = times[0], times[1]
 	}
-	var found []sample
+	var found []prometheus.Sample
 	process.Until(t, title+" has series: "+expr, func() bool {
 		var err error
-		if found, err = p.query(expr); err != nil {
+		if found, err = p.Query(expr); err != nil {
 			t.Fatal(err)
 		}
-		return len(found) > 0 && !slices.ContainsFunc(found, func(s sample) bool { return math.IsNaN(s.value) })
+		return len(found) > 0 && !slices.ContainsFunc(found, func(s prometheus.Sample) bool { return math.IsNaN(s.Value) })
 	})
 	for _, s := range found {
-		if s.value < least || s.value > most {
-			t.Errorf("%s: %s is %v, want %v to %v", title, q.name, s.value, least, most)
+		if s.Value < least || s.Value > most {
+			t.Errorf("%s: %s is %v, want %v to %v", title, q.name, s.Value, least, most)
 		}
 	}
-	t.Logf("%-30s %-10s %d series, first %v %.6g", title, q.name, len(found), found[0].labels, found[0].value)
+	t.Logf("%-30s %-10s %d series, first %v %.6g", title, q.name, len(found), found[0].Labels, found[0].Value)
 }
 
 var selector = regexp.MustCompile(`(redfence|process)_\w+(\{[^}]*\})?`)
 
 // checkRules checks that each metric of the alerts has series, that Prometheus can evaluate all rules, and that none fires in a healthy
 // cluster.
-func checkRules(t *testing.T, p *prometheusServer) {
+func checkRules(t *testing.T, p *prometheus.Server) {
 	t.Helper()
 	for _, r := range readRules(t) {
 		for _, metric := range selector.FindAllString(r.Expr, -1) {
-			found, err := p.query(metric)
+			found, err := p.Query(metric)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -224,7 +223,7 @@ func checkRules(t *testing.T, p *prometheusServer) {
 				}
 			}
 		}
-		if err := p.get("rules", &answer); err != nil {
+		if err := p.Get("rules", &answer); err != nil {
 			t.Fatal(err)
 		}
 		rules, calm := 0, true
@@ -244,17 +243,17 @@ func checkRules(t *testing.T, p *prometheusServer) {
 
 // checkSum checks that the nodes together have counted each lock that ended once, although the leader has changed. Each node counts the
 // events of the whole cluster.
-func checkSum(t *testing.T, p *prometheusServer) {
+func checkSum(t *testing.T, p *prometheus.Server) {
 	t.Helper()
 	const ended, events = `sum(redfence_lock_held_seconds_count)`, `sum(max by (event) (redfence_lock_events_total{event=~"release|expire"}))`
 	process.Until(t, ended+" is "+events, func() bool {
-		found, err := p.query(ended + " == " + events)
+		found, err := p.Query(ended + " == " + events)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return len(found) == 1
 	})
-	leaders, err := p.query(`redfence_lock_held_seconds_count > 0`)
+	leaders, err := p.Query(`redfence_lock_held_seconds_count > 0`)
 	if err != nil || len(leaders) < 2 {
 		t.Errorf("%d nodes have counted locks, want the two that have led: %v", len(leaders), err)
 	}

@@ -39,6 +39,11 @@ compat-moving: build ## the move by ports of docs/moving.md there and back under
 	@$(NEEDS) redis java maven node
 	$(GOTEST) -timeout 30m -count=1 -parallel 2 -v ./tests/compat -run TestMoving -moving
 
+.PHONY: compat-oncall
+compat-oncall: build ## four libraries on two hosts hang with their locks after a failover; the alert fires, and explain names each process: UNCHANGED=1 waits for the shipped alert; needs root on Linux, Prometheus, Java, Python, Node and PHP
+	@$(NEEDS) prometheus
+	$(GOTEST) -timeout 20m -count=1 -v ./tests/compat -run TestOnCall -oncall $(if $(UNCHANGED),-unchanged-alert)
+
 .PHONY: compat-lists
 compat-lists: build ## the move by lists of docs/moving.md with every Redlock library, and through kills with four, about 12 minutes; needs redis-server and each library's language
 	@$(NEEDS) redis java maven python node

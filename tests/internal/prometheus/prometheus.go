@@ -1,4 +1,5 @@
-package dashboards_test
+// Package prometheus runs a real Prometheus for tests.
+package prometheus
 
 import (
 	"encoding/json"
@@ -17,11 +18,13 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// prometheusServer is a real Prometheus that scrapes nodes each second and evaluates deploy/alerts.yaml.
-type prometheusServer struct{ address string }
+// Server is a real Prometheus that scrapes nodes each second and evaluates rules.
+type Server struct{ address string }
 
-func startPrometheus(t *testing.T, program string, nodes []*process.Node) *prometheusServer {
+// Start returns a Server once it has scraped every node.
+func Start(t *testing.T, rulesFile string, nodes []*process.Node) *Server {
 	t.Helper()
+	program := testenv.Program(t, "prometheus")
 	rules, err := filepath.Abs(rulesFile)
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +50,7 @@ scrape_configs:
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &prometheusServer{freeport.Addrs(t, 1)[0]}
+	p := &Server{freeport.Addrs(t, 1)[0]}
 	cmd := exec.Command(program, "--config.file="+dir+"/prometheus.yaml", "--storage.tsdb.path="+dir+"/data", "--web.listen-address="+p.address)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, testenv.ChildAttr()
 	if err := cmd.Start(); err != nil {
@@ -62,20 +65,20 @@ scrape_configs:
 		log.Close()
 	})
 	process.Until(t, "prometheus has scraped every node", func() bool {
-		found, err := p.query(`up == 1`)
+		found, err := p.Query(`up == 1`)
 		return err == nil && len(found) == len(nodes)
 	})
 	return p
 }
 
-// sample is a series with its present value.
-type sample struct {
-	labels map[string]string
-	value  float64
+// Sample is a series with its present value.
+type Sample struct {
+	Labels map[string]string
+	Value  float64
 }
 
-// query returns the series that an expression has.
-func (p *prometheusServer) query(expr string) ([]sample, error) {
+// Query returns the series that an expression has.
+func (p *Server) Query(expr string) ([]Sample, error) {
 	var answer struct {
 		Status, Error string
 		Data          struct {
@@ -86,26 +89,26 @@ func (p *prometheusServer) query(expr string) ([]sample, error) {
 			}
 		}
 	}
-	if err := p.get("query?query="+url.QueryEscape(expr), &answer); err != nil {
+	if err := p.Get("query?query="+url.QueryEscape(expr), &answer); err != nil {
 		return nil, err
 	}
 	if answer.Status != "success" || answer.Data.ResultType != "vector" {
 		return nil, fmt.Errorf("%s: %s %s %s", expr, answer.Status, answer.Data.ResultType, answer.Error)
 	}
-	var out []sample
+	var out []Sample
 	for _, r := range answer.Data.Result {
 		text, _ := r.Value[1].(string)
 		value, err := strconv.ParseFloat(text, 64)
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, sample{r.Metric, value})
+		out = append(out, Sample{r.Metric, value})
 	}
 	return out, nil
 }
 
-// get reads an answer of the HTTP API.
-func (p *prometheusServer) get(path string, answer any) error {
+// Get reads an answer of the HTTP API.
+func (p *Server) Get(path string, answer any) error {
 	resp, err := http.Get("http://" + p.address + "/api/v1/" + path)
 	if err != nil {
 		return err
