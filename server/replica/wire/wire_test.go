@@ -123,8 +123,8 @@ func TestGoldenMessages(t *testing.T) {
 		want    string
 	}{
 		{"open", OpenProducer{"d", 300}, "0000000401" + "0164" + "ac02"},
-		{"read", &Read{ID: 5, Client: fsm.Client{Addr: "a", User: "u"}, Commands: []fsm.Command{{DB: 1, Args: []string{"get", "k"}}}},
-			"0000001b03" + "05" + "000000000000" + "01" + "0001610000" + "0175" + "01" + "000100" + "00" + "02" + "03676574" + "016b"},
+		{"read", &Read{ID: 5, Client: fsm.Client{Addr: "a", User: "u", Origin: "o"}, Commands: []fsm.Command{{DB: 1, Args: []string{"get", "k"}}}},
+			"0000001d03" + "05" + "000000000000" + "01" + "0001610000" + "0175" + "016f" + "01" + "000100" + "00" + "02" + "03676574" + "016b"},
 		{"alive", Alive{}, "0000000005"},
 		{"serving", Serving{300}, "0000000210" + "ac02"},
 		{"stopped", Stopped{}, "0000000011"},
