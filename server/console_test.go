@@ -40,12 +40,17 @@ func look(t *testing.T, ts *testServer, query string) string {
 	return page
 }
 
-// says compares what a person reads, without marks and line ends.
-func says(t *testing.T, page string, want ...string) {
-	t.Helper()
+// mainText returns what a person reads, without marks and line ends.
+func mainText(page string) string {
 	_, main, _ := strings.Cut(page, "<main>")
 	main, _, _ = strings.Cut(main, "</main>")
-	text := strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(main, " "))), " ")
+	return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(main, " "))), " ")
+}
+
+// says checks that the mainText of a page contains some texts.
+func says(t *testing.T, page string, want ...string) {
+	t.Helper()
+	text := mainText(page)
 	for _, w := range want {
 		if !strings.Contains(text, w) {
 			t.Errorf("the page doesn't say %q:\n%s", w, text)

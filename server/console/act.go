@@ -19,17 +19,8 @@ var actions = map[string]string{"ask": "lock.ask", "break": "lock.break"}
 var (
 	errOtherHolder = errors.New("the holder has changed since the confirmation page was loaded")
 	errValue       = errors.New("this key doesn't look like a lock, and a break would delete all of its data")
+	errUnknown     = errors.New("the command was sent, but its reply is missing")
 )
-
-// outcomes tell what a form has done, by the value of "done".
-var outcomes = map[string]string{
-	"ask":   "The release was requested. Only a holder that watches the lock receives the request.",
-	"break": "The lock was broken. Its holder may keep working until it notices.",
-	"free":  "The lock was already free.",
-}
-
-// Outcome returns what a form has done, "" for nothing.
-func (q *query) Outcome() string { return outcomes[q.Done] }
 
 // act executes what a form on the page of a lock asks for. The form has the tokens of the grants that its user has seen, and the digests
 // of a collection's members: another holder must not lose the lock.
@@ -46,46 +37,75 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	asked, refusedPage := *q, lockPage
 	refusedPage.still = true // its address is that of the question
-	asked.view = &refusedPage
+	asked.view, asked.Done = &refusedPage, ""
 	if c.refuses(q.DB, command, q.Lock) {
 		c.write(r.Context(), w, http.StatusForbidden, &asked, "You may not do this: your user lacks "+command+" or the right to this name.")
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), actTimeout)
+	// The second click of a double click cancels the first request, whose outcome would then be lost.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), actTimeout)
 	defer cancel()
-	done, err := c.execute(ctx, q, command, strings.Fields(r.PostForm.Get("tokens")))
+	done, err := c.executeOnce(ctx, q, command, strings.Fields(r.PostForm.Get("tokens")))
 	switch {
 	case errors.Is(err, errOtherHolder), errors.Is(err, errValue):
 		c.write(r.Context(), w, http.StatusConflict, &asked, "Nothing was done: "+err.Error()+".")
 		return
-	case err != nil:
+	case errors.Is(err, errUnknown):
 		c.write(r.Context(), w, http.StatusServiceUnavailable, &asked, "The outcome is unknown: "+err.Error()+".")
+		return
+	case err != nil:
+		c.write(r.Context(), w, http.StatusServiceUnavailable, &asked, "Nothing was done: "+err.Error()+".")
 		return
 	}
 	// http.Redirect would make the link absolute, which loses the path prefix of a reverse proxy.
-	w.Header().Set("Location", link(q.DB, "lock", q.Lock, "done", done))
+	w.Header().Set("Location", q.Self()+"&done="+done+"&token="+strconv.FormatUint(q.Token, 10))
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-// execute runs a command about a lock, if one of the holders with these tokens still has it, and returns a key of outcomes. A break
-// also requires that no holder is newer than these. If the lock changes meanwhile, as by a renewal, execute tries again until ctx ends.
-func (c *Console) execute(ctx context.Context, q *query, command string, tokens []string) (done string, err error) {
+// executeOnce executes a form and records its outcome. A form that has already broken its holder gets the outcome "break" again.
+func (c *Console) executeOnce(ctx context.Context, q *query, command string, tokens []string) (done string, err error) {
+	select {
+	case c.outcomes.turn <- struct{}{}:
+		defer func() { <-c.outcomes.turn }()
+	case <-ctx.Done():
+		return "", errTimeout
+	}
+	l, err := c.execute(ctx, q, command, tokens)
+	isGone := l == nil && err == nil || errors.Is(err, errOtherHolder)
+	switch {
+	case isGone && q.Doing == "break" && q.Token != 0 && c.recall(q, "break") != "":
+		return "break", nil
+	case err != nil:
+		return "", err
+	case l == nil:
+		done = "free"
+	default:
+		done = q.Doing
+	}
+	c.remember(q, done, l)
+	return done, nil
+}
+
+// execute runs a command about a lock, if one of the holders with these tokens still has it, and returns the lock as it was, or nil
+// if it was free. A break also requires that no holder is newer than these. If the lock changes meanwhile, as by a renewal, execute tries
+// again until ctx ends. After any error but errUnknown, the command has had no effect.
+func (c *Console) execute(ctx context.Context, q *query, command string, tokens []string) (*lockView, error) {
 	for ctx.Err() == nil {
 		version := uint64(0)
 		err := c.do(ctx, q.DB, func(v *reply.Value) { version, _ = strconv.ParseUint(v.Elems[0].Str, 10, 64) }, "_watch", q.Lock)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		l, err := c.findTarget(ctx, q)
 		switch {
 		case err != nil:
-			return "", err
+			return nil, err
 		case l == nil:
-			return "free", nil
+			return nil, nil
 		case q.Doing == "break" && l.Value:
-			return "", errValue
+			return nil, errValue
 		case !l.heldBy(tokens), q.Doing == "break" && l.joinedAfter(tokens), l.hasMemberBeyond(tokens):
-			return "", errOtherHolder
+			return nil, errOtherHolder
 		}
 		// The version guards the moment since it was read. A lock that Redlock clients hold on the seats has none on the shared port.
 		var result reply.Value
@@ -97,21 +117,23 @@ func (c *Console) execute(ctx context.Context, q *query, command string, tokens 
 			}
 		})
 		switch {
+		case err != nil && (errors.Is(err, errTimeout) || err.Error() == fsm.ErrUnknownOutcome.Str):
+			return nil, errUnknown
 		case err != nil:
-			return "", err
+			return nil, err
 		case result.IsError():
-			return "", refusal(result.Str)
+			return nil, refusal(result.Str)
 		case result.Kind != reply.Int: // it has changed
 			continue
 		case result.Int == 0:
-			return "free", nil
+			return nil, nil
 		}
 		if q.Doing == "ask" { // the state machine's event has a break audited
 			c.cfg.Audit.Done(c.source(), command, "lock", q.Lock, q.DB)
 		}
-		return q.Doing, nil
+		return l, nil
 	}
-	return "", errTimeout
+	return nil, errTimeout
 }
 
 // findTarget returns the lock that a query is about, nil if it is free. For a break it also reads the members and their tokens, which LOCK.INFO
@@ -156,6 +178,11 @@ func (l *lockView) heldBy(tokens []string) bool {
 	return len(held)+len(tokens) == 0 || slices.ContainsFunc(held, func(t string) bool { return slices.Contains(tokens, t) })
 }
 
+// HolderIsGone reports whether the holder has left that the link to a confirmation page was made for, as after going back to that page.
+func (p *page) HolderIsGone() bool {
+	return p.Token != 0 && p.Token != p.Held.Token && !p.Held.heldBy([]string{tokenText(p.Token)})
+}
+
 // joinedAfter reports whether a holder is newer than all those with these tokens. Tokens rise, and a renewal keeps its token.
 func (l *lockView) joinedAfter(tokens []string) bool {
 	return l.newest > 0 && !slices.ContainsFunc(tokens, func(text string) bool {
@@ -192,7 +219,7 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 	if got.err != nil {
 		p.Problem = got.err.Error()
 	}
-	p.Name, p.Held, p.Self = visible(p.Lock, cursorMax), got.lock, link(p.DB, "lock", p.Lock)
+	p.Name, p.Held = visible(p.Lock, cursorMax), got.lock
 	p.Command, p.LoggedIn = shellCommand(p.Held.advice(), p.Lock)+p.cliFlags, !c.visitor.Anonymous
 	p.Similar = model.PatternContaining(p.Lock)
 	p.MayAsk, p.MayBreak = c.may("lock.ask", p.Lock), c.may("lock.break", p.Lock)

@@ -86,6 +86,7 @@ type Console struct {
 	nodeQueries, clusterQueries, streams, requests chan struct{}
 	history                                        *history
 	incidents                                      *historyCache
+	outcomes                                       *outcomes
 }
 
 // visitor is the person or program behind a request.
@@ -100,11 +101,14 @@ func New(cfg Config) *Console {
 	if cfg.Identify == nil {
 		cfg.Identify = cfg.identifyByPassword
 	}
-	return &Console{
+	c := &Console{
 		cfg: cfg, nodeQueries: make(chan struct{}, QueriesMax), clusterQueries: make(chan struct{}, QueriesMax),
 		streams: make(chan struct{}, StreamsMax), requests: make(chan struct{}, RequestsMax), history: &history{},
 		incidents: &historyCache{load: cfg.History, queries: map[model.Selection]*historyQuery{}},
+		outcomes:  &outcomes{turn: make(chan struct{}, 1)},
 	}
+	c.outcomes.latest.Store(new([]formOutcome))
+	return c
 }
 
 // as returns the console as a visitor sees it.

@@ -42,6 +42,8 @@ const (
 	// actTimeout is how long the command of a form may take, and formMax how many bytes the form may have.
 	actTimeout = 5 * time.Second
 	formMax    = 4<<10 + 18*membersMax
+	// outcomesMax is how many outcomes of forms a node remembers.
+	outcomesMax = 64
 	// membersMax is how many members of a collection a break compares. Each takes 18 bytes of the form.
 	membersMax = 100_000
 	// chartStep is the time between two values of a chart, chartMoments how many it has, an hour's, chartLeast for how many it has room at

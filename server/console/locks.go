@@ -23,6 +23,7 @@ type lockView struct {
 	Value       bool // the key doesn't look like a lock, so the console doesn't break it
 	Collection  bool // a break deletes members that the page doesn't show
 
+	Token   uint64          // the highest token that LOCK.INFO reports, which ties a link to the present holders
 	Members map[string]bool // see readMembers; only for a break
 
 	breakToken uint64 // see model.Lock.BreakToken
@@ -58,6 +59,7 @@ func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
 		newest: uint64(max(m.Token, m.NewestVote())), valueType: m.Type,
 		Value: m.State() == model.Value, Collection: m.HasMembers() || m.Type == "list", breakToken: uint64(m.BreakToken()),
 	}
+	l.Token = l.newest
 	if m.Delay > 0 {
 		l.Delay = duration(m.Delay)
 	}

@@ -56,13 +56,13 @@ type page struct {
 	Name     string
 	Held     *lockView // nil if the lock is free
 	Problem  string    // why it isn't known
-	Self     string    // link to the page
 	Command  string    // the command that breaks the lock, or explains a value
 	LoggedIn bool      // that command needs credentials
 	Similar  string    // the pattern of the names that contain this one
 	Limited  bool      // there may be locks that the visitor may not read
 	MayAsk   bool
 	MayBreak bool
+	Outcome  string // what a form has done
 	Refused  string // why a form had no effect
 	Timeline timelineView
 	Hidden   bool // the visitor may not see the events of the lock, or on their own page any

@@ -18,7 +18,8 @@ type query struct {
 	Lock    string
 	OneLock bool
 	Doing   string // a key of actions that the page asks to confirm
-	Done    string // a key of outcomes: what a form has done
+	Done    string // what a form has done: see formOutcome
+	Token   uint64 // the lockView.Token that Doing or Done is about, 0 if unknown
 }
 
 // parseQuery reads the address of a page, and returns what is wrong with it.
@@ -30,6 +31,7 @@ func parseQuery(address *url.URL) (q *query, problem string) {
 	q = &query{
 		view: views[address.Path], Match: v.Get("match"), From: v.Get("from"), Lock: v.Get("lock"), OneLock: v.Has("lock"), Doing: v.Get("do"), Done: v.Get("done"),
 	}
+	q.Token, _ = strconv.ParseUint(v.Get("token"), 10, 64)
 	if v.Has("db") {
 		db, refusal := fsm.ParseDatabase(v.Get("db"))
 		if refusal.IsError() {
@@ -47,7 +49,7 @@ func parseQuery(address *url.URL) (q *query, problem string) {
 	if q.OneLock && address.Path == "/" {
 		q.view = &lockPage
 		if _, ok := actions[q.Doing]; ok {
-			q.view = &confirmPage
+			q.view, q.Done = &confirmPage, "break" // going back from a break leads here
 		}
 	}
 	return q, ""
@@ -65,6 +67,9 @@ func (q *query) command() []string {
 	}
 	return nil
 }
+
+// Self returns the link to the page of the query's lock.
+func (q *query) Self() string { return link(q.DB, "lock", q.Lock) }
 
 // link returns the address of a page of locks.
 func link(db uint8, pairs ...string) string {

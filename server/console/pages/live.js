@@ -86,13 +86,6 @@
     };
   }
 
-  // What a form has done is said once, not to those who open the address later.
-  const shown = new URL(address);
-  if (shown.searchParams.has('done')) {
-    shown.searchParams.delete('done');
-    history.replaceState(null, '', '?' + shown.searchParams);
-  }
-
   button.hidden = false;
   button.addEventListener('click', () => {
     paused = !paused;
