@@ -93,9 +93,14 @@ func TestConsoleShowsWhatCommandsShow(t *testing.T) {
 // A part that the user may not see doesn't pass for an empty one, and its advice fits.
 func TestConsoleExplainsMissingRights(t *testing.T) {
 	ts, admin := serveTwoDatabases(t)
-	admin.want("ACL SETUSER team reset on >secret ~* &* +@all -lock.watch -lock.list", "+OK\r\n")
+	admin.want("ACL SETUSER team reset on >secret ~door &* +@all -lock.watch -lock.list -lock.break -lock.history -session.list", "+OK\r\n")
 	for _, c := range []struct{ page, want, misleading string }{
-		{"?lock=door", "events of this lock are not available", "No events"}, {"events", "LOCK.WATCH", "No events"}, {"", "NOPERM", "other names"},
+		{"?lock=door", "events of this lock are not available", "No events"}, {"events", "LOCK.WATCH", "No events"},
+		{"", "needs permission for LOCK.LIST", "other names"}, {"?sort=held", "needs permission for LOCK.LIST", "No lock"},
+		{"?lock=door", "needs permission for LOCK.BREAK", "redfence break"}, {"?lock=door&do=break", "needs permission for LOCK.BREAK", "<form"},
+		{"?lock=door", "needs permission for LOCK.HISTORY", "No incidents"}, {"", "needs permission for LOCK.HISTORY", "No incidents"},
+		{"?lock=other", "no permission for this key", "NOPERM"}, {"sessions", "needs permission for SESSION.LIST", "NOPERM"},
+		{"", "logged in as <bdi>team<", "NOPERM"},
 	} {
 		r, w := httptest.NewRequest(http.MethodGet, "http://localhost/"+c.page, nil), httptest.NewRecorder()
 		r.SetBasicAuth("team", "secret")

@@ -94,7 +94,7 @@ func TestConsoleTimelineFollowsACL(t *testing.T) {
 	p.do("SET pay:run hidden-owner")
 	p.do("DEL pay:run")
 	says(t, lookAs(t, ts, "payroll", "?lock=pay:run"), "salaries user payroll owner hidden-owner from 127.0.0.1:", "released")
-	says(t, lookAs(t, ts, "team", "?lock=pay:run"), "The history of this lock is not available to your user")
+	says(t, lookAs(t, ts, "team", "?lock=pay:run"), "The history of this lock is not available: your user needs permission")
 	for _, query := range []string{"?lock=pay:run", "?lock=pay:run&do=break", "events", ""} {
 		if page := lookAs(t, ts, "team", query); strings.Contains(page, "salaries") || strings.Contains(page, "hidden-owner") {
 			t.Errorf("the page %q shows the holder of another user's lock", query)

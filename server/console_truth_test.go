@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/server/replica"
 	"github.com/redfence/redfence/tests/bubble"
 )
@@ -128,4 +129,36 @@ func TestConsoleConfirmationNamesWhatItBreaks(t *testing.T) {
 	p.do("SET k first")
 	p.joinMany(2, "")
 	says(t, look(t, ts, "?lock=k&do=break"), "Held by billing owner first from 127.0.0.1:", "Token 1", "Waiters 2 first in the queue")
+}
+
+// TestConsoleSortsLargeLocks checks that a sorted list goes on if its first reply is refused as too long.
+func TestConsoleSortsLargeLocks(t *testing.T) {
+	ts := serveFake(t, Config{})
+	p := dial(t, ts.addr)
+	for _, first := range "abcdefghijklmnopqrst" {
+		set(p, string(first)+strings.Repeat("n", 1<<20-1), "owner")
+	}
+	says(t, look(t, ts, "?sort=name"), "annn", "tnnn")
+}
+
+// cutOff is a node that has served, and is no longer current.
+type cutOff struct{ *lapsing }
+
+func (n cutOff) LastKnownUsers() *acl.Users { return n.Users() }
+
+// TestConsoleWithoutQuorum checks that what a node can't know doesn't pass for healthy or empty.
+func TestConsoleWithoutQuorum(t *testing.T) {
+	node := cutOff{&lapsing{fake: newFake(t)}}
+	ts, _ := serveBackend(t, node, node.fake, Config{})
+	defer stop(t, ts)
+	st := replica.Status{Node: "n1", Role: replica.RoleFollower, Leader: "n2", Members: []replica.MemberStatus{
+		{Node: "n1", Voter: true}, {Node: "n2", Voter: true, Leader: true, Lag: -1, Heard: -1},
+	}}
+	ts.fake.setStatus(st)
+	says(t, look(t, ts, ""), "n2 leader, health unknown")
+	st.Leader, st.Members[1].Leader = "", false
+	ts.fake.setStatus(st)
+	const unknown = " are not available: this node has no leader"
+	says(t, look(t, ts, ""), "n2 role unknown, may be unreachable", "The incidents"+unknown)
+	says(t, look(t, ts, "events"), "The events"+unknown)
 }

@@ -39,7 +39,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, q *query) {
 	refusedPage.still = true // its address is that of the question
 	asked.view, asked.Done = &refusedPage, ""
 	if c.refuses(q.DB, command, q.Lock) {
-		c.write(r.Context(), w, http.StatusForbidden, &asked, "You may not do this: your user lacks "+command+" or the right to this name.")
+		c.write(r.Context(), w, http.StatusForbidden, &asked, "Nothing was done: your user needs permission for "+strings.ToUpper(command)+" on this key.")
 		return
 	}
 	// The second click of a double click cancels the first request, whose outcome would then be lost.
@@ -122,7 +122,7 @@ func (c *Console) execute(ctx context.Context, q *query, command string, tokens 
 		case err != nil:
 			return nil, err
 		case result.IsError():
-			return nil, refusal(result.Str)
+			return nil, errorOf(result.Str, command)
 		case result.Kind != reply.Int: // it has changed
 			continue
 		case result.Int == 0:
@@ -220,12 +220,13 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 		p.Problem = got.err.Error()
 	}
 	p.Name, p.Held = visible(p.Lock, cursorMax), got.lock
-	p.Command, p.LoggedIn = shellCommand(p.Held.advice(), p.Lock)+p.cliFlags, !c.visitor.Anonymous
+	p.Command = shellCommand(p.Held.advice(), p.Lock) + p.cliFlags
 	p.Similar = model.PatternContaining(p.Lock)
 	p.MayAsk, p.MayBreak = c.may("lock.ask", p.Lock), c.may("lock.break", p.Lock)
 	events, covered := c.recentEvents(p, timelineEventsMax, func(e *lockEvent) bool { return e.DB == p.DB && (e.Key == p.Lock || e.Name == "flush") })
 	p.Events, p.Covered = viewEvents(events[:min(len(events), eventsMax)], p.clock), covered
-	if p.Hidden = c.visitor.Provisional != nil || !c.mayWatch(p.DB) || !c.mayWatchKey(p.Lock); !p.Hidden {
+	p.NoEvents = c.unavailable("LOCK.WATCH on this key", c.mayWatch(p.DB) && c.mayWatchKey(p.Lock))
+	if p.NoEvents == "" {
 		p.Timeline = viewTimeline(findTenures(events, p.Held, asked, p.clock), p.clock)
 	}
 }

@@ -125,7 +125,7 @@ func viewMembers(st *replica.Status, proxied bool) (views []memberView) {
 	for i := range st.Members {
 		m := (*model.Member)(&st.Members[i])
 		v := memberView{
-			Node: m.Node, Role: m.Role(), Health: "unknown", Console: m.ConsoleURL(), Client: m.Client,
+			Node: m.Node, Role: m.Role(), Console: m.ConsoleURL(), Client: m.Client,
 			Seats: strings.Join(m.Seats, " "), Version: m.Version, Here: m.Node == st.Node,
 		}
 		if proxied && isLoopback(m.HTTP) { // the link would lead to the visitor's own machine
@@ -146,10 +146,14 @@ func viewMembers(st *replica.Status, proxied bool) (views []memberView) {
 			v.Health, v.Bad = m.ClockFault(), true
 		case v.Here:
 			v.Health = "this node"
+		case st.Leader == "": // only a leader hears from all members
+			v.Role, v.Health, v.Bad = "role unknown", "may be unreachable", true
 		case m.IsSilent():
 			v.Health, v.Bad = "down for "+duration(m.Heard), true
 		case m.Heard >= 0:
 			v.Health = "reachable"
+		default:
+			v.Health, v.Bad = "health unknown", true
 		}
 		views = append(views, v)
 	}

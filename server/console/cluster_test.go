@@ -11,7 +11,7 @@ import (
 func TestRolesOfMembers(t *testing.T) {
 	for own, want := range map[string]string{replica.RoleCandidate: "candidate", replica.RoleFollower: "follower"} {
 		views := viewMembers(&replica.Status{Node: "n1", Role: own, Members: []replica.MemberStatus{{Node: "n1", Voter: true}, {Node: "n2", Voter: true}}}, false)
-		if views[0].Role != want || views[1].Role != "follower" {
+		if views[0].Role != want || views[1].Role != "role unknown" {
 			t.Errorf("%s: the table says %s and %s", own, views[0].Role, views[1].Role)
 		}
 	}

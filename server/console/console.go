@@ -132,6 +132,17 @@ func (c *Console) permits(args []string) (reason acl.Reason, object string) {
 	return fsm.Find(args[0]).Permits(c.visitor.User, args)
 }
 
+// unavailable returns why the visitor can't see a part of a page that needs a permission, or "" if nothing prevents that.
+func (c *Console) unavailable(permission string, permitted bool) string {
+	switch {
+	case !permitted:
+		return "your user needs permission for " + permission
+	case c.visitor.Provisional != nil:
+		return "this node has no leader, or has not caught up with it"
+	}
+	return ""
+}
+
 // refuses reports whether the visitor may not run a command, and records that.
 func (c *Console) refuses(db uint8, args ...string) bool {
 	reason, object := c.permits(args)

@@ -67,7 +67,7 @@ func (c eventClock) wallMoment(t time.Time) momentView { return c.moment(c.now -
 func (c *Console) readEvents(_ context.Context, p *page) {
 	pattern := asPattern(p.Match)
 	events, covered := c.recentEvents(p, eventsMax, func(e *lockEvent) bool { return fsm.MatchWithin(pattern, e.Key, eventMatchSteps) || e.Name == "flush" })
-	p.Events, p.Covered, p.Hidden = viewEvents(events, p.clock), covered, !c.mayWatch(0)
+	p.Events, p.Covered, p.NoEvents = viewEvents(events, p.clock), covered, c.unavailable("LOCK.WATCH", c.mayWatch(0))
 }
 
 // recentEvents returns up to limit events that match and that the visitor may read, the newest first, and sets p.clock. The Gap of an

@@ -14,6 +14,7 @@ type incidentList struct {
 	Rows           []incidentView
 	Pending        bool // the nodes have not answered yet
 	Nodes, Members int64
+	Problem        string // why the incidents are unavailable
 }
 
 // incidentView is an incident, or a gap if Missing is set.
@@ -46,7 +47,8 @@ func (c *Console) readOverview(ctx context.Context, p *page) {
 
 // readLockWithIncidents fills in the page of a lock.
 func (c *Console) readLockWithIncidents(ctx context.Context, p *page) {
-	if c.mayReadKey(p.Lock) {
+	p.Incidents.Problem = c.unavailable("this key", c.mayReadKey(p.Lock))
+	if p.Incidents.Problem == "" {
 		c.readIncidents(ctx, p, model.Selection{Name: p.Lock, Exact: true, Count: incidentsMax})
 	}
 	c.readLock(ctx, p)
@@ -55,6 +57,7 @@ func (c *Console) readLockWithIncidents(ctx context.Context, p *page) {
 // readIncidents fills in the contention and the history of the selected locks, each if the visitor may run its command.
 // It may wait, so pages read their leases afterwards.
 func (c *Console) readIncidents(ctx context.Context, p *page, sel model.Selection) {
+	p.Incidents.Problem = c.unavailable("LOCK.HISTORY", c.may("lock.history"))
 	if c.visitor.Provisional != nil {
 		return
 	}
@@ -62,7 +65,7 @@ func (c *Console) readIncidents(ctx context.Context, p *page, sel model.Selectio
 	if c.cfg.Contention != nil && c.may("lock.contention") {
 		p.Contended, _ = within(ctx, c.nodeQueries, func() []contentionView { return viewContention(c.cfg.Contention(sel), sel.DB) })
 	}
-	if c.cfg.History != nil && c.may("lock.history") {
+	if c.cfg.History != nil && p.Incidents.Problem == "" {
 		p.Incidents = c.viewHistory(c.incidents.get(ctx, sel), sel.Exact)
 	}
 }
@@ -84,11 +87,11 @@ func viewContention(locks []model.Contention, db uint8) (views []contentionView)
 }
 
 // viewHistory returns the incidents and gaps of one lock. For the overview it returns the latest incidents other than expiries.
-func (c *Console) viewHistory(h *model.History, oneLock bool) *incidentList {
+func (c *Console) viewHistory(h *model.History, oneLock bool) incidentList {
 	if h == nil {
-		return &incidentList{Pending: true}
+		return incidentList{Pending: true}
 	}
-	list, clock := &incidentList{Nodes: h.Nodes, Members: h.Members}, eventClock{wall: time.Now()}
+	list, clock := incidentList{Nodes: h.Nodes, Members: h.Members}, eventClock{wall: time.Now()}
 	for _, x := range slices.Backward(h.Incidents) {
 		// The user may have lost a key since the history was cached.
 		if (x.Event == model.Flush || c.mayReadKey(x.Name)) && (oneLock || x.Event != model.Expire && len(list.Rows) < overviewMax) {

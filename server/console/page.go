@@ -43,6 +43,7 @@ var (
 type page struct {
 	*query
 	Node, Version string
+	User          string // that has logged in, "" for none
 	Trouble       string // why the node doesn't serve
 	State         nodeView
 	Members       []memberView
@@ -57,7 +58,6 @@ type page struct {
 	Held     *lockView // nil if the lock is free
 	Problem  string    // why it isn't known
 	Command  string    // the command that breaks the lock, or explains a value
-	LoggedIn bool      // that command needs credentials
 	Similar  string    // the pattern of the names that contain this one
 	Limited  bool      // there may be locks that the visitor may not read
 	MayAsk   bool
@@ -65,11 +65,10 @@ type page struct {
 	Outcome  string // what a form has done
 	Refused  string // why a form had no effect
 	Timeline timelineView
-	Hidden   bool // the visitor may not see the events of the lock, or on their own page any
 
 	// Of both.
 	Contended []contentionView
-	Incidents *incidentList // nil if the visitor may not see them
+	Incidents incidentList
 
 	Usage    usageView
 	Charts   []chartView
@@ -77,6 +76,7 @@ type page struct {
 	Sessions sessionList
 	Events   []eventView
 	Covered  coverage // of Events and Timeline
+	NoEvents string   // why both are unavailable
 
 	cliFlags string // see Console.cliFlags
 	clock    eventClock

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/internal/model"
 )
 
@@ -29,10 +30,21 @@ func (l *lockList) pause() time.Duration { return max(refreshMin, refreshShare*l
 // errTimeout says that a query was not answered while the page was made.
 var errTimeout = errors.New("no answer in time")
 
-// refusal is an error reply to a command.
+// refusal is an error reply to a command, other than NOPERM.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
+
+// errorOf returns the error for an error reply to a command.
+func errorOf(text, command string) error {
+	switch {
+	case strings.Contains(text, errtext.KeyDenied):
+		return errors.New("your user has no permission for this key")
+	case strings.HasPrefix(text, errtext.NoPerm):
+		return errors.New("your user needs permission for " + strings.ToUpper(command))
+	}
+	return refusal(text)
+}
 
 // do executes a command as the visitor, and passes its reply to use. The memory of the reply is
 // released afterwards, so use must copy what it keeps.
@@ -55,7 +67,7 @@ func (c *Console) doCommand(ctx context.Context, cmd fsm.Command, use func(v *re
 	case len(answers) == 0:
 		return errTimeout
 	case answers[0].Value.IsError():
-		return refusal(answers[0].Value.Str)
+		return errorOf(answers[0].Value.Str, cmd.Args[0])
 	}
 	use(&answers[0].Value)
 	return nil
@@ -174,7 +186,7 @@ func (s *search) step(ctx context.Context) error {
 	case errors.As(err, &refused) && s.count > 1, err == nil && !fits:
 		s.count = max(1, s.count/8)
 		return nil
-	case refused != "" && !strings.HasPrefix(string(refused), "NOPERM"):
+	case refused != "":
 		return errors.New(string(refused) + "; a search for other names goes past it")
 	case err != nil:
 		return err

@@ -79,6 +79,9 @@ func (c *Console) read(ctx context.Context, q *query) *page {
 	ctx, cancel := context.WithTimeout(ctx, q.timeout())
 	defer cancel()
 	p := &page{query: q, Node: c.cfg.NodeID, Version: c.cfg.Version, Limited: c.visitor.User != nil && !c.visitor.User.Unrestricted()}
+	if !c.visitor.Anonymous {
+		p.User = visible(c.source().User, textMax)
+	}
 	p.Outcome = c.recall(q, q.Done)
 	c.readNode(ctx, p)
 	q.view.read(c, ctx, p)

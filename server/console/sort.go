@@ -95,8 +95,8 @@ func (r *ranking) cut() {
 // sortLocks returns the locks of a page in an order. It looks at all names, for up to sortTime.
 func (c *Console) sortLocks(ctx context.Context, q *query) (out lockList) {
 	r := ranking{console: c, order: orders[q.Sort], db: q.DB, most: q.Skip + LocksMax}
-	cursor, count, began := "0", namesMax, time.Now()
-	for first := true; first || cursor != "0" && time.Since(began) < sortTime; first = false {
+	cursor, count, began := "", namesMax, time.Now()
+	for cursor != "0" && time.Since(began) < sortTime {
 		err := c.do(ctx, q.DB, func(v *reply.Value) {
 			r.add(v.Elems[1].Elems)
 			cursor = strings.Clone(v.Elems[0].Str)

@@ -77,7 +77,7 @@ func TestIncidentsOfUsers(t *testing.T) {
 	send(t, admin, "ACL SETUSER default >other")
 	b := openTab(t, node)
 	b.login("team", "secret", lockPage("pay:run"))
-	b.says("not available to your user")
+	b.says("not available: your user needs permission")
 	b.silent("-job")
 	b.silent("poller")
 	b.login("team", "secret", "/")
