@@ -13,12 +13,19 @@ import (
 	"github.com/redfence/redfence/tests/bubble"
 )
 
-// lookAs opens a page of the console as a user whose password is "secret".
+// answerAs sends a request as a user whose password is "secret".
+func answerAs(ts *testServer, user string, r *http.Request) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	r.SetBasicAuth(user, "secret")
+	ts.Handler().ServeHTTP(w, r)
+	return w
+}
+
+// lookAs opens a page of the console as such a user.
 func lookAs(t *testing.T, ts *testServer, user, query string) string {
 	t.Helper()
-	r, w := httptest.NewRequest(http.MethodGet, "http://localhost/"+query, nil), httptest.NewRecorder()
-	r.SetBasicAuth(user, "secret")
-	if ts.Handler().ServeHTTP(w, r); w.Code != http.StatusOK {
+	w := answerAs(ts, user, httptest.NewRequest(http.MethodGet, "http://localhost/"+query, nil))
+	if w.Code != http.StatusOK {
 		t.Fatalf("%s: %d %s", query, w.Code, w.Body)
 	}
 	return w.Body.String()

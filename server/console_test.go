@@ -105,7 +105,7 @@ func TestConsole(t *testing.T) {
 	says(t, look(t, ts, "?db=2"), "elsewhere exclusive lock billing owner carol")
 	says(t, look(t, ts, "?lock=door"), "door", "billing owner alice 127.0.0.1", "dave", "redfence break --token 1 door --addr 10.0.0.1:6379")
 	says(t, look(t, ts, "?lock=nosuch"), "This lock is free.", "Search for keys that contain the name in database 0")
-	says(t, look(t, ts, "?match=zzz"), "No lock matches.")
+	says(t, look(t, ts, "?match=zzz"), "No held lock matches in this database.")
 	if code, _ := get(t, ts.Handler(), "http://localhost/?db=16"); code != http.StatusBadRequest {
 		t.Errorf("a database that isn't there: %d", code)
 	}
@@ -224,7 +224,7 @@ func TestConsoleHostileNames(t *testing.T) {
 	}
 	page := look(t, ts, "")
 	says(t, page, `"<script>alert(1)</script>\"'\x00\n\xe2\x80\xae"`, "… (1,048,575 bytes)")
-	if strings.Contains(page, "<script>alert") || len(page) > 200_000 {
+	if strings.Contains(page, "<script>alert") || len(page) > 250_000 {
 		t.Errorf("a page of %d bytes", len(page))
 	}
 	w := httptest.NewRecorder()

@@ -44,11 +44,9 @@ func breakForm(t *testing.T, ts *testServer, lockPage string) (string, func(cont
 	page := lookAs(t, ts, "default", confirmation)
 	action, tokens := target(t, page, `method="post" action="([^"]*)"`), target(t, page, formTokens.String())
 	return confirmation, func(ctx context.Context) *httptest.ResponseRecorder {
-		r, w := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://localhost/"+action, strings.NewReader("tokens="+tokens)), httptest.NewRecorder()
+		r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://localhost/"+action, strings.NewReader("tokens="+tokens))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		r.SetBasicAuth("default", "secret")
-		ts.Handler().ServeHTTP(w, r)
-		return w
+		return answerAs(ts, "default", r)
 	}
 }
 

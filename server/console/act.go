@@ -10,7 +10,6 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/model"
 )
 
 // actions has the commands that a page offers for a lock, by the value of "do".
@@ -58,7 +57,7 @@ func (c *Console) act(w http.ResponseWriter, r *http.Request, q *query) {
 		return
 	}
 	// http.Redirect would make the link absolute, which loses the path prefix of a reverse proxy.
-	w.Header().Set("Location", q.Self()+"&done="+done+"&token="+strconv.FormatUint(q.Token, 10))
+	w.Header().Set("Location", q.Self+"&done="+done+"&token="+strconv.FormatUint(q.Token, 10))
 	w.WriteHeader(http.StatusSeeOther)
 }
 
@@ -219,9 +218,10 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 	if got.err != nil {
 		p.Problem = got.err.Error()
 	}
-	p.Name, p.Held = visible(p.Lock, cursorMax), got.lock
-	p.Command = shellCommand(p.Held.advice(), p.Lock) + p.cliFlags
-	p.Similar = model.PatternContaining(p.Lock)
+	p.Name, p.Held = lockName(p.Lock, cursorMax), got.lock
+	if len(p.Lock) <= commandNameMax {
+		p.Command = shellCommand(p.Held.advice(), p.Lock) + p.cliFlags
+	}
 	p.MayAsk, p.MayBreak = c.may("lock.ask", p.Lock), c.may("lock.break", p.Lock)
 	events, covered := c.recentEvents(p, timelineEventsMax, func(e *lockEvent) bool { return e.DB == p.DB && (e.Key == p.Lock || e.Name == "flush") })
 	p.Events, p.Covered = viewEvents(events[:min(len(events), eventsMax)], p.clock), covered

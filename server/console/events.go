@@ -65,8 +65,7 @@ func (c eventClock) wallMoment(t time.Time) momentView { return c.moment(c.now -
 
 // readEvents fills in the last events of locks whose names match.
 func (c *Console) readEvents(_ context.Context, p *page) {
-	pattern := asPattern(p.Match)
-	events, covered := c.recentEvents(p, eventsMax, func(e *lockEvent) bool { return fsm.MatchWithin(pattern, e.Key, eventMatchSteps) || e.Name == "flush" })
+	events, covered := c.recentEvents(p, eventsMax, func(e *lockEvent) bool { return p.Match.Matches(e.Key) || e.Name == "flush" })
 	p.Events, p.Covered, p.NoEvents = viewEvents(events, p.clock), covered, c.unavailable("LOCK.WATCH", c.mayWatch(0))
 }
 
@@ -116,7 +115,7 @@ func viewEvents(events []lockEvent, clock eventClock) (views []eventView) {
 		e := &events[i]
 		v := eventView{When: clock.timeOf(e), What: e.Name, Token: tokenText(e.Token), By: optional(e.Payload), DB: e.DB, Gap: e.Gap}
 		if e.Name != "flush" {
-			v.Name, v.Link = visible(e.Key, textMax), lockLink(e.DB, e.Key)
+			v.Name, v.Link = lockName(e.Key, textMax), lockLink(e.DB, e.Key)
 		}
 		if e.Name == "grant" || e.Name == "release" || e.Name == "expire" {
 			v.Holder = new(viewHolder(e.Holder, e.Owner))

@@ -49,7 +49,8 @@ func (c *Console) readOverview(ctx context.Context, p *page) {
 func (c *Console) readLockWithIncidents(ctx context.Context, p *page) {
 	p.Incidents.Problem = c.unavailable("this key", c.mayReadKey(p.Lock))
 	if p.Incidents.Problem == "" {
-		c.readIncidents(ctx, p, model.Selection{Name: p.Lock, Exact: true, Count: incidentsMax})
+		// The query goes to all nodes, and none records a name as long as linkMax.
+		c.readIncidents(ctx, p, model.Selection{Name: p.Lock[:min(len(p.Lock), linkMax)], Exact: true, Count: incidentsMax})
 	}
 	c.readLock(ctx, p)
 }
@@ -73,7 +74,7 @@ func (c *Console) readIncidents(ctx context.Context, p *page, sel model.Selectio
 func viewContention(locks []model.Contention, db uint8) (views []contentionView) {
 	for _, l := range locks {
 		v := contentionView{
-			Name: visible(l.Name, textMax), Link: lockLink(db, l.Name), Refusals: l.Refusals, Last: duration(l.LastRefusal),
+			Name: lockName(l.Name, textMax), Link: lockLink(db, l.Name), Refusals: l.Refusals, Last: duration(l.LastRefusal),
 			Waiting: l.Waiting, Waited: duration(l.Waited), MoreClients: l.MoreClients,
 		}
 		for _, client := range l.Clients {
@@ -128,7 +129,7 @@ func viewIncident(x *model.Incident, clock eventClock) incidentView {
 		Held: fineDuration(x.Held), Late: fineDuration(x.Late), Overlap: fineDuration(x.Overlap), NextAfter: fineDuration(x.NextAfter),
 	}
 	if x.Event != model.Flush {
-		v.Name, v.Link = visible(x.Name, textMax), lockLink(x.DB, x.Name)
+		v.Name, v.Link = lockName(x.Name, textMax), lockLink(x.DB, x.Name)
 	}
 	if x.Stall > 0 {
 		v.Stall = fineDuration(x.Stall)

@@ -25,9 +25,10 @@ const (
 	MemberSilence = model.MemberSilence
 
 	// namesMax is how many names one search for locks looks at, some 2 ms of the leader's time.
-	// searchTime is how long searches go on if few names match.
-	namesMax   = 1000
-	searchTime = 400 * time.Millisecond
+	// searchTime is how long searches go on if few names match, and elsewhereTime how long in all other databases together.
+	namesMax      = 1000
+	searchTime    = 400 * time.Millisecond
+	elsewhereTime = 100 * time.Millisecond
 	// refreshMin is how long an open page waits at least before it reads again because of an event, and refreshMax how long it waits for
 	// one. Both are longer if its locks took long to find, by refreshShare times that: open pages take little of the leader's time.
 	refreshMin   = 500 * time.Millisecond
@@ -78,11 +79,11 @@ const (
 	// many waiters.
 	eventsMax  = 50
 	holdersMax = 100
-	// eventMatchSteps bounds the search for a pattern in the name of each kept event.
-	eventMatchSteps = 1 << 10
-	// textMax is how many bytes a page shows of a name or an owner. linkMax is the length up to which a name is a link, and cursorMax the
-	// length up to which the link to the next page may begin at it.
-	textMax   = 128
-	linkMax   = 384
-	cursorMax = 1 << 10
+	// textMax is how many bytes a page shows of a name or an owner. linkMax is the encoded length up to which a link has a whole name:
+	// reverse proxies accept 8 KiB by default. cursorMax is the length up to which the link to the next page may begin at a name, and
+	// commandNameMax that up to which a page suggests a command with it.
+	textMax        = 128
+	linkMax        = 6 << 10
+	cursorMax      = 1 << 10
+	commandNameMax = 64 << 10
 )

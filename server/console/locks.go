@@ -10,7 +10,7 @@ import (
 
 // lockView is what the page shows of a lock.
 type lockView struct {
-	Name, Link  string // Link is "" if the name is too long for one
+	Name, Link  string
 	Kind        string
 	Held        string
 	Left        leaseView
@@ -54,7 +54,7 @@ type clientView struct{ Client, User, Owner, Addr, Library, Node, Waited string 
 // viewLock returns the view of a lock, with up to limit holders, votes and waiters each.
 func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
 	l := lockView{
-		Name: visible(m.Key, textMax), Link: lockLink(db, m.Key), Kind: kindOf(m), Held: duration(m.Held),
+		Name: lockName(m.Key, textMax), Link: lockLink(db, m.Key), Kind: kindOf(m), Held: duration(m.Held),
 		Left: viewLease(m.Left, c.leaseTTL(db, m.Key, &m.Grant)), Waiting: m.Waiting, Votes: c.viewGrants(db, m.Key, m.Votes, limit),
 		newest: uint64(max(m.Token, m.NewestVote())), valueType: m.Type,
 		Value: m.State() == model.Value, Collection: m.HasMembers() || m.Type == "list", breakToken: uint64(m.BreakToken()),

@@ -23,7 +23,7 @@ type formOutcome struct {
 // remember records an outcome. l is the lock before the action, or nil if it was free. The caller holds the turn.
 func (c *Console) remember(q *query, done string, l *lockView) {
 	at := time.Now().UTC().Format(time.DateTime) + " UTC"
-	o := formOutcome{c.source().User, q.Self(), done, "The lock was already free at " + at + ".", q.Token}
+	o := formOutcome{c.source().User, q.Self, done, "The lock was already free at " + at + ".", q.Token}
 	switch done {
 	case "ask":
 		o.text = fmt.Sprintf("The release was requested at %s%s. Only a holder that watches the lock receives the request.", at, l.fromHolder())
@@ -37,9 +37,9 @@ func (c *Console) remember(q *query, done string, l *lockView) {
 // recall returns the text of the visitor's latest such outcome for the lock and the token of a query, or "" if there is none. A
 // confirmation page without a token gets that of any holder.
 func (c *Console) recall(q *query, done string) string {
-	list, self := *c.outcomes.latest.Load(), q.Self()
+	list := *c.outcomes.latest.Load()
 	i := slices.IndexFunc(list, func(o formOutcome) bool {
-		return o.user == c.source().User && o.lockLink == self && o.done == done && (o.token == q.Token || q.Token == 0 && q.view == &confirmPage)
+		return o.user == c.source().User && o.lockLink == q.Self && o.done == done && (o.token == q.Token || q.Token == 0 && q.Doing != "")
 	})
 	if i < 0 {
 		return ""

@@ -30,13 +30,14 @@ var views = map[string]*view{
 	"/events":   {Title: "Events", parts: []string{"header", "trouble", "filter", "events"}, read: (*Console).readEvents},
 }
 
-// lockPage is the page of one lock, and confirmPage asks whether to do something with it.
+// lockPage is the page of one lock, confirmPage asks whether to do something with it, and noLockPage says why neither can be shown.
 var (
 	lockPage = view{
 		parts: []string{"header", "trouble", "lock", "polling", "timeline", "actions", "incidents", "events"},
 		read:  (*Console).readLockWithIncidents,
 	}
 	confirmPage = view{parts: []string{"header", "trouble", "confirm"}, read: (*Console).readLock, still: true}
+	noLockPage  = view{Title: "Lock", parts: []string{"header", "trouble"}, read: func(*Console, context.Context, *page) {}, still: true}
 )
 
 // page has what the templates show.
@@ -52,13 +53,13 @@ type page struct {
 	// Of the page of locks.
 	Databases []databaseView
 	List      lockList
+	Elsewhere []otherDatabase
 
 	// Of the page of a lock.
 	Name     string
 	Held     *lockView // nil if the lock is free
 	Problem  string    // why it isn't known
-	Command  string    // the command that breaks the lock, or explains a value
-	Similar  string    // the pattern of the names that contain this one
+	Command  string    // the command that breaks the lock, or explains a value; "" if the name is too long
 	Limited  bool      // there may be locks that the visitor may not read
 	MayAsk   bool
 	MayBreak bool

@@ -5,17 +5,20 @@ import (
 	"strconv"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/model"
 )
 
 // query is what the address of a page asks for.
 type query struct {
 	view    *view
 	DB      uint8
-	Match   string // names to show, "" for all
-	Sort    string // a key of orders, "" for the order in which the node finds locks
-	From    string // cursor of LOCK.LIST or SESSION.LIST at which the list begins
-	Skip    int    // how many locks of a sorted list come before
+	Match   model.Search // names to show, "" for all
+	Sort    string       // a key of orders, "" for the order in which the node finds locks
+	From    string       // cursor of LOCK.LIST or SESSION.LIST at which the list begins
+	Skip    int          // how many locks of a sorted list come before
 	Lock    string
+	Digest  string // of a name of which the URL has only the beginning; see lockLink
+	Self    string // the link to the page of Lock
 	OneLock bool
 	Doing   string // a key of actions that the page asks to confirm
 	Done    string // what a form has done: see formOutcome
@@ -29,7 +32,7 @@ func parseQuery(address *url.URL) (q *query, problem string) {
 		return nil, "the address can't be read: " + err.Error()
 	}
 	q = &query{
-		view: views[address.Path], Match: v.Get("match"), From: v.Get("from"), Lock: v.Get("lock"), OneLock: v.Has("lock"), Doing: v.Get("do"), Done: v.Get("done"),
+		view: views[address.Path], Match: model.ParseSearch(v.Get("match")), From: v.Get("from"), Lock: v.Get("lock"), OneLock: v.Has("lock"), Doing: v.Get("do"), Done: v.Get("done"),
 	}
 	q.Token, _ = strconv.ParseUint(v.Get("token"), 10, 64)
 	if v.Has("db") {
@@ -47,7 +50,8 @@ func parseQuery(address *url.URL) (q *query, problem string) {
 		}
 	}
 	if q.OneLock && address.Path == "/" {
-		q.view = &lockPage
+		q.view, q.Digest = &lockPage, v.Get("digest")
+		q.Self = link(q.DB, "lock", q.Lock, "digest", q.Digest)
 		if _, ok := actions[q.Doing]; ok {
 			q.view, q.Done = &confirmPage, "break" // going back from a break leads here
 		}
@@ -68,9 +72,6 @@ func (q *query) command() []string {
 	return nil
 }
 
-// Self returns the link to the page of the query's lock.
-func (q *query) Self() string { return link(q.DB, "lock", q.Lock) }
-
 // link returns the address of a page of locks.
 func link(db uint8, pairs ...string) string {
 	v := url.Values{"db": {strconv.Itoa(int(db))}}
@@ -80,12 +81,4 @@ func link(db uint8, pairs ...string) string {
 		}
 	}
 	return "./?" + v.Encode()
-}
-
-// lockLink returns the link to a lock's page, "" if the name is too long for one.
-func lockLink(db uint8, name string) string {
-	if len(name) > linkMax {
-		return ""
-	}
-	return link(db, "lock", name)
 }

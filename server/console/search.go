@@ -88,8 +88,7 @@ type search struct {
 	lockList
 	console  *Console
 	db       uint8
-	pattern  string
-	exact    string // a name that is on the page already
+	match    model.Search // the lock with exactly this name is on the page already
 	cursor   string
 	count    int // how many names are searched next
 	searched int // how many names were
@@ -101,26 +100,49 @@ func (c *Console) readLocks(ctx context.Context, p *page) {
 		if p.Sort != "" {
 			return c.sortLocks(ctx, p.query)
 		}
-		return c.listLocks(ctx, p.DB, p.Match, p.From)
+		return c.listLocks(ctx, p.DB, p.Match, p.From, searchTime)
 	})
 	if !ok {
 		list.Problem = errTimeout.Error()
 	}
 	p.List = list
+	if p.Match != "" && p.From == "" && p.Skip == 0 && list.Problem == "" {
+		c.searchElsewhere(ctx, p)
+	}
+}
+
+// otherDatabase is a database in which a search has found a lock, or has not finished.
+type otherDatabase struct {
+	Number uint8
+	Found  bool
+}
+
+// searchElsewhere searches the other databases that have keys.
+func (c *Console) searchElsewhere(ctx context.Context, p *page) {
+	for _, db := range p.Databases {
+		if db.Chosen {
+			continue
+		}
+		limit := elsewhereTime / time.Duration(len(p.Databases)-1)
+		list, ok := within(ctx, c.clusterQueries, func() lockList { return c.listLocks(ctx, db.Number, p.Match, "", limit) })
+		p.List.took += list.took
+		if !ok || len(list.Locks) > 0 || list.Next != "" || list.Problem != "" {
+			p.Elsewhere = append(p.Elsewhere, otherDatabase{db.Number, len(list.Locks) > 0})
+		}
+	}
 }
 
 // listLocks returns LocksMax locks whose names match, or a few more, from a cursor of LOCK.LIST
-// on. A text without wildcards matches a part of the name; the lock with exactly that name comes
-// first, wherever it stands among millions.
-func (c *Console) listLocks(ctx context.Context, db uint8, match, cursor string) lockList {
-	s := search{console: c, db: db, pattern: asPattern(match), exact: match, cursor: cursor, count: LocksMax}
+// on, or those that it finds within a time limit. The lock with exactly that name comes first, wherever it stands among millions.
+func (c *Console) listLocks(ctx context.Context, db uint8, match model.Search, cursor string, limit time.Duration) lockList {
+	s := search{console: c, db: db, match: match, cursor: cursor, count: LocksMax}
 	var first []lockView
 	if match != "" && cursor == "" {
-		if l, err := c.findLock(ctx, db, match, 1); err == nil && l != nil {
+		if l, err := c.findLock(ctx, db, string(match), 1); err == nil && l != nil {
 			first = append(first, *l)
 		}
 	}
-	for end := time.Now().Add(searchTime); s.more(end); {
+	for end := time.Now().Add(limit); s.more(end); {
 		if err := s.step(ctx); err != nil {
 			s.Problem = err.Error()
 			break
@@ -130,26 +152,15 @@ func (c *Console) listLocks(ctx context.Context, db uint8, match, cursor string)
 	slices.SortStableFunc(s.Locks, func(a, b lockView) int { return strings.Compare(a.Name, b.Name) })
 	s.Locks = append(first, s.Locks...)
 	if s.cursor != "0" && s.Problem == "" {
-		s.Next = link(db, "match", match, "from", s.cursor)
+		s.Next = link(db, "match", string(match), "from", s.cursor)
 	}
 	return s.lockList
-}
-
-// asPattern returns the pattern of a search: a text without wildcards matches a part of the name.
-func asPattern(match string) string {
-	switch {
-	case match == "":
-		return "*"
-	case strings.ContainsAny(match, `*?[\`):
-		return match
-	}
-	return "*" + match + "*"
 }
 
 // more reports whether the search goes on. The page ends at a name that fits into the link to
 // the next page, as all but a few do.
 func (s *search) more(end time.Time) bool {
-	full := len(s.Locks) >= LocksMax || !time.Now().Before(end)
+	full := len(s.Locks) >= LocksMax || s.searched > 0 && !time.Now().Before(end)
 	switch {
 	case s.cursor == "0":
 		return false
@@ -170,17 +181,20 @@ func (s *search) more(end time.Time) bool {
 func (s *search) step(ctx context.Context) error {
 	fits, began := false, time.Now()
 	err := s.console.do(ctx, s.db, func(v *reply.Value) {
-		list := v.Elems[1].Elems
+		var list []*model.Lock
+		for _, listed := range v.Elems[1].Elems {
+			if l := model.ParseLock(listed); s.match == "" || l.Key != string(s.match) && s.match.Matches(l.Key) {
+				list = append(list, l)
+			}
+		}
 		if fits = s.count == 1 || len(s.Locks)+len(list) <= 2*LocksMax; !fits {
 			return
 		}
-		for i := range list {
-			if l := model.ParseLock(list[i]); l.Key != s.exact || s.exact == "" {
-				s.Locks = append(s.Locks, s.console.viewLock(l, s.db, 1))
-			}
+		for _, l := range list {
+			s.Locks = append(s.Locks, s.console.viewLock(l, s.db, 1))
 		}
 		s.cursor = strings.Clone(v.Elems[0].Str)
-	}, "lock.list", "match", s.pattern, "count", strconv.Itoa(s.count), "cursor", s.cursor)
+	}, "lock.list", "match", s.match.Pattern(), "count", strconv.Itoa(s.count), "cursor", s.cursor)
 	var refused refusal
 	switch {
 	case errors.As(err, &refused) && s.count > 1, err == nil && !fits:

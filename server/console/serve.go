@@ -44,9 +44,23 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeText(w, http.StatusBadRequest, problem)
 		return
 	}
-	switch c = c.as(v); {
-	case q.DB != 0 && c.refuses(q.DB, selectCommand(q.DB)...):
+	c.as(v).answer(w, r, q)
+}
+
+// answer answers the request of a visitor that is admitted.
+func (c *Console) answer(w http.ResponseWriter, r *http.Request, q *query) {
+	if q.DB != 0 && c.refuses(q.DB, selectCommand(q.DB)...) {
 		writeText(w, http.StatusForbidden, "Your user may not SELECT this database.")
+		return
+	}
+	if q.Digest != "" {
+		if err := c.findName(r.Context(), q); err != nil {
+			q.view = &noLockPage
+			c.write(r.Context(), w, http.StatusNotFound, q, "This lock can't be shown: "+err.Error()+".")
+			return
+		}
+	}
+	switch {
 	case r.Method == http.MethodPost:
 		c.act(w, r, q)
 	case strings.Contains(r.Header.Get("Accept"), "text/event-stream"):

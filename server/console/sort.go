@@ -59,27 +59,24 @@ func (r *rankedLock) compare(other *rankedLock) int {
 
 // ranking looks at all names and keeps the first locks of an order.
 type ranking struct {
-	console  *Console
-	order    order
-	db       uint8
-	most     int // how many locks are kept
-	locks    []rankedLock
-	last     *rankedLock // the last one that is kept, as of the last cut; nil as long as all are kept
-	searched int
+	console *Console
+	order   order
+	db      uint8
+	most    int // how many locks are kept
+	locks   []rankedLock
+	last    *rankedLock // the last one that is kept, as of the last cut; nil as long as all are kept
 }
 
-// add takes the locks of a reply to LOCK.LIST.
-func (r *ranking) add(list []reply.Value) {
-	for i := range list {
-		m := model.ParseLock(list[i])
-		l := rankedLock{rank: r.order.rank(m), name: m.Key}
-		if r.last != nil && l.compare(r.last) > 0 {
-			continue
-		}
-		l.name, l.lockView = strings.Clone(l.name), r.console.viewLock(m, r.db, 1)
-		if r.locks = append(r.locks, l); len(r.locks) >= 4*r.most {
-			r.cut()
-		}
+// add takes a lock of LOCK.LIST.
+func (r *ranking) add(m *model.Lock) {
+	l := rankedLock{rank: r.order.rank(m), name: m.Key}
+	if r.last != nil && l.compare(r.last) > 0 {
+		return
+	}
+	l.name, l.lockView = strings.Clone(l.name), r.console.viewLock(m, r.db, 1)
+	r.locks = append(r.locks, l)
+	if len(r.locks) >= 4*r.most {
+		r.cut()
 	}
 }
 
@@ -92,36 +89,55 @@ func (r *ranking) cut() {
 	}
 }
 
-// sortLocks returns the locks of a page in an order. It looks at all names, for up to sortTime.
-func (c *Console) sortLocks(ctx context.Context, q *query) (out lockList) {
-	r := ranking{console: c, order: orders[q.Sort], db: q.DB, most: q.Skip + LocksMax}
-	cursor, count, began := "", namesMax, time.Now()
-	for cursor != "0" && time.Since(began) < sortTime {
-		err := c.do(ctx, q.DB, func(v *reply.Value) {
-			r.add(v.Elems[1].Elems)
-			cursor = strings.Clone(v.Elems[0].Str)
-		}, "lock.list", "match", asPattern(q.Match), "count", strconv.Itoa(count), "cursor", cursor)
-		var refused refusal
-		if errors.As(err, &refused) && count > 1 { // too much for one reply, as a few large values have
-			count = max(1, count/8)
-			continue
-		} else if err != nil {
-			out.Problem = err.Error()
-			break
+var errScanTimeout = errors.New("the scan of the names timed out")
+
+// scan passes the locks that match a pattern to more, until that returns false. It returns about how many names it has looked at, and
+// errScanTimeout after sortTime.
+func (c *Console) scan(ctx context.Context, db uint8, pattern string, more func(*model.Lock) bool) (searched int, err error) {
+	for cursor, count, began := "", namesMax, time.Now(); cursor != "0"; {
+		if time.Since(began) >= sortTime {
+			return searched, errScanTimeout
 		}
-		r.searched += count
-		count = min(namesMax, 2*count)
+		err := c.do(ctx, db, func(v *reply.Value) {
+			cursor = strings.Clone(v.Elems[0].Str)
+			if slices.ContainsFunc(v.Elems[1].Elems, func(l reply.Value) bool { return !more(model.ParseLock(l)) }) {
+				cursor = "0"
+			}
+		}, "lock.list", "match", pattern, "count", strconv.Itoa(count), "cursor", cursor)
+		var refused refusal
+		switch {
+		case errors.As(err, &refused) && count > 1: // too much for one reply, as a few large values have
+			count = max(1, count/8)
+		case err != nil:
+			return searched, err
+		default:
+			searched, count = searched+count, min(namesMax, 2*count)
+		}
 	}
+	return searched, nil
+}
+
+// sortLocks returns the locks of a page in an order.
+func (c *Console) sortLocks(ctx context.Context, q *query) (out lockList) {
+	r, began := ranking{console: c, order: orders[q.Sort], db: q.DB, most: q.Skip + LocksMax}, time.Now()
+	searched, err := c.scan(ctx, q.DB, q.Match.Pattern(), func(l *model.Lock) bool {
+		if q.Match.Matches(l.Key) {
+			r.add(l)
+		}
+		return true
+	})
 	out.took = time.Since(began)
 	r.cut()
-	if cursor != "0" && out.Problem == "" {
-		out.Partly = grouped(r.searched)
+	if errors.Is(err, errScanTimeout) {
+		out.Partly = grouped(searched)
+	} else if err != nil {
+		out.Problem = err.Error()
 	}
 	for _, l := range r.locks[min(q.Skip, len(r.locks)):min(r.most, len(r.locks))] {
 		out.Locks = append(out.Locks, l.lockView)
 	}
 	if next := q.Skip + LocksMax; len(r.locks) > r.most && next <= skipMax {
-		out.Next = link(q.DB, "match", q.Match, "sort", q.Sort, "skip", strconv.Itoa(next))
+		out.Next = link(q.DB, "match", string(q.Match), "sort", q.Sort, "skip", strconv.Itoa(next))
 	}
 	return out
 }

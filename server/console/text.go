@@ -16,7 +16,11 @@ func visible(s string, limit int) string {
 	for end < len(s) && end > limit-utf8.UTFMax+1 && !utf8.RuneStart(s[end]) {
 		end--
 	}
-	cut := strings.Clone(printable.Name(s[:end])) // a substring would keep all of it in memory
+	cut := strings.Clone(s[:end]) // a substring would keep all of it in memory
+	// Escapes appear only within quotes, so backslashes alone need none.
+	if plain := strings.ReplaceAll(cut, `\`, "/"); printable.Name(plain) != plain {
+		cut = printable.Name(cut)
+	}
 	if len(s) > limit {
 		cut += "… (" + grouped(len(s)) + " bytes)"
 	}
