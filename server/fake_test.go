@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
+	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica"
 )
@@ -26,6 +27,8 @@ type fake struct {
 	start   time.Time
 	server  *Server // receives the events
 	batches []int   // commands of each Do
+
+	incidents *incident.Recorder // if not nil, it receives the results of commands
 
 	users      atomic.Pointer[acl.Users] // of state; read without mu while events are delivered
 	leaderless atomic.Int64              // for how long Leader has had none, 0 for a leader
@@ -156,6 +159,9 @@ func (f *fake) run(client fsm.Client, cmds []fsm.Command, settled []uint64) ([]f
 	}
 	f.users.Store(f.state.Users())
 	if f.server != nil {
+		if f.incidents != nil {
+			f.incidents.Applied(&res, false)
+		}
 		f.server.Events(res.Events)
 		if f.state.Users() != before {
 			f.server.UsersChanged()

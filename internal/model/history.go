@@ -1,6 +1,8 @@
 package model
 
 import (
+	"hash/crc32"
+	"slices"
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
@@ -40,6 +42,17 @@ type Incident struct {
 	Overlap time.Duration // for how long Next held the lock before that command
 	Grants  int64         // between the expiry and that command, including that to Next
 }
+
+// Place orders all incidents, also those of one entry, so that a page of them can begin after any. It is an index, a time and a checksum.
+type Place [3]uint64
+
+// Place returns the place of the incident, which is the same on every node.
+func (x *Incident) Place() Place {
+	return Place{x.Index, uint64(x.Time.UnixMicro()), x.Token<<32 | uint64(crc32.ChecksumIEEE([]byte(x.Event+x.Name)))}
+}
+
+// Compare returns a negative number if p is before q, a positive one if it is after q, and else 0.
+func (p Place) Compare(q Place) int { return slices.Compare(p[:], q[:]) }
 
 // Gap is a time for which records of some events may be missing.
 type Gap struct {
@@ -179,4 +192,12 @@ type Selection struct {
 	Exact bool
 	Since time.Duration // of a history: how far back; 0 for no limit
 	Count int           // the most locks, or the most records of each event
+
+	// Only the console sets the rest. Nodes up to 0.7.0 ignore it, and the node that asks them filters their records.
+	Search   Search
+	OtherDBs uint64 // bit n adds database n
+	Before   Place  // of a history: only earlier records, and Count keeps the last by their places; zero for no limit
 }
+
+// HasDB reports whether a database is selected.
+func (s *Selection) HasDB(db uint8) bool { return db == s.DB || s.OtherDBs>>db&1 == 1 }

@@ -73,7 +73,8 @@ func TestIncidentRows(t *testing.T) {
 		true:  `flush .* gap .* from 1970-01-01 00:00:30 UTC .* overrun .* 42 ms with &lt;b&gt; .* expire .* gap .* before this time expire Only 2 of 3`,
 		false: `flush all locks .* overrun a .* after the expiry – Only 2 of 3`,
 	} {
-		p := &page{query: &query{OneLock: oneLock}, Incidents: New(Config{}).viewHistory(h, oneLock)}
+		q := &query{OneLock: oneLock}
+		p := &page{query: q, Incidents: New(Config{}).viewHistory(h, q)}
 		html, err := p.part("incidents")
 		text := strings.Join(strings.Fields(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(string(html), " ")), " ")
 		if err != nil || !regexp.MustCompile(want).MatchString(text) {

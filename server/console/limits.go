@@ -64,6 +64,8 @@ const (
 	// kind the page of a lock shows.
 	overviewMax  = 5
 	incidentsMax = 10
+	// incidentPageMax is how many incidents their own page lists.
+	incidentPageMax = 50
 	// historyRefresh is the least time between two broadcast queries for the incidents of a page, and historyWait how long pages wait for
 	// one. After that they show the previous result, unless it is older than historyKept. historiesMax bounds the cached results.
 	historyRefresh = time.Second

@@ -25,10 +25,14 @@ var views = map[string]*view{
 		Title: "Locks", parts: []string{"header", "trouble", "health", "search", "incidents", "contended", "list"},
 		read: (*Console).readOverview,
 	},
-	"/cluster":  {Title: "Cluster", parts: []string{"header", "trouble", "members", "users", "charts", "seats"}, read: (*Console).readCluster},
-	"/sessions": {Title: "Sessions", parts: []string{"header", "trouble", "sessions"}, read: (*Console).readSessions},
-	"/events":   {Title: "Events", parts: []string{"header", "trouble", "filter", "events"}, read: (*Console).readEvents},
+	"/incidents": {Title: "Incidents", parts: []string{"header", "trouble", "filter", "incidents"}, read: (*Console).readIncidentPage},
+	"/cluster":   {Title: "Cluster", parts: []string{"header", "trouble", "members", "users", "charts", "seats"}, read: (*Console).readCluster},
+	"/sessions":  {Title: "Sessions", parts: []string{"header", "trouble", "sessions"}, read: (*Console).readSessions},
+	"/events":    {Title: "Events", parts: []string{"header", "trouble", "filter", "events"}, read: (*Console).readEvents},
 }
+
+// searchPage has the results of a search for locks.
+var searchPage = view{Title: "Locks", parts: []string{"header", "trouble", "health", "search", "list", "incidents"}, read: (*Console).readOverview}
 
 // lockPage is the page of one lock, confirmPage asks whether to do something with it, and noLockPage says why neither can be shown.
 var (
@@ -96,7 +100,10 @@ func (p *page) Live() bool { return !p.view.still }
 
 // Views returns the pages to navigate to.
 func (p *page) Views() []navigation {
-	list := []navigation{{"./", "Locks", false}, {"./cluster", "Cluster", false}, {"./sessions", "Sessions", false}, {"./events", "Events", false}}
+	list := []navigation{
+		{"./", "Locks", false}, {"./incidents", "Incidents", false}, {"./cluster", "Cluster", false}, {"./sessions", "Sessions", false},
+		{"./events", "Events", false},
+	}
 	for i := range list {
 		list[i].Here = list[i].Name == p.view.Title
 	}

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"fmt"
+	"math"
 	"net/url"
 	"strconv"
 
@@ -14,7 +16,9 @@ type query struct {
 	DB      uint8
 	Match   model.Search // names to show, "" for all
 	Sort    string       // a key of orders, "" for the order in which the node finds locks
-	From    string       // cursor of LOCK.LIST or SESSION.LIST at which the list begins
+	From    string       // cursor of LOCK.LIST or SESSION.LIST at which the list begins, or the Before of a page of incidents
+	Before  model.Place  // the place of the incident after which a page begins
+	Event   string       // the event of the incidents to show, "" for all
 	Skip    int          // how many locks of a sorted list come before
 	Lock    string
 	Digest  string // of a name of which the URL has only the beginning; see lockLink
@@ -32,7 +36,7 @@ func parseQuery(address *url.URL) (q *query, problem string) {
 		return nil, "the address can't be read: " + err.Error()
 	}
 	q = &query{
-		view: views[address.Path], Match: model.ParseSearch(v.Get("match")), From: v.Get("from"), Lock: v.Get("lock"), OneLock: v.Has("lock"), Doing: v.Get("do"), Done: v.Get("done"),
+		view: views[address.Path], Match: model.ParseSearch(v.Get("match")), From: v.Get("from"), Lock: v.Get("lock"), Doing: v.Get("do"), Done: v.Get("done"),
 	}
 	q.Token, _ = strconv.ParseUint(v.Get("token"), 10, 64)
 	if v.Has("db") {
@@ -49,8 +53,17 @@ func parseQuery(address *url.URL) (q *query, problem string) {
 			return nil, "skip is a number from 0 to " + grouped(skipMax)
 		}
 	}
-	if q.OneLock && address.Path == "/" {
-		q.view, q.Digest = &lockPage, v.Get("digest")
+	if address.Path == "/incidents" {
+		q.Event, q.Before = v.Get("event"), model.Place{math.MaxUint64}
+		if _, err := fmt.Sscanf(q.From, placeFormat, &q.Before[0], &q.Before[1], &q.Before[2]); err != nil && q.From != "" {
+			return nil, "from is not the place of an incident"
+		}
+	}
+	if q.Match != "" && address.Path == "/" {
+		q.view = &searchPage
+	}
+	if v.Has("lock") && address.Path == "/" {
+		q.view, q.OneLock, q.Digest = &lockPage, true, v.Get("digest")
 		q.Self = link(q.DB, "lock", q.Lock, "digest", q.Digest)
 		if _, ok := actions[q.Doing]; ok {
 			q.view, q.Done = &confirmPage, "break" // going back from a break leads here
@@ -64,10 +77,12 @@ func (q *query) command() []string {
 	switch {
 	case q.view == &lockPage, q.view == &confirmPage:
 		return []string{"lock.info", q.Lock}
-	case q.view == views["/"]:
+	case q.view == views["/"], q.view == &searchPage:
 		return []string{"lock.list"}
 	case q.view == views["/sessions"]:
 		return []string{"session.list"}
+	case q.view == views["/incidents"]:
+		return []string{"lock.history"}
 	}
 	return nil
 }

@@ -304,7 +304,7 @@ func (r *Recorder) Signalled(db uint8, channel string, subscribed func() bool) {
 }
 
 func selects(sel *model.Selection, db uint8, name string) bool {
-	return db == sel.DB && (name == sel.Name || !sel.Exact && strings.HasPrefix(name, sel.Name))
+	return sel.HasDB(db) && (name == sel.Name || !sel.Exact && strings.HasPrefix(name, sel.Name)) && sel.Search.Matches(name)
 }
 
 // MayRead reports whether a user, which may be nil, may see the records of a lock.

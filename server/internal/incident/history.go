@@ -95,9 +95,13 @@ func (r *Recorder) pages(q *query, users *acl.Users) []page {
 func (p *page) filter(q *query, user *acl.User) {
 	sel := &q.Selection
 	p.Records = slices.DeleteFunc(p.Records, func(x *model.Incident) bool {
-		flushed := x.Event == model.Flush && x.DB == sel.DB
+		flushed := x.Event == model.Flush && sel.HasDB(x.DB)
 		return x.Time.Before(q.From) || !flushed && (!selects(sel, x.DB, x.Name) || !MayRead(user, x.Name))
 	})
+	if sel.Before != (model.Place{}) {
+		p.Records = slices.DeleteFunc(p.Records, func(x *model.Incident) bool { return x.Place().Compare(sel.Before) >= 0 })
+		slices.SortFunc(p.Records, func(a, b *model.Incident) int { return a.Place().Compare(b.Place()) })
+	}
 	if extra := len(p.Records) - max(sel.Count, 0); extra > 0 {
 		p.Dropped, p.Records, p.More = positionOf(p.Records[extra-1]), p.Records[extra:], true
 	}
