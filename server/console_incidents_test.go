@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -85,4 +87,46 @@ func TestConsoleIncidentsFollowACL(t *testing.T) {
 		})
 		saysNot(t, lookAs(t, ts, "team", query), "pay:run", "hidden")
 	}
+}
+
+// queueing is a node that reports the queues of its locks.
+type queueing struct{ *fake }
+
+func (queueing) WallTime() time.Time { return time.Now() }
+
+func (n queueing) EachLockQueue(visit func(db uint8, name string, waiters int, since int64)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.state.EachLockQueue(visit)
+}
+
+// DoSome answers one LOCK.INFO at a time outside the log, since only there it has the users of waiters.
+func (n queueing) DoSome(ctx context.Context, client fsm.Client, cmds []fsm.Command, share *memory.Share) ([]fsm.Answer, error) {
+	if cmds[0].Args[0] != "lock.info" {
+		return n.fake.DoSome(ctx, client, cmds, share)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return []fsm.Answer{n.state.Read(&cmds[0], &client, fsm.At{Now: n.stamp().Now})}, nil
+}
+
+// TestConsoleShowsADeadlock checks a lock in the cycle, one that waits behind it, and one that has nothing to do with it.
+func TestConsoleShowsADeadlock(t *testing.T) {
+	node := queueing{newFake(t)}
+	ts, _ := serveBackend(t, node, node.fake, Config{})
+	defer stop(t, ts)
+	ts.addr = ts.listen(t, fsm.SharedSpace)
+	for _, lock := range []string{"a", "b", "behind", "apart"} {
+		p := dial(t, ts.addr)
+		p.do("CLIENT SETNAME job-" + lock)
+		p.do("LOCK.ACQUIRE " + lock + " owner-" + lock + " 600000")
+	}
+	for _, wait := range []string{"b owner-a", "a owner-b", "a owner-behind"} {
+		dial(t, ts.addr).write("LOCK.ACQUIRE " + wait + " 600000 WAIT 600000\r\n")
+	}
+	const cycle = `job-a owner owner-a from \S+ a b owner job-b owner owner-b from \S+ b a owner`
+	for lock, want := range map[string]string{"a": "Matched by " + cycle, "behind": "behind outside the cycle a owner " + cycle} {
+		eventually(t, func() bool { return regexp.MustCompile(want).MatchString(mainText(look(t, ts, "?lock="+lock))) })
+	}
+	saysNot(t, look(t, ts, "?lock=apart"), "deadlock")
 }

@@ -85,6 +85,9 @@ func (c *Console) readLockWithIncidents(ctx context.Context, p *page) {
 		c.readIncidents(ctx, p, sel)
 	}
 	c.readLock(ctx, p)
+	if p.Held != nil {
+		c.readDeadlock(ctx, p)
+	}
 }
 
 // readContention fills in the contention of the selected locks, if the visitor may see it.

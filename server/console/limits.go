@@ -66,6 +66,9 @@ const (
 	incidentsMax = 10
 	// incidentPageMax is how many incidents their own page lists.
 	incidentPageMax = 50
+	// contendedMax is among how many contended locks a page looks for a deadlock, and batchMax how many it reads with one request.
+	contendedMax = 10_000
+	batchMax     = 100
 	// historyRefresh is the least time between two broadcast queries for the incidents of a page, and historyWait how long pages wait for
 	// one. After that they show the previous result, unless it is older than historyKept. historiesMax bounds the cached results.
 	historyRefresh = time.Second

@@ -37,7 +37,7 @@ var searchPage = view{Title: "Locks", parts: []string{"header", "trouble", "heal
 // lockPage is the page of one lock, confirmPage asks whether to do something with it, and noLockPage says why neither can be shown.
 var (
 	lockPage = view{
-		parts: []string{"header", "trouble", "lock", "polling", "timeline", "actions", "incidents", "events"},
+		parts: []string{"header", "trouble", "lock", "deadlock", "polling", "timeline", "actions", "incidents", "events"},
 		read:  (*Console).readLockWithIncidents,
 	}
 	confirmPage = view{parts: []string{"header", "trouble", "confirm"}, read: (*Console).readLock, still: true}
@@ -70,6 +70,7 @@ type page struct {
 	Outcome  string // what a form has done
 	Refused  string // why a form had no effect
 	Timeline timelineView
+	Deadlock []waitView
 
 	// Of both.
 	Contended []contentionView

@@ -21,7 +21,7 @@ type lockList struct {
 	Partly  string        // how many names a sorted list has looked at; "" for all
 	Next    string        // link to the next page; "" if there is none
 	Problem string        // why there is no more
-	took    time.Duration // to search the names
+	took    time.Duration // to search the names, or on the page of a lock for a deadlock
 }
 
 // pause returns how long an open page waits before it reads the list again, so that it takes little of the leader's time.
@@ -53,12 +53,17 @@ func (c *Console) do(ctx context.Context, db uint8, use func(v *reply.Value), ar
 }
 
 func (c *Console) doCommand(ctx context.Context, cmd fsm.Command, use func(v *reply.Value)) error {
+	return c.doSome(ctx, []fsm.Command{cmd}, use)
+}
+
+// doSome is do for the first of some commands: as many as there is memory for the replies, and at least one.
+func (c *Console) doSome(ctx context.Context, cmds []fsm.Command, use func(v *reply.Value)) error {
 	if c.visitor.Provisional != nil {
 		return c.visitor.Provisional
 	}
 	share := c.cfg.Backend.Replies().Share()
 	defer share.Release()
-	answers, err := c.cfg.Backend.DoSome(ctx, c.client(), []fsm.Command{cmd}, share)
+	answers, err := c.cfg.Backend.DoSome(ctx, c.client(), cmds, share)
 	switch {
 	case ctx.Err() != nil:
 		return errTimeout
@@ -66,10 +71,14 @@ func (c *Console) doCommand(ctx context.Context, cmd fsm.Command, use func(v *re
 		return errors.New(c.cfg.ErrorText(err))
 	case len(answers) == 0:
 		return errTimeout
-	case answers[0].Value.IsError():
-		return errorOf(answers[0].Value.Str, cmd.Args[0])
 	}
-	use(&answers[0].Value)
+	for i := range answers {
+		v := &answers[i].Value
+		if v.IsError() {
+			return errorOf(v.Str, cmds[i].Args[0])
+		}
+		use(v)
+	}
 	return nil
 }
 

@@ -1,30 +1,28 @@
-package locks
+package model
 
 import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/redfence/redfence/internal/model"
 )
 
 // testLock parses "name holders waiters [permits]". Clients are separated by commas, and each is "name/owner/session/user" or a prefix of it.
-func testLock(text string) *model.Lock {
-	client := func(text string) model.Client {
+func testLock(text string) *Lock {
+	client := func(text string) Client {
 		f := strings.Split(text+"///", "/")
 		session, _ := strconv.ParseInt(f[2], 10, 64)
-		return model.Client{Name: f[0], Owner: f[1], Session: session, User: f[3]}
+		return Client{Name: f[0], Owner: f[1], Session: session, User: f[3]}
 	}
 	f := strings.Fields(text)
-	l := &model.Lock{Key: f[0]}
+	l := &Lock{Key: f[0], Type: "lock"}
 	for h := range strings.SplitSeq(f[1], ",") {
-		l.Holders, l.Holding = append(l.Holders, model.Grant{Client: client(h)}), l.Holding+1
+		l.Holders, l.Holding = append(l.Holders, Grant{Client: client(h)}), l.Holding+1
 	}
 	for w := range strings.SplitSeq(f[2], ",") {
 		l.Waiters = append(l.Waiters, client(w))
 	}
 	if len(f) > 3 {
-		l.Mode = model.ModePermits
+		l.Mode = ModePermits
 		l.Permits, _ = strconv.ParseInt(f[3], 10, 64)
 	}
 	return l
@@ -50,19 +48,19 @@ func TestFindDeadlock(t *testing.T) {
 		{"exclusive wait for a semaphore", "A p,r q 3; B q p", "|AB"},
 		{"dead end beside a cycle", "A p q; B x p; C q p", "|AC"},
 	} {
-		var locks []*model.Lock
+		var locks []*Lock
 		for text := range strings.SplitSeq(c.locks, ";") {
 			locks = append(locks, testLock(text))
 		}
-		names := func(waits []wait) (text string) {
+		names := func(waits []Wait) (text string) {
 			for _, w := range waits {
-				text += w.holds.Key
+				text += w.Holds.Key
 			}
 			return text
 		}
 		got := ""
-		if d := findDeadlock(locks[0], locks); d != nil {
-			got = names(d.path) + "|" + names(d.cycle)
+		if d := FindDeadlock(locks[0], locks); d != nil {
+			got = names(d.Path) + "|" + names(d.Cycle)
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
