@@ -69,11 +69,17 @@ type refusedRequest struct {
 	text   string
 }
 
-func (r *refusedRequest) write(w http.ResponseWriter) {
-	if r.status == http.StatusUnauthorized {
+func (r *refusedRequest) write(w http.ResponseWriter, isStream bool) {
+	// A browser would hold a challenged stream until its user answers, and the page would take the node for silent.
+	if r.status == http.StatusUnauthorized && !isStream {
 		w.Header().Set("WWW-Authenticate", `Basic realm="redfence", charset="UTF-8"`)
 	}
 	writeText(w, r.status, r.text)
+}
+
+// wantsStream reports whether a request asks for the updates of an open page.
+func wantsStream(r *http.Request) bool {
+	return strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 }
 
 // isProxied reports whether a request has a header that a proxy adds.

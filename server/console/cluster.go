@@ -57,6 +57,9 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 		p.Trouble = "This node loads its data and doesn't serve yet."
 	case s.status.Leader == "" && s.status.Role != replica.RoleStarting && s.status.Role != replica.RoleHalted:
 		p.Trouble = "No leader is known: locks can't be acquired or read, and held locks stay held."
+		if s.ready != nil { // it names the nodes that don't answer
+			p.Trouble += " The node reports: " + s.ready.Error() + "."
+		}
 	case s.ready != nil:
 		p.Trouble = "This node can't serve: " + s.ready.Error() + "."
 	}

@@ -34,8 +34,7 @@ const (
 	refreshMin   = 500 * time.Millisecond
 	refreshMax   = 2 * time.Second
 	refreshShare = 20
-	// reconnectPause is how long a browser waits before it asks for updates again, and streamWriteTimeout how long it may take to read one.
-	reconnectPause     = 2 * time.Second
+	// streamWriteTimeout is how long a browser may take to read an update.
 	streamWriteTimeout = 10 * time.Second
 	// sortTime is how long a sorted list looks at names, and skipMax how many of its locks may come before a page.
 	sortTime = 2 * time.Second

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -36,7 +35,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	v, refused := c.admit(r)
 	if refused != nil {
-		refused.write(w)
+		refused.write(w, wantsStream(r))
 		return
 	}
 	q, problem := parseQuery(r.URL)
@@ -63,7 +62,7 @@ func (c *Console) answer(w http.ResponseWriter, r *http.Request, q *query) {
 	switch {
 	case r.Method == http.MethodPost:
 		c.act(w, r, q)
-	case strings.Contains(r.Header.Get("Accept"), "text/event-stream"):
+	case wantsStream(r):
 		c.stream(w, r, q)
 	default:
 		if command := q.command(); command != nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"html/template"
 	"net/http"
 	"time"
@@ -34,9 +33,6 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, q *query) {
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold updates back until its buffer is full
 	s := &stream{to: w, control: http.NewResponseController(w), sent: map[string]template.HTML{}}
 	_ = s.control.SetReadDeadline(time.Time{}) // the request is read; without a deadline there is none to lift
-	if s.write(fmt.Appendf(nil, "retry: %d\n\n", reconnectPause.Milliseconds())) != nil {
-		return
-	}
 	for {
 		event := c.cfg.Events.NextLockEvent()
 		p := c.read(r.Context(), q)
@@ -105,12 +101,8 @@ func (s *stream) update(version string, parts map[string]template.HTML) error {
 		return err
 	}
 	out.WriteByte('\n')
-	return s.write(out.Bytes())
-}
-
-func (s *stream) write(b []byte) error {
 	_ = s.control.SetWriteDeadline(time.Now().Add(streamWriteTimeout)) // without one, the server's own is in force
-	if _, err := s.to.Write(b); err != nil {
+	if _, err := s.to.Write(out.Bytes()); err != nil {
 		return err
 	}
 	return s.control.Flush()

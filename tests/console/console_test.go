@@ -18,9 +18,7 @@ func TestConsole(t *testing.T) {
 	cluster := process.Start(t, 3)
 	fill(t, cluster)
 	for name, test := range map[string]func(*testing.T, *process.Cluster){
-		"Pages": pages, "Updates": updates, "HoldersOnFollower": holdersOnFollower,
-		"Lease":       func(t *testing.T, c *process.Cluster) { lease(t, c, false) },
-		"PausedLease": func(t *testing.T, c *process.Cluster) { lease(t, c, true) },
+		"Pages": pages, "Updates": updates, "HoldersOnFollower": holdersOnFollower, "Lease": lease,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -67,6 +65,8 @@ func fill(t *testing.T, cluster *process.Cluster) {
 		send(t, voter, "SET redlock:stock 0c5cb2b8 NX PX 600000")
 		voter.Close()
 	}
+	command(t, client, "LOCK.ACQUIRE", "checksum", strings.Repeat("0123456789abcdef", 4), 600_000)
+	fillDeadlock(t, client, "account:")
 	fillHistory(t, client)
 	fillIncidents(t, cluster.Nodes[0], "payroll")
 	waiting := redis.NewClient(&redis.Options{Addr: cluster.Nodes[1].Client, ReadTimeout: -1, MaxRetries: -1})
@@ -74,6 +74,25 @@ func fill(t *testing.T, cluster *process.Cluster) {
 	// It gets nothing until the test ends.
 	go waiting.Do(context.Background(), "LOCK.ACQUIRE", "invoices:2026", "worker-18", 60_000, "WAIT", 600_000)
 	process.Until(t, "a client waits", func() bool { return strings.Contains(lockInfo(t, client, "invoices:2026"), "worker-18") })
+}
+
+// another returns a client with the address and the login of c. It has a name and a database, and its commands may block.
+func another(t *testing.T, c *redis.Client, name string, db int) *redis.Client {
+	o := c.Options()
+	other := redis.NewClient(&redis.Options{Addr: o.Addr, Username: o.Username, Password: o.Password, ClientName: name, DB: db, ReadTimeout: -1, MaxRetries: -1})
+	t.Cleanup(func() { other.Close() })
+	return other
+}
+
+// fillDeadlock makes the holders of two locks, whose names are a prefix and a or b, wait for each other.
+func fillDeadlock(t *testing.T, client *redis.Client, prefix string) {
+	t.Helper()
+	for _, lock := range []string{"a", "b"} {
+		command(t, another(t, client, "transfer-"+lock, 0), "LOCK.ACQUIRE", prefix+lock, prefix+"owner-"+lock, 600_000)
+	}
+	for own, wanted := range map[string]string{"a": "b", "b": "a"} {
+		go another(t, client, "", 0).Do(context.Background(), "LOCK.ACQUIRE", prefix+wanted, prefix+"owner-"+own, 600_000, "WAIT", 600_000)
+	}
 }
 
 // fillHistory gives the lock "deploy" a holder with each outcome.

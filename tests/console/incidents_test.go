@@ -85,7 +85,7 @@ func TestIncidentsOfUsers(t *testing.T) {
 	b.partMatches("contended", "team:job")
 	b.silent("pay:run")
 	send(t, admin, "ACL SETUSER team -lock.history")
-	b.silent("Latest incidents")
+	b.says("needs permission for LOCK.HISTORY")
 	b.says("Most contended locks")
 	send(t, admin, "ACL SETUSER team -lock.contention")
 	b.silent("team:job")

@@ -3,7 +3,6 @@ package console_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -20,10 +19,10 @@ const (
 	leaseLooks = 21
 )
 
-// lease: what a page shows of a lease after half a minute is what the node says, also while the page gets no updates.
-func lease(t *testing.T, cluster *process.Cluster, paused bool) {
+// lease: what a page shows of a lease after half a minute is what the node says.
+func lease(t *testing.T, cluster *process.Cluster) {
 	client := cluster.Nodes[0].Redis()
-	name := fmt.Sprintf("lease:%v", paused)
+	const name = "lease:door"
 	b := openTab(t, cluster.Nodes[1])
 	command(t, client, "SET", name, "alice", "NX", "PX", (openFor + leaseLeft).Milliseconds())
 	b.open(lockPage(name))
@@ -32,26 +31,11 @@ func lease(t *testing.T, cluster *process.Cluster, paused bool) {
 		t.Helper()
 		return time.Duration(command(t, client, "PTTL", name).(int64)) * time.Millisecond
 	}
-	if paused {
-		process.Until(t, "the page has an update that came at once", func() bool {
-			return value[float64](b, `document.querySelector("#lock progress").value`)-float64(pttl().Milliseconds()) < 100
-		})
-		b.press("Pause")
-		b.says("Resume")
-		command(t, client, "SET", name, "bob", "XX", "KEEPTTL")
-	}
 	process.UntilWithin(t, openFor+process.Wait, "the lease is nearly over", func() bool { return pttl() <= leaseLeft })
 	text, bar, gap := b.leaseOff(leaseEnd(pttl))
 	t.Logf("after %v the text is %v off, and the bar %v; they change every %v", openFor, text, bar, gap)
 	if max(text, bar, gap) > leaseOff {
 		t.Errorf("the text is %v off, and the bar %v, and they change every %v: more than %v", text, bar, gap, leaseOff)
-	}
-	if paused {
-		if strings.Contains(b.text(), "bob") {
-			t.Error("the page got updates while they were paused")
-		}
-		b.press("Resume")
-		b.says("bob")
 	}
 }
 

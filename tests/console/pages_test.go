@@ -23,11 +23,15 @@ var onPages = map[string]struct {
 }{
 	"locks": {"/", []string{"invoices:2026", "worker-17", "nightly run of the invoices",
 		"cron:cleanup", "no lease", "reports", "redlock:stock", "n1", "n2", "n3", "Latest incidents", "Most contended locks"}},
-	"incidents": {lockPage("payroll"), []string{"This lock is free", "possible overlap", "deleted", "by cleanup-job"}},
-	"lock":      {lockPage("invoices:2026"), []string{"invoices:2026", "worker-17", "worker-18", "billing", "Break lock", "redfence break"}},
-	"history":   {lockPage("deploy"), []string{"Recent holders", "holding", "lease expired", "broken", "released", "The history goes back to"}},
-	"seats":     {lockPage("redlock:stock"), []string{"Redlock on seats", "Votes on the seats"}},
-	"break":     {lockPage("invoices:2026") + "&do=break", []string{"invoices:2026", "worker-17", "Break lock", "Back to the lock"}},
+	"incidents":     {lockPage("payroll"), []string{"This lock is free", "possible overlap", "deleted", "by cleanup-job"}},
+	"lock":          {lockPage("invoices:2026"), []string{"invoices:2026", "worker-17", "worker-18", "billing", "Break lock", "redfence break"}},
+	"history":       {lockPage("deploy"), []string{"Recent holders", "holding", "lease expired", "broken", "released", "The history goes back to"}},
+	"seats":         {lockPage("redlock:stock"), []string{"Redlock on seats", "Votes on the seats"}},
+	"break":         {lockPage("invoices:2026") + "&do=break", []string{"invoices:2026", "worker-17", "Break lock", "Back to the lock"}},
+	"all-incidents": {"/incidents", []string{"payroll", "possible overlap", "deploy"}},
+	"search":        {"/?match=PAY", []string{"No held lock matches", "Latest incidents that match", "payroll"}},
+	"deadlock":      {lockPage("account:a"), []string{"Possible deadlock", "transfer-b"}},
+	"long-owner":    {lockPage("checksum") + "&do=break", []string{"0123456789abcdef", "Break lock"}},
 	// The first values of the charts come after some seconds.
 	"cluster":  {"/cluster", []string{"n1", "n2", "n3", "leader", "follower", "Seats", "Grants per second"}},
 	"sessions": {"/sessions", []string{"scheduler"}},
@@ -59,6 +63,9 @@ func pages(t *testing.T, cluster *process.Cluster) {
 				if wide := value[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); wide > 0 {
 					t.Errorf("%s: the page is %d pixels wider than the window", look, wide)
 				}
+				if low := value[float64](b, lowestNavigation); looks[look].width < 500 && low < 44 {
+					t.Errorf("%s: a navigation link is only %v pixels high", look, low)
+				}
 				if covered := value[[]string](b, coveredTexts); len(covered) > 0 {
 					t.Errorf("%s: texts cover one another: %q", look, covered)
 				}
@@ -72,6 +79,9 @@ func pages(t *testing.T, cluster *process.Cluster) {
 		})
 	}
 }
+
+// lowestNavigation is an expression for the least height of the navigation links.
+const lowestNavigation = `Math.min(...[...document.querySelectorAll("nav a")].map(a => a.offsetHeight))`
 
 // coveredTexts is an expression for the texts of a page that stand on others.
 const coveredTexts = `(texts => texts.filter(a => texts.some(b => a !== b &&

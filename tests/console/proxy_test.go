@@ -107,7 +107,7 @@ func TestBehindNginx(t *testing.T) {
 	b.says("No lock is held")
 	token := send(t, ops, "LOCK.ACQUIRE door alice 600000").([]any)[0]
 	b.says("door", "deployer", "user ops")
-	for _, step := range [][2]string{{"Cluster", "Last hour"}, {"Sessions", "No session is open"}, {"Events", "Latest events"}, {"Locks", "Held by"}} {
+	for _, step := range [][2]string{{"Cluster", "Last hour"}, {"Sessions", "No session is open"}, {"Events", "Latest events"}, {"Incidents", "No incidents"}, {"Locks", "Held by"}} {
 		b.press(step[0])
 		b.says(step[1])
 		b.staysUnderPrefix()

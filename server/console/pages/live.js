@@ -1,23 +1,35 @@
 'use strict';
 (() => {
-  const button = document.getElementById('pause'), stale = document.getElementById('stale');
+  const [button, stale, pointed] = ['pause', 'stale', 'pointed'].map(id => document.getElementById(id));
+  // A page without updates, such as a confirmation, is out of date when the browser restores it from its history.
+  if (!button) return addEventListener('pageshow', event => event.persisted && location.reload());
   const version = document.documentElement.dataset.version;
   const leases = new Map(); // by the element with the text, when the lease ends, on the clock of performance.now
+  const pending = new Map(); // by id, the parts that are not shown yet, and when they arrived
   const address = location.origin + location.pathname + location.search;
-  const silenceMost = 10000; // in milliseconds: the node sends something every few seconds
-  let updates = null, paused = false, last = new Date(), answered = false, again = 0, silence = 0;
+  const silenceMost = 10000, retryPause = 2000; // in milliseconds: the node sends something every few seconds
+  let updates = null, paused = false, last = new Date(), again = 0, silence = 0;
 
-  // patch makes one tree like another and leaves alone what is alike: focus, selection
-  // and places of scrolling stay.
+  // identity is equal for nodes that may become one another. A link and its row keep their target, but for the link to the next page.
+  function identity(node) {
+    const link = node.nodeName === 'TR' ? node.querySelector('a') : node;
+    return node.nodeName + (link?.rel ? '' : link?.getAttribute?.('href') ?? '');
+  }
+
+  // patch makes one tree like another and leaves alone what is alike: focus, selection and places of scrolling stay.
   function patch(old, fresh) {
     if (old.isEqualNode(fresh)) return;
-    if (old.nodeName !== fresh.nodeName) return old.replaceWith(fresh);
     if (old.nodeType !== Node.ELEMENT_NODE) return void (old.nodeValue = fresh.nodeValue);
     for (const {name} of [...old.attributes]) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
     for (const {name, value} of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
-    const before = [...old.childNodes], after = [...fresh.childNodes];
-    after.forEach((node, i) => before[i] ? patch(before[i], node) : old.append(node));
-    before.slice(after.length).forEach(node => node.remove());
+    const unused = Map.groupBy(old.childNodes, identity);
+    const children = [...fresh.childNodes].map(node => {
+      const kept = unused.get(identity(node))?.shift();
+      if (kept) patch(kept, node);
+      return kept ?? node;
+    });
+    for (const nodes of unused.values()) nodes.forEach(node => node.remove());
+    children.forEach((node, i) => old.childNodes[i] === node || old.insertBefore(node, old.childNodes[i] ?? null));
   }
 
   function seconds(ms) {
@@ -30,7 +42,7 @@
   }
 
   // start takes the leases of a part that was written at a time, and countDown shows what they have left.
-  function start(part, written = performance.now()) {
+  function start(part, written) {
     for (const [text] of leases) if (!text.isConnected || part.contains(text)) leases.delete(text);
     for (const text of part.querySelectorAll('[data-left]')) leases.set(text, written + Number(text.dataset.left));
   }
@@ -42,48 +54,73 @@
     }
   }
 
-  function show(event) {
-    const update = JSON.parse(event.data);
-    if (update.version !== version) return location.reload(); // another page belongs to another version
-    for (const [id, html] of Object.entries(update.parts ?? {})) {
+  // render shows the pending parts. It waits while the pointer is on a link of a table, where another lock could take its place.
+  function render() {
+    pointed.hidden = !pending.size || !document.querySelector('tbody a:hover');
+    if (!pointed.hidden) return;
+    const focused = document.activeElement;
+    for (const [id, {html, arrived}] of pending) {
       const part = document.getElementById(id), fresh = new DOMParser().parseFromString(html, 'text/html').body.firstElementChild;
       if (!part || !fresh) continue;
       patch(part, fresh);
-      start(part);
+      start(part, arrived);
     }
+    pending.clear();
+    if (focused !== document.activeElement) focused?.focus({preventScroll: true}); // a row that moves loses the focus
+    countDown();
+  }
+
+  function receive(update) {
+    if (update.version !== version) return location.reload(); // another page belongs to another version
+    for (const [id, html] of Object.entries(update.parts ?? {})) pending.set(id, {html, arrived: performance.now()});
     last = new Date();
-    answered = true;
     stale.hidden = true;
     listen();
+    render();
   }
 
   // listen waits for the next update. A node or a network that hangs closes no connection.
   function listen() {
     clearTimeout(silence);
-    silence = setTimeout(() => { tellSilence(); connect(); }, silenceMost);
+    silence = setTimeout(() => { tellStale(); connect(); }, silenceMost);
   }
-  function tellSilence() {
-    stale.textContent = 'No answer from this node since ' + last.toLocaleTimeString() + '. This page is out of date.';
+  function tellStale(why = 'No answer from this node since ' + last.toLocaleTimeString() + '.') {
+    leases.clear(); // they may have been renewed
+    stale.textContent = why + ' This page is out of date.';
     stale.hidden = false;
+  }
+
+  // read receives updates until the node ends the stream. EventSource would hide the status of a refusal.
+  async function read(signal) {
+    let status = 0, answered = false;
+    try {
+      const response = await fetch(address, {headers: {Accept: 'text/event-stream'}, signal});
+      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+      status = response.status;
+      for (let rest = '', chunk; response.ok && !(chunk = await reader.read()).done;) {
+        const events = (rest + chunk.value).split('\n\n');
+        rest = events.pop();
+        events.forEach(event => receive(JSON.parse(event.slice('data: '.length))));
+        answered ||= events.length > 0;
+      }
+    } catch { /* the connection has failed, or was closed by connect */ }
+    if (signal.aborted) return;
+    clearTimeout(silence);
+    // Each further try would be a failed login in the audit log.
+    if (status === 401) return tellStale('Your login is no longer accepted. Reload to log in again.');
+    if (status === 403 || status === 404) return tellStale('This node refuses updates. Reload to see why.');
+    if (!answered) tellStale(); // where many pages are open, one gets a single update each time that it asks
+    again = setTimeout(connect, retryPause);
   }
 
   function connect() {
     clearTimeout(again);
     clearTimeout(silence);
-    updates?.close();
-    updates = null;
-    answered = false;
-    if (paused || document.hidden) return;
-    updates = new EventSource(address);
-    updates.onmessage = show;
+    updates?.abort();
+    if (paused || document.hidden) return leases.clear();
+    updates = new AbortController();
     listen();
-    updates.onerror = () => {
-      // Where many pages are open, one gets a single update each time that it asks.
-      if (!answered) tellSilence();
-      answered = false;
-      // The browser asks again by itself, unless the answer was a refusal.
-      if (updates.readyState === EventSource.CLOSED) again = setTimeout(connect, 5000);
-    };
+    read(updates.signal);
   }
 
   button.hidden = false;
@@ -94,6 +131,6 @@
   });
   document.addEventListener('visibilitychange', connect);
   start(document.body, performance.getEntriesByType('navigation')[0].responseStart);
-  setInterval(countDown, 100);
+  setInterval(render, 100);
   connect();
 })();
