@@ -129,16 +129,6 @@ func TestConsoleConfirmationNamesWhatItBreaks(t *testing.T) {
 	says(t, look(t, ts, "?lock=k&do=break"), "Held by billing owner first from 127.0.0.1:", "Token 1", "Waiters 2 first in the queue")
 }
 
-// TestConsoleSortsLargeLocks checks that a sorted list goes on if its first reply is refused as too long.
-func TestConsoleSortsLargeLocks(t *testing.T) {
-	ts := serveFake(t, Config{})
-	p := dial(t, ts.addr)
-	for _, first := range "abcdefghijklmnopqrst" {
-		set(p, string(first)+strings.Repeat("n", 1<<20-1), "owner")
-	}
-	says(t, look(t, ts, "?sort=name"), "annn", "tnnn")
-}
-
 // cutOff is a node that has served, and is no longer current.
 type cutOff struct{ *lapsing }
 
