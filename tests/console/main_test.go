@@ -52,7 +52,8 @@ var startBrowser = sync.OnceValues(func() (context.Context, error) {
 		chromedp.Flag("disable-gpu", true),
 		chromedp.Flag("disable-lcd-text", true), // colored edges of letters make the pictures larger
 		chromedp.Flag("disable-quic", true),
-		chromedp.Flag("ignore-certificate-errors", true), // the tests' own CA
+		chromedp.Flag("explicitly-allowed-ports", "10080"), // freeport may give a node this port, which Chromium reserves for Amanda
+		chromedp.Flag("ignore-certificate-errors", true),   // the tests' own CA
 		chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("host-resolver-rules", "MAP "+proxyHost+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"),
 	)
