@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/redfence/redfence/fsm/internal/rule"
@@ -40,6 +41,12 @@ func runLockBreak(c *call) reply.Value {
 		}
 		if lockOf(r).state == lockExclusive && (space == SharedSpace || r.grant != 0) {
 			e.Holder, e.Held = &r.client.Client, c.s.clock.now-r.since
+			e.Broken = &Grant{e.Holder, cmp.Or(r.grant, r.token), e.Held}
+		}
+		if h := lockOf(r).holders; h != nil {
+			if token, x, held := h.byToken.Max(); held {
+				e.Broken = &Grant{&x.client.Client, token, c.s.clock.now - x.since}
+			}
 		}
 		c.s.drop(d, r)
 		c.s.keyEvent(d, 'g', "del", name)

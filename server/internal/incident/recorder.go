@@ -142,6 +142,9 @@ func (r *Recorder) events(events []fsm.Event) {
 func (r *Recorder) recordEvent(to int, event string, e *fsm.Event) {
 	x := r.newRecord(event, e.DB, e.Key)
 	x.Token, x.Holder, x.Held, x.By = e.Token, r.clientOf(e.Holder), micros(e.Held), r.clientOf(e.By)
+	if g := e.Broken; g != nil {
+		x.Token, x.Holder, x.Held = g.Token, r.clientOf(g.Holder), micros(g.Held)
+	}
 	r.journals[to].put(x)
 }
 
