@@ -94,10 +94,10 @@ type queueing struct{ *fake }
 
 func (queueing) WallTime() time.Time { return time.Now() }
 
-func (n queueing) EachLockQueue(visit func(db uint8, name string, waiters int, since int64)) {
+func (n queueing) View(look func(*fsm.State)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.state.EachLockQueue(visit)
+	look(n.state)
 }
 
 // DoSome answers one LOCK.INFO at a time outside the log, since only there it has the users of waiters.

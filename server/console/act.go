@@ -207,6 +207,8 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 		lock *lockView
 		err  error
 	}
+	contended := c.contention(ctx, p.DB, p.selection())
+	c, p.Contended, p.SeesWaiters = c.withWaiters(contended), viewContention(contended, p.DB), c.may("lock.contention")
 	asked := c.cfg.Clock()
 	got, ok := within(ctx, c.clusterQueries, func() result {
 		l, err := c.findTarget(ctx, p.query)
@@ -224,9 +226,9 @@ func (c *Console) readLock(ctx context.Context, p *page) {
 	}
 	p.MayAsk, p.MayBreak = c.may("lock.ask", p.Lock), c.may("lock.break", p.Lock)
 	events, covered := c.recentEvents(p, timelineEventsMax, func(e *lockEvent) bool { return e.DB == p.DB && (e.Key == p.Lock || e.Name == "flush") })
-	p.Events, p.Covered = viewEvents(events[:min(len(events), eventsMax)], p.clock), covered
+	p.Events, p.Covered = c.viewEvents(events[:min(len(events), eventsMax)], p.clock), covered
 	p.NoEvents = c.unavailable("LOCK.WATCH on this key", c.mayWatch(p.DB) && c.mayWatchKey(p.Lock))
 	if p.NoEvents == "" {
-		p.Timeline = viewTimeline(findTenures(events, p.Held, asked, p.clock), p.clock)
+		p.Timeline = viewTimeline(findTenures(c.viewHolder, events, p.Held, asked, p.clock), p.clock)
 	}
 }

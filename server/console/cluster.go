@@ -86,6 +86,9 @@ func (c *Console) readCluster(ctx context.Context, p *page) {
 	for i := range p.Members {
 		p.Members[i].Disk = disks[p.Members[i].Node]
 	}
+	if c.cfg.Proxies != nil && !p.MembersHidden {
+		p.Proxies = viewProxies(c.cfg.Proxies())
+	}
 	p.Charts = c.history.views()
 	c.readUsage(ctx, p)
 }

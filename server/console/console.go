@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/internal/origin"
 	"github.com/redfence/redfence/server/audit"
 	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/pubsub"
@@ -72,6 +73,9 @@ type Config struct {
 	// if a node is silent. Both may be nil.
 	History    func(model.Selection) model.History
 	Contention func(model.Selection) []model.Contention
+	// Origin returns the host and the process of a proxy's client, and Proxies those that reach the node. Both may be nil.
+	Origin  func(encoded string) origin.Origin
+	Proxies func() []model.Proxy
 	// ErrorText returns what a client is told of an error of the backend.
 	ErrorText func(error) string
 	Log       *slog.Logger
@@ -81,6 +85,7 @@ type Config struct {
 type Console struct {
 	cfg     Config
 	visitor visitor
+	waits   map[string]model.Contention // see withWaiters
 	// nodeQueries and clusterQueries have a place for each query that may wait, streams for each page that gets updates, and requests for
 	// each request.
 	nodeQueries, clusterQueries, streams, requests chan struct{}

@@ -66,7 +66,7 @@ func (c eventClock) wallMoment(t time.Time) momentView { return c.moment(c.now -
 // readEvents fills in the last events of locks whose names match.
 func (c *Console) readEvents(_ context.Context, p *page) {
 	events, covered := c.recentEvents(p, eventsMax, func(e *lockEvent) bool { return p.Match.Matches(e.Key) || e.Name == "flush" })
-	p.Events, p.Covered, p.NoEvents = viewEvents(events, p.clock), covered, c.unavailable("LOCK.WATCH", c.mayWatch(0))
+	p.Events, p.Covered, p.NoEvents = c.viewEvents(events, p.clock), covered, c.unavailable("LOCK.WATCH", c.mayWatch(0))
 }
 
 // recentEvents returns up to limit events that match and that the visitor may read, the newest first, and sets p.clock. The Gap of an
@@ -110,7 +110,7 @@ func (c *Console) recentEvents(p *page, limit int, match func(*lockEvent) bool) 
 	return events, covered
 }
 
-func viewEvents(events []lockEvent, clock eventClock) (views []eventView) {
+func (c *Console) viewEvents(events []lockEvent, clock eventClock) (views []eventView) {
 	for i := range events {
 		e := &events[i]
 		v := eventView{When: clock.timeOf(e), What: e.Name, Token: tokenText(e.Token), By: optional(e.Payload), DB: e.DB, Gap: e.Gap}
@@ -118,9 +118,9 @@ func viewEvents(events []lockEvent, clock eventClock) (views []eventView) {
 			v.Name, v.Link = lockName(e.Key, textMax), lockLink(e.DB, e.Key)
 		}
 		if e.Name == "grant" || e.Name == "release" || e.Name == "expire" {
-			v.Holder = new(viewHolder(e.Holder, e.Owner))
+			v.Holder = new(c.viewHolder(e.Holder, e.Owner))
 		}
-		if v.Deleter = viewDeleter(e); v.Deleter != nil {
+		if v.Deleter = viewDeleter(c.viewHolder, e); v.Deleter != nil {
 			v.What = model.Delete
 		}
 		views = append(views, v)
@@ -129,17 +129,24 @@ func viewEvents(events []lockEvent, clock eventClock) (views []eventView) {
 }
 
 // viewDeleter returns the client that deleted another client's lock, or nil for any other event.
-func viewDeleter(e *lockEvent) *clientView {
+func viewDeleter(viewHolder holderViewer, e *lockEvent) *clientView {
 	if e.Name != "release" || e.By == nil {
 		return nil
 	}
 	return new(viewHolder(e.By, ""))
 }
 
-// viewHolder returns the view of an event's holder. c is nil on a follower that has not yet applied the event's entry.
-func viewHolder(c *fsm.Client, owner string) clientView {
-	if c == nil {
-		return viewClient(model.Client{Owner: owner})
+// holderViewer is Console.viewHolder.
+type holderViewer func(holder *fsm.Client, owner string) clientView
+
+// viewHolder returns the view of an event's holder. holder is nil on a follower that has not yet applied the event's entry.
+func (c *Console) viewHolder(holder *fsm.Client, owner string) clientView {
+	client := model.Client{Owner: owner}
+	if holder != nil {
+		client = model.Client{Owner: owner, Name: holder.Name, User: holder.User, Addr: holder.Addr, Library: holder.Library, Node: holder.Node}
 	}
-	return viewClient(model.Client{Owner: owner, Name: c.Name, User: c.User, Addr: c.Addr, Library: c.Library, Node: c.Node})
+	if holder != nil && c.cfg.Origin != nil {
+		client.Origin = c.cfg.Origin(holder.Origin)
+	}
+	return viewClient(client)
 }

@@ -54,7 +54,7 @@ func (c *Console) readOverview(ctx context.Context, p *page) {
 	case p.Match != "":
 		c.readIncidents(ctx, p, model.Selection{Search: p.Match, OtherDBs: c.selectable(), Count: overviewMax})
 	case p.Sort == "":
-		c.readContention(ctx, p, model.Selection{Count: overviewMax})
+		p.Contended = viewContention(c.contention(ctx, p.DB, model.Selection{Count: overviewMax}), p.DB)
 		c.readIncidents(ctx, p, model.Selection{Count: overviewMax})
 	}
 	c.readLocks(ctx, p)
@@ -79,10 +79,7 @@ func (c *Console) selectable() (bits uint64) {
 func (c *Console) readLockWithIncidents(ctx context.Context, p *page) {
 	p.Incidents.Problem = c.unavailable("this key", c.mayReadKey(p.Lock))
 	if p.Incidents.Problem == "" {
-		// The query goes to all nodes, and none records a name as long as linkMax.
-		sel := model.Selection{Name: p.Lock[:min(len(p.Lock), linkMax)], Exact: true, Count: incidentsMax}
-		c.readContention(ctx, p, sel)
-		c.readIncidents(ctx, p, sel)
+		c.readIncidents(ctx, p, p.selection())
 	}
 	c.readLock(ctx, p)
 	if p.Held != nil {
@@ -90,9 +87,9 @@ func (c *Console) readLockWithIncidents(ctx context.Context, p *page) {
 	}
 }
 
-// readContention fills in the contention of the selected locks, if the visitor may see it.
-func (c *Console) readContention(ctx context.Context, p *page, sel model.Selection) {
-	p.Contended = viewContention(c.contention(ctx, p.DB, sel), p.DB)
+// selection selects the query's lock. It goes to all nodes, and none records a name as long as linkMax.
+func (q *query) selection() model.Selection {
+	return model.Selection{Name: q.Lock[:min(len(q.Lock), linkMax)], Exact: true, Count: incidentsMax}
 }
 
 // contention returns the result of LOCK.CONTENTION, or nothing if the visitor may not run it or the node doesn't answer.
@@ -125,6 +122,7 @@ func viewContention(locks []model.Contention, db uint8) (views []contentionView)
 		}
 		// The order of the last refusals would change with each update.
 		slices.SortFunc(v.Clients, func(a, b clientView) int { return strings.Compare(a.Client+a.Addr, b.Client+b.Addr) })
+		v.Clients = slices.Compact(v.Clients) // a process may have many connections
 		views = append(views, v)
 	}
 	return views

@@ -19,9 +19,11 @@ type lockView struct {
 	More        int64       // holders beyond Grants
 	Votes       []grantView
 	Waiting     int64
-	Waiters     []clientView
-	Value       bool // the key doesn't look like a lock, so the console doesn't break it
-	Collection  bool // a break deletes members that the page doesn't show
+	Waiters     []clientView // in the queue
+	Unqueued    []waiterView
+	Fields      []string // the first members of a collection
+	Value       bool     // the key doesn't look like a lock, so the console doesn't break it
+	Collection  bool     // a break deletes members that the page doesn't show
 
 	Token   uint64          // the highest token that LOCK.INFO reports, which ties a link to the present holders
 	Members map[string]bool // see readMembers; only for a break
@@ -33,6 +35,9 @@ type lockView struct {
 
 // Others returns the number of holders after the first.
 func (l *lockView) Others() int64 { return max(0, int64(len(l.Grants))+l.More-1) }
+
+// Listed returns the number of waiters that the view has.
+func (l *lockView) Listed() int { return len(l.Waiters) + len(l.Unqueued) }
 
 // grantView is one holder of a lock, or a vote of a seat.
 type grantView struct {
@@ -48,8 +53,9 @@ type grantView struct {
 }
 
 // clientView is a client that holds a lock or waits for it. Client is its name, and User is "" for the default user.
-// Waited is "" unless it is a waiter whose time is known.
-type clientView struct{ Client, User, Owner, Addr, Library, Node, Waited string }
+// Waited is "" unless it is a waiter whose time is known. For a proxy's client, Addr has the process and the host, and Find
+// may have the command that finds the process.
+type clientView struct{ Client, User, Owner, Addr, Library, Node, Waited, Find string }
 
 // viewLock returns the view of a lock, with up to limit holders, votes and waiters each.
 func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
@@ -72,6 +78,10 @@ func (c *Console) viewLock(m *model.Lock, db uint8, limit int) lockView {
 	}
 	for _, w := range m.Waiters[:min(len(m.Waiters), limit)] {
 		l.Waiters = append(l.Waiters, viewClient(w))
+	}
+	l.Unqueued = viewWaiters(c.waits[m.Key].Waiters)
+	for _, member := range m.Members {
+		l.Fields = append(l.Fields, optional(member)+model.ThreadOf(member))
 	}
 	return l
 }
@@ -127,6 +137,9 @@ func (c *Console) leaseTTL(db uint8, name string, g *model.Grant) time.Duration 
 
 func viewClient(c model.Client) clientView {
 	v := clientView{Client: optional(c.Name), Owner: optional(c.Owner), Addr: optional(c.Addr), Library: optional(c.Library), Node: optional(c.Node)}
+	if process := c.Origin.Describe(); process != "" {
+		v.Addr, v.Node, v.Find = process, "", shellLine(c.Origin.FindCommand())
+	}
 	if c.User != acl.Default {
 		v.User = optional(c.User)
 	}

@@ -26,7 +26,7 @@ var views = map[string]*view{
 		read: (*Console).readOverview,
 	},
 	"/incidents": {Title: "Incidents", parts: []string{"header", "trouble", "filter", "incidents"}, read: (*Console).readIncidentPage},
-	"/cluster":   {Title: "Cluster", parts: []string{"header", "trouble", "members", "users", "charts", "seats"}, read: (*Console).readCluster},
+	"/cluster":   {Title: "Cluster", parts: []string{"header", "trouble", "members", "proxies", "users", "charts", "seats"}, read: (*Console).readCluster},
 	"/sessions":  {Title: "Sessions", parts: []string{"header", "trouble", "sessions"}, read: (*Console).readSessions},
 	"/events":    {Title: "Events", parts: []string{"header", "trouble", "filter", "events"}, read: (*Console).readEvents},
 }
@@ -60,22 +60,24 @@ type page struct {
 	Elsewhere []otherDatabase
 
 	// Of the page of a lock.
-	Name     string
-	Held     *lockView // nil if the lock is free
-	Problem  string    // why it isn't known
-	Command  string    // the command that breaks the lock, or explains a value; "" if the name is too long
-	Limited  bool      // there may be locks that the visitor may not read
-	MayAsk   bool
-	MayBreak bool
-	Outcome  string // what a form has done
-	Refused  string // why a form had no effect
-	Timeline timelineView
-	Deadlock []waitView
+	Name        string
+	Held        *lockView // nil if the lock is free
+	Problem     string    // why it isn't known
+	Command     string    // the command that breaks the lock, or explains a value; "" if the name is too long
+	Limited     bool      // there may be locks that the visitor may not read
+	SeesWaiters bool      // also those outside the queue
+	MayAsk      bool
+	MayBreak    bool
+	Outcome     string // what a form has done
+	Refused     string // why a form had no effect
+	Timeline    timelineView
+	Deadlock    []waitView
 
 	// Of both.
 	Contended []contentionView
 	Incidents incidentList
 
+	Proxies  []proxyView
 	Usage    usageView
 	Charts   []chartView
 	Seats    []seatView

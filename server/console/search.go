@@ -86,7 +86,7 @@ func (c *Console) doSome(ctx context.Context, cmds []fsm.Command, use func(v *re
 func (c *Console) findLock(ctx context.Context, db uint8, name string, limit int) (l *lockView, err error) {
 	err = c.do(ctx, db, func(v *reply.Value) {
 		if !v.IsNull() {
-			l = new(c.viewLock(model.ParseLock(*v), db, limit))
+			l = new(c.viewLock(c.parseLock(*v), db, limit))
 		}
 	}, "lock.info", name)
 	return l, err
@@ -105,6 +105,7 @@ type search struct {
 
 // readLocks fills in the locks of a database.
 func (c *Console) readLocks(ctx context.Context, p *page) {
+	c = c.withWaiters(c.contention(ctx, p.DB, model.Selection{Count: contendedMax}))
 	list, ok := within(ctx, c.clusterQueries, func() lockList {
 		if p.Sort != "" {
 			return c.sortLocks(ctx, p.query)
@@ -192,7 +193,7 @@ func (s *search) step(ctx context.Context) error {
 	err := s.console.do(ctx, s.db, func(v *reply.Value) {
 		var list []*model.Lock
 		for _, listed := range v.Elems[1].Elems {
-			if l := model.ParseLock(listed); s.match == "" || l.Key != string(s.match) && s.match.Matches(l.Key) {
+			if l := s.console.parseLock(listed); s.match == "" || l.Key != string(s.match) && s.match.Matches(l.Key) {
 				list = append(list, l)
 			}
 		}

@@ -100,7 +100,7 @@ func (c *Console) scan(ctx context.Context, db uint8, pattern string, more func(
 		}
 		err := c.do(ctx, db, func(v *reply.Value) {
 			cursor = strings.Clone(v.Elems[0].Str)
-			if slices.ContainsFunc(v.Elems[1].Elems, func(l reply.Value) bool { return !more(model.ParseLock(l)) }) {
+			if slices.ContainsFunc(v.Elems[1].Elems, func(l reply.Value) bool { return !more(c.parseLock(l)) }) {
 				cursor = "0"
 			}
 		}, "lock.list", "match", pattern, "count", strconv.Itoa(count), "cursor", cursor)

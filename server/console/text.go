@@ -46,6 +46,18 @@ func shellCommand(command, name string) string {
 	return "redfence " + command + " --quoted-input '" + strings.ReplaceAll(printable.ASCII(name), "'", `\x27`) + "'"
 }
 
+// shellLine returns a command as it is typed into a shell, or "" if it can't be typed.
+func shellLine(words []string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		if !isPlain(word, "") || len(word) > commandNameMax {
+			return ""
+		}
+		quoted[i] = shellWord(word)
+	}
+	return strings.Join(quoted, " ")
+}
+
 // shellWord returns s as one word of a shell command, in quotes if it needs them.
 func shellWord(s string) string {
 	if isPlain(s, " !\"#$&'()*;<=>?[\\]^`{|}~") {

@@ -37,15 +37,16 @@ type tenure struct {
 
 // tenures finds the tenures of one lock in its events.
 type tenures struct {
-	events []lockEvent // the oldest first
-	clock  eventClock
-	list   []*tenure
+	viewHolder holderViewer
+	events     []lockEvent // the oldest first
+	clock      eventClock
+	list       []*tenure
 }
 
 // findTenures returns the holders of a lock, the newest first. events are those of the lock, the newest first. current is the lock as
 // it was read at the time asked, or nil if it was free or couldn't be read.
-func findTenures(events []lockEvent, current *lockView, asked time.Duration, clock eventClock) []*tenure {
-	ts := tenures{events: slices.Clone(events), clock: clock}
+func findTenures(viewHolder holderViewer, events []lockEvent, current *lockView, asked time.Duration, clock eventClock) []*tenure {
+	ts := tenures{viewHolder: viewHolder, events: slices.Clone(events), clock: clock}
 	slices.Reverse(ts.events)
 	for i := range ts.events {
 		ts.addEvent(i)
@@ -76,13 +77,13 @@ func (ts *tenures) addEvent(i int) {
 	e := &ts.events[i]
 	switch e.Name {
 	case "grant":
-		t := &tenure{holder: viewHolder(e.Holder, e.Owner), token: e.Token, afterwards: i + 1}
+		t := &tenure{holder: ts.viewHolder(e.Holder, e.Owner), token: e.Token, afterwards: i + 1}
 		t.begin, t.placed = ts.clock.happened(e)
 		ts.list = append(ts.list, t)
 	case "release", "expire":
 		t := ts.find(e.Token)
 		if t == nil {
-			t = &tenure{holder: viewHolder(e.Holder, e.Owner), token: e.Token}
+			t = &tenure{holder: ts.viewHolder(e.Holder, e.Owner), token: e.Token}
 			ts.list = append(ts.list, t)
 		}
 		ts.end(t, e, e.Holder != nil)
@@ -92,7 +93,7 @@ func (ts *tenures) addEvent(i int) {
 			return
 		}
 		if n := len(ts.list); n == 0 || ts.list[n-1].outcome != (outcome{}) || ts.hasGap(ts.list[n-1], i) {
-			ts.list = append(ts.list, &tenure{holder: viewHolder(e.Holder, "")})
+			ts.list = append(ts.list, &tenure{holder: ts.viewHolder(e.Holder, "")})
 		}
 		ts.end(ts.list[len(ts.list)-1], e, true)
 	}
@@ -106,7 +107,7 @@ func (ts *tenures) hasGap(t *tenure, index int) bool {
 // end ends t with e. If exact is set, e.Held is the length of t.
 func (ts *tenures) end(t *tenure, e *lockEvent, exact bool) {
 	t.outcome, t.by = endedBy[e.Name], optional(e.Payload)
-	if t.deleter = viewDeleter(e); t.deleter != nil {
+	if t.deleter = viewDeleter(ts.viewHolder, e); t.deleter != nil {
 		t.outcome = deleted
 	}
 	at, known := ts.clock.happened(e)

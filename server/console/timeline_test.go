@@ -58,7 +58,7 @@ func TestTimeline(t *testing.T) {
 	} {
 		clock := eventClock{now: 10 * time.Second, wall: time.Unix(10, 0)}
 		var rows []string
-		for _, r := range viewTimeline(findTenures(parseEvents(t, c.events), c.current, clock.now-time.Millisecond, clock), clock).Rows {
+		for _, r := range viewTimeline(findTenures(new(Console).viewHolder, parseEvents(t, c.events), c.current, clock.now-time.Millisecond, clock), clock).Rows {
 			rows = append(rows, fmt.Sprintf("%s %s %d+%d", r.Token, r.Outcome.Text, r.X, r.Width))
 		}
 		if got := strings.Join(rows, ", "); got != c.want {

@@ -57,26 +57,32 @@ func pages(t *testing.T, cluster *process.Cluster) {
 			b := openTab(t, node)
 			b.open(page.path)
 			b.says(page.says...)
-			for look := range looks {
-				b.look(look)
-				b.picture(name + "-" + look)
-				if wide := value[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); wide > 0 {
-					t.Errorf("%s: the page is %d pixels wider than the window", look, wide)
-				}
-				if low := value[float64](b, lowestNavigation); looks[look].width < 500 && low < 44 {
-					t.Errorf("%s: a navigation link is only %v pixels high", look, low)
-				}
-				if covered := value[[]string](b, coveredTexts); len(covered) > 0 {
-					t.Errorf("%s: texts cover one another: %q", look, covered)
-				}
-				if findings := b.findings(); len(findings) > 0 {
-					t.Errorf("%s: axe-core finds:\n%s", look, strings.Join(findings, "\n"))
-				}
-			}
-			if got := b.troubles(); got != nil {
-				t.Errorf("the browser reports:\n%s", strings.Join(got, "\n"))
-			}
+			b.inspect(name)
 		})
+	}
+}
+
+// inspect checks the open page in each look, and writes its pictures.
+func (b *tab) inspect(name string) {
+	t := b.t
+	for look := range looks {
+		b.look(look)
+		b.picture(name + "-" + look)
+		if wide := value[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); wide > 0 {
+			t.Errorf("%s: the page is %d pixels wider than the window", look, wide)
+		}
+		if low := value[float64](b, lowestNavigation); looks[look].width < 500 && low < 44 {
+			t.Errorf("%s: a navigation link is only %v pixels high", look, low)
+		}
+		if covered := value[[]string](b, coveredTexts); len(covered) > 0 {
+			t.Errorf("%s: texts cover one another: %q", look, covered)
+		}
+		if findings := b.findings(); len(findings) > 0 {
+			t.Errorf("%s: axe-core finds:\n%s", look, strings.Join(findings, "\n"))
+		}
+	}
+	if got := b.troubles(); got != nil {
+		t.Errorf("the browser reports:\n%s", strings.Join(got, "\n"))
 	}
 }
 
