@@ -32,7 +32,7 @@ var charts = [...]struct {
 }{
 	{"Grants per second", plainNumber},
 	{"Keys", plainNumber},
-	{"Waiting clients", plainNumber},
+	{"Queued or blocked clients", plainNumber},
 	{"Commands per second, this node", plainNumber},
 	{"Mean request latency, this node", milliseconds},
 	{"Data size in memory", func(x float64) string { return size(int64(x)) }},

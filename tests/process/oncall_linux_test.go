@@ -40,6 +40,7 @@ func TestCommandsNameTheProcess(t *testing.T) {
 	used.Kill()
 	shows(`(?s)from +`+self+`.*field +`+field+` \(thread #42.*`+self+`.*: subscribes.*PUBLISH 'redisson_lock__channel:\{door\}' 0`, "explain", "door")
 	shows(fmt.Sprintf(`door +hash +%s +process\.test\[%d\]@%s .* 1 +\d+s\n$`, field, os.Getpid(), host), "locks", "--waiting")
+	shows(`\ndoor +\S+ +1 +\d+s `, "top", "--interval", "100ms")
 	shows(`\n`+host+` +127\.0\.0\.1 +\S+ +n\d +2 +\d+s ago, \w+\n`, "status")
 	shows(`Broke door\.\n.*wake it:\n +redis-cli .*PUBLISH`, "break", "--yes", "door")
 

@@ -17,7 +17,8 @@ import (
 //
 //   - is in a lock's queue,
 //   - sleeps on the channel or the list by which its library signals a release, or
-//   - polls: it was refused twice in short succession and keeps trying, and the key looks like a lock (see fsm.State.TenureOf).
+//   - polls: it was refused twice in short succession and keeps trying, and the key looks like a lock (see fsm.State.TenureOf) or was released
+//     by its last holder.
 //
 // Outside the queue a wait counts only under the present holder, since a node can't tell one long wait from many short ones.
 
@@ -203,11 +204,12 @@ func (c *census) addRefusals(l *awaited) {
 	}
 	l.LastRefusal, l.MoreClients = micros(c.now-r.last), r.overflow > 0 && c.now-r.overflow < window
 	slices.SortStableFunc(r.pollers, func(a, b poller) int { return cmp.Compare(b.last, a.last) })
+	isLock := l.isLock || r.released && l.tenure.Since > 0
 	for _, p := range r.pollers {
 		if c.now-p.last < window {
 			l.Clients = append(l.Clients, *c.clientOf(p.client))
 		}
-		if !l.isLock || !p.isPolling(c.now) {
+		if !isLock || !p.isPolling(c.now) {
 			continue
 		}
 		waited := c.add(l, p.client, p.first, model.Waiter{How: model.Polls})

@@ -35,6 +35,7 @@ func TestPollers(t *testing.T) {
 		"fixed lease":         {"a set k " + token + " ex 99; 1s" + polls, "b polls 2.7s for k[], stuck 0"},
 		"throttle":            {"a set k sent ex 99; 1s" + polls, "stuck 0"},
 		"SETNX, then EXPIRE":  {"a setnx k sent; 5ms; a expire k 99" + polls, "stuck 0"},
+		"released before":     {"a set k 1; b setnx k 1; a del k; 1s; a set k 1" + polls, "b polls 2.7s for k[], stuck 2.7"},
 		"counter":             {"a set k 12345; 1s" + polls, "stuck 0"},
 		"one attempt":         {"a set k A; b setnx k B; 1s", "stuck 0"},
 		"scheduled attempts":  {"a set k A; b setnx k B; 30s; b setnx k B; 30s; b setnx k B", "stuck 0"},

@@ -61,26 +61,32 @@ func (x *explanation) otherWaiters() string {
 	return b.String()
 }
 
-// pollers describes the refused attempts and their clients.
+// pollers describes the refused attempts, and their clients other than the waiters.
 func (x *explanation) pollers() string {
 	c := x.contention
 	if c.Refusals == 0 {
 		return ""
 	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s to acquire it in the last minute, the last one %s ago.\nRefused clients:\n",
-		terminal.Plural(c.Refusals, "refused attempt"), terminal.Span(c.LastRefusal))
 	shown := map[string]bool{} // a process may have many connections
+	for _, w := range c.Waiters {
+		shown[clientText(&w.Client)] = true
+	}
+	var clients strings.Builder
 	for _, client := range c.Clients {
 		if text := clientText(&client); !shown[text] {
 			shown[text] = true
-			fmt.Fprintf(&b, "  %s\n", text)
+			fmt.Fprintf(&clients, "  %s\n", text)
 		}
 	}
 	if c.MoreClients {
-		b.WriteString("  and more\n")
+		clients.WriteString("  and more\n")
 	}
-	return b.String()
+	text := fmt.Sprintf("%s to acquire it in the last minute, the last one %s ago.\n",
+		terminal.Plural(c.Refusals, "refused attempt"), terminal.Span(c.LastRefusal))
+	if clients.Len() == 0 {
+		return text
+	}
+	return text + "Refused clients that aren't known to wait:\n" + clients.String()
 }
 
 // readContended returns the most contended locks by name, or none after an error. NOPERM is final, as in readUsers.

@@ -60,12 +60,12 @@ func (x *explanation) headline() string {
 	case l.OnSeats() && l.Token == 0:
 		return fmt.Sprintf("%s is held on %s, with a different value on each: by a library that locks this way, or by competing clients.\n", name, l.seats())
 	case l.OnSeats():
-		return fmt.Sprintf("%s is held by %s, a Redlock client, on %d seats.\n", name, clientName(l.Client), len(l.Votes))
+		return fmt.Sprintf("%s is held by %s, a Redlock client, on %d seats.\n", name, holderName(l.Client), len(l.Votes))
 	}
 	if l.Left < 0 && l.Session == 0 {
 		return fmt.Sprintf("%s has the value %s without a lease. It is a lock that never expires, or an ordinary value.\n", name, printable.Name(l.Owner))
 	}
-	return fmt.Sprintf("%s is held by %s.\n", name, clientName(l.Client))
+	return fmt.Sprintf("%s is held by %s.\n", name, holderName(l.Client))
 }
 
 func (l *lock) seats() string { return terminal.Plural(int64(len(l.Votes)), "seat") }
@@ -148,7 +148,7 @@ func (x *explanation) grant(b *strings.Builder, indent string, h model.Grant) {
 	if find := h.Origin.FindCommand(); find != nil {
 		line("find", "its process, on that host: "+terminal.ShellLine(find))
 	}
-	if h.Name != "" && h.HasOwner {
+	if h.Name+h.Origin.PID != "" && h.HasOwner {
 		line("owner", printable.Name(h.Owner))
 	}
 	line("lease", x.lease(h))

@@ -17,7 +17,7 @@ import (
 type lock struct {
 	*model.Lock
 	fields     map[any]any      // the whole reply, for --json
-	contention model.Contention // set by redfence locks
+	contention model.Contention // set by the commands that list locks
 }
 
 // parseLock decodes a lock in a reply of go-redis, with the oldest holder first. It returns nil if the name is free.
@@ -59,6 +59,14 @@ func clientName(c model.Client) string {
 		return printable.Name(name)
 	}
 	return "-"
+}
+
+// holderName is clientName, but prefers the process to the owner.
+func holderName(c model.Client) string {
+	if c.Name == "" && c.Origin.PID != "" {
+		return c.Origin.Describe()
+	}
+	return clientName(c)
 }
 
 // clientText returns the name of a client and its origin, as far as they are known.

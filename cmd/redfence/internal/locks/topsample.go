@@ -133,7 +133,10 @@ func (s *sampler) read(ctx context.Context, out *sample, interval time.Duration)
 	}
 	for _, b := range all {
 		b.rate, b.refusals = perSecond(grants[b.name]), contention[b.name].Refusals
-		b.waited = max(b.waited, contention[b.name].Waiting)
+		if b.lock != nil {
+			b.lock.contention = contention[b.name].Contention
+			b.waited = b.lock.waiting()
+		}
 		if b.lock != nil || b.rate > 0 || b.refusals > 0 {
 			out.locks = append(out.locks, b)
 		}
