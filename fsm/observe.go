@@ -53,7 +53,7 @@ type Observation struct {
 	Key      string
 	Command  string
 	Owners   []string // of an expired grant, or the arguments of a command that may be owners
-	Client   *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed without MayRenew
+	Client   *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed, except for MayRenew and EXPIRE
 	Session  uint64
 	// Of an expiry: the token, and the microseconds from the grant to its deadline, since then, and of its last lease (0 if unknown).
 	Token                uint64
@@ -183,6 +183,9 @@ func (c *call) observeCommand(v *reply.Value, changed bool, events int) {
 	case name == "set" && optionAt(args, 3, "xx") > 0 && optionAt(args, 3, "ifeq") == 0:
 		o := c.observe(OwnerMissed, args[1], c.s.observer.keep(args[2:3]))
 		o.Release, o.Events = changed, events // its own grant is not that of a rival
+		return
+	case changed && (name == "expire" || name == "pexpire"):
+		c.observe(KeyUsed, args[1], c.s.observer.keep(args[2:])).Client = c.s.observer.keepClient(c.client)
 		return
 	case changed:
 	case name == "setnx", name == "set" && optionAt(args, 3, "nx") > 0:

@@ -4,23 +4,20 @@ import "strings"
 
 // What a node needs of the state to find the waiters of locks. Replicas may differ in it, so no command may use it. It may run beside Read.
 
-const (
-	// renewalMin is how many microseconds after its grant a lease must have been set to count as renewed. EXPIRE may follow SETNX.
-	renewalMin = 1_000_000
-	// tokenMin is the length from which a value looks like the random owner of a lock.
-	tokenMin = 16
-)
+// tokenMin is the length from which a value looks like the random owner of a lock.
+const tokenMin = 16
 
-// Tenure describes the present grant of a lock.
+// Tenure describes the present grant of a key. Its times are on the lease clock.
 type Tenure struct {
-	Since int64 // lease time of the grant
-	// Endless says that the lock has no lease, or a renewed one. So its expiry may never come.
-	Endless bool
+	Since int64
+	// Leased is when the lease was last set: 0 if that is unknown, and the highest time if there is no lease.
+	Leased int64
+	// IsLock says that the key is a native lock, a string with a long value that is no number or time, or a collection with a lease.
+	IsLock bool
 }
 
-// TenureOf returns the grant of a name. It returns false if the name is free, or its key looks like data or a throttle: a number, a
-// collection without a lease, or a short string whose lease has never been renewed.
-func (s *State) TenureOf(db uint8, name string) (t Tenure, isLock bool) {
+// TenureOf returns the grant of a name, and false if it is free.
+func (s *State) TenureOf(db uint8, name string) (t Tenure, held bool) {
 	shared := s.db(SharedSpace, db)
 	r := s.get(shared, name)
 	if r == nil {
@@ -29,15 +26,22 @@ func (s *State) TenureOf(db uint8, name string) (t Tenure, isLock bool) {
 	if r == nil {
 		return t, false
 	}
-	renewed := r.ttl > 0 && r.deadline-int64(r.ttl)*1000 > r.since+renewalMin
-	t = Tenure{Since: r.since, Endless: r.deadline == never || renewed}
+	t.Since = r.since
+	switch {
+	case r.deadline == never:
+		t.Leased = never
+	case r.ttl > 0:
+		t.Leased = r.deadline - int64(r.ttl)*1000
+	}
 	switch {
 	case r.native() || r.source == fromAcquire:
-		return t, true
+		t.IsLock = true
 	case isString(r):
-		return t, strings.Trim(r.str, "-.0123456789") != "" && (t.Endless || len(r.str) >= tokenMin)
+		t.IsLock = len(r.str) >= tokenMin && strings.Trim(r.str, "0123456789+-.: TZ") != ""
+	default:
+		t.IsLock = r.leased() && len(r.owners()) > 0
 	}
-	return t, r.leased() && len(r.owners()) > 0
+	return t, true
 }
 
 // EachLockQueue calls visit for each lock with waiters, in no order. since is the lease time at which the first one arrived, or that of the

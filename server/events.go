@@ -19,7 +19,7 @@ func (s *Server) Events(events []fsm.Event) {
 		switch e.Kind {
 		case fsm.Published:
 			s.notifier.Broker.PublishEvent(e, s.backend.EventsSkipped())
-			s.lockWaits.Signalled(e.DB, e.Key, func() bool { return s.hasSubscriber(e) })
+			s.lockWaits.Signalled(e.DB, e.Key, func() time.Duration { return s.longestSubscribed(e) })
 		case fsm.KeyChanged:
 			s.notifier.KeyChanged(e)
 		case fsm.QuorumAsked:

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"time"
+
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/pubsub"
@@ -14,9 +16,9 @@ func (s *Server) subscriptions(wanted func(channel string) bool) (subs []inciden
 			if space != fsm.SharedSpace {
 				publish = ""
 			}
-			for _, name := range c.subs.Current(kind) {
+			for name, since := range c.subs.Current(kind) {
 				if wanted(name) {
-					subs = append(subs, incident.Subscription{Channel: name, Publish: publish, Client: client, DB: db})
+					subs = append(subs, incident.Subscription{Channel: name, Publish: publish, Client: client, DB: db, Age: time.Since(since)})
 				}
 			}
 		}
@@ -24,11 +26,11 @@ func (s *Server) subscriptions(wanted func(channel string) bool) (subs []inciden
 	return subs
 }
 
-// hasSubscriber reports whether a client of this node has subscribed to the channel of a message.
-func (s *Server) hasSubscriber(e *fsm.Event) bool {
+// longestSubscribed returns the age of the oldest subscription on this node to the channel of a message, or 0.
+func (s *Server) longestSubscribed(e *fsm.Event) time.Duration {
 	kind := pubsub.Channel
 	if e.Name == "spublish" {
 		kind = pubsub.Shard
 	}
-	return s.notifier.Broker.Subscribers(kind, e.Space, []string{e.Key})[0] > 0
+	return s.notifier.Broker.LongestSubscribed(kind, e.Space, e.Key)
 }

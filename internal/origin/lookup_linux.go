@@ -130,10 +130,11 @@ func entries(dir string) []string {
 	return names
 }
 
-// setPID sets the id, and the name that ps shows. That has no arguments, which could be secret.
+// setPID sets the id, and the name that ps shows. It ends at a space: a title that the program sets may have secret arguments.
 func (p *Process) setPID(pid string) {
 	name, _ := os.ReadFile("/proc/" + pid + "/comm") // the process may have exited, or be hidden
-	p.PID, p.Program = pid, Word(strings.TrimSuffix(string(name), "\n"))
+	program, _, _ := strings.Cut(strings.TrimSpace(string(name)), " ")
+	p.PID, p.Program = pid, Word(program)
 }
 
 func userName(uid string) string {

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strconv"
 	"testing"
+
+	"github.com/redfence/redfence/internal/testenv"
 )
 
 // connect returns both ends of a connection.
@@ -36,7 +38,12 @@ func TestLookupOverTCP(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer socket.Close()
-			child := exec.CommandContext(t.Context(), "sleep", "999")
+			titled := t.TempDir() + "/sleep --secret"
+			if err := os.Symlink(testenv.Program(t, "sleep"), titled); err != nil {
+				t.Fatal(err)
+			}
+			child := exec.CommandContext(t.Context(), titled, "999")
+			child.Args[0] = "sleep"
 			child.Stdin = socket
 			if err := child.Start(); err != nil {
 				t.Fatal(err)

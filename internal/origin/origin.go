@@ -150,10 +150,10 @@ func (o Origin) Short() string {
 	return o.Socket
 }
 
-// FindCommand returns the command that names the process on the client's host. It is empty if the process is known, or has no address.
+// FindCommand returns the command that names all processes that have the connection now, on the client's host. It is empty without an address.
 func (o Origin) FindCommand() []string {
 	addr, err := netip.ParseAddrPort(o.Socket)
-	if err != nil || o.PID != "" {
+	if err != nil {
 		return nil
 	}
 	return []string{"sudo", "ss", "-tnp", "src", addr.String()}

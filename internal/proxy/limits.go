@@ -57,8 +57,9 @@ const (
 const (
 	// lookupDelay is how long a connection must last for its process to be looked up. So a connection for each request costs no lookup.
 	lookupDelay = 50 * time.Millisecond
-	// lookupPause is how many times as long as a lookup the pause after it is.
-	lookupPause = 20
+	// Lookups take one part in lookupShare of the time, and after a quiet time up to lookupBurst at once.
+	lookupShare = 20
+	lookupBurst = 2 * time.Second
 	// leftKept is for how long the process of a client that has left is still reported.
 	leftKept = 10 * time.Second
 	// reportBytesMax bounds the processes in one probe, to half of what a node takes before a login.

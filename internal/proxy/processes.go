@@ -53,15 +53,17 @@ func (ps *processes) add(o origin.Origin, conn net.Conn) (leave func()) {
 	}
 }
 
-// run looks up all clients that are due at once, and then pauses, until ctx ends.
+// run looks up all clients that are due at once, until ctx ends. It pauses when lookups have taken more than their share of the time.
 func (ps *processes) run(ctx context.Context, lookup func([]net.Conn) []origin.Process) {
+	var paidUntil time.Time
 	for visits := ps.takeDue(ctx); visits != nil; visits = ps.takeDue(ctx) {
 		began, conns := time.Now(), make([]net.Conn, len(visits))
 		for i, v := range visits {
 			conns[i] = v.conn
 		}
 		ps.keep(visits, lookup(conns))
-		sleep.For(lookupPause*time.Since(began), ctx.Done())
+		paidUntil = began.Add(max(paidUntil.Sub(began), 0) + lookupShare*time.Since(began))
+		sleep.For(time.Until(paidUntil)-lookupShare*lookupBurst, ctx.Done())
 	}
 }
 

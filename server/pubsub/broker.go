@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
@@ -301,6 +302,18 @@ func (b *Broker) Subscribers(kind Kind, space uint8, names []string) []int {
 		counts[i] = b.count(kind, space, name)
 	}
 	return counts
+}
+
+// LongestSubscribed returns the age of the oldest subscription to a name, or 0 if there is none.
+func (b *Broker) LongestSubscribed(kind Kind, space uint8, name string) (age time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if t := b.topics[kind][topicName{space, name}]; t != nil {
+		for s := range t.subs {
+			age = max(age, time.Since(s.names[kind][name]))
+		}
+	}
+	return age
 }
 
 // Sizes returns how many channels, patterns and shard channels have subscribers.

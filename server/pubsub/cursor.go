@@ -262,7 +262,7 @@ func (s *Subscriber) messagesFor(m *published) (found [][]string, steps int) {
 			return nil, 1
 		}
 	}
-	if s.names[m.kind][m.name] {
+	if s.has(m.kind, m.name) {
 		found = append(found, []string{messageWords[m.kind], m.name, m.payload})
 	}
 	if m.kind == Shard || len(s.names[Pattern]) == 0 {

@@ -2,9 +2,9 @@ package pubsub
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
@@ -18,9 +18,9 @@ type Subscriber struct {
 	broker *Broker
 	conn   *resp.Conn
 	space  uint8
-	user   func() *acl.User // see SetUser
-	names  [kinds]map[string]bool
-	counts [kinds]atomic.Int32 // the lengths of names
+	user   func() *acl.User            // see SetUser
+	names  [kinds]map[string]time.Time // with the time of each subscription
+	counts [kinds]atomic.Int32         // the lengths of names
 	size   int
 	following
 
@@ -73,11 +73,11 @@ func (s *Subscriber) Counts() (channels, patterns, shards int) {
 	return int(s.counts[Channel].Load()), int(s.counts[Pattern].Load()), int(s.counts[Shard].Load())
 }
 
-// Current is Names for any goroutine.
-func (s *Subscriber) Current(kind Kind) []string {
+// Current returns the names of a kind, with the time of each subscription. It may be called from any goroutine.
+func (s *Subscriber) Current(kind Kind) map[string]time.Time {
 	s.broker.mu.Lock()
 	defer s.broker.mu.Unlock()
-	return slices.Collect(maps.Keys(s.names[kind]))
+	return maps.Clone(s.names[kind])
 }
 
 // Active reports whether there are subscriptions.
@@ -126,7 +126,7 @@ func (s *Subscriber) Unsubscribe(kind Kind, names []string, inPlace bool) ([]rep
 func (s *Subscriber) AnnounceIfAll(channel, payload string) {
 	s.broker.mu.Lock()
 	defer s.broker.mu.Unlock()
-	if s.names[Pattern]["*"] {
+	if s.has(Pattern, "*") {
 		s.broker.deliver(s, new(encodings), false, "pmessage", "*", channel, payload)
 	}
 }
@@ -192,14 +192,14 @@ func (s *Subscriber) changeSome(names []string, inPlace bool, f func(names []str
 
 // add adds a subscription, if there is none. The broker's lock is held.
 func (s *Subscriber) add(kind Kind, name string) {
-	if s.names[kind][name] {
+	if s.has(kind, name) {
 		return
 	}
 	if s.names[kind] == nil {
-		s.names[kind] = map[string]bool{}
+		s.names[kind] = map[string]time.Time{}
 	}
 	name = strings.Clone(name) // it is a part of what was read with it
-	s.names[kind][name] = true
+	s.names[kind][name] = time.Now()
 	s.size += EntryOverhead + len(name)
 	s.counts[kind].Add(1)
 	s.groups.add(kind, s.space, name)
@@ -209,7 +209,7 @@ func (s *Subscriber) add(kind Kind, name string) {
 
 // remove removes a subscription, if there is one. The broker's lock is held.
 func (s *Subscriber) remove(kind Kind, name string) {
-	if !s.names[kind][name] {
+	if !s.has(kind, name) {
 		return
 	}
 	delete(s.names[kind], name)
@@ -233,4 +233,9 @@ func (s *Subscriber) confirmation(kind Kind, verb string, name reply.Value) repl
 	return reply.Value{Kind: reply.Push, Elems: []reply.Value{
 		reply.String([...]string{"", "p", "s"}[kind] + verb), name, reply.Integer(int64(n)),
 	}}
+}
+
+func (s *Subscriber) has(kind Kind, name string) bool {
+	_, ok := s.names[kind][name]
+	return ok
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/internal/origin"
 )
 
 // Refusals are counted for a window of lease time, which moves a bucket at a time.
@@ -26,6 +27,8 @@ const (
 type contention struct {
 	ids   [contendedMax]uint64
 	names [contendedMax]*contended
+
+	processes *origin.Directory
 }
 
 type contended struct {
@@ -52,9 +55,9 @@ type poller struct {
 	older  int64 // of its last refusal that is no longer in attempts; 0 for none
 }
 
-// isPolling reports whether the client was refused several times, and its next attempt is not long overdue.
+// isPolling reports whether the client was refused several times, and its next attempt is not long overdue. p may be nil.
 func (p *poller) isPolling(now int64) bool {
-	return p.last > p.first && now-p.last <= min(pollPauseMax, pollSlack+3*p.pause)
+	return p != nil && p.last > p.first && now-p.last <= min(pollPauseMax, pollSlack+3*p.pause)
 }
 
 // attempt is a refusal that is withdrawn if its owner joins the queue. The Go client, for one, tries a lock before it waits.
@@ -106,30 +109,39 @@ func (c *contended) refusals(now int64) (n int64) {
 	return n
 }
 
-// granted notes a grant, and returns for how long its holder has polled for a release.
+// granted notes a grant, and returns for how long its holder has polled for the last release.
 func (t *contention) granted(id uint64, holder *fsm.Client, now int64) (waited time.Duration) {
 	c := t.find(id)
 	if c == nil {
 		return 0
 	}
-	c.since, c.progress = now, now
-	onPort, onSeat := pollerID(holder, false), pollerID(holder, true)
-	for i := range c.pollers {
-		if p := &c.pollers[i]; p.id == onPort || p.id == onSeat {
-			if c.released && p.isPolling(now) {
-				waited = micros(now - p.first)
-			}
-			p.first = never
+	if p := t.pollerOf(c, holder); p != nil {
+		if c.released && p.isPolling(now) {
+			waited = micros(now - max(p.first, c.progress))
 		}
+		p.first = never
 	}
+	c.since, c.progress = now, now
 	return waited
+}
+
+// pollerOf returns the poller that a client is, or nil.
+func (t *contention) pollerOf(c *contended, client *fsm.Client) *poller {
+	onPort, onSeat := t.pollerID(client, false), t.pollerID(client, true)
+	if i := slices.IndexFunc(c.pollers, func(p poller) bool { return p.id == onPort || p.id == onSeat }); i >= 0 {
+		return &c.pollers[i]
+	}
+	return nil
 }
 
 // never is poller.first after a grant.
 const never = math.MaxInt64
 
-func (t *contention) progressed(id uint64, now int64) {
-	if c := t.find(id); c != nil {
+// used notes a change of a key. It ends the waits if a script has admitted a request, or if a refused client renews the key itself, as one
+// does that drops duplicates within a sliding window.
+func (t *contention) used(id uint64, o *fsm.Observation, now int64) {
+	c := t.find(id)
+	if c != nil && (o.Admitted || o.Client != nil && !o.MayRenew && t.pollerOf(c, o.Client).isPolling(now)) {
 		c.progress = now
 	}
 }
@@ -163,7 +175,7 @@ func (t *contention) refused(id uint64, o *fsm.Observation, e *entry) bool {
 		return false
 	}
 	c.counts[now/bucket%buckets]++
-	c.noteAttempt(attempt{ownerID(o), c.notePoller(o, now), now})
+	c.noteAttempt(attempt{ownerID(o), c.notePoller(t.pollerID(o.Client, o.Space != fsm.SharedSpace), o, now), now})
 	return true
 }
 
@@ -237,24 +249,27 @@ func (c *contended) completesMajority(seat uint8, majority int) bool {
 	return true
 }
 
-// pollerID identifies a client by its user, its host and its name. Without a name each connection of the shared port counts as one. So does
-// each connection to a proxy, which stays the same in a move.
-func pollerID(c *fsm.Client, onSeat bool) uint64 {
-	addr := cmp.Or(c.Origin, c.Addr)
-	if c.Origin == "" && (c.Name != "" || onSeat) {
+// pollerID identifies a client by its user, its host and its name. Behind a proxy its process counts too, as far as it is known. Without a
+// proxy and a name, each connection of the shared port counts as one.
+func (t *contention) pollerID(c *fsm.Client, onSeat bool) uint64 {
+	addr, from := c.Addr, t.processes.Find(c.Origin)
+	if c.Origin != "" || c.Name != "" || onSeat {
 		addr = addr[:strings.LastIndexByte(addr, ':')+1]
 	}
-	return maphash.Comparable(seed, [...]string{c.User, c.Name, addr})
+	return maphash.Comparable(seed, [...]string{c.User, c.Name, addr, from.Host, from.PID, from.OSUser})
 }
 
-// notePoller notes the client of a refusal, and returns its id.
-func (c *contended) notePoller(o *fsm.Observation, now int64) uint64 {
-	id, oldest := pollerID(o.Client, o.Space != fsm.SharedSpace), 0
+// notePoller notes the client of a refusal under an id, and returns that.
+func (c *contended) notePoller(id uint64, o *fsm.Observation, now int64) uint64 {
+	oldest := 0
 	for i := range c.pollers {
 		if p := &c.pollers[i]; p.id == id {
 			p.first, p.pause, p.last = min(p.first, now), now-p.last, now
 			if p.pause > pollPauseMax {
 				p.first = now
+			}
+			if p.client.Origin != o.Client.Origin { // the earlier connection may have closed
+				p.client = new(o.Client.Clone())
 			}
 			return id
 		}
@@ -287,17 +302,18 @@ func (r *Recorder) polled(selected func(db uint8, name string) bool) (list []con
 	return list, r.leaseNow()
 }
 
-// Signalled counts the wait that a message on a channel ends. subscribed reports whether a client of this node gets it.
-func (r *Recorder) Signalled(db uint8, channel string, subscribed func() bool) {
+// Signalled counts the wait that a message on a channel ends. subscribed returns the age of this node's oldest subscription to it, or 0.
+func (r *Recorder) Signalled(db uint8, channel string, subscribed func() time.Duration) {
 	names := locksOfSignal(channel)
-	if names == nil || !subscribed() {
+	if names == nil {
 		return
 	}
+	waited := subscribed()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, name := range names {
-		if c := r.contention.find(nameID(db, name)); c != nil {
-			r.Ended.Observe(micros(max(0, r.leaseNow()-max(c.contested, c.progress))).Seconds())
+		if c := r.contention.find(nameID(db, name)); c != nil && waited > 0 {
+			r.Ended.Observe(min(waited, micros(max(0, r.leaseNow()-c.progress))).Seconds())
 			return
 		}
 	}

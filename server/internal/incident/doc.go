@@ -50,5 +50,7 @@ const (
 	// subscriptionsMax bounds the answer of a node about its subscribers, and subscriptionsTimeout the wait for it.
 	subscriptionsMax, subscriptionsTimeout = 10_000, 500 * time.Millisecond
 
+	// completedMax is how many of the latest records of a journal are saved again when a process is reported.
+	completedMax  = 256
 	logsPerMinute = 20
 )

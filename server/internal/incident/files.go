@@ -80,6 +80,7 @@ func (r *Recorder) Save(disk Disk, stop <-chan struct{}) {
 	}
 	for running := true; running; {
 		running = sleep.For(time.Second, stop)
+		r.completeLatest()
 		for i := range slices.Backward(files[:]) { // overruns first
 			f, snapshots := &files[i], disk.Snapshots()
 			if running && time.Now().Before(f.notBefore) || snapshots == f.snapshots && r.unsaved(i) == 0 {

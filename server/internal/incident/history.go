@@ -62,15 +62,34 @@ func (r *Recorder) History(ctx context.Context, sel model.Selection, now time.Ti
 	return h
 }
 
-// withProcesses returns an incident with the processes that were reported only after it, or only to this node.
+// withProcesses returns an incident with the processes that were reported only after it, or only to this node. It is equal to x if there are none.
 func (r *Recorder) withProcesses(x model.Incident) model.Incident {
 	for _, c := range [...]**model.Client{&x.Holder, &x.By, &x.Next} {
-		if *c != nil {
+		if *c == nil {
+			continue
+		}
+		if known := r.Processes.Complete((*c).Origin); known != (*c).Origin {
 			*c = new(**c)
-			(*c).Origin = r.Processes.Complete((*c).Origin)
+			(*c).Origin = known
 		}
 	}
 	return x
+}
+
+// completeLatest adds the processes that have been reported since to the latest records, so that they are saved.
+func (r *Recorder) completeLatest() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i := range r.journals {
+		j := &r.journals[i]
+		for at := max(0, len(j.Records)-completedMax); at < len(j.Records); at++ {
+			if x := r.withProcesses(*j.Records[at]); x != *j.Records[at] {
+				j.bytes += sizeOf(&x) - sizeOf(j.Records[at])
+				j.Records[at] = new(x)
+				j.puts++
+			}
+		}
+	}
 }
 
 // Answer answers the query of another node's History. It returns false for any other question.

@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"regexp"
 	"strings"
 )
 
@@ -12,19 +13,20 @@ const signalListPrefix, signalledLockPrefix = "lock-signal:", "lock:"
 // IsSignalList reports whether a client that blocks on a list waits for a lock.
 func IsSignalList(key string) bool { return strings.HasPrefix(key, signalListPrefix) }
 
-// locksOfSignal returns the locks for which Redisson's waiters may sleep on a channel, or nil. It puts a name into braces unless that has
-// some, and a fair lock adds the waiter.
+// fairWaiter ends the channel of a fair lock, on which one thread sleeps.
+var fairWaiter = regexp.MustCompile(`:[0-9a-f-]{36}:[0-9]+$`)
+
+// locksOfSignal returns the locks for which Redisson's waiters may sleep on a channel, or nil. It puts a name into braces unless that has some.
 func locksOfSignal(channel string) []string {
 	prefix, name, _ := strings.Cut(channel, ":")
 	if prefix != "redisson_lock__channel" && prefix != "redisson_rwlock" {
 		return nil
 	}
-	if braced, ok := strings.CutPrefix(name, "{"); ok {
-		inner, rest, _ := strings.Cut(braced, "}")
-		if rest == "" {
-			return []string{inner, name}
-		}
-		return []string{name, inner}
+	if !strings.HasSuffix(name, "}") {
+		name = fairWaiter.ReplaceAllLiteralString(name, "")
+	}
+	if strings.HasPrefix(name, "{") && strings.HasSuffix(name, "}") {
+		return []string{name[1 : len(name)-1], name}
 	}
 	return []string{name}
 }

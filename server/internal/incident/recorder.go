@@ -71,6 +71,7 @@ func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond 
 // New returns a Recorder with the saved journals. It logs and ignores those that it can't read.
 func New(cfg Config) *Recorder {
 	r := &Recorder{cfg: cfg, log: ratelog.New(cfg.Log), counts: newCounts(cfg.MetricsPrefixes), Ended: newWaitHistogram()}
+	r.contention.processes = &r.Processes
 	r.expiries.byID = map[uint64][]*expiry{}
 	r.entry.appliedAt = time.Now()
 	if cfg.Dir != "" {
@@ -166,8 +167,8 @@ func (r *Recorder) observation(o *fsm.Observation) {
 		if o.Outcome == fsm.AcquireRefused && !r.entry.replayed && r.contention.refused(id, o, &r.entry) {
 			r.count(refusals, o.Key)
 		}
-		if o.Admitted {
-			r.contention.progressed(id, r.entry.lease)
+		if o.Outcome == fsm.KeyUsed {
+			r.contention.used(id, o, r.entry.lease)
 		}
 		if o.Queued {
 			r.contention.queued(id, o)

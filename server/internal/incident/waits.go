@@ -40,6 +40,7 @@ type Subscription struct {
 	Publish string // the command that reaches it from the shared port, or ""
 	Client  fsm.Client
 	DB      uint8
+	Age     time.Duration
 }
 
 // awaited is a lock with refusals or waiters.
@@ -47,9 +48,9 @@ type awaited struct {
 	model.Contention
 	refused contended
 	tenure  fsm.Tenure
-	isLock  bool
-	seen    map[[2]string]bool // the waiters outside the queue
-	// stuck is the longest wait that no expiry may end. Polling for a lease that is never renewed is how a throttle works.
+	held    bool
+	seen    map[[3]string]bool // the waiters outside the queue
+	// stuck is the longest wait that no expiry may end. Polling counts only once the lease was renewed during the wait, unlike a throttle's.
 	stuck time.Duration
 }
 
@@ -140,9 +141,7 @@ func (w Waits) find(selected func(db uint8, name string) bool, subs []Subscripti
 			c.lock(polled[i].db, polled[i].name).refused = polled[i]
 		}
 		s.EachLockQueue(c.addQueue)
-		s.EachListWaiter(signalListPrefix, func(db uint8, key string, client *fsm.Client) {
-			c.addSleeper(db, signalledLockPrefix+strings.TrimPrefix(key, signalListPrefix), client, model.Blocks, []string{"LPUSH", key, "1"})
-		})
+		s.EachListWaiter(signalListPrefix, c.addBlocked)
 		for i := range subs {
 			c.addSubscriber(&subs[i])
 		}
@@ -156,8 +155,8 @@ func (w Waits) find(selected func(db uint8, name string) bool, subs []Subscripti
 func (c *census) lock(db uint8, name string) *awaited {
 	l := c.locks[lockName{db, name}]
 	if l == nil {
-		l = &awaited{Contention: model.Contention{Name: name}, seen: map[[2]string]bool{}}
-		l.tenure, l.isLock = c.state.TenureOf(db, name)
+		l = &awaited{Contention: model.Contention{Name: name}, seen: map[[3]string]bool{}}
+		l.tenure, l.held = c.state.TenureOf(db, name)
 		c.locks[lockName{db, name}] = l
 	}
 	return l
@@ -178,21 +177,24 @@ func (c *census) addSubscriber(sub *Subscription) {
 		return
 	}
 	held := slices.IndexFunc(names, func(name string) bool {
-		_, isLock := c.state.TenureOf(sub.DB, name)
-		return isLock
+		_, held := c.state.TenureOf(sub.DB, name)
+		return held
 	})
-	var wake []string
+	w := model.Waiter{How: model.Subscribes}
 	if sub.Publish != "" {
-		wake = []string{sub.Publish, sub.Channel, "0"}
+		w.Wake = []string{sub.Publish, sub.Channel, "0"}
 	}
-	c.addSleeper(sub.DB, names[max(held, 0)], &sub.Client, model.Subscribes, wake)
+	if name := names[max(held, 0)]; c.selected(sub.DB, name) {
+		l := c.lock(sub.DB, name)
+		l.stuck = max(l.stuck, c.add(l, &sub.Client, c.now-sub.Age.Microseconds(), w))
+	}
 }
 
-// addSleeper adds a client that waits for a signal. Its library may sleep anew after each lease, so it counts from the lock's first refusal.
-func (c *census) addSleeper(db uint8, name string, client *fsm.Client, how string, wake []string) {
-	if c.selected(db, name) {
+// addBlocked adds a client that blocks on a signal. Its library blocks anew after each lease, so it counts from the lock's first refusal.
+func (c *census) addBlocked(db uint8, key string, client *fsm.Client) {
+	if name := signalledLockPrefix + strings.TrimPrefix(key, signalListPrefix); c.selected(db, name) {
 		l := c.lock(db, name)
-		l.stuck = max(l.stuck, c.add(l, client, l.refused.contested, model.Waiter{How: how, Wake: wake}))
+		l.stuck = max(l.stuck, c.add(l, client, l.refused.contested, model.Waiter{How: model.Blocks, Wake: []string{"LPUSH", key, "1"}}))
 	}
 }
 
@@ -204,7 +206,7 @@ func (c *census) addRefusals(l *awaited) {
 	}
 	l.LastRefusal, l.MoreClients = micros(c.now-r.last), r.overflow > 0 && c.now-r.overflow < window
 	slices.SortStableFunc(r.pollers, func(a, b poller) int { return cmp.Compare(b.last, a.last) })
-	isLock := l.isLock || r.released && l.tenure.Since > 0
+	isLock := l.tenure.IsLock || l.held && r.released
 	for _, p := range r.pollers {
 		if c.now-p.last < window {
 			l.Clients = append(l.Clients, *c.clientOf(p.client))
@@ -213,21 +215,21 @@ func (c *census) addRefusals(l *awaited) {
 			continue
 		}
 		waited := c.add(l, p.client, p.first, model.Waiter{How: model.Polls})
-		if l.tenure.Endless {
+		if l.tenure.Leased > c.now-waited.Microseconds() {
 			l.stuck = max(l.stuck, waited)
 		}
 	}
 }
 
-// add adds a waiter that is not in the queue, and returns for how long it has waited. A process counts once, with all its connections.
+// add adds a waiter that is not in the queue, and returns for how long it has waited. A process counts once for each signal.
 func (c *census) add(l *awaited, client *fsm.Client, since int64, w model.Waiter) time.Duration {
 	w.Client, w.HasWaited = *c.clientOf(client), true
 	if since = max(since, l.refused.progress, l.tenure.Since); since > 0 {
 		w.Waited = micros(max(0, c.now-since))
 	}
-	id := [2]string{w.Origin.Host, cmp.Or(w.Origin.PID, w.Origin.ID, w.Addr+w.Node)}
-	if !l.seen[id] {
-		l.seen[id] = true
+	process := [3]string{w.Origin.Host, cmp.Or(w.Origin.PID, w.Origin.ID, w.Addr+w.Node)}
+	if id := [3]string{process[0], process[1], strings.Join(w.Wake, " ")}; !l.seen[id] {
+		l.seen[id], l.seen[process] = true, true
 		l.Waiting++
 		if len(l.Waiters) < pollersMax {
 			l.Waiters = append(l.Waiters, w)

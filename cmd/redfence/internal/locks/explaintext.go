@@ -146,7 +146,7 @@ func (x *explanation) grant(b *strings.Builder, indent string, h model.Grant) {
 	line("since", fmt.Sprintf("%s, for %s", x.now.Add(-h.Held).Format(time.DateTime), terminal.Span(h.Held)))
 	line("from", origin(h.Client))
 	if find := h.Origin.FindCommand(); find != nil {
-		line("find", "its process, on that host: "+terminal.ShellLine(find))
+		line("check", "which processes have that connection to the proxy now, on its host: "+terminal.ShellLine(find))
 	}
 	if h.Name+h.Origin.PID != "" && h.HasOwner {
 		line("owner", printable.Name(h.Owner))
