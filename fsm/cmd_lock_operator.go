@@ -26,7 +26,7 @@ var operatorRows = []row{
 // runLockBreak frees a lock on both kinds of port. As after a release, no delay follows.
 func runLockBreak(c *call) reply.Value {
 	name, found := c.args[1], false
-	e := Event{Name: "break", By: c.sender()}
+	e, broken := Event{Name: "break", By: c.sender()}, holder{}
 	for space := range c.s.cluster.Seats + 1 {
 		d := c.s.db(space, c.db.num)
 		found = c.s.get(d, name) != nil || found
@@ -41,17 +41,18 @@ func runLockBreak(c *call) reply.Value {
 		}
 		if lockOf(r).state == lockExclusive && (space == SharedSpace || r.grant != 0) {
 			e.Holder, e.Held = &r.client.Client, c.s.clock.now-r.since
-			e.Broken = &Grant{e.Holder, cmp.Or(r.grant, r.token), e.Held}
+			broken = holder{client: r.client, token: cmp.Or(r.grant, r.token), since: r.since}
 		}
 		if h := lockOf(r).holders; h != nil {
-			if token, x, held := h.byToken.Max(); held {
-				e.Broken = &Grant{&x.client.Client, token, c.s.clock.now - x.since}
+			if _, newest, held := h.byToken.Max(); held {
+				broken = *newest
 			}
 		}
 		c.s.drop(d, r)
 		c.s.keyEvent(d, 'g', "del", name)
 	}
 	if found {
+		c.observeBreak(name, &broken)
 		e.Key, e.Owner, e.Payload, e.Node = strings.Clone(name), sourceOf(c.client), describeClient(c.client), strings.Clone(c.client.Node)
 		c.s.tellOf(c.s.db(SharedSpace, c.db.num), e)
 	}

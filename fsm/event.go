@@ -51,18 +51,9 @@ type Event struct {
 	// By is the client that sent a "break" or a "flush". A "release" has it only if a stranger deleted the key: another user or client name
 	// than the holder's, or another host if neither has a name. Like Holder, it is read-only.
 	By *Client
-	// Broken is the grant that a "break" has ended, or the newest of several. Like Holder, it is read-only.
-	Broken *Grant
 	// Wall is the wall time in the stamp of a LockChanged's entry, in microseconds since 1970. It is 0 if the entry has none, and
 	// in events from another node.
 	Wall int64
-}
-
-// Grant describes a grant that has ended.
-type Grant struct {
-	Holder *Client
-	Token  uint64
-	Held   int64 // microseconds of lease time
 }
 
 // Place is the place of a LockChanged or Published event in the log: the index of its entry, and its number among the entry's events of

@@ -34,6 +34,8 @@ const (
 	SessionMissed
 	// LeaseExpired: a grant expired.
 	LeaseExpired
+	// GrantBroken: the next "break" event ends a grant, or the newest of several. Client is nil if there was none.
+	GrantBroken
 )
 
 // Observation is a command's effect on one key, or an expiry.
@@ -55,7 +57,7 @@ type Observation struct {
 	Owners   []string // of an expired grant, or the arguments of a command that may be owners
 	Client   *Client  // the holder of an expired grant, which may be kept, or the sender; nil for KeyUsed, except for MayRenew and EXPIRE
 	Session  uint64
-	// Of an expiry: the token, and the microseconds from the grant to its deadline, since then, and of its last lease (0 if unknown).
+	// Of an expiry, and in part of a break: the token, and the microseconds from the grant to its deadline, since then, and of its last lease (0 if unknown).
 	Token                uint64
 	Held, Overdue, Lease int64
 }
@@ -260,6 +262,18 @@ func (c *call) observeScript(keys, args []string, start savepoint) {
 		if role.compares && outcome != OwnerMissed && (at < 0 || changes[at].old == nil) {
 			o.MayRenew, o.Client = true, c.s.observer.keepClient(c.client)
 		}
+	}
+}
+
+// observeBreak observes the grant that a break ends. x is zero if there is none.
+func (c *call) observeBreak(key string, x *holder) {
+	if !c.s.Observes {
+		return
+	}
+	o := c.observe(GrantBroken, key, nil)
+	o.Client = nil
+	if x.client != nil {
+		o.Client, o.Token, o.Held = &x.client.Client, x.token, c.s.clock.now-x.since
 	}
 }
 

@@ -31,6 +31,7 @@ var scripts = map[string]string{
 	"careful": `if redis.call('exists', KEYS[1]) == 1 and redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end`,
 	"hrenew":  `if redis.call('hexists', KEYS[1], ARGV[1]) == 1 then return redis.call('pexpire', KEYS[1], 1000) end`,
 	"admit":   `if redis.call('zcard', KEYS[1]) > 1 and ARGV[1] == 'over' then return 0 end redis.call('zadd', KEYS[1], 1, ARGV[1]) return redis.call('pexpire', KEYS[1], 9000)`,
+	"force":   `return redis.call('lock.break', KEYS[1])`,
 	"hunlock": `if redis.call('hdel', KEYS[1], ARGV[1]) == 1 and redis.call('hlen', KEYS[1]) == 1 then redis.call('del', KEYS[1]) end`,
 }
 

@@ -55,7 +55,8 @@ type entry struct {
 	index     uint64
 	appliedAt time.Time
 	majority  int
-	replayed  bool // it was counted and logged before the node restarted
+	replayed  bool             // it was counted and logged before the node restarted
+	broken    *fsm.Observation // of its latest break; valid only while it is applied
 }
 
 // instant is a time on both clocks, in microseconds.
@@ -93,7 +94,7 @@ func (r *Recorder) Applied(res *fsm.Result, replayed bool) {
 	if seen.Previous > r.entry.index { // the entries that a snapshot has skipped may have had the next grant
 		clear(r.handovers.chains[:])
 	}
-	r.entry = entry{instant{seen.Now, seen.Wall}, res.Index, time.Now(), seen.Majority, replayed}
+	r.entry = entry{instant{seen.Now, seen.Wall}, res.Index, time.Now(), seen.Majority, replayed, nil}
 	for i := range r.journals {
 		r.journals[i].cover(seen.Cluster, span{position{seen.Previous, seen.PreviousWall}, position{res.Index, seen.Wall}})
 	}
@@ -143,8 +144,8 @@ func (r *Recorder) events(events []fsm.Event) {
 func (r *Recorder) recordEvent(to int, event string, e *fsm.Event) {
 	x := r.newRecord(event, e.DB, e.Key)
 	x.Token, x.Holder, x.Held, x.By = e.Token, r.clientOf(e.Holder), micros(e.Held), r.clientOf(e.By)
-	if g := e.Broken; g != nil {
-		x.Token, x.Holder, x.Held = g.Token, r.clientOf(g.Holder), micros(g.Held)
+	if o := r.entry.broken; event == model.Break && o != nil && o.Key == e.Key && o.Client != nil {
+		x.Token, x.Holder, x.Held = o.Token, r.clientOf(o.Client), micros(o.Held)
 	}
 	r.journals[to].put(x)
 }
@@ -184,6 +185,8 @@ func (r *Recorder) observation(o *fsm.Observation) {
 		x.Token, x.Holder, x.Held, x.Lease = o.Token, r.clientOf(o.Client), micros(o.Held), micros(o.Lease)
 		x.Stall = stallOf(o.Overdue)
 		r.journals[expireJournal].put(x)
+	case fsm.GrantBroken:
+		r.entry.broken = o
 	case fsm.OwnerMissed:
 		if x := r.expiries.find(id, o.Owners); x != nil {
 			r.overrun(x, o.Key, o)

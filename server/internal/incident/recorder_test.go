@@ -290,13 +290,15 @@ func BenchmarkCycle(b *testing.B) {
 }
 
 func TestBreakNamesTheGrant(t *testing.T) {
-	for _, steps := range []string{"a set k A", "a@123 set k A", "b lock.acquire k B 9000 permits 2; a lock.acquire k A 9000 permits 2"} {
-		w := newWorld(t, Config{})
-		w.play(steps)
-		token := w.state.Read(&fsm.Command{Args: []string{"lock.token", "k"}}, &fsm.Client{}, fsm.At{}).Value.Int
-		w.play("1s; c lock.break k")
-		if x := w.history(lockK).Incidents[0]; x.Holder == nil || x.Holder.Name != "a" || token == 0 || x.Token != uint64(token) || x.Held != time.Second {
-			t.Errorf("%s: got %+v, want token %d", steps, x, token)
+	for _, command := range []string{"lock.break", "force"} {
+		for _, steps := range []string{"a set k A", "a@123 set k A", "b lock.acquire k B 9000 permits 2; a lock.acquire k A 9000 permits 2"} {
+			w := newWorld(t, Config{})
+			w.play(steps)
+			token := w.state.Read(&fsm.Command{Args: []string{"lock.token", "k"}}, &fsm.Client{}, fsm.At{}).Value.Int
+			w.play("1s; c " + command + " k")
+			if x := w.history(lockK).Incidents[0]; x.Holder == nil || x.Holder.Name != "a" || token == 0 || x.Token != uint64(token) || x.Held != time.Second {
+				t.Errorf("%s; %s: got %+v, want token %d", steps, command, x, token)
+			}
 		}
 	}
 }
