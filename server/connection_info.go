@@ -79,7 +79,7 @@ func (c *connection) clientListLine() string {
 	if spec := c.lastCommand.Load(); spec != nil {
 		cmd = spec.Name
 	}
-	// Some drivers refuse a line that has other fields than Redis's, or lacks one.
+	// Some drivers refuse a CLIENT INFO that has other fields than Redis's, or lacks one.
 	const format = "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d " +
 		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d events=r " +
 		"cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s"

@@ -27,9 +27,12 @@ type rule struct {
 var own = rule{"what a server tells of itself: the same kind of reply", sameKind}
 
 // clientLine is the rule for what is told of connections.
-var clientLine = rule{"the same fields, and since Redis 7.2 the library's", func(args []string, redis, redfence *answer) bool {
+var clientLine = rule{"the same fields, since Redis 7.2 the library's, and in the list a proxy's", func(args []string, redis, redfence *answer) bool {
 	fields := func(a *answer) (names []string) {
 		line, _, _ := strings.Cut(strings.TrimPrefix(a.Text, "txt:"), "\n")
+		if strings.EqualFold(args[1], "list") { // drivers refuse further fields only in CLIENT INFO
+			line, _, _ = strings.Cut(line, " proxy-host=")
+		}
 		for _, field := range strings.Fields(line) {
 			if name, _, _ := strings.Cut(field, "="); !strings.HasPrefix(name, "lib-") {
 				names = append(names, name)
