@@ -206,6 +206,7 @@ func checkRules(t *testing.T, p *prometheus.Server) {
 	t.Helper()
 	for _, r := range readRules(t) {
 		for _, metric := range selector.FindAllString(r.Expr, -1) {
+			metric, _, _ = strings.Cut(metric, "{backups=") // the operator's scrape configuration adds this label
 			found, err := p.Query(metric)
 			if err != nil {
 				t.Fatal(err)
