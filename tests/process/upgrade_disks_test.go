@@ -6,9 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/redfence/redfence/tests/internal/process"
@@ -17,10 +14,11 @@ import (
 var allUpgrades = flag.Bool("all-upgrades", false, "run TestUpgradeAfterMembershipChanges with every history on each release")
 
 // diskReleases are the releases whose records of members and disks are tested, by version.
-var diskReleases = map[string]string{"0.5.0": process.FifthRelease, "0.6.0": process.SixthRelease}
+var diskReleases = map[string]string{"0.5.0": process.FifthRelease, "0.6.0": process.SixthRelease, "0.7.0": process.SeventhRelease}
 
 // TestUpgradeAfterMembershipChanges upgrades clusters that were restored, grew and had a disk replaced on a release. The data that the
-// release wrote must suffice for each node to vote, to lead, and to admit a node with a new disk.
+// release wrote must suffice for each node to vote, to lead, and to admit a node with a new disk. The previous release gets a rolling
+// upgrade; the nodes of an older one are all stopped.
 func TestUpgradeAfterMembershipChanges(t *testing.T) {
 	t.Parallel()
 	for version, commit := range diskReleases {
@@ -35,7 +33,7 @@ func TestUpgradeAfterMembershipChanges(t *testing.T) {
 			{name: "restored, first disk kept, snapshot", from: "0.5.0", start: startRestored, before: 1, after: 0, snapshot: true},
 			{name: "restored, first disk replaced, snapshot", from: "0.6.0", start: startRestored, before: 0, after: 1, snapshot: true},
 			{name: "grown, first disk kept", from: "0.6.0", start: startGrown, before: 1, after: 0},
-			{name: "restored, first disk kept", start: startRestored, before: 1, after: 0},
+			{name: "restored, first disk kept", from: "0.7.0", start: startRestored, before: 1, after: 0},
 			{name: "grown, first disk replaced", start: startGrown, before: 0, after: 1},
 			{name: "grown, first disk kept, snapshot", start: startGrown, before: 1, after: 0, snapshot: true},
 			{name: "grown, first disk replaced, snapshot", start: startGrown, before: 0, after: 1, snapshot: true},
@@ -52,14 +50,18 @@ func TestUpgradeAfterMembershipChanges(t *testing.T) {
 				u := history.start(t, commit, args...)
 				u.replaceDisk(u.Nodes[history.before])
 				if history.snapshot {
-					u.awaitSnapshots()
+					awaitSnapshots(t, u.Cluster)
 				}
 				u.startLoad()
-				for _, n := range u.Nodes {
-					u.upgradeNode(n)
+				replaced := u.Nodes[history.after]
+				if commit == process.SeventhRelease {
+					for _, n := range u.Nodes {
+						u.upgradeNode(n)
+					}
+				} else {
+					u.upgradeAll(replaced)
 				}
 				u.checkEachLeads()
-				replaced := u.Nodes[history.after]
 				u.replaceDisk(replaced)
 				u.transferTo(replaced)
 				u.verify()
@@ -193,22 +195,21 @@ func (u *diskUpgrade) replaceDisk(n *process.Node) {
 	u.checkLocks()
 }
 
-// awaitSnapshots writes until each node has a snapshot with all membership changes so far. An older one, from the restore or from a
-// join, doesn't count.
-func (u *diskUpgrade) awaitSnapshots() {
+// upgradeAll stops all nodes, and starts them with the binary under test. One of them stays down until the others have served, so
+// these must vote with only the data of the release.
+func (u *diskUpgrade) upgradeAll(down *process.Node) {
 	u.t.Helper()
-	changed, err := strconv.ParseUint(u.Leader().Info("commit_index"), 10, 64)
-	if err != nil {
-		u.t.Fatal(err)
-	}
 	for _, n := range u.Nodes {
-		process.Until(u.t, n.ID+" takes a snapshot", func() bool {
-			set(u.t, n, "filler", strings.Repeat("x", 100_000))
-			files, _ := filepath.Glob(filepath.Join(n.Dir, "snapshots", "*.snap"))
-			// A name begins with the index, in 20 digits.
-			return len(files) > 0 && filepath.Base(slices.Max(files)) > fmt.Sprintf("%020d", changed)
-		})
+		n.Kill()
+		n.Bin = ""
 	}
+	for _, n := range u.Others(down) {
+		n.Start()
+	}
+	u.Ready()
+	u.checkLocks()
+	down.Start()
+	u.Ready()
 }
 
 // upgradeNode restarts a node with the binary under test, and kills the leader while that node is down. So the node must vote with

@@ -22,6 +22,9 @@ const (
 	SeventhRelease = "50dfbe5e"
 )
 
+// Releases has the commit of each release, the oldest first.
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease}
+
 // building is held while one is built: tests that run in parallel need the same.
 var building sync.Mutex
 
