@@ -125,7 +125,13 @@ func testEveryNodeServes(t *testing.T) {
 			wantReply(t, do(t, other, "set", key, "w", "nx"), reply.Null)
 		}
 	}
-	eventually(t, 5*time.Second, "equal state machines", func() bool {
+	c.awaitEqualStates()
+}
+
+// awaitEqualStates waits until three nodes have the same hash at the same index.
+func (c *cluster) awaitEqualStates() {
+	c.t.Helper()
+	eventually(c.t, 5*time.Second, "equal state machines", func() bool {
 		i1, h1 := c.nodes[0].StateHash()
 		i2, h2 := c.nodes[1].StateHash()
 		i3, h3 := c.nodes[2].StateHash()

@@ -252,12 +252,12 @@ func testRecoverDropsAReplacedLog(t *testing.T) {
 func TestLookAtReleasedData(t *testing.T) { inVirtualTime(t, testLookAtReleasedData) }
 
 func testLookAtReleasedData(t *testing.T) {
-	for _, name := range []string{
-		"cf53a89-log", "cf53a89-snapshot", "3b3ef40-log", "3b3ef40-snapshot", "e061b41-log", "e061b41-snapshot",
-		"fadba25e-log", "fadba25e-snapshot", "c6669693-log", "c6669693-snapshot", "584f7691-log", "584f7691-snapshot",
-		"50dfbe5e-log", "50dfbe5e-snapshot",
-	} {
-		dir := unpack(t, filepath.Join("testdata", "released", name+".tar.gz"))
+	names, _ := filepath.Glob(filepath.Join("testdata", "released", "*.tar.gz"))
+	if len(names) != 2*len(releases) {
+		t.Fatalf("got the archives %v, want two of each release", names)
+	}
+	for _, name := range names {
+		dir := unpack(t, name)
 		seen, lookErr := lookAt(t, dir)
 		made, err := Recover(Config{Dir: dir}, 0, false)
 		if err != nil || lookErr != nil || seen.Keys == 0 || seen.Keys != made.Keys || seen.Index != made.Index {

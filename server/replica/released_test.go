@@ -153,6 +153,9 @@ func unpack(t *testing.T, archive string) string {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if head.Typeflag == tar.TypeDir {
+			continue
+		}
 		data, err := io.ReadAll(files)
 		path := filepath.Join(dir, head.Name)
 		if err := errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600)); err != nil {

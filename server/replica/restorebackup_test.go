@@ -36,7 +36,7 @@ func testReleasedBackupsRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	backups := map[string][]byte{"cf53a89": snapshot}
-	for _, release := range []string{"3b3ef40", "e061b41", "fadba25e", "c6669693", "584f7691", "50dfbe5e"} {
+	for _, release := range releases[1:] {
 		backups[release] = releasedBackup(t, release)
 	}
 	for release, data := range backups {
