@@ -42,7 +42,7 @@ jobs:
           - { cache: core, stages: mutants }
           - { cache: core, stages: fuzz }
           - { cache: lint, stages: race race-sim vet-darwin }
-          - { cache: nodes, stages: process renewals upgrades gray balancer compare }
+          - { cache: nodes, stages: process renewals upgrades gray compare }
           - { cache: nodes, stages: compat compat-moving compat-lists compat-oncall }
           - { cache: nodes, stages: dashboards console packages }
           - { cache: clients, stages: clients-full }

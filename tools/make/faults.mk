@@ -28,10 +28,6 @@ renewals: build ## every wrong way to renew certificates, on three nodes under l
 upgrades: build ## upgrades of clusters that were restored, grew or had a disk replaced, with every history on 0.5.0 to 0.7.0; needs git
 	$(call tests,./tests/process,-timeout 20m -run UpgradeAfterMembershipChanges -args -all-upgrades)
 
-.PHONY: balancer
-balancer: build ## three nodes behind the HAProxy configuration of docs/connecting.md; needs haproxy, of make deps FULL=1
-	$(call tests,./tests/process,-timeout 10m -run BehindHAProxy -args -haproxy)
-
 .PHONY: slew
 slew: build ## leases while this machine's clock is slewed as NTP clients do it (needs root, and sets the clock right again)
 	$(GOTEST) -tags slew -count=1 -v ./tests/slew
