@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sort"
 	"strings"
 	"testing"
 
@@ -53,59 +52,77 @@ func TestCommandsPage(t *testing.T) {
 			groups[s.Group] = append(groups[s.Group], s)
 		}
 	}
-	var names []string
-	for name := range groups {
-		names = append(names, name)
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(groups)), func(name string) bool { return name == "lock" })
+	for _, name := range describedCommands {
+		if !slices.ContainsFunc(table, func(s *fsm.Spec) bool { return s.Name == name }) {
+			t.Errorf("describedCommands has %s, which is no command", name)
+		}
 	}
-	sort.Strings(names)
 	var b strings.Builder
 	b.WriteString(`# Commands
 
-Names, arguments and replies are those of Redis where Redis has the command. See the [differences from Redis](#differences-from-redis).
-[locks.md](locks.md) describes the lock commands. HELP lists subcommands, as in CLIENT HELP. *Where* says how a command is executed:
+A command that is only named here works as in Redis, apart from the [differences](#differences-from-redis), also those of [users](security.md#users).
+[locks.md](locks.md) explains the lock commands. HELP lists subcommands, as in CLIENT HELP. A command runs in one of three places:
 
 - **log**: on every replica, as an entry of the Raft log
 - **read**: on the leader, without a log entry
 - **node**: on the node that receives it
 
 `)
-	for _, name := range names {
+	for _, name := range append([]string{"lock"}, names...) {
 		writeGroup(&b, name, groups[name])
 	}
 	differences, err := os.ReadFile(filepath.Join("testdata", "differences.md.txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	fmt.Fprintf(&b, "%s\n%s", differences, commandDetails(t))
-	b.WriteString("## Unsupported Redis commands\n\nAny command that this page lacks returns an error and changes nothing.\n")
+	fmt.Fprintf(&b, "%s\n%s", differences, configSetSection(t))
 	page(t, "commands.md", b.String())
 }
 
-// writeGroup writes the section of a group. The commands on collections need no description, since they are Redis's.
-func writeGroup(b *strings.Builder, name string, specs []*fsm.Spec) {
-	fmt.Fprintf(b, "## %s\n\n", name)
-	if slices.Contains([]string{"hash", "list", "set", "sorted-set"}, name) {
-		lists := map[string]string{}
-		for _, s := range specs {
-			lists[where(s)] += "  - `" + spelled(s) + "`\n"
-		}
-		for _, place := range slices.Sorted(maps.Keys(lists)) {
-			fmt.Fprintf(b, "- **%s**\n%s", place, lists[place])
-		}
-	} else {
-		b.WriteString("| command | where | description |\n| --- | --- | --- |\n")
-		for _, s := range specs {
-			fmt.Fprintf(b, "| `%s` | %s | %s |\n", cell(spelled(s)), where(s), cell(s.Summary))
-		}
-	}
-	b.WriteString("\n")
+// describedCommands are the commands of Redis that have a row in docs/commands.md: they are recent and serve locks, or differ from Redis
+// in a way that no other page explains.
+var describedCommands = []string{
+	"client|kill", "config|set", "delex", "delifeq", "flushall", "function|list", "role", "script|kill", "set", "wait", "waitaof",
 }
 
-// spelled is a command as a person types it.
-func spelled(s *fsm.Spec) string {
-	name := strings.ToUpper(strings.ReplaceAll(s.Name, "|", " "))
-	return strings.TrimSpace(name + " " + s.Args)
+// isDescribed reports whether a command has a row in docs/commands.md, and not only its name.
+func isDescribed(s *fsm.Spec) bool {
+	return s.Group == "lock" || strings.HasPrefix(s.Name, "redfence|") || strings.HasPrefix(s.Summary, "Refused") ||
+		slices.Contains(describedCommands, s.Name)
 }
+
+// groupNotes begin the sections of their groups.
+var groupNotes = map[string]string{
+	"cluster":  "[Direct clients](connecting.md) see one shard, whose master is the leader.\n\n",
+	"sentinel": "[Direct clients](connecting.md) see each node as a Sentinel, and the leader as the master.\n\n",
+}
+
+// writeGroup writes the section of a group: the names of the commands that work as in Redis, and a table of the others.
+func writeGroup(b *strings.Builder, name string, specs []*fsm.Spec) {
+	fmt.Fprintf(b, "## %s\n\n%s", name, groupNotes[name])
+	named := map[string][]string{}
+	var rows strings.Builder
+	for _, s := range specs {
+		if isDescribed(s) {
+			fmt.Fprintf(&rows, "| `%s` | %s | %s |\n", cell(strings.TrimSpace(spelled(s)+" "+s.Args)), where(s), cell(s.Summary))
+		} else {
+			named[where(s)] = append(named[where(s)], "`"+spelled(s)+"`")
+		}
+	}
+	for _, place := range slices.Sorted(maps.Keys(named)) {
+		fmt.Fprintf(b, "- **%s:** %s\n", place, strings.Join(named[place], ", "))
+	}
+	if len(named) > 0 {
+		b.WriteString("\n")
+	}
+	if rows.Len() > 0 {
+		fmt.Fprintf(b, "| command | where | description |\n| --- | --- | --- |\n%s\n", &rows)
+	}
+}
+
+// spelled returns the name of a command as a person types it.
+func spelled(s *fsm.Spec) string { return strings.ToUpper(strings.ReplaceAll(s.Name, "|", " ")) }
 
 func where(s *fsm.Spec) string {
 	switch {
@@ -124,9 +141,9 @@ func TestConfigPage(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(`# Settings of redfence serve
 
-Each setting is a flag, an environment variable, and a key of the YAML file of ` + "`--config`" + `. A flag overrides the environment,
-which overrides the file. An unknown key in the file is an error. ` + "`--print-config`" + ` prints the effective settings as YAML and exits.
-The node logs a warning for each setting of the file that a flag or variable overrides.
+Each setting is a flag, an environment variable, and a key of the YAML file of ` + "`--config`: `--data-dir` is also `" +
+		settings.VariableOf("data-dir") + "` and\n`data-dir`. A flag overrides the environment, which overrides the file. `--print-config`" +
+		` prints the effective settings.
 
 The systemd unit, the image and the Compose file only [change defaults](install.md#package-defaults), so the file overrides them.
 
@@ -134,18 +151,15 @@ Sizes are bytes or have a unit, as in 64mb, 512Mi or 1GiB. Durations have a unit
 use a list in the file; ` + "`none`" + ` means no address or no file.
 `)
 	for _, group := range settings.Groups(fs) {
-		fmt.Fprintf(&b, "\n## %s\n\n| flag | variable | default | description |\n| --- | --- | --- | --- |\n", group.Title)
+		fmt.Fprintf(&b, "\n## %s\n\n| flag | default | description |\n| --- | --- | --- |\n", group.Title)
 		for _, f := range group.Flags {
 			value := "empty"
 			if f.DefValue != "" {
 				value = "`" + f.DefValue + "`"
 			}
-			fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s |\n", f.Name, settings.VariableOf(f.Name), value, cell(f.Usage))
+			fmt.Fprintf(&b, "| `--%s` | %s | %s |\n", f.Name, value, cell(f.Usage))
 		}
 	}
-	b.WriteString("\n## Secrets\n\nThe clients' password has no flag, since every user of the machine can read arguments. Set `" + settings.PasswordVariable +
-		"`, or put it into the first line of `--password-file`. The cluster secret has `" + settings.ClusterSecretVariable +
-		"` and `--cluster-secret-file`.\n")
 	b.WriteString(strings.ReplaceAll(howValuesAreRead, "'", "`"))
 	page(t, "config.md", b.String())
 }
@@ -154,24 +168,16 @@ use a list in the file; ` + "`none`" + ` means no address or no file.
 const howValuesAreRead = `
 ## How values are read
 
-Warnings go to the log, and for '--print-config' and the other commands to standard error.
+A value that is ambiguous causes an error or a warning, as does an unknown key or variable. A directive of redis.conf causes an error that
+names its counterpart.
 
 | written | result |
 | --- | --- |
-| an unknown 'REDFENCE_*' variable | a warning that names the nearest one. Commands other than 'serve' warn only if it resembles one of theirs. The service variables of Kubernetes cause no warning |
-| an empty variable | it overrides the file and the default, with a warning if that turns something off |
-| spaces, a newline or quotes around a value | they are removed |
-| spaces, a newline, a byte-order mark or quotes around a password | a warning; they stay part of the password, since clients may send them. A file loses its byte-order mark and newline |
-| spaces or a newline around a cluster secret | they are removed. Quotes, and a byte-order mark in the variable, stay with a warning |
-| 'off', 'no', 'false', 'null' | as 'none' for addresses, '--unix-socket' and '--audit-log'; an error for other paths |
-| 'stdout', '-', 'stderr' | that stream for '--audit-log'; an error for other paths. './stdout' is a file |
-| '0', '1' or another number as a path | a file or directory of that name |
-| '~/' in a path | the home directory. '$HOME' and other variables are an error |
-| such a path that exists literally, as a directory named '~' | it is used as written, with a warning |
-| 'yes', 'on', 'no', 'off' for a boolean | true and false. On the command line write '--pprof=false': '--pprof false' is an error |
-| '010' | ten |
-| 'k', 'm', 'g', 't' after a size, in any letter case | powers of 1000, as in Redis. 'kb', 'Ki', 'KiB' and their larger forms are powers of 1024. '1.5Gi' is valid |
-| a directive of redis.conf, such as 'requirepass', as a flag or key; a whole redis.conf | an error that names the counterpart of each directive |
-| a flag where a value belongs, as in '--data-dir --insecure' | an error |
-| a flag twice | lists add up, and 'none' empties them; otherwise the last one counts. A key twice in the file is an error |
+| an empty variable | it overrides the file and the default |
+| spaces, a newline or quotes around a value | they are removed. Around a password they stay, except for a file's newline. Around a cluster secret only quotes stay |
+| 'off', 'no', 'false', 'null' | as 'none' for addresses, '--unix-socket' and '--audit-log' |
+| '~/' in a path | the home directory; variables such as '$HOME' are an error |
+| 'yes', 'on', 'no', 'off' for a boolean | true and false. On the command line write '--pprof=false' |
+| 'k', 'm', 'g', 't' after a size, in any letter case | powers of 1000, as in Redis. 'kb', 'Ki', 'KiB' and their larger forms are powers of 1024 |
+| a flag twice | lists add up, and 'none' empties them; otherwise the last one counts |
 `

@@ -201,11 +201,12 @@ func TestEachSettingHasAValue(t *testing.T) {
 	offered := schema.Properties.Settings.Properties
 	page, err := os.ReadFile("../../docs/config.md")
 	check(t, err)
-	for _, row := range regexp.MustCompile("(?m)^\\| `--([a-z-]+)` \\| `(\\w+)`").FindAllStringSubmatch(string(page), -1) {
-		if _, set := own[row[2]]; !set && offered[row[1]] == nil && !slices.Contains(leftOut, row[1]) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `--([a-z-]+)` \\|").FindAllStringSubmatch(string(page), -1) {
+		variable := "REDFENCE_" + strings.ToUpper(strings.ReplaceAll(row[1], "-", "_"))
+		if _, set := own[variable]; !set && offered[row[1]] == nil && !slices.Contains(leftOut, row[1]) {
 			t.Errorf("values.schema.json lacks the setting %s", row[1])
 		}
-		if _, set := own[row[2]]; set {
+		if _, set := own[variable]; set {
 			t.Run(row[1], func(t *testing.T) {
 				t.Parallel()
 				if out, err := render(t, "--set", "settings."+row[1]+"=a"); err == nil || !strings.Contains(out, "belongs to the chart: ") {
