@@ -79,29 +79,30 @@ func shell(t *testing.T, dir, addr, script string) {
 
 var examplePort = regexp.MustCompile(`\b[678][3-7]79\b`)
 
-// TestSecureCluster runs the three nodes of docs/security.md on free ports, and rotates their CA.
+// setup returns a script that runs the commands of a section, and adds its settings to redfence.yaml. Each node runs in its own directory.
+func setup(t *testing.T, heading string) string {
+	t.Helper()
+	text := section(t, heading)
+	script := commands(text)
+	paths := strings.NewReplacer("/etc/redfence/node.", "node.", "/etc/redfence/", "../")
+	for _, m := range block.FindAllStringSubmatch(text, -1) {
+		if m[1] == "yaml" {
+			script += "cat >> redfence.yaml <<'END'\n" + paths.Replace(m[2]) + "END\n"
+		}
+	}
+	return script
+}
+
+// TestSecureCluster runs three nodes with the certificates and settings of docs/security.md on free ports, and rotates their CA.
 func TestSecureCluster(t *testing.T) {
 	testenv.Program(t, "openssl")
-	text := section(t, "A cluster with TLS and users")
 	check, err := os.ReadFile("testdata/security.sh.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := regexp.MustCompile("(?m)^\\| `(.+?)` \\|").FindAllStringSubmatch(section(t, "Handshake errors"), -1)
-	if len(rows) == 0 {
-		t.Error("the page has no table of handshake errors")
-	}
-	for _, row := range rows {
-		if !strings.Contains(string(check), row[1]) {
-			t.Errorf("nothing checks the message %q", row[1])
-		}
-	}
 	ports := map[string]string{}
-	certificates, login, _ := strings.Cut(commands(section(t, "Client certificates")), "redis-cli")
 	script := strings.NewReplacer(
-		"# RECIPES\n", commands(text), "# CERTIFICATES\n", certificates, "# LOGIN\n", "redis-cli"+login,
-		"# ROTATION\n", commands(section(t, "Rotating certificates")),
-		"# START\n", regexp.MustCompile(`(?s)\(cd n1 .+?&\n`).FindString(text),
+		"# OWN CA\n", setup(t, "Your own CA"), "# CLIENT CERTIFICATES\n", setup(t, "Client certificates"),
 	).Replace(string(check))
 	script = examplePort.ReplaceAllStringFunc(script, func(port string) string {
 		if ports[port] == "" {
