@@ -26,7 +26,7 @@ type scenario struct {
 	steps    []step // without steps, the script runs to its end
 	want     string // the observation under both wrappers
 
-	// An intended difference has an observation for each wrapper, and the first words of its row in the manual's table of differences.
+	// An intended difference has an observation for each wrapper, and a phrase that names it. The manual's rows begin with such phrases.
 	flock, run, phrase string
 }
 

@@ -35,7 +35,7 @@ func block(t *testing.T, text string) string {
 	return find(t, manual(t), "```\\w+\n([^`]*"+regexp.QuoteMeta(text)+"[^`]*)```")
 }
 
-// TestDifferencesAreDocumented checks that the manual's table and the scenarios have the same differences.
+// TestDifferencesAreDocumented checks that a scenario shows each difference of the manual's table, which has only the main ones.
 func TestDifferencesAreDocumented(t *testing.T) {
 	table := find(t, manual(t), `(?s)\n### Differences from flock\n.*?--- \|\n(.*?)\n\n`)
 	rows, shown := strings.Split(table, "\n"), map[int]bool{}
@@ -43,11 +43,10 @@ func TestDifferencesAreDocumented(t *testing.T) {
 		if sc.want != "" && sc.flock+sc.run+sc.phrase == "" {
 			continue
 		}
-		row := slices.IndexFunc(rows, func(row string) bool { return strings.HasPrefix(row, "| "+sc.phrase) })
-		if sc.want != "" || sc.flock == sc.run || sc.phrase == "" || row < 0 {
-			t.Errorf("%s: needs one observation, or two and a row of the manual; the phrase is %q", sc.name, sc.phrase)
+		if sc.want != "" || sc.flock == sc.run || sc.phrase == "" {
+			t.Errorf("%s: needs one observation, or two and a phrase for their difference", sc.name)
 		}
-		shown[row] = true
+		shown[slices.IndexFunc(rows, func(row string) bool { return strings.HasPrefix(row, "| "+sc.phrase) })] = true
 	}
 	for i, row := range rows {
 		if !shown[i] {

@@ -67,13 +67,13 @@ func New() *cobra.Command {
 		Short: "Run a command while holding a lock",
 		Long: `Run a command while holding a lock, and exit with its status.
 
-The lock is renewed until the command and its processes, except daemons, have exited. REDFENCE_TOKEN
-has the fencing token, and REDFENCE_LOCK the name of the lock. Signals are forwarded to the command.
-If the lock is lost, these processes get SIGTERM, and SIGKILL before another client can acquire the
-lock; the exit status is then 1.
+The lock is renewed until the command and its processes have exited, except for the daemons of a
+command that succeeds. REDFENCE_TOKEN has the fencing token, and REDFENCE_LOCK the name of the lock.
+Signals are forwarded to the command. If the lease can't be renewed, these processes get SIGTERM,
+and SIGKILL before another client can acquire the lock; the exit status is then 1.
 
-Daemons, which are orphans in their own session, are exempt if the command exits with status 0.
-If it fails or is killed, they count like its other processes, and are named on standard error.`,
+A daemon is an orphan in its own session. If the command fails or is killed, its daemons count like
+its other processes, and are named on standard error.`,
 		Example: `  redfence run nightly-report -- ./report.sh
   redfence run migrate --wait 0s --addr redis://locks.internal -- ./migrate`,
 		Args: func(cmd *cobra.Command, args []string) error {
