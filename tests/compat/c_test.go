@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-const noTLSinHiredis = "TLS needs hiredis 1.0, and Debian 12 has 0.14"
+const noTLSinHiredis = "TLS needs hiredis 1.0, and is not tested"
 
 var languageC = &toolchain{
 	name:    "c",
@@ -17,7 +17,7 @@ var languageC = &toolchain{
 		{Name: "redlock-cpp", Language: "C++", Spoken: true, Masters: true, NoLogin: true, NoTLS: noTLSinHiredis, TokenCode: "redlock-cpp",
 			None: map[string]string{"extend": "`ContinueLock` can't extend a lock that `Lock` acquired."}},
 		{Name: "redlock-cpp, ContinueLock", Language: "C++", Spoken: true, Masters: true, NoLogin: true, NoTLS: noTLSinHiredis, TokenCode: "redlock-cpp",
-			Token: "Each extension stores a new owner and gets a new token.", Quirks: "`ContinueLock` both acquires and extends. Each `CRedLock` holds one such lock."},
+			Token: "Each `ContinueLock` gets a new token."},
 	},
 	snippets: []snippet{
 		{Title: "hiredis", File: "snippet/hiredis.c", run: cRun},

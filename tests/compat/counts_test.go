@@ -13,7 +13,7 @@ const replayOnly = "*replay only*"
 // replayPrefix begins the version that the program of a replay prints.
 const replayPrefix = "replay of "
 
-// counts are the rows of the matrix that have results: those in which the library ran, and the replays.
+// counts are the libraries that have results: those that ran, and the replays.
 type counts struct{ Ran, Replayed int }
 
 func countRows(r *results) (c counts) {
@@ -47,7 +47,7 @@ func TestReplaysAreMarked(t *testing.T) {
 	r := readResults(t)
 	for _, l := range allLibraries() {
 		replayed := strings.HasPrefix(r.versionOf(l.Name), replayPrefix)
-		if text := tableRow(rowCells(l, r)...); replayed != l.Spoken || replayed != strings.Contains(text, replayOnly) {
+		if text := tableRow(row{l}.cells(r)...); replayed != l.Spoken || replayed != strings.Contains(text, replayOnly) {
 			t.Errorf("Spoken is %v, and the row is %s", l.Spoken, text)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -46,11 +47,21 @@ func failoverPage(t *testing.T) string {
 func connectingPage(t *testing.T) string {
 	t.Helper()
 	table := readFailovers(t)
-	var page struct{ Rows []string }
+	var page struct {
+		Rows       []string
+		AllMasters string
+	}
+	var needAll []string
+	for _, l := range allLibraries() {
+		if l.AllMasters {
+			needAll = append(needAll, l.Name)
+		}
+	}
+	page.AllMasters = strings.Join(needAll, "; ")
 	for _, v := range rankedVariants() {
 		if v.library != goClient && (v.tuned || v.tuning == "") {
 			seconds := table.cell(v, faultNamed(deadHost))
-			page.Rows = append(page.Rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "It fails over without tuning."), seconds))
+			page.Rows = append(page.Rows, tableRow(v.library.Name, modeTitles[v.mode], cmp.Or(v.tuning, "none"), seconds))
 		}
 	}
 	return render(t, "connecting.tmpl", page)

@@ -10,28 +10,24 @@ import (
 )
 
 const (
-	redsyncPools      = "Pass one pool, or one for each seat."
 	rueidislockAccess = "~rueidislock:?:team:*"
-	rueidislockHides  = "it hides the owner, and cancels its context only after the lock is lost"
+	rueidislockHides  = "it hides the owner"
 )
 
 var golang = &toolchain{
 	name:    "golang",
 	prepare: prepareGo,
 	libraries: append([]library{
-		{Name: "redsync/go-redis", Language: "Go", Masters: true, Finds: sentinelOrCluster, Address: redsyncPools, TokenCode: "redsync-go-redis",
-			Quirks: "Each attempt times out after 5 % of the lease (`WithTimeoutFactor`). If a master can be down, set `DialerRetries: 1` in go-redis."},
-		{Name: "redsync/redigo", Language: "Go", Masters: true, Address: redsyncPools, TokenCode: "redsync-redigo"},
-		{Name: "redsync/rueidis", Language: "Go", Masters: true, Finds: []string{bySentinels}, Address: redsyncPools, TokenCode: "redsync-rueidis",
-			Quirks: "Give rueidis one address, or use Sentinel. It asks for cluster slots even with one address, so Redfence tells it that there is no cluster. " +
-				"`DisableCache: true` saves a tracked connection."},
+		{Name: "redsync/go-redis", Language: "Go", Masters: true, Finds: sentinelOrCluster, TokenCode: "redsync-go-redis",
+			Quirks: "An attempt times out after 5 % of the lease (`WithTimeoutFactor`)."},
+		{Name: "redsync/redigo", Language: "Go", Masters: true, TokenCode: "redsync-redigo"},
+		{Name: "redsync/rueidis", Language: "Go", Masters: true, Finds: []string{bySentinels}, TokenCode: "redsync-rueidis"},
 		{Name: "bsm/redislock", Language: "Go", TokenCode: "bsm-redislock"},
 		{Name: "rueidislock", Language: "Go", Access: rueidislockAccess,
 			NoToken: rueidislockHides,
-			Quirks: "Set `FallbackSETPX: true`, or the expiry depends on the client's wall clock (`PXAT`). An extension always depends on it (`PEXPIREAT`). " +
-				"Raise `TryNextAfter`: the default of 20 ms is short."},
+			Quirks:  "Raise `TryNextAfter` from 20 ms. Set `FallbackSETPX: true`, or an acquire depends on the client's wall clock, as each extension does."},
 		{Name: "rueidislock/PXAT", Language: "Go", Access: rueidislockAccess,
-			NoToken: rueidislockHides, Quirks: "These are the default settings: the expiry depends on the client's wall clock."},
+			NoToken: rueidislockHides},
 	}, spokenLibraries...),
 	snippets: []snippet{
 		{Title: "redsync on go-redis", File: "snippet/redsync/main.go", run: goRun},

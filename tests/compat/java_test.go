@@ -8,21 +8,18 @@ import (
 )
 
 const (
-	redissonIDs    = "each client stores a different owner, so no owner has a majority"
-	shedOwner      = hiddenOwner + " In a `@SchedulerLock` method, confirm with `LockExtender.extendActiveLock`, which throws if the lock is lost."
-	shedNoToken    = "it hides the owner, and `extend` overwrites another holder's lock. Set `safeUpdate`"
-	redissonKey    = "The lock is a hash whose fields name the client and thread. Its default `timeout` is safe, but [10 s](connecting.md#timeouts) fails fewer calls."
-	redissonDrops  = "Keep leases short: a waiter that isn't blocked yet misses the release message and sleeps for the rest of the lease, as on Redis."
-	springKey      = "The key is `registry:name`. The owner is the registry, which excludes its own threads with a local lock."
-	shedKey        = "The key is `job-lock:env:name`."
+	redissonIDs    = "each has a different owner"
+	shedOwner      = "In a `@SchedulerLock` method, confirm with `LockExtender.extendActiveLock`."
+	shedNoToken    = "it hides the owner"
+	redissonDrops  = "Keep leases short: as on Redis, a waiter can miss the release message, and sleep for the rest of the lease."
 	shedAccess     = "~job-lock:default:team:*"
 	redissonAccess = "~team:* ~{team:* ~redisson_*:{team:* &redisson_*:{team:*"
 	springChannels = "~team:* &team-channel:*"
-	shedUnsafe     = shedKey + " Without `safeUpdate` it extends a lock without checking the owner."
+	shedUnsafe     = "Set `safeUpdate`, or it can extend another holder's lock."
 )
 
 var (
-	shedNone     = map[string]string{"wait": "It skips the task instead of waiting.", "foreign": "Its release is a `DEL`, which also deletes another holder's lock."}
+	shedNone     = map[string]string{"wait": "It skips the task instead of waiting.", "foreign": deletesAnyLock}
 	shedSafeNone = map[string]string{"wait": "It skips the task instead of waiting."}
 )
 
@@ -30,47 +27,41 @@ var java = &toolchain{
 	name:    "java",
 	prepare: prepareJava,
 	libraries: []library{
-		{Name: "Redisson RLock", Language: "Java", Finds: sentinelOrCluster, Access: redissonAccess, TokenCode: "redisson", Quirks: redissonKey},
-		{Name: "Redisson RLock, watchdog", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
-			Quirks: "If you pass no lease, the lease is `lockWatchdogTimeout`. The client renews it after each third of that time."},
+		{Name: "Redisson RLock", Language: "Java", Finds: sentinelOrCluster, Access: redissonAccess, TokenCode: "redisson"},
+		{Name: "Redisson RLock, watchdog", Language: "Java", Access: redissonAccess, TokenCode: "redisson"},
 		{Name: "Redisson RFencedLock", Language: "Java", Access: redissonAccess,
 			TokenCode: "redisson-fenced",
-			Token: "This acquires the lock and returns Redisson's own counter, which doesn't work with `LOCK.CHECK`. " +
-				"Never use `getToken()`: it returns the latest holder's token.", Quirks: "See RLock."},
+			Token:     "That is Redisson's own counter. Never use `getToken()`, which returns the latest holder's."},
 		{Name: "Redisson RFairLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson",
-			Quirks: "Its queue drops a waiter after 5 minutes, measured on the clients' wall clocks. " +
-				"Behind more than 13,000 expired waiters, an acquire needs a higher [`--script-budget`](limits.md#scripts)."},
-		{Name: "Redisson RSpinLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson", Quirks: "See RLock."},
+			Quirks: "Behind 13,000 expired waiters, `RFairLock` needs a higher [`--script-budget`](limits.md#scripts)."},
+		{Name: "Redisson RSpinLock", Language: "Java", Access: redissonAccess, TokenCode: "redisson"},
 		{Name: "Redisson RReadWriteLock, write", Language: "Java", Access: redissonAccess, TokenCode: "redisson-write", Quirks: redissonDrops},
 		{Name: "Redisson RReadWriteLock, read", Language: "Java", Access: redissonAccess,
-			TokenCode: "redisson", Token: "Each reader has its own token.",
-			Quirks: "An expired reader stays in the hash and keeps its token while other readers hold the lock. " + redissonDrops},
+			TokenCode: "redisson", Token: "A reader omits `:write`.",
+			Quirks: redissonDrops},
 		{Name: "Redisson RSemaphore", Language: "Java", Access: redissonAccess, None: map[string]string{
 			"extend":  "Permits have no lease.",
 			"foreign": "Any client can release a permit.",
 			"expiry":  "Permits have no lease.",
-		}, NoToken: "the semaphore is a counter, and permits have no owner", Quirks: "A crashed client's permits are lost, as on Redis."},
-		{Name: "Redisson RPermitExpirableSemaphore", Language: "Java", Access: redissonAccess, TokenCode: "redisson-permit", Token: "Each permit has its own token.",
-			Quirks: "Expiry times are scores in a sorted set and come from the clients' wall clocks. No key has a TTL. " +
-				"An expired permit keeps its token until a client removes it."},
-		{Name: "Redisson RMultiLock", Language: "Java", Access: redissonAccess, Masters: true, AllMasters: true, Address: "Pass locks with different names, or the same name from one client for each seat.",
-			TokenCode: "redisson", Token: "`lock` is one of its locks. Each has its own token.", NoTokenOnSeats: redissonIDs, Quirks: "It must acquire all of them."},
-		{Name: "Redisson RedLock", Language: "Java", Access: redissonAccess, Masters: true, Address: "Pass one lock, or one for each seat's client.",
-			TokenCode: "redisson", Token: "`lock` is its only `RLock`.", NoTokenOnSeats: redissonIDs,
-			Quirks: "Redisson has deprecated it. `unlock` doesn't report whether the lock was held. " +
-				"If a master can be down, set `lazyInitialization` and few retries."},
-		{Name: "Spring RedisLockRegistry, spin", Language: "Java", TokenCode: "spring-registry", Token: hiddenOwner, Quirks: springKey},
-		{Name: "Spring RedisLockRegistry, pub/sub", Language: "Java", Access: springChannels, TokenCode: "spring-registry", Token: hiddenOwner, Quirks: springKey},
-		{Name: "Jedis", Language: "Java", Finds: sentinelOrCluster, TokenCode: "jedis", Quirks: plainDriver},
+		}, NoToken: "permits have no owner"},
+		{Name: "Redisson RPermitExpirableSemaphore", Language: "Java", Access: redissonAccess, TokenCode: "redisson-permit",
+			Quirks: clientClocks},
+		{Name: "Redisson RMultiLock", Language: "Java", Access: redissonAccess, Masters: true, AllMasters: true,
+			TokenCode: "redisson", Token: "`lock` is one of its locks.", NoTokenOnSeats: redissonIDs},
+		{Name: "Redisson RedLock", Language: "Java", Access: redissonAccess, Masters: true,
+			TokenCode: "redisson", Token: "`lock` is one of its locks.", NoTokenOnSeats: redissonIDs},
+		{Name: "Spring RedisLockRegistry, spin", Language: "Java", TokenCode: "spring-registry"},
+		{Name: "Spring RedisLockRegistry, pub/sub", Language: "Java", Access: springChannels, TokenCode: "spring-registry"},
+		{Name: "Jedis", Language: "Java", Finds: sentinelOrCluster, TokenCode: "jedis"},
 		{Name: "Lettuce", Language: "Java", Finds: sentinelOrCluster,
-			TokenCode: "lettuce", Quirks: plainDriver},
+			TokenCode: "lettuce"},
 		{Name: "ShedLock/Spring", Language: "Java", Access: shedAccess, None: shedNone, NoToken: shedNoToken, Quirks: shedUnsafe},
 		{Name: "ShedLock/Spring, safeUpdate", Language: "Java", Access: shedAccess, None: shedSafeNone,
-			TokenCode: "shedlock-spring", Token: shedOwner, Quirks: shedKey},
+			TokenCode: "shedlock-spring", Token: shedOwner},
 		{Name: "ShedLock/Jedis", Language: "Java", Access: shedAccess, Spoken: true, None: shedNone, NoToken: shedNoToken, Quirks: shedUnsafe},
 		{Name: "ShedLock/Lettuce", Language: "Java", Access: shedAccess, Spoken: true, None: shedNone, NoToken: shedNoToken, Quirks: shedUnsafe},
 		{Name: "ShedLock/Lettuce, safeUpdate", Language: "Java", Access: shedAccess, Spoken: true, None: shedSafeNone,
-			TokenCode: "shedlock-lettuce", Token: shedOwner, Quirks: shedKey},
+			TokenCode: "shedlock-lettuce", Token: shedOwner},
 	},
 	snippets: []snippet{
 		{Title: "Redisson", File: "snippet/RedissonReport.java", run: javaSnippet},

@@ -10,14 +10,13 @@ import (
 // cases are what every library must pass, in the order in which the programs run them.
 var cases = []string{"acquire", "contended", "extend", "release", "foreign", "expiry", tokenCase, "wait"}
 
-// library is one row of the matrix: a lock library on a driver, and what its
-// users need to know.
+// library is a lock library on a driver, and what its users need to know. Variants share a row of the matrix: see sharedRows.
 type library struct {
 	// Name is how the program is asked for it, and unique: "redlock 5", "redsync/redigo".
 	Name string
 	// Language is the section of the matrix: one of languages.
 	Language string
-	// None has a sentence for each case that the library doesn't support. The matrix prints it without the name of the case.
+	// None has a sentence for each case that the library doesn't support. The matrix prints that of "foreign".
 	None map[string]string
 	// Masters says that the library takes several masters, so that it also runs on
 	// seats. One that takes only several sets Several.
@@ -29,8 +28,6 @@ type library struct {
 	Finds []string
 	// Spoken says that the library doesn't run: a program of ours replays its calls.
 	Spoken bool
-	// Address is a sentence on how to pass one address or several, or "" if the library simply takes clients.
-	Address string
 	// TokenCode is the id of the marked code in its program that reads the holder's fencing token.
 	TokenCode string
 	// Token has sentences about that code, or is "".
@@ -48,7 +45,7 @@ type library struct {
 	NoLogin bool
 	// NoTLS says why the driver can't speak TLS, or "". Then the restricted user connects without.
 	NoTLS string
-	// Quirks has further sentences for its users, or is "".
+	// Quirks has the settings that it needs through a proxy, and what endangers its locks, or is "".
 	Quirks string
 }
 
@@ -75,8 +72,6 @@ type snippet struct {
 	File  string // in the toolchain's folder
 	// Access has the ACL patterns of the user "team" if the program logs in over TLS and locks "team:report". Otherwise it is "".
 	Access string
-	// Install is the command that installs what it imports, or "" where the language has no such command.
-	Install string
 	// run runs a copy of the file, in which the address is that of the server under test.
 	run func(r runner, file string) *exec.Cmd
 }

@@ -2,6 +2,7 @@ package compat_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,27 +14,22 @@ type languageTable struct {
 	Rows []string
 	// Codes is the code that is too long for the rows.
 	Codes []tokenCode
-
-	above []string // the cells of the last row
 }
 
 // matrixPage returns the compatibility matrix, which ends docs/clients.md.
 func matrixPage(t *testing.T, r *results) string {
 	t.Helper()
 	page := struct {
-		Counts             counts
 		Programs           []string
 		Languages          []languageTable
 		Overruns, Refusals []string
-	}{Counts: countRows(r), Programs: programRows(), Overruns: unseenReleases.rows(), Refusals: unseenRefusals.rows()}
+	}{Programs: programRows(), Overruns: unseenReleases.rows(), Refusals: unseenRefusals.rows()}
 	for _, name := range languages {
 		table := languageTable{Name: name}
-		// Libraries that ran come before replays.
-		for _, replayed := range []bool{false, true} {
-			for _, l := range allLibraries() {
-				if l.Language == name && l.Spoken == replayed {
-					table.add(l, r)
-				}
+		for _, libraries := range rowsOf(name) {
+			table.Rows = append(table.Rows, tableRow(libraries.cells(r)...))
+			if c := libraries[0].code(); !c.inline() && examples[c.ID] == "" && !slices.Contains(table.Codes, c) {
+				table.Codes = append(table.Codes, c)
 			}
 		}
 		page.Languages = append(page.Languages, table)
@@ -41,42 +37,124 @@ func matrixPage(t *testing.T, r *results) string {
 	return render(t, "matrix.tmpl", page)
 }
 
-func (table *languageTable) add(l *library, r *results) {
-	cells, above := rowCells(l, r), table.above
-	table.above = slices.Clone(cells)
-	for i := firstDitto; i < len(above); i++ {
-		if cells[i] == above[i] && strings.Count(cells[i], " ") > 1 {
-			cells[i] = "*as above*"
-		}
-	}
-	table.Rows = append(table.Rows, tableRow(cells...))
-	if c := l.code(); !c.inline() && !slices.Contains(table.Codes, c) {
-		table.Codes = append(table.Codes, c)
-	}
+// A row of the matrix has the variants of one library. It shows the token code of the first.
+type row []*library
+
+// sharedRows has the rows with several variants: the title, and a pattern of their names. The first match counts.
+var sharedRows = [][2]string{
+	{"Redisson RLock, RFairLock, RSpinLock", `^Redisson R(Fair|Spin)?Lock`},
+	{"Redisson RReadWriteLock", `^Redisson RReadWriteLock`},
+	{"Spring RedisLockRegistry", `^Spring RedisLockRegistry`},
+	{"ShedLock, safeUpdate", `^ShedLock/.*safeUpdate`},
+	{"ShedLock", `^ShedLock/`},
+	{"redis-py Lock, also asyncio", `^redis-py `},
+	{"redlock-ng, also asyncio", `^redlock-ng`},
+	{"pottery Redlock, AIORedlock", `^pottery `},
+	{"redlock", `^redlock \d/`},
+	{"redis-semaphore Mutex, RedlockMutex", `^redis-semaphore, .*Mutex`},
+	{"redis-semaphore Semaphore, RedlockSemaphore", `^redis-semaphore, `},
+	{"redlock-universal", `^redlock-universal/`},
+	{"redsync", `^redsync/`},
+	{"rueidislock", `^rueidislock`},
+	{"DistributedLock.Redis, also semaphore", `^DistributedLock`},
+	{"Symfony Lock", `^Symfony Lock/`},
+	{"Laravel Cache::lock", `^Laravel `},
+	{"malkusch/lock", `^malkusch/`},
+	{"redis-plus-plus", `^redis-plus-plus`},
+	{"redlock-cpp", `^redlock-cpp`},
 }
 
-// programRows returns the rows of the snippets, in the order of languages. Neighbors that need the same packages share a row.
-func programRows() (rows []string) {
-	chains := slices.Clone(toolchains)
-	slices.SortFunc(chains, func(a, b *toolchain) int { return a.libraries[0].rank() - b.libraries[0].rank() })
-	for _, chain := range chains {
-		var links []string
-		for i, s := range chain.snippets {
-			links = append(links, fmt.Sprintf("[%s](../tests/compat/%s/%s)", s.Title, chain.name, s.File))
-			if i+1 == len(chain.snippets) || chain.snippets[i+1].Install != s.Install {
-				rows = append(rows, tableRow(chain.libraries[0].Language, strings.Join(links, "; "), quoted(s.Install)))
-				links = nil
+// rowName returns the title of the library's row.
+func (l *library) rowName() string {
+	for _, shared := range sharedRows {
+		if regexp.MustCompile(shared[1]).MatchString(l.Name) {
+			return shared[0]
+		}
+	}
+	return l.Name
+}
+
+// rowsOf returns the rows of a language. Libraries that ran come before replays.
+func rowsOf(language string) (rows []row) {
+	for _, replayed := range []bool{false, true} {
+		for _, l := range allLibraries() {
+			if l.Language != language || l.Spoken != replayed {
+				continue
+			}
+			if i := slices.IndexFunc(rows, func(r row) bool { return r[0].rowName() == l.rowName() }); i >= 0 {
+				rows[i] = append(rows[i], l)
+			} else {
+				rows = append(rows, row{l})
 			}
 		}
 	}
 	return rows
 }
 
-// firstDitto is the first column whose text isn't repeated in the next row. A warning about the token, just before it, always is.
-const firstDitto = 4
+// programRows returns a list item with the snippets of each language.
+func programRows() (rows []string) {
+	chains := slices.Clone(toolchains)
+	slices.SortFunc(chains, func(a, b *toolchain) int { return a.libraries[0].rank() - b.libraries[0].rank() })
+	for _, chain := range chains {
+		var links []string
+		for _, s := range chain.snippets {
+			title := s.Title
+			if _, variant, ok := strings.Cut(title, ", "); ok {
+				title = "with " + strings.TrimSuffix(variant, " and a user")
+			}
+			links = append(links, fmt.Sprintf("[%s](../tests/compat/%s/%s)", title, chain.name, s.File))
+		}
+		rows = append(rows, "- "+chain.libraries[0].Language+": "+strings.Join(links, ", ")+"\n")
+	}
+	return rows
+}
 
-func rowCells(l *library, r *results) []string {
-	return []string{l.Name, l.versionCell(r), strings.Join(l.modes(), ", "), l.tokenCell(), l.accessCell(), l.notes()}
+// cells returns the columns "library", "tested version", "fencing token" and "notes".
+func (libraries row) cells(r *results) []string {
+	first := libraries[0]
+	name, token := first.rowName(), []string{first.tokenCell()}
+	if slices.ContainsFunc(libraries, func(l *library) bool { return l.Masters }) {
+		name += " (seats)"
+	}
+	var notes, access []string
+	for _, l := range libraries {
+		token = appendNew(token, l.Token)
+		if l.NoTokenOnSeats != "" {
+			token = appendNew(token, "**None on seats**: "+l.NoTokenOnSeats+".")
+		}
+		notes = appendNew(notes, l.Quirks, l.None["foreign"])
+		access = appendNew(access, l.accessNotes()...)
+	}
+	return []string{name, libraries.versions(r), strings.Join(token, "<br>"), strings.Join(append(notes, access...), " ")}
+}
+
+// appendNew appends the texts that are neither empty nor in list.
+func appendNew(list []string, texts ...string) []string {
+	for _, text := range texts {
+		if text != "" && !slices.Contains(list, text) {
+			list = append(list, text)
+		}
+	}
+	return list
+}
+
+// versions returns the tested versions. It names a version once for all its drivers, as in "4.18.1 on go-redis 9.23.0, redigo 1.9.3".
+func (libraries row) versions(r *results) string {
+	var cells []string
+	for _, l := range libraries {
+		cells = appendNew(cells, l.versionCell(r))
+	}
+	text, previous := "", ""
+	for _, cell := range cells {
+		version, driver, ok := strings.Cut(cell, " on ")
+		if ok && version == previous {
+			text = strings.TrimSuffix(text, ", "+replayOnly) + ", " + driver
+		} else {
+			text += "; " + cell
+		}
+		previous = version
+	}
+	return strings.TrimPrefix(text, "; ")
 }
 
 // versionCell returns the tested version, after a warning if a case has failed or has no result.
@@ -97,30 +175,6 @@ func (l *library) versionCell(r *results) string {
 	return cell
 }
 
-// modes returns the modes in which a library is run, as the page calls them.
-func (l *library) modes() (out []string) {
-	for _, top := range topologies {
-		if mode := top.mode(); l.runsIn(top) && !slices.Contains(out, mode) {
-			out = append(out, mode)
-		}
-	}
-	return out
-}
-
-func (top topology) mode() string {
-	switch {
-	case top.proxied:
-		return "proxy"
-	case top.masters:
-		return "seats"
-	case top.finds == ofEndpoints:
-		return "endpoints"
-	case top.finds != "":
-		return top.name
-	}
-	return "single"
-}
-
 // failedIn returns the cases that the library has and did not pass in a topology.
 func failedIn(l *library, top topology, ran map[string]string) (failed []string) {
 	if !l.runsIn(top) {
@@ -134,29 +188,21 @@ func failedIn(l *library, top topology, ran map[string]string) (failed []string)
 	return failed
 }
 
-// notes returns the library's cell in the column "notes". Cases that share a reason print it once.
-func (l *library) notes() string {
-	parts := []string{l.Address, l.Quirks}
-	for _, c := range cases {
-		if !slices.Contains(parts, l.None[c]) {
-			parts = append(parts, l.None[c])
-		}
+// accessNotes returns the ACL patterns that the library's user needs, unless the page gives them for many libraries, and any limit on
+// TLS or login.
+func (l *library) accessNotes() (notes []string) {
+	if patterns := strings.TrimSuffix(l.access(), multiplexerAccess); patterns != ownNames && patterns != redissonAccess {
+		notes = append(notes, "ACL: "+quoted(patterns)+".")
 	}
-	return strings.Join(slices.DeleteFunc(parts, func(text string) bool { return text == "" }), " ")
-}
-
-// accessCell returns the ACL patterns that the library's user needs, with any limit on TLS or login.
-func (l *library) accessCell() string {
-	patterns := quoted(l.access())
 	switch {
 	case l.NoLogin:
-		return patterns + "<br>The library has no login and no TLS: give these rules and `nopass` to the default user. The replay does log in."
+		notes = append(notes, "It has no login and no TLS.")
 	case l.NoTLS != "":
-		return patterns + "<br>Tested without TLS: " + l.NoTLS + "."
+		notes = append(notes, l.NoTLS+".")
 	case l.NoUser:
-		return patterns + "<br>The driver sends no user name: give these rules to the default user."
+		notes = append(notes, "It logs in only as the default user.")
 	}
-	return patterns
+	return notes
 }
 
 // TestMatrixShowsMissingResults checks that a row can't look tested without results.
@@ -166,11 +212,20 @@ func TestMatrixShowsMissingResults(t *testing.T) {
 		t.Fatalf("%s doesn't work: %s", l.Name, got)
 	}
 	delete(r.Libraries[l.Name].Topologies["one node"], "release")
-	if got := tableRow(rowCells(l, r)...); !strings.Contains(got, "| **failed** (one node: release) ") {
+	if got := tableRow(row{l}.cells(r)...); !strings.Contains(got, "| **failed** (one node: release) ") {
 		t.Errorf("without a result the row is %s", got)
 	}
 	delete(r.Libraries, l.Name)
-	if got := tableRow(rowCells(l, r)...); !strings.Contains(got, "| **not run** |") {
+	if got := tableRow(row{l}.cells(r)...); !strings.Contains(got, "| **not run** |") {
 		t.Errorf("without all results the row is %s", got)
+	}
+}
+
+// TestSharedRowShowsFailure checks that a variant that failed can't hide behind the others of its row.
+func TestSharedRowShowsFailure(t *testing.T) {
+	r, redsync := readResults(t), rowsOf("Go")[0]
+	delete(r.Libraries[redsync[1].Name].Topologies["one node"], "release")
+	if got := redsync.versions(r); !strings.Contains(got, "; **failed** (one node: release) ") {
+		t.Errorf("the versions are %s", got)
 	}
 }

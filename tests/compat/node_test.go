@@ -13,14 +13,9 @@ import (
 )
 
 const (
-	usingHides     = "Call `acquire`: `using` hides the lock."
-	universalToken = usingHides + " Prepend any `keyPrefix` to `handle.key`."
-	semaphoreToken = "Each holder has its own token, so fencing works only with a limit of 1."
-	ioredis4User   = "Pass the user name as the option `username`: ioredis 4 ignores it in the URL."
-	// By default the drivers queue commands until a dead master is back, on Redis too.
-	ioredisQueue   = "If a master can be down, set `enableOfflineQueue: false` in ioredis, or every acquire waits 10 s for that master."
-	universalQueue = "If a master can be down, set `enableOfflineQueue: false` (ioredis) or `disableOfflineQueue: true` (node-redis), " +
-		"or every acquire waits 5 s for that master."
+	universalToken = "Prepend any `keyPrefix` to the key."
+	semaphoreToken = "It fences only with a limit of 1."
+	ioredis4User   = "ioredis 4 needs the option `username` for a login."
 )
 
 var node = &toolchain{
@@ -28,62 +23,50 @@ var node = &toolchain{
 	prepare: prepareNode,
 	libraries: []library{
 		{Name: "redlock 3/ioredis 4", Language: "Node", Masters: true, TokenCode: "node-redlock",
-			Quirks: silentRelease + " " + ioredis4User + " " + ioredisQueue},
-		{Name: "redlock 4/ioredis 5", Language: "Node", Masters: true, TokenCode: "node-redlock",
-			Quirks: ioredisQueue},
-		{Name: "redlock 5/ioredis 5", Language: "Node", Finds: sentinelOrCluster, Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
-		{Name: "redlock 5/ioredis 6", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
-		{Name: "redlock 5/iovalkey", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: usingHides, Quirks: redlock5Quirks},
-		{Name: "@sesamecare-oss/redlock", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: "Inside `using`, `lock` is `context.lock`.",
-			Quirks: "Its scripts `SELECT` a database (`db`). That affects only the script."},
-		{Name: "redis-semaphore, Mutex", Language: "Node", Access: "~mutex:team:*", TokenCode: "redis-semaphore-mutex", Quirks: semaphoreQuirks},
+			Quirks: ioredis4User},
+		{Name: "redlock 4/ioredis 5", Language: "Node", Masters: true, TokenCode: "node-redlock"},
+		{Name: "redlock 5/ioredis 5", Language: "Node", Finds: sentinelOrCluster, Masters: true, TokenCode: "node-redlock", Quirks: redlock5Quirks},
+		{Name: "redlock 5/ioredis 6", Language: "Node", Masters: true, TokenCode: "node-redlock", Quirks: redlock5Quirks},
+		{Name: "redlock 5/iovalkey", Language: "Node", Masters: true, TokenCode: "node-redlock", Quirks: redlock5Quirks},
+		{Name: "@sesamecare-oss/redlock", Language: "Node", Masters: true, TokenCode: "node-redlock", Token: "Inside `using`, `lock` is `context.lock`."},
+		{Name: "redis-semaphore, Mutex", Language: "Node", Access: "~mutex:team:*", TokenCode: "redis-semaphore-mutex"},
 		{Name: "redis-semaphore, RedlockMutex", Language: "Node", Access: "~mutex:team:*", Masters: true,
-			TokenCode: "redis-semaphore-mutex",
-			Quirks:    semaphoreQuirks + " " + ioredisQueue + " The lease may expire during that wait."},
+			TokenCode: "redis-semaphore-mutex"},
 		{Name: "redis-semaphore, Semaphore", Language: "Node", Access: "~semaphore:team:*",
 			TokenCode: "redis-semaphore", Token: semaphoreToken,
-			Quirks: semaphoreQuirks + " Leases expire by the clients' wall clocks. The tests use a limit of 1."},
+			Quirks: clientClocks},
 		{Name: "redis-semaphore, RedlockSemaphore", Language: "Node", Access: "~semaphore:team:*", Masters: true,
 			TokenCode: "redis-semaphore", Token: semaphoreToken,
-			Quirks: semaphoreQuirks + " Leases expire by the clients' wall clocks. The tests use a limit of 1."},
-		{Name: "redlock-universal/ioredis", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-ioredis", Token: universalToken, Quirks: universalQueue},
-		{Name: "redlock-universal/node-redis 4", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
-		{Name: "redlock-universal/node-redis 5", Language: "Node", Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
-		{Name: "redlock-universal/node-redis 6", Language: "Node", Finds: sentinelOrCluster, Masters: true, Address: universalCalls, TokenCode: "universal-node-redis", Token: universalToken, Quirks: universalQueue},
-		{Name: "redlock-universal/GLIDE", Language: "Node", Address: "Use `createLock`.", TokenCode: "universal-glide", Token: universalToken,
-			Quirks: "Raise GLIDE's `requestTimeout`: the default is 250 ms."},
+			Quirks: clientClocks},
+		{Name: "redlock-universal/ioredis", Language: "Node", Masters: true, TokenCode: "universal-ioredis", Token: universalToken},
+		{Name: "redlock-universal/node-redis 4", Language: "Node", Masters: true, TokenCode: "universal-node-redis", Token: universalToken},
+		{Name: "redlock-universal/node-redis 5", Language: "Node", Masters: true, TokenCode: "universal-node-redis", Token: universalToken},
+		{Name: "redlock-universal/node-redis 6", Language: "Node", Finds: sentinelOrCluster, Masters: true, TokenCode: "universal-node-redis", Token: universalToken},
+		{Name: "redlock-universal/GLIDE", Language: "Node", TokenCode: "universal-glide", Token: universalToken,
+			Quirks: "Raise GLIDE's `requestTimeout` from 250 ms."},
 		{Name: "simple-redis-mutex", Language: "Node", Access: "~@simple-redis-mutex:lock-team:* ~@simple-redis-mutex:fencing-tokens ~@simple-redis-mutex:locks-releases &@simple-redis-mutex:locks-releases",
-			NoToken: "it hides the owner, and no call reports whether the lock is held",
-			Quirks: "Its `fencingToken` is a separate counter that it increments after the grant, so a paused client can get a higher value than its successor. " +
-				"Release and refresh don't report their result."},
+			NoToken: "it increments its `fencingToken` after the grant"},
 		{Name: "@microfleet/ioredis-lock", Language: "Node", TokenCode: "ioredis-lock"},
 		{Name: "ioredis-lock", Language: "Node", TokenCode: "ioredis-lock", Quirks: ioredis4User},
-		{Name: "redislock", Language: "Node", TokenCode: "ioredis-lock", Quirks: "It was written for the callback API of node-redis, and also runs on ioredis."},
-		{Name: "redis-lock", Language: "Node", Access: "~lock.team:*", NoToken: "the owner is a hidden timestamp, and no call confirms ownership",
-			Quirks: "It needs node-redis 4.",
+		{Name: "redislock", Language: "Node", TokenCode: "ioredis-lock"},
+		{Name: "redis-lock", Language: "Node", Access: "~lock.team:*", NoToken: "it hides the owner",
 			None: map[string]string{
 				"contended": alwaysWaits,
 				"extend":    cannotExtend,
-				"foreign":   "Its release is a `DEL`, which also deletes another holder's lock.",
+				"foreign":   deletesAnyLock,
 			}},
 	},
 	snippets: []snippet{
-		{Title: "redlock on ioredis", Install: redlockInstall, File: "snippet/redlock.mjs", run: nodeRun},
-		{Title: "redlock on ioredis, Sentinel", Finds: bySentinels, Install: redlockInstall, File: "snippet/sentinel.mjs", run: nodeRun},
-		{Title: "redlock on ioredis, Cluster", Finds: inCluster, Install: redlockInstall, File: "snippet/cluster.mjs", run: nodeRun},
-		{Title: "redlock on ioredis, TLS and a user", Access: ownNames, Install: redlockInstall, File: "snippet/tls.mjs", run: nodeRun},
-		{Title: "redlock-universal on node-redis", Install: "npm install redis redlock-universal", File: "snippet/universal.mjs", run: nodeRun},
+		{Title: "redlock on ioredis", File: "snippet/redlock.mjs", run: nodeRun},
+		{Title: "redlock on ioredis, Sentinel", Finds: bySentinels, File: "snippet/sentinel.mjs", run: nodeRun},
+		{Title: "redlock on ioredis, Cluster", Finds: inCluster, File: "snippet/cluster.mjs", run: nodeRun},
+		{Title: "redlock on ioredis, TLS and a user", Access: ownNames, File: "snippet/tls.mjs", run: nodeRun},
+		{Title: "redlock-universal on node-redis", File: "snippet/universal.mjs", run: nodeRun},
 	},
 }
 
 const (
-	redlockInstall = "npm install ioredis redlock@5.0.0-beta.2"
-
-	universalCalls = "Use `createLock`, or `createRedlock` for seats."
-	redlock5Quirks = "It counts the lease from the start of the wait, so `extend` fails after a wait longer than the lease. " +
-		"With several masters, it keeps the votes of a failed attempt until the last retry. If a master can be down, " +
-		"set `enableOfflineQueue: false` in ioredis, and [release the votes](moving.md#libraries) before each retry."
-	semaphoreQuirks = "It renews the lease automatically (`refreshInterval`). " + silentRelease
+	redlock5Quirks = "Version 5 can't extend after a wait longer than the lease, and [keeps the votes](moving.md#libraries) of a failed attempt."
 )
 
 const (

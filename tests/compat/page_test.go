@@ -15,12 +15,12 @@ import (
 var rewrite = flag.Bool("rewrite", false, "write docs/clients.md, docs/connecting.md, FAILOVER.md and its summary (make generate)")
 
 // clientsWords is the most words that docs/clients.md may have before its matrix, code included.
-const clientsWords = 1900
+const clientsWords = 1400
 
 // TestPage checks that the generated pages match their templates, the lists, the programs and the recorded results.
 func TestPage(t *testing.T) {
 	r := readResults(t)
-	clients := render(t, "page.tmpl", map[string]any{"RedissonAccess": redissonAccess})
+	clients := render(t, "page.tmpl", map[string]any{"RedissonAccess": redissonAccess, "MultiplexerAccess": strings.TrimSpace(multiplexerAccess)})
 	if words := len(strings.Fields(clients)); words > clientsWords {
 		t.Errorf("docs/clients.md has %d words before its matrix, and the limit is %d", words, clientsWords)
 	}

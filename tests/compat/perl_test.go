@@ -9,12 +9,10 @@ var perl = &toolchain{
 	name:    "perl",
 	prepare: preparePerl,
 	libraries: []library{
-		{Name: "Redis.pm", Language: "Perl", TokenCode: "redis-pm",
-			Quirks: "It doesn't fall back from `EVALSHA`: it dies with `NOSCRIPT` in the message."},
+		{Name: "Redis.pm", Language: "Perl", TokenCode: "redis-pm"},
 		{Name: "Redis::DistLock", Language: "Perl", Spoken: true, Masters: true, TokenCode: "redis-distlock",
-			Token: "Read the token before any extension.",
-			Quirks: "An extension overwrites another holder's lock, so the tests don't extend an expired one. The votes of a failed attempt stay until they expire. " +
-				"A release dies if a master has gone down since `new`."},
+			Token:  "Read the token before any extension.",
+			Quirks: "An extension overwrites another holder's lock."},
 	},
 	snippets: []snippet{
 		{Title: "Perl's Redis module", File: "snippet/redis.pl", run: perlRun},

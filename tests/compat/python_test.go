@@ -14,74 +14,58 @@ import (
 )
 
 const (
-	redisPyQuirks = "Set `timeout`, or the lock never expires. A waiter polls every 0.1 s (`sleep`)."
+	redisPyQuirks = "Set `timeout`, or the lock never expires."
 )
 
 var python = &toolchain{
 	name:    "python",
 	prepare: preparePython,
 	libraries: []library{
-		{Name: "redis-py 4 Lock", Language: "Python", Finds: []string{bySentinels}, TokenCode: "redis-py", Token: sameThread,
-			Quirks: redisPyQuirks + " `RedisCluster` in 4.3 doesn't fail over, on Redis either: use Sentinel mode or 4.4."},
+		{Name: "redis-py 4 Lock", Language: "Python", Finds: []string{bySentinels}, TokenCode: "redis-py",
+			Quirks: redisPyQuirks},
 		{Name: "redis-py 4 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
-		{Name: "redis-py 6 Lock", Language: "Python", TokenCode: "redis-py", Token: sameThread, Quirks: redisPyQuirks},
+		{Name: "redis-py 6 Lock", Language: "Python", TokenCode: "redis-py", Quirks: redisPyQuirks},
 		{Name: "redis-py 6 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
-		{Name: "redis-py 8 Lock", Language: "Python", Finds: sentinelOrCluster, TokenCode: "redis-py", Token: sameThread, Quirks: redisPyQuirks},
+		{Name: "redis-py 8 Lock", Language: "Python", Finds: sentinelOrCluster, TokenCode: "redis-py", Quirks: redisPyQuirks},
 		{Name: "redis-py 8 Lock/asyncio", Language: "Python", TokenCode: "redis-py-asyncio", Quirks: redisPyQuirks},
-		{Name: "redlock-py", Language: "Python", Masters: true, AllMasters: true, None: noExtend, TokenCode: "redlock-py",
-			Quirks: majorityThrows + " " + silentRelease},
-		{Name: "redlock (glasslion)", Language: "Python", Masters: true, AllMasters: true, None: noExtend, TokenCode: "glasslion",
-			Quirks: majorityThrows + " " + silentRelease},
+		{Name: "redlock-py", Language: "Python", Masters: true, AllMasters: true, None: noExtend, TokenCode: "redlock-py"},
+		{Name: "redlock (glasslion)", Language: "Python", Masters: true, AllMasters: true, None: noExtend, TokenCode: "glasslion"},
 		{Name: "redlock-ng", Language: "Python", Masters: true, TokenCode: "redlock-ng",
-			Quirks: "Raise `socket_timeout`: the default is 0.1 s. " + silentRelease},
+			Quirks: "Raise `socket_timeout` from 0.1 s."},
 		{Name: "redlock-ng/asyncio", Language: "Python", Masters: true, None: noExtend, TokenCode: "redlock-ng-asyncio",
-			Quirks: "Raise `socket_timeout`: the default is 0.1 s. " + silentRelease},
+			Quirks: "Raise `socket_timeout` from 0.1 s."},
 		{Name: "aioredlock", Language: "Python", NoUser: true, Masters: true, TokenCode: "aioredlock",
 			Quirks: "It needs aioredis 1, and setuptools on Python 3.12 or later."},
-		{Name: "pottery Redlock", Language: "Python", Access: "~redlock:team:*", Masters: true, TokenCode: "pottery", Quirks: potteryQuirks},
-		{Name: "pottery AIORedlock", Language: "Python", Access: "~redlock:team:*", Masters: true, TokenCode: "pottery-asyncio", Quirks: potteryQuirks},
-		{Name: "python-redis-lock", Language: "Python", Access: "~lock:team:* ~lock-signal:team:*", TokenCode: "python-redis-lock", Token: "If you pass an `id`, it must be unique.",
-			Quirks: wholeSeconds},
-		{Name: "django-redis cache.lock", Language: "Python", Access: "~:1:team:*", TokenCode: "redis-py", Token: sameThread,
-			Quirks: "With the default prefix and version, the key is `:1:name`."},
-		{Name: "django-redis cache.add", Language: "Python", Access: "~:1:team:*", TokenCode: "django-add", Token: "With a constant value there is no safe token.",
-			Quirks: "This is a cache call that is often used as a lock. Your program chooses the value.",
+		{Name: "pottery Redlock", Language: "Python", Access: "~redlock:team:*", Masters: true, TokenCode: "pottery"},
+		{Name: "pottery AIORedlock", Language: "Python", Access: "~redlock:team:*", Masters: true, TokenCode: "pottery-asyncio", Token: "With asyncio, await both calls."},
+		{Name: "python-redis-lock", Language: "Python", Access: "~lock:team:* ~lock-signal:team:*", TokenCode: "python-redis-lock", Token: "If you pass an `id`, it must be unique."},
+		{Name: "django-redis cache.lock", Language: "Python", Access: "~:1:team:*", TokenCode: "redis-py"},
+		{Name: "django-redis cache.add", Language: "Python", Access: "~:1:team:*", TokenCode: "django-add",
 			None: map[string]string{
 				"extend":  cannotExtend,
-				"foreign": "`delete` doesn't check the owner.",
+				"foreign": deletesAnyLock,
 				"wait":    "It can't wait for a lock.",
 			}},
-		{Name: "Celery RedBeat", Language: "Python", TokenCode: "redis-py", Token: "`lock` is `scheduler.lock`. Run the code in the scheduler's thread.",
-			Quirks: "The lock selects the active scheduler, which acquires, renews and releases it. Keys begin with `redbeat_key_prefix`.",
-			None:   map[string]string{"contended": alwaysWaits}},
+		{Name: "Celery RedBeat", Language: "Python", TokenCode: "redis-py", Token: "`lock` is `scheduler.lock`.",
+			None: map[string]string{"contended": alwaysWaits}},
 		{Name: "portalocker", Language: "Python", Access: "~team:* &team:*", TokenCode: "portalocker",
-			Token: "Set `fencing=True`. The token is portalocker's own counter, which doesn't work with `LOCK.CHECK`.",
-			Quirks: "The lock is a [subscription](commands.md#counts-of-subscribers), and is released when its connection closes. " +
-				"When a node fails, an acquire can take 4 s. " +
-				"A waiter evicts a holder that doesn't answer " +
-				"within `unavailable_timeout` (1 s; the tests set 60 s). " +
-				"Eviction needs `+client|list +client|kill`.",
-			None: map[string]string{"extend": "The lock has no lease.", "expiry": "The lock has no lease."}},
-		{Name: "tooz", Language: "Python", Access: "~_tooz_team:* ~_tooz_beats:*", TokenCode: "tooz", Token: hiddenOwner + " `client` is your own redis-py client.",
-			Quirks: "The key is `_tooz_name_lock`. The lease is `lock_timeout`, in whole seconds, and the coordinator's heartbeat renews it. " +
-				"For TLS, add `?ssl=true` to the `redis://` URL. Its Sentinel mode and its groups are not tested."},
-		{Name: "sherlock", Language: "Python", TokenCode: "sherlock", Token: hiddenOwner + " With a `namespace`, the key is `namespace_name`.",
-			Quirks: wholeSeconds + " With `expire=None` its script deletes the key at once, so every client gets the lock, as on Redis."},
+			Token:  "That is its own counter, with `fencing=True`.",
+			Quirks: "The lock is a [subscription](commands.md#counts-of-subscribers), which a failure can end. Evicting a hung holder needs `+client|list +client|kill`.",
+			None:   map[string]string{"extend": "The lock has no lease.", "expiry": "The lock has no lease."}},
+		{Name: "tooz", Language: "Python", Access: "~_tooz_team:* ~_tooz_beats:*", TokenCode: "tooz", Token: "`client` is your own redis-py client."},
+		{Name: "sherlock", Language: "Python", TokenCode: "sherlock", Token: "Prepend any `namespace` and `_` to the key.",
+			Quirks: "With `expire=None`, every client gets the lock, as on Redis."},
 	},
 	snippets: []snippet{
-		{Title: "redis-py Lock", Install: "pip install redis", File: "snippet/lock.py", run: pythonRun},
-		{Title: "redis-py Lock, Sentinel", Finds: bySentinels, Install: "pip install redis", File: "snippet/sentinel.py", run: pythonRun},
-		{Title: "redis-py Lock, Cluster", Finds: inCluster, Install: "pip install redis", File: "snippet/cluster.py", run: pythonRun},
-		{Title: "redis-py Lock, TLS and a user", Access: ownNames, Install: "pip install redis", File: "snippet/tls.py", run: pythonRun},
-		{Title: "Pottery's Redlock", Install: "pip install pottery", File: "snippet/redlock.py", run: pythonRun},
+		{Title: "redis-py Lock", File: "snippet/lock.py", run: pythonRun},
+		{Title: "redis-py Lock, Sentinel", Finds: bySentinels, File: "snippet/sentinel.py", run: pythonRun},
+		{Title: "redis-py Lock, Cluster", Finds: inCluster, File: "snippet/cluster.py", run: pythonRun},
+		{Title: "redis-py Lock, TLS and a user", Access: ownNames, File: "snippet/tls.py", run: pythonRun},
+		{Title: "Pottery's Redlock", File: "snippet/redlock.py", run: pythonRun},
 	},
 }
 
-const (
-	sameThread     = "Run it in the thread that acquired the lock."
-	majorityThrows = "While a master is down, an acquire throws even if a majority granted it, as on Redis."
-	potteryQuirks  = "The key is `redlock:name`. If a master can be down, set `retry=Retry(NoBackoff(), 0)` in redis-py, or every acquire waits for that master."
-)
+const ()
 
 const (
 	// pythonOldest is the oldest minor version of Python 3 that all pinned versions run on.

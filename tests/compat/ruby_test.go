@@ -9,13 +9,12 @@ var ruby = &toolchain{
 	name:    "ruby",
 	prepare: prepareRuby,
 	libraries: []library{
-		{Name: "ruby-redis", Language: "Ruby", TokenCode: "ruby-redis",
-			Quirks: "It doesn't fall back from `EVALSHA`: rescue a `Redis::CommandError` that begins with `NOSCRIPT`, and send `EVAL`."},
-		{Name: "redlock-rb", Language: "Ruby", Spoken: true, Masters: true, TokenCode: "redlock-rb", Token: "`lock_info` is the result of `lock`. Without `extend_only_if_locked`, an extension reacquires an expired lock, with a new token.",
-			Quirks: "Raise `redis_timeout`: the default is 0.1 s. " + silentRelease},
+		{Name: "ruby-redis", Language: "Ruby", TokenCode: "ruby-redis"},
+		{Name: "redlock-rb", Language: "Ruby", Spoken: true, Masters: true, TokenCode: "redlock-rb",
+			Quirks: "Raise `redis_timeout` from 0.1 s. Set `extend_only_if_locked`, or an extension reacquires an expired lock, with a new token."},
 	},
 	snippets: []snippet{
-		{Title: "Ruby's redis gem", Install: "gem install redis", File: "snippet/redis.rb", run: rubyRun},
+		{Title: "Ruby's redis gem", File: "snippet/redis.rb", run: rubyRun},
 	},
 }
 

@@ -13,8 +13,8 @@ var rust = &toolchain{
 	prepare: prepareRust,
 	libraries: []library{
 		{Name: "rslock", Language: "Rust", Masters: true, TokenCode: "rslock",
-			Quirks: "With the feature `tokio-comp`, dropping a guard doesn't release the lock. Call `unlock`, which doesn't report whether the lock was held."},
-		{Name: "redis-rs", Language: "Rust", TokenCode: "redis-rs", Quirks: "This is a driver: your code sends `SET NX PX` and the scripts that extend and release."},
+			Quirks: "With `tokio-comp`, call `unlock`: dropping a guard doesn't release."},
+		{Name: "redis-rs", Language: "Rust", TokenCode: "redis-rs"},
 	},
 	snippets: []snippet{
 		{Title: "rslock", File: "snippet/rslock.rs", run: rustSnippet},

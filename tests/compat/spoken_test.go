@@ -5,44 +5,38 @@ const (
 	multiplexerAccess = " %R~__Booksleeve_TieBreak &__Booksleeve_MasterChanged"
 	dotnetAccess      = ownNames + multiplexerAccess
 
-	handleHides   = "it hides the owner, and cancels `HandleLostToken` only after the lock is lost"
-	releaseThrows = "A release throws while a master is down."
-	lockThrows    = "An acquire throws while a master is down."
-	userByDriver  = "To log in with a user name, pass a `ConnectionMultiplexer`."
+	handleHides = "it hides the owner"
 )
 
 // spokenLibraries are the libraries that the program in golang replays.
 var spokenLibraries = []library{
 	{Name: "redlock-cs", Language: ".NET", Spoken: true, Masters: true, AllMasters: true, None: noExtend, Access: dotnetAccess,
-		TokenCode: "command", Token: "The owner is `Lock.Value`.",
-		Quirks: "Owners are 16 binary bytes. The library refuses duplicate addresses. " + releaseThrows},
+		TokenCode: "command", Token: "The owner is `Lock.Value`."},
 	{Name: "RedLock.net", Language: ".NET", Spoken: true, Masters: true, Finds: []string{ofEndpoints}, Access: "~redlock:team:*" + multiplexerAccess,
-		TokenCode: "command", Token: "The owner is `LockId`, and the key is `redlock:name` (`RedisKeyFormat`). A renewal reacquires an expired lock, with a new token.",
-		Quirks: "Raise `ConnectionTimeout` and `SyncTimeout`: the defaults are 0.1 s and 1 s. " + userByDriver},
+		TokenCode: "command", Token: "See the [example](#stackexchangeredis). A renewal reacquires an expired lock, with a new token.",
+		Quirks: "Raise `ConnectionTimeout` from 0.1 s, and `SyncTimeout` from 1 s."},
 	{Name: "ScarletLock", Language: ".NET", Spoken: true, Masters: true, AllMasters: true, None: noExtend, Access: dotnetAccess, NoLogin: true,
-		TokenCode: "command", Token: "The owner is `Identity.ToString()`.", Quirks: releaseThrows},
+		TokenCode: "command", Token: "The owner is `Identity.ToString()`."},
 	{Name: "Redlock4Net", Language: ".NET", Spoken: true, Masters: true, AllMasters: true, None: noExtend, Access: dotnetAccess,
-		NoToken: "it hides the owner, and has no call that confirms ownership", Quirks: releaseThrows + " " + userByDriver},
-	{Name: "DistributedLock.Redis", Language: ".NET", Spoken: true, Masters: true, Access: dotnetAccess, NoToken: handleHides},
+		NoToken: handleHides},
+	{Name: "DistributedLock.Redis", Language: ".NET", Spoken: true, Masters: true, Access: dotnetAccess, NoToken: handleHides,
+		Quirks: "It gives up a lock after one failed renewal, so watch `HandleLostToken`."},
 	{Name: "DistributedLock.Redis, semaphore", Language: ".NET", Spoken: true, Access: dotnetAccess, NoToken: handleHides,
-		Quirks: "Its script expires leases by `TIME`, which is wall-clock time. The key's TTL is three leases."},
+		Quirks: "The semaphore's leases expire by `TIME`, a wall clock."},
 	{Name: "Deno DLM", Language: "Deno", Spoken: true, Masters: true,
 		TokenCode: "command", Token: "The owner is `lock.value`."},
-	{Name: "redis-plus-plus", Language: "C++", Spoken: true, Masters: true, AllMasters: true, Quirks: lockThrows,
-		TokenCode: "command", Token: "The owner is the string that you pass to `RedLockMutex::try_lock`. `RedMutex` hides it, and has no safe token."},
+	{Name: "redis-plus-plus", Language: "C++", Spoken: true, Masters: true, AllMasters: true,
+		TokenCode: "command", Token: "The owner is the argument of `try_lock`. `RedMutex` and `RedLock` have no safe token."},
 	{Name: "redis-plus-plus, transactions", Language: "C++", Spoken: true, Masters: true, AllMasters: true,
-		TokenCode: "command", Token: "The owner is the string that you pass to `RedMutexTx::try_lock`. `RedMutex` and `RedLock` hide it, and have no safe token.",
-		Quirks: "An extension reports success even if the lock is lost. The votes of a failed attempt stay until they expire, which the replay doesn't reproduce. " + lockThrows},
+		TokenCode: "command",
+		Quirks:    "With transactions, an extension reports success even if the lock is lost."},
 	{Name: "redis_queued_locks", Language: "Ruby", Spoken: true,
-		TokenCode: "queued-locks", Token: "The key is `rql:lock:name`. The owner is `acq_id` in the result of `lock`.",
+		TokenCode: "queued-locks", Token: "The key is `rql:lock:name`, and the owner `acq_id`.",
 		Access: "~rql:lock:team:* ~rql:lock_queue:team:*",
-		Quirks: "Its queue is ordered by the clients' wall clocks. An extension adds to the lease without checking the owner.",
-		None:   map[string]string{"foreign": "A release doesn't check the owner."}},
+		Quirks: "An extension doesn't check the owner.",
+		None:   map[string]string{"foreign": deletesAnyLock}},
 	{Name: "sidekiq-unique-jobs", Language: "Ruby", Spoken: true, None: noExtend,
-		TokenCode: "command", Token: "The key is the job's lock digest followed by `:LOCKED`. The owner is the job's `jid`.",
+		TokenCode: "command", Token: "The key is `DIGEST:LOCKED`, and the owner the job's `jid`.",
 		Access: "~uniquejobs:*",
-		Quirks: "Keys contain a digest of the job instead of a name. Set `lock_ttl`, or the lock never expires. " +
-			"Before version 9, with `reaper = :lua` and over 200 waiting jobs, raise [`--script-budget`](limits.md#scripts): 16000000 covers 600. " +
-			"The default reaper, `:ruby`, doesn't search in a script. " +
-			"It shares Sidekiq's Redis, and Sidekiq's own commands and keys were not replayed."},
+		Quirks: "Set `lock_ttl`, or the lock never expires. Before version 9, `reaper = :lua` needs a higher [`--script-budget`](limits.md#scripts) above 200 jobs. It [shares Sidekiq's Redis](migrating.md#a-shared-redis)."},
 }

@@ -17,7 +17,7 @@ import (
 const tokenCase = "token"
 
 // inlineLimit is the length of the longest line of code that stands in a table.
-const inlineLimit = 90
+const inlineLimit = 110
 
 // tokenCode is the code between two markers in a program's source.
 type tokenCode struct {
@@ -93,33 +93,38 @@ func (c tokenCode) inline() bool {
 	return len(c.Text) <= inlineLimit && !strings.ContainsAny(c.Text, "\n`")
 }
 
-// code returns the code that reads the library's token, or the zero value. TestTokenCodes reports errors.
+// tokenScript matches the definition of the script that the matrix gives once for all libraries.
+var tokenScript = regexp.MustCompile(`^(const |String |\$)script = "return redis\.call\('LOCK\.TOKEN', KEYS\[1\], ARGV\[1\]\)";\n`)
+
+// examples has the heading of the example in page.tmpl that contains a token code, by the code's id.
+var examples = map[string]string{
+	"redis-py": "redis-py", "node-redlock": "node-redlock-on-ioredis", "redsync-go-redis": "redsync-on-go-redis", "redisson": "redisson",
+	"spring-registry": "spring-integration", "laravel": "laravel",
+}
+
+// code returns the code that reads the library's token, without tokenScript, or the zero value. TestTokenCodes reports errors.
 func (l *library) code() tokenCode {
 	codes, _ := tokenCodes()
-	return codes[l.TokenCode]
+	c := codes[l.TokenCode]
+	c.Text = tokenScript.ReplaceAllString(c.Text, "")
+	return c
 }
 
-// tokenCell returns the library's cell in the column "fencing token".
+// tokenCell returns the library's code in the column "fencing token", a link to it, or why there is none.
 func (l *library) tokenCell() string {
-	var parts []string
 	switch c := l.code(); {
 	case l.NoToken != "":
-		parts = append(parts, "**No safe token**: "+l.NoToken+".")
+		return "**None**: " + l.NoToken + "."
+	case examples[c.ID] != "":
+		return fmt.Sprintf("[example](#%s)", examples[c.ID])
 	case c.inline():
-		parts = append(parts, quoted(c.Text))
+		return quoted(c.Text)
 	default:
-		parts = append(parts, fmt.Sprintf("[code](#token-%s)", c.ID))
+		return fmt.Sprintf("[code](#token-%s)", c.ID)
 	}
-	if l.Token != "" {
-		parts = append(parts, l.Token)
-	}
-	if l.NoTokenOnSeats != "" {
-		parts = append(parts, "**No token on seats**: "+l.NoTokenOnSeats+".")
-	}
-	return strings.Join(parts, "<br>")
 }
 
-// TestTokenCodes: each library names code that exists or says why it has none, and all marked code is printed.
+// TestTokenCodes: each library names code that exists or says why it has none, and all marked code belongs to a library.
 func TestTokenCodes(t *testing.T) {
 	codes, err := tokenCodes()
 	if err != nil {

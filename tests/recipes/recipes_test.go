@@ -1,4 +1,4 @@
-// Package recipes_test runs the code of README.md and of tutorial.md, go.md, python-node.md, java.md and security.md in docs.
+// Package recipes_test runs the code of README.md and of the manual, except what tests/fence, tests/compat and tests/production run.
 // Under a heading "Recipes" the blocks of a language, in their order, are one program, and a check in testdata calls what they define.
 // In security.md each section is a program, and elsewhere each block.
 package recipes_test
@@ -28,6 +28,9 @@ func readPage(t *testing.T, file string) string {
 	t.Helper()
 	return testenv.ReadFile(t, "../../"+file)
 }
+
+// port returns the port of a loopback address.
+func port(addr string) string { return strings.TrimPrefix(addr, "127.0.0.1:") }
 
 var recipesSection = regexp.MustCompile(`(?ms)^## Recipes$.*?(^## |\z)`)
 

@@ -11,7 +11,7 @@ import org.redisson.config.Config;
 public class RedissonReport {
     public static void main(String[] args) {
         Config config = new Config();
-        config.useSingleServer().setAddress("redis://127.0.0.1:6379").setTimeout(10_000);
+        config.useSingleServer().setAddress("redis://127.0.0.1:6379");
         RedissonClient redisson = Redisson.create(config);
         try {
             report(redisson);

@@ -1,7 +1,7 @@
 import Redis from "ioredis";
 import Redlock from "redlock";
 
-const client = new Redis("redis://127.0.0.1:6379", { socketTimeout: 10_000 });
+const client = new Redis("redis://127.0.0.1:6379");
 const redlock = new Redlock([client]);
 
 const lock = await redlock.acquire(["report"], 30_000);

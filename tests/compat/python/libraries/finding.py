@@ -1,6 +1,6 @@
 """redis-py on clients that are told three addresses and find a node by themselves.
 
-docs/connecting.md gives the reasons for the tuned settings.
+docs/connecting.md lists the tuned settings.
 """
 
 from redis import VERSION

@@ -13,7 +13,7 @@ import (
 
 func main() {
 	ctx := context.Background()
-	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379", ReadTimeout: 10 * time.Second})
+	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379"})
 	lock, err := redislock.New(client).Obtain(ctx, "report", 30*time.Second, &redislock.Options{
 		RetryStrategy: redislock.LinearBackoff(100 * time.Millisecond),
 	})

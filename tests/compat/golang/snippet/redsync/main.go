@@ -14,7 +14,7 @@ import (
 
 func main() {
 	ctx := context.Background()
-	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379", ReadTimeout: 10 * time.Second})
+	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379"})
 	mutex := redsync.New(goredis.NewPool(client)).NewMutex("report", redsync.WithExpiry(30*time.Second))
 	if err := mutex.LockContext(ctx); err != nil {
 		log.Fatal(err)

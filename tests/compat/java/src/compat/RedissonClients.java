@@ -8,7 +8,7 @@ import org.redisson.config.NameMapper;
 
 /** Clients of Redisson, each with few threads and connections: a program has several. */
 final class RedissonClients {
-    /** The tuned setting. docs/connecting.md gives the reason. */
+    /** The tuned setting of docs/connecting.md. By default Redisson refreshes the topology every 5 s. */
     private static final int SCAN_MILLIS = 1_000;
 
     /** Stores a lock under another key than its name: the token's code must work with a name mapper. */
