@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -17,36 +16,37 @@ import (
 	"github.com/redfence/redfence/tests/internal/relay"
 )
 
-// readmeProgram writes the README's program in a language to file, and returns file. addrs replace the shared port, or the three seats.
-func readmeProgram(t *testing.T, language, file string, addrs ...string) string {
-	t.Helper()
-	code := blocks(t, "README.md", language)
-	shown := []string{"6379"}
-	if len(addrs) > 1 {
-		shown = []string{"6381", "6482", "6583"}
-	}
-	var ports []string
-	for i, addr := range addrs {
-		ports = append(ports, shown[i], strings.TrimPrefix(addr, "127.0.0.1:"))
-	}
-	if err := os.WriteFile(file, []byte(strings.NewReplacer(ports...).Replace(code)), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return file
+// A script is a program of the README that reads its token by LOCK.TOKEN.
+type script struct {
+	lock  string
+	ports func(proxy *process.Node) []string
+	write func(t *testing.T, addrs ...string) (interpreter, file string)
 }
 
-// scripts are the README's programs that read the token by LOCK.TOKEN.
-var scripts = map[string]struct {
-	lock  string
-	ports func(*process.Node) []string
-	write func(t *testing.T, addrs ...string) (interpreter, file string)
-}{
-	"Python": {"door", func(n *process.Node) []string { return []string{n.Client} }, func(t *testing.T, addrs ...string) (string, string) {
-		return drivers.Python(t), readmeProgram(t, "python", filepath.Join(t.TempDir(), "lock.py"), addrs...)
+func sharedPort(proxy *process.Node) []string { return []string{proxy.Client} }
+
+var scripts = map[string]script{
+	"Python": {"door", sharedPort, func(t *testing.T, addrs ...string) (string, string) {
+		code := strings.ReplaceAll(blocks(t, "README.md", "python"), "6679", port(addrs[0]))
+		return drivers.Python(t), testenv.WriteFile(t, t.TempDir(), "lock.py", code)
 	}},
-	"Node": {"report", func(n *process.Node) []string { return n.Seats }, func(t *testing.T, addrs ...string) (string, string) {
-		return "node", readmeProgram(t, "js", filepath.Join(drivers.NodeDir(t), "lock.mjs"), addrs...)
-	}},
+	"Node":              {"report", func(proxy *process.Node) []string { return proxy.Seats }, readmeRedlock},
+	"Node, one address": {"report", sharedPort, readmeRedlock},
+}
+
+func readmeRedlock(t *testing.T, masters ...string) (interpreter, file string) {
+	return redlockProgram(t, blocks(t, "README.md", "js"), masters)
+}
+
+// redlockProgram writes code to a file, with another list of masters.
+func redlockProgram(t *testing.T, code string, masters []string) (interpreter, file string) {
+	t.Helper()
+	list := regexp.MustCompile(`const masters = \[.*?\]`)
+	if !list.MatchString(code) {
+		t.Fatalf("the program has no list of masters:\n%s", code)
+	}
+	code = list.ReplaceAllLiteralString(code, `const masters = ["`+strings.Join(masters, `", "`)+`"]`)
+	return "node", testenv.WriteFile(t, drivers.NodeDir(t), "lock.mjs", code)
 }
 
 // TestGoInstall runs the go install of docs/install.md in the repository. The binary must report a version number.
@@ -59,27 +59,24 @@ func TestGoInstall(t *testing.T) {
 	}
 }
 
-// TestReadmeScripts runs the README's other programs, with the addresses of a node under test.
-func TestReadmeScripts(t *testing.T) {
-	node := process.Start(t, 1).Nodes[0]
+// TestReadmeSurvivesANode runs each program through a proxy. The proxy's node, at first the leader, is killed while the program holds its
+// lock. A second run starts without that node.
+func TestReadmeSurvivesANode(t *testing.T) {
+	t.Parallel()
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) {
-			interpreter, file := script.write(t, script.ports(node)...)
-			run(t, node.Client, "", interpreter, file)
+			c := process.Start(t, 3)
+			proxy := c.StartProxy(c.Leader())
+			kill := sync.OnceFunc(c.NodeOf(proxy).Kill)
+			var addrs []string
+			for _, addr := range script.ports(proxy) {
+				addrs = append(addrs, intercept(t, addr, "LOCK.TOKEN", kill))
+			}
+			interpreter, file := script.write(t, addrs...)
+			for range 2 {
+				run(t, "", "", interpreter, file)
+			}
 		})
-	}
-}
-
-// TestReadmeRedlockSurvivesANode runs the README's Redlock program on the seats of three nodes, after each of them was killed.
-func TestReadmeRedlockSurvivesANode(t *testing.T) {
-	t.Parallel()
-	c := process.Start(t, 3)
-	interpreter, file := scripts["Node"].write(t, c.Nodes[0].Seats[0], c.Nodes[1].Seats[1], c.Nodes[2].Seats[2])
-	for _, node := range c.Nodes {
-		node.Kill()
-		run(t, "", "", interpreter, file)
-		node.Start()
-		c.Ready()
 	}
 }
 
@@ -87,7 +84,8 @@ func TestReadmeRedlockSurvivesANode(t *testing.T) {
 func TestReadmeAfterAPause(t *testing.T) {
 	for name, script := range scripts {
 		t.Run(name, func(t *testing.T) {
-			node := process.Start(t, 1).Nodes[0]
+			c := process.Start(t, 1)
+			node := c.Nodes[0]
 			takeOver := sync.OnceFunc(func() {
 				process.Until(t, "the successor has the lock", func() bool {
 					node.Redis().Do(t.Context(), "LOCK.BREAK", script.lock)
@@ -95,8 +93,8 @@ func TestReadmeAfterAPause(t *testing.T) {
 				})
 			})
 			var addrs []string
-			for _, port := range script.ports(node) {
-				addrs = append(addrs, intercept(t, port, "LOCK.TOKEN", takeOver))
+			for _, addr := range script.ports(c.StartProxy(node)) {
+				addrs = append(addrs, intercept(t, addr, "LOCK.TOKEN", takeOver))
 			}
 			out, err := exec.Command(script.write(t, addrs...)).CombinedOutput()
 			if err == nil || well.Match(out) || !bytes.Contains(out, []byte("the lease has expired")) {

@@ -46,15 +46,34 @@ func splitVote(t *testing.T, free, contested string, program func(free string) (
 	}
 }
 
-// TestReadmeRedlockUnderContention runs the README's program while a node is dead, so that one rival's vote is a tie.
-func TestReadmeRedlockUnderContention(t *testing.T) {
+// directRedlock writes the program of docs/connecting.md for the nodes' seats.
+func directRedlock(t *testing.T, seats ...string) (interpreter, file string) {
+	code := eachBlock(t, "docs/connecting.md", "js")
+	return redlockProgram(t, code[len(code)-1], seats)
+}
+
+// TestDirectRedlockSurvivesANode runs that program after each node was killed.
+func TestDirectRedlockSurvivesANode(t *testing.T) {
+	t.Parallel()
+	c := process.Start(t, 3)
+	interpreter, file := directRedlock(t, c.Nodes[0].Seats[0], c.Nodes[1].Seats[1], c.Nodes[2].Seats[2])
+	for _, node := range c.Nodes {
+		node.Kill()
+		run(t, "", "", interpreter, file)
+		node.Start()
+		c.Ready()
+	}
+}
+
+// TestDirectRedlockUnderContention runs that program while a node is dead, so that one rival's vote is a tie.
+func TestDirectRedlockUnderContention(t *testing.T) {
 	t.Parallel()
 	c := process.Start(t, 3)
 	seats := []string{c.Nodes[0].Seats[0], c.Nodes[1].Seats[1], c.Nodes[2].Seats[2]}
 	c.Nodes[1].Kill()
-	splitVote(t, seats[0], seats[2], func(free string) (string, string) { return scripts["Node"].write(t, free, seats[1], seats[2]) })
+	splitVote(t, seats[0], seats[2], func(free string) (string, string) { return directRedlock(t, free, seats[1], seats[2]) })
 
-	interpreter, file := scripts["Node"].write(t, seats...)
+	interpreter, file := directRedlock(t, seats...)
 	var copies sync.WaitGroup
 	for range 4 {
 		copies.Go(func() { run(t, "", "", interpreter, file) })

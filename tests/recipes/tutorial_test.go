@@ -23,9 +23,10 @@ const tutorialPage = "docs/tutorial.md"
 // TestTutorial types the tutorial into two terminals, and waits for the output that it shows.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
-	nodes, dir := process.Start(t, 3).Nodes, t.TempDir()
-	port := func(i int) string { return strings.TrimPrefix(nodes[i].Client, "127.0.0.1:") }
-	local := strings.NewReplacer("6379", port(0), "6479", port(1), "6579", port(2),
+	c, dir := process.Start(t, 3), t.TempDir()
+	leader := c.Leader() // the reader kills it by the first port
+	others, proxy := c.Others(leader), c.StartProxy(leader)
+	local := strings.NewReplacer("6379", port(leader.Client), "6479", port(others[0].Client), "6579", port(others[1].Client), "6679", port(proxy.Client),
 		"./bin/redfence", quoted(process.Binary(t)), "python3", quoted(drivers.Python(t)), "tmp/", "")
 	if err := os.WriteFile(filepath.Join(dir, "deposit.py"), []byte(local.Replace(blocks(t, tutorialPage, "python"))), 0o644); err != nil {
 		t.Fatal(err)
@@ -47,7 +48,8 @@ func TestTutorial(t *testing.T) {
 			page, screen = page+s.output, screen+got
 		}
 	}
-	if want, got := tokenRanks(page), tokenRanks(screen); !slices.Equal(got, want) {
+	// The page shows one of the two records of the history, which have the same tokens.
+	if want, got := tokenRanks(page), tokenRanks(screen); !slices.Equal(got[:min(len(got), len(want))], want) {
 		t.Errorf("the order of the tokens is %v, but %v on the page", got, want)
 	}
 }
@@ -76,14 +78,15 @@ func tutorialSteps(t *testing.T) (steps []step) {
 
 var (
 	varying = regexp.MustCompile(`[\w.:+-]*\d[\wµ.:+-]*`) // times, ids, tokens, addresses and versions
+	host    = regexp.MustCompile(`\) on \S+,`)
 	token   = regexp.MustCompile(`[^-]token +(\d{14})`)
 )
 
-// shows reports whether a screen has each line of want. Words with digits may differ, except for counts and balances.
+// shows reports whether a screen has each line of want. Host names and words with digits may differ, except for counts and balances.
 func shows(screen, want string) bool {
 	lines := func(text string) (all []string) {
 		for line := range strings.Lines(text) {
-			line = varying.ReplaceAllStringFunc(line, func(word string) string {
+			line = varying.ReplaceAllStringFunc(host.ReplaceAllString(line, ") on host,"), func(word string) string {
 				if len(word) <= len("100.") && (strings.Contains(line, word+" of ") || strings.HasPrefix(line, "alice") || strings.HasPrefix(line, "bob")) {
 					return word
 				}
