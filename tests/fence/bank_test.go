@@ -97,9 +97,10 @@ func TestBank(t *testing.T) {
 			t.Parallel()
 			d := postgres(t)
 			b := bank{t: t, recipe: r, cluster: process.Start(t, 3), db: d.open(t)}
+			b.proxy = b.cluster.StartProxy(b.cluster.Leader())
 			execute(t, b.db, pageCode(t, "sql"))
 			opening := balance(t, b.db)
-			workers := startWorkers(t, r, goWorker, b.cluster, d)
+			workers := startWorkers(t, r, goWorker, b.proxy, d)
 			moments := []moment{beforeWrite}
 			if r.loses == nil {
 				moments = append(moments, beforeRead, afterWrite)
@@ -113,15 +114,16 @@ func TestBank(t *testing.T) {
 				}
 			}
 			if r.loses == nil {
+				// Each program continues without the proxy's node.
+				b.cluster.NodeOf(b.proxy).Kill()
+				b.cluster.Leader()
+				for _, w := range workers {
+					b.deposit(w)
+				}
 				// An idle connection that PostgreSQL closes must not end the Node process.
 				execute(t, b.db, "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()")
 				b.deposit(workers[2])
 				b.deposit(workers[5])
-				// The Go programs know all nodes.
-				b.cluster.Nodes[0].Kill()
-				b.cluster.Leader()
-				b.deposit(workers[0])
-				b.deposit(workers[3])
 			}
 			got, want := balance(t, b.db), opening+10*b.accepted
 			t.Logf("%s: %d pauses, %d leaders killed, %d deposits rejected; %d and %d accepted deposits of 10 make %d: %d lost",
@@ -138,6 +140,7 @@ type bank struct {
 	t       *testing.T
 	recipe  recipe
 	cluster *process.Cluster
+	proxy   *process.Node
 	db      *sql.DB
 
 	rounds, kills, accepted, rejected int
@@ -199,8 +202,7 @@ func (b *bank) deposit(w *worker) {
 	b.accepted++
 }
 
-// killLeader restarts the leader after another node has taken over. The Python and Node
-// examples know one node only, so it must be back before they continue.
+// killLeader restarts the leader after another node has taken over.
 func (b *bank) killLeader() {
 	old := b.cluster.Leader()
 	old.Kill()

@@ -38,7 +38,7 @@ var instrumented = edits{
 	"js package":     append(stepCalls("//", `await step("%s");`), [2]string{`const lease`, `let lease`}),
 	"java":           append(stepCalls("//", `Worker.step("%s");`), [2]string{`final Duration`, `Duration`}),
 	"go": append(stepCalls("//", `step("%s")`), [2]string{`const lease`, `var lease`},
-		[2]string{`"(node\d:\d+)"`, `os.Getenv("$1")`}, [2]string{`import \(`, `import ("os"`}),
+		[2]string{`"127\.0\.0\.1:6379"`, `os.Getenv("PROXY")`}, [2]string{`import \(`, `import ("os"`}),
 }
 
 func stepCalls(comment, call string) (out [][2]string) {
@@ -125,16 +125,12 @@ func postgresEnv(d database) []string {
 	return append(env, os.Expand("JDBC_URL=jdbc:postgresql://$host:$port/$dbname?user=$user", func(key string) string { return settings[key] }))
 }
 
-// startWorkers starts the recipe's code for each library, with the addresses of cl and d.
-func startWorkers(t *testing.T, r recipe, goWorker string, cl *process.Cluster, d database) []*worker {
+// startWorkers starts the recipe's code for each library, with the addresses of proxy and d.
+func startWorkers(t *testing.T, r recipe, goWorker string, proxy *process.Node, d database) []*worker {
 	t.Helper()
-	env := postgresEnv(d)
-	for i, n := range cl.Nodes {
-		env = append(env, fmt.Sprintf("node%d:6379=%s", i+1, n.Client), fmt.Sprintf("node%d:%d=%s", i+1, 6381+i, n.Seats[i]))
-	}
-	host, port, _ := net.SplitHostPort(cl.Nodes[0].Client)
-	addresses := strings.NewReplacer(`host="node1", port=6379`, fmt.Sprintf("host=%q, port=%s", host, port),
-		`node1:6379`, cl.Nodes[0].Client, `node2:6379`, cl.Nodes[1].Client, `node3:6379`, cl.Nodes[2].Client)
+	env := append(postgresEnv(d), "PROXY="+proxy.Client)
+	_, port, _ := net.SplitHostPort(proxy.Client)
+	addresses := strings.NewReplacer("6379", port)
 	script := func(language, name string) string {
 		code := addresses.Replace(pageCode(t, language, r.edits, instrumented))
 		return testenv.WriteFile(t, drivers.NodeDir(t), name, code+testenv.ReadFile(t, "testdata/"+name))

@@ -38,7 +38,7 @@ func TestJavaPage(t *testing.T) {
 	runScript(t, clone, strings.ReplaceAll(pageCommands(t, javaPage, "mvn")[0], "/path/to/clone", quoted(clone)))
 
 	c := process.Start(t, 3)
-	edit := strings.NewReplacer("127.0.0.1:6379", c.Nodes[0].Client, "127.0.0.1:6479", c.Nodes[1].Client, "127.0.0.1:6579", c.Nodes[2].Client,
+	edit := strings.NewReplacer("127.0.0.1:6379", c.StartProxy(c.Leader()).Client,
 		`"0 * * * * *"`, fmt.Sprintf(`"*/%d * * * * *"`, jobPeriod/time.Second), `"30s"`, fmt.Sprintf(`"%dms"`, jobPeriod.Milliseconds()*3/5),
 		`grant.token());`, `grant.token() + " " + System.currentTimeMillis());`)
 	plain, spring := t.TempDir(), t.TempDir()
@@ -57,7 +57,10 @@ func TestJavaPage(t *testing.T) {
 	for _, name := range programs {
 		run(t, "", plain, "java", drivers.JVM(classpath, name)...)
 	}
-	testenv.WriteFile(t, spring, "application.properties", edit.Replace(blocks(t, javaPage, "properties")))
+	testenv.WriteFile(t, spring, "application.properties", strings.Replace(edit.Replace(blocks(t, javaPage, "properties")), "//", "//jobs:secret@", 1))
+	if err := c.Leader().Redis().Do(t.Context(), "ACL", "SETUSER", "jobs", "on", ">secret", "~job-lock:*", "+@lock").Err(); err != nil {
+		t.Fatal(err)
+	}
 	scheduleThroughKills(t, c, spring, buildMaven(t, spring))
 }
 
@@ -123,7 +126,7 @@ func scheduleThroughKills(t *testing.T, c *process.Cluster, dir, classpath strin
 		for _, n := range c.Nodes {
 			list += n.Redis().ClientList(t.Context()).Val()
 		}
-		return strings.Count(list, "cmd=lock.") >= 3
+		return len(regexp.MustCompile(`cmd=lock\..* user=jobs `).FindAllString(list, -1)) >= 3
 	})
 	began := jobRun{unixMilli: time.Now().UnixMilli()}.period()
 	runs := func() []jobRun {
