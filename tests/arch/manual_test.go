@@ -21,7 +21,7 @@ const (
 	// pagesMax is the most pages that the manual may have beside its index.
 	pagesMax = 31
 	// wordsMax is the most words of all pages, as wc -w counts them. A new text needs a cut elsewhere.
-	wordsMax = 63_662
+	wordsMax = 52_000
 )
 
 // TestIndexListsEveryPage also checks that the manual stays small.
