@@ -22,7 +22,7 @@ func trueTime() time.Time { return time.Now().AddDate(30, 0, 0) }
 // jumps.
 func TestTimeUnderFaults(t *testing.T) {
 	bubble.Parallel(t)
-	eachSeed(t, (*runs+1)/2, func(t *testing.T, s uint64) { bubble.Test(t, func(t *testing.T) { timeRun(t, s) }) }, 70, 80)
+	eachSeed(t, (*runs+1)/2, func(t *testing.T, s uint64) { bubble.Test(t, func(t *testing.T) { timeRun(t, s) }) }, 70, 80, 3822993556)
 }
 
 func timeRun(t *testing.T, s uint64) {
@@ -51,6 +51,12 @@ func timeRun(t *testing.T, s uint64) {
 	f := &faults{c: c, rng: rand.New(rand.NewPCG(s, 1000))}
 	kinds := []func(*node){f.partition, f.oneWay, f.crash, f.handover, f.slow, f.reset, f.reject, f.restart, f.lostQuorum, f.fullStop}
 	if s%2 == 0 {
+		// After a full stop a wrong clock is outvoted only by both others: see TestFullStopWithTwoClocksThatDiffer. So the next fault
+		// must wait until all three nodes serve.
+		kinds[len(kinds)-1] = func(n *node) {
+			f.fullStop(n)
+			c.ready()
+		}
 		f.wallJump(c.nodes[0])
 		kinds = append(kinds, func(*node) { f.wallJump(c.nodes[0]) })
 	}
