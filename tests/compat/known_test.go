@@ -2,11 +2,13 @@ package compat_test
 
 import (
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
 // known are the lock libraries in use, as far as we know them, by the beginning of
-// their rows' names.
+// their names in the tests.
 var known = []string{
 	"redsync", "bsm/redislock", "rueidislock",
 	"Redisson", "Spring RedisLockRegistry", "ShedLock",
@@ -28,12 +30,18 @@ func TestKnownLibrariesHaveRows(t *testing.T) {
 	if len(known) != 41 {
 		t.Errorf("%d libraries are listed, and 41 are known", len(known))
 	}
-	page := matrixPage(t, readResults(t))
+	r := readResults(t)
+	page := matrixPage(t, r)
 	for _, name := range known {
-		// The cell begins with the version or commit only if all cases passed.
-		row := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(name) + `([/ ,(][^|]*)? \| [0-9a-f]`)
-		if !row.MatchString(page) {
+		// Several variants may share a row, so each is shown alone here. Its version begins with a number or a commit only if all cases passed.
+		variant := regexp.MustCompile(`^` + regexp.QuoteMeta(name) + `($|[/ ,(])`)
+		passes := func(l *library) bool {
+			return variant.MatchString(l.Name) && passedVersion.MatchString(row{l}.cells(r)[1]) && strings.Contains(page, "\n| "+l.rowName())
+		}
+		if !slices.ContainsFunc(allLibraries(), passes) {
 			t.Errorf("the matrix has no row that says that %s works", name)
 		}
 	}
 }
+
+var passedVersion = regexp.MustCompile(`^[0-9a-f]`)
