@@ -15,41 +15,28 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// TestStaleVotesRunbook blocks a released name by a rolling restart, and frees it by the commands of docs/redlock.md.
+// TestStaleVotesRunbook blocks a name with votes that stay until they expire, and frees it by the commands of docs/redlock.md.
 func TestStaleVotesRunbook(t *testing.T) {
 	t.Parallel()
 	c := process.Start(t, 3)
-	// onSeats sends a command as a Redlock client does, and counts the seats that accept it.
-	onSeats := func(args ...any) (accepted int) {
-		for i, n := range c.Nodes {
+	// acquire asks the first seats for their votes, as a Redlock client does.
+	acquire := func(owner string, seats, want int) {
+		t.Helper()
+		got := 0
+		for i, n := range c.Nodes[:seats] {
 			seat := process.NewClient(n.Seats[i])
-			if n.Running() && seat.Do(t.Context(), args...).Err() == nil {
-				accepted++
+			if seat.SetNX(t.Context(), "door", owner, time.Hour).Val() {
+				got++
 			}
 			seat.Close()
 		}
-		return accepted
-	}
-	acquire := func(owner string, want int) {
-		t.Helper()
-		if got := onSeats("SET", "door", owner, "NX", "PX", time.Hour.Milliseconds()); got != want {
+		if got != want {
 			t.Fatalf("%s got %d votes, want %d", owner, got, want)
 		}
 	}
-	release := func(owner string) {
-		onSeats("EVAL", "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1])", 1, "door", owner)
-	}
-	for i, owner := range []string{"alice", "bob"} {
-		acquire(owner, 3-i)
-		if err := c.Nodes[i].Terminate(); err != nil {
-			t.Fatal(err)
-		}
-		release(owner)
-		c.Nodes[i].Start()
-		c.Ready()
-	}
-	acquire("carol", 1)
-	release("carol")
+	// Both clients die in the middle of their attempts. A release would not do: a vote that it misses may end by itself.
+	acquire("alice", 1, 1)
+	acquire("bob", 2, 1)
 
 	var lock struct {
 		State string
@@ -60,7 +47,7 @@ func TestStaleVotesRunbook(t *testing.T) {
 		t.Fatalf("explain: %v\n%s", err, out)
 	}
 	runbookStep(t, c.Nodes[0], "break")
-	acquire("carol", 3)
+	acquire("carol", 3, 3)
 }
 
 // runbookStep runs a command of docs/redlock.md at a terminal that answers yes, and returns its output.
