@@ -20,14 +20,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * The connections of one Locks: a main one, and some for blocking waits. Any thread may call the methods that aren't private.
+ * The connections of one Locks: a main one, and those of a search. Any thread may call the methods that aren't private.
  * All else runs on one thread, the loop, which never blocks. The threads are daemons, and end when idle.
  */
 final class Driver {
     private static final long TICK = 100;
     private static final long MAIN_IDLE_MAX = 30_000;
-    /** Of threads, and of the connections for waits. A new connection for each wait would use up the local ports under contention. */
-    private static final long SPARE_IDLE_MAX = 1_000;
+    private static final long THREAD_IDLE_MAX = 1_000;
     /** After so many failover delays, a silent connection makes room in a full quota. */
     private static final int FULL_DELAYS = 3;
     /** How long a close waits for the releases of unsettled owners. */
@@ -37,7 +36,7 @@ final class Driver {
 
     /** Runs what may block: dialing, logging, and the application's callbacks. */
     final Executor pool =
-        new ThreadPoolExecutor(0, Integer.MAX_VALUE, SPARE_IDLE_MAX, TimeUnit.MILLISECONDS, new SynchronousQueue<>(), Driver::daemon);
+        new ThreadPoolExecutor(0, Integer.MAX_VALUE, THREAD_IDLE_MAX, TimeUnit.MILLISECONDS, new SynchronousQueue<>(), Driver::daemon);
     /** They keep the main connection open. Those of running tasks outlive the close of the driver. */
     final Set<Lease> leases = ConcurrentHashMap.newKeySet();
     /** The owners in an acquire, a handover or a release. They may release after a close, which would otherwise leave a whole lease. */
@@ -70,7 +69,7 @@ final class Driver {
         dialer = new Dialer(client, nodes.model.getTimeout());
         search = new Search(nodes, this::dial, error -> loop.execute(error == null ? this::chooseMain : () -> fail(error)));
         loop.setRemoveOnCancelPolicy(true);
-        loop.setKeepAliveTime(SPARE_IDLE_MAX, TimeUnit.MILLISECONDS);
+        loop.setKeepAliveTime(THREAD_IDLE_MAX, TimeUnit.MILLISECONDS);
         loop.allowCoreThreadTimeOut(true);
     }
 
@@ -120,27 +119,6 @@ final class Driver {
                 WARM.complete(null);
             });
         }, loop).thenCompose(Function.identity());
-    }
-
-    /** Sends a command that blocks, if the main connection is open and can't carry waits. Cancelling the result closes its connection. */
-    CompletableFuture<List<Object>> block(long blockTime, Object... command) {
-        var result = new CompletableFuture<List<Object>>();
-        loop.execute(() -> {
-            if (main == null || main.error() != null || !main.blockingOnly) {
-                result.cancel(false);
-                return;
-            }
-            var spare = connections.stream().filter(each -> isSpare(each) && each.error() == null && each.idle() >= 0).findFirst();
-            NodeConnection connection = spare.orElseGet(() -> dial(main.node, true));
-            var checked = spare.isPresent() ? CompletableFuture.<Void>completedFuture(null) : nodes.oneCluster.check(connection);
-            checked.thenCompose(none -> connection.call(blockTime, command))
-                .thenApply(result::complete).exceptionally(result::completeExceptionally);
-            result.exceptionallyAsync(error -> {
-                connection.close();
-                return null;
-            }, loop);
-        });
-        return result;
     }
 
     /** Ends all waits and leases, except those of tasks on other threads: Spring may close a bean while it waits for them. */
@@ -220,18 +198,11 @@ final class Driver {
         }
     }
 
-    /** Blocking waits end with the main connection: their node may hang, and they must not use up a quota. */
     private void dropMain() {
         if (main.failedCommands()) {
             nodes.avoid(main.node);
         }
-        connections.stream().filter(this::isSpare).toList().forEach(NodeConnection::close);
         main = null;
-    }
-
-    /** Reports whether a connection is one for blocking waits. Each dial of the search has a new RedisURI. */
-    private boolean isSpare(NodeConnection connection) {
-        return connection != main && connection.node == main.node;
     }
 
     private NodeConnection dial(RedisURI node, boolean named) {
@@ -258,7 +229,7 @@ final class Driver {
             each.tick(TICK);
             if (each.overdue() > (each.isDialing() ? dialer.connectTimeout : dialer.replyTimeout)) {
                 each.timeOut();
-            } else if (each.idle() > (each == main ? mainMax : main != null && isSpare(each) ? SPARE_IDLE_MAX : MAIN_IDLE_MAX)) {
+            } else if (each.idle() > (each == main ? mainMax : MAIN_IDLE_MAX)) {
                 each.close();
             }
         }

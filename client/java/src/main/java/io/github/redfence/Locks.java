@@ -11,7 +11,7 @@ import java.util.concurrent.Future;
 /** Makes locks on a Redfence cluster. Create one for the application: it is thread-safe, and all its waits share one connection. */
 public final class Locks implements AutoCloseable {
     final Driver driver;
-    final Fallback fallback = new Fallback();
+    final Polling polling = new Polling();
     final Rejoins rejoins = new Rejoins();
     final Map<FencedLock.Key, FencedLock.Hold> holds = new ConcurrentHashMap<>();
 

@@ -31,8 +31,6 @@ final class NodeConnection {
     /** Completed when Lettuce has closed the socket. */
     final CompletableFuture<Void> gone = new CompletableFuture<>();
     final Handover handover = new Handover(this);
-    /** The node is too old for ASYNC, or the user may not use it. */
-    boolean blockingOnly;
     private final Executor loop;
     private final CompletableFuture<StatefulRedisConnection<String, String>> opened;
     private final Set<CompletableFuture<List<Object>>> pending = new LinkedHashSet<>();
@@ -91,13 +89,12 @@ final class NodeConnection {
     }
 
     /**
-     * Sends an acquire command, which joins the queue until the deadline if the node allows it.
+     * Sends an acquire command, which joins the queue until the deadline. The reply is empty at a limit on waits.
      * After the reply WAITING, notice gets the status of the wait, or null if the connection closes. Cancelling it leaves the queue.
      */
     CompletableFuture<List<Object>> acquire(Owner owner, long ttl, long deadline, CompletableFuture<Object> notice) {
-        Object[] command = owner.acquireCommand(ttl);
-        if (blockingOnly || Time.now() >= deadline) {
-            return call(0, command);
+        if (Time.now() >= deadline) {
+            return call(0, owner.acquireCommand(ttl));
         }
         String id = Long.toString(nextId++);
         var joined = call(0, owner.acquireCommand(ttl, "WAIT", Time.waitTime(deadline), "ASYNC", id));
@@ -113,13 +110,12 @@ final class NodeConnection {
             }
         }).exceptionallyCompose(failure -> {
             String message = Errors.message(failure);
-            if (!message.matches("(ERR syntax error|NOPERM ASYNC|WAITFULL).*")) {
+            if (!message.startsWith("WAITFULL")) {
                 return joined;
             }
             Locks locks = owner.lock.locks;
-            locks.fallback.warn(message.startsWith("ERR") ? "the node is older than 0.5.0" : message, locks.driver.pool);
-            blockingOnly |= !message.startsWith("WAITFULL");
-            return blockingOnly ? call(0, command) : CompletableFuture.completedFuture(List.of());
+            locks.polling.warn(message, locks.driver.pool);
+            return CompletableFuture.completedFuture(List.of());
         });
     }
 

@@ -73,23 +73,12 @@ final class Owner {
         return retry(deadline, () -> confirm(Stream.concat(Stream.of("EXISTS"), lock.names.stream()).toArray()));
     }
 
-    /** Reports whether the cluster's queue has this owner, or is too long to tell. */
-    CompletableFuture<Boolean> isQueued() {
-        return driver.call("LOCK.INFO", lock.name).thenApply(info -> NodeConnection.field(info, "waiters") instanceof List<?> waiters
-            && ((Long) NodeConnection.field(info, "waiting") > waiters.size()
-                || waiters.stream().anyMatch(waiter -> id.equals(NodeConnection.field(waiter, "owner")))));
-    }
-
     /** Returns the exception for a request that has run out of time, or whose last error is permanent. */
     LockException error() {
         Throwable cause = failure;
         return cause == null || Errors.retryable(cause)
             ? new UnavailableException(lock + ": no node served the request in time: " + Errors.message(cause), cause)
             : new LockException(lock + ": " + Errors.message(cause), cause);
-    }
-
-    CompletableFuture<Boolean> cancel() {
-        return confirm("LOCK.CANCEL", lock.name, id);
     }
 
     CompletableFuture<Boolean> extend(long ttl) {
@@ -116,17 +105,13 @@ final class Owner {
             }
             return confirm("LOCK.EXTEND", lock.name, id, keep);
         }
-        return forAll(name -> {
-            // FINAL has the cluster refuse the owner from now on. An older node lacks the option, so the plain release follows.
-            var first = orphaned ? confirm("LOCK.RELEASE", name, id, "FINAL") : CompletableFuture.completedFuture(true);
-            return first.handle((reply, error) -> error != null && Errors.retryable(error) ? first : release(name))
-                .thenCompose(Function.identity());
-        });
+        return forAll(this::release);
     }
 
     private CompletableFuture<Boolean> release(String name) {
         return confirm(connection -> {
-            var reply = connection.call(0, "LOCK.RELEASE", name, id);
+            // FINAL has the cluster refuse the owner from now on.
+            var reply = orphaned ? connection.call(0, "LOCK.RELEASE", name, id, "FINAL") : connection.call(0, "LOCK.RELEASE", name, id);
             if (name.equals(lock.names.get(lock.names.size() - 1))) {
                 connection.handover.offer(lock);
             }

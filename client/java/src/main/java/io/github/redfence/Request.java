@@ -14,8 +14,6 @@ import java.util.concurrent.atomic.AtomicLong;
 /** One attempt to get a lock, on the caller's thread. If it fails, it leaves neither a lock nor a place in a queue. */
 final class Request {
     static final long FAILOVER_TIMEOUT = 8_000;
-    /** How often a blocking wait checks that the cluster still has it. */
-    private static final long QUEUE_CHECK = 5_000;
     private static final AtomicLong BEGUN = new AtomicLong();
 
     /** Ends a pause between two attempts. */
@@ -25,8 +23,7 @@ final class Request {
     volatile boolean ended;
     /** The last acquire command. */
     volatile CompletableFuture<List<Object>> reply = CompletableFuture.completedFuture(List.of());
-    private final NamedLock lock;
-    private final Fallback fallback;
+    private final Polling polling;
     private final Rejoins rejoins;
     private final Owner owner;
     private final long deadline;
@@ -34,7 +31,6 @@ final class Request {
     private boolean interruptible = true;
     /** The last reply was WAITING, so the owner may have a reservation. */
     private boolean joined;
-    private boolean blocked;
     private long polls;
     /** The number of acquire commands that weren't refused. */
     private long mayHold;
@@ -42,10 +38,9 @@ final class Request {
     /** The request fails if no node answers within the wait and the timeout. */
     Request(Owner owner, long wait, long timeout) {
         this.owner = owner;
-        lock = owner.lock;
-        driver = lock.locks.driver;
-        fallback = lock.locks.fallback;
-        rejoins = lock.locks.rejoins;
+        driver = owner.lock.locks.driver;
+        polling = owner.lock.locks.polling;
+        rejoins = owner.lock.locks.rejoins;
         deadline = Time.now() + wait;
         giveUp = deadline + timeout;
         driver.nodes.requireSameDatabase();
@@ -68,9 +63,9 @@ final class Request {
             rejoins.remove(this);
             if (grant == null && (mayHold > 0 || joined || owner.offered)) {
                 long until = Math.min(Time.now() + Time.CLEANUP_TIMEOUT, giveUp);
-                Time.uninterruptibly(() -> abandon(until));
+                Time.uninterruptibly(() -> Time.await(owner.releaseAfter(reply), until)); // it then continues in the background
             }
-            fallback.leave(this);
+            polling.leave(this);
         }
     }
 
@@ -81,7 +76,7 @@ final class Request {
                 Grant grant = tryOnce(inFlight, notice);
                 joined = reply.join().equals(NodeConnection.WAITING);
                 if (joined) {
-                    fallback.leave(this);
+                    polling.leave(this);
                     // The node's timeout should come first. One more attempt then tells a held lock from an outage.
                     Object status = await(notice, deadline + Time.RETRY_PAUSE) ? notice.join() : null;
                     if (status instanceof Handover.Granted granted) {
@@ -94,7 +89,8 @@ final class Request {
                 } else if (grant != null || Time.now() >= deadline) {
                     return grant;
                 } else {
-                    inFlight = fallBack() ? null : driver.joins; // the next attempt returns a lease whose start is known
+                    sleepUntil(Math.min(Time.now() + polling.enter(this, polls++), deadline));
+                    inFlight = driver.joins;
                 }
             } catch (CompletionException e) {
                 owner.failure = e.getCause();
@@ -187,50 +183,6 @@ final class Request {
                 driver.forget(owner);
             }
         });
-    }
-
-    /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
-    private boolean fallBack() throws InterruptedException {
-        if (fallback.enter(this, lock.name)) {
-            long time = Time.waitTime(deadline);
-            mayHold++;
-            reply = driver.block(time, owner.acquireCommand(owner.ttl(), "WAIT", time));
-            track(reply);
-            watch(reply);
-            // After a fault of this connection, the main one decides whether that is an error.
-            if (reply.handle((result, error) -> error == null || !Errors.retryable(error)).join()) {
-                return !refused();
-            }
-        }
-        fallback.claim(this).ifPresent(other -> other.owner.cancel());
-        sleepUntil(Math.min(Time.now() + fallback.pause(polls++), deadline));
-        return false;
-    }
-
-    /** Returns when a blocking wait has ended. It cancels one that the cluster has dropped, as it does when the node hangs. */
-    private void watch(CompletableFuture<?> wait) throws InterruptedException {
-        blocked = true;
-        while (!await(wait, Math.min(Time.now() + QUEUE_CHECK, giveUp))) {
-            requireInTime(Time.now() < giveUp);
-            owner.isQueued().thenAccept(queued -> {
-                if (!queued) {
-                    driver.after(Time.RETRY_PAUSE, () -> wait.cancel(false)); // the grant may be on its way
-                }
-            });
-        }
-        blocked = false;
-    }
-
-    /** Cancels the wait and releases the lock. Reports whether that ended in time; otherwise it continues in the background. */
-    private boolean abandon(long until) throws InterruptedException {
-        while (blocked && !reply.isDone()) { // LOCK.CANCEL can overtake the wait
-            var cancelled = owner.cancel();
-            if (Time.now() >= until || !Time.await(cancelled, until) || cancelled.isCompletedExceptionally()) {
-                reply.cancel(false);
-            }
-            Time.await(reply, Time.now() + Time.RETRY_PAUSE);
-        }
-        return Time.await(owner.releaseAfter(reply), until);
     }
 
     private void sleepUntil(long time) throws InterruptedException {

@@ -13,22 +13,20 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.api.Test;
 
 /**
- * Checks that the public types, supertypes and signatures of each release remain. To add a release, run make lint-clients on its commit,
- * and then in client/java:
+ * Checks that the public types, supertypes and signatures of the previous release remain. To record a release, run make lint-clients
+ * on its commit, and then in client/java:
  *
- * <pre>java -cp '../../tmp/drivers/jars/*' io.github.redfence.ApiTest > src/test/api/COMMIT.txt</pre>
+ * <pre>java -cp '../../tmp/drivers/jars/*' io.github.redfence.ApiTest > src/test/api/released.txt</pre>
  */
 class ApiTest {
     private static final String PACKAGE = "io.github.redfence.";
 
-    @ParameterizedTest
-    @ValueSource(strings = {"fadba25e", "c6669693", "584f7691"})
-    void releasedNamesRemain(String release) throws IOException, ClassNotFoundException {
-        List<String> released = Files.readAllLines(Path.of("src/test/api", release + ".txt"));
+    @Test
+    void releasedNamesRemain() throws IOException, ClassNotFoundException {
+        List<String> released = Files.readAllLines(Path.of("src/test/api/released.txt"));
         assertFalse(released.isEmpty());
         Set<String> current = describe();
         assertEquals(List.of(), released.stream().filter(line -> !current.contains(line)).toList(), "removed or changed");

@@ -115,12 +115,6 @@ class WaitsTest {
     }
 
     @Test
-    void closeDuringABlockingWaitLeavesNothing() throws Exception {
-        rule("-lock.poll");
-        closeDuringAHandoverLeavesNothing();
-    }
-
-    @Test
     void commandsBeyondTheLimitKeepTheirOrderAndNeedNoThread() {
         var inFlight = new InFlight();
         var turns = IntStream.range(0, 200).mapToObj(i -> inFlight.enter()).toList();
@@ -137,45 +131,6 @@ class WaitsTest {
         Support.call("LOCK.RELEASE", name, "rival");
         until(() -> !Support.exists(name));
         resume.complete(null);
-        serve();
-    }
-
-    @Test
-    void fallbackFollowsTheRightsOfEachConnection() throws Exception {
-        start(20, 20);
-        rule("-lock.poll");
-        queued(5);
-        rule("+lock.poll");
-        Support.call("CLIENT", "KILL", "USER", name);
-        queued(20);
-        serve();
-    }
-
-    @Test
-    void fallbackKeepsFivePlacesForOneName() throws Exception {
-        rule("-lock.poll");
-        start(20, 5);
-        outlastTimeouts();
-        assertEquals(5L, Support.info(name, "waiting"));
-        serve();
-    }
-
-    @Test
-    void fallbackLeavesNothingAfterInterrupts() {
-        rule("-lock.poll");
-        start(20, 5);
-        interruptAll();
-    }
-
-    @Test
-    void fallbackPollsAtTheQuotaAndMakesRoomForARelease() throws Exception {
-        rule("-lock.poll");
-        rule("maxclients=4");
-        Grant grant = locks.mutex(name + "other").acquire();
-        start(5, 3);
-        rule("maxclients=1");
-        Support.call("CLIENT", "KILL", "ID", locks.driver.call("CLIENT", "ID").join().get(0));
-        grant.close();
         serve();
     }
 }
