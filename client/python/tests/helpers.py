@@ -20,7 +20,7 @@ def token_of(lock, wait=None):
 def queued(lock):
     """Return the number of waiters of the lock's client."""
     dispatcher = Dispatcher.of(lock.driver)
-    return len(dispatcher.waits) + len(dispatcher.fallback.polling) + len(dispatcher.fallback._admitted)
+    return len(dispatcher.waits) + len(dispatcher.fallback.jobs)
 
 
 def connections(server, user):

@@ -1,6 +1,6 @@
-"""Programs written against a release keep working: its names remain, and its parameters keep their names, order and defaults.
+"""Programs written against the previous release keep working: its names remain, and its parameters keep their names, order and defaults.
 
-To add a release: PYTHONPATH=its/client/python/src python test_api.py > api/COMMIT.json
+To record a release: PYTHONPATH=its/client/python/src python test_api.py > released_api.json
 """
 
 import dataclasses
@@ -57,11 +57,9 @@ def breaks(old, new):
     return [name for name in old if name not in new or not compatible(old[name], new[name])]
 
 
-def test_releases():
-    releases = {file.stem: json.loads(file.read_text()) for file in Path(__file__).with_name("api").iterdir()}
-    assert {"e061b41", "fadba25e", "c6669693", "584f7691"} <= releases.keys()
-    for release, api in releases.items():
-        assert breaks(api, describe()) == [], release
+def test_previous_release():
+    released = json.loads(Path(__file__).with_name("released_api.json").read_text())
+    assert breaks(released, describe()) == []
 
 
 @pytest.mark.parametrize("new", [None, lambda a: 0, lambda a, c=1: 0, lambda a, b=2: 0, lambda a, c=0, b=1: 0, lambda a, b=1, *, c: 0])

@@ -49,7 +49,7 @@ def test_a_silent_address_does_not_confirm_a_single_node(address, name, impatien
         token_of(Locks(redis.Sentinel([tuple(address.values()), silent.getsockname()]).master_for("mymaster")).mutex(name), 0)
 
 
-def test_a_node_without_a_cluster_is_not_used_and_an_older_one_is(address, name, impatient):
+def test_a_node_without_a_cluster_is_not_used_and_a_server_that_names_none_is(address, name, impatient):
     (client := Faulty(**address)).fault = hello("redfence_cluster", "")
     with pytest.raises(Unavailable, match="no cluster yet"):
         token_of(lock := Locks(client).mutex(name), 0)

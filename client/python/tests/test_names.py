@@ -40,7 +40,6 @@ def test_commands_and_waits_have_the_name(address, server, name, monkeypatch, ho
     monkeypatch.setattr("socket.gethostname", lambda: "caf\u00e9 1")
     user, want = secrets.token_hex(8), chosen or (f"caf__1:{os.getpid()}" if allowed else "")
     server.execute_command("ACL", "SETUSER", user, "on", ">secret", "~*", "+@all", "+client|setname" if allowed else "-client|setname")
-    server.execute_command("ACL", "SETUSER", user, "-lock.poll")  # so that a wait has its own connection
     server.execute_command("LOCK.ACQUIRE", name, "rival", 600_000)
     settings = {"username": user, "password": "secret", "client_name": chosen, "decode_responses": True}
 
@@ -51,7 +50,7 @@ def test_commands_and_waits_have_the_name(address, server, name, monkeypatch, ho
     with ThreadPoolExecutor() as pool:
         own_name = pool.submit(hold, lambda driver: MODES[mode](driver, address, settings), name)
         for _ in "connect", "reconnect":
-            until(lambda: len(connections()) == 2)
+            until(lambda: connections())
             for connection in connections():
                 assert connection["name"] == want
                 killed.add(connection["id"])

@@ -1,104 +1,46 @@
-"""Waits on a node that refuses ASYNC, or after a missed reservation: the oldest ones block a connection each, and the others poll.
+"""Waiters that have no place in a queue. They poll, or block a connection each after a missed reservation."""
 
-A poll never gets a lock that other clients queue for, so a name without a slot makes the last ones rotate.
-The very last is for first turns, and the others go to the oldest poller.
-"""
-
-import itertools
 import logging
 import math
-from collections import OrderedDict, deque
+from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass, replace
 from typing import Any
 
-from ._borrowed import Borrowed
 from ._clock import monotonic
 from ._driver import Command, Connection, Driver
 from ._nodes import Nodes
 
 CONNECTIONS_MAX = 16
-EXTRA_MAX = 4  # of those, for a name that has another, so that a crowd for one name doesn't starve the others
-SHARED_MAX = 4  # of those, which give way
-FIRST_TURN = 2.0  # seconds
-TURN_GROWTH = 4  # each turn that a job has used up makes its next one longer, until it outlasts any queue
-CUT_TURNS = 32  # a job waits for at most so many times its own turn, since those of standbys grow without end
 IDLE_MAX = 1.0  # seconds for which a connection is kept. One for each wait would use up the local ports under contention.
-
-
-@dataclass
-class Turn:
-    name: bytes
-    owner: str
-    length: float = FIRST_TURN
-    since: float = 0.0  # when the job was admitted, or last asked to give way
-    heir: object = None  # the job that has asked it to give way
-    slot: int = 0
-
-    def over_for(self, poller: Turn) -> bool:
-        used = monotonic() - self.since
-        if self.slot == CONNECTIONS_MAX - 1:
-            return used >= poller.length == FIRST_TURN
-        return self.slot >= CONNECTIONS_MAX - SHARED_MAX and used >= min(self.length, CUT_TURNS * poller.length)
 
 
 class Fallback:
     """Only the dispatcher and its jobs call it."""
 
     def __init__(self, driver: Driver, nodes: Nodes, wake: Callable[[Any], None]) -> None:
-        self.polling: OrderedDict[object, Turn] = OrderedDict()  # the jobs that have no place in a queue, oldest first
+        self.jobs: set[object] = set()  # those that poll or block
         self._driver, self._nodes, self._wake = driver, nodes, wake
-        self._admitted: dict[object, Turn] = {}
+        self._blocking: set[object] = set()
         self._idle: deque[tuple[float, Connection]] = deque()
         self._warned = False
 
     def warn(self, reason: str) -> None:
-        """Log the first reason for the fallback."""
+        """Log the first reason for polling."""
         if not self._warned:
             self._warned = True
-            logging.getLogger("redfence").warning("lock waits fall back to blocking and polling: %s", reason)
+            logging.getLogger("redfence").warning("lock waits fall back to polling: %s", reason)
 
-    def enter(self, job: object, name: bytes, owner: str) -> None:
-        """Add a job unless it is there. One that was asked to give way does so."""
-        if not (turn := self._admitted.get(job)):
-            self.polling.setdefault(job, Turn(name, owner))
-        elif turn.heir in self.polling:
-            self.leave(job)
-            self.polling[job] = Turn(name, owner, turn.length)
-
-    def admit(self, job: object) -> bool:
-        """Report whether the job may use a connection. If not, it is woken when it may."""
-        if not self._nodes.connection or isinstance(self._nodes.connection, Borrowed):
-            return False
-        if job in self.polling and len(self._admitted) < CONNECTIONS_MAX and self.polling[job].name not in self._served():
-            slot = min(set(range(CONNECTIONS_MAX)) - {turn.slot for turn in self._admitted.values()})
-            self._admitted[job] = replace(self.polling.pop(job), since=monotonic(), slot=slot)
-        return job in self._admitted
-
-    def claim(self, job: object) -> Turn | None:
-        """Return the turn that must give way to the job. The caller cancels its wait."""
-        own, turns = self.polling.get(job), self._admitted.values()
-        if own and len(turns) == CONNECTIONS_MAX and all(turn.name != own.name for turn in turns):
-            for turn in sorted(turns, key=lambda turn: -turn.slot):
-                if turn.over_for(own):
-                    turn.length = max(turn.length, TURN_GROWTH * min(monotonic() - turn.since, turn.length))
-                    turn.heir, turn.since = job, monotonic()
-                    return turn
-        return None
+    def enter(self, job: object, wants_to_block: bool) -> bool:
+        """Add a job unless it is there, and report whether it may block a connection."""
+        self.jobs.add(job)
+        self._blocking.discard(job)
+        if wants_to_block and self._nodes.connection and not self._nodes.borrowed and len(self._blocking) < CONNECTIONS_MAX:
+            self._blocking.add(job)
+        return job in self._blocking
 
     def leave(self, job: object) -> None:
-        """Pass the job's connection, if it has one, to its heir or to the oldest poller that may block."""
-        self.polling.pop(job, None)
-        if (turn := self._admitted.pop(job, None)) and self._nodes.blocking:
-            served, jobs = self._served(), itertools.chain([turn.heir] if turn.slot == CONNECTIONS_MAX - 1 else [], self.polling)
-            heir = next((other for other in jobs if other in self.polling and self.polling[other].name not in served), None)
-            if heir and self.admit(heir):
-                self._wake(heir)
-
-    def _served(self) -> set[bytes]:
-        """Return the names that get no further connection."""
-        names = {turn.name for turn in self._admitted.values()}
-        return names if len(self._admitted) - len(names) >= EXTRA_MAX else set()
+        self.jobs.discard(job)
+        self._blocking.discard(job)
 
     def send(self, job: object, command: Command, wanted: Callable[[], bool]) -> list[Exception | None]:
         """Send a blocking command in the background. At its end, the returned list begins with its error or None, and the job wakes."""

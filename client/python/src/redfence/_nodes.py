@@ -41,7 +41,7 @@ class Nodes:
 
     def __init__(self, driver: Driver, identity: Identity, wake: Callable[[], None]) -> None:
         self.connection: Connection | Borrowed | None = None
-        self.blocking = False  # whether it can't use ASYNC
+        self.borrowed = False  # whether it is the application's, which can't use ASYNC
         self.since = 0.0  # when it was opened
         self.full = False  # a quota has refused the last dial beside it
         self.rejection = ""  # why the check of the cluster has last refused a node, since a connection was adopted
@@ -124,7 +124,7 @@ class Nodes:
     def adopt(self, dial: Dial) -> None:
         self.dials.remove(dial)
         self.connection, self._address, self.since = dial.connection, dial.address, monotonic()
-        self.blocking, self.rejection = isinstance(dial.connection, Borrowed), ""
+        self.borrowed, self.rejection = isinstance(dial.connection, Borrowed), ""
 
     async def stop_search(self, keep_wanted: bool = False) -> None:
         """Cancel the dials. Call it again when one of them has ended."""
@@ -137,7 +137,7 @@ class Nodes:
 
     async def disconnect(self, error: Exception | None = None) -> None:
         connection, address = self.connection, self._address
-        self.connection, self._address, self.blocking, self.full = None, None, False, False
+        self.connection, self._address, self.borrowed, self.full = None, None, False, False
         if connection:
             if error:
                 self._refused |= refused(error)

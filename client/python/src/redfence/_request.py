@@ -135,7 +135,7 @@ class Request(Query):
                 may_hold = self.may_hold
                 reply = yield from self._try(priority)
                 # A busy event loop that misses one reservation may miss them all. So it then blocks, and the node takes the lock for it.
-                may_block, priority = priority == Priority.RESERVED or self.dispatcher.nodes.blocking, Priority.OTHER
+                may_block, priority = priority == Priority.RESERVED, Priority.OTHER
                 if text(reply) == "WAITING":
                     if (yield from self._wait(may_hold)) == "READY":
                         priority = Priority.RESERVED
@@ -147,7 +147,7 @@ class Request(Query):
                 elif monotonic() >= self.deadline:
                     raise LockHeld(f"lock {self.lock.name!r} is held")
                 elif not (yield from self._block(may_block)) and not self.stopped:
-                    yield min(monotonic() + max(pause, len(self.dispatcher.fallback.polling) / POLL_RATE), self.deadline)
+                    yield min(monotonic() + max(pause, len(self.dispatcher.fallback.jobs) / POLL_RATE), self.deadline)
                     pause = min(pause * 2, POLL_LAST)
             except Exception as error:
                 if (yield from self._borrow(error)):
@@ -177,13 +177,9 @@ class Request(Query):
 
     def _try(self, priority: Priority) -> Steps[Any]:
         """Send the acquire. Return a grant, WAITING, or None if the lock is held and the request is not in its queue."""
-        may_hold, millis = self._expose(), 0 if self.dispatcher.nodes.blocking or priority == Priority.RESERVED else self._millis_left()
+        may_hold, millis = self._expose(), 0 if self.dispatcher.nodes.borrowed or priority == Priority.RESERVED else self._millis_left()
         (reply,) = yield priority, [(*self._acquire, "WAIT", millis, "ASYNC", self._owner) if millis else self._acquire]
         error = str(reply) if isinstance(reply, Exception) else ""
-        if millis and error.startswith(("syntax error", "ASYNC ")):  # without "ERR " and "NOPERM "
-            self.dispatcher.fallback.warn(error if error.startswith("ASYNC ") else "the node is older than 0.5.0")
-            self.may_hold, self.dispatcher.nodes.blocking = may_hold, True
-            return (yield from self._try(priority))
         if error.startswith("WAITFULL"):
             self.dispatcher.fallback.warn(error)
             reply = None
@@ -238,10 +234,7 @@ class Request(Query):
     def _block(self, may_block: bool) -> Steps[bool]:
         """Wait on a connection of the fallback, or return False. The next acquire returns the token, and a lease whose start is known."""
         fallback, wanted, patience = self.dispatcher.fallback, True, math.inf
-        fallback.enter(self.job, self._names[0], self._owner)
-        if self.dispatcher.nodes.blocking and not fallback.admit(self.job) and (other := fallback.claim(self.job)):
-            yield Priority.OTHER, [("LOCK.CANCEL", other.name, other.owner)]
-        if not may_block or not fallback.admit(self.job):
+        if not fallback.enter(self.job, may_block):
             return False
         self._expose()
         outcome = fallback.send(self.job, (*self._acquire, "WAIT", self._millis_left()), lambda: wanted)
@@ -294,9 +287,8 @@ class Request(Query):
         until, pause = monotonic() + max(self.lock.ttl, RELEASE_MIN), POLL_FIRST
         while self.confirmed is None and monotonic() < until:
             try:
-                if self._orphaned and not self.keep:
-                    yield from _release_finally(commands)
-                self.confirmed = all((yield from self._hand_over(commands)))
+                final = ("FINAL",) if self._orphaned and not self.keep else ()  # has the cluster refuse the owner from now on
+                self.confirmed = all((yield from self._hand_over([(*command, *final) for command in commands])))
             except Exception as error:  # noqa: BLE001 - the caller reports it
                 self.failure = error
                 if not transient(error) and not (isinstance(self.result, tuple) and (yield from self._borrow(error))):
@@ -320,15 +312,6 @@ def _checked(replies: list[Any]) -> list[Any]:
         if isinstance(reply, Exception):
             raise reply.with_traceback(None)  # all jobs of a pipeline may raise it
     return replies
-
-
-def _release_finally(releases: list[Command]) -> Job:
-    """Have the cluster refuse the owner from now on. An older node lacks the option, so the plain releases must follow."""
-    try:
-        yield from _send(Priority.RELEASE, *((*release, "FINAL") for release in releases))
-    except Exception as error:
-        if transient(error):
-            raise
 
 
 def _next(interval: float) -> float:
