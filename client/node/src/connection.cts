@@ -32,8 +32,6 @@ export class Connection {
   error: Error | undefined;
   /** Milliseconds for which the current command may block. */
   blocks = 0;
-  /** The node is too old for ASYNC, or the user may not use it. */
-  blockingOnly = false;
   readonly ready: Promise<unknown>;
   #timeout: number;
   /** Rejects each call that has no result yet. */
@@ -59,27 +57,20 @@ export class Connection {
     return this.#schedule(() => this.transport.call(name, ...args), priority);
   }
 
-  /** Sends an acquire command. If the node allows it, that waits in the queue until the deadline or the signal, and blocks nothing. */
+  /** Sends an acquire command. Unless the connection is borrowed, that waits in the queue until the deadline or the signal. */
   async acquire(command: Command, priority: Priority, deadline: number, signal: AbortSignal): Promise<Attempt> {
     const send = async (): Promise<Attempt> => {
-      let refusal: string | undefined;
-      // With a nested call, a refused waiter would resume after the later ones whose replies arrive in the same read.
-      while (!signal.aborted) {
-        if (this.blockingOnly || !this.transport.redis || now() >= deadline) return { reply: await this.transport.call(...command), refusal };
-        const id = String(this.#nextId++);
-        try {
-          const reply = await this.transport.call(...command, "WAIT", waitTime(deadline), "ASYNC", id);
-          if (reply !== "WAITING" || this.error) return { reply };
-          return { notice: this.#notice(id, signal), leave: (status) => this.#leave(id, status) };
-        } catch (error) {
-          if (replyOf(error).startsWith("WAITFULL")) return { refusal: replyOf(error) };
-          if (!/^(ERR syntax error|NOPERM ASYNC)/.test(replyOf(error))) throw error;
-          this.blockingOnly = true;
-          this.#pollSoon();
-          refusal = replyOf(error).startsWith("ERR") ? "the node is older than 0.5.0" : replyOf(error);
-        }
+      if (signal.aborted) return {};
+      if (!this.transport.redis || now() >= deadline) return { reply: await this.transport.call(...command) };
+      const id = String(this.#nextId++);
+      try {
+        const reply = await this.transport.call(...command, "WAIT", waitTime(deadline), "ASYNC", id);
+        if (reply !== "WAITING" || this.error) return { reply };
+        return { notice: this.#notice(id, signal), leave: (status) => this.#leave(id, status) };
+      } catch (error) {
+        if (replyOf(error).startsWith("WAITFULL")) return { refusal: replyOf(error) };
+        throw error;
       }
-      return { refusal };
     };
     await this.ready;
     return this.#schedule(send, priority);

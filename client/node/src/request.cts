@@ -2,8 +2,7 @@
 
 import { type Arguments, type Attempt, type Command, type Connection, fields, type Priority } from "./connection.cjs";
 import { Driver } from "./driver.cjs";
-import { LockHeldError, LockLostError, replyOf, transient, UnavailableError, unlessDenied } from "./errors.cjs";
-import { FIRST_TURN, type Waiter } from "./fallback.cjs";
+import { LockHeldError, LockLostError, replyOf, transient, UnavailableError } from "./errors.cjs";
 import { Lease, lost, RELEASED, TAKEN } from "./grant.cjs";
 import { now, onAbort, RETRY_PAUSE, settles, sleep, waitTime } from "./time.cjs";
 import { flushed, lastPending } from "./writes.cjs";
@@ -25,7 +24,7 @@ export class Request {
   readonly #label: string;
   readonly #keys: Names;
   readonly #command: Command;
-  readonly #waiter: Waiter;
+  #polls = 0;
   /** The last error of the driver. */
   #failure: unknown;
   /** The number of acquire commands that were sent and not refused. */
@@ -40,8 +39,6 @@ export class Request {
 
   constructor(private driver: Driver, readonly names: Names, readonly ttl: number, options: Arguments, readonly atMost?: number) {
     this.#label = `lock ${JSON.stringify(names.length > 1 ? names : names[0])}`;
-    const cancel = (): void => void this.#call(["LOCK.CANCEL", this.#keys[0], this.#owner]).catch(() => {});
-    this.#waiter = { lock: this.#label, polls: 0, turn: FIRST_TURN, cancel };
     this.#keys = names.map((name) => driver.client.prefix + name) as Names;
     this.#command = names.length > 1
       ? ["LOCK.ACQUIREALL", this.#owner, ttl, names.length, ...this.#keys]
@@ -54,7 +51,7 @@ export class Request {
     let abandoned: Promise<void> | undefined;
     const abandon = (): Promise<void> => (abandoned ??= this.#abandon(obtained));
     const undo = [onAbort(signal, () => this.#stop.abort()), this.driver.use(() => void abandon())];
-    const obtained = this.#obtain(now() + wait).finally(() => this.driver.fallback.leave(this.#waiter));
+    const obtained = this.#obtain(now() + wait);
     try {
       const settled = await settles(obtained, wait + FAILOVER_TIMEOUT, this.#stop.signal) ||
         (this.#handedOver > 0 && await settles(obtained, this.#handedOver + FAILOVER_TIMEOUT - now(), this.#stop.signal));
@@ -126,7 +123,7 @@ export class Request {
       try {
         // A busy event loop that misses one reservation may miss them all. So it then blocks, and the node takes the lock for it.
         const reserved: boolean = priority === "handover";
-        const { reply, notice, leave, refusal, sent, connection }: Sent = await this.#attempt(priority, deadline);
+        const { reply, notice, leave, refusal, sent }: Sent = await this.#attempt(priority, deadline);
         this.#failure = undefined;
         if (Array.isArray(reply)) {
           if (priority === "renewal" || now() - sent <= this.ttl / 3) return this.#lease(reply.flat(), sent);
@@ -142,7 +139,7 @@ export class Request {
         if (notice) continue; // also at the deadline: one more attempt tells a held lock from an outage
         if (now() >= deadline) throw new LockHeldError(`${this.#label} is held`);
         // After a grant, the next attempt returns a lease whose start is known.
-        if (await this.#fallBack(deadline, reserved || connection.blockingOnly)) priority = "renewal";
+        if (await this.#fallBack(deadline, reserved)) priority = "renewal";
       } catch (error) {
         if (stop.aborted || !transient(error)) throw error;
         this.#failure = error;
@@ -156,7 +153,7 @@ export class Request {
    * the round trip after the notice. If another client is next, the waiter just keeps its place.
    */
   async #wait(notice: Promise<string | void>, leave: Attempt["leave"]): Promise<Lease | string | void> {
-    const [{ queues, fallback }, [key]] = [this.driver, this.#keys];
+    const [{ queues }, [key]] = [this.driver, this.#keys];
     let offered: Promise<Sent | void> | undefined;
     const offer = (): boolean => {
       if (offered || this.#stop.signal.aborted) return false;
@@ -172,7 +169,6 @@ export class Request {
     };
     const queue = queues.get(key) ?? new Set();
     queues.set(key, queue.add(offer));
-    fallback.leave(this.#waiter);
     const status = await notice;
     if (queue.delete(offer) && queue.size === 0) queues.delete(key);
     const taken = status === "READY" && (await offered); // after a fault, a delay would change the order of the waiters
@@ -206,7 +202,6 @@ export class Request {
       if (!replyOf(error).startsWith("NOPERM")) throw error;
       const other = !driver.identity.borrows && (this.#mayBorrow ??= driver.client.database.hasOtherUser(driver.identity.user));
       const borrows = other && (await settles(other, patience)) && (await other);
-      driver.fallback.leave(this.#waiter);
       this.driver = Driver.of(driver.client, { ...driver.identity, borrows });
       if (!borrows) throw error;
       return this.#send(limit, request);
@@ -227,9 +222,9 @@ export class Request {
   /** Waits on a connection of its own or, without one, until the next attempt. Reports whether the lock was granted. */
   async #fallBack(deadline: number, mayBlock: boolean): Promise<boolean> {
     const { fallback } = this.driver;
-    const connection = fallback.enter(this.#waiter) && mayBlock && this.driver.takeSpare();
-    if (!connection && mayBlock) fallback.claim(this.#waiter);
-    if (!connection) return fallback.pause(this.#waiter, deadline - now(), this.#stop.signal).then(() => false);
+    const connection = mayBlock && fallback.mayBlock && this.driver.takeSpare();
+    if (!connection) return fallback.pause(this.#polls++, deadline - now(), this.#stop.signal).then(() => false);
+    fallback.blocking++;
     const done = new AbortController();
     const undo = onAbort(this.#stop.signal, () => void this.#cancel(connection, done.signal));
     try {
@@ -248,6 +243,7 @@ export class Request {
     } finally {
       undo();
       done.abort(null);
+      fallback.blocking--;
       this.driver.giveBack(connection);
     }
   }
@@ -296,9 +292,8 @@ export class Request {
   }
 
   async #release(): Promise<boolean> {
-    // FINAL has the cluster refuse the owner from now on. An older node lacks the option, so the plain release follows.
-    if (this.#orphaned) await this.#each("LOCK.RELEASE", "handover", () => [this.#owner, "FINAL"]).catch(unlessDenied);
-    const released = this.#each("LOCK.RELEASE", "handover", () => [this.#owner]);
+    // FINAL has the cluster refuse the owner from now on.
+    const released = this.#each("LOCK.RELEASE", "handover", () => (this.#orphaned ? [this.#owner, "FINAL"] : [this.#owner]));
     // Of several readers only the last one frees the lock.
     if (this.#command[4] !== "SHARED") for (const offer of this.driver.queues.get(this.#keys[0]) ?? []) if (offer()) break;
     return (await released).every(Boolean);

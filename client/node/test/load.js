@@ -84,21 +84,23 @@ function cycles() {
   })));
 }
 
-/** Has waits for each kind of round: some stay through the polls, some rejoin, and those of the fallback check the queue or poll. */
+/** Has waits for each kind of round: some stay through the polls, some rejoin, and the others poll at a limit on waits. */
 async function rounds() {
   const [{ setTimeout }, { call }, keys] = [globalThis, Redis.prototype, times(24, name)];
   const [staying, rejoining] = [keys.slice(0, 2), keys.slice(2, 4)];
-  const old = new Locks(client.duplicate({ connectionName: "old", lazyConnect: true }));
+  const limited = new Locks(client.duplicate({ connectionName: "limited", lazyConnect: true }));
   await Promise.all(keys.map(take));
   const counts = Object.fromEntries(keys.slice(staying.length).map((key) => [key, 0]));
   globalThis.setTimeout = (callback, ms) => setTimeout(callback, ms > 500 && ms <= 5000 ? 1 : ms);
   Redis.prototype.call = function (...args) {
     if (args[1] in counts) counts[args[1]]++;
     if (args.includes("ASYNC") && rejoining.includes(args[1])) args[args.indexOf("WAIT") + 1] = 1;
-    if (args.includes("ASYNC") && this.options.connectionName === "old") args[args.indexOf("ASYNC")] = "UNKNOWN";
+    if (args.includes("ASYNC") && this.options.connectionName === "limited") {
+      return Promise.reject(Object.assign(new Error("WAITFULL too many waits"), { command: args[0] }));
+    }
     return call.apply(this, args);
   };
-  const waits = keys.map((key, i) => (i < 4 ? locks : old).mutex(key).run(() => {}));
+  const waits = keys.map((key, i) => (i < 4 ? locks : limited).mutex(key).run(() => {}));
   const least = () => Math.min(...Object.values(counts));
   const figures = await flat((count, goal = least() + count) => until(() => least() >= goal), { running: true });
   globalThis.setTimeout = setTimeout;

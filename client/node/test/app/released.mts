@@ -1,4 +1,4 @@
-// The names, members and signatures of releases 0.3.0 to 0.6.0. This file must compile: add to it, but change nothing.
+// The names, members and signatures of the previous release. This file must compile.
 import type { Cluster, Redis } from "ioredis";
 import * as redfence from "redfence";
 
