@@ -101,7 +101,7 @@ export class Driver {
     }
   }
 
-  /** Returns a connection for a blocking wait, if the main connection is open and can't carry waits. */
+  /** Returns a connection for a blocking wait, if the main connection is open. */
   takeSpare(): Connection | undefined {
     if (!this.#main?.transport.redis || this.#main.error) return undefined;
     for (const connection of this.#spare) {

@@ -106,7 +106,7 @@ final class OneCluster {
         });
     }
 
-    /** Throws unless the node may be used. Its answer decides if no survey has: there is one address, or no listed server reports a cluster. */
+    /** Throws unless the node may be used. Its answer decides if no survey has: there is one address, or none has a cluster. */
     void require(Answer answer) {
         if ("".equals(answer.cluster)) {
             throw new Refusal(answer.address + " has no cluster yet");
