@@ -23,7 +23,7 @@ func (k *lockRequest) abandon() {
 		}))
 	}
 	if len(k.strays) > 0 || k.last.late != nil {
-		cleanUps = append(cleanUps, k.cleanUp(k.blocked))
+		cleanUps = append(cleanUps, k.cleanUp())
 	}
 	if k.waiter != nil {
 		go func() {
@@ -36,18 +36,10 @@ func (k *lockRequest) abandon() {
 // cleanUp releases the lock in the background, and repeats that while a request without a
 // reply is likely to be executed. This only frees the lock sooner: a request that is
 // later still gets a lease that expires, or is released by its session.
-func (k *lockRequest) cleanUp(waited bool) (done <-chan struct{}) {
+func (k *lockRequest) cleanUp() (done <-chan struct{}) {
 	return k.c.background(func(ctx context.Context) {
 		began, pause := k.c.now(), lateFirst
-		if waited && !errors.Is(k.last.err, context.DeadlineExceeded) {
-			pause = 0 // the request named no end that is now: nothing will come by itself
-		}
 		for k.open(pause) {
-			for _, name := range k.names {
-				if waited && (k.last.late != nil || len(k.strays) > 0) {
-					k.c.ask(ctx, k.terms.attemptTimeout(), command("LOCK.CANCEL", name, k.owner))
-				}
-			}
 			if released := k.c.ask(ctx, k.terms.attemptTimeout(), k.release()); released.err != nil || len(k.strays) > 0 {
 				k.orphan()
 			}

@@ -46,7 +46,7 @@ type Options struct {
 	// Redis URLs are still parsed. The client resolves no names then, so each address counts as
 	// one node. ctx ends after 3 seconds at the latest.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Logger gets one warning if waits fall back to blocking and polling, and one if an address
+	// Logger gets one warning if waits fall back to polling, and one if an address
 	// leads to another cluster. If nil, it is [slog.Default].
 	Logger *slog.Logger
 }
@@ -62,8 +62,11 @@ type Client struct {
 
 	choice     choice
 	queues     queues
-	fallback   fallback
 	roundTrips roundTrips
+
+	// pollers counts the waiters that poll.
+	pollers     atomic.Int64
+	pollWarning sync.Once
 
 	// turns holds a semaphore for each class that has a limit.
 	turns [classes]chan struct{}

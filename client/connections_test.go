@@ -194,7 +194,7 @@ func TestFullQuota(t *testing.T) {
 
 // TestWaitsMakeRoomForRenewals checks that a renewal gets a connection if the pool has none, as after a failover, and waits fill the quota.
 func TestWaitsMakeRoomForRenewals(t *testing.T) {
-	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
+	withClient(t, func(t *testing.T, nw *network, cl *Client) {
 		holdSafely(t, cl, 1)
 		standBy(t, cl, nw.direct(), 4)
 		nw.user("maxclients=1")

@@ -61,17 +61,15 @@
 // A waiter leaves the queue 2.5 round trips before its context's deadline, and tries once more.
 // It could not take a later reservation, which would only delay the waiters behind it.
 //
-// On a node without LOCK.POLL, or for a user that may not run it, up to 16 waiters block a
-// connection each, at most 5 of them for one name. Further waiters poll, as do waiters beyond the
-// user's limit of waits: after 50 ms at first, later about once a second, and less often if there
-// are thousands. A poll succeeds only if no other client waits in the cluster's queue, so four
-// of the connections rotate among the names. [Options.Logger] gets one warning about this fallback.
+// Waiters beyond the user's limit of waits poll: after 50 ms at first, later about once a second,
+// and less often if there are thousands. A poll succeeds only if no other client waits in the
+// cluster's queue. [Options.Logger] gets one warning about this.
 //
 // # Connections
 //
 // A Client uses up to 10 connections to a node, whatever the number of waiters and locks: 8 for
 // its commands, one for waits, and one for the events of [Latch], [Barrier], [Election.Observe]
-// and [WithAsk]. [Client.Do] adds up to 32, and blocking waits up to 16. Commands are pipelined
+// and [WithAsk]. [Client.Do] adds up to 32. Commands are pipelined
 // if their connections are busy, renewals first. If a quota or the limit on open files refuses
 // a connection, commands share the open ones and waiters poll.
 //

@@ -120,13 +120,10 @@ func (e ended) Unwrap() []error { return []error{e.cause, e.err} }
 
 // gaveUp returns the error for a caller whose ctx is done: the cause, and the error of
 // the last attempt. If that attempt was cut short, the error of the one before is
-// reported, unless the caller was waiting in a lock's queue.
+// reported.
 func gaveUp(ctx context.Context, last, before error) error {
 	why := ended{context.Cause(ctx), ctx.Err()}
 	if cutShort(last, why) {
-		if u := (unheard{}); errors.As(last, &u) && u.queued {
-			before = nil
-		}
 		if last = before; errors.Is(before, context.DeadlineExceeded) || errors.Is(before, os.ErrDeadlineExceeded) {
 			last = errSilent
 		}

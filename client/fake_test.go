@@ -28,7 +28,6 @@ func (silence) Printf(context.Context, string, ...any) {}
 
 // cluster stands for one in tests of the client's timing: exclusive locks, one
 // state behind all nodes, and faults on demand. Its leases end exactly on time.
-// Like the releases up to fadba25e, it has only blocking waits.
 type cluster struct {
 	t     *testing.T
 	nodes map[string]*fakeNode
@@ -53,10 +52,10 @@ type fakeLock struct {
 }
 
 type fakeWaiter struct {
-	owner  string
-	hold   string
-	ttl    time.Duration
-	served chan string
+	name, owner, hold, id string
+	ttl                   time.Duration
+	conn                  *fakeConn
+	timer                 *time.Timer
 }
 
 type fakeNode struct {
@@ -159,14 +158,16 @@ func (c *cluster) serve(n *fakeNode, conn net.Conn) {
 			in <- args
 		}
 	}()
-	for args := range in {
+	fc := &fakeConn{in: in, waits: map[string]*fakeWaiter{}, noticed: make(chan struct{}, 1)}
+	defer c.endWaits(fc)
+	for args := fc.read(); args != nil; args = fc.read() {
 		n.pass()
 		reply := ""
 		if c.refuse != nil {
 			reply = c.refuse(n.addr, args)
 		}
 		if reply == "" {
-			if reply = c.run(args, in); reply == "" {
+			if reply = c.run(args, fc); reply == "" {
 				return
 			}
 		}
@@ -189,13 +190,10 @@ func readCommand(r *bufio.Reader) (args []string, err error) {
 }
 
 // run executes a command: "" if the connection is to be closed.
-func (c *cluster) run(args []string, in chan []string) string {
+func (c *cluster) run(args []string, fc *fakeConn) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	name := strings.ToUpper(args[0])
-	if slices.Contains(args, "ASYNC") {
-		return "-ERR syntax error\r\n"
-	}
 	c.counts[name]++
 	switch name {
 	case "HELLO":
@@ -205,7 +203,7 @@ func (c *cluster) run(args []string, in chan []string) string {
 	case "EXISTS", "TIME":
 		return ":0\r\n"
 	case "LOCK.ACQUIRE":
-		return c.acquire(args, in)
+		return c.acquire(args, fc)
 	case "LOCK.EXTEND":
 		if l := c.held(args[1]); l != nil && l.owner == args[2] && l.holds[holdOf(args)] {
 			if until := time.Now().Add(millisOf(args[3])); holdOf(args) == "" || until.After(l.until) {
@@ -227,8 +225,13 @@ func (c *cluster) run(args []string, in chan []string) string {
 			return ":1\r\n"
 		}
 		return ":0\r\n"
-	case "LOCK.CANCEL":
-		return c.leave(args[1], args[2])
+	case "LOCK.POLL":
+		return c.poll(fc, millisOf(args[1]))
+	case "LOCK.LEAVE":
+		if c.leave(fc.waits[args[1]]) {
+			return ":1\r\n"
+		}
+		return ":0\r\n"
 	case "LOCK.CHECK":
 		if l := c.held(args[1]); l != nil && strconv.FormatInt(l.token, 10) == args[2] {
 			return ":1\r\n"
@@ -283,7 +286,7 @@ func (c *cluster) grant(name, owner, hold string, ttl time.Duration) string {
 	return fmt.Sprintf("*2\r\n:%d\r\n:%d\r\n", l.token, ttl.Milliseconds())
 }
 
-func (c *cluster) acquire(args []string, in chan []string) string {
+func (c *cluster) acquire(args []string, fc *fakeConn) string {
 	ttl := millisOf(args[3])
 	if reply := c.grant(args[1], args[2], holdOf(args), ttl); reply != "" {
 		return reply
@@ -291,33 +294,78 @@ func (c *cluster) acquire(args []string, in chan []string) string {
 	if len(args) < 6 || strings.ToUpper(args[4]) != "WAIT" {
 		return "_\r\n"
 	}
-	w := &fakeWaiter{owner: args[2], hold: holdOf(args), ttl: ttl, served: make(chan string, 1)}
-	c.lines[args[1]] = append(c.lines[args[1]], w)
-	c.mu.Unlock()
-	defer c.mu.Lock()
-	timer := time.NewTimer(millisOf(args[5]))
-	defer timer.Stop()
-	select {
-	case reply := <-w.served:
-		return reply
-	case <-timer.C:
-	case <-in: // the client has gone
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.leave(args[1], args[2])
-	return "_\r\n"
+	w := &fakeWaiter{name: args[1], owner: args[2], hold: holdOf(args), ttl: ttl, conn: fc, id: args[len(args)-1]}
+	c.lines[w.name] = append(c.lines[w.name], w)
+	fc.waits[w.id] = w
+	w.timer = time.AfterFunc(millisOf(args[5]), func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.end(w, "TIMEOUT")
+	})
+	return "+WAITING\r\n"
 }
 
-func (c *cluster) leave(name, owner string) string {
-	for i, w := range c.lines[name] {
-		if w.owner == owner {
-			c.lines[name] = append(c.lines[name][:i:i], c.lines[name][i+1:]...)
-			w.served <- "_\r\n"
-			return ":1\r\n"
-		}
+// fakeConn is the state of a connection. The cluster's mutex guards its waits and notices.
+type fakeConn struct {
+	in <-chan []string
+	// ahead is the command that has ended a poll.
+	ahead   []string
+	waits   map[string]*fakeWaiter
+	notices []string
+	noticed chan struct{}
+}
+
+// read returns the next command, or nil at the end of the connection.
+func (fc *fakeConn) read() []string {
+	args := fc.ahead
+	if args == nil {
+		return <-fc.in
 	}
-	return ":0\r\n"
+	fc.ahead = nil
+	return args
+}
+
+// poll returns the notices. Without any it waits for one, for the timeout, or for the next command.
+func (c *cluster) poll(fc *fakeConn, timeout time.Duration) string {
+	if len(fc.notices) == 0 && timeout > 0 {
+		c.mu.Unlock()
+		select {
+		case <-fc.noticed:
+		case <-time.After(timeout):
+		case fc.ahead = <-fc.in:
+		}
+		c.mu.Lock()
+	}
+	reply := fmt.Sprintf("*%d\r\n%s", 2*len(fc.notices), strings.Join(fc.notices, ""))
+	fc.notices = nil
+	return reply
+}
+
+// leave takes a waiter out of its queue, and reports whether it was there. w may be nil.
+func (c *cluster) leave(w *fakeWaiter) bool {
+	if w == nil || w.conn.waits[w.id] == nil {
+		return false
+	}
+	w.timer.Stop()
+	delete(w.conn.waits, w.id)
+	c.lines[w.name] = slices.DeleteFunc(c.lines[w.name], func(other *fakeWaiter) bool { return other == w })
+	return true
+}
+
+// end ends a wait with a notice.
+func (c *cluster) end(w *fakeWaiter, status string) {
+	if c.leave(w) {
+		w.conn.notices = append(w.conn.notices, "+"+w.id+"\r\n+"+status+"\r\n")
+		notify(w.conn.noticed)
+	}
+}
+
+func (c *cluster) endWaits(fc *fakeConn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, w := range fc.waits {
+		c.leave(w)
+	}
 }
 
 // next serves the line of a free name.
@@ -326,8 +374,8 @@ func (c *cluster) next(name string) {
 		return
 	}
 	w := c.lines[name][0]
-	c.lines[name] = c.lines[name][1:]
-	w.served <- c.grant(name, w.owner, w.hold, w.ttl)
+	c.grant(name, w.owner, w.hold, w.ttl)
+	c.end(w, "READY")
 }
 
 // holder is the owner of a lock, "" without one.

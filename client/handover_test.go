@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -107,19 +105,16 @@ func TestHandoverLeavesNothing(t *testing.T) {
 func TestCloseAfterHandover(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		nw := newNetwork(t, 1)
-		for _, rule := range []string{"+lock.poll", "-lock.poll"} {
-			for _, d := range []time.Duration{0, handedOverMax / 2, closeMax} {
-				cl, name := away(nw.user("~*", rule), 20*time.Millisecond), fmt.Sprint(rule, d)
-				cl.opt.Logger = slog.New(slog.DiscardHandler)
-				held := taken(t, cl.Mutex(name))
-				go cl.Mutex(name).Do(t.Context(), work(d))
-				time.Sleep(time.Second)
-				succeeds(t, "Unlock", held.Unlock(t.Context()))
-				time.Sleep(time.Millisecond)
-				cl.Close()
-				if n, err := nw.direct().Do(t.Context(), "EXISTS", name); err != nil || (n == int64(1)) != (d == closeMax) {
-					t.Errorf("%s, work of %v: EXISTS returns %v, %v", rule, d, n, err)
-				}
+		for _, d := range []time.Duration{0, handedOverMax / 2, closeMax} {
+			cl, name := away(nw.direct(), 20*time.Millisecond), d.String()
+			held := taken(t, cl.Mutex(name))
+			go cl.Mutex(name).Do(t.Context(), work(d))
+			time.Sleep(time.Second)
+			succeeds(t, "Unlock", held.Unlock(t.Context()))
+			time.Sleep(time.Millisecond)
+			cl.Close()
+			if n, err := nw.direct().Do(t.Context(), "EXISTS", name); err != nil || (n == int64(1)) != (d == closeMax) {
+				t.Errorf("work of %v: EXISTS returns %v, %v", d, n, err)
 			}
 		}
 	})
@@ -329,7 +324,7 @@ func TestOrderAfterAFailedJoin(t *testing.T) {
 
 // TestTryAfterCancel checks that canceled waits don't keep a free lock from their own client.
 func TestTryAfterCancel(t *testing.T) {
-	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
+	withClient(t, func(t *testing.T, nw *network, cl *Client) {
 		m := away(cl, 10*time.Millisecond).Mutex("door")
 		for _, lock := range []func(context.Context) (*Grant, error){m.Lock, cl.MultiLock([]string{"bell", "door"}).Lock} {
 			held := taken(t, nw.direct().Mutex("door"))
@@ -358,48 +353,4 @@ func TestShortTryAfterCancel(t *testing.T) {
 			t.Error(err)
 		}
 	})
-}
-
-// TestFallbackStarvesNoName checks that a waiter beside standbys gets a lock that other clients always queue for, also if their queue
-// outlasts its first turns. The oldest standby keeps its place, and the log has one line.
-func TestFallbackStarvesNoName(t *testing.T) {
-	for _, c := range []struct {
-		standbys    int
-		work, limit time.Duration
-		newcomers   bool
-	}{
-		{waitsMax, 200 * time.Millisecond, time.Second, false}, {waitsMax + 8, 200 * time.Millisecond, 20 * time.Second, false},
-		{waitsMax + 8, 5 * time.Second, 10 * time.Minute, false}, {waitsMax - 1, 2 * time.Second, time.Minute, true},
-	} {
-		bubble.Test(t, func(t *testing.T) {
-			var log bytes.Buffer
-			nw := newNetwork(t, 1)
-			cl, rival := nw.user("~*", "-lock.poll"), nw.direct()
-			cl.opt.Logger = slog.New(slog.NewTextHandler(&log, nil))
-			held, oldest, _ := taken(t, rival.Mutex("door")), queued(t, cl.Mutex("door").Lock), queued(t, rival.Mutex("door").Lock)
-			standBy(t, cl, rival, c.standbys-1)
-			for range 3 {
-				go func() {
-					for rival.Mutex("busy").Do(t.Context(), work(c.work)) == nil {
-					}
-				}()
-			}
-			time.Sleep(firstTurn)
-			go func() {
-				for i := 0; c.newcomers && t.Context().Err() == nil; i++ {
-					rest(t.Context(), time.Second)
-					_, _ = rival.Mutex(fmt.Sprint(i % 10)).TryLock(t.Context())
-					go cl.Mutex(fmt.Sprint(i%10), WithMaxWait(5*time.Second)).Lock(t.Context())
-				}
-			}()
-			began := time.Now()
-			queued(t, cl.Mutex("busy").Lock)(c.limit)
-			t.Logf("%+v: granted after %v", c, time.Since(began))
-			succeeds(t, "Unlock", held.Unlock(t.Context()))
-			oldest(atOnce)
-			if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "LOCK.POLL") {
-				t.Errorf("the log has %q", &log)
-			}
-		})
-	}
 }

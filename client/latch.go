@@ -35,7 +35,7 @@ func (c *Client) Latch(name string) *Latch { return &Latch{c, name} }
 // before it. Each CountDown adds a field with an ID of its own, so that a retry does not count twice. At zero the hash is replaced,
 // which notifies the watchers of the name, and expires after latchKept.
 //
-// Older clients share this layout, but drop "done". Its absence therefore proves nothing.
+// A latch that an older client stored may lack "done".
 const (
 	setLatch = `
 local left, set, done = unpack(redis.call('hmget', KEYS[1], 'left', 'set', 'done'))
@@ -167,7 +167,6 @@ func (r *LatchRun) CountDown(ctx context.Context) error {
 // Wait blocks until the run reaches zero. It returns an error if ctx is done first, and [ErrRunLost] if the latch is deleted.
 //
 // The cluster records a completed run for at least a minute, or until 100 later runs have completed. After that Wait returns ErrRunLost.
-// An older version of this package, without LatchRun, erases the record when it begins or completes a later run.
 func (r *LatchRun) Wait(ctx context.Context) error {
 	return r.latch.c.until(ctx, r.latch.name, func(ctx context.Context) (bool, error) {
 		s, err := r.latch.state(ctx)

@@ -48,12 +48,10 @@ const (
 	pauseFirst = 10 * time.Millisecond
 	pauseLast  = 500 * time.Millisecond
 
-	// joinMax and waitMax are how long an asynchronous and a blocking command wait in the queue of a lock. A longer wait repeats the
-	// command.
+	// joinMax is how long a command waits in the queue of a lock. A longer wait repeats the command.
 	joinMax = 365 * 24 * time.Hour
+	// waitMax stands in for the timeout of an attempt while the client waits for a notice or an event.
 	waitMax = time.Hour
-	// waitSlack is what a node may take to answer after a wait has run out.
-	waitSlack = 10 * time.Second
 	// While a command waits on a node, the node's health is checked every probeEvery, and
 	// the wait moves on after probeGrace of failures. A caller that gives up earlier gets
 	// ErrUnreachable if the last successful check is older than wellWithin.
@@ -81,19 +79,11 @@ const (
 	// handedOverMax is how long it waits for the Unlock of a lock that has just been handed over.
 	handedOverMax = time.Second
 
-	// The connections to a node are a pool, one for asynchronous waits or up to waitsMax for blocking ones, and one for events. The pool
+	// The connections to a node are a pool, one for waits, and one for events. The pool
 	// has pipelinesMax for the client's own commands and blockingMax for those of Client.Do. The package's documentation gives these numbers.
 	pipelinesMax = 8
 	blockingMax  = 32
 	poolSize     = pipelinesMax + blockingMax
-	waitsMax     = 16
-	// extraWaitsMax of the blocking waits may be for a name that has another.
-	extraWaitsMax = 4
-	// The last sharedWaitsMax of them give way to a name that has none, after a turn: see fallback.
-	sharedWaitsMax = 4
-	firstTurn      = 2 * time.Second
-	turnGrowth     = 4
-	cutTurns       = 32
 	// Commands that share a pipeline are at most batchMax, with strings of pipelineBytes.
 	pipelineBytes = 32 << 10
 	// requestsMax is how many lock requests and reads are in flight. More would time out in a queue, and blame the node.
@@ -105,10 +95,6 @@ const (
 	// fullPause is how long the client makes do with its connections after a new one was refused.
 	fullPause = time.Second
 
-	// blockingPause is how long waits block after the ACL has refused an asynchronous one, and oldNodePause after an older node has. Each
-	// retry costs a connection. An upgrade breaks the blocking waits, which ends the pause.
-	blockingPause = 10 * time.Second
-	oldNodePause  = 10 * time.Minute
 	// The pause between the polls of a waiter doubles from pollFirst to pollLast. It is at least pollGap for each waiter that polls.
 	pollFirst = 50 * time.Millisecond
 	pollLast  = time.Second

@@ -42,8 +42,6 @@ type lockRequest struct {
 	unlocked chan<- bool
 	// queued is true if the request has had an asynchronous wait.
 	queued bool
-	// blocked is true if the request has had a blocking wait.
-	blocked bool
 	// surrendered is set before tooLong releases the lock. The cluster answers a repeated release with 1, which would hide the loss.
 	surrendered atomic.Bool
 }
@@ -180,9 +178,6 @@ func (k *lockRequest) grant(l *lease, tokens []int64) (*Grant, error) {
 		k.abandon()
 		return nil, ErrExpired
 	}
-	if k.blocked && k.unlocked == nil { // a release of this client may have ended its wait
-		k.outliveClose(lateFirst)
-	}
 	if k.terms.onAsk != nil {
 		k.hearAsks(l)
 	}
@@ -281,16 +276,13 @@ func (k *lockRequest) extension(ttl time.Duration) call {
 
 // release returns the call that releases all names. It returns 1 if all were held.
 //
-// If a copy of the request may still arrive, a final release goes first, which makes the cluster refuse that copy. Its reply is ignored,
-// since older nodes lack the option. An owner that the caller has chosen may be used again, so it relies on cleanUp. A session
-// releases its orphans itself.
+// If a copy of the request may still arrive, the release is final, which makes the cluster refuse that copy. An owner that the caller has
+// chosen may be used again, so it relies on cleanUp. A session releases its orphans itself.
 func (k *lockRequest) release() call {
-	commands := k.each("LOCK.RELEASE")
 	if k.hold != "" || k.terms.session != nil || len(k.strays) == 0 && k.last.late == nil {
-		return k.send(commands)
+		return k.send(k.each("LOCK.RELEASE"))
 	}
-	commands, first := append(k.each("LOCK.RELEASE", "FINAL"), commands...), len(commands)
-	return func(ctx context.Context, send sender) (any, error) { return k.lowest(send(ctx, commands...)[first:]) }
+	return k.send(k.each("LOCK.RELEASE", "FINAL"))
 }
 
 // each returns one command for each name, in a MULTI if there are several.
@@ -349,7 +341,7 @@ func (k *lockRequest) unlock(ctx context.Context, l *lease) error {
 	released := k.handOver(ctx)
 	k.c.queues.released(k.names)
 	if released.err != nil || len(k.strays) > 0 {
-		k.cleanUp(false)
+		k.cleanUp()
 	}
 	switch {
 	case released.err != nil:
@@ -369,7 +361,7 @@ func (k *lockRequest) tooLong(l *lease) {
 	defer k.c.exit()
 	rest(k.c.life, k.terms.session.lease.terms.margin)
 	k.surrendered.Store(true)
-	k.cleanUp(false)
+	k.cleanUp()
 }
 
 // checkNames rejects an empty list and duplicate names.

@@ -19,19 +19,14 @@ const (
 	oneRenewal = lossTTL/renewPart + 100*time.Millisecond
 )
 
-// withEachServer runs f against a node that has SESSION.KEEPALIVE TOKENS, and against one that refuses the option.
-func withEachServer(t *testing.T, f func(t *testing.T, s *served, cl *Client)) {
-	for _, old := range []bool{false, true} {
-		t.Run(fmt.Sprint("old=", old), func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
-				s := serve(t)
-				s.old = old
-				cl := s.client()
-				defer cl.Close()
-				f(t, s, cl)
-			})
-		})
-	}
+// withServer runs f against a node in virtual time.
+func withServer(t *testing.T, f func(t *testing.T, s *served, cl *Client)) {
+	bubble.Test(t, func(t *testing.T) {
+		s := serve(t)
+		cl := s.client()
+		defer cl.Close()
+		f(t, s, cl)
+	})
 }
 
 func must[T any](v T, err error) T {
@@ -104,7 +99,7 @@ var primitives = map[string]func(ctx context.Context, cl *Client, name string, o
 
 // TestLossIsLearned: P1. The Context of a grant ends within one renewal after the cluster has taken the lock, and no other Context does.
 func TestLossIsLearned(t *testing.T) {
-	withEachServer(t, func(t *testing.T, _ *served, cl *Client) {
+	withServer(t, func(t *testing.T, _ *served, cl *Client) {
 		ctx := t.Context()
 		session := must(cl.OpenSession(ctx, WithTTL(lossTTL)))
 		for _, loss := range []string{"LOCK.BREAK", "DEL", "PEXPIRE", "again", "FLUSHDB", "FLUSHALL"} {
@@ -156,7 +151,7 @@ func lose(ctx context.Context, g *Grant, name, how string) bool {
 
 // TestExtendLearnsOfALoss: Extend of a lock in a session answers for the lock, not only for the session.
 func TestExtendLearnsOfALoss(t *testing.T) {
-	withEachServer(t, func(t *testing.T, _ *served, cl *Client) {
+	withServer(t, func(t *testing.T, _ *served, cl *Client) {
 		ctx := t.Context()
 		session := must(cl.OpenSession(ctx, WithoutRenewal()))
 		g := must(cl.Mutex("door", WithSession(session)).Lock(ctx))
@@ -170,9 +165,9 @@ func TestExtendLearnsOfALoss(t *testing.T) {
 	})
 }
 
-// TestLossAmongManyLocks: with TOKENS one command renews and checks a session. Without it the checks take several pipelines.
+// TestLossAmongManyLocks: one command renews and checks a session.
 func TestLossAmongManyLocks(t *testing.T) {
-	withEachServer(t, func(t *testing.T, s *served, cl *Client) {
+	withServer(t, func(t *testing.T, s *served, cl *Client) {
 		ctx := t.Context()
 		session := must(cl.OpenSession(ctx, WithTTL(time.Minute)))
 		var grants []*Grant
@@ -192,7 +187,7 @@ func TestLossAmongManyLocks(t *testing.T) {
 				t.Errorf("lock %d is %v", i, g.State())
 			}
 		}
-		if n := checks(); !s.old && n > 0 {
+		if n := checks(); n > 0 {
 			t.Errorf("%d checks beside the keep-alive", n)
 		}
 	})
@@ -200,7 +195,7 @@ func TestLossAmongManyLocks(t *testing.T) {
 
 // TestRenewalWithoutTheRightToCheck: a user that may not run LOCK.CHECK keeps its locks.
 func TestRenewalWithoutTheRightToCheck(t *testing.T) {
-	withEachServer(t, func(t *testing.T, _ *served, cl *Client) {
+	withServer(t, func(t *testing.T, _ *served, cl *Client) {
 		ctx := t.Context()
 		must(cl.Do(ctx, "ACL", "SETUSER", "default", "-lock.check"))
 		session := must(cl.OpenSession(ctx, WithTTL(lossTTL)))
@@ -221,7 +216,7 @@ func TestRenewalWithoutTheRightToCheck(t *testing.T) {
 // TestLateAcquireInASession: however late a request is executed, its session doesn't keep the lock for a caller that is done with it.
 // Locks that callers hold stay, also those that were taken without this package.
 func TestLateAcquireInASession(t *testing.T) {
-	withEachServer(t, func(t *testing.T, s *served, cl *Client) {
+	withServer(t, func(t *testing.T, s *served, cl *Client) {
 		ctx := t.Context()
 		session := must(cl.OpenSession(ctx, WithTTL(time.Minute)))
 		in := WithSession(session)
@@ -277,7 +272,7 @@ func TestLateAcquireInASession(t *testing.T) {
 
 // TestRefusedReleaseInASession: a session doesn't keep a lock whose release has failed once releasing works again.
 func TestRefusedReleaseInASession(t *testing.T) {
-	withEachServer(t, func(t *testing.T, _ *served, cl *Client) {
+	withServer(t, func(t *testing.T, _ *served, cl *Client) {
 		ctx := t.Context()
 		g := must(cl.Mutex("door", WithSession(must(cl.OpenSession(ctx, WithTTL(lossTTL))))).Lock(ctx))
 		must(cl.Do(ctx, "ACL", "SETUSER", "default", "-lock.release"))
@@ -316,7 +311,7 @@ func TestOrphansAreBounded(t *testing.T) {
 // TestUnlockAfterAtMost checks that Unlock reports a loss exactly if a rival could take the lock. The cluster answers a repeated release
 // with 1, so its reply doesn't show that the client has released a session's lock before.
 func TestUnlockAfterAtMost(t *testing.T) {
-	withEachServer(t, func(t *testing.T, _ *served, cl *Client) {
+	withServer(t, func(t *testing.T, _ *served, cl *Client) {
 		ctx := t.Context()
 		session := must(cl.OpenSession(ctx, WithTTL(time.Minute)))
 		for name, lease := range map[string]Option{"session": WithSession(session), "own lease": WithTTL(3 * time.Second)} {

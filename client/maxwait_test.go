@@ -107,7 +107,7 @@ func TestMaxWaitReleasesALateGrant(t *testing.T) {
 		defer cl.Close()
 		held := taken(t, cl.Mutex("door", WithTTL(time.Hour)))
 		c.refuse = func(_ string, args []string) string {
-			if strings.EqualFold(args[0], "LOCK.ACQUIRE") && slices.Contains(args, "WAIT") && !slices.Contains(args, "ASYNC") {
+			if strings.EqualFold(args[0], "LOCK.ACQUIRE") && slices.Contains(args, "WAIT") {
 				time.Sleep(3 * time.Second)
 			}
 			return ""

@@ -29,10 +29,6 @@ type node struct {
 	pool *pool
 	// users counts the commands in progress on pool and on each of its predecessors.
 	users map[*pool]int
-	// idle holds drivers of one connection each for the next blocking waits.
-	idle []*redis.Client
-	// blocked counts the connections that blocking waits have taken.
-	blocked int
 	// events is the latest subscription, or nil if there has been none.
 	events *subscription
 	// waits is the latest connection for asynchronous waits, or nil if there has been none.
@@ -51,8 +47,6 @@ type node struct {
 
 	// fullUntil is the time before which waits and subscriptions open no connection, because one was refused.
 	fullUntil time.Duration
-	// blockingUntil is the time until which waits block, because an asynchronous wait was refused.
-	blockingUntil time.Duration
 }
 
 func (c *Client) newNode(addr, host string) *node {
@@ -144,96 +138,12 @@ func (n *node) noteAnswer() {
 	n.c.failure.Store(nil)
 }
 
-// dropConnections closes the idle connections. The last command on the pool closes that. The caller holds mu.
+// dropConnections closes the pool, or leaves that to the last command on it. The caller holds mu.
 func (n *node) dropConnections() {
 	if n.pool != nil && n.users[n.pool] == 0 {
-		n.idle = append(n.idle, n.pool.Client)
+		go n.pool.Close()
 	}
-	for _, r := range n.idle {
-		go r.Close()
-	}
-	n.pool, n.idle = nil, nil
-}
-
-// wait sends a blocking command on a dedicated connection. When ctx is done, the caller
-// must cancel the wait in the cluster, which makes the command return. If it doesn't
-// return, the connection is closed, which ends the wait on the node.
-func (n *node) wait(ctx context.Context, most time.Duration, f call) (any, error) {
-	r := n.connection()
-	if r == nil {
-		return nil, errFull
-	}
-	if n.c.failure.Load() != nil { // the wait has moved here, and won't show for long that this node serves
-		n.check()
-	}
-	ctx, stop := n.whileUp(ctx)
-	defer stop()
-	var once sync.Once
-	over := make(chan struct{})
-	release := func(err error) { once.Do(func() { close(over); n.release(r, err) }) }
-	context.AfterFunc(ctx, func() {
-		if !errors.Is(context.Cause(ctx), errNodeDown) { // a request that moves to another node must not wait on both
-			select {
-			case <-time.After(strayMax):
-			case <-over:
-			}
-		}
-		release(errNodeDown)
-	})
-	began := n.c.now()
-	v, err := await(ctx, most+waitSlack, func(ctx context.Context) (any, error) {
-		v, err := f(ctx, direct(r))
-		release(err)
-		return v, err
-	})
-	if u := (unheard{}); errors.As(err, &u) {
-		if n.silence() > wellWithin {
-			u.error = errNodeDown // this was no wait in line
-		} else {
-			u.queued = n.answeredAfter(began)
-		}
-		err = u
-	}
-	return v, err
-}
-
-// connection returns an idle or new connection for a wait. A new one for each lock would
-// cost more than the lock, and leave a port in TIME_WAIT for a minute. It returns nil if none may be opened:
-// a canceled wait still has its connection when the next one begins.
-func (n *node) connection() *redis.Client {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if last := len(n.idle) - 1; last >= 0 {
-		r := n.idle[last]
-		n.idle = n.idle[:last]
-		n.blocked++
-		return r
-	}
-	if n.blocked == waitsMax || n.c.now() < n.fullUntil {
-		return nil
-	}
-	n.blocked++
-	return redis.NewClient(n.options(1))
-}
-
-// release keeps a connection for the next wait. If err, the result of its last wait, shows that the node has failed, it closes this
-// connection and the idle ones, as send does.
-func (n *node) release(r *redis.Client, err error) {
-	n.mu.Lock()
-	drop := []*redis.Client{r}
-	n.blocked--
-	switch {
-	case isFull(err):
-		n.fullUntil = n.c.now() + fullPause
-	case nodeFailed(err):
-		drop, n.idle, n.blockingUntil = append(n.idle, r), nil, 0
-	case !n.retired && n.c.life.Err() == nil:
-		drop, n.idle = nil, append(n.idle, r)
-	}
-	n.mu.Unlock()
-	for _, r := range drop {
-		r.Close()
-	}
+	n.pool = nil
 }
 
 // retire makes the node keep no idle connections. Commands and waits in progress continue.
@@ -244,20 +154,17 @@ func (n *node) retire() {
 	n.dropConnections()
 }
 
-// close closes the pools and the idle connections. It requires that the client is closed.
+// close closes the pools. It requires that the client is closed.
 func (n *node) close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	var err error
 	if n.pool != nil && n.users[n.pool] == 0 {
-		n.idle = append(n.idle, n.pool.Client)
+		err = n.pool.Close()
 	}
 	for r := range n.users {
-		n.idle = append(n.idle, r.Client)
-	}
-	var err error
-	for _, r := range n.idle {
 		err = errors.Join(err, r.Close())
 	}
-	n.pool, n.idle, n.closed = nil, nil, true
+	n.pool, n.closed = nil, true
 	return err
 }

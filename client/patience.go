@@ -9,10 +9,10 @@ import (
 
 // patience returns how long the waiter may stay in the queue. A reservation must leave it time for the notice and the acquire: in overload
 // the first waiter is always the one whose deadline is next, and no lock would be granted. That takes two round trips, or one for a
-// blocking wait, and a quarter more allows for jitter.
+// poll, and a quarter more allows for jitter.
 func (w *waiter) patience() time.Duration {
 	needed := w.c.roundTrips.least() * 5 / 4
-	if !w.inFallback {
+	if !w.polling {
 		needed *= 2
 	}
 	return (timeLeft(w.caller) - needed).Truncate(time.Millisecond)

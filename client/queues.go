@@ -25,9 +25,9 @@ type queue struct {
 // position is the state of a waiter in queues, whose mutex guards it.
 type position struct {
 	// element is the waiter's element in queue.order, or nil.
-	element    *list.Element
-	lastPlace  *place
-	inFallback bool
+	element   *list.Element
+	lastPlace *place
+	polling   bool
 	// offered is true if the waiter has been given an offer, and has not yet seen it fail.
 	offered bool
 }
@@ -85,11 +85,11 @@ func (qs *queues) forget(w *waiter) {
 	close(w.forgotten)
 }
 
-// settle records that w has asked for the place p or, if that is nil, uses the fallback.
+// settle records that w has asked for the place p or, if that is nil, polls.
 func (qs *queues) settle(w *waiter, p *place) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	w.lastPlace, w.inFallback = p, p == nil
+	w.lastPlace, w.polling = p, p == nil
 	w.wakeNext()
 }
 
@@ -104,11 +104,11 @@ func (w *waiter) wakeNext() {
 func (qs *queues) inTurn(w *waiter) bool {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	if w.element.Prev() == nil || w.inFallback {
+	if w.element.Prev() == nil || w.polling {
 		return true
 	}
 	before := w.element.Prev().Value.(*waiter)
-	return before.inFallback || !before.lastPlace.lost() && (w.lastPlace == nil || !before.lastPlace.ended())
+	return before.polling || !before.lastPlace.lost() && (w.lastPlace == nil || !before.lastPlace.ended())
 }
 
 // displace gives up the place of w, whose join has failed, and those of the waiters that have joined behind it meanwhile. A node that is
@@ -116,7 +116,7 @@ func (qs *queues) inTurn(w *waiter) bool {
 func (qs *queues) displace(w *waiter) {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
-	if w.inFallback {
+	if w.polling {
 		return
 	}
 	places := []*place{w.lastPlace}
@@ -196,7 +196,4 @@ func (k *lockRequest) wakeOwner() {
 			}
 		}
 	})
-	if found && k.blocked {
-		k.cancelBlocked()
-	}
 }

@@ -159,8 +159,6 @@ func (c *Client) retry(ctx context.Context, try time.Duration, attempt func() an
 type unheard struct {
 	error
 	late <-chan result
-	// queued is true if the command waited in a lock's queue long enough to show that the node is healthy.
-	queued bool
 }
 
 func (u unheard) Unwrap() error { return u.error }

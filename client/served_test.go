@@ -2,7 +2,6 @@ package client
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -24,8 +23,6 @@ type served struct {
 	t     *testing.T
 	conns chan net.Conn
 	over  chan struct{}
-	// old makes the node refuse SESSION.KEEPALIVE TOKENS, as a cluster with a node of an earlier release does.
-	old bool
 
 	mu sync.Mutex
 	// lose, if set, says that a command is executed and its reply lost.
@@ -132,9 +129,6 @@ func (c *lossy) Write(b []byte) (int, error) {
 	c.s.mu.Unlock()
 	if kept {
 		return len(b), c.Close()
-	}
-	if c.s.old { // the node's error for an unknown option stands for any refusal
-		b = bytes.Replace(b, []byte("\nTOKENS\r"), []byte("\nUNUSED\r"), 1)
 	}
 	return c.Conn.Write(b)
 }

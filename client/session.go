@@ -24,8 +24,6 @@ type Session struct {
 	lease *lease
 	ctx   *leaseContext
 	once  sync.Once
-	// checkDue triggers checkMembers.
-	checkDue chan struct{}
 	// releaseDue triggers releaseOrphans.
 	releaseDue chan struct{}
 	// locks is a pointer so that Session stays comparable.
@@ -59,13 +57,12 @@ func (c *Client) OpenSession(ctx context.Context, options ...Option) (*Session, 
 		return nil, errReply
 	}
 	s := &Session{
-		c: c, id: id, locks: &sessionLocks{members: map[*lease]member{}, orphans: map[orphan]bool{}},
-		checkDue: make(chan struct{}, 1), releaseDue: make(chan struct{}, 1),
+		c: c, id: id, locks: &sessionLocks{members: map[*lease]int64{}, orphans: map[orphan]bool{}},
+		releaseDue: make(chan struct{}, 1),
 	}
 	s.lease = c.newLease(context.WithoutCancel(ctx), t, a.sent, s.keepAlive)
 	s.ctx = &leaseContext{Context: s.lease.inner, lease: s.lease}
-	go s.whenDue(s.checkDue, s.checkMembers)
-	go s.whenDue(s.releaseDue, s.releaseOrphans)
+	go s.releaseWhenDue()
 	return s, nil
 }
 

@@ -16,23 +16,16 @@ import (
 //   - A Grant has no lock, because the lock was broken, deleted or flushed. The Grant must end.
 //   - A lock has no Grant, because a request was executed after its release, or the release failed. The lock must be released.
 //
-// SESSION.KEEPALIVE TOKENS shows both. If the cluster refuses the option, the client checks each Grant and releases each orphan after
-// every keep-alive.
+// SESSION.KEEPALIVE TOKENS shows both.
 
 // sessionLocks is the client's record of the locks in a session.
 type sessionLocks struct {
-	mu      sync.Mutex
-	members map[*lease]member
+	mu sync.Mutex
+	// members holds the token of each Grant.
+	members map[*lease]int64
 	orphans map[orphan]bool
 	// unclaimed holds the tokens in the last keep-alive's reply that belonged to no member.
 	unclaimed map[int64]bool
-}
-
-// member is a Grant of a session, as LOCK.CHECK names it.
-type member struct {
-	c     *Client
-	name  string
-	token int64
 }
 
 // orphan is a lock request that its caller is done with, but that may hold the lock now or at any later time. Its owner or its hold is
@@ -48,7 +41,7 @@ var errOrphans = fmt.Errorf("%w: the session has more than %d requests with an u
 func (s *Session) join(k *lockRequest, l *lease, token int64) {
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
-	s.locks.members[l] = member{k.c, k.names[0], token}
+	s.locks.members[l] = token
 	context.AfterFunc(l.inner, func() {
 		if l.lost() && len(k.strays) > 0 { // the caller need not unlock a lost Grant
 			k.orphan()
@@ -71,14 +64,13 @@ func (s *Session) adopt(o orphan) {
 	}
 }
 
-func (s *Session) copyMembers() map[*lease]member {
+func (s *Session) copyMembers() map[*lease]int64 {
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
 	return maps.Clone(s.locks.members)
 }
 
-// keepAlive is the call that renews the session. It returns 1, or 0 if the session has ended. It asks for the tokens each time, because
-// a cluster can be upgraded while the session lasts.
+// keepAlive is the call that renews the session. It returns 1, or 0 if the session has ended.
 func (s *Session) keepAlive(ctx context.Context, send sender) (any, error) {
 	members := s.copyMembers() // before the command is sent: the reply need not have a later Grant
 	tokens, err := send(ctx, []any{"SESSION.KEEPALIVE", s.id, "TOKENS"})[0].Int64Slice()
@@ -88,31 +80,24 @@ func (s *Session) keepAlive(ctx context.Context, send sender) (any, error) {
 		return int64(1), nil
 	case errors.Is(err, redis.Nil):
 		return int64(0), nil
-	case fateOf(err) != answered:
-		return nil, err
 	}
-	v, err := command("SESSION.KEEPALIVE", s.id)(ctx, send)
-	if v == int64(1) {
-		notify(s.checkDue)
-		notify(s.releaseDue)
-	}
-	return v, err
+	return nil, err
 }
 
 // compare ends the members that are not among tokens. It has the orphans released if a token belongs to no member for the second time in
 // a row: once is usual for a lock that is being acquired or released.
-func (s *Session) compare(members map[*lease]member, tokens []int64) {
+func (s *Session) compare(members map[*lease]int64, tokens []int64) {
 	unclaimed := make(map[int64]bool, len(tokens))
 	for _, token := range tokens {
 		unclaimed[token] = true
 	}
-	for l, m := range members {
-		if !unclaimed[m.token] {
+	for l, token := range members {
+		if !unclaimed[token] {
 			l.end(ErrLost)
 		}
 	}
-	for _, m := range members { // in a loop of its own, because re-entrant Grants share a token
-		delete(unclaimed, m.token)
+	for _, token := range members { // in a loop of its own, because re-entrant Grants share a token
+		delete(unclaimed, token)
 	}
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
@@ -132,25 +117,17 @@ func notify(c chan<- struct{}) {
 	}
 }
 
-// whenDue calls f after each notification until the session ends. Keep-alives don't wait for f, which may send thousands of commands.
-func (s *Session) whenDue(due <-chan struct{}, f func()) {
+// releaseWhenDue releases the orphans after each notification until the session ends. Keep-alives don't wait for it, since it may send
+// thousands of commands.
+func (s *Session) releaseWhenDue() {
 	for {
 		select {
-		case <-due:
-			f()
+		case <-s.releaseDue:
+			s.releaseOrphans()
 		case <-s.lease.inner.Done():
 			return
 		}
 	}
-}
-
-// checkMembers ends each Grant that LOCK.CHECK doesn't find.
-func (s *Session) checkMembers() {
-	b := batch{ctx: s.lease.inner}
-	for l, m := range s.copyMembers() {
-		b.add(m.c, len(m.name), []any{"LOCK.CHECK", m.name, m.token}, func() { l.end(ErrLost) })
-	}
-	b.flush()
 }
 
 // releaseOrphans releases the locks that orphans hold.
@@ -160,7 +137,7 @@ func (s *Session) releaseOrphans() {
 	s.locks.mu.Unlock()
 	b := batch{ctx: s.lease.inner}
 	for _, o := range orphans {
-		b.add(o.c, len(o.name)+len(o.owner), withHold(o.hold, "LOCK.RELEASE", o.name, o.owner), func() {})
+		b.add(o.c, len(o.name)+len(o.owner), withHold(o.hold, "LOCK.RELEASE", o.name, o.owner))
 	}
 	b.flush()
 }
@@ -171,35 +148,27 @@ type batch struct {
 	// c is the client that sends the queued commands. A lock may have a different Client than its session, and so a different database.
 	c        *Client
 	commands [][]any
-	onZero   []func()
 	bytes    int
 }
 
-// add queues a command of about size bytes. onZero is called if its reply is 0.
-func (b *batch) add(c *Client, size int, command []any, onZero func()) {
+// add queues a command of about size bytes.
+func (b *batch) add(c *Client, size int, command []any) {
 	if c != b.c || len(b.commands) == batchMax || b.bytes+size > batchBytes {
 		b.flush()
 	}
-	b.c, b.commands, b.onZero, b.bytes = c, append(b.commands, command), append(b.onZero, onZero), b.bytes+size
+	b.c, b.commands, b.bytes = c, append(b.commands, command), b.bytes+size
 }
 
 // flush sends the queued commands and waits for their replies.
 func (b *batch) flush() {
-	commands, onZero := b.commands, b.onZero
-	b.commands, b.onZero, b.bytes = nil, nil, 0
+	commands := b.commands
+	b.commands, b.bytes = nil, 0
 	if len(commands) == 0 || b.ctx.Err() != nil {
 		return
 	}
 	ctx, cancel := b.c.untilClosed(b.ctx)
 	defer cancel()
-	a := b.c.ask(ctx, tryMax, func(ctx context.Context, send sender) (any, error) {
-		replies := send(ctx, commands...)
-		return replies, unanswered(replies)
+	b.c.ask(ctx, tryMax, func(ctx context.Context, send sender) (any, error) {
+		return nil, unanswered(send(ctx, commands...))
 	})
-	replies, _ := a.value.([]*redis.Cmd)
-	for i, reply := range replies {
-		if isZero(reply) {
-			onZero[i]()
-		}
-	}
 }

@@ -27,7 +27,6 @@ type waiter struct {
 	forgotten  chan struct{}
 
 	position
-	turn
 }
 
 // wait repeats the request until it is granted or fails, or ctx is done. ctx is caller with the limit of WithMaxWait. A name without other
@@ -42,7 +41,7 @@ func (k *lockRequest) wait(ctx, caller context.Context) (a answer) {
 	w := &waiter{
 		lockRequest: k, name: name, caller: caller, joinTimeout: k.terms.attemptTimeout(),
 		moved: make(chan struct{}, 1), ownerHolds: make(chan struct{}, 1),
-		offers: make(chan *offer, 1), forgotten: make(chan struct{}), turn: turn{length: firstTurn, admitted: make(chan struct{}, 1)},
+		offers: make(chan *offer, 1), forgotten: make(chan struct{}),
 	}
 	k.waiter = w
 	for {
@@ -66,7 +65,6 @@ func (w *waiter) waitInQueue(ctx context.Context) (a answer) {
 	defer func() {
 		w.place.leave()
 		w.c.queues.leave(w)
-		w.c.fallback.leave(w)
 		w.dropOffer(a.value != nil)
 	}()
 	var lost error // why the last place was lost
@@ -79,11 +77,10 @@ func (w *waiter) waitInQueue(ctx context.Context) (a answer) {
 		switch reserved = false; {
 		case a.value == waiting:
 			w.astray(a.strays...)
-			w.c.fallback.leave(w)
 			a, lost = w.awaitNotice(ctx)
 			w.queued, reserved = true, w.place.ended() && w.place.ready
 		case !w.decided(a):
-			a, pause, lost = w.blockOrPoll(ctx, pause), min(2*pause, pollLast), nil
+			a, pause, lost = w.poll(ctx, pause), min(2*pause, pollLast), nil
 		default:
 			a.err = withOutage(ctx, a.err, lost)
 		}
@@ -134,7 +131,7 @@ func withOutage(ctx context.Context, err, earlier error) error {
 	return gaveUp(ctx, context.Canceled, earlier)
 }
 
-// join is like ask, but the answer is waiting if the lock is held. It is null if the node takes no asynchronous wait.
+// join is like ask, but the answer is waiting if the lock is held. It is null at a limit on waits or connections.
 func (w *waiter) join(ctx context.Context, class class, ordered bool) answer {
 	attempts := 0
 	a := w.c.askNodes(ctx, class, w.joinTimeout, func(n *node) awaited {

@@ -47,21 +47,17 @@ func standBy(t *testing.T, cl, rival *Client, n int) {
 	}
 }
 
-// eachWait runs a test with a client that has asynchronous waits, and with one whose user may only block.
-func eachWait(t *testing.T, test func(t *testing.T, nw *network, cl *Client)) {
-	for _, rule := range []string{"+lock.poll", "-lock.poll"} {
-		t.Run(rule, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
-				nw := newNetwork(t, 1)
-				test(t, nw, nw.user("~*", rule))
-			})
-		})
-	}
+// withClient runs a test with a client of one node.
+func withClient(t *testing.T, test func(t *testing.T, nw *network, cl *Client)) {
+	bubble.Test(t, func(t *testing.T) {
+		nw := newNetwork(t, 1)
+		test(t, nw, nw.user("~*"))
+	})
 }
 
 // TestOrderOfWaiters checks that waiters are served in the order of their calls, also across clients.
 func TestOrderOfWaiters(t *testing.T) {
-	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
+	withClient(t, func(t *testing.T, nw *network, cl *Client) {
 		a, b := cl.Mutex("door"), nw.direct().Mutex("door")
 		g := taken(t, a)
 		a1, a2, a3, b1 := queued(t, a.Lock), queued(t, a.Lock), queued(t, a.Lock), queued(t, b.Lock)
@@ -98,7 +94,7 @@ func TestQueuedReaders(t *testing.T) {
 
 // TestOwnerPassesTheQueue checks that an owner doesn't wait behind another one, whether it got the lock before its call or during it.
 func TestOwnerPassesTheQueue(t *testing.T) {
-	eachWait(t, func(t *testing.T, _ *network, cl *Client) {
+	withClient(t, func(t *testing.T, _ *network, cl *Client) {
 		held, m := taken(t, cl.Mutex("door")), cl.Mutex("door", WithOwner("request"))
 		first, _, second := queued(t, m.Lock), queued(t, cl.Mutex("door").Lock), queued(t, m.Lock)
 		succeeds(t, "Unlock", held.Unlock(t.Context()))
@@ -110,7 +106,7 @@ func TestOwnerPassesTheQueue(t *testing.T) {
 
 // TestStrayOfAQueuedWaiter checks that a waiter behind the head gets the lock that its delayed request has acquired in its session.
 func TestStrayOfAQueuedWaiter(t *testing.T) {
-	eachWait(t, func(t *testing.T, nw *network, user *Client) {
+	withClient(t, func(t *testing.T, nw *network, user *Client) {
 		cl, rival := nw.direct(), nw.direct() // holdBack needs a direct client
 		cl.opt.Username, cl.opt.Password = user.opt.Username, user.opt.Password
 		s, err := cl.OpenSession(t.Context())
@@ -157,7 +153,7 @@ func TestStandbysStarveNoName(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		nw := newNetwork(t, 1)
 		cl := nw.direct()
-		standBy(t, cl, nw.direct(), 2*waitsMax)
+		standBy(t, cl, nw.direct(), 32)
 		held, next := queued(t, cl.Mutex("own").Lock)(atOnce), queued(t, cl.Mutex("own").Lock)
 		succeeds(t, "Unlock", held.Unlock(t.Context()))
 		next(atOnce)
@@ -175,9 +171,9 @@ func TestStandbysStarveNoName(t *testing.T) {
 
 // TestAbandonedWaitsLeaveNothing checks that waiters that give up at any place leave nothing in the client or the cluster.
 func TestAbandonedWaitsLeaveNothing(t *testing.T) {
-	eachWait(t, func(t *testing.T, nw *network, cl *Client) {
+	withClient(t, func(t *testing.T, nw *network, cl *Client) {
 		var all sync.WaitGroup
-		for i := range 2 * waitsMax {
+		for i := range 32 {
 			m := cl.Mutex(fmt.Sprint(i))
 			taken(t, m)
 			for j := range 4 {
@@ -188,18 +184,18 @@ func TestAbandonedWaitsLeaveNothing(t *testing.T) {
 		}
 		all.Wait()
 		time.Sleep(2 * strayEvery)
-		for i := range 2 * waitsMax {
+		for i := range 32 {
 			if info, err := cl.Do(t.Context(), "LOCK.INFO", i); err != nil || info.(map[any]any)["waiting"] != int64(0) {
 				t.Fatalf("%v, %v", info, err)
 			}
 		}
 		n := cl.nodes.all[0]
-		for _, mu := range []*sync.Mutex{&cl.queues.mu, &cl.fallback.mu, &n.mu} {
+		for _, mu := range []*sync.Mutex{&cl.queues.mu, &n.mu} {
 			mu.Lock()
 			defer mu.Unlock()
 		}
-		if len(cl.queues.byName)+len(cl.fallback.blocking)+len(n.waits.places)+n.blocked > 0 {
-			t.Errorf("%d queues, %d slots, %d places, %d connections in use", len(cl.queues.byName), len(cl.fallback.blocking), len(n.waits.places), n.blocked)
+		if len(cl.queues.byName)+len(n.waits.places)+int(cl.pollers.Load()) > 0 {
+			t.Errorf("%d queues, %d places, %d pollers", len(cl.queues.byName), len(n.waits.places), cl.pollers.Load())
 		}
 	})
 }
@@ -223,25 +219,6 @@ func TestCancelAtTheTurn(t *testing.T) {
 	})
 }
 
-// TestWaitsFollowTheirRights checks that waiters survive the loss of the right to poll, and share a connection again when it is back.
-func TestWaitsFollowTheirRights(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		nw := newNetwork(t, 1)
-		m, rival := nw.user("~*").Mutex("door"), nw.direct()
-		held := taken(t, rival.Mutex("door"))
-		wait := crowd(t, 40, func(int) error { return m.Do(t.Context(), func(context.Context, *Grant) error { return nil }) })
-		for i, want := range []int64{40, 1 + extraWaitsMax, 40} {
-			nw.user([]string{"+lock.poll", "-lock.poll"}[i%2])
-			time.Sleep(2 * blockingPause)
-			if info, err := rival.Do(t.Context(), "LOCK.INFO", "door"); err != nil || info.(map[any]any)["waiting"] != want {
-				t.Fatalf("want %d waiters: %v, %v", want, info, err)
-			}
-		}
-		succeeds(t, "Unlock", held.Unlock(t.Context()))
-		wait()
-	})
-}
-
 // TestPollerNoticesOwnRelease checks that a client without any connection for waits hands a lock to its own waiter at once.
 func TestPollerNoticesOwnRelease(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
@@ -261,7 +238,7 @@ func TestRoundsAreFlat(t *testing.T) {
 		cl := c.client("a")
 		defer time.Sleep(2 * strayMax)
 		defer cl.Close()
-		standBy(t, cl, cl, waitsMax+2)
+		standBy(t, cl, cl, 18)
 		after := func(rounds time.Duration) (heap, goroutines int) {
 			time.Sleep(rounds * probeEvery)
 			var m runtime.MemStats
@@ -270,11 +247,11 @@ func TestRoundsAreFlat(t *testing.T) {
 			runtime.ReadMemStats(&m)
 			return int(m.HeapAlloc), runtime.NumGoroutine()
 		}
-		heap0, goroutines0 := after(waitMax/probeEvery + 1) // each wait has been repeated once
+		heap0, goroutines0 := after(waitMax/probeEvery + 1)
 		heap, goroutines := after(10_000)
 		t.Logf("heap %d to %d bytes, goroutines %d to %d; %d connections opened, %d health checks, %d requests",
 			heap0, heap, goroutines0, goroutines, c.count("CLIENT"), c.count("TIME"), c.count("LOCK.ACQUIRE"))
-		if heap > heap0+512<<10 || goroutines > goroutines0+30 || c.count("CLIENT") > 200 { // the driver replaces a connection after a long wait
+		if heap > heap0+512<<10 || goroutines > goroutines0+30 || c.count("CLIENT") > 200 {
 			t.Error("resources grow")
 		}
 	})

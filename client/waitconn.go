@@ -34,9 +34,7 @@ type place struct {
 	id   string
 	// joined receives the reply to the acquire.
 	joined chan result
-	// full is true if the reply to the acquire was WAITFULL.
-	full bool
-	// refusal says why the reply to the acquire calls for the fallback; it is "" if it doesn't.
+	// refusal says why the reply to the acquire calls for polling; it is "" if it doesn't.
 	refusal string
 	// notice is closed when the wait has ended, or if it never began.
 	notice chan struct{}
@@ -52,13 +50,13 @@ type place struct {
 // waiting is the reply to an acquire that has joined the queue.
 const waiting = "WAITING"
 
-// join sends an acquire as an asynchronous wait. It returns nil if the node has refused those, or a connection, a moment ago.
+// join sends an acquire as an asynchronous wait. It returns nil if the node has refused a connection a moment ago.
 func (n *node) join(args []any) *place {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	w := n.waits
 	if w == nil || w.life.Err() != nil {
-		if n.c.now() < max(n.fullUntil, n.blockingUntil) {
+		if n.c.now() < n.fullUntil {
 			return nil
 		}
 		w = &waitConn{duplex: newDuplex(n), places: map[string]*place{}}
@@ -81,16 +79,8 @@ func (p *place) answer(r result) {
 		p.end(r.err == nil)
 	}
 	switch {
-	case strings.HasPrefix(text, errtext.Syntax):
-		n.blockingUntil, r.err = n.c.now()+oldNodePause, nil
-		p.refusal = "the node is older than 0.5.0"
-		p.conn.end(errFull)
-	case strings.HasPrefix(text, errtext.NoAsync):
-		n.blockingUntil, r.err = n.c.now()+blockingPause, nil
-		p.refusal = "the user may not run LOCK.POLL and LOCK.LEAVE"
-		p.conn.end(errFull)
 	case strings.HasPrefix(text, errtext.WaitFull):
-		p.full, p.refusal, r.err = true, text, nil
+		p.refusal, r.err = text, nil
 	case isFull(r.err):
 		if r.err != errFull {
 			p.refusal = text
@@ -179,7 +169,7 @@ func (w *waitConn) poll() {
 	}
 	if !w.pushes {
 		w.pushes = true
-		w.call(w.notices, "LOCK.POLL", 0, "PUSH") // a node of 0.5.0 replies with an error
+		w.call(w.notices, "LOCK.POLL", 0, "PUSH")
 	}
 	w.call(func(r result) {
 		if _, ok := r.value.([]any); !ok {
