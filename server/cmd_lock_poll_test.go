@@ -234,7 +234,7 @@ func TestPausedClient(t *testing.T) {
 	})
 }
 
-// TestAsyncWithSingleCommands has rules that were written before LOCK.POLL and LOCK.LEAVE existed, and rules that deny them.
+// TestAsyncWithSingleCommands checks that the permission to acquire always includes LOCK.POLL and LOCK.LEAVE, also for ACL DRYRUN.
 func TestAsyncWithSingleCommands(t *testing.T) {
 	const one, all = "LOCK.ACQUIRE k a 9000", "LOCK.ACQUIREALL a 9000 1 k"
 	allowed := []string{waitingReply, "*0", ":1"}
@@ -246,12 +246,18 @@ func TestAsyncWithSingleCommands(t *testing.T) {
 		{"+lock.acquireall", all, allowed},
 		{`"(+lock.acquire ~k)"`, one, allowed},
 		{"+@all -@lock +lock.acquire", one, allowed},
-		{"-LOCK.POLL +lock.acquire", one, []string{"-NOPERM ASYNC ", "-NOPERM", ":0"}},
-		{"+lock.acquire -lock.leave", one, []string{"-NOPERM ASYNC ", "-WAITLOST", "-NOPERM"}},
+		{"-LOCK.POLL +lock.acquire", one, allowed},
+		{"+lock.acquire -lock.leave", one, allowed},
+		{"+@all -lock.acquire -lock.acquireall -lock.poll -lock.leave", one, []string{"-NOPERM", "-NOPERM", "-NOPERM"}},
 		{"+lock.acquire -lock.acquire +get", one, []string{"-NOPERM", "-NOPERM", "-NOPERM"}},
 	} {
 		inAsyncScene(t, c.rules, func(s *asyncScene) {
 			s.p.begins("ACL SETUSER app on >secret ~k "+c.rules+"\r\nAUTH app secret", "+OK", "+OK")
+			for _, command := range []string{"LOCK.POLL 0", "LOCK.LEAVE w"} {
+				if got := s.op.do("ACL DRYRUN app " + command); (got == "+OK\r\n") != (c.want[0] == waitingReply) {
+					t.Errorf("%s: ACL DRYRUN of %s returns %q", c.rules, command, got)
+				}
+			}
 			s.p.begins(c.acquire+" WAIT 9000 ASYNC w\r\nLOCK.POLL 0\r\nLOCK.LEAVE w", c.want...)
 			s.queued(0)
 		})
@@ -265,9 +271,6 @@ func TestAsyncRefusals(t *testing.T) {
 		s.p.begins(join+`""`+"\r\n"+join+strings.Repeat("x", waits.IDMax+1), "-ERR the id of ASYNC must", "-ERR the id of ASYNC must")
 		s.p.begins("LOCK.ACQUIRE k b 9000 ASYNC b\r\nLOCK.POLL -1\r\nLOCK.POLL x", "*-1", "-ERR timeout", "-ERR timeout")
 		s.p.begins("MULTI\r\n"+join+"b\r\nEXEC", "+OK", "+QUEUED", "*1\r\n*-1")
-		for _, rules := range []string{"-lock.poll", "+@all -lock.leave"} {
-			s.p.begins("ACL SETUSER default "+rules+"\r\n"+join+"b", "+OK", "-NOPERM ASYNC ")
-		}
 		s.queued(1)
 	})
 	inAsyncScene(t, "limit", func(s *asyncScene) {

@@ -56,11 +56,6 @@ func (u *User) Check(r *Request, match func(pattern, text string) bool) (reason 
 	return reason, object
 }
 
-// Denies reports whether a rule of the user removes a command by its name, which is in lower case.
-func (u *User) Denies(name string) bool {
-	return slices.ContainsFunc(u.selectors, func(s selector) bool { return slices.Contains(s.rules, "-"+name) })
-}
-
 func (s *selector) check(r *Request, match func(pattern, text string) bool) (reason Reason, index int, object string) {
 	if !s.allowed.has(r.Command) && !slices.ContainsFunc(s.firstArgs[r.Command], func(arg string) bool { return strings.EqualFold(arg, r.FirstArg) }) {
 		return DeniedCommand, 0, ""

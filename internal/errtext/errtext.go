@@ -17,7 +17,6 @@ const (
 	NoAuth          = "NOAUTH"
 	WrongPass       = "WRONGPASS"
 	NoPerm          = "NOPERM"
-	NoAsync         = "NOPERM ASYNC "
 	MaxClients      = "ERR max number of clients reached" // the node's limit, or the user's quota
 	OutcomeUnknown  = "ERR outcome unknown"
 	LeaseEnded      = "ERR lease ended before the grant could be answered"

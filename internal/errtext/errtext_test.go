@@ -31,7 +31,6 @@ func TestReleasedTexts(t *testing.T) {
 		errtext.Moved:           "MOVED ",
 		errtext.WaitLost:        "WAITLOST ",
 		errtext.WaitFull:        "WAITFULL ",
-		errtext.NoAsync:         "NOPERM ASYNC ",
 		errtext.Unblocked:       "UNBLOCKED force",
 		errtext.NoAuth:          "NOAUTH",
 		errtext.WrongPass:       "WRONGPASS",

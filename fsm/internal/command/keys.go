@@ -112,14 +112,14 @@ func (s *Spec) Permits(u *acl.User, args []string) (reason acl.Reason, object st
 	return reason, object
 }
 
-// isImpliedFor reports whether a user may run a command that implies this one, and has no rule against it.
+// isImpliedFor reports whether a user may run a command that implies this one. A rule against this one has no effect then.
 func (s *Spec) isImpliedFor(u *acl.User) bool {
 	for _, other := range s.impliedBy {
 		if other == nil {
 			break
 		}
 		if reason, _ := u.Check(&acl.Request{Command: other.id}, glob.Match); reason == acl.Permitted {
-			return !u.Denies(s.Name)
+			return true
 		}
 	}
 	return false

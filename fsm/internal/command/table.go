@@ -61,7 +61,7 @@ func (t *Table) initACL(latest byte) {
 			all = append(all, acl.Command{Name: s.Name, Categories: s.Categories()})
 		}
 	}
-	// These act only on the waits of their connection, and a user with an older list of commands needs them for its places in queues.
+	// These act only on the waits of their connection, and every user that may acquire needs them for its places in queues.
 	for _, name := range []string{"lock.poll", "lock.leave"} {
 		t.byName[name].impliedBy = [2]*Spec{t.byName["lock.acquire"], t.byName["lock.acquireall"]}
 	}
