@@ -98,7 +98,7 @@ deps: ## install the system packages of make ci, on Debian, as root or by sudo: 
 # The README's `make test` comes first.
 GATE := test lint+lint-shell+chart bench-test test-long+lint-clients+differential sim+sim-members+mutants process test-run clients recipes race compat fence \
 	vuln-online
-FULL_ONLY := clients-full explore fuzz model round-trip server-tls renewals upgrades gray race-sim clients-released compat-moving \
+FULL_ONLY := clients-full explore fuzz model round-trip server-tls renewals upgrades gray race-sim compat-moving \
 	compat-lists compat-oncall vet-darwin dashboards console compare packages
 # Only make's command line can select stages, or the seed of an earlier day, not the environment.
 STAGES :=

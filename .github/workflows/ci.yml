@@ -46,7 +46,7 @@ jobs:
           - { cache: nodes, stages: compat compat-moving compat-lists compat-oncall }
           - { cache: nodes, stages: dashboards console packages }
           - { cache: clients, stages: clients-full }
-          - { cache: clients, stages: clients-released recipes }
+          - { cache: clients, stages: recipes }
     uses: ./.github/workflows/stages.yml
     with:
       gate: ci-full

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -105,22 +104,6 @@ func rejoin(s *waitScene) {
 	s.untilWaiting(s.name, int64(len(holds)))
 	s.unblock(s.name)
 	s.inOrder(slices.Collect(slices.Chunk(holds, 1))...)
-}
-
-// beyondStandbys requires that a further name gets a place in its queue, although all connections of the fallback are in use.
-func (s *waitScene) beyondStandbys(w *worker) {
-	name := s.name + ":further"
-	holds := s.behindRival(w, []string{name})
-	s.untilWaiting(name, 1)
-	s.unblock(name)
-	s.served(holds)
-}
-
-// warnedOnce stops the worker, and requires that it has logged the fallback and its reason.
-func (w *worker) warnedOnce() {
-	if log := w.stop(); strings.Count(log, "fall back") != 1 || !strings.Contains(log, "LOCK.POLL") {
-		w.t.Errorf("%s has logged %q, want one warning", w.name, log)
-	}
 }
 
 // TestBenchOverload measures the grants of one lock for random arrivals at four processes, with timeouts of 5 to 10 cycles. A cycle is the

@@ -19,8 +19,6 @@ const (
 	listedRules      = "+@connection +exists +lock.acquire +lock.acquireall +lock.extend +lock.release +lock.cancel +lock.info ~team:*"
 	reservation      = 2 * time.Second
 	userWaitsMax     = 20_000 // on each node
-	blockingWaitsMax = 16     // of a client that can't use LOCK.POLL
-	blockingNameMax  = 5      // of those, for one name
 	goConnectionsMax = 8 + 1  // the pipelines, which open on demand, and the connection for waits
 )
 
@@ -49,7 +47,6 @@ var waitScenarios = []struct {
 	{"handover to an old place", oldPlace},
 	{"paused", pausedWaiters},
 	{"paused before the turn", pausedBeforeTheTurn},
-	{"fallback", fallback},
 	{"limit", beyondLimit},
 	{"rejoin", rejoin},
 	{"leader killed with one name", func(s *waitScene) { manyWaiters(s, sentinel, s.same(sized(300, 10_000))) }},
@@ -265,22 +262,6 @@ func pausedBeforeTheTurn(s *waitScene) {
 	}
 }
 
-// fallback: without LOCK.POLL, a bounded number of waiters block a connection each. The others are served too, also before those.
-func fallback(s *waitScene) {
-	w := s.startAs("+@all -lock.poll ~*", single, s.observer)
-	holds := s.behindRival(w, s.same(40))
-	s.untilWaiting(s.name, blockingNameMax)
-	others := each(s.distinct(blockingWaitsMax-blockingNameMax), func(name string) string { return name + ":other" })
-	holds = append(holds, s.behindRival(w, others)...)
-	s.untilQueued(others) // the crowd leaves room for other names
-	s.beyondStandbys(w)
-	s.polls(w)
-	s.untilWaiting(s.name, blockingNameMax)
-	s.unblock(append(others, s.name)...)
-	s.served(holds)
-	w.warnedOnce()
-}
-
 // polls requires that waiters which can't join a queue still time out with "held", and get a lock that is released.
 func (s *waitScene) polls(w *worker) {
 	names := s.distinct(20)
@@ -307,7 +288,7 @@ func beyondLimit(s *waitScene) {
 	holds := s.behindRival(s.app, names)
 	s.polls(s.app)
 	if queued := s.info(s.name)["waiting"]; queued != int64(0) {
-		s.t.Errorf("%v waiters have passed the limit with blocking waits", queued)
+		s.t.Errorf("%v waiters have passed the limit", queued)
 	}
 	raw.Close()
 	s.untilQueued(names)

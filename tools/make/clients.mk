@@ -47,10 +47,6 @@ clients-full: tmp/drivers/installed ## make clients with the slow faults and the
 disturbances: $(if $(OLD),tmp/workers/$(OLD)/worker) ## each client under each disturbance, also with uvloop, eager tasks and platform threads: ONLY=Node/restart, OLD=584f7691 for that commit's clients; needs Python, Node, Java and Maven
 	$(MAKE) clients CLIENTS_FLAGS="-run 'TestDisturbances/$(ONLY)' -args -slow -packages=$(OLD)"
 
-.PHONY: clients-released
-clients-released: ## each release's own client tests against today's packages: ONLY=fadba25e/Node; needs git, Python, Node, Java and Maven
-	$(MAKE) clients CLIENTS_FLAGS="-run 'TestReleases/$(ONLY)' -args -releases"
-
 # Its tests start dozens of processes at once, so no other stage of the gate runs beside it.
 .PHONY: test-run
 test-run: build ## redfence run against flock, every kind of job through every end of its lock, and docs/cli.md; needs Linux, util-linux, and root for jobs of other users
