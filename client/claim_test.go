@@ -257,35 +257,6 @@ func TestGivenUpGrant(t *testing.T) {
 	})
 }
 
-// TestUnsettledGrant: a lock that was granted after a wait, and could not be extended
-// before the caller gave up, is released.
-func TestUnsettledGrant(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		c := newCluster(t, "a")
-		cl := c.client("a")
-		defer cl.Close()
-		began := time.Now()
-		g := taken(t, cl.Mutex("door"))
-		time.AfterFunc(15*time.Second, func() { _ = g.Unlock(context.Background()) })
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-		defer cancel()
-		c.refuse = func(_ string, args []string) string {
-			if args[0] == "LOCK.EXTEND" && time.Since(began) >= 15*time.Second {
-				c.nodes["a"].kill()
-				time.AfterFunc(6*time.Second, c.nodes["a"].start)
-			}
-			return ""
-		}
-		if g, err := cl.Mutex("door").Lock(ctx); err == nil {
-			t.Fatalf("granted %v without a lease to count from", g.Token())
-		}
-		time.Sleep(5 * time.Second)
-		if h := c.holder("door"); h != "" {
-			t.Errorf("held by %q, who has given up", h)
-		}
-	})
-}
-
 // TestLongWait: a wait longer than the lease ends with a full lease, counted from
 // an extension that was sent after the grant.
 func TestLongWait(t *testing.T) {

@@ -157,8 +157,8 @@ func TestRequestStaysOnASlowCluster(t *testing.T) {
 		time.AfterFunc(2900*time.Millisecond, func() { _ = g.Unlock(t.Context()) })
 		_, err = cl.Mutex("door").Lock(within(t, 3*time.Second))
 		succeeds(t, "Lock", err)
-		if n := c.count("LOCK.ACQUIRE"); n != 3 {
-			t.Errorf("%d requests for 2 tries and a wait", n)
+		if n := c.count("LOCK.ACQUIRE"); n != 4 {
+			t.Errorf("%d requests for 2 tries, a wait and its reservation", n)
 		}
 	})
 }

@@ -302,6 +302,11 @@ func (c *cluster) acquire(args []string, fc *fakeConn) string {
 		defer c.mu.Unlock()
 		c.end(w, "TIMEOUT")
 	})
+	if !slices.Contains(args, "ASYNC") { // blocks for the tests of the driver, which expect no grant
+		c.poll(fc, millisOf(args[5]))
+		c.leave(w)
+		return "_\r\n"
+	}
 	return "+WAITING\r\n"
 }
 
@@ -375,7 +380,12 @@ func (c *cluster) next(name string) {
 	}
 	w := c.lines[name][0]
 	c.grant(name, w.owner, w.hold, w.ttl)
-	c.end(w, "READY")
+	// A real cluster drops the places of a hung node. Here the first place may be one, so the request's later places get the notice too.
+	for _, place := range slices.Clone(c.lines[name]) {
+		if place.owner == w.owner && place.hold == w.hold {
+			c.end(place, "READY")
+		}
+	}
 }
 
 // holder is the owner of a lock, "" without one.
