@@ -24,9 +24,13 @@ func TestMain(m *testing.M) {
 
 var block = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
 
+// readPage returns a file of the repository, or one with an absolute path.
 func readPage(t *testing.T, file string) string {
 	t.Helper()
-	return testenv.ReadFile(t, "../../"+file)
+	if !filepath.IsAbs(file) {
+		file = filepath.Join("../..", file)
+	}
+	return testenv.ReadFile(t, file)
 }
 
 // port returns the port of a loopback address.
@@ -40,13 +44,9 @@ func eachBlock(t *testing.T, file, language string) []string {
 	return blocksIn(t, file, recipesSection.ReplaceAllString(readPage(t, file), "$1"), language)
 }
 
-// recipes returns the recipes of one language, in order.
-func recipes(t *testing.T, language string) string {
+// recipes returns the recipes of one language on a page, in order.
+func recipes(t *testing.T, file, language string) string {
 	t.Helper()
-	file := packagesPage
-	if language == "go" {
-		file = goPage
-	}
 	return strings.Join(blocksIn(t, file, recipesSection.FindString(readPage(t, file)), language), "")
 }
 
@@ -81,7 +81,7 @@ func pageCommands(t *testing.T, file, prefix string) []string {
 }
 
 // program puts the page's code where the check has its mark, and returns the file.
-func program(t *testing.T, language, check, dir string) string {
+func program(t *testing.T, page, language, check, dir string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", check))
 	if err != nil {
@@ -94,7 +94,7 @@ func program(t *testing.T, language, check, dir string) string {
 	// The mark's line is a comment, whatever the language calls one.
 	before = before[:strings.LastIndex(before, "\n")+1]
 	file := filepath.Join(dir, strings.TrimSuffix(check, ".txt"))
-	if err := os.WriteFile(file, []byte(before+recipes(t, language)+after), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(before+recipes(t, page, language)+after), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	return file
@@ -137,7 +137,7 @@ func addressList(t *testing.T) string {
 }
 
 func TestGo(t *testing.T) {
-	runGo(t, addressList(t), program(t, "go", "main.go.txt", goFolder(t)))
+	runGo(t, addressList(t), program(t, goPage, "go", "main.go.txt", goFolder(t)))
 }
 
 // TestGoFence runs the page's fence on SQLite, in the module that has its driver.
@@ -147,16 +147,16 @@ func TestGoFence(t *testing.T) {
 	}
 	t.Setenv("CGO_ENABLED", "1")
 	dir := t.TempDir()
-	run(t, "", "../fence", "go", "run", program(t, "go", "deposit.go.txt", dir), filepath.Join(dir, "bank.db"))
+	run(t, "", "../fence", "go", "run", program(t, goPage, "go", "deposit.go.txt", dir), filepath.Join(dir, "bank.db"))
 }
 
 func TestPython(t *testing.T) {
 	t.Parallel()
 	python := drivers.Python(t)
-	run(t, addressList(t), "", python, program(t, "python", "check.py.txt", t.TempDir()))
+	run(t, addressList(t), "", python, program(t, packagesPage, "python", "check.py.txt", t.TempDir()))
 }
 
 func TestNode(t *testing.T) {
 	t.Parallel()
-	run(t, addressList(t), "", "node", program(t, "js", "check.mjs.txt", drivers.NodeDir(t)))
+	run(t, addressList(t), "", "node", program(t, packagesPage, "js", "check.mjs.txt", drivers.NodeDir(t)))
 }

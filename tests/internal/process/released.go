@@ -11,7 +11,7 @@ import (
 	"github.com/redfence/redfence/internal/testenv"
 )
 
-// The commits whose data and members every later version understands.
+// The commits whose data every later version opens.
 const (
 	FirstRelease   = "cf53a89"
 	SecondRelease  = "3b3ef40"
@@ -20,6 +20,9 @@ const (
 	FifthRelease   = "c6669693"
 	SixthRelease   = "584f7691"
 	SeventhRelease = "50dfbe5e"
+
+	// PreviousRelease is the one whose nodes, proxies, clients and programs work with this version.
+	PreviousRelease = SeventhRelease
 )
 
 // Releases has the commit of each release, the oldest first.
