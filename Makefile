@@ -116,14 +116,13 @@ ci-full: ## the gate without QUICK=1, with every topology and 20 kills, and the 
 
 STATICCHECK := $(GO) tool -modfile='$(CURDIR)/tools/go.mod' staticcheck
 .PHONY: lint
-lint: ## gofmt, go mod tidy, go vet, staticcheck, a build with raft's tag, and apidiff against the releases; needs git
+lint: ## gofmt, go mod tidy, go vet, staticcheck, and a build with raft's tag; needs git
 	@$(NEEDS) git
 	@files=$$(git ls-files '*.go'); unformatted=$$(gofmt -l $$files); [ -z "$$unformatted" ] || { echo "gofmt: $$unformatted" >&2; exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) vet -tags slew ./...
 	$(STATICCHECK) -tags slew ./...
 	$(GOTEST) -tags hashicorpmetrics -count=1 ./server/replica/raftmetrics # a program that embeds a node may set it
-	cd tests/api && $(GO) vet . && $(STATICCHECK) . && $(GOTEST) -count=1 .
 
 .PHONY: lint-shell
 lint-shell: ## shellcheck on all scripts, and actionlint on the workflow; needs shellcheck

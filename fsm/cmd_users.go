@@ -254,11 +254,7 @@ func (s *State) writeUsers(sw *snapshotWriter) {
 	for _, u := range all {
 		sw.text(u.Name)
 		sw.flag(u.NodePassword)
-		if sw.forHash && !rule.StarsKept.In(sw.format) {
-			sw.text(u.RedisString())
-		} else {
-			sw.text(u.String())
-		}
+		sw.text(u.String())
 	}
 	if h := s.users.History; rule.UsersRemembered.In(sw.format) {
 		sw.uint(h.Dropped)

@@ -1,10 +1,6 @@
 // Package fsm is the replicated state machine: keyspaces, leases, fencing tokens, locks, the script cache, and the producers of
 // batches. Log entries move it forward, and it is deterministic.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A State applies the entries of the log in order (Apply), answers reads in between (Read), and can be written to a snapshot and
 // restored from one. Two States that have applied the same entries have the same bytes in their snapshots, on every machine and at
 // every time. server/replica owns the one State of a node and is the only package that may call Apply. Package server reads the

@@ -8,7 +8,7 @@ import (
 
 func TestFinalNeedsItsVersion(t *testing.T) {
 	const command = "lock.release door a final"
-	if got := newMachineOf(t, 0, 13).try(command); got.Str != errSyntax.Str || !RefusedAsNew(Find("lock.release"), strings.Fields(command), got) {
+	if got := newMachineOf(t, 0, 13).try(command); got.Str != errSyntax.Str {
 		t.Errorf("an entry of version 13 got %s, want a syntax error", spelled(got))
 	}
 }

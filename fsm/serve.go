@@ -171,12 +171,6 @@ func (s *State) Fate(producer, sequence, requestID uint64) (Fate, Answer) {
 	return FateUnknown, Answer{}
 }
 
-// HasReached returns true if the state has the result of a producer's batch.
-func (s *State) HasReached(producer, sequence uint64) bool {
-	p := s.producersByID[producer]
-	return p != nil && p.lastNumber >= sequence
-}
-
 // CachedReplies returns the number of cached replies to commands that waited.
 func (s *State) CachedReplies() int {
 	n := 0

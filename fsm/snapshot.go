@@ -97,14 +97,8 @@ func (s *State) Hash() [32]byte { return s.Snapshot().Hash() }
 // Hash returns a digest of the snapshot: that of the state when it was made.
 func (sn *Snapshot) Hash() [32]byte {
 	h := sha256.New()
-	_, _ = sn.WriteForHash(h) // a hash accepts every write
+	_, _ = sn.WriteTo(h) // a hash accepts every write
 	return [32]byte(h.Sum(nil))
-}
-
-// WriteForHash writes the bytes whose SHA-256 is Hash. They are those of WriteTo, except before rule.StarsKept: there the rules of users
-// are spelled as older binaries do it, so that the hashes agree during a rolling upgrade.
-func (sn *Snapshot) WriteForHash(w io.Writer) (int64, error) {
-	return sn.write(&snapshotWriter{w: w, forHash: true})
 }
 
 // WriteTo writes the snapshot with a checksum at its end.

@@ -19,13 +19,12 @@ const snapshotBuffer = 64 << 10
 
 // snapshotWriter writes and sums. After the first error it does nothing more.
 type snapshotWriter struct {
-	w       io.Writer
-	format  byte // newest version of the entries before the snapshot: an older binary must be able to read what it knows
-	forHash bool // see Snapshot.WriteForHash
-	buf     []byte
-	crc     uint32
-	n       int64
-	err     error
+	w      io.Writer
+	format byte // newest version of the entries before the snapshot: an older binary must be able to read what it knows
+	buf    []byte
+	crc    uint32
+	n      int64
+	err    error
 	// clients has the numbers of the clients that were written.
 	clients map[clientKey]uint64
 }

@@ -64,9 +64,6 @@ func WrongArity(name string) reply.Value { return command.WrongArity(name) }
 // LockOfChannel returns the name of the lock whose events a channel has, and false for any other channel.
 func LockOfChannel(channel string) (name string, ok bool) { return command.LockOfChannel(channel) }
 
-// IsSentinelChannel reports whether a channel is one of Redis Sentinel's.
-func IsSentinelChannel(name string) bool { return command.IsSentinelChannel(name) }
-
 // MayListen reports whether a user may be subscribed to a channel or a pattern, by whichever command.
 func MayListen(u *acl.User, ch acl.Channel) bool { return command.MayListen(u, ch) }
 

@@ -94,14 +94,12 @@ func TestLoggedRulesAfterAnOldSnapshot(t *testing.T) {
 	for _, rules := range []string{"%RW~*", "~a %RW~*"} {
 		m := newMachineOf(t, 0, byte(rule.StarsKept)-1)
 		m.do("_acl setuser u on (~* +get) " + rules)
-		var old bytes.Buffer
-		if _, err := m.state.Snapshot().WriteForHash(&old); err != nil {
+		stored, err := acl.ParseStored("u", m.state.users.Find("u").RedisString(), ACLCommands) // as in the snapshots of that version
+		if err != nil {
 			t.Fatal(err)
 		}
-		var err error
-		if m.state, err = Restore(&old); err != nil {
-			t.Fatal(err)
-		}
+		m.state.users = m.state.users.With(stored)
+		m.state = restored(t, m.state)
 		m.state.TrustLoggedRules()
 		m.do("_acl setuser u +set")
 		if _, err := m.state.users.Find("u").With([]string{"~b"}, ACLCommands); err == nil {

@@ -2,10 +2,6 @@
 // them, expect of a server beyond plain commands: what a seat is called, and
 // what the handshakes of drivers look at before they send a first lock.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It promises nothing but constants and pure functions: no socket, no clock, no
 // state, no raft. Package server uses it when it speaks to a driver.
 //

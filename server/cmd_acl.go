@@ -18,7 +18,6 @@ import (
 
 var (
 	errUserName = reply.Err("ERR Usernames can't contain spaces or null characters")
-	errNoUsers  = reply.Err("ERR users can't be defined before all nodes of the cluster are upgraded to this version")
 	errACLSave  = reply.Err("ERR users are stored by the cluster and not in a file; ACL LIST shows them as lines of one")
 	errACLLoad  = reply.Err("ERR this node has no --acl-file to load users from")
 )
@@ -28,12 +27,7 @@ func aclWhoami(c *connection, _ []string) reply.Value { return reply.String(c.us
 // changeUsers sends a change to the state machine, and waits until it is in force on this node.
 func (c *connection) changeUsers(args ...string) reply.Value {
 	v := c.do(append([]string{"_acl"}, args...)...)
-	switch {
-	case strings.HasPrefix(v.Str, "ERR unknown command"):
-		return errNoUsers
-	case auth.AwaitsUpgrade(v.Str):
-		return reply.Err(v.Str + "; the rule is accepted once all nodes of the cluster are upgraded to this version")
-	case !v.IsError():
+	if !v.IsError() {
 		_ = c.do("_acl", "sync")                      // so that all nodes apply the change at once
 		_ = c.server.backend.CatchUpNow(c.server.ctx) // the change is made; if this node is late, AUTH waits for it
 	}

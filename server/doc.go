@@ -1,10 +1,6 @@
 // Package server is the front end of one node: it executes the commands of Redis clients,
 // by itself or in the state machine, and replies.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that every command gets exactly one reply, in the order in which the
 // commands came, that clients can't take more than a bounded part of the node's memory or
 // stop the node, that an error is Redis's own or in its style and means that nothing was

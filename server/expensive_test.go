@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/resp"
 	"github.com/redfence/redfence/server/tracking"
@@ -22,10 +23,10 @@ func TestNamesOfCommandsAreBounded(t *testing.T) {
 	ts := serveFake(t, Config{})
 	p := dial(t, ts.addr)
 	for _, command := range []string{"COMMAND DOCS", "COMMAND INFO", "LATENCY HISTOGRAM"} {
-		if got := p.do(command + strings.Repeat(" nosuch", CommandNamesMax)); strings.HasPrefix(got, "-") {
-			t.Errorf("%s of %d: %q", command, CommandNamesMax, got)
+		if got := p.do(command + strings.Repeat(" nosuch", catalog.NamesMax)); strings.HasPrefix(got, "-") {
+			t.Errorf("%s of %d: %q", command, catalog.NamesMax, got)
 		}
-		p.want(command+strings.Repeat(" client", CommandNamesMax+1), "-ERR more than 1000 commands are asked for at once\r\n")
+		p.want(command+strings.Repeat(" client", catalog.NamesMax+1), "-ERR more than 1000 commands are asked for at once\r\n")
 	}
 }
 

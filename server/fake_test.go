@@ -42,7 +42,6 @@ type fake struct {
 	status     replica.Status
 	stats      replica.Stats
 	replies    *memory.Budget
-	version    byte          // of the entries, 0 for the newest
 	single     bool          // DoSome answers one command at a time, as when replies have little room
 	hang       chan struct{} // if not nil, Ready waits for it
 	survey     chan struct{} // if not nil, Survey waits for it
@@ -52,7 +51,7 @@ type fake struct {
 	waits   map[uint64]*fakeWait
 }
 
-var _ Backend = (*fake)(nil)
+var _, _ Backend = (*fake)(nil), (*replica.Node)(nil)
 
 func newFake(t testing.TB) *fake {
 	t.Helper()
@@ -66,13 +65,6 @@ func newFake(t testing.TB) *fake {
 		t.Fatal("the state machine gave no origin")
 	}
 	return f
-}
-
-// setVersion sets the version of the entries, as if nodes of an older release were members; 0 is the newest.
-func (f *fake) setVersion(version byte) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.version = version
 }
 
 func (f *fake) CatchUp(context.Context) error {
@@ -153,7 +145,7 @@ func (f *fake) run(client fsm.Client, cmds []fsm.Command, settled []uint64) ([]f
 		Producer: f.origin, Sequence: f.number, Acked: f.number - 1, Clients: []fsm.Client{client}, Commands: cmds, AckedRequests: settled,
 	}}}
 	before := f.state.Users()
-	res, err := f.state.Apply(f.index, 1, fsm.AppendEntryAs(nil, cmp.Or(f.version, fsm.EntryVersion), &e))
+	res, err := f.state.Apply(f.index, 1, fsm.AppendEntry(nil, &e))
 	if err != nil {
 		return nil, err
 	}

@@ -42,9 +42,8 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	if cfg.Incidents == nil {
 		cfg.Incidents = incident.New(incident.Config{})
 	}
-	node, hasAsync := adapt(backend)
 	s := &Server{
-		cfg: cfg, log: ratelog.New(cfg.Log), backend: node, hasAsync: hasAsync, clock: clock.Clock{Elapsed: cfg.Elapsed}, stats: stats.New(),
+		cfg: cfg, log: ratelog.New(cfg.Log), backend: backend, clock: clock.Clock{Elapsed: cfg.Elapsed}, stats: stats.New(),
 		conns: registry{byID: map[int64]*connection{}, listeners: map[net.Listener]endpoint{}},
 		audit: audit.New(cfg.NodeID, cfg.Audit), masters: masterNames{fixed: cfg.SentinelNames},
 		walks: make(semaphore, WalksMax), longReplies: make(semaphore, LongRepliesMax), broadcasts: make(semaphore, LongRepliesMax),
@@ -54,25 +53,25 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	s.conns.lastID.Store(int64(rand.Uint32N(1<<20)) << 32) // exact in JavaScript, too
 	s.idleSeconds.Store(int64(math.Ceil(cfg.IdleTimeout.Seconds())))
 	s.admission = admission.New(cfg.MaxClients, FilesKept, &s.stats.Rejected, s.log)
-	s.auth = auth.New(s.ctx, node, auth.Config{
+	s.auth = auth.New(s.ctx, backend, auth.Config{
 		NodeID: cfg.NodeID, Password: cfg.Password, ACLFile: cfg.ACLFile, ACLReplace: cfg.ACLReplace, CertificateUsers: cfg.CertificateUsers,
-		Ready: s.ready, EntryVersion: func() byte { return node.Position().EntryVersion }, Audit: s.audit, Log: s.log.Logger,
+		Ready: s.ready, EntryVersion: func() byte { return backend.Position().EntryVersion }, Audit: s.audit, Log: s.log.Logger,
 	})
-	s.directory = topology.New(topology.Announcement{Node: cfg.NodeID, Clients: cfg.Advertised, Sentinels: cfg.Sentinels}, node, cfg.Elapsed)
+	s.directory = topology.New(topology.Announcement{Node: cfg.NodeID, Clients: cfg.Advertised, Sentinels: cfg.Sentinels}, backend, cfg.Elapsed)
 	s.directory.Heartbeat = cfg.Heartbeat
-	s.releaser = ephemeral.NewReleaser(s.ctx, cfg.NodeID, node)
-	s.notifier = notify.New(s.ctx, node, notify.Config{NodeID: cfg.NodeID, Elapsed: cfg.Elapsed, CatchUp: node.CatchUpNow, LeaseExpired: s.closeUncounted})
+	s.releaser = ephemeral.NewReleaser(s.ctx, cfg.NodeID, backend)
+	s.notifier = notify.New(s.ctx, backend, notify.Config{NodeID: cfg.NodeID, Elapsed: cfg.Elapsed, CatchUp: backend.CatchUpNow, LeaseExpired: s.closeUncounted})
 	s.notifier.SetKeyspaceEvents(cfg.NotifyKeyspaceEvents)
 	if cfg.BufferMemory > 0 {
 		s.stats.Traffic.Limit = cfg.BufferMemory
 		s.notifier.Invalidations.Limit(cfg.BufferMemory)
 	}
 	s.reporter = stats.NewReporter(stats.Sources{
-		Version: cfg.Version, DataDir: cfg.DataDir, MemoryMax: cfg.MemoryMax, Backend: node, Stats: s.stats, Admission: s.admission,
+		Version: cfg.Version, DataDir: cfg.DataDir, MemoryMax: cfg.MemoryMax, Backend: backend, Stats: s.stats, Admission: s.admission,
 		Notifier: s.notifier, Connections: s.conns.size, Subscribers: func() int { return len(s.conns.matching(isSubscriber)) }, Ready: s.ready,
 	})
 	s.processes = &cfg.Incidents.Processes
-	s.lockWaits = incident.Waits{Recorder: cfg.Incidents, View: node.View, Subscriptions: s.subscriptions, Survey: node.Survey}
+	s.lockWaits = incident.Waits{Recorder: cfg.Incidents, View: backend.View, Subscriptions: s.subscriptions, Survey: backend.Survey}
 	s.reporter.Registry.MustRegister(s.lockWaits)
 	s.console = newConsole(s)
 	s.web = web.Endpoints{

@@ -4,15 +4,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/internal/web"
-	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/internal/admission"
-	"github.com/redfence/redfence/server/internal/auth"
-	"github.com/redfence/redfence/server/internal/catalog"
-	"github.com/redfence/redfence/server/internal/clock"
-	"github.com/redfence/redfence/server/internal/ephemeral"
-	"github.com/redfence/redfence/server/internal/notify"
-	"github.com/redfence/redfence/server/internal/stats"
 )
 
 // Limits of the front end. None of them decides what a log entry does: the limits of the state
@@ -105,33 +97,5 @@ const (
 	HTTPConnectionsMax = 32
 )
 
-// Limits that the parts of the front end define and explain.
-const (
-	ReadingKept         = clock.ReadingKept
-	CommandNamesMax     = catalog.NamesMax
-	DefaultMaxClients   = admission.DefaultMaxClients
-	SentinelClientsPart = admission.SentinelPart
-	LoginCatchUpMax     = auth.CatchUpMax
-	PasswordRounds      = auth.PasswordRounds
-	CatchUpFresh        = notify.CatchUpFresh
-	DisconnectsMax      = ephemeral.QueueMax
-	DisconnectsTogether = ephemeral.BatchMax
-	DisconnectPause     = ephemeral.RetryPause
-	HTTPReadTimeout     = web.ReadTimeout
-	HTTPWriteTimeout    = web.WriteTimeout
-	HTTPIdleTimeout     = web.IdleTimeout
-	MemberSilence       = console.MemberSilence
-	PurgeEvery          = stats.PurgeEvery
-	HintEvery           = stats.HintEvery
-	HintClientsMax      = stats.HintClientsMax
-	HintLocksMax        = stats.HintLocksMax
-	SlowLogDefault      = stats.SlowLogDefault
-	SlowLogMax          = stats.SlowLogMax
-	SlowLogArgsMax      = stats.SlowLogArgsMax
-	SlowLogArgMax       = stats.SlowLogArgMax
-	LatencySamplesMax   = stats.LatencySamplesMax
-	ErrorWordsMax       = stats.ErrorWordsMax
-	ErrorWordMax        = stats.ErrorWordMax
-	UsersInMetrics      = stats.UsersInMetrics
-	UsageTimeout        = stats.UsageTimeout
-)
+// DefaultMaxClients is the default of Config.MaxClients.
+const DefaultMaxClients = admission.DefaultMaxClients

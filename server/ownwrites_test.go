@@ -10,7 +10,7 @@ import (
 	"github.com/redfence/redfence/server/replica"
 )
 
-// laggard is a follower that learns of the leader's scripts only by CatchUp.
+// laggard is a follower that learns of the leader's scripts only by CatchUpNow.
 type laggard struct {
 	*fake
 	scripts  atomic.Int64
@@ -29,7 +29,7 @@ func (l *laggard) Status() replica.Status {
 	return replica.Status{Scripts: int(l.scripts.Load())}
 }
 
-func (l *laggard) CatchUp(ctx context.Context) error {
+func (l *laggard) CatchUpNow(ctx context.Context) error {
 	l.caughtUp.Add(1)
 	if l.hangs.Load() {
 		<-ctx.Done()

@@ -66,8 +66,7 @@ func (b *leaderlessFake) Survey(context.Context, string) ([]string, error) {
 
 func TestPasswordCheckPausesWithoutALeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		node, _ := adapt(&leaderlessFake{newFake(t), 100})
-		a, began := auth.New(t.Context(), node, auth.Config{}), time.Now()
+		a, began := auth.New(t.Context(), &leaderlessFake{newFake(t), 100}, auth.Config{}), time.Now()
 		if a.ComparePasswords(t.Context(), "c"); time.Since(began) < time.Second {
 			t.Errorf("100 attempts took %v", time.Since(began))
 		}

@@ -30,8 +30,6 @@ func (c *connection) answerProbe(options []string) {
 		report.Unready = "it is a seat: --addr takes the shared ports of the nodes"
 	case err != nil:
 		report.Unready = err.Error()
-	case at.EntryVersion < fsm.TagVersion:
-		report.Unready = relay.NotUpgraded
 	}
 	if slices.Contains(options, relay.WithMembers) && report.Unready == "" {
 		c.writeMembers()

@@ -102,7 +102,7 @@ func (c *connection) greetProxy(cluster, seat, seats, state, cursor, from string
 	space, err := strconv.ParseUint(seat, 10, 8)
 	var s carriedState
 	switch {
-	case cluster != at.Cluster || at.EntryVersion < fsm.TagVersion:
+	case cluster != at.Cluster:
 		c.leaveToProxy()
 	case err != nil || c.space != fsm.SharedSpace || state != "" && !s.decode(state):
 		c.endWith(closing.ProtocolError, reply.Err("ERR the proxy must connect to the shared port of a node: not executed"))

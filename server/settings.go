@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/internal/notify"
+	"github.com/redfence/redfence/server/internal/stats"
 	"github.com/redfence/redfence/server/resp"
 	"github.com/redfence/redfence/server/tracking"
 )
@@ -86,7 +87,7 @@ var parameters = []parameter{
 	number("maxclients", 1, math.MaxUint32, func(s *Server) *atomic.Int64 { return &s.admission.Max }, checkMaxClients),
 	number("timeout", 0, math.MaxInt32, func(s *Server) *atomic.Int64 { return &s.idleSeconds }, applyTimeout),
 	number("slowlog-log-slower-than", -1, math.MaxInt64, func(s *Server) *atomic.Int64 { return &s.stats.SlowLog.Micros }, nil),
-	number("slowlog-max-len", 0, SlowLogMax, func(s *Server) *atomic.Int64 { return &s.stats.SlowLog.MaxLen }, nil),
+	number("slowlog-max-len", 0, stats.SlowLogMax, func(s *Server) *atomic.Int64 { return &s.stats.SlowLog.MaxLen }, nil),
 	{
 		name: "notify-keyspace-events",
 		get:  func(c *connection) string { return c.server.notifier.KeyspaceEvents() },

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/server/internal/stats"
 )
 
 // The newest come first, as many as the setting says, and their numbers go on.
@@ -11,10 +13,10 @@ func TestSlowLogKeepsTheNewest(t *testing.T) {
 	ts := serveFake(t, Config{})
 	p := dial(t, ts.addr)
 	p.want("CONFIG SET slowlog-log-slower-than 0", "+OK\r\n")
-	for i := range 3 * SlowLogDefault {
+	for i := range 3 * stats.SlowLogDefault {
 		p.want(fmt.Sprintf("ECHO %d", i), fmt.Sprintf("$%d\r\n%d\r\n", len(fmt.Sprint(i)), i))
 	}
-	p.want("SLOWLOG LEN", fmt.Sprintf(":%d\r\n", SlowLogDefault))
+	p.want("SLOWLOG LEN", fmt.Sprintf(":%d\r\n", stats.SlowLogDefault))
 	// The LEN before it is the newest.
 	got := p.do("SLOWLOG GET 3")
 	for i, want := range []string{"$7\r\nSLOWLOG\r\n$3\r\nLEN\r\n", "ECHO\r\n$3\r\n383\r\n", "ECHO\r\n$3\r\n382\r\n"} {

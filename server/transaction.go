@@ -232,9 +232,7 @@ func (c *connection) mergeExec(queue []queuedCommand, fromMachine []reply.Value)
 		case len(fromMachine) == 0:
 			return errs.Internal
 		default:
-			if v, fromMachine = fromMachine[0], fromMachine[1:]; fsm.RefusedAsNew(q.spec, q.args, v) {
-				v = errs.NotUpgraded
-			}
+			v, fromMachine = fromMachine[0], fromMachine[1:]
 		}
 		values = append(values, v)
 	}

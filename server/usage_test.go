@@ -21,15 +21,10 @@ func (f *fake) MemoryByUser() []fsm.UserMemory {
 	return f.state.MemoryByUser()
 }
 
-// TestQuotasInACLCommands: ACL LIST and GETUSER show quotas, and a cluster with an older node explains why it refuses them.
+// TestQuotasInACLCommands: ACL LIST and GETUSER show quotas.
 func TestQuotasInACLCommands(t *testing.T) {
 	ts := serveFake(t, Config{})
 	admin := dial(t, ts.addr)
-	ts.fake.setVersion(11)
-	if got := admin.do("ACL SETUSER team maxmemory=64mb"); !strings.Contains(got, "once all nodes of the cluster are upgraded") {
-		t.Errorf("with an older node: %q", got)
-	}
-	ts.fake.setVersion(fsm.EntryVersion)
 	admin.want("ACL SETUSER team maxclients=100 maxmemory=65536KB", "+OK\r\n")
 	for command, want := range map[string]string{
 		"ACL LIST":         "-@all maxmemory=64mb maxclients=100\r\n",
@@ -45,7 +40,7 @@ func TestQuotasInACLCommands(t *testing.T) {
 func TestUsageNamesTheCause(t *testing.T) {
 	ts := serveFake(t, Config{})
 	admin := dial(t, ts.addr)
-	for i := range 2 * UsersInMetrics {
+	for i := range 2 * stats.UsersInMetrics {
 		user := fmt.Sprint("team", i)
 		admin.want("ACL SETUSER "+user+" on >pw ~* +@lock", "+OK\r\n")
 		as(t, ts.addr, user, "pw").want("SET "+user+" x", "+OK\r\n")
@@ -59,7 +54,7 @@ func TestUsageNamesTheCause(t *testing.T) {
 			t.Errorf("/metrics (%d) lacks %s", code, want)
 		}
 	}
-	if n := strings.Count(text, "redfence_user_memory_bytes{"); n != UsersInMetrics+1 || !strings.Contains(text, `{user="other users"}`) {
+	if n := strings.Count(text, "redfence_user_memory_bytes{"); n != stats.UsersInMetrics+1 || !strings.Contains(text, `{user="other users"}`) {
 		t.Errorf("%d series of memory", n)
 	}
 	says(t, look(t, ts, "/cluster"), `"<b>\xff" 9.5 kB 93% of 10kb 1 25% of 4`, "other users")

@@ -17,8 +17,8 @@ func ReadACLFile(path string) ([]string, error) { return auth.ReadACLFile(path) 
 func LeavesOpen(lines []string, node string) bool { return auth.LeavesOpen(lines, node) }
 
 // SeedUsers gives a new cluster the users of Config.ACLFile, and an existing one the changes of that file and of Config.Password since this
-// node last read them. Until then the node serves no client, unless the cluster has members of an older version: then it goes on as
-// before. SeedUsers returns when its work is done, which may be after their upgrade, ctx ends, or the file can't be used.
+// node last read them. Until then the node serves no client. SeedUsers returns when its work is done, which may be after a rolling
+// upgrade, when ctx ends, or if the file can't be used.
 func (s *Server) SeedUsers(ctx context.Context) error { return s.auth.SeedUsers(ctx) }
 
 // ComparePasswords logs a warning if other nodes ask clients for another password, or if an ACL rule has replaced this node's. It is

@@ -313,32 +313,6 @@ func TestPasswordInThePlaceOfAName(t *testing.T) {
 	}
 }
 
-// TestACLFileDuringAnUpgrade: a node that is upgraded before the others serves clients as they do, and the users come once all can have them.
-func TestACLFileDuringAnUpgrade(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(path, []byte("user default off\nuser ops on >pw ~* &* +@all\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	ts := serveFake(t, Config{ACLFile: path})
-	ts.fake.setVersion(6) // the last one without users
-	done := make(chan error, 1)
-	go func() { done <- ts.SeedUsers(t.Context()) }()
-	eventually(t, func() bool { return !ts.auth.IsStarting() })
-	if status, page := get(t, ts.Handler(), "/readyz"); status != http.StatusOK {
-		t.Errorf("readyz: %d %s", status, page)
-	}
-	p := dial(t, ts.addr)
-	p.want("SET a 1", "+OK\r\n")
-	ts.fake.setVersion(0)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	as(t, ts.addr, "ops", "pw")
-	if ts.fake.Users().Find(acl.Default).Enabled {
-		t.Error("the default user is still on")
-	}
-}
-
 // TestBackupIsAudited: a backup has all values and password hashes, so the log says who took it.
 func TestBackupIsAudited(t *testing.T) {
 	var log lines

@@ -181,10 +181,13 @@ func TestLocksWithoutAGrantOnSeats(t *testing.T) {
 	expect(t, exit.OK, "explain --json counter", `"undecided"`)
 }
 
-func TestBreakOnSeatsWithoutReadingMembers(t *testing.T) {
+// TestBreakOnSeatsNeedsTheMembers checks that a lock is not broken unless its holders can be shown and compared.
+func TestBreakOnSeatsNeedsTheMembers(t *testing.T) {
 	l := nodeFor(t)
 	l.onSeats(t, "zadd permits 1 a")
 	l.onSeats(t, "expire permits 600")
 	l.do(t, "acl setuser breaker on nopass ~* +lock.info +lock.break +eval")
+	expect(t, exit.Failed, "break --yes --user breaker permits", "can't run this command")
+	l.do(t, "acl setuser breaker +zrange +lock.token")
 	expect(t, exit.OK, "break --yes --user breaker permits", "Broke")
 }

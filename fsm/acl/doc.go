@@ -1,9 +1,5 @@
 // Package acl has the users of a cluster and what each may do, in the syntax of Redis's ACL.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a User and a Users never change once they are made, so that the state machine can replace them while
 // connections still read the old ones, and that the description of a user (User.String) makes the same user again. Equal rules
 // give equal answers on every replica: the package reads no clock and no random source, and the categories of a command belong

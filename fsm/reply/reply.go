@@ -1,9 +1,5 @@
 // Package reply holds the one form in which the state machine answers.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Value says what a command answered without saying how a client wants it
 // spelled: the server turns it into RESP2 or RESP3, a script turns it into Lua
 // values, and the machine keeps it for an origin that asks again. The package

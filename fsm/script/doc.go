@@ -2,10 +2,6 @@
 // machine: a Lua 5.1 interpreter that answers alike on every replica and can't
 // be made to run long, grow large or remember anything.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It promises:
 //
 //   - Bounded. Every step is counted against the call's Limits, in the

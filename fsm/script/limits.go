@@ -65,11 +65,6 @@ const (
 	overBytes
 )
 
-// NewBudget is a full budget, for tests of hosts; Run makes its own.
-func NewBudget(lim Limits) *Budget {
-	return &Budget{steps: lim.Instructions, bytes: lim.Memory}
-}
-
 // BytesPerStep is how many bytes are copied, compared or read for one step.
 const BytesPerStep = 64
 

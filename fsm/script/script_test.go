@@ -237,11 +237,11 @@ func TestLimits(t *testing.T) {
 func TestBudget(t *testing.T) {
 	lim := DefaultLimits()
 	lim.Instructions, lim.Memory = 10, 100
-	b := NewBudget(lim)
+	b := &Budget{steps: lim.Instructions, bytes: lim.Memory}
 	if !b.Spend(10) || !b.Grow(100) || b.Exceeded() || b.Spend(1) || !b.Exceeded() || b.Grow(0) || b.Spend(-5) {
 		t.Errorf("%+v", b)
 	}
-	b = NewBudget(lim)
+	b = &Budget{steps: lim.Instructions, bytes: lim.Memory}
 	if b.Grow(1<<62) || b.Spend(0) || !b.Exceeded() {
 		t.Errorf("%+v", b)
 	}

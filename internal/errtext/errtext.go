@@ -32,6 +32,5 @@ const (
 	CantResume   = "can't resume"
 	ReplyTooLong = "reply exceeds"
 	KeyDenied    = "no permissions to access one of the keys"
-	ScriptDenied = "The user executing the script"
 	NotMember    = "is no member of this cluster" // must end the reply
 )

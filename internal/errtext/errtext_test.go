@@ -46,7 +46,6 @@ func TestReleasedTexts(t *testing.T) {
 		errtext.ReplyTooLong:    "reply exceeds",
 		errtext.NotMember:       "is no member of this cluster",
 		errtext.KeyDenied:       "no permissions to access one of the keys",
-		errtext.ScriptDenied:    "The user executing the script",
 	} {
 		if got != want {
 			t.Errorf("%q, but released clients match %q", got, want)

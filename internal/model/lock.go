@@ -68,7 +68,7 @@ type Lock struct {
 	Waiting                  int64
 	Waiters                  []Client // the first ones, in the order of the queue
 	Members                  []string // the first ones of a small collection with a lease
-	Native                   bool     // LOCK.ACQUIRE created it. Up to 0.4.0, only a lock with options shows that
+	Native                   bool     // LOCK.ACQUIRE created it
 }
 
 // Session is a lease over many locks. Of its Grant, only Client and Left are set.

@@ -62,7 +62,7 @@ func (p *prober) ask(ctx context.Context, cfg *Config, n *node, q question) (a a
 	case err == nil && a.report.Unready != "":
 		a.fault = fault{unready, a.report.Unready}
 	case replied && strings.HasPrefix(string(line), "-ERR unknown command"):
-		a.fault = fault{unready, "it is not a shared port of Redfence, or " + relay.NotUpgraded}
+		a.fault = fault{unready, "it is not a shared port of Redfence, or it is too old: upgrade the nodes to 0.7.0 or later"}
 	case err != nil && ctx.Err() != nil:
 		a.fault = noAnswer
 	case err != nil:

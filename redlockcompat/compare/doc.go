@@ -2,10 +2,6 @@
 // beside each other: the same real redsync, the same load, the same faults, and one
 // report of what was seen.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It promises that every figure of the report was counted in the run, by the
 // resource that the locks protect or by the workers, and that a fault which could
 // not be made is shown as not run, with the reason. It starts processes of its own

@@ -1,9 +1,5 @@
 // Package audit records who did what to locks, users, members and settings that others rely on, and who was refused.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Log keeps the last entries of its node in memory, for ACL LOG, and writes each as a line of JSON. It guarantees that an entry
 // never contains a password, that no text of a client can end a line, and that refusals, which anybody can cause, take a bounded part
 // of the disk. It never waits for its writer longer than that takes to accept a line.

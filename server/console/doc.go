@@ -1,9 +1,5 @@
 // Package console is the web page that shows people a node, its cluster and its locks, and lets them ask for a lock or break it.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a page comes within a second also when the node has no leader, keeps a bounded number of queries waiting and of open
 // pages updated, and shows locks only to those who may read them: an owner's value is all that it takes to release a lock. It changes a lock
 // only for a user with the right, who has confirmed it on a page of its own, and only while the holder is the one that the page showed.

@@ -1,9 +1,5 @@
 // Package direct reads and writes sockets without notifying Go's scheduler.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // Before a system call, Go prepares for it to block, and the runtime's sysmon thread checks such calls up to 20,000 times a second. A
 // call on a non-blocking socket needs neither. Skipping this gives 1.28 times the throughput of GET without pipelining, and an idle
 // leader uses a fifth less CPU time. Files keep the usual calls: a disk may hang, and the garbage collector would wait for a call that

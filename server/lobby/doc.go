@@ -1,9 +1,5 @@
 // Package lobby holds connections that have yet to say who they are or what they want.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It promises that there are never many of them, and that whoever opens connections and
 // says nothing doesn't keep others out: it is the one who has been silent for longest that
 // has to go. It never reads or writes.

@@ -1,10 +1,6 @@
 // Package memory limits how much memory the replies of a node take, from the moment
 // they are made until they are written to their clients.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that replies that can be made again take at most the limit of their
 // Budget, that callers get room in the order in which they asked, and that a small
 // reply never waits (promise 8 of package fsm). What it counts are estimates: see OfValue.

@@ -1,9 +1,5 @@
 // Package printable shows texts that users chose, such as names of locks, on terminals and web pages.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a text moves no cursor, begins no line and doesn't change the order of the characters around it, and that
 // redis-cli --quoted-input decodes a text in quotes. All functions are pure.
 package printable

@@ -1,9 +1,5 @@
 // Package procs runs a node on one CPU while its load is low, and on all CPUs otherwise.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A command passes through a dozen goroutines in turn, half of them raft's. While the Go runtime has an idle CPU, each handoff wakes a
 // thread, which finds nothing to do or moves the work to a cold cache. With one CPU, the thread that reads the deciding acknowledgement
 // also commits, applies and replies, and raft's loops need no change. A system call that blocks, such as an fsync, still gets a thread of

@@ -148,12 +148,6 @@ func (b *Broker) matching(space uint8, channel string, matches func(*topic) bool
 // SentinelSpace is the space of channels on ports for Sentinel clients. Nobody can publish to them.
 const SentinelSpace = fsm.SeatsMax + 1
 
-// Announce pushes a message of this node to the subscribers of a channel on the shared port and on ports for Sentinel clients: to those
-// that speak TLS, or to the others. It may be called from any goroutine.
-func (b *Broker) Announce(channel, payload string, tls bool) {
-	b.AnnounceTo(channel, payload, func(s *Subscriber) bool { return s.conn.TLS() == tls })
-}
-
 // AnnounceTo is Announce for the subscribers that include accepts. include is called under the broker's lock.
 func (b *Broker) AnnounceTo(channel, payload string, include func(*Subscriber) bool) {
 	b.mu.Lock()

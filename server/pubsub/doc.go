@@ -1,10 +1,6 @@
 // Package pubsub delivers messages to the connections of one node that subscribe to
 // channels, patterns, shard channels or events of locks.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a subscriber gets each message that is published after its confirmation
 // was sent, in the order of publication, or is disconnected, that publishing never waits for a
 // client, and that matching names against patterns takes a bounded time, since the state

@@ -182,14 +182,6 @@ func (b *Broker) ForgetLocks() {
 	b.locks.cut()
 }
 
-// WatchLocks subscribes to the events of the locks whose names match a pattern, as LOCK.WATCH. The
-// first messages are the events after a place that the client has seen or, if seen is nil, one
-// that tells the place at which the subscription begins. Nothing can come between them and the
-// next events. If the node doesn't know all events after seen, the reply is an error.
-func (s *Subscriber) WatchLocks(db uint8, name string, seen *fsm.Place, inPlace bool) ([]reply.Value, bool) {
-	return s.WatchLocksWith(db, name, seen, false, inPlace)
-}
-
 // WatchLocksWith is WatchLocks with the option DETAILS, if detailed is set.
 func (s *Subscriber) WatchLocksWith(db uint8, name string, seen *fsm.Place, detailed, inPlace bool) ([]reply.Value, bool) {
 	pattern := lockChannel(db, name)

@@ -67,9 +67,6 @@ const (
 	backupIdle = 10 * time.Second
 )
 
-// BackupSum verifies the bytes of a backup on their way to a place where they can't be read again.
-type BackupSum = storage.SnapshotVerifier
-
 // writeBackup writes a backup as raft's snapshot store writes a snapshot.
 func writeBackup(to io.Writer, snap *fsm.Snapshot, term uint64, stop <-chan struct{}) error {
 	out, err := storage.NewSnapshotWriter(to, &raft.SnapshotMeta{Version: 1, Index: snap.Index(), Term: term})

@@ -10,7 +10,10 @@ import (
 	"github.com/redfence/redfence/server/replica/consensus"
 	"github.com/redfence/redfence/server/replica/internal/health"
 	"github.com/redfence/redfence/server/replica/wake"
+	"github.com/redfence/redfence/server/replica/wire"
 )
+
+var errOldMember = errors.New("a member of the cluster last ran Redfence 0.6.0 or older: " + wire.UpgradeSteps)
 
 // catchUps connects stayCurrent with the goroutines that wait for it.
 type catchUps struct {
@@ -37,6 +40,10 @@ func (n *Node) IsCurrent() bool {
 // stayCurrent waits until the node has caught up after its start, and catches up after each later lapse, until the node closes.
 func (n *Node) stayCurrent() {
 	if !n.state.WaitApplied(n.firstID.Load(), nil) {
+		return
+	}
+	if n.state.EntryVersion() < wire.Oldest.EntryVersion() { // a leader of the previous release writes for an older member
+		n.halt(errOldMember)
 		return
 	}
 	n.assess(health.Event{CaughtUp: true})

@@ -1,10 +1,6 @@
 // Package replica is one member of a Redfence cluster. It puts the commands of a node's clients into one log with those of all
 // other nodes, keeps the log on disk, and returns the results.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Node guarantees that an acknowledged command is on the disks of a majority, that a command runs once whatever happens to the
 // leader, that a read sees every write that was acknowledged before it, and that the lease clock never runs faster than the
 // leader's monotonic clock (promises 2, 4, 5, 6 and 7 of package fsm; docs/safety.md links to the arguments).

@@ -12,7 +12,6 @@ import (
 
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/replica/storage"
-	"github.com/redfence/redfence/server/replica/wire"
 )
 
 // takeOverMax is how long a preferred node may take to lead once it has caught up.
@@ -115,20 +114,6 @@ func TestEqualPrioritiesMoveNothing(t *testing.T) {
 	inBubble(t, 3, func(cfg *Config) { cfg.LeaderPriority = 7 }, func(t *testing.T, nodes []*Node) {
 		<-time.After(time.Second) // any handover of the start is over
 		wantSameTerm(t, leaderOf(nodes), 2*takeOverMax)
-	})
-}
-
-// TestPriorityInARollingUpgrade checks that a leader hands over while a member has the protocol before priorities.
-func TestPriorityInARollingUpgrade(t *testing.T) {
-	inBubble(t, 3, func(cfg *Config) { cfg.testVersion = 13 }, func(t *testing.T, nodes []*Node) {
-		for i := range 2 {
-			nodes[i].cfg.testVersion, nodes[i].cfg.LeaderPriority = wire.Latest, 2-i
-			crashAndRestart(t, nodes, i)
-		}
-		if _, err := nodes[2].TransferLeadership(t.Context(), "n2"); err != nil {
-			t.Fatal(err)
-		}
-		wantLeader(t, nodes[0], takeOverMax)
 	})
 }
 

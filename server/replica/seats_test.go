@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/wire"
 )
 
 // askSeats sends a command to seat i of the i-th node, each after a delay, and returns how many seats have answered OK.
@@ -78,30 +77,27 @@ func TestSeatsInTurnDoNotWait(t *testing.T) {
 	})
 }
 
-// TestRaceOnSeats: each of three clients is the first on one seat, and its other votes come after a commit. One of them wins. While a member
-// can't read promotions nobody may win, but the seats are granted.
+// TestRaceOnSeats: each of three clients is the first on one seat, and its other votes come after a commit. One of them wins.
 func TestRaceOnSeats(t *testing.T) {
-	for _, version := range []wire.Version{wire.Latest, 11} {
-		inBubble(t, 3, func(cfg *Config) { withSeats(cfg); cfg.testVersion = version }, func(t *testing.T, nodes []*Node) {
-			roles(t, nodes)
-			var mu sync.Mutex
-			var all sync.WaitGroup
-			most, sum := 0, 0
-			for c := range 3 {
-				all.Go(func() {
-					delay := func(seat int) time.Duration { return time.Duration((c+2*seat)%3) * 3 * time.Millisecond }
-					won := askSeats(t, nodes, fmt.Sprint(c), delay, "set", "k", fmt.Sprint(c), "nx", "px", "9000")
-					mu.Lock()
-					defer mu.Unlock()
-					most, sum = max(most, won), sum+won
-				})
-			}
-			all.Wait()
-			if sum != 3 || version == wire.Latest && most < 2 {
-				t.Errorf("protocol %d: %d seats were granted, %d to the best client", version, sum, most)
-			}
-		})
-	}
+	inBubble(t, 3, withSeats, func(t *testing.T, nodes []*Node) {
+		roles(t, nodes)
+		var mu sync.Mutex
+		var all sync.WaitGroup
+		most, sum := 0, 0
+		for c := range 3 {
+			all.Go(func() {
+				delay := func(seat int) time.Duration { return time.Duration((c+2*seat)%3) * 3 * time.Millisecond }
+				won := askSeats(t, nodes, fmt.Sprint(c), delay, "set", "k", fmt.Sprint(c), "nx", "px", "9000")
+				mu.Lock()
+				defer mu.Unlock()
+				most, sum = max(most, won), sum+won
+			})
+		}
+		all.Wait()
+		if sum != 3 || most < 2 {
+			t.Errorf("%d seats were granted, %d to the best client", sum, most)
+		}
+	})
 }
 
 // TestMissingFavoritesSpareTheSharedPort: a client begins race after race whose favorite never sends its other votes. Commands of the

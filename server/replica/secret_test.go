@@ -15,7 +15,7 @@ import (
 func TestClusterSecretChanges(t *testing.T) { inVirtualTime(t, testClusterSecretChanges) }
 
 func testClusterSecretChanges(t *testing.T) {
-	c := newCluster(t, 3, func(cfg *Config) { cfg.testVersion = 8 })
+	c := newCluster(t, 3, func(cfg *Config) { cfg.testVersion = wire.Oldest })
 	want := int64(0)
 	for _, round := range []struct {
 		name     string

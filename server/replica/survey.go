@@ -15,8 +15,8 @@ import (
 var ErrSilentNode = errors.New("replica: a node does not answer")
 
 // Survey asks all other nodes a question and returns what Config.OnSurvey has answered on each. A node that was out of touch for two
-// seconds is left out. For a question of Config.CountsSubscribers, a node is left out only after its SubscriberLease has ended, and
-// only if all members have such leases. The error is ErrNoLeader, ErrSilentNode, ErrClosed or that of ctx.
+// seconds is left out. For a question of Config.CountsSubscribers, a node is left out only after its SubscriberLease has ended.
+// The error is ErrNoLeader, ErrSilentNode, ErrClosed or that of ctx.
 func (n *Node) Survey(ctx context.Context, question string) ([]string, error) {
 	counts, timeout := n.cfg.CountsSubscribers(question), n.cfg.NoLeaderWait
 	if counts {
@@ -25,7 +25,7 @@ func (n *Node) Survey(ctx context.Context, question string) ([]string, error) {
 	limit, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for began := time.Now(); ; {
-		answers, err := n.surveyOnce(limit, question, counts)
+		answers, err := n.surveyOnce(limit, question)
 		served, _ := n.Leader()
 		switch {
 		case err == nil:
@@ -44,12 +44,9 @@ func (n *Node) Survey(ctx context.Context, question string) ([]string, error) {
 }
 
 // surveyOnce sends a question to the present leader.
-func (n *Node) surveyOnce(ctx context.Context, question string, counts bool) ([]string, error) {
-	switch {
-	case n.leader.Term() != nil:
+func (n *Node) surveyOnce(ctx context.Context, question string) ([]string, error) {
+	if n.leader.Term() != nil {
 		return n.leader.Query(ctx, n.cfg.NodeID, question)
-	case counts:
-		return n.follower.Count(ctx, question, len(n.raft.Members())-1)
 	}
 	return n.follower.Query(ctx, question)
 }
@@ -76,7 +73,7 @@ func (n *Node) ConfirmContact(ctx context.Context) error {
 	}
 }
 
-// contactRead is the command of ConfirmContact. Nodes since 0.3.0 send it as fsm.System, and ignore its answer.
+// contactRead is the command of ConfirmContact. Nodes send it as fsm.System, and ignore its answer.
 var contactRead = []string{"exists", ""}
 
 // isContactRead returns true for the read of a node's ConfirmContact, which may be answered from a stale state.

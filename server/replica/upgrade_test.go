@@ -17,10 +17,7 @@ import (
 func TestRollingUpgrade(t *testing.T) { inVirtualTime(t, testRollingUpgrade) }
 
 func testRollingUpgrade(t *testing.T) {
-	older := wire.Latest
-	for older.EntryVersion() == fsm.EntryVersion {
-		older--
-	}
+	const older = wire.Oldest
 	c := newCluster(t, 3, func(cfg *Config) { cfg.testVersion = older })
 	want := int64(0)
 	count := func() {

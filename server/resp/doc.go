@@ -1,10 +1,6 @@
 // Package resp reads requests and writes replies in the Redis protocol: RESP2, RESP3
 // and inline commands, in the clear or over TLS.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a Conn returns requests in the order in which the client sent them
 // and writes replies in the order in which they were given to it, that a pushed message
 // never stands inside a reply, that malformed input ends the connection with the error

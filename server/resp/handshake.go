@@ -58,11 +58,3 @@ func (c *Conn) Certificate() *x509.Certificate {
 	}
 	return nil
 }
-
-// CertificateName returns the common name of the certificate that the client has shown, "" for none.
-func (c *Conn) CertificateName() string {
-	if cert := c.Certificate(); cert != nil {
-		return cert.Subject.CommonName
-	}
-	return ""
-}

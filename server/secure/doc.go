@@ -1,10 +1,6 @@
 // Package secure is TLS for a node's ports: certificates that are renewed when their files change or issued from the cluster
 // secret, and connections that close at once.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a new certificate or CA serves the next connection without a restart and without closing open ones, that files
 // which other ends would refuse leave the last good ones in use until they are usable, that no block of a PEM file is skipped
 // without a message, and that closing a connection never waits for its client. It knows nothing of what the connections carry.

@@ -46,6 +46,9 @@ type Backend interface {
 	Status() replica.Status
 	Leader() (node string, silent time.Duration)
 	Survey(ctx context.Context, question string) ([]string, error)
+	Ready() error
+	KeptAddresses() []byte
+	KeepAddresses(data []byte)
 }
 
 // Directory knows the addresses of the nodes, and which of them are up.
@@ -116,11 +119,9 @@ func (d *Directory) isLost(leader string, silent time.Duration) bool {
 }
 
 // IsUnready reports whether this node has a leader and still can't serve, as with a slow disk or a link that drops large packets.
-// It is false for a Backend without the method Ready.
 func (d *Directory) IsUnready() bool {
-	b, ok := d.backend.(interface{ Ready() error })
 	leader, _ := d.backend.Leader()
-	return ok && leader != "" && b.Ready() != nil
+	return leader != "" && d.backend.Ready() != nil
 }
 
 // QuorumTimeout returns how long this node may be without a leader before HasLostQuorum is true.
@@ -169,7 +170,7 @@ func (d *Directory) node(m *replica.MemberStatus, leader string, v *View) Node {
 	if !told && !v.Serves { // they may be out of date, which only a guess can afford
 		a = d.kept[m.Node]
 	}
-	if len(a.Clients) == 0 && m.Client != "" { // an older version, or a node that has not been up since this one started
+	if len(a.Clients) == 0 && m.Client != "" { // the node has not been up since this one started
 		a.Clients = []string{m.Client}
 	}
 	n.Clients, n.Sentinels = endpoints(a.Clients), endpoints(a.Sentinels)

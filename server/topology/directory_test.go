@@ -36,6 +36,10 @@ func (c *cluster) Status() replica.Status {
 	return st
 }
 
+func (*cluster) Ready() error          { return nil }
+func (*cluster) KeptAddresses() []byte { return nil }
+func (*cluster) KeepAddresses([]byte)  {}
+
 func (c *cluster) Leader() (string, time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,9 +1,5 @@
 // Package topology tells Redis clients which nodes a cluster has, in the forms of Redis Sentinel and Redis Cluster.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that all nodes name the same master: the leader. Every node serves every command, so after the death of a leader
 // they name one of the others at once, and its clients wait there for the election. A node that has lost its quorum
 // names no master to Sentinel clients, and has a guess for the others: a node that may be on the side of the majority.

@@ -1,9 +1,5 @@
 // Package tracking tells clients that cache values which keys have changed (CLIENT TRACKING).
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a client is never left with a stale value: a key is in the table before
 // its read is sent, and an invalidation that comes before the reply is pushed behind it, since a
 // client could otherwise take the reply for newer than the change. It errs to the other side: a

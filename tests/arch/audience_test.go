@@ -12,15 +12,7 @@ import (
 // userPackages are the packages that docs/go.md recommends.
 var userPackages = []string{"client", "client/fence", "server/redfencetest", "server/node"}
 
-// implementationNotice is the second paragraph of the comment of every other importable package.
-const implementationNotice = "This package is part of the server's implementation, and is importable only for compatibility. Programs use\n" +
-	"[" + module + "/client], [" + module + "/client/fence],\n" +
-	"[" + module + "/server/redfencetest] or [" + module + "/server/node]."
-
-var (
-	docLink        = regexp.MustCompile(`\[([A-Z][\w.]*)\]`)
-	recommendedRow = regexp.MustCompile("(?m)^\\|[^|\n]+\\| `([a-z/]+)` \\| (.+) \\|$")
-)
+var recommendedRow = regexp.MustCompile("(?m)^\\|[^|\n]+\\| `([a-z/]+)` \\| (.+) \\|$")
 
 // importablePackages returns the documentation of each package that the compatibility promise covers, by directory.
 func importablePackages(t *testing.T) map[string]*doc.Package {
@@ -51,28 +43,6 @@ func exports(p *doc.Package, name string) bool {
 		receiver, symbol = "", name
 	}
 	return ast.IsExported(symbol) && p.Parser().LookupSym(receiver, symbol)
-}
-
-// TestPackagesNameTheirAudience checks that the second paragraph of a package comment links the entry points, or the packages for users.
-func TestPackagesNameTheirAudience(t *testing.T) {
-	for dir, p := range importablePackages(t) {
-		_, rest, _ := strings.Cut(strings.TrimSpace(p.Doc), "\n\n")
-		second, _, _ := strings.Cut(rest, "\n\n")
-		if !slices.Contains(userPackages, dir) {
-			if second != implementationNotice {
-				t.Errorf("%s: make a new package internal; the second paragraph of a released one's comment must be:\n%s", dir, implementationNotice)
-			}
-			continue
-		}
-		if !docLink.MatchString(second) {
-			t.Errorf("%s: the second paragraph of the package comment links no entry point", dir)
-		}
-		for _, m := range docLink.FindAllStringSubmatch(p.Doc, -1) {
-			if !exports(p, m[1]) {
-				t.Errorf("%s: the package comment links %s, which doesn't exist", dir, m[0])
-			}
-		}
-	}
 }
 
 // TestRecommendedNamesExist checks the first table of docs/go.md.

@@ -177,7 +177,7 @@ func TestChangedLoginsOfOneNode(t *testing.T) {
 func TestChangedLoginsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	const edited = "a on >2; b on >1; c on >1"
-	c := startFileCluster(t, 3, process.Released(t, process.SeventhRelease), "a on >1")
+	c := startFileCluster(t, 3, process.Released(t, process.PreviousRelease), "a on >1")
 	c.restart(0, "", "")
 	for i := range c.Nodes {
 		c.write(i, edited)

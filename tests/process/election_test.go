@@ -27,22 +27,3 @@ func TestEarlyElectionOverTLS(t *testing.T) {
 		return strings.Contains(c.Leader().Log(), earlyElection)
 	})
 }
-
-// TestKillBesideAnOlderNode checks that a leader is elected after a kill if the majority needs a node without early elections.
-func TestKillBesideAnOlderNode(t *testing.T) {
-	t.Parallel()
-	c := startReleased(t, process.SecondRelease)
-	leader := c.Leader()
-	upgraded := c.Others(leader)[0]
-	upgraded.Kill()
-	upgraded.Bin = ""
-	upgraded.Start()
-	c.Ready()
-	leader.Kill()
-	for _, n := range c.Others(leader) {
-		firstSuccess(t, n)
-	}
-	if strings.Contains(upgraded.Log(), earlyElection) {
-		t.Error("the answer of the older node has counted in a poll")
-	}
-}

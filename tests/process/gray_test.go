@@ -82,7 +82,6 @@ func TestPartialFaults(t *testing.T) {
 			}
 		}
 	}
-	t.Run("hung,leader,mixed", hungLeaderOfMixedCluster)
 }
 
 func partialFaultRow(t *testing.T, f partialFault, role string, size int) {
@@ -98,22 +97,6 @@ func partialFaultRow(t *testing.T, f partialFault, role string, size int) {
 		victim = c.Others(victim)[0]
 	}
 	lockThrough(t, c, victim, func() func() { return f.inject(t, nw, victim) })
-}
-
-// hungLeaderOfMixedCluster leaves a quorum of one new node and one of the last release that doesn't help to replace a
-// stalled leader.
-func hungLeaderOfMixedCluster(t *testing.T) {
-	t.Parallel()
-	c := startReleased(t, process.ThirdRelease)
-	for _, n := range c.Nodes[1:] {
-		check(t, n.Terminate())
-		n.Bin = ""
-		n.Start()
-		c.Ready()
-	}
-	giveLeadership(t, c, c.Nodes[0], false)
-	leader := c.Leader()
-	lockThrough(t, c, leader, func() func() { leader.Stop(); return leader.Continue })
 }
 
 // lockThrough runs clients and holders through a fault of victim, and logs the longest time without a grant of each client.

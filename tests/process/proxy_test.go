@@ -95,42 +95,33 @@ func TestProxyHidesRestarts(t *testing.T) {
 	}
 }
 
-// TestProxyDuringUpgrade checks that a proxy names the cure and runs nothing while a node has 0.6.0, and serves afterwards.
-func TestProxyDuringUpgrade(t *testing.T) {
+// TestProxyBeforeOldNodes checks that a proxy names the cure and runs nothing while the nodes have 0.6.0, and serves after their upgrade.
+func TestProxyBeforeOldNodes(t *testing.T) {
 	t.Parallel()
 	const cure = "upgrade the nodes"
 	c := startReleased(t, process.SixthRelease)
-	upgrade := func(n *process.Node) {
-		check(t, n.Terminate())
-		n.Bin = ""
-		n.Start()
-		c.Ready()
-	}
-	upgrade(c.Nodes[0])
 	p := process.NewProxy(t, c.Nodes[0].Client+","+c.Nodes[1].Client+","+c.Nodes[2].Client)
 	p.Start()
 	process.Until(t, "the proxy listens", func() bool { return readiness(p) != noAnswer })
 	unselected := holdAt(t, p)
 	fmt.Fprint(unselected, "SELECT 1\r\n")
-	for _, next := range c.Nodes[1:] {
-		process.Until(t, "/readyz names the cure for each node", func() bool { return strings.Count(readiness(p), cure) == len(c.Nodes) })
-		h := holdAt(t, p)
-		process.Until(t, "an error names the cure", func() bool {
-			fmt.Fprint(h, "INCR refused\r\n")
-			got, err := resptest.Read(h.replies)
-			if !strings.HasPrefix(got.Raw, "-CLUSTERDOWN") {
-				t.Fatalf("INCR before %s is upgraded: %q, %v", next.ID, got.Raw, err)
-			}
-			return strings.Contains(got.Text, cure)
-		})
-		driver := process.NewClient(p.Client) // it ignores an error to its HELLO
-		defer driver.Close()
-		if err := driver.Incr(t.Context(), "refused").Err(); !redis.HasErrorPrefix(err, "CLUSTERDOWN") {
-			t.Errorf("INCR of a driver before %s is upgraded: %v", next.ID, err)
+	process.Until(t, "/readyz names the cure for each node", func() bool { return strings.Count(readiness(p), cure) == len(c.Nodes) })
+	h := holdAt(t, p)
+	process.Until(t, "an error names the cure", func() bool {
+		fmt.Fprint(h, "INCR refused\r\n")
+		got, err := resptest.Read(h.replies)
+		if !strings.HasPrefix(got.Raw, "-CLUSTERDOWN") {
+			t.Fatalf("INCR before the upgrade: %q, %v", got.Raw, err)
 		}
-		process.Until(t, "the log names the cure", func() bool { return strings.Contains(p.Log(), cure) })
-		upgrade(next)
+		return strings.Contains(got.Text, cure)
+	})
+	driver := process.NewClient(p.Client) // it ignores an error to its HELLO
+	defer driver.Close()
+	if err := driver.Incr(t.Context(), "refused").Err(); !redis.HasErrorPrefix(err, "CLUSTERDOWN") {
+		t.Errorf("INCR of a driver before the upgrade: %v", err)
 	}
+	process.Until(t, "the log names the cure", func() bool { return strings.Contains(p.Log(), cure) })
+	upgradeAtOnce(c)
 	p.Ready()
 	fmt.Fprint(unselected, "INCR refused\r\nQUIT\r\n")
 	if got, _ := io.ReadAll(unselected); !bytes.HasPrefix(got, []byte("-CLUSTERDOWN")) || bytes.Count(got, []byte("\n")) != 1 {
@@ -233,9 +224,9 @@ func TestProxyServesAfterSIGTERM(t *testing.T) {
 // TestProxiesThroughRollingUpgrade runs a proxy of 0.7.0 and one of this version while the nodes are upgraded, and kills a node afterwards.
 func TestProxiesThroughRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	c := startReleased(t, process.SeventhRelease)
+	c := startReleased(t, process.PreviousRelease)
 	old := process.NewProxy(t, c.Nodes[0].Client+","+c.Nodes[1].Client+","+c.Nodes[2].Client)
-	old.Bin = process.Released(t, process.SeventhRelease)
+	old.Bin = process.Released(t, process.PreviousRelease)
 	old.Start()
 	old.Ready()
 	proxies := []*process.Node{old, c.StartProxy(c.Nodes[0])}

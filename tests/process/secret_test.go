@@ -39,7 +39,7 @@ func TestUpgradeOfSecuredClusters(t *testing.T) {
 		"certificates": append([]string{"--raft-tls-cert-file", files.Cert, "--raft-tls-key-file", files.Key, "--raft-tls-ca-file", files.CA}, secret...),
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := startReleased(t, process.SeventhRelease, flags...)
+			c := startReleased(t, process.PreviousRelease, flags...)
 			held := hold(t, c)
 			upgrade(t, c, func(n *process.Node) { held.check(t, n) })
 			if name != "secret" {
@@ -47,7 +47,7 @@ func TestUpgradeOfSecuredClusters(t *testing.T) {
 			}
 			process.Until(t, "all nodes are upgraded", func() bool { return strings.Contains(c.Leader().Log(), "downgrading is no longer possible") })
 			late := process.New(t, 1, append([]string{"--join", c.Leader().Raft}, secret...)...).Nodes[0]
-			late.ID, late.Bin = "n4", process.Released(t, process.SeventhRelease)
+			late.ID, late.Bin = "n4", process.Released(t, process.PreviousRelease)
 			late.Start()
 			process.Until(t, "both ends say why", func() bool {
 				return strings.Contains(late.Log(), "upgrade the older one") && strings.Contains(c.Leader().Log(), "it connected without TLS")

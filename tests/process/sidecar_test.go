@@ -20,8 +20,8 @@ func socketPath(t *testing.T) string {
 	return dir + "/socket"
 }
 
-// awaitProxyLog waits until the log of a process has a text.
-func awaitProxyLog(t *testing.T, p *process.Node, text string) {
+// awaitLog waits until the log of a process has a text.
+func awaitLog(t *testing.T, p *process.Node, text string) {
 	t.Helper()
 	process.Until(t, "the log has "+text, func() bool { return strings.Contains(p.Log(), text) })
 }
@@ -40,7 +40,7 @@ func TestProxyFollowsItsCAFile(t *testing.T) {
 	check(t, os.Rename(files.CA, trusted.CA))
 	p.Ready()
 	check(t, os.WriteFile(trusted.CA, []byte("damaged"), 0o600))
-	awaitProxyLog(t, p, "failed to reload --cacert")
+	awaitLog(t, p, "failed to reload --cacert")
 	fresh := process.NewClient(p.Client)
 	defer fresh.Close()
 	check(t, fresh.Incr(t.Context(), "count").Err())
@@ -84,7 +84,7 @@ func TestProxyListensOnIPv6(t *testing.T) {
 
 	beside := process.NewProxy(t, onIPv6(absentNode), "--listen", absentNode)
 	beside.Start()
-	awaitProxyLog(t, beside, "proxy started")
+	awaitLog(t, beside, "proxy started")
 	node, err := net.Listen("tcp", onIPv6(absentNode))
 	if err != nil {
 		t.Fatal("the proxy has taken the address of its node:", err)
@@ -123,7 +123,7 @@ func TestProxySocketMode(t *testing.T) {
 		path := socketPath(t)
 		p := process.NewProxy(t, "tls://"+freeport.Addrs(t, 1)[0], append(flags, "--unix-socket", path)...)
 		p.Start()
-		awaitProxyLog(t, p, "proxy started")
+		awaitLog(t, p, "proxy started")
 		if got := modeOf(path); got != want {
 			t.Errorf("with %v the mode is %o, want %o", flags, got, want)
 		}
@@ -140,7 +140,7 @@ func TestProxyEndsAtASecondSignal(t *testing.T) {
 	n.Stop()
 	fmt.Fprint(h, "INCR count\r\n")
 	check(t, syscall.Kill(p.PID(), syscall.SIGTERM))
-	awaitProxyLog(t, p, "proxy stopping")
+	awaitLog(t, p, "proxy stopping")
 	if err := p.Terminate(); err == nil || strings.Contains(p.Log(), "proxy stopped") {
 		t.Errorf("the proxy went on with its shutdown: %v", err)
 	}

@@ -198,28 +198,3 @@ func (m *team) run(t *testing.T) {
 		return heard && len(ended) > 0
 	})
 }
-
-// TestForeignRulesDuringAnUpgrade checks that a node with an ACL file that names commands of Redis serves beside nodes that can't read
-// those rules, and that the cluster gets the users once all are upgraded.
-func TestForeignRulesDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	file := filepath.Join(t.TempDir(), "users.acl")
-	check(t, os.WriteFile(file, []byte("user replica on nopass +psync +ping\n"), 0o600))
-	c := startReleased(t, process.SecondRelease)
-	for i, n := range c.Nodes {
-		check(t, n.Terminate())
-		n.Bin, n.Args = "", append(n.Args, "--acl-file", file)
-		n.Start()
-		c.Ready()
-		if i == 0 {
-			process.Until(t, "ACL SETUSER says what the rule waits for", func() bool {
-				err := n.Redis().Do(t.Context(), "ACL", "SETUSER", "app", "-shutdown").Err()
-				return err != nil && strings.Contains(err.Error(), "upgraded")
-			})
-		}
-	}
-	process.Until(t, "the cluster has the user", func() bool {
-		lines, _ := c.Nodes[0].Redis().ACLList(t.Context()).Result()
-		return len(lines) == 2 && strings.HasSuffix(lines[1], "+psync +ping")
-	})
-}

@@ -113,17 +113,12 @@ func restartWith(t *testing.T, c *process.Cluster, first int, flags ...string) {
 	}
 }
 
-// TestClusterGetsSecret checks that a cluster of the first release can be upgraded and get a cluster secret node by node. In the end
-// a node of the first release is refused, and a log says why.
+// TestClusterGetsSecret checks that a cluster of the previous release can be upgraded and get a cluster secret node by node. In the end
+// a node without the secret is refused, and a log says why.
 func TestClusterGetsSecret(t *testing.T) {
 	t.Parallel()
-	c := process.New(t, 3)
-	released, bare := process.Released(t, process.FirstRelease), len(c.Nodes[0].Args)
-	for _, n := range c.Nodes {
-		n.Bin = released
-		n.Start()
-	}
-	c.Ready()
+	c := startReleased(t, process.PreviousRelease)
+	bare := len(c.Nodes[0].Args)
 	if err := c.Nodes[0].Redis().SetNX(t.Context(), "lock", "mine", time.Minute).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -136,11 +131,11 @@ func TestClusterGetsSecret(t *testing.T) {
 
 	old := c.Others(c.Leader())[0]
 	old.Terminate()
-	old.Bin, old.Args = released, old.Args[:bare]
+	old.Args = old.Args[:bare]
 	old.Start()
 	leader := c.Leader()
-	process.Until(t, "the log tells of a node that knows no secret", func() bool {
-		return strings.Contains(leader.Log(), "one of the two has a version without support for a cluster secret: upgrade it")
+	process.Until(t, "the log tells of a node without the secret", func() bool {
+		return strings.Contains(leader.Log(), "one of the two has no cluster secret")
 	})
 }
 

@@ -54,7 +54,7 @@ func TestUpgradeAfterMembershipChanges(t *testing.T) {
 				}
 				u.startLoad()
 				replaced := u.Nodes[history.after]
-				if commit == process.SeventhRelease {
+				if commit == process.PreviousRelease {
 					for _, n := range u.Nodes {
 						u.upgradeNode(n)
 					}
@@ -74,24 +74,19 @@ func TestUpgradeAfterMembershipChanges(t *testing.T) {
 // leader does too.
 func TestReplaceDiskDuringUpgrade(t *testing.T) {
 	t.Parallel()
-	for version, commit := range diskReleases {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			u := newDiskUpgrade(t, startReleased(t, commit))
-			first, second, last := u.Nodes[0], u.Nodes[1], u.Nodes[2]
-			u.startLoad()
-			first.Bin = ""
-			u.replaceDisk(first) // joins a leader of the release
-			u.upgradeNode(second)
-			u.transferTo(first) // a node that has joined knows the initial members only from its log
-			u.replaceDisk(last) // joins with the binary of the release
-			u.transferTo(last)
-			u.upgradeNode(last)
-			u.checkEachLeads()
-			u.checkLocks()
-			u.verify()
-		})
-	}
+	u := newDiskUpgrade(t, startReleased(t, process.PreviousRelease))
+	first, second, last := u.Nodes[0], u.Nodes[1], u.Nodes[2]
+	u.startLoad()
+	first.Bin = ""
+	u.replaceDisk(first) // joins a leader of the release
+	u.upgradeNode(second)
+	u.transferTo(first) // a node that has joined knows the initial members only from its log
+	u.replaceDisk(last) // joins with the binary of the release
+	u.transferTo(last)
+	u.upgradeNode(last)
+	u.checkEachLeads()
+	u.checkLocks()
+	u.verify()
 }
 
 // diskUpgrade is a cluster of three nodes with a lock that stays held. After each step it checks that lock and the fencing tokens.

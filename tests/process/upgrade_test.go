@@ -1,10 +1,7 @@
 package process_test
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -12,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
@@ -57,91 +54,24 @@ func startReleased(t *testing.T, commit string, args ...string) *process.Cluster
 	return c
 }
 
-// TestOldLeaderServesNewFollowers checks that upgraded nodes take subscriptions and backups while a node of the first release leads,
-// which can't tell them how far its log goes.
-func TestOldLeaderServesNewFollowers(t *testing.T) {
-	t.Parallel()
-	c := startReleased(t, process.FirstRelease)
-	leader := c.Leader()
-	for _, n := range c.Others(leader) {
-		if err := n.Terminate(); err != nil {
-			t.Errorf("%s ended with %v", n.ID, err)
-		}
-		n.Bin = ""
-		n.Start()
-		n.Ready()
-	}
-	for i, n := range c.Others(leader) {
-		key := fmt.Sprint("written", i)
-		if err := leader.Redis().Set(t.Context(), key, "1", 0).Err(); err != nil {
-			t.Fatal(err)
-		}
-		if err := n.Redis().Do(t.Context(), "ACL", "SETUSER", "team", "on").Err(); err == nil || !strings.Contains(err.Error(), "are upgraded") {
-			t.Errorf("a user is defined while older nodes would ignore it: %v", err)
-		}
-		file := filepath.Join(t.TempDir(), "backup")
-		if out, err := exec.Command(process.Binary(t), "backup", file, "--addr", n.Client).CombinedOutput(); err != nil {
-			t.Errorf("backup from %s: %v: %s", n.ID, err, out)
-		}
-		if b, err := os.ReadFile(file); !bytes.Contains(b, []byte(key)) {
-			t.Errorf("the backup from %s (%d bytes, %v) lacks a write that was acknowledged before", n.ID, len(b), err)
-		}
-		sub := n.Redis().Subscribe(t.Context(), "news")
-		defer sub.Close()
-		if _, err := sub.Receive(t.Context()); err != nil {
-			t.Errorf("SUBSCRIBE at %s: %v", n.ID, err)
-		}
-	}
-	if now := c.Leader(); now != leader {
-		t.Errorf("%s leads, want %s to the end", now.ID, leader.ID)
-	}
+// TestRollingUpgrade checks promises 1, 3, 4, 6 and 7 during a rolling upgrade from the previous release. Then one node is rolled
+// back, and is refused with the reason. It is not parallel: the traffic of several clusters on two cores can delay a write for over 2 s.
+func TestRollingUpgrade(t *testing.T) {
+	c := startReleased(t, process.PreviousRelease)
+	held := hold(t, c)
+	upgrade(t, c, func(n *process.Node) { held.check(t, n) })
+	checkReleasedCLI(t, c)
+	awaitLog(t, c.Leader(), "downgrading is no longer possible")
+	back := c.Others(c.Leader())[0]
+	restartAs(back, process.Released(t, process.PreviousRelease))
+	process.Until(t, "the older version says why it can't go on", func() bool {
+		return strings.Contains(back.Log(), "upgrade the binary") || strings.Contains(back.Log(), "upgrade the older one")
+	})
+	held.check(t, c.Leader())
 }
 
-// TestUpgradeOneNodeAfterTheOther checks promises 1, 3, 4, 6 and 7 during a rolling upgrade from each release. Then one node is
-// rolled back: it serves if the entry format is the same, and else is refused with the reason.
-func TestUpgradeOneNodeAfterTheOther(t *testing.T) {
-	t.Parallel()
-	for commit, entryVersion := range map[string]int{
-		process.FirstRelease: 3, process.SecondRelease: 8, process.ThirdRelease: 12, process.FourthRelease: 13, process.FifthRelease: 14,
-		process.SixthRelease: 17, process.SeventhRelease: 18,
-	} {
-		// Not in parallel: the traffic of several clusters on two cores can delay a write for over 2 s.
-		t.Run(commit, func(t *testing.T) {
-			c := startReleased(t, commit)
-			held := hold(t, c)
-			upgrade(t, c, func(n *process.Node) {
-				held.check(t, n)
-				if err := n.Redis().HSet(t.Context(), "members", n.ID, 1).Err(); err != nil {
-					t.Fatal(err)
-				}
-			})
-			checkReleasedCLI(t, c, commit)
-			if entryVersion == fsm.EntryVersion {
-				back := rollBack(t, c, commit)
-				back.Ready()
-				held.check(t, back)
-				awaitOutput(t, back, true, "equal", "cluster", "verify")
-				return
-			}
-			process.Until(t, "entries get the newer format", func() bool {
-				return strings.Contains(c.Leader().Log(), "downgrading is no longer possible")
-			})
-			if entryVersion < 9 { // members have their own tokens from then on
-				checkMemberTokens(t, c)
-			}
-			back := rollBack(t, c, commit)
-			process.Until(t, "the older version says why it can't go on", func() bool {
-				log := back.Log()
-				return strings.Contains(log, "another version") || strings.Contains(log, "upgrade the binary") ||
-					strings.Contains(log, "upgrade the older one")
-			})
-			held.check(t, c.Leader())
-		})
-	}
-}
-
-// checkReleasedCLI runs the CLI of a release against a follower. Its command run uses the Go client of that release.
-func checkReleasedCLI(t *testing.T, c *process.Cluster, commit string) {
+// checkReleasedCLI runs the CLI of the previous release against a follower. Its command run uses the Go client of that release.
+func checkReleasedCLI(t *testing.T, c *process.Cluster) {
 	leader := c.Leader()
 	addr := c.Others(leader)[0].Client
 	for want, args := range map[string][]string{
@@ -149,38 +79,65 @@ func checkReleasedCLI(t *testing.T, c *process.Cluster, commit string) {
 		"held":    {"locks", "--addr", addr, "hel*"},
 		"job ran": {"run", "--addr", addr, "released", "--", "echo", "job ran"},
 	} {
-		if commit == process.FirstRelease && args[0] != "run" { // it lacks the other commands
-			continue
-		}
-		out, err := exec.Command(process.Released(t, commit), args...).CombinedOutput()
+		out, err := exec.Command(process.Released(t, process.PreviousRelease), args...).CombinedOutput()
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Errorf("%v: %v, want %q in:\n%s", args, err, want, out)
 		}
 	}
 }
 
-// checkMemberTokens checks on each node that the field which it added to the hash "members" in a mixed cluster has the token of the key,
-// and that a new field has a higher one.
-func checkMemberTokens(t *testing.T, c *process.Cluster) {
-	for _, n := range c.Nodes {
-		r := n.Redis()
-		err := r.HSet(t.Context(), "members", "new", 1).Err()
-		key, _ := r.Do(t.Context(), "LOCK.TOKEN", "members").Int64()
-		stored, _ := r.Do(t.Context(), "LOCK.TOKEN", "members", n.ID).Int64()
-		added, _ := r.Do(t.Context(), "LOCK.TOKEN", "members", "new").Int64()
-		if err != nil || key == 0 || stored != key || added <= key {
-			t.Errorf("%s: the key has the token %d, a stored field %d, a new one %d (%v)", n.ID, key, stored, added, err)
-		}
+// TestUpgradeThatSkipsARelease begins a rolling upgrade from 0.6.0. The new node is refused and names the steps, also while a node of the
+// previous release leads. Once the others have taken these steps, it serves.
+func TestUpgradeThatSkipsARelease(t *testing.T) {
+	t.Parallel()
+	const steps = "0.6.0 or older: upgrade all nodes to 0.7.0 first, or stop all nodes and start them with this version"
+	secret := testenv.WriteFile(t, t.TempDir(), "secret", strings.Repeat("0123456789abcdef", 2))
+	for name, args := range map[string][]string{"no secret": nil, "secret": {"--cluster-secret-file", secret}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, previous := startReleased(t, process.SixthRelease, args...), process.Released(t, process.PreviousRelease)
+			held := hold(t, c)
+			early, second, last := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+			restartAs(early, "")
+			awaitLog(t, early, "it runs Redfence "+steps)
+			process.Until(t, "/readyz names the steps", func() bool { return strings.Contains(readiness(early), steps) })
+			held.check(t, second)
+
+			early.Kill()
+			restartAs(second, previous)
+			second.Ready()
+			awaitOutput(t, second, true, "n2 leads", "cluster", "transfer-leader", "n2")
+			early.Start()
+			process.Until(t, "the node halts", func() bool { return strings.Contains(readiness(early), "last ran Redfence "+steps) })
+			held.check(t, second)
+
+			restartAs(last, previous)
+			last.Ready()
+			awaitLog(t, c.Leader(), "downgrading is no longer possible")
+			restartAs(early, "")
+			early.Ready()
+			held.check(t, early)
+			awaitOutput(t, early, true, "equal", "cluster", "verify")
+		})
 	}
 }
 
-// rollBack restarts a follower with the binary of a release, and returns it.
-func rollBack(t *testing.T, c *process.Cluster, commit string) *process.Node {
-	back := c.Others(c.Leader())[0]
-	back.Kill()
-	back.Bin = process.Released(t, commit)
-	back.Start()
-	return back
+// restartAs kills a node and starts it with a binary, "" for the one under test.
+func restartAs(n *process.Node, bin string) {
+	n.Kill()
+	n.Bin = bin
+	n.Start()
+}
+
+// upgradeAtOnce kills all nodes, starts them with the binary under test, and waits until they serve.
+func upgradeAtOnce(c *process.Cluster) {
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	for _, n := range c.Nodes {
+		restartAs(n, "")
+	}
+	c.Ready()
 }
 
 // upgrade restarts each node with the binary under test, under traffic. After each restart it calls check for all nodes.
@@ -218,25 +175,7 @@ func upgrade(t *testing.T, c *process.Cluster, check func(*process.Node)) {
 	tr.finish()
 }
 
-// TestHashCheckInMixedCluster checks that upgraded nodes compare their states beside a node that can't.
-func TestHashCheckInMixedCluster(t *testing.T) {
-	t.Parallel()
-	c := startReleased(t, process.ThirdRelease)
-	held := hold(t, c)
-	for _, n := range c.Nodes[:2] {
-		n.Kill()
-		n.Bin, n.Args = "", append(n.Args, frequentHashChecks)
-		n.Start()
-		c.Ready()
-	}
-	awaitOutput(t, c.Nodes[0], true, "n1 leads", "cluster", "transfer-leader", "n1")
-	awaitOutput(t, c.Nodes[1], false, "no hash from n3:", "cluster", "verify")
-	for _, n := range c.Nodes {
-		held.check(t, n)
-	}
-}
-
-// TestUpgradeWithUnreadableUser upgrades nodes that can't read their own snapshots. The hashes agree at each step.
+// TestUpgradeWithUnreadableUser upgrades nodes that can't read their own snapshots.
 func TestUpgradeWithUnreadableUser(t *testing.T) {
 	t.Parallel()
 	c := startReleased(t, process.FourthRelease, "--snapshot-bytes=1mb")
@@ -260,11 +199,8 @@ func TestUpgradeWithUnreadableUser(t *testing.T) {
 		})
 	}
 	do(c.Nodes[0], "acl", "setuser", "jobs", "~jobs:*", "+@lock") // the snapshots have allkeys, which takes no pattern
+	upgradeAtOnce(c)
 	for _, n := range c.Nodes {
-		n.Kill()
-		n.Bin = ""
-		n.Start()
-		c.Ready()
 		held.check(t, n)
 		do(n, "acl", "setuser", "billing", "~"+n.ID)
 		if do(n, "acl", "dryrun", "billing", "set", "any", "x") != "OK" || do(n, "acl", "dryrun", "billing", "flushall") == "OK" {

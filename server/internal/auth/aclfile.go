@@ -169,13 +169,7 @@ func (a *Authenticator) retry(ctx context.Context, step func() error) {
 		}
 		if !logged && errors.As(err, new(refusedError)) {
 			logged = true
-			if AwaitsUpgrade(err.Error()) {
-				// In a rolling upgrade each node must be ready before the next restarts.
-				a.endSeed()
-				a.cfg.Log.Warn("--acl-file will be loaded when all nodes are upgraded to this version")
-			} else {
-				a.cfg.Log.Warn("failed to load --acl-file into the cluster, retrying; clients get LOADING meanwhile", "reason", err)
-			}
+			a.cfg.Log.Warn("failed to load --acl-file into the cluster, retrying; clients get LOADING meanwhile", "reason", err)
 		}
 		sleep.For(retryPause, ctx.Done())
 	}
@@ -219,11 +213,4 @@ func haveUsers(all, file *acl.Users) bool {
 	return slices.EqualFunc(all.All(), file.All(), func(a, b *acl.User) bool {
 		return a.Name == b.Name && (a.String() == b.String() || b.NodePassword)
 	})
-}
-
-// AwaitsUpgrade reports whether the state machine has refused users, whose rules this node has checked, because a member of the cluster
-// has an older version: it has no users at all, or doesn't know one of the rules.
-func AwaitsUpgrade(refusal string) bool {
-	return strings.HasPrefix(refusal, "ERR unknown command") ||
-		strings.HasSuffix(refusal, "': Unknown command or category name in ACL") || strings.HasSuffix(refusal, "': Syntax error")
 }

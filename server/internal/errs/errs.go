@@ -32,7 +32,6 @@ var (
 	NotAllowedInMulti = reply.Err("ERR Command not allowed inside a transaction")
 	MaxClients        = reply.Err("ERR max number of clients reached")
 	NoScriptRuns      = reply.Err("NOTBUSY No scripts in execution right now.")
-	NotUpgraded       = reply.Err("ERR an option of this command can't be used before all nodes of the cluster are upgraded to this version")
 	TooManyPatterns   = reply.Err("ERR too many names for one command of a user with so many patterns: send them in several")
 	Internal          = reply.Err("ERR internal error: reply count does not match command count")
 

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/internal/model"
 )
 
 // nextHolders describes the records of the lock k that name a next holder.
@@ -59,15 +57,6 @@ func TestNextHolderInAGap(t *testing.T) {
 	w.nodes = both
 	if w.play("c set k C"); w.nextHolders() != "b 1s after a" {
 		t.Errorf("got %q", w.nextHolders())
-	}
-}
-
-func TestOlderNodeGetsNoNextHolder(t *testing.T) {
-	x := &model.Incident{Event: model.Expire, Name: "k", Next: &model.Client{}}
-	p := page{Records: []*model.Incident{x}}
-	p.filter(&query{Selection: model.Selection{Count: 1}}, fsm.New().Users().Find("default"))
-	if len(p.Records) != 1 || p.Records[0].Next != nil || x.Next == nil {
-		t.Errorf("sent %+v, kept %+v", p.Records, x)
 	}
 }
 

@@ -22,7 +22,7 @@ const (
 type query struct {
 	Selection model.Selection
 	From      time.Time
-	// NextHolders asks for the next holders of expiries. The console of 0.5.0 would show each as an overlap.
+	// NextHolders is always true. Without it, a node of 0.7.0 omits the next holders of expiries.
 	NextHolders bool
 }
 
@@ -44,7 +44,7 @@ func (r *Recorder) History(ctx context.Context, sel model.Selection, now time.Ti
 	nodes := [][]page{r.pages(&q, cluster.Users())}
 	for _, answer := range answers {
 		var pages []page
-		if decode([]byte(answer), &pages) == nil && len(pages) >= len(journalEvents) { // older releases have no history
+		if decode([]byte(answer), &pages) == nil && len(pages) >= len(journalEvents) {
 			nodes = append(nodes, pages)
 		}
 	}
@@ -128,10 +128,6 @@ func (p *page) filter(q *query, user *acl.User) {
 		if x.Event == model.Flush && !user.ReadsAllKeys(fsm.Match) {
 			p.Records[i] = new(*x)
 			p.Records[i].By = nil
-		}
-		if x.Event == model.Expire && !q.NextHolders {
-			p.Records[i] = new(*x)
-			p.Records[i].Next, p.Records[i].NextToken = nil, 0
 		}
 	}
 	p.Spans = slices.DeleteFunc(p.Spans, func(s span) bool { return s.To.Index < p.Dropped.Index })

@@ -127,7 +127,7 @@ func (p *Port) DialControl(ctx context.Context, node, addr string) (net.Conn, er
 // dialWith connects in one mode. A node that knows only an older version refuses the newest one and says which it speaks.
 func (p *Port) dialWith(ctx context.Context, purpose byte, node, addr string, m mode) (net.Conn, *wire.Handshake, error) {
 	conn, theirs, err := p.exchange(ctx, purpose, node, addr, m, p.Version)
-	if theirs != nil && theirs.Code == wire.OtherVersion && p.speaks(theirs.Version) && theirs.Version < p.Version && !p.isTooOld(theirs.Version) {
+	if theirs != nil && theirs.Code == wire.OtherVersion && p.speaks(theirs.Version) && theirs.Version < p.Version {
 		conn, theirs, err = p.exchange(ctx, purpose, node, addr, m, theirs.Version)
 	}
 	if err != nil {
@@ -184,9 +184,7 @@ func (p *Port) verifyAnswer(h *wire.Handshake, proven bool, purpose byte, node, 
 	verdict := wire.Accepted
 	switch {
 	case !p.speaks(h.Version):
-		verdict = wire.OtherVersion
-	case p.isTooOld(h.Version):
-		verdict = wire.SecretTooNew
+		verdict = versionVerdict(h.Version)
 	case h.Code == wire.OtherVersion || h.Code == wire.NoSecret || h.Code == wire.OtherSecret:
 		return &Refusal{node, addr, h.Code, false, h.Node} // without a proof, since the other end has seen none
 	case p.requiresProof() && !proven:

@@ -1,9 +1,5 @@
 // Package connect makes and accepts the connections between nodes, on one port for all purposes.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Port guarantees that both ends of a connection know each other's cluster, node and disk before anything else is read, and
 // that a node of another cluster, with another disk or an incompatible version is refused with the reason (promise 4 of
 // package fsm). If the cluster has a secret, both ends have proved before that they have it. A connection with a secret, or beyond

@@ -241,12 +241,18 @@ func (p *Port) handshake(code byte, target string) wire.Handshake {
 // speaks returns true if this node can talk to one with a version.
 func (p *Port) speaks(v wire.Version) bool { return wire.Oldest <= v && v <= p.Version }
 
-// verify returns the verdict on a handshake.
+// versionVerdict returns the verdict on a version that this node doesn't speak.
+func versionVerdict(v wire.Version) byte {
+	if v < wire.Oldest {
+		return wire.TooOld
+	}
+	return wire.OtherVersion
+}
+
+// verify returns the verdict on a handshake that authenticate has accepted.
 func (p *Port) verify(h *wire.Handshake) byte {
 	id := p.Self.Get()
 	switch {
-	case !p.speaks(h.Version):
-		return wire.OtherVersion
 	case h.Target != "" && h.Target != id.Node:
 		return wire.OtherNode
 	case h.Arch != runtime.GOARCH:

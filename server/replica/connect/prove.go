@@ -10,9 +10,6 @@ import (
 // requiresProof returns true if this node accepts only ends that prove that they have the cluster secret.
 func (p *Port) requiresProof() bool { return len(p.Secrets) > 0 && !p.SecretOptional }
 
-// isTooOld returns true if this node requires a proof that a node with a version can't give.
-func (p *Port) isTooOld(v wire.Version) bool { return p.requiresProof() && !v.HasSecrets() }
-
 // introduce sends this node's handshake on a connection that it has dialed, and returns the answer. If the other end asks for a
 // proof, introduce gives it; proven is true if the other end has proved itself, too. See wire.Prove.
 func (p *Port) introduce(conn net.Conn, mine wire.Handshake) (theirs wire.Handshake, proven bool, err error) {
@@ -20,7 +17,7 @@ func (p *Port) introduce(conn net.Conn, mine wire.Handshake) (theirs wire.Handsh
 	if err != nil {
 		return theirs, false, err
 	}
-	if len(p.Secrets) > 0 && mine.Version.HasSecrets() {
+	if len(p.Secrets) > 0 {
 		mine.Nonce, mine.Strict = wire.NewNonce(), p.requiresProof()
 		if p.Version >= wire.AnonymousTLS {
 			mine.Nonce += wire.SpeaksTLS
@@ -49,9 +46,7 @@ func (p *Port) authenticate(conn net.Conn, theirs *wire.Handshake) (verdict byte
 	prove = func(*wire.Handshake) {}
 	switch {
 	case !p.speaks(theirs.Version):
-		return wire.OtherVersion, prove, nil
-	case p.isTooOld(theirs.Version):
-		return wire.SecretTooNew, prove, nil
+		return versionVerdict(theirs.Version), prove, nil
 	case theirs.Nonce == "" || len(p.Secrets) == 0:
 		if p.requiresProof() || theirs.Strict {
 			return wire.NoSecret, prove, nil
@@ -85,7 +80,7 @@ func (p *Port) authenticate(conn net.Conn, theirs *wire.Handshake) (verdict byte
 // codeFor returns the code with which a node is told a verdict. One that is too old for the verdict knows only that the versions
 // don't fit.
 func codeFor(verdict byte) byte {
-	if verdict == wire.SecretTooNew || verdict == wire.PlainText {
+	if verdict == wire.TooOld || verdict == wire.PlainText {
 		return wire.OtherVersion
 	}
 	return verdict

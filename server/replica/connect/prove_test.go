@@ -34,7 +34,7 @@ func (e end) set(log *bytes.Buffer) func(*Config) {
 
 // TestClusterSecret checks which nodes accept each other, and that both log the reason if they don't.
 func TestClusterSecret(t *testing.T) {
-	const old, latest = wire.Version(8), wire.Latest // the last one without secrets, and the newest
+	const old, latest = wire.Oldest, wire.Latest
 	for _, c := range []struct {
 		name             string
 		dialer, acceptor end
@@ -48,8 +48,8 @@ func TestClusterSecret(t *testing.T) {
 		{"another, optional", end{latest, "a", true}, end{latest, "b", true}, "different cluster secrets", "different cluster secrets"},
 		{"dialer has none", end{latest, "", false}, end{latest, "a", false}, "has no cluster secret", "has no cluster secret"},
 		{"acceptor has none", end{latest, "a", false}, end{latest, "", false}, "has no cluster secret", "has no cluster secret"},
-		{"older dialer", end{old, "", false}, end{latest, "a", false}, "upgrade the older one", "without support for a cluster secret"},
-		{"older acceptor", end{latest, "a", false}, end{old, "", false}, "without support for a cluster secret", "upgrade the older one"},
+		{"older dialer", end{old, "", false}, end{latest, "a", false}, "has no cluster secret", "has no cluster secret"},
+		{"older acceptor", end{latest, "a", false}, end{old, "", false}, "has no cluster secret", "has no cluster secret"},
 		{"optional, dialer has none", end{latest, "", false}, end{latest, "a", true}, "", ""},
 		{"optional, acceptor has none", end{latest, "a", true}, end{latest, "", false}, "", ""},
 		{"optional, older dialer", end{old, "", false}, end{latest, "a", true}, "", ""},

@@ -1,9 +1,5 @@
 // Package consensus starts hashicorp/raft with this project's settings and asks it what the rest of a node needs to know.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Raft guarantees that each call returns: before raft has started with the values of a node without a leader, and once
 // the node stops with an error, where raft itself would leave a caller waiting. A member is known to raft by its node id,
 // as its name and as its address; package transport finds the place.

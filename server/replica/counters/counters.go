@@ -1,8 +1,4 @@
 // Package counters holds the counters of a node. The parts of package replica count, and metrics and INFO show the values.
-//
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
 package counters
 
 import "sync/atomic"

@@ -1,10 +1,6 @@
 // Package follower keeps a node's connection to the leader, over which batches and reads go out, and results and events come
 // back.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Follower guarantees that the connection leads to the present leader as soon as raft knows it, and that a batch whose result
 // stays out is sent again on another connection. It gives the batches of package producer a route.
 //

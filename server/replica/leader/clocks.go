@@ -16,11 +16,8 @@ const clocksWait = 2 * time.Second
 // Now returns the running clocks, for a read or a stamp.
 func (t *Term) Now() fsm.At {
 	wall, agreed := t.l.WallClock.Now()
-	return fsm.At{Now: t.l.Clock.Now(), Wall: wall, Agreed: agreed && t.hasClocks()}
+	return fsm.At{Now: t.l.Clock.Now(), Wall: wall, Agreed: agreed}
 }
-
-// hasClocks reports whether all members answer clock queries, and read Stamp.Agreed.
-func (t *Term) hasClocks() bool { return t.version.Load() >= uint32(wire.Clocks.EntryVersion()) }
 
 // stamp returns the stamp of the next entry.
 func (t *Term) stamp() fsm.Stamp {
@@ -31,8 +28,8 @@ func (t *Term) stamp() fsm.Stamp {
 
 // awaitClocks waits until this node knows the cluster time, for at most clocksWait. It returns false if the time may lag.
 func (t *Term) awaitClocks() bool {
-	if resumed := t.l.WallClock.Resume(); resumed || !t.hasClocks() {
-		return resumed
+	if t.l.WallClock.Resume() {
+		return true
 	}
 	timeout := time.After(clocksWait)
 	for !t.l.agreeOnTime(true) {
@@ -116,9 +113,6 @@ func (l *Leader) sampleOf(node string) *wallclock.Sample {
 
 // queryClocks asks a follower for its clocks. Only a leader that serves tells it the cluster time.
 func (f *follower) queryClocks() {
-	if f.version < wire.Clocks {
-		return
-	}
 	var last *wallclock.Sample
 	if f.l.Term() != nil {
 		last = f.sample.Load()

@@ -1,10 +1,6 @@
 // Package leader is what a node does while it leads: it turns the batches of all nodes into entries of the log, and sends the
 // results back.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Leader guarantees that the order of the log is the order of the entries' stamps, that it stamps no entry with an earlier
 // lease time than the one before (promise 2 of package fsm), and that a follower that is out of touch gets no lock in the place
 // of a client that is there (promise 10). Each leadership is a Term, whose one goroutine stamps and proposes.

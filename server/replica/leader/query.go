@@ -3,7 +3,6 @@ package leader
 import (
 	"context"
 	"errors"
-	"math"
 	"time"
 
 	"github.com/redfence/redfence/internal/sleep"
@@ -23,7 +22,7 @@ func (l *Leader) Query(ctx context.Context, asker, question string) ([]string, e
 	}
 	counts, silenceMax := l.CountsSubscribers != nil && l.CountsSubscribers(question), SilenceMax
 	if counts {
-		silenceMax = t.countSilence()
+		silenceMax = UncountedAfter
 	}
 	answers := []string{}
 	if asker != l.Node {
@@ -55,15 +54,6 @@ func (l *Leader) Query(ctx context.Context, asker, question string) ([]string, e
 		err = readindex.ErrNotLeader // the nodes may know of another leader by now
 	}
 	return answers, err
-}
-
-// countSilence returns how long a node must have sent nothing to be left out of a count of subscribers. None is left out while a
-// member may have a version that keeps its subscribers without a lease.
-func (t *Term) countSilence() time.Duration {
-	if t.version.Load() < uint32(wire.SubscriberLeases.EntryVersion()) {
-		return math.MaxInt64
-	}
-	return UncountedAfter
 }
 
 // queryNode asks one node until it answers or has sent nothing for silenceMax.

@@ -23,7 +23,7 @@ func (t *Term) noteWrite(took time.Duration) {
 	_, others := t.l.Raft.Voters()
 	w := batching.Write{
 		Took: took, RoundTrip: t.l.Progress.RoundTrip(others), Voters: len(others) + 1,
-		FixedWindow: t.l.EntriesInFlight, EntryVersion: byte(t.version.Load()),
+		FixedWindow: t.l.EntriesInFlight,
 	}
 	t.mu.Lock()
 	w.Exhausted = t.exhausted

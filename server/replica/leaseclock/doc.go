@@ -1,9 +1,5 @@
 // Package leaseclock measures the time of leases.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Clock guarantees that a lease never expires early (promise 2 of package fsm). It counts no time in which the process was stopped or
 // starved, and the wall clock has no influence on it. On Linux and macOS, no NTP client changes its rate: see Steady. A Drift detects a
 // wrong hardware clock.

@@ -43,7 +43,7 @@ const (
 	opHash     = "hash"     // see hashcheck.Request; since version 15
 )
 
-// request is a control request. The names of its fields on the wire are those of the first release.
+// request is a control request.
 type request struct {
 	Op             string
 	Cluster        string                  `json:",omitempty"`
@@ -56,7 +56,7 @@ type request struct {
 	Nodes          []string                `json:",omitempty"`       // to be reached
 	Hash           hashcheck.Request       `json:",omitzero"`
 	Searches       bool                    `json:",omitempty"` // the node that asks runs raft and has no leader
-	Invites        bool                    `json:",omitempty"` // the node that asks was recovered: see invite.go; false up to 0.6.0
+	Invites        bool                    `json:",omitempty"` // the node that asks was recovered: see invite.go
 	YourDisk       string                  `json:",omitempty"` // of the node that gets a protest: see strangers.go; "" up to 0.7.0
 	Padding        string                  `json:",omitempty"` // the answer repeats it
 
@@ -85,8 +85,8 @@ type answer struct {
 	Leader           string                  `json:",omitempty"`
 	LeaderAddrs      []string                `json:"Place,omitempty"`
 	Members          map[string]peers.Record `json:",omitempty"`
-	Applied          uint64                  `json:",omitempty"`       // index of the last entry that it has applied
-	Version          wire.Version            `json:"Speaks,omitempty"` // 0 before version 8
+	Applied          uint64                  `json:",omitempty"` // index of the last entry that it has applied
+	Version          wire.Version            `json:"Speaks,omitempty"`
 	TokenFloor       uint64                  `json:"Tokens,omitempty"` // of its cluster, or that a new cluster should have
 	Wall             int64                   `json:",omitempty"`       // its wall clock, until it has agreed to a bootstrap
 	ConfiguredFloor  uint64                  `json:",omitempty"`       // its --token-floor, for the same time
@@ -95,7 +95,7 @@ type answer struct {
 	Active           bool                    `json:"Runs,omitempty"`   // it takes part in its cluster, or tries to
 	You              knowledge               // about the node that asks
 	Removed          bool                    `json:",omitempty"` // the node that asks is no member; only a leader says so
-	SlowDisk         bool                    `json:",omitempty"` // see Hooks.HasSlowDisk; false up to 0.5.0
+	SlowDisk         bool                    `json:",omitempty"` // see Hooks.HasSlowDisk
 	InvitedBy        string                  `json:",omitempty"` // the address of a recovered node that invites it
 	AwaitsInit       bool                    `json:",omitempty"` // see Config.AwaitsInit
 	Created          bool                    `json:",omitempty"` // the request has created the cluster
@@ -332,16 +332,10 @@ func (m *Manager) describeTo(r *fsm.Member) *answer {
 	return a
 }
 
-// ErrFirstRelease means that the leader is of the first release, which doesn't know the request.
-var ErrFirstRelease = errors.New("the leader's version of Redfence doesn't know the request: upgrade it")
-
 // Reached returns an index that covers every entry that any node had acknowledged before the call. The error is
 // producer.ErrNoLeader or ErrFirstRelease.
 func (m *Manager) Reached(ctx context.Context) (uint64, error) {
 	a, err := m.askLeader(ctx, &request{Op: opReached})
-	if err != nil && a != nil && a.Version == 0 {
-		return 0, ErrFirstRelease
-	}
 	if err != nil {
 		return 0, err
 	}

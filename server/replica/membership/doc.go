@@ -1,10 +1,6 @@
 // Package membership decides which nodes form a cluster: it bootstraps a cluster, adds and removes members, and stops a node
 // that must not serve.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a cluster begins only with the agreement of all its initial members, on their disks; that a member which
 // has lost its disk has no vote before it has the log again; and that of two clusters, or of a directory and its copy, only one
 // goes on serving once they can reach each other (promises 1 and 4 of package fsm).

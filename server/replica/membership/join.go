@@ -8,7 +8,6 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/leader"
 	"github.com/redfence/redfence/server/replica/peers"
-	"github.com/redfence/redfence/server/replica/wire"
 )
 
 // leaderHops is how many times a node that joins goes on to the leader that the last node has named.
@@ -67,7 +66,7 @@ func (m *Manager) add(r *request) error {
 	if node := r.Member.Node; node == "" || r.Member.Disk == "" || node == m.Record.Node {
 		return fmt.Errorf("node id %q can't join: it is empty or the leader's own, or the request has no disk id", node)
 	}
-	if max(r.Version, wire.Oldest).EntryVersion() < m.State.EntryVersion() {
+	if r.Version.EntryVersion() < m.State.EntryVersion() {
 		return errors.New("its version of Redfence can't read the cluster's log: upgrade it first")
 	}
 	select {

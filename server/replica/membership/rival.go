@@ -144,8 +144,7 @@ func (m *Manager) foreignAddresses() (addrs []string) {
 // that yet.
 func (m *Manager) isServing(a *answer) bool {
 	for _, addr := range a.LeaderAddrs {
-		b, err := m.askWithin(checkTimeout, a.Leader, addr, &request{Op: opReached})
-		if err == nil || b != nil && b.Version == 0 { // the first release doesn't know the request
+		if _, err := m.askWithin(checkTimeout, a.Leader, addr, &request{Op: opReached}); err == nil {
 			return true
 		}
 	}

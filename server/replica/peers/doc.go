@@ -1,9 +1,5 @@
 // Package peers records which node this is and which other nodes it knows, in two small files of the data directory.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that what a node has told others about itself is on disk before they hear it: the id of its disk, its
 // cluster, and each producer epoch. A disk that was emptied has another id, so that the node can't vote as if it
 // remembered (promise 4 of package fsm; docs/format.md lists the files).

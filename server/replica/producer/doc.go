@@ -1,9 +1,5 @@
 // Package producer brings the commands of a node's clients into the log, exactly once whatever happens to the leader.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Producer is one start of a node as a source of numbered batches, like an idempotent producer of Kafka. It gathers what
 // all clients have sent, numbers the batches, sends them to the present leader, and sends them again until it knows their
 // results. It guarantees that a command runs at most once, that an error without ErrUnknownOutcome means that it never ran

@@ -114,8 +114,8 @@ func inBubble(t *testing.T, f func(b *testProducer)) {
 	})
 }
 
-// TestReleaseWaitsForItsAcquire checks that a command waits for an older one with a new script that names its key, and that
-// commands with other keys don't. That applies while a member lacks fsm.OrderedDeferralsVersion.
+// TestReleaseWaitsForItsAcquire checks that a command waits for an older, deferred one that names its key, and that commands with
+// other keys don't.
 func TestReleaseWaitsForItsAcquire(t *testing.T) {
 	multi := func(watched []fsm.Watched, queued ...string) []fsm.Command {
 		exec := &fsm.Exec{Watched: watched}
@@ -138,12 +138,13 @@ func TestReleaseWaitsForItsAcquire(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(b *testProducer) {
 				b.call(c.acquire)
+				b.answer(b.take(label(&c.acquire[0])), func(*fsm.Command) bool { return true })
 				first := b.take(label(&c.acquire[0]))
 				b.call(c.release)
 				b.call(parse("set other o"))
 				b.call([]fsm.Command{{DB: 1, Args: strings.Fields("set k db")}})
 				b.run("o db")
-				b.take("") // the script may be deferred
+				b.take("") // the script may be deferred again
 				b.answer(first, nil)
 				b.run(strings.TrimSpace(strings.Repeat(label(&c.release[0])+" ", len(c.release))))
 			})

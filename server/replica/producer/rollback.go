@@ -30,7 +30,7 @@ func (p *Producer) isForeign(res *fsm.BatchResult, b *batch) bool {
 	case res.Status == fsm.Forgotten:
 		return !b.retried // the first copy of a batch gets its replies
 	}
-	return res.Nonce != 0 && res.Nonce != b.nonce // a cluster with an older member has no nonces
+	return res.Nonce != 0 && res.Nonce != b.nonce // a batch that was refused before it used its number has none
 }
 
 // dropReusedID ends all batches in flight with an unknown outcome, and asks for a new id. It unlocks p.mu.

@@ -19,7 +19,7 @@ func TestForeignResults(t *testing.T) {
 	}{
 		{"own", false, func(*fsm.BatchResult) {}, "ok", 0},
 		{"own, of the first copy", true, func(*fsm.BatchResult) {}, "ok", 0},
-		{"of an older leader", true, func(r *fsm.BatchResult) { r.Nonce = 0 }, "ok", 0},
+		{"without a nonce", true, func(r *fsm.BatchResult) { r.Nonce = 0 }, "ok", 0},
 		{"another nonce", false, func(r *fsm.BatchResult) { r.Nonce++ }, unknown, 1},
 		{"another nonce after a retry", true, func(r *fsm.BatchResult) { r.Nonce++ }, unknown, 1},
 		{"never sent", false, func(r *fsm.BatchResult) { r.Sequence++ }, unknown, 1},

@@ -1,10 +1,6 @@
 // Package readindex confirms, without an entry in the log, that a leader may answer a read (ReadIndex in section 6.4 of
 // the Raft dissertation).
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Barrier lets a read pass once a majority of the voters has answered, in the leader's term, a message that was sent
 // after the read had arrived. So a read sees every write that was acknowledged before it was sent (promise 5 of
 // package fsm). One round of heartbeats confirms all reads that arrived before it.

@@ -1,9 +1,5 @@
 // Package statemachine applies committed entries to the state of package fsm, as raft's FSM.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // A Machine guarantees that entries are applied once and in the order of the log, that a read sees a state between two
 // entries, and that an entry or a snapshot that can't be applied ends the node: if it were skipped, the nodes would differ.
 // Reads and snapshots hold up the entries for a few milliseconds at most, however large the state is.

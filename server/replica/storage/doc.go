@@ -1,10 +1,6 @@
 // Package storage keeps the data of a node: raft's log, its term and vote, the snapshots of the state machine, and small
 // files that describe the node and its cluster.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that a write is durable when the call returns, and that damaged, shortened or missing data is reported
 // as an error that names the file. It never takes such data for the end of the log (promise 4 of package fsm;
 // docs/format.md lists the files).

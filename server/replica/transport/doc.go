@@ -1,10 +1,6 @@
 // Package transport carries raft's messages between nodes. It is hashicorp/raft's own network transport, with more done
 // around it.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees what raft expects of a network, also where the library itself would go wrong: no late or repeated snapshot
 // undoes entries, no heartbeat changes the term beside raft's main loop, no member waits minutes for its next entries.
 // server/replica/WORKAROUNDS.md lists these workarounds. It also makes a commit take one write to disk instead

@@ -221,25 +221,3 @@ func TestManyMessagesInFlight(t *testing.T) {
 		}
 	})
 }
-
-// TestOlderMemberGetsFewMessages checks that a member that takes an fsync for each message can't fall many messages behind.
-func TestOlderMemberGetsFewMessages(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		m := &distantMember{answers: make(chan raft.AppendFuture)}
-		p := newPipeline(newTransport(Config{
-			Reads: readindex.New(nil, time.Second), Raft: new(fakeRaft), OnPipelineEnd: func() {}, ReadsAhead: func(string) bool { return false },
-		}), "n2", m)
-		defer func() { _ = p.Close() }()
-		go func() {
-			for range 5 {
-				_, _ = p.AppendEntries(&raft.AppendEntriesRequest{PrevLogEntry: 9}, new(raft.AppendEntriesResponse))
-			}
-		}()
-		for answered := range 3 {
-			if synctest.Wait(); len(m.open) != answered+2 {
-				t.Fatalf("%d messages after %d answers", len(m.open), answered)
-			}
-			m.answers <- m.open[answered]
-		}
-	})
-}

@@ -1,8 +1,4 @@
 // Package wake wakes goroutines that wait for work. It may be used from any goroutine.
-//
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
 package wake
 
 // Signal wakes a goroutine that receives from it. Several notifications before it receives are one.

@@ -1,9 +1,5 @@
 // Package wire encodes what nodes send each other, apart from raft's own messages.
 //
-// This package is part of the server's implementation, and is importable only for compatibility. Programs use
-// [github.com/redfence/redfence/client], [github.com/redfence/redfence/client/fence],
-// [github.com/redfence/redfence/server/redfencetest] or [github.com/redfence/redfence/server/node].
-//
 // It guarantees that nodes of different versions understand each other as long as both speak a common Version, that bytes from an unknown
 // sender take no memory that has not been received, and that no part of a message is taken for the whole.
 //
@@ -21,9 +17,9 @@
 //	                        from the acceptor, the verdict: 0 means accepted
 //	length   2 bytes        of the fields below
 //	ids      short strings  five: cluster id, node id, disk id, CPU architecture, id of the node that the dialer wants
-//	nonce    short string   since version 9: 32 random bytes and perhaps SpeaksTLS, or empty if the node has no cluster secret
-//	proof    short string   since version 9: see proof.go; may be empty
-//	strict   1 byte         since version 9: 1 if the node requires a proof, otherwise 0
+//	nonce    short string   32 random bytes and perhaps SpeaksTLS, or empty if the node has no cluster secret
+//	proof    short string   see proof.go; may be empty
+//	strict   1 byte         1 if the node requires a proof, otherwise 0
 //
 // A connection uses the older version of its two ends. The dialer begins with its newest version. If the acceptor refuses it, the dialer
 // retries with the version that the refusal names.
@@ -39,8 +35,8 @@
 //	1 OpenProducer  disk id string, epoch uint
 //	2 Submit        a batch
 //	3 Read          id uint, then a batch that has one client and the commands
-//	4 Info          JSON: the follower's addresses, whether it wants keyspace events, and whether it has subscribers;
-//	                since version 14, its leader priority, and whether it is unfit to lead; since version 15, its fault
+//	4 Info          JSON: the follower's addresses, whether it wants keyspace events, whether it has subscribers,
+//	                its leader priority, whether it is unfit to lead, and its fault
 //	5 Alive         empty; sent twice a second
 //	6 QueryAll      id uint, strings (one question): a query to all other nodes, for example about their subscribers
 //	7 NodeAnswer    id uint, strings (one answer): the answer to a QueryNode with the same id
@@ -51,7 +47,7 @@
 //	16 Serving         term uint
 //	17 Stopped         empty
 //	18 ProducerOpened  epoch uint, producer uint (0 if OpenProducer failed)
-//	19 Result          producer uint, sequence number uint, status byte; since version 16, nonce uint; list of answer
+//	19 Result          producer uint, sequence number uint, status byte, nonce uint, list of answer
 //	20 Lost            producer uint, sequence number uint, flag (1: the batch was not proposed; 0: its outcome is unknown)
 //	21 ReadResult      id uint, flag (0 if the node did not lead), list of answer
 //	22 Events          index of the previous entry with events uint, index uint, flag (1 if keyspace events are included),
@@ -59,14 +55,14 @@
 //	23 Woken           producer uint, request id uint, list of one answer: the reply to a command that waited
 //	24 QueryNode       like QueryAll, but a query to this node alone
 //	25 AllAnswers      id uint, strings: the answers to a QueryAll, or none if they are unknown
-//	26 ClockQuery      its four fields, each as int; sent since version 15, at the start of a connection and twice a second
+//	26 ClockQuery      its four fields, each as int; sent at the start of a connection and twice a second
 //
 // Their items are:
 //
-//	answer  grant int, cost int; since version 6, hits uint and misses uint; the output of reply.Append
+//	answer  grant int, cost int, hits uint, misses uint, the output of reply.Append
 //	event   four bytes: kind, keyspace, database, class; three strings: name, key, payload;
-//	        owner string, node string, token uint (in version 5, only the events of locks have these three)
+//	        owner string, node string, token uint
 //
-// Since version 11, a node serves subscribers only for 3.5 s after it has sent a Read that the leader answered. The leader leaves a node
-// out of a query about subscribers only after 4 s without a message from it, and only once it writes entries of version 9.
+// A node serves subscribers only for 3.5 s after it has sent a Read that the leader answered. The leader leaves a node out of a query
+// about subscribers only after 4 s without a message from it.
 package wire

@@ -18,15 +18,13 @@ func appendBool(b []byte, v bool) []byte {
 	return append(b, 0)
 }
 
-func appendAnswers(b []byte, answers []fsm.Answer, v Version) []byte {
+func appendAnswers(b []byte, answers []fsm.Answer) []byte {
 	b = binary.AppendUvarint(b, uint64(len(answers)))
 	for i := range answers {
 		b = binary.AppendVarint(b, answers[i].Grant)
 		b = binary.AppendVarint(b, answers[i].Cost)
-		if v > Oldest {
-			b = binary.AppendUvarint(b, uint64(answers[i].Hits))
-			b = binary.AppendUvarint(b, uint64(answers[i].Misses))
-		}
+		b = binary.AppendUvarint(b, uint64(answers[i].Hits))
+		b = binary.AppendUvarint(b, uint64(answers[i].Misses))
 		b = reply.Append(b, answers[i].Value)
 	}
 	return b
@@ -109,7 +107,7 @@ func (f *fields) batch(v Version) *fsm.Batch {
 	return batch
 }
 
-func (f *fields) answers(v Version) []fsm.Answer {
+func (f *fields) answers() []fsm.Answer {
 	n := f.count(3)
 	if n == 0 {
 		return nil
@@ -117,18 +115,13 @@ func (f *fields) answers(v Version) []fsm.Answer {
 	out := make([]fsm.Answer, n)
 	for i := range out {
 		out[i].Grant, out[i].Cost = f.int(), f.int()
-		if v > Oldest {
-			out[i].Hits, out[i].Misses = uint32(f.uint()), uint32(f.uint())
-		}
+		out[i].Hits, out[i].Misses = uint32(f.uint()), uint32(f.uint())
 		value, rest, err := reply.Decode(f.b)
 		if err != nil {
 			f.fail()
 			return nil
 		}
 		out[i].Value, f.b = value, rest
-		if v == Oldest && value.IsError() && value.Str == fsm.ErrDeferred.Str {
-			out[i] = fsm.DeferredAnswer(out[i].Cost) // the oldest version marks it by its text alone
-		}
 	}
 	return out
 }

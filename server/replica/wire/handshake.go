@@ -24,15 +24,18 @@ const (
 	OtherArch
 	OtherVersion
 	OtherSecret
-	NoSecret     // one of the two has no cluster secret, and the other requires one
-	SecretTooNew // one of the two has a version before cluster secrets, and the other requires one
-	Unproven     // the dialer is no member, and the acceptor has no means to authenticate new ones
-	PlainText    // both have a cluster secret, and the connection has no TLS
+	NoSecret  // one of the two has no cluster secret, and the other requires one
+	TooOld    // the other node's version is before Oldest
+	Unproven  // the dialer is no member, and the acceptor has no means to authenticate new ones
+	PlainText // both have a cluster secret, and the connection has no TLS
 )
 
 // Challenge is the code of the acceptor's first answer if both ends have a cluster secret: the dialer must prove that it has
 // the same one, and gets the verdict then.
 const Challenge byte = 255
+
+// UpgradeSteps says how to upgrade a cluster whose version is before Oldest.
+const UpgradeSteps = "upgrade all nodes to 0.7.0 first, or stop all nodes and start them with this version"
 
 var verdicts = map[byte]string{
 	OtherCluster: "it belongs to another cluster: the directory of one of the two must be emptied",
@@ -45,10 +48,9 @@ var verdicts = map[byte]string{
 	OtherSecret:  "the two have different cluster secrets: give both the same --cluster-secret-file",
 	NoSecret: "one of the two has no cluster secret: give both the same --cluster-secret-file. While adding a secret to a running cluster, " +
 		"give --cluster-secret-optional to the nodes that have one",
-	SecretTooNew: "one of the two has a version without support for a cluster secret: upgrade it. Until all nodes are upgraded, give " +
-		"--cluster-secret-optional to the newer ones",
+	TooOld:    "it runs Redfence 0.6.0 or older: " + UpgradeSteps,
 	Unproven:  "clients need a login, so a node can join only with a cluster secret or mTLS: give all nodes the same --cluster-secret-file",
-	PlainText: "it connected without TLS: upgrade it if it runs 0.7.0 or older, or else check what lies between the nodes",
+	PlainText: "it connected without TLS: upgrade it if it runs 0.7.0, or else check what lies between the nodes",
 }
 
 // VerdictText returns the reason of a refusal.
@@ -63,8 +65,6 @@ type Handshake struct {
 	Disk    string
 	Arch    string
 	Target  string // the node that the dialer wants to reach; "" is any
-
-	// The fields below are sent since version 9. See Prove.
 
 	Nonce  string // random bytes for the other end's proof; "" if the node has no cluster secret
 	Proof  string // "" if none was asked for
@@ -88,20 +88,14 @@ func (h *Handshake) Append(b []byte) []byte {
 		s := (*field)[:min(len(*field), 255)]
 		b = append(append(b, byte(len(s))), s...)
 	}
-	if h.Version.HasSecrets() {
-		b = appendBool(b, h.Strict)
-	}
+	b = appendBool(b, h.Strict)
 	binary.BigEndian.PutUint16(b[start-2:], uint16(len(b)-start))
 	return b
 }
 
-// texts returns the fields that the handshake's version sends as texts.
+// texts returns the fields that are sent as short strings.
 func (h *Handshake) texts() []*string {
-	fields := []*string{&h.Cluster, &h.Node, &h.Disk, &h.Arch, &h.Target}
-	if h.Version.HasSecrets() {
-		fields = append(fields, &h.Nonce, &h.Proof)
-	}
-	return fields
+	return []*string{&h.Cluster, &h.Node, &h.Disk, &h.Arch, &h.Target, &h.Nonce, &h.Proof}
 }
 
 // ReadHandshake reads a handshake. If it has an unknown version, only Version and Code are set.
@@ -132,12 +126,10 @@ func ReadHandshake(r io.Reader) (h Handshake, err error) {
 		end := 1 + int(body[0])
 		*field, body = string(body[1:end]), body[end:]
 	}
-	if h.Version.HasSecrets() {
-		if len(body) == 0 || body[0] > 1 { // one form for one meaning: Prove appends what was read
-			return h, errHandshake
-		}
-		h.Strict, body = body[0] == 1, body[1:]
+	if len(body) == 0 || body[0] > 1 { // one form for one meaning: Prove appends what was read
+		return h, errHandshake
 	}
+	h.Strict, body = body[0] == 1, body[1:]
 	if len(body) != 0 {
 		return h, errHandshake
 	}

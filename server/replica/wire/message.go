@@ -38,11 +38,10 @@ type (
 		Member    fsm.Member
 		KeyEvents bool
 		Listens   bool // events should be sent as soon as the leader has them
-		// Priority is that of the follower to lead. Unfit says that it should not lead now. Both are sent since version 14; older nodes
-		// ignore them.
+		// Priority is that of the follower to lead. Unfit says that it should not lead now.
 		Priority int  `json:",omitempty"`
 		Unfit    bool `json:",omitempty"`
-		// Fault says why the follower can't serve, since version 15.
+		// Fault says why the follower can't serve.
 		Fault string `json:",omitempty"`
 	}
 	// Alive shows that the follower is there.
@@ -138,7 +137,7 @@ var decoders = map[byte]func(*fields, Version) Message{
 	18: func(f *fields, _ Version) Message { return ProducerOpened{f.uint(), f.uint()} },
 	19: decodeResult,
 	20: func(f *fields, _ Version) Message { return Lost{f.uint(), f.uint(), f.bool()} },
-	21: func(f *fields, v Version) Message { return &ReadResult{f.uint(), f.bool(), f.answers(v)} },
+	21: func(f *fields, _ Version) Message { return &ReadResult{f.uint(), f.bool(), f.answers()} },
 	22: decodeEvents,
 	23: decodeWoken,
 	24: func(f *fields, _ Version) Message { return QueryNode{f.query()} },
@@ -230,22 +229,18 @@ func (m ProducerOpened) appendTo(b []byte, _ Version) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, m.Epoch), m.ID)
 }
 
-func (m Result) appendTo(b []byte, v Version) []byte {
+func (m Result) appendTo(b []byte, _ Version) []byte {
 	b = binary.AppendUvarint(b, m.Producer)
 	b = binary.AppendUvarint(b, m.Sequence)
 	b = append(b, byte(m.Status))
-	if v.hasNonce() {
-		b = binary.AppendUvarint(b, m.Nonce)
-	}
-	return appendAnswers(b, m.Answers, v)
+	b = binary.AppendUvarint(b, m.Nonce)
+	return appendAnswers(b, m.Answers)
 }
 
-func decodeResult(f *fields, v Version) Message {
+func decodeResult(f *fields, _ Version) Message {
 	r := &fsm.BatchResult{Producer: f.uint(), Sequence: f.uint(), Status: fsm.BatchStatus(f.byte())}
-	if v.hasNonce() {
-		r.Nonce = f.uint()
-	}
-	r.Answers = f.answers(v)
+	r.Nonce = f.uint()
+	r.Answers = f.answers()
 	return Result{r}
 }
 
@@ -255,13 +250,13 @@ func (m Lost) appendTo(b []byte, _ Version) []byte {
 	return appendBool(b, m.NotProposed)
 }
 
-func (m *ReadResult) appendTo(b []byte, v Version) []byte {
+func (m *ReadResult) appendTo(b []byte, _ Version) []byte {
 	b = binary.AppendUvarint(b, m.ID)
 	b = appendBool(b, m.OK)
-	return appendAnswers(b, m.Answers, v)
+	return appendAnswers(b, m.Answers)
 }
 
-func (m *Events) appendTo(b []byte, v Version) []byte {
+func (m *Events) appendTo(b []byte, _ Version) []byte {
 	b = binary.AppendUvarint(b, m.Prev)
 	b = binary.AppendUvarint(b, m.Index)
 	b = appendBool(b, m.KeyEvents)
@@ -272,38 +267,33 @@ func (m *Events) appendTo(b []byte, v Version) []byte {
 		for _, text := range [...]string{e.Name, e.Key, e.Payload} {
 			b = appendString(b, text)
 		}
-		if v.hasOwner(e.Kind) {
-			b = binary.AppendUvarint(appendString(appendString(b, e.Owner), e.Node), e.Token)
-		}
+		b = binary.AppendUvarint(appendString(appendString(b, e.Owner), e.Node), e.Token)
 	}
 	return b
 }
 
-func decodeEvents(f *fields, v Version) Message {
+func decodeEvents(f *fields, _ Version) Message {
 	m := &Events{Prev: f.uint(), Index: f.uint(), KeyEvents: f.bool()}
 	m.Events = make([]fsm.Event, f.count(7))
 	for i := range m.Events {
 		m.Events[i] = fsm.Event{
 			Kind: fsm.EventKind(f.byte()), Space: f.byte(), DB: f.byte(), Class: f.byte(),
-			Name: f.string(), Key: f.string(), Payload: f.string(),
-		}
-		if e := &m.Events[i]; v.hasOwner(e.Kind) {
-			e.Owner, e.Node, e.Token = f.string(), f.string(), f.uint()
+			Name: f.string(), Key: f.string(), Payload: f.string(), Owner: f.string(), Node: f.string(), Token: f.uint(),
 		}
 	}
 	fsm.SetPlaces(m.Events, m.Index)
 	return m
 }
 
-func (m Woken) appendTo(b []byte, v Version) []byte {
+func (m Woken) appendTo(b []byte, _ Version) []byte {
 	b = binary.AppendUvarint(b, m.Producer)
 	b = binary.AppendUvarint(b, m.RequestID)
-	return appendAnswers(b, []fsm.Answer{m.Answer}, v)
+	return appendAnswers(b, []fsm.Answer{m.Answer})
 }
 
-func decodeWoken(f *fields, v Version) Message {
+func decodeWoken(f *fields, _ Version) Message {
 	w := &fsm.Woken{Producer: f.uint(), RequestID: f.uint()}
-	answers := f.answers(v)
+	answers := f.answers()
 	if len(answers) != 1 {
 		f.fail()
 		return nil

@@ -22,13 +22,11 @@ func TestLatestHasNewestEntries(t *testing.T) {
 	}
 }
 
-// TestEntryVersions checks the table against the released nodes, which compute a protocol's entry version as its number minus 2.
-// They must not take a newer node for one that reads more than it does, and no protocol may read less than the one before.
+// TestEntryVersions checks that no protocol reads less than the one before, or more than this binary.
 func TestEntryVersions(t *testing.T) {
-	const lastComputed Version = 19
 	for v := Oldest; v != 0; v++ {
 		got := v.EntryVersion()
-		if v <= lastComputed && got != byte(v)-2 || got < (v-1).EntryVersion() || got > fsm.EntryVersion {
+		if got < (v-1).EntryVersion() || got > fsm.EntryVersion {
 			t.Errorf("protocol %d reads entries up to version %d, and the one before up to %d", v, got, (v - 1).EntryVersion())
 		}
 	}
@@ -45,10 +43,8 @@ func TestGoldenHandshake(t *testing.T) {
 		h       Handshake
 		want    string
 	}{
-		{5, h, "52464e4305020012" + ids},
-		{8, h, "52464e4308020012" + ids},
-		{9, h, "52464e4309020015" + ids + "00" + "00" + "00"},
-		{9, proven, "52464e430902001f" + ids + "056e6f6e6365" + "0570726f6f66" + "01"},
+		{20, h, "52464e4314020015" + ids + "00" + "00" + "00"},
+		{20, proven, "52464e431402001f" + ids + "056e6f6e6365" + "0570726f6f66" + "01"},
 	} {
 		c.h.Version = c.version
 		got := c.h.Append(nil)
@@ -59,11 +55,6 @@ func TestGoldenHandshake(t *testing.T) {
 		if err != nil || back != c.h {
 			t.Fatalf("version %d: %+v, %v", c.version, back, err)
 		}
-	}
-	// What a version doesn't have is not sent.
-	proven.Version = 8
-	if got := proven.Append(nil); hex.EncodeToString(got) != "52464e4308020012"+ids {
-		t.Errorf("version 8 has the fields of version 9: %x", got)
 	}
 }
 
@@ -95,15 +86,6 @@ func TestGoldenProof(t *testing.T) {
 }
 
 func is(_ string, ok bool) bool { return ok }
-
-// TestResultWithoutNonce checks the bytes of a result for a node of protocol 15.
-func TestResultWithoutNonce(t *testing.T) {
-	got := appendMessage(nil, Result{&fsm.BatchResult{Producer: 7, Sequence: 8, Status: fsm.Cancelled, Nonce: 9}}, 15)
-	back, err := Receive(bufio.NewReader(bytes.NewReader(got)), 15)
-	if hex.EncodeToString(got) != "0000000413"+"07080300" || err != nil || back.(Result).Nonce != 0 {
-		t.Errorf("%x is read as %+v: %v", got, back, err)
-	}
-}
 
 // TestGoldenMessages checks the bytes of each message. Nodes of other versions read them.
 func TestGoldenMessages(t *testing.T) {

@@ -71,11 +71,9 @@ func ParseStatus(v any) *Status {
 
 // adopt replaces the fields that describe the whole cluster, and the others that are named, by those of a more recent status.
 func (st *Status) adopt(from *Status, names ...string) {
-	for _, name := range append(names, "members", "commit_index", "tokens", "locks", "locks_without_lease", "memory_bytes", "maxmemory") {
+	names = append(names, "members", "commit_index", "tokens", "locks", "locks_without_lease", "memory_bytes", "maxmemory", "misdirected")
+	for _, name := range names {
 		st.fields[name] = from.fields[name]
-	}
-	if misdirected, ok := from.fields["misdirected"]; ok { // a node of an older version reports none
-		st.fields["misdirected"] = misdirected
 	}
 	*st = *ParseStatus(st.fields)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
-	"github.com/redfence/redfence/internal/errtext"
 	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/printable"
 )
@@ -39,8 +38,8 @@ const readScript = membersScript + `return {members(ARGV[1])}`
 
 // breakScript breaks a lock if it still has the token, mode and owner in ARGV, no longer a delay than the fourth argument, and no members
 // but the remaining ones. It returns 1, or 0 if the lock is free, or -1 if it has changed. As one log entry, it lets no grant come between
-// the check and the break. The names of members are compared because they have no tokens during a rolling upgrade. Without a grant,
-// the token is that of model.Lock.NewestVote.
+// the check and the break. The names of members are compared because those from old data share the token of their key. Without a
+// grant, the token is that of model.Lock.NewestVote.
 const breakScript = membersScript + `local function map(list)
   local fields = {}
   for i = 1, #list, 2 do fields[list[i]] = list[i+1] end
@@ -184,10 +183,6 @@ func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any,
 		if result, ok := v.([]any); ok && len(result) == 2 {
 			fields, _ = result[0].([]any)
 			newest, _ = result[1].(int64)
-		}
-		// On seats, releases up to 0.4.0 needed no permission to read members. Without it, only the votes are compared.
-		if err != nil && l.OnSeats() && strings.Contains(err.Error(), errtext.ScriptDenied) {
-			err = nil
 		}
 	}
 	return l, fields, newest, err

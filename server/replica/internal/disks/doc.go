@@ -15,7 +15,7 @@
 //   - Raft counts only the answers to its own calls. The connections of a leader or a candidate fail unless [Log.Has] the disk at their
 //     other end (package connect). That includes writes, since a follower acts on an early commit before it answers.
 //   - A single voter makes no call. So a node that [Log.Abstains] has no election timeout (package consensus), and refuses to take over
-//     (package transport). It also refuses its vote, which only a candidate of 0.6.0 or earlier would count.
+//     (package transport). It also refuses its vote.
 //   - A leader demotes a member before it records another disk, and makes one change at a time (package membership).
 //
 // A leader promotes a member only once that has its own record. So no voter of the newest configuration abstains.

@@ -122,7 +122,7 @@ func (c *Checker) isDue(age time.Duration) bool {
 // check hashes a state, compares it with the other members', and halts the node if it is outvoted for the second time.
 func (c *Checker) check(state *fsm.Snapshot) {
 	index, began, digest := state.Index(), time.Now(), sha256.New()
-	_, _ = state.WriteForHash(statemachine.PausingWriter(digest, c.Context.Done())) // as fsm.Snapshot.Hash; a hash accepts every write
+	_, _ = state.WriteTo(statemachine.PausingWriter(digest, c.Context.Done())) // as fsm.Snapshot.Hash; a hash accepts every write
 	c.mu.Lock()
 	c.hashes = append(c.hashes[max(0, len(c.hashes)+1-hashesKept):], indexedHash{index, hex.EncodeToString(digest.Sum(nil))})
 	c.mu.Unlock()

@@ -23,8 +23,6 @@
 //   - In a race on seats, the favorite's vote passes its rivals: the same command or script for the same keys, from other connections.
 //   - The rest of a long pipeline counts as read when the front end passes it on.
 //   - The memory for keys is limited: see ClaimsMax, and deferredKeysMax in package fsm.
-//   - While a member lacks fsm.OrderedDeferralsVersion, commands in flight overtake a deferred one. The queue then holds commands back
-//     behind each new script, except its rival votes (queue/upgrade.go).
 //
 // # Rejected alternatives
 //

@@ -35,9 +35,6 @@ const (
 	BatchesMax = 48
 	// OverdueFactor is how many times as long as the last result the next one may take before it is overdue.
 	OverdueFactor = 4
-	// StrictOrderFor is how long after an expensive command further deferrals are expected, during a rolling upgrade only. It spans the
-	// pauses of a job that runs every minute.
-	StrictOrderFor = 2 * time.Minute
 )
 
 // Of package batching.

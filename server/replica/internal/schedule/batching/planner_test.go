@@ -58,16 +58,14 @@ func (t *term) vote(key, votes string) time.Duration {
 }
 
 func TestWindow(t *testing.T) {
-	const v = fsm.EntryVersion
 	for w, want := range map[Write]int{
-		{Took: ms, RoundTrip: ms / 2, EntryVersion: v}:                                               1,
-		{Took: ms, RoundTrip: 10 * ms, EntryVersion: v}:                                              11,
-		{RoundTrip: ms, EntryVersion: v}:                                                             5,
-		{Took: ms, RoundTrip: time.Second, EntryVersion: v}:                                          schedule.WindowMax,
-		{Took: ms, FixedWindow: 3}:                                                                   3,
-		{Took: ms, RoundTrip: 10 * ms, EntryVersion: fsm.SharedBudgetVersion - 1}:                    1,
-		{Took: ms, RoundTrip: 10 * ms, EntryVersion: v, Exhausted: start}:                            1,
-		{Took: ms, RoundTrip: 10 * ms, EntryVersion: v, Exhausted: start.Add(-schedule.ThrottleMax)}: 11,
+		{Took: ms, RoundTrip: ms / 2}:                    1,
+		{Took: ms, RoundTrip: 10 * ms}:                   11,
+		{RoundTrip: ms}:                                  5,
+		{Took: ms, RoundTrip: time.Second}:               schedule.WindowMax,
+		{Took: ms, FixedWindow: 3}:                       3,
+		{Took: ms, RoundTrip: 10 * ms, Exhausted: start}: 1,
+		{Took: ms, RoundTrip: 10 * ms, Exhausted: start.Add(-schedule.ThrottleMax)}: 11,
 	} {
 		p := newTerm(w)
 		for ; !p.IsFull(); p.Written(w, start) {

@@ -3,7 +3,6 @@ package batching
 import (
 	"time"
 
-	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/regroup"
 	"github.com/redfence/redfence/server/replica/internal/schedule"
 )
@@ -27,12 +26,11 @@ type window struct {
 
 // Write is an append to the leader's log, and the state of the cluster after it.
 type Write struct {
-	Took         time.Duration
-	RoundTrip    time.Duration // to the quorum
-	Voters       int
-	FixedWindow  int // 0 is automatic
-	EntryVersion byte
-	Exhausted    time.Time // when an entry last used up its budget: see IsExhausted
+	Took        time.Duration
+	RoundTrip   time.Duration // to the quorum
+	Voters      int
+	FixedWindow int       // 0 is automatic
+	Exhausted   time.Time // when an entry last used up its budget: see IsExhausted
 }
 
 // InFlight returns how many entries are proposed and not yet applied.
@@ -56,8 +54,8 @@ func (p *Planner) Written(o Write, now time.Time) {
 	switch {
 	case o.FixedWindow > 0:
 		p.size = o.FixedWindow
-	case o.EntryVersion < fsm.SharedBudgetVersion, now.Sub(o.Exhausted) < schedule.ThrottleMax:
-		p.size = 1 // see throttle.go; older members also take an fsync for each entry
+	case now.Sub(o.Exhausted) < schedule.ThrottleMax:
+		p.size = 1 // see throttle.go
 	default:
 		p.size = min(1+int(p.roundTrip/p.slowerWrite()), schedule.WindowMax)
 	}

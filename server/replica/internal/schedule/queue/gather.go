@@ -21,9 +21,6 @@ type Observation struct {
 	InFlight   []Load        // the batches without a result, the oldest first
 	LastResult time.Duration // how long the last batch waited for its result
 	Replies    *memory.Budget
-	// OrderedDeferrals says that the log has fsm.OrderedDeferralsVersion.
-	OrderedDeferrals bool
-	LastExpensive    time.Time // of the last answer of any node for which IsExpensive is true
 }
 
 // IsFull returns true if no other batch may be in flight. A result is overdue after the time overdue at the latest, and the limit is
@@ -87,11 +84,6 @@ func (q *Queue) Gather(o *Observation) ([]*Request, Load) {
 			q.awaitTurn(q.ready.first)
 		}
 		q.gatherByTurns(&d)
-	}
-	for _, r := range d.requests {
-		if r.keepsPlace = o.OrderedDeferrals; r.guessed && !r.keepsPlace {
-			q.claimForNewScript(r, o) // only now, so that new scripts with one key share a batch
-		}
 	}
 	return d.requests, d.Load
 }

@@ -102,7 +102,7 @@ func appendKeys(keys []key, db uint8, args []string) []key {
 func (q *Queue) isBlocked(r *Request) bool {
 	if q.Claims > 0 && len(r.claims) == 0 {
 		for _, k := range keysOf(r.Rest) {
-			if h := q.keys[k]; h != nil && !h.areRivalsOf(r) {
+			if q.keys[k] != nil {
 				q.claim(r)
 				break
 			}

@@ -20,7 +20,7 @@ func pooledRequest(commands ...string) *Request {
 }
 
 func TestPooledRequestWaitsForNoExpensiveOne(t *testing.T) {
-	q, o := New(), &Observation{Replies: memory.NewBudget(1 << 30), OrderedDeferrals: true}
+	q, o := New(), &Observation{Replies: memory.NewBudget(1 << 30)}
 	expensive := push(q, request(0, "eval", "s", "1", "k"))
 	q.Gather(o)
 	q.Answered(expensive, []fsm.Answer{fsm.DeferredAnswer(1)})

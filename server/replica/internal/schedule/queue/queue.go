@@ -66,7 +66,6 @@ func (q *Queue) Withdraw(r *Request, from *Load) {
 
 // Return puts a request back at the front, since its batch will never run.
 func (q *Queue) Return(r *Request) {
-	r.newVote = ""
 	q.countQueued(r, 1)
 	q.countSent(r, -1)
 	q.claim(r)
@@ -76,7 +75,6 @@ func (q *Queue) Return(r *Request) {
 // Answered takes the result of a request in flight. answers is nil if the outcome is unknown, or the caller has left. The commands that
 // were not executed keep their place until the caller pushes them or leaves.
 func (q *Queue) Answered(r *Request, answers []fsm.Answer) {
-	r.newVote = ""
 	q.countSent(r, -1)
 	done := Executed(answers)
 	if answers == nil || done == len(r.Rest) {
@@ -86,7 +84,7 @@ func (q *Queue) Answered(r *Request, answers []fsm.Answer) {
 	r.Rest = r.Rest[done:]
 	q.release(r, len(r.Rest))
 	q.claim(r)
-	r.tooCostly = done < len(answers) && !(r.keepsPlace && r.behind > 0 && answers[done].Cost == 0)
+	r.tooCostly = done < len(answers) && !(r.behind > 0 && answers[done].Cost == 0)
 }
 
 // Leave ends the claims of a request that is not queued and will not be pushed again. It returns true if there were any.

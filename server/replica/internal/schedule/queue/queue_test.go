@@ -27,20 +27,15 @@ func request(seat uint8, args ...string) *Request {
 func TestOrderOfAKey(t *testing.T) {
 	results := map[string]fsm.Answer{"done": {Cost: 1}, "costly": fsm.DeferredAnswer(1), "behind": fsm.DeferredAnswer(0)}
 	const three = "eval s 1 k a; del k b; del k c; batch a b c; "
-	for name, c := range map[string]struct {
-		ordered bool
-		steps   string
-	}{
-		"rivals follow a new script":   {true, "eval s 1 k a; batch a; eval s 1 k b; batch b; done a b"},
-		"old members make others wait": {false, "eval s 1 k a; batch a; eval t 1 k b; batch; done a; batch b; done b"},
-		"followers return together":    {true, three + "costly a; behind b c; del k d; batch a; batch; done a; batch b c d; done b c d"},
-		"costly ones return alone":     {true, three + "costly a b; behind c; batch a; done a; batch b; done b; batch c; done c"},
-		"with old members all do":      {false, three + "costly a; behind b c; batch a; done a; batch b; done b; batch c; done c"},
-		"other keys pass":              {true, "del k a; batch a; costly a; batch a; del k b; del j c; batch c; done a c; batch b; done b"},
-		"results arrive out of order":  {true, "del k a; batch a; del k b; batch b; behind b; costly a; batch a; done a; batch b; done b"},
+	for name, steps := range map[string]string{
+		"rivals follow a new script":  "eval s 1 k a; batch a; eval s 1 k b; batch b; done a b",
+		"followers return together":   three + "costly a; behind b c; del k d; batch a; batch; done a; batch b c d; done b c d",
+		"costly ones return alone":    three + "costly a b; behind c; batch a; done a; batch b; done b; batch c; done c",
+		"other keys pass":             "del k a; batch a; costly a; batch a; del k b; del j c; batch c; done a c; batch b; done b",
+		"results arrive out of order": "del k a; batch a; del k b; batch b; behind b; costly a; batch a; done a; batch b; done b",
 	} {
 		q, requests := New(), map[string]*Request{}
-		for step := range strings.SplitSeq(c.steps, ";") {
+		for step := range strings.SplitSeq(steps, ";") {
 			words := strings.Fields(step)
 			if answer, ok := results[words[0]]; ok {
 				for _, label := range words[1:] {
@@ -51,7 +46,7 @@ func TestOrderOfAKey(t *testing.T) {
 			} else if words[0] != "batch" {
 				requests[words[len(words)-1]] = push(q, request(1, words...))
 			} else {
-				got, _ := q.Gather(&Observation{Replies: memory.NewBudget(1 << 30), OrderedDeferrals: c.ordered})
+				got, _ := q.Gather(&Observation{Replies: memory.NewBudget(1 << 30)})
 				if !slices.EqualFunc(got, words[1:], func(r *Request, label string) bool { return r == requests[label] }) {
 					t.Fatalf("%s: %q has %d other requests", name, step, len(got))
 				}

@@ -13,20 +13,18 @@ type Request struct {
 	Rest   []fsm.Command // Cmds and those behind them; the caller's again once it has left
 	Caller any           // the queue doesn't use it
 
-	size       int
-	cost       int64 // expected instructions of scripts
-	weight     int   // size and cost together
-	flow       *flow
-	guessed    bool // it has a script that has not run yet
-	tooCostly  bool // it was deferred for its own cost, not behind another: it weighs as much as may be in flight
-	large      bool // its replies may be large
-	keepsPlace bool // it was sent with Observation.OrderedDeferrals
+	size      int
+	cost      int64 // expected instructions of scripts
+	weight    int   // size and cost together
+	flow      *flow
+	guessed   bool // it has a script that has not run yet
+	tooCostly bool // it was deferred for its own cost, not behind another: it weighs as much as may be in flight
+	large     bool // its replies may be large
 
 	links
 	arrival uint64   // its number in the queue
 	claims  []*claim // in the order of claim.left
 	behind  int      // number of its keys that an older request claims
-	newVote string   // its voteScript while it is in flight and rivals may follow it: see upgrade.go
 }
 
 // flowKey returns the key of the flow that the request belongs to.
