@@ -216,28 +216,3 @@ func TestVotesOnASlowDisk(t *testing.T) {
 		}
 	})
 }
-
-// TestCandidateThatAlwaysTimesOut checks that a member of an older version, which on a slow disk abandons each of its elections, doesn't
-// keep the other nodes from electing a leader.
-func TestCandidateThatAlwaysTimesOut(t *testing.T) {
-	var syncTime atomic.Int64
-	slow := func(cfg *Config) { cfg.Held.Sync = func() { <-time.After(time.Duration(syncTime.Load())) } }
-	inBubble(t, 3, slow, func(t *testing.T, nodes []*Node) {
-		if err := errors.Join(nodes[1].Close(), nodes[2].Close()); err != nil {
-			t.Fatal(err)
-		}
-		r, old := nodes[0].raft, newFakeMember(t, nodes[1])
-		defer old.Close()
-		eventually(t, 5*time.Second, "n1 has no leader", func() bool { return r.Role() == RoleCandidate })
-		syncTime.Store(int64(150 * time.Millisecond))
-		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2"), Addr: []byte("n2")}
-		eventually(t, 5*time.Second, "n1 has its turn", func() bool {
-			term, pre := r.Term()+1, new(raft.RequestPreVoteResponse)
-			err := old.RequestPreVote("n1", "n1", &raft.RequestPreVoteRequest{RPCHeader: header, Term: term, LastLogTerm: term}, pre)
-			if err == nil && pre.Granted {
-				err = old.RequestVote("n1", "n1", &raft.RequestVoteRequest{RPCHeader: header, Term: term, LastLogTerm: term}, new(raft.RequestVoteResponse))
-			}
-			return err == nil && r.Role() == RoleCandidate
-		})
-	})
-}

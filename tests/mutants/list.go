@@ -280,11 +280,6 @@ var mutants = append([]mutant{
 		pkg: "./tests/sim", run: "TestHungLeaderForwards",
 	},
 	{
-		name: "failing-candidate-never-yields", promise: "P7", file: "server/replica/internal/health/detector.go",
-		find: "yieldCosts*d.view.Cost", replace: "0",
-		pkg: "./server/replica", run: "TestCandidateThatAlwaysTimesOut",
-	},
-	{
 		name: "probe-never-times-out", promise: "P7", file: "server/replica/internal/health/probe.go",
 		find: "return Agrees", replace: "return Abstains",
 		pkg: "./tests/sim", run: "TestHungLeaderIsReplacedEarly",

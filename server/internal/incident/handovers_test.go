@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
 )
 
 // nextHolders describes the records of the lock k that name a next holder.

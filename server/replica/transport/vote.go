@@ -46,7 +46,6 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 // vote has raft answer a candidate, with one write for the term and the vote. Raft gets no other call, and the candidate no answer, until
 // both are on disk. Only heartbeats are answered meanwhile, which promises no more than that this node knows no newer term.
 func (t *Transport) vote(call *raft.RequestVoteRequest) (answer raft.RPCResponse) {
-	t.detect(func(d *health.Detector) { d.NoteCandidate(string(call.Addr), call.Term) })
 	call.ID = t.anyVoter()
 	if t.BatchVote == nil {
 		return t.call(call, nil)

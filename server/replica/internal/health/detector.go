@@ -59,8 +59,7 @@ type Detector struct {
 	out  Actions
 	// suspect is the evidence about raft's leader. If raft has none, it concerns the leader of the last term or poll.
 	suspect
-	stalls    stalls
-	candidate candidate
+	stalls stalls
 }
 
 // suspect is the evidence about one leader.
@@ -112,27 +111,7 @@ func (d *Detector) hasPassed(since time.Time, wait time.Duration) bool {
 	return left <= 0
 }
 
-// candidate is the node that was first to ask for this node's vote in the newest term.
-type candidate struct {
-	Leadership
-	at time.Time
-	// retried is true if the same node was also the first to ask in the previous term.
-	retried bool
-}
-
-// NoteCandidate records a request for this node's vote.
-func (d *Detector) NoteCandidate(node string, term uint64) {
-	if c := &d.candidate; term > c.Term {
-		*c = candidate{Leadership{node, term}, d.view.Now, c.Leadership == Leadership{node, term - 1}}
-	}
-}
-
-// Bars returns true if a node gets no pre-vote, for one of two reasons:
-//
-//   - It has just been replaced for a stall. Its log is often the longest.
-//   - It has just had two elections in a row. Versions up to 0.4.0 time out while they write their own vote to a slow disk, and retry
-//     at once for ever. Each of their terms restarts the voters' timers, so no other node would become a candidate.
+// Bars returns true if a node gets no pre-vote, because it has just been replaced for a stall. Its log is often the longest.
 func (d *Detector) Bars(node string) bool {
-	c, now := d.candidate, d.view.Now
-	return node == d.stalls.replaced && now.Before(d.stalls.barEnd) || node == c.Leader && c.retried && now.Sub(c.at) < yieldCosts*d.view.Cost
+	return node == d.stalls.replaced && d.view.Now.Before(d.stalls.barEnd)
 }

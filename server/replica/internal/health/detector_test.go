@@ -103,9 +103,6 @@ func (r *script) do(event, arg string) {
 		r.answer(p, o)
 	case "future?":
 		r.step(func(d *Detector) { d.Examine(Poll{Leadership: Leadership{"n2", 99}}) })
-	case "vote":
-		r.v.Leadership = Leadership{"", r.v.Term + 1}
-		r.step(func(d *Detector) { d.NoteCandidate(arg, r.v.Term) })
 	case "pre-vote":
 		r.step(func(d *Detector) { r.note(d.Bars(arg), "bars "+arg) })
 	case "START": // the actions so far don't count
@@ -167,7 +164,6 @@ func TestDetector(t *testing.T) {
 		{"it extends the bar", stalled + "term, START, wait 2s, cost 3s, wait 8s, pre-vote n1", "10s bars n1"},
 		{"but renews none", stalled + "term, START, wait 4s, cost 3s, pre-vote n1", ""},
 		{"a separate stall", stalled + "term, wait 15s, " + again, "0s probe, 0s trial, 0s request, 2s trial, 2s poll"},
-		{"a candidate keeps failing", "cost 1s, vote n2, pre-vote n2, vote n2, wait 1s, pre-vote n1, pre-vote n2, wait 1s, pre-vote n2", "1s bars n2"},
 	} {
 		r := script{d: Detector{Node: "n3", Heartbeat: 300 * ms, PollTimeout: 300 * ms}, v: View{Leadership: Leadership{"n1", 5}, Now: time.Unix(1e9, 0)}}
 		for event := range strings.SplitSeq("voters n1 n2 n3, START, "+c.events, ", ") {

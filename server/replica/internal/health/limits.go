@@ -100,8 +100,6 @@ const (
 	costMax = 8 * firstCostMax
 	// voteMemory is how long the duration of a vote counts. A node without a quorum measures no new one.
 	voteMemory = 12 * backoffMin
-	// yieldCosts is how long a failing candidate gets no pre-vote, in election costs, so that a voter can become a candidate.
-	yieldCosts = 2
 	// barHeartbeats and barCosts add up to the time for which a replaced leader gets no pre-vote, in heartbeat timeouts and election
 	// costs. That time is short, since no other node may be able to win.
 	barHeartbeats, barCosts = 2 * ElectionHeartbeats, 3
