@@ -122,7 +122,7 @@ lint: ## gofmt, go mod tidy, go vet, staticcheck, and a build with raft's tag; n
 	$(GO) mod tidy -diff
 	$(GO) vet -tags slew ./...
 	$(STATICCHECK) -tags slew ./...
-	$(GOTEST) -tags hashicorpmetrics -count=1 ./server/replica/raftmetrics # a program that embeds a node may set it
+	$(GOTEST) -tags hashicorpmetrics -count=1 ./server/internal/raftmetrics # a program that embeds a node may set it
 
 .PHONY: lint-shell
 lint-shell: ## shellcheck on all scripts, and actionlint on the workflow; needs shellcheck

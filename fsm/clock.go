@@ -2,7 +2,7 @@ package fsm
 
 import "github.com/redfence/redfence/fsm/internal/lease"
 
-// clock is the state machine's time. It moves only when an entry is applied. Package server/replica/leaseclock explains why no lease
+// clock is the state machine's time. It moves only when an entry is applied. Package server/replica/internal/leaseclock explains why no lease
 // expires early.
 //
 // Wall time is used only where a client asks for it: TIME, also in a script, and absolute deadlines such as EXPIREAT and PXAT. An absolute

@@ -46,7 +46,7 @@ const lockOptionsSyntax = "[WAIT ms] [SHARED | PERMITS n] [DELAY ms] [NOTE text]
 
 // mayWrite reports whether a command may change the state. A read-only script changes the script cache.
 func mayWrite(s *Spec) bool {
-	return s.Where == Machine && byName[s.Name].subcommands == nil && (!s.Has(Read) || s.Has(Write) || s.Has(Script))
+	return s.Where == StateMachine && byName[s.Name].subcommands == nil && (!s.Has(Read) || s.Has(Write) || s.Has(Script))
 }
 
 func TestEveryWriteHasAGenerator(t *testing.T) {
@@ -68,7 +68,7 @@ type generator struct {
 // newGenerator returns a generator that favors a few commands, so that they meet one another's effects.
 func newGenerator(m *machine, rng *rand.Rand) *generator {
 	g := &generator{m: m, rng: rng}
-	all := slices.DeleteFunc(Table(), func(s *Spec) bool { return s.Where != Machine })
+	all := slices.DeleteFunc(Table(), func(s *Spec) bool { return s.Where != StateMachine })
 	favored := []string{all[rng.IntN(len(all))].Group, g.pick("lock", "_acl", "scripting", "redfence|seats")}
 	for _, s := range all {
 		weight := 1

@@ -26,6 +26,7 @@ const (
 	ObjectBytesMax = 256 << 20
 	CommandMax     = 16 << 20 // bytes of one command's arguments together, also of a whole MULTI
 	ArgsMax        = 1 << 20  // arguments of one command
+	ArgOverhead    = 24       // bytes that a node counts for an argument that it keeps, beside its text
 
 	// TokenFloorMax is the most that a restored backup's fencing tokens may go on above: as many again
 	// stay below 2^53, up to where JSON and JavaScript keep them exact.

@@ -232,7 +232,7 @@ func FuzzCommands(f *testing.F) {
 		for i, line := range strings.Split(text, "\n") {
 			args := strings.Split(line, "\t")
 			spec, _ := Resolve(args)
-			if spec == nil || spec.Where != Machine || i > 20 {
+			if spec == nil || spec.Where != StateMachine || i > 20 {
 				continue
 			}
 			args[0] = ascii.Lower(args[0])

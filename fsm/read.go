@@ -35,7 +35,7 @@ func (s *State) Read(cmd *Command, client *Client, at At) Answer {
 // KeysStepsMax, which is what a command may take: ok is then false.
 func (s *State) ReadWithin(cmd *Command, client *Client, at At, steps int) (a Answer, ok bool) {
 	spec := rowOf(cmd.Args)
-	if spec == nil || spec.Where != Machine || !spec.Has(Read) || spec.Has(Write) || spec.Has(Script) {
+	if spec == nil || spec.Where != StateMachine || !spec.Has(Read) || spec.Has(Write) || spec.Has(Script) {
 		return Answer{Value: reply.Err("ERR internal error: not a read")}, true
 	}
 	shown := s.clockAt(at)

@@ -45,7 +45,7 @@ func TestTableIsWhole(t *testing.T) {
 			t.Errorf("%s both reads and writes", s.Name)
 		}
 		ofNoKey := strings.HasPrefix(s.Name, "flush") || strings.HasPrefix(s.Name, "session.") || s.Name == "_disconnect"
-		if s.Where == Machine && s.First == 0 && s.Has(Write) && !s.Has(MovableKeys) && !ofNoKey {
+		if s.Where == StateMachine && s.First == 0 && s.Has(Write) && !s.Has(MovableKeys) && !ofNoKey {
 			t.Errorf("%s writes, but names no key", s.Name)
 		}
 	}

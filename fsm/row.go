@@ -6,7 +6,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 )
 
-// row is a command of the table with the functions that execute it in the state machine. Both are nil unless Where is Machine.
+// row is a command of the table with the functions that execute it in the state machine. Both are nil unless Where is StateMachine.
 type row struct {
 	*Spec
 	run         func(*call) reply.Value

@@ -101,7 +101,7 @@ func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
 	if spec != nil && !r.inner.s.has(spec.Added) {
 		return reply.Err(spec.Text)
 	}
-	if spec != nil && spec.Where == Edge && scriptOnly[name] != nil {
+	if spec != nil && spec.Where == FrontEnd && scriptOnly[name] != nil {
 		if v := r.refusedInScript(spec, args); v.IsError() {
 			return v
 		}
@@ -116,7 +116,7 @@ func (r *scriptRun) Call(args []string, b *script.Budget) reply.Value {
 		return reply.Err(spec.Text) // which says why
 	case !r.inner.s.arityFits(spec, len(args)):
 		return errScriptArity
-	case spec.Has(NoScript) || spec.Where != Machine:
+	case spec.Has(NoScript) || spec.Where != StateMachine:
 		return errNotInScript
 	}
 	if v := r.refusedInScript(spec, args); v.IsError() {

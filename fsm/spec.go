@@ -40,9 +40,9 @@ type Where = command.Where
 
 // The values of Where.
 const (
-	Machine = command.StateMachine // the state machine: in an entry, or as a read on the leader
-	Edge    = command.FrontEnd     // the node that read the command, without the log
-	Absent  = command.Absent       // Redis has the command and Redfence doesn't; Spec.Text is the reply
+	StateMachine = command.StateMachine // the state machine: in an entry, or as a read on the leader
+	FrontEnd     = command.FrontEnd     // the node that read the command, without the log
+	Absent       = command.Absent       // Redis has the command and Redfence doesn't; Spec.Text is the reply
 )
 
 // LockChannelPrefix begins the channel of a lock's events, "__lock@<database>__:<name>".

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redfence/redfence/server/pubsub"
-	"github.com/redfence/redfence/server/topology"
+	"github.com/redfence/redfence/server/internal/pubsub"
+	"github.com/redfence/redfence/server/internal/topology"
 )
 
 // LeaderChanged tells Sentinel clients if another node is the master now, or the first since the start. It is to be called when a leader

@@ -7,7 +7,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/audit"
+	"github.com/redfence/redfence/server/internal/audit"
 )
 
 // reasonWords are Redis's words for the reasons of refusals, in ACL LOG.

@@ -10,7 +10,7 @@ import (
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/internal/incident"
-	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/internal/memory"
 	"github.com/redfence/redfence/server/replica"
 )
 

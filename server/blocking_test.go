@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redfence/redfence/server/memory"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/memory"
+	"github.com/redfence/redfence/server/internal/resp"
 	"github.com/redfence/redfence/tests/bubble"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/resp"
 )
 
 var errNameTooLong = reply.Err(fmt.Sprintf("ERR the name is longer than %d bytes", NameMax))

@@ -6,7 +6,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/tracking"
+	"github.com/redfence/redfence/server/internal/tracking"
 )
 
 // clientTracking turns client tracking on or off. It refuses what Redfence can't do, since a

@@ -6,7 +6,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/topology"
+	"github.com/redfence/redfence/server/internal/topology"
 )
 
 // Clients in cluster mode see one shard with all slots, whose master is the leader. Only a node without a quorum redirects commands.

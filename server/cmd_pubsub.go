@@ -8,8 +8,8 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/pubsub"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/pubsub"
+	"github.com/redfence/redfence/server/internal/resp"
 )
 
 // ofKind returns the handler of a command that exists for channels, patterns or shard channels.

@@ -8,7 +8,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/errs"
 	"github.com/redfence/redfence/server/internal/notify"
-	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/internal/pubsub"
 )
 
 // PUBSUB counts the subscribers of all nodes, though each knows only its own: some programs

@@ -7,7 +7,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/topology"
+	"github.com/redfence/redfence/server/internal/topology"
 )
 
 // Every node is a Sentinel to clients that look for the master by one: on the shared port, and on ports of their own, which need no login

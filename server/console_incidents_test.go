@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/internal/memory"
 	"github.com/redfence/redfence/tests/bubble"
 )
 

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/console"
+	"github.com/redfence/redfence/server/internal/console"
 	"github.com/redfence/redfence/tests/bubble"
 )
 

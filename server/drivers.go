@@ -69,7 +69,7 @@ func (c *connection) asksOneSentinel() bool { return redlockcompat.AsksOneSentin
 
 // redirection returns MOVED for a command of a Cluster client that has come back to a node that can't serve, and false for all others.
 func (c *connection) redirection(spec *fsm.Spec, args []string) (reply.Value, bool) {
-	if !c.driver.returned || !c.login.authenticated || spec.Where != fsm.Machine || c.tx.open || !redlockcompat.LeavesOnlyIfMoved(c.libName) || !c.answersCluster() {
+	if !c.driver.returned || !c.login.authenticated || spec.Where != fsm.StateMachine || c.tx.open || !redlockcompat.LeavesOnlyIfMoved(c.libName) || !c.answersCluster() {
 		return reply.Value{}, false
 	}
 	if c.driver.returned = c.mustLeave(); !c.driver.returned {

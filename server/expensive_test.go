@@ -13,8 +13,8 @@ import (
 	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/resp"
-	"github.com/redfence/redfence/server/tracking"
+	"github.com/redfence/redfence/server/internal/resp"
+	"github.com/redfence/redfence/server/internal/tracking"
 	"github.com/redfence/redfence/tests/bubble"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/server/internal/incident"
-	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/internal/memory"
 	"github.com/redfence/redfence/server/replica"
 )
 

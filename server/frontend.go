@@ -6,7 +6,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/internal/memory"
 )
 
 // handler executes a command of the front end and returns its reply. It runs on the

@@ -12,7 +12,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/testenv/resptest"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/resp"
 )
 
 // chunks is a connection whose input arrives in pieces of the given size.

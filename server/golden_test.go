@@ -15,8 +15,8 @@ import (
 	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/internal/testenv/redisserver"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/internal/topology"
 	"github.com/redfence/redfence/server/replica"
-	"github.com/redfence/redfence/server/topology"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write what the server answers into testdata/*.txt")

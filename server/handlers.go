@@ -5,8 +5,8 @@ import (
 	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/catalog"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/pubsub"
-	"github.com/redfence/redfence/server/topology"
+	"github.com/redfence/redfence/server/internal/pubsub"
+	"github.com/redfence/redfence/server/internal/topology"
 )
 
 // frontEnd has the commands that the node executes itself, by the names of their rows in the

@@ -3,7 +3,6 @@ package server
 import (
 	"net"
 	"net/http"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -36,20 +35,5 @@ func (s *Server) scrape(r *http.Request) prometheus.Collector {
 	return stats.Scrape{Reporter: s.reporter, Key: s.backend.LabelKey(), May: s.console.Permissions(r)}
 }
 
-// Labelled calls tell for each metric that a node shows only once it has a value for it. It is for the page that lists all metrics.
-func Labelled(tell func(name, kind, help string)) {
-	for _, m := range stats.OptionalMetrics {
-		tell(m.Name, m.Kind, m.Help)
-	}
-}
-
-// MetricLabels returns the label names of the metrics of Labelled, by metric name.
-func MetricLabels() map[string][]string {
-	labels := map[string][]string{}
-	for _, m := range stats.OptionalMetrics {
-		if m.Labels != "" {
-			labels[m.Name] = strings.Split(m.Labels, ",")
-		}
-	}
-	return labels
-}
+// OptionalMetrics returns the metrics that a node shows only once it has a value for them. It is for the page that lists all metrics.
+func OptionalMetrics() []stats.Metric { return stats.OptionalMetrics }

@@ -10,22 +10,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redfence/redfence/internal/lobby"
 	"github.com/redfence/redfence/internal/ratelog"
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/internal/uptime"
 	"github.com/redfence/redfence/internal/web"
-	"github.com/redfence/redfence/server/audit"
-	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/internal/admission"
+	"github.com/redfence/redfence/server/internal/audit"
 	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/clock"
 	"github.com/redfence/redfence/server/internal/closing"
+	"github.com/redfence/redfence/server/internal/console"
 	"github.com/redfence/redfence/server/internal/ephemeral"
 	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/internal/notify"
 	"github.com/redfence/redfence/server/internal/stats"
-	"github.com/redfence/redfence/server/lobby"
-	"github.com/redfence/redfence/server/topology"
+	"github.com/redfence/redfence/server/internal/topology"
 )
 
 // New returns a Server in front of backend. It serves no clients before Serve.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/resp"
 	"github.com/redfence/redfence/tests/bubble"
 )
 

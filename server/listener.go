@@ -12,7 +12,7 @@ import (
 
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/internal/closing"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/resp"
 )
 
 // Listen returns a listener for Serve on an address: "host:port", "[v6]:port", ":port", or

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/internal/pubsub"
 )
 
 // told returns the message of a watched lock under RESP3, and its place in the log.

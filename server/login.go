@@ -145,7 +145,7 @@ func (c *connection) checkPermission(spec *fsm.Spec, args []string) reply.Value 
 	switch costly := len(args)*u.Patterns() > PatternsCheckedMax; {
 	case u.Unrestricted():
 		return reply.Value{}
-	case costly && spec.Where == fsm.Machine:
+	case costly && spec.Where == fsm.StateMachine:
 		return reply.Value{} // the state machine checks the command in any case, and counts what that costs
 	case costly:
 		return errs.TooManyPatterns

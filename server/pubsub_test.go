@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/internal/pubsub"
+	"github.com/redfence/redfence/server/internal/resp"
 	"github.com/redfence/redfence/server/replica"
-	"github.com/redfence/redfence/server/resp"
 )
 
 // After the confirmation of a SUBSCRIBE each message is delivered, and a script's message is

@@ -1,11 +1,11 @@
 package server
 
 import (
-	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/internal/auth"
+	"github.com/redfence/redfence/server/internal/console"
 	"github.com/redfence/redfence/server/internal/notify"
 	"github.com/redfence/redfence/server/internal/stats"
-	"github.com/redfence/redfence/server/topology"
+	"github.com/redfence/redfence/server/internal/topology"
 )
 
 // CountsSubscribers reports whether a broadcast query is about subscribers: Config.CountsSubscribers of the replica.

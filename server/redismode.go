@@ -3,7 +3,7 @@ package server
 import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/redlockcompat"
-	"github.com/redfence/redfence/server/topology"
+	"github.com/redfence/redfence/server/internal/topology"
 )
 
 // The kind of Redis server that a node appears as. INFO, HELLO, ROLE, CONFIG, CLUSTER and SENTINEL all take it from this file. It never

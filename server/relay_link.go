@@ -6,7 +6,7 @@ import (
 
 	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/server/internal/closing"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/resp"
 )
 
 // A proxy's link is not its client's connection: the client may have had a link before this one, and may outlive it.

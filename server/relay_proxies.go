@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/internal/origin"
 	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/server/model"
 )
 
 // A proxy probes every node, so each node knows all proxies and the processes of their clients, without the log or a query.

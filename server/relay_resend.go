@@ -7,7 +7,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/resp"
 )
 
 // A proxy's command may have run in an earlier attempt, through another node. So only the state machine may say that it has not: this

@@ -7,7 +7,7 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/server/internal/closing"
-	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/internal/pubsub"
 )
 
 // The subscriptions of a proxy's connection follow it to another node: the state has their names, and the cursor says where their messages

@@ -9,9 +9,9 @@ import (
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/redlockcompat"
 	"github.com/redfence/redfence/server/internal/closing"
+	"github.com/redfence/redfence/server/internal/resp"
+	"github.com/redfence/redfence/server/internal/topology"
 	"github.com/redfence/redfence/server/replica"
-	"github.com/redfence/redfence/server/resp"
-	"github.com/redfence/redfence/server/topology"
 )
 
 // Failover of StackExchange.Redis. The driver connects to all nodes that it knows, and chooses the first master that answers within 5 s.

@@ -12,9 +12,9 @@ import (
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/closing"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/pubsub"
-	"github.com/redfence/redfence/server/resp"
-	"github.com/redfence/redfence/server/tracking"
+	"github.com/redfence/redfence/server/internal/pubsub"
+	"github.com/redfence/redfence/server/internal/resp"
+	"github.com/redfence/redfence/server/internal/tracking"
 )
 
 // newConnection returns the connection of a client that has connected to an endpoint.

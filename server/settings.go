@@ -11,9 +11,9 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/internal/notify"
+	"github.com/redfence/redfence/server/internal/resp"
 	"github.com/redfence/redfence/server/internal/stats"
-	"github.com/redfence/redfence/server/resp"
-	"github.com/redfence/redfence/server/tracking"
+	"github.com/redfence/redfence/server/internal/tracking"
 )
 
 // parameter is one name of CONFIG. Names are Redis's, since drivers and tools ask for them.

@@ -12,7 +12,7 @@ import (
 func TestFrontEndRowsHaveHandlers(t *testing.T) {
 	rows := map[string]bool{}
 	for _, spec := range fsm.Table() {
-		if spec.Where != fsm.Edge {
+		if spec.Where != fsm.FrontEnd {
 			continue
 		}
 		rows[spec.Name] = true

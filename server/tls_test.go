@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/resp"
 	"github.com/redfence/redfence/server/secure"
 	"github.com/redfence/redfence/server/secure/securetest"
 	"github.com/redfence/redfence/tests/bubble"

@@ -6,8 +6,8 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/catalog"
-	"github.com/redfence/redfence/server/resp"
-	"github.com/redfence/redfence/server/tracking"
+	"github.com/redfence/redfence/server/internal/resp"
+	"github.com/redfence/redfence/server/internal/tracking"
 )
 
 // clientCache is the state of a connection's client-side caching.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/tracking"
+	"github.com/redfence/redfence/server/internal/tracking"
 )
 
 // invalid returns the invalidation of a key.

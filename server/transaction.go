@@ -7,7 +7,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/resp"
 )
 
 // transaction is the state of a connection between MULTI, WATCH and EXEC.
@@ -40,7 +40,7 @@ var queuedReply = reply.Simple("QUEUED")
 func (c *connection) queue(spec *fsm.Spec, args []string) {
 	size := 0
 	for _, a := range args {
-		size += resp.ArgOverhead + len(a)
+		size += fsm.ArgOverhead + len(a)
 	}
 	if !c.reserve(size) {
 		c.unreserve(c.tx.bytes)
@@ -188,7 +188,7 @@ func (c *connection) fillExec(e *fsm.Exec, queue []queuedCommand) {
 	db := c.db
 	for i := range queue {
 		q := &queue[i]
-		if q.spec.Where != fsm.Machine {
+		if q.spec.Where != fsm.StateMachine {
 			if q.spec.Name == "select" {
 				if n, bad := fsm.ParseDatabase(q.args[1]); !bad.IsError() && c.isPermitted(q.spec, q.args) {
 					db = n
@@ -219,7 +219,7 @@ func (c *connection) mergeExec(queue []queuedCommand, fromMachine []reply.Value)
 		c.server.stats.Of(q.spec).Calls.Add(1)
 		var v reply.Value
 		switch {
-		case q.spec.Where != fsm.Machine:
+		case q.spec.Where != fsm.StateMachine:
 			if v = c.checkPermission(q.spec, q.args); !v.IsError() { // the right may be gone since the command was queued
 				v = c.callHandlerInExec(c.handlerOf(q.spec), q.args, &size)
 			}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server/internal/stats"
+	"github.com/redfence/redfence/server/model"
 )
 
 func (f *fake) MemoryByUser() []fsm.UserMemory {

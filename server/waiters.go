@@ -5,7 +5,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/internal/incident"
-	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/internal/pubsub"
 )
 
 // subscriptions implements incident.Waits.Subscriptions.

@@ -9,8 +9,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/internal/origin"
+	"github.com/redfence/redfence/server/model"
 	"github.com/redfence/redfence/server/redfencetest"
 	"github.com/redfence/redfence/server/replica"
 )

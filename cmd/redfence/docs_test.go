@@ -126,7 +126,7 @@ func spelled(s *fsm.Spec) string { return strings.ToUpper(strings.ReplaceAll(s.N
 
 func where(s *fsm.Spec) string {
 	switch {
-	case s.Where == fsm.Edge:
+	case s.Where == fsm.FrontEnd:
 		return "node"
 	case s.Has(fsm.Read) && !s.Has(fsm.Write) && !s.Has(fsm.Script):
 		return "read"

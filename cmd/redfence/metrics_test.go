@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"regexp"
 	"sort"
@@ -111,8 +110,12 @@ func metricsPage(t *testing.T, text string) string {
 			}
 		}
 	}
-	server.Labelled(func(name, ofKind, what string) { help[name], kind[name] = what, ofKind })
-	maps.Copy(labels, server.MetricLabels())
+	for _, m := range server.OptionalMetrics() {
+		help[m.Name], kind[m.Name] = m.Help, m.Kind
+		if m.Labels != "" {
+			labels[m.Name] = strings.Split(m.Labels, ",")
+		}
+	}
 	var names []string
 	raft := false
 	for name := range help {

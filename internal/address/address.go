@@ -7,9 +7,10 @@ import (
 	"net"
 	"strconv"
 	"strings"
-
-	"github.com/redfence/redfence/server/secure"
 )
+
+// Scheme begins an address that speaks TLS.
+const Scheme = "tls://"
 
 // Check returns an error unless text is host:port, without tls://. The host may be empty or an IPv6 address in brackets.
 func Check(text string) error {
@@ -27,10 +28,7 @@ func Check(text string) error {
 }
 
 // Plain returns addr without tls://.
-func Plain(addr string) string {
-	plain, _ := secure.Address(addr)
-	return plain
-}
+func Plain(addr string) string { return strings.TrimPrefix(addr, Scheme) }
 
 // HasTLS reports whether addr begins with tls://.
 func HasTLS(addr string) bool { return Plain(addr) != addr }

@@ -1,23 +1,21 @@
-// Package ratelog limits the rate of warnings that clients can cause, so that they can't flood the log.
+// Package ratelog limits how often a line is logged, so that neither clients nor a lasting fault can flood the log.
 package ratelog
 
 import (
 	"cmp"
 	"log/slog"
 	"time"
-
-	"github.com/redfence/redfence/server/replica/logging"
 )
 
 // Logger is a slog.Logger with rate-limited warnings. It is safe for concurrent use.
 type Logger struct {
 	*slog.Logger
-	limiter *logging.Limiter
+	limiter *Limiter
 }
 
 // New returns a Logger that writes to log, or discards if log is nil.
 func New(log *slog.Logger) Logger {
-	return Logger{cmp.Or(log, slog.New(slog.DiscardHandler)), logging.NewLimiter()}
+	return Logger{cmp.Or(log, slog.New(slog.DiscardHandler)), NewLimiter()}
 }
 
 // Due returns true once a minute for each message.

@@ -6,7 +6,7 @@ import "github.com/redfence/redfence/fsm"
 // its user and its database.
 func Poolable(spec *fsm.Spec, args []string) bool {
 	switch {
-	case spec.Where != fsm.Machine, !spec.Has(fsm.Write) && !spec.Has(fsm.Script):
+	case spec.Where != fsm.StateMachine, !spec.Has(fsm.Write) && !spec.Has(fsm.Script):
 		return false
 	case spec.Has(fsm.Admin), spec.Has(fsm.Walks), spec.Group == "server", fsm.MayWait(spec, args):
 		return false

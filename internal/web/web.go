@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/redfence/redfence/internal/lobby"
 	"github.com/redfence/redfence/internal/ratelog"
-	"github.com/redfence/redfence/server/lobby"
 )
 
 // The timeouts of http.Server.

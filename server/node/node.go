@@ -16,11 +16,11 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/address"
-	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/internal/incident"
+	"github.com/redfence/redfence/server/internal/raftmetrics"
+	"github.com/redfence/redfence/server/model"
 	"github.com/redfence/redfence/server/replica"
-	"github.com/redfence/redfence/server/replica/raftmetrics"
 )
 
 // Node is one node of a cluster. Its methods may be called from any goroutine, but not while Start runs.

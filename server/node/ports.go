@@ -9,7 +9,6 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/server"
-	"github.com/redfence/redfence/server/secure"
 )
 
 // Addrs has the addresses of a node's ports, in the order and the form of its Config.
@@ -91,7 +90,7 @@ func (ps ports) addrs() (a Addrs) {
 	for _, p := range ps {
 		addr := p.Addr().String()
 		if p.tls {
-			addr = secure.Scheme + addr
+			addr = address.Scheme + addr
 		}
 		*lists[p.kind] = append(*lists[p.kind], addr)
 	}

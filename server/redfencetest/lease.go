@@ -8,7 +8,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 // ExpireLease makes the lease of a lock expire now, as if its holders had paused for too long, and waits until they have lost it. It works

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
 	"github.com/redfence/redfence/tests/freeport"
 )
 

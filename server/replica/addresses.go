@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/replica/wake"
+	"github.com/redfence/redfence/server/replica/internal/wake"
 )
 
 // addressesFile has the addresses at which clients reach the members, as the front end last knew them. A node that starts without a quorum

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
 )
 
 // blocked is a blocking command that waits.

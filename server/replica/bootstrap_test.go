@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/storage"
-	"github.com/redfence/redfence/server/replica/wire"
 )
 
 // TestInterruptedBootstrap checks that a bootstrap that was interrupted after some nodes had agreed goes on with the same

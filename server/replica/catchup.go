@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
 	"github.com/redfence/redfence/server/replica/internal/health"
-	"github.com/redfence/redfence/server/replica/wake"
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/wake"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
 var errOldMember = errors.New("a member of the cluster last ran Redfence 0.6.0 or older: " + wire.UpgradeSteps)

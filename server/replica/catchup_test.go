@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/testenv/simnet"
-	"github.com/redfence/redfence/server/replica/consensus"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
 )
 
 // TestCatchUpAfterTheLastWrite checks that a follower catches up without waiting for raft's commit timeout. Each SUBSCRIBE waits for that.

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/memory"
-	"github.com/redfence/redfence/server/replica/producer"
-	"github.com/redfence/redfence/server/replica/statemachine"
+	"github.com/redfence/redfence/server/internal/memory"
+	"github.com/redfence/redfence/server/replica/internal/producer"
+	"github.com/redfence/redfence/server/replica/internal/statemachine"
 )
 
 // Errors of a command. Only after ErrUnknownOutcome may it have been executed.

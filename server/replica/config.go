@@ -17,10 +17,10 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/uptime"
-	"github.com/redfence/redfence/server/replica/leaseclock"
-	"github.com/redfence/redfence/server/replica/producer"
+	"github.com/redfence/redfence/server/replica/internal/leaseclock"
+	"github.com/redfence/redfence/server/replica/internal/producer"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 	"github.com/redfence/redfence/server/replica/storage"
-	"github.com/redfence/redfence/server/replica/wire"
 	"github.com/redfence/redfence/server/secure"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 	"github.com/redfence/redfence/tests/freeport"
 )
 

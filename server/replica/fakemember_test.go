@@ -12,9 +12,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/connect"
-	"github.com/redfence/redfence/server/replica/consensus"
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/connect"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
 // fakeMember stands in for a node that was closed. The Consumer of its transport returns what raft sends to the node.

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redfence/redfence/internal/ratelog"
 	"github.com/redfence/redfence/server/replica/internal/health"
-	"github.com/redfence/redfence/server/replica/logging"
 )
 
 // monitor has the node's health. Package health decides; this file observes and acts.
@@ -97,7 +97,7 @@ func (n *Node) checkHealth(before *health.State) *health.State {
 	if s.WorkWaits {
 		n.transport.CheckProgress()
 	}
-	if s.Fsync >= SlowFsync && n.limiter.Allow("slow storage", logging.RepeatMax) {
+	if s.Fsync >= SlowFsync && n.limiter.Allow("slow storage", ratelog.RepeatMax) {
 		n.log.Warn("slow storage delays commits and elections", "fsync", s.Fsync.Round(time.Millisecond), "dir", n.disk.Path(""))
 	}
 	if s.HungAlone != before.HungAlone && n.cfg.OnHungAlone != nil {

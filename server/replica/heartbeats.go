@@ -3,9 +3,9 @@ package replica
 import (
 	"time"
 
-	"github.com/redfence/redfence/server/replica/consensus"
-	"github.com/redfence/redfence/server/replica/readindex"
-	"github.com/redfence/redfence/server/replica/wake"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
+	"github.com/redfence/redfence/server/replica/internal/readindex"
+	"github.com/redfence/redfence/server/replica/internal/wake"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 	"github.com/redfence/redfence/server/replica/peers"
-	"github.com/redfence/redfence/server/replica/wire"
 	"github.com/redfence/redfence/tests/freeport"
 )
 

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/server/replica/internal/health"
+	"github.com/redfence/redfence/server/replica/internal/leader"
+	"github.com/redfence/redfence/server/replica/internal/membership"
 	"github.com/redfence/redfence/server/replica/internal/wallclock"
-	"github.com/redfence/redfence/server/replica/leader"
-	"github.com/redfence/redfence/server/replica/membership"
 )
 
 // Defaults and limits of Config, which describes the settings.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/server/replica/leader"
+	"github.com/redfence/redfence/server/replica/internal/leader"
 )
 
 // TestOutOfTouch checks that a node without a leader calls OnOutOfTouch and OnCutOff once each, whatever its role was, and

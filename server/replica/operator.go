@@ -5,9 +5,9 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
-	"github.com/redfence/redfence/server/replica/connect"
-	"github.com/redfence/redfence/server/replica/leader"
-	"github.com/redfence/redfence/server/replica/membership"
+	"github.com/redfence/redfence/server/replica/internal/connect"
+	"github.com/redfence/redfence/server/replica/internal/leader"
+	"github.com/redfence/redfence/server/replica/internal/membership"
 	"github.com/redfence/redfence/server/secure"
 )
 

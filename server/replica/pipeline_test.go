@@ -11,7 +11,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/internal/memory"
 )
 
 // pushList appends a number of texts to the list l.

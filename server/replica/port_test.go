@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
 // handshakeWith sends a handshake to addr and returns the answer.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/server/replica/internal/health"
-	"github.com/redfence/redfence/server/replica/leaseclock"
+	"github.com/redfence/redfence/server/replica/internal/leaseclock"
 )
 
 // Ready returns nil if the node gets a new client's commands committed, else the reason. A program that replaces disks or restarts

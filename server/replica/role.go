@@ -6,7 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/server/replica/internal/health"
-	"github.com/redfence/redfence/server/replica/leader"
+	"github.com/redfence/redfence/server/replica/internal/leader"
 )
 
 // followRole begins and ends terms, and follows the leader, as raft says, until the node closes.

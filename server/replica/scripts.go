@@ -2,7 +2,7 @@ package replica
 
 import (
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/logging"
+	"github.com/redfence/redfence/internal/ratelog"
 )
 
 // reportStoppedScripts counts and logs the scripts of an entry that exceeded their budget. Only the leader that proposed the entry does
@@ -13,7 +13,7 @@ func (n *Node) reportStoppedScripts(res *fsm.Result) {
 		if t := n.leader.Term(); t == nil || t.Number != res.Term {
 			return
 		}
-		if label := n.counters.ScriptsStopped.Add(s.SHA1); n.limiter.Allow(text+label, logging.RepeatMax) {
+		if label := n.counters.ScriptsStopped.Add(s.SHA1); n.limiter.Allow(text+label, ratelog.RepeatMax) {
 			n.log.Warn(text, "sha1", s.SHA1, "user", s.User)
 		}
 	}

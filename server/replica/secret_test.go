@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
 // TestClusterSecretChanges checks that a running cluster gets a secret, changes it, and gives it up, node by node, and that all

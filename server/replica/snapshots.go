@@ -8,10 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/replica/consensus"
-	"github.com/redfence/redfence/server/replica/statemachine"
-	"github.com/redfence/redfence/server/replica/transport"
-	"github.com/redfence/redfence/server/replica/wake"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
+	"github.com/redfence/redfence/server/replica/internal/statemachine"
+	"github.com/redfence/redfence/server/replica/internal/transport"
+	"github.com/redfence/redfence/server/replica/internal/wake"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/consensus"
-	"github.com/redfence/redfence/server/replica/counters"
+	"github.com/redfence/redfence/server/internal/counters"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
 )
 
 // Stats has the counters of a node since its start.

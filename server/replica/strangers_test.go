@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 	"github.com/redfence/redfence/server/replica/peers"
-	"github.com/redfence/redfence/server/replica/wire"
 )
 
 func withLogins(cfg *Config) { cfg.HasLogins = true }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/replica/leader"
+	"github.com/redfence/redfence/server/replica/internal/leader"
 )
 
 // ErrSilentNode is the error of a count of subscribers for which a node has not answered, and may still serve its own.

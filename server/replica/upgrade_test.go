@@ -9,7 +9,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
 // TestRollingUpgrade checks that all nodes serve while they are upgraded one by one. Entries get the newer format when the

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/server/replica/internal/transport"
 	"github.com/redfence/redfence/server/replica/peers"
 	"github.com/redfence/redfence/server/replica/storage"
-	"github.com/redfence/redfence/server/replica/transport"
 )
 
 // TestWipedVoterDoesNotVote checks that a wiped voter doesn't help to elect a leader that lacks acknowledged entries, while

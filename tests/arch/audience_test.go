@@ -3,6 +3,7 @@ package arch
 import (
 	"go/ast"
 	"go/doc"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ var userPackages = []string{"client", "client/fence", "server/redfencetest", "se
 
 var recommendedRow = regexp.MustCompile("(?m)^\\|[^|\n]+\\| `([a-z/]+)` \\| (.+) \\|$")
 
-// importablePackages returns the documentation of each package that the compatibility promise covers, by directory.
+// importablePackages returns the documentation of each package that other modules can import, by directory.
 func importablePackages(t *testing.T) map[string]*doc.Package {
 	t.Helper()
 	tr := repo(t)
@@ -60,5 +61,15 @@ func TestRecommendedNamesExist(t *testing.T) {
 	}
 	if listed = slices.Compact(listed); !slices.Equal(listed, userPackages) {
 		t.Errorf("docs/go.md recommends the packages %v, want %v", listed, userPackages)
+	}
+}
+
+// importableMax bounds the packages outside the folders named internal.
+const importableMax = 20
+
+// TestFewPackagesAreImportable: a package gets the narrowest place that its callers allow.
+func TestFewPackagesAreImportable(t *testing.T) {
+	if packages := slices.Sorted(maps.Keys(importablePackages(t))); len(packages) > importableMax {
+		t.Errorf("%d packages are importable, want at most %d: %v", len(packages), importableMax, packages)
 	}
 }

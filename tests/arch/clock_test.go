@@ -12,20 +12,20 @@ import (
 // clockSites has each place in the server that clockUse finds, as "package function: use".
 var clockSites = []string{
 	// The path of lease time, from the kernel to an entry.
-	"server/replica/leaseclock Steady: unix.SYS_CLOCK_GETTIME",
-	"server/replica/leaseclock Steady: time.Since", // on old kernels
-	"server/replica/leaseclock Steady: time.Since", // on other systems
+	"server/replica/internal/leaseclock Steady: unix.SYS_CLOCK_GETTIME",
+	"server/replica/internal/leaseclock Steady: time.Since", // on old kernels
+	"server/replica/internal/leaseclock Steady: time.Since", // on other systems
 	"server/replica setDefaults: c.Mono = leaseclock.Steady",
 	"server/replica Start: leaseclock.New(cfg.Mono)",
-	"server/replica/leader start: t.l.Clock.Set(applied.Now)",
-	"server/replica/leader Now: fsm.At{Now: t.l.Clock.Now()}",
-	"server/replica/leader stamp: fsm.Stamp{Now: at.Now}",
+	"server/replica/internal/leader start: t.l.Clock.Set(applied.Now)",
+	"server/replica/internal/leader Now: fsm.At{Now: t.l.Clock.Now()}",
+	"server/replica/internal/leader stamp: fsm.Stamp{Now: at.Now}",
 	// These decide no lease.
-	"server/replica/leaseclock : time.Now", // processStart
-	"server/replica/leaseclock Check: time.Since",
-	"server/replica/leaseclock Wall: time.Now",
-	"server/replica/leaseclock Wall: time.Now().UnixMicro",
-	"server/replica/producer newNonce: time.Now().UnixNano",
+	"server/replica/internal/leaseclock : time.Now", // processStart
+	"server/replica/internal/leaseclock Check: time.Since",
+	"server/replica/internal/leaseclock Wall: time.Now",
+	"server/replica/internal/leaseclock Wall: time.Now().UnixMicro",
+	"server/replica/internal/producer newNonce: time.Now().UnixNano",
 }
 
 // TestOneLeaseClock checks that lease time has one source, and one path to entries and reads (promise 2).

@@ -22,7 +22,7 @@ func TestOneProposalSite(t *testing.T) {
 				return true
 			}
 			sel, ok := call.Fun.(*ast.SelectorExpr)
-			if !ok || !isRaft(sel.X) && s.pkg != "server/replica/consensus" { // that package wraps the library
+			if !ok || !isRaft(sel.X) && s.pkg != "server/replica/internal/consensus" { // that package wraps the library
 				return true
 			}
 			switch sel.Sel.Name {
@@ -36,7 +36,7 @@ func TestOneProposalSite(t *testing.T) {
 			return true
 		})
 	}
-	if want := []string{"server/replica/consensus/change.go", "server/replica/leader/propose.go"}; !slices.Equal(sites, want) {
+	if want := []string{"server/replica/internal/consensus/change.go", "server/replica/internal/leader/propose.go"}; !slices.Equal(sites, want) {
 		t.Errorf("raft.Apply is called in %v, want the wrapper and its one caller, %v", sites, want)
 	}
 }

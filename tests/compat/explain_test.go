@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 	"github.com/redfence/redfence/tests/internal/process"
 	"github.com/redfence/redfence/tests/internal/relay"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/internal/testenv"
+	"github.com/redfence/redfence/server/model"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 

@@ -17,7 +17,7 @@ func TestSameEvents(t *testing.T) {
 	seed := seed.New(t, *seedFlag)
 	// FLUSHALL and FLUSHDB have no events in either; RANDOMKEY and what the edge
 	// answers have none.
-	from := slices.DeleteFunc(rows(), func(s *fsm.Spec) bool { return s.Where != fsm.Machine })
+	from := slices.DeleteFunc(rows(), func(s *fsm.Spec) bool { return s.Where != fsm.StateMachine })
 	sameEvents(t, redis, redfence, func(n int) [][]string { return newDraw(seed, -30_001-n).sequence(from) })
 }
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/internal/proxy"
 	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/internal/testenv/resptest"
+	"github.com/redfence/redfence/server/proxy"
 	"github.com/redfence/redfence/tests/internal/process"
 	"github.com/redfence/redfence/tests/seed"
 )

@@ -103,7 +103,7 @@ return redis.call('set', 'k', 'v')`,
 // those whose replies are compared byte for byte, also with one argument more.
 var inScript = sync.OnceValue(func() (names []string) {
 	for _, s := range rows() {
-		if s.Where == fsm.Machine && !s.Has(fsm.NoScript) && rules[s.Name].same == nil && !unspoiled[s.Name] && !strings.Contains(s.Name, "flush") {
+		if s.Where == fsm.StateMachine && !s.Has(fsm.NoScript) && rules[s.Name].same == nil && !unspoiled[s.Name] && !strings.Contains(s.Name, "flush") {
 			names = append(names, s.Name)
 		}
 	}

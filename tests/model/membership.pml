@@ -1,6 +1,6 @@
 /*
  * Membership and disks as Redfence runs them, for the model checker Spin: hashicorp/raft's single changes of the voters, and the
- * replacement of a disk in server/replica/membership. A vote or an acknowledgement counts only if it comes from the disk that the
+ * replacement of a disk in server/replica/internal/membership. A vote or an acknowledgement counts only if it comes from the disk that the
  * counting node's own log records for that name, including its own vote. The log changes a name's disk only while the name has no vote.
  * `make model` visits every state, and checks two properties:
  *

@@ -1,6 +1,6 @@
 /*
  * Replication as Redfence runs it, for the model checker Spin: Raft with the parallel leader write and the early commit of
- * server/replica/transport, and the reads of server/replica/reads.go. `make model` visits every state, and checks two properties:
+ * server/replica/internal/transport, and the reads of server/replica/reads.go. `make model` visits every state, and checks two properties:
  *
  *   durable   Each new leader has every acknowledged write, and no node applies another entry in its place (promise 4).
  *   fresh     A read sees every write that was acknowledged before the read arrived (promise 5).

@@ -38,7 +38,7 @@ var proxyMutants = []mutant{
 		pkg: "./fsm", run: "TestExecFailsOnlyForItsKeys",
 	},
 	{
-		name: "wait-is-given-up-without-a-fence", promise: "P6", file: "internal/proxy/attempt.go",
+		name: "wait-is-given-up-without-a-fence", promise: "P6", file: "server/proxy/attempt.go",
 		find: "to.number, to.fence, to.discover", replace: "to.number, 0, to.discover",
 		pkg: "./tests/sim", run: "TestProxyFencesWhatItHasSent",
 	},
@@ -48,27 +48,27 @@ var proxyMutants = []mutant{
 		pkg: "./internal/onecluster", run: "TestChoose",
 	},
 	{
-		name: "proxy-misses-a-rollback", promise: "P1", file: "internal/proxy/probe.go",
+		name: "proxy-misses-a-rollback", promise: "P1", file: "server/proxy/probe.go",
 		find: "a.report.Latest && a.report.Index < q.since", replace: "false",
 		pkg: "./tests/sim", run: "TestProxyRefusesARolledBackCluster",
 	},
 	{
-		name: "client-without-a-link-starves-a-holder", promise: "P6", file: "internal/proxy/dial.go",
+		name: "client-without-a-link-starves-a-holder", promise: "P6", file: "server/proxy/dial.go",
 		find: "return blocked &&", replace: "return false && blocked &&",
 		pkg: "./tests/sim", run: "TestProxyServesAHolderBesideBlockedNodes",
 	},
 	{
-		name: "release-overtakes-its-acquire", promise: "P6", file: "internal/proxy/order.go",
+		name: "release-overtakes-its-acquire", promise: "P6", file: "server/proxy/order.go",
 		find: "len(after) < relay.AfterMax &&", replace: "false &&",
 		pkg: "./tests/sim", run: "TestProxyKeepsAReleaseBehindItsAcquire",
 	},
 	{
-		name: "pooled-write-overtakes-an-earlier-one", promise: "P6", file: "internal/proxy/pool.go",
+		name: "pooled-write-overtakes-an-earlier-one", promise: "P6", file: "server/proxy/pool.go",
 		find: "|| !g.mayTravelIn(f)", replace: "",
 		pkg: "./tests/sim", run: "TestPoolsKeepTheOrderOfWrites",
 	},
 	{
-		name: "retry-overtakes-its-release", promise: "P6", file: "internal/proxy/group.go",
+		name: "retry-overtakes-its-release", promise: "P6", file: "server/proxy/group.go",
 		find: "|| now.Sub(g.arrivedAt) > copyDelayMax", replace: "",
 		pkg: "./tests/sim", run: "TestSeatsGetOnlyTheirOwnCommands",
 	},
@@ -118,9 +118,9 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestProxyKeepsTimeouts",
 	},
 	{
-		name: "proxy-moves-on-one-answer", promise: "P6", file: "internal/proxy/decide.go",
+		name: "proxy-moves-on-one-answer", promise: "P6", file: "server/proxy/decide.go",
 		find: "other.shownAt.After(h.rivalAt.Add(wait))", replace: "wait >= 0",
-		pkg: "./internal/proxy", run: "TestDecide",
+		pkg: "./server/proxy", run: "TestDecide",
 	},
 	{
 		name: "probe-needs-no-quorum", promise: "P6", file: "server/relay_probe.go",
@@ -128,12 +128,12 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestProxyMovesInTime",
 	},
 	{
-		name: "move-aborts-a-watch", promise: "P6", file: "internal/proxy/attempt.go",
+		name: "move-aborts-a-watch", promise: "P6", file: "server/proxy/attempt.go",
 		find: "res.stay || res.kind == part", replace: "res.kind == part",
 		pkg: "./tests/sim", run: "TestShortPauseEndsNothing",
 	},
 	{
-		name: "write-ends-with-its-client", promise: "P6", file: "internal/proxy/attempt.go",
+		name: "write-ends-with-its-client", promise: "P6", file: "server/proxy/attempt.go",
 		find: "delayed && r.traits&waits != 0 && s.hasLeft()", replace: "delayed && s.hasLeft()",
 		pkg: "./tests/sim", run: "TestProxyRunsWhatItHasRead",
 	},
@@ -148,7 +148,7 @@ var proxyMutants = []mutant{
 		pkg: "./tests/sim", run: "TestProxyShutsDownAtItsLimit",
 	},
 	{
-		name: "suspicion-frees-an-ephemeral-lock", promise: "P2", file: "internal/proxy/pinned.go",
+		name: "suspicion-frees-an-ephemeral-lock", promise: "P2", file: "server/proxy/pinned.go",
 		find: "&binding != 0 {", replace: "&binding > binding {",
 		pkg: "./tests/sim", run: "TestProxyPinsConnections",
 	},

@@ -18,6 +18,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/server/secure"
 	"github.com/redfence/redfence/server/secure/securetest"
 	"github.com/redfence/redfence/tests/freeport"
@@ -133,7 +134,7 @@ func startLoginCluster(t *testing.T, env []string) *loginCluster {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	n, addrs := l.Nodes[2], freeport.Addrs(t, 2)
 	l.node, l.shared, l.seat, l.socket, l.console = n, addrs[0], n.Seats[0], filepath.Join(dir, "socket"), addrs[1]
-	n.Seats[0] = secure.Scheme + l.seat
+	n.Seats[0] = address.Scheme + l.seat
 	n.Args = append(n.Args, "--listen", n.Client+",tls://"+l.shared, "--http-listen", n.HTTP+",tls://"+l.console, "--unix-socket", l.socket,
 		"--tls-cert-file", files.Cert, "--tls-key-file", files.Key, "--tls-client-ca-file", files.CA, "--tls-certificate-users")
 	for _, n := range l.Nodes {

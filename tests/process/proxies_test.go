@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/redfence/redfence/internal/proxy"
+	"github.com/redfence/redfence/server/proxy"
 	"github.com/redfence/redfence/tests/internal/process"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/internal/proxy"
+	"github.com/redfence/redfence/server/proxy"
 	"github.com/redfence/redfence/server/replica/storage"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/proxy"
 	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/internal/testenv/resptest"
+	"github.com/redfence/redfence/server/proxy"
 )
 
 // TestRelayGrantsNothing: a client that speaks the proxy's protocol itself needs its login and its rights.

@@ -14,11 +14,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/redfence/redfence/internal/proxy"
 	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/internal/testenv/resptest"
 	"github.com/redfence/redfence/internal/testenv/simnet"
+	"github.com/redfence/redfence/server/proxy"
 	"github.com/redfence/redfence/tests/bubble"
 )
 

@@ -57,7 +57,7 @@ server-tls: ## the tests of package server, with every connection over TLS
 # Each fuzz target, with the inputs that take about a minute on two cores. They are counted, not timed: a fuzzer that the clock stops
 # while it starts an input reports that as a failure.
 FUZZ := fsm/FuzzCommands=275000 fsm/FuzzEntry=1200000 fsm/FuzzSnapshot=600000 fsm/script/FuzzScript=2500000 server/FuzzRESP=110000 \
-	server/replica/wire/FuzzHandshake=2500000 server/replica/wire/FuzzMessages=2200000 server/resp/FuzzRequests=1400000 internal/proxy/FuzzReader=1500000
+	server/replica/internal/wire/FuzzHandshake=2500000 server/replica/internal/wire/FuzzMessages=2200000 server/internal/resp/FuzzRequests=1400000 server/proxy/FuzzReader=1500000
 FUZZ_ONLY = $(if $(ONLY),/$(ONLY))=
 
 .PHONY: fuzz

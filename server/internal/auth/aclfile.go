@@ -14,7 +14,7 @@ import (
 	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/internal/oddspace"
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/audit"
+	"github.com/redfence/redfence/server/internal/audit"
 	"github.com/redfence/redfence/server/secure"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/audit"
+	"github.com/redfence/redfence/server/internal/audit"
 )
 
 // A start applies the parts of users that have changed in the ACL file or the password setting since this node last read them. The state

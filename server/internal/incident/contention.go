@@ -10,8 +10,8 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
-	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/internal/origin"
+	"github.com/redfence/redfence/server/model"
 )
 
 // Refusals are counted for a window of lease time, which moves a bucket at a time.

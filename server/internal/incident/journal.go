@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 // Each journal has its own bounds, so that a flood of one event doesn't push out another.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/redfence/redfence/server/replica/counters"
+	"github.com/redfence/redfence/server/internal/counters"
 )
 
 // Indexes of counts.totals.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
-	"github.com/redfence/redfence/internal/model"
 	"github.com/redfence/redfence/internal/origin"
 	"github.com/redfence/redfence/internal/ratelog"
+	"github.com/redfence/redfence/server/model"
 )
 
 // Config configures a Recorder.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 // A waiter is a client that

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/acl"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 	"github.com/redfence/redfence/tests/bubble"
 )
 

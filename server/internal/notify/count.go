@@ -10,7 +10,7 @@ import (
 	"github.com/redfence/redfence/internal/relay"
 	"github.com/redfence/redfence/internal/sleep"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/internal/pubsub"
 	"github.com/redfence/redfence/server/replica"
 )
 

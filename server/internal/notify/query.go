@@ -6,7 +6,7 @@ import (
 
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/errs"
-	"github.com/redfence/redfence/server/pubsub"
+	"github.com/redfence/redfence/server/internal/pubsub"
 )
 
 // Query is a broadcast query about the subscribers of each node.

@@ -14,8 +14,8 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/redlockcompat"
+	"github.com/redfence/redfence/server/internal/topology"
 	"github.com/redfence/redfence/server/replica"
-	"github.com/redfence/redfence/server/topology"
 )
 
 // infoText builds INFO: lines of name:value under headings. Drivers read it, so

@@ -10,8 +10,8 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
+	"github.com/redfence/redfence/internal/printable"
 	"github.com/redfence/redfence/redlockcompat"
-	"github.com/redfence/redfence/server/printable"
 	"github.com/redfence/redfence/server/replica"
 )
 

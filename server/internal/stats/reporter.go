@@ -15,8 +15,8 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/reply"
 	"github.com/redfence/redfence/server/internal/admission"
+	"github.com/redfence/redfence/server/internal/memory"
 	"github.com/redfence/redfence/server/internal/notify"
-	"github.com/redfence/redfence/server/memory"
 	"github.com/redfence/redfence/server/replica"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/server/console"
 	"github.com/redfence/redfence/server/internal/closing"
-	"github.com/redfence/redfence/server/resp"
+	"github.com/redfence/redfence/server/internal/console"
+	"github.com/redfence/redfence/server/internal/resp"
 )
 
 // ErrorWordsMax and ErrorWordMax bound the number and the length of the first words by which errors are counted.

@@ -22,8 +22,8 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/run"
 	"github.com/redfence/redfence/cmd/redfence/internal/serve"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
+	"github.com/redfence/redfence/internal/printable"
 	"github.com/redfence/redfence/internal/redisurl"
-	"github.com/redfence/redfence/server/printable"
 )
 
 // Run runs the command that args name, and returns the exit status. It never exits the process itself.

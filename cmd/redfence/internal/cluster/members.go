@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 	"github.com/redfence/redfence/server/replica"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 	"github.com/redfence/redfence/server/node"
 	"github.com/redfence/redfence/server/redfencetest"
 	"github.com/redfence/redfence/server/replica"

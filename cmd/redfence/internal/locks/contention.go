@@ -8,7 +8,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/errtext"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 // countMax is the highest COUNT of LOCK.CONTENTION and LOCK.HISTORY.

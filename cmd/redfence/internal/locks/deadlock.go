@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
-	"github.com/redfence/redfence/internal/model"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
+	"github.com/redfence/redfence/server/model"
 )
 
 // queuedLocks returns the locks whose queues have waited longest, or none after an error.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/internal/errtext"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 // lockEvent is an event of a lock, as LOCK.WATCH sends it.

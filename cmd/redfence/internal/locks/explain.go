@@ -17,9 +17,9 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/errtext"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/internal/printable"
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/server/model"
 )
 
 // NewExplain returns `redfence explain`.

@@ -8,8 +8,8 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/address"
-	"github.com/redfence/redfence/internal/model"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
+	"github.com/redfence/redfence/server/model"
 )
 
 // clientsShort is the number of holders and of waiters that an explanation in a terminal names.

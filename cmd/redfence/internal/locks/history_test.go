@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 func TestHistoryText(t *testing.T) {

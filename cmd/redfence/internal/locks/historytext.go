@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
-	"github.com/redfence/redfence/internal/model"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
+	"github.com/redfence/redfence/server/model"
 )
 
 // historyTime has milliseconds and the zone, for a comparison with the logs of clients.

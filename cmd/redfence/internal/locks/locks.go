@@ -18,7 +18,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/errtext"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
 )
 
 // lister has the settings of redfence locks.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
 )
 
 // runWithName sets the function of a command that takes one NAME. It adds --quoted-input, for names that can't be typed.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
-	"github.com/redfence/redfence/internal/model"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
+	"github.com/redfence/redfence/server/model"
 )
 
 // remedy is a command that explain suggests. It may be pasted much later, and must not remove more than the lock that was shown.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
+	"github.com/redfence/redfence/internal/printable"
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/printable"
 )
 
 const (

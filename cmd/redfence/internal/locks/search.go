@@ -11,8 +11,8 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/internal/model"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
+	"github.com/redfence/redfence/server/model"
 )
 
 // Limits of a keySearch. docs/cli.md lists them.

@@ -15,8 +15,8 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/internal/bytesize"
+	"github.com/redfence/redfence/internal/printable"
 	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/printable"
 )
 
 // NewTop returns `redfence top`.

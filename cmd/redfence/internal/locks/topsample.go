@@ -10,7 +10,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/cluster"
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/internal/errtext"
-	"github.com/redfence/redfence/internal/model"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
+	"github.com/redfence/redfence/server/model"
 )
 
 // topUsers is the number of users that a sample names.

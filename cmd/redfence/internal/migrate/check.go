@@ -11,7 +11,7 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 // checkTargetClients refuses --replace on a target that is in use.

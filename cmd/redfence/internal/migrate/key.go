@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/resp"
 )
 
 // Replies of PTTL and HPTTL that are not milliseconds.
@@ -84,7 +83,7 @@ func (k *key) writes() (commands []command) {
 func sizeOf(commands []command) (n int) {
 	for _, args := range commands {
 		for _, arg := range args {
-			n += resp.ArgOverhead + len(arg.(string))
+			n += fsm.ArgOverhead + len(arg.(string))
 		}
 	}
 	return n

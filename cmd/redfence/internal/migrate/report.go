@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
 )
 
 // report is the result of the command, and its output with --json.

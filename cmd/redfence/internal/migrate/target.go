@@ -7,7 +7,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/terminal"
 	"github.com/redfence/redfence/fsm/reply"
-	"github.com/redfence/redfence/internal/model"
+	"github.com/redfence/redfence/server/model"
 )
 
 // checkTarget refuses a target that permits no transaction, or has selected keys that may not be replaced.

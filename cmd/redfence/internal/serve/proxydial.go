@@ -13,7 +13,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/internal/address"
-	"github.com/redfence/redfence/server/direct"
+	"github.com/redfence/redfence/internal/direct"
 	"github.com/redfence/redfence/server/secure"
 )
 

@@ -20,11 +20,11 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/internal/address"
-	"github.com/redfence/redfence/internal/proxy"
+	"github.com/redfence/redfence/internal/lobby"
 	"github.com/redfence/redfence/internal/ratelog"
 	"github.com/redfence/redfence/internal/web"
 	"github.com/redfence/redfence/server"
-	"github.com/redfence/redfence/server/lobby"
+	"github.com/redfence/redfence/server/proxy"
 	"github.com/redfence/redfence/server/secure"
 )
 
@@ -150,7 +150,7 @@ func (ps proxyPorts) addrs(flags ...string) string {
 	var list []string
 	for _, p := range ps {
 		if addr := p.Addr().String(); slices.Contains(flags, p.flag) && p.tls != nil {
-			list = append(list, secure.Scheme+addr)
+			list = append(list, address.Scheme+addr)
 		} else if slices.Contains(flags, p.flag) {
 			list = append(list, addr)
 		}

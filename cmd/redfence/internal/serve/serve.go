@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
+	"github.com/redfence/redfence/cmd/redfence/internal/procs"
 	"github.com/redfence/redfence/cmd/redfence/internal/settings"
 	"github.com/redfence/redfence/server/node"
-	"github.com/redfence/redfence/server/procs"
 )
 
 // New returns `redfence serve`.

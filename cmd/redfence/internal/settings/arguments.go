@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redfence/redfence/server/printable"
+	"github.com/redfence/redfence/internal/printable"
 )
 
 // CheckArguments returns an error for a command line that pflag would take in another sense than it was written: a flag in the

@@ -10,8 +10,8 @@ import (
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/address"
-	"github.com/redfence/redfence/internal/proxy"
 	"github.com/redfence/redfence/internal/redisurl"
+	"github.com/redfence/redfence/server/proxy"
 	"github.com/redfence/redfence/server/secure"
 )
 

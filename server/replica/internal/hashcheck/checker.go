@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/replica/consensus"
-	"github.com/redfence/redfence/server/replica/counters"
-	"github.com/redfence/redfence/server/replica/leader"
+	"github.com/redfence/redfence/server/internal/counters"
+	"github.com/redfence/redfence/server/replica/internal/consensus"
+	"github.com/redfence/redfence/server/replica/internal/leader"
+	"github.com/redfence/redfence/server/replica/internal/statemachine"
+	"github.com/redfence/redfence/server/replica/internal/wake"
 	"github.com/redfence/redfence/server/replica/peers"
-	"github.com/redfence/redfence/server/replica/statemachine"
-	"github.com/redfence/redfence/server/replica/wake"
 )
 
 const (

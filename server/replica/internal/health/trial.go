@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
 // trial is a follower's attempt to commit writes of its own. A leader may send heartbeats and answer probes, and still commit nothing for

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
 // TestNewLeaderTakesNewestTime: one node has missed a step of the cluster time, and still has the wrong clock. Whichever of two nodes

@@ -1,7 +1,7 @@
 package wallclock
 
 import (
-	"github.com/redfence/redfence/server/replica/wire"
+	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
 // Sample has the clocks of a node at some moment between two monotonic times of the leader, Sent and received.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/fsm"
-	"github.com/redfence/redfence/server/memory"
+	"github.com/redfence/redfence/server/internal/memory"
 	"github.com/redfence/redfence/server/replica/internal/schedule"
 )
 
