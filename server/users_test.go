@@ -154,16 +154,16 @@ func TestACLFile(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"CRLF": strings.ReplaceAll(good, "\n", "\r\n"), "CR": strings.ReplaceAll(good, "\n", "\r"), "mark": "\ufeff" + good,
-		"UTF-16 without a mark": strings.Join(strings.Split(good, ""), "\x00") + "\x00", "UTF-16": "\xff\xfe" + strings.Join(strings.Split(good, ""), "\x00") + "\x00", "no last line end": strings.TrimSpace(good),
-		"tabs and spaces": strings.ReplaceAll(strings.ReplaceAll(good, "\nuser", "\n  USER"), " on ", "\ton  ") + "  \n",
+		"no last line end": strings.TrimSpace(good),
+		"tabs and spaces":  strings.ReplaceAll(strings.ReplaceAll(good, "\nuser", "\n  USER"), " on ", "\ton  ") + "  \n",
 	} {
 		if got, err := read(text); err != nil || strings.Join(got, "\n") != strings.Join(want, "\n") {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
 	for text, want := range map[string]string{
-		"# nobody\n": "has no user",
-		"user":       ":1: a line must begin with", "\nbilling on": ":2: a line must begin with", "user a on\nuser a off": ":2: user a has a line already: line 1",
+		"# nobody\n": "has no user", "\xff\xfeu\x00": "is UTF-16",
+		"user": ":1: a line must begin with", "\nbilling on": ":2: a line must begin with", "user a on\nuser a off": ":2: user a has a line already: line 1",
 		"user a +nosuch": ":1: Error in ACL SETUSER modifier '+nosuch': Unknown command", "user a (~x": "Unmatched parenthesis",
 		"user a on # billing": ":1: a comment needs a line of its own", "user a on #billing team": ":1: a comment needs a line of its own",
 		"user a on #5e884898": "must be exactly 64 characters", "user\u00a0a on": ":1: found a no-break space (U+00A0)",

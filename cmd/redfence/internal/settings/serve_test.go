@@ -200,7 +200,7 @@ func TestPassword(t *testing.T) {
 		return func(string) (string, bool) { return value, set }
 	}
 	file := filepath.Join(t.TempDir(), "password")
-	for _, text := range []string{"secret\r\nnot this\n", "\ufeffsecret", "\xff\xfes\x00e\x00c\x00r\x00e\x00t\x00\r\x00\n\x00"} {
+	for _, text := range []string{"secret\r\nnot this\n", "\ufeffsecret"} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -216,6 +216,12 @@ func TestPassword(t *testing.T) {
 	}
 	if _, err := ReadPassword("", env("", true)); err == nil {
 		t.Error("an empty password is taken")
+	}
+	if err := os.WriteFile(file, []byte("s\x00e\x00"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if p, err := ReadPassword(file, env("", false)); err == nil || !strings.Contains(err.Error(), "is UTF-16") {
+		t.Errorf("a file in UTF-16: %q, %v", p, err)
 	}
 	if _, err := ReadPassword(filepath.Join(t.TempDir(), "none"), env("", false)); err == nil {
 		t.Error("a missing file is taken")
@@ -234,7 +240,7 @@ func TestClusterSecret(t *testing.T) {
 		{one, "", []string{one}, ""},
 		{"\ufeff" + one + " \r\n\r\n\r\n", "", []string{one}, ""},
 		{one + "\n" + two + "\n", "", []string{one, two}, ""},
-		{"\xff\xfe" + strings.Join(strings.Split(one+"\r\n", ""), "\x00") + "\x00", "", []string{one}, ""},
+		{"\xff\xfe" + strings.Join(strings.Split(one+"\r\n", ""), "\x00") + "\x00", "", nil, "is UTF-16 or binary: save it as UTF-8"},
 		{"", one, []string{one}, ""},
 		{"", "", nil, ""},
 		{one, two, nil, "both --cluster-secret-file and REDFENCE_CLUSTER_SECRET are set"},
