@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 )
 
@@ -37,17 +38,20 @@ func (f *Files) readPair() (keyPair, error) {
 	if err != nil {
 		return keyPair{}, err
 	}
-	if slices.ContainsFunc(key.blocks, func(b block) bool { return b.Type == encryptedKey }) {
-		return keyPair{}, fmt.Errorf("%s has a passphrase, which is not supported: remove it with openssl pkey -in %s -out new.key", f.Key, f.Key)
-	}
-	var text []byte
+	var certText, keyText []byte
 	for _, c := range chain.certs {
-		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+		certText = append(certText, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
 	}
-	cert, err := tls.X509KeyPair(text, key.encode())
+	for _, block := range key {
+		if strings.Contains(block.Type, "ENCRYPTED") || strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED") {
+			return keyPair{}, fmt.Errorf("%s has a passphrase, which is not supported: remove it with openssl pkey -in %s -out new.key", f.Key, f.Key)
+		}
+		keyText = append(keyText, pem.EncodeToMemory(block)...)
+	}
+	cert, err := tls.X509KeyPair(certText, keyText)
 	if err != nil {
 		err = fmt.Errorf("certificate %s with key %s: %w", f.Cert, f.Key, err)
-		return keyPair{}, errors.Join(slices.Concat(chain.skipped, key.skipped, []error{err})...)
+		return keyPair{}, errors.Join(append(chain.skipped, err)...)
 	}
 	if signer, ok := cert.PrivateKey.(crypto.Signer); ok {
 		cert.PrivateKey = patientSigner{signer}
@@ -85,7 +89,7 @@ func (s stamps) equal(other stamps) bool {
 }
 
 // Outgoing returns the configuration of a command that dials nodes. Without Cert it presents no certificate, and without CA it
-// trusts the machine's CAs. Blocks that can't be read are reported to the default logger.
+// trusts the machine's CAs. Skipped blocks are reported to the default logger.
 func Outgoing(f Files) (*tls.Config, error) {
 	cas, err := f.readCAs()
 	if err != nil {

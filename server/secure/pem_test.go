@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"log"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,23 +14,43 @@ import (
 	"github.com/redfence/redfence/server/secure"
 )
 
-// bundleForms returns two PEM blocks in one file in several forms, by the cause that a message must name: "" if both must be read.
+// bundleForms returns two PEM blocks in one file in forms that load, by the cause that a warning must name: "" if both must be read.
 func bundleForms(a, b string) map[string][]string {
-	utf16 := func(s string) string { return "\xff\xfe" + strings.Join(strings.Split(s, ""), "\x00") + "\x00" }
-	der, _ := pem.Decode([]byte(b))
 	return map[string][]string{
 		"": {
-			a + b, a + "\ufeff" + b, strings.TrimSpace(a) + b, utf16(a + b), utf16(a) + utf16(b), a + utf16(b), utf16(a) + b,
-			strings.ReplaceAll(a+b, "\n", "\r\n"), strings.ReplaceAll(a+b, "\n", "\r"), strings.ReplaceAll(a+b, "\n", " "),
-			strings.ReplaceAll(a+b, "\n", " \n\t"), "# ----- ours\n" + a + "subject=CN=b\n-----\n" + b + "\x1a",
-			a + b + "# " + strings.ReplaceAll(b, "\n", "\n# "),
+			a + b, a + strings.TrimSpace(b), "\ufeff" + a + "\ufeff" + b, strings.ReplaceAll(a+b, "\n", "\r\n"),
+			"# ----- ours\n" + a + "subject=CN=b\n-----\n" + b + "\x1a", a + b + "# " + strings.ReplaceAll(b, "\n", "\n# "),
 		},
-		"truncated":         {a + b[:len(b)-60], a + b[:len(b)-4], a + b[:28]},
-		"no complete BEGIN": {a + b[:9], a + b[40:], a + b[1:], a + "#" + b},
-		"damaged":           {a + b[:40] + "!" + b[41:], a + strings.ReplaceAll(b, "\n", `\n`)},
-		"can't be read":     {a + b[:93] + b[158:]}, // a line is lost
-		"DER":               {a + string(der.Bytes)},
-		"is not read":       {a + strings.ReplaceAll(b, "CERTIFICATE", "TRUSTED CERTIFICATE")},
+		"can't be read": {a + b[:93] + b[158:]}, // a line is lost
+		"is not read":   {a + strings.ReplaceAll(b, "CERTIFICATE", "TRUSTED CERTIFICATE")},
+	}
+}
+
+// TestMalformedPEMIsAnError checks that a file doesn't load in part if pem.Decode skips one of its blocks.
+func TestMalformedPEMIsAnError(t *testing.T) {
+	ca := authority(t, t.TempDir(), "a")
+	a, b := text(ca.File), text(authority(t, t.TempDir(), "b").File)
+	utf16 := func(s string) string { return "\xff\xfe" + strings.Join(strings.Split(s, ""), "\x00") + "\x00" }
+	der, _ := pem.Decode([]byte(b))
+	l := openLive(t, secure.Policy{}, issue(t, ca, "node"), a)
+	for cause, forms := range map[string][]string{
+		"is UTF-16":       {utf16(a + b), utf16(a) + b},
+		"DER or UTF-16":   {a + utf16(b), a + string(der.Bytes)},
+		"missing newline": {strings.TrimSpace(a) + b, strings.TrimSpace(a) + "\ufeff" + b, strings.ReplaceAll(a+b, "\n", " ")},
+		"indentation":     {a + "  " + strings.ReplaceAll(b, "\n", "\n  "), "\t" + a + b},
+		"truncated":       {a + b[:len(b)-60], a + b[:len(b)-4], a + b[:28], a + b[40:], a + b[1:], a + "#" + b},
+		"damaged":         {a + b[:40] + "!" + b[41:], a + strings.ReplaceAll(b, "\n", `\n`)},
+	} {
+		for n, form := range forms {
+			file := save(t, l.files.CA, form)
+			_, errStart := secure.Open(l.files, slog.New(slog.DiscardHandler))
+			_, errCommand := secure.Outgoing(secure.Files{CA: file})
+			for where, err := range map[string]error{"start": errStart, "command": errCommand, "renewal": l.Reload()} {
+				if err == nil || !strings.Contains(err.Error(), cause) || !strings.Contains(err.Error(), file) {
+					t.Errorf("form %d of %q, %s: %v", n, cause, where, err)
+				}
+			}
+		}
 	}
 }
 
@@ -47,7 +68,7 @@ func TestEveryBlockIsReadOrReported(t *testing.T) {
 		for n, form := range forms {
 			file := save(t, filepath.Join(t.TempDir(), "bundle"), form)
 			check := func(where, message, file string, complete bool) {
-				if cause == "" && (message != "" || !complete) || cause != "" && !(strings.Contains(message, cause) && strings.Contains(message, file+", line ")) {
+				if cause == "" && (message != "" || !complete) || cause != "" && !(strings.Contains(message, cause) && strings.Contains(message, file+", block 2")) {
 					t.Errorf("form %d of %q, %s: complete %v, message %q", n, cause, where, complete, message)
 				}
 			}

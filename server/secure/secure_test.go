@@ -180,7 +180,9 @@ func TestUselessFiles(t *testing.T) {
 	}
 	der, _ := pem.Decode(read(good.Cert))
 	locked := pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("secret")})
+	legacy := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED"}, Bytes: []byte("secret")})
 	for want, files := range map[string]secure.Files{
+		"openssl pkey -in ":    {Cert: good.Cert, Key: write("legacy.key", legacy)},
 		"no such file":         {Cert: good.Cert, Key: filepath.Join(dir, "none")},
 		"openssl x509 -inform": {Cert: write("der.crt", der.Bytes), Key: good.Key},
 		"has a passphrase":     {Cert: good.Cert, Key: write("locked.key", locked)},
@@ -210,16 +212,13 @@ func TestUselessFiles(t *testing.T) {
 	}
 }
 
-// TestFilesAsWindowsSavesThem: line ends, a byte-order mark and UTF-16 change nothing.
+// TestFilesAsWindowsSavesThem: CRLF and a UTF-8 byte-order mark change nothing.
 func TestFilesAsWindowsSavesThem(t *testing.T) {
 	dir := t.TempDir()
 	good := issue(t, authority(t, dir, "ca"), "node")
 	for name, save := range map[string]func(text string) string{
 		"crlf": func(text string) string { return strings.ReplaceAll(text, "\n", "\r\n") },
 		"bom":  func(text string) string { return "\ufeff" + text },
-		"utf16": func(text string) string {
-			return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
-		},
 	} {
 		saved := good
 		for _, file := range []*string{&saved.Cert, &saved.Key} {

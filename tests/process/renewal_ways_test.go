@@ -125,6 +125,6 @@ func wrongFiles(ours, other pki) []wrongWay {
 		everywhere("CA file missing", good.withCA(missing), "no such file"),
 		everywhere("CA file empty", good.withCA(""), "is empty"),
 		everywhere("second CA cut short", good.withCA(ours.ca+other.ca[:200]), "truncated"),
-		everywhere("first CA cut short", good.withCA(ours.ca[:200]+other.ca), "truncated"),
+		everywhere("first CA cut short", good.withCA(ours.ca[:200]+"\n"+other.ca), "truncated"),
 	}
 }
