@@ -4,13 +4,12 @@ import (
 	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/x509"
-	"encoding/asn1"
 	"errors"
 	"fmt"
 	"slices"
 )
 
-// These checks find the flaws of a single certificate for which TLS libraries refuse it, OpenSSL above all.
+// These checks find the flaws of a single certificate that docs/security.md names and that x509.Verify may accept.
 
 // ofLeaf applies a check to the node's own certificate.
 func ofLeaf(check func(*x509.Certificate) error) func(*material) error {
@@ -43,7 +42,7 @@ func checkKeySize(c *x509.Certificate) error {
 	return nil
 }
 
-// checkDigest accepts any signature of a root, which nobody verifies.
+// checkDigest accepts any signature of a root, which is never verified.
 func checkDigest(c *x509.Certificate) error {
 	weak := []x509.SignatureAlgorithm{x509.MD5WithRSA, x509.SHA1WithRSA, x509.DSAWithSHA1, x509.ECDSAWithSHA1}
 	if !selfIssued(c) && slices.Contains(weak, c.SignatureAlgorithm) {
@@ -52,43 +51,10 @@ func checkDigest(c *x509.Certificate) error {
 	return nil
 }
 
-// checkUsableForTLS is OpenSSL's rule for keyUsage.
-func checkUsableForTLS(c *x509.Certificate) error {
-	if c.KeyUsage != 0 && c.KeyUsage&(x509.KeyUsageDigitalSignature|x509.KeyUsageKeyEncipherment|x509.KeyUsageKeyAgreement) == 0 {
-		return errors.New("its key is not valid for TLS (keyUsage digitalSignature)")
-	}
-	return nil
-}
-
-// checkMaySign is the stricter rule of RFC 8446, section 4.4.2.2.
-func checkMaySign(c *x509.Certificate) error {
-	if c.KeyUsage != 0 && c.KeyUsage&x509.KeyUsageDigitalSignature == 0 {
-		return errors.New("its key may not sign a handshake (keyUsage digitalSignature)")
-	}
-	return nil
-}
-
-// checkAnyUsage finds an anyExtendedKeyUsage in place of serverAuth, which Go accepts and OpenSSL doesn't.
+// checkAnyUsage finds a missing serverAuth that is hidden by anyExtendedKeyUsage.
 func checkAnyUsage(c *x509.Certificate) error {
 	if slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny) && !slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
 		return errors.New("it is not valid for servers (extendedKeyUsage serverAuth): anyExtendedKeyUsage is not enough")
-	}
-	return nil
-}
-
-var oidNetscapeType = asn1.ObjectIdentifier{2, 16, 840, 1, 113730, 1, 1}
-
-// checkNetscapeType reads nsCertType, which Go ignores and OpenSSL obeys.
-func checkNetscapeType(c *x509.Certificate) error {
-	const serverBit = 1
-	for _, extension := range c.Extensions {
-		if !extension.Id.Equal(oidNetscapeType) {
-			continue
-		}
-		var types asn1.BitString
-		if _, err := asn1.Unmarshal(extension.Value, &types); err != nil || types.At(serverBit) == 0 {
-			return errors.New("it is not valid for servers (nsCertType server)")
-		}
 	}
 	return nil
 }

@@ -4,8 +4,6 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"strings"
 	"testing"
 
@@ -15,20 +13,8 @@ import (
 
 func withSHA1(c *x509.Certificate) { c.SignatureAlgorithm = x509.ECDSAWithSHA1 }
 
-func keyUsage(usage x509.KeyUsage) securetest.Change {
-	return func(c *x509.Certificate) { c.KeyUsage = usage }
-}
-
 func extendedUsage(usages ...x509.ExtKeyUsage) securetest.Change {
 	return func(c *x509.Certificate) { c.ExtKeyUsage = usages }
-}
-
-// netscapeType sets nsCertType: 0x80 is client, and 0x40 is server.
-func netscapeType(bits byte) securetest.Change {
-	value := must(asn1.Marshal(asn1.BitString{Bytes: []byte{bits}, BitLength: 2}))
-	return func(c *x509.Certificate) {
-		c.ExtraExtensions = []pkix.Extension{{Id: asn1.ObjectIdentifier{2, 16, 840, 1, 113730, 1, 1}, Value: value}}
-	}
 }
 
 // TestFlawsThatClientsRefuse checks that each flaw stops a renewal unless the certificate in use has the same, and is a warning at the start.
@@ -42,9 +28,7 @@ func TestFlawsThatClientsRefuse(t *testing.T) {
 		"signer: it is not valid for servers":   {extendedUsage(x509.ExtKeyUsageAny), none},
 		"its RSA key of 1024 bits":              {none, shortKey},
 		"its signature with ECDSA-SHA1":         {none, withSHA1},
-		"not valid for TLS":                     {none, keyUsage(x509.KeyUsageCertSign | x509.KeyUsageCRLSign)},
 		"anyExtendedKeyUsage":                   {none, extendedUsage(x509.ExtKeyUsageAny)},
-		"nsCertType":                            {none, netscapeType(0x80)},
 	}
 	for reason, flaw := range flaws {
 		signer := must(root.NewCA("signer", flaw.ca))
@@ -55,20 +39,17 @@ func TestFlawsThatClientsRefuse(t *testing.T) {
 		if l := openLive(t, forClients, flawed, ""); !l.uses(flawed) || !strings.Contains(l.log.String(), reason) {
 			t.Errorf("want a start with the warning %q:\n%s", reason, &l.log)
 		}
-		// Another flaw is no excuse.
-		wantRenewal(t, must(root.IssueWith("other", keyUsage(x509.KeyUsageKeyEncipherment))), flawed, reason)
 	}
-	good := must(root.IssueWith("good"))
-	for _, usage := range []x509.KeyUsage{x509.KeyUsageDataEncipherment | x509.KeyUsageContentCommitment, x509.KeyUsageKeyEncipherment} {
-		wantRenewal(t, good, must(root.IssueWith("flawed", keyUsage(usage))), "keyUsage digitalSignature")
-	}
+	// Another flaw is no excuse.
+	wantRenewal(t, must(root.IssueWith("short", shortKey)), must(root.IssueWith("sha1", withSHA1)), "ECDSA-SHA1")
+	wantRenewal(t, must(must(root.NewCA("signer", shortKey)).IssueWith("good")), must(root.IssueWith("short", shortKey)), "1024 bits")
 }
 
 // TestLookalikesOfFlaws checks that renewals are used which only resemble those of TestFlawsThatClientsRefuse.
 func TestLookalikesOfFlaws(t *testing.T) {
 	root := authority(t, t.TempDir(), "root")
 	good := must(root.IssueWith("good"))
-	for _, change := range []securetest.Change{keyUsage(0), extendedUsage(), extendedUsage(x509.ExtKeyUsageAny, x509.ExtKeyUsageServerAuth), netscapeType(0xc0)} {
+	for _, change := range []securetest.Change{extendedUsage(), extendedUsage(x509.ExtKeyUsageAny, x509.ExtKeyUsageServerAuth)} {
 		wantRenewal(t, good, must(root.IssueWith("fresh", change)), "")
 	}
 	rooted := must(root.IssueWith("rooted"))

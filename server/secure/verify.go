@@ -57,8 +57,7 @@ func (i *Identity) checks() []func(*material) error {
 		checks = append(checks, func(m *material) error { return i.checkUsage(m, usage) })
 	}
 	if i.policy.forClients() { // nodes verify with Go, and clients with any library
-		checks = append(checks, ofCAs(checkKeySize), ofCAs(checkDigest), ofLeaf(checkUsableForTLS), ofLeaf(checkMaySign),
-			ofLeaf(checkAnyUsage), ofCAs(checkAnyUsage), ofLeaf(checkNetscapeType))
+		checks = append(checks, ofCAs(checkKeySize), ofCAs(checkDigest), ofLeaf(checkAnyUsage), ofCAs(checkAnyUsage))
 	}
 	return append(checks, func(m *material) error {
 		if len(hostsOf(m.pair.leaf())) == 0 {
