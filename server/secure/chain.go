@@ -3,6 +3,7 @@ package secure
 import (
 	"bytes"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,38 +12,35 @@ import (
 // chain is a certificate followed by its issuers, as far as they are known.
 type chain []*x509.Certificate
 
-// buildChain returns the chain of the first of certs, through the others, to one of cas. Unlike x509's Verify it also finds a chain
-// that is incomplete or has expired. Of several it returns the best.
-func buildChain(certs, cas []*x509.Certificate) chain {
-	var found []chain
-	issuers := slices.Concat(cas, certs[1:])
-	var extend func(c chain)
-	extend = func(c chain) {
-		before := len(found)
-		for _, issuer := range issuers {
-			if !slices.ContainsFunc(cas, c.top().Equal) && signs(issuer, c.top()) && !c.has(issuer) {
-				extend(append(slices.Clip(c), issuer))
-			}
-		}
-		if len(found) == before {
-			found = append(found, c)
-		}
-	}
-	extend(chain{certs[0]})
-	if complete := slices.DeleteFunc(slices.Clone(found), func(c chain) bool { return !slices.ContainsFunc(cas, c.top().Equal) }); len(complete) > 0 {
-		found = complete
-	}
-	return best(found)
+// verify verifies a certificate as the other end does. Without roots it takes the machine's.
+func verify(pair keyPair, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([][]*x509.Certificate, error) {
+	return pair.leaf().Verify(x509.VerifyOptions{Roots: pool(roots), Intermediates: pool(pair.certs[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
 }
 
-// best returns the chain that expires last, among those that are valid now if there are any.
-func best[C ~[]*x509.Certificate](chains []C) chain {
-	if valid := slices.DeleteFunc(slices.Clone(chains), func(c C) bool { return checkDates(c) != nil }); len(valid) > 0 {
-		chains = valid
+// chainOf returns the verified chain of a certificate. If there is none, as when only clients have the CA, it returns the certificates
+// of the file, and the CA that is out of date if that was the reason.
+func (p *Policy) chainOf(pair keyPair, cas bundle) chain {
+	if p.forClients() {
+		if public, err := verify(pair, nil, x509.ExtKeyUsageAny); err == nil {
+			return longestLived(public)
+		}
 	}
-	return chain(slices.MaxFunc(chains, func(a, b C) int {
+	chains, err := verify(pair, slices.Concat(cas.certs, p.nodeCAs()), x509.ExtKeyUsageAny)
+	if err == nil {
+		return longestLived(chains)
+	}
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	if ok && invalid.Reason == x509.Expired && !slices.ContainsFunc(pair.certs, invalid.Cert.Equal) {
+		return append(slices.Clip(pair.certs), invalid.Cert)
+	}
+	return pair.certs
+}
+
+// longestLived returns the chain that expires last.
+func longestLived(chains [][]*x509.Certificate) chain {
+	return slices.MaxFunc(chains, func(a, b []*x509.Certificate) int {
 		return chain(a).firstToExpire().NotAfter.Compare(chain(b).firstToExpire().NotAfter)
-	}))
+	})
 }
 
 func (c chain) top() *x509.Certificate { return c[len(c)-1] }
@@ -56,20 +54,23 @@ func (c chain) firstToExpire() *x509.Certificate {
 	return slices.MinFunc(c, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 }
 
+// belowRoot returns the last certificate that is not a root, or the first if all are roots. Its issuer is the CA that other ends trust.
+func (c chain) belowRoot() *x509.Certificate {
+	for _, cert := range slices.Backward(c) {
+		if !selfIssued(cert) {
+			return cert
+		}
+	}
+	return c[0]
+}
+
 // sharesRoot reports whether the chain leads to the last CA that the other one names.
 func (c chain) sharesRoot(other chain) bool {
-	last := other.top()
-	if len(other) > 1 && selfIssued(last) {
-		last = other[len(other)-2]
-	}
+	last := other.belowRoot()
 	return slices.ContainsFunc(c, func(cert *x509.Certificate) bool {
 		a, b := cert.AuthorityKeyId, last.AuthorityKeyId
 		return !selfIssued(cert) && bytes.Equal(cert.RawIssuer, last.RawIssuer) && (len(a) == 0 || len(b) == 0 || bytes.Equal(a, b))
 	})
-}
-
-func signs(issuer, cert *x509.Certificate) bool {
-	return bytes.Equal(cert.RawIssuer, issuer.RawSubject) && cert.CheckSignatureFrom(issuer) == nil
 }
 
 func selfIssued(c *x509.Certificate) bool { return bytes.Equal(c.RawIssuer, c.RawSubject) }

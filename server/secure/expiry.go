@@ -68,7 +68,7 @@ func (u *usedCAs) note(s tls.ConnectionState) error {
 	if len(s.VerifiedChains) == 0 {
 		return nil
 	}
-	ca := best(s.VerifiedChains).top()
+	ca := longestLived(s.VerifiedChains).top()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.last[string(ca.Signature)] = caUse{ca, time.Now()}

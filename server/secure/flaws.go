@@ -51,10 +51,10 @@ func checkDigest(c *x509.Certificate) error {
 	return nil
 }
 
-// checkAnyUsage finds a missing serverAuth that is hidden by anyExtendedKeyUsage.
-func checkAnyUsage(c *x509.Certificate) error {
-	if slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny) && !slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
-		return errors.New("it is not valid for servers (extendedKeyUsage serverAuth): anyExtendedKeyUsage is not enough")
+// checkServerAuth accepts a certificate without extendedKeyUsage, which is valid for any role.
+func checkServerAuth(c *x509.Certificate) error {
+	if len(c.ExtKeyUsage) > 0 && !slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
+		return errors.New("it is not valid for servers (extendedKeyUsage serverAuth)")
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func TestFlawsThatClientsRefuse(t *testing.T) {
 		"signer: it is not valid for servers":   {extendedUsage(x509.ExtKeyUsageAny), none},
 		"its RSA key of 1024 bits":              {none, shortKey},
 		"its signature with ECDSA-SHA1":         {none, withSHA1},
-		"anyExtendedKeyUsage":                   {none, extendedUsage(x509.ExtKeyUsageAny)},
+		"(extendedKeyUsage serverAuth)":         {none, extendedUsage(x509.ExtKeyUsageAny)},
 	}
 	for reason, flaw := range flaws {
 		signer := must(root.NewCA("signer", flaw.ca))

@@ -66,9 +66,6 @@ func (i *Identity) newMaterial(pair keyPair, cas bundle) *material {
 	return m
 }
 
-// sent returns the part of the chain that is in the certificate's file.
-func (m *material) sent() chain { return buildChain(m.pair.certs, nil) }
-
 func (m *material) forClient(host string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12, ServerName: host, RootCAs: m.roots,

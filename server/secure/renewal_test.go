@@ -194,6 +194,43 @@ func TestHarmlessRenewals(t *testing.T) {
 	}
 }
 
+// TestChainsOfFiles checks renewals for clients by the certificates of the file alone, since the node doesn't have their CA.
+func TestChainsOfFiles(t *testing.T) {
+	root, other := authority(t, t.TempDir(), "root"), authority(t, t.TempDir(), "other")
+	signer := must(root.NewCA("signer"))
+	old := must(signer.IssueWith("old"))
+	followedBy := func(name string, cas ...*securetest.Authority) secure.Files {
+		pair := must(signer.IssueWith(name))
+		content := strings.TrimSuffix(text(pair.Cert), text(signer.File))
+		for _, ca := range cas {
+			content += text(ca.File)
+		}
+		save(t, pair.Cert, content)
+		return pair
+	}
+	wantRenewal(t, old, followedBy("unordered", root, signer), "")
+	wantRenewal(t, old, followedBy("two roots", signer, root, other), "")
+	wantRenewal(t, followedBy("two roots", signer, root, other), old, "")
+	upper := must(root.NewCA("upper", extendedUsage(x509.ExtKeyUsageClientAuth)))
+	wantRenewal(t, old, must(must(upper.NewCA("lower")).IssueWith("new")), "CN=upper: it is not valid for servers")
+	wantRenewal(t, old, followedBy("alone"), "intermediate CA is missing")
+	wantRenewal(t, old, followedBy("wrong signer", must(root.NewCA("wrong"))), "intermediate CA is missing")
+	wantRenewal(t, old, must(must(root.NewCA("past", securetest.Valid(-2*day, -day))).IssueWith("new")), "CN=past expired")
+}
+
+// TestExpiredRoot checks that a root in the CA file refuses a renewal, and counts for NotAfter after a restart.
+func TestExpiredRoot(t *testing.T) {
+	ca := authority(t, t.TempDir(), "ca")
+	l := openLive(t, forNodes, must(ca.IssueWith("node")), text(ca.File))
+	save(t, l.files.CA, text(must(ca.Renewed("past", securetest.Valid(-2*day, -day))).File))
+	if err := l.Reload(); err == nil || !strings.Contains(err.Error(), "CN=ca expired at") {
+		t.Errorf("got the refusal %v", err)
+	}
+	if until := openLive(t, forNodes, l.files, text(l.files.CA)).NotAfter(); until.After(time.Now()) {
+		t.Errorf("expires at %v", until)
+	}
+}
+
 // TestOneBadFileHoldsNoOtherBack checks that certificate and CAs are renewed independently if only one of them is usable.
 func TestOneBadFileHoldsNoOtherBack(t *testing.T) {
 	ca, next := authority(t, t.TempDir(), "ca"), authority(t, t.TempDir(), "next")

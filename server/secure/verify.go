@@ -31,21 +31,6 @@ func (p *Policy) nodeCAs() []*x509.Certificate {
 	return cas.certs
 }
 
-// chainOf returns the chain by which other ends verify a certificate.
-func (p *Policy) chainOf(pair keyPair, cas bundle) chain {
-	if p.forClients() {
-		if public, err := verify(pair, nil, x509.ExtKeyUsageAny); err == nil {
-			return best(public)
-		}
-	}
-	return buildChain(pair.certs, slices.Concat(cas.certs, p.nodeCAs()))
-}
-
-// verify verifies a certificate as the other end does. Without roots it takes the machine's.
-func verify(pair keyPair, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([][]*x509.Certificate, error) {
-	return pair.leaf().Verify(x509.VerifyOptions{Roots: pool(roots), Intermediates: pool(pair.certs[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
-}
-
 // checks returns the tests that need only the files. Each returns why other ends would refuse them. Each looks for one
 // flaw, so that a flaw of the files in use excuses no other.
 func (i *Identity) checks() []func(*material) error {
@@ -57,7 +42,7 @@ func (i *Identity) checks() []func(*material) error {
 		checks = append(checks, func(m *material) error { return i.checkUsage(m, usage) })
 	}
 	if i.policy.forClients() { // nodes verify with Go, and clients with any library
-		checks = append(checks, ofCAs(checkKeySize), ofCAs(checkDigest), ofLeaf(checkAnyUsage), ofCAs(checkAnyUsage))
+		checks = append(checks, ofCAs(checkKeySize), ofCAs(checkDigest), ofLeaf(checkServerAuth), ofCAs(checkServerAuth))
 	}
 	return append(checks, func(m *material) error {
 		if len(hostsOf(m.pair.leaf())) == 0 {
@@ -67,11 +52,14 @@ func (i *Identity) checks() []func(*material) error {
 	})
 }
 
-// checkUsage verifies the chain for one role. Clients have CAs of their own, so for them the top of the chain counts as trusted.
+// checkUsage verifies the chain for one role. Clients have CAs of their own, so for them the CAs of the chain count as trusted.
 func (i *Identity) checkUsage(m *material, usage x509.ExtKeyUsage) error {
-	roots := []*x509.Certificate{m.chain.top()}
-	if i.policy.forNodes() && i.files.CA != "" {
-		roots = m.cas.certs
+	roots, caFile := m.chain[1:], i.files.Cert
+	switch {
+	case i.policy.forNodes() && i.files.CA != "":
+		roots, caFile = m.cas.certs, i.files.CA
+	case len(roots) == 0:
+		roots = m.chain
 	}
 	if err := checkDates(m.chain); err != nil {
 		return err
@@ -84,7 +72,7 @@ func (i *Identity) checkUsage(m *material, usage x509.ExtKeyUsage) error {
 		return errors.New("it is not valid for servers (extendedKeyUsage serverAuth)")
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return fmt.Errorf("no CA in %s has signed it, or an intermediate CA is missing: its issuer is %s", i.files.CA, m.chain.top().Issuer)
+		return fmt.Errorf("no CA in %s has signed it, or an intermediate CA is missing: its issuer is %s", caFile, m.chain.belowRoot().Issuer)
 	}
 	return err
 }
@@ -157,7 +145,8 @@ func hostsOf(c *x509.Certificate) []string {
 // checkIssuer returns an error if nothing suggests that clients trust the CA of fresh: it is not the CA of old, and no set of CAs that
 // the node knows has both.
 func (p *Policy) checkIssuer(old, fresh *material) error {
-	if selfIssued(old.pair.leaf()) || fresh.sent().sharesRoot(old.sent()) {
+	sent := chain(fresh.pair.certs)
+	if selfIssued(old.pair.leaf()) || sent.sharesRoot(old.pair.certs) {
 		return nil
 	}
 	for _, roots := range [][]*x509.Certificate{fresh.cas.certs, p.nodeCAs(), nil} {
@@ -168,5 +157,5 @@ func (p *Policy) checkIssuer(old, fresh *material) error {
 		}
 	}
 	return fmt.Errorf("clients may not trust it: it is from a different CA than the certificate in use, or an intermediate CA is "+
-		"missing: its issuer is %s", fresh.sent().top().Issuer)
+		"missing: its issuer is %s", sent.belowRoot().Issuer)
 }
