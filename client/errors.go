@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -39,19 +38,11 @@ var (
 	ErrUnreachable = errors.New("client: no node could serve")
 )
 
-// fate is the outcome of a command, as far as its error shows.
-type fate int
-
+// The outcomes of a command, as far as its error shows.
 const (
-	answered fate = iota // it was executed, or refused for good
-	refused              // it was certainly not executed; another try may be
-	unknown              // it may or may not have been executed, or will be
-)
-
-// notExecuted and uncertain are how errors of a server begin that aren't answers.
-var (
-	notExecuted = []string{errtext.ClusterDown, errtext.TryAgain, errtext.Loading, errtext.MasterDown, errtext.WaitLost, errtext.MaxClients}
-	uncertain   = []string{errtext.OutcomeUnknown, errtext.LeaseEnded}
+	answered = errtext.Final
+	refused  = errtext.NotExecuted
+	unknown  = errtext.Unknown
 )
 
 // errFull is the error of a connection that the client doesn't try to open.
@@ -70,7 +61,7 @@ const unsendable = "redis: can't marshal "
 
 // fateOf distinguishes errors that call for a retry from final replies. A null reply is
 // final.
-func fateOf(err error) fate {
+func fateOf(err error) errtext.Outcome {
 	var said redis.Error
 	var op *net.OpError
 	switch {
@@ -81,7 +72,7 @@ func fateOf(err error) fate {
 	case canceledUnsent(err), errors.As(err, new(clusterError)):
 		return refused
 	case errors.As(err, &said):
-		return fateOfReply(said.Error())
+		return errtext.Classify(said.Error())
 	case errors.As(err, &op) && op.Op == "dial":
 		return refused
 	}
@@ -98,17 +89,6 @@ func canceledUnsent(err error) bool {
 // about its caller.
 func nodeFailed(err error) bool {
 	return fateOf(err) != answered && !isFull(err) && !canceledUnsent(err) && !strings.HasPrefix(err.Error(), errtext.TryAgain)
-}
-
-func fateOfReply(text string) fate {
-	matches := func(prefix string) bool { return strings.HasPrefix(text, prefix) }
-	switch {
-	case slices.ContainsFunc(notExecuted, matches):
-		return refused
-	case slices.ContainsFunc(uncertain, matches):
-		return unknown
-	}
-	return answered
 }
 
 // ended wraps both the cause and the error of a context, so that errors.Is finds

@@ -1,12 +1,16 @@
 package client
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/redfence/redfence/internal/errtext"
+)
 
 // TestFateOfReplies pins which error replies the client retries, which may have had an effect, and which cast doubt on the node.
 func TestFateOfReplies(t *testing.T) {
 	for _, tt := range []struct {
 		text       string
-		fate       fate
+		fate       errtext.Outcome
 		nodeFailed bool
 	}{
 		{"CLUSTERDOWN no leader: not executed", refused, true},

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -45,10 +44,11 @@ func Value(v any) (out reply.Value) {
 // isReply reports whether an error is the reply of a node that works.
 func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
 
-// CantServe reports whether a node has refused a command that another node may execute.
+// CantServe reports whether an error reply shows that a node can't serve now. Its command may have been executed, so only a read may be
+// retried. LeaseEnded comes from a node that serves, and MasterDown from a replica of Redis, for which the CLI must not wait.
 func CantServe(err error) bool {
-	return slices.ContainsFunc([]string{errtext.ClusterDown, errtext.Loading, errtext.TryAgain, errtext.OutcomeUnknown, errtext.MaxClients},
-		func(prefix string) bool { return strings.HasPrefix(err.Error(), prefix) })
+	text := err.Error()
+	return errtext.Classify(text) != errtext.Final && !strings.HasPrefix(text, errtext.LeaseEnded) && !strings.HasPrefix(text, errtext.MasterDown)
 }
 
 // LoginHint is the remedy for a refused login.

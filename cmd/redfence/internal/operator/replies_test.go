@@ -17,7 +17,7 @@ func TestCantServe(t *testing.T) {
 		{"TRYAGAIN too many commands wait: not executed", true},
 		{"ERR max number of clients reached", true},
 		{"MASTERDOWN Link with MASTER is down", false},
-		{"WAITLOST this node is shutting down", false},
+		{"WAITLOST this node is shutting down", true},
 		{"ERR outcome unknown: no reply from the leader", true},
 		{"ERR lease ended before the grant could be answered", false},
 		{"ERR the command is too large for the log: not executed", false},
