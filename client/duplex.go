@@ -1,16 +1,14 @@
 package client
 
 import (
-	"bufio"
 	"context"
 	"fmt"
-	"io"
 	"net"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redfence/redfence/internal/respio"
 )
 
 // duplex is a connection that sends commands while it waits for replies. The driver can't do that, so it only logs in. A duplex never
@@ -34,11 +32,11 @@ func newDuplex(n *node) duplex {
 
 // queue adds a command of strings and integers to the next write. The caller holds the node's mutex.
 func (d *duplex) queue(args ...any) {
-	d.unsent = fmt.Appendf(d.unsent, "*%d\r\n", len(args))
-	for _, arg := range args {
-		text := fmt.Sprint(arg)
-		d.unsent = fmt.Appendf(d.unsent, "$%d\r\n%s\r\n", len(text), text)
+	words := make([]string, len(args))
+	for i, arg := range args {
+		words[i] = fmt.Sprint(arg)
 	}
+	d.unsent = respio.AppendCommand(d.unsent, words...)
 	notify(d.due)
 }
 
@@ -88,47 +86,4 @@ func (d *duplex) driver(connected func(net.Conn) error) *redis.Client {
 		return connected(conn)
 	}
 	return redis.NewClient(o)
-}
-
-// errorReply is an error reply that readReply has read. It implements redis.Error.
-type errorReply string
-
-func (e errorReply) Error() string { return string(e) }
-func (errorReply) RedisError()     {}
-
-// pushMessage is a message that replies to no command.
-type pushMessage []any
-
-// readReply reads a reply of the types that waits have, with arrays nested up to depth. The driver doesn't export its reader.
-func readReply(in *bufio.Reader, depth int) (any, error) {
-	line, err := in.ReadString('\n')
-	if err != nil {
-		return nil, err
-	}
-	kind, text := line[0], strings.TrimSuffix(line[1:], "\r\n")
-	switch n, err := strconv.ParseInt(text, 10, 64); {
-	case kind == '+':
-		return text, nil
-	case kind == '-':
-		return errorReply(text), nil
-	case kind == ':':
-		return n, err
-	case kind == '_', n == -1:
-		return nil, nil
-	case err != nil, n < 0, n > replyLengthMax:
-	case kind == '$':
-		bulk := make([]byte, n+2)
-		_, err = io.ReadFull(in, bulk)
-		return string(bulk[:n]), err
-	case (kind == '*' || kind == '>') && depth > 0:
-		list := make([]any, n)
-		for i := 0; i < len(list) && err == nil; i++ {
-			list[i], err = readReply(in, depth-1)
-		}
-		if kind == '>' {
-			return pushMessage(list), err
-		}
-		return list, err
-	}
-	return nil, errReply
 }

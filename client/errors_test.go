@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/redfence/redfence/internal/errtext"
+	"github.com/redfence/redfence/internal/respio"
 )
 
 // TestFateOfReplies pins which error replies the client retries, which may have had an effect, and which cast doubt on the node.
@@ -32,7 +33,7 @@ func TestFateOfReplies(t *testing.T) {
 		{"TRYAGAINST", answered, false},
 		{"", answered, false},
 	} {
-		err := errorReply(tt.text)
+		err := respio.Error(tt.text)
 		if fateOf(err) != tt.fate || nodeFailed(err) != tt.nodeFailed {
 			t.Errorf("%q: fate %v, node failed %v, want %v, %v", tt.text, fateOf(err), nodeFailed(err), tt.fate, tt.nodeFailed)
 		}

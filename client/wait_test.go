@@ -1,12 +1,10 @@
 package client
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -255,12 +253,4 @@ func TestRoundsAreFlat(t *testing.T) {
 			t.Error("resources grow")
 		}
 	})
-}
-
-func TestMalformedReplies(t *testing.T) {
-	for _, text := range []string{"", "\n", ":x\r\n", "$5\r\nab", "$-2\r\n", "*99999999999\r\n", "*2\r\n:1\r\n", "%1\r\n", "*1\r\n*1\r\n*1\r\n:1\r\n"} {
-		if v, err := readReply(bufio.NewReader(strings.NewReader(text)), replyDepthMax); err == nil {
-			t.Errorf("%q is read as %v", text, v)
-		}
-	}
 }

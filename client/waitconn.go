@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/errtext"
+	"github.com/redfence/redfence/internal/respio"
 )
 
 // waitConn is the one connection that carries all asynchronous waits on a node. While it has any, its last command is a LOCK.POLL,
@@ -221,7 +222,7 @@ func (w *waitConn) run() {
 
 func (w *waitConn) read(conn net.Conn) error {
 	for in := bufio.NewReader(conn); ; {
-		v, err := readReply(in, replyDepthMax)
+		v, err := respio.ReadReply(in, replyLengthMax, replyDepthMax)
 		if err != nil {
 			return err
 		}
@@ -232,7 +233,7 @@ func (w *waitConn) read(conn net.Conn) error {
 func (w *waitConn) deliver(v any) {
 	w.n.mu.Lock()
 	defer w.n.mu.Unlock()
-	if m, ok := v.(pushMessage); ok {
+	if m, ok := v.(respio.Push); ok {
 		if len(m) == 2 && m[0] == "lock.ready" && w.places[fmt.Sprint(m[1])] != nil {
 			w.places[fmt.Sprint(m[1])].end(true) // it stays until its notice, for which the node expects a poll
 		}
