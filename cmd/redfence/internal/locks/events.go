@@ -15,6 +15,7 @@ import (
 
 	"github.com/redfence/redfence/cmd/redfence/internal/operator"
 	"github.com/redfence/redfence/internal/errtext"
+	"github.com/redfence/redfence/internal/respio"
 	"github.com/redfence/redfence/server/model"
 )
 
@@ -58,8 +59,9 @@ type subscription struct {
 const (
 	// pingInterval is the time without an event after which a stream pings its node.
 	pingInterval = 5 * time.Second
-	// stringMax bounds a text that a node sends: a name has at most 1 MiB.
-	stringMax = 2 << 20
+	// replyLengthMax and replyDepthMax bound the strings and arrays that a node sends. A name has at most 1 MiB.
+	replyLengthMax = 2 << 20
+	replyDepthMax  = 1
 )
 
 // errMissed means that a node doesn't know all events after a place.
@@ -129,11 +131,7 @@ func (s *eventStream) begin(o *operator.Target, sub subscription) error {
 }
 
 func (s *eventStream) send(words ...string) error {
-	b := fmt.Appendf(nil, "*%d\r\n", len(words))
-	for _, word := range words {
-		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(word), word)
-	}
-	_, err := s.conn.Write(b)
+	_, err := s.conn.Write(respio.AppendCommand(nil, words...))
 	return err
 }
 
@@ -230,52 +228,23 @@ func follow(ctx context.Context, o operator.Target, sub subscription, use func(l
 
 // isRefusal reports whether an error stays the same if the command is sent again.
 func isRefusal(err error) bool {
-	var refusal nodeError
+	var refusal respio.Error
 	return errors.As(err, &refusal) && !operator.CantServe(refusal)
 }
 
-// nodeError is an error reply.
-type nodeError string
-
-func (e nodeError) Error() string { return string(e) }
-
-// read returns the texts and numbers of one reply of RESP2.
+// read returns the elements of the next reply if it is an array, with "" for a number. It returns an error reply as a respio.Error.
 func (s *eventStream) read() ([]string, error) {
-	line, err := s.in.ReadString('\n')
-	if err != nil {
-		return nil, err
+	v, err := respio.ReadReply(s.in, replyLengthMax, replyDepthMax)
+	if errors.Is(err, respio.ErrMalformed) {
+		return nil, errNoRedfence
 	}
-	kind, rest := line[0], strings.TrimRight(line[1:], "\r\n")
-	switch kind {
-	case '+', ':':
-		return []string{rest}, nil
-	case '-':
-		return nil, nodeError(rest)
-	case '$':
-		size, err := strconv.Atoi(rest)
-		if err != nil || size > stringMax {
-			return nil, errNoRedfence
-		}
-		b := make([]byte, max(0, size)+len("\r\n"))
-		if size < 0 {
-			return []string{""}, nil
-		}
-		_, err = io.ReadFull(s.in, b)
-		return []string{string(b[:size])}, err
-	case '*':
-		size, err := strconv.Atoi(rest)
-		if err != nil {
-			return nil, errNoRedfence
-		}
-		var words []string
-		for range size {
-			word, err := s.read()
-			if err != nil {
-				return nil, err
-			}
-			words = append(words, word...)
-		}
-		return words, nil
+	if refusal, ok := v.(respio.Error); ok {
+		return nil, refusal
 	}
-	return nil, errNoRedfence
+	elems, _ := v.([]any)
+	words := make([]string, len(elems))
+	for i, elem := range elems {
+		words[i], _ = elem.(string)
+	}
+	return words, err
 }
