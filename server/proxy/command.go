@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/redfence/redfence/fsm"
@@ -84,14 +83,4 @@ func classifyData(spec *fsm.Spec, args []string) (t traits) {
 // begins each connection with ON OPTIN.
 func tracksNothingYet(options []string) bool {
 	return slices.Contains([]string{"off", "on optin", "on optin noloop", "on noloop optin"}, strings.ToLower(strings.Join(options, " ")))
-}
-
-// appendRequest appends a request in RESP to b.
-func appendRequest(b []byte, args ...string) []byte {
-	b = append(strconv.AppendInt(append(b, '*'), int64(len(args)), 10), '\r', '\n')
-	for _, a := range args {
-		b = append(strconv.AppendInt(append(b, '$'), int64(len(a)), 10), '\r', '\n')
-		b = append(append(b, a...), '\r', '\n')
-	}
-	return b
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redfence/redfence/internal/direct"
 	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/internal/respio"
 )
 
 // link is a session's connection to a node. The session writes to it. A goroutine of its own reads it, also while the session is idle: the
@@ -185,7 +186,7 @@ func (l *link) expect() {
 
 // add and addRaw append a request to those that flush writes. Long rounds are written earlier, in pieces.
 func (l *link) add(args ...string) {
-	if l.out = appendRequest(l.out, args...); len(l.out) >= writeChunk {
+	if l.out = respio.AppendCommand(l.out, args...); len(l.out) >= writeChunk {
 		l.flush()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/internal/respio"
 )
 
 // prober has the connection for the probes of one node.
@@ -135,7 +136,7 @@ func (p *prober) exchange(ctx context.Context, a *answer, options ...string) (er
 	}()
 	request := append([]string{relay.Name, relay.Probe}, options...)
 	began := time.Now()
-	if _, err := conn.Write(appendRequest(nil, request...)); err != nil {
+	if _, err := conn.Write(respio.AppendCommand(nil, request...)); err != nil {
 		return err
 	}
 	for {

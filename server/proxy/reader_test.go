@@ -12,6 +12,7 @@ import (
 
 	"github.com/redfence/redfence/internal/origin"
 	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/internal/respio"
 	"github.com/redfence/redfence/server/internal/resp"
 )
 
@@ -51,7 +52,7 @@ func TestReaderFindsTheEndsOfReplies(t *testing.T) {
 	long := strings.Repeat("@D0\r\n", heldLarge/4)
 	replies := []string{
 		"+OK\r\n", "$-1\r\n", "*-1\r\n", "*0\r\n", "$0\r\n\r\n", "$5\r\n@D0\r\n\r\n", "%1\r\n+a\r\n~2\r\n_\r\n,1.5\r\n", "=7\r\ntxt:abc\r\n",
-		">2\r\n+invalidate\r\n_\r\n#t\r\n", "-" + strings.Repeat("*9", 3*heldSmall) + "\r\n", string(appendRequest(nil, "a", long)), "(1\r\n",
+		">2\r\n+invalidate\r\n_\r\n#t\r\n", "-" + strings.Repeat("*9", 3*heldSmall) + "\r\n", string(respio.AppendCommand(nil, "a", long)), "(1\r\n",
 	}
 	input := relay.AppendFrame(relay.AppendFrame([]byte(strings.Join(replies, "")), '?', "later"), relay.Done, "3")
 	for large, limit := range []int{heldSmall, heldLarge} {

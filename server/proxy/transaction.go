@@ -5,11 +5,12 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/relay"
+	"github.com/redfence/redfence/internal/respio"
 	"github.com/redfence/redfence/server/internal/resp"
 )
 
 // forgotten stands for queued commands that the proxy had no memory for. On another node it makes the EXEC fail.
-var forgotten = appendRequest(nil, relay.Name, relay.Refuse, "ERR the proxy had no memory for this transaction")
+var forgotten = respio.AppendCommand(nil, relay.Name, relay.Refuse, "ERR the proxy had no memory for this transaction")
 
 // transaction has the commands that a MULTI has queued in earlier rounds, for the next node.
 type transaction struct {
@@ -31,7 +32,7 @@ func (t *transaction) update(done string, seat int, reqs []resp.Request) {
 		reqs = reqs[len(reqs)-max(0, count):]
 	}
 	for i := range reqs {
-		request := appendRequest(nil, reqs[i].Args...)
+		request := respio.AppendCommand(nil, reqs[i].Args...)
 		size := fsm.ArgOverhead + cap(request)
 		if count != len(t.queued)+len(reqs)-i || !t.memory.Reserve(size) {
 			t.forget()
