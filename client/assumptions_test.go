@@ -66,7 +66,8 @@ func TestDriverSendsOnce(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				first, sent := "", 0
 				cl := answering(t, func(_ int, args []string) (string, bool) {
-					if first = cmp.Or(first, args[0]); args[0] == first {
+					first = cmp.Or(first, args[0])
+					if args[0] == first {
 						sent++
 					}
 					return reply, reply != ""

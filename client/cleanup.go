@@ -51,7 +51,8 @@ func (k *lockRequest) cleanUp() (done <-chan struct{}) {
 			if over || ctx.Err() != nil || k.c.life.Err() != nil {
 				return
 			}
-			if pause = strayEvery; k.last.late == nil {
+			pause = strayEvery
+			if k.last.late == nil {
 				rest(k.c.life, pause)
 			}
 		}

@@ -165,7 +165,8 @@ func (c *Client) enter() bool {
 func (c *Client) exit() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.busy--; c.busy == 0 && c.closed {
+	c.busy--
+	if c.busy == 0 && c.closed {
 		close(c.idle)
 	}
 }

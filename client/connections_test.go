@@ -132,7 +132,8 @@ func TestListenersShareAConnection(t *testing.T) {
 		}
 		for i := range each {
 			_, err = other.Do(ctx, "LOCK.ASK", fmt.Sprint("app:", i))
-			if time.Sleep(50 * time.Millisecond); len(asked) != 1 || <-asked != i {
+			time.Sleep(50 * time.Millisecond)
+			if len(asked) != 1 || <-asked != i {
 				t.Fatalf("holder %d was not the one that was asked: %v", i, err)
 			}
 		}

@@ -70,7 +70,8 @@ func (d *duplex) driver(connected func(net.Conn) error) *redis.Client {
 		}
 		bound, cancel := context.WithTimeout(d.life, tryMax)
 		defer cancel()
-		if conn, err = d.n.dial(bound, network, addr); err == nil {
+		conn, err = d.n.dial(bound, network, addr)
+		if err == nil {
 			context.AfterFunc(d.life, func() { conn.Close() }) // the driver can't close it during a handshake
 		}
 		return conn, err

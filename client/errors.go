@@ -104,7 +104,8 @@ func (e ended) Unwrap() []error { return []error{e.cause, e.err} }
 func gaveUp(ctx context.Context, last, before error) error {
 	why := ended{context.Cause(ctx), ctx.Err()}
 	if cutShort(last, why) {
-		if last = before; errors.Is(before, context.DeadlineExceeded) || errors.Is(before, os.ErrDeadlineExceeded) {
+		last = before
+		if errors.Is(before, context.DeadlineExceeded) || errors.Is(before, os.ErrDeadlineExceeded) {
 			last = errSilent
 		}
 	}

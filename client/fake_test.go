@@ -167,7 +167,8 @@ func (c *cluster) serve(n *fakeNode, conn net.Conn) {
 			reply = c.refuse(n.addr, args)
 		}
 		if reply == "" {
-			if reply = c.run(args, fc); reply == "" {
+			reply = c.run(args, fc)
+			if reply == "" {
 				return
 			}
 		}
@@ -215,7 +216,8 @@ func (c *cluster) run(args []string, fc *fakeConn) string {
 	case "LOCK.RELEASE":
 		if l := c.held(args[1]); l != nil && l.owner == args[2] && l.holds[holdOf(args)] {
 			c.gone[[3]string{args[1], args[2], holdOf(args)}] = true
-			if delete(l.holds, holdOf(args)); len(l.holds) == 0 {
+			delete(l.holds, holdOf(args))
+			if len(l.holds) == 0 {
 				delete(c.locks, args[1])
 				c.next(args[1])
 			}

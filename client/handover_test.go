@@ -34,7 +34,8 @@ func away(cl *Client, roundTrip time.Duration) *Client {
 				}
 				to.Write(data)
 			})
-			if before = written; err != nil {
+			before = written
+			if err != nil {
 				return
 			}
 		}
@@ -156,7 +157,8 @@ func TestShortLeaseFarAway(t *testing.T) {
 			t.Errorf("%v, %v", info, err)
 		}
 		joins := nw.count("LOCK.ACQUIRE")
-		if time.Sleep(5 * time.Second); joins() > 0 {
+		time.Sleep(5 * time.Second)
+		if joins() > 0 {
 			t.Errorf("%d further joins", joins())
 		}
 	})
@@ -226,7 +228,8 @@ func TestOverload(t *testing.T) {
 				}
 				for _, load := range []int{4, 2, 1} {
 					part := overload(t, rng, clients, c.work+2*c.roundTrip, c.work, load, maxWait)
-					if t.Logf("%+v, WithMaxWait %v, load %d: %.2f of the capacity", c, maxWait, load, part); part < 0.7 {
+					t.Logf("%+v, WithMaxWait %v, load %d: %.2f of the capacity", c, maxWait, load, part)
+					if part < 0.7 {
 						t.Error("too few grants")
 					}
 				}

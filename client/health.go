@@ -51,7 +51,8 @@ func (n *node) failoverTarget(ctx context.Context, since, most time.Duration) *n
 			return other
 		}
 		n.check()
-		if silent++; silent == 1 {
+		silent++
+		if silent == 1 {
 			since = n.c.now()
 			continue
 		}
@@ -98,7 +99,8 @@ func (n *node) whileUp(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.waiting++; n.down == nil {
+	n.waiting++
+	if n.down == nil {
 		n.down, n.well = make(chan struct{}), n.c.now()
 		go n.probe(n.down)
 	}

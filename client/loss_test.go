@@ -52,7 +52,8 @@ func TestExpiredGrant(t *testing.T) {
 			return ""
 		}
 		err := cl.Mutex("door").Do(t.Context(), func(context.Context, *Grant) error { return errors.New("the work has started") })
-		if time.Sleep(time.Second); !errors.Is(err, ErrExpired) || c.holder("door") != "" {
+		time.Sleep(time.Second)
+		if !errors.Is(err, ErrExpired) || c.holder("door") != "" {
 			t.Errorf("Do returns %v, and the holder is %q", err, c.holder("door"))
 		}
 	})

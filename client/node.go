@@ -79,7 +79,8 @@ func (n *node) dial(ctx context.Context, network, addr string) (net.Conn, error)
 		config := n.c.opt.TLS.Clone()
 		config.ServerName = cmp.Or(config.ServerName, n.host)
 		secured := tls.Client(conn, config)
-		if err = secured.HandshakeContext(ctx); err == nil {
+		err = secured.HandshakeContext(ctx)
+		if err == nil {
 			return secured, nil
 		}
 		conn.Close()
@@ -124,8 +125,10 @@ func (n *node) send(ctx context.Context, class class, f call) (any, error) {
 	if r == n.pool && (n.retired || starved || nodeFailed(err)) {
 		n.dropConnections()
 	}
-	if n.users[r]--; n.users[r] == 0 {
-		if delete(n.users, r); r != n.pool {
+	n.users[r]--
+	if n.users[r] == 0 {
+		delete(n.users, r)
+		if r != n.pool {
 			go r.Close() // the end of a TLS connection may block
 		}
 	}

@@ -168,7 +168,8 @@ func (l *nodeList) lookUp(e *entry) {
 	ips, err := l.c.lookup(l.c.life, e.host)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if e.looking, e.err = false, err; err == nil && len(ips) > 0 && l.c.life.Err() == nil {
+	e.looking, e.err = false, err
+	if err == nil && len(ips) > 0 && l.c.life.Err() == nil {
 		l.update(e, ips)
 	}
 	close(l.changed)
@@ -185,7 +186,8 @@ func (l *nodeList) update(e *entry, ips []string) {
 		if slices.Contains(addrs, n.addr) {
 			return false
 		}
-		if n.retire(); l.current == n {
+		n.retire()
+		if l.current == n {
 			l.current = nil
 		}
 		return true

@@ -63,7 +63,8 @@ func (p *pool) sender(class class) sender {
 func (p *pool) admit(r *request) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r.taken = p.admits(); r.taken {
+	r.taken = p.admits()
+	if r.taken {
 		p.busy++
 	} else {
 		p.queue[r.class] = append(p.queue[r.class], r)
@@ -145,7 +146,8 @@ func (p *pool) run(requests []*request) {
 func (p *pool) putBack(requests []*request) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.fullUntil = p.now() + fullPause; p.busy == 1 {
+	p.fullUntil = p.now() + fullPause
+	if p.busy == 1 {
 		return false
 	}
 	p.busy--

@@ -78,7 +78,8 @@ func (qs *queues) forget(w *waiter) {
 		return
 	}
 	for _, name := range w.names {
-		if delete(qs.byName[name].all, w); len(qs.byName[name].all) == 0 {
+		delete(qs.byName[name].all, w)
+		if len(qs.byName[name].all) == 0 {
 			delete(qs.byName, name)
 		}
 	}

@@ -73,7 +73,8 @@ func (c *Client) askNodes(ctx context.Context, class class, try time.Duration, b
 			}
 		}
 		most := next
-		if tries++; tries%c.nodes.count() == 0 {
+		tries++
+		if tries%c.nodes.count() == 0 {
 			next = min(2*next, tryMax)
 		}
 		a := c.attempt(ctx, most, func(ctx context.Context, n *node) (any, error) {

@@ -164,7 +164,8 @@ func (s *served) holdBack(text string) (deliver func()) {
 		if kept != "" || !strings.Contains(command, text) {
 			return false
 		}
-		if kept = command; s.onHeldBack != nil {
+		kept = command
+		if s.onHeldBack != nil {
 			s.onHeldBack()
 		}
 		return true

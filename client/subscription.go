@@ -49,10 +49,12 @@ func (n *node) subscribe(l *listener) (*subscription, error) {
 func (s *subscription) remove(l *listener) {
 	s.n.mu.Lock()
 	defer s.n.mu.Unlock()
-	if delete(s.listeners[l.pattern], l); len(s.listeners[l.pattern]) > 0 {
+	delete(s.listeners[l.pattern], l)
+	if len(s.listeners[l.pattern]) > 0 {
 		return
 	}
-	if delete(s.listeners, l.pattern); len(s.listeners) > 0 {
+	delete(s.listeners, l.pattern)
+	if len(s.listeners) > 0 {
 		s.send("PUNSUBSCRIBE", l.pattern, nil)
 	} else {
 		s.end(nil)

@@ -34,7 +34,8 @@ type waiter struct {
 func (k *lockRequest) wait(ctx, caller context.Context) (a answer) {
 	name := slices.Min(k.names)
 	if !k.c.queues.has(name) {
-		if a = k.ask(ctx); k.decided(a) {
+		a = k.ask(ctx)
+		if k.decided(a) {
 			return a
 		}
 	}
@@ -45,10 +46,12 @@ func (k *lockRequest) wait(ctx, caller context.Context) (a answer) {
 	}
 	k.waiter = w
 	for {
-		if a = w.waitInQueue(ctx); k.decided(a) {
+		a = w.waitInQueue(ctx)
+		if k.decided(a) {
 			return a
 		}
-		if a = k.ask(ctx); k.decided(a) {
+		a = k.ask(ctx)
+		if k.decided(a) {
 			return a
 		}
 		if w.patience() <= 0 { // otherwise that request has measured a shorter round trip
@@ -74,7 +77,8 @@ func (w *waiter) waitInQueue(ctx context.Context) (a answer) {
 		} else {
 			a = w.joinInTurn(ctx)
 		}
-		switch reserved = false; {
+		reserved = false
+		switch {
 		case a.value == waiting:
 			w.astray(a.strays...)
 			a, lost = w.awaitNotice(ctx)
@@ -135,16 +139,19 @@ func withOutage(ctx context.Context, err, earlier error) error {
 func (w *waiter) join(ctx context.Context, class class, ordered bool) answer {
 	attempts := 0
 	a := w.c.askNodes(ctx, class, w.joinTimeout, func(n *node) awaited {
-		if attempts++; attempts > 1 && ordered {
+		attempts++
+		if attempts > 1 && ordered {
 			w.c.queues.displace(w)
 			w.joinTimeout = min(2*w.joinTimeout, tryMax)
 		}
-		if w.place.leave(); ordered && !w.c.queues.inTurn(w) {
+		w.place.leave()
+		if ordered && !w.c.queues.inTurn(w) {
 			return func(context.Context) (any, error) { return outOfTurn{}, nil }
 		}
 		// LOCK.LEAVE ends the wait at the time of WithMaxWait, unless it doesn't arrive.
 		p := n.join(w.args(max(min(timeLeft(ctx)+lateFirst, w.patience()), time.Millisecond)))
-		if w.place = p; p == nil {
+		w.place = p
+		if p == nil {
 			return func(context.Context) (any, error) { return nil, nil }
 		}
 		w.c.queues.settle(w, p)
@@ -194,7 +201,8 @@ func (w *waiter) awaitNotice(ctx context.Context) (a answer, lost error) {
 		}
 	}
 	if ctx.Err() != nil {
-		if lost = nil; n.silence() > wellWithin {
+		lost = nil
+		if n.silence() > wellWithin {
 			lost = errNodeDown
 		}
 		return answer{err: gaveUp(ctx, context.Canceled, lost)}, nil

@@ -196,7 +196,8 @@ func (w *waitConn) watch() {
 	for w.life.Err() == nil {
 		rest(w.life, probeEvery)
 		w.n.mu.Lock()
-		if w.silence += probeEvery; w.silence > silenceMax {
+		w.silence += probeEvery
+		if w.silence > silenceMax {
 			w.end(errSilent)
 		}
 		w.n.mu.Unlock()
@@ -249,7 +250,8 @@ func (w *waitConn) deliver(v any) {
 	}
 	w.silence = 0
 	w.pending[0](r)
-	if w.pending = w.pending[1:]; len(w.pending) == 0 {
+	w.pending = w.pending[1:]
+	if len(w.pending) == 0 {
 		notify(w.due)
 	}
 }

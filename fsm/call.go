@@ -76,7 +76,8 @@ func (c *call) stored(key string) *record {
 func (c *call) findAny(key string) *record {
 	r := c.find(key)
 	if r == nil {
-		if r = c.s.other(c.db, key); r != nil && c.db.space == SharedSpace {
+		r = c.s.other(c.db, key)
+		if r != nil && c.db.space == SharedSpace {
 			c.Pass(c.ByRule(0, int(c.s.cluster.Seats)*int(c.s.cluster.Seats))) // each seat's value is compared with all
 		}
 	}
@@ -107,7 +108,8 @@ func (c *call) set(key, value string, deadline int64) {
 	old := c.find(key)
 	same := old != nil && old.kind == stringKind && old.str == value
 	if deadline == lease.Keep && !(same && c.s.has(rule.SessionsLeft)) {
-		if deadline = never; old != nil {
+		deadline = never
+		if old != nil {
 			deadline = c.endOf(old)
 		}
 	}
@@ -188,7 +190,8 @@ func (c *call) drop(r *record) {
 	}
 	c.s.drop(c.db, r)
 	n := len(c.s.events)
-	if c.s.endEvent(c.db, r, "release"); len(c.s.events) > n && c.isStranger(r) {
+	c.s.endEvent(c.db, r, "release")
+	if len(c.s.events) > n && c.isStranger(r) {
 		c.s.events[n].By = c.sender()
 	}
 }
@@ -214,7 +217,8 @@ func (c *call) refusedByLock(r *record) bool {
 
 // event tells the subscribers of this node that key has changed. class is the letter of notify-keyspace-events.
 func (c *call) event(class byte, name, key string) {
-	if c.s.keyEvent(c.db, class, name, key); c.s.KeyEvents {
+	c.s.keyEvent(c.db, class, name, key)
+	if c.s.KeyEvents {
 		e := &c.s.events[len(c.s.events)-1]
 		e.Owner, e.Node = c.client.Addr, c.client.Node
 	}

@@ -106,7 +106,8 @@ func (cs *clients) remember(info *clientInfo) {
 	}
 	old.listed = false
 	if old.records == 0 {
-		if old.account.clients--; old.account.clients == 0 {
+		old.account.clients--
+		if old.account.clients == 0 {
 			delete(cs.accounts, old.payer)
 		}
 		old.known, old.account = false, nil

@@ -47,7 +47,8 @@ func (c *clock) at(now, wall int64, mayStep, back bool) clock {
 	next := *c
 	next.now = max(c.now, now)
 	if mayStep {
-		if next.wall = max(c.wall, wall); back && wall < c.wall-wallStepBack {
+		next.wall = max(c.wall, wall)
+		if back && wall < c.wall-wallStepBack {
 			next.wall = wall
 		}
 		return next

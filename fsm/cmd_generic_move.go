@@ -110,7 +110,8 @@ func runCopy(c *call) reply.Value {
 		case ascii.Is(c.args[i], "db") && i+1 < len(c.args):
 			i++
 			var bad reply.Value
-			if target, bad = c.database(c.args[i]); bad.IsError() {
+			target, bad = c.database(c.args[i])
+			if bad.IsError() {
 				return bad
 			}
 		default:
@@ -159,7 +160,8 @@ func runMove(c *call) reply.Value {
 	}
 	free := true
 	c.in(target, func() {
-		if free = !c.inTheWay(src.key); free {
+		free = !c.inTheWay(src.key)
+		if free {
 			c.grantAs(src, src.key)
 		}
 	})

@@ -116,7 +116,8 @@ func runRandomKey(c *call) reply.Value {
 		}
 	}
 	for i := range n {
-		if c.Pass(1); c.Exhausted() {
+		c.Pass(1)
+		if c.Exhausted() {
 			break
 		}
 		if r := c.db.keys.At((at + i) % n); !c.s.gone(r) {
@@ -197,7 +198,8 @@ func (c *call) flush() {
 	})
 	c.Spend(c.ByRule(len(records), 0))
 	for _, r := range records {
-		if c.Spend(c.ByRule(0, r.grants())); c.OverBudget() {
+		c.Spend(c.ByRule(0, r.grants()))
+		if c.OverBudget() {
 			return // all of it will be undone
 		}
 		c.s.drop(c.db, r)

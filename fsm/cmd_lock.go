@@ -70,7 +70,8 @@ func (c *call) holdersToken(l lock, owner *string) (uint64, bool) {
 // lowest seat that has one.
 func (c *call) recordOf(name string) (r *record, seats bool) {
 	shared := c.s.db(SharedSpace, c.db.num)
-	if r = c.s.get(shared, name); r != nil {
+	r = c.s.get(shared, name)
+	if r != nil {
 		return r, false
 	}
 	r = c.s.other(shared, name)

@@ -143,7 +143,8 @@ func (a *acquisition) check(c *call) reply.Value {
 	if a.sessionGiven {
 		return a.checkSession(c)
 	}
-	if a.ttl, bad = c.lockMillis(a.ttlIn); bad.IsError() {
+	a.ttl, bad = c.lockMillis(a.ttlIn)
+	if bad.IsError() {
 		return bad
 	}
 	a.deadline = c.s.clock.deadlineAfter(a.ttl)
@@ -304,7 +305,8 @@ func (c *call) acquire(a *acquisition) (lock, reply.Value) {
 	l := c.lock(a.name)
 	if l.holders != nil {
 		c.Visit(c.s.endOverdue(c.db, l))
-		if l = c.lock(a.name); l.holders == nil {
+		l = c.lock(a.name)
+		if l.holders == nil {
 			return c.acquire(a)
 		}
 	}

@@ -86,7 +86,8 @@ func (a *acquisitions) each(c *call) ([]acquisition, reply.Value) {
 	if bad.IsError() {
 		return nil, bad
 	}
-	if bad = c.checkConnection(a.connection, a.owner, a.names...); bad.IsError() {
+	bad = c.checkConnection(a.connection, a.owner, a.names...)
+	if bad.IsError() {
 		return nil, bad
 	}
 	all := make([]acquisition, len(a.names))
@@ -157,7 +158,8 @@ func (s *State) reserveAll(w *waiter) bool {
 	c.spec, c.args = byName["lock.acquireall"], w.args
 	start, served := s.savepoint(), false
 	v := c.runAtomic(func(c *call) (bad reply.Value) {
-		if bad = c.refused(c.spec, c.args); bad.IsError() {
+		bad = c.refused(c.spec, c.args)
+		if bad.IsError() {
 			return bad
 		}
 		served, bad = c.reserveEach()

@@ -54,7 +54,8 @@ func parsePage(args []string, matches bool) (p page, bad reply.Value) {
 			}
 			p.count = n
 		case word == "cursor":
-			if p.cursor = value; value == "0" {
+			p.cursor = value
+			if value == "0" {
 				p.cursor = ""
 			}
 		default:
@@ -87,7 +88,8 @@ func runLockList(c *call) reply.Value {
 		}
 		last := name
 		name, ok = c.nextName(listPlace{name: last, named: true})
-		if p.count--; ok && (p.count <= 0 || c.shown >= PageMax || c.shownBytes >= TextsShown || c.Exhausted()) {
+		p.count--
+		if ok && (p.count <= 0 || c.shown >= PageMax || c.shownBytes >= TextsShown || c.Exhausted()) {
 			cursor, full = c.listCursor(last, name)
 		}
 	}

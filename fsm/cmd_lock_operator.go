@@ -35,7 +35,8 @@ func runLockBreak(c *call) reply.Value {
 			continue
 		}
 		if c.s.has(rule.FullCosts) {
-			if c.Spend(r.grants()); c.OverBudget() {
+			c.Spend(r.grants())
+			if c.OverBudget() {
 				break // the whole script will be rolled back
 			}
 		}

@@ -81,7 +81,8 @@ func runEval(c *call) reply.Value {
 	}
 	item := c.s.scripts.Use(script.SHA1(c.args[1]), c.scriptUser())
 	if item == nil {
-		if item = c.compile(c.args[1]); item.Fault != "" {
+		item = c.compile(c.args[1])
+		if item.Fault != "" {
 			return reply.Err(item.Fault)
 		}
 		c.addScript(item)

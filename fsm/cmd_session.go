@@ -58,7 +58,8 @@ func parseSession(args []string, plain bool) (name string, connection uint64, ba
 		case ascii.Is(args[0], "name") && !named:
 			name, named = args[1], true
 		case ascii.Is(args[0], "ephemeral") && connection == 0 && !plain:
-			if connection, bad = parseConnection(args[1]); bad.IsError() {
+			connection, bad = parseConnection(args[1])
+			if bad.IsError() {
 				return "", 0, bad
 			}
 		default:
@@ -157,7 +158,8 @@ func runSessionList(c *call) reply.Value {
 	after := int64(0)
 	if p.cursor != "" {
 		var ok bool
-		if after, ok = ParseInt(p.cursor); !ok || after < 0 {
+		after, ok = ParseInt(p.cursor)
+		if !ok || after < 0 {
 			return errCursor
 		}
 	}

@@ -37,7 +37,8 @@ func Slot(key string) int {
 		crc ^= uint16(key[i]) << 8
 		for range 8 {
 			carry := crc & 0x8000
-			if crc <<= 1; carry != 0 {
+			crc <<= 1
+			if carry != 0 {
 				crc ^= 0x1021
 			}
 		}

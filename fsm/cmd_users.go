@@ -161,7 +161,8 @@ func (c *call) allowed(spec *row, args []string) (reason acl.Reason, object stri
 	if u == nil {
 		return acl.DeniedCommand, ""
 	}
-	if c.Pass(len(args) * u.Patterns() / matchesPerVisit); c.Steps >= KeysStepsMax {
+	c.Pass(len(args) * u.Patterns() / matchesPerVisit)
+	if c.Steps >= KeysStepsMax {
 		return acl.DeniedKey, ""
 	}
 	return command.PermitsIn(c.s.entry, spec.Spec, u, args)

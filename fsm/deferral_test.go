@@ -42,7 +42,8 @@ func TestCommandsFollowADeferredOne(t *testing.T) {
 			for _, cmd := range c.cmds {
 				m.state = restored(t, m.state)
 				b := m.batch()
-				if b.Commands = []Command{cmd}; c.knows {
+				b.Commands = []Command{cmd}
+				if c.knows {
 					b.Acked = b.Sequence - 1
 				}
 				last = &m.apply(&Entry{Kind: Batches, Batches: []Batch{b}}).Batches[0].Answers[0]
@@ -64,7 +65,8 @@ func TestDeferredKeysAreBounded(t *testing.T) {
 	p, b := m.state.producersByID[m.origin], m.batch()
 	before := len(p.deferred)
 	b.Acked = b.Sequence - 1
-	if m.apply(&Entry{Kind: Batches, Batches: []Batch{b}}); before != deferredKeysMax || len(p.deferred) != 0 {
+	m.apply(&Entry{Kind: Batches, Batches: []Batch{b}})
+	if before != deferredKeysMax || len(p.deferred) != 0 {
 		t.Errorf("%d keys are kept, and %d after the acknowledgement", before, len(p.deferred))
 	}
 }

@@ -97,7 +97,8 @@ func (w *smallWorld) executed(n int, m *message, c *Command, a *Answer) {
 
 // taken records that a client popped an element. early is set if another client has waited for it.
 func (w *smallWorld) taken(early bool) {
-	if w.elements--; w.elements < 0 {
+	w.elements--
+	if w.elements < 0 {
 		w.breaks("P6: an element is given twice")
 	}
 	if early {
@@ -151,7 +152,8 @@ func (m *message) option(name string, otherwise int64) int64 {
 // fresh returns the claim of a client that receives a grant.
 func (w *smallWorld) fresh(m *message, c *Command, v reply.Value) claim {
 	k := claim{space: c.Space, name: c.Args[1], owner: c.Args[2], hold: holdOf(c), until: m.at + lasts, ends: w.state.Now() + lasts}
-	if k.session = m.option("session", 0) > 0; k.session {
+	k.session = m.option("session", 0) > 0
+	if k.session {
 		k.until = w.session
 	}
 	k.quiet = k.until + 1000*m.option("delay", 0)

@@ -27,7 +27,8 @@ func TestSmallWorlds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			depth := *depthFlag
 			if depth == 0 {
-				if depth = rules.depth; !*deepFlag {
+				depth = rules.depth
+				if !*deepFlag {
 					depth = min(depth, 3)
 				}
 				if testing.Short() {

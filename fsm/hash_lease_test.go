@@ -99,7 +99,8 @@ func TestFieldLeasesAgainstModel(t *testing.T) {
 			if (now == "nil") != (len(want.order) == 0) || token != "nil" && now != "nil" && now != token {
 				rt.Fatalf("step %d: after %q the token went from %s to %s", i, args, token, now)
 			}
-			if token = now; rng.IntN(20) == 0 {
+			token = now
+			if rng.IntN(20) == 0 {
 				m.state = restored(t, m.state)
 			}
 			checkState(rt, m.state)

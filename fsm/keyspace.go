@@ -239,7 +239,8 @@ const undoKept = 1024
 func (s *State) commit() {
 	s.issuer, s.growth = issuer{}, growth{}
 	clear(s.undo)
-	if s.undo = s.undo[:0]; cap(s.undo) > undoKept {
+	s.undo = s.undo[:0]
+	if cap(s.undo) > undoKept {
 		s.undo = nil
 	}
 }

@@ -38,12 +38,14 @@ func TestCursorsHideNames(t *testing.T) {
 			for _, lock := range page.Elems[1].Elems {
 				got = append(got, lock.Elems[1].Str)
 			}
-			if cursor = page.Elems[0].Str; cursor[0] == 'h' && !strings.HasSuffix(cursor, "00000") {
+			cursor = page.Elems[0].Str
+			if cursor[0] == 'h' && !strings.HasSuffix(cursor, "00000") {
 				t.Errorf("the cursor %s has a whole hash", cursor)
 			}
 			m.do("del " + foreign[pages*7%len(foreign)])
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("count %d: %d locks are listed, want %d", count, len(got), len(want))
 		}
 	}

@@ -51,7 +51,8 @@ func (t *ephemeral) leave(l sessionLock) {
 	if _, there := t.locks.Delete(l); !there {
 		return
 	}
-	if t.count[l.session]--; t.count[l.session] == 0 {
+	t.count[l.session]--
+	if t.count[l.session] == 0 {
 		delete(t.count, l.session)
 	}
 }
@@ -149,7 +150,8 @@ func runDisconnect(c *call) reply.Value {
 	})
 	ended := 0
 	for len(all) > 0 && ended < SessionLocksMax {
-		if ended++; all[0].db == sessionPlace {
+		ended++
+		if all[0].db == sessionPlace {
 			ended += c.disconnectSession(all[0].owner)
 		} else {
 			c.disconnectLock(all[0])

@@ -52,7 +52,8 @@ func scanOnce[T any](s *State, results *map[*holders]T, h *holders, scan func() 
 	}
 	v, known := (*results)[h]
 	if !known {
-		if v = scan(); len(*results)%scansKept == 0 {
+		v = scan()
+		if len(*results)%scansKept == 0 {
 			*results = map[*holders]T{}
 		}
 		(*results)[h] = v

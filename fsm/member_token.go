@@ -41,7 +41,8 @@ func (c *call) ballotOf(key string) ballot {
 		if !hasMembers(r) {
 			continue
 		}
-		if b.records = append(b.records, r); space == SharedSpace {
+		b.records = append(b.records, r)
+		if space == SharedSpace {
 			return ballot{b.records, 1}
 		}
 	}

@@ -69,7 +69,8 @@ func (g *memberTokens) look(key string, before uint64) {
 		case holds && was != 0 && token.Int != was && !(g.moved[token.Int] && token.Int > was):
 			g.t.Fatalf("%s of %s stayed, and its token went from %d to %d", member, key, was, token.Int)
 		}
-		if g.held[key+member] = token.Int; holds {
+		g.held[key+member] = token.Int
+		if holds {
 			standing = append(standing, token.Int)
 			if !slices.Contains(g.issued, token.Int) {
 				g.issued = append(g.issued, token.Int)

@@ -190,7 +190,8 @@ func TestQuotaConcernsItsUser(t *testing.T) {
 	if back := restored(t, m.state); m.memoryOf("a") == 0 || !slices.Equal(back.MemoryByUser(), m.state.MemoryByUser()) {
 		t.Errorf("%v is restored as %v", m.state.MemoryByUser(), back.MemoryByUser())
 	}
-	if m.do("flushall"); len(m.state.MemoryByUser()) != 0 {
+	m.do("flushall")
+	if len(m.state.MemoryByUser()) != 0 {
 		t.Errorf("without keys: %v", m.state.MemoryByUser())
 	}
 }

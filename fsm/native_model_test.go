@@ -133,7 +133,8 @@ func (m *nativeModel) release(name, owner, hold string) string {
 	if h == nil || !h.holds[hold] {
 		return spelled(reply.Truth(l.released[owner+hold] > m.now))
 	}
-	if delete(h.holds, hold); hold == "" {
+	delete(h.holds, hold)
+	if hold == "" {
 		h.conn = 0
 	}
 	h.named = len(h.holds) > 1 || !h.holds[""]

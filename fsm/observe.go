@@ -164,7 +164,8 @@ func (c *call) observeCommand(v *reply.Value, changed bool, events int) {
 		owner := c.s.observer.keep(args[1:2])
 		queued := waits || null && c.isQueued(names[0], args[1])
 		for _, key := range names {
-			if outcome = KeyUsed; null && c.isTaken(key) {
+			outcome = KeyUsed
+			if null && c.isTaken(key) {
 				outcome = AcquireRefused
 			}
 			c.observe(outcome, key, owner).Queued = queued

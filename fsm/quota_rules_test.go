@@ -37,7 +37,8 @@ func TestQuotaRules(t *testing.T) {
 	} {
 		wantText(t, m.try("_acl setuser u "+bad), "ERR Error in ACL SETUSER modifier '"+bad+"': "+cause)
 	}
-	if m.do("_acl setuser default maxclients=5"); m.state.Users().Initial() {
+	m.do("_acl setuser default maxclients=5")
+	if m.state.Users().Initial() {
 		t.Error("an ACL file would replace the users of a cluster whose default user has a quota")
 	}
 	older := newMachineOf(t, 0, byte(rule.QuotasDefined)-1)

@@ -112,7 +112,8 @@ type heapMeter struct {
 }
 
 func (h *heapMeter) Read(p []byte) (int, error) {
-	if h.reads++; h.reads%8 == 0 {
+	h.reads++
+	if h.reads%8 == 0 {
 		h.peak = max(h.peak, liveHeap())
 	}
 	return h.Reader.Read(p)

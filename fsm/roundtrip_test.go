@@ -36,7 +36,8 @@ func TestSnapshotChangesNothing(t *testing.T) {
 	}
 	succeeded := 0
 	for _, s := range Table() {
-		if succeeded += r.succeeded[s.Name]; mayWrite(s) && r.succeeded[s.Name] == 0 {
+		succeeded += r.succeeded[s.Name]
+		if mayWrite(s) && r.succeeded[s.Name] == 0 {
 			t.Errorf("%s never succeeded: it needs a better generator", s.Name)
 		}
 	}
@@ -127,7 +128,8 @@ func (r *roundTrip) restart() {
 	r.restarts++
 	data := snapshotOf(r.t, r.twin)
 	var err error
-	if r.twin, err = Restore(bytes.NewReader(data)); err != nil {
+	r.twin, err = Restore(bytes.NewReader(data))
+	if err != nil {
 		r.t.Fatalf("version %d: %v", r.version, err)
 	}
 	if err := CheckSnapshot(bytes.NewReader(data)); err != nil {

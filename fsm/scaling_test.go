@@ -111,7 +111,8 @@ func (m *machine) inBacklog(n int, format string) {
 	m.state.scans.active = true
 	for i := range n {
 		a := m.state.runCommand(new(call), &Command{Args: strings.Fields(fmt.Sprintf(format, i))}, &Client{}, nil, nil)
-		if m.state.commit(); a.Value.IsError() && !Deferred(&a) {
+		m.state.commit()
+		if a.Value.IsError() && !Deferred(&a) {
 			m.tb.Fatal(a.Value.Str)
 		}
 	}
@@ -179,7 +180,8 @@ func TestCostsAreLinear(t *testing.T) {
 		}
 		least := func(n int) time.Duration { return min(s.cpuTime(t, n), s.cpuTime(t, n), s.cpuTime(t, n)) }
 		small, large := least(s.tested/30), least(s.tested)
-		if t.Logf("%s: %v, and %v for 30 times the size", s.name, small, large); large > 200*small {
+		t.Logf("%s: %v, and %v for 30 times the size", s.name, small, large)
+		if large > 200*small {
 			t.Errorf("%s: the cost is not linear", s.name)
 		}
 	}

@@ -58,7 +58,8 @@ func TestUnusedScriptGoesFirst(t *testing.T) {
 	}
 	older := newTenants(t, byte(rule.ScriptsGrouped)-1)
 	older.flood("a", "script load return(%d)", ScriptCacheEntries)
-	if older.accepts("b", "eval return'new' 0"); older.cached("return'new'") || !older.cached("return(0)") {
+	older.accepts("b", "eval return'new' 0")
+	if older.cached("return'new'") || !older.cached("return(0)") {
 		t.Error("an older entry evicts another script than its release does")
 	}
 }

@@ -86,7 +86,8 @@ func TestServingIsBounded(t *testing.T) {
 	for i := range uint64(waiting) {
 		want = append(want, i+1)
 	}
-	if want = append(want, 2000); !slices.Equal(told, want) {
+	want = append(want, 2000)
+	if !slices.Equal(told, want) {
 		t.Errorf("served in the order %v", told)
 	}
 	if n := m.state.Waiting(); n != 0 {

@@ -79,7 +79,8 @@ func (sw *snapshotWriter) writeFieldLeases(h *collection.Hash) {
 	if sw.format < byte(rule.FieldsLeased) {
 		return
 	}
-	if sw.uint(uint64(h.Leased())); h.Leased() > 0 {
+	sw.uint(uint64(h.Leased()))
+	if h.Leased() > 0 {
 		h.EachDeadline(func(rank int, deadline int64) bool {
 			sw.uint(uint64(rank))
 			sw.int(deadline)

@@ -147,7 +147,8 @@ func (sr *snapshotReader) client() *clientInfo {
 		if !ok {
 			sr.reject("its client is malformed")
 		}
-		if sr.clientCount++; !sr.checkOnly {
+		sr.clientCount++
+		if !sr.checkOnly {
 			sr.clients = append(sr.clients, &clientInfo{clientKey: k})
 		}
 	}

@@ -77,7 +77,8 @@ func TestOlderEntriesKeepStaleVotes(t *testing.T) {
 	}
 	m.onSeat(1, "del k")
 	m.onSeat(2, "del k")
-	if m.pass(2 * time.Second); m.seatsWith("k") != "3" {
+	m.pass(2 * time.Second)
+	if m.seatsWith("k") != "3" {
 		t.Error("the vote has ended")
 	}
 }

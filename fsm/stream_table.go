@@ -201,7 +201,8 @@ func (ss *streams) evict() {
 func (ss *streams) drop(l *lane) {
 	ss.unlink(l)
 	st, u := l.stream, l.stream.user
-	if delete(st.lanes, l.id); len(st.lanes) == 0 {
+	delete(st.lanes, l.id)
+	if len(st.lanes) == 0 {
 		delete(u.streams, st.id)
 	}
 	if len(u.streams) == 0 {

@@ -45,7 +45,8 @@ func (m *machine) expectTagged(t Tag, commands, want string) {
 	var got []string
 	for _, a := range m.tagged("", t, strings.Split(commands, "; ")...).Batches[0].Answers {
 		v, final := Unseal(a.Value)
-		if got = append(got, spelled(v)); !final {
+		got = append(got, spelled(v))
+		if !final {
 			got[len(got)-1] = "!" + spelled(v)
 		}
 	}

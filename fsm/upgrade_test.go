@@ -211,7 +211,8 @@ func (u *upgrade) drawnBatch() Batch {
 	u.number = u.state.producersByID[u.origin].lastNumber
 	b := Batch{Producer: u.origin, Sequence: u.number + 1, Cancel: u.rng.IntN(50) == 0, Clients: []Client{{Name: "a", Node: "n1"}, {Name: "b", Node: "n2"}}}
 	b.Nonce = u.rng.Uint64()
-	if u.repeated = u.rng.IntN(50) == 0; u.repeated {
+	u.repeated = u.rng.IntN(50) == 0
+	if u.repeated {
 		b.Sequence--
 	} else if u.rng.IntN(100) == 0 {
 		b.Sequence++

@@ -73,7 +73,8 @@ func TestInvalidPartsChangeNothing(t *testing.T) {
 	for _, args := range []string{"u 0 on v", "u 0 on v x on", "u 0 on u 0 nonsense"} {
 		wantText(t, m.try("_acl apply "+args), "ERR")
 	}
-	if m.do("_acl apply u 0 nopass"); !m.state.Users().Initial() {
+	m.do("_acl apply u 0 nopass")
+	if !m.state.Users().Initial() {
 		t.Errorf("the users are %v", m.state.Users().All())
 	}
 	wantText(t, newMachineOf(t, 0, byte(rule.UsersRemembered)-1).try("_acl apply u 0 on"), "ERR syntax error")

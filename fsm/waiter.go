@@ -151,7 +151,8 @@ func (ws *waiters) remove(w *waiter) {
 	ws.bytes -= w.bytes()
 	ws.kinds[w.want.kind]--
 	if q := ws.bySession[w.want.session]; q != nil {
-		if q.Delete(w.arrival); q.Len() == 0 {
+		q.Delete(w.arrival)
+		if q.Len() == 0 {
 			delete(ws.bySession, w.want.session)
 		}
 	}
@@ -161,7 +162,8 @@ func (ws *waiters) remove(w *waiter) {
 		if q == nil {
 			continue // the command names the key twice
 		}
-		if q.Delete(w.arrival); q.Len() == 0 {
+		q.Delete(w.arrival)
+		if q.Len() == 0 {
 			delete(ws.queues, id)
 		}
 	}

@@ -146,7 +146,8 @@ func (l *lineTest) blocking() (w modelWaiter, args []string) {
 		w.keys = append(w.keys, l.key())
 	}
 	name := "blpop"
-	if w.tail = l.rng.IntN(2) == 0; w.tail {
+	w.tail = l.rng.IntN(2) == 0
+	if w.tail {
 		name = "brpop"
 	}
 	return w, append(append([]string{name}, w.keys...), "0")

@@ -189,7 +189,8 @@ func killFilters(users *acl.Users, args []string) (filters map[string]func(*conn
 			}
 			filters[name] = func(x *connection) bool { return x.userName() == value }
 		case "skipme":
-			if skipMe = strings.ToLower(value) == "yes"; !skipMe && strings.ToLower(value) != "no" {
+			skipMe = strings.ToLower(value) == "yes"
+			if !skipMe && strings.ToLower(value) != "no" {
 				return nil, false, errs.Syntax
 			}
 		default:

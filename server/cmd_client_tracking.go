@@ -67,17 +67,20 @@ func (s *Server) trackingMode(args []string) (mode tracking.Mode, refusal reply.
 		case "optout":
 			mode.OptOut = true
 		case "prefix":
-			if i++; i == len(args) {
+			i++
+			if i == len(args) {
 				return mode, errs.Syntax
 			}
 			mode.Prefixes = append(mode.Prefixes, strings.Clone(args[i]))
 		case "noloop":
 			mode.NoLoop = true
 		case "redirect":
-			if i++; i == len(args) {
+			i++
+			if i == len(args) {
 				return mode, errs.Syntax
 			}
-			if refusal = s.redirectTracking(&mode, args[i]); refusal.IsError() {
+			refusal = s.redirectTracking(&mode, args[i])
+			if refusal.IsError() {
 				return mode, refusal
 			}
 		default:

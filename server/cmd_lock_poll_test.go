@@ -77,7 +77,8 @@ func (s *asyncScene) queued(want int) {
 func (s *asyncScene) takes(want time.Duration, f func()) {
 	s.t.Helper()
 	began := time.Now()
-	if f(); time.Since(began) != want {
+	f()
+	if time.Since(began) != want {
 		s.t.Fatalf("it took %v, want %v", time.Since(began), want)
 	}
 }
@@ -114,7 +115,8 @@ func TestAsyncPipelines(t *testing.T) {
 			s.p.joinMany(1, "")
 			s.fake.single, s.fake.batches = single, nil
 			s.p.begins(pipeline, waitingReply, "*0", grantPrefix, ":1", waitingReply, ":1", bulk("a", "READY"))
-			if s.queued(1); len(s.fake.batches) != batches {
+			s.queued(1)
+			if len(s.fake.batches) != batches {
 				s.t.Errorf("batches of %v commands", s.fake.batches)
 			}
 		})
@@ -302,7 +304,8 @@ func TestPushedReservation(t *testing.T) {
 			s.p.joinMany(1, "")
 			s.p.begins("LOCK.POLL 0 PULL\r\nLOCK.POLL 0 "+c.option, "-ERR syntax", "*0")
 			s.op.begins("LOCK.RELEASE k first", ":1")
-			if s.queued(0); c.next != "" {
+			s.queued(0)
+			if c.next != "" {
 				s.p.begins("", c.next)
 			}
 			s.p.begins("LOCK.POLL 0", "*2\r\n$1\r\n0\r\n$5\r\nREADY")

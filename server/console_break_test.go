@@ -162,7 +162,8 @@ func TestConsoleKeepsAHashWithoutALease(t *testing.T) {
 	ts := serveFake(t, Config{Password: "secret"})
 	runIn(t, ts, []uint8{fsm.SharedSpace}, "hset k lock 1 result 42")
 	status, page := confirm(t, ts, "break")(), lookAs(t, ts, "default", "?lock=k")
-	if says(t, page, "redfence explain k"); status != http.StatusConflict || strings.Contains(page, "Break lock") {
+	says(t, page, "redfence explain k")
+	if status != http.StatusConflict || strings.Contains(page, "Break lock") {
 		t.Errorf("status %d: %s", status, page)
 	}
 }

@@ -294,7 +294,8 @@ func TestConsoleIsGuarded(t *testing.T) {
 	proxied.RemoteAddr = from
 	proxied.Header.Set("X-Forwarded-For", "10.0.0.2")
 	w := httptest.NewRecorder()
-	if open.Handler().ServeHTTP(w, proxied); w.Code != http.StatusForbidden {
+	open.Handler().ServeHTTP(w, proxied)
+	if w.Code != http.StatusForbidden {
 		t.Errorf("through a proxy on this machine: %d", w.Code)
 	}
 	from = "10.0.0.2:1234"

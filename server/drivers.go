@@ -72,7 +72,8 @@ func (c *connection) redirection(spec *fsm.Spec, args []string) (reply.Value, bo
 	if !c.driver.returned || !c.login.authenticated || spec.Where != fsm.StateMachine || c.tx.open || !redlockcompat.LeavesOnlyIfMoved(c.libName) || !c.answersCluster() {
 		return reply.Value{}, false
 	}
-	if c.driver.returned = c.mustLeave(); !c.driver.returned {
+	c.driver.returned = c.mustLeave()
+	if !c.driver.returned {
 		return reply.Value{}, false
 	}
 	v := c.view()

@@ -100,7 +100,8 @@ func TestManyKeysOfACache(t *testing.T) {
 		t.Helper()
 		steps := 0
 		for keys := -1; keys != until; {
-			if _, keys = ts.notifier.Invalidations.Sizes(); keys > 0 && keys < len(names) {
+			_, keys = ts.notifier.Invalidations.Sizes()
+			if keys > 0 && keys < len(names) {
 				steps++
 			}
 		}

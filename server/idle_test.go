@@ -80,7 +80,8 @@ func TestFormerEphemeralHolderIsIdle(t *testing.T) {
 		p.want("LOCK.RELEASE door alice", ":1\r\n")
 		f.holds.Store(false)
 		began := time.Now()
-		if p.closed(); time.Since(began) != time.Second {
+		p.closed()
+		if time.Since(began) != time.Second {
 			t.Errorf("closed after %v", time.Since(began))
 		}
 	})

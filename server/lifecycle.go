@@ -33,7 +33,8 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	if strings.Trim(cfg.NotifyKeyspaceEvents, KeyspaceEventLetters) != "" {
 		return nil, errors.New("notify-keyspace-events: unknown letter in " + cfg.NotifyKeyspaceEvents)
 	}
-	if cfg.RedisMode = cmp.Or(cfg.RedisMode, RedisModeAuto); !slices.Contains(RedisModes(), cfg.RedisMode) {
+	cfg.RedisMode = cmp.Or(cfg.RedisMode, RedisModeAuto)
+	if !slices.Contains(RedisModes(), cfg.RedisMode) {
 		return nil, errors.New("redis-mode: unknown mode " + cfg.RedisMode)
 	}
 	if cfg.Elapsed == nil {

@@ -24,7 +24,8 @@ func wantTold(t *testing.T, p *peer, want ...string) (place string) {
 	t.Helper()
 	for _, w := range want {
 		var got string
-		if got, place = told(t, p); got != w {
+		got, place = told(t, p)
+		if got != w {
 			t.Fatalf("told %q, want %q", got, w)
 		}
 	}

@@ -52,7 +52,8 @@ func (c *connection) logInWithoutPassword() {
 // applyCredential gives a connection without a password the user that it has by the known users.
 func (c *connection) applyCredential() {
 	u := c.server.auth.Identify(c.server.auth.KnownUsers(), c.login.credential)
-	if c.ticket.SetUser(u); u != nil {
+	c.ticket.SetUser(u)
+	if u != nil {
 		c.become(u)
 		return
 	}
@@ -96,7 +97,8 @@ func (c *connection) confirmLogin(spec *fsm.Spec, unknown bool) reply.Value {
 		return errs.Loading
 	}
 	if err := s.auth.AwaitCurrentUsers(s.ctx); err != nil {
-		if c.login.unconfirmed = s.auth.BehindReply(err); unknown {
+		c.login.unconfirmed = s.auth.BehindReply(err)
+		if unknown {
 			c.login.unconfirmed = s.auth.UncheckedReply(err)
 		}
 		return c.login.unconfirmed

@@ -58,7 +58,8 @@ type leaderlessFake struct {
 }
 
 func (b *leaderlessFake) Survey(context.Context, string) ([]string, error) {
-	if b.refusals--; b.refusals >= 0 {
+	b.refusals--
+	if b.refusals >= 0 {
 		return nil, replica.ErrNoLeader
 	}
 	return nil, nil
@@ -67,7 +68,8 @@ func (b *leaderlessFake) Survey(context.Context, string) ([]string, error) {
 func TestPasswordCheckPausesWithoutALeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		a, began := auth.New(t.Context(), &leaderlessFake{newFake(t), 100}, auth.Config{}), time.Now()
-		if a.ComparePasswords(t.Context(), "c"); time.Since(began) < time.Second {
+		a.ComparePasswords(t.Context(), "c")
+		if time.Since(began) < time.Second {
 			t.Errorf("100 attempts took %v", time.Since(began))
 		}
 	})

@@ -147,7 +147,8 @@ func (c *connection) resume(s *carriedState) bool {
 
 // refuseResume ends a connection whose state a check has refused.
 func (c *connection) refuseResume(v reply.Value) {
-	if c.noteRefusal(v); !c.closing.Dropped() {
+	c.noteRefusal(v)
+	if !c.closing.Dropped() {
 		c.endWith(closing.AccessRevoked, reply.Err(v.Str+" (the proxy could not resume the connection on another node: not executed)"))
 	}
 }

@@ -74,7 +74,8 @@ func (s *Server) watchQuorum(oneMaster bool) {
 		if lost && due || !lost && !oneMaster && (wasLost || due) {
 			s.closeForRole(knowsReplica)
 		}
-		if wasLost = lost; due {
+		wasLost = lost
+		if due {
 			last = time.Now()
 			if !oneMaster && slices.ContainsFunc(s.backend.Status().Members, isNewlySilent) {
 				s.askToReconfigure()

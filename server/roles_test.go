@@ -169,7 +169,8 @@ func TestTransferLeavesDriverAMaster(t *testing.T) {
 			s.findLeader()
 			p.during(time.Second, "")
 			asked := time.Now()
-			if p.wantRole("slave"); time.Since(asked) < 100*time.Millisecond {
+			p.wantRole("slave")
+			if time.Since(asked) < 100*time.Millisecond {
 				s.t.Error("the former master's role can overtake the new master's")
 			}
 			deaf.during(900*time.Millisecond, "EOF")

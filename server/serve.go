@@ -81,7 +81,8 @@ func (c *connection) serve() {
 	defer c.release()
 	c.driver.returned = c.mustLeave()
 	if err := c.conn.Handshake(); err != nil {
-		if c.Close(closing.TLSHandshake, closing.AfterCommand); c.closing.Reason() == closing.TLSHandshake {
+		c.Close(closing.TLSHandshake, closing.AfterCommand)
+		if c.closing.Reason() == closing.TLSHandshake {
 			c.server.stats.ProtocolErrors.Add(1)
 			c.server.log.WarnLimited("TLS handshake with a client failed", "client", c.addr, "reason", err)
 		}
@@ -93,7 +94,8 @@ func (c *connection) serve() {
 	var reqs []resp.Request
 	for !c.closing.Stopped() {
 		var err error
-		if reqs, err = c.readRequests(reqs); err != nil {
+		reqs, err = c.readRequests(reqs)
+		if err != nil {
 			c.readFailed(err)
 			return
 		}

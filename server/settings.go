@@ -52,7 +52,8 @@ func number(name string, min, max int64, field func(*Server) *atomic.Int64, appl
 				return fmt.Errorf("argument must be between %d and %d inclusive", min, max)
 			}
 			if old := field(s).Swap(n); apply != nil {
-				if err = apply(s); err != nil {
+				err = apply(s)
+				if err != nil {
 					field(s).Store(old)
 				}
 			}

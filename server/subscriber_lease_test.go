@@ -146,7 +146,8 @@ func TestUncountedSubscriberIsClosed(t *testing.T) {
 				}
 				holder.closed()
 				began = time.Now()
-				if pipePeer(t, asked.clients).want("PUBSUB NUMPAT", ":0\r\n"); time.Since(began) > 100*time.Millisecond {
+				pipePeer(t, asked.clients).want("PUBSUB NUMPAT", ":0\r\n")
+				if time.Since(began) > 100*time.Millisecond {
 					t.Errorf("a later count took %v", time.Since(began))
 				}
 				if got := pipePeer(t, away.clients).do("PUBSUB NUMPAT"); !strings.HasPrefix(got, "-CLUSTERDOWN") {

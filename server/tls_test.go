@@ -90,7 +90,8 @@ func TestWrongProtocolIsTold(t *testing.T) {
 	if got, err := io.ReadAll(c); !strings.HasPrefix(string(got), "-ERR Protocol error: this port speaks TLS") {
 		t.Errorf("PING in the clear: %q %v", got, err)
 	}
-	if c, err = net.Dial("tcp", ts.inTheClear(t, fsm.SharedSpace)); err != nil {
+	c, err = net.Dial("tcp", ts.inTheClear(t, fsm.SharedSpace))
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()

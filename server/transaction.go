@@ -220,7 +220,8 @@ func (c *connection) mergeExec(queue []queuedCommand, fromMachine []reply.Value)
 		var v reply.Value
 		switch {
 		case q.spec.Where != fsm.StateMachine:
-			if v = c.checkPermission(q.spec, q.args); !v.IsError() { // the right may be gone since the command was queued
+			v = c.checkPermission(q.spec, q.args)
+			if !v.IsError() { // the right may be gone since the command was queued
 				v = c.callHandlerInExec(c.handlerOf(q.spec), q.args, &size)
 			}
 			if c.conn.Protocol() != protocol {

@@ -50,7 +50,8 @@ func TestUsageNamesTheCause(t *testing.T) {
 
 	code, text := scrapeAs(ts, "default", "")
 	for _, want := range []string{"memory_bytes%s 9500\n", "memory_bytes_max%s 10240\n", "connections%s 1\n", "connections_max%s 4\n"} {
-		if want = "redfence_user_" + fmt.Sprintf(want, `{user="\"<b>\\xff\""}`); !strings.Contains(text, want) {
+		want = "redfence_user_" + fmt.Sprintf(want, `{user="\"<b>\\xff\""}`)
+		if !strings.Contains(text, want) {
 			t.Errorf("/metrics (%d) lacks %s", code, want)
 		}
 	}
@@ -64,7 +65,8 @@ func TestUsageNamesTheCause(t *testing.T) {
 	}
 	r, w := httptest.NewRequest(http.MethodGet, "http://localhost/cluster", nil), httptest.NewRecorder()
 	r.SetBasicAuth("team1", "pw")
-	if ts.Handler().ServeHTTP(w, r); w.Code != http.StatusOK || strings.Contains(w.Body.String(), "other users") {
+	ts.Handler().ServeHTTP(w, r)
+	if w.Code != http.StatusOK || strings.Contains(w.Body.String(), "other users") {
 		t.Errorf("the console answers a team with %d, or shows it the usage of others", w.Code)
 	}
 }

@@ -355,7 +355,8 @@ func TestConsoleNeedsProof(t *testing.T) {
 		if c.issuer != "" {
 			r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "ops"}, Issuer: pkix.Name{CommonName: c.issuer}}}}
 		}
-		if ts.Handler().ServeHTTP(w, r); w.Code != c.want {
+		ts.Handler().ServeHTTP(w, r)
+		if w.Code != c.want {
 			t.Errorf("%+v: got %d", c, w.Code)
 		}
 	}

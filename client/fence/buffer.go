@@ -36,7 +36,8 @@ func (b *buffer) append(p []byte) (err error) {
 		b.memory = append(b.memory, p...)
 		return nil
 	case b.file == nil:
-		if b.file, err = os.CreateTemp("", "redfence-body"); err != nil {
+		b.file, err = os.CreateTemp("", "redfence-body")
+		if err != nil {
 			return err
 		}
 		// A file without a name can't outlive the process. Windows refuses this.

@@ -91,7 +91,8 @@ func TestHandler(t *testing.T) {
 			fence.SetToken(r, step.token)
 		}
 		w := httptest.NewRecorder()
-		if h.ServeHTTP(w, r); w.Code != step.want {
+		h.ServeHTTP(w, r)
+		if w.Code != step.want {
 			t.Errorf("%s with token %d: %d %s, want %d", step.path, step.token, w.Code, w.Body, step.want)
 		}
 	}

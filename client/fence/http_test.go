@@ -190,7 +190,8 @@ func TestBodyErrors(t *testing.T) {
 		t.Errorf("served %d requests, want 1", served)
 	}
 	w := httptest.NewRecorder()
-	if h.ServeHTTP(w, put(1, bytes.NewReader(make([]byte, 2<<20)))); strings.Contains(w.Body.String(), os.TempDir()) {
+	h.ServeHTTP(w, put(1, bytes.NewReader(make([]byte, 2<<20))))
+	if strings.Contains(w.Body.String(), os.TempDir()) {
 		t.Errorf("the response names a file of the server: %s", w.Body)
 	}
 }

@@ -22,7 +22,8 @@ func (d *lostReply) Driver() driver.Driver                        { return nil }
 func (d *lostReply) Close() error                                 { return nil }
 
 func (d *lostReply) ExecContext(context.Context, string, []driver.NamedValue) (driver.Result, error) {
-	if d.statements++; d.statements == 1 {
+	d.statements++
+	if d.statements == 1 {
 		return nil, driver.ErrBadConn
 	}
 	return driver.RowsAffected(0), nil

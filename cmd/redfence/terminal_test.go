@@ -69,7 +69,8 @@ func (r *terminalRun) waitFor(want string) {
 	r.t.Helper()
 	got := ""
 	for range 3 {
-		if got = retry(func() (string, bool) { s := r.String(); return s, strings.Contains(s, want) }); strings.Contains(got, want) {
+		got = retry(func() (string, bool) { s := r.String(); return s, strings.Contains(s, want) })
+		if strings.Contains(got, want) {
 			return
 		}
 	}

@@ -20,7 +20,8 @@ func TestQuitKey(t *testing.T) {
 		for _, byKey := range []bool{true, false} {
 			r := runInTerminal(t, 80, 24, append(args, "--interval", "100ms")...)
 			r.waitFor("alice")
-			if r.press("zz"); byKey {
+			r.press("zz")
+			if byKey {
 				r.press("q")
 			} else {
 				r.cancel()

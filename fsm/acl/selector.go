@@ -99,7 +99,8 @@ func (s *selector) addKeys(rule string) error {
 	if !found || hasSpaces(text) {
 		return errSyntax
 	}
-	if p.text = text; flags != "" { // %R, %W or %RW
+	p.text = text
+	if flags != "" { // %R, %W or %RW
 		p.access = 0
 		for _, letter := range strings.ToUpper(flags[1:]) {
 			flag := map[rune]Access{'R': Read, 'W': Write}[letter]

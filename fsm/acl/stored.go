@@ -51,7 +51,8 @@ func (us *Users) WithAmbiguousStars() *Users {
 // WithTrailingStarsAsAllKeys ends the ambiguity of WithAmbiguousStars, with the same result on all replicas.
 func (us *Users) WithTrailingStarsAsAllKeys() *Users {
 	return us.withSelectors(func(s *selector) {
-		if s.ambiguous = false; s.endsInStar() {
+		s.ambiguous = false
+		if s.endsInStar() {
 			s.allKeys, s.keys = true, nil
 		}
 	})
@@ -65,7 +66,8 @@ func (u *User) WithAccepted(rules []string, commands *Commands) (*User, error) {
 	}
 	fresh = u.shallowCopy()
 	root := &fresh.selectors[0]
-	if root.ambiguous = false; root.allKeys {
+	root.ambiguous = false
+	if root.allKeys {
 		root.allKeys, root.keys = false, []keyPattern{star}
 	}
 	return fresh.With(rules, commands)

@@ -110,7 +110,8 @@ func joinSelectors(rules []string) ([]string, error) {
 	for i := 0; i < len(rules); i++ {
 		rule, start := rules[i], rules[i]
 		for strings.HasPrefix(rule, "(") && !strings.HasSuffix(rule, ")") {
-			if i++; i == len(rules) {
+			i++
+			if i == len(rules) {
 				return nil, &RuleError{Rule: start}
 			}
 			rule += " " + rules[i]

@@ -96,7 +96,8 @@ func decodeElems(v Value, b []byte, depth int) (Value, []byte, error) {
 	}
 	v.Elems = make([]Value, n)
 	for i := range v.Elems {
-		if v.Elems[i], rest, err = decode(rest, depth+1); err != nil {
+		v.Elems[i], rest, err = decode(rest, depth+1)
+		if err != nil {
 			return Value{}, nil, err
 		}
 	}

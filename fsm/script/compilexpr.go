@@ -395,7 +395,8 @@ func (c *compiler) tableTo(e *tableExpr, dst int) {
 			break
 		}
 		c.exprTo(item.val, c.alloc(1))
-		if pending++; pending == listFlush {
+		pending++
+		if pending == listFlush {
 			c.emit(opSetList, t, pending, stored)
 			stored += pending
 			pending = 0

@@ -51,7 +51,8 @@ func (m *machine) errorf(parts ...string) {
 func (m *machine) argError(n int, msg string) {
 	name, method := m.builtinName()
 	if method {
-		if n--; n == 0 {
+		n--
+		if n == 0 {
 			m.errorf("calling '", name, "' on bad self (", msg, ")")
 		}
 	}

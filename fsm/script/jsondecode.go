@@ -47,7 +47,8 @@ func jsonDecode(m *machine, c *jsonConfig, args []value) []value {
 	}
 	d.next()
 	v := d.value()
-	if d.next(); d.tok != jsonEnd {
+	d.next()
+	if d.tok != jsonEnd {
 		d.expected("the end")
 	}
 	return m.one(v)
@@ -219,7 +220,8 @@ func (d *jsonDecoder) object() value {
 			d.expected("object key string")
 		}
 		key := d.val
-		if d.next(); d.tok != jsonColon {
+		d.next()
+		if d.tok != jsonColon {
 			d.expected("colon")
 		}
 		d.next()

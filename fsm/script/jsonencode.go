@@ -128,7 +128,8 @@ func (e *jsonEncoder) arrayLength(v *value) int64 {
 			return -1
 		}
 		if k > most {
-			if most = k; !e.m.version3 {
+			most = k
+			if !e.m.version3 {
 				most = intOfC(k)
 			}
 		}

@@ -266,7 +266,8 @@ func (l *lexer) number() {
 	}
 	if c := l.at(l.pos); c|0x20 == 'e' {
 		l.pos++
-		if c = l.at(l.pos); c == '+' || c == '-' {
+		c = l.at(l.pos)
+		if c == '+' || c == '-' {
 			l.pos++
 		}
 	}
@@ -278,7 +279,8 @@ func (l *lexer) number() {
 		l.fail("malformed number", l.src[start:l.pos])
 	}
 	if isTiny(f) && strings.ContainsAny(l.src[start:l.pos], "eE") {
-		if l.tiny++; l.tiny > maxTiny {
+		l.tiny++
+		if l.tiny > maxTiny {
 			l.fail("too many numbers next to zero", "")
 		}
 	}

@@ -212,7 +212,8 @@ func (m *machine) finish(fn, want int, res []value) {
 // call runs a function from Go. The results are a view of the stack: to be used
 // before anything else is called.
 func (m *machine) call(fn value, args ...value) []value {
-	if m.native++; m.native > m.lim.MaxNativeDepth {
+	m.native++
+	if m.native > m.lim.MaxNativeDepth {
 		m.native--
 		m.runtimeError("C stack overflow")
 	}
@@ -263,7 +264,8 @@ func (m *machine) execute() {
 		f := m.frames[m.depth-1]
 		i := &f.code[f.pc]
 		f.pc++
-		if m.budget.steps--; m.budget.steps < 0 {
+		m.budget.steps--
+		if m.budget.steps < 0 {
 			m.budget.steps = 0
 			m.budget.over = overSteps
 			panic(overBudget{})

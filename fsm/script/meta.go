@@ -63,7 +63,10 @@ func (m *machine) index(obj value, k *value) value {
 			if h.kind == kNil {
 				return nilValue
 			}
-		} else if h = m.metamethod(&obj, "__index"); h.kind == kNil {
+		} else {
+			h = m.metamethod(&obj, "__index")
+		}
+		if h.kind == kNil {
 			m.runtimeError("attempt to index a " + obj.kind.String() + " value")
 		}
 		if h.isFunction() {
@@ -92,7 +95,10 @@ func (m *machine) setIndex(obj value, k *value, v value) {
 				m.rawSet(t, k, v)
 				return
 			}
-		} else if h = m.metamethod(&obj, "__newindex"); h.kind == kNil {
+		} else {
+			h = m.metamethod(&obj, "__newindex")
+		}
+		if h.kind == kNil {
 			m.runtimeError("attempt to index a " + obj.kind.String() + " value")
 		}
 		if h.isFunction() {
@@ -274,7 +280,8 @@ func (m *machine) lessEqual(a, b *value) bool {
 	}
 	if a.kind == b.kind {
 		if h := m.commonHandler(a, b, "__le"); h.kind == kNil {
-			if h = m.commonHandler(b, a, "__lt"); h.kind != kNil {
+			h = m.commonHandler(b, a, "__lt")
+			if h.kind != kNil {
 				v := m.callMeta(h, *b, *a)
 				return !v.truthy()
 			}

@@ -25,7 +25,8 @@ func parse(text string, lim *Limits) *funcState {
 }
 
 func (p *parser) enter() {
-	if p.depth++; p.depth > p.lim.MaxNesting {
+	p.depth++
+	if p.depth > p.lim.MaxNesting {
 		p.fail("chunk has too many syntax levels", "")
 	}
 }
@@ -135,7 +136,8 @@ func (p *parser) upvalue(fs *funcState, name string) int {
 		}
 	}
 	if ref.local == nil {
-		if ref.index = p.upvalue(up, name); ref.index < 0 {
+		ref.index = p.upvalue(up, name)
+		if ref.index < 0 {
 			return -1
 		}
 	}

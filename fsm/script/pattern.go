@@ -32,7 +32,8 @@ func (ms *matcher) reset() {
 // match tries pattern p at position s: the end of the match, or -1. What ends in a
 // single way loops; the rest recurses, boundedly.
 func (ms *matcher) match(s, p int) int {
-	if ms.depth++; ms.depth > ms.m.lim.MaxPatternDeep {
+	ms.depth++
+	if ms.depth > ms.m.lim.MaxPatternDeep {
 		ms.fail("pattern too complex")
 	}
 	defer func() { ms.depth-- }()
@@ -181,7 +182,8 @@ func (ms *matcher) balance(s, p int) int {
 		ms.m.spend(1)
 		switch ms.src[i] {
 		case closing:
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		case open:

@@ -229,7 +229,8 @@ func TestRandomPrograms(t *testing.T) {
 		want := blurAddresses(redis.do(t, "EVAL", script, "0"))
 		got := blurAddresses(answer(e, newHost(), script, nil, nil, false))
 		if strings.HasPrefix(got, "-ERR script exceeded its budget") {
-			if large++; large > n/100 { // a text that is doubled in a loop: a real Redis has no such limit
+			large++
+			if large > n/100 { // a text that is doubled in a loop: a real Redis has no such limit
 				t.Fatalf("%d of %d programs exceeded their budget, the last is\n%s", large, i+1, script)
 			}
 			continue

@@ -101,7 +101,8 @@ func doCommand(m *machine, f *frame, i *instr) bool {
 			*v = f.regs[s.at]
 		default:
 			var known bool
-			if *v, known = m.argument(s.from, &f.consts[s.at]); !known {
+			*v, known = m.argument(s.from, &f.consts[s.at])
+			if !known {
 				return doGetGlobal(m, f, i)
 			}
 		}

@@ -74,7 +74,8 @@ func stringFormat(m *machine, args []value) []value {
 			format = format[1:]
 			continue
 		}
-		if arg++; arg > len(args) {
+		arg++
+		if arg > len(args) {
 			m.argError(arg, "no value")
 		}
 		sp, rest := m.parseSpec(format)

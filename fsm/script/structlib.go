@@ -50,7 +50,8 @@ func (l *layout) next(pos int) (skip int, ok bool) {
 		case 'l', 'L', 'T', 'd':
 			l.size = 8
 		case 'i', 'I':
-			if l.size = l.number(4); l.size > structIntegerMax {
+			l.size = l.number(4)
+			if l.size > structIntegerMax {
 				l.m.errorf("integral size ", strconv.Itoa(l.size), " is larger than limit of ", strconv.Itoa(structIntegerMax))
 			}
 		case 'c':
@@ -76,7 +77,8 @@ func (l *layout) control() {
 	case '>', '<':
 		l.big = l.opt == '>'
 	case '!':
-		if l.align = l.number(structAlign); l.align <= 0 || l.align&(l.align-1) != 0 {
+		l.align = l.number(structAlign)
+		if l.align <= 0 || l.align&(l.align-1) != 0 {
 			l.m.errorf("alignment ", strconv.Itoa(l.align), " is not a power of 2")
 		}
 	default:
@@ -91,7 +93,8 @@ func (l *layout) number(otherwise int) int {
 	}
 	n := 0
 	for ; l.left != "" && isDigit(l.left[0]); l.left = l.left[1:] {
-		if n = n*10 + int(l.left[0]-'0'); n > math.MaxInt32 {
+		n = n*10 + int(l.left[0]-'0')
+		if n > math.MaxInt32 {
 			l.m.errorf("integral size overflow")
 		}
 	}
@@ -132,7 +135,8 @@ func structPack(m *machine, args []value) []value {
 				m.argError(arg+1, "string too short") // Redis counts so
 			}
 			m.chargeString(l.size)
-			if out = append(out, s[:l.size]...); l.opt == 's' {
+			out = append(out, s[:l.size]...)
+			if l.opt == 's' {
 				out = append(out, 0)
 			}
 		case 'f':
@@ -226,7 +230,8 @@ func structUnpack(m *machine, args []value) []value {
 			m.argError(2, "data string too short")
 		}
 		if l.opt == 's' {
-			if l.size = strings.IndexByte(data[pos:], 0) + 1; l.size == 0 {
+			l.size = strings.IndexByte(data[pos:], 0) + 1
+			if l.size == 0 {
 				m.spendSince4((len(data) - pos) / BytesPerStep)
 				m.errorf("unfinished string in data")
 			}

@@ -17,11 +17,13 @@ func connect(t *testing.T, network, addr string) (client, accepted net.Conn) {
 		t.Skipf("NOT RUN: needs %s: %v", addr, err)
 	}
 	defer ln.Close()
-	if client, err = net.Dial(network, ln.Addr().String()); err != nil {
+	client, err = net.Dial(network, ln.Addr().String())
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close() })
-	if accepted, err = ln.Accept(); err != nil {
+	accepted, err = ln.Accept()
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { accepted.Close() })

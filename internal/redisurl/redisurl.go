@@ -139,7 +139,8 @@ func parseURL(text string) (n node, err error) {
 	}
 	n = node{isURL: true, tls: u.Scheme == "rediss", Login: Login{User: u.User.Username()}}
 	n.Password, _ = u.User.Password()
-	if n.addr, err = hostPort(u.Host); err != nil {
+	n.addr, err = hostPort(u.Host)
+	if err != nil {
 		return n, err
 	}
 	db := strings.Trim(u.Path, "/")

@@ -113,7 +113,8 @@ func (p *process) start() error {
 	dieWithParent(cmd)
 	if p.input != nil {
 		var err error
-		if p.stdin, err = cmd.StdinPipe(); err != nil {
+		p.stdin, err = cmd.StdinPipe()
+		if err != nil {
 			return err
 		}
 	}

@@ -155,7 +155,8 @@ func (b *bench) start(ctx context.Context) error {
 		if s.masters > 3 {
 			continue
 		}
-		if masters, err = redisMasters(ctx, b.children, b.RedisServer, s.masters, s.durable, lib); err != nil {
+		masters, err = redisMasters(ctx, b.children, b.RedisServer, s.masters, s.durable, lib)
+		if err != nil {
 			return err
 		}
 		b.bent = append(b.bent, plainSystem(s.name, masters))

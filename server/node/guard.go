@@ -15,7 +15,8 @@ import (
 func (c *Config) guard() (err error) {
 	var users []string
 	if c.ACLFile != "" {
-		if users, err = server.ReadACLFile(c.ACLFile); err != nil {
+		users, err = server.ReadACLFile(c.ACLFile)
+		if err != nil {
 			return fmt.Errorf("--acl-file: %w", err)
 		}
 	}

@@ -75,7 +75,8 @@ func (n *Node) Start(ctx context.Context) (err error) {
 	if n.server != nil {
 		return errors.New("the node has already been started")
 	}
-	if n.ports, err = openPorts(&n.cfg); err != nil {
+	n.ports, err = openPorts(&n.cfg)
+	if err != nil {
 		return err
 	}
 	n.cfg.warnIfUnreachable()
@@ -107,17 +108,20 @@ func (n *Node) assemble(ctx context.Context) (err error) {
 	settings.OnApplied, settings.Origins = frontSettings.Incidents.Applied, frontSettings.Incidents.Processes.Fields
 	raftMetrics := prometheus.NewRegistry() // raft counts before the server and its registry exist
 	if n.cfg.RaftMetrics {
-		if settings.Metrics, err = raftmetrics.NewSink(raftMetrics); err != nil {
+		settings.Metrics, err = raftmetrics.NewSink(raftMetrics)
+		if err != nil {
 			return err
 		}
 	}
 	if n.cfg.ConfigureReplica != nil {
 		n.cfg.ConfigureReplica(&settings)
 	}
-	if n.replica, err = replica.Start(ctx, settings); err != nil {
+	n.replica, err = replica.Start(ctx, settings)
+	if err != nil {
 		return err
 	}
-	if n.server, err = server.New(n.replica, frontSettings); err != nil {
+	n.server, err = server.New(n.replica, frontSettings)
+	if err != nil {
 		return errors.Join(err, n.replica.Close())
 	}
 	front.Store(n.server)
@@ -228,7 +232,8 @@ func (n *Node) announce(ctx context.Context) {
 	log := n.cfg.Log
 	late := time.AfterFunc(5*time.Second, func() { log.Warn("not ready yet", "reason", n.replica.Ready()) })
 	err := n.WaitReady(ctx)
-	if late.Stop(); err != nil {
+	late.Stop()
+	if err != nil {
 		return
 	}
 	s, a := n.replica.Status(), n.Addrs()

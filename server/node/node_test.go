@@ -192,7 +192,8 @@ func TestUnreachableRaftPort(t *testing.T) {
 	} {
 		var log strings.Builder
 		c.Log = slog.New(slog.NewTextHandler(&log, nil))
-		if c.warnIfUnreachable(); strings.Contains(log.String(), "--raft-listen") != c.warns {
+		c.warnIfUnreachable()
+		if strings.Contains(log.String(), "--raft-listen") != c.warns {
 			t.Errorf("%+v: logged %q", c.Config, &log)
 		}
 	}

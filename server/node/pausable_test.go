@@ -21,7 +21,8 @@ func startPausable(t *testing.T) (addrs []string, setHung func(bool)) {
 		configure := cfg.ConfigureReplica
 		cfg.Listen, cfg.Seats = addrs, nil
 		cfg.ConfigureReplica = func(r *replica.Config) {
-			if setHung = r.OnHungAlone; configure != nil {
+			setHung = r.OnHungAlone
+			if configure != nil {
 				configure(r)
 			}
 		}

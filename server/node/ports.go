@@ -54,7 +54,8 @@ func openPorts(c *Config) (open ports, err error) {
 			if use.kind == seatPort {
 				p.space = uint8(i + 1)
 			}
-			if p.Listener, err = server.Listen(address.Plain(addr)); err != nil {
+			p.Listener, err = server.Listen(address.Plain(addr))
+			if err != nil {
 				open.close()
 				if errors.Is(err, syscall.EADDRINUSE) {
 					err = fmt.Errorf("%w: stop the process that listens there, or give another address", err)

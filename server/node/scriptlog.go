@@ -31,7 +31,8 @@ func scriptLog(log *slog.Logger) func(int, string) {
 			}
 			began, lines = now, 0
 		}
-		if lines++; lines > scriptLinesMax {
+		lines++
+		if lines > scriptLinesMax {
 			return
 		}
 		if len(text) > scriptLineMax {

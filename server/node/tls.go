@@ -63,12 +63,14 @@ func (c *Config) checkTLS() error {
 }
 
 func readCertificates(c *Config) (certs certificates, err error) {
-	if certs.clients, err = c.clientIdentity(); err != nil {
+	certs.clients, err = c.clientIdentity()
+	if err != nil {
 		return certs, err
 	}
 	if c.RaftTLS.Cert != "" {
 		policy := secure.Policy{Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}, Hosts: c.raftHosts()}
-		if certs.raft, err = policy.Open(c.RaftTLS, c.Log); err != nil {
+		certs.raft, err = policy.Open(c.RaftTLS, c.Log)
+		if err != nil {
 			return certs, err
 		}
 	}
@@ -91,7 +93,8 @@ func (c *Config) clientIdentity() (id *secure.Identity, err error) {
 	case len(c.ClusterSecrets) == 0:
 		return nil, fmt.Errorf("%s has an address with tls://, which needs --cluster-secret-file, or --tls-cert-file and --tls-key-file", asked)
 	default:
-		if policy.Authority, err = secure.NewAuthority(c.ClusterSecrets[0]); err != nil {
+		policy.Authority, err = secure.NewAuthority(c.ClusterSecrets[0])
+		if err != nil {
 			return nil, fmt.Errorf("%s has an address with tls://, and there is no --tls-cert-file: %w", asked, err)
 		}
 		policy.Hosts = c.clientHosts()

@@ -43,7 +43,8 @@ func (r *router) resolve(rank int, name string) {
 	addrs, err := r.cfg.Resolve(ctx, name)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.resolving, r.unresolved[rank] = r.resolving-1, ""; err != nil {
+	r.resolving, r.unresolved[rank] = r.resolving-1, ""
+	if err != nil {
 		r.unresolved[rank] = err.Error()
 	} else {
 		r.setNodes(rank, name, addrs)

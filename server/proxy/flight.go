@@ -94,7 +94,8 @@ func (s *session) carry(f *flight) {
 		return
 	}
 	s.p.returnTag(f.header.Tag)
-	if f.err = err; err == nil {
+	f.err = err
+	if err == nil {
 		f.distribute()
 	}
 	f.finish()

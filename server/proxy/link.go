@@ -186,13 +186,15 @@ func (l *link) expect() {
 
 // add and addRaw append a request to those that flush writes. Long rounds are written earlier, in pieces.
 func (l *link) add(args ...string) {
-	if l.out = respio.AppendCommand(l.out, args...); len(l.out) >= writeChunk {
+	l.out = respio.AppendCommand(l.out, args...)
+	if len(l.out) >= writeChunk {
 		l.flush()
 	}
 }
 
 func (l *link) addRaw(request []byte) {
-	if l.out = append(l.out, request...); len(l.out) >= writeChunk {
+	l.out = append(l.out, request...)
+	if len(l.out) >= writeChunk {
 		l.flush()
 	}
 }
@@ -203,7 +205,8 @@ func (l *link) flush() {
 		l.expect()
 		_, _ = l.conn.Write(piece)
 	}
-	if l.out = l.out[:0]; cap(l.out) > readBuffer {
+	l.out = l.out[:0]
+	if cap(l.out) > readBuffer {
 		l.out = nil
 	}
 }

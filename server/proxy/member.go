@@ -55,7 +55,8 @@ func (s *session) enter(r *round) (next sequel, done bool) {
 	if len(r.reqs) > 0 {
 		return goOn, false
 	}
-	if s.reply(r, nil); s.client.Err() != nil {
+	s.reply(r, nil)
+	if s.client.Err() != nil {
 		return closeConnection, true
 	}
 	return goOn, true
@@ -123,7 +124,8 @@ func (s *session) setPool(name poolName) {
 		if m.pool.name == name {
 			return
 		}
-		if m.pool.members--; m.pool.members == 0 {
+		m.pool.members--
+		if m.pool.members == 0 {
 			delete(pools, m.pool.name)
 		}
 		m.pool = nil

@@ -123,7 +123,8 @@ func (o *order) remove(t *turn, pools []*pool) []*pool {
 		}
 		q := o.queues[t.keys[i]]
 		q.Remove(place)
-		if q.count(t, -1); q.Len() == 0 {
+		q.count(t, -1)
+		if q.Len() == 0 {
 			delete(o.queues, t.keys[i])
 		}
 	}

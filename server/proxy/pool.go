@@ -70,7 +70,8 @@ func (p *pool) advance(now time.Time) {
 		}
 		p.flying++
 		p.queued, p.expected = p.queued-len(f.jobs), 0
-		if p.last = f; f.isFull() {
+		p.last = f
+		if f.isFull() {
 			p.last = nil
 		}
 		f.start()

@@ -236,7 +236,8 @@ func (r *reader) hold(b []byte) error {
 	}
 	if len(h.replies) >= heldLarge || len(h.replies) >= heldSmall && !h.large {
 		n := len(h.replies)
-		if h.kind = part; len(h.ends) > 0 {
+		h.kind = part
+		if len(h.ends) > 0 {
 			n = h.ends[len(h.ends)-1]
 		}
 		if err := r.deliver(n); err != nil {

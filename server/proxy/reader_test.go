@@ -64,7 +64,8 @@ func TestReaderFindsTheEndsOfReplies(t *testing.T) {
 			for _, end := range res.ends {
 				got, rest, from = append(got, string(rest)+string(res.replies[from:end])), nil, end
 			}
-			if rest = append(rest, res.replies[from:]...); len(res.replies) > limit+readBuffer {
+			rest = append(rest, res.replies[from:]...)
+			if len(res.replies) > limit+readBuffer {
 				t.Errorf("the link has held %d bytes", len(res.replies))
 			}
 		}
@@ -129,7 +130,8 @@ func TestPinnedClientIsNotOverrun(t *testing.T) {
 	go func() { _, _ = pusher{&reader{s: s, l: &link{ctx: t.Context()}}}.Write(make([]byte, size)) }() // an error ends the reads
 	for got, b := 0, make([]byte, writeChunk); got < size; {
 		n, err := other.Read(b)
-		if got += n; err != nil || s.client.Unread() > 2*heldSmall {
+		got += n
+		if err != nil || s.client.Unread() > 2*heldSmall {
 			t.Fatalf("%d bytes wait for the client: %v", s.client.Unread(), err)
 		}
 	}

@@ -23,7 +23,8 @@ type transaction struct {
 
 // update follows a round of requests, by the payload of its Done frame.
 func (t *transaction) update(done string, seat int, reqs []resp.Request) {
-	if t.open = done != ""; !t.open && t.queued == nil {
+	t.open = done != ""
+	if !t.open && t.queued == nil {
 		return
 	}
 	count, _ := strconv.Atoi(done)

@@ -84,10 +84,12 @@ func TestExpireLease(t *testing.T) {
 		t.Error("want the votes of the seats to expire once")
 	}
 	send(t, shared, "lock.acquire door a 600000 delay 60000")
-	if c.ExpireLease("door"); !strings.Contains(send(t, shared, "lock.info door"), "mode:delay") {
+	c.ExpireLease("door")
+	if !strings.Contains(send(t, shared, "lock.info door"), "mode:delay") {
 		t.Errorf("no delay after the expiry: %s", send(t, shared, "lock.info door"))
 	}
-	if send(t, shared, "rpush list a"); c.ExpireLease("list") || send(t, shared, "exists list") != "1" {
+	send(t, shared, "rpush list a")
+	if c.ExpireLease("list") || send(t, shared, "exists list") != "1" {
 		t.Error("a key without a lease has expired")
 	}
 	if got := send(t, shared, "get other"); got != "a" {

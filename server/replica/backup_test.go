@@ -19,7 +19,8 @@ func saveBackup(t *testing.T, n *Node) string {
 	var id string
 	eventually(t, 10*time.Second, "the cluster has a leader, and a state to back up", func() (ok bool) {
 		var err error
-		if id, err = n.Backup(t.Context()); err != nil && !errors.Is(err, ErrNoLeader) {
+		id, err = n.Backup(t.Context())
+		if err != nil && !errors.Is(err, ErrNoLeader) {
 			t.Fatal(err)
 		}
 		return err == nil

@@ -100,7 +100,8 @@ func behindFirewall(t *testing.T, size int, change func(*Config), run func(f *fa
 	w := newFirewall()
 	inBubble(t, size, func(cfg *Config) {
 		cfg.Secrets = []string{"a secret that only the members of this cluster have"}
-		if w.install(cfg); change != nil {
+		w.install(cfg)
+		if change != nil {
 			change(cfg)
 		}
 	}, func(t *testing.T, nodes []*Node) {
@@ -224,7 +225,8 @@ func TestEarlyElectionAfterARestart(t *testing.T) {
 					f.set(func(context.Context) error { <-restarted; return nil }, f.leader, f.others...)
 					f.killLeader()
 					again := start(f.t, cfg)
-					if synctest.Wait(); again.port.IsReady() != raftRuns {
+					synctest.Wait()
+					if again.port.IsReady() != raftRuns {
 						f.t.Errorf("raft runs: %v", !raftRuns)
 					}
 					close(restarted)
@@ -305,7 +307,8 @@ func TestOlderVersionAbstains(t *testing.T) {
 			}
 		}()
 		f.wantSameLeader(func() { f.set(rejects, f.leader, f.others[0]) })
-		if close(over); <-polls == 0 {
+		close(over)
+		if <-polls == 0 {
 			f.t.Error("the member was not polled")
 		}
 	})

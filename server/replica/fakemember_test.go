@@ -63,7 +63,8 @@ func (p *fakeMember) Dial(node raft.ServerAddress, _ time.Duration) (net.Conn, e
 		return nil, err
 	}
 	mine := p.handshake(wire.ForRaft, string(node))
-	if _, err = conn.Write(mine.Append(nil)); err == nil {
+	_, err = conn.Write(mine.Append(nil))
+	if err == nil {
 		_, err = wire.ReadHandshake(conn)
 	}
 	return conn, err

@@ -91,7 +91,8 @@ func flipBits(t *testing.T, secrets []string) {
 		if err != nil {
 			continue // as in any outage
 		}
-		if held = append(held, name); answers[0].Value.Str != "OK" || answers[1].Value.Str != "" || answers[2].Value.Str != name {
+		held = append(held, name)
+		if answers[0].Value.Str != "OK" || answers[1].Value.Str != "" || answers[2].Value.Str != name {
 			t.Fatalf("%s: %+v", name, answers)
 		}
 	}

@@ -67,7 +67,8 @@ func (h *heartbeats) mayRequest(writes uint64) bool {
 func (h *heartbeats) ticker(timeout, tick time.Duration) func() {
 	left, every := 0, max(1, int(timeout/heartbeatsPerTimeout/tick))
 	return func() {
-		if left--; left > 0 {
+		left--
+		if left > 0 {
 			return
 		}
 		if h.raft.IsLeader() {

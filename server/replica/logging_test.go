@@ -25,7 +25,8 @@ func TestLogOfAMissingMember(t *testing.T) {
 			<-time.After(time.Second)
 		}
 		later := log.count() - first
-		if first -= began; first > 6 || later < minutes-1 || later > minutes+1 {
+		first -= began
+		if first > 6 || later < minutes-1 || later > minutes+1 {
 			t.Errorf("%d lines in the first minute, %d in the ten after it:\n%s", first, later, &log)
 		}
 		if advice := "member is unreachable; restart it"; strings.Count(log.String(), advice) < minutes {
@@ -61,7 +62,8 @@ func TestLogOfTheWallClock(t *testing.T) {
 	for offset, want := range map[time.Duration]int{500 * time.Millisecond: 0, time.Minute: 2, -4 * time.Second: 2} {
 		var log logBuffer
 		inBubble(t, 3, func(cfg *Config) {
-			if cfg.Log = slog.New(slog.NewTextHandler(&log, nil)); cfg.NodeID == "n2" {
+			cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+			if cfg.NodeID == "n2" {
 				cfg.Wall = func() int64 { return testWall() + offset.Microseconds() }
 			}
 		}, func(t *testing.T, _ []*Node) {

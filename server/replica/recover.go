@@ -50,7 +50,8 @@ func Recover(cfg Config, floor uint64, dryRun bool) (out Recovered, err error) {
 		if dryRun {
 			return out, fmt.Errorf("the recovery of %s was interrupted: run redfence recover again without --look", cfg.Dir)
 		}
-		if id, err = readIdentity(newData); err == nil { // only the move remains
+		id, err = readIdentity(newData)
+		if err == nil { // only the move remains
 			out.Node, out.Cluster, out.Former = id.Node, id.Cluster, id.ReplacedClusters[len(id.ReplacedClusters)-1]
 			out.Kept, err = replaceData(&cfg, newData, out.Former)
 		}
@@ -67,7 +68,8 @@ func Recover(cfg Config, floor uint64, dryRun bool) (out Recovered, err error) {
 		return out, err
 	}
 	out.Node, out.Former, out.Last = id.Node, id.Cluster, time.UnixMicro(state.Wall())
-	if out.Restored = summary(state); dryRun {
+	out.Restored = summary(state)
+	if dryRun {
 		return out, nil
 	}
 	// The data of an earlier call may be out of date: the node may have run since.
@@ -79,7 +81,8 @@ func Recover(cfg Config, floor uint64, dryRun bool) (out Recovered, err error) {
 		replaced: append(slices.Clone(id.ReplacedClusters), id.Cluster),
 	}
 	into.AwaitLeases = cfg.AwaitLeases
-	if out.Restored, err = restoreState(state, cfg.Dir, into, floor); err != nil {
+	out.Restored, err = restoreState(state, cfg.Dir, into, floor)
+	if err != nil {
 		return out, err
 	}
 	out.Kept, err = replaceData(&cfg, newData, out.Former)

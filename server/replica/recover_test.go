@@ -72,7 +72,8 @@ func testInterruptedRecovery(t *testing.T) {
 		}
 		left := moves
 		cfg := Config{Dir: dir, testFault: func(string) error {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				return errPower
 			}
 			return nil

@@ -123,7 +123,8 @@ func TestHungAlone(t *testing.T) {
 	var slow atomic.Pointer[string]
 	var refuses atomic.Bool
 	inBubble(t, 3, func(cfg *Config) {
-		if slowDisks(&slow, 20*time.Second)(cfg); cfg.NodeID == "n1" {
+		slowDisks(&slow, 20*time.Second)(cfg)
+		if cfg.NodeID == "n1" {
 			cfg.OnHungAlone = refuses.Store
 		}
 	}, func(t *testing.T, nodes []*Node) {
@@ -139,7 +140,8 @@ func TestHungAlone(t *testing.T) {
 			}
 			slow.Store(nil)
 			<-time.After(time.Minute)
-			if ready(t, nodes[0]); refuses.Load() {
+			ready(t, nodes[0])
+			if refuses.Load() {
 				t.Error("n1 refuses clients after its disk has recovered")
 			}
 		}

@@ -26,7 +26,8 @@ func (t *tasks) add() bool {
 func (t *tasks) done() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.count--; t.count == 0 {
+	t.count--
+	if t.count == 0 {
 		close(t.finished)
 	}
 }

@@ -139,7 +139,8 @@ func TestWipedNodeIsNotReadyWithItsFormerVote(t *testing.T) {
 		cfg.Held = storage.NewMemory()
 		cfg.testFault = func(op string) error {
 			if op == "append" {
-				if appends++; appends > 1 {
+				appends++
+				if appends > 1 {
 					<-rest
 				}
 			}

@@ -27,7 +27,8 @@ func (e *either) Read(b []byte) (int, error) {
 			return 0, err
 		}
 		again := &begun{Conn: e.Conn, rest: bytes.NewReader(first)}
-		if e.inner = again; first[0] == recordHandshake {
+		e.inner = again
+		if first[0] == recordHandshake {
 			e.inner = tls.Server(again, e.config)
 		}
 	}

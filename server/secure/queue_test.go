@@ -51,7 +51,8 @@ func newBusyPort(t *testing.T) *busyPort {
 		t.Fatal(err)
 	}
 	p := &busyPort{t: t, id: &Identity{}, allow: make(chan struct{})}
-	if p.ln, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+	p.ln, err = net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.ln.Close(); close(p.allow) })
@@ -159,10 +160,12 @@ func TestRetriedHandshakeSignsInASlot(t *testing.T) {
 	key.entered = make(chan struct{})
 	signer.PrivateKey = key
 	h := p.dial()
-	if <-key.entered; h.server.under.slot.Load() == nil {
+	<-key.entered
+	if h.server.under.slot.Load() == nil {
 		t.Error("the handshake signs without a slot")
 	}
-	if p.expectOrder([]handshake{h}); !h.server.ConnectionState().HelloRetryRequest {
+	p.expectOrder([]handshake{h})
+	if !h.server.ConnectionState().HelloRetryRequest {
 		t.Error("the server sent no HelloRetryRequest")
 	}
 }

@@ -61,7 +61,8 @@ type live struct {
 func openLive(t *testing.T, p secure.Policy, pair secure.Files, cas string) *live {
 	dir := t.TempDir()
 	l := &live{t: t, files: secure.Files{Cert: filepath.Join(dir, "live.crt"), Key: filepath.Join(dir, "live.key")}}
-	if l.install(pair); cas != "" {
+	l.install(pair)
+	if cas != "" {
 		l.files.CA = save(t, filepath.Join(dir, "live.ca"), cas)
 	}
 	l.Identity = must(p.Open(l.files, slog.New(slog.NewTextHandler(&l.log, nil))))
@@ -106,11 +107,13 @@ func TestRefusedFilesAreTriedAgain(t *testing.T) {
 				l.install(fresh)
 				repair = func() { save(t, l.files.CA, text(ca.File)+text(next.File)) }
 			}
-			if l.pass(30*time.Second, nil); !l.uses(old) || !l.Refused() || strings.Count(l.log.String(), "\n") != 1 {
+			l.pass(30*time.Second, nil)
+			if !l.uses(old) || !l.Refused() || strings.Count(l.log.String(), "\n") != 1 {
 				t.Errorf("%s: the old certificate must stay, with one line in the log:\n%s", name, &l.log)
 			}
 			repair()
-			if l.pass(time.Second, nil); !l.uses(fresh) || l.Refused() {
+			l.pass(time.Second, nil)
+			if !l.uses(fresh) || l.Refused() {
 				t.Errorf("%s: the new certificate is not used:\n%s", name, &l.log)
 			}
 		})
@@ -151,13 +154,15 @@ func TestDeliberateChanges(t *testing.T) {
 		} {
 			l := openLive(t, forClients, must(ca.Issue("old", 10*time.Second)), "")
 			l.install(fresh)
-			if l.pass(5*time.Second, nil); l.uses(fresh) || !strings.Contains(l.log.String(), reason) {
+			l.pass(5*time.Second, nil)
+			if l.uses(fresh) || !strings.Contains(l.log.String(), reason) {
 				t.Errorf("want a refusal with %q:\n%s", reason, &l.log)
 			}
 			if !openLive(t, forClients, l.files, "").uses(fresh) {
 				t.Errorf("%s: a restart doesn't force it", reason)
 			}
-			if l.pass(4*time.Second, nil); !l.uses(fresh) {
+			l.pass(4*time.Second, nil)
+			if !l.uses(fresh) {
 				t.Errorf("%s: the old certificate expires in use:\n%s", reason, &l.log)
 			}
 		}
@@ -270,15 +275,18 @@ func TestUnreachablePeers(t *testing.T) {
 		}
 		renewed, moved := must(ca.IssueWith("renewed")), must(next.IssueWith("moved"))
 		l.install(renewed)
-		if l.pass(5*time.Second, peers); !l.uses(renewed) {
+		l.pass(5*time.Second, peers)
+		if !l.uses(renewed) {
 			t.Errorf("not renewed:\n%s", &l.log)
 		}
 		l.install(moved)
-		if l.pass(5*time.Second, peers); !strings.Contains(l.log.String(), "waits until a quorum") || strings.Contains(l.log.String(), "CN=moved") {
+		l.pass(5*time.Second, peers)
+		if !strings.Contains(l.log.String(), "waits until a quorum") || strings.Contains(l.log.String(), "CN=moved") {
 			t.Errorf("the CA has changed:\n%s", &l.log)
 		}
 		up = "127.0.0.1:2"
-		if l.pass(5*time.Second, peers); !strings.Contains(l.log.String(), "CN=moved") {
+		l.pass(5*time.Second, peers)
+		if !strings.Contains(l.log.String(), "CN=moved") {
 			t.Errorf("one dead node holds the change back:\n%s", &l.log)
 		}
 		synctest.Wait()

@@ -59,7 +59,8 @@ func TestRecommendedNamesExist(t *testing.T) {
 			}
 		}
 	}
-	if listed = slices.Compact(listed); !slices.Equal(listed, userPackages) {
+	listed = slices.Compact(listed)
+	if !slices.Equal(listed, userPackages) {
 		t.Errorf("docs/go.md recommends the packages %v, want %v", listed, userPackages)
 	}
 }

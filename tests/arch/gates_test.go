@@ -61,7 +61,8 @@ func TestWorkflowRunsEachStage(t *testing.T) {
 			got = append(got, targetsOf(part.Stages)...)
 		}
 		slices.Sort(got)
-		if slices.Sort(want); !slices.Equal(got, want) {
+		slices.Sort(want)
+		if !slices.Equal(got, want) {
 			t.Errorf("the job %s runs\n%v, want\n%v", job, got, want)
 		}
 	}

@@ -2,6 +2,7 @@ package arch
 
 import (
 	"go/ast"
+	"go/token"
 	"strings"
 	"testing"
 )
@@ -46,6 +47,32 @@ func TestSizes(t *testing.T) {
 			t.Errorf("%s is within its bound: take it off the list", name)
 		}
 	}
+}
+
+// TestHeadersHideNoStatement: the header of an if or a switch may declare variables. Any other statement has its own line.
+func TestHeadersHideNoStatement(t *testing.T) {
+	tr := repo(t)
+	for _, s := range tr.sources {
+		for n := range ast.Preorder(s.ast) {
+			init := initOf(n)
+			if assign, ok := init.(*ast.AssignStmt); init != nil && (!ok || assign.Tok != token.DEFINE) {
+				t.Errorf("%s: move the statement in this header to its own line", tr.line(init))
+			}
+		}
+	}
+}
+
+// initOf returns the statement in the header of an if or a switch, or nil.
+func initOf(n ast.Node) ast.Stmt {
+	switch n := n.(type) {
+	case *ast.IfStmt:
+		return n.Init
+	case *ast.SwitchStmt:
+		return n.Init
+	case *ast.TypeSwitchStmt:
+		return n.Init
+	}
+	return nil
 }
 
 func functionName(f *ast.FuncDecl) string {

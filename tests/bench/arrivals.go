@@ -88,7 +88,8 @@ func dueBetween(all []arrival, from, to time.Duration) (l latencies) {
 			l.Took = append(l.Took, millis(a.took))
 		}
 		if a.err != nil {
-			if l.Failed++; l.Failed == 1 {
+			l.Failed++
+			if l.Failed == 1 {
 				l.Error = a.err.Error()
 			}
 		}

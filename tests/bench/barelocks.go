@@ -131,13 +131,15 @@ func serveBare(c redcon.Conn, args [][]byte, r *raft.Raft, queue chan *bareComma
 	result := byte(2)
 	switch name := strings.ToLower(string(args[0])); {
 	case name == "set" && len(args) > 2:
-		if result = run(1, args[1], args[2]); result == 1 {
+		result = run(1, args[1], args[2])
+		if result == 1 {
 			c.WriteString("OK")
 		} else if result == 0 {
 			c.WriteNull()
 		}
 	case strings.HasPrefix(name, "eval") && len(args) > 4:
-		if result = run(0, args[3], args[4]); result < 2 {
+		result = run(0, args[3], args[4])
+		if result < 2 {
 			c.WriteInt(int(result))
 		}
 	case name == "hello": // as the others, so that the client does the same for all of them

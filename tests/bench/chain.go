@@ -77,11 +77,13 @@ func (n *tracedNodes) chain(client *timeline, r region) []step {
 			steps[len(steps)-1].Waited = "-"
 			break
 		}
-		switch t = a.woken; {
+		t = a.woken
+		switch {
 		case a.by != trace.NoGoroutine:
 			at.g = a.by
 		case a.waited == onNetwork:
-			if at = n.sender(at); at.in == nil {
+			at = n.sender(at)
+			if at.in == nil {
 				return nil
 			}
 		default: // a timer
@@ -110,7 +112,8 @@ func (a *activation) step(node string, from, to trace.Time) (s step, waits float
 			s.Ran += took
 		case trace.GoSyscall:
 			s.Called += took
-			if calls[x.why] += took; calls[x.why] > s.CallTook {
+			calls[x.why] += took
+			if calls[x.why] > s.CallTook {
 				s.Call, s.CallTook = x.why, calls[x.why]
 			}
 		case trace.GoWaiting:
@@ -196,7 +199,8 @@ func largestGroup[T any](all []T, key func(T) string) []T {
 	var largest []T
 	for _, x := range all {
 		k := key(x)
-		if groups[k] = append(groups[k], x); len(groups[k]) > len(largest) {
+		groups[k] = append(groups[k], x)
+		if len(groups[k]) > len(largest) {
 			largest = groups[k]
 		}
 	}

@@ -113,7 +113,8 @@ func measureRoundTrip(t *testing.T, delay time.Duration) time.Duration {
 	var took []float64
 	for start, buf := time.Now(), []byte{0}; time.Since(start) < pingLength; {
 		began := time.Now()
-		if _, err = c.Write(buf); err == nil {
+		_, err = c.Write(buf)
+		if err == nil {
 			_, err = c.Read(buf)
 		}
 		if err != nil {

@@ -100,13 +100,15 @@ func passOn(addr string, waiters, times int) (*handOver, error) {
 			return h, err
 		}
 		began := time.Now()
-		if err = client.Set(ctx, "probe", holder, 0).Err(); err != nil {
+		err = client.Set(ctx, "probe", holder, 0).Err()
+		if err != nil {
 			return nil, err
 		}
 		h.Commits = append(h.Commits, millis(time.Since(began)))
 		before := holder
 		began = time.Now()
-		if err = client.Do(ctx, "LOCK.RELEASE", "line", holder).Err(); err != nil {
+		err = client.Do(ctx, "LOCK.RELEASE", "line", holder).Err()
+		if err != nil {
 			return nil, err
 		}
 		holder, err = l.next()

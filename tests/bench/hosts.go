@@ -59,7 +59,8 @@ func hostedSystems(t *testing.T, r *report, delay time.Duration) (all []hostedSy
 		all = append(all, hostedSystem{etcdTxnName, leaderByMetric(t, addrs, "etcd_server_is_leader"), open, addrs})
 	}
 	all = append(all, hostedRedfence(t, delay, "", "")...)
-	if r.Old = *oldFlag; r.Old != "" {
+	r.Old = *oldFlag
+	if r.Old != "" {
 		all = append(all, hostedRedfence(t, delay, process.Released(t, r.Old), oldSuffix)...)
 	}
 	return all

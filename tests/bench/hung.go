@@ -80,7 +80,10 @@ func startLoad(t *testing.T, c *process.Cluster, round int) (stop func()) {
 				lock := f.worker(i, fmt.Sprintf("load:%d:%d:%d", round, i, try))
 				if lock.acquire(ctx) != nil || lock.release(ctx) != nil {
 					<-time.After(retryEvery)
-				} else if cycles++; cycles == hungWarmUp {
+					continue
+				}
+				cycles++
+				if cycles == hungWarmUp {
 					warm.Add(1)
 				}
 			}

@@ -143,7 +143,8 @@ func (l load) work(ctx context.Context, lock locker, own *tally, i int, start ti
 	if l.rate == 0 {
 		for now := start; now.Before(end); {
 			ok := cycle(ctx, lock, own, now)
-			if now = time.Now(); ok && !now.After(end) {
+			now = time.Now()
+			if ok && !now.After(end) {
 				own.cycles++
 			}
 		}

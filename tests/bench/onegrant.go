@@ -106,7 +106,8 @@ func traceGrants(client *redis.Client, nodes []*process.Node, length time.Durati
 	traces := make([]*timeline, len(texts))
 	for i := range texts {
 		var err error
-		if traces[i], err = readTimeline([]string{"client", "leader", "follower"}[min(i, 2)], &texts[i]); err != nil {
+		traces[i], err = readTimeline([]string{"client", "leader", "follower"}[min(i, 2)], &texts[i])
+		if err != nil {
 			return nil, err
 		}
 	}

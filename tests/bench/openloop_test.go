@@ -26,7 +26,8 @@ func TestRecoveryIsFound(t *testing.T) {
 	for _, bad := range []arrival{{took: 2 * time.Millisecond}, {took: time.Second}, {err: errLost}} {
 		all := schedule(1, phase{Rate: 1000, Length: 8 * time.Second})
 		for i, a := range all {
-			if all[i].took = time.Millisecond; a.due >= time.Second && a.due < 5*time.Second {
+			all[i].took = time.Millisecond
+			if a.due >= time.Second && a.due < 5*time.Second {
 				all[i].took, all[i].err = bad.took, bad.err
 			}
 		}

@@ -121,10 +121,12 @@ type connectingLock struct {
 }
 
 func (l *connectingLock) acquire(context.Context) (err error) {
-	if l.conn, err = net.DialTimeout("tcp", l.addr, ioWait); err != nil {
+	l.conn, err = net.DialTimeout("tcp", l.addr, ioWait)
+	if err != nil {
 		return err
 	}
-	if err = l.call("+OK", "SET", l.name, "me", "NX", "PX", fmt.Sprint(lease.Milliseconds())); err != nil {
+	err = l.call("+OK", "SET", l.name, "me", "NX", "PX", fmt.Sprint(lease.Milliseconds()))
+	if err != nil {
 		l.conn.Close()
 	}
 	return err

@@ -141,7 +141,8 @@ func summarize(samples []sample) (figure float64, text string) {
 		waits, timeouts = waits+s.waits, timeouts+s.timeouts
 	}
 	figure = median(each(samples, func(s sample) float64 { return s.figure }))
-	if text = fmt.Sprintf("%.2f", figure); timeouts > 0 {
+	text = fmt.Sprintf("%.2f", figure)
+	if timeouts > 0 {
 		text += fmt.Sprintf(" (%d of %d time out)", timeouts, waits)
 	}
 	return figure, text

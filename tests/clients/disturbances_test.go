@@ -109,7 +109,8 @@ func (d disturbance) run(t *testing.T, vr variant) {
 			r.t, w.t, v.t = t, t, t
 			r.run(d.disturb)
 		})
-		if w.t, v.t = t, t; !passed || w.closed {
+		w.t, v.t = t, t
+		if !passed || w.closed {
 			v.open()
 			w.checkOutput()
 			w = nil
@@ -150,7 +151,8 @@ func blocked(r *trial) {
 		r.w.send("then", r.holder.id, "stop")
 		r.beginWithoutReply()
 	}
-	if r.valve.open(); byItself {
+	r.valve.open()
+	if byItself {
 		r.w.untilStopped()
 	}
 	process.Until(r.t, "the rival gets the lock", func() bool { return r.takes(r.name) })

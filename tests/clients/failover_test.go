@@ -20,7 +20,8 @@ func TestHangs(t *testing.T) {
 	for round := range sized(1, 40) {
 		leader := s.Leader()
 		s.observer = s.Others(leader)[0]
-		if s.untilListed(leader); round%2 == 0 {
+		s.untilListed(leader)
+		if round%2 == 0 {
 			for _, w := range workers {
 				w.signal(syscall.SIGKILL)
 			}

@@ -145,7 +145,10 @@ func (l goLoad) held(ctx context.Context, d time.Duration) error {
 		for err == nil && time.Now().Before(end) {
 			if i < 4 {
 				_, err = l.c.Do(ctx, "BLPOP", "go:jobs", 1)
-			} else if err = l.app.BLPop(ctx, time.Second, "go:jobs").Err(); errors.Is(err, redis.Nil) {
+				continue
+			}
+			err = l.app.BLPop(ctx, time.Second, "go:jobs").Err()
+			if errors.Is(err, redis.Nil) {
 				err = nil
 			}
 		}

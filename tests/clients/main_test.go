@@ -56,7 +56,8 @@ func TestPackages(t *testing.T) {
 			cmd.Dir, cmd.SysProcAttr = filepath.Join(testenv.Root(t), "client", dir), testenv.ChildAttr()
 			cmd.Env = append(os.Environ(), "REDFENCE_ADDR="+process.Start(t, 1).Nodes[0].Client)
 			out, err := cmd.CombinedOutput()
-			if t.Log(strings.TrimSpace(string(out))); err != nil {
+			t.Log(strings.TrimSpace(string(out)))
+			if err != nil {
 				t.Error(err)
 			}
 		})

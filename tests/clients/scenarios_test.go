@@ -113,7 +113,8 @@ func replyLost(s *scene) {
 	}
 	s.handOver(holders, s.waiters(workers, longLease, 0))
 	for i, p := range proxies {
-		if s.untilFree(workers[i].name); len(p.pending()) > 0 {
+		s.untilFree(workers[i].name)
+		if len(p.pending()) > 0 {
 			s.t.Errorf("%s sent no %v", workers[i].name, p.pending())
 		}
 	}

@@ -69,7 +69,8 @@ func (s *scene) startOn(leader *process.Node, client, mode string, addrs []strin
 		w := startWorker(s.t, client, mode, addrs...)
 		h := w.mutex(longLease).granted(0)
 		node := s.info(h.lock)["node"]
-		if h.release(); node == leader.ID {
+		h.release()
+		if node == leader.ID {
 			return w
 		}
 		s.t.Logf("%s began at node %v, and is replaced", w.name, node)

@@ -155,7 +155,8 @@ func (r *trial) checkOutcome(h *hold, got, usual string) {
 // checkProbe requires that a call ends by its deadline and the allowance.
 func (r *trial) checkProbe() {
 	e := r.probe.next()
-	if r.checkOutcome(r.probe, e.text, "held"); e.at.Sub(r.probeSince) > probeWait+allowance+slack {
+	r.checkOutcome(r.probe, e.text, "held")
+	if e.at.Sub(r.probeSince) > probeWait+allowance+slack {
 		r.t.Errorf("a wait of %v took %v", probeWait, e.at.Sub(r.probeSince))
 	}
 }

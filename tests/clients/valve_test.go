@@ -49,7 +49,8 @@ func startValve(t *testing.T, target string) *valve {
 func (v *valve) request(client *net.TCPConn, data []byte) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.match(client, data); bytes.Contains(data, []byte("LOCK.")) {
+	v.match(client, data)
+	if bytes.Contains(data, []byte("LOCK.")) {
 		v.ofLocks[client] = true
 	}
 	v.blpops += bytes.Count(bytes.ToUpper(data), []byte("BLPOP"))
@@ -58,7 +59,8 @@ func (v *valve) request(client *net.TCPConn, data []byte) {
 func (v *valve) reply(client *net.TCPConn, data []byte) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.match(client, data); v.shut == client {
+	v.match(client, data)
+	if v.shut == client {
 		v.held = append(v.held, data...)
 	} else {
 		_, _ = client.Write(data) // the other direction notices a closed connection

@@ -94,7 +94,8 @@ func prepareClients(t *testing.T) (clients []contender) {
 		var program runner
 		if len(selected) > 0 && chain.prepare != nil {
 			var err error
-			if program, err = chain.prepare(t); err != nil {
+			program, err = chain.prepare(t)
+			if err != nil {
 				notRun(t, chain, err)
 				continue
 			}

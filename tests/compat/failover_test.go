@@ -218,7 +218,8 @@ func (tr *trial) suffer() {
 			}
 			c.errors = nil
 			_, ok := tr.nextLock(c, time.After(time.Until(began)+giveUpAfter), began, tr.victim)
-			if c.outcome.Stuck = !ok; ok {
+			c.outcome.Stuck = !ok
+			if ok {
 				c.outcome.Seconds = time.Since(began).Round(100 * time.Millisecond).Seconds()
 			}
 		})
@@ -239,12 +240,14 @@ func (tr *trial) nextLock(c *subject, limit <-chan time.Time, began time.Time, e
 		select {
 		case err := <-c.ask("try", name):
 			if err == nil {
-				if machine = tr.lastToReceive(name); machine != except {
+				machine = tr.lastToReceive(name)
+				if machine != except {
 					return machine, true
 				}
 				err = errFromVictim
 			}
-			if c.note(began, err); err == errEnded {
+			c.note(began, err)
+			if err == errEnded {
 				return 0, false
 			}
 		case <-limit:
@@ -277,7 +280,8 @@ func (tr *trial) hold(c *subject) {
 	name := c.lockName("held")
 	select {
 	case err := <-c.ask("hold", name):
-		if c.holder = tr.servers.holder(tr.victim, name); err != nil || c.holder == "" || tr.lastToReceive(name) != tr.victim {
+		c.holder = tr.servers.holder(tr.victim, name)
+		if err != nil || c.holder == "" || tr.lastToReceive(name) != tr.victim {
 			tr.t.Errorf("%s holds no lock through the master: %v", c.name(), err)
 		}
 	case <-time.After(programLimit):

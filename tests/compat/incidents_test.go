@@ -96,7 +96,8 @@ func (r *report) checkHistory(h model.History) {
 		}
 		switch {
 		case x.Event == model.Overrun && l.uses(x.Name, lateRelease):
-			if released[x.Name]++; released[x.Name] > 1 || x.Holder == nil || x.Next == nil && !racing {
+			released[x.Name]++
+			if released[x.Name] > 1 || x.Holder == nil || x.Next == nil && !racing {
 				r.fail("want one overrun with both clients; number %d is %+v", released[x.Name], x)
 			}
 		case x.Event == model.Overrun && l.uses(x.Name, "expiry") && l.None["extend"] == "":

@@ -60,7 +60,8 @@ func startLoop(t *testing.T, run runner, library, system, addresses string) *loo
 	if err != nil {
 		t.Fatal(err)
 	}
-	if l.input, err = l.cmd.StdinPipe(); err != nil {
+	l.input, err = l.cmd.StdinPipe()
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := l.cmd.Start(); err != nil {

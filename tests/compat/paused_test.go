@@ -129,7 +129,8 @@ func (p *pause) run(t *testing.T, c *process.Cluster, leader *process.Node) {
 	p.acquire = rival.acquire(time.Hour)
 	<-time.After(pausedStep)
 	holder.signal(syscall.SIGCONT)
-	if p.release = holder.ask("release"); p.release.ok {
+	p.release = holder.ask("release")
+	if p.release.ok {
 		t.Error("the former holder released the lock")
 	}
 	if !rival.ask("release").ok {

@@ -155,7 +155,8 @@ func installPython(pip, version, list string) error {
 	if err != nil {
 		return err
 	}
-	if list, err = filepath.Abs(list); err != nil {
+	list, err = filepath.Abs(list)
+	if err != nil {
 		return err
 	}
 	name := strings.TrimSuffix(filepath.Base(list), ".txt")

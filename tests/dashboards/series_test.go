@@ -185,7 +185,8 @@ func checkQuery(t *testing.T, p *prometheus.Server, title string, q query) {
 	var found []prometheus.Sample
 	process.Until(t, title+" has series: "+expr, func() bool {
 		var err error
-		if found, err = p.Query(expr); err != nil {
+		found, err = p.Query(expr)
+		if err != nil {
 			t.Fatal(err)
 		}
 		return len(found) > 0 && !slices.ContainsFunc(found, func(s prometheus.Sample) bool { return math.IsNaN(s.Value) })

@@ -126,7 +126,8 @@ func (d *draw) pick(from []*fsm.Spec) *fsm.Spec {
 	}
 	at := d.IntN(total)
 	for _, s := range from {
-		if at -= weightOf(s.Name); at < 0 {
+		at -= weightOf(s.Name)
+		if at < 0 {
 			return s
 		}
 	}

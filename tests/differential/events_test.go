@@ -50,7 +50,8 @@ func sameEvents(t *testing.T, redis, redfence audience, sequence func(n int) [][
 		}
 		t.Errorf("sequence %d: %s\nevent %d of %d and %d:\nredis:    %q\nredfence: %q", n, shown(commands), at, len(want), len(got),
 			want[at:min(at+3, len(want))], got[at:min(at+3, len(got))])
-		if failed++; failed > 5 {
+		failed++
+		if failed > 5 {
 			t.FailNow()
 		}
 	}

@@ -133,7 +133,8 @@ func (c *tally) newerSequences(t *testing.T, seed uint64, n *newer, redis, redfe
 		if err != nil {
 			t.Fatalf("redfence, sequence %d: %v\n%s", i, err, shown(commands))
 		}
-		if c.compare(t, i, commands, want, got); c.failed >= mismatchesMax {
+		c.compare(t, i, commands, want, got)
+		if c.failed >= mismatchesMax {
 			t.Fatal("too many mismatches")
 		}
 	}

@@ -67,7 +67,8 @@ func holder() {
 		now := time.Now()
 		// The look comes at once after the clock: nothing else runs in between.
 		failed := ctx.Err()
-		if r.Gap = now.Sub(last); r.Gap > holderTTL {
+		r.Gap = now.Sub(last)
+		if r.Gap > holderTTL {
 			r.Err = fmt.Sprint(failed)
 			select {
 			case <-ctx.Done():

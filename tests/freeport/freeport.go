@@ -51,7 +51,8 @@ func Take(n int) ([]string, error) {
 	}
 	var addrs []string
 	for tries := 0; len(addrs) < n; tries++ {
-		if own.last++; own.last == own.first+size {
+		own.last++
+		if own.last == own.first+size {
 			own.last = own.first + 1
 		}
 		if err := probe(own.last); err == nil {

@@ -61,7 +61,8 @@ func node(t *testing.T) net.Conn {
 		}
 		runtime.Gosched()
 	}
-	if s, err = server.New(n, server.Config{NodeID: "n1", Log: log}); err != nil {
+	s, err = server.New(n, server.Config{NodeID: "n1", Log: log})
+	if err != nil {
 		t.Fatal(err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -130,7 +130,8 @@ func TestExamplesAreValid(t *testing.T) {
 	all := ""
 	for _, file := range must(filepath.Glob(u.home + "/deploy/helm/examples/*.yaml")) {
 		flags := " -f " + file
-		if all += flags; filepath.Base(file) == "mtls.yaml" {
+		all += flags
+		if filepath.Base(file) == "mtls.yaml" {
 			flags = "-f deploy/helm/examples/secure.yaml" + flags
 		}
 		u.storedAsRendered(flags)

@@ -64,7 +64,8 @@ func (p *pod) environment() (env map[string]string, err error) {
 	for _, v := range p.Spec.Containers[0].Env {
 		switch from := v.ValueFrom; {
 		case from.SecretKeyRef.Name != "":
-			if env[v.Name], err = p.secret(from.SecretKeyRef.Name, from.SecretKeyRef.Key); err != nil {
+			env[v.Name], err = p.secret(from.SecretKeyRef.Name, from.SecretKeyRef.Key)
+			if err != nil {
 				return nil, err
 			}
 		case from.FieldRef.FieldPath != "":

@@ -65,7 +65,8 @@ var errNotFound = errors.New("not found")
 func api(method, path, body string, reply any) error {
 	req := must(http.NewRequest(method, apiServer+path, strings.NewReader(body)))
 	req.Header.Set("Authorization", "Bearer test")
-	if req.Header.Set("Content-Type", "application/json"); method == "PATCH" {
+	req.Header.Set("Content-Type", "application/json")
+	if method == "PATCH" {
 		req.Header.Set("Content-Type", "application/strategic-merge-patch+json")
 	}
 	res, err := unverified.RoundTrip(req)
@@ -73,7 +74,8 @@ func api(method, path, body string, reply any) error {
 		return err
 	}
 	text, err := io.ReadAll(res.Body)
-	switch err = errors.Join(err, res.Body.Close()); {
+	err = errors.Join(err, res.Body.Close())
+	switch {
 	case err != nil:
 		return err
 	case res.StatusCode == http.StatusNotFound:

@@ -73,7 +73,8 @@ func (p *pod) run(life context.Context, number int) {
 		args, err := p.podmanArguments(netns)
 		if err == nil {
 			p.report("Running", false)
-			if err = p.runContainer(life, args); p.Spec.RestartPolicy == "Never" {
+			err = p.runContainer(life, args)
+			if p.Spec.RestartPolicy == "Never" {
 				p.report(map[bool]string{true: "Succeeded", false: "Failed"}[err == nil], false)
 				<-life.Done()
 			}
@@ -148,7 +149,8 @@ func (p *pod) watch(ctx context.Context, pr *probe, result func(ok bool)) {
 		req := must(http.NewRequestWithContext(ctx, "GET", url, nil))
 		req.Close = true
 		res, err := client.Do(req)
-		if failures++; err == nil && res.Body.Close() == nil && res.StatusCode < 400 {
+		failures++
+		if err == nil && res.Body.Close() == nil && res.StatusCode < 400 {
 			failures = 0
 		}
 		if ctx.Err() == nil && (failures == 0 || failures >= pr.FailureThreshold) {

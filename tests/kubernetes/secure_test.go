@@ -77,7 +77,8 @@ func (u *user) extending(name string, clients ...redis.UniversalClient) func() e
 		for _, c := range clients {
 			ctx, cancel := context.WithTimeout(u.Context(), time.Second)
 			n, err = c.Do(ctx, "LOCK.TOKEN", name, mutex.Value()).Int64()
-			if cancel(); err == nil {
+			cancel()
+			if err == nil {
 				break
 			}
 		}
@@ -111,7 +112,8 @@ func (u *user) during(script string, steps map[string]func() error) {
 				last, calls = running.Err() != nil, calls+1
 				began := time.Now()
 				if err := step(); err != nil {
-					if failed++; failed <= 3 {
+					failed++
+					if failed <= 3 {
 						u.Errorf("%s, at %s: %v", name, began.Format(time.StampMilli), err)
 					}
 				}
@@ -160,7 +162,8 @@ func TestBackupAndRestore(t *testing.T) {
 	u.hold(client, "billing:late")
 	u.sh("FILE=" + file + "\n" + strings.Replace(u.manual("kind: Job"), "--node-id,", "--wait, 0s, --node-id,", 1))
 	client = u.connect(u.options(service, "billing"))
-	if stillHeld(client); client.Do(t.Context(), "LOCK.TOKEN", "billing:late").Err() != redis.Nil {
+	stillHeld(client)
+	if client.Do(t.Context(), "LOCK.TOKEN", "billing:late").Err() != redis.Nil {
 		t.Error("the restored cluster has a lock that is newer than its backup")
 	}
 

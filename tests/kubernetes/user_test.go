@@ -55,7 +55,8 @@ func (u *user) try(script string) (string, error) {
 func (u *user) sh(script string) string {
 	u.Helper()
 	out, err := u.try(script)
-	if u.check(err); strings.Contains(out, "Warning") {
+	u.check(err)
+	if strings.Contains(out, "Warning") {
 		u.Errorf("%s\n%s", script, out)
 	}
 	return out

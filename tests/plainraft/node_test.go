@@ -57,7 +57,8 @@ func (n *node) start() {
 	}
 	_, n.net.Transport = raft.NewInmemTransport("a")
 	var err error
-	if n.Raft, err = raft.NewRaft(c, stateless{}, n.store, n.store, n.snapshots, n.net); err != nil {
+	n.Raft, err = raft.NewRaft(c, stateless{}, n.store, n.store, n.snapshots, n.net)
+	if err != nil {
 		n.t.Fatal(err)
 	}
 }

@@ -53,7 +53,8 @@ func TestHostileScripts(t *testing.T) {
 			check(t, n.Redis().Eval(ctx, "for i = 1, 1e5 do end return 1", nil).Err()) // waits out the pause after a stopped script
 			sent := time.Now()
 			err = n.Redis().Eval(ctx, script, nil).Err()
-			if took = min(took, time.Since(sent)); took < time.Second {
+			took = min(took, time.Since(sent))
+			if took < time.Second {
 				break
 			}
 		}

@@ -186,11 +186,13 @@ func served(t *testing.T, n *process.Node, key string) {
 	t.Helper()
 	var err error
 	for began := time.Now(); time.Since(began) < 10*time.Second; {
-		if err = n.Redis().SetNX(context.Background(), key, "x", time.Minute).Err(); err != nil {
+		err = n.Redis().SetNX(context.Background(), key, "x", time.Minute).Err()
+		if err != nil {
 			continue
 		}
 		var v string
-		if v, err = n.Redis().Get(context.Background(), key).Result(); err == nil && v == "x" {
+		v, err = n.Redis().Get(context.Background(), key).Result()
+		if err == nil && v == "x" {
 			return
 		}
 	}

@@ -41,7 +41,8 @@ func measureMigrate(b *testing.B, from, to string, locks int) {
 			b.Fatalf("%v\n%s", err, out)
 		}
 		resident := float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) / 1024 // Linux counts KiB
-		if b.ReportMetric(resident, "MiB"); resident > residentMaxMiB {
+		b.ReportMetric(resident, "MiB")
+		if resident > residentMaxMiB {
 			b.Errorf("the command took %.0f MiB", resident)
 		}
 	}

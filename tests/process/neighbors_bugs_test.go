@@ -81,7 +81,8 @@ func leakConnection(t *testing.T, c *redis.Client, _ int64) (refused bool) {
 		return false
 	}
 	reply := make([]byte, 200)
-	if _, err = fmt.Fprint(conn, "AUTH connections secret\r\n"); err == nil {
+	_, err = fmt.Fprint(conn, "AUTH connections secret\r\n")
+	if err == nil {
 		_, err = conn.Read(reply)
 	}
 	if err == nil && reply[0] == '+' {

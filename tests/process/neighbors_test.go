@@ -134,20 +134,24 @@ type renewal struct {
 func (u *quietUser) start(t *testing.T) {
 	u.conn = connect(t, u.node, u.name)
 	var err error
-	if u.subscriber, err = net.Dial("tcp", u.node.Client); err != nil {
+	u.subscriber, err = net.Dial("tcp", u.node.Client)
+	if err != nil {
 		t.Error(err)
 		return
 	}
 	t.Cleanup(func() { check(t, u.subscriber.Close()) })
-	if _, err = fmt.Fprintf(u.subscriber, "AUTH %[1]s secret\r\nLOCK.WATCH %[1]s:*\r\n", u.name); err != nil {
+	_, err = fmt.Fprintf(u.subscriber, "AUTH %[1]s secret\r\nLOCK.WATCH %[1]s:*\r\n", u.name)
+	if err != nil {
 		t.Error(err)
 	}
 	write := []string{"return 0", "return redis.call('pexpire', KEYS[1], ARGV[2])", "redis.call('set', KEYS[1], ARGV[1], 'px', ARGV[2]) return 1"}[u.way]
-	if u.sha, err = u.conn.ScriptLoad(t.Context(), "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end "+write+" -- "+u.name).Result(); err != nil {
+	u.sha, err = u.conn.ScriptLoad(t.Context(), "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end "+write+" -- "+u.name).Result()
+	if err != nil {
 		t.Error(err)
 	}
 	// The first renewal shortens this lease.
-	if err = u.conn.Do(t.Context(), "SET", u.name+":lock", "owner", "NX", "PX", process.Wait.Milliseconds()).Err(); err != nil {
+	err = u.conn.Do(t.Context(), "SET", u.name+":lock", "owner", "NX", "PX", process.Wait.Milliseconds()).Err()
+	if err != nil {
 		t.Error(err)
 	}
 }

@@ -110,7 +110,8 @@ func (d *releasedData) write(t *testing.T, n *process.Node, prefix string) {
 	} {
 		run(t, r, expand(line))
 	}
-	if d.Token, err = strconv.ParseInt(run(t, r, expand("lock.token @released")), 10, 64); err != nil {
+	d.Token, err = strconv.ParseInt(run(t, r, expand("lock.token @released")), 10, 64)
+	if err != nil {
 		t.Fatal(err)
 	}
 	run(t, r, expand("lock.release @released alice"))

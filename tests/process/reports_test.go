@@ -78,7 +78,8 @@ func renewer(ctx context.Context, t *testing.T, c *process.Cluster, lease, every
 		case errors.Is(err, syscall.ECONNREFUSED):
 			wait = 0
 		case err != nil:
-			if failed++; failed > 1 {
+			failed++
+			if failed > 1 {
 				t.Errorf("two renewals in a row failed, the last through %s: %v", n.ID, err)
 			}
 		case got != 1:

@@ -52,13 +52,15 @@ func subscribed(t *testing.T, node *process.Node) net.Conn {
 	var conn net.Conn
 	process.Until(t, "the node takes a subscription", func() bool {
 		var err error
-		if conn, err = net.Dial("tcp", node.Client); err != nil {
+		conn, err = net.Dial("tcp", node.Client)
+		if err != nil {
 			return false
 		}
 		conn.SetDeadline(time.Now().Add(process.Wait))
 		fmt.Fprint(conn, "PSUBSCRIBE *\r\n")
 		said := make([]byte, len("*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n"))
-		if _, err = io.ReadFull(conn, said); err != nil || !strings.Contains(string(said), "psubscribe") {
+		_, err = io.ReadFull(conn, said)
+		if err != nil || !strings.Contains(string(said), "psubscribe") {
 			conn.Close()
 			return false
 		}

@@ -111,7 +111,8 @@ func (m *team) election(t *testing.T) {
 	first, err := e.Leader(m.ctx)
 	check(t, err)
 	for seen, err := range e.Observe(m.ctx) {
-		if check(t, err); seen != first {
+		check(t, err)
+		if seen != first {
 			return
 		}
 		check(t, l.Resign(m.ctx))
@@ -160,7 +161,8 @@ func (m *team) waitAndAsk(t *testing.T) {
 		text, _ := stats.(string)
 		return strings.Contains(text, "cmdstat_time:")
 	})
-	if giveUp(); !errors.Is(<-errs, context.Canceled) {
+	giveUp()
+	if !errors.Is(<-errs, context.Canceled) {
 		t.Error("the wait did not end with its context")
 	}
 	process.Until(t, "the holder hears the request", func() bool {

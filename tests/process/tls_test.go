@@ -79,7 +79,8 @@ func TestCertificateIsRenewed(t *testing.T) {
 		t.Fatal(err)
 	}
 	mine := secure.Files{CA: files.CA, Cert: strings.Replace(files.Cert, "node", "client", 1), Key: strings.Replace(files.Key, "node", "client", 1)}
-	if config, err = secure.Outgoing(mine); err != nil {
+	config, err = secure.Outgoing(mine)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if serial() != fresh {

@@ -213,7 +213,8 @@ func (t *traffic) checkCount(counter string, sure, unsure int64) {
 		if !n.Running() {
 			continue
 		}
-		if got, err = n.Redis().Get(context.Background(), counter).Int64(); err == nil || errors.Is(err, redis.Nil) {
+		got, err = n.Redis().Get(context.Background(), counter).Int64()
+		if err == nil || errors.Is(err, redis.Nil) {
 			if got < sure || got > sure+unsure {
 				t.breach("%s is %d after %d acknowledged increments and %d of unknown outcome", counter, got, sure, unsure)
 			}

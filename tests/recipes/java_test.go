@@ -109,7 +109,8 @@ func startInstances(t *testing.T, dir, classpath string) func() string {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 128+int(syscall.SIGTERM) {
+			_ = cmd.Wait()
+			if cmd.ProcessState.ExitCode() != 128+int(syscall.SIGTERM) {
 				t.Errorf("an instance didn't exit at SIGTERM: %v", cmd.ProcessState)
 			}
 		})

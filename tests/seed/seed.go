@@ -18,7 +18,8 @@ func New(tb testing.TB, given uint64) uint64 {
 	if seed == 0 {
 		if text := os.Getenv(variable); text != "" {
 			var err error
-			if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			seed, err = strconv.ParseUint(text, 10, 64)
+			if err != nil {
 				tb.Fatalf("%s: %v", variable, err)
 			}
 		} else {

@@ -164,7 +164,8 @@ func (n *node) backup() (all []byte) {
 	id, err := n.replica.Backup(n.c.t.Context())
 	for err == nil {
 		var part []byte
-		if part, err = n.replica.BackupPart(id); len(part) == 0 {
+		part, err = n.replica.BackupPart(id)
+		if len(part) == 0 {
 			break
 		}
 		all = append(all, part...)

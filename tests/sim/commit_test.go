@@ -169,7 +169,8 @@ func TestEarlyRepliesKeepTheConnection(t *testing.T) {
 			time.Sleep(500 * time.Microsecond)
 			all.Go(func() { v.acquire(s.t, fmt.Sprint(i), "owner") })
 		}
-		if all.Wait(); links.Load() != before {
+		all.Wait()
+		if links.Load() != before {
 			s.t.Error("the follower has reconnected")
 		}
 	})

@@ -67,7 +67,8 @@ func TestNewLeaderWithSlowHandshakes(t *testing.T) {
 		watchLeader := func() {
 			s.until("a node leads", func() bool { return s.leader() != nil })
 			term := s.term()
-			if time.Sleep(5 * time.Second); s.term() != term {
+			time.Sleep(5 * time.Second)
+			if s.term() != term {
 				deposed++
 			}
 		}

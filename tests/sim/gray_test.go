@@ -83,7 +83,8 @@ func (c *cluster) wantWrites(within time.Duration, nodes ...*node) {
 func (c *cluster) wantTerm(during func()) {
 	c.t.Helper()
 	before := c.term()
-	if during(); c.term() != before {
+	during()
+	if c.term() != before {
 		c.t.Errorf("term %d became %d", before, c.term())
 	}
 }
@@ -136,7 +137,8 @@ func TestFormerLeaderIsNotReady(t *testing.T) {
 	withRoles(t, time.Millisecond, func(c *cluster, leader *node, followers []*node) {
 		c.setMTU(leader, smallMTU)
 		_ = leader.write(4000, 4400*time.Millisecond)
-		if c.wantWrites(100*time.Millisecond, followers...); leader.replica.Ready() == nil {
+		c.wantWrites(100*time.Millisecond, followers...)
+		if leader.replica.Ready() == nil {
 			c.t.Error("the former leader is ready")
 		}
 	})

@@ -79,7 +79,8 @@ func TestOperatorOnSlowDisks(t *testing.T) {
 		}{{"busy leader", 0, 0, true}, {"busy follower", 1, 0, true}, {"idle follower", 1, 0, false}, {"fast leader", 0, 1, false}} {
 			onDisks(t, name+"/"+c.name, 3, func(s *sweep, leader *node) {
 				nodes := append([]*node{leader}, s.except(leader)...)
-				if s.setSync(operatorSync, nodes[c.fast:]...); c.busy {
+				s.setSync(operatorSync, nodes[c.fast:]...)
+				if c.busy {
 					defer s.lockAt(nodes[:2]...)()
 					time.Sleep(5 * operatorSync)
 				}
@@ -101,7 +102,8 @@ func TestOperatorDeadline(t *testing.T) {
 			ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
 			began := time.Now()
 			_, err := at.replica.TransferLeadership(ctx, "")
-			if cancel(); !errors.Is(err, replica.ErrUnknownOutcome) || time.Since(began) != time.Second {
+			cancel()
+			if !errors.Is(err, replica.ErrUnknownOutcome) || time.Since(began) != time.Second {
 				s.t.Errorf("%s returned %v after %v", at, err, time.Since(began))
 			}
 		}

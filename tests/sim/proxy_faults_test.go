@@ -104,7 +104,8 @@ func (r *proxyRun) play(t *testing.T, s uint64) {
 	r.c.alike()
 	direct := r.c.redis("10.0.2.100", r.c.nodes[0])
 	left, err := direct.LRange(t.Context(), "line", 0, -1).Result()
-	if r.line.settle(left); err != nil || len(r.line.breaches) > 0 {
+	r.line.settle(left)
+	if err != nil || len(r.line.breaches) > 0 {
 		t.Error(err, strings.Join(r.line.breaches, "\n"))
 	}
 	if orphans, err := direct.Keys(t.Context(), "left*").Result(); err != nil || len(orphans) > 0 {

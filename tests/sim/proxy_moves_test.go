@@ -17,7 +17,8 @@ func staysThrough(t *testing.T, cases map[string]func(s *scene, w *wire)) {
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
 			withProxy(t, func(s *scene) {
-				if run(s, s.connect()); s.proxy.moves() != 0 {
+				run(s, s.connect())
+				if s.proxy.moves() != 0 {
 					s.t.Error("the proxy has moved")
 				}
 			})
@@ -159,7 +160,8 @@ func TestProxyReturnsToItsFirstAddress(t *testing.T) {
 		w, subscriber, target := s.connect(), s.connect(), s.connect()
 		for i, want := range []time.Duration{10 * time.Second, 20 * time.Second} {
 			left := time.Now()
-			if s.move(); i == 0 {
+			s.move()
+			if i == 0 {
 				subscriber.do("SUBSCRIBE news", "[subscribe")
 				target.do("SUBSCRIBE __redis__:invalidate", "[subscribe")
 			}

@@ -43,7 +43,8 @@ func TestProxyResendsOnce(t *testing.T) {
 				if c.before != "" {
 					w.do(c.before, anyReplies(c.before))
 				}
-				if s.loseReplies(w, c.pipeline); c.change != "" {
+				s.loseReplies(w, c.pipeline)
+				if c.change != "" {
 					s.admin.do(c.change, "")
 				}
 				w.expect(c.want)
@@ -262,7 +263,8 @@ func TestProxyPassesLargeReplies(t *testing.T) {
 			return 0
 		})
 		for i := range gets {
-			if w.expect(fmt.Sprintf("v%d:", i)); i == 30 {
+			w.expect(fmt.Sprintf("v%d:", i))
+			if i == 30 {
 				s.net.Reset(s.proxy.host, s.first.host)
 			}
 		}

@@ -99,14 +99,16 @@ func (r *subscriberRun) play(s uint64) {
 	clients.Wait() // each subscriber waits for one more message
 	stop()
 	publisher.Wait()
-	if idle.send("PING"); idle.read() != "[pong ]" {
+	idle.send("PING")
+	if idle.read() != "[pong ]" {
 		r.closed("the idle subscriber")
 	}
 }
 
 // settle waits until a fault is over, unless the run is harsh.
 func (r *subscriberRun) settle() {
-	if r.c.ready(); !r.harsh {
+	r.c.ready()
+	if !r.harsh {
 		time.Sleep(2 * time.Second)
 	}
 }
@@ -175,7 +177,8 @@ func (r *subscriberRun) dial(f *front) *wire {
 }
 
 func (r *subscriberRun) closed(who string) {
-	if r.closes.Add(1); !r.harsh {
+	r.closes.Add(1)
+	if !r.harsh {
 		r.fail("%s was closed", who)
 	}
 }
@@ -195,7 +198,8 @@ func (r *subscriberRun) publish(ctx context.Context, rng *rand.Rand) {
 func (r *subscriberRun) listen(ctx context.Context, f *front, protocol int, rng *rand.Rand) {
 	for ctx.Err() == nil {
 		w := r.dial(f)
-		if w.send(fmt.Sprint("HELLO ", protocol)); strings.HasPrefix(w.read(), "[") && !r.checkNumbers(ctx, w, rng) {
+		w.send(fmt.Sprint("HELLO ", protocol))
+		if strings.HasPrefix(w.read(), "[") && !r.checkNumbers(ctx, w, rng) {
 			r.closed("a subscriber")
 		}
 		w.Close()
@@ -253,7 +257,8 @@ func (r *subscriberRun) contend(ctx context.Context, f *front, rng *rand.Rand) {
 			continue
 		}
 		w := r.dial(f)
-		if w.send("SUBSCRIBE door"); w.read() == "[subscribe door 1]" && counts("[door 1]") {
+		w.send("SUBSCRIBE door")
+		if w.read() == "[subscribe door 1]" && counts("[door 1]") {
 			r.hold(w, time.Duration(1+rng.IntN(6000))*time.Millisecond)
 		}
 		if rng.IntN(2) == 0 {

@@ -50,7 +50,8 @@ func withRelay(t *testing.T, prepare func(*node), run func(s *scene)) {
 		c := newCluster(t, rand.New(rand.NewPCG(1, 1)))
 		c.hasEvents, c.roundTrip = true, 200*time.Microsecond
 		for _, n := range c.nodes {
-			if n.snapshotBytes = 1 << 30; prepare != nil {
+			n.snapshotBytes = 1 << 30
+			if prepare != nil {
 				prepare(n)
 			}
 		}
@@ -120,7 +121,8 @@ func (l *relayed) round(pipeline string) string {
 	if pipeline != "" {
 		r.Commands = uint64(strings.Count(pipeline, "; ") + 1)
 	}
-	if l.request(relay.Begin, r.Encode()); pipeline != "" {
+	l.request(relay.Begin, r.Encode())
+	if pipeline != "" {
 		l.send(pipeline)
 	}
 	var got []string
@@ -153,11 +155,13 @@ func TestRelayResumesBehindEachMessage(t *testing.T) {
 					}
 				}
 				began, l := time.Now(), s.link(s.nodes[got%3], old)
-				if l.want("", strings.Join(all[got:], "; ")); time.Since(began) > 20*time.Millisecond || l.stays {
+				l.want("", strings.Join(all[got:], "; "))
+				if time.Since(began) > 20*time.Millisecond || l.stays {
 					s.t.Fatalf("it took %v, and stays: %v", time.Since(began), l.stays)
 				}
 				s.link(s.second, l).want("", "done")
-				if l.round("UNSUBSCRIBE; PUNSUBSCRIBE; SUNSUBSCRIBE"); l.cursor != "" {
+				l.round("UNSUBSCRIBE; PUNSUBSCRIBE; SUNSUBSCRIBE")
+				if l.cursor != "" {
 					s.t.Fatalf("a cursor without subscriptions: %q", l.cursor)
 				}
 			}
@@ -212,7 +216,8 @@ func TestRelayRefusesToResume(t *testing.T) {
 			withRelay(t, nil, func(s *scene) {
 				s.admin.do("ACL SETUSER u on >p +@all &*", "OK")
 				l := s.link(s.first, nil)
-				if l.round(tc.subscribe); l.stays != tc.stays || l.cursor == "" {
+				l.round(tc.subscribe)
+				if l.stays != tc.stays || l.cursor == "" {
 					t.Fatalf("stays: %v, cursor %q", l.stays, l.cursor)
 				}
 				s.admin.do(tc.meanwhile, strings.Repeat("; ", strings.Count(tc.meanwhile, "; ")))

@@ -30,7 +30,8 @@ var (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if *runs == 0 {
-		if *runs = 40; testing.Short() {
+		*runs = 40
+		if testing.Short() {
 			*runs = 4
 		}
 	}

@@ -77,7 +77,8 @@ func TestSlowVoter(t *testing.T) {
 			s.until("the candidate reports a failure", func() bool {
 				return strings.Contains(fmt.Sprint(candidate.replica.Ready()), "elections are failing") && s.hasLogged("election failed")
 			})
-			if s.awaitLeader(); s.term() > term+elections {
+			s.awaitLeader()
+			if s.term() > term+elections {
 				s.t.Errorf("%d elections, want at most %d", s.term()-term, elections)
 			}
 			s.until("the failures are forgotten", func() bool { return candidate.replica.Status().FailedElections == 0 })
@@ -118,7 +119,8 @@ func TestStallOfAQuorum(t *testing.T) {
 			stalled := s.nodes
 			s.setSync(time.Millisecond, s.nodes...)
 			for lasts := 55 * time.Second; lasts > 15*time.Second; lasts -= 2 * time.Second { // the end of a stall is a race
-				if leader = s.awaitLeader(); name == "followers" {
+				leader = s.awaitLeader()
+				if name == "followers" {
 					stalled = s.except(leader)
 				}
 				do("set", "door", "alice", "px", "15000")
@@ -130,7 +132,8 @@ func TestStallOfAQuorum(t *testing.T) {
 					}
 				}
 				resume()
-				if s.ready(); do("set", "door", "bob", "nx") == "OK" {
+				s.ready()
+				if do("set", "door", "bob", "nx") == "OK" {
 					s.t.Error("the lease has expired while it could not be renewed")
 				}
 			}

@@ -181,7 +181,8 @@ func (s *sweep) run(fault sweepFault) {
 	}
 	term := s.term()
 	time.Sleep(s.draw(time.Second, 6*time.Second))
-	if s.awaitLeader(); s.term() != term {
+	s.awaitLeader()
+	if s.term() != term {
 		if len(slow) > 1 {
 			s.t.Error("storage that is equally slow on all nodes caused an election")
 		}

@@ -57,7 +57,8 @@ func lockOn(t *testing.T, cmd *exec.Cmd, nodes, port int) {
 	}
 	said := func() string { return testenv.ReadFile(t, log.Name()) }
 	t.Cleanup(func() {
-		if _ = cmd.Wait(); t.Failed() {
+		_ = cmd.Wait()
+		if t.Failed() {
 			t.Log(said())
 		}
 	})

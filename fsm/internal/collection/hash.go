@@ -83,7 +83,8 @@ func (h *Hash) Set(name, value string, deadline int64, in Issuer) {
 		h.next++
 	}
 	if deadline == lease.Keep {
-		if f.deadline = lease.Never; ok {
+		f.deadline = lease.Never
+		if ok {
 			f.deadline = old.deadline
 		}
 	}

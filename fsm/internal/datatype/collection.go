@@ -73,7 +73,8 @@ type edit struct {
 // findForEdit returns the collection of a key in this keyspace. The command changes a clone and passes it to save.
 func findForEdit[T container](c *Call, key string) (e edit, v T, bad reply.Value) {
 	e.key = key
-	if e.old, e.issuer, bad = c.Keyspace.Edit(key); !bad.IsError() {
+	e.old, e.issuer, bad = c.Keyspace.Edit(key)
+	if !bad.IsError() {
 		v, bad = collectionOf[T](c, e.old)
 	}
 	return e, v, bad

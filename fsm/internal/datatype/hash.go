@@ -112,11 +112,13 @@ func runHINCRBY(c *Call) reply.Value {
 	}
 	value := int64(0)
 	if text, ok := old.Get(c.Args[2]); ok {
-		if value, ok = number.ParseInt(text); !ok {
+		value, ok = number.ParseInt(text)
+		if !ok {
 			return errHashNotInteger
 		}
 	}
-	if value, ok = number.Add(value, n); !ok {
+	value, ok = number.Add(value, n)
+	if !ok {
 		return errOverflow
 	}
 	return c.hashPut(e, old, c.Args[2], strconv.FormatInt(value, 10), "hincrby", reply.Integer(value))

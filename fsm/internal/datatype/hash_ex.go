@@ -58,7 +58,8 @@ func (c *Call) fieldOptions(width int, keep string) (o fieldOptions, bad reply.V
 		case ascii.Is(option, "fields") && i+1 == len(c.Args):
 			return o, command.WrongArity(c.Name)
 		case ascii.Is(option, "fields"):
-			if o.fields, i, bad = countedFields(c.Args, i, width, errFieldCount); bad.IsError() {
+			o.fields, i, bad = countedFields(c.Args, i, width, errFieldCount)
+			if bad.IsError() {
 				return o, bad
 			}
 			i--
@@ -71,7 +72,8 @@ func (c *Call) fieldOptions(width int, keep string) (o fieldOptions, bad reply.V
 		case unit != noExpiry:
 			i++
 			o.timed = true
-			if o.deadline, bad = c.fieldDeadline(unit, c.Args[i]); bad.IsError() {
+			o.deadline, bad = c.fieldDeadline(unit, c.Args[i])
+			if bad.IsError() {
 				return o, bad
 			}
 		case width == 2 && (ascii.Is(option, "fnx") || ascii.Is(option, "fxx")):

@@ -151,7 +151,8 @@ func hashExpireArgs(args []string) (fields []string, o expireOptions, bad reply.
 			if i >= len(args)-2 {
 				return nil, o, errFieldsShort
 			}
-			if fields, i, bad = countedFields(args, i, 1, errNumFields); bad.IsError() {
+			fields, i, bad = countedFields(args, i, 1, errNumFields)
+			if bad.IsError() {
 				return nil, o, bad
 			}
 			i--

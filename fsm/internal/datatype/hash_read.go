@@ -130,7 +130,8 @@ func (c *Call) hashElems(h *collection.Hash, names, values bool, pattern *string
 
 func appendField(c *Call, elems []reply.Value, h *collection.Hash, rank int, withValue bool) []reply.Value {
 	name, value := h.At(rank)
-	if elems = append(elems, c.element(name)); withValue {
+	elems = append(elems, c.element(name))
+	if withValue {
 		elems = append(elems, c.element(value))
 	}
 	return elems

@@ -20,7 +20,8 @@ func ParseTimeout(text string) (millis int64, bad reply.Value) {
 	if !ok {
 		return 0, errTimeoutFloat
 	}
-	if millis, ok = number.CeilMillis(f); !ok {
+	millis, ok = number.CeilMillis(f)
+	if !ok {
 		return 0, errTimeoutNegative
 	}
 	return millis, bad

@@ -53,7 +53,8 @@ var setAlgebraRows = []Row{
 func (c *Call) setsOf(keys []string) (sets []*collection.Set, bad reply.Value) {
 	sets = make([]*collection.Set, len(keys))
 	for i, key := range keys {
-		if sets[i], bad = findAny[*collection.Set](c, key); bad.IsError() {
+		sets[i], bad = findAny[*collection.Set](c, key)
+		if bad.IsError() {
 			return nil, bad
 		}
 	}
@@ -146,7 +147,8 @@ func runSINTERCARD(c *Call) reply.Value {
 		if len(rest) == 1 || !ascii.Is(rest[0], "limit") {
 			return ErrSyntax
 		}
-		if limit, bad = limitOf(rest[1]); bad.IsError() {
+		limit, bad = limitOf(rest[1])
+		if bad.IsError() {
 			return bad
 		}
 		rest = rest[2:]

@@ -125,7 +125,8 @@ func (c *Call) add(n int64) reply.Value {
 	if !ok {
 		return ErrNotInteger
 	}
-	if value, ok = number.Add(value, n); !ok {
+	value, ok = number.Add(value, n)
+	if !ok {
 		return errOverflow
 	}
 	if bad := CheckSize(key, 0); bad.IsError() {

@@ -117,7 +117,8 @@ func (o *zaddOptions) add(z *collection.SortedSet, member string, score float64,
 		return reply.Value{}
 	}
 	if found && o.incr {
-		if score += old; math.IsNaN(score) {
+		score += old
+		if math.IsNaN(score) {
 			return errScoreNaN
 		}
 	}
@@ -144,7 +145,8 @@ func (c *Call) zadd(o zaddOptions) reply.Value {
 	scores := make([]float64, len(pairs)/2)
 	for i := range scores {
 		var ok bool
-		if scores[i], ok = number.ParseDouble(pairs[2*i]); !ok {
+		scores[i], ok = number.ParseDouble(pairs[2*i])
+		if !ok {
 			return errNotFloat
 		}
 	}
@@ -224,7 +226,8 @@ func (c *Call) zpopFrom(e edit, old *collection.SortedSet, fromHighest bool, cou
 	}
 	out := make([]collection.Member, min(count, int64(old.Len())))
 	for i := range out {
-		if out[i] = z.At(0); fromHighest {
+		out[i] = z.At(0)
+		if fromHighest {
 			out[i] = z.At(z.Len() - 1)
 		}
 		c.Arrange(out[i].Name)

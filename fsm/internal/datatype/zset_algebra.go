@@ -137,7 +137,8 @@ func (q *zcombine) options(args []string, form zform) reply.Value {
 		case word == "weights" && form.weights && len(args) > len(q.sources):
 			for i := range q.sources {
 				var ok bool
-				if q.sources[i].weight, ok = number.ParseDouble(args[1+i]); !ok {
+				q.sources[i].weight, ok = number.ParseDouble(args[1+i])
+				if !ok {
 					return reply.Err("ERR weight value is not a float")
 				}
 			}
@@ -153,7 +154,8 @@ func (q *zcombine) options(args []string, form zform) reply.Value {
 			args = args[1:]
 		case word == "limit" && form.limit && len(args) > 1:
 			var bad reply.Value
-			if q.limit, bad = limitOf(args[1]); bad.IsError() {
+			q.limit, bad = limitOf(args[1])
+			if bad.IsError() {
 				return bad
 			}
 			args = args[2:]

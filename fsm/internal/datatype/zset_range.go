@@ -155,7 +155,8 @@ func parseScoreEnd(text string) (score float64, exclusive, ok bool) {
 	if i := strings.IndexByte(text, 0); i >= 0 {
 		text = text[:i]
 	}
-	if text, exclusive = strings.CutPrefix(text, "("); text == "" {
+	text, exclusive = strings.CutPrefix(text, "(")
+	if text == "" {
 		return 0, exclusive, true
 	}
 	score, ok = number.ParseDoubleLax(text)
@@ -248,7 +249,8 @@ func (q *rangeQuery) parse(low, high string, args []string, store bool) reply.Va
 			q.withScores = true
 		case word == "limit" && len(args)-i > 2:
 			var bad reply.Value
-			if q.offset, q.limit, bad = indexes(args[i+1], args[i+2]); bad.IsError() {
+			q.offset, q.limit, bad = indexes(args[i+1], args[i+2])
+			if bad.IsError() {
 				return bad
 			}
 			i += 2

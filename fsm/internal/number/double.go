@@ -61,7 +61,8 @@ func hasDigit(l string) bool {
 // ParseDoubleLax is ParseDouble, but also accepts leading white space, and a decimal number that overflows or underflows.
 func ParseDoubleLax(s string) (f float64, ok bool) {
 	s = strings.TrimLeft(s, " \t\n\v\f\r")
-	if f, ok = ParseDouble(s); ok {
+	f, ok = ParseDouble(s)
+	if ok {
 		return f, true
 	}
 	body, negative := strings.CutPrefix(ascii.Lower(s), "-")

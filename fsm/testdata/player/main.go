@@ -55,7 +55,8 @@ func play(h *history) ([]byte, error) {
 			return nil, err
 		}
 		var err error
-		if s, err = fsm.Restore(&b); err != nil {
+		s, err = fsm.Restore(&b)
+		if err != nil {
 			return nil, err
 		}
 		b.Reset()

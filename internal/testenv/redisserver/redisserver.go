@@ -88,7 +88,8 @@ func New(tb testing.TB, program, addr string, args ...string) *Server {
 	}
 	s.args = slices.Concat(args, listen, []string{"--save", "", "--dir", dir})
 	var err error
-	if s.log, err = os.Create(filepath.Join(dir, "log")); err != nil {
+	s.log, err = os.Create(filepath.Join(dir, "log"))
+	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() {

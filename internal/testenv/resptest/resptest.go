@@ -73,7 +73,8 @@ func read(in *bufio.Reader, raw *strings.Builder) (r Reply, err error) {
 	case n == -1:
 		return r, nil
 	case r.Kind == '$' || r.Kind == '=':
-		if _, err = io.CopyN(raw, in, int64(n)+2); err == nil {
+		_, err = io.CopyN(raw, in, int64(n)+2)
+		if err == nil {
 			r.Text = raw.String()[start+len(line):][:n]
 		}
 		return r, err

@@ -185,7 +185,8 @@ func (s *stream) poll(p []byte) (int, error, time.Duration, chan struct{}) {
 		c := &s.chunks[0]
 		if !now.Before(c.at) {
 			n := copy(p, c.b)
-			if c.b = c.b[n:]; len(c.b) == 0 {
+			c.b = c.b[n:]
+			if len(c.b) == 0 {
 				s.chunks = s.chunks[1:]
 				s.broadcast()
 			}

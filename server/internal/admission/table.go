@@ -150,7 +150,10 @@ func (t *Table) count(k *Ticket, n int) {
 	}
 	if k.sentinel {
 		t.sentinels += n
-	} else if t.byUser[k.place.user] += n; t.byUser[k.place.user] == 0 {
+		return
+	}
+	t.byUser[k.place.user] += n
+	if t.byUser[k.place.user] == 0 {
 		delete(t.byUser, k.place.user)
 		delete(t.links, k.place.user)
 	}
@@ -213,7 +216,8 @@ func (t *Table) removeLocked(k *Ticket) {
 		t.count(k, -1)
 	case k.place.pending != nil:
 		t.pendingCount--
-		if t.pending[k.host].Remove(k.place.pending); t.pending[k.host].Len() == 0 {
+		t.pending[k.host].Remove(k.place.pending)
+		if t.pending[k.host].Len() == 0 {
 			delete(t.pending, k.host)
 		}
 	default:

@@ -166,7 +166,8 @@ func (k *Ticket) refuse(u *acl.User, why shortage) reply.Value {
 	} else {
 		k.table.warnFull()
 	}
-	if k.Refusal = &v; k.conn.LastCommand().Name == "hello" {
+	k.Refusal = &v
+	if k.conn.LastCommand().Name == "hello" {
 		k.setTimer(func() { k.conn.Close(closing.MaxClients, closing.Now) })
 	} else {
 		k.conn.Close(closing.MaxClients, closing.AfterCommand)

@@ -87,7 +87,8 @@ func (l *Log) add(e Entry) {
 		l.lastID++
 		e.First, e.ID = e.Time, l.lastID
 	}
-	if l.entries = append(l.entries, e); len(l.entries) > EntriesMax {
+	l.entries = append(l.entries, e)
+	if len(l.entries) > EntriesMax {
 		l.entries = append([]Entry{}, l.entries[1:]...)
 	}
 	l.write(&line)
@@ -131,7 +132,8 @@ func (l *Log) write(e *Entry) {
 		if e.Time.Sub(l.second) >= time.Second {
 			l.second, l.written = e.Time, 0
 		}
-		if l.written++; l.written > refusalsPerSecond {
+		l.written++
+		if l.written > refusalsPerSecond {
 			return // ACL LOG counts them
 		}
 	}

@@ -72,7 +72,8 @@ func GenPass(args []string) reply.Value {
 		if !ok {
 			return errs.NotInteger
 		}
-		if bits = n; bits < 1 || bits > genpassMax {
+		bits = n
+		if bits < 1 || bits > genpassMax {
 			return reply.Err("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096")
 		}
 	}

@@ -84,7 +84,8 @@ func (a *Authenticator) namesIn(cert *x509.Certificate, all *acl.Users) (names [
 // give up. A failure is recorded unless it only shows that the node is behind, so that password guessing is visible.
 func (a *Authenticator) LogIn(cr Credential, record func()) (u *acl.User, provisional bool, refusal reply.Value) {
 	provisional = !a.HasCurrentUsers()
-	if u = a.Identify(a.KnownUsers(), cr); u != nil {
+	u = a.Identify(a.KnownUsers(), cr)
+	if u != nil {
 		return u, provisional, refusal
 	}
 	refusal = errs.WrongPass

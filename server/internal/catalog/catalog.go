@@ -89,7 +89,8 @@ func Info(args []string) reply.Value {
 func describeAll(rows []*fsm.Spec) reply.Value {
 	out := make([]reply.Value, len(rows))
 	for i, spec := range rows {
-		if out[i] = reply.Null; spec != nil {
+		out[i] = reply.Null
+		if spec != nil {
 			out[i] = describeCommand(spec)
 		}
 	}

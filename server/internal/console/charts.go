@@ -86,7 +86,8 @@ func (h *history) add(now time.Time, t Totals, g gauges) {
 	if t.Requests > before.Requests {
 		m.values[4] = (t.RequestTime - before.RequestTime).Seconds() * 1000 / float64(t.Requests-before.Requests)
 	}
-	if h.moments = append(h.moments, m); len(h.moments) > chartMoments {
+	h.moments = append(h.moments, m)
+	if len(h.moments) > chartMoments {
 		h.moments = append([]moment{}, h.moments[1:]...)
 	}
 }

@@ -11,7 +11,8 @@ import (
 // The charts have an hour, the newest value at the right edge, and rates instead of counters.
 func TestCharts(t *testing.T) {
 	h, at := &history{}, time.Unix(0, 0)
-	if h.add(at, Totals{Grants: 1000}, gauges{}); h.views() != nil {
+	h.add(at, Totals{Grants: 1000}, gauges{})
+	if h.views() != nil {
 		t.Error("there is a chart without a rate")
 	}
 	for i := range 2 * chartMoments {

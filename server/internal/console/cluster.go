@@ -64,7 +64,8 @@ func (c *Console) readNode(ctx context.Context, p *page) {
 		p.Trouble = "This node can't serve: " + s.ready.Error() + "."
 	}
 	p.State, p.Databases = viewNode(&s.status), c.viewDatabases(&s.status, p.DB)
-	if p.MembersHidden = !c.may("redfence|status"); p.MembersHidden {
+	p.MembersHidden = !c.may("redfence|status")
+	if p.MembersHidden {
 		return
 	}
 	if s.status.Role != replica.RoleLeader && s.status.Leader != "" {

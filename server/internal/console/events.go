@@ -85,7 +85,8 @@ func (c *Console) recentEvents(p *page, limit int, match func(*lockEvent) bool) 
 	events = c.cfg.Events.LockEvents(limit, func(e *lockEvent) bool {
 		oldest.Place, oldest.Wall = e.Place, e.Wall
 		if e.Gap {
-			if gaps[len(gaps)-1] = true; !lastGap.Gap {
+			gaps[len(gaps)-1] = true
+			if !lastGap.Gap {
 				lastGap = *e
 			}
 		}
@@ -120,7 +121,8 @@ func (c *Console) viewEvents(events []lockEvent, clock eventClock) (views []even
 		if e.Name == "grant" || e.Name == "release" || e.Name == "expire" {
 			v.Holder = new(c.viewHolder(e.Holder, e.Owner))
 		}
-		if v.Deleter = viewDeleter(c.viewHolder, e); v.Deleter != nil {
+		v.Deleter = viewDeleter(c.viewHolder, e)
+		if v.Deleter != nil {
 			v.What = model.Delete
 		}
 		views = append(views, v)

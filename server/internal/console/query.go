@@ -49,7 +49,8 @@ func parseQuery(address *url.URL) (q *query, problem string) {
 	if _, ok := orders[v.Get("sort")]; ok {
 		q.Sort = v.Get("sort")
 		skip, err := strconv.Atoi(v.Get("skip"))
-		if q.Skip = skip; v.Has("skip") && (err != nil || skip < 0 || skip > skipMax) {
+		q.Skip = skip
+		if v.Has("skip") && (err != nil || skip < 0 || skip > skipMax) {
 			return nil, "skip is a number from 0 to " + grouped(skipMax)
 		}
 	}

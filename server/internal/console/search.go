@@ -197,7 +197,8 @@ func (s *search) step(ctx context.Context) error {
 				list = append(list, l)
 			}
 		}
-		if fits = s.count == 1 || len(s.Locks)+len(list) <= 2*LocksMax; !fits {
+		fits = s.count == 1 || len(s.Locks)+len(list) <= 2*LocksMax
+		if !fits {
 			return
 		}
 		for _, l := range list {

@@ -49,7 +49,8 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request, q *query) {
 			return
 		}
 		v, refused := c.admit(r) // the user may have lost rights
-		if c = c.as(v); refused != nil || !c.maySelect(q.DB) {
+		c = c.as(v)
+		if refused != nil || !c.maySelect(q.DB) {
 			return
 		}
 	}

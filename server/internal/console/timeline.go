@@ -107,7 +107,8 @@ func (ts *tenures) hasGap(t *tenure, index int) bool {
 // end ends t with e. If exact is set, e.Held is the length of t.
 func (ts *tenures) end(t *tenure, e *lockEvent, exact bool) {
 	t.outcome, t.by = endedBy[e.Name], optional(e.Payload)
-	if t.deleter = viewDeleter(ts.viewHolder, e); t.deleter != nil {
+	t.deleter = viewDeleter(ts.viewHolder, e)
+	if t.deleter != nil {
 		t.outcome = deleted
 	}
 	at, known := ts.clock.happened(e)

@@ -20,7 +20,8 @@ func (c *ByScript) Add(sha1 string) (label string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := slices.IndexFunc(c.labels[:scriptsMax], func(l string) bool { return l == sha1 || l == "" })
-	if label = sha1; i < 0 {
+	label = sha1
+	if i < 0 {
 		i, label = scriptsMax, "other"
 	}
 	c.labels[i] = label

@@ -159,7 +159,8 @@ func startDemoCluster(t *testing.T) (clients democlients.Nodes, nodes []*demoNod
 		go s.Serve(ports[clients.Masters[i]], uint8(i+1))
 	}
 	for slices.ContainsFunc(nodes, func(n *demoNode) bool { return n.replica.Ready() != nil }) {
-		if time.Sleep(time.Second); clock() > time.Minute {
+		time.Sleep(time.Second)
+		if clock() > time.Minute {
 			t.Fatal("the cluster is not ready")
 		}
 	}

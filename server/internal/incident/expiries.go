@@ -40,7 +40,8 @@ type successor struct {
 // isLateOnMajority notes a late command, and reports whether it completes a late request. Redlock clients send each to all seats, and one
 // that is delayed on its way to a single seat proves nothing.
 func (x *expiry) isLateOnMajority(space uint8, majority int) bool {
-	if x.lateSeats |= 1 << space; space != fsm.SharedSpace && bits.OnesCount16(x.lateSeats) < majority {
+	x.lateSeats |= 1 << space
+	if space != fsm.SharedSpace && bits.OnesCount16(x.lateSeats) < majority {
 		return false
 	}
 	x.lateSeats = 0

@@ -28,7 +28,8 @@ func TestExpiryNamesTheNextHolder(t *testing.T) {
 		"a lock.acquire k A 1000 shared; 2s; b lock.acquire k B 9 shared; b lock.release k B; c set k C": "c 1s after a",
 	} {
 		w := newWorld(t, Config{})
-		if w.play(steps); w.nextHolders() != want {
+		w.play(steps)
+		if w.nextHolders() != want {
 			t.Errorf("%s: got %q, want %q", steps, w.nextHolders(), want)
 		}
 	}
@@ -41,7 +42,8 @@ func TestNextHolderAfterACrash(t *testing.T) {
 	w.play("b set k B")
 	w.restart(0)
 	w.save()
-	if w.restart(len(w.entries)); w.nextHolders() != "b 1s after a" {
+	w.restart(len(w.entries))
+	if w.nextHolders() != "b 1s after a" {
 		t.Errorf("got %q", w.nextHolders())
 	}
 }
@@ -54,7 +56,8 @@ func TestNextHolderInAGap(t *testing.T) {
 	w.nodes = both[1:]
 	w.play("b set k B; b del k")
 	w.nodes = both
-	if w.play("c set k C"); w.nextHolders() != "b 1s after a" {
+	w.play("c set k C")
+	if w.nextHolders() != "b 1s after a" {
 		t.Errorf("got %q", w.nextHolders())
 	}
 }
@@ -64,7 +67,8 @@ func TestHandoverRing(t *testing.T) {
 	expect := func(id uint64, want int) {
 		t.Helper()
 		got := 0
-		if table.remove(id, func(*handover) bool { got++; return true }); got != want {
+		table.remove(id, func(*handover) bool { got++; return true })
+		if got != want {
 			t.Fatalf("name %d has %d handovers, want %d", id, got, want)
 		}
 	}

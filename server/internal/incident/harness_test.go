@@ -138,7 +138,8 @@ func (w *world) flood(n int, contested bool) {
 		}
 		each(0, "set", "first", "px", "1")
 		each(1, "set", "second", "nx")
-		if w.play("1ms"); contested {
+		w.play("1ms")
+		if contested {
 			each(1, "set", "second", "nx")
 			each(0, "delifeq", "first")
 			each(0, "del")

@@ -59,7 +59,8 @@ func TestRestart(t *testing.T) {
 
 	t.Run("in a recovered cluster", func(t *testing.T) {
 		next := newWorld(t, w.nodes[0].cfg)
-		if next.play("a set k A; d del k"); next.story() != w.story()+"; delete by d" {
+		next.play("a set k A; d del k")
+		if next.story() != w.story()+"; delete by d" {
 			t.Error(next.story())
 		}
 	})
@@ -115,7 +116,8 @@ func TestDiskHangsOrIsFull(t *testing.T) {
 		defer close(stop)
 		w.play("a set k A; b del k")
 		time.Sleep(time.Minute)
-		if w.play("a set k A; c del k"); w.story() != "delete by b; delete by c" {
+		w.play("a set k A; c del k")
+		if w.story() != "delete by b; delete by c" {
 			t.Error(w.story())
 		}
 		close(hang)

@@ -244,7 +244,8 @@ func (r *Recorder) logOverrun(x *model.Incident) {
 	if now := r.entry.appliedAt; now.Sub(l.since) >= time.Minute {
 		l.since, l.lines = now, 0
 	}
-	if l.lines++; l.lines > logsPerMinute {
+	l.lines++
+	if l.lines > logsPerMinute {
 		l.missed++
 		return
 	}

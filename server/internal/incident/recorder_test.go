@@ -109,7 +109,8 @@ func expectStories(t *testing.T, cases map[string][2]string) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, Config{})
-			if w.play(c[0]); w.story() != c[1] {
+			w.play(c[0])
+			if w.story() != c[1] {
 				t.Errorf("got %q, want %q", w.story(), c[1])
 			}
 			w.expectMetrics(map[string]float64{
@@ -132,7 +133,8 @@ func TestStall(t *testing.T) {
 		w := newWorld(t, Config{})
 		w.play("a nxlock k A")
 		w.now += 3 * time.Second
-		if w.play(steps); w.story() != want || strings.Contains(w.log.String(), "cluster_stall=2s") != (want != "") {
+		w.play(steps)
+		if w.story() != want || strings.Contains(w.log.String(), "cluster_stall=2s") != (want != "") {
 			t.Errorf("%s: got %q, want %q; log: %s", steps, w.story(), want, &w.log)
 		}
 		w.expectMetrics(map[string]float64{"lock_overruns_total": float64(strings.Count(want, "late"))})
@@ -148,7 +150,8 @@ func TestOverlapIncludesTimeWithoutALeader(t *testing.T) {
 	w := newWorld(t, Config{})
 	w.play(takenOver + "0s")
 	w.stalled = 5 * time.Second
-	if w.play("a unlock k A"); w.story() != "a 8s late, 7s with b" {
+	w.play("a unlock k A")
+	if w.story() != "a 8s late, 7s with b" {
 		t.Error(w.story())
 	}
 }
@@ -210,7 +213,8 @@ func TestContention(t *testing.T) {
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, Config{})
-			if w.play(steps); w.contention() != want {
+			w.play(steps)
+			if w.contention() != want {
 				t.Errorf("%s: got %q, want %q", steps, w.contention(), want)
 			}
 		})
@@ -226,7 +230,8 @@ func TestWaiterIsNotPolling(t *testing.T) {
 func TestContendedNameSurvivesAFlood(t *testing.T) {
 	w := newWorld(t, Config{})
 	w.play("a set k A; b setnx k B; c setnx k C")
-	if w.flood(10*contendedMax, false); !strings.HasPrefix(w.contention(), "k: 2 by 2") {
+	w.flood(10*contendedMax, false)
+	if !strings.HasPrefix(w.contention(), "k: 2 by 2") {
 		t.Error(w.contention())
 	}
 }

@@ -201,7 +201,8 @@ func (c *census) addBlocked(db uint8, key string, client *fsm.Client) {
 // addRefusals adds the refusals of the last minute, and the clients that poll.
 func (c *census) addRefusals(l *awaited) {
 	r := &l.refused
-	if l.Refusals = r.refusals(c.now); l.Refusals == 0 {
+	l.Refusals = r.refusals(c.now)
+	if l.Refusals == 0 {
 		return
 	}
 	l.LastRefusal, l.MoreClients = micros(c.now-r.last), r.overflow > 0 && c.now-r.overflow < window
@@ -224,7 +225,8 @@ func (c *census) addRefusals(l *awaited) {
 // add adds a waiter that is not in the queue, and returns for how long it has waited. A process counts once for each signal.
 func (c *census) add(l *awaited, client *fsm.Client, since int64, w model.Waiter) time.Duration {
 	w.Client, w.HasWaited = *c.clientOf(client), true
-	if since = max(since, l.refused.progress, l.tenure.Since); since > 0 {
+	since = max(since, l.refused.progress, l.tenure.Since)
+	if since > 0 {
 		w.Waited = micros(max(0, c.now-since))
 	}
 	process := [3]string{w.Origin.Host, cmp.Or(w.Origin.PID, w.Origin.ID, w.Addr+w.Node)}

@@ -82,7 +82,8 @@ func (b *Budget) fitsLocked(user string, size int64) bool {
 // addLocked counts size more bytes for a user.
 func (b *Budget) addLocked(user string, size int64) {
 	b.used += size
-	if b.byUser[user] += size; b.byUser[user] == 0 {
+	b.byUser[user] += size
+	if b.byUser[user] == 0 {
 		delete(b.byUser, user)
 	}
 }

@@ -77,10 +77,12 @@ func TestReserveOfAUser(t *testing.T) {
 	}
 	good.Charge(1 << 20)
 	rooms = 0
-	if good.Release(); rooms != 1 {
+	good.Release()
+	if rooms != 1 {
 		t.Errorf("OnRoom was called %d times for a user that has its reserve again", rooms)
 	}
-	if bad.Release(); b.Used() != 0 || len(b.byUser) != 0 {
+	bad.Release()
+	if b.Used() != 0 || len(b.byUser) != 0 {
 		t.Errorf("%d bytes are left, and the users %v", b.Used(), b.byUser)
 	}
 }

@@ -259,7 +259,8 @@ func (b *Broker) Receivers(kind Kind, space uint8, channel string) int {
 	b.mu.Unlock() // the state machine must not wait for the matches a second time
 	for left := StepsMax; len(candidates) > 0 && left > 0; candidates = candidates[1:] {
 		ok, steps := match(candidates[0].pattern, channel)
-		if left -= steps; ok {
+		left -= steps
+		if ok {
 			n += candidates[0].subs
 		}
 	}

@@ -239,7 +239,8 @@ func (s *Subscriber) replay(messages []published, from cursor) (missed []byte, o
 	for i := range messages {
 		m := &messages[i]
 		found, steps := s.messagesFor(m)
-		if left -= steps; left < 0 || len(missed) > backlogBytesMax {
+		left -= steps
+		if left < 0 || len(missed) > backlogBytesMax {
 			return nil, false
 		}
 		for n, words := range found {

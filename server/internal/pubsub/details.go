@@ -50,7 +50,8 @@ func (b *Broker) addDetailed(t *topic, s *Subscriber, after fsm.Place) {
 
 // removeDetailed undoes addDetailed, if that was called. The lock is held.
 func (b *Broker) removeDetailed(t *topic, s *Subscriber) {
-	if delete(t.detailed, s); t.detailed != nil && len(t.detailed) == 0 {
+	delete(t.detailed, s)
+	if t.detailed != nil && len(t.detailed) == 0 {
 		t.detailed = nil
 		b.detailedPatterns.remove(t)
 	}

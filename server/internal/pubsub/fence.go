@@ -137,7 +137,8 @@ func (b *Broker) Departed(groups Groups) (index uint64, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for g := range b.each(groups) {
-		if index = max(index, g.left); g.leftAt.After(at) {
+		index = max(index, g.left)
+		if g.leftAt.After(at) {
 			at = g.leftAt
 		}
 	}

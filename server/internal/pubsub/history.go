@@ -102,7 +102,8 @@ func (h *lockHistory) dropOldest() {
 
 // cut says that events may be missing behind the present ones.
 func (h *lockHistory) cut() {
-	if h.stale = h.count; h.count > 0 {
+	h.stale = h.count
+	if h.count > 0 {
 		h.at(h.count - 1).Gap = true
 	}
 }

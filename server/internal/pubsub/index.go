@@ -49,7 +49,8 @@ func (x index) add(t *topic) {
 
 func (x index) remove(t *topic) {
 	b, found := x.tree.Get(bucket{space: t.space, prefix: literalPrefix(t)})
-	if delete(b.topics, t); found && len(b.topics) == 0 {
+	delete(b.topics, t)
+	if found && len(b.topics) == 0 {
 		x.tree.Delete(b)
 	}
 }
@@ -77,7 +78,8 @@ func (x index) candidates(space uint8, channel string, visit func(*topic)) {
 			for t := range last.topics {
 				visit(t)
 			}
-			if shared--; shared < 0 {
+			shared--
+			if shared < 0 {
 				return
 			}
 		}

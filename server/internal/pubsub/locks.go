@@ -238,7 +238,8 @@ func (s *Subscriber) locksSince(db uint8, pattern string, seen *fsm.Place, detai
 		}
 		channel := lockChannel(e.DB, e.Key)
 		matched, steps := match(pattern, channel)
-		if left -= steps; left < 0 {
+		left -= steps
+		if left < 0 {
 			return nil, errWatchMissed
 		}
 		if matched || isFlushOf(pattern, e, channel) {

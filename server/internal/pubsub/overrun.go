@@ -51,7 +51,8 @@ func (b *Broker) Overrun() bool { return b.budget.overrun }
 // spend charges steps to a meter, and ends the round if they were its last. The lock is held.
 func (b *Broker) spend(m *meter, steps int) {
 	*m = meter{b.budget.round, m.in(b.budget.round) + steps}
-	if b.budget.left -= steps; b.budget.left < 0 {
+	b.budget.left -= steps
+	if b.budget.left < 0 {
 		b.endRound()
 	}
 }
@@ -70,7 +71,8 @@ func (b *Broker) endRound() {
 			u.users[user] = new(account)
 		}
 		for _, steps := range subs {
-			if u.users[user].steps += steps; steps > 0 {
+			u.users[user].steps += steps
+			if steps > 0 {
 				totals[user] = u.users[user].steps
 			}
 		}

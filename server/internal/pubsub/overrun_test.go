@@ -43,7 +43,8 @@ func TestIndexFindsWhatMatches(t *testing.T) {
 		var want, got []string
 		for _, name := range rapid.SliceOfDistinct(text(`aaab**?[]\`), rapid.ID).Draw(t, "patterns") {
 			p := &topic{topicName: topicName{uint8(rapid.IntRange(0, 2).Draw(t, "space")), name}, kind: Pattern}
-			if x.add(p); rapid.IntRange(0, 3).Draw(t, "removed") == 0 {
+			x.add(p)
+			if rapid.IntRange(0, 3).Draw(t, "removed") == 0 {
 				x.remove(p)
 			} else if p.space == 1 && fsm.Match(name, channel) {
 				want = append(want, name)
@@ -55,7 +56,8 @@ func TestIndexFindsWhatMatches(t *testing.T) {
 			}
 		})
 		slices.Sort(want)
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Fatalf("found %q, want %q", got, want)
 		}
 	})

@@ -174,7 +174,8 @@ func (s *Subscriber) change(names []string, inPlace bool, f func(names []string)
 		some := names[:min(len(names), namesAtOnce)]
 		returned, ok := s.changeSome(some, inPlace, f)
 		messages = append(messages, returned...)
-		if names = names[len(some):]; len(names) == 0 || !ok {
+		names = names[len(some):]
+		if len(names) == 0 || !ok {
 			return messages, ok
 		}
 	}

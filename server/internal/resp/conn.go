@@ -125,7 +125,8 @@ func (c *Conn) Write(v reply.Value) {
 func (c *Conn) WriteRaw(b []byte) {
 	for len(b) > 0 {
 		n := min(len(b), writeChunk)
-		if c.encoder.buf, b = append(c.encoder.buf, b[:n]...), b[n:]; c.encoder.full() {
+		c.encoder.buf, b = append(c.encoder.buf, b[:n]...), b[n:]
+		if c.encoder.full() {
 			c.encoder.write(true)
 		}
 	}

@@ -41,7 +41,8 @@ func (t *userTable) join(name string) *userTotals {
 func (t *userTable) leave(u *userTotals) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if u.conns--; u.conns == 0 {
+	u.conns--
+	if u.conns == 0 {
 		delete(*t.byName, u.name)
 	}
 }

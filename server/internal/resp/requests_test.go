@@ -145,7 +145,8 @@ func (c *pieces) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n := copy(b, c.rest[0])
-	if c.rest[0] = c.rest[0][n:]; c.rest[0] == "" {
+	c.rest[0] = c.rest[0][n:]
+	if c.rest[0] == "" {
 		c.rest = c.rest[1:]
 	}
 	return n, nil
@@ -207,7 +208,8 @@ func TestPipelineIsGatheredBesideLargeValues(t *testing.T) {
 	r.totals.InputHeld.Store(InputHeldMax)
 	for n, parts := 0, 1; n < 1000; parts++ {
 		reqs, err := r.next(nil)
-		if n += len(reqs); err != nil || parts > 3 {
+		n += len(reqs)
+		if err != nil || parts > 3 {
 			t.Fatalf("%d requests in %d parts: %v", n, parts, err)
 		}
 	}

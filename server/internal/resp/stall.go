@@ -100,7 +100,8 @@ func (r *stalledReader) run() {
 		full := !r.client.requests.held.fits(0, r.client.cfg.Totals.InputMax()/2)
 		if !full {
 			var err error
-			if full, err = r.client.requests.readAhead(PipelinesMax); err != nil { // the next read returns the end of the input again
+			full, err = r.client.requests.readAhead(PipelinesMax)
+			if err != nil { // the next read returns the end of the input again
 				return
 			}
 		}

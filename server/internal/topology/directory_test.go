@@ -182,7 +182,8 @@ func TestElectionIsNoLostQuorum(t *testing.T) {
 	for heartbeat, limit := range map[time.Duration]time.Duration{replica.DefaultHeartbeat: LeaderlessMax, 2 * time.Second: 10 * time.Second} {
 		d.Heartbeat = heartbeat
 		for silent, want := range map[time.Duration]bool{limit: false, limit + 1: true} {
-			if c.set("", silent); d.HasLostQuorum() != want {
+			c.set("", silent)
+			if d.HasLostQuorum() != want {
 				t.Errorf("a heartbeat timeout of %v, no leader for %v: lost is %v", heartbeat, silent, !want)
 			}
 		}

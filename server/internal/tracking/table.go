@@ -83,7 +83,8 @@ func (t *Table) removeSome(c *Client) bool {
 	for key := range known.keys {
 		delete(known.keys, key)
 		t.remove(key, c)
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			break
 		}
 	}

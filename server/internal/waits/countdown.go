@@ -23,7 +23,8 @@ func (c *countdown) restart(left time.Duration) {
 	if c.timer == nil {
 		return
 	}
-	if c.left, c.since = left, time.Now(); c.suspended {
+	c.left, c.since = left, time.Now()
+	if c.suspended {
 		c.timer.Stop()
 	} else {
 		c.timer.Reset(left)

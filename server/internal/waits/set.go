@@ -60,7 +60,8 @@ func (s *Set) Open(id, user string, args []string) *Wait {
 		set: s, id: strings.Clone(id), user: user, began: time.Now(), timeout: time.Duration(fsm.Timeout(args)) * time.Millisecond,
 		bytes: min(fsm.WaitCost(args), fsm.WaiterBytesMax), // the state machine refuses a larger one for good
 	}
-	if s.opened++; !s.Quota.add(user, 1, w.bytes) {
+	s.opened++
+	if !s.Quota.add(user, 1, w.bytes) {
 		return nil
 	}
 	s.mu.Lock()
@@ -225,7 +226,8 @@ func (s *Set) remove(w *Wait) {
 	} else {
 		s.Quota.add(w.user, -1, -w.bytes)
 	}
-	if delete(s.byID, w.id); len(s.byID) == 0 {
+	delete(s.byID, w.id)
+	if len(s.byID) == 0 {
 		s.byID = nil // a map doesn't shrink
 		s.poll.stop()
 	}

@@ -26,7 +26,8 @@ func (b *boltFile) appendSyncs() int { return 2 }
 
 // begunFile returns true each segmentBytes, as if the file had segments.
 func (b *boltFile) begunFile(written uint64) bool {
-	if b.written += written; b.written < segmentBytes {
+	b.written += written
+	if b.written < segmentBytes {
 		return false
 	}
 	b.written = 0
@@ -57,7 +58,8 @@ func openBoltLog(path string, mark *highWaterMark, readOnly bool) (logStore, ent
 // goroutines of its own.
 func openBolt(path string, readOnly bool) (store *raftboltdb.BoltStore, err error) {
 	if info, err := os.Stat(path); err == nil {
-		if err = checkBolt(path); err == nil && !readOnly {
+		err = checkBolt(path)
+		if err == nil && !readOnly {
 			err = rewriteAndSync(path, info.Size())
 		}
 		if err != nil {

@@ -59,7 +59,8 @@ func removeChecksum(index uint64, log *raft.Log) error {
 		binary.BigEndian.Uint32(log.Extensions[at:]) != entryChecksum(log, log.Extensions[:at]) {
 		return errChecksum
 	}
-	if log.Extensions = log.Extensions[:at]; at == 0 {
+	log.Extensions = log.Extensions[:at]
+	if at == 0 {
 		log.Extensions = nil
 	}
 	return nil

@@ -64,7 +64,8 @@ func (s *Stores) dropLog(h *History) error {
 }
 
 func (s *Stores) history() (h History, err error) {
-	if h.corrupt, err = s.Snapshots.Check(); err != nil {
+	h.corrupt, err = s.Snapshots.Check()
+	if err != nil {
 		return h, err
 	}
 	metas, err := s.Snapshots.List()
@@ -84,7 +85,8 @@ func (s *Stores) history() (h History, err error) {
 		var entry raft.Log
 		h.stale = s.Log.GetLog(h.SnapshotIndex, &entry) == nil && entry.Term != metas[0].Term // Check reports a damaged entry
 	}
-	if h.Term, err = s.Term(); err != nil {
+	h.Term, err = s.Term()
+	if err != nil {
 		return h, fmt.Errorf("%s: %w", s.disk.Path(StableFile), err)
 	}
 	return h, nil

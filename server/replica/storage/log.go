@@ -183,7 +183,8 @@ func (l *Log) read(index uint64, entry *raft.Log) error {
 	}
 	err := func() (err error) {
 		defer panicToError(&err)()
-		if err = l.store.GetLog(index, entry); err == nil {
+		err = l.store.GetLog(index, entry)
+		if err == nil {
 			err = removeChecksum(index, entry)
 		}
 		return err

@@ -34,7 +34,8 @@ func TestLogStoresDeleteRanges(t *testing.T) {
 			const size = 3000
 			data, batch := []byte(strings.Repeat("x", 100)), []*raft.Log(nil)
 			for i := uint64(1); i <= size; i++ {
-				if batch = append(batch, &raft.Log{Index: i, Term: 1, Data: data}); len(batch) < 100 {
+				batch = append(batch, &raft.Log{Index: i, Term: 1, Data: data})
+				if len(batch) < 100 {
 					continue
 				}
 				if err := s.Log.StoreLogs(batch); err != nil {

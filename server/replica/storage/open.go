@@ -56,7 +56,8 @@ func (d *Directory) openHighWaterMark() (*highWaterMark, error) {
 	if d.readOnly {
 		return &highWaterMark{path: d.Path(highWaterFile)}, nil
 	}
-	if mark, err = createHighWaterMark(d.Path(highWaterFile)); err != nil {
+	mark, err = createHighWaterMark(d.Path(highWaterFile))
+	if err != nil {
 		return nil, err
 	}
 	return mark, SyncDir(d.dir)

@@ -94,7 +94,8 @@ func (d *powerCutDisk) observe(op fileOp, path string, at int64, data []byte) er
 	case op == opRename:
 		d.lists = append(d.lists, nil)
 	case d.failAt > 0 && d.calls > d.failAt:
-		if d.failAt, err = 0, errDiskFault; f != nil {
+		d.failAt, err = 0, errDiskFault
+		if f != nil {
 			f.pending = nil
 		}
 	case filepath.Ext(path) == tempSuffix:

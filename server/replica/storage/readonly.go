@@ -22,7 +22,8 @@ var errReadOnly = errors.New("the directory is open for reading only")
 func OpenDirectoryReadOnly(dir string) (*Directory, error) {
 	d := &Directory{dir: dir, readOnly: true}
 	var err error
-	switch d.lock, err = os.Open(d.Path(LockFile)); {
+	d.lock, err = os.Open(d.Path(LockFile))
+	switch {
 	case IsNotExist(err) && exists(dir): // a copy, which no node has used
 		return d, nil
 	case err != nil:

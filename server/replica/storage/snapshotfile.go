@@ -99,7 +99,8 @@ func readSnapshotHeader(f *os.File) (meta *raft.SnapshotMeta, start int64, err e
 	if err != nil {
 		return nil, 0, err
 	}
-	if meta.Size = info.Size() - start - snapshotTrailerBytes; meta.Size < 0 {
+	meta.Size = info.Size() - start - snapshotTrailerBytes
+	if meta.Size < 0 {
 		return nil, 0, errSnapshotDamaged
 	}
 	return meta, start, nil

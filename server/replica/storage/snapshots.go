@@ -144,7 +144,8 @@ func (s *fileSnapshotStore) Create(version raft.SnapshotVersion, index, term uin
 		return nil, fmt.Errorf("snapshots: %w", err)
 	}
 	sink := &fileSnapshotSink{store: s, id: id, file: f}
-	if sink.SnapshotWriter, err = NewSnapshotWriter(f, &meta); err != nil {
+	sink.SnapshotWriter, err = NewSnapshotWriter(f, &meta)
+	if err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
 	return sink, nil
@@ -186,7 +187,8 @@ func (k *fileSnapshotSink) Close() error {
 		err = errors.Join(k.file.Sync(), afterFileOp(opSync, k.file.Name(), 0, nil))
 	}
 	temp := k.file.Name()
-	if err = errors.Join(err, k.file.Close()); err != nil {
+	err = errors.Join(err, k.file.Close())
+	if err != nil {
 		return errors.Join(err, os.Remove(temp))
 	}
 	return k.store.publish(temp, k.id)

@@ -16,7 +16,8 @@ func TestVoteIsWrittenAtOnce(t *testing.T) {
 	open := func(errs ...error) *fileStableStore {
 		t.Helper()
 		s, err := openStable(d)
-		if err = errors.Join(append(errs, err)...); err != nil {
+		err = errors.Join(append(errs, err)...)
+		if err != nil {
 			t.Fatal(err)
 		}
 		return s
@@ -72,7 +73,8 @@ func TestWritesOfAnElection(t *testing.T) {
 		disk, syncs := NewMemory(), 0
 		open := func(errs ...error) *Stores {
 			s, err := disk.Open(WAL, nil, nil)
-			if err = errors.Join(append(errs, err)...); err != nil {
+			err = errors.Join(append(errs, err)...)
+			if err != nil {
 				t.Fatal(err)
 			}
 			return s

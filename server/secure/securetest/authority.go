@@ -44,7 +44,8 @@ func (a *Authority) NewCA(name string, changes ...Change) (*Authority, error) {
 		NotAfter: time.Now().Add(365 * 24 * time.Hour),
 	}
 	var err error
-	if ca.cert, ca.key, err = a.sign(c, name, changes); err != nil {
+	ca.cert, ca.key, err = a.sign(c, name, changes)
+	if err != nil {
 		return nil, err
 	}
 	text := encode("CERTIFICATE", ca.cert.Raw)
@@ -92,7 +93,8 @@ func (a *Authority) IssueWith(name string, changes ...Change) (secure.Files, err
 
 // sign signs c, by its own key if the authority has none.
 func (a *Authority) sign(c *x509.Certificate, name string, changes []Change) (_ *x509.Certificate, _ crypto.Signer, err error) {
-	if c.PublicKey, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
+	c.PublicKey, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
 		return nil, nil, err
 	}
 	c.Subject, c.NotBefore = pkix.Name{CommonName: name}, time.Now().Add(-time.Hour)

@@ -39,7 +39,8 @@ func (r *runner) everywhere(ctx context.Context, l locker, name string, command 
 	var last error
 	for _, probe := range r.probes {
 		for _, key := range keysOf(l, name) {
-			if last = probe.Do(ctx, command(key)...).Err(); last != nil {
+			last = probe.Do(ctx, command(key)...).Err()
+			if last != nil {
 				break
 			}
 			answered = true

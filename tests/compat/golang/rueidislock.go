@@ -85,7 +85,8 @@ func (l *rueidislockLocker) tryLock(ctx context.Context) (bool, error) {
 }
 
 func (l *rueidislockLocker) lock(ctx context.Context) (err error) {
-	if err = l.connect(); err == nil {
+	err = l.connect()
+	if err == nil {
 		l.held, l.free, err = l.locker.WithContext(ctx, l.name)
 	}
 	return err

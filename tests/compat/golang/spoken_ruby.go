@@ -55,7 +55,8 @@ func queuedLock() *dialect {
 // queueUp tries up to four times, as the library does by itself: WATCH may also notice the end of another key.
 func queueUp(c redis.Conn, lock, value string, lease time.Duration) (ok bool, err error) {
 	for range 4 {
-		if ok, err = queueUpOnce(c, lock, value, lease); !errors.Is(err, redis.ErrNil) {
+		ok, err = queueUpOnce(c, lock, value, lease)
+		if !errors.Is(err, redis.ErrNil) {
 			return ok, err
 		}
 	}

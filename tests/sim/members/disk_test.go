@@ -114,7 +114,8 @@ func (w *world) historyOf(m *machine) (h history) {
 		}
 		h.configurations = append(h.configurations, configuration{index, voters})
 	}
-	if h.term, h.index = meta.Term, meta.Index; body != nil {
+	h.term, h.index = meta.Term, meta.Index
+	if body != nil {
 		state, err := fsm.Restore(body)
 		w.must(err)
 		for _, r := range state.Members() {
@@ -125,7 +126,8 @@ func (w *world) historyOf(m *machine) (h history) {
 	entries, err := entriesOf(s, meta.Index)
 	w.must(err)
 	for _, e := range entries {
-		if h.term, h.index = e.Term, e.Index; e.Type == raft.LogConfiguration {
+		h.term, h.index = e.Term, e.Index
+		if e.Type == raft.LogConfiguration {
 			configure(e.Index, raft.DecodeConfiguration(e.Data))
 		} else if m, ok := fsm.DecodeMember(e.Data); ok {
 			disks[m.Node] = m.Disk
@@ -144,7 +146,8 @@ func (w *world) quorums() quorums {
 	q, newest := quorums{histories: map[*machine]history{}}, history{}
 	synctest.Wait()
 	for _, m := range w.machines {
-		if q.histories[m] = w.historyOf(m); q.histories[m].compare(newest) > 0 {
+		q.histories[m] = w.historyOf(m)
+		if q.histories[m].compare(newest) > 0 {
 			newest = q.histories[m]
 		}
 	}

@@ -83,7 +83,8 @@ func (w *world) start(m *machine) {
 // dial gives up on a cut link after a second. It tries less often than simnet does, which saves much of a run's CPU time.
 func (w *world) dial(from *machine, addr string) (conn net.Conn, err error) {
 	for range 4 {
-		if conn, err = w.net.Dial(from.host, addr, 0); !errors.Is(err, os.ErrDeadlineExceeded) {
+		conn, err = w.net.Dial(from.host, addr, 0)
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			break
 		}
 		time.Sleep(time.Second / 4)

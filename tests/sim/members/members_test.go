@@ -25,7 +25,8 @@ const stepsPerRun = 20
 func TestMembersUnderFaults(t *testing.T) {
 	count := *runs
 	if count == 0 {
-		if count = 40; testing.Short() {
+		count = 40
+		if testing.Short() {
 			count = 4
 		}
 	}

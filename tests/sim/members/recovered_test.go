@@ -23,7 +23,8 @@ func (w *world) recoverAdded(by *machine) (recovered *machine, empty []*machine)
 
 func (w *world) wantOneCluster(of *machine) {
 	for _, m := range w.machines {
-		if w.awaitReady(m); identityOn(m.disk).Cluster != identityOn(of.disk).Cluster {
+		w.awaitReady(m)
+		if identityOn(m.disk).Cluster != identityOn(of.disk).Cluster {
 			w.t.Errorf("%v serves another cluster than %v", m, of)
 		}
 	}
@@ -71,7 +72,8 @@ func TestRestartEndsInvitations(t *testing.T) {
 		time.Sleep(200 * time.Millisecond) // the operator goes to the next machine
 		w.connect(w.machines)
 		for _, m := range empty {
-			if w.awaitReady(m); identityOn(m.disk).Cluster == identityOn(recovered.disk).Cluster {
+			w.awaitReady(m)
+			if identityOn(m.disk).Cluster == identityOn(recovered.disk).Cluster {
 				w.t.Errorf("%v has joined %v", m, recovered)
 			}
 		}

@@ -122,7 +122,8 @@ func save(ctx context.Context, o *operator.Target, file string, got, warnings io
 			_ = os.Remove(f.Name())
 		}
 	}()
-	if size, err = fetch(ctx, o, client, io.MultiWriter(f, got)); err != nil {
+	size, err = fetch(ctx, o, client, io.MultiWriter(f, got))
+	if err != nil {
 		return 0, err
 	}
 	if err := f.Sync(); err != nil {
@@ -156,7 +157,8 @@ func stream(ctx context.Context, o *operator.Target, to, warnings io.Writer) err
 	}()
 	_, err = fetch(ctx, o, client, io.MultiWriter(to, w))
 	w.CloseWithError(err)
-	if err = cmp.Or(err, <-checked); err == nil {
+	err = cmp.Or(err, <-checked)
+	if err == nil {
 		reportSaved(ctx, client)
 	}
 	return err

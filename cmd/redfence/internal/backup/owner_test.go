@@ -87,7 +87,8 @@ func TestPrintedChown(t *testing.T) {
 	for dir, want := range map[string]string{"data": "data", "-odd/": "-odd", "link": "target", "p/q/r": "p"} {
 		var stderr bytes.Buffer
 		must(t, asOwner(dir, &stderr, func() error { return create(filepath.Join(dir, "node.json")) }))
-		if want = "chown -R redfence: '" + filepath.Join(base, want) + "'\n"; !strings.HasSuffix(stderr.String(), want) {
+		want = "chown -R redfence: '" + filepath.Join(base, want) + "'\n"
+		if !strings.HasSuffix(stderr.String(), want) {
 			t.Errorf("for %s, got %q, want %q", dir, &stderr, want)
 		}
 	}

@@ -72,7 +72,8 @@ func writeCommands(b *strings.Builder, cmd *cobra.Command) {
 // describeFlag returns the names of a flag, the placeholder of its value, and its description with the default if that isn't empty.
 func describeFlag(f *pflag.Flag) (name, value, usage string) {
 	value, usage = pflag.UnquoteUsage(f)
-	if name = "--" + f.Name; f.Shorthand != "" {
+	name = "--" + f.Name
+	if f.Shorthand != "" {
 		name = "-" + f.Shorthand + ", " + name
 	}
 	if !slices.Contains([]string{"", "0", "0s", "false", "none", "[]"}, f.DefValue) {

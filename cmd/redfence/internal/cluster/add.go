@@ -45,7 +45,8 @@ func (g *guide) add(ctx context.Context, addr string) error {
 			return err
 		}
 		m := st.Member(g.node)
-		if began = m != nil; began && m.Raft != addr {
+		began = m != nil
+		if began && m.Raft != addr {
 			return fmt.Errorf("%s is already a member, at %s: give the new node another id. If it succeeds a lost machine, run %s",
 				m.Node, terminal.Safe(m.Raft), g.CommandLine("cluster replace", g.node, addr))
 		}
@@ -97,7 +98,8 @@ func moved(addr, from, to string) string {
 	}
 	host, port := address.Host(addr), address.Port(addr)
 	if address.Host(from) == address.Host(to) {
-		if port += address.Port(to) - address.Port(from); port < 1 || port > 65535 {
+		port += address.Port(to) - address.Port(from)
+		if port < 1 || port > 65535 {
 			port = 0 // any that is free
 		}
 	}

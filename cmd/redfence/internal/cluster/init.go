@@ -121,7 +121,8 @@ func (in *initializer) request() (initRequest, error) {
 	}
 	var id *secure.Identity
 	if hasCertificate {
-		if id, err = secure.Open(in.raftTLS, slog.New(slog.DiscardHandler)); err != nil {
+		id, err = secure.Open(in.raftTLS, slog.New(slog.DiscardHandler))
+		if err != nil {
 			return nil, exit.Usagef("%w", err)
 		}
 	}

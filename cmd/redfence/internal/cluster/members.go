@@ -123,7 +123,8 @@ func (st *Status) diagnoseMembers(ctx context.Context, t operator.Target) {
 	for i := range st.Members {
 		switch m := &st.Members[i]; {
 		case m.Node == st.Node:
-			if m.reason = st.NotReady; st.Role == replica.RoleHalted {
+			m.reason = st.NotReady
+			if st.Role == replica.RoleHalted {
 				m.State = stateHalted
 			} else if m.State == stateDown {
 				m.State = stateCutOff
@@ -166,7 +167,8 @@ func (m *Member) diagnose(ctx context.Context, t operator.Target, st *Status) {
 	case errors.As(err, &invalid): // it runs, and as a rule the other nodes refuse its certificate, too
 		m.State, m.reason, m.certRefused = stateCutOff, "its certificate is refused: "+invalid.Err.Error(), true
 	case own.Node != m.Node || own.Cluster != st.Cluster && own.Role != replica.RoleHalted:
-		if m.State = stateDown; m.Fault != "" { // the leader knows that it runs
+		m.State = stateDown
+		if m.Fault != "" { // the leader knows that it runs
 			m.State = stateCutOff
 		}
 	case own.Role == replica.RoleHalted:

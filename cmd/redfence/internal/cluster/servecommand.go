@@ -139,7 +139,8 @@ func valueIn(command []string, name string) (value string, has bool) {
 		if arg == "--"+name && i+1 < len(command) {
 			return command[i+1], true
 		}
-		if value, has = strings.CutPrefix(arg, "--"+name+"="); has {
+		value, has = strings.CutPrefix(arg, "--"+name+"=")
+		if has {
 			return value, true
 		}
 	}

@@ -82,7 +82,8 @@ func movedList(list string, old, m *Member) string {
 		if old.Client != "" && m.Client != "" && address.Host(addr) == address.Host(old.Client) {
 			from, to = old.Client, m.Client
 		}
-		if addrs[i] = moved(addr, from, to); address.IsWildcard(addr) {
+		addrs[i] = moved(addr, from, to)
+		if address.IsWildcard(addr) {
 			addrs[i] = address.With(addr, address.Host(addr), address.Port(addrs[i]))
 		}
 	}

@@ -125,7 +125,8 @@ func (d *demo) plan() error {
 	if err != nil {
 		return err
 	}
-	if d.dir, err = os.MkdirTemp("", "redfence-demo-"); err != nil {
+	d.dir, err = os.MkdirTemp("", "redfence-demo-")
+	if err != nil {
 		return err
 	}
 	var line []string

@@ -173,7 +173,8 @@ func (b *breaker) read(ctx context.Context, name string) (l *lock, fields []any,
 	if err != nil {
 		return nil, nil, 0, err
 	}
-	switch l = parseLock(v); {
+	l = parseLock(v)
+	switch {
 	case l == nil:
 		return nil, nil, 0, errFree(name)
 	case l.State() == model.Value:
@@ -224,7 +225,8 @@ func confirmBreak(cmd *cobra.Command, name string, l *lock) error {
 		return err
 	}
 	answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // the end of the input means no
-	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	if answer != "y" && answer != "yes" {
 		return errors.New("not broken: the answer was not yes")
 	}
 	return nil

@@ -196,7 +196,8 @@ func follow(ctx context.Context, o operator.Target, sub subscription, use func(l
 			stop := context.AfterFunc(ctx, s.close)
 			for err == nil {
 				var e lockEvent
-				if e, err = s.next(); err == nil {
+				e, err = s.next()
+				if err == nil {
 					sub.place = e.Place
 					if err := use(e); err != nil {
 						s.close()

@@ -37,7 +37,8 @@ func TestWatchGoesOn(t *testing.T) {
 	want := lockEvent{Event: "grant", Name: "door", Client: "alice"}
 	check := func(e lockEvent) {
 		t.Helper()
-		if e.Place, e.Token = "", 0; e != want {
+		e.Place, e.Token = "", 0
+		if e != want {
 			t.Errorf("got %+v", e)
 		}
 	}

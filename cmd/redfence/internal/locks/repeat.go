@@ -74,7 +74,8 @@ func (r *repeater) show(ctx context.Context, out io.Writer, write func(w io.Writ
 		if err != nil || n == r.count {
 			return err
 		}
-		if sleep.For(pause, ctx.Done()); ctx.Err() != nil {
+		sleep.For(pause, ctx.Done())
+		if ctx.Err() != nil {
 			return nil
 		}
 	}

@@ -43,7 +43,8 @@ func searchKeys(ctx context.Context, c *operator.Conn, name string) *keySearch {
 	defer others.Close()
 	scans := make([]*lockScan, fsm.Databases)
 	for db := range scans {
-		if scans[db] = newLockScan(c, model.PatternContaining(name)); db != c.DB {
+		scans[db] = newLockScan(c, model.PatternContaining(name))
+		if db != c.DB {
 			scans[db].Conn, scans[db].before = others, [][]any{{"select", db}}
 			s.unfinished = append(s.unfinished, db)
 		}

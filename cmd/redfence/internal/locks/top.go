@@ -78,7 +78,8 @@ func (s *sampler) show(ctx context.Context, out io.Writer, again *repeater) erro
 		if err != nil {
 			return err
 		}
-		if first = false; lines == 0 && now.failed != nil {
+		first = false
+		if lines == 0 && now.failed != nil {
 			return now.failed
 		}
 		if again.lines {
@@ -98,7 +99,8 @@ func (s *sample) object() any {
 		if b.lock != nil {
 			o["mode"], o["holders"], o["token"] = b.lock.mode(), b.lock.Holding, b.lock.fields["token"]
 			if first := b.lock.first(); len(b.lock.Holders) > 0 {
-				if o["client_name"], o["client_addr"] = first.Name, first.Addr; first.HasOwner {
+				o["client_name"], o["client_addr"] = first.Name, first.Addr
+				if first.HasOwner {
 					o["owner"] = first.Owner
 				}
 			}

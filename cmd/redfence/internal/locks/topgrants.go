@@ -48,7 +48,8 @@ func (g *grantCounter) add(e lockEvent) error {
 	if e.Event == "grant" {
 		g.grants[e.Name]++
 	}
-	if g.events++; g.events >= grantEventsMax {
+	g.events++
+	if g.events >= grantEventsMax {
 		return errCounted
 	}
 	return nil

@@ -95,7 +95,8 @@ func (s *sampler) take(ctx context.Context, interval time.Duration) (*sample, er
 		return nil, err
 	}
 	out := &sample{status: st}
-	if out.failed = s.read(ctx, out, interval); out.failed == nil {
+	out.failed = s.read(ctx, out, interval)
+	if out.failed == nil {
 		out.users = s.readUsers(ctx)
 	}
 	return out, nil
@@ -208,7 +209,8 @@ func (s *sampler) inspect(ctx context.Context, locks []*busyLock) error {
 		return err
 	}
 	for i, b := range locks {
-		if b.update(parseLock(replies[i])); b.lock == nil {
+		b.update(parseLock(replies[i]))
+		if b.lock == nil {
 			delete(s.found, b.name)
 		}
 	}

@@ -51,7 +51,8 @@ deleted, broke or flushed it. These three are null if they are unknown or don't 
 			}
 			lost := false
 			return follow(ctx, o, subscription{pattern: pattern, place: after, details: true}, func(e lockEvent) error {
-				if lost = false; e.Event == "watch" && !asJSON {
+				lost = false
+				if e.Event == "watch" && !asJSON {
 					if columns, _ := terminal.Size(cmd.ErrOrStderr()); columns > 0 {
 						fmt.Fprintf(cmd.ErrOrStderr(), "watching %s; press Ctrl-C to exit\n", printable.Name(pattern))
 					}
@@ -84,7 +85,8 @@ func writeEvent(out io.Writer, e *lockEvent) error {
 	}
 	if e.Event == "release" && e.By != nil {
 		deleter := "  deleted by " + clientText(e.By)
-		if client += deleter; columns > 0 {
+		client += deleter
+		if columns > 0 {
 			client = deleter // a long owner would push it out of the line
 		}
 	}

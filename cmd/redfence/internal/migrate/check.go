@@ -17,7 +17,8 @@ import (
 // checkTargetClients refuses --replace on a target that is in use.
 func (m *migration) checkTargetClients() error {
 	onTarget, err := m.otherClients(m.to)
-	switch m.unseen = err; {
+	m.unseen = err
+	switch {
 	case onTarget != "" && m.replace:
 		return fmt.Errorf("%s. --replace could delete their locks", onTarget)
 	case onTarget != "":

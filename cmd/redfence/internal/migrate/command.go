@@ -74,8 +74,10 @@ func execute(cmd *cobra.Command, from, to endpoint, o options, asJSON bool) (err
 	ctx, stop := exit.OnSignal(cmd.Context())
 	defer stop()
 	m, began := &migration{options: o, progress: startProgress(cmd.ErrOrStderr())}, time.Now()
-	if m.from, err = connect(ctx, from); err == nil {
-		if m.to, err = connect(ctx, to); err == nil {
+	m.from, err = connect(ctx, from)
+	if err == nil {
+		m.to, err = connect(ctx, to)
+		if err == nil {
 			err = m.run()
 		}
 	}

@@ -29,7 +29,8 @@ func (m *migration) checkCommands() error {
 			lacking = append(lacking, strings.ToUpper(strings.ReplaceAll(name, "|", " "))+" (calls: "+calls+")")
 		}
 	}
-	if slices.Sort(lacking); len(lacking) > 0 {
+	slices.Sort(lacking)
+	if len(lacking) > 0 {
 		m.warn("the source has served commands that Redfence lacks: " + strings.Join(lacking, ", ") +
 			". Programs that still send them must keep a Redis (docs/migrating.md#a-shared-redis)")
 	}

@@ -54,7 +54,8 @@ func send(t *testing.T, addr string, commands ...string) (last any) {
 			args = append(args, word)
 		}
 		var err error
-		if last, err = c.Do(t.Context(), args...).Result(); err != nil && err != redis.Nil {
+		last, err = c.Do(t.Context(), args...).Result()
+		if err != nil && err != redis.Nil {
 			t.Fatalf("%.100s: %v", line, err)
 		}
 	}

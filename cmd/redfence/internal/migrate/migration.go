@@ -51,7 +51,8 @@ func (m *migration) run() error {
 	if err != nil {
 		return fmt.Errorf("%w\nNothing was written. To roll back, reopen the source to its clients, unless they have already used the target", err)
 	}
-	if err = m.copy(); err == nil {
+	err = m.copy()
+	if err == nil {
 		err = m.checkWrites(writes)
 	}
 	if err != nil {

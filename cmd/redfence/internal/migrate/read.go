@@ -44,7 +44,8 @@ func (s *server) load(batch []key) ([]key, error) {
 	var collections []*key
 	for i, v := range replies[len(keys)].Elems {
 		k := &keys[i]
-		switch k.ttl = replies[i].Int; {
+		k.ttl = replies[i].Int
+		switch {
 		case k.ttl == expired:
 			k.kind = "none"
 		case v.IsNull():
@@ -73,11 +74,13 @@ func (s *server) loadCollections(keys []*key) error {
 			reads, asked = append(reads, append(command{kind.read, k.name}, kind.readArgs...)), append(asked, k)
 		}
 	}
-	if replies, err = s.doAll(reads); err != nil {
+	replies, err = s.doAll(reads)
+	if err != nil {
 		return err
 	}
 	for i, k := range asked {
-		if k.items = parseItems(k.kind, replies[i]); k.kind == "hash" && s.fieldTTLs {
+		k.items = parseItems(k.kind, replies[i])
+		if k.kind == "hash" && s.fieldTTLs {
 			hashes = append(hashes, k)
 		}
 	}

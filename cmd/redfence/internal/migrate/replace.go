@@ -18,7 +18,8 @@ func (m *migration) checkReplaced() error {
 		}
 		return m.to.read(p.names, func(keys []key) error { return m.checkDeletes(p.db, keys) })
 	})
-	if err = cmp.Or(err, m.report.refusal()); err != nil || m.replaced.Keys == 0 {
+	err = cmp.Or(err, m.report.refusal())
+	if err != nil || m.replaced.Keys == 0 {
 		return err
 	}
 	if m.unseen != nil && !m.discardWrites {
@@ -30,7 +31,8 @@ func (m *migration) checkReplaced() error {
 
 func (m *migration) checkDeletes(db int, keys []key) (err error) {
 	for _, k := range keys {
-		if m.replaced.count(&k); k.obstacle(m.to) != "" || k.ttl == noTTL && m.report.Keys == 0 {
+		m.replaced.count(&k)
+		if k.obstacle(m.to) != "" || k.ttl == noTTL && m.report.Keys == 0 {
 			return fmt.Errorf("--replace would delete the target's %s, which the source can't replace: "+
 				"check the order of --from and --to, then delete the key, or keep it by --exclude", describe(db, k.name))
 		}

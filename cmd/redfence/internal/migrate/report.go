@@ -43,7 +43,8 @@ func (r *report) count(k *key) {
 }
 
 func (r *report) addProblem(subject, reason string) {
-	if r.ProblemCount++; r.ProblemCount <= problemsShown {
+	r.ProblemCount++
+	if r.ProblemCount <= problemsShown {
 		r.Problems = append(r.Problems, subject+": "+reason)
 	}
 }

@@ -64,7 +64,8 @@ func (sel selection) scanDatabase(s *server, db int, visit func(page) error) err
 				names = append(names, name.Str)
 			}
 		}
-		if args[1] = v.Elems[0].Str; args[1] != "0" && len(names) < pageKeys/2 {
+		args[1] = v.Elems[0].Str
+		if args[1] != "0" && len(names) < pageKeys/2 {
 			continue // each visit takes several round trips, however few keys match
 		}
 		for _, names := range batches(names, func(name string) int { return len(name) }) {
@@ -72,7 +73,8 @@ func (sel selection) scanDatabase(s *server, db int, visit func(page) error) err
 				return err
 			}
 		}
-		if names = nil; args[1] == "0" {
+		names = nil
+		if args[1] == "0" {
 			return nil
 		}
 	}
@@ -90,7 +92,8 @@ func (l *listing) add(p page) {
 	for _, name := range p.names {
 		l.bytes += nameOverhead + len(name)
 	}
-	if l.pages = append(l.pages, p); !l.isComplete() {
+	l.pages = append(l.pages, p)
+	if !l.isComplete() {
 		l.pages = nil
 	}
 }
@@ -105,7 +108,8 @@ func (s *server) list(name string, visit func(reply.Value)) error {
 		for _, item := range v.Elems[1].Elems {
 			visit(item)
 		}
-		if cursor = v.Elems[0].Str; cursor == "0" {
+		cursor = v.Elems[0].Str
+		if cursor == "0" {
 			return nil
 		}
 	}
@@ -116,7 +120,8 @@ func batches[T any](items []T, size func(T) int) (parts [][]T) {
 	for len(items) > 0 {
 		n, bytes := 1, size(items[0])
 		for ; n < len(items); n++ {
-			if bytes += size(items[n]); bytes > batchBytes {
+			bytes += size(items[n])
+			if bytes > batchBytes {
 				break
 			}
 		}

@@ -102,7 +102,8 @@ const anyPassword = "none"
 // ReadCredentials reads the password and the certificates that the flags name.
 func (t *Target) ReadCredentials() error {
 	var err error
-	if t.Password, err = t.readPassword(); err != nil {
+	t.Password, err = t.readPassword()
+	if err != nil {
 		return err
 	}
 	if t.User != "" && t.Password == "" {
@@ -111,7 +112,8 @@ func (t *Target) ReadCredentials() error {
 	if !address.HasTLS(t.Addr) {
 		return nil
 	}
-	if t.TLS, err = secure.Outgoing(t.files); err != nil {
+	t.TLS, err = secure.Outgoing(t.files)
+	if err != nil {
 		return exit.Usagef("%w", err)
 	}
 	if t.files.CA == "" {
@@ -162,7 +164,8 @@ func (t *Target) Connect(ctx context.Context) (*redis.Client, error) {
 			client.Close()
 		}
 	}
-	if t.endpoint = ""; len(answering) > 0 {
+	t.endpoint = ""
+	if len(answering) > 0 {
 		*t = answering[0]
 	}
 	return dial(*t), nil

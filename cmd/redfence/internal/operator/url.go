@@ -78,7 +78,8 @@ func (t *Target) readPassword() (string, error) {
 		return "", exit.Usagef("the URL of --addr and %s have different passwords: remove one", source)
 	}
 	// redis-cli reads redis://password@host as a password. Sent as a user's name, it would end up in the audit log.
-	if password = cmp.Or(password, t.urlPassword); password == "" && t.urlHasUser {
+	password = cmp.Or(password, t.urlPassword)
+	if password == "" && t.urlHasUser {
 		return "", exit.Usagef("the URL of --addr has a user but no password: write user:password@host, or :password@host for the default user")
 	}
 	return password, nil

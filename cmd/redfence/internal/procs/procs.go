@@ -28,7 +28,10 @@ func adapt(ctx context.Context, measure func(due time.Time) load, useOne, useAll
 	for due := range sleep.Every(period, ctx.Done()) {
 		if !measure(due).isQuiet() {
 			endQuiet()
-		} else if quiet++; quiet == quietPeriods {
+			continue
+		}
+		quiet++
+		if quiet == quietPeriods {
 			useOne()
 		}
 	}

@@ -122,7 +122,8 @@ func (r lockReplies) serve(conn net.Conn) {
 		case "hello":
 			reply = "%1\r\n+proto\r\n:3\r\n"
 		case "lock.acquire":
-			if reply = r.final; bytes.Contains(cmd.Raw, []byte("\nWAIT\r")) {
+			reply = r.final
+			if bytes.Contains(cmd.Raw, []byte("\nWAIT\r")) {
 				reply = r.waiting
 			}
 		}

@@ -131,7 +131,8 @@ func (o *options) validate() error {
 		return exit.Usagef("--ttl and --at-least: %v is not a whole number of milliseconds", o.ttl)
 	}
 	if o.askSignal != "" {
-		if o.onAsk = signalOf(o.askSignal); o.onAsk == 0 {
+		o.onAsk = signalOf(o.askSignal)
+		if o.onAsk == 0 {
 			return exit.Usagef("--on-ask: %q is not a signal; give a name, such as TERM or USR1", o.askSignal)
 		}
 	}

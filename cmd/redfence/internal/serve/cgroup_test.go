@@ -42,7 +42,8 @@ func TestFitMemory(t *testing.T) {
 func TestLimitHeap(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
 	t.Setenv("GOMEMLIMIT", "off")
-	if limitHeap(1 << 30); debug.SetMemoryLimit(-1) != math.MaxInt64 {
+	limitHeap(1 << 30)
+	if debug.SetMemoryLimit(-1) != math.MaxInt64 {
 		t.Error("GOMEMLIMIT was overridden")
 	}
 	t.Setenv("GOMEMLIMIT", "")

@@ -49,7 +49,8 @@ type proxyPorts []proxyPort
 func openProxyPorts(c *settings.Proxy, log *slog.Logger) (ports proxyPorts, err error) {
 	var id *secure.Identity
 	if c.TLS.Cert != "" {
-		if id, err = secure.Open(c.TLS, log, x509.ExtKeyUsageServerAuth); err != nil {
+		id, err = secure.Open(c.TLS, log, x509.ExtKeyUsageServerAuth)
+		if err != nil {
 			return nil, exit.Usagef("%w", err)
 		}
 	}
@@ -69,7 +70,8 @@ func openProxyPorts(c *settings.Proxy, log *slog.Logger) (ports proxyPorts, err 
 			if address.HasTLS(addr) {
 				p.tls = id.ForServer(use.flag == "http-listen")
 			}
-			if p.Listener, err = listen(address.Plain(addr), c.NodeTLS.Cert == ""); err != nil {
+			p.Listener, err = listen(address.Plain(addr), c.NodeTLS.Cert == "")
+			if err != nil {
 				for _, open := range ports {
 					open.Close()
 				}

@@ -37,7 +37,8 @@ func TestSettingsOfThePackage(t *testing.T) {
 	if err != nil {
 		t.Fatalf("with the examples: %v", err)
 	}
-	if c.Password, c.ClusterSecrets = "a password", []string{"a secret of the cluster"}; len(c.Cluster) != 3 || refusal(t, c) != nil {
+	c.Password, c.ClusterSecrets = "a password", []string{"a secret of the cluster"}
+	if len(c.Cluster) != 3 || refusal(t, c) != nil {
 		t.Errorf("with the examples: %d nodes, open: %v", len(c.Cluster), refusal(t, c))
 	}
 }

@@ -87,7 +87,8 @@ func TestDeployedSettings(t *testing.T) {
 func checkPod(t *testing.T, m *manifest, pod string) {
 	env, container := imageSettings(t), m.Spec.Template.Spec.Containers[0]
 	for _, e := range container.Env {
-		switch env[e.Name] = os.Expand(strings.NewReplacer("$(", "${", ")", "}").Replace(e.Value), func(name string) string { return env[name] }); {
+		env[e.Name] = os.Expand(strings.NewReplacer("$(", "${", ")", "}").Replace(e.Value), func(name string) string { return env[name] })
+		switch {
 		case strings.Contains(fmt.Sprint(e.ValueFrom), "metadata.namespace"):
 			env[e.Name] = "locks"
 		case e.ValueFrom["fieldRef"] != nil:

@@ -31,7 +31,8 @@ func (p *priority) Set(text string) (err error) {
 		if _, twice := p.byNode[id]; twice {
 			return fmt.Errorf("node %q is listed twice", id)
 		}
-		if p.byNode[id], err = priorityOf(number); err != nil || id == "" || p.byNode[id] < 0 || p.byNode[id] > replica.LeaderPriorityMax {
+		p.byNode[id], err = priorityOf(number)
+		if err != nil || id == "" || p.byNode[id] < 0 || p.byNode[id] > replica.LeaderPriorityMax {
 			return fmt.Errorf("%q: expected id=number, with a number from 0 to %d", item, replica.LeaderPriorityMax)
 		}
 	}

@@ -76,7 +76,8 @@ func (c *Proxy) Validate() (err error) {
 	if c.Addr == "" {
 		return exit.Usagef("--addr is required: the shared ports of the nodes, as in --addr node1:6379,node2:6379,node3:6379")
 	}
-	if c.Nodes, err = redisurl.Parse(strings.Split(c.Addr, ",")); err != nil {
+	c.Nodes, err = redisurl.Parse(strings.Split(c.Addr, ","))
+	if err != nil {
 		return exit.Usagef("--addr: %w", err)
 	}
 	own := slices.Concat(c.Listen, c.Seats)

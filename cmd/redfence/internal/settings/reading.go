@@ -88,7 +88,8 @@ func (v *readValue) Set(written string) error {
 	if hadItems && bare(written) == "" {
 		warning = fmt.Sprintf("empty, which means none and not %s: write none, or leave the setting out", redisurl.Redact(before))
 	}
-	if v.given = true; warning != "" {
+	v.given = true
+	if warning != "" {
 		v.warnings = append(v.warnings, warning)
 	}
 	return nil
@@ -103,7 +104,8 @@ func isList(f *pflag.Flag) bool {
 func addItems(list, more string) string {
 	earlier := strings.Split(list, ",")
 	for item := range strings.SplitSeq(more, ",") {
-		if item = strings.TrimSpace(item); !slices.Contains(earlier, item) {
+		item = strings.TrimSpace(item)
+		if !slices.Contains(earlier, item) {
 			list += "," + item
 		}
 	}
@@ -148,7 +150,8 @@ func readPlain(written string) (text, warning string, err error) { return bare(w
 
 // readOptional reads a value that is empty to turn the setting off.
 func readOptional(written string) (text, warning string, err error) {
-	if text = bare(written); isOff(text) {
+	text = bare(written)
+	if isOff(text) {
 		return "", "", nil
 	}
 	return text, "", nil
@@ -156,7 +159,8 @@ func readOptional(written string) (text, warning string, err error) {
 
 // readBool also takes yes and no as YAML 1.1 and Redis write them.
 func readBool(written string) (text, warning string, err error) {
-	switch text = bare(written); {
+	text = bare(written)
+	switch {
 	case isWord(text, "true", "t", "1", "yes", "on"):
 		return "true", "", nil
 	case isWord(text, "false", "f", "0", "no", "off"):
@@ -174,7 +178,8 @@ func readNumber(written string) (text, warning string, err error) {
 
 // readNames reads a list of names that is empty for any name.
 func readNames(written string) (text, warning string, err error) {
-	switch text = bare(written); {
+	text = bare(written)
+	switch {
 	case isOff(text) || text == "*":
 		return "", "", nil
 	case strings.ContainsAny(text, `"'[]*;$`) || text == "-":
@@ -185,7 +190,8 @@ func readNames(written string) (text, warning string, err error) {
 
 // readPrefixes is readNames for a list that is empty for none. Validation refuses patterns.
 func readPrefixes(written string) (text, warning string, err error) {
-	if text = bare(written); strings.Contains(text, "*") {
+	text = bare(written)
+	if strings.Contains(text, "*") {
 		return text, "", nil
 	}
 	return readNames(written)
@@ -201,7 +207,8 @@ func readUser(written string) (text, warning string, err error) {
 
 // readKeyEvents reads the letters of notify-keyspace-events.
 func readKeyEvents(written string) (text, warning string, err error) {
-	if text, _, _ = readOptional(written); text != "" && !strings.ContainsAny(text, "KE") {
+	text, _, _ = readOptional(written)
+	if text != "" && !strings.ContainsAny(text, "KE") {
 		warning = fmt.Sprintf("%q publishes nothing: add K or E, as in Redis", text)
 	}
 	return text, warning, nil
@@ -266,7 +273,8 @@ func readSocket(written string) (text, warning string, err error) {
 
 // readAuditLog reads the path of an optional file, or the name of a standard stream.
 func readAuditLog(written string) (text, warning string, err error) {
-	switch text = bare(written); {
+	text = bare(written)
+	switch {
 	case isOff(text):
 		return "", "", nil
 	case isWord(text, Stdout, "-", "/dev/stdout"):

@@ -57,7 +57,8 @@ func ReadPassword(file string, lookup func(string) (string, bool)) (string, erro
 		return text, err
 	}
 	password, _, _ := strings.Cut(text, "\n")
-	if password = strings.TrimSuffix(password, "\r"); password == "" {
+	password = strings.TrimSuffix(password, "\r")
+	if password == "" {
 		return "", exit.Usagef("--password-file %s: the first line is empty", file)
 	}
 	return password, nil
@@ -123,7 +124,8 @@ func readClusterSecrets(file string, lookup func(string) (string, bool)) ([]stri
 	source := sourceOf(ClusterSecretFlag, file, ClusterSecretVariable)
 	var secrets []string
 	for _, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			secrets = append(secrets, line)
 		}
 	}

@@ -54,7 +54,8 @@ func TestLayers(t *testing.T) {
 	if c.NodeID != "from-flag" || c.SnapshotBytes != 2<<20 || c.MaxClients != 7 || address.List(c.Listen) != "127.0.0.1:1,[::1]:1" {
 		t.Errorf("got %+v", c)
 	}
-	if c, _, err = parse(t, nil, env, file); err != nil || c.NodeID != "from-env" {
+	c, _, err = parse(t, nil, env, file)
+	if err != nil || c.NodeID != "from-env" {
 		t.Errorf("environment over file: got %q, %v", c.NodeID, err)
 	}
 }
@@ -251,7 +252,8 @@ func TestClusterSecret(t *testing.T) {
 	} {
 		var settings Serve
 		if c.file != "" {
-			if settings.ClusterSecretFile = file; os.WriteFile(file, []byte(c.file), 0o600) != nil {
+			settings.ClusterSecretFile = file
+			if os.WriteFile(file, []byte(c.file), 0o600) != nil {
 				t.Fatal("no file")
 			}
 		}

@@ -58,7 +58,8 @@ func Load(fs *pflag.FlagSet, file string, lookup func(string) (string, bool)) er
 			_ = fs.SetAnnotation(f.Name, overriddenBy, []string{source})
 		}
 		if !f.Changed {
-			if err = fs.Set(f.Name, value); err != nil {
+			err = fs.Set(f.Name, value)
+			if err != nil {
 				err = exit.Usagef("%s: %v", source, cmp.Or(oddspace.Check(value), valueError(err)))
 			}
 		}
@@ -135,7 +136,8 @@ func parseLayer(fs *pflag.FlagSet, file, text string) (layer, error) {
 		if _, ok := l[name]; ok {
 			return nil, fmt.Errorf("%s:%d: %s is set twice", file, line, name)
 		}
-		if l[name], err = valueOf(flag, &value); err != nil {
+		l[name], err = valueOf(flag, &value)
+		if err != nil {
 			return nil, fmt.Errorf("%s:%d: %s: %w", file, line, name, err)
 		}
 	}
@@ -190,7 +192,8 @@ func valueOf(flag *pflag.Flag, node *yaml.Node) (string, error) {
 				return "", errors.New("expected a list of plain values; quote those that end with a colon")
 			}
 			var err error
-			if items[i], err = valueOf(flag, item); err != nil {
+			items[i], err = valueOf(flag, item)
+			if err != nil {
 				return "", err
 			}
 		}

@@ -70,7 +70,8 @@ type nameList []string
 func (l *nameList) Set(text string) error {
 	var list nameList
 	for _, name := range strings.Split(text, ",") {
-		if name = strings.TrimSpace(name); strings.ContainsAny(name, " \t") || len(name) > server.SentinelNameMax {
+		name = strings.TrimSpace(name)
+		if strings.ContainsAny(name, " \t") || len(name) > server.SentinelNameMax {
 			return fmt.Errorf("%q: expected names of up to %d bytes without spaces", name, server.SentinelNameMax)
 		}
 		if name != "" && !slices.Contains(list, name) {
@@ -92,7 +93,8 @@ type prefixList []string
 func (l *prefixList) Set(text string) error {
 	*l = nil
 	for prefix := range strings.SplitSeq(text, ",") {
-		if prefix = strings.TrimSpace(prefix); prefix != "" {
+		prefix = strings.TrimSpace(prefix)
+		if prefix != "" {
 			*l = append(*l, prefix)
 		}
 	}
@@ -139,11 +141,13 @@ type peerList []replica.Peer
 func (p *peerList) Set(text string) error {
 	list := peerList{}
 	for _, item := range strings.Split(text, ",") {
-		if item = strings.TrimSpace(item); item == "" {
+		item = strings.TrimSpace(item)
+		if item == "" {
 			continue
 		}
 		id, addr, ok := strings.Cut(item, "=")
-		if id, addr = strings.TrimSpace(id), strings.TrimSpace(addr); !ok || id == "" {
+		id, addr = strings.TrimSpace(id), strings.TrimSpace(addr)
+		if !ok || id == "" {
 			return fmt.Errorf("%q is not id=host:port", item)
 		}
 		if err := address.Check(addr); err != nil {

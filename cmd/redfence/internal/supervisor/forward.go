@@ -70,7 +70,8 @@ func (w *watchdog) signalRoots() {
 
 // abortLeftovers handles Ctrl-C after the command's exit: TERM for all processes the first time, then KILL.
 func (w *watchdog) abortLeftovers() {
-	if w.interrupts++; w.interrupts == 1 {
+	w.interrupts++
+	if w.interrupts == 1 {
 		w.broadcast(syscall.SIGTERM)
 	} else {
 		w.killAll()

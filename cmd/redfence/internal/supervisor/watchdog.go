@@ -77,7 +77,8 @@ func serveWatchdog(caller *link) {
 	}
 	w := newWatchdog(nil)
 	w.job.includeDaemons = first.Job.IncludeDaemons
-	if w.deadlines = *first.Deadlines; now() >= w.deadlines.Term {
+	w.deadlines = *first.Deadlines
+	if now() >= w.deadlines.Term {
 		caller.send(report{Done: true, Result: Result{Lost: true}})
 		return
 	}

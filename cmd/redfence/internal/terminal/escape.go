@@ -34,7 +34,8 @@ var plainWord = regexp.MustCompile(`^[A-Za-z0-9._:/,=@%+-]+$`)
 func ShellLine(words []string) string {
 	out := make([]string, len(words))
 	for i, word := range words {
-		if out[i] = word; !plainWord.MatchString(word) {
+		out[i] = word
+		if !plainWord.MatchString(word) {
 			out[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 		}
 	}

@@ -166,7 +166,8 @@ func TestNoProcessGetsBetweenNodes(t *testing.T) {
 					conn.Close()
 					t.Error("the nodes accept each other")
 				}
-				if synctest.Wait(); !strings.Contains(log.String(), c.logged) {
+				synctest.Wait()
+				if !strings.Contains(log.String(), c.logged) {
 					t.Errorf("the acceptor logs %q", &log)
 				}
 			})

@@ -146,7 +146,8 @@ func (p *Port) exchange(ctx context.Context, purpose byte, node, addr string, m 
 	if err != nil {
 		return nil, nil, err
 	}
-	if conn = p.track(conn); conn == nil {
+	conn = p.track(conn)
+	if conn == nil {
 		return nil, nil, errClosed
 	}
 	limit := time.Now().Add(handshakeTimeout)

@@ -128,7 +128,8 @@ func (p *Port) Serve() {
 			}
 			continue
 		}
-		if conn = p.track(p.secured(conn)); conn == nil {
+		conn = p.track(p.secured(conn))
+		if conn == nil {
 			return
 		}
 		go p.accept(conn, p.unknown.Enter(conn))

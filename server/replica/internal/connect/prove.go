@@ -23,7 +23,8 @@ func (p *Port) introduce(conn net.Conn, mine wire.Handshake) (theirs wire.Handsh
 			mine.Nonce += wire.SpeaksTLS
 		}
 	}
-	if _, err = conn.Write(mine.Append(nil)); err == nil {
+	_, err = conn.Write(mine.Append(nil))
+	if err == nil {
 		theirs, err = wire.ReadHandshake(conn)
 	}
 	if err != nil || mine.Nonce == "" || theirs.Code != wire.Challenge {
@@ -31,7 +32,8 @@ func (p *Port) introduce(conn net.Conn, mine wire.Handshake) (theirs wire.Handsh
 	}
 	challenge := theirs
 	proof := wire.Handshake{Version: mine.Version, Code: mine.Code, Proof: wire.Prove(p.Secrets[0], wire.DialerSide+binding, mine, challenge)}
-	if _, err = conn.Write(proof.Append(nil)); err == nil {
+	_, err = conn.Write(proof.Append(nil))
+	if err == nil {
 		theirs, err = wire.ReadHandshake(conn)
 	}
 	unproved := theirs

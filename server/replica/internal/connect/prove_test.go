@@ -24,7 +24,8 @@ type end struct {
 
 func (e end) set(log *bytes.Buffer) func(*Config) {
 	return func(c *Config) {
-		if c.Version = e.version; e.secrets != "" {
+		c.Version = e.version
+		if e.secrets != "" {
 			c.Secrets = strings.Split(e.secrets, ",")
 		}
 		c.SecretOptional, c.Log = e.optional, slog.New(slog.NewTextHandler(log, nil))
@@ -147,14 +148,16 @@ func TestStrangerProvesNothing(t *testing.T) {
 					t.Errorf("purpose %d: a proof that is %s gets %+v", code, name, got)
 				}
 			}
-			if synctest.Wait(); done != "" {
+			synctest.Wait()
+			if done != "" {
 				t.Errorf("purpose %d: before a proof n1 has %s", code, done)
 			}
 			answer := first.send(wire.Handshake{Code: code, Proof: proof})
 			if answer.Code == wire.OtherSecret || answer.Code == wire.NoSecret || answer.Proof == "" {
 				t.Errorf("purpose %d: after the right proof n1 says %+v", code, answer)
 			}
-			if synctest.Wait(); done == "" {
+			synctest.Wait()
+			if done == "" {
 				t.Errorf("purpose %d: nothing was done after the proof", code)
 			}
 			done = ""

@@ -111,7 +111,8 @@ func (r *Raft) tune(change func(*raft.ReloadableConfig)) error {
 	in := r.running.Load()
 	conf := in.ReloadableConfig()
 	before := conf
-	if change(&conf); conf == before {
+	change(&conf)
+	if conf == before {
 		return nil
 	}
 	// A candidate keeps the election timeout with which it began, unless the heartbeat timeout is lowered.

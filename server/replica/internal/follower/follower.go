@@ -142,7 +142,8 @@ func (f *Follower) dial(leader string) (net.Conn, wire.Version, error) {
 	ctx, cancel := context.WithTimeout(f.Context, dialTimeout)
 	defer cancel()
 	f.mu.Lock()
-	if f.endDial = cancel; f.leader != leader {
+	f.endDial = cancel
+	if f.leader != leader {
 		cancel()
 	}
 	f.mu.Unlock()

@@ -30,10 +30,12 @@ func (r *script) note(is bool, what string) {
 func (r *script) step(event func(*Detector)) {
 	a := r.d.Step(r.v, event)
 	r.wake = r.v.Now.Add(a.Wake)
-	if r.note(a.Probe, "probe"); a.Probe {
+	r.note(a.Probe, "probe")
+	if a.Probe {
 		r.probe = a
 	}
-	if r.note(a.Trial, "trial"); a.Trial {
+	r.note(a.Trial, "trial")
+	if a.Trial {
 		r.trial = a
 	}
 	for _, r.poll = range a.Polls {
@@ -49,7 +51,8 @@ func (r *script) step(event func(*Detector)) {
 }
 
 func (r *script) answer(p Poll, o Opinion) {
-	if r.asked = nil; o == Undecided {
+	r.asked = nil
+	if o == Undecided {
 		r.asked = &p
 	} else if o == Agrees {
 		r.step(func(d *Detector) { o = d.Answer(p, r.candidate, 0) })

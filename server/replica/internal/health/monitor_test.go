@@ -41,7 +41,8 @@ func timeline(heartbeat time.Duration, faults []func(*Observation)) (changes, fa
 				change += " -" + name
 			}
 		}
-		if last = set; change != "" {
+		last = set
+		if change != "" {
 			changes += fmt.Sprint("; ", now, change)
 		}
 		if st.Fault != "" {
@@ -66,7 +67,8 @@ func appends(count uint64, each time.Duration) func(*Observation) {
 		if done > 0 && o.Now-time.Duration(done)*each < Tick {
 			o.Append = each
 		}
-		if o.Appends, o.Applied = 2*done, done; done < count {
+		o.Appends, o.Applied = 2*done, done
+		if done < count {
 			o.Appends, o.Write, o.WriteTime, o.AppendTime = o.Appends+1, "append", o.Now%each, o.Now%each
 		}
 	}
@@ -141,7 +143,8 @@ func TestOwnDelay(t *testing.T) {
 		"a replay":                  {Observation{Queued: 9}, Observation{Applied: 5, Replaying: true}, 60 * ms},
 		"no memory":                 {Observation{}, Observation{OutOfMemory: true}, 60 * ms},
 	} {
-		if c.b.Mono = 60 * ms; OwnDelay(&c.a, &c.b) != c.want {
+		c.b.Mono = 60 * ms
+		if OwnDelay(&c.a, &c.b) != c.want {
 			t.Errorf("%s: %v, want %v", name, OwnDelay(&c.a, &c.b), c.want)
 		}
 	}

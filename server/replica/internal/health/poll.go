@@ -112,7 +112,8 @@ func (d *Detector) advance(f Failure, timeout time.Duration) bool {
 	case own == Abstains || own == Objects || t.needed > t.pending:
 		return false
 	case own == Agrees && t.needed <= 0:
-		if t.quorumAt = cmp.Or(t.quorumAt, d.view.Now); t.pending > 0 && !d.hasPassed(t.quorumAt, objectionWait) {
+		t.quorumAt = cmp.Or(t.quorumAt, d.view.Now)
+		if t.pending > 0 && !d.hasPassed(t.quorumAt, objectionWait) {
 			return true
 		}
 		d.out.Won, t.due, d.campaigns = append(d.out.Won, p), false, true
@@ -135,7 +136,8 @@ func (d *Detector) Count(p Poll, answer Opinion) {
 
 // Examine returns what this node finds for another node's probe or poll. If that is Undecided, Actions.Found will have it.
 func (d *Detector) Examine(p Poll) Opinion {
-	switch d.turnTo(p.Leadership); {
+	d.turnTo(p.Leadership)
+	switch {
 	case p.Failure == Stalled && p.Leadership == d.of:
 		d.startTrials()
 		return d.evidence(Stalled)

@@ -147,7 +147,8 @@ func (r *Ranking) wait(s *Standing, now time.Duration) time.Duration {
 	wait, count := backoffMin, 0
 	for _, b := range s.setbacks {
 		if to := r.members[b.to]; now-b.at < setbackMemory && to != nil && to.Priority >= 0 && to.Priority <= s.Priority {
-			if count++; count > setbacksFree {
+			count++
+			if count > setbacksFree {
 				wait = min(backoffFactor*wait, steadyMax)
 			}
 		}

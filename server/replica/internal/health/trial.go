@@ -60,7 +60,8 @@ func (d *Detector) CheckProgress() {
 		return
 	}
 	d.stalls.checkedAt, d.polls[Stalled].due = d.view.Now, d.isStalled()
-	if d.startTrials(); !d.isStalled() {
+	d.startTrials()
+	if !d.isStalled() {
 		d.out.Polls = append(d.out.Polls, Poll{Leadership: d.of, Failure: Stalled})
 	}
 }

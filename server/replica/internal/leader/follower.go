@@ -174,7 +174,8 @@ func (f *follower) answer(m *wire.Read) {
 	answers, err := f.l.Read(ctx, &m.Client, m.Commands, share)
 	var room *statemachine.NoRoomError
 	for errors.As(err, &room) {
-		if err = share.Wait(ctx, room.Size); err == nil {
+		err = share.Wait(ctx, room.Size)
+		if err == nil {
 			answers, err = f.l.Read(ctx, &m.Client, m.Commands, share)
 		}
 	}

@@ -38,7 +38,8 @@ func (t *Term) BeforeReplies(res *fsm.Result) {
 	c, _ := t.queued()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.behind = c; exhausted {
+	t.behind = c
+	if exhausted {
 		t.exhausted = time.Now()
 	}
 }

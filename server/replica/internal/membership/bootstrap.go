@@ -213,7 +213,8 @@ func (m *Manager) initiate(nodes []string, states map[string]*answer) (bool, err
 		}
 		r.InitialMembers[node] = peers.Record{Disk: a.Disk, Raft: addrs[node]}
 	}
-	if r.TokenFloor = initialFloor(states); r.TokenFloor == 0 { // no node has a clock that is set
+	r.TokenFloor = initialFloor(states)
+	if r.TokenFloor == 0 { // no node has a clock that is set
 		_, err := m.tokenFloor()
 		return false, err
 	}

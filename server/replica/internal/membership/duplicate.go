@@ -170,10 +170,13 @@ func (m *Manager) check(addr string, starting bool) (a *answer, err error) {
 	for began := time.Now(); ; {
 		a, err = m.askWithin(checkTimeout, "", addr, &request{Op: opState, Member: m.recordForCheck(starting)})
 		waited := time.Since(began)
-		if err == nil {
+		switch {
+		case err == nil:
 			err = m.mustStop(a, addr, starting)
-		} else if a, err = nil, nil; starting && waited < aloneTimeout && slices.Contains(m.foreignAddresses(), addr) && len(m.Peers.All()) <= 1 {
-			err = errUnsettled
+		case starting && waited < aloneTimeout && slices.Contains(m.foreignAddresses(), addr) && len(m.Peers.All()) <= 1:
+			a, err = nil, errUnsettled
+		default:
+			return nil, nil
 		}
 		switch {
 		case err == errUnsettled && waited > unsettledTimeout:

@@ -24,7 +24,8 @@ func (m *Manager) Init(ctx context.Context) (created bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(m.Context, cancel)()
-	if created, err = m.create(); err != nil {
+	created, err = m.create()
+	if err != nil {
 		return false, fmt.Errorf("can't create the cluster: %w", err)
 	}
 	if m.IsHalted() {
@@ -75,7 +76,8 @@ func (m *Manager) create() (created bool, err error) {
 func RequestInit(conn net.Conn) (created bool, err error) {
 	conn.SetDeadline(time.Now().Add(controlTimeout + diskWaitMax))
 	var a answer
-	if err = wire.WriteRequest(conn, &request{Op: opInit, Version: wire.Latest}); err == nil {
+	err = wire.WriteRequest(conn, &request{Op: opInit, Version: wire.Latest})
+	if err == nil {
 		err = wire.ReadControl(conn, &a)
 	}
 	switch {

@@ -29,7 +29,8 @@ func (m *Manager) join(addr string) (bool, error) {
 	for hop := 0; err != nil && a != nil && a.Leader != "" && a.Leader != a.Node && hop < leaderHops; hop++ {
 		from := a
 		for _, addr := range from.LeaderAddrs {
-			if a, err = m.ask(from.Leader, addr, &r); a != nil {
+			a, err = m.ask(from.Leader, addr, &r)
+			if a != nil {
 				break
 			}
 		}

@@ -125,7 +125,8 @@ func (m *Manager) Reaches(node string, others []string) error {
 	err := errors.New("its address is unknown")
 	for _, addr := range m.Peers.Addresses(node) {
 		var a *answer
-		if a, err = m.askWithin(2*controlTimeout, node, addr, &request{Op: opReach, Nodes: others}); a != nil {
+		a, err = m.askWithin(2*controlTimeout, node, addr, &request{Op: opReach, Nodes: others})
+		if a != nil {
 			break
 		}
 	}

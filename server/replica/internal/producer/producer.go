@@ -292,7 +292,8 @@ func (p *Producer) resolve(res *fsm.BatchResult) (replies int) {
 	for i, answers := 0, knownAnswers(res); i < len(b.requests); i++ {
 		var own []fsm.Answer
 		r := callerOf(b.requests[i])
-		if own, answers = r.answersIn(answers); r.abandoned {
+		own, answers = r.answersIn(answers)
+		if r.abandoned {
 			own = nil
 		}
 		p.queue.Answered(&r.Request, own)
@@ -330,7 +331,8 @@ func (p *Producer) finish(b *batch, res *fsm.BatchResult) {
 	for _, queued := range b.requests {
 		r := callerOf(queued)
 		var own []fsm.Answer
-		if own, answers = r.answersIn(answers); own == nil {
+		own, answers = r.answersIn(answers)
+		if own == nil {
 			r.finish(nil, ErrUnknownOutcome)
 			continue
 		}

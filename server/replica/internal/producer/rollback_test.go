@@ -36,7 +36,8 @@ func TestForeignResults(t *testing.T) {
 			}
 			c.change(res)
 			b.Resolve(res)
-			if b.wantResult(r, c.want); b.opens != c.opens {
+			b.wantResult(r, c.want)
+			if b.opens != c.opens {
 				t.Errorf("it asked for %d new ids, want %d", b.opens, c.opens)
 			}
 		})

@@ -54,7 +54,8 @@ func TestNewRoundsDoNotExtendAHold(t *testing.T) {
 			}
 		}()
 		began := time.Now()
-		if r.barrier.HoldBack("b", nil); time.Since(began) != roundMax {
+		r.barrier.HoldBack("b", nil)
+		if time.Since(began) != roundMax {
 			t.Errorf("b gets its heartbeat after %v, want %v", time.Since(began), roundMax)
 		}
 		time.Sleep(5 * roundMax)
@@ -88,7 +89,8 @@ func TestHoldBackEndsWithTheNode(t *testing.T) {
 		stop := make(chan struct{})
 		close(stop)
 		began := time.Now()
-		if b.HoldBack("b", stop); time.Since(began) > 0 {
+		b.HoldBack("b", stop)
+		if time.Since(began) > 0 {
 			t.Errorf("the heartbeat was held back for %v", time.Since(began))
 		}
 	})

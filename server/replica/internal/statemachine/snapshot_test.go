@@ -36,7 +36,8 @@ func TestSnapshotPauses(t *testing.T) {
 			stop := make(chan struct{})
 			close(stop)
 			began, w.stop = time.Now(), stop
-			if w.Write(nil); time.Since(began) != c.write {
+			w.Write(nil)
+			if time.Since(began) != c.write {
 				t.Errorf("a write of %v took %v while the node closes", c.write, time.Since(began))
 			}
 		})

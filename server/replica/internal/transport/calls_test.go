@@ -99,7 +99,8 @@ func TestCallAfterARestart(t *testing.T) {
 						}
 					})
 				}
-				if calls.Wait(); len(p.conns) != idleConnections {
+				calls.Wait()
+				if len(p.conns) != idleConnections {
 					t.Fatalf("%d connections, want %d", len(p.conns), idleConnections)
 				}
 				p.restart()

@@ -44,7 +44,8 @@ func TestGuardsOfTheEarlyCommit(t *testing.T) {
 			t.Errorf("%s: the commit index is %d, and reads wait for %d; want %d", name, args.LeaderCommitIndex, tr.Progress.EarlyCommit(3), c.want)
 		}
 		before := tr.Progress.EarlyCommit(5)
-		if tr.Progress.Update("b", 5, 1); before != 0 || tr.Progress.EarlyCommit(5) != 0 {
+		tr.Progress.Update("b", 5, 1)
+		if before != 0 || tr.Progress.EarlyCommit(5) != 0 {
 			t.Errorf("%s: reads of a later term wait for an entry that may be gone", name)
 		}
 	}

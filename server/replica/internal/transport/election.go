@@ -28,7 +28,8 @@ func (t *Transport) detect(event func(*health.Detector)) {
 	defer d.mu.Unlock()
 	v := health.View{Now: time.Now(), Contacts: t.contacts.Load(), Cost: t.Health().Cost}
 	v.Voter, v.Others = t.Raft.Voters()
-	if v.Term, v.Leader = t.Raft.Term(), t.Raft.Leader(); t.Raft.Term() != v.Term { // raft forgets the leader before it takes a newer term
+	v.Term, v.Leader = t.Raft.Term(), t.Raft.Leader()
+	if t.Raft.Term() != v.Term { // raft forgets the leader before it takes a newer term
 		v.Leader = ""
 	}
 	a := d.Step(v, event)

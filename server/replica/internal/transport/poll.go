@@ -30,7 +30,8 @@ func (t *Transport) probe(a health.Actions) {
 	var o health.Opinion
 	for try := range probesMax {
 		var err error
-		if o, err = t.ask(a.Leader, pollPrefix+a.Leader, a.Term, new(raft.Log)); errors.Is(err, syscall.ECONNREFUSED) {
+		o, err = t.ask(a.Leader, pollPrefix+a.Leader, a.Term, new(raft.Log))
+		if errors.Is(err, syscall.ECONNREFUSED) {
 			o = health.Agrees
 		}
 		brokeOff := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
@@ -45,7 +46,8 @@ func (t *Transport) probe(a health.Actions) {
 func (t *Transport) poll(p health.Poll, voters []string) {
 	question, last := stallPrefix+p.Leader, new(raft.Log)
 	if p.Failure == health.Down {
-		if question = pollPrefix + p.Leader; t.Log.GetLog(t.Raft.LastIndex(), last) != nil {
+		question = pollPrefix + p.Leader
+		if t.Log.GetLog(t.Raft.LastIndex(), last) != nil {
 			return
 		}
 	} else if p.Number != 0 { // the winner must exchange large packets with a quorum, but trials must start on a link that drops them
@@ -99,7 +101,8 @@ func (t *Transport) answerPoll(rpc raft.RPC, call *raft.RequestPreVoteRequest) b
 func (t *Transport) opinionOn(p health.Poll, call *raft.RequestPreVoteRequest) (o health.Opinion) {
 	found := make(chan health.Opinion, 1)
 	t.detect(func(d *health.Detector) {
-		if o = d.Examine(p); o == health.Undecided {
+		o = d.Examine(p)
+		if o == health.Undecided {
 			t.detector.waiting = append(t.detector.waiting, found)
 		} else {
 			found <- o

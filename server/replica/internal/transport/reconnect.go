@@ -48,7 +48,8 @@ func (c *connection) SetDeadline(t time.Time) error {
 
 // Write extends the deadline to rpcTimeout from now after each full buffer.
 func (c *connection) Write(b []byte) (n int, err error) {
-	if n, err = c.Conn.Write(b); err != nil || n < rpcBuffer {
+	n, err = c.Conn.Write(b)
+	if err != nil || n < rpcBuffer {
 		return n, err
 	}
 	if at := time.Now().Add(rpcTimeout); at.After(c.deadline) {

@@ -65,7 +65,8 @@ func (t *Transport) serve(conn net.Conn) {
 		if call.answered != nil {
 			close(call.answered)
 		}
-		if call = next; call == nil {
+		call = next
+		if call == nil {
 			call = <-calls
 		}
 	}
@@ -148,7 +149,8 @@ func readCall(r *bufio.Reader, dec *codec.Decoder) (*inbound, error) {
 // that could not be merged, or nil.
 func mergeWaiting(call *inbound, waiting <-chan *inbound) (count int, next *inbound) {
 	for count = 1; len(waiting) > 0; count++ {
-		if next = <-waiting; call.kind != "AppendEntries" || next.kind != call.kind {
+		next = <-waiting
+		if call.kind != "AppendEntries" || next.kind != call.kind {
 			return count, next
 		}
 		a, b := call.Command.(*raft.AppendEntriesRequest), next.Command.(*raft.AppendEntriesRequest)

@@ -68,7 +68,8 @@ func TestMessagesAreMerged(t *testing.T) {
 			if len(got.Entries) != len(messages) || lastOf(got) != lastOf(last) || got.LeaderCommitIndex != last.LeaderCommitIndex {
 				t.Fatalf("write %d has %d entries up to %d, and commits %d", i, len(got.Entries), lastOf(got), got.LeaderCommitIndex)
 			}
-			if synctest.Wait(); len(p.Consumer()) > 0 {
+			synctest.Wait()
+			if len(p.Consumer()) > 0 {
 				t.Fatalf("a message was answered before write %d", i)
 			}
 			rpc.Respond(&raft.AppendEntriesResponse{Success: i%2 == 0}, nil)

@@ -88,7 +88,8 @@ func (r *snapshotReader) Read(p []byte) (int, error) {
 		}
 		select {
 		case block, more := <-r.blocks:
-			if r.rest = block; !more {
+			r.rest = block
+			if !more {
 				r.failed = r.err
 			}
 		case <-silence.C:

@@ -244,7 +244,8 @@ func (t *Transport) fill(args *raft.AppendEntriesRequest) {
 		if err := t.Log.GetLog(index, e); err != nil {
 			break // compacted or unreadable: raft itself reads it next, and reports the error
 		}
-		if bytes += len(e.Data); bytes > messageBytes {
+		bytes += len(e.Data)
+		if bytes > messageBytes {
 			break
 		}
 		args.Entries = append(args.Entries, e)

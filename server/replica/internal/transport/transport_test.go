@@ -19,7 +19,8 @@ func TestVoteWaitsForThePreviousCall(t *testing.T) {
 		batched := make(chan bool, 1)
 		trans := newTransport(Config{Raft: followerRaft{term: 5}, BatchVote: func(func()) error { batched <- true; return nil }})
 		go trans.vote(new(raft.RequestVoteRequest))
-		if synctest.Wait(); len(batched) > 0 {
+		synctest.Wait()
+		if len(batched) > 0 {
 			t.Fatal("the batch began while raft was busy")
 		}
 		rpc := <-trans.Consumer()

@@ -65,7 +65,8 @@ func (t *Transport) vote(call *raft.RequestVoteRequest) (answer raft.RPCResponse
 // may have the longest log, and learns the term only as a candidate.
 func (t *Transport) preVote(call *raft.RequestPreVoteRequest) raft.RPCResponse {
 	candidate, barred := string(call.Addr), false
-	if t.detect(func(d *health.Detector) { barred = d.Bars(candidate) }); barred {
+	t.detect(func(d *health.Detector) { barred = d.Bars(candidate) })
+	if barred {
 		return raft.RPCResponse{Response: &raft.RequestPreVoteResponse{RPCHeader: t.header(), Term: t.Raft.Term()}}
 	}
 	call.ID = t.anyVoter()

@@ -41,7 +41,8 @@ func TestCorrectionIsAnnouncedFirst(t *testing.T) {
 		t.Errorf("resumed: %v; clients see a step of %d µs, followers one of %d µs", resumed, shown-setFrom, told-setFrom)
 	}
 	c.Agree(Poll{Voters: []Sample{c.Own()}, Quorum: 1})
-	if shown, _ = c.Now(); shown != setFrom+ahead {
+	shown, _ = c.Now()
+	if shown != setFrom+ahead {
 		t.Errorf("after the next correction clients see a step of %d µs", shown-setFrom)
 	}
 }

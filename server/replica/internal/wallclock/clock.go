@@ -49,7 +49,8 @@ func New(mono func() time.Duration, wall func() int64) *Clock {
 func (c *Clock) read() (now, wall int64) {
 	for range 3 {
 		now = c.mono().Microseconds()
-		if wall = c.wall() - now; c.mono().Microseconds()-now < 100 {
+		wall = c.wall() - now
+		if c.mono().Microseconds()-now < 100 {
 			break
 		}
 	}
@@ -112,7 +113,8 @@ func (c *Clock) set(now, origin int64) {
 // next leader could undo it.
 func (c *Clock) correct(now, origin int64) {
 	step, agreed := origin-c.origin, c.agreed
-	if c.set(now, origin); agreed && step > 0 && step <= closeEnough {
+	c.set(now, origin)
+	if agreed && step > 0 && step <= closeEnough {
 		c.pending = step
 	}
 }

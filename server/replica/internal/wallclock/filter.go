@@ -22,7 +22,8 @@ type filter struct {
 func (f *filter) update(now, wall int64) {
 	passed := max(now-f.updated, 0)
 	f.updated = now
-	if f.behind += passed; wall >= f.origin-tolerance {
+	f.behind += passed
+	if wall >= f.origin-tolerance {
 		f.behind = 0
 	}
 	if f.behind > backAfter.Microseconds() || now+f.origin < setFrom {

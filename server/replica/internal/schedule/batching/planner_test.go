@@ -70,7 +70,8 @@ func TestWindow(t *testing.T) {
 		p := newTerm(w)
 		for ; !p.IsFull(); p.Written(w, start) {
 			f := new(Flight)
-			if p.Propose(f, start); !p.IsFull() || f.SharesBudget != (p.InFlight() > 1) {
+			p.Propose(f, start)
+			if !p.IsFull() || f.SharesBudget != (p.InFlight() > 1) {
 				t.Fatalf("%+v: entry %d is %+v; full during its write: %v", w, p.InFlight(), f, p.IsFull())
 			}
 		}

@@ -48,7 +48,8 @@ func (w *window) slowerWrite() time.Duration { return max(w.write, w.quorumWrite
 func (p *Planner) Written(o Write, now time.Time) {
 	p.writing, p.roundTrip, p.Rounds.RoundTrip = false, o.RoundTrip, o.RoundTrip
 	p.write += (min(o.Took, 4*max(p.write, schedule.WriteMin)) - p.write) / schedule.WriteSamples // a single stall counts little
-	if p.Rounds.EarlyReply = 0; o.Voters <= 3 && p.roundTrip >= p.DistantFrom() {
+	p.Rounds.EarlyReply = 0
+	if o.Voters <= 3 && p.roundTrip >= p.DistantFrom() {
 		p.Rounds.EarlyReply = p.write + p.roundTrip/2
 	}
 	switch {

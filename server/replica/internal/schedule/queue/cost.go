@@ -132,7 +132,8 @@ func (c *Costs) ofScript(user, script string) expectation {
 	r, known := c.find(key)
 	if !known {
 		var ok bool
-		if r, ok = c.find(maphash.String(c.users, user)); !ok {
+		r, ok = c.find(maphash.String(c.users, user))
+		if !ok {
 			r = cost{schedule.FirstScript, memory.Free + 1}
 		}
 	}
@@ -141,7 +142,8 @@ func (c *Costs) ofScript(user, script string) expectation {
 
 // find returns a row of the table. The lock is held.
 func (c *Costs) find(key uint64) (r cost, ok bool) {
-	if r, ok = c.seen[key]; !ok {
+	r, ok = c.seen[key]
+	if !ok {
 		r, ok = c.previous[key]
 	}
 	return r, ok

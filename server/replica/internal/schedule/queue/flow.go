@@ -75,7 +75,8 @@ func (fs *flows) flowOf(k flowKey) *flow {
 	if fs.last != nil && fs.last.isIdle() {
 		delete(fs.byKey, fs.last.flowKey)
 	}
-	if fs.last = fs.byKey[k]; fs.last == nil {
+	fs.last = fs.byKey[k]
+	if fs.last == nil {
 		fs.last = &flow{flowKey: k}
 		fs.byKey[k] = fs.last
 	}

@@ -198,7 +198,8 @@ func (q *Queue) removeClaim(c *claim) {
 		c.request.behind--
 	default:
 		next := (*h)[0].request
-		if next.behind--; next.behind == 0 && next.list == &q.blocked {
+		next.behind--
+		if next.behind == 0 && next.list == &q.blocked {
 			next.flow.waiting.pushFront(next)
 			q.schedule(next.flow)
 		}

@@ -40,7 +40,8 @@ func TestPooledRequestWaitsForNoExpensiveOne(t *testing.T) {
 		}
 	}
 	q.Answered(pooled, make([]fsm.Answer, 3))
-	if q.Answered(expensive, make([]fsm.Answer, 1)); !q.IsIdle() {
+	q.Answered(expensive, make([]fsm.Answer, 1))
+	if !q.IsIdle() {
 		t.Errorf("%+v is left", q.Usage)
 	}
 }

@@ -39,7 +39,8 @@ func TestOrderOfAKey(t *testing.T) {
 			words := strings.Fields(step)
 			if answer, ok := results[words[0]]; ok {
 				for _, label := range words[1:] {
-					if q.Answered(requests[label], []fsm.Answer{answer}); fsm.Deferred(&answer) {
+					q.Answered(requests[label], []fsm.Answer{answer})
+					if fsm.Deferred(&answer) {
 						push(q, requests[label])
 					}
 				}
@@ -83,7 +84,8 @@ func TestBatchesInFlight(t *testing.T) {
 		}
 		r := request(c.seat, "del", "k")
 		r.Client.User, o.Now = c.user, o.Now.Add(c.waited)
-		if push(q, r); q.IsFull(o, time.Second, 3) != c.full {
+		push(q, r)
+		if q.IsFull(o, time.Second, 3) != c.full {
 			t.Errorf("%s: want full = %v", name, c.full)
 		}
 	}

@@ -242,14 +242,16 @@ func TestHabitsAreLearned(t *testing.T) {
 	l.commit()
 
 	for seat, want := range []bool{true, true, false} {
-		if l.send("c", seat+1, "del", "at once"); l.waits() != want {
+		l.send("c", seat+1, "del", "at once")
+		if l.waits() != want {
 			t.Errorf("with %d of 3 commands the entry waits: %v", seat+1, !want)
 		}
 	}
 	l.commit()
 
 	l.send("c", 1, "del", "in turn")
-	if l.send("shared", fsm.SharedSpace, "del", "k"); l.waits() {
+	l.send("shared", fsm.SharedSpace, "del", "k")
+	if l.waits() {
 		t.Error("a command of the shared port waits for a round")
 	}
 	for seat := 2; seat <= 3; seat++ {
@@ -257,7 +259,8 @@ func TestHabitsAreLearned(t *testing.T) {
 		l.send("c", seat, "del", "in turn")
 	}
 	l.commit()
-	if l.send("c", 1, "del", "next"); l.waits() || l.LacksRound() {
+	l.send("c", 1, "del", "next")
+	if l.waits() || l.LacksRound() {
 		t.Error("an entry waits for a client that asks the seats in turn")
 	}
 }
@@ -276,7 +279,8 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 	l.commit()
 	l.now = l.now.Add(2 * schedule.RoundKept)
-	if l.commit(); len(l.races) > 0 {
+	l.commit()
+	if len(l.races) > 0 {
 		t.Errorf("%d races are left", len(l.races))
 	}
 }
