@@ -67,7 +67,7 @@ func TestReleasedGoCodeCompiles(t *testing.T) {
 	t.Parallel()
 	onGoPage := eachBlock(t, released(t, goPage), "go")
 	for _, code := range []string{
-		blocks(t, released(t, "docs/fencing.md"), "go"),
+		strings.Replace(blocks(t, released(t, "docs/fencing.md"), "go"), `_ "github.com/lib/pq"`, "", 1), // our module has no SQL driver
 		"package page\n" + onGoPage[len(onGoPage)-1],
 		testenv.ReadFile(t, "testdata/embed.go.txt"),
 	} {
