@@ -102,22 +102,19 @@ func TestWatchNamesTheDeleter(t *testing.T) {
 	lines.end()
 }
 
-// TestNodeWithoutHistory checks the commands against a release that lacks LOCK.HISTORY, LOCK.CONTENTION and DETAILS.
-func TestNodeWithoutHistory(t *testing.T) {
+// TestMissingDetails checks explain for a user that may not run LOCK.CONTENTION, and watch for an event whose details the node doesn't know.
+func TestMissingDetails(t *testing.T) {
 	useFakeServer(t, func(conn redcon.Conn, cmd redcon.Command) {
-		switch name := string(cmd.Args[0]); {
-		case name == "redfence" || name == "lock.info":
+		switch name := string(cmd.Args[0]); name {
+		case "redfence", "lock.info":
 			conn.WriteNull()
-		case name != "lock.watch":
-			conn.WriteError("ERR unknown command '" + name + "', with args beginning with: ")
-		case len(cmd.Args) > 2:
-			conn.WriteError("ERR syntax error")
-		default:
+		case "lock.watch":
 			conn.WriteAny([]string{"psubscribe", "__lock@0__:*", "1"})
-			conn.WriteAny([]string{"pmessage", "__lock@0__:*", "__lock@0__:door", "5-1 grant 7 an owner"})
+			conn.WriteAny([]string{"pmessage", "__lock@0__:*", "__lock@0__:door", "5-1 grant 7  an owner"})
+		default:
+			conn.WriteError("NOPERM this user has no permissions to run the '" + name + "' command")
 		}
 	})
-	expect(t, exit.Failed, "history", "keeps no history")
 	awaitOutput(t, "explain door", "door is free")
 	r := runInTerminal(t, 80, 24, "watch", "--json")
 	r.waitFor(`"event-time":null,"holder":null`)

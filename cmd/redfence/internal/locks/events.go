@@ -76,7 +76,7 @@ type eventStream struct {
 	details bool
 }
 
-// openStream opens a stream of events, without details if the node is too old for them. The caller closes it.
+// openStream opens a stream of events. The caller closes it.
 func openStream(ctx context.Context, o *operator.Target, sub subscription) (*eventStream, error) {
 	conn, err := o.Dial(ctx)
 	if err != nil {
@@ -85,10 +85,6 @@ func openStream(ctx context.Context, o *operator.Target, sub subscription) (*eve
 	s := &eventStream{conn: conn, in: bufio.NewReader(conn), prefix: fmt.Sprintf("__lock@%d__:", o.DB), details: sub.details}
 	if err := s.begin(o, sub); err != nil {
 		conn.Close()
-		if sub.details && strings.HasPrefix(err.Error(), errtext.Syntax) {
-			sub.details = false
-			return openStream(ctx, o, sub)
-		}
 		return nil, o.Explain(err)
 	}
 	return s, nil

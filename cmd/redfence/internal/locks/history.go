@@ -76,13 +76,7 @@ func readHistory(ctx context.Context, c *operator.Conn, q model.Selection) (any,
 	if q.Since > 0 {
 		command = append(command, "since", max(1, q.Since.Milliseconds()))
 	}
-	v, err := c.Do(ctx, command...)
-	if errors.Is(err, operator.ErrRedis) {
-		if _, err := c.Do(ctx, "redfence", "status"); !errors.Is(err, operator.ErrRedis) {
-			return nil, fmt.Errorf("%s: this version of Redfence keeps no history: upgrade the node, or set --addr to a newer one", c.Node.Addr)
-		}
-	}
-	return v, err
+	return c.Do(ctx, command...)
 }
 
 // age is the value of a flag: a positive duration that may begin with days, as in 2d or 1d12h.
