@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"net"
 	"net/http"
 	"net/netip"
@@ -49,18 +48,6 @@ func (c *Console) Permissions(r *http.Request) func(command string) bool {
 	}
 	v, refused := c.admit(r)
 	return func(command string) bool { return refused == nil && v.Provisional == nil && c.as(v).may(command) }
-}
-
-// identifyByPassword is Config.Identify by the fields that it replaces.
-func (cfg Config) identifyByPassword(r *http.Request) Identity {
-	if !cfg.HasPassword() {
-		return Identity{Anonymous: true}
-	}
-	user, password, given := r.BasicAuth()
-	if !given {
-		return Identity{}
-	}
-	return Identity{User: cfg.Login(source(cmp.Or(user, acl.Default), r.RemoteAddr), password)}
 }
 
 // refusedRequest is the answer to a request that may not see anything.

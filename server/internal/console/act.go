@@ -146,9 +146,6 @@ func (c *Console) findTarget(ctx context.Context, q *query) (*lockView, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.cfg.NewestMemberToken == nil {
-		return l, nil
-	}
 	token, err := c.cfg.NewestMemberToken(ctx, q.DB, q.Lock)
 	if err != nil {
 		return nil, err

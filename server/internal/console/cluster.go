@@ -87,7 +87,7 @@ func (c *Console) readCluster(ctx context.Context, p *page) {
 	for i := range p.Members {
 		p.Members[i].Disk = disks[p.Members[i].Node]
 	}
-	if c.cfg.Proxies != nil && !p.MembersHidden {
+	if !p.MembersHidden {
 		p.Proxies = viewProxies(c.cfg.Proxies())
 	}
 	p.Charts = c.history.views()

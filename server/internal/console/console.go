@@ -25,7 +25,6 @@ type Backend interface {
 	Status() replica.Status
 	Ready() error
 	Loading() bool
-	Stats() *replica.Stats
 	Survey(ctx context.Context, question string) ([]string, error)
 }
 
@@ -41,18 +40,13 @@ type Audit interface {
 	Refused(from audit.Source, reason acl.Reason, object string, db uint8)
 }
 
-// Config is what a Console needs of its node. All fields are required unless they may be nil, but one way to identify visitors is enough.
+// Config is what a Console needs of its node. All fields are required.
 type Config struct {
 	NodeID, Version string
 	Backend         Backend
 	// Identify returns who sends a request, and records a failed login.
 	Identify func(*http.Request) Identity
-	// HasPassword and Login are used without Identify. HasPassword reports whether clients need a password.
-	// Login returns the user that a visitor names, nil if the name or the password is
-	// wrong, which it records.
-	HasPassword func() bool
-	Login       func(from audit.Source, password string) *acl.User
-	Events      Events
+	Events   Events
 	// Clock is the clock of the events.
 	Clock func() time.Duration
 	// Listening is told of each open page that waits for events (1), and of its end (-1).
@@ -62,18 +56,17 @@ type Config struct {
 	Totals func() Totals
 	// Disk returns the room on the disk of the node's data.
 	Disk func() (free, total uint64, err error)
-	// Usage returns what each user takes of the cluster. It may be nil.
+	// Usage returns what each user takes of the cluster.
 	Usage func(context.Context) model.Usage
-	// LeaseTTL returns the length of a grant's lease at its last renewal, or 0 if it is unknown. It may be nil.
+	// LeaseTTL returns the length of a grant's lease at its last renewal, or 0 if it is unknown.
 	LeaseTTL func(db uint8, name string, token uint64) time.Duration
-	// NewestMemberToken returns the highest fencing token among the current members of a hash or a sorted set. It may be nil, and a break
-	// then checks only the token of the key and the names of the members.
+	// NewestMemberToken returns the highest fencing token among the current members of a hash or a sorted set.
 	NewestMemberToken func(ctx context.Context, db uint8, name string) (uint64, error)
 	// History and Contention return the results of LOCK.HISTORY and LOCK.CONTENTION. History must return within a few seconds, even
-	// if a node is silent. Both may be nil.
+	// if a node is silent.
 	History    func(model.Selection) model.History
 	Contention func(model.Selection) []model.Contention
-	// Origin returns the host and the process of a proxy's client, and Proxies those that reach the node. Both may be nil.
+	// Origin returns the host and the process of a proxy's client, and Proxies those that reach the node.
 	Origin  func(encoded string) origin.Origin
 	Proxies func() []model.Proxy
 	// ErrorText returns what a client is told of an error of the backend.
@@ -103,9 +96,6 @@ type visitor struct {
 
 // New returns a Console.
 func New(cfg Config) *Console {
-	if cfg.Identify == nil {
-		cfg.Identify = cfg.identifyByPassword
-	}
 	c := &Console{
 		cfg: cfg, nodeQueries: make(chan struct{}, QueriesMax), clusterQueries: make(chan struct{}, QueriesMax),
 		streams: make(chan struct{}, StreamsMax), requests: make(chan struct{}, RequestsMax), history: &history{},
@@ -195,12 +185,9 @@ func (c *Console) client() fsm.Client {
 
 // source returns the visitor as the audit log names clients.
 func (c *Console) source() audit.Source {
+	user := acl.Default
 	if u := c.visitor.User; u != nil {
-		return source(u.Name, c.visitor.addr)
+		user = u.Name
 	}
-	return source(acl.Default, c.visitor.addr)
-}
-
-func source(user, addr string) audit.Source {
-	return audit.Source{User: user, Addr: addr, Client: "console"}
+	return audit.Source{User: user, Addr: c.visitor.addr, Client: "console"}
 }

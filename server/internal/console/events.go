@@ -146,8 +146,6 @@ func (c *Console) viewHolder(holder *fsm.Client, owner string) clientView {
 	client := model.Client{Owner: owner}
 	if holder != nil {
 		client = model.Client{Owner: owner, Name: holder.Name, User: holder.User, Addr: holder.Addr, Library: holder.Library, Node: holder.Node}
-	}
-	if holder != nil && c.cfg.Origin != nil {
 		client.Origin = c.cfg.Origin(holder.Origin)
 	}
 	return viewClient(client)

@@ -94,7 +94,7 @@ func (q *query) selection() model.Selection {
 
 // contention returns the result of LOCK.CONTENTION, or nothing if the visitor may not run it or the node doesn't answer.
 func (c *Console) contention(ctx context.Context, db uint8, sel model.Selection) []model.Contention {
-	if c.cfg.Contention == nil || c.visitor.Provisional != nil || !c.may("lock.contention") {
+	if c.visitor.Provisional != nil || !c.may("lock.contention") {
 		return nil
 	}
 	sel.User, sel.DB = c.source().User, db
@@ -106,7 +106,7 @@ func (c *Console) contention(ctx context.Context, db uint8, sel model.Selection)
 func (c *Console) readIncidents(ctx context.Context, p *page, sel model.Selection) {
 	sel.User, sel.DB = c.source().User, p.DB
 	p.Incidents.Problem = c.unavailable("LOCK.HISTORY", c.may("lock.history"))
-	if c.cfg.History != nil && p.Incidents.Problem == "" {
+	if p.Incidents.Problem == "" {
 		p.Incidents = c.viewHistory(c.incidents.get(ctx, sel), p.query)
 	}
 }

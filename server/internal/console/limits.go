@@ -1,10 +1,6 @@
 package console
 
-import (
-	"time"
-
-	"github.com/redfence/redfence/server/model"
-)
+import "time"
 
 const (
 	// PageTimeout is how long a page waits for what it shows.
@@ -20,9 +16,6 @@ const (
 	SessionsMax = 100
 	// LocksMax is how many locks a page lists, up to twice as many if they come together.
 	LocksMax = 50
-	// MemberSilence is after how long without a word from it a member is called silent, here and
-	// by `redfence status`.
-	MemberSilence = model.MemberSilence
 
 	// namesMax is how many names one search for locks looks at, some 2 ms of the leader's time.
 	// searchTime is how long searches go on if few names match, and elsewhereTime how long in all other databases together.

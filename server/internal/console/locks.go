@@ -127,7 +127,7 @@ func viewLease(left, ttl time.Duration) leaseView {
 
 // leaseTTL returns the length of a grant's lease. If the node doesn't know it, the lease is assumed to run since the grant.
 func (c *Console) leaseTTL(db uint8, name string, g *model.Grant) time.Duration {
-	if c.cfg.LeaseTTL != nil && g.Left >= 0 {
+	if g.Left >= 0 {
 		if ttl := c.cfg.LeaseTTL(db, name, uint64(g.Token)); ttl > 0 {
 			return ttl
 		}

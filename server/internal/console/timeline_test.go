@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redfence/redfence/fsm"
+	"github.com/redfence/redfence/internal/origin"
 )
 
 // parseEvents returns events, the newest first, from lines of "second name token held flags". Those of second 0 have no time.
@@ -32,6 +33,7 @@ func parseEvents(t *testing.T, text string) (events []lockEvent) {
 
 // TestTimeline checks the outcome and the bar of each holder, at second 10. A row is "token outcome x+width".
 func TestTimeline(t *testing.T) {
+	console := New(Config{Origin: origin.Decode})
 	holding := func(token uint64, held time.Duration) *lockView {
 		return &lockView{Grants: []grantView{{token: token, held: held}}}
 	}
@@ -58,7 +60,7 @@ func TestTimeline(t *testing.T) {
 	} {
 		clock := eventClock{now: 10 * time.Second, wall: time.Unix(10, 0)}
 		var rows []string
-		for _, r := range viewTimeline(findTenures(new(Console).viewHolder, parseEvents(t, c.events), c.current, clock.now-time.Millisecond, clock), clock).Rows {
+		for _, r := range viewTimeline(findTenures(console.viewHolder, parseEvents(t, c.events), c.current, clock.now-time.Millisecond, clock), clock).Rows {
 			rows = append(rows, fmt.Sprintf("%s %s %d+%d", r.Token, r.Outcome.Text, r.X, r.Width))
 		}
 		if got := strings.Join(rows, ", "); got != c.want {

@@ -25,7 +25,7 @@ type userView struct {
 
 // readUsage fills in the heaviest users, if the visitor may see them.
 func (c *Console) readUsage(ctx context.Context, p *page) {
-	if c.cfg.Usage == nil || c.visitor.Provisional != nil || !c.may("redfence|usage") {
+	if c.visitor.Provisional != nil || !c.may("redfence|usage") {
 		return
 	}
 	usage, _ := within(ctx, c.clusterQueries, func() model.Usage { return c.cfg.Usage(ctx) })
