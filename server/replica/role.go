@@ -46,11 +46,10 @@ func (n *Node) updateRole(current *leader.Term) *leader.Term {
 		}
 		return nil
 	}
-	tookOver := n.follower.Leader() != ""
 	n.follower.Follow("")
 	if current == nil {
 		n.leader.NoteLeader(n.cfg.NodeID)
-		current = n.leader.NewTerm(number, tookOver)
+		current = n.leader.NewTerm(number)
 		n.spawn(current.Run)
 		n.assess(health.Event{Elected: true})
 	}

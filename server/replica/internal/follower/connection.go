@@ -20,7 +20,6 @@ type connection struct {
 	*wire.Writer
 	f       *Follower
 	leader  string
-	version wire.Version
 	due     wake.Signal // the producer may have a batch
 	asked   wake.Signal // a batch or a read was sent
 	broken  chan struct{}
@@ -46,7 +45,7 @@ func (f *Follower) connect(leader string) (connected bool, err error) {
 	}
 	f.Counters.LinksMade.Add(1)
 	c := &connection{
-		Writer: wire.NewWriter(conn, version), f: f, leader: leader, version: version, due: wake.New(), broken: make(chan struct{}),
+		Writer: wire.NewWriter(conn, version), f: f, leader: leader, due: wake.New(), broken: make(chan struct{}),
 		opened: make(chan wire.ProducerOpened, 1), reads: map[uint64]chan *wire.ReadResult{}, asked: wake.New(),
 	}
 	f.setConnection(c)
@@ -56,9 +55,7 @@ func (f *Follower) connect(leader string) (connected bool, err error) {
 	}
 	go c.Run()
 	go c.sendBatches()
-	if f.Unanswered != nil {
-		go c.watchAnswers()
-	}
+	go c.watchAnswers()
 	f.SendInfo()
 	r := bufio.NewReaderSize(conn, 64<<10)
 	for {
@@ -114,9 +111,7 @@ func (c *connection) receive(m wire.Message) error {
 		}
 		c.Send(wire.NodeAnswer{Query: wire.Query{ID: m.ID, Texts: []string{c.f.AnswerQuery(m.Texts[0])}}})
 	case wire.ClockQuery:
-		if c.f.WallClock != nil {
-			c.Send(c.f.WallClock.Answer(m))
-		}
+		c.Send(c.f.WallClock.Answer(m))
 	case wire.AllAnswers:
 		c.f.queries.Answered(m.Query)
 	case *wire.Events:
@@ -208,7 +203,7 @@ func (c *connection) silence() time.Duration {
 // isAbandoned reports whether the leader has long been silent, to raft and on this connection. A command that is sent there would have an
 // unknown outcome; without a connection it is certain that it was not executed.
 func (c *connection) isAbandoned(now time.Duration) bool {
-	return c.f.IsOutOfTouch != nil && c.f.IsOutOfTouch() && now-time.Duration(c.heard.Load()) > health.SilenceMax
+	return c.f.IsOutOfTouch() && now-time.Duration(c.heard.Load()) > health.SilenceMax
 }
 
 // openRead returns an id for a read, and the channel for its answer, which is nil if the connection is closed.

@@ -41,11 +41,11 @@ type Config struct {
 	Log      *slog.Logger
 	Context  context.Context // ends when the node begins to close
 
-	// WallClock, if not nil, answers the leader's clock queries.
+	// WallClock answers the leader's clock queries.
 	WallClock *wallclock.Clock
 	// Info returns what the leader should know of this node. It is called again by SendInfo.
 	Info func() *wire.Info
-	// IsOutOfTouch, if not nil, returns true if raft has long heard from no leader.
+	// IsOutOfTouch returns true if raft has long heard from no leader.
 	IsOutOfTouch func() bool
 	// KeyEvents returns true if this node's subscribers want KeyChanged events.
 	KeyEvents func() bool
@@ -53,9 +53,9 @@ type Config struct {
 	AnswerQuery func(question string) string
 	// Serving is called when the leader begins to serve this node.
 	Serving func()
-	// Disconnected, if not nil, is called when a connection to the leader has ended or could not be made. It must return at once.
+	// Disconnected is called when a connection to the leader has ended or could not be made. It must return at once.
 	Disconnected func(leader string)
-	// Unanswered, if not nil, is called while a command waits and the leader has sent nothing for Patience. It must return at once.
+	// Unanswered is called while a command waits and the leader has sent nothing for Patience. It must return at once.
 	Unanswered func(leader string)
 	Patience   func() time.Duration
 }
@@ -165,9 +165,7 @@ func (f *Follower) Run() {
 			if err != nil {
 				f.Log.Debug("connection to the leader failed", "leader", leader, "error", err)
 			}
-			if f.Disconnected != nil {
-				f.Disconnected(leader)
-			}
+			f.Disconnected(leader)
 			if connected {
 				wait = retryMin
 			}

@@ -34,7 +34,6 @@ type follower struct {
 	*wire.Writer
 	l         *Leader
 	node      string
-	version   wire.Version
 	sample    atomic.Pointer[wallclock.Sample] // the latest
 	batches   atomic.Int64                     // without a result
 	reads     atomic.Int64
@@ -43,7 +42,7 @@ type follower struct {
 
 // ServeFollower serves the connection of another node until it breaks.
 func (l *Leader) ServeFollower(conn net.Conn, node string, version wire.Version) {
-	f := &follower{Writer: wire.NewWriter(conn, version), l: l, node: node, version: version}
+	f := &follower{Writer: wire.NewWriter(conn, version), l: l, node: node}
 	l.followers.add(f)
 	l.ranking.Update(node, func(s *health.Standing) { s.Connections++ })
 	defer func() {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/ratelog"
-	"github.com/redfence/redfence/internal/uptime"
 	"github.com/redfence/redfence/server/internal/counters"
 	"github.com/redfence/redfence/server/internal/memory"
 	"github.com/redfence/redfence/server/replica/internal/consensus"
@@ -29,11 +28,10 @@ import (
 type Config struct {
 	Node            string // its id
 	Version         wire.Version
-	EntriesInFlight int          // entries that are proposed and not yet applied; 0 is automatic: see package batching
-	Priority        int          // a member with a higher one gets the leadership
-	MemoryMax       uint64       // bytes of records, 0 for no limit
-	ScriptBudget    uint64       // see fsm.Entry
-	Wall            func() int64 // used only if WallClock is nil
+	EntriesInFlight int    // entries that are proposed and not yet applied; 0 is automatic: see package batching
+	Priority        int    // a member with a higher one gets the leadership
+	MemoryMax       uint64 // bytes of records, 0 for no limit
+	ScriptBudget    uint64 // see fsm.Entry
 	WallClock       *wallclock.Clock
 	Seed            func() uint64
 	ReadTimeout     time.Duration // of a follower's reads
@@ -55,16 +53,16 @@ type Config struct {
 	Hooks
 }
 
-// Hooks are functions of the node. Only AnswerQuery, CountsSubscribers, Confirm and Reaches may be nil.
+// Hooks are functions of the node.
 type Hooks struct {
 	// Read answers reads on this node.
 	Read func(ctx context.Context, client *fsm.Client, cmds []fsm.Command, share *memory.Share) ([]fsm.Answer, error)
 	// AnswerQuery answers a question for this node.
 	AnswerQuery func(question string) string
-	// CountsSubscribers returns true for a question about subscribers. It requires Confirm, which returns nil once a majority has
-	// confirmed that this node leads.
+	// CountsSubscribers returns true for a question about subscribers.
 	CountsSubscribers func(question string) bool
-	Confirm           func(ctx context.Context) error
+	// Confirm returns nil once a majority has confirmed that this node leads.
+	Confirm func(ctx context.Context) error
 	// Cluster returns the record of a new cluster, or of its next fencing tokens, and false if none is due.
 	Cluster func() (record fsm.BootstrapRecord, due bool)
 	// MemberVersion returns the version of the protocol that a member has, and false while that isn't known.
@@ -76,7 +74,7 @@ type Hooks struct {
 	MemberInfo func(fsm.Member)
 	// KeyEventsChanged is called when WantsKeyEvents may have changed.
 	KeyEventsChanged func()
-	// Reaches returns an error unless a member reaches all of some other ones. CheckPriorities requires it.
+	// Reaches returns an error unless a member reaches all of some other ones.
 	Reaches func(node string, others []string) error
 }
 
@@ -96,9 +94,6 @@ type Leader struct {
 
 // New returns a leader without a term.
 func New(c Config) *Leader {
-	if c.WallClock == nil && c.Wall != nil {
-		c.WallClock = wallclock.New(uptime.Boot, c.Wall)
-	}
 	l := &Leader{Config: c, followers: newFollowers(), sampled: wake.New()}
 	l.ranking.Update(c.Node, func(s *health.Standing) { s.Priority = c.Priority })
 	return l

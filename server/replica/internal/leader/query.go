@@ -20,7 +20,7 @@ func (l *Leader) Query(ctx context.Context, asker, question string) ([]string, e
 	if t == nil {
 		return nil, readindex.ErrNotLeader
 	}
-	counts, silenceMax := l.CountsSubscribers != nil && l.CountsSubscribers(question), SilenceMax
+	counts, silenceMax := l.CountsSubscribers(question), SilenceMax
 	if counts {
 		silenceMax = UncountedAfter
 	}

@@ -32,8 +32,6 @@ var errEnded = errors.New("replica: leadership lost")
 type Term struct {
 	Number uint64
 	Began  time.Time
-	// TookOver says that another node led before.
-	TookOver bool
 
 	l              *Leader
 	due            wake.Signal    // there may be something to propose
@@ -101,11 +99,11 @@ type flight struct {
 	entry      *ownEntry
 }
 
-// NewTerm returns a new term; Run must be started. tookOver says that another node led before.
-func (l *Leader) NewTerm(number uint64, tookOver bool) *Term {
+// NewTerm returns a new term; Run must be started.
+func (l *Leader) NewTerm(number uint64) *Term {
 	most := max(l.EntriesInFlight, schedule.WindowMax) + noopsMax
 	t := &Term{
-		l: l, Number: number, Began: time.Now(), TookOver: tookOver,
+		l: l, Number: number, Began: time.Now(),
 		due: wake.New(), connectionLost: wake.New(), ownEntries: make(chan *ownEntry), end: make(chan struct{}),
 		flights: make(chan *flight, most), applied: make(chan *flight, most), written: make(chan time.Duration, 1),
 		plan: batching.New(seatState{l.State}),

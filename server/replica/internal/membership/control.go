@@ -39,8 +39,8 @@ const (
 	opTransfer = "transfer" // transfer leadership to a member
 	opReached  = "reached"  // return the index of an entry that covers all acknowledged ones
 	opRefused  = "beside"   // one of us has refused the other: ask me back
-	opReach    = "reach"    // find out whether you reach these members; since version 14
-	opHash     = "hash"     // see hashcheck.Request; since version 15
+	opReach    = "reach"    // find out whether you reach these members
+	opHash     = "hash"     // see hashcheck.Request
 )
 
 // request is a control request.
@@ -51,7 +51,7 @@ type request struct {
 	InitialMembers map[string]peers.Record `json:"Founders,omitempty"`
 	TokenFloor     uint64                  `json:"Tokens,omitempty"` // of the new cluster
 	Member         fsm.Member              // the node that asks
-	Version        wire.Version            `json:"Speaks,omitempty"` // of that node; 0 before version 8
+	Version        wire.Version            `json:"Speaks,omitempty"` // of that node
 	Node           string                  `json:",omitempty"`       // to be removed, or to lead
 	Nodes          []string                `json:",omitempty"`       // to be reached
 	Hash           hashcheck.Request       `json:",omitzero"`
@@ -179,7 +179,7 @@ func (m *Manager) askLeader(ctx context.Context, r *request) (*answer, error) {
 			}
 		}
 		sleep.For(retryWait, ctx.Done())
-		if ctx.Err() != nil || leader == "" && m.NoLeaderWait > 0 && time.Since(began) > m.NoLeaderWait+2*m.transferTimeout() {
+		if ctx.Err() != nil || leader == "" && time.Since(began) > m.NoLeaderWait+2*m.transferTimeout() {
 			return nil, producer.ErrNoLeader
 		}
 	}
@@ -242,7 +242,7 @@ func (m *Manager) ServeControl(conn net.Conn) {
 	} else if r.Searches && m.Raft.Leader() == "" {
 		m.askBack(r) // it may not know yet that it has a vote, and then makes no call that this node would refuse
 	}
-	if r.Op == opHash && r.Cluster == a.Cluster && m.AnswerHash != nil {
+	if r.Op == opHash && r.Cluster == a.Cluster {
 		a.Hash = m.AnswerHash(r.Hash)
 	}
 	if err != nil {
@@ -283,7 +283,7 @@ func (m *Manager) execute(r *request) (err error) {
 		m.askBack(r)
 		return nil
 	case opReached:
-		if r.foreign && m.ConfirmLeader != nil { // it has no use for an index of this log: see isServing
+		if r.foreign { // it has no use for an index of this log: see isServing
 			return m.ConfirmLeader(m.Context)
 		}
 		return m.Confirm(m.Context)
@@ -309,7 +309,7 @@ func (m *Manager) describe() *answer {
 		Node: id.Node, Disk: id.Disk, Cluster: id.Cluster, Phase: id.Phase, Seats: m.Seats, Members: m.Peers.All(),
 		Applied: m.State.Applied(), Version: m.Version, Process: m.process, ReplacedClusters: id.ReplacedClusters, TokenFloor: id.TokenFloor,
 	}
-	a.Active, a.SlowDisk = m.Raft.HasStarted() && !m.IsHalted(), m.ownDiskIsSlow()
+	a.Active, a.SlowDisk = m.Raft.HasStarted() && !m.IsHalted(), m.HasSlowDisk()
 	if a.TokenFloor == 0 && !id.Phase.HasCluster() {
 		a.TokenFloor, _ = m.tokenFloor() // another node's clock may be right
 		a.Wall, a.ConfiguredFloor = m.Wall(), m.Config.TokenFloor
@@ -318,7 +318,7 @@ func (m *Manager) describe() *answer {
 		a.Seats = id.Seats
 	}
 	a.Configured, a.InvitedBy, a.AwaitsInit = sortedKeys(m.Configured), m.invitedBy(), m.AwaitsInit
-	if leader := m.Raft.Leader(); leader != "" && (m.IsHung == nil || !m.IsHung()) {
+	if leader := m.Raft.Leader(); leader != "" && !m.IsHung() {
 		a.Leader, a.LeaderAddrs = leader, m.Peers.Addresses(leader)
 	}
 	return a
@@ -333,7 +333,7 @@ func (m *Manager) describeTo(r *fsm.Member) *answer {
 }
 
 // Reached returns an index that covers every entry that any node had acknowledged before the call. The error is
-// producer.ErrNoLeader or ErrFirstRelease.
+// producer.ErrNoLeader.
 func (m *Manager) Reached(ctx context.Context) (uint64, error) {
 	a, err := m.askLeader(ctx, &request{Op: opReached})
 	if err != nil {

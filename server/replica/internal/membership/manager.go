@@ -42,7 +42,7 @@ type Config struct {
 	Disk       storage.Disk
 	History    storage.History // at the start
 
-	// NoLeaderWait, unless it is 0, limits a request's wait for a leader, beside the time of two leadership transfers.
+	// NoLeaderWait limits a request's wait for a leader, beside the time of two leadership transfers.
 	NoLeaderWait time.Duration
 
 	Self     *peers.Self
@@ -70,18 +70,18 @@ type Hooks struct {
 	ServedBy func() string
 	// Confirm returns nil if this node leads, with the confirmation of a majority, and has applied every acknowledged entry.
 	Confirm func(context.Context) error
-	// ConfirmLeader, if not nil, is Confirm without the wait for entries, which may depend on the followers' disks.
+	// ConfirmLeader is Confirm without the wait for entries, which may depend on the followers' disks.
 	ConfirmLeader func(context.Context) error
 	// Halt ends the service of this node for a reason, and IsHalted returns true after that.
 	Halt     func(reason error)
 	IsHalted func() bool
-	// AnswerHash answers a member's request of the hash check. It may be nil.
+	// AnswerHash answers a member's request of the hash check.
 	AnswerHash func(hashcheck.Request) hashcheck.Answer
-	// IsHung, if not nil, returns true while raft waits for a hung disk, and notices no change of the leader.
+	// IsHung returns true while raft waits for a hung disk, and notices no change of the leader.
 	IsHung func() bool
-	// HasSlowDisk, if not nil, returns true if this node's writes have been slow lately, but don't hang.
+	// HasSlowDisk returns true if this node's writes have been slow lately, but don't hang.
 	HasSlowDisk func() bool
-	// TransferTimeout returns how long a leadership transfer may take. If it is nil, that is leader.HandOverTimeout.
+	// TransferTimeout returns how long a leadership transfer may take.
 	TransferTimeout func() time.Duration
 	// OnChange is replica.Config.OnMembersChanged.
 	OnChange func(event, object, addr string)

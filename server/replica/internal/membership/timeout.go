@@ -28,11 +28,9 @@ func (m *Manager) WithDiskTimeout(ctx context.Context, timeout time.Duration) (c
 	return ctx, cancel
 }
 
-func (m *Manager) ownDiskIsSlow() bool { return m.HasSlowDisk != nil && m.HasSlowDisk() }
-
 // anyDiskIsSlow returns true if this node has a slow disk, or another member reports one.
 func (m *Manager) anyDiskIsSlow() bool {
-	if m.ownDiskIsSlow() {
+	if m.HasSlowDisk() {
 		return true
 	}
 	members := m.Peers.All()

@@ -112,12 +112,7 @@ func (m *Manager) awaitLog(t *leader.Term, node string) bool {
 	return false
 }
 
-func (m *Manager) transferTimeout() time.Duration {
-	if m.TransferTimeout == nil {
-		return leader.HandOverTimeout
-	}
-	return m.TransferTimeout().Round(time.Second)
-}
+func (m *Manager) transferTimeout() time.Duration { return m.TransferTimeout().Round(time.Second) }
 
 // Reaches returns an error unless a member reaches all of some other ones. A leader asks before it hands over for a priority: behind a
 // broken link the new leader would not serve the clients of another node.
