@@ -39,7 +39,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 		s.replied = int(s.used.replied) * repliedUnit
 	}
 	if e.Kind != TermStart {
-		res.WallGap = s.clock.advance(e.Stamp, term, s.IsEmpty(), s.has(rule.WallStepsBack))
+		s.clock.advance(e.Stamp, term, s.IsEmpty(), s.has(rule.WallStepsBack))
 		s.scans.active = true
 		s.expire()
 		s.streams.expire(s.clock.now)

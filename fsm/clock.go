@@ -32,14 +32,11 @@ const wallStepBack = 1_000_000
 //
 // The wall clock steps only if the stamp is agreed, or if no key exists that could expire by it. It steps back only if back is set, and
 // by more than wallStepBack.
-func (c *clock) advance(st Stamp, term uint64, empty, back bool) (gap int64) {
+func (c *clock) advance(st Stamp, term uint64, empty, back bool) {
 	if st.Term != term {
-		return 0
+		return
 	}
-	next := c.at(st.Now, st.Wall, empty || st.Agreed, back)
-	gap = st.Wall - next.wall
-	*c = next
-	return gap
+	*c = c.at(st.Now, st.Wall, empty || st.Agreed, back)
 }
 
 // at is what the clock would show if an entry with this stamp were applied now.

@@ -67,12 +67,9 @@ func TestWallJumpEndsNothing(t *testing.T) {
 	before := m.state.Wall()
 	m.pass(time.Second)
 	e := &Entry{Kind: Batches, Stamp: Stamp{Term: m.term, Now: m.now, Wall: before + 86_400_000_000}}
-	res := m.applyStamped(e, m.term)
+	m.applyStamped(e, m.term)
 	if passed := m.state.Wall() - before; passed > 1_010_000 {
 		t.Errorf("wall time ran %d µs in a second", passed)
-	}
-	if res.WallGap < 86_000_000_000 {
-		t.Errorf("the gap is told as %d µs", res.WallGap)
 	}
 	if got := m.do("pttl lock").Int; got != 9000 {
 		t.Errorf("the lease has %d ms left, want 9000", got)

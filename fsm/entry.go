@@ -77,9 +77,6 @@ const SharedSpace = 0
 // System is the user of commands that a node sends by itself. Such a name can't be given to a user.
 const System = " "
 
-// ErrCorrupt is returned for bytes that no encoder of ours made.
-var ErrCorrupt = entry.ErrCorrupt
-
 // AppendEntry appends e's encoding in the newest version to b.
 func AppendEntry(b []byte, e *Entry) []byte { return entry.Append(b, EntryVersion, e) }
 
@@ -89,7 +86,7 @@ func AppendEntryAs(b []byte, version byte, e *Entry) []byte { return entry.Appen
 // AppendBatch appends a batch's encoding in a version of entries to b. Nodes send batches to the leader in it.
 func AppendBatch(b []byte, version byte, x *Batch) []byte { return entry.AppendBatch(b, version, x) }
 
-// DecodeBatch decodes the output of AppendBatch. It returns ErrCorrupt for any other bytes.
+// DecodeBatch decodes the output of AppendBatch. It returns [entry.ErrCorrupt] for any other bytes.
 func DecodeBatch(data []byte, version byte) (*Batch, error) { return entry.DecodeBatch(data, version) }
 
 // DecodeMember returns the record in an entry of the kind RecordMember. It returns false for a corrupt entry, and at once for another kind.

@@ -15,7 +15,7 @@ import (
 // goldenStory is a machine with something of each kind that a snapshot holds.
 func goldenStory(t *testing.T, version byte) *machine {
 	m := newMachineOf(t, 3, version)
-	if version >= TagVersion {
+	if rule.CommandsTagged.In(version) {
 		m.tagged("", m.newRound(1), "set proxied v nx px 4000", "get proxied")
 		m.tagged("", m.newRound(2), "blpop proxied:list 0")
 	}

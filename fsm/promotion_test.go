@@ -166,7 +166,7 @@ func TestInvalidPromotionsAreCorrupt(t *testing.T) {
 		"unsorted":        {{From: position(1, 0), Before: position(0, 1)}, {From: position(0, 1), Before: position(0, 0)}},
 	} {
 		data := AppendEntry(nil, &Entry{Kind: Batches, Batches: batches, Promotions: promotions})
-		if _, err := entry.Decode(data, new(entry.Arena)); !errors.Is(err, ErrCorrupt) {
+		if _, err := entry.Decode(data, new(entry.Arena)); !errors.Is(err, entry.ErrCorrupt) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -53,8 +53,6 @@ type Result struct {
 	Woken   []Woken       // replies to commands that waited, in the order in which they were served
 	// Producer is the id that an Open entry gave, or 0 when it was ignored.
 	Producer uint64
-	// WallGap is the leader's wall clock minus that of the state machine in microseconds, if clock.advance has limited its step.
-	WallGap int64
 	// Steps is the cost of the entry's commands: steps of walks and instructions of scripts.
 	Steps int64
 	// Faults describes the commands that have panicked. Each was rolled back, in the same way on every replica.

@@ -35,10 +35,7 @@ const (
 	Unrepeatable = command.Unrepeatable // not run in a proxy's second attempt
 )
 
-// Where tells which part of a node executes a command.
-type Where = command.Where
-
-// The values of Where.
+// The values of Spec.Where, which tells which part of a node executes a command.
 const (
 	StateMachine = command.StateMachine // the state machine: in an entry, or as a read on the leader
 	FrontEnd     = command.FrontEnd     // the node that read the command, without the log

@@ -235,7 +235,7 @@ func (u *upgrade) drawnBatch() Batch {
 			b.Commands = append(b.Commands, c)
 		}
 	}
-	if u.version >= TagVersion && u.rng.IntN(4) == 0 { // any client can send any tags
+	if rule.CommandsTagged.In(u.version) && u.rng.IntN(4) == 0 { // any client can send any tags
 		n := u.rng.Uint64N
 		for i := range b.Commands {
 			attempt := u.index + n(8)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // on applies commands to a keyspace.
@@ -74,8 +76,8 @@ func TestExecOfAnAbsentKeyAfterManyRemovals(t *testing.T) {
 
 // TestWatchAcrossTheUpgrade: the removals before the new entry version are not listed.
 func TestWatchAcrossTheUpgrade(t *testing.T) {
-	m := newMachineOf(t, 0, TagVersion-1)
-	if m.execRuns(0, func() { m.on(0, "set k v", "del k"); m.version = TagVersion; m.churn(0, 10) }) {
+	m := newMachineOf(t, 0, byte(rule.CommandsTagged)-1)
+	if m.execRuns(0, func() { m.on(0, "set k v", "del k"); m.version = byte(rule.CommandsTagged); m.churn(0, 10) }) {
 		t.Error("EXEC runs although its key came and went")
 	}
 }
