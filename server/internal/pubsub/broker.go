@@ -106,18 +106,18 @@ func (b *Broker) matches(t *topic, channel string) bool {
 
 // Publish pushes a message of PUBLISH to the subscribers of its channel.
 func (b *Broker) Publish(space uint8, channel, payload string) {
-	b.publish(audienceOf(channel), Channel, space, channel, payload)
+	b.publish(audienceOf(channel), space, channel, payload)
 }
 
 // PublishAbout is Publish for a message about a lock: only subscribers that may read the lock get it.
 func (b *Broker) PublishAbout(lock string, space uint8, channel, payload string) {
-	b.publish(audience{lock: lock, limited: true}, Channel, space, channel, payload)
+	b.publish(audience{lock: lock, limited: true}, space, channel, payload)
 }
 
-func (b *Broker) publish(to audience, kind Kind, space uint8, channel, payload string) {
+func (b *Broker) publish(to audience, space uint8, channel, payload string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.pushMessage(to, kind, space, channel, payload)
+	b.pushMessage(to, Channel, space, channel, payload)
 }
 
 // messageWords has the first word of a message for each kind of subscription.
@@ -170,11 +170,6 @@ func (b *Broker) AnnounceTo(channel, payload string, include func(*Subscriber) b
 			}
 		})
 	}
-}
-
-// PublishShard pushes a message of SPUBLISH to the subscribers of its channel.
-func (b *Broker) PublishShard(space uint8, channel, payload string) {
-	b.publish(audienceOf(channel), Shard, space, channel, payload)
 }
 
 // push queues a message for those subscribers of a topic that are in the audience, and charges that to the entry. t may be nil. The lock

@@ -35,7 +35,6 @@ func TestMessagesFollowTheConfirmation(t *testing.T) {
 	b.StartEvents()
 	b.Publish(1, "c", "of a seat")
 	b.Publish(0, "c", "m")
-	b.PublishShard(0, "c", "of a shard")
 	want := "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nm\r\n"
 	got := make([]byte, len(want))
 	if _, err := io.ReadFull(far, got); err != nil || string(got) != want {

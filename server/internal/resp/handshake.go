@@ -41,12 +41,6 @@ func (c *Conn) Handshake() error {
 	return err
 }
 
-// TLS reports whether the client speaks TLS.
-func (c *Conn) TLS() bool {
-	_, ok := c.conn.(*secure.Conn)
-	return ok
-}
-
 // Certificate returns the verified certificate of the client, nil for none.
 func (c *Conn) Certificate() *x509.Certificate {
 	conn, ok := c.conn.(*secure.Conn)
