@@ -5,25 +5,20 @@ import (
 	"strings"
 )
 
-// Node is what a hint says of one member of the cluster.
-type Node struct {
-	Name  string
-	Seats []string // addresses of its seat ports, seat 1 first; none if they are closed
-}
-
 // Hint is the text for a client that asked one port of several nodes, the shared
 // one (space 0) or the same seat, for one lock as if they were masters of their own:
 // safe, but its quorum can't form. It says what to list instead: seat i on the i-th
-// node, by turns.
-func Hint(client string, space uint8, nodes []Node) string {
+// node, by turns. nodes has the addresses of each member's seat ports, seat 1 first, and none
+// if they are closed.
+func Hint(client string, space uint8, nodes [][]string) string {
 	var list []string
 	seats := 0
 	for _, n := range nodes {
-		seats = max(seats, len(n.Seats))
+		seats = max(seats, len(n))
 	}
 	for i := range seats {
-		if n := nodes[i%len(nodes)]; i < len(n.Seats) {
-			list = append(list, n.Seats[i])
+		if n := nodes[i%len(nodes)]; i < len(n) {
+			list = append(list, n[i])
 		}
 	}
 	instead := "or open seat ports (--seats)"

@@ -6,10 +6,10 @@ import (
 )
 
 func TestHint(t *testing.T) {
-	nodes := []Node{
-		{Name: "n1", Seats: []string{"a:6381", "a:6382", "a:6383"}},
-		{Name: "n2", Seats: []string{"b:6381", "b:6382", "b:6383"}},
-		{Name: "n3", Seats: []string{"c:6381", "c:6382", "c:6383"}},
+	nodes := [][]string{
+		{"a:6381", "a:6382", "a:6383"},
+		{"b:6381", "b:6382", "b:6383"},
+		{"c:6381", "c:6382", "c:6383"},
 	}
 	for space, port := range []string{"asks the shared port of several nodes", "asks seat 1 of several nodes"} {
 		text := Hint("worker redsync", uint8(space), nodes)
@@ -19,7 +19,7 @@ func TestHint(t *testing.T) {
 			}
 		}
 	}
-	if text := Hint("x", 0, []Node{{Name: "n1"}}); !strings.Contains(text, "--seats") {
+	if text := Hint("x", 0, [][]string{nil}); !strings.Contains(text, "--seats") {
 		t.Errorf("without seat ports the hint is %q", text)
 	}
 }

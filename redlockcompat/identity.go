@@ -12,10 +12,9 @@ const (
 	// is high enough for EVAL_RO, EXPIRE with conditions and CLIENT SETINFO, and
 	// below the versions from which drivers send commands that are not here.
 	RedisVersion = "7.2.0"
-	// Mode and Role are those of a seat, and by default of every node: each serves
+	// Mode is that of a seat, and by default of every node: each serves
 	// any command, so a driver needs no other master and no slots.
 	Mode = "standalone"
-	Role = "master"
 	// SentinelMode is the mode of a port for Sentinel clients.
 	SentinelMode = "sentinel"
 	// ClusterDisabled is the text by which cluster-aware drivers (rueidis,

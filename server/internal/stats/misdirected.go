@@ -121,9 +121,9 @@ func (m *Misdirected) Recent(members []replica.MemberStatus) (hint string, age t
 }
 
 func seatHint(client string, space uint8, members []replica.MemberStatus) string {
-	var nodes []redlockcompat.Node
+	var nodes [][]string
 	for _, m := range members {
-		nodes = append(nodes, redlockcompat.Node{Name: m.Node, Seats: m.Seats})
+		nodes = append(nodes, m.Seats)
 	}
 	return redlockcompat.Hint(client, space, nodes)
 }
