@@ -10,8 +10,7 @@ import (
 // it through [WithSession]. When the session ends, all of its locks end at once.
 //
 // Each renewal also verifies the session's locks. If one was lost, its Grant's context is
-// canceled with [ErrLost], and the session and its other locks continue. While the
-// cluster has a node of an earlier release, this takes one more command per lock.
+// canceled with [ErrLost], and the session and its other locks continue.
 //
 // If the reply to a lock request is lost, the request may still be executed after the
 // lock was released. The session remembers such requests, and releases their locks within

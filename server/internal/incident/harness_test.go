@@ -151,7 +151,7 @@ func (w *world) flood(n int, contested bool) {
 func (w *world) Users() *acl.Users { return w.state.Users() }
 
 func (w *world) Survey(_ context.Context, question string) ([]string, error) {
-	answers := []string{""} // of an older release
+	answers := []string{""} // of a node that is starting
 	for _, r := range w.nodes[1:] {
 		answer, _ := r.Answer(question, w.Users())
 		answers = append(answers, answer)

@@ -239,11 +239,11 @@ func (d *Directory) ask(ended chan struct{}) {
 	if err != nil {
 		return // there is no leader: what was known stays
 	}
-	up, isOlder := map[string]bool{}, false
+	up, anyStarting := map[string]bool{}, false
 	for _, text := range answers {
 		node := d.learn(text)
 		if node == "" {
-			isOlder = true // a version that doesn't know the question
+			anyStarting = true // it doesn't serve clients yet, and its answer doesn't name it
 			continue
 		}
 		up[node] = !d.told[node].Unready
@@ -251,7 +251,7 @@ func (d *Directory) ask(ended chan struct{}) {
 			d.former = ""
 		}
 	}
-	if isOlder {
+	if anyStarting {
 		for _, m := range d.backend.Status().Members {
 			if _, answered := up[m.Node]; !answered {
 				up[m.Node] = true

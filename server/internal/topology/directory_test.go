@@ -257,8 +257,8 @@ func TestLoopbackIsReplaced(t *testing.T) {
 	}
 }
 
-// TestOlderVersionsCountAsUp checks that nodes whose version doesn't know the question are offered to clients.
-func TestOlderVersionsCountAsUp(t *testing.T) {
+// TestStartingNodesCountAsUp checks that nodes that give an empty answer while they start are offered to clients.
+func TestStartingNodesCountAsUp(t *testing.T) {
 	c := &cluster{}
 	c.set("n1", 0, "", "")
 	d, _ := directory(c)

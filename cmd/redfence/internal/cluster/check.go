@@ -66,7 +66,7 @@ func checkNode(ctx context.Context, t operator.Target, asJSON bool) error {
 }
 
 // isFull reports whether the node refuses connections because it has reached its limit. A restart would disconnect all its
-// clients. A node of an older version answers and closes before it reads, so a client that writes first may miss the answer. A port with TLS
+// clients. A proxy answers and closes before it reads, so a client that writes first may miss the answer. A port with TLS
 // closes without an answer.
 func isFull(ctx context.Context, o *operator.Target) bool {
 	network, addr := o.Endpoint()

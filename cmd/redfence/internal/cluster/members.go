@@ -18,7 +18,7 @@ type Status struct {
 	Ready                       bool
 	NotReady                    string // the reason
 	Members                     []Member
-	Memory, MaxMemory           int64 // bytes; MaxMemory is 0 without a limit, or if the node's version doesn't report it
+	Memory, MaxMemory           int64 // bytes; MaxMemory is 0 without a limit
 
 	fields map[any]any // the whole reply, for --json
 }

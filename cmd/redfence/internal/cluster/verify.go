@@ -78,7 +78,7 @@ func verifyError(members []replica.MemberHash) error {
 	case len(diverged) > 0:
 		return fmt.Errorf("diverged: %s; %s", strings.Join(diverged, ", "), seeDiverged)
 	case len(missing) > 0:
-		return fmt.Errorf("no hash from %s: down, lagging, or not upgraded yet; see redfence cluster status", strings.Join(missing, ", "))
+		return fmt.Errorf("no hash from %s: down or lagging; see redfence cluster status", strings.Join(missing, ", "))
 	}
 	return nil
 }
