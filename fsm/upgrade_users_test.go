@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -31,19 +32,22 @@ func TestUsersOfReleases(t *testing.T) {
 			m.do("_acl setuser u on +@lock " + rules)
 			stored := p.play(t, m.log)
 			s, err := Restore(bytes.NewReader(stored))
-			if err != nil || !slices.Equal(derived(s), derived(m.state)) || s.Hash() != sha256.Sum256(stored) {
+			if err != nil || !slices.Equal(derived(s), derived(m.state)) {
 				t.Fatalf("%s, %s: the restored state differs: %v", r.commit, rules, err)
 			}
 			u := s.users.Find("u")
 			if listed, err := acl.NewUser("u").With(acl.Fields(u.Describe("")), ACLCommands); err != nil || listed.String() != u.String() {
 				t.Errorf("ACL LIST shows %s as %s: %v", u, u.Describe(""), err)
 			}
+			if err := m.compareHashes(stored); err != nil {
+				t.Errorf("%s, %s: %v", r.commit, rules, err)
+			}
 		}
 	}
 }
 
-// TestHashOfReleases checks with commands of the whole table that the snapshots of the releases since 0.4.0 open, and that a mixed cluster
-// has one hash.
+// TestHashOfReleases checks with commands of the whole table that the snapshots of the releases since 0.4.0 open, and that an upgraded
+// cluster has one hash.
 func TestHashOfReleases(t *testing.T) {
 	testenv.Long(t)
 	for _, r := range earlier {
@@ -62,11 +66,32 @@ func (r version) hashesAgree(t *testing.T) {
 		for range CachedBatches {
 			u.step()
 		}
-		stored := p.play(t, m.log)
-		if s, err := Restore(bytes.NewReader(stored)); err != nil || s.Hash() != m.state.Hash() || s.Hash() != sha256.Sum256(stored) {
-			t.Fatalf("history %d: the hashes differ: %v", n, err)
+		if err := m.compareHashes(p.play(t, m.log)); err != nil {
+			t.Fatalf("history %d: %v", n, err)
 		}
 	}
+}
+
+// compareHashes compares the machine with the snapshot that a release has stored after the same log. Releases before rule.StarsKept spell
+// users differently, and never share a cluster with this version. So their state needs to agree only after the first new entry.
+func (m *machine) compareHashes(stored []byte) error {
+	s, err := Restore(bytes.NewReader(stored))
+	if err != nil {
+		return err
+	}
+	if rule.StarsKept.In(m.version) && (s.Hash() != sha256.Sum256(stored) || s.Hash() != m.state.Hash()) {
+		return errors.New("the hash differs from that of the release")
+	}
+	m.version = EntryVersion
+	m.apply(&Entry{Kind: Batches})
+	first := m.log[len(m.log)-1]
+	if _, err := s.Apply(first.index, first.term, first.data); err != nil {
+		return err
+	}
+	if s.Hash() != m.state.Hash() {
+		return errors.New("after the upgrade, the snapshot and the log give different hashes")
+	}
+	return nil
 }
 
 // TestUpgradeReconcilesStars checks that replicas agree after the upgrade, whether or not an older binary has read their snapshot.

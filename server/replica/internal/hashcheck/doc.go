@@ -7,7 +7,7 @@
 // A member halts if in two consecutive checks a quorum of all voters, all on the member's version, agrees on another hash. The quorum
 // keeps serving, and a difference between versions can't stop a rolling upgrade. Any other mismatch is only reported.
 //
-// A member is left out of a check if it is down, lags, has skipped the entry by a snapshot, or is too old to know the request.
+// A member is left out of a check if it is down, lags, or has skipped the entry by a snapshot.
 //
 // Read round.go (the rules) first, then checker.go (the schedule) and exchange.go (the requests).
 package hashcheck
