@@ -17,8 +17,8 @@ func verify(pair keyPair, roots []*x509.Certificate, usage x509.ExtKeyUsage) ([]
 	return pair.leaf().Verify(x509.VerifyOptions{Roots: pool(roots), Intermediates: pool(pair.certs[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
 }
 
-// chainOf returns the verified chain of a certificate. If there is none, as when only clients have the CA, it returns the certificates
-// of the file, and the CA that is out of date if that was the reason.
+// chainOf returns the verified chain of a certificate. If there is none, as when only clients have the CA, it returns the chain within
+// the file, and the CA that is out of date if that was the reason.
 func (p *Policy) chainOf(pair keyPair, cas bundle) chain {
 	if p.forClients() {
 		if public, err := verify(pair, nil, x509.ExtKeyUsageAny); err == nil {
@@ -31,9 +31,23 @@ func (p *Policy) chainOf(pair keyPair, cas bundle) chain {
 	}
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if ok && invalid.Reason == x509.Expired && !slices.ContainsFunc(pair.certs, invalid.Cert.Equal) {
-		return append(slices.Clip(pair.certs), invalid.Cert)
+		return append(chainWithin(pair), invalid.Cert)
 	}
-	return pair.certs
+	return chainWithin(pair)
+}
+
+// chainWithin returns the chain that the file of a certificate has, which it verifies up to a certificate without an issuer in the file.
+// If that fails, it returns the certificate, the cause, and the other certificates that are valid now.
+func chainWithin(pair keyPair) chain {
+	tops := slices.DeleteFunc(slices.Clone(pair.certs), chain(pair.certs).hasIssuerOf)
+	chains, err := verify(pair, tops, x509.ExtKeyUsageAny)
+	if err == nil {
+		return longestLived(chains)
+	}
+	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
+	return slices.DeleteFunc(slices.Clone(pair.certs), func(c *x509.Certificate) bool {
+		return !c.Equal(pair.leaf()) && !c.Equal(invalid.Cert) && checkDates(chain{c}) != nil
+	})
 }
 
 // longestLived returns the chain that expires last.
@@ -48,6 +62,13 @@ func (c chain) top() *x509.Certificate { return c[len(c)-1] }
 // has reports whether the chain has a certificate with the name and key of ca.
 func (c chain) has(ca *x509.Certificate) bool {
 	return slices.ContainsFunc(c, func(other *x509.Certificate) bool { return sameCA(ca, other) })
+}
+
+// hasIssuerOf reports whether another CA of the chain has signed cert.
+func (c chain) hasIssuerOf(cert *x509.Certificate) bool {
+	return slices.ContainsFunc(c, func(ca *x509.Certificate) bool {
+		return bytes.Equal(cert.RawIssuer, ca.RawSubject) && !sameCA(ca, cert) && cert.CheckSignatureFrom(ca) == nil
+	})
 }
 
 func (c chain) firstToExpire() *x509.Certificate {

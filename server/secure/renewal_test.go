@@ -223,6 +223,40 @@ func TestChainsOfFiles(t *testing.T) {
 	wantRenewal(t, old, must(must(root.NewCA("past", securetest.Valid(-2*day, -day))).IssueWith("new")), "CN=past expired")
 }
 
+// TestUnusedCertificatesOfAFile checks that a certificate that is not in the chain causes no refusal or warning, and hides no flaw.
+func TestUnusedCertificatesOfAFile(t *testing.T) {
+	past := securetest.Valid(-2*day, -day)
+	root, other := authority(t, t.TempDir(), "root"), authority(t, t.TempDir(), "other")
+	signer := must(root.NewCA("signer"))
+	for name, unused := range map[string]string{
+		"expired":             text(must(other.NewCA("gone", past)).File),
+		"expiring":            text(must(other.NewCA("ending", securetest.Valid(-100*day, day))).File),
+		"for clients only":    text(must(other.NewCA("narrow", extendedUsage(x509.ExtKeyUsageClientAuth))).File),
+		"superseded signer":   text(must(signer.Renewed("former signer", past)).File),
+		"superseded root":     text(must(root.Renewed("former root", past)).File) + text(root.File),
+		"root of another key": text(must(authority(t, t.TempDir(), "root").Renewed("namesake", past)).File),
+	} {
+		t.Run(name, func(t *testing.T) {
+			issue := func(ca *securetest.Authority, name string, changes ...securetest.Change) secure.Files {
+				pair := must(ca.IssueWith(name, changes...))
+				save(t, pair.Cert, text(pair.Cert)+unused)
+				return pair
+			}
+			old, plain := issue(signer, "old"), must(signer.IssueWith("plain"))
+			if left := time.Until(openLive(t, forClients, old, "").NotAfter()); left < 29*day {
+				t.Errorf("expires in %v", left)
+			}
+			wantRenewal(t, plain, old, "")
+			wantRenewal(t, old, plain, "")
+			wantRenewal(t, old, issue(signer, "late", securetest.Valid(-2*time.Hour, -time.Hour)), "CN=late expired")
+			wantRenewal(t, old, issue(signer, "early", securetest.Valid(time.Hour, day)), "CN=early is not valid before")
+			wantRenewal(t, old, issue(signer, "moved", func(c *x509.Certificate) { c.DNSNames = nil }), "not valid for localhost")
+			wantRenewal(t, old, issue(must(other.NewCA("stranger")), "new"), "clients may not trust it")
+			wantRenewal(t, old, issue(must(must(root.NewCA("upper", past)).NewCA("lower")), "new"), "CN=upper expired")
+		})
+	}
+}
+
 // TestExpiredRoot checks that a root in the CA file refuses a renewal, and counts for NotAfter after a restart.
 func TestExpiredRoot(t *testing.T) {
 	ca := authority(t, t.TempDir(), "ca")

@@ -145,8 +145,8 @@ func hostsOf(c *x509.Certificate) []string {
 // checkIssuer returns an error if nothing suggests that clients trust the CA of fresh: it is not the CA of old, and no set of CAs that
 // the node knows has both.
 func (p *Policy) checkIssuer(old, fresh *material) error {
-	sent := chain(fresh.pair.certs)
-	if selfIssued(old.pair.leaf()) || sent.sharesRoot(old.pair.certs) {
+	sent := chainWithin(fresh.pair)
+	if selfIssued(old.pair.leaf()) || sent.sharesRoot(chainWithin(old.pair)) {
 		return nil
 	}
 	for _, roots := range [][]*x509.Certificate{fresh.cas.certs, p.nodeCAs(), nil} {
