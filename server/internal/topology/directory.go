@@ -239,24 +239,12 @@ func (d *Directory) ask(ended chan struct{}) {
 	if err != nil {
 		return // there is no leader: what was known stays
 	}
-	up, anyStarting := map[string]bool{}, false
+	d.up = map[string]bool{}
 	for _, text := range answers {
-		node := d.learn(text)
-		if node == "" {
-			anyStarting = true // it doesn't serve clients yet, and its answer doesn't name it
-			continue
-		}
-		up[node] = !d.told[node].Unready
+		node := d.learn(text) // "" for a node that doesn't serve clients yet, which is unready too
+		d.up[node] = node != "" && !d.told[node].Unready
 		if node == d.former {
 			d.former = ""
 		}
 	}
-	if anyStarting {
-		for _, m := range d.backend.Status().Members {
-			if _, answered := up[m.Node]; !answered {
-				up[m.Node] = true
-			}
-		}
-	}
-	d.up = up
 }

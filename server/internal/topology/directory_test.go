@@ -257,14 +257,19 @@ func TestLoopbackIsReplaced(t *testing.T) {
 	}
 }
 
-// TestStartingNodesCountAsUp checks that nodes that give an empty answer while they start are offered to clients.
-func TestStartingNodesCountAsUp(t *testing.T) {
-	c := &cluster{}
-	c.set("n1", 0, "", "")
-	d, _ := directory(c)
-	if got, want := summary(d.View(t.Context())), "10.0.0.1:6379 10.0.0.2:6379 10.0.0.3:6379"; got != want {
-		t.Errorf("the nodes are %s, want %s", got, want)
-	}
+// TestStartingNodeIsUnready checks that the empty answer of a node that starts brings up no dead node, and is soon asked for again.
+func TestStartingNodeIsUnready(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := &cluster{}
+		d, pass := directory(c)
+		for _, step := range [][2]string{{"", "10.0.0.2:6379! 10.0.0.3:6379!"}, {second, "10.0.0.2:6379 10.0.0.3:6379!"}} {
+			c.set("n1", 0, step[0])
+			pass(freshFor + 1)
+			if got := summary(d.View(t.Context())); !strings.HasSuffix(got, step[1]) {
+				t.Errorf("after %q the nodes are %s", step[0], got)
+			}
+		}
+	})
 }
 
 // TestSurveysAreRare checks that many clients cause one survey a second.
