@@ -145,14 +145,12 @@ func TestWhatEndsASentCommand(t *testing.T) {
 		wait := func(ctx context.Context, r *redis.Client) <-chan error {
 			done := make(chan error, 1)
 			go func() { done <- r.Do(ctx, "LOCK.ACQUIRE", "door", "other", 1000, "WAIT", 3_600_000).Err() }()
-			synctest.Wait()
 			if c.waitingFor("door") != 1 {
 				t.Fatal("the command doesn't wait")
 			}
 			return done
 		}
 		ended := func(what string, err error) {
-			synctest.Wait()
 			if fateOf(err) != unknown || c.waitingFor("door") != 0 {
 				t.Errorf("%s: %v, %d wait on the node", what, err, c.waitingFor("door"))
 			}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -406,7 +407,9 @@ func (c *cluster) count(command string) int {
 	return c.counts[command]
 }
 
+// waitingFor returns the length of a queue, once the nodes have handled what has reached them.
 func (c *cluster) waitingFor(name string) int {
+	synctest.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.lines[name])
