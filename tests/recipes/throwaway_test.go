@@ -1,6 +1,7 @@
 package recipes_test
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -13,30 +14,47 @@ import (
 	"github.com/redfence/redfence/tests/internal/process"
 )
 
-// TestThrowawayNode runs the script of docs/clients.md. It must exit with the status of the user's tests, and leave no node and no data.
+// withThrowawayNode runs shell commands by the script of docs/clients.md, and checks that it leaves no data.
+func withThrowawayNode(t *testing.T, addr, commands string) (status int, output string) {
+	t.Helper()
+	temp := t.TempDir()
+	script := testenv.WriteFile(t, t.TempDir(), "with-node", blocks(t, "docs/clients.md", "sh"))
+	cmd := exec.CommandContext(t.Context(), "sh", script, "sh", "-exc", commands)
+	cmd.Env = append(os.Environ(), "TMPDIR="+temp, "TEST_PORT="+port(addr), "SCRIPT="+script,
+		"PATH="+filepath.Dir(process.Binary(t))+":"+os.Getenv("PATH"))
+	out, _ := cmd.CombinedOutput()
+	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
+		t.Errorf("the script has left %v (%v)", left, err)
+	}
+	return cmd.ProcessState.ExitCode(), string(out)
+}
+
+// TestThrowawayNode checks that the script exits with the status of the user's tests, and leaves no node.
 func TestThrowawayNode(t *testing.T) {
 	t.Parallel()
-	addr, temp := freeport.Addrs(t, 1)[0], t.TempDir()
-	script := testenv.WriteFile(t, t.TempDir(), "with-node", strings.ReplaceAll(blocks(t, "docs/clients.md", "sh"), "127.0.0.1:16379", addr))
-	cli := quoted(testenv.Program(t, "redis-cli")) + " -p " + port(addr)
-	tests := strings.ReplaceAll(`set -ex
-		test "$(CLI SET door alice NX PX 300000)" = OK
+	addr := freeport.Addrs(t, 1)[0]
+	cli := quoted(testenv.Program(t, "redis-cli")) + ` -u "redis://$REDFENCE_ADDR"`
+	tests := strings.ReplaceAll(`test "$(CLI SET door alice NX PX 300000)" = OK
 		CLI LOCK.BREAK door
 		test "$(CLI SET door bob NX PX 300000)" = OK
 		CLI FLUSHALL
 		test "$(CLI DBSIZE)" = 0`, "CLI", cli)
-	for status, last := range []string{"true", "false"} {
-		cmd := exec.CommandContext(t.Context(), "sh", script, "sh", "-c", tests+"\n"+last)
-		cmd.Env = append(os.Environ(), "TMPDIR="+temp, "PATH="+filepath.Dir(process.Binary(t))+":"+os.Getenv("PATH"))
-		if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != status {
-			t.Errorf("got %v, want the exit status %d:\n%s", err, status, out)
-		}
-		if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
-			t.Errorf("the script has left %v (%v)", left, err)
+	for _, want := range []int{0, 7} {
+		if status, out := withThrowawayNode(t, addr, fmt.Sprintf("%s\nexit %d", tests, want)); status != want {
+			t.Errorf("got the exit status %d, want %d:\n%s", status, want, out)
 		}
 		if conn, err := net.Dial("tcp", addr); err == nil {
 			conn.Close()
 			t.Error("the node still runs")
 		}
+	}
+}
+
+// TestThrowawayPortInUse checks that the user's tests don't run against another node, whose locks they would delete.
+func TestThrowawayPortInUse(t *testing.T) {
+	t.Parallel()
+	status, out := withThrowawayNode(t, freeport.Addrs(t, 1)[0], `sh "$SCRIPT" echo the tests ran`)
+	if status == 0 || strings.Contains(out, "\nthe tests ran") || !strings.Contains(out, "address already in use") {
+		t.Errorf("got the exit status %d:\n%s", status, out)
 	}
 }
