@@ -95,6 +95,41 @@ func newHungMember(t *testing.T, n *Node) (end func()) {
 	}
 }
 
+// newLosingSuccessor takes the place of a closed node. It acknowledges all entries and grants all votes. Asked to take over, it ends the
+// leader's term, but asks for no votes.
+func newLosingSuccessor(t *testing.T, n *Node) (end func()) {
+	member, over := newFakeMember(t, n), make(chan struct{})
+	var term uint64
+	answer := func(command any) any {
+		switch ask := command.(type) {
+		case *raft.AppendEntriesRequest:
+			term = max(term, ask.Term)
+			return &raft.AppendEntriesResponse{Term: term, Success: term == ask.Term}
+		case *raft.RequestPreVoteRequest:
+			return &raft.RequestPreVoteResponse{Term: ask.Term, Granted: true}
+		case *raft.RequestVoteRequest:
+			return &raft.RequestVoteResponse{Term: ask.Term, Granted: true}
+		default:
+			term++
+			return new(raft.TimeoutNowResponse)
+		}
+	}
+	go func() {
+		for {
+			select {
+			case rpc := <-member.Consumer():
+				rpc.Respond(answer(rpc.Command), nil)
+			case <-over:
+				return
+			}
+		}
+	}()
+	return func() {
+		close(over)
+		member.Close()
+	}
+}
+
 // fakeLeader leads a node in a term, in the place of another member.
 type fakeLeader struct {
 	*raft.NetworkTransport

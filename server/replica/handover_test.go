@@ -300,3 +300,30 @@ func TestRepeatedTransfersInVain(t *testing.T) {
 		end()
 	})
 }
+
+// TestFormerLeaderIsElectedAgain checks that a transfer says so, and doesn't time out, if the former leader wins the election.
+func TestFormerLeaderIsElectedAgain(t *testing.T) {
+	for name, to := range map[string]func(*Node) string{
+		"to any member": func(*Node) string { return "" },
+		"to one member": func(n *Node) string { return n.cfg.NodeID },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 3, nil, func(t *testing.T, nodes []*Node) {
+				leader, others := roles(t, nodes)
+				others[0].Close()
+				defer newLosingSuccessor(t, others[0])()
+				do(t, leader, "incr", "c")
+				others[1].Close()
+				eventually(t, 10*time.Second, "the leader misses the closed member", func() bool {
+					p, _ := leader.progress.Member(others[1].cfg.NodeID, leader.raft.Term())
+					return time.Since(p.Answered) > 2*time.Second
+				})
+				_, err := leader.TransferLeadership(t.Context(), to(others[0]))
+				if want := leader.cfg.NodeID + " was elected again: try again"; err == nil || err.Error() != want {
+					t.Errorf("got %v, want %q", err, want)
+				}
+				wantReply(t, do(t, leader, "incr", "c"), reply.Integer(2))
+			})
+		})
+	}
+}

@@ -3,9 +3,13 @@ package sim
 import (
 	"context"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 )
+
+// transferTries is how often the sweep asks for one transfer at most.
+const transferTries = 3
 
 // sweepFault is a fault of the sweep. inject returns as soon as a quorum can commit. heal is nil if the fault is over by then.
 type sweepFault struct {
@@ -35,13 +39,7 @@ var sweepFaults = []sweepFault{
 		defer n.beginWrite(1)
 		return s.stall(n)
 	}},
-	{"transfer", func(s *sweep, n *node) func() {
-		// A slow leader may be replaced meanwhile.
-		if _, err := n.replica.TransferLeadership(s.t.Context(), ""); err != nil && s.earlyElections() == 0 {
-			s.t.Errorf("transfer: %v", err)
-		}
-		return nil
-	}},
+	{"transfer", (*sweep).transfer},
 	{"full-restart", func(s *sweep, _ *node) func() { s.outage(time.Second, s.nodes...); return nil }},
 
 	// The partial faults of make gray.
@@ -65,6 +63,22 @@ var sweepFaults = []sweepFault{
 
 // beginWrite sends a write and abandons it. Faults of disks and of large packets have no effect before a write.
 func (n *node) beginWrite(size int) { _ = n.write(size, 10*time.Millisecond) }
+
+// transfer moves leadership as an operator does. A distant successor that must first connect can lose its election, so the command is
+// repeated if it says so.
+func (s *sweep) transfer(n *node) (heal func()) {
+	var err error
+	for range transferTries {
+		_, err = n.replica.TransferLeadership(s.t.Context(), "")
+		if err == nil || !strings.HasSuffix(err.Error(), "try again") {
+			break
+		}
+	}
+	if err != nil && s.earlyElections() == 0 { // a slow leader may be replaced meanwhile
+		s.t.Errorf("transfer: %v", err)
+	}
+	return nil
+}
 
 func (s *sweep) partition(n *node) (heal func()) {
 	s.eachLink(n, s.net.Cut)

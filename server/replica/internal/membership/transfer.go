@@ -38,16 +38,28 @@ func (m *Manager) TransferLeadership(ctx context.Context, node string) (leader s
 	if a.Node == node {
 		return node, nil // it led already
 	}
-	for leader = m.ServedBy(); leader == "" || leader == a.Node; leader = m.ServedBy() {
-		sleep.For(retryWait, ctx.Done())
-		if ctx.Err() != nil {
-			return "", &TransferError{a.Node + " handed leadership over, and no other node serves yet: the status shows who leads"}
-		}
-	}
-	if node != "" && leader != node {
+	leader = m.awaitElected(ctx, a.Node)
+	switch {
+	case leader == "":
+		return "", &TransferError{a.Node + " handed leadership over, and no other node serves yet: the status shows who leads"}
+	case leader == a.Node:
+		return "", &TransferError{leader + " was elected again: try again"}
+	case node != "" && leader != node:
 		return "", &TransferError{fmt.Sprintf("%s was elected in the place of %s: try again", leader, node)}
 	}
 	return leader, nil
+}
+
+// awaitElected returns the leader that serves this node after former has handed over, or "" if ctx ends first. That is former itself if
+// its successor lost the election to it. Only a newer term tells this from a node that has yet to learn of the transfer.
+func (m *Manager) awaitElected(ctx context.Context, former string) string {
+	for term := m.Raft.Term(); ctx.Err() == nil; sleep.For(retryWait, ctx.Done()) {
+		again := m.Raft.Term() > term && m.Raft.Leader() == former
+		if leader := m.ServedBy(); leader != "" && (leader != former || again) {
+			return leader
+		}
+	}
+	return ""
 }
 
 // transferError returns the error of TransferLeadership for the result of askLeader. Errors of another node arrive as text.
