@@ -39,13 +39,13 @@ func TestPlacement(t *testing.T) {
 	}
 }
 
-// untilScheduled waits until five pods have a host, and returns their names by zone.
+// untilScheduled waits until five nodes' pods have a host, and returns their names by zone.
 func (u *user) untilScheduled() (byZone map[string][]string) {
 	u.Helper()
 	u.check(retry(func() error {
 		byZone = map[string][]string{}
 		scheduled := 0
-		for _, p := range list[*pod]("/api/v1/namespaces/" + u.ns + "/pods") {
+		for _, p := range list[*pod]("/api/v1/namespaces/" + u.ns + "/pods?labelSelector=app%3Dredfence") {
 			if host := p.Spec.NodeName; host != "" {
 				byZone[host[:1]] = append(byZone[host[:1]], p.Metadata.Name)
 				scheduled++
