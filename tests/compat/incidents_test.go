@@ -101,7 +101,7 @@ func (r *report) checkHistory(h model.History) {
 				r.fail("want one overrun with both clients; number %d is %+v", released[x.Name], x)
 			}
 		case x.Event == model.Overrun && l.uses(x.Name, "expiry") && l.None["extend"] == "":
-		case x.Event == model.Overrun && l.uses(x.Name, tokenCase) && slices.Contains(lateInTokenCase, l.TokenCode):
+		case x.Event == model.Overrun && l.uses(x.Name, tokenCase) && l.lateInTokenCase():
 		case x.Event == model.Delete && l.uses(x.Name, "foreign") && x.Holder != nil && x.By != nil && x.Holder.Name != x.By.Name:
 			// The case deletes the key through a client without the library's client name.
 		default:
@@ -114,10 +114,13 @@ func (r *report) checkHistory(h model.History) {
 	}
 }
 
-// lateInTokenCase has the TokenCode of the libraries whose former holder really is late in the case token.
-var lateInTokenCase = []string{
-	"spring-registry", "shedlock-spring", "shedlock-lettuce", "ioredis-lock", "sherlock", // the code confirms ownership by an extension
-	"symfony-php-redis", "symfony-predis", // the destructor tries to release
+// lateInTokenCase reports whether the former holder can really be late in the case token, which cuts its lease.
+func (l *library) lateInTokenCase() bool {
+	return l.Name == "Redisson RLock, watchdog" || // its next renewal comes if the program runs long enough
+		slices.Contains([]string{
+			"spring-registry", "shedlock-spring", "shedlock-lettuce", "ioredis-lock", "sherlock", // the code confirms ownership by an extension
+			"symfony-php-redis", "symfony-predis", // the destructor tries to release
+		}, l.TokenCode)
 }
 
 // sharedKey is the key of every lock of php-lock/lock 3 on seats.
