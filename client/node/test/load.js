@@ -102,7 +102,13 @@ async function rounds() {
   };
   const waits = keys.map((key, i) => (i < 4 ? locks : limited).mutex(key).run(() => {}));
   const least = () => Math.min(...Object.values(counts));
-  const figures = await flat((count, goal = least() + count) => until(() => least() >= goal), { running: true });
+  const steps = async (count) => {
+    for (const goal = least() + count; least() < goal; ) {
+      const reached = least();
+      await until(() => least() > reached); // only a wait that has stopped times out, not a slow machine
+    }
+  };
+  const figures = await flat(steps, { running: true });
   globalThis.setTimeout = setTimeout;
   await Promise.all([...waits, ...keys.map(free)]);
   return figures;
