@@ -22,6 +22,8 @@ const (
 const (
 	// electionTime is more than an election takes.
 	electionTime = time.Second
+	// moveTime is more than the proxy takes to leave a follower. TestProxyPauses measures that against a lower aim.
+	moveTime = 200 * time.Millisecond
 	// usualTimeout is the shortest default timeout of the libraries that ownTimeouts lacks: that of Jedis.
 	usualTimeout = 2 * time.Second
 	// impatientFile has the results of the libraries in ownTimeouts.

@@ -158,7 +158,7 @@ func (s *series) play(event func(strike func())) []error {
 // judge fails the test for a cell's failure in a round, unless the library's own timeout or a stall of the machine explains it.
 func (s *series) judge(c *cell, round string, leads bool, stall time.Duration, err error) {
 	c.failures[roleName(leads)]++
-	patience, outage := c.timeout(), pauseAims[roleName(false)]
+	patience, outage := c.timeout(), moveTime
 	if errors.Is(err, errTwoHolders) {
 		patience = c.lease()
 	}
