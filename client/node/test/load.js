@@ -92,6 +92,7 @@ async function rounds() {
   await Promise.all(keys.map(take));
   const counts = Object.fromEntries(keys.slice(staying.length).map((key) => [key, 0]));
   globalThis.setTimeout = (callback, ms) => setTimeout(callback, ms > 500 && ms <= 5000 ? 1 : ms);
+  Math.random = () => 0; // jitter would take a pause beyond one timer, and the clock decides when such a pause ends
   Redis.prototype.call = function (...args) {
     if (args[1] in counts) counts[args[1]]++;
     if (args.includes("ASYNC") && rejoining.includes(args[1])) args[args.indexOf("WAIT") + 1] = 1;
@@ -102,13 +103,7 @@ async function rounds() {
   };
   const waits = keys.map((key, i) => (i < 4 ? locks : limited).mutex(key).run(() => {}));
   const least = () => Math.min(...Object.values(counts));
-  const steps = async (count) => {
-    for (const goal = least() + count; least() < goal; ) {
-      const reached = least();
-      await until(() => least() > reached); // only a wait that has stopped times out, not a slow machine
-    }
-  };
-  const figures = await flat(steps, { running: true });
+  const figures = await flat((count, goal = least() + count) => until(() => least() >= goal), { running: true });
   globalThis.setTimeout = setTimeout;
   await Promise.all([...waits, ...keys.map(free)]);
   return figures;
