@@ -105,6 +105,7 @@ async function rounds() {
   const least = () => Math.min(...Object.values(counts));
   const figures = await flat((count, goal = least() + count) => until(() => least() >= goal), { running: true });
   globalThis.setTimeout = setTimeout;
+  Redis.prototype.call = call;
   await Promise.all([...waits, ...keys.map(free)]);
   return figures;
 }
