@@ -92,13 +92,14 @@ func (d disturbance) run(t *testing.T, vr variant) {
 	s := scene{t: t, observer: process.Start(t, 1).Nodes[0]}
 	s.setUser("app", "on >secret ~* +@all")
 	s.takes(busyLock)
-	v := startValve(t, s.observer.Client)
+	var v *valve
 	var w *worker
 	for _, st := range steps {
 		if d.steps != nil && !slices.Contains(d.steps, st.name) {
 			continue
 		}
 		if w == nil {
+			v = startValve(t, s.observer.Client)
 			w = startProgram(t, vr.command(t), vr.client, small, "app", v.addr)
 		}
 		r := &trial{scene: s, variant: vr, valve: v, w: w, step: st, name: st.name, ttl: cmp.Or(d.ttl, longLease), excused: map[*hold]string{}}

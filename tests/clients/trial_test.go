@@ -156,8 +156,9 @@ func (r *trial) checkOutcome(h *hold, got, usual string) {
 func (r *trial) checkProbe() {
 	e := r.probe.next()
 	r.checkOutcome(r.probe, e.text, "held")
-	if e.at.Sub(r.probeSince) > probeWait+allowance+slack {
-		r.t.Errorf("a wait of %v took %v", probeWait, e.at.Sub(r.probeSince))
+	took := min(e.at.Sub(r.probeSince), e.at.Sub(r.valve.firstRequest())) // the start of a new worker is no part of the call
+	if took > probeWait+allowance+slack {
+		r.t.Errorf("a wait of %v took %v", probeWait, took)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redfence/redfence/tests/internal/process"
 	"github.com/redfence/redfence/tests/internal/relay"
@@ -23,6 +24,7 @@ type valve struct {
 	shut    *net.TCPConn // the connection whose traffic has matched the trigger
 	held    []byte       // its replies since then
 	blpops  int
+	first   time.Time // of the first request
 }
 
 func startValve(t *testing.T, target string) *valve {
@@ -50,6 +52,9 @@ func (v *valve) request(client *net.TCPConn, data []byte) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.match(client, data)
+	if v.first.IsZero() {
+		v.first = time.Now()
+	}
 	if bytes.Contains(data, []byte("LOCK.")) {
 		v.ofLocks[client] = true
 	}
@@ -106,6 +111,12 @@ func (v *valve) reset() {
 		client.Close()
 	}
 	clear(v.ofLocks)
+}
+
+func (v *valve) firstRequest() time.Time {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.first
 }
 
 func (v *valve) countBLPOPs() int {
