@@ -199,7 +199,8 @@ func (r *trial) checkCommands() {
 	r.commands = nil
 }
 
-// documented matches the warnings that docs/python-node.md and docs/java.md list, and what the Node worker prints about its own client.
+// documented matches the warnings that docs/python-node.md and docs/java.md list, what the Node worker prints about its own client,
+// and what Java prints about the Netty of the oldest Lettuce.
 var documented = regexp.MustCompile(`(?m)^(` + strings.Join([]string{
 	`lock '[^']+': \w+Error: .*`,
 	`can't tell the client's database: all connections of its pool are open\. Pass db= to Locks`,
@@ -207,6 +208,7 @@ var documented = regexp.MustCompile(`(?m)^(` + strings.Join([]string{
 	`.* io\.lettuce\.core\.protocol\.CommandHandler .*\nINFO: .* Connection reset\n.* Connection reset(\n\tat .*)*\n?`,
 	`lock commands use the client's connection, .*`,
 	`the application's client: .*`,
+	`WARNING: .* sun\.misc\.Unsafe .*\nWARNING: .*/netty-common-4\.1\..*\nWARNING: .*\nWARNING: .*`,
 }, "|") + `)\n`)
 
 // checkOutput stops the worker, and requires that it has printed only documented warnings.
