@@ -17,8 +17,9 @@ import (
 )
 
 var (
-	slow = flag.Bool("slow", false, "also run the scenarios that wait for long timeouts")
-	full = flag.Bool("full", false, "run TestLoad, TestWaits and TestHangs at their full sizes")
+	slow       = flag.Bool("slow", false, "also run the scenarios that wait for long timeouts")
+	oldRedisPy = flag.Bool("old-redis-py", false, "redis-py is older than 7.0, so the Python package refuses Cluster mode")
+	full       = flag.Bool("full", false, "run TestLoad, TestWaits and TestHangs at their full sizes")
 )
 
 // These arguments make the test binary a program of the Go client.

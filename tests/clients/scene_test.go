@@ -51,7 +51,7 @@ func (s *scene) onLeader() (workers []*worker) {
 			workers = append(workers, s.startOn(leader, goClient, cluster, addrs))
 		}
 		for _, client := range clients[1:] {
-			for _, mode := range []string{sentinel, cluster} {
+			for _, mode := range failoverModes(client) {
 				w := s.startOn(leader, client, mode, addrs)
 				w.name += fmt.Sprint("/", position)
 				workers = append(workers, w)
@@ -83,7 +83,7 @@ func (s *scene) startOn(leader *process.Node, client, mode string, addrs []strin
 // withFailover starts the workers of the packages in Sentinel and in Cluster mode, one at a time: a crowd of them could cause an election.
 func (s *scene) withFailover(addrs []string) (workers []*worker) {
 	for _, client := range clients[1:] {
-		for _, mode := range []string{sentinel, cluster} {
+		for _, mode := range failoverModes(client) {
 			w := startWorker(s.t, client, mode, addrs...)
 			w.mutex(longLease).granted(0).release()
 			workers = append(workers, w)

@@ -19,10 +19,7 @@ func TestStrayNode(t *testing.T) {
 			s.untilListed(leader)
 			s.do("LOCK.ACQUIRE", "door", "alice", longLease.Milliseconds())
 			addrs := append([]string{stray.Client}, s.addrsFrom(leader)...)
-			workers := []*worker{startWorker(t, client, cluster, addrs...)}
-			if client != goClient {
-				workers = append(workers, startWorker(t, client, sentinel, addrs...))
-			}
+			workers := each(failoverModes(client), func(mode string) *worker { return startWorker(t, client, mode, addrs...) })
 			for _, w := range workers {
 				w.hold("read", "door", longLease, 0).expect("held")
 			}

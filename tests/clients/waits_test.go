@@ -50,7 +50,9 @@ var waitScenarios = []struct {
 	{"limit", beyondLimit},
 	{"rejoin", rejoin},
 	{"leader killed with one name", func(s *waitScene) { manyWaiters(s, sentinel, s.same(sized(300, 10_000))) }},
-	{"leader killed with many names", func(s *waitScene) { manyWaiters(s, cluster, s.distinct(sized(300, 10_000))) }},
+	{"leader killed with many names", func(s *waitScene) {
+		manyWaiters(s, failoverModes(s.client)[0], s.distinct(sized(300, 10_000)))
+	}},
 }
 
 // TestWaits requires that every waiter has its place in the cluster's queue, and needs no connection of its own. In each mode of the

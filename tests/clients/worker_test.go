@@ -61,6 +61,17 @@ const (
 	small    = "small" // as single, with a pool of four connections in Python
 )
 
+// failoverModes returns the modes in which a client knows several nodes, Cluster mode first.
+func failoverModes(client string) []string {
+	switch {
+	case client == goClient:
+		return []string{cluster}
+	case *oldRedisPy && (client == "Python" || client == "asyncio"):
+		return []string{sentinel}
+	}
+	return []string{cluster, sentinel}
+}
+
 const (
 	goClient   = "Go"
 	javaClient = "Java"

@@ -39,9 +39,10 @@ clients-full: tmp/drivers/installed ## make clients with the slow faults and the
 	$(MVN) dependency:copy-dependencies -DoutputDirectory='$(DRIVERS)/jars/oldest' -Dlettuce.version=6.3.2.RELEASE -Dshedlock.version=5.16.0
 	cp tmp/drivers/jars/redfence-*.jar tmp/drivers/jars/oldest
 	$(VENV)/python3 -m pip install -q --disable-pip-version-check --upgrade --target tmp/drivers/oldest redis==5.0.1
+	$(VENV)/python3 -m pip install -q --disable-pip-version-check --upgrade --target tmp/drivers/oldest-cluster redis==7.0.0
 	$(MAKE) clients CLIENTS_FLAGS='-timeout 60m -args -slow -full'
-	IOREDIS=ioredis-5 $(MAKE) clients CLIENTS_FLAGS='-skip TestLoad -args -slow'
-	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest JARS=oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow'
+	PYTHONPATH='$(DRIVERS)/oldest-cluster' IOREDIS=ioredis-5 $(MAKE) clients CLIENTS_FLAGS='-skip TestLoad -args -slow'
+	PYTHONPATH='$(DRIVERS)/oldest' IOREDIS=ioredis-oldest JARS=oldest $(MAKE) clients CLIENTS_FLAGS='-args -slow -old-redis-py'
 
 .PHONY: disturbances
 disturbances: $(if $(OLD),tmp/workers/$(OLD)/worker) ## each client under each disturbance, also with uvloop, eager tasks and platform threads: ONLY=Node/restart, OLD=584f7691 for that commit's clients; needs Python, Node, Java and Maven

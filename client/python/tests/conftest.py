@@ -6,6 +6,11 @@ import pytest
 import redis
 
 
+def pytest_runtest_setup(item):
+    if redis.VERSION < (7,) and "cluster" in item.name.lower():
+        pytest.skip("Cluster mode needs redis-py 7.0")
+
+
 @pytest.fixture
 def address():
     host, port = os.environ["REDFENCE_ADDR"].split(":")

@@ -167,6 +167,15 @@ def test_after_a_later_auth_a_busy_pool_delays_no_lock(address, login, name, inf
         assert info()["user"] == name
 
 
+@pytest.mark.parametrize(("driver", "package"), [(redis, redfence), (redis.asyncio, redfence.asyncio)], ids=["threads", "tasks"])
+def test_a_client_that_forgets_its_listed_nodes_is_refused(address, driver, package):
+    client = driver.RedisCluster(**address)
+    if redis.VERSION >= (7,):
+        del client.startup_nodes
+    with pytest.raises(ValueError, match=r"needs redis-py 7\.0"):
+        package.Locks(client)
+
+
 def test_a_cluster_client_learns_of_nodes_that_are_named_later(address, name, monkeypatch):
     locks, both = Locks(redis.RedisCluster(**address)), "return {{0, 16383, {ARGV[1], ARGV[2]}, {'localhost', ARGV[2]}}}"
     monkeypatch.setattr(_dispatcher, "SLOTS", ("EVAL", both, 0, *address.values()))

@@ -17,6 +17,11 @@ from ._clock import monotonic
 Command = tuple[bytes | str | int, ...]
 Address = tuple[str, int]
 
+OLD_CLUSTER = (
+    "RedisCluster needs redis-py 7.0 or later: an older one forgets the listed nodes, so a stray one could grant a lock twice. "
+    "Upgrade redis-py, or use a proxy or Sentinel mode"
+)
+
 # All times are in seconds.
 POLL = 0.1  # how often a wait checks whether it was cancelled
 TIMEOUT = 7.0  # for a connection or a reply, unless the client allows more. It outlasts a name server's timeout of 5 s.
@@ -113,6 +118,8 @@ class Driver(ABC):
 
     def __init__(self, client: Any, cluster: bool, db: int | None) -> None:
         self._proxy, self.client, self.cluster, self.db = client, _unwrapped(client), cluster, db
+        if cluster and not hasattr(self.client, "startup_nodes"):
+            raise ValueError(OLD_CLUSTER)
         self.source = source_of(self.client)
         self.shared = Shared.of(self.source)
 

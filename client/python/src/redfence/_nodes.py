@@ -241,14 +241,13 @@ class Nodes:
         return dict.fromkeys([*self._shared.members, *((node.host, int(node.port)) for node in nodes), *self._listed()], self._source)
 
     def _listed(self) -> dict[Address, Any]:
-        """Return the seeds that the application has listed. Before 7.0, redis-py replaces its startup nodes with those that it finds."""
+        """Return the seeds that the application has listed."""
         if self._sentinel:
             pools = [sentinel.connection_pool for sentinel in self._sentinel.sentinels]
             return {(pool.connection_kwargs["host"], int(pool.connection_kwargs["port"])): pool for pool in pools}
         if not self._driver.cluster:
             return {}
-        nodes = getattr(self._source, "startup_nodes", None) or [*self._source.nodes_manager.startup_nodes.values()]
-        return {(node.host, int(node.port)): self._source for node in nodes}
+        return {(node.host, int(node.port)): self._source for node in self._source.startup_nodes}
 
     async def _ask_sentinel(self, connection: Connection, waiting: Callable[[], bool]) -> list[Address]:
         def address(host: Any, port: Any) -> Address:
