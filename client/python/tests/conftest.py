@@ -1,13 +1,14 @@
 """The tests need a node at REDFENCE_ADDR. make clients starts one."""
 
 import os
+import re
 
 import pytest
 import redis
 
 
 def pytest_runtest_setup(item):
-    if redis.VERSION < (7,) and "cluster" in item.name.lower():
+    if redis.VERSION < (7,) and re.search(r"cluster_client|\[.*cluster", item.name.lower()):
         pytest.skip("Cluster mode needs redis-py 7.0")
 
 
