@@ -22,8 +22,8 @@ export HELM3 ?= $(TEST_CACHE)/kubernetes-helm=3.19.0/bin/helm
 export KUBE_APISERVER ?= $(TEST_CACHE)/kubernetes-server=1.34.3/bin/kube-apiserver
 export KUBECTL ?= $(TEST_CACHE)/kubernetes-client=1.34.3/bin/kubectl
 export GORELEASER ?= $(TEST_CACHE)/goreleaser=2.11.2/bin/goreleaser
-WITH_CACHE := export PATH="$$PATH:$(TEST_CACHE)/debian/usr/bin:$(TEST_CACHE)/debian/usr/sbin";
-NEEDS := $(WITH_CACHE) tools/deps check
+export PATH := $(PATH):$(TEST_CACHE)/debian/usr/bin:$(TEST_CACHE)/debian/usr/sbin
+NEEDS := tools/deps check
 
 # gotestsum lists skipped tests with their reasons.
 GOTESTSUM := '$(CURDIR)/tools/require-tests' $(GO) tool -modfile='$(CURDIR)/tools/go.mod' gotestsum
@@ -93,7 +93,7 @@ help: ## this list
 
 .PHONY: deps
 deps: ## install the system packages of make ci, on Debian, as root or by sudo: FULL=1 for those of make ci-full and make bench
-	$(WITH_CACHE) tools/deps install $(if $(FULL),full)
+	tools/deps install $(if $(FULL),full)
 
 # The README's `make test` comes first.
 GATE := test lint+lint-shell+chart bench-test test-long+lint-clients+differential sim+sim-members+mutants process test-run clients recipes race compat fence \

@@ -7,7 +7,7 @@ commit = $(shell awk '$$2 == "$(1)" { print $$4 }' docs/format.md)
 bench: build ## lock cycles of Redfence, Redis, Redlock and etcd, about 50 minutes: QUICK=1, PART=held, OUT=tmp/bench, OLD=0.4.0 or a commit, RTT=2ms, ROUNDS=5; needs redis-server, and etcd for its rows
 	@$(NEEDS) redis
 	@$(NEEDS) etcd || echo "NOT RUN: the rows of etcd"
-	$(WITH_CACHE) cd tests/bench && $(GO) run . \
+	cd tests/bench && $(GO) run . \
 		-out '$(abspath $(or $(OUT),tmp/bench))' $(if $(QUICK),-quick) $(if $(PART),-part $(PART)) \
 		$(if $(RTT),-rtt $(RTT)) $(if $(ROUNDS),-rounds $(ROUNDS)) \
 		$(if $(OLD),-old "$$(git rev-parse --short '$(or $(call commit,$(OLD)),$(OLD))')")

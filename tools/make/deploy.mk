@@ -6,7 +6,7 @@ AXE := 4.14.1
 console: build ## the web console in a browser, directly and behind a proxy, with pictures of its pages in tmp/console; needs Chromium, npm, and nginx of make deps FULL=1
 	@$(NEEDS) chromium node nginx
 	@grep -qs '"version": "$(AXE)"' tmp/axe/node_modules/axe-core/package.json || npm install --silent --no-save --prefix tmp/axe axe-core@$(AXE)
-	$(WITH_CACHE) cd tests/console && $(GO) vet . && $(call tests,.,-timeout 10m -v,standard-verbose)
+	cd tests/console && $(GO) vet . && $(call tests,.,-timeout 10m -v,standard-verbose)
 
 .PHONY: screenshot
 screenshot: build ## docs/console.png, from the console of redfence demo; needs Chromium
@@ -16,7 +16,7 @@ screenshot: build ## docs/console.png, from the console of redfence demo; needs 
 .PHONY: dashboards
 dashboards: build ## deploy/alerts.yaml and deploy/grafana.json on a real cluster; needs Prometheus
 	@$(NEEDS) prometheus
-	$(WITH_CACHE) cd tests/dashboards && $(GO) vet . && $(call tests,.,-timeout 10m -v,standard-verbose)
+	cd tests/dashboards && $(GO) vet . && $(call tests,.,-timeout 10m -v,standard-verbose)
 
 .PHONY: chart
 chart: ## helm lint, the values that the chart refuses, and its generated files; needs Helm
@@ -29,7 +29,7 @@ OPERATOR_MODULE := github.com/prometheus-operator/prometheus-operator@v0.93.0
 kubernetes: build ## docs/kubernetes.md on a real control plane, with the pods under podman: ONLY=Rollout; needs root on Linux, and make deps FULL=1
 	@$(NEEDS) helm helm3 kubernetes kubectl etcd packaging openssl redis
 	HELM='$(HELM3)' $(GOTEST) -count=1 ./tests/chart
-	$(WITH_CACHE) export OPERATOR=$$(cd / && $(GO) mod download -json $(OPERATOR_MODULE) | jq -r .Dir); \
+	export OPERATOR=$$(cd / && $(GO) mod download -json $(OPERATOR_MODULE) | jq -r .Dir); \
 		$(GOTEST) -count=1 -parallel 3 -timeout 30m -v ./tests/kubernetes -run '$(ONLY)'
 
 .PHONY: packages
