@@ -167,7 +167,7 @@ var mutants = append([]mutant{
 	{
 		name: "late-grant-is-answered", promise: "P2", file: "server/internal/clock/clock.go",
 		find: "passed+passed/11 >= grant", replace: "passed >= 1000*grant",
-		pkg: "./server", run: "Test",
+		pkg: "./server", run: "TestLateGrantIsNotAnswered",
 	},
 	{
 		name: "sleep-is-not-counted", promise: "P2", file: "server/internal/clock/clock.go",
