@@ -257,7 +257,7 @@ var mutants = append([]mutant{
 	{
 		name: "election-timeout-is-fixed", promise: "P7", file: "server/replica/internal/health/timer.go",
 		find: "Candidate: heartbeat + wait", replace: "Candidate: heartbeat",
-		pkg: "./tests/sim", run: "TestSlowVoter", flags: []string{"-count=30"}, // raft's random timeout hides the bug in half of the runs
+		pkg: "./tests/sim", run: "TestElectionOnSlowDisks", flags: []string{"-count=30"}, // raft's random timeout hides the bug in half of the runs
 	},
 	{
 		name: "votes-are-not-measured", promise: "P7", file: "server/replica/internal/transport/vote.go",
