@@ -93,15 +93,22 @@ func TestProxyKeepsABusyLink(t *testing.T) {
 	}})
 }
 
+// TestProxyRunsWhatItHasRead: the proxy notices that the client has left only in a pause between attempts, as after a crash.
 func TestProxyRunsWhatItHasRead(t *testing.T) {
-	withProxy(t, func(s *scene) {
-		w := s.connect()
-		w.do("SET door me", "OK")
-		s.hold(simnet.Requests)
-		w.send("DEL door")
-		w.Close()
-		s.until("the release has run", func() bool { s.admin.send("EXISTS door"); return s.admin.read() == "0" })
-	})
+	for name, fail := range map[string]func(*node){"silence": func(*node) {}, "crash": (*node).crash} {
+		t.Run(name, func(t *testing.T) {
+			withProxy(t, func(s *scene) {
+				w := s.connect()
+				w.do("SET door me", "OK")
+				used := s.hold(simnet.Requests)
+				w.send("DEL door")
+				w.Close()
+				time.Sleep(5 * time.Millisecond)
+				fail(used)
+				s.until("the release has run", func() bool { s.admin.send("EXISTS door"); return s.admin.read() == "0" })
+			})
+		})
+	}
 }
 
 // TestProxyKeepsTheOrderOfWrites: the first write loses its packets, and its client stays connected.
