@@ -30,6 +30,9 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	if rule.StarsKept.In(data[0]) && !rule.StarsKept.In(s.format) {
 		s.users = s.users.WithTrailingStarsAsAllKeys()
 	}
+	if rule.SettingsRemembered.In(data[0]) && !rule.SettingsRemembered.In(s.format) {
+		s.beginSettings()
+	}
 	s.applied, s.entry, s.format = index, data[0], max(s.format, data[0])
 	s.seed, s.memoryMax, s.budget = e.Seed, e.MemoryMax, s.budgetOf(e)
 	// The events of the last entry belong to its Result. This entry will have about as many.

@@ -20,8 +20,8 @@ var userRows = []row{
 	{run: runACL, Spec: &Spec{
 		Name: "_acl", Arity: -2, Flags: MayReplicate, Added: rule.UsersDefined,
 		Group: "server", Since: "redfence",
-		Args: "SETUSER name [rule ...] | DELUSER name [name ...] | LOAD [line ...] | SEED [line ...] | APPLY [name position rules ...] | " +
-			"REMEMBER [digest ...] | SYNC",
+		Args: "SETUSER name [rule ...] | DELUSER name [name ...] | LOAD [line ...] | SEED [line ...] | " +
+			"START node password [line ...] | SYNC",
 		Summary: "For the server: changes users; rules have hashes instead of passwords, and a line is a name and its rules",
 	}},
 }
@@ -47,6 +47,9 @@ func (s *State) TrustLoggedRules() {
 
 func runACL(c *call) reply.Value {
 	before, action := c.s.users, ascii.Lower(c.args[1])
+	if c.s.has(rule.SettingsRemembered) {
+		return c.runACLWithSettings(action, c.args[2:])
+	}
 	if action == "remember" && c.s.has(rule.UsersRemembered) {
 		return c.remember(c.args[2:])
 	}
@@ -100,25 +103,42 @@ func (c *call) deleteUsers(names []string) reply.Value {
 	return reply.Integer(int64(deleted))
 }
 
-// loadUsers replaces all users by those of the lines. Without a line for it the default user stays as it is: a file that forgets it opens
-// nothing.
+// loadUsers replaces all users by those of the lines.
 func (c *call) loadUsers(lines []string) reply.Value {
+	file, refusal := c.parseFile(lines)
+	if refusal.IsError() {
+		return refusal
+	}
+	return c.replaceByFile(file)
+}
+
+// parseFile returns the users of the lines, which may lack the default user, or an error.
+func (c *call) parseFile(lines []string) (file *acl.Users, refusal reply.Value) {
 	loaded := make([]*acl.User, 0, len(lines))
 	for _, line := range lines {
 		words := acl.Fields(line)
 		if len(words) == 0 {
-			return errUserName
+			return nil, errUserName
 		}
 		u, err := acl.NewUser(words[0]).With(words[1:], table.ACLIn[c.s.entry])
 		if err != nil {
-			return command.ErrorLine("ERR user " + words[0] + ": " + err.Error())
+			return nil, command.ErrorLine("ERR user " + words[0] + ": " + err.Error())
 		}
 		if len(u.RedisString()) > UserRulesMax {
-			return errUserRules
+			return nil, errUserRules
 		}
 		loaded = append(loaded, u)
 	}
-	if v := c.replaceUsers(acl.NewUsers(ACLCommands).With(c.s.users.Find(acl.Default)).With(loaded...), nil); v.IsError() {
+	return new(acl.Users).With(loaded...), reply.Value{}
+}
+
+// replaceByFile replaces all users by those of a file. Without a line for it the default user stays as it is: a file that forgets it opens
+// nothing.
+func (c *call) replaceByFile(file *acl.Users) reply.Value {
+	all := new(acl.Users).With(c.s.users.Find(acl.Default)).With(file.All()...)
+	all.History = c.s.users.History
+	all.Settings = c.s.users.Settings
+	if v := c.replaceUsers(all, nil); v.IsError() {
 		return v
 	}
 	return reply.Integer(1)
@@ -264,6 +284,9 @@ func (s *State) writeUsers(sw *snapshotWriter) {
 			sw.uint(digest)
 		}
 	}
+	if rule.SettingsRemembered.In(sw.format) {
+		sw.settings(&s.users.Settings)
+	}
 }
 
 // readUsers reads what writeUsers wrote. An unreadable user is disabled, not left out: a missing default user would have all permissions.
@@ -287,5 +310,8 @@ func (s *State) readUsers(sr *snapshotReader) {
 		for n := sr.uint(); n > 0 && sr.err == nil; n-- {
 			h.Digests = append(h.Digests, sr.uint())
 		}
+	}
+	if rule.SettingsRemembered.In(s.format) {
+		s.users.Settings = sr.settings()
 	}
 }

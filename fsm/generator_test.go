@@ -25,7 +25,7 @@ const generatedBySyntax = `_disconnect _unwait append blmove blmpop blpop brpop 
 // ownSyntax has the syntax of the other writing commands, as the log has them.
 var ownSyntax = map[string]string{
 	"_acl": "<SETUSER user rule [rule ...] | SETUSER user pattern-rule [pattern-rule ...] | DELUSER user | " +
-		"<LOAD | SEED> [line ...] | APPLY [user count rule ...]>",
+		"<LOAD | SEED> [line ...] | APPLY [user count rule ...] | START node password [line ...]>",
 	"_take":             "name owner ttl-ms " + lockOptionsSyntax,
 	"_takeall":          "owner ttl-ms numnames name [name ...] [WAIT ms] [EPHEMERAL connection]",
 	"eval":              "script 2 key key value",
@@ -191,6 +191,10 @@ func (g *generator) argument(name string) string {
 		return g.patternRule()
 	case "rule":
 		return g.rule()
+	case "node":
+		return g.pick("n1", "n2", "n3")
+	case "password":
+		return g.pick("", ">a", ">b")
 	case "line":
 		return strings.Join([]string{g.pick(generatedUsers...), "+@all", g.patternRule(), g.rule(), g.rule()}, " ")
 	}

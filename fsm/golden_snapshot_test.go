@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
@@ -47,6 +48,11 @@ func goldenStory(t *testing.T, version byte) *machine {
 		m.do("_acl setuser former on >old")
 		m.do("_acl deluser former")
 	}
+	if version >= SettingsVersion {
+		m.doArgs([]string{"_acl", "start", "n1", "#" + acl.HashPassword("first"), "filed on >old ~* +@lock"})
+		m.doArgs([]string{"_acl", "start", "n2", "#" + acl.HashPassword("first"), "filed on >new ~* +@lock"})
+		m.doArgs([]string{"_acl", "start", "n1", "", "filed on >old ~* +@lock"})
+	}
 	votes := m.batch("set vote v nx px 4000", "set vote v nx px 4000")
 	votes.Commands[0].Space, votes.Commands[1].Space, votes.Commands[1].DB = 1, 2, 0
 	m.setUp(&Entry{Kind: Batches, Seed: 7, Batches: []Batch{votes}})
@@ -79,6 +85,7 @@ func TestGoldenSnapshot(t *testing.T) {
 		"v4-level12.bin":                        16,
 		"v4-level13.bin":                        17,
 		"v4-level14.bin":                        18,
+		"v4-level15.bin":                        19,
 		fmt.Sprintf("v%d-level%d.bin", SnapshotVersion, featureLevel): EntryVersion,
 	} {
 		t.Run(file, func(t *testing.T) { checkGoldenSnapshot(t, goldenStory(t, version).state, file) })

@@ -32,6 +32,7 @@ func (s *State) Refound(r *Refounding) error {
 	s.waiters = waiters{arrivals: s.waiters.arrivals}
 	s.waiters.init()
 	s.voters = Membership{Index: 1, Voters: []string{r.Node}}
+	s.refoundSettings(r.Node)
 	s.cluster.Cluster, s.tokens = r.Cluster, r.Tokens
 	s.clock.wall = max(s.clock.wall, r.Wall)
 	// A watcher that resumes from a position of the old cluster sees this gap, and learns that it has missed events.

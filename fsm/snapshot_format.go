@@ -12,7 +12,7 @@ package fsm
 // # Parts
 //
 //	magic       the 8 bytes "REDFENCE"
-//	versions    three uints: snapshot (4), feature level (15), script engine (1)
+//	versions    three uints: snapshot (4), feature level (16), script engine (1)
 //	head        index of the last entry uint, lease clock int, wall clock int, last fencing token uint, last key version uint,
 //	            cluster id string, number of seats uint
 //	membership  index uint, voters strings, non-voters strings
@@ -30,6 +30,8 @@ package fsm
 //	freed       list of place: the same for locks
 //	users       since level 3: list of user, by name
 //	history     since level 15: dropped digests uint, list of digest uint, the oldest first (see acl.History)
+//	settings    since level 16: source of the ACL file, source of the password, list of line, by name; upgraded members strings
+//	            (see acl.Settings)
 //	budget      since level 10: overruns uint, steps uint, replied uint (see usedBudget)
 //	streams     since level 14: horizon uint, list of lane: first those that don't wait, the least recently used first
 //	checksum    CRC-32C (Castagnoli) of all bytes before it; 4 bytes, big-endian
@@ -54,6 +56,8 @@ package fsm
 //	cached reply  number uint, grant int, lease clock int, the output of reply.Append as a string
 //	place         database index uint, key string
 //	user          name string, flag (1 if the password in a node's settings is valid for it), rules string (see acl.ParseStored)
+//	source        applied digest uint, restored flag, list of node string and digest uint, by node
+//	line          user's name string, list of digest uint, ascending
 //
 // Releases are sorted by database, length of the name, name and owner. Those with a hold id follow all others: see releaseID.
 // Since level 10 the final releases come last, with the hold id "\x00".

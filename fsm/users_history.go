@@ -9,18 +9,16 @@ import (
 
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/fsm/internal/command"
-	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
+// This file has the effect of entries of version 19 on the users. Later entries use only its bounded history: see users_settings.go.
+//
 // A starting node sends the parts of users (acl.User.Parts) that have changed in its settings. With each it sends the position in the
 // history at which its former setting was in force. A part that is in the history from there on is outdated, and is skipped.
 //
 // The history gets each part and each password that a user loses, by a file or by a command. A disabling, a deletion or a list of passwords
 // is added when a file sets it instead, so that it happens once, and so that a command which did the same earlier doesn't prevent it.
-
-// HistoryVersion is the first version of entries that keeps the history.
-const HistoryVersion = byte(rule.UsersRemembered)
 
 // mayRevoke reports whether a part is a deletion, a disabling or a list of passwords.
 func mayRevoke(rules string) bool {
@@ -54,10 +52,15 @@ func withHistory(before, after *acl.Users, byFile bool) *acl.Users {
 }
 
 func replaceHistory(users *acl.Users, h acl.History) *acl.Users {
-	excess := max(0, len(h.Digests)-usersHistoryMax)
 	extended := *users
-	extended.History = acl.History{Dropped: h.Dropped + uint64(excess), Digests: h.Digests[excess:]}
+	extended.History = bounded(h)
 	return &extended
+}
+
+// bounded returns a history without the oldest digests beyond usersHistoryMax.
+func bounded(h acl.History) acl.History {
+	excess := max(0, len(h.Digests)-usersHistoryMax)
+	return acl.History{Dropped: h.Dropped + uint64(excess), Digests: h.Digests[excess:]}
 }
 
 // remember adds digests to the history, for what only a node's settings show.
@@ -74,9 +77,8 @@ func (c *call) remember(args []string) reply.Value {
 	return reply.OK
 }
 
-// historyEnds returns the position behind the last occurrence of each digest in the history.
-func (s *State) historyEnds() map[uint64]uint64 {
-	h := s.users.History
+// endsOf returns the position after the last occurrence of each digest in a history.
+func endsOf(h acl.History) map[uint64]uint64 {
 	ends := make(map[uint64]uint64, len(h.Digests))
 	for i, digest := range h.Digests {
 		ends[digest] = h.Dropped + uint64(i) + 1
@@ -86,7 +88,7 @@ func (s *State) historyEnds() map[uint64]uint64 {
 
 // applyParts applies triples of a name, a position and the rules of a part. Empty rules delete the user. Only "on" and "off" create one.
 func (c *call) applyParts(args []string) reply.Value {
-	ends, changed := c.s.historyEnds(), map[string]*acl.User{}
+	ends, changed := endsOf(c.s.users.History), map[string]*acl.User{}
 	var deleted []string
 	for triple := range slices.Chunk(args, 3) {
 		if len(triple) < 3 || !acl.ValidName(triple[0]) {
@@ -126,7 +128,7 @@ func (c *call) seedUsers(lines []string) reply.Value {
 	if !c.s.users.Initial() {
 		return reply.Integer(0)
 	}
-	ends := c.s.historyEnds()
+	ends := endsOf(c.s.users.History)
 	return c.loadUsers(slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
 		name, _, _ := strings.Cut(line, " ")
 		return name != acl.Default && ends[acl.Digest(name, "on")] > 0

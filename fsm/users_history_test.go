@@ -33,7 +33,7 @@ func TestOutdatedPartsAreSkipped(t *testing.T) {
 		"revoked right":               {[]string{"setuser u allkeys +@all", "setuser u resetkeys ~a -@all +get"}, 2, wide, narrow},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMachine(t, 0)
+			m := newMachineOf(t, 0, byte(rule.UsersRemembered))
 			m.do("_acl setuser u on >a ~a +get")
 			since := m.state.Users().History.End()
 			for _, command := range c.commands {
@@ -57,7 +57,7 @@ func TestOutdatedPartsAreSkipped(t *testing.T) {
 
 // TestPartsRebuildAUser checks that the parts of one user turn any other into it.
 func TestPartsRebuildAUser(t *testing.T) {
-	m := newMachine(t, 0)
+	m := newMachineOf(t, 0, byte(rule.UsersRemembered))
 	m.do("_acl setuser old off nopass ~* &* +@all -get (~x +set) maxmemory=1mb maxclients=2")
 	m.do("_acl setuser new on >a %RW~* ~a &b +select|1 (%R~y +get)")
 	for _, rules := range m.state.Users().Find("new").Parts() {
@@ -69,7 +69,7 @@ func TestPartsRebuildAUser(t *testing.T) {
 }
 
 func TestInvalidPartsChangeNothing(t *testing.T) {
-	m := newMachine(t, 0)
+	m := newMachineOf(t, 0, byte(rule.UsersRemembered))
 	for _, args := range []string{"u 0 on v", "u 0 on v x on", "u 0 on u 0 nonsense"} {
 		wantText(t, m.try("_acl apply "+args), "ERR")
 	}
@@ -82,7 +82,7 @@ func TestInvalidPartsChangeNothing(t *testing.T) {
 
 // TestSeedLeavesOutDeletedUsers: a cluster whose last user was deleted looks like a new one.
 func TestSeedLeavesOutDeletedUsers(t *testing.T) {
-	m := newMachine(t, 0)
+	m := newMachineOf(t, 0, byte(rule.UsersRemembered))
 	m.do("_acl setuser u on >a")
 	m.do("_acl deluser u")
 	m.doArgs([]string{"_acl", "seed", "u on >a", "default off"})
@@ -92,7 +92,7 @@ func TestSeedLeavesOutDeletedUsers(t *testing.T) {
 }
 
 func TestUsersHistoryIsBounded(t *testing.T) {
-	m := newMachine(t, 0)
+	m := newMachineOf(t, 0, byte(rule.UsersRemembered))
 	m.state.users.History.Digests = make([]uint64, usersHistoryMax)
 	m.do("_acl setuser default off")
 	if h := m.state.Users().History; len(h.Digests) != usersHistoryMax || h.End() != usersHistoryMax+1 {

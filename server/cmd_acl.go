@@ -86,7 +86,6 @@ func aclLoad(c *connection, _ []string) reply.Value {
 	if v := c.changeUsers(append([]string{"load"}, lines...)...); v.IsError() {
 		return v
 	}
-	c.server.auth.Loaded(lines)
 	c.auditDone("users", "acl load", c.server.cfg.ACLFile)
 	return reply.OK
 }

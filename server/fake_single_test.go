@@ -40,5 +40,3 @@ func (*fake) EventsSkipped() uint64                { return 0 }
 func (*fake) MembersSince() (uint64, bool)         { return 0, true }
 func (*fake) KeptAddresses() []byte                { return nil }
 func (*fake) KeepAddresses([]byte)                 {}
-func (*fake) KeptLogins() []byte                   { return nil }
-func (*fake) KeepLogins([]byte)                    {}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"github.com/redfence/redfence/server/internal/auth"
 	"github.com/redfence/redfence/server/internal/console"
 	"github.com/redfence/redfence/server/internal/notify"
 	"github.com/redfence/redfence/server/internal/stats"
@@ -25,8 +24,6 @@ func (s *Server) Surveyed(question string) string {
 		return s.directory.Answer()
 	case stats.ConnectionsQuery:
 		return s.reporter.AnswerConnections()
-	case auth.PasswordQuery:
-		return s.auth.AnswerPassword()
 	case auditAsked:
 		return s.tellAudit()
 	case auditReset:

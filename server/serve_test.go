@@ -33,6 +33,11 @@ func serveFake(t testing.TB, cfg Config) *testServer {
 		t.Fatal(err)
 	}
 	f.server = s
+	if cfg.Password != "" && cfg.ACLFile == "" { // tests of a file decide when it is applied
+		if err := s.SeedUsers(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
 	ts := &testServer{Server: s, fake: f}
 	ts.addr = ts.listen(t, fsm.SharedSpace)
 	t.Cleanup(func() {

@@ -16,16 +16,10 @@ func ReadACLFile(path string) ([]string, error) { return auth.ReadACLFile(path) 
 // of the node.
 func LeavesOpen(lines []string, node string) bool { return auth.LeavesOpen(lines, node) }
 
-// SeedUsers gives a new cluster the users of Config.ACLFile, and an existing one the changes of that file and of Config.Password since this
-// node last read them. Until then the node serves no client. SeedUsers returns when its work is done, which may be after a rolling
-// upgrade, when ctx ends, or if the file can't be used.
+// SeedUsers reports Config.ACLFile and Config.Password to the cluster, which applies them if they are new. A node with either setting
+// serves no client until then, except during a rolling upgrade. SeedUsers returns when its work is done, which may be after that upgrade,
+// when ctx ends, or if the file can't be used.
 func (s *Server) SeedUsers(ctx context.Context) error { return s.auth.SeedUsers(ctx) }
-
-// ComparePasswords logs a warning if other nodes ask clients for another password, or if an ACL rule has replaced this node's. It is
-// called once the node is ready, and returns when a leader has answered or ctx ends.
-func (s *Server) ComparePasswords(ctx context.Context) {
-	s.auth.ComparePasswords(ctx, s.backend.Status().Cluster)
-}
 
 // UsersChanged closes the connections of users that were deleted, and of subscribers who lost the right to a channel. It returns at once, and
 // may be called from any goroutine.

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// History lists the parts that users have had, by their digests, so that an outdated file can't bring one back. See package fsm.
+// History has the digests of the ACL files and passwords that the cluster has seen, and of the passwords that commands have revoked, so
+// that a stale setting can't bring one back. Entries of version 19 add the parts that users have lost. See package fsm.
 type History struct {
 	Dropped uint64   // how many older digests were dropped
 	Digests []uint64 // the oldest first

@@ -16,8 +16,8 @@ type User struct {
 	Name    string
 	Enabled bool // can log in
 	NoPass  bool // any password is right
-	// NodePassword is true for the default user until a rule changes its passwords as a whole: the password in the settings of a node
-	// counts there.
+	// NodePassword is true for the default user until a rule or a node's start changes its passwords as a whole: the password in the
+	// settings of a node counts there.
 	NodePassword bool
 
 	sanitize     string // a flag that Redis has for RESTORE, or ""; it is only shown

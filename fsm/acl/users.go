@@ -11,7 +11,8 @@ type Users struct {
 	deflt  *User
 	size   int // bytes of their descriptions and names
 
-	History History
+	History  History
+	Settings Settings
 }
 
 // NewUsers returns the users of a cluster that nobody has defined any for: the default one, who may do everything.
@@ -46,7 +47,7 @@ func (us *Users) With(others ...*User) *Users {
 	for _, u := range slices.Concat(us.byName, others) {
 		all[u.Name] = u
 	}
-	fresh := &Users{deflt: all[Default], byName: make([]*User, 0, len(all)), History: us.History}
+	fresh := &Users{deflt: all[Default], byName: make([]*User, 0, len(all)), History: us.History, Settings: us.Settings}
 	for _, u := range all {
 		fresh.byName = append(fresh.byName, u)
 		fresh.size += len(u.Name) + len(u.rules)
@@ -61,7 +62,7 @@ func (us *Users) Without(names []string) *Users {
 	for _, name := range names {
 		gone[name] = name != Default
 	}
-	fresh := &Users{deflt: us.deflt, History: us.History}
+	fresh := &Users{deflt: us.deflt, History: us.History, Settings: us.Settings}
 	for _, u := range us.byName {
 		if !gone[u.Name] {
 			fresh.byName = append(fresh.byName, u)

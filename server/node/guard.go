@@ -30,8 +30,8 @@ func (c *Config) guard() (err error) {
 	return nil
 }
 
-// restoredUsersAreOpen reports whether the data is that of a restore or a recovery, with a default user that needs no password. An ACL file doesn't
-// change the users that a cluster has.
+// restoredUsersAreOpen reports whether the data is that of a restore or a recovery, with a default user that needs no password. An ACL file or a
+// password is not enough there: the cluster may have seen it before.
 func (c *Config) restoredUsersAreOpen(aclLines []string) bool {
 	users := replica.RestoredUsers(c.DataDir)
 	if users == nil || c.ACLReplace && slices.ContainsFunc(aclLines, func(line string) bool { return strings.HasPrefix(line+" ", "default ") }) {

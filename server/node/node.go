@@ -226,8 +226,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	}
 }
 
-// announce logs the addresses when the node is ready. Then it checks the size of the tokens, and compares the password with that of the
-// other nodes.
+// announce logs the addresses when the node is ready. Then it checks the size of the tokens.
 func (n *Node) announce(ctx context.Context) {
 	log := n.cfg.Log
 	late := time.AfterFunc(5*time.Second, func() { log.Warn("not ready yet", "reason", n.replica.Ready()) })
@@ -243,5 +242,4 @@ func (n *Node) announce(ctx context.Context) {
 	if floor := n.replica.TokenFloor(); model.IsRounded(floor) {
 		log.Warn(model.RoundedWarning, "tokens_above", floor)
 	}
-	n.server.ComparePasswords(ctx)
 }

@@ -102,30 +102,31 @@ func (c *fileCluster) want(step, valid, revoked string) {
 	}
 }
 
-// TestChangedLoginsApplyOnce gives the nodes their files one by one, late, or not at all.
+// replace gives a node a new machine with an empty disk.
+func (c *fileCluster) replace(i int, users, password string) {
+	c.Nodes[i].Kill()
+	c.Nodes[i].Dir = c.t.TempDir()
+	c.restart(i, users, password)
+}
+
+// TestChangedLoginsApplyOnce gives the nodes their files one by one, on old machines and on new ones.
 func TestChangedLoginsApplyOnce(t *testing.T) {
 	t.Parallel()
-	const v1, v2, v3 = "a on >1; gone on >1", "a on >2; b on >1", "a on >3; b on >1"
+	const v1, v2, v3 = "a on >1; gone on >1", "a on >2; b on >1", "a on >3; b on >1; temporary on >1"
 	c := startFileCluster(t, 3, "", v1, "--insecure") // a node joins with an empty disk
 	c.do(0, "ACL SETUSER manual on >1 +ping")
-	c.restart(0, v2, "second")
-	c.want("the first node", "a:2 b:1 manual:1 default:second", "a:1 gone:1 default:first")
+	c.replace(0, v2, "second")
+	c.want("the first new machine", "a:2 b:1 manual:1 default:second", "a:1 gone:1 default:first")
 	c.do(0, "ACL SETUSER b off")
 	c.restart(1, "", "")
 	c.want("an unchanged file", "a:2 default:second", "a:1 b:1 gone:1 default:first")
 	c.restart(2, v3, "third")
-	c.want("a node skips a version", "a:3 default:third", "a:2 b:1 default:second")
-	c.restart(1, v2, "second")
-	c.want("a late change", "a:3 default:third", "a:2 b:1 default:second")
-
-	c.Nodes[1].Kill()
-	c.Nodes[1].Dir = t.TempDir()
-	c.restart(1, v1, "first")
-	c.want("a new disk", "a:3 default:third", "a:1 gone:1 default:first")
-	c.restart(1, v1+"; c on >1", "")
-	c.want("an edit of a stale file", "a:3 c:1", "a:1 gone:1")
+	c.want("a node skips a version", "a:3 temporary:1 default:third", "a:2 b:1 default:second")
+	c.replace(1, v2, "second")
+	c.want("a stale machine", "a:3 default:third", "a:2 b:1 default:second")
+	c.restart(0, "", "")
 	c.restart(2, v2, "second")
-	c.want("a deliberate return", "a:2 c:1 default:second", "a:3 default:third")
+	c.want("a return of all nodes", "a:2 manual:1 default:second", "a:3 b:1 temporary:1 default:third")
 }
 
 // TestChangedLoginsOfOneNode mixes starts with commands, a backup and a recovery.
@@ -160,12 +161,12 @@ func TestChangedLoginsOfOneNode(t *testing.T) {
 	n.Kill()
 	n.Dir = t.TempDir()
 	run("restore", backup, "--data-dir", n.Dir, "--wait", "0s")
-	c.restart(0, "b on >2", "third")
-	c.want("a password that is newer than the backup", "default:third", "default:first default:second")
+	c.restart(0, "c on >1", "third")
+	c.want("settings that are newer than the backup", "c:1 default:third", "b:2 default:first default:second")
 	n.Kill()
 	n.Dir = t.TempDir()
 	run("restore", backup, "--data-dir", n.Dir, "--wait", "0s")
-	c.restart(0, "a on >1; b on >1", "first")
+	c.restart(0, "a on >1", "first")
 	c.want("a stale file after a restore", "b:2 default:second", "a:1 a:manual b:1 default:first")
 	n.Kill()
 	run("recover", "--data-dir", n.Dir, "--wait", "0s")
@@ -173,26 +174,24 @@ func TestChangedLoginsOfOneNode(t *testing.T) {
 	c.want("a change after a recovery", "b:3", "b:2")
 }
 
-// TestChangedLoginsDuringAnUpgrade checks that no later start undoes what was revoked while the cluster kept no history.
+// TestChangedLoginsDuringAnUpgrade checks that an upgraded cluster undoes no revocation, also with a stale file on one node, and applies
+// the next edit.
 func TestChangedLoginsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	const edited = "a on >2; b on >1; c on >1"
-	c := startFileCluster(t, 3, process.Released(t, process.PreviousRelease), "a on >1")
+	const edited = "a on >2; b on >1; c on >1; d on >1"
+	c := startFileCluster(t, 3, process.Released(t, process.PreviousRelease), "a on >1; gone on >1", "--insecure")
 	c.restart(0, "", "")
-	for i := range c.Nodes {
-		c.write(i, edited)
-	}
+	c.write(1, edited)
+	c.write(2, edited)
 	for _, command := range []string{"ACL LOAD", "ACL SETUSER a resetpass >3", "ACL SETUSER b off", "ACL DELUSER c"} {
 		c.do(2, command)
 	}
 	c.restart(1, "", "")
 	c.restart(2, "", "")
-	process.Until(t, "the first node has recorded its settings", func() bool {
-		_, err := os.Stat(filepath.Join(c.Nodes[0].Dir, "logins.json"))
-		return err == nil
-	})
-	c.restart(0, "", "")
-	c.want("a restart", "a:3 default:first", "a:1 a:2 b:1 c:1")
-	c.restart(0, "a on >4; b on >1; c on >1", "")
-	c.want("a change after the upgrade", "a:4", "a:3 b:1 c:1")
+	for _, n := range c.Nodes {
+		process.Until(t, n.ID+" has reported its file", func() bool { return strings.Contains(n.Log(), "users differ from --acl-file") })
+	}
+	c.want("the upgrade", "a:3 d:1 default:first", "a:1 a:2 b:1 c:1 gone:1")
+	c.replace(0, "a on >4; b on >1; c on >1", "second")
+	c.want("a change after the upgrade", "a:4 default:second", "a:3 b:1 c:1 d:1 default:first")
 }

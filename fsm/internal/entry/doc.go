@@ -18,7 +18,7 @@
 //
 // # Entry
 //
-//	version       byte  19
+//	version       byte  20
 //	kind          byte  see below
 //	stamp term    uint  the term in which the leader made the stamp
 //	stamp now     int   the lease clock

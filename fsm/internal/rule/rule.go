@@ -133,4 +133,8 @@ const (
 	InitDefined Rule = 19
 	// VotesReleased: the votes that the release of a grant has missed end early. See fsm/stale_votes.go.
 	VotesReleased Rule = 19
+
+	// SettingsRemembered: the cluster records the ACL files and passwords of its nodes. "_acl START" replaces APPLY and REMEMBER.
+	// See fsm/users_settings.go.
+	SettingsRemembered Rule = 20
 )

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,8 +12,6 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/internal/oddspace"
-	"github.com/redfence/redfence/internal/sleep"
-	"github.com/redfence/redfence/server/internal/audit"
 	"github.com/redfence/redfence/server/secure"
 )
 
@@ -101,116 +98,4 @@ func usersOf(lines []string) *acl.Users {
 		}
 	}
 	return acl.NewUsers(fsm.ACLCommands).With(loaded...)
-}
-
-// SeedUsers implements server.Server.SeedUsers.
-func (a *Authenticator) SeedUsers(ctx context.Context) (err error) {
-	var lines []string
-	if a.cfg.ACLFile != "" {
-		lines, err = LoadACLFile(a.cfg.ACLFile, a.cfg.Log)
-	}
-	if err != nil {
-		return err
-	}
-	if !sleep.Until(a.backend.CaughtUp(), ctx.Done()) {
-		return nil
-	}
-	a.logins.mu.Lock()
-	a.logins.lines = lines
-	isFirst := a.logins.saved == nil
-	a.logins.mu.Unlock()
-	a.retry(ctx, func() error { return a.seed(ctx, lines) })
-	if isFirst && a.isUpgrading() {
-		a.finishSeed(lines)
-		a.recordAfterUpgrade(ctx)
-		return nil
-	}
-	a.retry(ctx, func() error { return a.applyChanges(ctx) })
-	if ctx.Err() == nil {
-		a.finishSeed(lines)
-	}
-	return nil
-}
-
-// seed gives the cluster the users of the ACL file if it has none, or with --acl-replace.
-func (a *Authenticator) seed(ctx context.Context, lines []string) error {
-	if a.cfg.ACLReplace {
-		return a.changeUsers(ctx, "load", lines)
-	}
-	if lines != nil && a.backend.Users().Initial() {
-		return a.changeUsers(ctx, "seed", lines)
-	}
-	return nil
-}
-
-// refusedError is the state machine's error for a change of users.
-type refusedError struct{ error }
-
-// changeUsers sends a change to the state machine, and waits until it is in force on this node. The others apply it with the next entry.
-func (a *Authenticator) changeUsers(ctx context.Context, action string, args []string) error {
-	for _, command := range [][]string{append([]string{"_acl", action}, args...), {"_acl", "sync"}} {
-		answers, err := a.backend.Do(ctx, fsm.Client{Node: a.cfg.NodeID, User: fsm.System}, []fsm.Command{{Args: command}})
-		if err != nil {
-			return err
-		}
-		if v := answers[0].Value; v.IsError() {
-			return refusedError{errors.New(v.Str)}
-		}
-	}
-	return a.backend.CatchUp(ctx)
-}
-
-// retry calls step until it succeeds or ctx ends.
-func (a *Authenticator) retry(ctx context.Context, step func() error) {
-	for logged := false; ctx.Err() == nil; {
-		err := step()
-		if err == nil {
-			return
-		}
-		if !logged && errors.As(err, new(refusedError)) {
-			logged = true
-			a.cfg.Log.Warn("failed to load --acl-file into the cluster, retrying; clients get LOADING meanwhile", "reason", err)
-		}
-		sleep.For(retryPause, ctx.Done())
-	}
-}
-
-// finishSeed lets clients in, now that this node has the users.
-func (a *Authenticator) finishSeed(lines []string) {
-	a.endSeed()
-	if lines == nil {
-		return
-	}
-	a.warnOfUsers(a.backend.Users())
-	if a.cfg.ACLReplace {
-		a.cfg.Audit.Done(audit.Source{}, "acl load", "users", a.cfg.ACLFile, 0)
-		a.cfg.Log.Warn("replaced all ACL users with those of --acl-file; remove --acl-replace, or the next start replaces them again")
-	} else if !haveUsers(a.backend.Users(), usersOf(lines)) {
-		a.cfg.Log.Info("the cluster's ACL users differ from --acl-file; ACL LOAD would replace them with the file's", "file", a.cfg.ACLFile)
-	}
-}
-
-// warnOfUsers warns if the users let every client in, or none.
-func (a *Authenticator) warnOfUsers(all *acl.Users) {
-	canLogIn := func(u *acl.User) bool {
-		return u.Enabled && (u.Open(a.cfg.Password) || len(u.Passwords(a.cfg.Password)) > 0)
-	}
-	switch {
-	case a.OpenToAll():
-		a.cfg.Log.Warn("clients need no password for the default user: add \"user default off\" to --acl-file, or set a password")
-	case !slices.ContainsFunc(all.All(), canLogIn) && !a.cfg.CertificateUsers:
-		a.cfg.Log.Warn("no client can log in: no enabled ACL user has a password; restart with --acl-file and --acl-replace")
-	}
-	for _, u := range all.All() {
-		if a.cfg.CertificateUsers && u.Name != acl.Default && u.Open("") {
-			a.cfg.Log.Warn("any client can AUTH as this user because it has nopass; remove nopass, which certificate logins do not need", "user", u.Name)
-		}
-	}
-}
-
-// haveUsers reports whether all has the users of a file and no others. The default one may differ if the file doesn't have it.
-func haveUsers(all, file *acl.Users) bool {
-	return slices.EqualFunc(all.All(), file.All(), func(a, b *acl.User) bool {
-		return a.Name == b.Name && (a.String() == b.String() || b.NodePassword)
-	})
 }

@@ -213,6 +213,9 @@ func (t *Term) RaiseVersion() {
 	t.version.Store(uint32(version))
 }
 
+// Version returns the version of the entries that the term writes.
+func (t *Term) Version() byte { return byte(t.version.Load()) }
+
 // commonVersion returns the newest version of entries that all members read, 0 while that of one isn't known.
 func (t *Term) commonVersion() byte {
 	common := t.l.Version.EntryVersion()

@@ -65,6 +65,11 @@ func (m *Manager) Reconcile(t *leader.Term) {
 
 func (m *Manager) reconcile(t *leader.Term) error {
 	t.RaiseVersion()
+	if t.Version() > m.State.EntryVersion() { // the members learn of the new version from an entry, which an idle cluster would lack
+		if err := propose(t, fsm.Entry{Kind: fsm.Batches}); err != nil {
+			return err
+		}
+	}
 	if err := m.recordInitialMembers(t); err != nil {
 		return err
 	}

@@ -10,12 +10,12 @@ const (
 	// AnonymousTLS is the first version whose nodes speak TLS without certificates.
 	AnonymousTLS Version = 21
 	// Latest is the newest version.
-	Latest Version = 21
+	Latest Version = 22
 )
 
 // entryVersions has the newest entry version that each protocol reads. A new entry version needs a new protocol, by which the leader
 // learns that all members read it. A protocol that only changes messages repeats the entry version of the one before.
-var entryVersions = [Latest + 1]byte{20: 18, 21: 19}
+var entryVersions = [Latest + 1]byte{20: 18, 21: 19, 22: 20}
 
 // EntryVersion returns the newest version of entries that a node with this protocol reads, as far as this binary knows them.
 // It returns 0 for a protocol before Oldest.
