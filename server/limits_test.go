@@ -85,6 +85,7 @@ func serveBackend(t *testing.T, b Backend, f *fake, cfg Config) (*testServer, *p
 		t.Fatal(err)
 	}
 	f.server = s
+	applyPassword(t, s)
 	ln := newPipeListener()
 	go s.serveTest(ln, fsm.SharedSpace)
 	return &testServer{Server: s, fake: f}, ln

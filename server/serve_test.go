@@ -33,11 +33,7 @@ func serveFake(t testing.TB, cfg Config) *testServer {
 		t.Fatal(err)
 	}
 	f.server = s
-	if cfg.Password != "" && cfg.ACLFile == "" { // tests of a file decide when it is applied
-		if err := s.SeedUsers(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
+	applyPassword(t, s)
 	ts := &testServer{Server: s, fake: f}
 	ts.addr = ts.listen(t, fsm.SharedSpace)
 	t.Cleanup(func() {
@@ -48,6 +44,17 @@ func serveFake(t testing.TB, cfg Config) *testServer {
 		}
 	})
 	return ts
+}
+
+// applyPassword gives the cluster the server's password, as a node does at its start. Tests of an ACL file call SeedUsers themselves.
+func applyPassword(t testing.TB, s *Server) {
+	t.Helper()
+	if s.cfg.Password == "" || s.cfg.ACLFile != "" {
+		return
+	}
+	if err := s.SeedUsers(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // listen serves a keyspace on another port.

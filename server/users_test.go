@@ -290,12 +290,12 @@ func TestRightsEndBeforeExec(t *testing.T) {
 
 // TestLoginWithoutALeader: a node that can't ask whether a user was just defined doesn't call the password wrong, since clients give up then.
 func TestLoginWithoutALeader(t *testing.T) {
-	ts := serveFake(t, Config{Password: "pw"})
-	admin := as(t, ts.addr, "default", "pw")
+	ts := serveFake(t, Config{})
+	admin := dial(t, ts.addr)
 	failed := replica.ErrNoLeader
 	ts.fake.behind.Store(&failed)
 	p := dial(t, ts.addr)
-	p.want("AUTH wrong", "-WRONGPASS invalid username-password pair or user is disabled.\r\n") // nobody has defined users
+	p.want("AUTH team pw", "-WRONGPASS invalid username-password pair or user is disabled.\r\n") // nobody has defined users
 	ts.fake.behind.Store(nil)
 	admin.want("ACL SETUSER team on >pw +@lock", "+OK\r\n")
 	ts.fake.behind.Store(&failed)
