@@ -175,10 +175,10 @@ func TestACLFile(t *testing.T) {
 	}
 }
 
-// TestNoBreakSpaceInPassword checks that a valid line keeps its meaning, with a warning at the start and at ACL LOAD.
-func TestNoBreakSpaceInPassword(t *testing.T) {
+// TestNoBreakSpaceInPattern checks that a valid line keeps its meaning, with a warning at the start and at ACL LOAD.
+func TestNoBreakSpaceInPattern(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(path, []byte("# a\u00a0b\nuser ops on >hunter\u00a0~* +@all\n"), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte("# a\u00a0b\nuser ops on >hunter ~a\u00a0b +@all\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var log lines

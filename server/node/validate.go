@@ -13,13 +13,14 @@ import (
 	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/address"
 	"github.com/redfence/redfence/internal/bytesize"
+	"github.com/redfence/redfence/internal/secretcheck"
 	"github.com/redfence/redfence/server"
 	"github.com/redfence/redfence/server/internal/incident"
 	"github.com/redfence/redfence/server/replica"
 )
 
 // ClusterSecretMin is the minimum number of characters of a cluster secret: a peer can try one guess after another.
-const ClusterSecretMin = 16
+const ClusterSecretMin = secretcheck.ClusterSecretMin
 
 var nodeIDForm = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
@@ -161,8 +162,11 @@ func (c *Config) checkLimits() error {
 }
 
 func (c *Config) checkCredentials() error {
-	if len(c.ClusterSecrets) > 2 || slices.ContainsFunc(c.ClusterSecrets, func(s string) bool { return utf8.RuneCountInString(s) < ClusterSecretMin }) {
-		return fmt.Errorf("expected at most two cluster secrets, of at least %d characters each", ClusterSecretMin)
+	if err := secretcheck.Password(c.Password); err != nil && c.Password != "" {
+		return fmt.Errorf("Config.Password: %w", err)
+	}
+	if err := secretcheck.ClusterSecrets(c.ClusterSecrets); err != nil {
+		return fmt.Errorf("Config.ClusterSecrets: %w", err)
 	}
 	if c.ACLReplace && c.ACLFile == "" {
 		return errors.New("--acl-replace needs --acl-file, whose users replace the existing ones")

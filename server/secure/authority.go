@@ -14,12 +14,11 @@ import (
 	"math/big"
 	"net"
 	"time"
-	"unicode/utf8"
+
+	"github.com/redfence/redfence/internal/secretcheck"
 )
 
 const (
-	// authoritySecretMin is the minimum number of characters of a secret. Any certificate of its CA lets guesses be tested offline.
-	authoritySecretMin = 32
 	// The CA's key is PBKDF2-HMAC-SHA256 of the secret. A change to these values, or to its name, would lock out all clients.
 	authoritySalt       = "redfence client CA"
 	authorityIterations = 600_000
@@ -38,9 +37,8 @@ type Authority struct {
 
 // NewAuthority returns the CA of a secret, or an error if the secret is too short. It takes about 0.1 s.
 func NewAuthority(secret string) (*Authority, error) {
-	if n := utf8.RuneCountInString(secret); n < authoritySecretMin {
-		return nil, fmt.Errorf("the cluster secret has %d characters, and a CA needs at least %d, since any client could test guesses of it: "+
-			"rotate it to one from openssl rand -hex 32", n, authoritySecretMin)
+	if err := secretcheck.ForCA(secret); err != nil {
+		return nil, err
 	}
 	raw, err := pbkdf2.Key(sha256.New, secret, []byte(authoritySalt), authorityIterations, 32)
 	if err != nil {

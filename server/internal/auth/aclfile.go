@@ -12,6 +12,7 @@ import (
 	"github.com/redfence/redfence/fsm/acl"
 	"github.com/redfence/redfence/internal/bytesize"
 	"github.com/redfence/redfence/internal/oddspace"
+	"github.com/redfence/redfence/internal/secretcheck"
 	"github.com/redfence/redfence/server/secure"
 )
 
@@ -20,7 +21,7 @@ func ReadACLFile(path string) ([]string, error) {
 	return LoadACLFile(path, slog.New(slog.DiscardHandler))
 }
 
-// LoadACLFile is ReadACLFile that logs each valid line with a no-break space. Names, patterns and passwords may have one, as in Redis.
+// LoadACLFile is ReadACLFile that logs each valid line with a no-break space. Names and patterns may have one, as in Redis.
 func LoadACLFile(path string, log *slog.Logger) ([]string, error) {
 	text, err := secure.ReadText(path)
 	if err != nil {
@@ -44,12 +45,15 @@ func LoadACLFile(path string, log *slog.Logger) ([]string, error) {
 		case slices.ContainsFunc(words[2:], beginsComment):
 			return nil, fail("a comment needs a line of its own: after a user's name, # begins a password hash of 64 hexadecimal digits")
 		}
+		if err := secretcheck.ACLRules(words[2:]); err != nil {
+			return nil, fail(err.Error())
+		}
 		rules := WithRedisUnits(words[2:])
 		if _, err := acl.NewUser(words[1]).With(rules, fsm.ACLCommands); err != nil {
 			return nil, fail(err.Error())
 		}
 		if oddSpace != nil {
-			log.Warn("an unusual space in --acl-file is taken as part of a name, pattern or password", "file", path, "line", i+1, "hint", oddSpace)
+			log.Warn("an unusual space in --acl-file is taken as part of a name or pattern", "file", path, "line", i+1, "hint", oddSpace)
 		}
 		known[words[1]] = i + 1
 		lines = append(lines, strings.Join(append([]string{words[1]}, acl.HidePasswords(rules)...), " "))
