@@ -174,7 +174,7 @@ names its counterpart.
 | written | result |
 | --- | --- |
 | an empty variable | it overrides the file and the default |
-| spaces, a newline or quotes around a value | they are removed. Around a password they stay, except for the newline of a file. Around a cluster secret only quotes stay |
+| spaces, a newline or quotes around a value | they are removed, but may be an error in [passwords and secrets](security.md#refused-passwords-and-secrets) |
 | 'off', 'no', 'false', 'null' | as 'none' for addresses, '--unix-socket' and '--audit-log' |
 | '~/' in a path | the home directory; variables such as '$HOME' are an error |
 | 'yes', 'on', 'no', 'off' for a boolean | true and false. On the command line write '--pprof=false' |

@@ -13,7 +13,8 @@ func newCA() *cobra.Command {
 		Short: "Print the CA that follows from the cluster secret",
 		Long: `Print the CA certificate (PEM) that follows from the cluster secret. Nodes without --tls-cert-file
 issue their own certificates from it, so give it to clients, proxies and Prometheus. It isn't secret.
-While the file has two secrets for a rotation, both CAs are printed. The command contacts no node.`,
+While the file has two secrets for a rotation, both CAs are printed. A secret of fewer than 32
+characters has no CA. The command contacts no node.`,
 		Example: "  redfence cluster ca --cluster-secret-file /etc/redfence/cluster-secret >ca.crt",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

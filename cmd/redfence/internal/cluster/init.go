@@ -135,7 +135,7 @@ func (in *initializer) askAsClient(ctx context.Context) (bool, error) {
 	has := func(text string) bool { return err != nil && strings.Contains(err.Error(), text) }
 	switch {
 	case has(errtext.LoginUnchecked):
-		err = refusedLogin{fmt.Errorf("%s: the node has no such user or password in its settings. %s", t.Addr, operator.LoginHint)}
+		err = refusedLogin{fmt.Errorf("%s: the node has no such user or password in its settings. %s", t.Addr, t.LoginHint())}
 	case has(errtext.NoAuth), has(errtext.WrongPass), has(errtext.NoPerm):
 		err = refusedLogin{err}
 	}

@@ -36,7 +36,7 @@ All databases are copied, unless --from names one. Then --to may name another.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, e := range []*endpoint{&from, &to} {
-				if err := e.read(cmd, user); err != nil {
+				if err := e.read(user); err != nil {
 					return err
 				}
 			}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"strings"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
@@ -25,9 +24,10 @@ type endpoint struct {
 
 	// read sets the rest.
 	redisurl.Login
-	commonUser string // of --user, if the URL has no credentials
-	addr       string
-	tls        *tls.Config
+	commonUser   string // of --user, if the URL has no credentials
+	passwordFlaw error  // a possible cause of a refused login
+	addr         string
+	tls          *tls.Config
 }
 
 func (e *endpoint) bind(fs *pflag.FlagSet) {
@@ -43,7 +43,7 @@ func (e *endpoint) bind(fs *pflag.FlagSet) {
 }
 
 // read parses the URL, and reads the password and the certificates. It returns a usage error.
-func (e *endpoint) read(cmd *cobra.Command, user string) error {
+func (e *endpoint) read(user string) error {
 	if e.url == "" {
 		return exit.Usagef("missing --%s: see redfence migrate --help", e.flag)
 	}
@@ -60,13 +60,15 @@ func (e *endpoint) read(cmd *cobra.Command, user string) error {
 	}
 	e.addr, e.Login = c.Addrs[0], c.Login
 	if e.Password == "" {
-		e.Password, err = settings.ReadPassword(e.passwordFile, func(name string) (string, bool) {
+		var written settings.Password
+		written, err = settings.ReadPassword(e.flag+"-password-file", e.passwordFile, func(name string) (string, bool) {
 			if e.passwordFile != "" {
 				return "", false
 			}
 			return os.LookupEnv(name)
 		})
-		settings.PrintWarnings(cmd, settings.PasswordWarnings(e.passwordFile, e.Password))
+		e.Password = written.Text
+		e.passwordFlaw = written.Flaw
 		if e.User == "" && e.Password != "" {
 			e.commonUser = user
 		}

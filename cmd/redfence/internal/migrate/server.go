@@ -177,6 +177,8 @@ func (s *server) explain(err error) error {
 	switch {
 	case s.ctx.Err() != nil:
 		return context.Cause(s.ctx)
+	case operator.IsLoginRefused(err) && s.passwordFlaw != nil:
+		err = fmt.Errorf("%w Check %s", err, s.passwordFlaw.Error())
 	case operator.IsLoginRefused(err):
 		err = fmt.Errorf("%w Put the user and password into the URL of --%s, or use --%[2]s-password-file", err, s.flag)
 	case errors.As(err, &mismatch):

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -42,8 +43,8 @@ type Target struct {
 	urlInEnv     bool // the credentials are those of a URL in the environment
 	passwordFile string
 	files        secure.Files // for nodes with tls://: the client's certificate and the trusted CAs
-	// warn prints the warnings about the password at its first call; nil for a Target without a command.
-	warn func(warnings []string)
+	passwordFlaw error        // a possible cause of a refused login
+	noSecretCA   error        // why the cluster secret in the environment gives no CA
 }
 
 const (
@@ -59,8 +60,6 @@ const (
 // Bind adds the flags for address, password and certificates to a command, with their variables, and sets its PreRunE. Call it before the
 // command gets other flags.
 func (t *Target) Bind(cmd *cobra.Command) {
-	var once sync.Once
-	t.warn = func(warnings []string) { once.Do(func() { settings.PrintWarnings(cmd, warnings) }) }
 	settings.InGroup(cmd.Flags(), settings.GroupConnection, func(fs *pflag.FlagSet) {
 		for _, f := range []struct {
 			field              *string
@@ -117,24 +116,27 @@ func (t *Target) ReadCredentials() error {
 		return exit.Usagef("%w", err)
 	}
 	if t.files.CA == "" {
-		t.TLS.RootCAs = rootsOfSecret()
+		t.TLS.RootCAs, t.noSecretCA = rootsOfSecret()
 	}
 	return nil
 }
 
 // rootsOfSecret returns the system's CAs and those of the cluster secret in the environment, so that commands in a node's container need
-// no file. It returns nil without such a secret.
-var rootsOfSecret = sync.OnceValue(func() *x509.CertPool {
+// no file. It returns nil without such a secret, and an error if the secret gives no CA. The system's CAs may then still verify the nodes.
+var rootsOfSecret = sync.OnceValues(func() (*x509.CertPool, error) {
 	text, err := new(settings.ClusterSecret).CAs()
+	if errors.Is(err, settings.ErrNoClusterSecret) {
+		return nil, nil
+	}
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
 	roots.AppendCertsFromPEM(text)
-	return roots
+	return roots, nil
 })
 
 // Connect dials the first node that serves, or else the first that answers, and keeps its address. A host name stands for all of its IP

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -51,8 +52,21 @@ func CantServe(err error) bool {
 	return errtext.Classify(text) != errtext.Final && !strings.HasPrefix(text, errtext.LeaseEnded) && !strings.HasPrefix(text, errtext.MasterDown)
 }
 
-// LoginHint is the remedy for a refused login.
-const LoginHint = "Set --user, unless it is the default user, and pass the password in " + settings.PasswordVariable + " or --password-file"
+// LoginHint returns the remedy for a refused login.
+func (t *Target) LoginHint() string {
+	if t.passwordFlaw != nil {
+		return "Check " + t.passwordFlaw.Error()
+	}
+	return "Set --user, unless it is the default user, and pass the password in " + settings.PasswordVariable + " or --password-file"
+}
+
+// ExplainCA adds to an error about an unknown CA why the cluster secret in the environment gives none. It returns other errors unchanged.
+func (t *Target) ExplainCA(err error) error {
+	if t.noSecretCA == nil || !errors.As(err, new(x509.UnknownAuthorityError)) {
+		return err
+	}
+	return fmt.Errorf("%w. Set --cacert, or check %s", err, t.noSecretCA.Error()) // without its exit status
+}
 
 // IsLoginRefused reports whether a node wants another user or password.
 func IsLoginRefused(err error) bool {
@@ -86,7 +100,7 @@ func (t *Target) explain(err error, timeout time.Duration) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("timeout after %v: the command may still be executed", timeout)
 	case IsLoginRefused(err):
-		err = fmt.Errorf("%w %s", err, LoginHint)
+		err = fmt.Errorf("%w %s", err, t.LoginHint())
 	case strings.HasPrefix(err.Error(), errtext.NoPerm):
 		err = fmt.Errorf("%w: log in as another --user, or grant the permission with ACL SETUSER", err)
 	case strings.Contains(err.Error(), errtext.NoPassword):
@@ -100,5 +114,5 @@ func (t *Target) explain(err error, timeout time.Duration) error {
 	case strings.HasPrefix(err.Error(), errtext.NoLeader):
 		err = fmt.Errorf("%w: redfence cluster status shows which nodes are missing", err)
 	}
-	return fmt.Errorf("%s: %w", t.Addr, err)
+	return fmt.Errorf("%s: %w", t.Addr, t.ExplainCA(err))
 }

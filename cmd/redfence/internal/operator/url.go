@@ -63,13 +63,12 @@ func (t *Target) applyFlags(fs *pflag.FlagSet) error {
 
 // readPassword returns the password of the URL, the environment or the password file, or "" if there is none.
 func (t *Target) readPassword() (string, error) {
-	password, err := settings.ReadPassword(t.passwordFile, os.LookupEnv)
+	written, err := settings.ReadPassword("password-file", t.passwordFile, os.LookupEnv)
 	if err != nil {
 		return "", err
 	}
-	if t.warn != nil {
-		t.warn(settings.PasswordWarnings(t.passwordFile, password))
-	}
+	t.passwordFlaw = written.Flaw
+	password := written.Text
 	if password != "" && t.urlPassword != "" && password != t.urlPassword {
 		source := settings.PasswordVariable
 		if t.passwordFile != "" {

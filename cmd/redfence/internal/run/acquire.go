@@ -82,9 +82,9 @@ func (o *options) acquire(ctx context.Context, c *client.Client, name string, si
 	case err != nil && operator.IsRedis(err):
 		return nil, fmt.Errorf("%s: %w", o.Addr, operator.ErrRedis)
 	case err != nil && operator.IsLoginRefused(err):
-		return nil, fmt.Errorf("%w %s", err, operator.LoginHint)
+		return nil, fmt.Errorf("%w %s", err, o.LoginHint())
 	}
-	return g, refusalOr(err)
+	return g, o.ExplainCA(refusalOr(err))
 }
 
 // refusalOr returns the reply of a node that has refused the connection for its limit, else err. The client retries after that reply, and

@@ -67,8 +67,8 @@ SIGABRT.`,
 		if err := c.Validate(); err != nil {
 			return err
 		}
-		warnings, err := c.ReadSecrets(os.LookupEnv)
-		logWarnings(c.Log, append(c.Warnings(), warnings...))
+		err := c.ReadSecrets(os.LookupEnv)
+		logWarnings(c.Log, c.Warnings())
 		if *printOnly { // unreadable secret files don't prevent it
 			if err != nil {
 				c.Log.Warn("failed to read a password or cluster secret", "error", err)

@@ -102,7 +102,7 @@ func checkPod(t *testing.T, m *manifest, pod string) {
 		t.Fatal(err)
 	}
 	lookup := func(name string) (string, bool) { v, ok := env[name]; return v, ok }
-	if _, err := c.ReadSecrets(lookup); err != nil || refusal(t, c) != nil {
+	if err := c.ReadSecrets(lookup); err != nil || refusal(t, c) != nil {
 		t.Errorf("%s refuses to start: %v, %v", pod, err, refusal(t, c))
 	}
 	a, host := advertised(c), pod+"."+m.Spec.ServiceName+".locks.svc"

@@ -2,28 +2,24 @@ package settings
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
 	"os"
 	"slices"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/redfence/redfence/cmd/redfence/internal/exit"
-	"github.com/redfence/redfence/server/node"
+	"github.com/redfence/redfence/internal/secretcheck"
 	"github.com/redfence/redfence/server/secure"
 )
 
-// ReadSecrets sets the password and the cluster secrets from their files or from the variables of lookup, and returns the warnings about
-// them. It reads each file once: it may be a pipe.
-func (c *Serve) ReadSecrets(lookup func(string) (string, bool)) (warnings []string, err error) {
+// ReadSecrets sets the password and the cluster secrets from their files or from the variables of lookup, or returns a usage error. It reads
+// each file once: it may be a pipe.
+func (c *Serve) ReadSecrets(lookup func(string) (string, bool)) error {
 	var noPassword, noSecrets error
-	c.Password, noPassword = ReadPassword(c.PasswordFile, lookup)
+	c.Password, noPassword = c.readPassword(lookup)
 	c.ClusterSecrets, noSecrets = c.readClusterSecrets(lookup)
-	warnings = append(PasswordWarnings(c.PasswordFile, c.Password), clusterSecretWarnings(c.ClusterSecretFile, c.ClusterSecrets)...)
-	return warnings, cmp.Or(noPassword, noSecrets)
+	return cmp.Or(noPassword, noSecrets)
 }
 
 // WarnOfChangedSecrets logs each file that no longer has the secrets in use. It skips pipes, which can't be read again.
@@ -41,7 +37,7 @@ func (c *Serve) WarnOfChangedSecrets() {
 		}
 	}
 	check("--password-file", c.PasswordFile, func() (bool, error) {
-		password, err := ReadPassword(c.PasswordFile, noVariables)
+		password, err := c.readPassword(noVariables)
 		return password == c.Password, err
 	})
 	check("--cluster-secret-file", c.ClusterSecretFile, func() (bool, error) {
@@ -50,18 +46,37 @@ func (c *Serve) WarnOfChangedSecrets() {
 	})
 }
 
-// ReadPassword returns the password from the environment, else the first line of the file.
-func ReadPassword(file string, lookup func(string) (string, bool)) (string, error) {
-	text, err := readSecret("password-file", file, PasswordVariable, lookup)
-	if err != nil || file == "" {
-		return text, err
+// Password is a password as it is written. A node refuses one with a flaw. A client tries it, and reports the flaw if the login fails: the
+// server may really have that password, and the operator must log in to change it.
+type Password struct {
+	Text string // "" for none
+	Flaw error  // with the source; nil for none
+}
+
+// ReadPassword returns the password from the environment, else the first line of the file that a flag names.
+func ReadPassword(flag, file string, lookup func(string) (string, bool)) (Password, error) {
+	text, err := readSecret(flag, file, PasswordVariable, lookup)
+	var p Password
+	switch {
+	case err != nil:
+		return p, err
+	case file != "":
+		p.Text, p.Flaw = secretcheck.PasswordFile(text)
+	case text != "":
+		p = Password{Text: text, Flaw: secretcheck.Password(text)}
 	}
-	password, _, _ := strings.Cut(text, "\n")
-	password = strings.TrimSuffix(password, "\r")
-	if password == "" {
-		return "", exit.Usagef("--password-file %s: the first line is empty", file)
+	if p.Flaw != nil {
+		p.Flaw = exit.Usagef("%s: %w", sourceOf(flag, file, PasswordVariable), p.Flaw)
 	}
-	return password, nil
+	if p.Text == "" {
+		return Password{}, p.Flaw // an empty first line leaves nothing to try
+	}
+	return p, nil
+}
+
+func (c *Serve) readPassword(lookup func(string) (string, bool)) (string, error) {
+	p, err := ReadPassword("password-file", c.PasswordFile, lookup)
+	return p.Text, cmp.Or(err, p.Flaw)
 }
 
 func (c *Serve) readClusterSecrets(lookup func(string) (string, bool)) ([]string, error) {
@@ -91,24 +106,39 @@ func (s *ClusterSecret) IsArgument() bool {
 }
 
 // Read returns the secrets, none if neither the flag nor a variable is set.
-func (s *ClusterSecret) Read() ([]string, error) {
-	return readClusterSecrets(cmp.Or(s.file, os.Getenv(VariableOf(ClusterSecretFlag))), os.LookupEnv)
+func (s *ClusterSecret) Read() ([]string, error) { return readClusterSecrets(s.path(), os.LookupEnv) }
+
+func (s *ClusterSecret) path() string {
+	return cmp.Or(s.file, os.Getenv(VariableOf(ClusterSecretFlag)))
 }
 
-// CAs returns the certificates of the secrets' CAs in PEM, or a usage error.
+// ErrNoClusterSecret is the error of CAs if neither the flag nor a variable is set.
+var ErrNoClusterSecret = errors.New("no cluster secret: set --" + ClusterSecretFlag + " or " + ClusterSecretVariable)
+
+// CAs returns the certificates of the secrets' CAs in PEM, or a usage error. During a rotation it leaves out a secret that is too short
+// for a CA, since no node has issued a certificate from it.
 func (s *ClusterSecret) CAs() (text []byte, err error) {
 	secrets, err := s.Read()
-	if err == nil && len(secrets) == 0 {
-		err = exit.Usagef("no cluster secret: set --%s or %s", ClusterSecretFlag, ClusterSecretVariable)
+	if err != nil {
+		return nil, err
+	}
+	if len(secrets) == 0 {
+		return nil, exit.Usagef("%w", ErrNoClusterSecret)
 	}
 	for _, secret := range secrets {
+		if secretcheck.ForCA(secret) != nil {
+			continue
+		}
 		ca, err := secure.NewAuthority(secret)
 		if err != nil {
 			return nil, exit.Usagef("%w", err)
 		}
 		text = append(text, ca.PEM()...)
 	}
-	return text, err
+	if text == nil {
+		return nil, exit.Usagef("%s: %w", sourceOf(ClusterSecretFlag, s.path(), ClusterSecretVariable), secretcheck.ForCA(secrets[0]))
+	}
+	return text, nil
 }
 
 // readClusterSecrets returns the cluster secrets from the environment or the file, none if neither is set. The first one is this
@@ -121,25 +151,9 @@ func readClusterSecrets(file string, lookup func(string) (string, bool)) ([]stri
 	case text == "" && file == "":
 		return nil, nil
 	}
-	source := sourceOf(ClusterSecretFlag, file, ClusterSecretVariable)
-	var secrets []string
-	for _, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
-		if line != "" {
-			secrets = append(secrets, line)
-		}
-	}
-	const remedy = "generate one with openssl rand -hex 32, and use it on all nodes"
-	switch {
-	case len(secrets) == 0:
-		return nil, exit.Usagef("%s has no secret: %s", source, remedy)
-	case len(secrets) > 2:
-		return nil, exit.Usagef("%s has %d lines: expected the secret, and at most a second one for rotation", source, len(secrets))
-	}
-	for _, secret := range secrets {
-		if n := utf8.RuneCountInString(secret); n < node.ClusterSecretMin {
-			return nil, exit.Usagef("%s has a secret of %d characters, expected at least %d: %s", source, n, node.ClusterSecretMin, remedy)
-		}
+	secrets, err := secretcheck.ClusterSecretFile(text)
+	if err != nil {
+		return nil, exit.Usagef("%s: %w", sourceOf(ClusterSecretFlag, file, ClusterSecretVariable), err)
 	}
 	return secrets, nil
 }
@@ -162,75 +176,12 @@ func readSecret(flag, file, variable string, lookup func(string) (string, bool))
 	return string(data), nil
 }
 
-// A secret is never corrected. Nodes of an earlier version, and clients that read the same value, use it as it is written: a node
-// that removed a newline would refuse them in the middle of a rolling upgrade.
-
-// PasswordWarnings returns a warning if the password is probably not the one that was meant.
-func PasswordWarnings(file, password string) []string {
-	if flaw := flawOf(password); flaw != "" {
-		return []string{fmt.Sprintf("the password in %s %s; it is used as it is, so nodes and clients must all have it in that form",
-			sourceOf("password-file", file, PasswordVariable), flaw)}
-	}
-	return nil
-}
-
-// clusterSecretWarnings returns a warning for each cluster secret that is probably not the one that was meant.
-func clusterSecretWarnings(file string, secrets []string) (warnings []string) {
-	for _, secret := range secrets {
-		if flaw := flawOf(secret); flaw != "" {
-			warnings = append(warnings, fmt.Sprintf("a cluster secret in %s %s; it is used as it is, so all nodes must have it in that form",
-				sourceOf("cluster-secret-file", file, ClusterSecretVariable), flaw))
-		}
-	}
-	return warnings
-}
-
 // sourceOf names the file of a secret, or without one its variable.
 func sourceOf(flag, file, variable string) string {
 	if file == "" {
 		return variable
 	}
 	return "--" + flag + " " + file
-}
-
-// flawOf returns the probable mistake in a secret, or "". The text never contains the secret.
-func flawOf(secret string) string {
-	first, _ := utf8.DecodeRuneInString(secret)
-	last, _ := utf8.DecodeLastRuneInString(secret)
-	switch {
-	case invisible(last) != "":
-		return "ends with " + invisible(last)
-	case invisible(first) != "":
-		return "begins with " + invisible(first)
-	case strings.ContainsAny(secret, "\r\n"):
-		return "has several lines"
-	case isQuoted(secret):
-		return "has quotes around it"
-	case strings.HasPrefix(secret, "${") || strings.HasPrefix(secret, "$(") || strings.HasPrefix(secret, "{{"):
-		return "looks like a variable that was not expanded"
-	case isOff(secret):
-		return "is a word that turns other settings off"
-	case strings.HasPrefix(secret, "/") && isFile(secret):
-		return "is the path of a file, which is not read"
-	}
-	return ""
-}
-
-// invisible names a character that an editor doesn't show, "" for any other.
-func invisible(r rune) string {
-	switch {
-	case r == '\n':
-		return "a newline"
-	case r == '\r':
-		return "a carriage return"
-	case r == '\ufeff':
-		return "a byte-order mark"
-	case unicode.IsSpace(r):
-		return "whitespace"
-	case unicode.In(r, unicode.Cc, unicode.Cf):
-		return "an invisible character"
-	}
-	return ""
 }
 
 func isFile(path string) bool {

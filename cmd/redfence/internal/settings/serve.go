@@ -77,7 +77,7 @@ func (c *Serve) clusterFlags(fs *pflag.FlagSet) {
 }
 
 func (c *Serve) authFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&c.PasswordFile, "password-file", c.PasswordFile, "file whose first line is the clients' password, read at startup; or set REDFENCE_PASSWORD; a start applies its change to the whole cluster")
+	fs.StringVar(&c.PasswordFile, "password-file", c.PasswordFile, "file with the clients' password, read at startup; or set REDFENCE_PASSWORD; a start applies its change to the whole cluster")
 	fs.StringVar(&c.ACLFile, "acl-file", "", "users, in the format of a Redis ACL file; a start applies its changes once for the whole cluster")
 	fs.BoolVar(&c.ACLReplace, "acl-replace", false, "replace the cluster's users with those of --acl-file at this start; for operators who are locked out")
 	fs.StringVar(&c.ClusterSecretFile, "cluster-secret-file", "", "file with the shared secret that authenticates nodes to each other, read at startup; or set REDFENCE_CLUSTER_SECRET; a secret on a second line is accepted, too, for rotation. Empty for none")

@@ -201,30 +201,30 @@ func TestPassword(t *testing.T) {
 		return func(string) (string, bool) { return value, set }
 	}
 	file := filepath.Join(t.TempDir(), "password")
-	for _, text := range []string{"secret\r\nnot this\n", "\ufeffsecret"} {
+	for _, text := range []string{"secret\r\n\r\n# a comment\n", "\ufeffsecret"} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if p, err := ReadPassword(file, env("", false)); p != "secret" || err != nil {
+		if p, err := (&Serve{PasswordFile: file}).readPassword(env("", false)); p != "secret" || err != nil {
 			t.Errorf("a file of %q: %q, %v", text, p, err)
 		}
 	}
-	if p, err := ReadPassword("", env("other", true)); p != "other" || err != nil {
+	if p, err := new(Serve).readPassword(env("other", true)); p != "other" || err != nil {
 		t.Errorf("environment: %q, %v", p, err)
 	}
-	if _, err := ReadPassword(file, env("other", true)); err == nil {
+	if _, err := (&Serve{PasswordFile: file}).readPassword(env("other", true)); err == nil {
 		t.Error("two passwords are taken")
 	}
-	if _, err := ReadPassword("", env("", true)); err == nil {
+	if _, err := new(Serve).readPassword(env("", true)); err == nil {
 		t.Error("an empty password is taken")
 	}
 	if err := os.WriteFile(file, []byte("s\x00e\x00"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if p, err := ReadPassword(file, env("", false)); err == nil || !strings.Contains(err.Error(), "is UTF-16") {
+	if p, err := (&Serve{PasswordFile: file}).readPassword(env("", false)); err == nil || !strings.Contains(err.Error(), "is UTF-16") {
 		t.Errorf("a file in UTF-16: %q, %v", p, err)
 	}
-	if _, err := ReadPassword(filepath.Join(t.TempDir(), "none"), env("", false)); err == nil {
+	if _, err := (&Serve{PasswordFile: file + ".missing"}).readPassword(env("", false)); err == nil {
 		t.Error("a missing file is taken")
 	}
 }
@@ -245,10 +245,10 @@ func TestClusterSecret(t *testing.T) {
 		{"", one, []string{one}, ""},
 		{"", "", nil, ""},
 		{one, two, nil, "both --cluster-secret-file and REDFENCE_CLUSTER_SECRET are set"},
-		{"\n \n", "", nil, "has no secret: generate one with openssl rand -hex 32"},
-		{"", "secret", nil, "REDFENCE_CLUSTER_SECRET has a secret of 6 characters, expected at least 16: generate one with openssl rand -hex 32"},
-		{one + "\nshort", "", nil, "has a secret of 5 characters"},
-		{one + "\n" + two + "\n" + one, "", nil, "has 3 lines"},
+		{"\n \n", "", nil, "there is no secret: generate one with openssl rand -hex 32"},
+		{"", "secret", nil, "REDFENCE_CLUSTER_SECRET: line 1: the cluster secret has 6 characters, expected at least 16: generate one with openssl rand -hex 32"},
+		{one + "\nshort", "", nil, "line 2: the cluster secret has 5 characters"},
+		{one + "\n" + two + "\n" + one, "", nil, "line 3: expected at most two"},
 	} {
 		var settings Serve
 		if c.file != "" {

@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -76,57 +75,5 @@ func TestVariablesWithoutWarning(t *testing.T) {
 	})
 	if got := warningsFor(t, "run", "REDFENCE_VERSION=1"); got != "" {
 		t.Errorf("a variable of the user's own script: %s", got)
-	}
-}
-
-// TestOddSecrets: a secret stays as earlier versions read it, and a warning names its source and flaw without showing it.
-func TestOddSecrets(t *testing.T) {
-	inEmptyDirectory(t)
-	const s = "0123456789abcdef"
-	for _, c := range []struct {
-		text                    string
-		inFile                  bool
-		password, flaw, cluster string // cluster is the flaw as a cluster secret
-	}{
-		{s, false, s, "", ""},
-		{s + " " + s, false, s + " " + s, "", ""},
-		{s + "\n", false, s + "\n", "ends with a newline", ""},
-		{s + "\r", false, s + "\r", "ends with a carriage return", ""},
-		{"\t" + s, false, "\t" + s, "begins with whitespace", ""},
-		{s + "\u200b", false, s + "\u200b", "ends with an invisible", "ends with an invisible"},
-		{"\ufeff" + s, false, "\ufeff" + s, "begins with a byte-order mark", "begins with a byte-order mark"},
-		{s + "\n" + s, false, s + "\n" + s, "has several lines", ""},
-		{`"` + s + `"`, false, `"` + s + `"`, "has quotes", "has quotes"},
-		{"$(" + s + ")", false, "$(" + s + ")", "not expanded", "not expanded"},
-		{"\ufeff" + s + "\r\n", true, s, "", ""},
-		{s + " \n", true, s + " ", "ends with whitespace", ""},
-		{"'" + s + "'\n", true, "'" + s + "'", "has quotes", "has quotes"},
-	} {
-		file, source := "", variablePrefix
-		if c.inFile {
-			file, source = "secret", "-file secret"
-			if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		lookup := func(string) (string, bool) { return c.text, true }
-		if c.inFile {
-			lookup = noVariables
-		}
-		if got, err := ReadPassword(file, lookup); got != c.password || err != nil {
-			t.Errorf("%q: the password is %q, %v", c.text, got, err)
-		}
-		check := func(warnings []string, flaw string) {
-			got := strings.Join(warnings, "\n")
-			if (got == "") != (flaw == "") || got != "" && (!strings.Contains(got, flaw) || !strings.Contains(got, source) || strings.Contains(got, s)) {
-				t.Errorf("%q: got %q, want %q", c.text, got, flaw)
-			}
-		}
-		check(PasswordWarnings(file, c.password), c.flaw)
-		secrets, err := (&Serve{ClusterSecretFile: file}).readClusterSecrets(lookup)
-		if err != nil {
-			t.Errorf("%q: %v", c.text, err)
-		}
-		check(clusterSecretWarnings(file, secrets), c.cluster)
 	}
 }
