@@ -13,14 +13,14 @@ import (
 	"github.com/redfence/redfence/internal/testenv"
 )
 
-// TestDaemonKeepsTheLock checks that the lock is held from the command's exit until that of the daemon that it left, after a failure or
-// with --include-daemons.
+// TestDaemonKeepsTheLock checks that the lock is held from the command's exit until that of the daemon that it left, with
+// --include-daemons.
 func TestDaemonKeepsTheLock(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	c := newCases(t, 4)
 	defer c.wait()
-	const run = `exec redfence run $LOCK `
+	const run = `exec redfence run $LOCK --include-daemons `
 	expect := func(sh *shell, end func(*shell), status string) {
 		daemon := sh.pid("daemon")
 		sh.until("run waits or releases", func() bool { return strings.Contains(sh.read("stderr"), "the lock is held until") || !sh.held() })
@@ -50,13 +50,47 @@ func TestDaemonKeepsTheLock(t *testing.T) {
 		})
 	}
 	c.run("included after status 0", func(t *testing.T, _ func()) {
-		expect(r.newScene(t).newShell(run+`--include-daemons -- setsid -f probe daemon`).start(), exit, "exit 0")
+		expect(r.newScene(t).newShell(run+`-- setsid -f probe daemon`).start(), exit, "exit 0")
+	})
+}
+
+// TestFailureEndsDaemons checks that the daemons of a command that fails get TERM, and KILL if they stay, and that the lock is then released.
+func TestFailureEndsDaemons(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	c := newCases(t, 4)
+	defer c.wait()
+	const run = `exec redfence run $LOCK --ttl 10m `
+	expect := func(sh *shell, status, seen string) {
+		name := fmt.Sprintf(`its daemons are terminated: %d ("probe")`, sh.pid("daemon"))
+		sh.wantStatus(status)
+		sh.onlyRemain()
+		if sh.held() || strings.TrimSpace(sh.read("seen")) != seen || !strings.Contains(sh.read("stderr"), name) {
+			sh.t.Errorf("want a free lock, %q from the daemon, and %q on stderr", seen, name)
+		}
+	}
+	// The command fails once the daemon has set up its signals.
+	const fail = `until [ -s daemon.pid ]; do sleep 0.05; done; exit 3`
+	c.run("TERM", func(t *testing.T, _ func()) {
+		expect(r.newScene(t).newShell(run+`--grace 4m -- sh -c 'setsid -f probe daemon TERM once; `+fail+`'`).start(), "exit 3", "daemon got TERM")
+	})
+	c.run("KILL", func(t *testing.T, _ func()) {
+		expect(r.newScene(t).newShell(run+`--grace 2s -- sh -c 'setsid -f probe daemon TERM; `+fail+`'`).start(), "exit 3", "daemon got TERM")
+	})
+	c.run("after the rest of the job", func(t *testing.T, _ func()) {
+		sh := r.newScene(t).newShell(run + `-- sh -c 'setsid -f probe daemon TERM once; probe rest & ` + fail + `'`).start()
+		sh.until("run waits", func() bool { return strings.Contains(sh.read("stderr"), "the lock is held until") })
+		if !sh.held() || sh.read("seen") != "" {
+			t.Error("the lock or the daemon has ended before the job")
+		}
+		sh.finish("rest")
+		expect(sh, "exit 3", "daemon got TERM")
 	})
 	c.run("command killed", func(t *testing.T, _ func()) {
 		sh := r.newScene(t).newShell(run + `-- sh -c 'setsid -f probe daemon; exec writer a'`).start()
 		(&holder{shell: sh}).awaitWrites(time.Second) // run has recognized the daemon by then
 		check(t, syscall.Kill(sh.pid("a"), syscall.SIGKILL))
-		expect(sh, exit, "exit 137")
+		expect(sh, "exit 137", "")
 	})
 	c.run("timeout around su", func(t *testing.T, _ func()) {
 		needRoot(t)
@@ -64,7 +98,7 @@ func TestDaemonKeepsTheLock(t *testing.T) {
 		sh := r.newScene(t).newShell(run + `-- timeout 1h su -s /bin/sh nobody -c "$BIN/probe daemon; :"`).start()
 		sh.pid("daemon")
 		check(t, syscall.Kill(sh.named("timeout"), syscall.SIGALRM)) // its time is over
-		expect(sh, exit, "exit 124")
+		expect(sh, "exit 124", "")
 	})
 }
 
@@ -87,7 +121,7 @@ func TestDaemonAfterTerm(t *testing.T) {
 	h, daemon = terminate("writer a; :")
 	h.wantStatus("exit 143")
 	h.onlyRemain()
-	if want := fmt.Sprintf(`its daemons belong to the job: %d ("probe")`, daemon); !strings.Contains(h.read("stderr"), want) {
+	if want := fmt.Sprintf(`its daemons are terminated: %d ("probe")`, daemon); !strings.Contains(h.read("stderr"), want) {
 		t.Errorf("stderr lacks %q", want)
 	}
 }

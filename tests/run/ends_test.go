@@ -97,6 +97,14 @@ func TestNoJobOutlivesItsLock(t *testing.T) {
 			h.endAndCheck(e)
 		})
 	}
+	c.run("lease lost/daemon after a failure", func(t *testing.T, started func()) {
+		h := r.newScene(t).hold(ends[0], "", `sh -c 'setsid -f writer a; writer b & exit 3'`)
+		h.pid("a")
+		h.pid("b")
+		started()
+		h.awaitWrites(time.Second)
+		h.endAndCheck(ends[0])
+	})
 	c.run("lease lost/daemon after status 0", func(t *testing.T, started func()) {
 		e := ends[0]
 		h := r.newScene(t).hold(e, "", `sh -c 'setsid -f probe daemon HUP INT TERM; writer a &'`)

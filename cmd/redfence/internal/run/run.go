@@ -72,8 +72,8 @@ command that succeeds. REDFENCE_TOKEN has the fencing token, and REDFENCE_LOCK t
 Signals are forwarded to the command. If the lease can't be renewed, these processes get SIGTERM,
 and SIGKILL before another client can acquire the lock; the exit status is then 1.
 
-A daemon is an orphan in its own session. If the command fails or is killed, its daemons count like
-its other processes, and are named on standard error.`,
+A daemon is an orphan in its own session. If the command fails or is killed, its daemons get SIGTERM,
+and SIGKILL after --grace, before the lock is released.`,
 		Example: `  redfence run nightly-report -- ./report.sh
   redfence run migrate --wait 0s --addr redis://locks.internal -- ./migrate`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -97,8 +97,8 @@ its other processes, and are named on standard error.`,
 	f.IntVar(&o.permits, "permits", 0, "take one of this number of permits of a semaphore; all clients must give the same number")
 	f.DurationVar(&o.atLeast, "at-least", 0, "keep the lock for at least this time after the start, even if the command exits earlier")
 	f.DurationVar(&o.atMost, "at-most", 0, "terminate the command and stop renewing the lock this long after it was acquired (default: no limit)")
-	f.DurationVar(&o.grace, "grace", 0, "time between TERM and KILL when the lock is lost or --at-most has passed (default a sixth of the lease, at most 5s)")
-	f.BoolVar(&o.includeDaemons, "include-daemons", false, "wait for and signal daemons even if the command exits with status 0 (Linux only)")
+	f.DurationVar(&o.grace, "grace", 0, "time between TERM and KILL when the lock is lost, after --at-most, and for the daemons of a failed command (default a sixth of the lease, at most 5s)")
+	f.BoolVar(&o.includeDaemons, "include-daemons", false, "wait for and signal daemons like all other processes of the command (Linux only)")
 	f.StringVar(&o.note, "note", "", "note that LOCK.INFO shows")
 	f.StringVar(&o.askSignal, "on-ask", "", "signal for the command, such as TERM, when another client asks for the lock by LOCK.ASK")
 	f.IntVarP(&o.conflict, "conflict-exit-code", "E", exit.Failed, "exit status if another client holds the lock, also after --wait; with 0 there is no message either")
@@ -214,6 +214,8 @@ func jobError(result supervisor.Result, err, lost error) error {
 		return notStarted(err)
 	case err != nil:
 		return err
+	case result.Survivors && !result.Lost:
+		return errors.New("the command has failed, and its daemons could not be terminated: they may run concurrently with the next holder")
 	case result.Survivors:
 		return fmt.Errorf("the command could not be terminated, and may run concurrently with the next holder: %w", lost)
 	case result.Lost:

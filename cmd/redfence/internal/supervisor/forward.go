@@ -11,7 +11,7 @@ func (w *watchdog) forward(s syscall.Signal, toGroup bool) {
 		group, err := syscall.Getpgid(pid)
 		return toGroup && err == nil && group == w.group
 	}
-	if w.lost {
+	if w.terminating {
 		return
 	}
 	if s != syscall.SIGWINCH && s != syscall.SIGCONT {

@@ -100,9 +100,9 @@ func collect(dog *helper, job Job, unrelated []int) (Result, error) {
 	}
 	heir := newWatchdog(unrelated)
 	heir.job.processes.follow(last.Command) // not as its command: wait may have reaped it
-	heir.lost = true
+	heir.terminating = true
 	result := heir.watch(nil, nil)
-	result.Started, result.Lost = last.Command != 0, false
+	result.Started = last.Command != 0
 	if !result.Started && died.Signaled() && Aborts(died.Signal()) { // such as a Ctrl-C while the watchdog started
 		return Result{Status: statusOf(died)}, nil
 	}

@@ -41,7 +41,10 @@ type watchdog struct {
 	sender    *sender
 	group     int // the caller's process group
 	deadlines deadlines
-	lost      bool // the job is being terminated, whatever the caller reports from now on
+	grace     time.Duration // between TERM and KILL for the daemons of a failed command
+
+	terminating bool // the job is being terminated, whatever the caller reports from now on
+	lost        bool // the end of the lease has caused that
 
 	status     int
 	exited     time.Duration // when the command was reaped
@@ -78,6 +81,7 @@ func serveWatchdog(caller *link) {
 	w := newWatchdog(nil)
 	w.job.includeDaemons = first.Job.IncludeDaemons
 	w.deadlines = *first.Deadlines
+	w.grace = first.Job.Grace
 	if now() >= w.deadlines.Term {
 		caller.send(report{Done: true, Result: Result{Lost: true}})
 		return
@@ -106,11 +110,11 @@ func (w *watchdog) watch(orders <-chan order, signals <-chan os.Signal) Result {
 	defer signal.Stop(exits)
 	for {
 		w.reap()
-		if w.job.empty() {
+		if w.job.empty() && !w.terminateDaemons() {
 			return Result{Started: true, Status: w.status, Lost: w.lost}
 		}
 		if survivors := w.step(); survivors {
-			return Result{Started: true, Lost: true, Survivors: true}
+			return Result{Started: true, Lost: w.lost, Survivors: true}
 		}
 		select {
 		case o, open := <-orders:
@@ -132,7 +136,7 @@ func (w *watchdog) watch(orders <-chan order, signals <-chan os.Signal) Result {
 func (w *watchdog) obey(o order) {
 	w.reap()
 	switch {
-	case o.Deadlines != nil && w.lost:
+	case o.Deadlines != nil && w.terminating:
 		w.deadlines.Kill = min(w.deadlines.Kill, o.Deadlines.Kill)
 	case o.Deadlines != nil:
 		w.deadlines = *o.Deadlines
@@ -144,7 +148,7 @@ func (w *watchdog) obey(o order) {
 // pause returns the time until the next step.
 func (w *watchdog) pause() time.Duration {
 	next := w.deadlines.Term
-	if w.lost {
+	if w.terminating {
 		next = w.deadlines.Kill
 	}
 	if w.lastSignal == syscall.SIGKILL {
@@ -176,45 +180,60 @@ func (w *watchdog) commandExited(status syscall.WaitStatus) {
 	if w.lastSignal != 0 && w.status == SignalStatus(w.lastSignal) {
 		w.lastUntil = forever
 	}
-	if w.status != 0 {
-		w.commandFailed()
-	}
 }
 
-// commandFailed adds the daemons to the job. The worker of a command that has crashed or is killed looks like a daemon.
-func (w *watchdog) commandFailed() {
-	if daemons := w.job.adoptDaemons(); len(daemons) > 0 {
-		w.sender.print("the command did not succeed, so its daemons belong to the job: %s", describeAll(daemons))
+// adoptDaemons adds the daemons to the job of a command that has not succeeded, and reports whether there are any. The worker of a
+// command that has crashed or is killed looks like a daemon.
+func (w *watchdog) adoptDaemons() bool {
+	hasSucceeded := w.job.command == 0 && w.status == 0
+	if hasSucceeded {
+		return false
 	}
+	daemons := w.job.adoptDaemons()
+	if len(daemons) > 0 {
+		w.sender.print("the command did not succeed, so its daemons are terminated: %s", describeAll(daemons))
+	}
+	return len(daemons) > 0
 }
 
-// step does what is due. It reports whether the lease is over and all that is left are processes that can't be killed.
+// terminateDaemons sends TERM to the daemons of a failed command once the rest of the job has exited, and reports whether there are any.
+// They get KILL after the grace. A wait for them would keep the lock for ever, since some never exit, such as gpg-agent.
+func (w *watchdog) terminateDaemons() bool {
+	if w.terminating || !w.adoptDaemons() {
+		return false
+	}
+	w.terminating = true
+	w.deadlines.Kill = min(w.deadlines.Kill, now()+w.grace)
+	w.broadcast(syscall.SIGTERM)
+	return true
+}
+
+// step does what is due. It reports whether KILL was due and all that is left are processes that can't be killed.
 func (w *watchdog) step() (survivors bool) {
-	if !w.lost && now() >= w.deadlines.Term {
-		if w.job.command != 0 {
-			w.commandFailed()
-		}
+	if !w.terminating && now() >= w.deadlines.Term {
+		w.adoptDaemons()
 		if now()-w.killed > signalSpread { // otherwise KILL for the process group may have made the new orphans
 			w.job.detectDaemons(0)
 		}
 		w.job.keepOrphans()
+		w.terminating = true
 		w.lost = true
 		if now() < w.deadlines.Kill {
 			w.broadcast(syscall.SIGTERM)
 		}
 	}
-	if w.lost && now() >= w.deadlines.Kill {
+	if w.terminating && now() >= w.deadlines.Kill {
 		w.killAll()
 		roots := w.job.roots()
 		return len(roots) > 0 && !slices.ContainsFunc(roots, w.sender.permitted)
 	}
-	if !w.lost {
+	if !w.terminating {
 		w.job.detectDaemons(signalSpread)
 	}
-	if now() < w.lastUntil && (w.lost || w.job.command == 0) {
+	if now() < w.lastUntil && (w.terminating || w.job.command == 0) {
 		w.signalRoots()
 	}
-	if now() >= w.notice && !w.lost && len(w.job.roots()) > 0 {
+	if now() >= w.notice && !w.terminating && len(w.job.roots()) > 0 {
 		w.notice = forever
 		w.sender.print("the command has exited; the lock is held until the processes that it left running have exited, too (Ctrl-C stops them): %s",
 			describeAll(w.job.roots()))
