@@ -196,6 +196,7 @@ func (c *call) flush() {
 		records = append(records, r)
 		return true
 	})
+	c.forgetVotes(databasePrefix(c.db.order))
 	c.Spend(c.ByRule(len(records), 0))
 	for _, r := range records {
 		c.Spend(c.ByRule(0, r.grants()))

@@ -30,6 +30,7 @@ func runLockBreak(c *call) reply.Value {
 	for space := range c.s.cluster.Seats + 1 {
 		d := c.s.db(space, c.db.num)
 		found = c.s.get(d, name) != nil || found
+		c.forgetVotes(keyPrefix(d.order, name))
 		r := d.keys.Get(name)
 		if r == nil {
 			continue

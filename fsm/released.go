@@ -76,6 +76,12 @@ func releaseID(db uint16, key, owner, hold string) string {
 	return string(head) + key + owner + hold
 }
 
+// databasePrefix returns the beginning of the releaseID of all plain releases in a database.
+func databasePrefix(db uint16) string { return string(binary.BigEndian.AppendUint16(nil, db)) }
+
+// keyPrefix returns the beginning of the releaseID of all plain releases of a key.
+func keyPrefix(db uint16, key string) string { return releaseID(db, key, "", plainHold) }
+
 // get returns a release of key, also if its time has passed, or nil.
 func (t *released) get(db uint16, key, owner, hold string) *release {
 	if t.byName.Len() == 0 || len(owner) > OwnerMax {

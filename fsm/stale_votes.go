@@ -12,7 +12,8 @@ import (
 //
 // The client may still count such a vote. If it uses one value for all attempts, the deletions may be late ones of a failed attempt, and the
 // vote one of the next. But without a further vote it has no majority. So a value wins no seat unless all its recorded votes are restored,
-// with their own deadlines. Those are remembered until then.
+// with their own deadlines. Those are remembered until then, unless a command removes them: a break or a flush also removes the votes that
+// have ended early, as it would have if they had stayed.
 
 // vote is the record of a seat.
 type vote struct {
@@ -27,7 +28,11 @@ func (s *State) voteLeft(d *database, r *record) *release {
 
 // releaseVote follows the deletion of r from a seat. A command for all seats misses none.
 func (s *State) releaseVote(d *database, r *record) {
-	if r.grant == 0 || s.onAllSeats || !s.has(rule.VotesReleased) {
+	missesNone := r.grant == 0 || s.onAllSeats
+	if missesNone && s.has(rule.RemovedVotesForgotten) {
+		s.dropRelease(&s.votesLeft, s.voteLeft(d, r))
+	}
+	if missesNone || !s.has(rule.VotesReleased) {
 		return
 	}
 	recorded := s.voteLeft(d, r)
@@ -45,6 +50,25 @@ func (s *State) releaseVote(d *database, r *record) {
 		} else if len(rest) <= int(s.cluster.Seats)-s.majority() {
 			s.shortenVote(v)
 		}
+	}
+}
+
+// forgetVotes drops the recorded votes whose releaseID begins with prefix, so that none of them is restored.
+func (c *call) forgetVotes(prefix string) {
+	if !c.s.has(rule.RemovedVotesForgotten) {
+		return
+	}
+	var found []*release
+	c.s.votesLeft.byName.Ascend(prefix, func(id string, x *release) bool {
+		if !strings.HasPrefix(id, prefix) {
+			return false
+		}
+		found = append(found, x)
+		return true
+	})
+	c.Spend(len(found))
+	for _, x := range found {
+		c.s.dropRelease(&c.s.votesLeft, x)
 	}
 }
 

@@ -22,6 +22,7 @@ func TestStaleVotes(t *testing.T) {
 	commands := map[string][2]string{
 		"set": {"set k me nx px 60000", "OK"}, "short": {"set k me nx px 500", "OK"}, "rival": {"set k other nx px 60000", "OK"},
 		"extend": {"pexpire k 60000", "1"}, "del": {"del k", "1"}, "refused": {"set k me nx px 60000", "error: " + errVoteTaken.Str},
+		"break": {"lock.break k", "1"}, "other": {"lock.break kk", "0"}, "flushdb": {"flushdb", "OK"}, "flushall": {"flushall", "OK"},
 	}
 	for name, steps := range map[string]string{
 		"a missed release":           "set 123; del 12; 900ms; has 3; 200ms; has; rival 123",
@@ -39,6 +40,12 @@ func TestStaleVotes(t *testing.T) {
 		"it releases again":          "set 123; del 12; 2s; set 12; del 12; 2s; has",
 		"it finds its seat taken":    "set 123; del 12; 2s; rival 3; refused 12; has 3; del 3; set 1; has 13",
 		"its first lease has ended":  "set 123; del 12; 2s; rival 3; 58s; set 12",
+		"a break":                    "set 123; del 1; break 0; set 1; has 1; set 23",
+		"a break after the vote":     "set 123; del 12; 2s; rival 1; break 0; set 1; has 1",
+		"a break of another name":    "set 123; del 12; 2s; other 0; set 1; has 13",
+		"a flush":                    "set 123; del 1; flushall 23; set 1; has 1; set 23",
+		"a flush after the vote":     "set 123; del 12; 2s; flushdb 3; set 1; has 1",
+		"a flush of other seats":     "set 123; del 12; 2s; flushall 012; set 1; has 13",
 		"five seats keep a majority": "set 12345; del 12; 2s; has 345; del 3; 2s; has",
 	} {
 		t.Run(name, func(t *testing.T) {

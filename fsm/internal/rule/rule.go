@@ -137,4 +137,8 @@ const (
 	// SettingsRemembered: the cluster records the ACL files and passwords of its nodes. "_acl START" replaces APPLY and REMEMBER.
 	// See fsm/users_settings.go.
 	SettingsRemembered Rule = 20
+	// LeasesRemembered: the state has the longest recent lease, for the wait of a restore. See fsm/recent_leases.go.
+	LeasesRemembered Rule = 20
+	// RemovedVotesForgotten: a vote that a break, a flush or a command for all seats has removed is not restored. See fsm/stale_votes.go.
+	RemovedVotesForgotten Rule = 20
 )
