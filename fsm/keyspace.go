@@ -69,6 +69,7 @@ func (s *State) replace(d *database, r *record, diff *holderDiff) {
 	} else {
 		r.ttl = old.ttl
 	}
+	s.noteLeasesOf(d, r)
 	s.reindex(d, hash, old, r, diff)
 	s.undo = append(twice(s.undo), change{db: d, key: r.key, old: old, holders: diff})
 	s.waiters.note(d, r)
@@ -177,10 +178,11 @@ type savepoint struct {
 	ready    int // length of waiters.ready
 	ended    int // length of waiters.ended
 	observed int // length of observer.list
+	leases   *recentLeases
 }
 
 func (s *State) savepoint() savepoint {
-	return savepoint{len(s.undo), len(s.events), s.tokens, len(s.waiters.ready), len(s.waiters.ended), len(s.observer.list)}
+	return savepoint{len(s.undo), len(s.events), s.tokens, len(s.waiters.ready), len(s.waiters.ended), len(s.observer.list), s.recentLeases}
 }
 
 // rollback takes back all changes since p, the newest first. Versions and the versions of removed keys stay as they are: a version
@@ -208,6 +210,7 @@ func (s *State) rollback(p savepoint) {
 	clear(s.observer.list[p.observed:])
 	s.observer.list = s.observer.list[:p.observed]
 	s.tokens = p.tokens
+	s.recentLeases = p.leases
 	s.waiters.unnote(p.ready)
 	s.waiters.ended = s.waiters.ended[:p.ended]
 }

@@ -173,6 +173,9 @@ const (
 	finalReleaseKept      = 3_600_000_000
 	finalReleasesBytesMax = 16 << 20
 
+	// leasePeriod is how long the longest lease is remembered at least, in microseconds: 32 days, for a monthly job.
+	leasePeriod = 32 * 24 * 3_600_000_000
+
 	// UsersMax bounds the users of a cluster, UserRulesMax the bytes that one's rules take as ACL LIST shows them, and UsersBytesMax those of
 	// all users.
 	UsersMax      = 10_000

@@ -79,6 +79,7 @@ func (s *State) replaceHolder(d *database, r record, h *holders, x holder) *reco
 	if !renewed || before.deadline != x.deadline {
 		x.ttl = s.ttlUntil(x.deadline)
 	}
+	s.noteLease(d, r.key, x.deadline, x.options)
 	var diff *holderDiff
 	if r.kind == lockKind {
 		diff = &holderDiff{joined: []*holder{&x}}

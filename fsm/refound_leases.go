@@ -16,10 +16,13 @@ type Lease struct {
 	Min, Max int64  // microseconds, at most leaseMicrosMax
 }
 
-// Leases yields the leases of all sessions, keys, hash fields and lock holders, in all keyspaces. Replicas may differ in them, as in
-// LeaseTTL.
+// Leases yields the longest recent lease, if the state remembers one, and the leases of all sessions, keys, hash fields and lock holders,
+// in all keyspaces. Replicas may differ in them, as in LeaseTTL.
 func (s *State) Leases() iter.Seq[Lease] {
 	return func(yield func(Lease) bool) {
+		if l := s.recentLeases.longest(); l.length > 0 && !yield(Lease{"a recent lease of " + l.name, l.length, l.length}) {
+			return
+		}
 		for _, x := range s.sessions.byID.Values() {
 			ttl := min(x.ttl, leaseMicrosMax)
 			if !yield(Lease{fmt.Sprint("session ", x.id), ttl, ttl}) {

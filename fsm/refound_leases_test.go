@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redfence/redfence/fsm/internal/rule"
 )
 
 // TestLeases checks the bounds of each kind of lease, 30 s after its commands, in a state from the log and in one from a snapshot.
@@ -53,7 +55,52 @@ func TestLeasesOfSessionsAndSeats(t *testing.T) {
 
 func wantLeases(t *testing.T, what string, s *State, want ...Lease) {
 	t.Helper()
-	if got := slices.Collect(s.Leases()); !slices.Equal(got, want) {
+	if got := slices.Collect(s.Leases())[1:]; !slices.Equal(got, want) { // the first is the longest recent one
 		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+// TestLongestRecentLease checks what a backup knows of leases that have ended.
+func TestLongestRecentLease(t *testing.T) {
+	const month = 31 * 24 * time.Hour
+	for commands, want := range map[string]time.Duration{
+		"set door a": 0,
+		"set door a nx px 600000; set short a px 9":                                    10 * time.Minute,
+		"set door a px 1000; pexpire door 600000":                                      10 * time.Minute,
+		"hset door a 1; pexpire door 600000":                                           10 * time.Minute,
+		"hset door a 1 b 1; hexpire door 600 fields 1 b":                               10 * time.Minute,
+		"lock.acquire door a 540000 delay 60000":                                       10 * time.Minute,
+		"lock.acquire door a 600000 shared":                                            10 * time.Minute,
+		"lock.acquire door a 1000 permits 2; lock.extend door a 600000":                10 * time.Minute,
+		"session.open 600000; lock.acquire door a 0 session 1":                         10 * time.Minute,
+		"set door a ex 600; month; set b a ex 1; month; set b a ex 1":                  10 * time.Minute,
+		"set b a ex 600; month; month; set door a ex 1; month; month; set door a ex 2": 2 * time.Second,
+	} {
+		m := newMachine(t, 3)
+		for command := range strings.SplitSeq(commands+"; session.close 1; flushall", "; ") {
+			if command == "month" {
+				m.pass(month)
+			} else {
+				m.try(command)
+			}
+			m.state = restored(t, m.state)
+		}
+		var wanted []Lease
+		if want > 0 {
+			wanted = []Lease{{`a recent lease of key "door" in database 0`, want.Microseconds(), want.Microseconds()}}
+		}
+		if got := slices.Collect(m.state.Leases()); !slices.Equal(got, wanted) || !m.state.RemembersLeases() {
+			t.Errorf("%s: got %v, want %v", commands, got, wanted)
+		}
+	}
+}
+
+func TestOlderDataRemembersNoLease(t *testing.T) {
+	m := newMachineOf(t, 3, byte(rule.LeasesRemembered)-1)
+	m.do("set door a px 600000")
+	m.state = restored(t, m.state)
+	m.do("del door")
+	if got := slices.Collect(m.state.Leases()); len(got) > 0 || m.state.RemembersLeases() {
+		t.Errorf("got %v", got)
 	}
 }

@@ -78,6 +78,9 @@ func (sr *snapshotReader) state() (*State, error) {
 	if rule.CommandsTagged.In(s.format) {
 		s.readStreams(sr)
 	}
+	if s.RemembersLeases() {
+		s.recentLeases = readRecentLeases(sr) // in place of what the records above have noted
+	}
 	sum := sr.sum()
 	if tail := sr.raw(4); sr.err == nil && binary.BigEndian.Uint32([]byte(tail)) != sum {
 		return nil, fmt.Errorf("%w: its checksum does not fit its content", ErrSnapshot)

@@ -63,7 +63,7 @@ func (s *State) Snapshot() *Snapshot {
 	sn := &Snapshot{
 		state: State{
 			applied: s.applied, format: s.format, clock: s.clock, tokens: s.tokens, version: s.version,
-			cluster: s.cluster, removed: s.removed.copy(), users: s.users, used: s.used,
+			cluster: s.cluster, removed: s.removed.copy(), users: s.users, used: s.used, recentLeases: s.recentLeases,
 			sessions: s.sessions.copy(), released: s.released.copy(), finals: s.finals.copy(), votesLeft: s.votesLeft.copy(),
 			voters: Membership{s.voters.Index, slices.Clone(s.voters.Voters), slices.Clone(s.voters.Others)},
 		},
@@ -127,6 +127,9 @@ func (sn *Snapshot) write(sw *snapshotWriter) (int64, error) {
 	}
 	if rule.CommandsTagged.In(sn.state.format) {
 		sn.streams.write(sw)
+	}
+	if sn.state.RemembersLeases() {
+		sn.state.recentLeases.write(sw)
 	}
 	sw.flush()
 	sw.buf = binary.BigEndian.AppendUint32(sw.buf, sw.crc)

@@ -75,9 +75,10 @@ type Config struct {
 	// SkipUnreadable makes RestoreBackup and Recover leave out and log the unreadable records of a snapshot: see fsm.Salvage. A node
 	// ignores it, since its state would diverge.
 	SkipUnreadable bool
-	// AwaitLeases is called by RestoreBackup and Recover after all checks, with the leases in the data. No node can start on the new
-	// cluster's data until it has returned. Nil means no wait.
-	AwaitLeases func(iter.Seq[fsm.Lease])
+	// PlanWait is called by RestoreBackup and Recover before they write anything, with the results of fsm.State.Leases and
+	// RemembersLeases. They return its error, or else call wait at their end: no node can start on the new cluster's data until that has
+	// returned. Nil means no wait.
+	PlanWait func(leases iter.Seq[fsm.Lease], isRemembered bool) (wait func(), err error)
 	// Seats is the number of this node's seat ports. 0 means none, which fits any cluster.
 	Seats     uint8
 	Addresses Addresses

@@ -30,7 +30,7 @@ const (
 
 // Recover makes a surviving node's directory the data of a new cluster with this one member, after a majority was lost for
 // good. Lost nodes that come back are refused with the reason. With dryRun, Recover writes nothing. No node starts while it
-// replaces the data; if it is interrupted then, the next call goes on. It uses Dir, Wall, Log, SkipUnreadable and AwaitLeases of cfg;
+// replaces the data; if it is interrupted then, the next call goes on. It uses Dir, Wall, Log, SkipUnreadable and PlanWait of cfg;
 // floor is the one of RestoreBackup.
 //
 // Recover checks the directory as a starting node does, and falls back from a corrupt snapshot to an older one and the log. It accepts
@@ -80,7 +80,7 @@ func Recover(cfg Config, floor uint64, dryRun bool) (out Recovered, err error) {
 		NodeID: id.Node, Dir: newData, LogStore: id.LogStore, Wall: cfg.Wall, Log: cfg.Log,
 		replaced: append(slices.Clone(id.ReplacedClusters), id.Cluster),
 	}
-	into.AwaitLeases = cfg.AwaitLeases
+	into.PlanWait = cfg.PlanWait
 	out.Restored, err = restoreState(state, cfg.Dir, into, floor)
 	if err != nil {
 		return out, err

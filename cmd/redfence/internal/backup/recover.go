@@ -49,7 +49,7 @@ As root, the command gives its files to the owner of the data directory.`,
 			run := func() (err error) {
 				progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "reading " + terminal.Safe(c.DataDir) })
 				defer progress.End()
-				cfg := replica.Config{Dir: c.DataDir, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress), AwaitLeases: wait.after(progress)}
+				cfg := replica.Config{Dir: c.DataDir, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress), PlanWait: wait.planner(progress)}
 				r, err = replica.Recover(cfg, floor, look)
 				return err
 			}

@@ -53,7 +53,7 @@ As root, the command gives its files to the owner of the data directory.`,
 				progress := terminal.StartProgress(cmd.ErrOrStderr(), func() string { return "restoring " + terminal.Safe(args[0]) })
 				defer progress.End()
 				into := replica.Config{NodeID: c.NodeID, Dir: c.DataDir, LogStore: c.LogStore, SkipUnreadable: skip, Log: warnings(cmd.ErrOrStderr(), progress)}
-				into.AwaitLeases = wait.after(progress)
+				into.PlanWait = wait.planner(progress)
 				r, err = restore(args[0], cmd.InOrStdin(), into, floor)
 				return err
 			})

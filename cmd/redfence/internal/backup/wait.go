@@ -17,16 +17,19 @@ import (
 )
 
 const (
-	// waitMin covers the leases that the data doesn't show. waitMax keeps a key with a TTL of days from prolonging an outage.
-	waitMin, waitMax = time.Minute, 5 * time.Minute
+	// waitMin covers the leases that the data doesn't show.
+	waitMin = time.Minute
+	// waitMax is the longest wait without --wait. A longer one prolongs an outage, perhaps for a key that is no lock, so the operator decides.
+	waitMax = 5 * time.Minute
 	// waitStep is the time between two lines with the time left.
 	waitStep = 10 * time.Second
 	// leasesNamed is how many of the leases that outlast the wait are listed.
 	leasesNamed = 10
 )
 
-const waitHelp = `Clients may still hold locks that the data lacks, so the command waits for the longest lease in the
-data, between 1 and 5 minutes, and names longer ones. If it is interrupted, run it again.`
+const waitHelp = `Clients may still hold locks that the data lacks, so the command waits for the longest lease that the
+cluster has granted lately, and for at least a minute. If that is over 5 minutes, or if the data is
+too old to show it, set --wait. If the command is interrupted, run it again.`
 
 // leaseWait waits until the leases of the former cluster have expired, like the delayed restart of Redlock.
 type leaseWait struct {
@@ -37,7 +40,7 @@ type leaseWait struct {
 // bind adds --wait. Call it after settings.UseVariables: no variable may skip the wait unnoticed.
 func (w *leaseWait) bind(cmd *cobra.Command) {
 	w.cmd = cmd
-	cmd.Flags().DurationVar(&w.length, "wait", 0, "how long to wait for the former cluster's leases; 0s if no client holds a lock (default: 1 to 5 minutes)")
+	cmd.Flags().DurationVar(&w.length, "wait", 0, "how long to wait for the former cluster's leases; 0s if no client holds a lock (default: the longest recent lease)")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if w.length < 0 {
 			return exit.Usagef("--wait must not be negative")
@@ -46,26 +49,50 @@ func (w *leaseWait) bind(cmd *cobra.Command) {
 	}
 }
 
-// after returns a function for replica.Config.AwaitLeases, which first ends progress.
-func (w *leaseWait) after(progress *terminal.Progress) func(iter.Seq[fsm.Lease]) {
-	return func(leases iter.Seq[fsm.Lease]) {
-		length := w.length
-		if !w.cmd.Flags().Changed("wait") {
-			length = waitMin
-			for l := range leases {
-				length = min(max(length, micros(l.Max)), waitMax)
+// planner returns a function for replica.Config.PlanWait, which ends progress before it prints anything.
+func (w *leaseWait) planner(progress *terminal.Progress) func(iter.Seq[fsm.Lease], bool) (func(), error) {
+	return func(leases iter.Seq[fsm.Lease], isRemembered bool) (func(), error) {
+		out := w.cmd.ErrOrStderr()
+		var longest time.Duration
+		for l := range leases {
+			longest = max(longest, micros(l.Min))
+		}
+		length, err := w.choose(longest, isRemembered)
+		if err != nil {
+			progress.End()
+			printLonger(out, leases, waitMax, "more than "+terminal.Span(waitMax))
+			return nil, err
+		}
+		return func() {
+			progress.End()
+			if length == 0 {
+				return
 			}
-		}
-		progress.End()
-		if length > 0 {
-			printLonger(w.cmd.ErrOrStderr(), leases, length)
-			countDown(w.cmd.ErrOrStderr(), length)
-		}
+			if length < longest || !isRemembered {
+				printLonger(out, leases, length, "longer than --wait, so make sure that no client holds such a lock")
+			}
+			countDown(out, length)
+		}, nil
 	}
 }
 
-// printLonger lists the leases that may outlast a wait. Those that certainly do come first.
-func printLonger(out io.Writer, leases iter.Seq[fsm.Lease], wait time.Duration) {
+// choose returns the length of the wait, or a usage error if the operator must choose it.
+func (w *leaseWait) choose(longest time.Duration, isRemembered bool) (time.Duration, error) {
+	const remedy = "Set --wait to the longest lease that your clients take for a lock, less the time since the former cluster stopped, " +
+		"or to 0s if no client holds a lock"
+	switch {
+	case w.cmd.Flags().Changed("wait"):
+		return w.length, nil
+	case !isRemembered:
+		return 0, exit.Usagef("the data is from before version 0.9.0, and doesn't show how long the former cluster's leases were. %s", remedy)
+	case longest > waitMax:
+		return 0, exit.Usagef("the former cluster has granted a lease of %s, and a client may still hold one like it. %s", terminal.Span(longest), remedy)
+	}
+	return max(waitMin, longest), nil
+}
+
+// printLonger lists the leases that may outlast a wait, under a title that ends with howLong. Those that certainly do come first.
+func printLonger(out io.Writer, leases iter.Seq[fsm.Lease], wait time.Duration, howLong string) {
 	var named []fsm.Lease
 	var count int64
 	for l := range leases {
@@ -77,8 +104,7 @@ func printLonger(out io.Writer, leases iter.Seq[fsm.Lease], wait time.Duration) 
 		}
 	}
 	if count > 0 {
-		fmt.Fprintf(out, "warning: %s may outlast the wait. Stop the clients that take such locks, or repeat with a longer --wait. The longest:\n",
-			terminal.Plural(count, "lease"))
+		fmt.Fprintf(out, "warning: %s may last %s. The longest:\n", terminal.Plural(count, "lease"), howLong)
 	}
 	for _, l := range named {
 		bounds := slices.Compact([]string{terminal.Span(micros(l.Min)), terminal.Span(micros(l.Max))})
