@@ -28,7 +28,7 @@ var (
 	firstReleased = version{"cf53a89", EntryVersionMin}
 	earlier       = []version{
 		firstReleased, {"3f1e7a5", 7}, {"3b3ef40", 8}, {"e061b41", 12}, {"fadba25e", 13}, {"c6669693", 14}, {"584f7691", 17},
-		{"50dfbe5e", 18},
+		{"50dfbe5e", 18}, {"b8f519dd", 19},
 	}
 )
 

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.redfence</groupId>
   <artifactId>redfence</artifactId>
-  <version>0.8.0</version>
+  <version>0.9.0</version>
   <description>Fenced locks on Redfence, for Lettuce and ShedLock</description>
   <licenses>
     <license>

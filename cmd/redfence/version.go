@@ -6,7 +6,7 @@ import (
 )
 
 // number is the version of this source. The Makefile reads this line.
-const number = "0.8.0"
+const number = "0.9.0"
 
 // version is the version of this binary. The Makefile sets it through the linker.
 var version string

@@ -15,7 +15,7 @@ import (
 )
 
 // releases has the commit of each release, which names its files in testdata/released.
-var releases = []string{"cf53a89", "3b3ef40", "e061b41", "fadba25e", "c6669693", "584f7691", "50dfbe5e"}
+var releases = []string{"cf53a89", "3b3ef40", "e061b41", "fadba25e", "c6669693", "584f7691", "50dfbe5e", "b8f519dd"}
 
 // releasedCluster is an unpacked archive of testdata/released/clusters: the directories of three killed nodes, of which n3 has missed
 // the last writes. TestUpgradeByStoppingAll in tests/process writes the archives, with -store-released.

@@ -99,6 +99,18 @@ var releasedReplies = map[string]map[string]reply.Value{
 		"lock.token seatlock": reply.Integer(58954803642383), "lock.token h f3": reply.Integer(58954803642380),
 		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
 	},
+	"b8f519dd-log": {
+		"lock.token door alice": reply.Integer(58967396361779), "lock.token native": reply.Integer(58967396361784),
+		"lock.token insession": reply.Integer(58967396361785), "session.keepalive 58967396361778": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58967396361793), "lock.token h f3": reply.Integer(58967396361790),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
+	"b8f519dd-snapshot": {
+		"lock.token door alice": reply.Integer(58967396510124), "lock.token native": reply.Integer(58967396510129),
+		"lock.token insession": reply.Integer(58967396510130), "session.keepalive 58967396510123": reply.Integer(1),
+		"lock.token seatlock": reply.Integer(58967396510138), "lock.token h f3": reply.Integer(58967396510135),
+		"evalsha f2180f334e61b6cd9beecd7eb4721473daaa9f4e 1 door": reply.String("alice"),
+	},
 }
 
 // TestReleasedDataOpens checks that the whole data of a released version can be read, and that its tokens continue. Each

@@ -85,15 +85,17 @@ func TestCodeNamesExistingPages(t *testing.T) {
 func TestReleasedLinksResolve(t *testing.T) {
 	for page, headings := range map[string]string{
 		"docs/commands.md": "", "docs/config.md": "", "docs/incidents.md": "", "docs/java.md": "", "docs/metrics.md": "",
-		"docs/performance.md": "", "docs/python-node.md": "",
+		"docs/performance.md": "", "docs/production.md": "", "docs/python-node.md": "",
 
 		"docs/clients.md":    "errors",
+		"docs/cluster.md":    "a-node-that-was-started-alone",
 		"docs/install.md":    "moving-the-data",
-		"docs/kubernetes.md": "same-zone-routing",
+		"docs/kubernetes.md": "proxy-sidecar same-zone-routing",
 		"docs/migrating.md":  "a-shared-redis cut-over",
 		"docs/moving.md":     "if-the-copy-fails",
 		"docs/recovery.md":   "a-rolled-back-vm-or-volume an-unreadable-snapshot diverged-replicas",
 		"docs/redlock.md":    "seats",
+		"docs/security.md":   "cluster-secret",
 		"docs/limits.md":     "connections disk memory",
 		"docs/locks.md":      "watching",
 		"docs/operations.md": `alerts connections disk memory what-an-error-means-to-a-client a-slow-disk partial-faults
@@ -102,7 +104,7 @@ func TestReleasedLinksResolve(t *testing.T) {
 			redfencerefusescommands redfencemisdirectedlocks redfencecertificateexpires redfencefault redfencecertificaterefused
 			redfenceconnectionslow redfencedisklow redfencememorylow redfenceuserconnectionslow redfenceusermemorylow
 			redfenceclockoffset redfencehistorywritesfail redfencelockoverrun redfencelockstuck redfencenonodeready
-			redfencereplicasdiverged`,
+			redfencereplicasdiverged closed-connections redfencebackupold redfenceproxymoves redfenceproxywithoutnode`,
 	} {
 		if repo(t).others[page] == "" {
 			t.Errorf("%s doesn't exist", page)

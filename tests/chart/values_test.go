@@ -110,7 +110,7 @@ func TestNullAndEmptyAreTheDefault(t *testing.T) {
 // TestReleasedDefaults renders the templates with the values.yaml of each release, as helm upgrade --reuse-values does.
 func TestReleasedDefaults(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{"e061b41", "fadba25e", "c6669693", "584f7691", "50dfbe5e"} {
+	for _, commit := range []string{"e061b41", "fadba25e", "c6669693", "584f7691", "50dfbe5e", "b8f519dd"} {
 		released, err := os.ReadFile(testenv.Source(t, commit) + "/deploy/helm/values.yaml")
 		dir := t.TempDir()
 		check(t, errors.Join(err, os.CopyFS(dir, os.DirFS(chart)), os.WriteFile(dir+"/values.yaml", released, 0o600)))

@@ -34,7 +34,7 @@ func TestFromTheReleasedChart(t *testing.T) {
 // TestEachWayToUpgrade has the API server check the immutable fields. The nodeSelector keeps the pods from running.
 func TestEachWayToUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{"e061b41", "fadba25e", "c6669693", "584f7691", "50dfbe5e"} {
+	for _, commit := range []string{"e061b41", "fadba25e", "c6669693", "584f7691", "50dfbe5e", "b8f519dd"} {
 		t.Run(commit, func(t *testing.T) { upgradeEachWay(t, commit) })
 	}
 }

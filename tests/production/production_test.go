@@ -188,8 +188,20 @@ func TestFewCommands(t *testing.T) {
 	}
 }
 
-// TestSettingsOfTheRelease replaces the settings and certificates of the page by those of 0.7.0.
+// TestSettingsOfTheRelease sets up the nodes by the page of 0.8.0, and replaces a disk.
 func TestSettingsOfTheRelease(t *testing.T) {
+	t.Parallel()
+	if !isolate(t) {
+		return
+	}
+	c := newCluster(t)
+	c.follow(testenv.ReadFile(t, "testdata/setup-0.8.0.txt"), places{"each node": {c.n1, c.n2, c.n3}, "n1": {c.n1}})
+	c.task("A lost disk", places{"n3": {c.n3}})
+	c.n3.run(login + eventually("redfence cluster status --check && redfence cluster status", "3 of 3 voting nodes are up"))
+}
+
+// TestSettingsWithCertificateFiles replaces the settings and certificates of the page by those of 0.7.0.
+func TestSettingsWithCertificateFiles(t *testing.T) {
 	t.Parallel()
 	if !isolate(t) {
 		return

@@ -26,7 +26,7 @@ const (
 )
 
 // testVersion keeps the artifact that a developer has installed.
-var testVersion = strings.NewReplacer("<version>0.8.0<", "<version>0-test<")
+var testVersion = strings.NewReplacer("<version>0.9.0<", "<version>0-test<")
 
 // TestJavaPage installs client/java by the page's command, and runs the page's programs in Maven projects outside the checkout.
 // No other test runs beside it, since it measures periods.

@@ -20,13 +20,14 @@ const (
 	FifthRelease   = "c6669693"
 	SixthRelease   = "584f7691"
 	SeventhRelease = "50dfbe5e"
+	EighthRelease  = "b8f519dd"
 
 	// PreviousRelease is the one whose nodes, proxies, clients and programs work with this version.
 	PreviousRelease = SeventhRelease
 )
 
 // Releases has the commit of each release, the oldest first.
-var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease}
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease, EighthRelease}
 
 // building is held while one is built: tests that run in parallel need the same.
 var building sync.Mutex
