@@ -13,7 +13,7 @@ import (
 	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
-var errOldMember = errors.New("a member of the cluster last ran Redfence 0.6.0 or older: " + wire.UpgradeSteps)
+var errOldMember = errors.New("a member of the cluster last ran Redfence 0.7.0 or older: " + wire.UpgradeSteps)
 
 // catchUps connects stayCurrent with the goroutines that wait for it.
 type catchUps struct {

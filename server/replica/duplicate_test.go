@@ -214,14 +214,14 @@ func TestOldDiskThatHasServedAndWasUpgraded(t *testing.T) {
 }
 
 func testOldDiskThatHasServedAndWasUpgraded(t *testing.T) {
-	c := newGrowingCluster(t, func(cfg *Config) { cfg.testVersion = wire.Latest - 1 })
+	c := newGrowingCluster(t, func(cfg *Config) { cfg.testVersion = wire.Oldest })
 	old := c.copyData(0)
 	c.join("n2")
 	c.join("n3")
 	last := c.nodes[0].raft.LastIndex()
 	for i := range c.nodes {
 		c.stop(i)
-		c.cfgs[i].testVersion = wire.Latest - 1
+		c.cfgs[i].testVersion = wire.Oldest
 	}
 	c.cfgs[0].Dir, c.cfgs[0].testVersion = old, wire.Latest
 	n := c.start(0)

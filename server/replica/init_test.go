@@ -87,7 +87,11 @@ func TestInitNamesAnOlderNode(t *testing.T) {
 		c := planCluster(t, 2, awaitInit)
 		c.cfgs[0].testVersion = wire.Latest - 1
 		c.start(0)
-		wantInitRefused(t, c.start(1), "node n1 has an older version")
+		reason := "node n1 has an older version"
+		if c.cfgs[0].testVersion < wire.Oldest {
+			reason = wire.UpgradeSteps
+		}
+		wantInitRefused(t, c.start(1), reason)
 	})
 }
 

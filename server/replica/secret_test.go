@@ -11,7 +11,7 @@ import (
 )
 
 // TestClusterSecretChanges checks that a running cluster gets a secret, changes it, and gives it up, node by node, and that all
-// nodes serve after each step. It begins with the version before cluster secrets.
+// nodes serve after each step. It begins with the previous release.
 func TestClusterSecretChanges(t *testing.T) { inVirtualTime(t, testClusterSecretChanges) }
 
 func testClusterSecretChanges(t *testing.T) {
@@ -71,28 +71,28 @@ func testOtherClusterSecret(t *testing.T) {
 	wantReply(t, do(t, c.nodes[leader], "incr", "c"), reply.Integer(1))
 }
 
-// TestOutdatedDiskAcrossTheUpgradeToTLS checks that the first node halts with an old or an empty disk, although either it or the members
-// run a version without TLS, and the other side has completed its upgrade (promise 1).
-func TestOutdatedDiskAcrossTheUpgradeToTLS(t *testing.T) {
-	const legacy = wire.AnonymousTLS - 1
+// TestOutdatedDiskAcrossAnUpgrade checks that the first node halts with an old or an empty disk, although either it or the members
+// run the previous release, and the other side has completed its upgrade (promise 1).
+func TestOutdatedDiskAcrossAnUpgrade(t *testing.T) {
+	const older = wire.Oldest
 	for name, c := range map[string]struct {
 		members, first wire.Version
 		wiped          bool
 		reason         string
 	}{
-		"older node, old disk":   {wire.Latest, legacy, false, "is an old copy"},
-		"older node, empty disk": {wire.Latest, legacy, true, "it is a member of cluster"},
-		"newer node, old disk":   {legacy, wire.Latest, false, "is an old copy"},
-		"newer node, empty disk": {legacy, wire.Latest, true, "it is a member of cluster"},
+		"older node, old disk":   {wire.Latest, older, false, "is an old copy"},
+		"older node, empty disk": {wire.Latest, older, true, "it is a member of cluster"},
+		"newer node, old disk":   {older, wire.Latest, false, "is an old copy"},
+		"newer node, empty disk": {older, wire.Latest, true, "it is a member of cluster"},
 	} {
 		runInVirtualTime(t, name, func(t *testing.T) {
 			version := func(v wire.Version) func(*Config) {
 				return func(cfg *Config) { cfg.testVersion, cfg.Secrets = v, []string{"a"} }
 			}
-			cluster := newGrowingCluster(t, version(legacy))
+			cluster := newGrowingCluster(t, version(older))
 			image := cluster.copyData(0)
-			cluster.join("n2", version(legacy))
-			cluster.join("n3", version(legacy))
+			cluster.join("n2", version(older))
+			cluster.join("n3", version(older))
 			for i := range cluster.nodes {
 				cluster.stop(i)
 				cluster.cfgs[i].testVersion = c.members

@@ -13,7 +13,7 @@ import (
 )
 
 // TestRollingUpgrade checks that all nodes serve while they are upgraded one by one. Entries get the newer format when the
-// last node can read it, not before. After that a node with the older version is refused.
+// last node can read it, not before. After that a node with the older version is refused, unless it reads the same format.
 func TestRollingUpgrade(t *testing.T) { inVirtualTime(t, testRollingUpgrade) }
 
 func testRollingUpgrade(t *testing.T) {
@@ -59,6 +59,11 @@ func testRollingUpgrade(t *testing.T) {
 	log := new(logBuffer)
 	c.cfgs[back].Log = slog.New(slog.NewTextHandler(log, nil))
 	c.start(back)
+	if older.EntryVersion() == fsm.EntryVersion {
+		c.ready()
+		count()
+		return
+	}
 	eventually(t, 10*time.Second, "the older node logs why it is refused", func() bool {
 		return strings.Contains(log.String(), "upgrade the older one")
 	})

@@ -29,7 +29,7 @@ func writeFile(t *testing.T, file, text string) string {
 	return file
 }
 
-// TestUpgradeOfSecuredClusters runs under traffic. Afterwards a node of the release, which has the secret and speaks plain text, is refused.
+// TestUpgradeOfSecuredClusters runs under traffic. Afterwards a node that has the secret, but is too old for TLS, is refused.
 func TestUpgradeOfSecuredClusters(t *testing.T) {
 	t.Parallel()
 	_, files := certified(t)
@@ -45,12 +45,12 @@ func TestUpgradeOfSecuredClusters(t *testing.T) {
 			if name != "secret" {
 				return
 			}
-			process.Until(t, "all nodes are upgraded", func() bool { return strings.Contains(c.Leader().Log(), "downgrading is no longer possible") })
 			late := process.New(t, 1, append([]string{"--join", c.Leader().Raft}, secret...)...).Nodes[0]
-			late.ID, late.Bin = "n4", process.Released(t, process.PreviousRelease)
+			late.ID = "n4"
+			late.Bin = process.Released(t, process.RefusedRelease)
 			late.Start()
 			process.Until(t, "both ends say why", func() bool {
-				return strings.Contains(late.Log(), "upgrade the older one") && strings.Contains(c.Leader().Log(), "it connected without TLS")
+				return strings.Contains(late.Log(), "upgrade the older one") && strings.Contains(c.Leader().Log(), "it runs Redfence 0.7.0 or older")
 			})
 		})
 	}

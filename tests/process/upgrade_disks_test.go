@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/redfence/redfence/tests/internal/process"
@@ -14,7 +15,9 @@ import (
 var allUpgrades = flag.Bool("all-upgrades", false, "run TestUpgradeAfterMembershipChanges with every history on each release")
 
 // diskReleases are the releases whose records of members and disks are tested, by version.
-var diskReleases = map[string]string{"0.5.0": process.FifthRelease, "0.6.0": process.SixthRelease, "0.7.0": process.SeventhRelease}
+var diskReleases = map[string]string{
+	"0.5.0": process.FifthRelease, "0.6.0": process.SixthRelease, "0.7.0": process.SeventhRelease, "0.8.0": process.EighthRelease,
+}
 
 // TestUpgradeAfterMembershipChanges upgrades clusters that were restored, grew and had a disk replaced on a release. The data that the
 // release wrote must suffice for each node to vote, to lead, and to admit a node with a new disk. The previous release gets a rolling
@@ -32,8 +35,8 @@ func TestUpgradeAfterMembershipChanges(t *testing.T) {
 			{name: "restored, first disk replaced", from: "0.5.0", start: startRestored, before: 0, after: 1},
 			{name: "restored, first disk kept, snapshot", from: "0.5.0", start: startRestored, before: 1, after: 0, snapshot: true},
 			{name: "restored, first disk replaced, snapshot", from: "0.6.0", start: startRestored, before: 0, after: 1, snapshot: true},
-			{name: "grown, first disk kept", from: "0.6.0", start: startGrown, before: 1, after: 0},
-			{name: "restored, first disk kept", from: "0.7.0", start: startRestored, before: 1, after: 0},
+			{name: "grown, first disk kept", from: "0.7.0", start: startGrown, before: 1, after: 0},
+			{name: "restored, first disk kept", from: "0.8.0", start: startRestored, before: 1, after: 0},
 			{name: "grown, first disk replaced", start: startGrown, before: 0, after: 1},
 			{name: "grown, first disk kept, snapshot", start: startGrown, before: 1, after: 0, snapshot: true},
 			{name: "grown, first disk replaced, snapshot", start: startGrown, before: 0, after: 1, snapshot: true},
@@ -118,7 +121,11 @@ func startRestored(t *testing.T, commit string, args ...string) *diskUpgrade {
 	for _, n := range u.Nodes {
 		u.loseDisk(n)
 	}
-	run("restore", file, "--data-dir", first.Dir, "--node-id", first.ID)
+	restore := []string{"restore", file, "--data-dir", first.Dir, "--node-id", first.ID}
+	if slices.Index(process.Releases, commit) >= slices.Index(process.Releases, process.EighthRelease) { // earlier ones don't wait for leases
+		restore = append(restore, "--wait", "0s")
+	}
+	run(restore...)
 	for _, n := range u.Nodes {
 		n.Start()
 		n.Ready()

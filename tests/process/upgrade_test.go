@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/fsm"
 	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/internal/process"
 )
@@ -55,14 +56,21 @@ func startReleased(t *testing.T, commit string, args ...string) *process.Cluster
 }
 
 // TestRollingUpgrade checks promises 1, 3, 4, 6 and 7 during a rolling upgrade from the previous release. Then one node is rolled
-// back, and is refused with the reason. It is not parallel: the traffic of several clusters on two cores can delay a write for over 2 s.
+// back, and is refused with the reason if the format of entries has changed. It is not parallel: the traffic of several clusters on two
+// cores can delay a write for over 2 s.
 func TestRollingUpgrade(t *testing.T) {
 	c := startReleased(t, process.PreviousRelease)
 	held := hold(t, c)
 	upgrade(t, c, func(n *process.Node) { held.check(t, n) })
 	checkReleasedCLI(t, c)
-	awaitLog(t, c.Leader(), "downgrading is no longer possible")
 	back := c.Others(c.Leader())[0]
+	if fsm.EntryVersion == process.PreviousEntryVersion {
+		restartAs(back, process.Released(t, process.PreviousRelease))
+		back.Ready()
+		held.check(t, back)
+		return
+	}
+	awaitLog(t, c.Leader(), "downgrading is no longer possible")
 	restartAs(back, process.Released(t, process.PreviousRelease))
 	process.Until(t, "the older version says why it can't go on", func() bool {
 		return strings.Contains(back.Log(), "upgrade the binary") || strings.Contains(back.Log(), "upgrade the older one")
@@ -86,16 +94,16 @@ func checkReleasedCLI(t *testing.T, c *process.Cluster) {
 	}
 }
 
-// TestUpgradeThatSkipsARelease begins a rolling upgrade from 0.6.0. The new node is refused and names the steps, also while a node of the
+// TestUpgradeThatSkipsARelease begins a rolling upgrade from 0.7.0. The new node is refused and names the steps, also while a node of the
 // previous release leads. Once the others have taken these steps, it serves.
 func TestUpgradeThatSkipsARelease(t *testing.T) {
 	t.Parallel()
-	const steps = "0.6.0 or older: upgrade all nodes to 0.7.0 first, or stop all nodes and start them with this version"
+	const steps = "0.7.0 or older: upgrade all nodes to 0.8.0 first, or stop all nodes and start them with this version"
 	secret := testenv.WriteFile(t, t.TempDir(), "secret", strings.Repeat("0123456789abcdef", 2))
 	for name, args := range map[string][]string{"no secret": nil, "secret": {"--cluster-secret-file", secret}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, previous := startReleased(t, process.SixthRelease, args...), process.Released(t, process.PreviousRelease)
+			c, previous := startReleased(t, process.RefusedRelease, args...), process.Released(t, process.PreviousRelease)
 			held := hold(t, c)
 			early, second, last := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 			restartAs(early, "")

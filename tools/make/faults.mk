@@ -25,7 +25,7 @@ renewals: build ## every wrong way to renew certificates, on three nodes under l
 	$(call tests,./tests/process,-timeout 10m -run RenewalIsNoOutage -args -all-renewals)
 
 .PHONY: upgrades
-upgrades: build ## upgrades of clusters that were restored, grew or had a disk replaced, with every history on 0.5.0 to 0.7.0; needs git
+upgrades: build ## upgrades of clusters that were restored, grew or had a disk replaced, with every history on 0.5.0 to 0.8.0; needs git
 	$(call tests,./tests/process,-timeout 20m -run UpgradeAfterMembershipChanges -args -all-upgrades)
 
 .PHONY: slew

@@ -23,7 +23,11 @@ const (
 	EighthRelease  = "b8f519dd"
 
 	// PreviousRelease is the one whose nodes, proxies, clients and programs work with this version.
-	PreviousRelease = SeventhRelease
+	PreviousRelease = EighthRelease
+	// PreviousEntryVersion is the newest version of entries that PreviousRelease reads.
+	PreviousEntryVersion = 19
+	// RefusedRelease is the newest one whose nodes and proxies this version refuses.
+	RefusedRelease = SeventhRelease
 )
 
 // Releases has the commit of each release, the oldest first.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"strings"
@@ -16,31 +17,26 @@ import (
 	"github.com/redfence/redfence/tests/bubble"
 )
 
-const legacyVersion = wire.AnonymousTLS - 1
-
 // beyondLoopback is a connection that seems to leave the machine.
 type beyondLoopback struct{ net.Conn }
 
 func (beyondLoopback) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1)} }
 
-// TestWhichLinksHaveTLS also checks that the nodes refuse plain text once the log shows that all are upgraded.
 func TestWhichLinksHaveTLS(t *testing.T) {
-	const latest, old = wire.Latest, legacyVersion
+	const latest, old = wire.Latest, wire.Oldest
 	for _, c := range []struct {
 		name             string
 		dialer, acceptor end
-		remote, upgraded bool
+		remote           bool
 		want             string
 	}{
-		{"a secret", end{latest, "a", false}, end{latest, "a", false}, false, false, "TLS"},
-		{"an optional secret", end{latest, "a", true}, end{latest, "", false}, false, true, "TLS"},
-		{"no secret on loopback", end{latest, "", false}, end{latest, "", false}, false, true, "plain"},
-		{"no secret on a network", end{latest, "", false}, end{latest, "", false}, true, false, "TLS"},
-		{"no secret, older acceptor", end{latest, "", false}, end{old, "", false}, true, false, "plain"},
-		{"older acceptor", end{latest, "a", false}, end{old, "a", false}, true, false, "plain"},
-		{"older dialer", end{old, "a", false}, end{latest, "a", false}, true, false, "plain"},
-		{"older acceptor after the upgrade", end{latest, "a", false}, end{old, "a", false}, true, true, "refused"},
-		{"older dialer after the upgrade", end{old, "a", false}, end{latest, "a", false}, true, true, "refused"},
+		{"a secret", end{latest, "a", false}, end{latest, "a", false}, false, "TLS"},
+		{"an optional secret", end{latest, "a", true}, end{latest, "", false}, false, "TLS"},
+		{"no secret on loopback", end{latest, "", false}, end{latest, "", false}, false, "plain"},
+		{"no secret on a network", end{latest, "", false}, end{latest, "", false}, true, "TLS"},
+		{"no secret, older acceptor", end{latest, "", false}, end{old, "", false}, true, "TLS"},
+		{"older acceptor", end{latest, "a", false}, end{old, "a", false}, true, "TLS"},
+		{"older dialer", end{old, "a", false}, end{latest, "a", false}, true, "TLS"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -48,9 +44,6 @@ func TestWhichLinksHaveTLS(t *testing.T) {
 				open := func(node string, e end) *Port {
 					return n.openPort(t, node, func(config *Config) {
 						e.set(new(bytes.Buffer))(config)
-						if c.upgraded {
-							config.EntryVersion = e.version.EntryVersion
-						}
 						config.DialAddr = func(ctx context.Context, addr string) (net.Conn, error) {
 							conn, err := n.Dial(ctx, addr)
 							if c.remote {
@@ -75,50 +68,58 @@ func TestWhichLinksHaveTLS(t *testing.T) {
 	}
 }
 
-// TestOlderNodeIsAStrangerAfterTheUpgrade checks that a control request in plain text can't change an upgraded cluster.
-func TestOlderNodeIsAStrangerAfterTheUpgrade(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		n, strangers := network{}, make(chan bool, 1)
-		n.openPort(t, "n2", func(c *Config) {
-			end{wire.Latest, "a", false}.set(new(bytes.Buffer))(c)
-			c.EntryVersion = wire.Latest.EntryVersion
-			c.ServeControl = func(conn net.Conn) {
-				strangers <- IsStranger(conn)
-				conn.Close()
-			}
+// TestTooOldNodeIsNamed dials a node that speaks no TLS, and refuses each handshake with its own version, as those before wire.Oldest do.
+func TestTooOldNodeIsNamed(t *testing.T) {
+	for name, secrets := range map[string]string{"plain text": "", "TLS": "a"} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				var log bytes.Buffer
+				n := network{}
+				n1 := n.openPort(t, "n1", end{wire.Latest, secrets, false}.set(&log))
+				n.serve(t, "n2", func(conn net.Conn) {
+					if _, err := wire.ReadHandshake(conn); err == nil {
+						conn.Write((&wire.Handshake{Version: wire.Oldest - 1, Code: wire.OtherVersion}).Append(nil))
+					}
+				})
+				_, err := n1.Dial("n2", time.Second)
+				if r, ok := errors.AsType[*Refusal](err); !ok || r.Verdict != wire.TooOld {
+					t.Errorf("got %v, want a refusal of the version", err)
+				}
+				if !strings.Contains(log.String(), wire.UpgradeSteps) {
+					t.Errorf("the dialer logs %q", &log)
+				}
+			})
 		})
-		for _, version := range []wire.Version{legacyVersion, wire.Latest} {
-			conn, err := n.openPort(t, "n1", end{version, "a", false}.set(new(bytes.Buffer))).DialControl(t.Context(), "n2", "n2")
-			if err != nil {
-				t.Fatal(err)
-			}
-			conn.Close()
-			if got := <-strangers; got != (version == legacyVersion) {
-				t.Errorf("version %d: IsStranger returned %t", version, got)
-			}
-		}
-	})
+	}
 }
 
-// intercept puts a process between the other nodes and n2. It calls between with both ends of each connection.
-func (n network) intercept(t *testing.T, between func(dialer, acceptor net.Conn)) {
-	real, fake := network{"n2": n["n2"]}, make(chan net.Conn)
-	n["n2"] = fake
+// serve calls handle for each connection to an address, and closes that connection afterwards.
+func (n network) serve(t *testing.T, addr string, handle func(net.Conn)) {
+	conns := make(chan net.Conn)
+	n[addr] = conns
 	go func() {
 		for {
 			select {
-			case dialer := <-fake:
-				acceptor, _ := real.Dial(context.Background(), "n2")
+			case conn := <-conns:
 				go func() {
-					defer dialer.Close()
-					defer acceptor.Close()
-					between(dialer, acceptor)
+					defer conn.Close()
+					handle(conn)
 				}()
 			case <-t.Context().Done():
 				return
 			}
 		}
 	}()
+}
+
+// intercept puts a process between the other nodes and n2. It calls between with both ends of each connection.
+func (n network) intercept(t *testing.T, between func(dialer, acceptor net.Conn)) {
+	real := network{"n2": n["n2"]}
+	n.serve(t, "n2", func(dialer net.Conn) {
+		acceptor, _ := real.Dial(context.Background(), "n2")
+		defer acceptor.Close()
+		between(dialer, acceptor)
+	})
 }
 
 func relay(a, b io.ReadWriter) {
@@ -141,16 +142,8 @@ func TestNoProcessGetsBetweenNodes(t *testing.T) {
 		"with a TLS session to each": {func(dialer, acceptor net.Conn) {
 			relay(tls.Server(dialer, anonymousConfig()), tls.Client(acceptor, anonymousConfig()))
 		}, "different cluster secrets"},
-		"as an older node": {func(dialer, acceptor net.Conn) {
-			hello, err := wire.ReadHandshake(dialer)
-			switch {
-			case err != nil: // it has begun with TLS
-			case hello.Version > legacyVersion:
-				dialer.Write((&wire.Handshake{Version: legacyVersion, Code: wire.OtherVersion}).Append(nil))
-			default:
-				acceptor.Write(hello.Append(nil))
-				relay(dialer, acceptor)
-			}
+		"with plain text to the acceptor": {func(dialer, acceptor net.Conn) {
+			relay(tls.Server(dialer, anonymousConfig()), acceptor)
 		}, "it connected without TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -195,6 +188,8 @@ func TestFailedHandshakeIsNoReasonForPlainText(t *testing.T) {
 		if conn, err := n1.Dial("n2", time.Second); err == nil {
 			conn.Close()
 			t.Error("the nodes speak plain text")
+		} else if strings.Contains(err.Error(), wire.UpgradeSteps) {
+			t.Errorf("a current node is taken for an old one: %v", err)
 		}
 	})
 }

@@ -161,9 +161,6 @@ func (p *Port) exchange(ctx context.Context, purpose byte, node, addr string, m 
 		mine.Disk = ""
 	}
 	theirs, proven, err := p.introduce(conn, mine)
-	if err == nil && m == legacy && theirs.Version >= wire.AnonymousTLS {
-		err = errNotLegacy
-	}
 	if err != nil {
 		conn.Close()
 		return nil, nil, err
@@ -186,7 +183,7 @@ func (p *Port) verifyAnswer(h *wire.Handshake, proven bool, purpose byte, node, 
 	switch {
 	case !p.speaks(h.Version):
 		verdict = versionVerdict(h.Version)
-	case h.Code == wire.OtherVersion || h.Code == wire.NoSecret || h.Code == wire.OtherSecret:
+	case h.Code == wire.OtherVersion || h.Code == wire.NoSecret || h.Code == wire.OtherSecret || h.Code == wire.PlainText:
 		return &Refusal{node, addr, h.Code, false, h.Node} // without a proof, since the other end has seen none
 	case p.requiresProof() && !proven:
 		verdict = wire.OtherSecret

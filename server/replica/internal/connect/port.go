@@ -153,9 +153,9 @@ func (p *Port) accept(conn net.Conn, guest *lobby.Guest) {
 	if verdict == wire.Accepted {
 		verdict = p.verify(&theirs)
 	}
-	refusal, stranger := p.isStranger(conn, &theirs)
+	stranger := p.isStranger(&theirs)
 	if stranger && verdict == wire.Accepted && (theirs.Code != wire.ForControl || theirs.Cluster == "") {
-		verdict = refusal
+		verdict = wire.Unproven
 	}
 	mine := p.handshake(codeFor(verdict), "")
 	if stranger {
@@ -179,12 +179,9 @@ func (p *Port) accept(conn net.Conn, guest *lobby.Guest) {
 	p.pass(conn, &theirs, stranger)
 }
 
-// isStranger returns true if a dialer may only detect a split brain or an outdated disk. It gets the refusal for any other purpose.
-func (p *Port) isStranger(conn net.Conn, theirs *wire.Handshake) (refusal byte, stranger bool) {
-	if p.isOutdated(conn, theirs) {
-		return wire.PlainText, true
-	}
-	return wire.Unproven, p.MembersOnly != nil && p.MembersOnly() && p.Peers.Match(theirs.Node, theirs.Disk) != peers.SameDisk
+// isStranger returns true if a dialer may only detect a split brain or an outdated disk.
+func (p *Port) isStranger(theirs *wire.Handshake) bool {
+	return p.MembersOnly != nil && p.MembersOnly() && p.Peers.Match(theirs.Node, theirs.Disk) != peers.SameDisk
 }
 
 // pass passes a connection to the part of the node that it is for.
@@ -227,7 +224,7 @@ func (p *Port) isOtherCluster(cluster string) bool {
 	return cluster != "" && cluster != p.Self.Get().Cluster
 }
 
-// IsStranger returns true if a connection that ServeControl got comes from a stranger: see Hooks.MembersOnly and isOutdated.
+// IsStranger returns true if a connection that ServeControl got comes from a stranger: see Hooks.MembersOnly.
 func IsStranger(conn net.Conn) bool {
 	c, _ := conn.(controlConn)
 	return c.stranger

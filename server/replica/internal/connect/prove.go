@@ -2,7 +2,6 @@ package connect
 
 import (
 	"net"
-	"strings"
 
 	"github.com/redfence/redfence/server/replica/internal/wire"
 )
@@ -19,9 +18,6 @@ func (p *Port) introduce(conn net.Conn, mine wire.Handshake) (theirs wire.Handsh
 	}
 	if len(p.Secrets) > 0 {
 		mine.Nonce, mine.Strict = wire.NewNonce(), p.requiresProof()
-		if p.Version >= wire.AnonymousTLS {
-			mine.Nonce += wire.SpeaksTLS
-		}
 	}
 	_, err = conn.Write(mine.Append(nil))
 	if err == nil {
@@ -54,7 +50,7 @@ func (p *Port) authenticate(conn net.Conn, theirs *wire.Handshake) (verdict byte
 			return wire.NoSecret, prove, nil
 		}
 		return wire.Accepted, prove, nil
-	case isPlain(conn) && p.Version >= wire.AnonymousTLS && strings.HasSuffix(theirs.Nonce, wire.SpeaksTLS):
+	case isPlain(conn):
 		return wire.PlainText, prove, nil
 	}
 	binding, err := bindingOf(conn)
@@ -82,7 +78,7 @@ func (p *Port) authenticate(conn net.Conn, theirs *wire.Handshake) (verdict byte
 // codeFor returns the code with which a node is told a verdict. One that is too old for the verdict knows only that the versions
 // don't fit.
 func codeFor(verdict byte) byte {
-	if verdict == wire.TooOld || verdict == wire.PlainText {
+	if verdict == wire.TooOld {
 		return wire.OtherVersion
 	}
 	return verdict

@@ -106,6 +106,16 @@ func (s stranger) send(h wire.Handshake) wire.Handshake {
 	return answer
 }
 
+// binding returns the channel binding of the connection, after its first send.
+func (s stranger) binding() string {
+	s.t.Helper()
+	binding, err := bindingOf(s.Conn)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return binding
+}
+
 // TestStrangerProvesNothing checks that a node with a cluster secret does nothing for an end that has only heard others: one that
 // says nothing, repeats a proof, or sends back the node's own.
 func TestStrangerProvesNothing(t *testing.T) {
@@ -122,7 +132,7 @@ func TestStrangerProvesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { conn.Close() })
-			return stranger{t, conn}
+			return stranger{t, tls.Client(conn, anonymousConfig())}
 		}
 		for _, code := range []byte{wire.ForControl, wire.ForRaft, wire.ForCommands} {
 			// n1 proves itself only to a node that has proved itself.
@@ -135,15 +145,16 @@ func TestStrangerProvesNothing(t *testing.T) {
 			if challenge.Code != wire.Challenge || challenge.Proof != "" {
 				t.Fatalf("purpose %d: got %+v", code, challenge)
 			}
-			proof := wire.Prove("a", wire.DialerSide, hello, challenge)
-			for name, wrong := range map[string]func(challenge wire.Handshake) string{
-				"replayed":     func(wire.Handshake) string { return proof },
-				"reflected":    func(c wire.Handshake) string { return wire.Prove("a", wire.AcceptorSide, hello, c) },
-				"empty":        func(wire.Handshake) string { return "" },
-				"of no secret": func(c wire.Handshake) string { return wire.Prove("", wire.DialerSide, hello, c) },
+			proof := wire.Prove("a", wire.DialerSide+first.binding(), hello, challenge)
+			for name, wrong := range map[string]func(challenge wire.Handshake, binding string) string{
+				"replayed":     func(wire.Handshake, string) string { return proof },
+				"reflected":    func(c wire.Handshake, b string) string { return wire.Prove("a", wire.AcceptorSide+b, hello, c) },
+				"empty":        func(wire.Handshake, string) string { return "" },
+				"of no secret": func(c wire.Handshake, b string) string { return wire.Prove("", wire.DialerSide+b, hello, c) },
 			} {
 				conn := connect()
-				wrongProof := wrong(conn.send(hello))
+				itsChallenge := conn.send(hello)
+				wrongProof := wrong(itsChallenge, conn.binding())
 				if got := conn.send(wire.Handshake{Code: code, Proof: wrongProof}); got.Code != wire.OtherSecret || got.Proof != "" {
 					t.Errorf("purpose %d: a proof that is %s gets %+v", code, name, got)
 				}

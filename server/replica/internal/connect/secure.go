@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"runtime"
 	"strings"
 
 	"github.com/redfence/redfence/internal/address"
@@ -22,22 +23,12 @@ const (
 	certified mode = iota
 	// standard is anonymous TLS. Without a cluster secret it is plain text on loopback, where no bit flips.
 	standard
-	// legacy is plain text, to a node that is too old for anonymous TLS. See isOutdated for what such a node is allowed.
-	legacy
 )
 
 // handshakeError is the failure of an anonymous TLS handshake.
 type handshakeError struct{ error }
 
 func (e *handshakeError) Unwrap() error { return e.error }
-
-var errNotLegacy = errors.New("the other node is not too old for TLS")
-
-// isOutdated returns true if a dialer has proved the cluster secret in plain text, although the log shows that all members speak TLS. Such a
-// node is a stranger. It may have an old or an empty disk of a member, and halts only if the two ends can compare their data.
-func (p *Port) isOutdated(conn net.Conn, theirs *wire.Handshake) bool {
-	return isPlain(conn) && theirs.Nonce != "" && len(p.Secrets) > 0 && p.EntryVersion() >= wire.AnonymousTLS.EntryVersion()
-}
 
 // dialAddress connects to a node at one address, in the best mode that both have.
 func (p *Port) dialAddress(ctx context.Context, purpose byte, node, addr string) (net.Conn, *wire.Handshake, error) {
@@ -49,25 +40,42 @@ func (p *Port) dialAddress(ctx context.Context, purpose byte, node, addr string)
 		}
 	}
 	conn, theirs, err := p.dialWith(ctx, purpose, node, addr, standard)
-	// An older node closes the connection at once.
-	if _, failed := errors.AsType[*handshakeError](err); failed && !errors.Is(err, context.DeadlineExceeded) {
-		if conn, theirs, err := p.dialWith(ctx, purpose, node, addr, legacy); !mayBeTLS(err) {
-			return conn, theirs, err
-		}
+	if _, failed := errors.AsType[*handshakeError](err); failed && !errors.Is(err, context.DeadlineExceeded) && p.isTooOld(ctx, addr) {
+		refusal := &Refusal{Node: node, Addr: addr, Verdict: wire.TooOld, ByUs: true}
+		p.Refused(refusal, purpose)
+		return nil, nil, refusal
 	}
 	p.logTLSError("TLS connection to peer failed", addr, err)
 	return conn, theirs, err
+}
+
+// isTooOld reports whether the node at an address has a version before wire.Oldest. Such a node may close a TLS connection without a reason,
+// but it names its version when it refuses a handshake in plain text. The answer only decides the error message.
+func (p *Port) isTooOld(ctx context.Context, addr string) bool {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	conn, err := p.DialAddr(ctx, addr)
+	if err != nil {
+		return false
+	}
+	context.AfterFunc(ctx, func() { conn.Close() })
+	mine := wire.Handshake{Version: p.Version, Code: wire.ForControl, Arch: runtime.GOARCH}
+	if len(p.Secrets) > 0 {
+		mine.Nonce = wire.NewNonce() // or a current node would log that this one has no secret
+	}
+	if _, err := conn.Write(mine.Append(nil)); err != nil {
+		return false
+	}
+	theirs, err := wire.ReadHandshake(conn)
+	return err == nil && theirs.Version < wire.Oldest
 }
 
 // secured returns an accepted connection with its TLS, if it has any. The TLS handshake comes with the first read, within the
 // time for the node's own handshake.
 func (p *Port) secured(conn net.Conn) net.Conn {
 	through := direct.Conn(conn)
-	switch {
-	case p.TLS != nil && !p.TLSOptional:
+	if p.TLS != nil && !p.TLSOptional {
 		return secure.Server(conn, through, p.TLS.ForServer(false))
-	case p.Version < wire.AnonymousTLS:
-		return through
 	}
 	return secure.Either(through, &tls.Config{GetConfigForClient: p.configFor})
 }
@@ -79,7 +87,7 @@ func (p *Port) open(ctx context.Context, node, addr string, m mode) (net.Conn, e
 		return nil, err
 	}
 	through := direct.Conn(conn)
-	if m == legacy || m == standard && !p.needsTLS(conn) {
+	if m == standard && !p.needsTLS(conn) {
 		return through, nil
 	}
 	config := anonymousConfig()
@@ -103,7 +111,8 @@ func (p *Port) open(ctx context.Context, node, addr string, m mode) (net.Conn, e
 // needsTLS returns true if a dialed connection must be authenticated by the cluster secret, or leaves the machine.
 func (p *Port) needsTLS(conn net.Conn) bool {
 	remote, isTCP := conn.RemoteAddr().(*net.TCPAddr)
-	return p.Version >= wire.AnonymousTLS && (len(p.Secrets) > 0 || isTCP && !remote.IP.IsLoopback())
+	leavesMachine := isTCP && !remote.IP.IsLoopback()
+	return len(p.Secrets) > 0 || leavesMachine
 }
 
 // logTLSError logs a connection that failed because of its certificates, or because one end has no TLS. Other failures

@@ -23,7 +23,8 @@ import (
 //
 // Two cases can't be detected. A disk image from after the node's last start may return when the leader whose entries the node had
 // acknowledged no longer leads. That is equivalent to a disk that lies about fsync. And a node that reaches no other node serves the data
-// that it has; only the fencing tokens distinguish its grants from those of the other cluster.
+// that it has; only the fencing tokens distinguish its grants from those of the other cluster. That includes two nodes of
+// which one is before wire.Oldest: they refuse each other before any request.
 
 const (
 	// checkTimeout is how long a node that starts waits for each answer.

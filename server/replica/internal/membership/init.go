@@ -83,8 +83,6 @@ func RequestInit(conn net.Conn) (created bool, err error) {
 	switch {
 	case err != nil:
 		return false, err
-	case a.Version < wire.AnonymousTLS:
-		return false, errors.New("the node has a version of Redfence before 0.8.0, which creates its cluster without this command")
 	case a.Error != "":
 		return false, errors.New(a.Error)
 	}

@@ -17,7 +17,7 @@
 //	                        from the acceptor, the verdict: 0 means accepted
 //	length   2 bytes        of the fields below
 //	ids      short strings  five: cluster id, node id, disk id, CPU architecture, id of the node that the dialer wants
-//	nonce    short string   32 random bytes and perhaps SpeaksTLS, or empty if the node has no cluster secret
+//	nonce    short string   at least 32 bytes, of which 32 are random, or empty if the node has no cluster secret
 //	proof    short string   see proof.go; may be empty
 //	strict   1 byte         1 if the node requires a proof, otherwise 0
 //

@@ -35,7 +35,7 @@ const (
 const Challenge byte = 255
 
 // UpgradeSteps says how to upgrade a cluster whose version is before Oldest.
-const UpgradeSteps = "upgrade all nodes to 0.7.0 first, or stop all nodes and start them with this version"
+const UpgradeSteps = "upgrade all nodes to 0.8.0 first, or stop all nodes and start them with this version"
 
 var verdicts = map[byte]string{
 	OtherCluster: "it belongs to another cluster: the directory of one of the two must be emptied",
@@ -48,9 +48,9 @@ var verdicts = map[byte]string{
 	OtherSecret:  "the two have different cluster secrets: give both the same --cluster-secret-file",
 	NoSecret: "one of the two has no cluster secret: give both the same --cluster-secret-file. While adding a secret to a running cluster, " +
 		"give --cluster-secret-optional to the nodes that have one",
-	TooOld:    "it runs Redfence 0.6.0 or older: " + UpgradeSteps,
+	TooOld:    "it runs Redfence 0.7.0 or older: " + UpgradeSteps,
 	Unproven:  "clients need a login, so a node can join only with a cluster secret or mTLS: give all nodes the same --cluster-secret-file",
-	PlainText: "it connected without TLS: upgrade it if it runs 0.7.0, or else check what lies between the nodes",
+	PlainText: "it connected without TLS: a proxy between the nodes must pass TLS through",
 }
 
 // VerdictText returns the reason of a refusal.

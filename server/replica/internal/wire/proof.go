@@ -25,10 +25,6 @@ const (
 	AcceptorSide = "redfence acceptor\x00"
 )
 
-// SpeaksTLS ends the nonce of a dialer that speaks anonymous TLS. An older node ignores it, but the proofs cover it. So a process between two
-// newer nodes can't make each take the other for an older one, and use plain text.
-const SpeaksTLS = "\x00speaks TLS"
-
 // nonceSize is the number of bytes of a nonce.
 const nonceSize = 32
 

@@ -5,17 +5,15 @@ package wire
 type Version byte
 
 const (
-	// Oldest is the version of the previous release, 0.7.0. A rolling upgrade works only from there.
-	Oldest Version = 20
-	// AnonymousTLS is the first version whose nodes speak TLS without certificates.
-	AnonymousTLS Version = 21
+	// Oldest is the version of the previous release, 0.8.0. A rolling upgrade works only from there.
+	Oldest Version = 21
 	// Latest is the newest version.
 	Latest Version = 22
 )
 
 // entryVersions has the newest entry version that each protocol reads. A new entry version needs a new protocol, by which the leader
 // learns that all members read it. A protocol that only changes messages repeats the entry version of the one before.
-var entryVersions = [Latest + 1]byte{20: 18, 21: 19, 22: 20}
+var entryVersions = [Latest + 1]byte{21: 19, 22: 20}
 
 // EntryVersion returns the newest version of entries that a node with this protocol reads, as far as this binary knows them.
 // It returns 0 for a protocol before Oldest.

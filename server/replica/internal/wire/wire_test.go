@@ -43,8 +43,8 @@ func TestGoldenHandshake(t *testing.T) {
 		h       Handshake
 		want    string
 	}{
-		{20, h, "52464e4314020015" + ids + "00" + "00" + "00"},
-		{20, proven, "52464e431402001f" + ids + "056e6f6e6365" + "0570726f6f66" + "01"},
+		{21, h, "52464e4315020015" + ids + "00" + "00" + "00"},
+		{21, proven, "52464e431502001f" + ids + "056e6f6e6365" + "0570726f6f66" + "01"},
 	} {
 		c.h.Version = c.version
 		got := c.h.Append(nil)
