@@ -405,21 +405,3 @@ func testProtesterJoinsNoLoneNode(t *testing.T) {
 		t.Errorf("Ready returned %v, and the members are %v", err, n.peers.All())
 	}
 }
-
-// TestProtesterWithTheDiskIDIsAMember checks a member that names the node's disk only in its answer, as those of 0.7.0 do (promise 1).
-func TestProtesterWithTheDiskIDIsAMember(t *testing.T) {
-	inVirtualTime(t, testProtesterWithTheDiskIDIsAMember)
-}
-
-func testProtesterWithTheDiskIDIsAMember(t *testing.T) {
-	n := newCluster(t, 3, withLogins).nodes[0]
-	id := n.self.Get()
-	p := newProtester(t, func(addr string) map[string]any {
-		members := map[string]peers.Record{id.Node: {Raft: n.RaftAddr(), Disk: id.Disk}, "n4": {Raft: addr, Disk: "d"}}
-		return map[string]any{
-			"Node": "n4", "Disk": "d", "Cluster": id.Cluster, "Phase": peers.PhaseJoined, "Members": members, "You": map[string]any{"Boot": 1000},
-		}
-	})
-	p.protest(n)
-	wantHalted(t, n, "is an old copy")
-}

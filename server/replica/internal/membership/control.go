@@ -30,8 +30,8 @@ const (
 // Control requests between nodes.
 const (
 	opState    = "state"    // describe yourself
-	opInit     = "init"     // see Init; since version 21
-	opCreate   = "create"   // bootstrap the cluster for another node's Init; since version 21
+	opInit     = "init"     // see Init
+	opCreate   = "create"   // bootstrap the cluster for another node's Init
 	opPrepare  = "prepare"  // become one of these initial members
 	opBegin    = "go"       // all initial members are prepared: begin
 	opJoin     = "join"     // add this node
@@ -57,7 +57,7 @@ type request struct {
 	Hash           hashcheck.Request       `json:",omitzero"`
 	Searches       bool                    `json:",omitempty"` // the node that asks runs raft and has no leader
 	Invites        bool                    `json:",omitempty"` // the node that asks was recovered: see invite.go
-	YourDisk       string                  `json:",omitempty"` // of the node that gets a protest: see strangers.go; "" up to 0.7.0
+	YourDisk       string                  `json:",omitempty"` // of the node that gets a protest: see strangers.go
 	Padding        string                  `json:",omitempty"` // the answer repeats it
 
 	foreign bool // it comes from a node of another cluster
@@ -144,9 +144,6 @@ func (m *Manager) askUntil(ctx context.Context, limit time.Duration, node, addr 
 	a := new(answer)
 	if err := wire.ReadControl(conn, a); err != nil {
 		return nil, &unansweredError{err}
-	}
-	if stranger && m.admit(addr, a.Members[m.Record.Node].Disk) {
-		return m.askUntil(ctx, limit, node, addr, r)
 	}
 	if stranger {
 		a.Disk = ""

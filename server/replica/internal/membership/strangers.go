@@ -9,11 +9,11 @@ import (
 // Where disk ids stand in for the cluster secret (connect.Hooks.MembersOnly), an outdated disk makes strangers of the nodes of one cluster:
 // an old copy doesn't know the later members, and the members don't know a former disk. The checks of duplicate.go must work between them.
 //
-// A protest or an answer that has this node's disk id comes from a member, which is then asked as one. Any other stranger's answer counts
-// as that of another cluster. It counts as that of this cluster only for a node that is alone, which the claim of another cluster would
-// halt, too. No members are learned from a stranger.
+// A protest that has this node's disk id comes from a member, which is then asked as one. Any other stranger's answer counts as that of
+// another cluster. It counts as that of this cluster only for a node that is alone, which the claim of another cluster would halt, too. No
+// members are learned from a stranger.
 
-// answerStranger answers a node that has proved nothing, or lacks TLS. The answer has enough to detect a split brain or an outdated disk,
+// answerStranger answers a node that has proved nothing. The answer has enough to detect a split brain or an outdated disk,
 // but no disk ids. The request changes nothing here, but a protest makes this node check whether it may serve.
 func (m *Manager) answerStranger(r *request) *answer {
 	a := m.describeTo(&r.Member)
@@ -34,13 +34,11 @@ func (m *Manager) answerStranger(r *request) *answer {
 	return a
 }
 
-// admit takes the node at an address for a member if it has named this node's disk, and reports whether it has.
-func (m *Manager) admit(addr, disk string) bool {
-	isOwn := disk == m.Self.Get().Disk
-	if isOwn {
+// admit takes the node at an address for a member if it has named this node's disk.
+func (m *Manager) admit(addr, disk string) {
+	if disk == m.Self.Get().Disk {
 		m.proven.Store(&addr)
 	}
-	return isOwn
 }
 
 // IsStrangerAt returns true if disk ids stand in for the cluster secret, and neither the settings nor the members have given an address. A
