@@ -39,7 +39,7 @@ func (b *beats) reset(tag fsm.Tag) {
 // startBeats sends Beat frames until stopBeats, if the connection is in a round.
 func (c *connection) startBeats() {
 	b := &c.relay.beats
-	if !c.relay.inRound || c.relay.level == 0 {
+	if !c.relay.inRound {
 		return
 	}
 	b.mu.Lock()

@@ -54,7 +54,9 @@ func (c *connection) endSubscriptions() {
 // hasLostProxy reports whether a link has closed while its client may live on, as when the proxy restarts. It discards the requests that
 // a wait has left unread, since RELAY BYE is behind them.
 func (c *connection) hasLostProxy() bool {
-	if why := c.closing.Reason(); c.relay.level == 0 || why != closing.Client && why != closing.WriteFailed {
+	why := c.closing.Reason()
+	closedByPeer := why == closing.Client || why == closing.WriteFailed
+	if !c.proxied || !closedByPeer {
 		return false
 	}
 	for !c.link.clientLeft {

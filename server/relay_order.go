@@ -114,7 +114,7 @@ func (c *connection) yieldTurn() {
 
 // contextFor returns the context for commands of the batch. It passes the round's turn once its last write is queued.
 func (c *connection) contextFor(cmds []fsm.Command) context.Context {
-	for i := len(cmds) - 1; i >= 0 && c.relay.level > 0; i-- {
+	for i := len(cmds) - 1; i >= 0 && c.relay.inRound; i-- {
 		if t := cmds[i].Tag; t != nil && t.Number+1 == c.relay.round.Tagged {
 			return queued.Notify(c.server.ctx, func() { c.server.passTurn(t) })
 		}

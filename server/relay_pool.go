@@ -34,7 +34,7 @@ type sender struct {
 func (c *connection) offerPool() {
 	var o offer
 	isPlain := !c.tx.open && !c.relay.told.watches && !c.subs.Active() && !c.driver.debugRefused && !c.driver.returned
-	if isPlain && c.login.authenticated && !c.login.provisional && c.ticket.Admitted && c.takesPools() {
+	if isPlain && c.login.authenticated && !c.login.provisional && c.ticket.Admitted {
 		o = offer{true, c.client, c.db, c.conn.Protocol() == 3, c.noTouch}
 	}
 	if o == c.relay.offered {
@@ -49,19 +49,8 @@ func (c *connection) offerPool() {
 	c.writeFrame(relay.Pool, payload)
 }
 
-// takesPools reports whether the proxy and all members know pooled commands.
-func (c *connection) takesPools() bool {
-	r := &c.relay
-	r.takesPools = r.takesPools || r.level > 0 && c.server.backend.Position().EntryVersion >= fsm.PoolVersion
-	return r.takesPools
-}
-
 // unwrap makes a RELAY FOR the command that it carries, and sets the senders. It returns false if that ends the connection.
 func (c *connection) unwrap(args []string) ([]string, bool) {
-	if !c.takesPools() { // this node has not applied the entry that another has
-		c.leaveToProxy()
-		return nil, false
-	}
 	senders, valid := c.parseSenders(args[2])
 	args = args[3:]
 	if spec, _ := fsm.Resolve(args); !valid || spec == nil || !relay.Poolable(spec, args) || c.tx.open || c.relay.tag() == nil {

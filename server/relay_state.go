@@ -57,7 +57,8 @@ func (s *carriedState) encode() string {
 	return string(reply.Append(nil, reply.List(list...)))
 }
 
-// textsMin is the number of strings in the state of 0.7.0.
+// textsMin is the number of strings in a state that a node of 0.7.0 wrote. A proxy keeps a state through any number of upgrades of the
+// nodes, as long as its connection doesn't change it.
 const textsMin = 5
 
 func (s *carriedState) decode(text string) bool {
@@ -112,7 +113,7 @@ func (c *connection) greetProxy(cluster, seat, seats, state, cursor, from string
 	default:
 		c.updateInfo(func(*connectionInfo) { c.space, c.proxied, c.origin = uint8(space), true, origin.Decode(from).Encode() })
 		c.subs.SetSpace(c.space)
-		c.subs.SetFramed(c.relay.level > 0)
+		c.subs.SetFramed(true)
 		c.cache.client.Space = c.space
 		c.relay.told, c.relay.resumed = s, state != ""
 		c.updateClient()
@@ -120,6 +121,14 @@ func (c *connection) greetProxy(cluster, seat, seats, state, cursor, from string
 			c.resumeSubscriptions(s.subs, cursor)
 		}
 	}
+}
+
+// refuseOldProxy executes the RELAY HELLO of a proxy whose protocol is below relay.Level. That proxy passes the error on to its client.
+func (c *connection) refuseOldProxy() {
+	const advice = "the proxy runs Redfence 0.7.0, which is too old for this node: upgrade the proxy"
+	c.server.log.WarnLimited("refused a connection: "+advice, "client", c.addr)
+	c.relay.framed.Store(true)
+	c.endWith(closing.ProtocolError, reply.Err("ERR "+advice+": not executed"))
 }
 
 // resume gives the connection the state that it had on another node. Its commands pass the usual checks: the state proves nothing. The

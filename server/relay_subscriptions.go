@@ -13,12 +13,8 @@ import (
 // The subscriptions of a proxy's connection follow it to another node: the state has their names, and the cursor says where their messages
 // continue. Package pubsub replays the messages, and package notify has the rule for subscriptions that are locks.
 
-const (
-	// carriedNamesMax bounds the encoded names of the subscriptions, so that a State frame has room for the rest.
-	carriedNamesMax = 48 << 10
-	// resumeVersion is the first entry version with which every member's counts obey the rule of package notify.
-	resumeVersion = 19
-)
+// carriedNamesMax bounds the encoded names of the subscriptions, so that a State frame has room for the rest.
+const carriedNamesMax = 48 << 10
 
 // subscribeCommands has the command for each pubsub.Kind.
 var subscribeCommands = [...]string{"subscribe", "psubscribe", "ssubscribe"}
@@ -39,7 +35,8 @@ func (c *connection) carriedSubscriptions() carriedSubscriptions {
 	if c.relay.resubscribed {
 		s = c.listSubscriptions()
 	}
-	s.stay = s.names == "" || s.keyed && c.server.notifier.PublishesKeyspace() || c.server.backend.Position().EntryVersion < resumeVersion
+	getsKeyspaceEvents := s.keyed && c.server.notifier.PublishesKeyspace()
+	s.stay = s.names == "" || getsKeyspaceEvents
 	return s
 }
 

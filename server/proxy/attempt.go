@@ -23,7 +23,6 @@ type sequel uint8
 const (
 	goOn            sequel = iota
 	closeConnection        // the client can't know the state of its connection, or is gone
-	pinConnection          // the round was not sent, since its node can't make it follow a move
 )
 
 // run answers each command of a round.
@@ -44,8 +43,6 @@ func (s *session) run(r *round) sequel {
 	switch {
 	case err != nil:
 		return s.giveUp(r, err)
-	case res.kind == unsent:
-		return pinConnection
 	case res.kind == relay.End && res.text != "":
 		s.refuse(r, reply.Err(res.text))
 		return closeConnection
@@ -142,7 +139,7 @@ func (s *session) connect(r *round, to *attempt, confirm bool) (result, error) {
 	}
 	s.disconnect()
 	cursor, whole := s.position()
-	if s.ended.Load() || !whole || s.subscribed && to.level == 0 {
+	if s.ended.Load() || !whole {
 		return result{kind: relay.End}, nil
 	}
 	socket, err := s.p.takeSocket(to, r)
@@ -171,9 +168,6 @@ func (s *session) connect(r *round, to *attempt, confirm bool) (result, error) {
 
 // send makes one attempt of a round, and passes its replies on.
 func (s *session) send(r *round, to *attempt) (result, error) {
-	if r.traits&subscribes != 0 && to.level == 0 {
-		return result{kind: unsent}, nil
-	}
 	if res, err := s.connect(r, to, to.dialFailed); err != nil || res.kind == relay.End { // no round should follow one on a dead link
 		return res, err
 	}

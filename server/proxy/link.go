@@ -18,7 +18,6 @@ import (
 // node may end the connection at any time.
 type link struct {
 	route  *route
-	level  int // of the node: see relay.Level
 	socket socket
 	conn   net.Conn // the socket, with cheaper system calls
 	// ctx ends with the link, for a cause. The socket stays open until the session closes it.
@@ -48,7 +47,6 @@ type link struct {
 const (
 	failed = iota // the link has ended
 	part          // the round has more replies
-	unsent        // the round can't be sent to this node
 )
 
 // result is what a link has read of a round.
@@ -84,7 +82,7 @@ func (r *result) skip(n int) int {
 
 // newLink returns a link that ends with the route of an attempt.
 func newLink(s *session, to *attempt, socket socket) *link {
-	l := &link{route: to.route, level: to.level, socket: socket, conn: direct.Conn(socket.Conn), untie: func() bool { return false }}
+	l := &link{route: to.route, socket: socket, conn: direct.Conn(socket.Conn), untie: func() bool { return false }}
 	l.results, l.released = make(chan result, 1), make(chan struct{}, 1)
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
 	l.silence = silence{link: l, router: s.p.router, timer: time.AfterFunc(time.Hour, l.silence.check)}
@@ -152,10 +150,8 @@ func (l *link) close() {
 
 // sayBye tells the node that the client has left. Without that, it takes the end of its input for a failed link.
 func (l *link) sayBye() {
-	if l.level > 0 {
-		l.add(relay.Name, relay.Bye)
-		l.flush()
-	}
+	l.add(relay.Name, relay.Bye)
+	l.flush()
 }
 
 // closeWrite ends the node's input, with sayBye if bye is true. Further calls do nothing.

@@ -203,8 +203,7 @@ func (t *turn) wake() {
 // awaitTurn waits until the earlier writes to the keys of a round are on their way to the node of its link, and numbers the
 // attempt.
 func (s *session) awaitTurn(r *round, to *attempt) error {
-	if r.turn == nil || to.level == 0 { // such a node ignores the order, and never says that a wait has its place
-		s.p.order.leave(r.turn)
+	if r.turn == nil {
 		s.p.router.number(to)
 		return nil
 	}

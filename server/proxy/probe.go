@@ -14,6 +14,9 @@ import (
 	"github.com/redfence/redfence/internal/respio"
 )
 
+// upgradeNodes is the advice for a node that lacks a part of package relay's protocol.
+const upgradeNodes = "upgrade the nodes to 0.8.0 or later"
+
 // prober has the connection for the probes of one node.
 type prober struct {
 	conn net.Conn
@@ -60,10 +63,12 @@ func (p *prober) ask(ctx context.Context, cfg *Config, n *node, q question) (a a
 	}
 	line, replied := errors.AsType[notAFrame](err)
 	switch {
+	case err == nil && a.report.Level < relay.Level:
+		a.fault = fault{unready, "it is too old: " + upgradeNodes}
 	case err == nil && a.report.Unready != "":
 		a.fault = fault{unready, a.report.Unready}
 	case replied && strings.HasPrefix(string(line), "-ERR unknown command"):
-		a.fault = fault{unready, "it is not a shared port of Redfence, or it is too old: upgrade the nodes to 0.7.0 or later"}
+		a.fault = fault{unready, "it is not a shared port of Redfence, or it is too old: " + upgradeNodes}
 	case err != nil && ctx.Err() != nil:
 		a.fault = noAnswer
 	case err != nil:

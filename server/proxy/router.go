@@ -75,7 +75,6 @@ type attempt struct {
 	number, fence, since uint64 // see fsm.Tag
 	discover             bool
 	dialFailed           bool // see health
-	level                int  // see relay.Level
 	lateAfter, grace     time.Duration
 }
 
@@ -126,7 +125,8 @@ func (r *router) next(stay *route) (to attempt, changed context.Context, outage 
 		to.route = stay
 	}
 	n := to.route.node
-	to.level, to.lateAfter, to.grace = n.report.Level, n.lateAfter(), n.grace()
+	to.lateAfter = n.lateAfter()
+	to.grace = n.grace()
 	to.dialFailed = n.dialFailed
 	return to, nil, nil
 }

@@ -70,14 +70,12 @@ func (s *session) serve() {
 		for rest := reqs; len(rest) > 0; {
 			r := nextRound(rest)
 			r.lone = len(reqs) == 1
-			next, taken := pinConnection, len(r.reqs)
-			if taken > 0 {
-				next = s.run(&r)
-			}
-			if next == pinConnection {
+			taken := len(r.reqs)
+			if taken == 0 { // the next request pins the connection
 				s.pin(rest)
+				return
 			}
-			if next != goOn {
+			if s.run(&r) != goOn {
 				return
 			}
 			rest = rest[taken:]

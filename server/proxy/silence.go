@@ -17,7 +17,7 @@ type silence struct {
 
 	mu    sync.Mutex
 	since time.Time     // when the link last showed that it works; zero while nothing is expected
-	limit time.Duration // 0 if the node sends no Beat frames
+	limit time.Duration // for how long it may stay silent
 	asked bool          // the router knows that the answer is late
 	busy  bool          // the reader is not waiting for the node
 	slack time.Duration // the part of limit for the way to the node
@@ -29,9 +29,6 @@ func (s *silence) begin(to *attempt, bytes, silences int) {
 	defer s.mu.Unlock()
 	s.slack = to.grace + time.Duration(bytes)*time.Second/uploadPerSecond
 	s.limit = (silenceMin + s.slack) << min(silences, 4)
-	if to.level == 0 {
-		s.limit = 0
-	}
 }
 
 // expect begins to wait for the node, until relax.
@@ -64,9 +61,7 @@ func (s *silence) hear() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.busy = true
-	if s.limit > 0 {
-		s.limit = max(s.limit, silenceMax+s.slack)
-	}
+	s.limit = max(s.limit, silenceMax+s.slack)
 }
 
 // check is called by the timer.
@@ -77,7 +72,7 @@ func (s *silence) check() {
 		return
 	}
 	due := s.since.Add(s.limit)
-	overdue := s.limit > 0 && !s.busy && time.Until(due) <= 0
+	overdue := !s.busy && time.Until(due) <= 0
 	if !s.asked || overdue {
 		s.asked = true
 		s.router.suspect(s.link.route.node)
@@ -86,7 +81,7 @@ func (s *silence) check() {
 	case overdue && !s.router.shownAt(s.link.route.node).Before(due):
 		s.router.pad(s.link.route.node)
 		s.link.cancel(errSilent)
-	case s.limit > 0:
+	default:
 		s.timer.Reset(max(time.Until(due), probeInterval))
 	}
 }

@@ -95,11 +95,11 @@ func TestProxyHidesRestarts(t *testing.T) {
 	}
 }
 
-// TestProxyBeforeOldNodes checks that a proxy names the cure and runs nothing while the nodes have 0.6.0, and serves after their upgrade.
+// TestProxyBeforeOldNodes checks that a proxy names the cure and runs nothing while the nodes have 0.7.0, and serves after their upgrade.
 func TestProxyBeforeOldNodes(t *testing.T) {
 	t.Parallel()
 	const cure = "upgrade the nodes"
-	c := startReleased(t, process.SixthRelease)
+	c := startReleased(t, process.RefusedRelease)
 	p := process.NewProxy(t, c.Nodes[0].Client+","+c.Nodes[1].Client+","+c.Nodes[2].Client)
 	p.Start()
 	process.Until(t, "the proxy listens", func() bool { return readiness(p) != noAnswer })
@@ -129,6 +129,28 @@ func TestProxyBeforeOldNodes(t *testing.T) {
 	}
 	if n, err := p.Redis().Incr(t.Context(), "refused").Result(); n != 1 {
 		t.Errorf("the first INCR after the upgrade: %d, %v", n, err)
+	}
+}
+
+// TestOldProxyIsRefused checks that a proxy of 0.7.0 runs nothing, and that its clients and the node's log name the cure.
+func TestOldProxyIsRefused(t *testing.T) {
+	t.Parallel()
+	const cure = "upgrade the proxy"
+	n := process.Start(t, 1).Nodes[0]
+	old := process.NewProxy(t, n.Client)
+	old.Bin = process.Released(t, process.RefusedRelease)
+	old.Start()
+	old.Ready()
+	for _, command := range []string{"INCR refused", "SUBSCRIBE news"} {
+		h := holdAt(t, old)
+		fmt.Fprint(h, command+"\r\n")
+		if got, err := resptest.Read(h.replies); !strings.Contains(got.Raw, cure+": not executed") {
+			t.Errorf("%s: got %q, %v", command, got.Raw, err)
+		}
+	}
+	awaitLog(t, n, cure)
+	if got := run(t, n.Redis(), "exists refused"); got != "0" {
+		t.Errorf("EXISTS returns %s after a refused write", got)
 	}
 }
 
@@ -221,7 +243,8 @@ func TestProxyServesAfterSIGTERM(t *testing.T) {
 	process.Until(t, "the waiter has left", func() bool { return waiting(n, "door") == 0 })
 }
 
-// TestProxiesThroughRollingUpgrade runs a proxy of 0.7.0 and one of this version while the nodes are upgraded, and kills a node afterwards.
+// TestProxiesThroughRollingUpgrade runs a proxy of the previous release and one of this version while the nodes are upgraded, and kills a
+// node afterwards.
 func TestProxiesThroughRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	c := startReleased(t, process.PreviousRelease)

@@ -36,7 +36,7 @@ func TestRelayGrantsNothing(t *testing.T) {
 			{"another", "0", state(0, 1, "default", "secret"), ""},
 		} {
 			w := s.dial("10.0.2.1", s.first.addr)
-			request := resptest.Command("RELAY", "HELLO", c.cluster, c.seat, "3", c.state) + resptest.Command("RELAY", "ROUND", round.Encode())
+			request := resptest.Command("RELAY", "HELLO", c.cluster, c.seat, "3", c.state, "", "") + resptest.Command("RELAY", "ROUND", round.Encode())
 			if _, err := w.Write([]byte(request + resptest.Command("INCR", "n"))); err != nil {
 				s.t.Fatal(err)
 			}
@@ -45,7 +45,7 @@ func TestRelayGrantsNothing(t *testing.T) {
 				s.t.Errorf("%+v: got %q", c, got[:n])
 			}
 		}
-		s.admin.do("GET n; RELAY HELLO a 0 0 b; RELAY ROUND x; RELAY PIN; RELAY REFUSE x; relay READY", "nil"+strings.Repeat("; -ERR unknown command", 5))
+		s.admin.do("GET n; RELAY HELLO a 0 0 b c d; RELAY ROUND x; RELAY PIN; RELAY REFUSE x; relay READY", "nil"+strings.Repeat("; -ERR unknown command", 5))
 		if entries := s.first.replica.Position().Applied - at.Applied; entries > 0 {
 			s.t.Errorf("%d entries", entries)
 		}

@@ -309,7 +309,7 @@ func TestRelayChecksPooledCommands(t *testing.T) {
 			{"1\t4\t99\t\t", "INCR n", "-ERR", 1},
 			{sender, "SET door me", "+OK", 1},
 		} {
-			l := s.greet(s.first, "", "")
+			l := s.greet(s.first, "")
 			tag := fsm.Tag{Stream: rand.Uint64(), Lane: 1, Attempt: 1, Since: s.first.replica.Position().Applied}
 			l.request(relay.Name, relay.Begin, (&relay.Round{Tag: tag, Commands: 1, Tagged: c.tagged}).Encode())
 			l.request(append([]string{relay.Name, relay.For, c.senders}, strings.Fields(c.command)...)...)

@@ -20,10 +20,10 @@ type handLink struct {
 	attempts uint64
 }
 
-// greet opens a link. hello has the arguments of RELAY HELLO from the state on.
-func (s *scene) greet(n *node, hello ...string) *handLink {
+// greet opens a link that resumes a state, or none for "".
+func (s *scene) greet(n *node, state string) *handLink {
 	l := &handLink{wire: s.dial("10.0.1.2", n.addr), to: n}
-	l.request(append([]string{relay.Name, relay.Hello, n.replica.Position().Cluster, "0", "3"}, hello...)...)
+	l.request(relay.Name, relay.Hello, n.replica.Position().Cluster, "0", "3", state, "", "")
 	return l
 }
 
@@ -75,29 +75,37 @@ func (l *handLink) frame() (kind byte, payload string) {
 	return header[1], string(b)
 }
 
+// TestOldProxyIsRefused sends the HELLO of 0.7.0, which ends with the state.
+func TestOldProxyIsRefused(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		l := &handLink{wire: s.dial("10.0.1.2", s.first.addr), to: s.first}
+		l.request(relay.Name, relay.Hello, s.first.replica.Position().Cluster, "0", "3", "")
+		l.round(false, "INCR n", "-ERR the proxy runs Redfence 0.7.0, which is too old for this node: upgrade the proxy: not executed")
+		s.admin.do("GET n", "nil")
+	})
+}
+
 // TestOnlyByeReleasesEphemeralLocks: a link that just closes is a proxy that restarts. Its client still works under its locks.
 func TestOnlyByeReleasesEphemeralLocks(t *testing.T) {
 	const wait = "BLPOP list 0"
 	for name, c := range map[string]struct {
-		level       int
 		first, last string // first is being executed when last is sent
 		kept        bool
 	}{
-		"close":                {level: 1, kept: true},
-		"close in a wait":      {level: 1, first: wait, last: "PING", kept: true},
-		"close at level 0":     {},
-		"BYE":                  {level: 1, last: "PING; RELAY BYE"},
-		"BYE in a MULTI":       {level: 1, last: "MULTI; RELAY BYE"},
-		"BYE with a wait":      {level: 1, last: wait + "; PING; RELAY BYE"},
-		"BYE in a wait":        {level: 1, first: wait, last: "RELAY BYE"},
-		"BYE behind a backlog": {level: 1, first: wait, last: strings.Repeat("PING; ", 10_000) + "RELAY BYE"},
-		"QUIT":                 {level: 1, last: "QUIT"},
-		"RESET":                {level: 1, last: "RESET"},
-		"CLIENT KILL":          {level: 1, last: "CLIENT KILL TYPE normal SKIPME no"},
+		"close":                {kept: true},
+		"close in a wait":      {first: wait, last: "PING", kept: true},
+		"BYE":                  {last: "PING; RELAY BYE"},
+		"BYE in a MULTI":       {last: "MULTI; RELAY BYE"},
+		"BYE with a wait":      {last: wait + "; PING; RELAY BYE"},
+		"BYE in a wait":        {first: wait, last: "RELAY BYE"},
+		"BYE behind a backlog": {first: wait, last: strings.Repeat("PING; ", 10_000) + "RELAY BYE"},
+		"QUIT":                 {last: "QUIT"},
+		"RESET":                {last: "RESET"},
+		"CLIENT KILL":          {last: "CLIENT KILL TYPE normal SKIPME no"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withProxy(t, func(s *scene) {
-				l := s.greet(s.first, make([]string, 1+c.level)...)
+				l := s.greet(s.first, "")
 				l.send("RELAY PIN; SESSION.OPEN 60000 EPHEMERAL; LOCK.ACQUIRE door me 60000 EPHEMERAL")
 				session, grant := l.read(), l.read()
 				l.do("LOCK.ACQUIRE gate me 0 SESSION "+session, "[")

@@ -64,7 +64,7 @@ func withRelay(t *testing.T, prepare func(*node), run func(s *scene)) {
 	})
 }
 
-// relayed is a link of level 1. It takes each frame at once.
+// relayed is a link that takes each frame at once.
 type relayed struct {
 	*wire
 	state, cursor string
@@ -77,7 +77,7 @@ func (s *scene) link(n *node, from *relayed) *relayed {
 	if from != nil {
 		l.state, l.cursor = from.state, from.cursor
 	}
-	l.request(relay.Hello, n.replica.Position().Cluster, "0", "3", l.state, l.cursor)
+	l.request(relay.Hello, n.replica.Position().Cluster, "0", "3", l.state, l.cursor, "")
 	return l
 }
 
