@@ -193,7 +193,7 @@ type Selection struct {
 	Since time.Duration // of a history: how far back; 0 for no limit
 	Count int           // the most locks, or the most records of each event
 
-	// Only the console sets the rest. Nodes up to 0.7.0 ignore it, and the node that asks them filters their records.
+	// Only the console sets the rest.
 	Search   Search
 	OtherDBs uint64 // bit n adds database n
 	Before   Place  // of a history: only earlier records, and Count keeps the last by their places; zero for no limit

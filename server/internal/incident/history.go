@@ -22,8 +22,6 @@ const (
 type query struct {
 	Selection model.Selection
 	From      time.Time
-	// NextHolders is always true. Without it, a node of 0.7.0 omits the next holders of expiries.
-	NextHolders bool
 }
 
 // Cluster is the part of the replica that a history needs.
@@ -34,7 +32,7 @@ type Cluster interface {
 
 // History returns the selected records of all nodes that answer. Without a leader it has those of this node. The caller sets Members.
 func (r *Recorder) History(ctx context.Context, sel model.Selection, now time.Time, cluster Cluster) model.History {
-	q := query{Selection: sel, NextHolders: true}
+	q := query{Selection: sel}
 	if sel.Since > 0 {
 		q.From = now.Add(-sel.Since)
 	}

@@ -52,18 +52,18 @@ func (d *doubt) add(e doubt) {
 	*d = doubt{max(d.left, e.left), d.recent || e.recent, d.absent || e.absent, d.starting || e.starting}
 }
 
-// appendTo appends the doubt to an answer. Nodes of 0.7.0 ignore it.
+// appendTo appends the doubt to an answer.
 func (d doubt) appendTo(answer []byte) []byte {
 	return reply.Append(answer, reply.List(reply.Integer(int64(d.left)), reply.Truth(d.recent), reply.Truth(d.absent), reply.Truth(d.starting)))
 }
 
-// decodeDoubt returns no doubt for a node of 0.7.0, whose subscribers don't move.
-func decodeDoubt(b []byte) doubt {
+// decodeDoubt reads what appendTo wrote, and returns false if that is missing.
+func decodeDoubt(b []byte) (doubt, bool) {
 	v, _, err := reply.Decode(b)
 	if err != nil || len(v.Elems) < 4 {
-		return doubt{}
+		return doubt{}, false
 	}
-	return doubt{uint64(v.Elems[0].Int), v.Elems[1].Int == 1, v.Elems[2].Int == 1, v.Elems[3].Int == 1}
+	return doubt{uint64(v.Elems[0].Int), v.Elems[1].Int == 1, v.Elems[2].Int == 1, v.Elems[3].Int == 1}, true
 }
 
 func (q *Query) groups() pubsub.Groups {

@@ -28,11 +28,12 @@ func (n *Notifier) askOnce(q *Query, d *doubt) ([]reply.Value, reply.Value) {
 	d.absent = d.absent || len(others) < n.backend.Position().Members-1
 	for _, answer := range others {
 		v, rest, err := reply.Decode([]byte(answer))
-		d.add(decodeDoubt(rest))
+		theirs, complete := decodeDoubt(rest)
+		d.add(theirs)
 		switch {
 		case answer == "": // the node does not serve clients yet
 			d.starting = true
-		case err != nil, q.Count && len(v.Elems) != len(all):
+		case err != nil, !complete, q.Count && len(v.Elems) != len(all):
 			return nil, errs.Uncounted
 		case !q.Count:
 			all = append(all, v.Elems...)

@@ -64,11 +64,8 @@ func (m *migration) isWrittenByClient(info reply.Value) bool {
 		return !info.IsNull() && field(info, "client-name").Str != fsm.CopierName
 	}
 	for _, vote := range votes {
-		switch isCopy := field(vote, "copy"); {
-		case isCopy.IsNull():
-			m.warn("the writers of the target's keys were not checked: one of its nodes is too old")
-		case field(vote, "seat").Int == int64(m.to.seat()):
-			return isCopy.Int == 0
+		if field(vote, "seat").Int == int64(m.to.seat()) {
+			return field(vote, "copy").Int == 0
 		}
 	}
 	return false

@@ -23,7 +23,7 @@ const (
 )
 
 // ErrNotBegun is the error of Verify if no leader has begun the check.
-var ErrNotBegun = errors.New("no leader began the hash check: the cluster has no quorum, or its leader needs an upgrade")
+var ErrNotBegun = errors.New("no leader began the hash check: the cluster has no quorum")
 
 // Request is a request to a member. It is sent as JSON.
 type Request struct {
