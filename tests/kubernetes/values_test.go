@@ -15,10 +15,11 @@ func (u *user) copyReleased(commit string) {
 	u.sh("cp -r '" + testenv.Source(u, commit) + "/deploy/helm' released")
 }
 
-// TestFromTheReleasedChart renews a lock through an upgrade from the image of 0.8.0 that also changes the user id, as OpenShift would.
+// TestFromTheReleasedChart renews a lock through an upgrade from the chart and image of 0.8.0 that also changes the user id, as
+// OpenShift would.
 func TestFromTheReleasedChart(t *testing.T) {
 	u := newUser(t, "released")
-	u.copyReleased("e061b41") // it lacks openShift and commonLabels
+	u.copyReleased("b8f519dd") // an earlier chart would not run cluster init for this image
 	u.sh(`cp -r '` + testenv.Source(u, "b8f519dd") + `' source && make -C source image ENGINE=podman IMAGE="$IMAGE:released" >build.log 2>&1`)
 	u.sh("TAG=released\n" + strings.Replace(u.manual("--from-literal=password"), "deploy/helm", "released --set preStopSeconds=2", 1))
 	stillHeld := u.hold(u.asDefault(), "door")
