@@ -23,14 +23,15 @@ func released(t *testing.T, file string) string {
 	return filepath.Join(testenv.Source(t, process.PreviousRelease), file)
 }
 
-// TestReleasedPrograms runs each complete program of the README and of the clients' pages on three nodes.
+// TestReleasedPrograms runs each complete program of the README and of the clients' pages on three nodes and a proxy.
 func TestReleasedPrograms(t *testing.T) {
 	t.Parallel()
-	nodes := process.Start(t, 3).Nodes
-	ports := strings.NewReplacer("6379", port(nodes[0].Client), "6479", port(nodes[1].Client), "6579", port(nodes[2].Client),
-		"6381", port(nodes[0].Seats[0]), "6482", port(nodes[1].Seats[1]), "6583", port(nodes[2].Seats[2]))
+	c := process.Start(t, 3)
+	proxy := c.StartProxy(c.Leader())
+	ports := strings.NewReplacer("6379", port(proxy.Client), "6679", port(proxy.Client),
+		"6681", port(proxy.Seats[0]), "6682", port(proxy.Seats[1]), "6683", port(proxy.Seats[2]))
 	runCode := func(code, dir, file, interpreter string, args ...string) {
-		run(t, nodes[0].Client, "", interpreter, append(args, testenv.WriteFile(t, dir, file, ports.Replace(code)))...)
+		run(t, proxy.Client, "", interpreter, append(args, testenv.WriteFile(t, dir, file, ports.Replace(code)))...)
 	}
 	for _, page := range []string{"README.md", packagesPage} {
 		for _, code := range eachBlock(t, released(t, page), "python") {
