@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/pbkdf2"
@@ -77,9 +78,19 @@ func (a *Authority) issue(hosts []string) (keyPair, error) {
 	if err != nil {
 		return keyPair{}, err
 	}
-	now := time.Now()
+	return a.sign(patientSigner{key}, time.Now().Add(-clockErrorMax), hosts)
+}
+
+// sign returns the server certificate of key for hosts. Equal arguments give the same bytes.
+func (a *Authority) sign(key crypto.Signer, notBefore time.Time, hosts []string) (keyPair, error) {
+	public, err := x509.MarshalPKIXPublicKey(key.Public())
+	if err != nil {
+		return keyPair{}, err
+	}
+	serial := sha256.Sum256(fmt.Appendf(public, "%d %q", notBefore.Unix(), hosts)) // Firefox refuses two certificates with one serial
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "Redfence node"}, NotBefore: now.Add(-clockErrorMax), NotAfter: now.Add(issuedFor + clockErrorMax),
+		SerialNumber: new(big.Int).SetBytes(serial[:16]), Subject: pkix.Name{CommonName: "Redfence node"},
+		NotBefore: notBefore, NotAfter: notBefore.Add(issuedFor + 2*clockErrorMax),
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	for _, host := range hosts {
@@ -89,12 +100,12 @@ func (a *Authority) issue(hosts []string) (keyPair, error) {
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
+	der, err := x509.CreateCertificate(nil, template, a.cert, key.Public(), patientSigner{a.key})
 	if err != nil {
 		return keyPair{}, err
 	}
 	leaf, err := x509.ParseCertificate(der)
-	return keyPair{bundle{certs: []*x509.Certificate{leaf}}, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: patientSigner{key}, Leaf: leaf}}, err
+	return keyPair{bundle{certs: []*x509.Certificate{leaf}}, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}}, err
 }
 
 // readPair returns the certificate of the files. With an Authority it returns the one in use, or a new one if that is due.
@@ -111,18 +122,4 @@ func (i *Identity) readPair() (keyPair, error) {
 func (i *Identity) isIssueDue() bool {
 	m := i.now.Load()
 	return i.policy.Authority != nil && (m == nil || time.Since(m.pair.leaf().NotBefore.Add(clockErrorMax)).Abs() > issuedFor)
-}
-
-// certificateFor returns the certificate for a client. A node may listen on addresses that its settings don't name. A client that dials
-// such an IP address gets a certificate for it from the Authority.
-func (i *Identity) certificateFor(hello *tls.ClientHelloInfo, usual *tls.Certificate) (*tls.Certificate, error) {
-	if i.policy.Authority == nil {
-		return usual, nil
-	}
-	local, isTCP := hello.Conn.LocalAddr().(*net.TCPAddr)
-	if !isTCP || usual.Leaf.VerifyHostname(local.IP.String()) == nil || usual.Leaf.VerifyHostname(hello.ServerName) == nil {
-		return usual, nil
-	}
-	pair, err := i.policy.Authority.issue(append(hostsOf(usual.Leaf), local.IP.String()))
-	return &pair.tls, err
 }

@@ -52,16 +52,6 @@ func issuing(t *testing.T, log *bytes.Buffer) (*secure.Identity, *tls.Config) {
 	return id, client
 }
 
-func TestIssuedCertificateNamesTheDialedAddress(t *testing.T) {
-	id, client := issuing(t, new(bytes.Buffer))
-	for host, valid := range map[string]bool{"n1.example": true, "127.0.0.1": true, "other.example": false, "192.0.2.1": false} {
-		client.ServerName = host
-		if _, err := meet(t, id.ForServer(true), client); (err == nil) != valid {
-			t.Errorf("%s: %v", host, err)
-		}
-	}
-}
-
 // TestIssuedCertificateIsRenewed connects every day for three years, from clients whose clocks are right, or off by 30 days.
 func TestIssuedCertificateIsRenewed(t *testing.T) {
 	ofSecret()
