@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -93,9 +95,21 @@ func (d *nodeDialer) dial(ctx context.Context, name, addr string) (net.Conn, err
 	secured := secure.Client(conn, direct.Conn(conn), config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
-		return nil, err
+		return nil, withRemedy(err)
 	}
 	return secured, nil
+}
+
+// withRemedy adds the cause and the remedy to an error about a node's certificate. It returns other errors unchanged.
+func withRemedy(err error) error {
+	if mismatch, ok := errors.AsType[x509.HostnameError](err); ok {
+		return fmt.Errorf("the node's certificate lacks %s: add it to the node's --tls-names, or to the certificate of its --tls-cert-file (%w)",
+			mismatch.Host, mismatch)
+	}
+	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return fmt.Errorf("the proxy doesn't trust the node's CA: give --cacert the output of redfence cluster ca, or your own CA (%w)", unknown)
+	}
+	return err
 }
 
 // connectSoon opens a TCP connection. If that takes long it tries another source port, since a firewall or one of several paths may drop

@@ -2,12 +2,18 @@ package serve
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/server/secure"
+	"github.com/redfence/redfence/server/secure/securetest"
 	"github.com/redfence/redfence/tests/bubble"
 )
 
@@ -30,5 +36,37 @@ func TestConnectTriesAnotherPort(t *testing.T) {
 				t.Errorf("with %d lost attempts: %v after %d", lost, err, attempts)
 			}
 		})
+	}
+}
+
+func TestRefusedCertificateHasItsRemedy(t *testing.T) {
+	ca, errCA := securetest.New(t.TempDir(), "ca")
+	files, errFiles := ca.Issue("node", time.Hour, x509.ExtKeyUsageServerAuth)
+	pair, errPair := tls.LoadX509KeyPair(files.Cert, files.Key)
+	trusting, errTrust := secure.Outgoing(secure.Files{CA: files.CA})
+	ln, errListen := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{pair}})
+	if err := errors.Join(errCA, errFiles, errPair, errTrust, errListen); err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	for _, c := range []struct {
+		name   string
+		config *tls.Config
+		want   string
+	}{
+		{"locks.example:6379", trusting, "lacks locks.example: add it to the node's --tls-names"},
+		{ln.Addr().String(), &tls.Config{RootCAs: x509.NewCertPool()}, "give --cacert the output of redfence cluster ca"},
+	} {
+		go func() {
+			if conn, err := ln.Accept(); err == nil {
+				defer conn.Close()
+				_ = conn.(*tls.Conn).Handshake() // the proxy refuses it
+			}
+		}()
+		var d nodeDialer
+		d.tls.Store(c.config)
+		if _, err := d.dial(t.Context(), c.name, ln.Addr().String()); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
+		}
 	}
 }
