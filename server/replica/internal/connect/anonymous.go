@@ -40,7 +40,8 @@ var anonymousConfig = sync.OnceValue(func() *tls.Config {
 			return &tls.Certificate{Certificate: [][]byte{cert}, PrivateKey: key}, nil
 		},
 		// Each control request has a handshake. Its messages are small, so that a link which drops large packets can be diagnosed.
-		CurvePreferences:       []tls.CurveID{tls.X25519},
+		// FIPS 140 mode forbids X25519, and a node of 0.8.0 has nothing else.
+		CurvePreferences:       []tls.CurveID{tls.X25519, tls.CurveP256},
 		SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
 	}
 })

@@ -193,3 +193,32 @@ func TestFailedHandshakeIsNoReasonForPlainText(t *testing.T) {
 		}
 	})
 }
+
+// TestPeersWithOneKeyExchange covers a node of 0.8.0, which has only X25519, and one in FIPS 140 mode, which has only P-256.
+func TestPeersWithOneKeyExchange(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	for _, curve := range []tls.CurveID{tls.X25519, tls.CurveP256} {
+		peer := anonymousConfig().Clone()
+		peer.CurvePreferences = []tls.CurveID{curve}
+		for _, ends := range [][2]*tls.Config{{peer, anonymousConfig()}, {anonymousConfig(), peer}} {
+			near, err := net.Dial("tcp", ln.Addr().String()) // a net.Pipe would block when both ends write, as after a HelloRetryRequest
+			if err != nil {
+				t.Fatal(err)
+			}
+			go func() {
+				if far, err := ln.Accept(); err == nil {
+					defer far.Close()
+					_ = tls.Server(far, ends[1]).Handshake() // the dialer reports a failure
+				}
+			}()
+			if err := tls.Client(near, ends[0]).Handshake(); err != nil {
+				t.Errorf("%v, the peer dials: %v: %v", curve, ends[0] == peer, err)
+			}
+			near.Close()
+		}
+	}
+}
