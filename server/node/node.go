@@ -50,13 +50,16 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// New returns a node that has not started. It validates cfg, reads the certificates and the ACL file, and refuses ports that other machines
-// could use without credentials. It opens no port and writes no file, so an error always means wrong settings.
+// New returns a node that has not started. It validates cfg, resolves the names to listen on, reads the certificates and the ACL file, and
+// refuses ports that other machines could use without credentials. It opens no port and writes no file, so an error always means wrong settings.
 func New(cfg Config) (*Node, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if err := cfg.checkListenHosts(); err != nil {
 		return nil, err
 	}
 	certs, err := readCertificates(&cfg)

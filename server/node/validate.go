@@ -74,15 +74,34 @@ func (c *Config) checkAddresses() error {
 	return c.checkDistinct()
 }
 
+// listenFlag is a flag with addresses to listen on.
+type listenFlag struct {
+	flag  string
+	addrs []string
+}
+
+func (c *Config) listenFlags() []listenFlag {
+	return []listenFlag{
+		{"--listen", c.Listen}, {"--seats", c.Seats}, {"--raft-listen", []string{c.RaftListen}}, {"--http-listen", c.HTTPListen}, {"--sentinel-listen", c.SentinelListen},
+	}
+}
+
+// checkListenHosts returns an error if a host name would put a port on loopback. It asks the resolver, so it is no part of Validate.
+func (c *Config) checkListenHosts() error {
+	for _, use := range c.listenFlags() {
+		for _, addr := range use.addrs {
+			if err := address.CheckListen(addr); err != nil {
+				return fmt.Errorf("%s %w", use.flag, err)
+			}
+		}
+	}
+	return nil
+}
+
 // checkDistinct returns an error if an address is malformed, or if two ports have the same. Port 0 stands for any free port.
 func (c *Config) checkDistinct() error {
 	seen := map[string]string{}
-	for _, use := range []struct {
-		flag  string
-		addrs []string
-	}{
-		{"--listen", c.Listen}, {"--seats", c.Seats}, {"--raft-listen", []string{c.RaftListen}}, {"--http-listen", c.HTTPListen}, {"--sentinel-listen", c.SentinelListen},
-	} {
+	for _, use := range c.listenFlags() {
 		for _, addr := range use.addrs {
 			addr = address.Plain(addr)
 			if err := address.Check(addr); err != nil {

@@ -47,6 +47,13 @@ type proxyPorts []proxyPort
 
 // openProxyPorts opens all listeners of the settings, or none. With --cert, which may log its clients in, the umask restricts the socket.
 func openProxyPorts(c *settings.Proxy, log *slog.Logger) (ports proxyPorts, err error) {
+	for flag, addrs := range map[string][]string{"listen": c.Listen, "seats": c.Seats, "http-listen": c.HTTPListen} {
+		for _, addr := range addrs {
+			if err := address.CheckListen(addr); err != nil {
+				return nil, exit.Usagef("--%s %w", flag, err)
+			}
+		}
+	}
 	var id *secure.Identity
 	if c.TLS.Cert != "" {
 		id, err = secure.Open(c.TLS, log, x509.ExtKeyUsageServerAuth)
