@@ -199,7 +199,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: redfence-init-806ab911
+  name: redfence-init-37fe4fa0
   labels:
     redfence/init: "redfence"
     app.kubernetes.io/name: redfence
@@ -240,5 +240,7 @@ spec:
             - name: REDFENCE_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: "redfence", key: "cluster"}}
           resources:
-            requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 128Mi}
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: "1"

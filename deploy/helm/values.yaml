@@ -38,7 +38,7 @@ auth:
 # TLS for clients is on the ports 6380 and 26380, the seats and HTTP. The nodes always speak TLS with one another.
 tls:
   fromClusterSecret: false # true: each node issues its own certificate for clients
-  names: [] # further host names and IP addresses for that certificate
+  names: [] # further IP addresses for that certificate, and names for clients that send no SNI
   caSecretName: redfence-ca # for backups and Prometheus: a Secret with the ca.crt that `redfence cluster ca` prints
   # Or your own CA: existing Secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them.
   secretName: "" # the certificate for clients
@@ -55,6 +55,10 @@ settings: {}
 resources:
   requests: {cpu: "1"}
   limits: {memory: 1Gi}
+
+# The jobs of init and of the backups have the nodes' resources, so that a LimitRange or a quota admits them alike. Where there is no room for
+# that, set smaller ones: 100m of CPU and 256Mi are enough.
+jobResources: {requests: {}, limits: {}}
 
 # The volume of each node.
 storage:

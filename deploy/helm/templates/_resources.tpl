@@ -1,12 +1,22 @@
-{{/* The resources of a node. */}}
+{{/* The resources of a job. Only the nodes' are known to satisfy the namespace's LimitRange, and to have each field that its quota requires. */}}
+{{- define "redfence.jobResources" -}}
+{{- if or .Values.jobResources.requests .Values.jobResources.limits }}
+  {{- include "redfence.resources" (list "jobResources" .Values.jobResources) }}
+{{- else }}
+  {{- include "redfence.resources" (list "resources" (omit .Values.resources "claims")) }}
+{{- end }}
+{{- end }}
+
+{{/* Takes the name of a value with resources, and that value. Returns the resources of a container. */}}
 {{- define "redfence.resources" -}}
-{{- $r := deepCopy .Values.resources }}
+{{- $path := first . }}
+{{- $r := deepCopy (last .) }}
 {{- range $name, $limit := $r.limits }}
   {{- $request := get $r.requests $name | default 0 }}
   {{- if gt (include "redfence.millis" $request | int64) (include "redfence.millis" $limit | int64) }}
     {{- /* Only the default request yields to a limit. */}}
     {{- if not (and (eq $name "cpu") (deepEqual $request "1")) }}
-      {{- fail (printf "resources.requests.%s=%v is above resources.limits.%s=%v: lower the request or raise the limit" $name $request $name $limit) }}
+      {{- fail (printf "%s.requests.%s=%v is above %s.limits.%s=%v: lower the request or raise the limit" $path $name $request $path $name $limit) }}
     {{- end }}
     {{- $_ := set $r.requests $name $limit }}
   {{- end }}

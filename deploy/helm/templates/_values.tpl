@@ -18,6 +18,7 @@ auth:
   clusterSecret: {secretName: {{ $secret }}, key: cluster}
   users: {secretName: "", key: users.acl}
 resources: {{ kindIs "invalid" .Values.resources | ternary `{requests: {cpu: "1"}, limits: {memory: 1Gi}}` "{requests: {}, limits: {}}" }}
+jobResources: {requests: {}, limits: {}}
 tls: {fromClusterSecret: false, caSecretName: redfence-ca, names: [], secretName: "", clientCASecretName: "", certificateUsers: false, raftSecretName: ""}
 settings: {}
 storage: {size: 10Gi, className: ""}

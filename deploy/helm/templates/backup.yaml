@@ -42,9 +42,7 @@ spec:
                 - {name: REDFENCE_CERT, value: /secrets/client/tls.crt}
                 - {name: REDFENCE_KEY, value: /secrets/client/tls.key}
                 {{- end }}
-              resources:
-                requests: {cpu: 100m}
-                limits: {memory: 256Mi}
+              resources: {{- include "redfence.jobResources" . | nindent 16 }}
               volumeMounts:
                 - {name: backup, mountPath: /backup}
                 {{- if $ca }}

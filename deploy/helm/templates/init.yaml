@@ -50,9 +50,7 @@ spec:
       env:
         {{- include "redfence.secretVariable" (list "REDFENCE_CLUSTER_SECRET" .Values.auth.clusterSecret) | nindent 8 }}
       {{- end }}
-      resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: 128Mi}
+      resources: {{- include "redfence.jobResources" . | nindent 8 }}
   {{- with .Values.tls.raftSecretName }}
       volumeMounts:
         - {name: raft-tls, mountPath: /secrets/raft-tls, readOnly: true}

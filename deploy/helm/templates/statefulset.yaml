@@ -88,7 +88,7 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: {{ .Values.preStopSeconds }}}
-          resources: {{- include "redfence.resources" . | nindent 12 }}
+          resources: {{- include "redfence.resources" (list "resources" .Values.resources) | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /data}
             {{- range $volume, $_ := $mounts }}
