@@ -34,3 +34,11 @@ const (
 	KeyDenied    = "no permissions to access one of the keys"
 	NotMember    = "is no member of this cluster" // must end the reply
 )
+
+// Substrings of the refusals of REDFENCE INIT, which the Raft port gives too. Each means that the cluster exists.
+const (
+	InitNoQuorum  = "the cluster exists, but can't serve"
+	InitHalted    = "this node has data, and has halted"
+	InitMember    = "has data: the nodes without data join its cluster"
+	InitRecovered = "has data, and the nodes without data join it"
+)

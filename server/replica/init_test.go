@@ -82,6 +82,34 @@ func testEmptyNodesWaitForInit(t *testing.T) {
 	c.wantWaiting()
 }
 
+// TestInitAnswersWithinItsCallersTimeout: the command must learn that the cluster exists, however long a node waits for a leader.
+func TestInitAnswersWithinItsCallersTimeout(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := planCluster(t, 2, func(cfg *Config) { cfg.NoLeaderWait = time.Minute })
+		c.start(0)
+		c.start(1)
+		c.ready()
+		c.stop(1)
+		began := time.Now()
+		wantInitRefused(t, c.nodes[0], "the cluster exists, but can't serve")
+		if took := time.Since(began); took > time.Minute+time.Second {
+			t.Errorf("the answer took %v", took)
+		}
+	})
+}
+
+func TestInitWaitsForTheFirstLeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := planCluster(t, 3, awaitInit, func(cfg *Config) { cfg.NoLeaderWait = time.Millisecond })
+		for i := range c.nodes {
+			c.start(i)
+		}
+		if created, err := c.nodes[1].Init(t.Context()); !created || err != nil {
+			t.Errorf("got %v, %v", created, err)
+		}
+	})
+}
+
 func TestInitNamesAnOlderNode(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := planCluster(t, 2, awaitInit)

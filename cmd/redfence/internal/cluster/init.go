@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,8 +49,8 @@ addresses are on loopback: they can't tell a first start from the loss of their 
 after such a loss while clients may hold locks; restore a backup instead.
 
 Any node can take the request: at --addr with a login, or at --raft-addr with the cluster secret or
-a node's certificate. The command fails if a node has data or doesn't answer. If the cluster already
-exists and has a quorum, it changes nothing, and exits with 0.`,
+a node's certificate. The command fails if a node doesn't answer. If a node has data, the cluster
+exists: the command changes nothing, and exits with 0, even without a quorum.`,
 		Example: `  redfence cluster init --addr 10.0.0.1:6379 --password-file password
   redfence cluster init --raft-addr 10.0.0.1:7379 --cluster-secret-file secret`,
 		Args: cobra.NoArgs,
@@ -145,13 +146,23 @@ func (in *initializer) askAsClient(ctx context.Context) (bool, error) {
 // refusedLogin marks an error that no retry ends.
 type refusedLogin struct{ error }
 
-// retry repeats a request until it succeeds or --wait has passed. It prints each new reason for a retry.
+// showsCluster reports whether a node has refused because the cluster exists.
+func showsCluster(err error) bool {
+	texts := []string{errtext.InitNoQuorum, errtext.InitHalted, errtext.InitMember, errtext.InitRecovered}
+	return err != nil && slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(err.Error(), text) })
+}
+
+// retry repeats a request until the cluster exists or --wait has passed. It prints each new reason for a retry.
 func (in *initializer) retry(cmd *cobra.Command, request initRequest) (created bool, err error) {
 	ctx, stop := exit.OnSignal(cmd.Context())
 	defer stop()
 	printed := map[string]bool{}
 	for began := time.Now(); ; {
 		created, err = request(ctx)
+		if showsCluster(err) { // a retry, or a job that is run again after a failure, would create an empty cluster once that data is lost
+			fmt.Fprintln(cmd.ErrOrStderr(), terminal.Safe(err.Error()))
+			return false, nil
+		}
 		if _, refused := err.(refusedLogin); err == nil || refused || time.Since(began) >= in.wait || ctx.Err() != nil {
 			return created, err
 		}

@@ -8,6 +8,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/redfence/redfence/internal/errtext"
+	"github.com/redfence/redfence/server/replica/internal/producer"
 	"github.com/redfence/redfence/server/replica/internal/wire"
 )
 
@@ -21,7 +23,7 @@ var errAwaitsInit = errors.New("no node of --cluster has data: if this is a new 
 // Init creates the cluster of the --cluster line, and returns true once it has a quorum. If this node has a cluster with a quorum already,
 // Init returns false. It fails if another node of the line has data or doesn't answer.
 func (m *Manager) Init(ctx context.Context) (created bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithTimeout(ctx, diskWaitMax) // a caller that gave up first would not learn that the cluster exists
 	defer cancel()
 	defer context.AfterFunc(m.Context, cancel)()
 	created, err = m.create()
@@ -29,10 +31,14 @@ func (m *Manager) Init(ctx context.Context) (created bool, err error) {
 		return false, fmt.Errorf("can't create the cluster: %w", err)
 	}
 	if m.IsHalted() {
-		return false, errors.New("this node has data, and has halted: see redfence status")
+		return false, errors.New(errtext.InitHalted + ": see redfence status")
 	}
-	if _, err := m.Reached(ctx); err != nil {
-		return false, fmt.Errorf("the cluster exists, but can't serve: %w", m.WhyLeaderless())
+	_, err = m.Reached(ctx)
+	for created && errors.Is(err, producer.ErrNoLeader) && ctx.Err() == nil { // the caller doesn't ask again, and the first election may be slow
+		_, err = m.Reached(ctx)
+	}
+	if err != nil {
+		return false, fmt.Errorf("%s: %w", errtext.InitNoQuorum, m.WhyLeaderless())
 	}
 	return created, nil
 }
@@ -48,14 +54,14 @@ func (m *Manager) create() (created bool, err error) {
 	}
 	states, member, err := m.askCandidates()
 	if member != "" {
-		return false, fmt.Errorf("node %s has data: the nodes without data join its cluster once that has a quorum", member)
+		return false, fmt.Errorf("node %s %s once that has a quorum", member, errtext.InitMember)
 	}
 	if err != nil {
 		return false, fmt.Errorf("all nodes of --cluster must answer: %w", err)
 	}
 	nodes := sortedKeys(states)
 	if addr := invitationIn(nodes, states); addr != "" {
-		return false, fmt.Errorf("the recovered node at %s has data, and the nodes without data join it", addr)
+		return false, fmt.Errorf("the recovered node at %s %s", addr, errtext.InitRecovered)
 	}
 	if err := cmp.Or(checkLines(nodes, states), m.checkVersion(states[nodes[0]])); err != nil {
 		return false, err
