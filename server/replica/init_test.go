@@ -98,13 +98,18 @@ func TestInitAnswersWithinItsCallersTimeout(t *testing.T) {
 	})
 }
 
+// TestInitWaitsForTheFirstLeader cuts the nodes off from each other between the bootstrap and the election, for longer than NoLeaderWait.
 func TestInitWaitsForTheFirstLeader(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		c := planCluster(t, 3, awaitInit, func(cfg *Config) { cfg.NoLeaderWait = time.Millisecond })
-		for i := range c.nodes {
-			c.start(i)
+		c := planCluster(t, 2, awaitInit, onOwnHost(t))
+		c.cfgs[0].OnMembersChanged = func(event, _, _ string) {
+			if event == "cluster.create" {
+				networkOf(t).Isolate("n1")
+				time.AfterFunc(30*time.Second, func() { networkOf(t).Rejoin("n1") })
+			}
 		}
-		if created, err := c.nodes[1].Init(t.Context()); !created || err != nil {
+		c.start(1)
+		if created, err := c.start(0).Init(t.Context()); !created || err != nil {
 			t.Errorf("got %v, %v", created, err)
 		}
 	})
