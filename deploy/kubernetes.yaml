@@ -199,7 +199,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: redfence-init-37fe4fa0
+  name: redfence-init-d0dfb6a0
   labels:
     redfence/init: "redfence"
     app.kubernetes.io/name: redfence
@@ -241,6 +241,6 @@ spec:
               valueFrom: {secretKeyRef: {name: "redfence", key: "cluster"}}
           resources:
             limits:
-              memory: 1Gi
+              memory: 256Mi
             requests:
-              cpu: "1"
+              cpu: 250m

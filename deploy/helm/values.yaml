@@ -56,8 +56,8 @@ resources:
   requests: {cpu: "1"}
   limits: {memory: 1Gi}
 
-# The jobs of init and of the backups have the nodes' resources, so that a LimitRange or a quota admits them alike. Where there is no room for
-# that, set smaller ones: 100m of CPU and 256Mi are enough.
+# Of the jobs of init and of the backups. By default they have the nodes' resources, reduced to 250m of CPU and 256Mi unless Helm sees a
+# LimitRange with a minimum or a ratio. helm template and Argo CD see none.
 jobResources: {requests: {}, limits: {}}
 
 # The volume of each node.

@@ -142,12 +142,12 @@ func TestOrdinaryValues(t *testing.T) {
 		{"podLabels: {app: shop-redfence, app.kubernetes.io/name: locks}", `"app.kubernetes.io/name":"locks"`, 1},
 		{"{commonLabels: {x: a}, podLabels: {x: ''}, monitoring: {labels: {x: ''}}}", `"x":""`, 3},
 		{"networkPolicy: false", "NetworkPolicy", 0},
-		{"resources: {limits: {cpu: 0.5, memory: 200Mi}}", `{"limits":{"cpu":"500m","memory":"200Mi"},"requests":{"cpu":"500m"}}`, 3},
-		{"resources: {limits: {cpu: 2000m, memory: 1.5Gi}}", `{"limits":{"cpu":"2","memory":"1536Mi"},"requests":{"cpu":"1"}}`, 3},
-		{"resources: {limits: {cpu: }, requests: {cpu: 0, memory: 1000M}}", `{"limits":{"memory":"1Gi"},"requests":{"cpu":"0","memory":"1G"}}`, 3},
+		{"resources: {limits: {cpu: 0.5, memory: 200Mi}}", `{"limits":{"cpu":"500m","memory":"200Mi"},"requests":{"cpu":"500m"}}`, 1},
+		{"resources: {limits: {cpu: 2000m, memory: 1.5Gi}}", `{"limits":{"cpu":"2","memory":"1536Mi"},"requests":{"cpu":"1"}}`, 1},
+		{"resources: {limits: {cpu: }, requests: {cpu: 0, memory: 1000M}}", `{"limits":{"memory":"1Gi"},"requests":{"cpu":"0","memory":"1G"}}`, 1},
 		{"resources: {claims: [{name: nic}]}", `"resources":{"claims":[{"name":"nic"}],"limits"`, 1},
 		{"resources: {claims: []}", `"claims"`, 0},
-		{"resources: {requests: }", `"resources":{"limits":{"memory":"1Gi"}}`, 3},
+		{"resources: {requests: }", `"resources":{"limits":{"memory":"1Gi"}}`, 1},
 		{"jobResources: {limits: {memory: 0.25Gi}, requests: {cpu: }}", `"resources":{"limits":{"memory":"256Mi"}}`, 2},
 		{"storage: {size: 20000000000}", `"storage":"20G"`, 1},
 		{"openShift: true", noIDs, 3},
@@ -164,14 +164,15 @@ func TestOrdinaryValues(t *testing.T) {
 	}
 }
 
-// TestEveryContainerHasTheNodesResources: a LimitRange or a quota that accepts those of the nodes then accepts all.
-func TestEveryContainerHasTheNodesResources(t *testing.T) {
+// TestJobsHaveTheNodesResourceFields: a quota that accepts those of the nodes then accepts all, and a job fits beside a node.
+func TestJobsHaveTheNodesResourceFields(t *testing.T) {
 	t.Parallel()
-	const resources = `{"limits":{"cpu":"2","ephemeral-storage":"1Gi","memory":"2Gi"},"requests":{"cpu":"500m","memory":"1Gi"}}`
-	got := objects(t, chart, "resources: "+resources, "--set", allObjects)
-	containers := strings.Count(got, `"image":`)
-	if n := strings.Count(got, `"resources":`+resources); n != containers || containers < 3 {
-		t.Errorf("%d of %d containers have the nodes' resources:\n%s", n, containers, got)
+	const ofNodes = `{"limits":{"cpu":"2","ephemeral-storage":"1Gi","memory":"2Gi"},"requests":{"cpu":"200m","memory":"1Gi"}}`
+	const ofJobs = `{"limits":{"cpu":"250m","ephemeral-storage":"1Gi","memory":"256Mi"},"requests":{"cpu":"200m","memory":"256Mi"}}`
+	got := objects(t, chart, "resources: "+ofNodes, "--set", allObjects)
+	jobs := strings.Count(got, `"image":`) - 1
+	if n := strings.Count(got, `"resources":`+ofJobs); n != jobs || jobs < 2 {
+		t.Errorf("%d of %d jobs have the expected resources:\n%s", n, jobs, got)
 	}
 }
 

@@ -1,9 +1,32 @@
-{{/* The resources of a job. Only the nodes' are known to satisfy the namespace's LimitRange, and to have each field that its quota requires. */}}
+{{/*
+The resources of a job. They have the fields of the nodes', which a quota may require. The amounts are small, so that the job fits beside
+a node, unless a LimitRange could refuse that.
+*/}}
 {{- define "redfence.jobResources" -}}
 {{- if or .Values.jobResources.requests .Values.jobResources.limits }}
   {{- include "redfence.resources" (list "jobResources" .Values.jobResources) }}
 {{- else }}
-  {{- include "redfence.resources" (list "resources" (omit .Values.resources "claims")) }}
+  {{- $r := include "redfence.resources" (list "resources" (omit .Values.resources "claims")) | fromYaml }}
+  {{- if not (include "redfence.limitsSmallPods" .) }}
+    {{- range $amounts := $r }}
+      {{- range $name, $most := dict "cpu" "250m" "memory" "256Mi" }}
+        {{- if gt (get $amounts $name | default 0 | include "redfence.millis" | int64) (include "redfence.millis" $most | int64) }}
+          {{- $_ := set $amounts $name $most }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- toYaml $r }}
+{{- end }}
+{{- end }}
+
+{{/* Returns a text unless the namespace's LimitRanges, as far as Helm can see them, admit any small pod. */}}
+{{- define "redfence.limitsSmallPods" -}}
+{{- range (lookup "v1" "LimitRange" .Release.Namespace "").items }}
+  {{- range .spec.limits }}
+    {{- $bindsPods := ne .type "PersistentVolumeClaim" }}
+    {{- if and $bindsPods (or .min .maxLimitRequestRatio) }}true{{ end }}
+  {{- end }}
 {{- end }}
 {{- end }}
 
