@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
+	"strings"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
@@ -22,6 +22,8 @@ type choice struct {
 	cluster string
 	// running is the survey in progress, or nil.
 	running *survey
+	// undecided says why the answers so far allow no choice.
+	undecided error
 
 	warned sync.Once
 }
@@ -51,8 +53,8 @@ func (e clusterError) addTo(err error) error {
 func (n *node) answerOf(hello *redis.Cmd) (a onecluster.Answer, ok bool) {
 	fields, _ := hello.Val().(map[any]any)
 	cluster, ok := fields["redfence_cluster"].(string)
-	members, _ := fields["redfence_members"].(int64)
-	return onecluster.Answer{Addr: n.addr, Cluster: cluster, Alone: members <= 1}, ok
+	members, _ := fields["redfence_addresses"].(string)
+	return onecluster.Answer{Addr: n.addr, Cluster: cluster, Members: strings.Fields(members)}, ok
 }
 
 // checkCluster returns an error unless a node's answer names the client's cluster. It chooses that if necessary.
@@ -114,55 +116,59 @@ func (c *Client) awaitSurvey(ctx context.Context, known onecluster.Answer) (stri
 	case <-s.done:
 		return s.cluster, s.err
 	case <-ctx.Done():
-		return "", onecluster.ErrPending
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return "", cmp.Or(h.undecided, ctx.Err())
 	}
 }
 
-// survey asks the other addresses until their answers decide, and returns the result of onecluster.Choose.
+// survey asks the other addresses until onecluster.Choose has a result, or no answer can come any more.
 func (l *nodeList) survey(known onecluster.Answer) (string, error) {
-	ctx, cancel := context.WithTimeout(l.c.life, onecluster.Timeout)
+	ctx, cancel := context.WithTimeout(l.c.life, surveyMax)
 	defer cancel()
 	answers := map[string]onecluster.Answer{known.Addr: known}
 	arrived := make(chan onecluster.Answer)
-	for {
+	for answered := 1; ; {
 		entries, lookedUp := l.answersByEntry(ctx, answers, arrived)
 		cluster, err := onecluster.Choose(entries)
-		if !errors.Is(err, onecluster.ErrPending) {
+		complete := answered == len(answers) && lookedUp == nil
+		if err == nil || complete || ctx.Err() != nil {
 			return cluster, err
 		}
+		l.c.choice.mu.Lock()
+		l.c.choice.undecided = err
+		l.c.choice.mu.Unlock()
 		select {
 		case a := <-arrived:
 			answers[a.Addr] = a
+			answered++
 		case <-lookedUp:
 		case <-ctx.Done():
 		}
 	}
 }
 
-// answersByEntry returns the input of onecluster.Choose, and a channel that is closed when a lookup ends. It asks each node that answers
-// lacks, and marks it there as pending. Nothing is pending once ctx is done.
+// answersByEntry returns the input of onecluster.Choose. It asks each node that answers lacks, and adds it there as silent. lookedUp is
+// closed when a lookup ends, or is nil unless a name waits for its first addresses.
 func (l *nodeList) answersByEntry(ctx context.Context, answers map[string]onecluster.Answer, arrived chan<- onecluster.Answer,
-) (entries [][]onecluster.Answer, lookedUp <-chan struct{}) {
+) (entries []onecluster.Entry, lookedUp <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range l.entries {
-		var list []onecluster.Answer
+	for i, e := range l.entries {
+		listed := onecluster.Entry{Name: l.c.opt.Addresses[i]}
 		for _, n := range e.nodes {
-			a, asked := answers[n.addr]
-			if !asked {
-				a = onecluster.Answer{Addr: n.addr, Pending: true}
-				answers[n.addr] = a
+			if _, asked := answers[n.addr]; !asked {
+				answers[n.addr] = onecluster.Answer{Addr: n.addr}
 				go n.askCluster(ctx, arrived)
 			}
-			a.Pending = a.Pending && ctx.Err() == nil
-			list = append(list, a)
+			listed.Answers = append(listed.Answers, answers[n.addr])
 		}
-		if list == nil {
-			list = append(list, onecluster.Answer{Addr: net.JoinHostPort(e.host, e.port), Pending: e.looking && ctx.Err() == nil})
+		if e.looking && len(e.nodes) == 0 {
+			lookedUp = l.changed
 		}
-		entries = append(entries, list)
+		entries = append(entries, listed)
 	}
-	return entries, l.changed
+	return entries, lookedUp
 }
 
 // askCluster sends the node's answer to arrived, unless ctx is done first. It uses a connection of its own.

@@ -75,10 +75,9 @@
 //
 // # One cluster
 //
-// At its first use, a Client takes the cluster that most of its answering addresses report. After
-// a tie it uses none, and asks again at each attempt. It takes a node that is a cluster by itself
-// only if every entry of [Options.Addresses] leads to it. It waits up to 2 seconds for answers
-// that could change the result.
+// At its first use, a Client takes a cluster only if more than half of [Options.Addresses] lead to
+// it or are the advertised addresses of its members. A name counts with each of its IP addresses.
+// Until then it uses no node, and asks again at each attempt.
 //
 // The Client keeps that cluster for life, and ignores the nodes of others. A restored or recovered
 // cluster is a new one: calls return [ErrUnreachable] until the program opens a new Client.

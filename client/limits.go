@@ -115,3 +115,6 @@ const (
 	// latchHistory is the number of completed runs that a Latch records.
 	latchHistory = 100
 )
+
+// surveyMax is how long a survey waits for silent addresses, if the others allow no choice of a cluster. The next one dials them again.
+const surveyMax = 2 * time.Second

@@ -107,7 +107,14 @@ func hello(c *connection, args []string) reply.Value {
 			c.stopTracking() // RESP2 has no out-of-band messages
 		}
 	}
-	return c.greeting()
+	greeting := c.greeting()
+	if len(args) > 1 { // the handshake of a driver, which has no use for the addresses
+		return greeting
+	}
+	if addrs := c.memberAddresses(); addrs != nil {
+		greeting.Elems = append(greeting.Elems, reply.String("redfence_addresses"), reply.String(strings.Join(addrs, " ")))
+	}
+	return greeting
 }
 
 // greeting returns the reply to HELLO: the fields of Redis, the version of Redfence, and what package onecluster needs.

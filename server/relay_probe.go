@@ -25,6 +25,7 @@ func (c *connection) answerProbe(options []string) {
 	at := s.backend.Position()
 	report := relay.Report{Node: s.cfg.NodeID, Cluster: at.Cluster, Alone: at.Members <= 1, Index: at.Applied, Latest: latest, Seats: int(at.Seats)}
 	report.Level = relay.Level
+	report.Listed = c.listedMembers(options)
 	switch {
 	case c.space != fsm.SharedSpace:
 		report.Unready = "it is a seat: --addr takes the shared ports of the nodes"

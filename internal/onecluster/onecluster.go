@@ -1,101 +1,103 @@
 // Package onecluster chooses the cluster of a client whose addresses may lead to several. Two clients that use different clusters can hold
 // the same lock, so the proxy and the Go client follow one rule:
 //
-//   - A client takes the cluster that most of its answering addresses report, ready or not. It decides as soon as the answers that can
-//     still come can't change the result. After a tie it takes none, and asks again.
-//   - A node that is a cluster by itself may just lack its settings. It is taken only if every entry of the list leads to it.
-//   - The client keeps its cluster for life, and uses no node of another one.
+// A client takes a cluster only if more than half of its addresses lead to it or are its members. It keeps that cluster for life, and uses
+// no node of another one.
+//
+// The rule needs no wait: an address that has not answered yet counts like one that never will. Only a node that has a leader names its
+// members, so a node that is left over from before a restore can't claim the addresses of the new cluster.
 package onecluster
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
-	"time"
 )
 
-// Timeout is how long an address can take to answer before it counts as silent.
-const Timeout = 2 * time.Second
+// Entry is an entry of the client's list.
+type Entry struct {
+	Name    string   // host:port, as listed
+	Answers []Answer // one for each address of Name; none if it is not resolved
+}
 
 // Answer is what one address has reported.
 type Answer struct {
 	Addr    string
-	Pending bool   // the answer can still come
-	Cluster string // "" if the address is silent, or its node has no cluster yet
-	Alone   bool   // the node knows no other member
+	Cluster string   // "" if the address is silent, or its node has no cluster yet
+	Members []string // the addresses that the cluster's members advertise, if the node has named them
 }
 
-// ErrPending is the error of Choose while further answers can change its result.
-var ErrPending = errors.New("waiting for more addresses to report their cluster")
-
-// Choose returns the id of the cluster to use, or an error that says why there is none. entries has the answers for each entry of the
-// client's list. A name has one for each of its addresses, or one for itself if it is not resolved.
-func Choose(entries [][]Answer) (string, error) {
-	addrs := map[string][]string{} // by cluster
-	seen := map[string]bool{}
-	pending := 0
-	for _, a := range slices.Concat(entries...) {
-		switch {
-		case seen[a.Addr]:
-		case a.Pending:
-			pending++
-		case a.Cluster != "":
-			addrs[a.Cluster] = append(addrs[a.Cluster], a.Addr)
-		}
-		seen[a.Addr] = true
-	}
-	first, lead := mostReported(addrs)
-	var err error
-	switch {
-	case first == "":
-		err = errors.New("no address has reported a cluster")
-	case lead <= pending || isAlone(first, entries) && len(addrs) > 1:
-		err = fmt.Errorf("the addresses lead to different clusters (%s): list only the nodes of one, or make them one cluster", describe(addrs))
-	case isAlone(first, entries) && !leadAllTo(first, entries):
-		err = fmt.Errorf("%s is a cluster by itself, and other addresses don't confirm it: start their nodes, or remove them from the list",
-			addrs[first][0])
-	default:
-		return first, nil
-	}
-	if pending > 0 {
-		return "", ErrPending
-	}
-	return "", err
-}
-
-// mostReported returns a cluster with the most addresses, and how many more it has than any other.
-func mostReported(addrs map[string][]string) (first string, lead int) {
-	most, second := 0, 0
-	for cluster, list := range addrs {
-		second = max(second, min(most, len(list)))
-		if len(list) > most {
-			first, most = cluster, len(list)
+// Choose returns the id of the cluster to use, or an error that names the cluster of each address.
+func Choose(entries []Entry) (string, error) {
+	// A name may have IPv4 and IPv6 addresses for the same node, which may listen on only one of them. So they are counted separately.
+	for _, ipv6 := range []bool{false, true} {
+		if cluster := majority(entries, ipv6); cluster != "" {
+			return cluster, nil
 		}
 	}
-	return first, most - second
-}
-
-// isAlone reports whether no node of a cluster knows another member.
-func isAlone(cluster string, entries [][]Answer) bool {
-	return !slices.ContainsFunc(slices.Concat(entries...), func(a Answer) bool { return a.Cluster == cluster && !a.Alone })
-}
-
-// leadAllTo reports whether each entry has an address that reports a cluster.
-func leadAllTo(cluster string, entries [][]Answer) bool {
-	for _, answers := range entries {
-		if !slices.ContainsFunc(answers, func(a Answer) bool { return a.Cluster == cluster }) {
-			return false
+	var found []string
+	for _, e := range entries {
+		for _, a := range e.answers() {
+			found = append(found, cmp.Or(a.Cluster, "none")+" at "+a.Addr)
 		}
 	}
-	return true
+	const text = "no cluster has most of the addresses (%s): start their nodes, or correct the list"
+	return "", fmt.Errorf(text, strings.Join(found, ", "))
 }
 
-func describe(addrs map[string][]string) string {
-	var parts []string
-	for _, cluster := range slices.Sorted(maps.Keys(addrs)) {
-		parts = append(parts, cluster+" at "+strings.Join(addrs[cluster], " and "))
+// majority returns the cluster that has more than half of the addresses of one IP version, or "".
+func majority(entries []Entry, ipv6 bool) string {
+	clusters := map[string]string{} // by address
+	for _, e := range entries {
+		for _, a := range e.ofVersion(ipv6) {
+			clusters[a.Addr] = cmp.Or(a.Cluster, clusters[a.Addr], claimant(entries, a.Addr, e.Name))
+		}
 	}
-	return strings.Join(parts, ", ")
+	votes := map[string]int{}
+	for cluster := range maps.Values(clusters) {
+		votes[cluster]++
+		if cluster != "" && 2*votes[cluster] > len(clusters) {
+			return cluster
+		}
+	}
+	return ""
+}
+
+// claimant returns the cluster that has a member with an address or its name, or "" unless there is exactly one.
+func claimant(entries []Entry, addr, name string) (cluster string) {
+	for _, e := range entries {
+		for _, a := range e.Answers {
+			if !slices.Contains(a.Members, addr) && !slices.Contains(a.Members, name) {
+				continue
+			}
+			if cluster != "" && cluster != a.Cluster {
+				return ""
+			}
+			cluster = a.Cluster
+		}
+	}
+	return cluster
+}
+
+// answers returns the entry's answers. A name that is not resolved counts as one silent address.
+func (e Entry) answers() []Answer {
+	if len(e.Answers) == 0 {
+		return []Answer{{Addr: e.Name}}
+	}
+	return e.Answers
+}
+
+// ofVersion returns the answers of the entry's addresses of one IP version, or all if it has none of that version.
+func (e Entry) ofVersion(ipv6 bool) []Answer {
+	same := slices.DeleteFunc(slices.Clone(e.Answers), func(a Answer) bool {
+		addr, _ := netip.ParseAddrPort(a.Addr)
+		return addr.Addr().Is6() != ipv6
+	})
+	if len(same) == 0 {
+		return e.answers()
+	}
+	return same
 }

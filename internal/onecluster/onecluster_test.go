@@ -6,39 +6,53 @@ import (
 	"testing"
 )
 
-// parse reads entries with spaces between them, and commas between the addresses of a name. An address is ? while it is pending, - if it
-// is silent, or else its cluster, in lower case for a node that is alone. "@name" after it gives it a name.
-func parse(list string) (entries [][]Answer) {
+// parse reads entries with spaces between them. An entry is an optional "name=", and its addresses with commas between them. An address
+// is its cluster or - if it is silent, an optional "@address", and "+address" for each member that it names.
+func parse(list string) (entries []Entry) {
 	for i, entry := range strings.Fields(list) {
-		var answers []Answer
-		for j, text := range strings.Split(entry, ",") {
-			text, addr, named := strings.Cut(text, "@")
-			if !named {
-				addr = fmt.Sprint("host", i, j)
-			}
-			cluster := strings.Trim(text, "?-")
-			answers = append(answers, Answer{addr, text == "?", strings.ToUpper(cluster), cluster == strings.ToLower(cluster)})
+		name, addrs, named := strings.Cut(entry, "=")
+		if !named {
+			name = fmt.Sprint("name", i)
+			addrs = entry
 		}
-		entries = append(entries, answers)
+		e := Entry{Name: name}
+		for text := range strings.FieldsFuncSeq(addrs, func(r rune) bool { return r == ',' }) {
+			words := strings.Split(text, "+")
+			cluster, addr, given := strings.Cut(words[0], "@")
+			if !given {
+				addr = fmt.Sprint("host", i, len(e.Answers))
+			}
+			e.Answers = append(e.Answers, Answer{Addr: addr, Cluster: strings.Trim(cluster, "-"), Members: words[1:]})
+		}
+		entries = append(entries, e)
 	}
 	return entries
 }
 
 func TestChoose(t *testing.T) {
-	const waits, tie, alone = "waiting for more", "lead to different clusters", "is a cluster by itself"
-	for list, want := range map[string]string{
-		"A A A": "A", "A A ?": "A", "A - -": "A", "A,A,?": "A", "A,A A,A ?,?": "A", "B A A": "A", "b A A -": "A", "A A A ? ?": "A",
-		"a A -": "A", // one node has just started
-		"a":     "A", "-,a": "A", "a a": "A", "b@one b@one,A,A": "A",
-
-		"? ? ?": waits, "A ? ?": waits, "A ?": waits, "B A ?": waits, "B A A ?": waits, "a,?": waits, "a a ?": waits,
-		"a b c": tie, "b A -": tie, "A A B B": tie, "b,b A": tie, "a,a,b": tie,
-		"a - -": alone, "a a -": alone,
-		"- - -": "no address", "": "no address",
+	for _, list := range []string{
+		"A", "A A A", "A A -", "B A A", "A,A,-", "A,A A,A -,-", "A A unresolved=", "B@x B@x,A,A",
+		"A+x -@x", "A+x x=-", "A+x x=", "A+x -@x -", "A+x -@x B", // members
+		"-@[::1]:1,A@127.0.0.1:1", "A@[::1]:1,-@127.0.0.1:1", "-@[::1]:1,A@127.0.0.1:1 -@[::1]:2,A@127.0.0.1:2 -@[::1]:3,-@127.0.0.1:3",
 	} {
-		got, err := Choose(parse(list))
-		if len(want) == 1 && (got != want || err != nil) || len(want) > 1 && (got != "" || !strings.Contains(fmt.Sprint(err), want)) {
-			t.Errorf("%q: got %q, %v; want %s", list, got, err, want)
+		if got, err := Choose(parse(list)); got != "A" || err != nil {
+			t.Errorf("%q: got %q, %v; want A", list, got, err)
 		}
+	}
+	for _, list := range []string{
+		"", "- - -", "A -", "A - -", "A,-,-", "A B -", "A B C", "A A B B", "A A - -", "A unresolved=", "A@x A@x -",
+		"A+y+z -@x -", "A+x B@x", "A+x B+x -@x", // members
+		"A@[::1]:1,A@127.0.0.1:1 -",
+	} {
+		if got, err := Choose(parse(list)); got != "" || err == nil {
+			t.Errorf("%q: got %q, %v; want no cluster", list, got, err)
+		}
+	}
+}
+
+func TestErrorNamesTheAddresses(t *testing.T) {
+	_, err := Choose(parse("A@x B@y -@z unresolved="))
+	if want := "no cluster has most of the addresses (A at x, B at y, none at z, none at unresolved)"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %s", err, want)
 	}
 }

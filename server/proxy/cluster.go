@@ -3,7 +3,8 @@ package proxy
 import (
 	"errors"
 	"fmt"
-	"time"
+	"slices"
+	"strings"
 
 	"github.com/redfence/redfence/internal/onecluster"
 )
@@ -18,17 +19,14 @@ type choice struct {
 }
 
 // choose takes a cluster if the probes allow it.
-func (r *router) choose(now time.Time) {
-	entries := make([][]onecluster.Answer, len(r.cfg.Nodes))
+func (r *router) choose() {
+	entries := make([]onecluster.Entry, len(r.cfg.Nodes))
+	for rank, name := range r.cfg.Nodes {
+		entries[rank].Name = name
+	}
 	for _, n := range r.nodes {
 		if n.rank < len(entries) {
-			entries[n.rank] = append(entries[n.rank], n.claim)
-		}
-	}
-	for rank, name := range r.cfg.Nodes {
-		if entries[rank] == nil {
-			resolving := r.unresolved[rank] == "" && now.Sub(r.startedAt) < onecluster.Timeout
-			entries[rank] = []onecluster.Answer{{Addr: name, Pending: resolving}}
+			entries[n.rank].Answers = append(entries[n.rank].Answers, n.claim)
 		}
 	}
 	r.cluster, r.undecided = onecluster.Choose(entries)
@@ -38,6 +36,18 @@ func (r *router) choose(now time.Time) {
 			n.fail(r.foreignFault(n))
 		}
 	}
+}
+
+// listed returns the names and addresses whose membership a probe asks about: none once the cluster is chosen.
+func (r *router) listed() []string {
+	if r.cluster != "" {
+		return nil
+	}
+	addrs := slices.Clone(r.cfg.Nodes)
+	for _, n := range r.nodes {
+		addrs = append(addrs, n.addr)
+	}
+	return addrs
 }
 
 // isForeign reports whether a node has reported another cluster than the proxy's.
@@ -54,7 +64,7 @@ func (r *router) warnIfForeign(n *node) {
 // checkCluster notes the cluster in the answer to a probe. It gives the answer a fault if the node must not serve the proxy.
 func (r *router) checkCluster(n *node, a *answer) {
 	former := n.claim.Cluster
-	n.claim = onecluster.Answer{Addr: n.addr, Cluster: a.report.Cluster, Alone: a.report.Alone}
+	n.claim = onecluster.Answer{Addr: n.addr, Cluster: a.report.Cluster, Members: slices.Concat(a.members, strings.Fields(a.report.Listed))}
 	if n.claim.Cluster != former {
 		r.warnIfForeign(n)
 	}

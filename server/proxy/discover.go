@@ -93,7 +93,7 @@ func (r *router) setNodes(rank int, name string, addrs []string) {
 			continue
 		}
 		n := &node{name: name, addr: addr, health: health{rank: rank, returnAfter: returnAfter}}
-		n.claim = onecluster.Answer{Addr: addr, Pending: true}
+		n.claim = onecluster.Answer{Addr: addr}
 		if name == "" {
 			n.name = addr
 		}

@@ -34,6 +34,8 @@ type question struct {
 	padded   bool   // the probe must be longer than one packet
 	redial   bool   // it must take a new connection, as links will
 	overdue  bool   // the node has been in use for so long that it should have since
+	// listed has the addresses for relay.AboutListed.
+	listed []string
 	// Only a node of the proxy's cluster learns about the proxy and its clients.
 	about     string
 	processes *processes
@@ -99,6 +101,9 @@ func (p *prober) query(ctx context.Context, cfg *Config, n *node, q question, a 
 	}
 	if q.cluster != "" { // the choice of a cluster must not wait for a quorum
 		options = append(options, relay.WithQuorum)
+	}
+	if q.listed != nil {
+		options = append(options, relay.AboutListed+strings.Join(q.listed, " "))
 	}
 	if q.padded {
 		options = append(options, strings.Repeat(" ", paddingBytes))

@@ -38,7 +38,7 @@ func (r *router) watch() {
 func (r *router) step(now time.Time) time.Duration {
 	r.resolveIfDue(now)
 	if r.cluster == "" {
-		r.choose(now)
+		r.choose()
 	}
 	if r.cluster != "" {
 		r.steer(now)
@@ -85,7 +85,7 @@ func (r *router) interval(n *node, search time.Duration, now time.Time) time.Dur
 }
 
 func (r *router) startProbe(n *node, now time.Time) {
-	q := question{discover: r.wantsMembers(now), cluster: r.cluster, since: r.since, padded: n.padded}
+	q := question{discover: r.wantsMembers(now), cluster: r.cluster, since: r.since, padded: n.padded, listed: r.listed()}
 	q.overdue = r.route != nil && n == r.route.node && now.Sub(r.route.began) >= catchUpTime
 	if r.route != nil && n != r.route.node {
 		mayReturn := n.rank < r.route.node.rank && !now.Before(n.returnAt(r.route.began))

@@ -44,7 +44,7 @@ var proxyMutants = []mutant{
 	},
 	{
 		name: "proxy-takes-the-first-answer", promise: "P1", file: "internal/onecluster/onecluster.go",
-		find: "pending++", replace: "pending = 0",
+		find: "2*votes[cluster] > len(clusters)", replace: "votes[cluster] > 0",
 		pkg: "./internal/onecluster", run: "TestChoose",
 	},
 	{

@@ -64,12 +64,48 @@ func TestProxyAsksAgainWithoutAResult(t *testing.T) {
 		s.net.Cut("10.0.1.2", s.second.host)
 		f := s.startProxy("10.0.1.2", stray, s.first, s.second)
 		defer f.kill()
-		s.unready(f, "is a cluster by itself")
+		s.unready(f, "none at "+s.first.addr+", none at "+s.second.addr)
 		s.net.Mend("10.0.1.2", s.first.host)
-		s.unready(f, "different clusters")
+		s.unready(f, " at "+s.first.addr+", none at "+s.second.addr)
 		s.net.Mend("10.0.1.2", s.second.host)
 		s.until("the proxy is ready", func() bool { return f.Ready(s.t.Context()) == nil })
 		s.dial("10.0.1.100", f.addr).do("SET door bob NX", "nil")
+	})
+}
+
+// TestProxyNeedsMostAddresses: the only address that answers leads to a cluster that has a leader and other members.
+func TestProxyNeedsMostAddresses(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		f := s.startProxy("10.0.1.2", s.first, &node{addr: "10.0.9.1:6379"}, &node{addr: "10.0.9.2:6379"})
+		defer f.kill()
+		s.unready(f, "no cluster has most of the addresses")
+		s.unready(f, " at "+s.first.addr+", none at 10.0.9.1:6379, none at 10.0.9.2:6379")
+	})
+}
+
+// TestProxyCountsAMemberThatIsDown: one of its two addresses is silent, and its probes have no login.
+func TestProxyCountsAMemberThatIsDown(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		s.admin.do("ACL SETUSER default >secret", "OK")
+		s.second.crash()
+		f := s.startProxy("10.0.1.2", s.second, s.first)
+		defer f.kill()
+		s.dial("10.0.1.100", f.addr).do("AUTH secret; INCR n", "OK; 1")
+	})
+}
+
+// TestProxyCountsNoMembersWithoutALeader: such a node may be left over from before a restore, and name the addresses of the new cluster.
+func TestProxyCountsNoMembersWithoutALeader(t *testing.T) {
+	withProxy(t, func(s *scene) {
+		s.leader().crash()
+		s.second.crash()
+		s.until("the node has no leader", func() bool {
+			leader, _ := s.first.replica.Leader()
+			return leader == ""
+		})
+		f := s.startProxy("10.0.1.2", s.nodes...)
+		defer f.kill()
+		s.unready(f, "no cluster has most of the addresses")
 	})
 }
 
