@@ -4,15 +4,15 @@
 import { type Connection, fields } from "./connection.cjs";
 import { briefly } from "./time.cjs";
 
-/** Milliseconds after which an address counts as silent. */
+/** Milliseconds after which a survey without a result fails. The next one dials the silent addresses again. */
 const ANSWER_TIMEOUT = 2_000;
 
 export interface Answer {
   address: string;
   /** "" while the node has none. */
   cluster: string;
-  /** The node knows no other member. */
-  alone: boolean;
+  /** host:port of the other members, if the node has a leader. */
+  members: string[];
 }
 
 /** A node isn't known to be of the client's cluster. It is no LockError, so the search goes on. */
@@ -20,35 +20,52 @@ export class ClusterError extends Error {}
 
 /** Returns what a reply to HELLO says about the node's cluster, unless the server reports none. */
 export function answerOf(address: string, hello: unknown): Answer | undefined {
-  const { redfence_cluster: cluster, redfence_members: members } = fields(hello);
-  return typeof cluster === "string" ? { address, cluster, alone: Number(members) <= 1 } : undefined;
+  const { redfence_cluster: cluster, redfence_addresses: addresses } = fields(hello);
+  const members = typeof addresses === "string" ? addresses.replace(/[[\]]/g, "").split(" ") : [];
+  return typeof cluster === "string" ? { address, cluster, members } : undefined;
 }
 
-/** Returns the cluster that most addresses report, or why there is none, or undefined while the pending answers can change that. */
-export function choose(answers: (Answer | undefined)[], pending: number): string | ClusterError | undefined {
-  const votes = answers.flatMap((answer) => (answer?.cluster ? answer : []));
-  const groups = [...new Set(votes.map(({ cluster }) => cluster))].map((id) => votes.filter(({ cluster }) => cluster === id));
-  const [most = [], second = []] = groups.sort((a, b) => b.length - a.length);
-  const confirmed = most.some(({ alone }) => !alone) || most.length === answers.length;
-  if (most[0] && confirmed && most.length - second.length > pending) return most[0].cluster;
-  if (pending > 0) return undefined;
-  if (!most[0]) return new ClusterError("no address has reported a cluster");
-  if (groups.length === 1) {
-    return new ClusterError(`${most[0].address} is a cluster by itself, and other addresses don't confirm it: start their nodes, or remove them from the list`);
-  }
-  const found = votes.map(({ cluster, address }) => `${cluster} at ${address}`).join(", ");
-  return new ClusterError(`the addresses lead to different clusters (${found}): list only the nodes of one, or make them one cluster`);
+/** Returns the cluster that more than half of the addresses lead to or are members of. resolved has ip:port for each host:port. */
+export function choose(answers: Answer[], resolved: Map<string, string[]>): string | undefined {
+  const aliases = (address: string): string[] => [address, ...(resolved.get(address) ?? [])];
+  const votes = answers.map(({ address, cluster }) => {
+    if (cluster) return cluster;
+    const claims = answers.filter(({ members }) => members.flatMap(aliases).some((member) => aliases(address).includes(member)));
+    return claims.every((claim) => claim.cluster === claims[0]?.cluster) ? claims[0]?.cluster : undefined;
+  });
+  return votes.find((cluster) => cluster && 2 * votes.filter((vote) => vote === cluster).length > votes.length);
 }
 
-/** Waits until the answers of the listed addresses decide. */
+/** Returns ip:port for each IP address of host:port. */
+async function resolve(address: string): Promise<string[]> {
+  const colon = address.lastIndexOf(":");
+  const dns = process.getBuiltinModule("node:dns"); // an ESM bundle has no require
+  const found = await dns.promises.lookup(address.slice(0, colon), { all: true }).catch(() => []);
+  return found.map((ip) => ip.address + address.slice(colon));
+}
+
+/** Waits until choose has a result for the listed addresses, or no answer can come any more. */
 async function survey(listed: Connection[]): Promise<string | ClusterError> {
-  const answers = (): (Answer | undefined)[] => listed.map(({ transport }) => transport.answer);
-  let pending = listed.length;
-  await briefly(new Promise<void>((decided) => {
-    const count = (): void => (choose(answers(), --pending) ? decided() : undefined);
-    for (const { ready } of listed) ready.then(count, count);
+  const resolved = new Map<string, string[]>();
+  const answers = (): Answer[] =>
+    listed.map(({ node, transport }) => transport.answer ?? { address: `${node.host}:${node.port}`, cluster: "", members: [] });
+  await briefly(new Promise<unknown>((decided) => {
+    const add = async (address: string): Promise<void> => {
+      if (resolved.has(address)) return;
+      resolved.set(address, []);
+      resolved.set(address, await resolve(address));
+      if (choose(answers(), resolved)) decided(null);
+    };
+    void Promise.allSettled(listed.map(async ({ ready, transport }) => {
+      await ready;
+      const members = transport.answer?.members ?? [];
+      // ioredis resolves the names of a Cluster client's list, so the members' names need a lookup too.
+      if (choose(answers(), resolved)) decided(null);
+      else if (members.length > 0) await Promise.all([...members, ...answers().map(({ address }) => address)].map(add));
+    })).then(decided);
   }), ANSWER_TIMEOUT);
-  return choose(answers(), 0)!;
+  const found = answers().map(({ cluster, address }) => `${cluster || "none"} at ${address}`).join(", ");
+  return choose(answers(), resolved) ?? new ClusterError(`no cluster has most of the addresses (${found}): start their nodes, or correct the list`);
 }
 
 export class Choice {

@@ -21,9 +21,13 @@ async function listen(listener) {
   return { host: "127.0.0.1", port: listener.address().port };
 }
 
-/** Makes the node report other members. Beside a silent address, a cluster by itself would be refused. */
-const asMember = () => new Transform({
-  transform: (reply, _, done) => done(null, String(reply).replace("redfence_members\r\n:1", "redfence_members\r\n:3")),
+/** Makes the node name a silent address as a member. The node has only half of the list without it. */
+const withMember = ({ host, port }) => new Transform({
+  transform(reply, _, done) {
+    const member = `${host}:${port}`;
+    const field = `$18\r\nredfence_addresses\r\n$${member.length}\r\n${member}`;
+    done(null, String(reply).replace("$16\r\nredfence_members\r\n:1", () => field));
+  },
 });
 
 for (const [mode, make] of Object.entries(modes)) {
@@ -32,7 +36,7 @@ for (const [mode, make] of Object.entries(modes)) {
     const [psk, ciphers] = [Buffer.alloc(32, 1), "PSK+HIGH"]; // needs no certificate
     const hung = await listen(net.createServer());
     const proxy = await listen(tls.createServer({ ciphers, pskCallback: () => psk }, (near) => {
-      near.on("error", () => {}).pipe(net.connect(node).unref().on("error", () => {})).pipe(asMember()).pipe(near);
+      near.on("error", () => {}).pipe(net.connect(node).unref().on("error", () => {})).pipe(withMember(hung)).pipe(near);
     }));
     const secure = { ciphers, pskCallback: () => ({ psk, identity: mode }), checkServerIdentity: () => {} };
     const options = { username: mode, password: "secret", tls: secure, natMap: { [process.env.REDFENCE_ADDR]: proxy }, lazyConnect: true };

@@ -3,36 +3,23 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answerOf, Choice, choose } from "../dist/cluster.cjs";
 
-// A letter is a cluster, with "!" if its node is alone. "0" has no cluster yet, "-" is silent, and "?" can still answer.
-const answer = (word) => (/[-?]/.test(word) ? undefined : { address: "node", cluster: word.replace(/[!0]/, ""), alone: word.endsWith("!") });
+// A letter is a cluster, and "-" is a silent address. After "+" comes the address of a member. The second address is host1, or ip1.
+const answer = (word, i) => ({ address: `host${i}`, cluster: word[0].replace("-", ""), members: word.split("+").slice(1) });
+const resolved = new Map([["host1", ["ip1"]], ["alias", ["ip1"]]]);
 
-for (const [list, want] of [
-  ["a a ?", "a"],
-  ["b! a a", "a"],
-  ["b a a", "a"],
-  ["a - 0", "a"],
-  ["a! a -", "a"],
-  ["a! a!", "a"],
-  ["a ? -", undefined],
-  ["a b ?", undefined],
-  ["a! a! ?", undefined],
-  ["a b -", /different clusters \(a at node, b at node\)/],
-  ["a! a! b", /different clusters/],
-  ["a! - -", /cluster by itself/],
-  ["0 -", /no address/],
+for (const [want, lists] of [
+  ["a", ["a", "a a -", "b a a", "a+host1 -", "a+ip1 -", "a+alias -", "a+host1 - b"]],
+  [undefined, ["- -", "a -", "a - -", "a b -", "a a b b", "a+other -", "a+host1 b", "a+host1 - b+host1"]],
 ]) {
-  test(`the answers ${list} give ${want}`, () => {
-    const words = list.split(" ");
-    const result = choose(words.map(answer), words.filter((word) => word === "?").length);
-    if (want instanceof RegExp) assert.match(result.message, want);
-    else assert.equal(result, want);
-  });
+  for (const list of lists) {
+    test(`the answers ${list} give ${want}`, () => assert.equal(choose(list.split(" ").map(answer), resolved), want));
+  }
 }
 
 test("a client keeps its cluster, and uses a server that reports none", () => {
   const choice = new Choice();
-  assert.throws(() => choice.check(answer("0")), /no cluster yet/);
-  choice.check(answerOf("node", ["redfence_cluster", "a", "redfence_members", 3]));
+  assert.throws(() => choice.check(answer("-")), /no cluster yet/);
+  choice.check(answerOf("node", ["redfence_cluster", "a"]));
   assert.throws(() => choice.check(answer("b")), /restart the program/);
   choice.check(answerOf("node", ["server", "redis"]));
   assert.equal(choice.cluster, "a");

@@ -7,31 +7,19 @@ import redis
 from helpers import Faulty, connections, token_of, until
 
 from redfence import Locks, Unavailable, _cluster, _hold
-from redfence._cluster import Answer, WrongCluster, choose
+from redfence._cluster import Answer, choose
 
-ANSWERS = {"a": Answer("a"), "b": Answer("b"), "s": Answer("s", alone=True), "S": Answer("s"), "-": Answer()}
-
-
-def chosen(letters):
-    """Each letter is the answer of one address, and ? is a pending one."""
-    return choose({("host", port): ANSWERS[one] for port, one in enumerate(letters) if one != "?"}, letters.count("?"))
+# The capitals name the second address as a member: A by its name, and B by its IP address.
+ANSWERS = {"a": Answer("a"), "b": Answer("b"), "A": Answer("a", frozenset({"host:1"})), "B": Answer("b", frozenset({"ip:1"})), "-": Answer()}
 
 
 @pytest.mark.parametrize(
     ("letters", "want"),
-    [("aa?", "a"), ("a--", "a"), ("baa", "a"), ("saa", "a"), ("s", "s"), ("ss", "s"), ("sS-", "s")]
-    + [("???", ""), ("a??", ""), ("a-?", ""), ("ab?", ""), ("aab?", ""), ("ss?", "")],
+    [("a", "a"), ("aa-", "a"), ("baa", "a"), ("A-", "a"), ("B-", "b"), ("A--", "a"), ("A-b", "a")]
+    + [("--", ""), ("a-", ""), ("a--", ""), ("ab-", ""), ("aabb", ""), ("Ab", ""), ("A-B", ""), ("A---", "")],
 )
-def test_the_rule_chooses_or_waits(letters, want):
-    assert chosen(letters) == want
-
-
-@pytest.mark.parametrize(
-    ("letters", "why"), [("--", "no address"), ("ab-", "different"), ("sa", "different"), ("ssa", "different"), ("s--", "by itself")]
-)
-def test_the_rule_names_why_it_chooses_none(letters, why):
-    with pytest.raises(WrongCluster, match=why):
-        chosen(letters)
+def test_the_rule_needs_most_addresses(letters: str, want: str) -> None:
+    assert choose({("host", port): ANSWERS[one] for port, one in enumerate(letters)}, {("host", 1): ["ip"]}) == want
 
 
 @pytest.fixture
@@ -45,7 +33,7 @@ def hello(*fields):
 
 def test_a_silent_address_does_not_confirm_a_single_node(address, name, impatient, monkeypatch):
     monkeypatch.setattr(_cluster, "SURVEY_TIMEOUT", 0.2)
-    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(Unavailable, match="cluster by itself"):
+    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(Unavailable, match="no cluster has most of the addresses .*none at 127.0.0.1"):
         token_of(Locks(redis.Sentinel([tuple(address.values()), silent.getsockname()]).master_for("mymaster")).mutex(name), 0)
 
 

@@ -165,6 +165,11 @@ class Driver(ABC):
     @abstractmethod
     def signal() -> Signal: ...
 
+    @staticmethod
+    @abstractmethod
+    async def resolve(host: str) -> list[str]:
+        """Return the IP addresses of a host."""
+
     @abstractmethod
     def connection(self, source: Any, address: Address | None, changed: dict[str, Any]) -> Connection:
         """Return a closed connection with the settings of a pool or of the Cluster client, apart from the changed ones."""

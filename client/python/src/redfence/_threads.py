@@ -250,6 +250,10 @@ class _Driver(Driver):
     def signal() -> _Signal:
         return _Signal()
 
+    @staticmethod
+    async def resolve(host: str) -> list[str]:
+        return [str(info[4][0]) for info in socket.getaddrinfo(host, None)]
+
     def connection(self, source: Any, address: Address | None, changed: dict[str, Any]) -> _Connection:
         if self.cluster:
             source = source.get_redis_connection(cast(Any, ClusterNode)(*address or ())).connection_pool

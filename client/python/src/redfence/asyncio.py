@@ -5,6 +5,7 @@ import atexit
 import contextvars
 import functools
 import inspect
+import ipaddress
 import os
 import sys
 from collections import deque
@@ -288,6 +289,12 @@ class _Driver(Driver):
     @staticmethod
     def signal() -> _Signal:
         return _Signal()
+
+    @staticmethod
+    async def resolve(host: str) -> list[str]:
+        with suppress(ValueError):  # it needs no thread of the loop's executor
+            return [str(ipaddress.ip_address(host))]
+        return [str(info[4][0]) for info in await asyncio.get_running_loop().getaddrinfo(host, None)]
 
     def connection(self, source: Any, address: Address | None, changed: dict[str, Any]) -> _Connection:
         pool = cast(Any, ClusterNode)(*address or (), **source.connection_kwargs) if self.cluster else source

@@ -65,7 +65,8 @@ final class Driver {
     private boolean failing;
 
     Driver(AbstractRedisClient client) {
-        nodes = new Nodes(client, this::pause);
+        nodes = new Nodes(client, this::pause,
+            node -> CompletableFuture.supplyAsync(() -> OneCluster.resolve(node), pool).thenApplyAsync(Function.identity(), loop));
         dialer = new Dialer(client, nodes.model.getTimeout());
         search = new Search(nodes, this::dial, error -> loop.execute(error == null ? this::chooseMain : () -> fail(error)));
         loop.setRemoveOnCancelPolicy(true);

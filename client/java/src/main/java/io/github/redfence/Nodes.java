@@ -33,6 +33,8 @@ final class Nodes {
     private final boolean cluster;
     /** Its result is completed on the loop after a delay. */
     private final LongFunction<CompletableFuture<Void>> pause;
+    /** Completes the result of OneCluster.resolve on the loop. */
+    private final Function<RedisURI, CompletableFuture<List<String>>> lookUp;
     /** That of the first use, or -1. */
     private final AtomicInteger database = new AtomicInteger(-1);
     private final List<RedisURI> seeds;
@@ -45,8 +47,10 @@ final class Nodes {
     /** The listing counts only if the answer has the right cluster. */
     private record Report(OneCluster.Answer answer, CompletableFuture<Listing> listing) { }
 
-    Nodes(AbstractRedisClient client, LongFunction<CompletableFuture<Void>> pause) {
+    Nodes(AbstractRedisClient client, LongFunction<CompletableFuture<Void>> pause,
+        Function<RedisURI, CompletableFuture<List<String>>> lookUp) {
         this.pause = pause;
+        this.lookUp = lookUp;
         cluster = client instanceof RedisClusterClient;
         List<RedisURI> uris = urisOf(client);
         model = uris.get(0);
@@ -96,7 +100,7 @@ final class Nodes {
         Map<String, NodeConnection> asked = new HashMap<>();
         Stream.concat(seeds.stream(), learned.stream()).forEach(seed -> asked.computeIfAbsent(address(seed), key -> dial.apply(seed)));
         Set<String> listed = seeds.stream().map(Nodes::address).collect(Collectors.toSet());
-        OneCluster.Survey survey = oneCluster.new Survey(listed.size());
+        OneCluster.Survey survey = oneCluster.new Survey(seeds, lookUp);
         List<RedisURI> named = new ArrayList<>();
         List<Throwable> errors = new ArrayList<>();
         var enough = new CompletableFuture<Void>();
@@ -145,7 +149,7 @@ final class Nodes {
         }
         if (!survey.done.isDone()) {
             pause.apply(OneCluster.TIMEOUT).thenRun(() -> {
-                survey.decide(0);
+                survey.decide(true);
                 if (survey.done.isCompletedExceptionally()) {
                     enough.complete(null);
                 }

@@ -1,25 +1,35 @@
 package io.github.redfence;
 
 import io.lettuce.core.RedisConnectionException;
-import java.util.ArrayList;
-import java.util.Comparator;
+import io.lettuce.core.RedisURI;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Keeps a Locks on one cluster for life, since clients of different clusters can hold the same lock. It takes the cluster that most of the
- * listed addresses report, none after a tie, and a node that is a cluster by itself only if all report it. Only the driver's loop uses it.
+ * Keeps a Locks on one cluster for life, since clients of different clusters can hold the same lock. It takes a cluster only if more
+ * than half of the listed addresses lead to it or are its members. Only the driver's loop uses it.
  */
 final class OneCluster {
-    /** How long the other addresses can take after the first has reported a cluster. */
+    /** How long after the first answer a survey without a result fails. The next one dials the silent addresses again. */
     static final long TIMEOUT = 2_000;
 
     private String chosen;
 
-    /** cluster is null if the address is silent or its server reports none, and empty while the node has no cluster. */
-    record Answer(String address, String cluster, boolean alone) {
+    /**
+     * cluster is null if the address is silent or its server reports none, and empty while the node has no cluster. members has host:port
+     * of the other members, if the node has a leader.
+     */
+    record Answer(String address, String cluster, List<String> members) {
         boolean hasCluster() {
             return cluster != null && !cluster.isEmpty();
         }
@@ -38,63 +48,81 @@ final class OneCluster {
     final class Survey {
         /** Completed when the answers have decided, with a Refusal if they allow no cluster. */
         final CompletableFuture<Void> done = chosen == null ? new CompletableFuture<>() : CompletableFuture.completedFuture(null);
-        private final List<Answer> answers = new ArrayList<>();
-        private final int listed;
+        private final Map<String, Answer> answers = new TreeMap<>();
+        private final Map<String, List<String>> resolved = new HashMap<>();
+        /** The answers and lookups that can still come. */
+        private int pending;
 
-        Survey(int listed) {
-            this.listed = listed;
+        /** lookUp completes the result of resolve on the loop. */
+        Survey(List<RedisURI> listed, Function<RedisURI, CompletableFuture<List<String>>> lookUp) {
+            listed.stream().map(Nodes::address).forEach(address -> answers.put(address, new Answer(address, null, List.of())));
+            pending = answers.size();
+            if (done.isDone() || answers.size() == 1) {
+                return;
+            }
+            pending += listed.size();
+            listed.forEach(node -> lookUp.apply(node).thenAccept(addresses -> {
+                resolved.put(Nodes.address(node), addresses);
+                add(null);
+            }));
         }
 
         /** answer is null if the address has failed. */
         void add(Answer answer) {
-            answers.add(answer == null ? new Answer("", null, true) : answer);
-            decide(listed - answers.size());
+            if (answer != null) {
+                answers.put(answer.address, answer);
+            }
+            pending--;
+            decide(pending == 0);
         }
 
-        void decide(int pending) {
+        /** last says that no further answer counts. */
+        void decide(boolean last) {
             if (done.isDone()) {
                 return;
             }
-            try {
-                chosen = chosen == null ? choose(answers, listed, pending) : chosen;
-                if (chosen != null || pending == 0) {
-                    done.complete(null);
-                }
-            } catch (Refusal e) {
-                done.completeExceptionally(e);
+            chosen = chosen == null ? choose(answers.values(), resolved) : chosen;
+            if (chosen != null) {
+                done.complete(null);
+            } else if (last) {
+                String found = answers.values().stream()
+                    .map(answer -> (answer.hasCluster() ? answer.cluster : "none") + " at " + answer.address)
+                    .collect(Collectors.joining(", "));
+                done.completeExceptionally(
+                    new Refusal("no cluster has most of the addresses (" + found + "): start their nodes, or correct the list"));
             }
         }
     }
 
-    /** Returns the cluster to use, or null if none is reported or the pending answers can change the result. Otherwise it throws. */
-    static String choose(List<Answer> answers, int listed, int pending) {
-        Map<String, List<String>> addresses = new TreeMap<>();
-        answers.stream().filter(Answer::hasCluster)
-            .forEach(answer -> addresses.computeIfAbsent(answer.cluster, key -> new ArrayList<>()).add(answer.address));
-        List<String> ranked = addresses.keySet().stream().sorted(Comparator.comparing(cluster -> -addresses.get(cluster).size())).toList();
-        if (ranked.isEmpty()) {
-            return null;
+    /** Returns the cluster that more than half of the addresses lead to or are members of, or null. resolved has those of the names. */
+    static String choose(Collection<Answer> answers, Map<String, List<String>> resolved) {
+        Map<String, Integer> votes = new HashMap<>();
+        for (Answer answer : answers) {
+            List<String> ips = resolved.getOrDefault(answer.address, List.of());
+            List<String> clusters = answer.hasCluster() ? List.of(answer.cluster) : answers.stream()
+                .filter(other -> other.members.contains(answer.address) || !Collections.disjoint(other.members, ips))
+                .map(Answer::cluster).distinct().toList();
+            if (clusters.size() == 1 && 2 * votes.merge(clusters.getFirst(), 1, Integer::sum) > answers.size()) {
+                return clusters.getFirst();
+            }
         }
-        String first = ranked.get(0);
-        int most = addresses.get(first).size();
-        int lead = most - (ranked.size() > 1 ? addresses.get(ranked.get(1)).size() : 0);
-        boolean alone = answers.stream().filter(answer -> first.equals(answer.cluster)).allMatch(Answer::alone);
-        if (lead > pending && (!alone || most == listed)) {
-            return first;
-        } else if (pending > 0) {
-            return null;
+        return null;
+    }
+
+    /** Returns ip:port for each IP address of a node's host. It blocks, so the loop must not call it. */
+    static List<String> resolve(RedisURI node) {
+        try {
+            return Stream.of(InetAddress.getAllByName(node.getHost())).map(ip -> ip.getHostAddress() + ":" + node.getPort()).toList();
+        } catch (UnknownHostException e) {
+            return List.of();
         }
-        throw new Refusal(ranked.size() > 1
-            ? "the addresses lead to different clusters " + addresses + ": list only the nodes of one, or make them one cluster"
-            : addresses.get(first).get(0) + " is a cluster by itself, and other addresses don't confirm it: start their nodes, or remove"
-                + " them from the list");
     }
 
     /** Asks a node for its cluster. A server that lacks HELLO reports none. */
     static CompletableFuture<Answer> ask(NodeConnection connection) {
         return connection.callIfAllowed("HELLO").thenApply(hello -> new Answer(Nodes.address(connection.node),
             (String) NodeConnection.field(hello, "redfence_cluster"),
-            !(NodeConnection.field(hello, "redfence_members") instanceof Long members && members > 1)));
+            NodeConnection.field(hello, "redfence_addresses") instanceof String members ? List.of(members.split(" ")) : List.of()));
     }
 
     /** Fails, and closes the connection, unless it may carry lock commands. */

@@ -6,49 +6,45 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.github.redfence.OneCluster.Answer;
 import io.github.redfence.OneCluster.Refusal;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** The rule that chooses a cluster. */
 class OneClusterTest {
-    /** Each character is an address: a letter is its cluster, in lower case if the node is alone. "-" is silent, and "?" is pending. */
-    private static String choose(String addresses) {
-        List<Answer> answers = Stream.of(addresses.split("")).filter(each -> !each.equals("?"))
-            .map(each -> new Answer("node", each.equals("-") ? null : each.toUpperCase(), each.matches("[a-z]"))).toList();
-        return OneCluster.choose(answers, addresses.length(), addresses.length() - answers.size());
+    /** Each word is an address: its cluster or "-" if it is silent, and "+" before each member. The second is host1, or ip1. */
+    private static String choose(String list) {
+        List<Answer> answers = new ArrayList<>();
+        for (String word : list.split(" ")) {
+            List<String> parts = List.of(word.split("\\+"));
+            answers.add(new Answer("host" + answers.size(), word.equals("-") ? null : parts.getFirst(), parts.subList(1, parts.size())));
+        }
+        return OneCluster.choose(answers, Map.of("host1", List.of("ip1")));
     }
 
     @Test
     void mostAddressesDecide() {
-        for (String addresses : List.of("A", "a", "aa", "AA?", "A--", "bAA", "BAA", "aA-", "AAAB?")) {
-            assertEquals("A", choose(addresses), addresses);
+        for (String list : List.of("A", "A A -", "B A A", "A+host1 -", "A+ip1 -", "A+host1 - B")) {
+            assertEquals("A", choose(list), list);
         }
     }
 
     @Test
-    void nothingIsChosenWhileAnswersAreMissing() {
-        for (String addresses : List.of("???", "---", "A?", "A-?", "AB?", "aa?", "AAB?")) {
-            assertEquals(null, choose(addresses), addresses);
+    void halfIsNotEnough() {
+        for (String list : List.of("- -", "A -", "A - -", "A B -", "A A B B", "A+other -", "A+host1 B", "A+host1 - B+host1")) {
+            assertEquals(null, choose(list), list);
         }
-    }
-
-    @Test
-    void tiesAndUnconfirmedNodesAreRefused() {
-        Map.of("AB", "different clusters", "Ab-", "different clusters", "aaB", "different clusters", "a--", "by itself", "aa-", "by itself")
-            .forEach((addresses, reason) ->
-                assertTrue(assertThrows(Refusal.class, () -> choose(addresses), addresses).getMessage().contains(reason), addresses));
     }
 
     @Test
     void choiceIsForLife() {
         var one = new OneCluster();
-        assertThrows(Refusal.class, () -> one.require(new Answer("new", "", true)));
-        one.require(new Answer("first", "A", true));
-        one.require(new Answer("older server", null, true));
-        one.new Survey(1).add(new Answer("stray", "B", false));
-        Refusal refusal = assertThrows(Refusal.class, () -> one.require(new Answer("stray", "B", false)));
+        assertThrows(Refusal.class, () -> one.require(new Answer("new", "", List.of())));
+        one.require(new Answer("first", "A", List.of()));
+        one.require(new Answer("older server", null, List.of()));
+        one.new Survey(List.of(), null).add(new Answer("stray", "B", List.of()));
+        Refusal refusal = assertThrows(Refusal.class, () -> one.require(new Answer("stray", "B", List.of())));
         assertTrue(refusal.getMessage().contains("restart the program") && Errors.retryable(refusal));
     }
 }
