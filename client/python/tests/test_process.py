@@ -3,6 +3,7 @@
 import signal
 import subprocess
 import sys
+from collections.abc import Callable
 
 import pytest
 
@@ -12,6 +13,7 @@ def program(address, name):
     start = f"""
 import asyncio, atexit, contextlib, gc, os, signal, sys, threading, time
 import redis, redis.asyncio, redfence, redfence.asyncio
+address = {address}
 name, client = {name!r}, redis.Redis(**{address})
 locks = redfence.Locks(client)
 lock, task_lock = locks.mutex(name), redfence.asyncio.Locks(redis.asyncio.Redis(**{address})).mutex(name)
@@ -118,4 +120,59 @@ with lock:
             assert f":{os.getpid()}'" in str(client.execute_command("LOCK.INFO", name + "child"))
         sys.exit()
     assert os.wait()[1] == 0
+""")
+
+
+KINDS = ["mutex(name)", "multi([name, name + '2'])", "rwlock(name).read", "semaphore(name, 2)"]
+FORK = """
+import warnings; warnings.simplefilter("ignore", DeprecationWarning)
+def connections():
+    return {row["id"] for row in client.client_list() if row["name"].endswith(f":{os.getpid()}")}
+def fork(grant):
+    before = connections()
+    if os.fork() == 0:
+        assert not grant.held
+        with contextlib.suppress(redfence.LockLost):
+            grant.check()
+            sys.exit("the check has passed in the child")
+        with locks.mutex(name + "child") as own:
+            own.check()
+        sys.exit()  # it leaves the parent's block
+    assert os.wait()[1] == 0
+    grant.check()
+    return before
+"""
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_child_does_not_hold_its_parents_grant(program: Callable[[str], None], kind: str) -> None:
+    program(f"""{FORK}
+with (lock := locks.{kind}) as grant:
+    before = fork(grant)
+    assert lock.locked() and connections() == before
+""")
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_child_does_not_hold_the_grant_of_its_parents_task(program: Callable[[str], None], kind: str) -> None:
+    program(f"""{FORK}
+async def main():
+    async with (lock := redfence.asyncio.Locks(redis.asyncio.Redis(**address)).{kind}) as grant:
+        before = fork(grant)
+        assert await lock.locked() and connections() == before
+asyncio.run(main())
+""")
+
+
+def test_a_grant_is_held_only_while_its_event_loop_runs(program: Callable[[str], None]) -> None:
+    program("""
+async def check():
+    grant.check()
+with asyncio.Runner() as runner:
+    grant = runner.run(task_lock.acquire())
+    assert not grant.held
+    runner.run(check())
+with contextlib.suppress(redfence.LockLost):
+    grant.check()
+    sys.exit("the check has passed after the end of the loop")
 """)

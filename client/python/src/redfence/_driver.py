@@ -5,6 +5,7 @@ import itertools
 import logging
 import os
 from abc import ABC, abstractmethod
+from asyncio import AbstractEventLoop
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
 from copy import copy
@@ -149,7 +150,7 @@ class Driver(ABC):
 
     @staticmethod
     @abstractmethod
-    def loop() -> object:
+    def loop() -> AbstractEventLoop | None:
         """Return the running event loop, or None for threads."""
 
     @staticmethod

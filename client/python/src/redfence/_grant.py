@@ -1,7 +1,9 @@
 """The holder's view of a lock: its token, and a lease that ends before the cluster's."""
 
 import math
+import os
 import threading
+from asyncio import AbstractEventLoop
 from collections.abc import Callable
 
 from ._clock import monotonic
@@ -13,6 +15,8 @@ EXPIRED = "the lease was not renewed in time"
 TAKEN = "it was broken, deleted or expired"
 RELEASED = "it was released"
 TOO_LONG = "it was held for longer than at_most"
+FORKED = "it belongs to the parent of this process"
+LOOP_STOPPED = "its event loop is not running"
 
 
 def lost(name: str, reason: str | None) -> LockLost:
@@ -30,9 +34,13 @@ class Lease:
         self.ended = threading.Event()
         self.on_change: Callable[[], object] | None = None
         self._mutex = threading.RLock()  # a signal handler may read Grant.held
+        self._pid = os.getpid()
 
     def left(self) -> float:
         """Return the seconds that remain, or 0. It reads the clock, so it is right after a pause."""
+        if os.getpid() != self._pid:  # end would notify the parent's event loop, and a thread may have held the mutex at the fork
+            self.reason = self.reason or FORKED
+            return 0
         left = min(self._safe_until(), self.limit) - monotonic()
         if left <= 0:
             self.expire()
@@ -66,20 +74,25 @@ class Lease:
 class Grant:
     """A held lock. It is safe to use from any thread."""
 
-    def __init__(self, name: str, token: int, lease: Lease) -> None:
+    def __init__(self, name: str, token: int, lease: Lease, loop: AbstractEventLoop | None = None) -> None:
         self.name = name
         self.token = token
         """The fencing token. Send it with every access to the resource, beginning with the first read."""
         self.tokens = {name: token}
         """The token of each name. With several names, name is the first one and token the highest."""
         self._lease = lease
+        self._loop = loop  # it renews the lease; None stands for a thread
 
     @property
     def held(self) -> bool:
-        """False once the lock is lost or released. It turns false before the lease can expire in the cluster."""
-        return self._lease.left() > 0
+        """False once the lock is lost or released. It turns false before the lease can expire in the cluster.
+
+        It is also false where nothing renews the lock: in a forked child, and while the grant's event loop is not running.
+        """
+        renewed = self._loop is None or self._loop.is_running()
+        return self._lease.left() > 0 and renewed
 
     def check(self) -> None:
         """Raise LockLost unless the lock is held. It doesn't contact the cluster."""
         if not self.held:
-            raise lost(self.name, self._lease.reason)
+            raise lost(self.name, self._lease.reason or LOOP_STOPPED)

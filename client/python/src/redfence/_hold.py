@@ -50,7 +50,7 @@ class BaseHold:
             while self._request.reject_stale():
                 tokens, lease = await _result(self._request, cancel, start=False)
             lease.limit = monotonic() + (self._lock.at_most or math.inf)
-            self.grant = Grant(self._lock.name, max(tokens), lease)
+            self.grant = Grant(self._lock.name, max(tokens), lease, driver.loop())
             self.grant.tokens, self._lease = dict(zip(self._lock.names, tokens, strict=True)), lease
         except BaseException as error:
             await self._finish(error)

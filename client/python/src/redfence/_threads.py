@@ -19,7 +19,7 @@ from redis.retry import Retry
 from ._clock import CLOCK_CHECK
 from ._driver import POLL, SINGLE_CONNECTION, Address, Command, Connection, Driver, wrong_client
 from ._errors import LockError
-from ._grant import RELEASED, Grant, Lease
+from ._grant import FORKED, RELEASED, Grant, Lease
 from ._hold import BaseHold, completed, locked, uncovered
 from ._locks import BaseLock, BaseLocks
 from ._private import socket_of
@@ -129,7 +129,7 @@ class Locks(BaseLocks[Lock]):
 def _watch(lease: Lease, on_lost: Callable[[], object]) -> None:
     while left := lease.left():
         lease.ended.wait(min(left, CLOCK_CHECK))
-    if lease.reason != RELEASED:
+    if lease.reason not in (RELEASED, FORKED):  # a greenlet survives a fork
         on_lost()
 
 

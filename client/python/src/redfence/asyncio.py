@@ -274,7 +274,7 @@ def _start(job: Coroutine[Any, Any, Any]) -> Any:
 
 class _Driver(Driver):
     @staticmethod
-    def loop() -> object:
+    def loop() -> asyncio.AbstractEventLoop | None:
         with suppress(RuntimeError):
             return asyncio.get_running_loop()
         return None
