@@ -8,6 +8,7 @@ const SAFE_PART = 0.85;
 export const EXPIRED = "the lease was not renewed in time";
 export const TAKEN = "it was broken, deleted or expired";
 export const RELEASED = "it was released";
+export const CLOSED = "the client of ioredis is closed";
 const TOO_LONG = "it was held for longer than atMost";
 
 /** Returns the error for a lease that has ended. */

@@ -3,7 +3,7 @@
 import { type Arguments, type Attempt, type Command, type Connection, fields, type Priority } from "./connection.cjs";
 import { Driver } from "./driver.cjs";
 import { LockHeldError, LockLostError, replyOf, transient, UnavailableError } from "./errors.cjs";
-import { Lease, lost, RELEASED, TAKEN } from "./grant.cjs";
+import { CLOSED, Lease, lost, RELEASED, TAKEN } from "./grant.cjs";
 import { now, onAbort, RETRY_PAUSE, settles, sleep, waitTime } from "./time.cjs";
 import { flushed, lastPending } from "./writes.cjs";
 
@@ -33,6 +33,8 @@ export class Request {
   #orphaned = false;
   /** When it resumed after a handover. If the event loop was blocked until then, it needs time for another attempt. */
   #handedOver = 0;
+  /** The release has begun. It outlives a close of the client, and so do the renewals until then. */
+  #finishing = false;
   #mayBorrow: Promise<boolean> | undefined;
   /** The application's pending commands at the time of the grant. */
   #earlier: ReturnType<typeof lastPending> = [];
@@ -60,7 +62,10 @@ export class Request {
       if (!lease || this.driver.client.closed()) throw this.#unavailable();
       this.#earlier = lastPending(this.driver.client.redis);
       if (this.atMost) lease.limit(this.atMost);
-      void this.#renew(lease).finally(this.driver.use()).finally(onAbort(signal, () => lease.interrupt(signal?.reason)));
+      const onClose = (): void => {
+        if (!this.#finishing) lease.end(CLOSED);
+      };
+      void this.#renew(lease).finally(this.driver.use(onClose)).finally(onAbort(signal, () => lease.interrupt(signal?.reason)));
       return lease;
     } catch (error) {
       const released = abandon();
@@ -83,6 +88,7 @@ export class Request {
 
   /** Releases the lock, or only stops its renewal. Throws LockLostError if it was lost. failed has the error of the work. */
   async finish(lease: Lease, keep: boolean, flushTimeout: number | undefined, failed?: ErrorOptions): Promise<void> {
+    this.#finishing = true;
     const writes = !keep && flushed(this.driver.client.redis, this.#earlier, this.ttl, flushTimeout);
     if (writes && lease.held) lease.limit(Infinity); // the work has ended in time
     const ended = writes ? writes.then(() => this.#end(lease, keep, failed)) : this.#end(lease, keep, failed);

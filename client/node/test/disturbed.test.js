@@ -90,3 +90,13 @@ test("renewals borrow a client with another user only while their own gets NOPER
     await renewsAs("configured");
   });
 });
+
+test("a grant is lost when its client is closed", { timeout: 20_000 }, async () => {
+  const client = connect();
+  await client.ping();
+  const grant = await new Locks(client).mutex("unrenewed", { ttl: 600_000 }).acquire();
+  await Promise.all([once(grant.signal, "abort"), client.quit()]);
+  assert(!grant.held);
+  assert.throws(grant.check, { name: "LockLostError", message: /is closed/ });
+  assert.equal(await server.exists("unrenewed"), 1);
+});
