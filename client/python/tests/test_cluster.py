@@ -10,7 +10,13 @@ from redfence import Locks, Unavailable, _cluster, _hold
 from redfence._cluster import Answer, choose
 
 # The capitals name the second address as a member: A by its name, and B by its IP address.
-ANSWERS = {"a": Answer("a"), "b": Answer("b"), "A": Answer("a", frozenset({"host:1"})), "B": Answer("b", frozenset({"ip:1"})), "-": Answer()}
+ANSWERS = {
+    "a": Answer("a"),
+    "b": Answer("b"),
+    "A": Answer("a", frozenset({"host:1"})),
+    "B": Answer("b", frozenset({"ip:1"})),
+    "-": Answer(),
+}
 
 
 @pytest.mark.parametrize(
@@ -33,7 +39,7 @@ def hello(*fields):
 
 def test_a_silent_address_does_not_confirm_a_single_node(address, name, impatient, monkeypatch):
     monkeypatch.setattr(_cluster, "SURVEY_TIMEOUT", 0.2)
-    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(Unavailable, match="no cluster has most of the addresses .*none at 127.0.0.1"):
+    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(Unavailable, match="no cluster has most .*none at 127.0.0.1"):
         token_of(Locks(redis.Sentinel([tuple(address.values()), silent.getsockname()]).master_for("mymaster")).mutex(name), 0)
 
 

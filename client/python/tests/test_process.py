@@ -131,6 +131,7 @@ def connections():
 def fork(grant):
     before = connections()
     if os.fork() == 0:
+        signal.alarm(20)  # a failure leaves no process
         assert not grant.held
         with contextlib.suppress(redfence.LockLost):
             grant.check()
@@ -156,10 +157,19 @@ with (lock := locks.{kind}) as grant:
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_child_does_not_hold_the_grant_of_its_parents_task(program: Callable[[str], None], kind: str) -> None:
     program(f"""{FORK}
+task_locks = redfence.asyncio.Locks(redis.asyncio.Redis(**address))
+async def own_lock():
+    async with task_locks.mutex(name + "child") as own:
+        own.check()
 async def main():
-    async with (lock := redfence.asyncio.Locks(redis.asyncio.Redis(**address)).{kind}) as grant:
-        before = fork(grant)
-        assert await lock.locked() and connections() == before
+    try:
+        async with (lock := task_locks.{kind}) as grant:
+            before = fork(grant)
+            assert await lock.locked() and connections() == before
+    except SystemExit as end:  # asyncio can't return to the parent's loop in a child
+        asyncio.run(own_lock())
+        gc.collect()
+        os._exit(bool(end.code))
 asyncio.run(main())
 """)
 
