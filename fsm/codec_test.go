@@ -72,7 +72,7 @@ var goldenEntries = map[string]*Entry{
 // published is read.
 func TestGoldenEntryBytes(t *testing.T) {
 	for name, e := range goldenEntries {
-		for version := max(EntryVersionMin, map[string]byte{"pooled": PoolVersion}[name]); version <= EntryVersion; version++ {
+		for version := max(EntryVersionMin, map[string]byte{"pooled": entry.PoolVersion}[name]); version <= EntryVersion; version++ {
 			golden := goldenEntry(t, version, name, e)
 			if got := hex.EncodeToString(AppendEntryAs(nil, version, e)); got != golden {
 				t.Errorf("%s is now encoded in version %d as\n%s, the format says\n%s", name, version, got, golden)

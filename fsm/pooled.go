@@ -3,7 +3,6 @@ package fsm
 import (
 	"math"
 
-	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/reply"
 )
 
@@ -13,9 +12,6 @@ import (
 // All clients of a round wait for its end, so a pooled command never holds it up. One that needs more than PooledStepsMax, has more than
 // a SmallReply, or would have to wait for another command, is left out. So is the rest of its round, which may write the same keys. Their
 // lists are short or empty, and the proxy sends each again for its own client.
-
-// PoolVersion is the first version of entries whose commands may have Senders.
-const PoolVersion = entry.PoolVersion
 
 // roundStopped is the next command of a lane whose round has left one out.
 const roundStopped = math.MaxUint64

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redfence/redfence/fsm/internal/entry"
 	"github.com/redfence/redfence/fsm/internal/rule"
 	"github.com/redfence/redfence/internal/testenv"
 	"github.com/redfence/redfence/tests/seed"
@@ -240,7 +241,7 @@ func (u *upgrade) drawnBatch() Batch {
 		for i := range b.Commands {
 			attempt := u.index + n(8)
 			b.Commands[i].Tag = &Tag{Stream: n(2), Fence: attempt * (n(8) / 7), Lane: n(3), Round: n(2), Attempt: attempt, Since: n(attempt), Number: n(3)}
-			if u.version >= PoolVersion && n(2) == 0 { // the encoder drops them beside a request id or a MULTI
+			if u.version >= entry.PoolVersion && n(2) == 0 { // the encoder drops them beside a request id or a MULTI
 				b.Commands[i].Senders = []Sender{{Space: uint8(n(4))}, {Space: uint8(n(5)), Name: "pooled"}}[n(2):]
 			}
 		}
