@@ -11,7 +11,7 @@ import (
 const (
 	generate = "generate one with openssl rand -hex 32, and use it on all nodes"
 	// A node whose secret is corrected can't reach the nodes that still have the old one.
-	rotateFirst = "If a cluster already runs with it, see the upgrade notes first"
+	rotateFirst = "But if a cluster already runs with it, that cuts this node off: follow the upgrade notes of 0.9.0 in CHANGELOG.md"
 )
 
 // commentedOut matches a comment without spaces, such as an old secret that was meant to be disabled. Unlike a line below a password, it

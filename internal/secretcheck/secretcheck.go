@@ -97,10 +97,16 @@ func invisible(r rune) string {
 	return ""
 }
 
-// isPathOfFile asks the file system, since a value in base64 may begin with a slash too.
+// usualPath matches the paths where secrets are kept. Such a file may be missing, as when a volume was not mounted.
+var usualPath = regexp.MustCompile(`^/(etc|run|var|usr|opt|srv|mnt|tmp|home|root|data|secrets?|vault)/`)
+
+// isPathOfFile asks the file system about any other path, since a value in base64 may begin with a slash too.
 func isPathOfFile(value string) bool {
 	if !strings.HasPrefix(value, "/") {
 		return false
+	}
+	if usualPath.MatchString(value) {
+		return true
 	}
 	info, err := os.Stat(value)
 	return err == nil && info.Mode().IsRegular()

@@ -65,7 +65,7 @@ func TestOneRuleForAllValues(t *testing.T) {
 		"no value":           {"<no value>", "<nil>", "null", "None", "undefined", "false", "OFF"},
 		"quotes":             {`"` + private + `"`, "'" + private + "'", `""`, "“" + private + "”"},
 		"name of a setting":  {"REDFENCE_CLUSTER_SECRET=", "export PASSWORD=" + private, "password: " + private, "requirepass " + private},
-		"path of a file":     {file},
+		"path of a file":     {file, "/run/secrets/" + private, "/etc/redfence/" + private},
 		"ends with a newl":   {private + "\n"},
 		"ends with a carr":   {private + "\r"},
 		"ends with an invis": {private + "\u200b"},
