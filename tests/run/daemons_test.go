@@ -77,14 +77,17 @@ func TestFailureEndsDaemons(t *testing.T) {
 	c.run("KILL", func(t *testing.T, _ func()) {
 		expect(r.newScene(t).newShell(run+`--grace 2s -- sh -c 'setsid -f probe daemon TERM; `+fail+`'`).start(), "exit 3", "daemon got TERM")
 	})
-	c.run("after the rest of the job", func(t *testing.T, _ func()) {
-		sh := r.newScene(t).newShell(run + `-- sh -c 'setsid -f probe daemon TERM once; probe rest & ` + fail + `'`).start()
-		sh.until("run waits", func() bool { return strings.Contains(sh.read("stderr"), "the lock is held until") })
-		if !sh.held() || sh.read("seen") != "" {
-			t.Error("the lock or the daemon has ended before the job")
+	c.run("the rest of the job stays", func(t *testing.T, _ func()) {
+		sh := r.newScene(t).newShell(run + `-- sh -c 'setsid -f probe daemon TERM once; probe rest TERM & ` + fail + `'`).start()
+		sh.until("run waits", func() bool { return strings.Contains(sh.read("stderr"), "the lock is held until") && sh.read("seen") != "" })
+		if !sh.held() {
+			t.Error("the lock has ended before the job")
 		}
 		sh.finish("rest")
 		expect(sh, "exit 3", "daemon got TERM")
+	})
+	c.run("the rest of the job waits for it", func(t *testing.T, _ func()) {
+		expect(r.newScene(t).newShell(run+`--grace 2s -- sh -c 'setsid -f probe daemon TERM | cat & `+fail+`'`).start(), "exit 3", "daemon got TERM")
 	})
 	c.run("command killed", func(t *testing.T, _ func()) {
 		sh := r.newScene(t).newShell(run + `-- sh -c 'setsid -f probe daemon; exec writer a'`).start()

@@ -1,6 +1,6 @@
 // Package supervisor runs the job of `redfence run` under a lease. The job is a command and all processes that descend from it. Daemons
-// are exempt, unless [Job.IncludeDaemons] is set. If the command fails or is killed, they are terminated when the rest of the job has
-// exited. The contract:
+// are exempt, unless [Job.IncludeDaemons] is set. If the command fails or is killed, they are terminated (daemons.go).
+// The contract:
 //
 //  1. While the lease lasts, the job runs as it would without a supervisor: in the caller's process group and session, with its terminal
 //     and descriptors. A signal reaches the command once.

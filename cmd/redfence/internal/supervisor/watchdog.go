@@ -41,10 +41,13 @@ type watchdog struct {
 	sender    *sender
 	group     int // the caller's process group
 	deadlines deadlines
-	grace     time.Duration // between TERM and KILL for the daemons of a failed command
 
 	terminating bool // the job is being terminated, whatever the caller reports from now on
 	lost        bool // the end of the lease has caused that
+
+	// The daemons of a failed command get TERM, and grace later, at daemonsKill, KILL. That is forever until one is found.
+	grace       time.Duration
+	daemonsKill time.Duration
 
 	status     int
 	exited     time.Duration // when the command was reaped
@@ -59,7 +62,7 @@ type watchdog struct {
 }
 
 func newWatchdog(unrelated []int) *watchdog {
-	return &watchdog{job: newTree(unrelated), sender: newSender(os.Stderr), group: unix.Getpgrp(), exited: forever, notice: forever}
+	return &watchdog{job: newTree(unrelated), sender: newSender(os.Stderr), group: unix.Getpgrp(), exited: forever, notice: forever, daemonsKill: forever}
 }
 
 // serveWatchdog is the watchdog process.
@@ -110,7 +113,7 @@ func (w *watchdog) watch(orders <-chan order, signals <-chan os.Signal) Result {
 	defer signal.Stop(exits)
 	for {
 		w.reap()
-		if w.job.empty() && !w.terminateDaemons() {
+		if w.job.empty() && len(w.failedDaemons()) == 0 {
 			return Result{Started: true, Status: w.status, Lost: w.lost}
 		}
 		if survivors := w.step(); survivors {
@@ -182,32 +185,6 @@ func (w *watchdog) commandExited(status syscall.WaitStatus) {
 	}
 }
 
-// adoptDaemons adds the daemons to the job of a command that has not succeeded, and reports whether there are any. The worker of a
-// command that has crashed or is killed looks like a daemon.
-func (w *watchdog) adoptDaemons() bool {
-	hasSucceeded := w.job.command == 0 && w.status == 0
-	if hasSucceeded {
-		return false
-	}
-	daemons := w.job.adoptDaemons()
-	if len(daemons) > 0 {
-		w.sender.print("the command did not succeed, so its daemons are terminated: %s", describeAll(daemons))
-	}
-	return len(daemons) > 0
-}
-
-// terminateDaemons sends TERM to the daemons of a failed command once the rest of the job has exited, and reports whether there are any.
-// They get KILL after the grace. A wait for them would keep the lock for ever, since some never exit, such as gpg-agent.
-func (w *watchdog) terminateDaemons() bool {
-	if w.terminating || !w.adoptDaemons() {
-		return false
-	}
-	w.terminating = true
-	w.deadlines.Kill = min(w.deadlines.Kill, now()+w.grace)
-	w.broadcast(syscall.SIGTERM)
-	return true
-}
-
 // step does what is due. It reports whether KILL was due and all that is left are processes that can't be killed.
 func (w *watchdog) step() (survivors bool) {
 	if !w.terminating && now() >= w.deadlines.Term {
@@ -222,6 +199,7 @@ func (w *watchdog) step() (survivors bool) {
 			w.broadcast(syscall.SIGTERM)
 		}
 	}
+	w.terminateDaemons()
 	if w.terminating && now() >= w.deadlines.Kill {
 		w.killAll()
 		roots := w.job.roots()
