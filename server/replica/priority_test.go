@@ -123,6 +123,9 @@ func TestPreferredNodeThatKeepsFailing(t *testing.T) {
 	for _, fault := range []string{"crash", "link"} {
 		t.Run(fault, func(t *testing.T) {
 			inRankedBubble(t, nil, func(t *testing.T, nodes []*Node) {
+				if nodes[0].raft.Term() > 3 { // it may have led and resigned during the bootstrap, which counts as a failure
+					<-time.After(time.Hour)
+				}
 				for _, wait := range []time.Duration{5 * time.Second, 5 * time.Second, 20 * time.Second, 80 * time.Second} {
 					if fault == "crash" {
 						crashAndRestart(t, nodes, 0)
