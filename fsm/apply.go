@@ -30,9 +30,7 @@ func (s *State) Apply(index, term uint64, data []byte) (Result, error) {
 	if rule.StarsKept.In(data[0]) && !rule.StarsKept.In(s.format) {
 		s.users = s.users.WithTrailingStarsAsAllKeys()
 	}
-	if rule.SettingsRemembered.In(data[0]) && !rule.SettingsRemembered.In(s.format) {
-		s.beginSettings()
-	}
+	s.beginRecords(data[0])
 	s.applied, s.entry, s.format = index, data[0], max(s.format, data[0])
 	s.seed, s.memoryMax, s.budget = e.Seed, e.MemoryMax, s.budgetOf(e)
 	// The events of the last entry belong to its Result. This entry will have about as many.
@@ -94,6 +92,18 @@ func (s *State) bootstrap(b *BootstrapRecord) {
 	}
 	s.cluster = BootstrapRecord{Cluster: strings.Clone(b.Cluster), Seats: min(b.Seats, SeatsMax)}
 	s.addSpaces(int(s.cluster.Seats))
+}
+
+// beginRecords begins what an upgraded cluster has not recorded so far, before the first entry of a version that does.
+func (s *State) beginRecords(version byte) {
+	begins := func(r rule.Rule) bool { return r.In(version) && !r.In(s.format) && s.cluster.Cluster != "" }
+	if begins(rule.SettingsRemembered) {
+		s.users = s.users.Editable()
+		s.users.Settings.Upgraded = s.memberNames()
+	}
+	if begins(rule.LeasesRemembered) {
+		s.recentLeases = &recentLeases{partialUntil: s.clock.now + leasePeriod}
+	}
 }
 
 // expire ends the leases that have passed their end, in the order of (deadline, hash of the key, key). An entry ends at most

@@ -13,6 +13,9 @@ type recentLeases struct {
 
 	// current and previous are the longest leases of the two periods.
 	current, previous notedLease
+
+	// partialUntil is the lease clock until which an upgraded cluster may have granted a longer lease before it began to note them.
+	partialUntil int64
 }
 
 // notedLease is a lease that was granted or renewed.
@@ -21,8 +24,11 @@ type notedLease struct {
 	length int64  // microseconds, with the lock's delay; 0 for no lease
 }
 
-// RemembersLeases reports whether Leases includes the longest recent lease. The data of older versions lacks it.
-func (s *State) RemembersLeases() bool { return rule.LeasesRemembered.In(s.format) }
+// RemembersLeases reports whether Leases includes the longest recent lease. The data of older versions lacks it, and so does that of
+// the first period after an upgrade.
+func (s *State) RemembersLeases() bool {
+	return rule.LeasesRemembered.In(s.format) && s.clock.now >= s.recentLeases.partialUntil
+}
 
 // noteLeasesOf notes the leases of a record that has just been stored. replaceHolder notes those of a shared lock's holders.
 func (s *State) noteLeasesOf(d *database, r *record) {
@@ -38,20 +44,22 @@ func (s *State) noteLease(d *database, key string, deadline int64, options *lock
 	if deadline == never {
 		length = s.ttlOf(0, options) * 1000
 	}
-	if length <= 0 || !s.RemembersLeases() {
+	if length <= 0 || !rule.LeasesRemembered.In(s.format) {
 		return
 	}
 	delay := options.delayMicros()
 	length = min(length, leaseMicrosMax-delay) + delay
-	recent := *s.recentLeases
-	switch {
-	case s.clock.now-recent.since >= leasePeriod:
-		recent = recentLeases{since: s.clock.now, previous: recent.current}
-	case length <= recent.current.length:
+	isNewPeriod := s.clock.now-s.recentLeases.since >= leasePeriod
+	if length <= s.recentLeases.current.length && !isNewPeriod {
 		return
 	}
-	current := notedLease{describeKey(uint64(d.order), key), length}
-	s.recentLeases = &recentLeases{since: recent.since, current: current, previous: recent.previous}
+	recent := *s.recentLeases
+	if isNewPeriod {
+		recent.since = s.clock.now
+		recent.previous = recent.current
+	}
+	recent.current = notedLease{describeKey(uint64(d.order), key), length}
+	s.recentLeases = &recent
 }
 
 // longest returns the longest recent lease. Its length is 0 if there was none.
@@ -63,6 +71,7 @@ func (r *recentLeases) longest() notedLease {
 }
 
 func (r *recentLeases) write(sw *snapshotWriter) {
+	sw.int(r.partialUntil)
 	sw.int(r.since)
 	for _, l := range []notedLease{r.current, r.previous} {
 		sw.text(l.name)
@@ -71,7 +80,7 @@ func (r *recentLeases) write(sw *snapshotWriter) {
 }
 
 func readRecentLeases(sr *snapshotReader) *recentLeases {
-	r := &recentLeases{since: sr.int()}
+	r := &recentLeases{partialUntil: sr.int(), since: sr.int()}
 	r.current = notedLease{sr.text(), sr.int()}
 	r.previous = notedLease{sr.text(), sr.int()}
 	return r

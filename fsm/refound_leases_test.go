@@ -95,6 +95,7 @@ func TestLongestRecentLease(t *testing.T) {
 	}
 }
 
+// TestOlderDataRemembersNoLease also checks that an upgraded cluster doesn't claim to know the leases from before.
 func TestOlderDataRemembersNoLease(t *testing.T) {
 	m := newMachineOf(t, 3, byte(rule.LeasesRemembered)-1)
 	m.do("set door a px 600000")
@@ -102,5 +103,13 @@ func TestOlderDataRemembersNoLease(t *testing.T) {
 	m.do("del door")
 	if got := slices.Collect(m.state.Leases()); len(got) > 0 || m.state.RemembersLeases() {
 		t.Errorf("got %v", got)
+	}
+	m.version = EntryVersion
+	for days, want := range []bool{false, false, true} {
+		m.do("set door a px 1000")
+		if got := restored(t, m.state).RemembersLeases(); got != want {
+			t.Errorf("%d days after the upgrade it remembers the leases: %v", 20*days, got)
+		}
+		m.pass(20 * 24 * time.Hour)
 	}
 }

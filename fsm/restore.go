@@ -78,7 +78,7 @@ func (sr *snapshotReader) state() (*State, error) {
 	if rule.CommandsTagged.In(s.format) {
 		s.readStreams(sr)
 	}
-	if s.RemembersLeases() {
+	if rule.LeasesRemembered.In(s.format) {
 		s.recentLeases = readRecentLeases(sr) // in place of what the records above have noted
 	}
 	sum := sr.sum()

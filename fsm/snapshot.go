@@ -128,7 +128,7 @@ func (sn *Snapshot) write(sw *snapshotWriter) (int64, error) {
 	if rule.CommandsTagged.In(sn.state.format) {
 		sn.streams.write(sw)
 	}
-	if sn.state.RemembersLeases() {
+	if rule.LeasesRemembered.In(sn.state.format) {
 		sn.state.recentLeases.write(sw)
 	}
 	sw.flush()

@@ -34,8 +34,8 @@ package fsm
 //	            (see acl.Settings)
 //	budget      since level 10: overruns uint, steps uint, replied uint (see usedBudget)
 //	streams     since level 14: horizon uint, list of lane: first those that don't wait, the least recently used first
-//	leases      since level 16: start of the period int, then for that period and the one before, the longest lease's
-//	            name string and length int (see recentLeases)
+//	leases      since level 16: end of the partial knowledge int, start of the period int, then for that period and the one
+//	            before, the longest lease's name string and length int (see recentLeases)
 //	checksum    CRC-32C (Castagnoli) of all bytes before it; 4 bytes, big-endian
 //
 // # Items

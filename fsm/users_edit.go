@@ -10,10 +10,30 @@ import (
 //
 //   - A new line sets its whole user, and a deleted line deletes its user, except the default one.
 //   - Any other line sets only the parts (acl.User.Parts) that have changed. If a command has deleted its user, it does nothing.
-//   - No start gives a password back that a command has revoked. The history has their digests.
+//   - No start gives a password back that a command has revoked, unless an edit has dropped it since: the settings are then in step with
+//     the command, and the operator may return to the earlier ones. The history has the digests of both events.
 
 // passwordsPart is the index of the passwords in acl.User.Parts.
 const passwordsPart = 1
+
+// dropped returns the digest by which the history says that an edit has dropped a part or a password with this digest.
+func dropped(digest uint64) uint64 { return ^digest }
+
+// hasDroppedPassword reports whether a file would bring back a password that an edit has dropped.
+func hasDroppedPassword(users, file *acl.Users) bool {
+	history := endsOf(users.History)
+	for _, want := range file.All() {
+		current := hashRules(users.Find(want.Name))
+		for _, rule := range hashRules(want) {
+			digest := acl.Digest(want.Name, rule)
+			isBack := slices.Contains(current, rule) || slices.Contains(users.Settings.Lines[want.Name], digest)
+			if history[dropped(digest)] > 0 && !isBack {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // withEdits returns the users with the differences between a file and Settings.Lines.
 func withEdits(users, file *acl.Users) *acl.Users {
@@ -68,7 +88,8 @@ func passwordRules(want, have *acl.User, former []uint64, history map[uint64]uin
 		return acl.Fields(want.Parts()[passwordsPart])
 	}
 	valid := slices.DeleteFunc(wanted, func(rule string) bool {
-		return history[acl.Digest(want.Name, rule)] > 0 && !slices.Contains(current, rule)
+		digest := acl.Digest(want.Name, rule)
+		return history[digest] > history[dropped(digest)] && !slices.Contains(current, rule)
 	})
 	if len(valid) == 0 {
 		valid = slices.DeleteFunc(current, func(rule string) bool { return slices.Contains(former, acl.Digest(want.Name, rule)) })

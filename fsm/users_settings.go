@@ -18,7 +18,8 @@ import (
 //	An earlier value changes nothing until all members have started with it.
 //
 // The second half keeps a stale node from undoing a revocation. It can't be "never": an operator who adds a user and later deletes it
-// has the earlier file again, and that user must go.
+// has the earlier file again, and that user must go. A file that brings back a password which an earlier edit has dropped counts as an
+// earlier one, too: it is probably a stale file with a further edit.
 //
 // Two kinds of cluster lack the knowledge for the rule:
 //
@@ -74,7 +75,7 @@ func (c *call) loadFile(lines []string) reply.Value {
 	}
 	users, digest := c.s.users.Editable(), digestOfFile(file)
 	see(users, digest)
-	users.Settings.File = acl.Source{Applied: digest}
+	users.Settings.File = acl.Source{Applied: digest} // the members' earlier starts say nothing about their files now
 	recordFile(users, file)
 	c.s.users = users
 	return v
@@ -104,7 +105,8 @@ func (c *call) startWithSettings(args []string) reply.Value {
 		return refusal
 	}
 	withPassword, err := acl.NewUser(acl.Default).With([]string{password}, ACLCommands)
-	if err != nil {
+	hasPassword := len(hashRules(withPassword)) > 0
+	if err != nil || hasPassword != (password != "") {
 		return errSyntax
 	}
 	isUpgraded := slices.Contains(c.s.users.Settings.Upgraded, node)
@@ -121,7 +123,7 @@ func (c *call) startWithSettings(args []string) reply.Value {
 	if len(lines) > 0 {
 		outcomes[0] = r.file(file)
 	}
-	if password != "" && file.Find(acl.Default) == nil { // a line for the default user takes precedence
+	if hasPassword && file.Find(acl.Default) == nil { // a line for the default user takes precedence
 		outcomes[1] = r.password(withPassword)
 	}
 	if slices.ContainsFunc(r.users.All(), func(u *acl.User) bool { return len(u.RedisString()) > UserRulesMax }) {
@@ -135,7 +137,9 @@ func (c *call) startWithSettings(args []string) reply.Value {
 
 // file handles the node's ACL file, and returns the outcome.
 func (r *report) file(file *acl.Users) string {
-	outcome := r.decide(&r.users.Settings.File, digestOfFile(file), r.isUpgraded)
+	digest := digestOfFile(file)
+	isNew := see(r.users, digest) && !hasDroppedPassword(r.users, file)
+	outcome := r.decide(&r.users.Settings.File, digest, isNew, r.isUpgraded)
 	switch outcome {
 	case SettingApplied:
 		r.users = withEdits(r.users, file)
@@ -148,26 +152,28 @@ func (r *report) file(file *acl.Users) string {
 
 // password handles the node's password, which is the only one of want, and returns the outcome.
 func (r *report) password(want *acl.User) string {
-	digest := acl.Digest("", "password "+want.Parts()[passwordsPart])
-	outcome := r.decide(&r.users.Settings.Password, digest, r.isUpgraded && !r.isNewerThanHistory(want))
+	value := acl.Digest(acl.Default, hashRules(want)[0])
+	former := r.users.Settings.Password.Applied
+	isNew := see(r.users, acl.Digest("", hashRules(want)[0])) && !r.wasSetInVersion19(want)
+	// A lone node, as after the restore of an older backup, has a newer password if a start or a file has set the cluster's.
+	isNewer := isNew && len(r.members) == 1 && r.wasSetInVersion19(r.users.Find(acl.Default))
+	outcome := r.decide(&r.users.Settings.Password, value, isNew, r.isUpgraded && !isNewer)
 	if outcome == SettingApplied {
 		r.users = withPasswords(r.users, want)
+	}
+	if outcome == SettingApplied && former != 0 {
+		remember(r.users, dropped(former))
 	}
 	return outcome
 }
 
-// isNewerThanHistory reports whether the history of an older version shows that a lone node has a new password, as after the restore of a
-// backup of that version: a start or a file has set the default user's passwords, and none has ever set these.
-func (r *report) isNewerThanHistory(want *acl.User) bool {
-	wasSet := func(u *acl.User) bool {
-		return slices.Contains(r.users.History.Digests, acl.Digest(acl.Default, u.Parts()[passwordsPart]))
-	}
-	return len(r.members) == 1 && wasSet(r.users.Find(acl.Default)) && !wasSet(want)
+// wasSetInVersion19 reports whether a start or a file has given the default user exactly the passwords of u, by an entry of that version.
+func (r *report) wasSetInVersion19(u *acl.User) bool {
+	return slices.Contains(r.users.History.Digests, acl.Digest(acl.Default, u.Parts()[passwordsPart]))
 }
 
 // decide records that the node has started with a value of a setting, and returns the outcome. It has the rule at the top of this file.
-func (r *report) decide(source *acl.Source, value uint64, takeAsApplied bool) string {
-	isNew := see(r.users, value)
+func (r *report) decide(source *acl.Source, value uint64, isNew, takeAsApplied bool) string {
 	if source.Nodes == nil {
 		source.Nodes = map[string]uint64{}
 	}
@@ -183,7 +189,8 @@ func (r *report) decide(source *acl.Source, value uint64, takeAsApplied bool) st
 		source.Applied = cmp.Or(source.Applied, value)
 		return SettingRecorded
 	case isNew || hasReturned:
-		*source = acl.Source{Applied: value}
+		source.Applied = value
+		source.Restored = false
 		return SettingApplied
 	}
 	return SettingEarlier
@@ -194,9 +201,14 @@ func see(users *acl.Users, value uint64) bool {
 	if slices.Contains(users.History.Digests, value) {
 		return false
 	}
-	users.History.Digests = append(users.History.Digests, value)
-	users.History = bounded(users.History)
+	remember(users, value)
 	return true
+}
+
+// remember adds a digest to the history of editable users.
+func remember(users *acl.Users, digest uint64) {
+	users.History.Digests = append(users.History.Digests, digest)
+	users.History = bounded(users.History)
 }
 
 // digestOfFile returns the same digest for all spellings of a file. No user has the name "", so the history has no other such digest.
@@ -209,10 +221,18 @@ func digestOfFile(file *acl.Users) uint64 {
 	return acl.Digest("", text.String())
 }
 
-// recordFile makes a file the one with which editable users compare the next.
+// recordFile makes a file the one with which editable users compare the next, and remembers what it has dropped.
 func recordFile(users, file *acl.Users) {
+	former := users.Settings.Lines
 	users.Settings.Lines = nil
 	addLines(&users.Settings, file)
+	for _, name := range slices.Sorted(maps.Keys(former)) {
+		for _, digest := range former[name] {
+			if _, isKept := slices.BinarySearch(users.Settings.Lines[name], digest); !isKept {
+				remember(users, dropped(digest))
+			}
+		}
+	}
 	if file.Find(acl.Default) != nil { // its line has replaced the applied password
 		users.Settings.Password = acl.Source{}
 	}
@@ -220,15 +240,6 @@ func recordFile(users, file *acl.Users) {
 
 // memberNames returns the ids of the voters and the non-voters.
 func (s *State) memberNames() []string { return slices.Concat(s.voters.Voters, s.voters.Others) }
-
-// beginSettings begins the record of an upgraded cluster, before its first entry with rule.SettingsRemembered.
-func (s *State) beginSettings() {
-	if s.cluster.Cluster == "" {
-		return
-	}
-	s.users = s.users.Editable()
-	s.users.Settings.Upgraded = s.memberNames()
-}
 
 // refoundSettings adapts the record to a restored or recovered cluster, whose only member is node.
 func (s *State) refoundSettings(node string) {

@@ -37,6 +37,8 @@ func (s operatorSettings) logins() (logins []string) {
 // clusterMemory is what the model knows of a cluster. A backup has a copy.
 type clusterMemory struct {
 	seen      []string // the files and passwords with which nodes have started
+	inFiles   []string // the logins of the files that the cluster has seen
+	applied   []string // the logins of the file and the password that it has last applied
 	byCommand []string // the logins that commands have revoked
 	touched   []string // the users that commands have changed since the last ACL LOAD
 }
@@ -86,14 +88,36 @@ func (w *settingsWorld) edit(t *rapid.T) {
 	w.written = append(w.written, next)
 }
 
-// startWith starts a node, and reports for the file and the password whether they were new to the cluster.
+// startWith starts a node, and reports for the file and the password whether they were new to the cluster. A file
+// with a login that the cluster has seen in another file, and doesn't accept, is not new.
 func (w *settingsWorld) startWith(node string, s operatorSettings) (isNewFile, isNewPassword bool) {
 	file, password := strings.Join(s.lines(), "\n"), s[acl.Default][0]
-	isNewFile = !slices.Contains(w.seen, file)
+	bringsBack := slices.ContainsFunc(s.logins(), func(login string) bool {
+		return !strings.HasPrefix(login, acl.Default) && slices.Contains(w.inFiles, login) && !w.accepts(login)
+	})
+	isNewFile = !slices.Contains(w.seen, file) && !bringsBack
+	w.inFiles = slices.Concat(w.inFiles, s.logins())
 	isNewPassword = !slices.Contains(w.seen, password)
 	w.seen = append(slices.Clone(w.seen), file, password)
-	w.start(node, password, s.lines())
+	ofFile, ofPassword := w.start(node, password, s.lines())
+	w.noteApplied(s, ofFile == SettingApplied, ofPassword == SettingApplied)
 	return isNewFile, isNewPassword
+}
+
+// noteApplied notes which settings the cluster has applied. A login that they drop may come back by a return, even if a command has
+// revoked it.
+func (w *settingsWorld) noteApplied(s operatorSettings, file, password bool) {
+	isReplaced := func(login string) bool {
+		if strings.HasPrefix(login, acl.Default) {
+			return password
+		}
+		return file
+	}
+	w.byCommand = slices.DeleteFunc(slices.Clone(w.byCommand), func(login string) bool {
+		return isReplaced(login) && slices.Contains(w.applied, login) && !slices.Contains(s.logins(), login)
+	})
+	kept := slices.DeleteFunc(slices.Clone(w.applied), isReplaced)
+	w.applied = append(kept, slices.DeleteFunc(s.logins(), func(login string) bool { return !isReplaced(login) })...)
 }
 
 // wantCurrent checks the logins of the file's users, or those of the default user, against the current settings.
@@ -152,7 +176,8 @@ func (w *settingsWorld) restartStale(t *rapid.T) {
 	w.startWith("n1", w.current())
 	for _, node := range w.members[1:] {
 		before := w.state.Users()
-		isNewFile, isNewPassword := w.startWith(node, stale)
+		isNewFile := !slices.Contains(w.seen, strings.Join(stale.lines(), "\n"))
+		_, isNewPassword := w.startWith(node, stale)
 		for _, u := range before.With(w.state.Users().All()...).All() {
 			mayChange := isNewFile || slices.Equal(stale.lines(), w.current().lines())
 			if u.Name == acl.Default {
@@ -203,6 +228,8 @@ func (w *settingsWorld) command(t *rapid.T) {
 func (w *settingsWorld) load(t *rapid.T) {
 	w.mustACL(append([]string{"load"}, w.current().lines()...)...)
 	w.seen = append(slices.Clone(w.seen), strings.Join(w.current().lines(), "\n"))
+	w.inFiles = slices.Concat(w.inFiles, w.current().logins())
+	w.noteApplied(w.current(), true, false)
 	w.byCommand = slices.DeleteFunc(slices.Clone(w.byCommand), w.accepts)
 	w.wantCurrent(t, false)
 }

@@ -134,12 +134,38 @@ var settingsStories = map[string]string{
 	"a return takes all members": `
 		n1 a on >1
 		n1 a on >1; temporary on >1
+		n2 a on >1; temporary on >1
+		n3 a on >1; temporary on >1
 		n1 a on >1
 		n2 a on >1
 		valid temporary:1
 		n3 a on >1
 		revoked temporary:1`,
-	"starts before the change don't count for a return": `
+	"the only node with a wrong edit can take it back": `
+		n1 password=1 a on >1
+		n2 password=1 a on >1
+		n3 password=1 a on >1
+		n1 password=2 a on >2
+		n1 password=1 a on >1
+		valid default:1 a:1
+		revoked default:2 a:2`,
+	"a rotation by commands and edits can be rolled back": `
+		members n1
+		n1 password=1 a on >1
+		setuser a >2 <1
+		setuser default >2 <1
+		n1 password=2 a on >2
+		n1 password=1 a on >1
+		valid default:1 a:1
+		revoked default:2 a:2`,
+	"an edit of a stale file undoes no revocation": `
+		n1 a on >1; gone on >1
+		n1 a on >1
+		n1 a on >1; b on >1
+		n3 a on >1; gone on >1; b on >1
+		valid b:1
+		revoked gone:1`,
+	"starts before ACL LOAD don't count for a return": `
 		n1 a on >1
 		n2 a on >1
 		n3 a on >1
@@ -178,6 +204,8 @@ var settingsStories = map[string]string{
 		setuser b resetpass >3
 		setuser c <1
 		n1 a on >1 >2; b on >2; c on >1
+		n2 a on >1 >2; b on >2; c on >1
+		n3 a on >1 >2; b on >2; c on >1
 		valid a:2 b:3
 		revoked a:1 b:1 b:2 c:1 c:2
 		load a on >1
@@ -186,7 +214,10 @@ var settingsStories = map[string]string{
 		n1 a on >1; b on >1
 		n1 a on >1
 		n1 a on >2; b on >1
-		valid b:1`,
+		n2 a on >2; b on >1
+		revoked b:1
+		n3 a on >2; b on >1
+		valid a:2 b:1`,
 	"a file without the default user leaves it alone": `
 		n1 default off >1; a on >1
 		n1 password=2 a on >1
@@ -288,6 +319,14 @@ var upgradeStories = map[string]string{
 		valid default:2
 		n1 password=3
 		revoked default:1 default:2`,
+	"a machine with a password from before the upgrade changes nothing": `
+		password 1
+		password 2
+		upgrade
+		n1 password=2
+		n1 password=1
+		valid default:2
+		revoked default:1`,
 	"a backup takes a newer password": `
 		password 1
 		upgrade
@@ -324,7 +363,7 @@ func TestRefusedStartChangesNothing(t *testing.T) {
 	for i := range UsersMax {
 		tooMany = append(tooMany, fmt.Sprint("u", i))
 	}
-	for _, args := range [][]string{{"start", "n1"}, {"start", "n1", "#short"}, {"start", "n1", "", "a on", "b nonsense"}, tooMany} {
+	for _, args := range [][]string{{"start", "n1"}, {"start", "n1", "#short"}, {"start", "n1", "on"}, {"start", "n1", "", "a on", "b nonsense"}, tooMany} {
 		wantText(t, c.acl(args...), "ERR")
 	}
 	if users := c.state.Users(); !users.Initial() || users.History.End() > 0 {

@@ -56,7 +56,7 @@ func New(backend Backend, cfg Config) (*Server, error) {
 	s.admission = admission.New(cfg.MaxClients, FilesKept, &s.stats.Rejected, s.log)
 	s.auth = auth.New(s.ctx, backend, auth.Config{
 		NodeID: cfg.NodeID, Password: cfg.Password, ACLFile: cfg.ACLFile, ACLReplace: cfg.ACLReplace, CertificateUsers: cfg.CertificateUsers,
-		Ready: s.ready, EntryVersion: func() byte { return backend.Position().EntryVersion }, Audit: s.audit, Log: s.log.Logger,
+		Ready: s.ready, Audit: s.audit, Log: s.log.Logger,
 	})
 	s.directory = topology.New(topology.Announcement{Node: cfg.NodeID, Clients: cfg.Advertised, Sentinels: cfg.Sentinels}, backend, cfg.Elapsed)
 	s.directory.Heartbeat = cfg.Heartbeat

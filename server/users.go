@@ -17,8 +17,8 @@ func ReadACLFile(path string) ([]string, error) { return auth.ReadACLFile(path) 
 func LeavesOpen(lines []string, node string) bool { return auth.LeavesOpen(lines, node) }
 
 // SeedUsers reports Config.ACLFile and Config.Password to the cluster, which applies them if they are new. A node with either setting
-// serves no client until then, except during a rolling upgrade. SeedUsers returns when its work is done, which may be after that upgrade,
-// when ctx ends, or if the file can't be used.
+// serves no client until then, except during a rolling upgrade. SeedUsers returns when its work is done, when ctx ends, or if the file can't
+// be used. Its work lasts until the end of that upgrade, and while a setting waits for the other members.
 func (s *Server) SeedUsers(ctx context.Context) error { return s.auth.SeedUsers(ctx) }
 
 // UsersChanged closes the connections of users that were deleted, and of subscribers who lost the right to a channel. It returns at once, and

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// History has the digests of the ACL files and passwords that the cluster has seen, and of the passwords that commands have revoked, so
+// History has the digests of the ACL files and passwords that the cluster has seen, and of the passwords that users have lost, so
 // that a stale setting can't bring one back. Entries of version 19 add the parts that users have lost. See package fsm.
 type History struct {
 	Dropped uint64   // how many older digests were dropped

@@ -22,7 +22,7 @@ type Source struct {
 	// Applied is the value that the cluster has last applied, or 0.
 	Applied uint64
 
-	// Nodes has the value with which each member has last started since then.
+	// Nodes has the value with which each member has last started.
 	Nodes map[string]uint64
 
 	// Restored is true from a restore or a recovery until a node starts with the applied value, or with a new one.

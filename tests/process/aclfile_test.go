@@ -129,6 +129,26 @@ func TestChangedLoginsApplyOnce(t *testing.T) {
 	c.want("a return of all nodes", "a:2 manual:1 default:second", "a:3 b:1 temporary:1 default:third")
 }
 
+// TestEarlierFileAfterARemoval checks that a user is deleted when the last member that has its line is removed, as when machines are
+// replaced under new ids.
+func TestEarlierFileAfterARemoval(t *testing.T) {
+	t.Parallel()
+	c := startFileCluster(t, 3, "", "a on >1")
+	c.restart(2, "a on >1; temporary on >1", "")
+	c.restart(0, "", "")
+	c.want("a member has the user", "temporary:1", "")
+	c.Nodes[2].Kill()
+	process.Until(t, "the member is removed", func() bool {
+		cmd := exec.Command(process.Binary(t), "cluster", "remove", c.Nodes[2].ID, "--addr", c.Nodes[0].Client, "--user", "ops")
+		cmd.Env = append(os.Environ(), "REDFENCE_PASSWORD=pw")
+		return cmd.Run() == nil
+	})
+	process.Until(t, "the user is deleted", func() bool {
+		err := c.try(c.Nodes[1], "temporary:1", "PING")
+		return err != nil && strings.Contains(err.Error(), "WRONGPASS")
+	})
+}
+
 // TestChangedLoginsOfOneNode mixes starts with commands, a backup and a recovery.
 func TestChangedLoginsOfOneNode(t *testing.T) {
 	t.Parallel()

@@ -42,17 +42,47 @@ func (a *Authenticator) SeedUsers(ctx context.Context) (err error) {
 	if !hasSettings && !isAwaited {
 		return nil
 	}
+	isEarlier := a.report(ctx, lines)
+	for isEarlier && a.awaitRemoval(ctx) {
+		isEarlier = a.report(ctx, lines)
+	}
+	return nil
+}
+
+// report sends the settings to the cluster, and then lets clients in. It returns true if one of them waits for the other members.
+func (a *Authenticator) report(ctx context.Context, lines []string) (isEarlier bool) {
 	password := ""
 	if a.cfg.Password != "" {
 		password = "#" + acl.HashPassword(a.cfg.Password)
 	}
 	outcomes, isDone := a.changeUsers(ctx, "start", append([]string{a.cfg.NodeID, password}, lines...))
-	if isDone {
-		a.endSeed()
-		a.logFile(outcomes.Elems[0].Str, lines)
-		a.logPassword(outcomes.Elems[1].Str)
+	if !isDone {
+		return false
 	}
-	return nil
+	a.endSeed()
+	ofFile, ofPassword := outcomes.Elems[0].Str, outcomes.Elems[1].Str
+	a.logFile(ofFile, lines)
+	a.logPassword(ofPassword)
+	return ofFile == fsm.SettingEarlier || ofPassword == fsm.SettingEarlier
+}
+
+// awaitRemoval returns true when the cluster has lost a member, which may have been the last one with other settings. If each machine is
+// replaced by one with a new id, no start follows that. It returns false when the cluster applies a setting, or ctx ends.
+func (a *Authenticator) awaitRemoval(ctx context.Context) bool {
+	applied := func() [2]uint64 {
+		settings := &a.backend.Users().Settings
+		return [2]uint64{settings.File.Applied, settings.Password.Applied}
+	}
+	first := applied()
+	most := a.backend.Position().Members
+	for sleep.For(retryPause, ctx.Done()) && applied() == first {
+		members := a.backend.Position().Members
+		if members < most {
+			return true
+		}
+		most = members
+	}
+	return false
 }
 
 // replaceUsers replaces all users by those of the ACL file, for --acl-replace.
@@ -65,7 +95,7 @@ func (a *Authenticator) replaceUsers(ctx context.Context, lines []string) {
 
 // isUpgrading reports whether the cluster's entries are of a version that can't carry a report.
 func (a *Authenticator) isUpgrading() bool {
-	version := a.cfg.EntryVersion()
+	version := a.backend.Position().EntryVersion
 	return version != 0 && version < fsm.SettingsVersion
 }
 
@@ -156,7 +186,8 @@ func (a *Authenticator) logFile(outcome string, lines []string) {
 	case fsm.SettingUnchanged: // commands have made the differences
 		level = slog.LevelInfo
 	case fsm.SettingEarlier:
-		message = "did not apply --acl-file, because the cluster has applied a later file; update this one, or run ACL LOAD to return to it"
+		message = "did not apply --acl-file, because it is an earlier file or has a revoked password; if it is stale, update it, " +
+			"and if it is right, restart the other nodes with it or run ACL LOAD"
 	}
 	a.cfg.Log.Log(a.ctx, level, message, "file", a.cfg.ACLFile, "users", differing[:min(len(differing), namesLoggedMax)])
 }

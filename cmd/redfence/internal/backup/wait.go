@@ -28,8 +28,8 @@ const (
 )
 
 const waitHelp = `Clients may still hold locks that the data lacks, so the command waits for the longest lease that the
-cluster has granted lately, and for at least a minute. If that is over 5 minutes, or if the data is
-too old to show it, set --wait. If the command is interrupted, run it again.`
+cluster has granted lately, and for at least a minute. If that is over 5 minutes, or if the data
+doesn't show it, set --wait. If the command is interrupted, run it again.`
 
 // leaseWait waits until the leases of the former cluster have expired, like the delayed restart of Redlock.
 type leaseWait struct {
@@ -84,7 +84,8 @@ func (w *leaseWait) choose(longest time.Duration, isRemembered bool) (time.Durat
 	case w.cmd.Flags().Changed("wait"):
 		return w.length, nil
 	case !isRemembered:
-		return 0, exit.Usagef("the data is from before version 0.9.0, and doesn't show how long the former cluster's leases were. %s", remedy)
+		return 0, exit.Usagef("the data doesn't show how long the former cluster's leases were: it is from before version 0.9.0, "+
+			"or from the first 32 days after the upgrade. %s", remedy)
 	case longest > waitMax:
 		return 0, exit.Usagef("the former cluster has granted a lease of %s, and a client may still hold one like it. %s", terminal.Span(longest), remedy)
 	}
