@@ -73,7 +73,8 @@ func (c *call) loadFile(lines []string) reply.Value {
 	if v.IsError() {
 		return v
 	}
-	users, digest := c.s.users.Editable(), digestOfFile(file)
+	users := c.s.users.Editable()
+	digest := digestOfFile(file)
 	see(users, digest)
 	users.Settings.File = acl.Source{Applied: digest} // the members' earlier starts say nothing about their files now
 	recordFile(users, file)
@@ -99,7 +100,9 @@ func (c *call) startWithSettings(args []string) reply.Value {
 	if len(args) < 2 {
 		return errSyntax
 	}
-	node, password, lines := args[0], args[1], args[2:]
+	node := args[0]
+	password := args[1]
+	lines := args[2:]
 	file, refusal := c.parseFile(lines)
 	if refusal.IsError() {
 		return refusal
@@ -152,9 +155,11 @@ func (r *report) file(file *acl.Users) string {
 
 // password handles the node's password, which is the only one of want, and returns the outcome.
 func (r *report) password(want *acl.User) string {
-	value := acl.Digest(acl.Default, hashRules(want)[0])
+	hash := hashRules(want)[0]
+	value := acl.Digest(acl.Default, hash)
 	former := r.users.Settings.Password.Applied
-	isNew := see(r.users, acl.Digest("", hashRules(want)[0])) && !r.wasSetInVersion19(want)
+	// In the history, value itself would mean that a command has revoked the password.
+	isNew := see(r.users, acl.Digest("", hash)) && !r.wasSetInVersion19(want)
 	// A lone node, as after the restore of an older backup, has a newer password if a start or a file has set the cluster's.
 	isNewer := isNew && len(r.members) == 1 && r.wasSetInVersion19(r.users.Find(acl.Default))
 	outcome := r.decide(&r.users.Settings.Password, value, isNew, r.isUpgraded && !isNewer)

@@ -79,7 +79,9 @@ func TestFailureEndsDaemons(t *testing.T) {
 	})
 	c.run("the rest of the job stays", func(t *testing.T, _ func()) {
 		sh := r.newScene(t).newShell(run + `-- sh -c 'setsid -f probe daemon TERM once; probe rest TERM & ` + fail + `'`).start()
-		sh.until("run waits", func() bool { return strings.Contains(sh.read("stderr"), "the lock is held until") && sh.read("seen") != "" })
+		sh.until("run waits", func() bool {
+			return strings.Contains(sh.read("stderr"), "the lock is held until") && sh.read("seen") != ""
+		})
 		if !sh.held() {
 			t.Error("the lock has ended before the job")
 		}

@@ -60,7 +60,8 @@ func (a *Authenticator) report(ctx context.Context, lines []string) (isEarlier b
 		return false
 	}
 	a.endSeed()
-	ofFile, ofPassword := outcomes.Elems[0].Str, outcomes.Elems[1].Str
+	ofFile := outcomes.Elems[0].Str
+	ofPassword := outcomes.Elems[1].Str
 	a.logFile(ofFile, lines)
 	a.logPassword(ofPassword)
 	return ofFile == fsm.SettingEarlier || ofPassword == fsm.SettingEarlier
