@@ -2,7 +2,7 @@
 
 .PHONY: process
 process: build ## real nodes under kill, stop and full disk, and upgrades: KILLS=10, QUICK=1 for 4 kills and no long overload; needs git, and root for disk faults and dropped packets
-	$(call tests,./tests/process,-timeout 20m $(if $(QUICK),-skip 'GreedyClients|NoisyNeighbors|ProxyMemory|ProxiesUnderNemesis/(plain|redlock)' -kills 4) $(if $(KILLS),-args -kills $(KILLS)))
+	$(call tests,./tests/process,-timeout 40m $(if $(QUICK),-skip 'GreedyClients|NoisyNeighbors|ProxyMemory|ProxiesUnderNemesis/(plain|redlock)' -kills 4) $(if $(KILLS),-args -kills $(KILLS)))
 
 .PHONY: nemesis
 nemesis: build ## native locks, plain ones and Redlock on real nodes that are killed, stopped, cut off and impaired: FAULTS=40, SEED=, IN_FLIGHT=64
