@@ -108,10 +108,20 @@ func (w *world) restore() *machine {
 		return nil
 	}
 	m, dir := w.pick(inUse), w.t.TempDir()
+	w.stopAll()
 	w.note("restore on %v", m)
 	_, err := replica.RestoreBackupFrom(&backup, "backup", replica.Config{NodeID: m.name, Dir: dir, Wall: wall}, 0)
 	w.must(err)
 	return w.joinAll(w.startAlone(m, dir))
+}
+
+// stopAll stops all machines, and lets a moment pass, as an operator does. The cluster time may be a second ahead, and so may the tokens
+// of a leader that was just elected. Until the clock has passed them, restore and recover refuse.
+func (w *world) stopAll() {
+	for _, m := range w.machines {
+		w.crash(m)
+	}
+	<-time.After(2 * time.Second)
 }
 
 func (w *world) readBackup(to *bytes.Buffer) error {
@@ -133,9 +143,7 @@ func (w *world) recover() *machine { return w.joinAll(w.startAlone(w.recoverLong
 
 // recoverLongestLog stops all machines, and returns the one that it has recovered, and a directory with its new data.
 func (w *world) recoverLongestLog() (*machine, string) {
-	for _, m := range w.machines {
-		w.crash(m)
-	}
+	w.stopAll()
 	q, dir := w.quorums(), w.t.TempDir()
 	m := slices.MaxFunc(w.where(inUse), func(a, b *machine) int { return q.histories[a].compare(q.histories[b]) })
 	w.note("recover %v", m)
