@@ -95,7 +95,7 @@ func checkReleasedCLI(t *testing.T, c *process.Cluster) {
 }
 
 // TestUpgradeThatSkipsARelease begins a rolling upgrade from 0.7.0. The new node is refused and names the steps, also while a node of the
-// previous release leads. Once the others have taken these steps, it serves.
+// previous release leads. Once all nodes have taken these steps, it serves.
 func TestUpgradeThatSkipsARelease(t *testing.T) {
 	t.Parallel()
 	const steps = "0.7.0 or older: upgrade all nodes to 0.8.0 first, or stop all nodes and start them with this version"
@@ -119,9 +119,14 @@ func TestUpgradeThatSkipsARelease(t *testing.T) {
 			process.Until(t, "the node halts", func() bool { return strings.Contains(readiness(early), "last ran Redfence "+steps) })
 			held.check(t, second)
 
-			restartAs(last, previous)
-			last.Ready()
-			awaitLog(t, c.Leader(), "downgrading is no longer possible")
+			// A leader raises the format only once each member has connected to it, and a halted node no longer connects.
+			for _, n := range []*process.Node{early, last} {
+				restartAs(n, previous)
+				n.Ready()
+			}
+			process.Until(t, "a leader has raised the format", func() bool {
+				return strings.Contains(early.Log()+second.Log()+last.Log(), "downgrading is no longer possible")
+			})
 			restartAs(early, "")
 			early.Ready()
 			held.check(t, early)
