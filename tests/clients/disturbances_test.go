@@ -62,7 +62,7 @@ var disturbances = []disturbance{
 	{name: "close during", disturb: closedDuring},
 	{name: "close after", disturb: closedAfter, steps: []string{handoverStep}},
 	{name: "full pool", disturb: fullPool, clients: append([]string{goClient}, sharingClients...)},
-	{name: "restart", disturb: restarted, ttl: 2 * failoverLease},
+	{name: "restart", disturb: restarted, ttl: 20 * time.Second}, // a lease that remains must expire within process.Wait
 	{name: "short pauses", disturb: shortPauses, clients: []string{"asyncio"}, steps: []string{acquireStep}},
 }
 

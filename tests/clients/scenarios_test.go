@@ -11,7 +11,7 @@ import (
 
 const (
 	shortLease    = 3 * time.Second
-	failoverLease = 10 * time.Second // outlasts the failover of each driver on a busy machine
+	failoverLease = 15 * time.Second // outlasts the failover of each driver on a busy machine
 	longLease     = 10 * time.Minute // outlasts the test
 )
 
