@@ -49,7 +49,13 @@ func timeRun(t *testing.T, s uint64) {
 		})
 	}
 	f := &faults{c: c, rng: rand.New(rand.NewPCG(s, 1000))}
-	kinds := []func(*node){f.partition, f.oneWay, f.crash, f.handover, f.slow, f.reset, f.reject, f.restart, f.lostQuorum, f.fullStop}
+	// Over a slow link a follower learns the cluster time only within the round trip. If it leads before its next exact sample, TIME may
+	// go back by the difference between the clocks, as docs/safety.md says. So the next fault waits for that sample.
+	slow := func(n *node) {
+		f.slow(n)
+		time.Sleep(1500 * time.Millisecond)
+	}
+	kinds := []func(*node){f.partition, f.oneWay, f.crash, f.handover, slow, f.reset, f.reject, f.restart, f.lostQuorum, f.fullStop}
 	if s%2 == 0 {
 		// After a full stop a wrong clock is outvoted only by both others: see TestFullStopWithTwoClocksThatDiffer. So the next fault
 		// must wait until all three nodes serve.
